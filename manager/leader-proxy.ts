@@ -1,7 +1,9 @@
 import type { CallTable } from '../src/api/calls/call-table.ts'
+import type { Cancellation } from '../src/base/abort.ts'
 import { hasCode } from '../src/base/errors.ts'
 import type { MessageHandler } from '../src/base/message-channel.ts'
 import {
+  cancellationOf,
   unaryHandler,
   type RpcCallOptions,
   type RpcClient,
@@ -46,7 +48,7 @@ export interface LeaderProxyOptions {
    * Resolves once this manager is confirmed as leader and has applied every acknowledged write; see
    * RaftNode.confirmRead.
    */
-  readonly confirmRead: (signal: AbortSignal) => Promise<void>
+  readonly confirmRead: (signal: Cancellation) => Promise<void>
 }
 
 type OtherLeader = Extract<Leader, { kind: 'other' }>
@@ -146,7 +148,7 @@ export class LeaderProxy implements AsyncDisposable {
     }
     if (leader.kind === 'self') {
       checkRole(caller, policy, this.#options.isManager)
-      if (policy.isRead) await this.#options.confirmRead(caller.signal)
+      if (policy.isRead) await this.#options.confirmRead(cancellationOf(caller))
       yield* handler(requests, caller)
       return
     }
@@ -167,7 +169,7 @@ export class LeaderProxy implements AsyncDisposable {
         try {
           if (leader.kind === 'other') return await this.#forward(call, leader, request, caller)
           checkRole(caller, policy, this.#options.isManager)
-          if (policy.isRead) await this.#options.confirmRead(caller.signal)
+          if (policy.isRead) await this.#options.confirmRead(cancellationOf(caller))
           return await call.unary(request, caller)
         } catch (error) {
           if (isForwarded(caller) || tries === TRIES_MAX || !mayAskAgain(error, policy)) throw error

@@ -1,4 +1,5 @@
 import type { WeightedPeer } from '../src/api/swarm/dispatcher.ts'
+import type { CertificateAuthority } from '../src/base/certificate-authority.ts'
 import type { Clock } from '../src/base/clock.ts'
 import { createId } from '../src/base/ids.ts'
 import type { Logger } from '../src/base/logger.ts'
@@ -9,6 +10,7 @@ import { Allocator } from './allocator/allocator.ts'
 import { Autoscaler } from './autoscale/autoscaler.ts'
 import { Dispatcher } from './dispatcher/dispatcher.ts'
 import { TaskOrphaner } from './dispatcher/orphan-tasks.ts'
+import { CertificateKeeper } from './http-ingress/certificate-keeper.ts'
 import { LogBroker } from './logs/log-broker.ts'
 import { ReconcileLoop } from './loop.ts'
 import { ConstraintEnforcer } from './orchestrator/constraint-enforcer.ts'
@@ -40,6 +42,8 @@ export interface LeaderComponents {
   readonly joinToken: (rootCertPem: string) => string
   readonly queryMetric?: QueryMetric
   readonly askSecretPlugin?: AskSecretPlugin
+  /** Absent: the HTTP ingress gets no certificates. */
+  readonly certificateAuthority?: CertificateAuthority
 }
 
 /** The control loops and services that run on the leader only, for one leadership. */
@@ -52,6 +56,7 @@ export class LeaderWork implements AsyncDisposable {
   readonly #roleManager: RoleManager
   readonly #rootRotation: RootRotation
   readonly #autoscaler: Autoscaler
+  readonly #certificates: CertificateKeeper | undefined
 
   constructor(components: LeaderComponents) {
     const { store, clock, random, logger, nodeId } = components
@@ -78,6 +83,9 @@ export class LeaderWork implements AsyncDisposable {
     })
     const autoscaler = new Autoscaler(components)
     this.#autoscaler = autoscaler
+    const authority = components.certificateAuthority
+    if (authority !== undefined)
+      this.#certificates = new CertificateKeeper({ store, clock, logger, createId: () => createId(random), authority })
     this.dispatcher = new Dispatcher({
       store,
       clock,
@@ -106,6 +114,7 @@ export class LeaderWork implements AsyncDisposable {
     this.#roleManager.start()
     this.#rootRotation.start()
     this.#autoscaler.start()
+    this.#certificates?.start()
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -118,6 +127,7 @@ export class LeaderWork implements AsyncDisposable {
       this.#autoscaler,
       this.#scheduler,
       ...this.#loops,
+      ...(this.#certificates === undefined ? [] : [this.#certificates]),
     ]
     await Promise.all(parts.map(part => part[Symbol.asyncDispose]()))
   }

@@ -4,6 +4,7 @@ import { RELAY_RPC } from '../src/api/codec/methods.ts'
 import type { ManagerStatusResponse, NodeKey } from '../src/api/swarm/control.ts'
 import type { WeightedPeer } from '../src/api/swarm/dispatcher.ts'
 import type { Cluster, ManagerStatus } from '../src/api/swarm/objects.ts'
+import type { CertificateAuthority } from '../src/base/certificate-authority.ts'
 import type { Clock } from '../src/base/clock.ts'
 import { hasCode, messageOf } from '../src/base/errors.ts'
 import type { FrameLinkServer } from '../src/base/frame-link.ts'
@@ -95,6 +96,8 @@ export interface ManagerOptions {
   readonly queryMetric?: QueryMetric
   /** Asks this host's plugins for secret values. */
   readonly askSecretPlugin?: AskSecretPlugin
+  /** Orders certificates for the HTTP ingress. */
+  readonly certificateAuthority?: CertificateAuthority
   /** This process's id, for ManagerAdmin.Status. */
   readonly pid: number
   /** Called when ManagerAdmin.Stop asks this process to exit. */
@@ -283,6 +286,7 @@ export class Manager implements AsyncDisposable {
         clock,
         random,
         post,
+        confirmRead: signal => raft.confirmRead(signal),
         secrets: { joinToken: rootPem => createJoinToken(rootPem, random), unlockKey: () => createUnlockKey(random) },
         membership: {
           isMember: id => this.#isMember(id),
@@ -371,7 +375,7 @@ export class Manager implements AsyncDisposable {
     const { store, raft, membership } = this.#parts
     const { clock, random, logger, nodeId, clusterId, bootstrap, advertiseAddress, forceNewCluster, restore } =
       this.#options
-    const { queryMetric, askSecretPlugin } = this.#options
+    const { queryMetric, askSecretPlugin, certificateAuthority } = this.#options
     while (this.#work === undefined && raft.isLeader) {
       const work = new LeaderWork({
         store,
@@ -385,6 +389,7 @@ export class Manager implements AsyncDisposable {
         joinToken: rootPem => createJoinToken(rootPem, random),
         ...(queryMetric !== undefined && { queryMetric }),
         ...(askSecretPlugin !== undefined && { askSecretPlugin }),
+        ...(certificateAuthority !== undefined && { certificateAuthority }),
       })
       try {
         if (bootstrap !== undefined) await bootstrapCluster(store, random, { clusterId, nodeId, bootstrap })

@@ -54,6 +54,7 @@ class World implements AsyncDisposable {
     this.#certificates = new CertificateService(parts)
     this.#control = new ControlService({
       ...parts,
+      confirmRead: async () => {},
       secrets: { joinToken: root => createJoinToken(root, random), unlockKey: () => '' },
       membership: { isMember: () => false, canRemove: () => true, managerStatus: () => undefined },
     })

@@ -1,6 +1,6 @@
 import type { BuildMessage } from '../../src/api/engine/build-request.ts'
 import { ShoalError } from '../../src/base/errors.ts'
-import { parseReference } from '../../src/api/engine/image-reference.ts'
+import { parseReference, referenceKey } from '../../src/api/engine/image-reference.ts'
 import type { StoredImage } from '../engine/image/image-store.ts'
 import { parsePlatform } from '../engine/image/platform.ts'
 import type { BuildSession } from './build-session.ts'
@@ -43,6 +43,9 @@ export async function* baseImage(
   }
   const pulled = store.find(name)
   if (pulled === undefined || !fits(pulled)) throw missing(name, pulled, platform)
+  // The name stays with the image that `docker run` can start.
+  if (local !== undefined && !fits(local) && (local.file.architecture ?? architecture) === architecture)
+    await store.name(referenceKey(reference), local.id)
   return pulled.id
 }
 

@@ -5,6 +5,7 @@ import type { BuildArguments } from '../dockerfile/build-arguments.ts'
 import type { BuildCache } from './build-cache.ts'
 import type { CacheMounts } from './cache-mounts.ts'
 import { StepRoot } from './step-root.ts'
+import type { LayerChecksums } from './layer-checksums.ts'
 
 /** State shared by all steps of one build. */
 export interface BuildSession {
@@ -18,6 +19,7 @@ export interface BuildSession {
   /** Root of the unpacked build context. */
   readonly contextRoot: string
   readonly contextIndex: KnownFiles | undefined
+  readonly layerChecksums: LayerChecksums
   /** Scratch directory on the host; each step may create its own folder in it. */
   readonly scratch: string
   /** Prefix of the names of the build's containers and snapshots. */

@@ -9,7 +9,8 @@ import type { Owner } from './copy-tree.ts'
  */
 export async function ownerOf(text: string, root: string, isBuildkit: boolean): Promise<Owner> {
   const [user = '', group] = text.split(':')
-  const [passwd, groups] = await Promise.all([readInRoot(root, '/etc/passwd'), readInRoot(root, '/etc/group')])
+  const passwd = readInRoot(root, '/etc/passwd')
+  const groups = readInRoot(root, '/etc/group')
   if (!isBuildkit) return { uid: idOf(user, passwd, 'user'), gid: idOf(group ?? user, groups, 'group') }
   const account = rowOf(user, passwd)
   const uid = numberIn(user) ?? Number(account?.[2] ?? 0)

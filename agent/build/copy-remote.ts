@@ -1,6 +1,6 @@
 import { lstat, mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { AgentSocket } from '../../src/api/engine/build-request.ts'
+import type { AgentSocket, BuildRequest } from '../../src/api/engine/build-request.ts'
 import { parseGitAddress, type GitAddress } from '../dockerfile/git-address.ts'
 import type { CopyInstruction } from '../dockerfile/instruction.ts'
 import { resolveInRoot } from '../engine/runtime/path-in-root.ts'
@@ -8,6 +8,7 @@ import type { KernelProcesses } from '../kernel/kernel.ts'
 import { copyFailed } from './copy-failed.ts'
 import { copyFilter, TAKES_ALL, type CopyFilter } from './copy-filter.ts'
 import { download } from './download.ts'
+import { gitAuthorization } from './git-authorization.ts'
 import { checkOut } from './git-source.ts'
 import { contentChecksum } from './tree-checksum.ts'
 
@@ -16,6 +17,7 @@ export interface RemoteOptions {
   readonly signal: AbortSignal
   /** The client's SSH agent. */
   readonly openAgent: (() => Promise<AgentSocket | undefined>) | undefined
+  readonly readSecret?: BuildRequest['readSecret']
 }
 
 export interface RemoteSource {
@@ -63,7 +65,7 @@ async function fetchRepository(
   address: GitAddress,
   folder: string,
   instruction: CopyInstruction,
-  { processes, signal, openAgent }: RemoteOptions,
+  { processes, signal, openAgent, readSecret }: RemoteOptions,
 ): Promise<RemoteSource> {
   const { checksum = address.checksum, exclude } = instruction
   const needsAgent = !isUrl(address.remote) && !address.remote.startsWith('git://')
@@ -73,6 +75,7 @@ async function fetchRepository(
     signal,
     keepsGitDir: instruction.keepGitDir ?? address.keepGitDir ?? false,
     agentSocket: agent?.path,
+    authorization: await gitAuthorization(address.remote, readSecret),
   })
   return { path: await resolveInRoot(folder, address.directory), name: '', unpacks: false, filter: copyFilter(exclude) }
 }

@@ -8,6 +8,7 @@ import type { KnownFiles } from '../../src/api/engine/build-request.ts'
 import { copyFailed } from './copy-failed.ts'
 import { copyFilter, TAKES_ALL, type CopyFilter } from './copy-filter.ts'
 import { checkRemote, fetchRemote, type RemoteOptions } from './copy-remote.ts'
+import type { ContentChecksum } from './layer-checksums.ts'
 import { isPattern, pathPattern } from './path-pattern.ts'
 import { treeChecksum } from './tree-checksum.ts'
 
@@ -40,6 +41,8 @@ export interface SourcesOptions {
   readonly remote: RemoteOptions
   /** What is known of the files in `root`. */
   readonly index?: KnownFiles | undefined
+  /** Computes checksums of large files. */
+  readonly checksumOf?: ContentChecksum | undefined
 }
 
 /** Resolves the sources of a COPY or ADD. @throws ShoalError in Docker's words */
@@ -75,20 +78,29 @@ export async function checksumOfAll(
 }
 
 async function fromTree(source: string, options: SourcesOptions): Promise<readonly CopySource[]> {
-  const { instruction, root, keepsOwners = false, index } = options
+  const { instruction, root, keepsOwners = false, index, checksumOf } = options
   const path = pathInside(source, options)
   const filter = copyFilter(instruction.exclude)
   const unpacks = instruction.unpack ?? instruction.kind === 'add'
   if (!isPattern(path)) {
     const resolved = await resolveInRoot(root, path)
     if ((await lstat(resolved).catch(() => undefined)) === undefined) throw notFound(instruction, source)
-    return [await sourceOf(resolved, basename(path) || basename(resolved), { unpacks, filter, keepsOwners, index })]
+    return [
+      await sourceOf(resolved, basename(path) || basename(resolved), {
+        unpacks,
+        filter,
+        keepsOwners,
+        index,
+        checksumOf,
+      }),
+    ]
   }
   const found: CopySource[] = []
   for await (const match of matching(root, '', patternOf(path, instruction))) {
     const resolved = await resolveInRoot(root, match)
     const isLeftOut = !filter.takes(basename(match)) && !(await lstat(resolved)).isDirectory()
-    if (!isLeftOut) found.push(await sourceOf(resolved, basename(match), { unpacks, filter, keepsOwners, index }))
+    if (!isLeftOut)
+      found.push(await sourceOf(resolved, basename(match), { unpacks, filter, keepsOwners, index, checksumOf }))
   }
   return found
 }
@@ -98,7 +110,7 @@ async function fromTree(source: string, options: SourcesOptions): Promise<readon
  * The directories above that come with it.
  */
 async function withParents(source: string, options: SourcesOptions): Promise<readonly CopySource[]> {
-  const { instruction, root, keepsOwners = false, index } = options
+  const { instruction, root, keepsOwners = false, index, checksumOf } = options
   const [, above = '', written = source] = /^(.*?)\/\.\/(.*)$/s.exec(source) ?? []
   const folder = pathInside(above, options)
   const path = pathInside(written, options)
@@ -112,7 +124,7 @@ async function withParents(source: string, options: SourcesOptions): Promise<rea
   for await (const match of folders) {
     const resolved = await resolveInRoot(root, match)
     if ((await lstat(resolved).catch(() => undefined))?.isDirectory() === true)
-      found.push(await sourceOf(resolved, '', { unpacks: false, filter, keepsOwners, index }))
+      found.push(await sourceOf(resolved, '', { unpacks: false, filter, keepsOwners, index, checksumOf }))
   }
   return found
 }
@@ -125,7 +137,8 @@ async function sourceOf(
     filter,
     keepsOwners = false,
     index,
-  }: Pick<CopySource, 'unpacks' | 'filter'> & Pick<SourcesOptions, 'keepsOwners' | 'index'>,
+    checksumOf,
+  }: Pick<CopySource, 'unpacks' | 'filter'> & Pick<SourcesOptions, 'keepsOwners' | 'index' | 'checksumOf'>,
 ): Promise<CopySource> {
   const stat = await lstat(path)
   const isDirectory = stat.isDirectory()
@@ -139,6 +152,8 @@ async function sourceOf(
       isEntered: filter.enters,
       countsOwners: keepsOwners,
       index,
+      checksumOf,
+      isWhole: filter === TAKES_ALL,
     }),
   }
 }

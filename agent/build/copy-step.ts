@@ -16,7 +16,9 @@ import { decompress } from '../engine/files/decompress.ts'
 import { expandDocument, expandWord } from '../dockerfile/expand-word.ts'
 import { parseFileMode, type FileMode } from './file-mode.ts'
 import type { CopyInstruction } from '../dockerfile/instruction.ts'
+import type { ContentChecksum } from './layer-checksums.ts'
 import { isArchive } from './is-archive.ts'
+import { SharedFiles, type SharedFilesParts } from './shared-files.ts'
 import { shellOf, visibleVariables, type StageConfig } from '../dockerfile/metadata.ts'
 
 export interface CopyPlan {
@@ -37,6 +39,7 @@ export interface CopyPlan {
  * @param root directory that source paths are relative to
  * @param options.isBuildkit as BuildKit copies, not as Docker's classic builder: COPY --from keeps the files' owners,
  * wildcards may match nothing, and several sources need no slash behind the destination
+ * @param options.checksumOf computes checksums of large files
  * @throws `copy-failed` (invalid-argument) in Docker's words
  */
 export async function planCopy(
@@ -44,7 +47,7 @@ export async function planCopy(
   stage: StageConfig,
   root: string,
   session: BuildSession,
-  { isBuildkit = false }: { readonly isBuildkit?: boolean } = {},
+  { isBuildkit = false, checksumOf }: { readonly isBuildkit?: boolean; readonly checksumOf?: ContentChecksum } = {},
 ): Promise<CopyPlan> {
   const variables = visibleVariables(stage.config, session.args)
   const expand = (word: string): string => expandWord(word, variables, session.escape)
@@ -61,10 +64,12 @@ export async function planCopy(
     isBuildkit,
     keepsOwners,
     index: session.contextIndex,
+    checksumOf,
     remote: {
       processes: session.parts.kernel.processes,
       signal: session.signal,
       openAgent: () => session.request.openAgent?.('default') ?? Promise.resolve(undefined),
+      readSecret: session.request.readSecret,
     },
     sources: expanded,
     documents: instruction.heredocs.map(({ name, content, expand: expands }) => ({
@@ -107,29 +112,57 @@ export async function planCopy(
   }
 }
 
-/** Copies the sources onto the layers. @returns the new layer */
+/** Whether a copy needs nothing of the files below it: names of owners stand in their /etc/passwd. */
+export function isIndependent({ chown }: CopyPlan): boolean {
+  return chown === undefined || /^\d+(:\d+)?$/.test(chown)
+}
+
+/**
+ * Copies the sources onto the layers.
+ * @param from layers that the sources are in, mounted
+ * @returns the new layer
+ */
 export async function copyStep(
   plan: CopyPlan,
   layers: readonly string[],
   session: BuildSession,
+  from?: Pick<SharedFilesParts, 'root' | 'directories'>,
 ): Promise<Layer | undefined> {
   await using step = await openStep(session, layers)
+  // A later source could replace a file of an earlier one.
+  const shared = from === undefined || plan.sources.length > 1 ? undefined : await shareFiles(from, layers, session)
   const owner = plan.chown === undefined ? undefined : await ownerOf(plan.chown, step.root, plan.isBuildkit)
   try {
-    for (const source of plan.sources) await copyOne(source, plan, { root: step.root, owner }, session.parts)
+    for (const source of plan.sources) await copyOne(source, plan, { root: step.root, owner, shared }, session.parts)
   } catch (error) {
     const reason = messageOf(error)
       .replaceAll(step.root, '')
       .replace(/^ENOTDIR: (.*?), (\w+) '(.*)'$/, '$2 $3: $1')
     throw new ShoalError('invalid-argument', 'copy-failed', `failed to copy files: ${reason}`, { cause: error })
   }
-  return await step.keep()
+  return await step.keep(shared)
+}
+
+async function shareFiles(
+  from: Pick<SharedFilesParts, 'root' | 'directories'>,
+  layers: readonly string[],
+  { parts: { store, kernel } }: BuildSession,
+): Promise<SharedFiles> {
+  const below = await Promise.all(
+    layers.map(async id => ({ directory: store.layers.directory(id), layer: await store.layers.get(id) })),
+  )
+  const known = below.flatMap(({ directory, layer }) => (layer === undefined ? [] : [{ directory, layer }]))
+  return new SharedFiles({ ...from, below: known, processes: kernel.processes })
 }
 
 async function copyOne(
   source: CopySource,
   plan: CopyPlan,
-  { root, owner }: { readonly root: string; readonly owner: Owner | undefined },
+  {
+    root,
+    owner,
+    shared,
+  }: { readonly root: string; readonly owner: Owner | undefined; readonly shared: SharedFiles | undefined },
   { kernel, store }: Pick<BuildSession['parts'], 'kernel' | 'store'>,
 ): Promise<void> {
   const { destination, mode } = plan
@@ -140,6 +173,7 @@ async function copyOne(
     owner: plan.keepsOwners ? owner : made,
     mode,
     filter: source.filter,
+    shared,
   }
   if (source.isDirectory) {
     const isWhole = source.filter === TAKES_ALL && mode === undefined

@@ -8,6 +8,7 @@ import { KEPT_ATTRIBUTE } from '../engine/files/pack-tree.ts'
 import { readAhead } from '../engine/files/read-ahead.ts'
 import type { CopyFilter } from './copy-filter.ts'
 import type { FileMode } from './file-mode.ts'
+import type { SharedFiles } from './shared-files.ts'
 
 export interface Owner {
   readonly uid: number
@@ -21,6 +22,8 @@ export interface CopyTreeOptions {
   /** New permissions for every copied file and directory; undefined keeps them. */
   readonly mode: FileMode | undefined
   readonly filter: CopyFilter
+  /** Takes over large files without a copy, where it can. */
+  readonly shared?: SharedFiles | undefined
 }
 
 /** Owner of directories that a copy needs and the source does not have. */
@@ -105,6 +108,7 @@ async function copyOne(source: string, target: string, path: string, above: Fold
   const first = stat.nlink > 1 ? linked.get(key) : undefined
   if (first !== undefined) {
     await link(pathOf(first), pathOf(target))
+    copying.shared?.repeat(first, target)
     return
   }
   if (stat.nlink > 1) linked.set(key, target)
@@ -112,6 +116,8 @@ async function copyOne(source: string, target: string, path: string, above: Fold
     await symlink(pathOf(await linkTextOf(source)), pathOf(target))
     await lchown(pathOf(target), owner.uid, owner.gid)
   } else if (stat.isFile()) {
+    const isSame = copying.mode === undefined && owner.uid === stat.uid && owner.gid === stat.gid
+    if (isSame && (await copying.shared?.take(source, target, stat)) === true) return
     const copy = async (): Promise<void> =>
       copyFile(pathOf(source), pathOf(target), constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE)
     await copy().catch(async (error: NodeJS.ErrnoException) => {

@@ -2,6 +2,7 @@ import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { GitAddress } from '../dockerfile/git-address.ts'
+import type { GitAuthorization } from './git-authorization.ts'
 import type { KernelProcesses } from '../kernel/kernel.ts'
 
 export interface GitOptions {
@@ -11,10 +12,13 @@ export interface GitOptions {
   readonly keepsGitDir: boolean
   /** Socket of an SSH agent, for repositories that need one. */
   readonly agentSocket?: string | undefined
+  readonly authorization?: GitAuthorization | undefined
 }
 
 /** Transports that git may use, also for submodules: none that reads files of this host or runs commands. */
 const TRANSPORTS = 'http:https:ssh:git'
+/** Takes a header from standard input, since arguments of processes are public. */
+const WITH_HEADER = 'IFS= read -r GIT_CONFIG_VALUE_0; export GIT_CONFIG_VALUE_0; exec "$@" </dev/null'
 const COMMIT = /^(?:[0-9a-f]{40}|[0-9a-f]{64})$/
 
 /**
@@ -93,7 +97,7 @@ class Git {
   async #call(
     args: readonly string[],
   ): Promise<{ readonly code: number; readonly stdout: string; readonly stderr: string }> {
-    const { processes, signal, agentSocket } = this.#options
+    const { processes, signal, agentSocket, authorization } = this.#options
     const environment = [
       ...['GIT_DIR', 'GIT_WORK_TREE', 'GIT_INDEX_FILE', 'SSH_AUTH_SOCK'].flatMap(name => ['-u', name]),
       `HOME=${this.#folder}/.git`,
@@ -103,15 +107,24 @@ class Git {
       `GIT_ALLOW_PROTOCOL=${TRANSPORTS}`,
       'GIT_SSH_COMMAND=ssh -F none -o BatchMode=yes -o StrictHostKeyChecking=accept-new',
       ...(agentSocket === undefined ? [] : [`SSH_AUTH_SOCK=${agentSocket}`]),
+      ...(authorization === undefined ? [] : ['GIT_CONFIG_COUNT=1', `GIT_CONFIG_KEY_0=${authorization.setting}`]),
     ]
     const settings = ['core.hooksPath=/dev/null', 'advice.detachedHead=false', 'init.defaultBranch=master']
-    const { code, stdout, stderr } = await processes.run(
-      ['env', ...environment, 'git', ...settings.flatMap(setting => ['-c', setting]), ...args],
-      { cwd: this.#folder, signal },
-    )
+    const command = ['env', ...environment, 'git', ...settings.flatMap(setting => ['-c', setting]), ...args]
+    const { code, stdout, stderr } = await (authorization === undefined
+      ? processes.run(command, { cwd: this.#folder, signal })
+      : processes.run(['sh', '-c', WITH_HEADER, 'sh', ...command], {
+          cwd: this.#folder,
+          signal,
+          input: lineOf(authorization.header),
+        }))
     signal.throwIfAborted()
     return { code, stdout: stdout.toString().trim(), stderr: stderr.toString().trim() }
   }
+}
+
+async function* lineOf(text: string): AsyncIterable<Uint8Array> {
+  yield Buffer.from(`${text}\n`)
 }
 
 function failed(what: string, output: string): ShoalError {

@@ -7,7 +7,7 @@ import { createHexId } from '../../src/base/ids.ts'
 import { familiarKey, parseReference, referenceKey } from '../../src/api/engine/image-reference.ts'
 import { parsePlatform } from '../engine/image/platform.ts'
 import type { BuildSteps } from '../../src/api/engine/build-steps.ts'
-import { Build } from './build.ts'
+import { Build } from './classic/build.ts'
 import { BuildCaches, type PruneOptions } from './build-caches.ts'
 import { BuildArguments } from '../dockerfile/build-arguments.ts'
 import { BuildCache } from './build-cache.ts'
@@ -18,6 +18,7 @@ import type { BuildSession } from './build-session.ts'
 import type { GarbageSettings } from './garbage.ts'
 import { KeptFolders } from './contexts/kept-folders.ts'
 import { CacheMounts } from './cache-mounts.ts'
+import { LayerChecksums } from './layer-checksums.ts'
 import { parseDockerfile, type ParsedDockerfile } from '../dockerfile/parse-dockerfile.ts'
 import { receiveRemote } from './remote-context.ts'
 import { CommandFailed } from './run-step.ts'
@@ -37,6 +38,7 @@ export class LocalBuilder implements EngineBuilder {
   readonly #records: StepRecords
   readonly #caches: BuildCaches
   readonly #solver: Solver
+  readonly #layerChecksums = new LayerChecksums()
   readonly #garbage: GarbageSettings
   readonly folders: KeptFolders
   readonly #running = new Map<string, AbortController>()
@@ -241,6 +243,7 @@ export class LocalBuilder implements EngineBuilder {
         escape: given.escape,
         contextRoot: given.context.root,
         contextIndex: given.context.index,
+        layerChecksums: this.#layerChecksums,
         token: given.token,
         signal: given.signal,
         next: () => ++steps,

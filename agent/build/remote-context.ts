@@ -7,12 +7,14 @@ import { parseGitAddress, type GitAddress } from '../dockerfile/git-address.ts'
 import { resolveInRoot } from '../engine/runtime/path-in-root.ts'
 import { receiveContext, type BuildContext, type ContextParts } from './build-context.ts'
 import { download } from './download.ts'
+import { gitAuthorization } from './git-authorization.ts'
 import { checkOut } from './git-source.ts'
 import { isArchive } from './is-archive.ts'
 
 export interface RemoteContextParts extends ContextParts {
   /** The client's SSH agents, for repositories that need one. */
   readonly openAgent?: BuildRequest['openAgent']
+  readonly readSecret?: BuildRequest['readSecret']
   /** Keeps `.git` where the address does not say (BUILDKIT_CONTEXT_KEEP_GIT_DIR). */
   readonly keepsGitDir?: boolean
 }
@@ -64,7 +66,7 @@ export async function receiveRemote(
 /** Checks a repository out. The context is the directory that the address names. @throws `git-failed`, `git-missing` */
 export async function receiveRepository(
   address: GitAddress,
-  { layers, kernel, openAgent, keepsGitDir = false }: RemoteContextParts,
+  { layers, kernel, openAgent, readSecret, keepsGitDir = false }: RemoteContextParts,
   signal: AbortSignal,
 ): Promise<BuildContext> {
   // git would take them for options.
@@ -83,6 +85,7 @@ export async function receiveRepository(
       signal,
       keepsGitDir: address.keepGitDir ?? keepsGitDir,
       agentSocket: agent?.path,
+      authorization: await gitAuthorization(address.remote, readSecret),
     })
     const root = await resolveInRoot(folder, address.directory)
     if (!(await stat(root).catch(() => undefined))?.isDirectory())

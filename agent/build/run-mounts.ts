@@ -22,7 +22,7 @@ export interface RunMountParts {
   readonly mounts: Pick<KernelMounts, 'mount' | 'unmount' | 'attribute' | 'setAttribute' | 'makeNode'>
   /** Directory for the step's secrets; must not exist yet. */
   readonly secretsDirectory: string
-  readonly secrets: ReadonlyMap<string, Uint8Array>
+  readonly readSecret: (id: string) => Promise<Uint8Array | undefined>
   readonly openAgent: BuildRequest['openAgent']
   /** Opens a writable source for this step: the context (undefined), a stage or an image. */
   readonly openRoot: (from: string | undefined) => Promise<StepRoot>
@@ -113,7 +113,7 @@ export async function prepareMounts(wanted: readonly RunMount[], parts: RunMount
           break
         }
         case 'secret': {
-          const contents = parts.secrets.get(mount.id)
+          const contents = await parts.readSecret(mount.id)
           if (contents === undefined) {
             if (mount.required)
               throw new ShoalError(

@@ -132,7 +132,7 @@ export async function* runStep(
     openAgent: request.openAgent,
     mounts: parts.kernel.mounts,
     secretsDirectory: join(parts.root, 'secrets', `${session.token}-${session.next()}`),
-    secrets: request.secrets,
+    readSecret: async id => request.secrets.get(id) ?? (await request.readSecret?.(id)),
     openRoot,
     mapped: parts.mapped,
   })

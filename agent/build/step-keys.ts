@@ -17,6 +17,8 @@ export function runKey(
     readonly hostConfig: BuildSession['request']['hostConfig']
     /** Keys of the files that are mounted. */
     readonly mounts: readonly string[]
+    /** Another architecture than this host's: programs see it, also where all files are the same. */
+    readonly foreign?: string | undefined
   },
 ): string {
   const { Env, User, WorkingDir, Volumes } = given.config
@@ -33,6 +35,7 @@ export function runKey(
     security,
     given.hostConfig.ExtraHosts ?? [],
     given.mounts,
+    ...(given.foreign === undefined ? [] : [given.foreign]),
   )
 }
 

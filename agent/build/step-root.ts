@@ -3,6 +3,7 @@ import { ConfinedRoot } from '../engine/files/confined-root.ts'
 import type { MappedFolders } from '../engine/files/mapped-folders.ts'
 import type { Layer, LayerStore } from '../engine/image/layer-store.ts'
 import { ShoalError } from '../../src/base/errors.ts'
+import type { SharedFiles } from './shared-files.ts'
 import type { BorrowedSnapshot, Snapshotter } from '../engine/snapshot/snapshotter.ts'
 
 export interface StepRootParts {
@@ -41,10 +42,14 @@ export class StepRoot implements AsyncDisposable {
     return new StepRoot(id, await parts.snapshotter.borrow(id, layers, mapped), parts)
   }
 
-  /** Makes a layer of the changes; undefined when there are none. The root must not be used afterwards. */
-  async keep(): Promise<Layer | undefined> {
+  /**
+   * Makes a layer of the changes; undefined when there are none. The root must not be used afterwards.
+   * @param shared files to put into the layer
+   */
+  async keep(shared?: SharedFiles): Promise<Layer | undefined> {
     const upper = changesOf(this.#parts.snapshotter, this.#id)
     await this.#borrowed[Symbol.asyncDispose]()
+    await shared?.place(upper, this.root)
     if ((await readdir(upper)).length === 0) return undefined
     return takeLayer(upper, this.#parts.layers)
   }

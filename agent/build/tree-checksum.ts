@@ -11,6 +11,7 @@ const SMALL_BYTES = 1 << 18
 const TURN_BYTES = 1 << 21
 const FILE_BYTES = 1 << 14
 const READ_BYTES = 1 << 18
+const TEXT_LENGTH = 1 << 16
 
 /** Mode of a build context's own folder. */
 const FOLDER_MODE = 0o40700
@@ -22,6 +23,10 @@ export interface ChecksumOptions {
   readonly countsOwners?: boolean
   /** Files that are known without reading them. Their owner is root. */
   readonly index?: KnownFiles | undefined
+  /** For large files that are not in the index; contentChecksum() by default. */
+  readonly checksumOf?: ((path: string, sizeBytes: number) => Promise<string>) | undefined
+  /** Nothing is excluded. */
+  readonly isWhole?: boolean
 }
 
 type Choice = ChecksumOptions & { readonly isExcluded: (path: string) => boolean }
@@ -37,11 +42,19 @@ export async function treeChecksum(
   options: ChecksumOptions = {},
 ): Promise<string> {
   const choice = { ...options, isExcluded }
-  const known = options.index?.pathOf(path)
-  if (known !== undefined && options.index !== undefined) {
-    const hash = createHash('sha256')
-    for (const line of knownLinesOf(options.index, known, name, '', choice)) hash.update(line)
-    return hash.digest('hex')
+  const { index, isWhole = false } = options
+  if (index !== undefined) {
+    const key = JSON.stringify([path, name])
+    const kept = isWhole ? index.checksums.get(key) : undefined
+    if (kept !== undefined) return kept
+    const known = index.pathOf(path)
+    if (known !== undefined) {
+      const lines = new KnownLines(index, choice)
+      lines.add(known, name, '')
+      const checksum = lines.digest()
+      if (isWhole) index.checksums.set(key, checksum)
+      return checksum
+    }
   }
   const walk = new ChecksumWalk(choice)
   await walk.add(path, name, '')
@@ -49,19 +62,35 @@ export async function treeChecksum(
 }
 
 /** The lines of ChecksumWalk, from an index. */
-function* knownLinesOf(index: KnownFiles, path: string, name: string, below: string, choice: Choice): Iterable<string> {
-  // The folder itself is not part of its index.
-  const { mode, content } = index.get(path) ?? { mode: FOLDER_MODE, content: '' }
-  if (below === '' || !choice.isExcluded(below)) yield lineOf(name, mode, content)
-  if (content !== '' || (below !== '' && choice.isEntered?.(below) === false)) return
-  for (const entry of index.namesIn(path))
-    yield* knownLinesOf(
-      index,
-      path === '' ? entry : `${path}/${entry}`,
-      `${name}/${entry}`,
-      below === '' ? entry : `${below}/${entry}`,
-      choice,
-    )
+class KnownLines {
+  readonly #hash = createHash('sha256')
+  readonly #index: KnownFiles
+  readonly #choice: Choice
+  /** Collected, since each call of the hash costs more than a line. */
+  #text = ''
+
+  constructor(index: KnownFiles, choice: Choice) {
+    this.#index = index
+    this.#choice = choice
+  }
+
+  digest(): string {
+    return this.#hash.update(this.#text).digest('hex')
+  }
+
+  add(path: string, name: string, below: string): void {
+    const { isExcluded, isEntered } = this.#choice
+    // The folder itself is not part of its index.
+    const { mode, content } = this.#index.get(path) ?? { mode: FOLDER_MODE, content: '' }
+    if (below === '' || !isExcluded(below)) this.#text += lineOf(name, mode, content)
+    if (this.#text.length > TEXT_LENGTH) {
+      this.#hash.update(this.#text)
+      this.#text = ''
+    }
+    if (content !== '' || (below !== '' && isEntered?.(below) === false)) return
+    for (const entry of this.#index.namesIn(path))
+      this.add(path === '' ? entry : `${path}/${entry}`, `${name}/${entry}`, below === '' ? entry : `${below}/${entry}`)
+  }
 }
 
 function lineOf(name: string, mode: number, content: string, owner = ''): string {
@@ -96,7 +125,7 @@ class ChecksumWalk {
           ? createHash('sha256')
               .update(readFileSync(pathOf(path)))
               .digest('hex')
-          : await contentChecksum(path, stat.size)
+          : await (this.#choice.checksumOf ?? contentChecksum)(path, stat.size)
         : stat.isSymbolicLink()
           ? nameOf(readlinkSync(pathOf(path), { encoding: 'buffer' }))
           : stat.isDirectory()

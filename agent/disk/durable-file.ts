@@ -1,7 +1,26 @@
-import { closeSync, fsyncSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { mkdir, open, readdir, readFile, rename, rm } from 'node:fs/promises'
+import {
+  closeSync,
+  fdatasync,
+  fsync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
+import { readdir, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { promisify } from 'node:util'
 import { diskFullMessage, isDiskFull, ShoalError } from '../../src/base/errors.ts'
+
+/**
+ * Only flushes wait for the disk, so only they run on another thread: on a busy machine each change of threads takes
+ * many times as long as a call that changes the page cache.
+ */
+const flushData = promisify(fdatasync)
+const flush = promisify(fsync)
 
 /**
  * Replaces a file atomically: a crash leaves the old contents or the new. With `sync` the new contents also survive a
@@ -18,11 +37,31 @@ export async function writeDurably(
   try {
     await writeFresh(fresh, text, options.sync)
   } catch (cause) {
-    await rm(fresh, { force: true })
+    rmSync(fresh, { force: true })
     throw isDiskFull(cause) ? diskFull(path, cause) : cause
   }
-  await rename(fresh, path)
+  renameSync(fresh, path)
   if (options.sync) await syncDirectory(dirname(path))
+}
+
+/**
+ * Writes the first contents of a file, and flushes it with its folder and those above, which are new as well: all at
+ * once, since the kernel then writes its journal once. A power failure before that may leave an empty file.
+ * @throws ShoalError `disk-full` (resource-exhausted); there is no file then
+ */
+export async function createDurably(path: string, text: string, above: readonly string[]): Promise<void> {
+  const fresh = `${path}.new`
+  const fd = openSync(fresh, 'w', 0o600)
+  try {
+    writeFileSync(fd, text)
+    renameSync(fresh, path)
+    await Promise.all([flush(fd), ...[dirname(path), ...above].map(syncDirectory)])
+  } catch (cause) {
+    for (const file of [fresh, path]) rmSync(file, { force: true })
+    throw isDiskFull(cause) ? diskFull(path, cause) : cause
+  } finally {
+    closeSync(fd)
+  }
 }
 
 /** As writeDurably(), for callers that cannot wait. It blocks the event loop. */
@@ -53,12 +92,12 @@ export async function removeUnfinished(folder: string): Promise<void> {
 }
 
 async function writeFresh(path: string, text: string | Uint8Array, sync: boolean): Promise<void> {
-  const file = await open(path, 'w', 0o600)
+  const fd = openSync(path, 'w', 0o600)
   try {
-    await file.writeFile(text)
-    if (sync) await file.datasync()
+    writeFileSync(fd, text)
+    if (sync) await flushData(fd)
   } finally {
-    await file.close()
+    closeSync(fd)
   }
 }
 
@@ -68,16 +107,16 @@ async function writeFresh(path: string, text: string | Uint8Array, sync: boolean
  * @throws ShoalError `disk-full` (resource-exhausted)
  */
 export async function makeDirectory(path: string, mode = 0o777): Promise<void> {
-  if (await makeOne(path, mode)) return
+  if (makeOne(path, mode)) return
   await makeDirectory(dirname(path), mode)
-  if (!(await makeOne(path, mode)))
+  if (!makeOne(path, mode))
     throw new ShoalError('internal', 'directory-gone', `${dirname(path)} was removed while a folder was made in it`)
 }
 
 /** Creates one folder. Returns false when its parent is missing. */
-async function makeOne(path: string, mode: number): Promise<boolean> {
+function makeOne(path: string, mode: number): boolean {
   try {
-    await mkdir(path, { mode })
+    mkdirSync(path, { mode })
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
     if (code === 'ENOENT') return false
@@ -94,11 +133,11 @@ export function diskFull(path?: string, cause?: unknown): ShoalError {
 
 /** Syncs a folder, so that created, renamed and removed entries survive a power failure. */
 export async function syncDirectory(path: string): Promise<void> {
-  const directory = await open(path, 'r')
+  const fd = openSync(path, 'r')
   try {
-    await directory.sync()
+    await flush(fd)
   } finally {
-    await directory.close()
+    closeSync(fd)
   }
 }
 
@@ -107,11 +146,14 @@ export async function syncDirectory(path: string): Promise<void> {
  * @throws ShoalError `record-damaged` (internal), naming the file, when it is not JSON
  */
 export async function readJson<T>(path: string): Promise<T | undefined> {
-  const text = await readFile(path, 'utf8').catch((error: NodeJS.ErrnoException) => {
-    if (error.code === 'ENOENT') return undefined
+  let text: string
+  try {
+    text = readFileSync(path, 'utf8')
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined
     throw error
-  })
-  return text === undefined ? undefined : parseRecord<T>(path, text)
+  }
+  return parseRecord<T>(path, text)
 }
 
 /** @throws ShoalError `record-damaged` (internal) */

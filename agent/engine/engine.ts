@@ -19,6 +19,7 @@ import type { BuildCacheRecord, BuildMessage, BuildRequest } from '../../src/api
 import type { BuildSteps } from '../../src/api/engine/build-steps.ts'
 import type { ClientFolders } from '../../src/api/engine/client-folders.ts'
 import type { Networks } from '../network/networks.ts'
+import type { PushedIndex } from './registry/push-index.ts'
 import type { Filters } from '../../src/api/engine/filters.ts'
 
 /**
@@ -238,6 +239,8 @@ export interface Images {
       readonly tag?: string
       readonly platform?: string
       readonly registryAuth?: string
+      /** What the tag gets in the registry, instead of the image that has it here. */
+      readonly index?: PushedIndex
     },
     signal?: AbortSignal,
   ): AsyncIterable<Readonly<Record<string, unknown>>>

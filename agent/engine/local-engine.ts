@@ -274,6 +274,7 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
     events,
     clock,
     logger,
+    tasks,
   })
   const publish = (container: Container, action: string, more: Readonly<Record<string, string>> = {}): void =>
     runner.publish(container, action, more)
@@ -448,6 +449,7 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
       volumes.stopWaiting()
       execs.stopWatching()
       await tasks[Symbol.asyncDispose]()
+      await networking.containers.departed?.()
       // The agent has stopped by now, so no new cluster networks appear.
       if (lifecycle.isGoingDown && !table.all().some(({ state }) => isUp(state)))
         await networking.containers

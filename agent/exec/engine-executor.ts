@@ -7,6 +7,7 @@ import { ContainerController } from './container-controller.ts'
 import { containerUsage, type ContainerUsage } from './container-usage.ts'
 import type { Controller } from './controller.ts'
 import type { Dependency, DependencyRef, Executor } from './executor.ts'
+import type { IngressProxy } from './ingress-proxy.ts'
 import { NetworkProgrammer } from './network-programmer.ts'
 import type { PlainAttachments } from './plain-attachments.ts'
 import type { TaskImages } from './pull-image.ts'
@@ -22,6 +23,8 @@ export interface EngineExecutorOptions {
   readonly images?: TaskImages
   /** Absent: plain containers cannot join cluster networks. */
   readonly attachments?: PlainAttachments
+  /** Absent: no HTTP ingress. */
+  readonly proxy?: IngressProxy
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -42,6 +45,8 @@ export class EngineExecutor implements Executor {
       engine: options.engine.networks,
       clock: options.clock,
       logger: options.logger,
+      proxy: options.proxy,
+      secrets: this.#secrets,
     })
   }
 
@@ -74,6 +79,7 @@ export class EngineExecutor implements Executor {
     switch (dependency.kind) {
       case 'secret':
         this.#secrets.set(dependency.value.id, dependency.value)
+        this.#networks.secretsChanged()
         return
       case 'config':
         this.#configs.set(dependency.value.id, dependency.value)
@@ -88,6 +94,7 @@ export class EngineExecutor implements Executor {
     switch (kind) {
       case 'secret':
         this.#secrets.delete(id)
+        this.#networks.secretsChanged()
         return
       case 'config':
         this.#configs.delete(id)

@@ -5,7 +5,9 @@ import { ShoalError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import { TaskGroup } from '../../src/base/task-group.ts'
 import { WorkQueue } from '../../src/base/work-queue.ts'
+import type { Secret } from '../../src/api/swarm/objects.ts'
 import type { Networks } from '../network/networks.ts'
+import type { IngressProxy } from './ingress-proxy.ts'
 
 /** The part of the engine that programs overlay networks. */
 export type OverlayNetworks = Pick<Networks, 'applyOverlay' | 'removeOverlay' | 'overlayRevisions'>
@@ -25,13 +27,30 @@ export class NetworkProgrammer implements AsyncDisposable {
   /** Networks to remove that the kernel may still have. */
   readonly #removed = new Set<string>()
   readonly #watchers = new Set<() => void>()
+  readonly #proxy: IngressProxy | undefined
+  readonly #secrets: ReadonlyMap<string, Secret>
+  /** Networks whose newest table the proxy has yet to serve. */
+  readonly #unserved = new WorkQueue<string>()
+  /** The ingress network, and the revision that the proxy serves. */
+  #served: { readonly networkId: string; readonly revision: number } | undefined
 
-  constructor(options: { readonly engine: OverlayNetworks; readonly clock: Clock; readonly logger: Logger }) {
+  constructor(options: {
+    readonly engine: OverlayNetworks
+    readonly clock: Clock
+    readonly logger: Logger
+    /** Absent: this host has no HTTP ingress. */
+    readonly proxy?: IngressProxy | undefined
+    /** Certificates and users for the proxy. */
+    readonly secrets?: ReadonlyMap<string, Secret>
+  }) {
     this.#engine = options.engine
+    this.#proxy = options.proxy
+    this.#secrets = options.secrets ?? new Map()
     this.#clock = options.clock
     this.#logger = options.logger
     this.#group = new TaskGroup(options.logger)
     this.#group.run('network tables', signal => this.#run(signal))
+    this.#group.run('HTTP ingress', signal => this.#runProxy(signal))
   }
 
   /**
@@ -54,9 +73,22 @@ export class NetworkProgrammer implements AsyncDisposable {
   ids(): readonly string[] {
     return [...new Set([...this.#wanted.keys(), ...this.#engine.overlayRevisions().keys()])]
   }
-  /** Revision that the kernel has, by network; without those that are being removed. */
+  /** Secrets have changed, which certificates of the HTTP ingress may be. */
+  secretsChanged(): void {
+    for (const { networkId, httpIngress } of this.#wanted.values())
+      if (httpIngress !== undefined) this.#dirty.add(networkId)
+  }
+  /**
+   * Revision that this host has applied, by network; without those that are being removed. Managers stop a task once
+   * all hosts have the table without it, so the HTTP ingress must have it, too.
+   */
   revisions(): ReadonlyMap<string, number> {
-    return new Map([...this.#engine.overlayRevisions()].filter(([networkId]) => !this.#removed.has(networkId)))
+    const served = this.#served
+    return new Map(
+      [...this.#engine.overlayRevisions()]
+        .filter(([networkId]) => !this.#removed.has(networkId))
+        .map(([id, revision]) => [id, id === served?.networkId ? Math.min(revision, served.revision) : revision]),
+    )
   }
   /** Calls back after each change of the kernel. Returns the function that unsubscribes. */
   watch(callback: () => void): () => void {
@@ -98,21 +130,52 @@ export class NetworkProgrammer implements AsyncDisposable {
   async #program(networkId: string): Promise<void> {
     const table = this.#wanted.get(networkId)
     try {
+      if (table?.ingress === true && this.#served?.networkId !== networkId) this.#served = { networkId, revision: 0 }
       if (table !== undefined) await this.#engine.applyOverlay(table)
-      else if (this.#engine.overlayRevisions().has(networkId)) await this.#engine.removeOverlay(networkId)
+      else {
+        if ((this.#served?.networkId ?? networkId) === networkId) await this.#proxy?.stop(networkId)
+        if (this.#engine.overlayRevisions().has(networkId)) await this.#engine.removeOverlay(networkId)
+      }
       this.#failures.delete(networkId)
       if (table === undefined || this.#wanted.has(networkId)) this.#removed.delete(networkId)
+      if (table?.ingress === true) this.#unserved.add(networkId)
       for (const watcher of this.#watchers) watcher()
     } catch (err) {
       if (table !== undefined) {
         this.#failures.set(networkId, err)
         this.#logger.warn('cannot program network, will try again', { networkId, err })
       }
-      this.#group.run('network retry', async signal => {
-        await this.#clock.sleep(RETRY_MS, signal)
-        this.#dirty.add(networkId)
-      })
+      this.#retry(networkId)
     }
+  }
+
+  /** Beside the networks, which must not wait for a proxy that reloads or fails. */
+  async #runProxy(signal: AbortSignal): Promise<void> {
+    for (;;) {
+      await this.#unserved.ready(signal)
+      const table = this.#wanted.get(this.#unserved.take() ?? '')
+      if (table !== undefined) await this.#serveHttp(table)
+    }
+  }
+
+  /** A failure of the proxy alone leaves the network in use. */
+  async #serveHttp(table: NetworkTable): Promise<void> {
+    try {
+      if (table.httpIngress === undefined) await this.#proxy?.stop()
+      else await this.#proxy?.apply(table, this.#secrets)
+    } catch (err) {
+      this.#logger.warn('the HTTP ingress does not serve its newest routes, will try again', { err })
+      this.#retry(table.networkId)
+    }
+    this.#served = { networkId: table.networkId, revision: table.revision }
+    for (const watcher of this.#watchers) watcher()
+  }
+
+  #retry(networkId: string): void {
+    this.#group.run('network retry', async signal => {
+      await this.#clock.sleep(RETRY_MS, signal)
+      this.#dirty.add(networkId)
+    })
   }
 }
 

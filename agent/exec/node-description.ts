@@ -3,6 +3,10 @@ import type { NodeDescription, NodeEncryption, TlsInfo } from '../../src/api/swa
 import type { GenericResource } from '../../src/api/swarm/specs.ts'
 import type { Drivers } from '../engine/drivers.ts'
 
+/** Managers keep the description of each node in the store. */
+const FAULTS_MAX = 20
+const FAULT_LENGTH_MAX = 300
+
 /** Properties of the host, determined by the daemon. */
 export interface HostFacts {
   readonly hostname: string
@@ -18,6 +22,10 @@ export interface HostFacts {
   readonly dataAddress: string
   readonly tlsInfo?: TlsInfo | undefined
   readonly encryption?: NodeEncryption | undefined
+  /** Why the HTTP ingress does not serve its newest routes. */
+  readonly httpProblem?: string | undefined
+  /** Single routes that it does not serve. */
+  readonly httpFaults?: readonly string[]
 }
 
 export function nodeDescription(facts: HostFacts): NodeDescription {
@@ -37,6 +45,8 @@ export function nodeDescription(facts: HostFacts): NodeDescription {
     keepsStacks: true,
     ...(facts.tlsInfo === undefined ? {} : { tlsInfo: facts.tlsInfo }),
     ...(facts.encryption === undefined ? {} : { encryption: facts.encryption }),
+    httpFaults: (facts.httpFaults ?? []).slice(0, FAULTS_MAX).map(fault => fault.slice(0, FAULT_LENGTH_MAX)),
+    ...(facts.httpProblem === undefined ? {} : { httpProblem: facts.httpProblem }),
   })
 }
 

@@ -133,6 +133,7 @@ export class FakeCgroups implements KernelCgroups {
     return []
   }
 
+  async prepareMove(): Promise<void> {}
   async remove(cgroup: string): Promise<boolean> {
     for (const path of this.files.keys()) if (path.startsWith(`${CGROUP_ROOT}${cgroup}/`)) this.files.delete(path)
     return true
@@ -164,6 +165,8 @@ export class FakeProcesses implements KernelProcesses {
     return { pid: pid + 1_000_000, control, ...(options.withClient === true ? { client: monitor.connect() } : {}) }
   }
 
+  preferShortTurns(): void {}
+
   sealProgram(name: string): string {
     return name
   }
@@ -194,6 +197,9 @@ export class FakeProcesses implements KernelProcesses {
   }
   connectDatagram(): undefined {
     return undefined
+  }
+  sendDescriptor(): boolean {
+    return false
   }
 
   kill(pid: number, signal: number): boolean {

@@ -101,6 +101,8 @@ export interface RunOptions {
   readonly input?: AsyncIterable<Uint8Array>
   readonly signal?: AbortSignal
   readonly cwd?: string
+  /** A descriptor of this process that the tool gets as its number 3. */
+  readonly fd?: number
   /** Receives the tool's output as it is printed; `stdout` of the result is then empty. */
   readonly onStdout?: (chunk: Uint8Array) => void
 }
@@ -130,12 +132,22 @@ export interface KernelProcesses {
       readonly keeps?: readonly number[] | undefined
     },
   ): SpawnedMonitor
+  /**
+   * Lets a process run soon after it is woken, in short turns, with the same share of the processor: Linux 6.12 and
+   * later; earlier ones ignore it. Not for threads and children that it starts later.
+   */
+  preferShortTurns(pid: number): void
   /** Runs a tool and waits for its exit. For rare use only: forking a large process is slow. */
   run(argv: readonly string[], options?: RunOptions): Promise<RunResult>
   /** Pipes `input` through a tool and yields its standard output. Fails with `tool-failed` if the tool does. */
   filter(argv: readonly string[], input?: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array>
   /** Connects to a Unix stream socket. @throws `connect-failed` */
   connect(path: string): Promise<Duplex>
+  /**
+   * Sends bytes with a copy of a descriptor of this process on a Unix stream socket. Returns false if earlier bytes are
+   * still on their way, or the peer takes none now.
+   */
+  sendDescriptor(connection: Duplex, bytes: Uint8Array, fd: number): boolean
   /** Connects to a Unix datagram socket, which Node does not support; undefined if there is no listener. */
   connectDatagram(path: string): DatagramSender | undefined
   /**
@@ -167,6 +179,11 @@ export interface KernelCgroups {
   write(cgroup: string, controller: CgroupController, file: string, text: string): void
   /** Processes in the cgroup and its descendants, which a container may create. */
   pids(cgroup: string): readonly number[]
+  /**
+   * Lets the next process enter a cgroup without a wait: the first of several moves waits for an RCU grace period, some
+   * ten milliseconds. Runs on another thread.
+   */
+  prepareMove(): Promise<void>
   /**
    * Removes the cgroup from all hierarchies. Returns false if it still has processes. Runs on another thread, because
    * the kernel takes milliseconds for each.

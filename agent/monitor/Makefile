@@ -1,8 +1,8 @@
 # The container monitor. Static, so that it can also be a container's init and shares nothing that an upgrade replaces.
 CC ?= cc
 CFLAGS = -O2 -Wall -Wextra -Wconversion -Wshadow -std=gnu11
-SOURCES = main.c clients.c log.c loop.c init.c json.c namespaces.c join.c compress.c \
-	pack.c tree.c unpack.c place.c read-tar.c parts.c output.c refuse.c sha256.c
+SOURCES = main.c clients.c lend.c log.c loop.c init.c json.c namespaces.c join.c compress.c \
+	body.c pack.c tree.c unpack.c place.c read-tar.c parts.c output.c refuse.c sha256.c listen.c
 
 shoal-monitor: $(SOURCES) monitor.h trees.h place.h Makefile
 	$(CC) $(CFLAGS) -static -s -o $@ $(SOURCES) || $(CC) $(CFLAGS) -s -o $@ $(SOURCES)

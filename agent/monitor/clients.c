@@ -63,8 +63,13 @@ void clients_accept(void) {
 }
 
 static void client_remove(struct client *c) {
+    if (c->output != NULL) client_remove(c->output);
+    if (c->owner != NULL) c->owner->output = NULL;
+    if (c->output_fd > 0) close(c->output_fd);
     bool had_stdin = c->attached && (c->wants & W_STDIN);
     bool was_control = c->fd == CONTROL_FD, was_first = c->fd == CLIENT_FD;
+    lent_end(c);
+    if (c->received > 0) close(c->received);
     unwatch(c->fd);
     close(c->fd);
     free(c->out.data);
@@ -113,7 +118,7 @@ void client_send(struct client *c, int type, const void *data, size_t n) {
     if (!c->closing && sent < sizeof head) buffer_append(&c->out, head + sent, sizeof head - sent);
     if (!c->closing && body_sent < n) buffer_append(&c->out, (const char *)data + body_sent, n - body_sent);
     /* A client that is gone is removed by its own hang-up event, never here: a caller may be walking the table. */
-    if (c->closing) { c->input_off = false; watch_client(c, EPOLLIN); }
+    if (c->closing) { c->input_off = false; watch_client(c, c->owner != NULL ? EPOLLOUT : EPOLLIN); }
     else rewatch(c);
 }
 
@@ -121,7 +126,9 @@ void clients_output(int stream, const char *data, size_t n) {
     unsigned want = stream == F_STDOUT ? W_STDOUT : W_STDERR;
     for (int i = 0; i < CLIENTS_MAX; i++) {
         struct client *c = clients[i];
-        if (c != NULL && c->attached && !c->is_cut && (c->wants & want)) client_send(c, stream, data, n);
+        if (c == NULL || !c->attached || c->is_cut || !(c->wants & want)) continue;
+        c->is_overtaken = c->output_fd > 0;
+        client_send(c, stream, data, n);
     }
 }
 
@@ -135,12 +142,14 @@ void clients_logged(void) {
 }
 
 void clients_broadcast(int type, const char *text) {
-    for (int i = 0; i < CLIENTS_MAX; i++) if (clients[i] != NULL) client_send(clients[i], type, text, strlen(text));
+    for (int i = 0; i < CLIENTS_MAX; i++)
+        if (clients[i] != NULL && clients[i]->owner == NULL) client_send(clients[i], type, text, strlen(text));
 }
 
 bool clients_stall(void) {
     for (int i = 0; i < CLIENTS_MAX; i++)
-        if (clients[i] != NULL && !clients[i]->is_cut && buffer_length(&clients[i]->out) > QUEUE_MAX) return true;
+        if (clients[i] != NULL && !clients[i]->is_cut &&
+            (buffer_length(&clients[i]->out) > QUEUE_MAX || clients[i]->output_fd > 0)) return true;
     return false;
 }
 
@@ -154,8 +163,13 @@ bool clients_end(bool has_output) {
     bool any = false;
     for (int i = 0; i < CLIENTS_MAX; i++) {
         struct client *c = clients[i];
+        if (c != NULL && c->owner != NULL && !has_output && buffer_length(&c->out) == 0) client_remove(c);
+    }
+    for (int i = 0; i < CLIENTS_MAX; i++) {
+        struct client *c = clients[i];
         if (c == NULL) continue;
         any = true;
+        if (c->owner != NULL || c->output != NULL) continue;
         if (c->ended || c->closing || buffer_length(&c->out) > 0 || (has_output && takes_output(c))) continue;
         shutdown(c->fd, SHUT_WR);
         c->ended = true;
@@ -176,6 +190,7 @@ void clients_cut_stuck(void) {
 }
 
 void clients_input(bool on) {
+    lent_input(on);
     for (int i = 0; i < CLIENTS_MAX; i++) {
         struct client *c = clients[i];
         if (c == NULL || c->closing || !(c->wants & W_STDIN) || c->input_off == !on) continue;
@@ -193,6 +208,28 @@ static void attach(struct client *c, unsigned wants) {
     if (c->fd == CLIENT_FD) on_first_client();
 }
 
+/* The first frame brings the client's own connection. It is answered behind the output so far, and output waits until
+ * the daemon has passed that on and says so by the second: then frames of output go there without the daemon. */
+static void lend_output(struct client *c) {
+    if (c->output_fd == 0 && c->received > 0) {
+        c->output_fd = c->received;
+        c->received = 0;
+        client_send(c, F_OUTPUT, NULL, 0);
+        return;
+    }
+    int fd = c->output_fd;
+    c->output_fd = 0;
+    if (fd > 0 && (c->is_overtaken || c->output != NULL)) close(fd);
+    else if (fd > 0 && (c->output = client_add(fd)) != NULL) {
+        struct client *to = c->output;
+        to->owner = c;
+        to->attached = to->input_off = true;
+        to->wants = c->wants & (W_STDOUT | W_STDERR);
+        c->wants &= ~(unsigned)(W_STDOUT | W_STDERR);
+        rewatch(to);
+    }
+}
+
 static void take_frame(struct client *c, const unsigned char *body, uint32_t n) {
     switch ((unsigned char)c->head[0]) {
     case F_ATTACH: attach(c, n > 0 ? body[0] : 0); break;
@@ -200,6 +237,11 @@ static void take_frame(struct client *c, const unsigned char *body, uint32_t n) 
     case F_RESIZE: if (n >= 4) on_resize((unsigned)(body[0] << 8 | body[1]), (unsigned)(body[2] << 8 | body[3])); break;
     case F_SIGNAL: if (n >= 1) on_signal(body[0]); break;
     case F_START: on_go(); break;
+    case F_OUTPUT: lend_output(c); break;
+    case F_LEND:
+        lent_begin(c, c->received > 0 ? c->received : -1);
+        c->received = 0;
+        break;
     default: break;
     }
 }
@@ -230,11 +272,31 @@ static bool take_bytes(struct client *c, const char *data, size_t n) {
     return true;
 }
 
+/* The kernel ends a read at a descriptor, so one read has at most one. */
+static ssize_t receive(struct client *c, char *bytes, size_t size) {
+    union { char room[CMSG_SPACE(sizeof(int))]; struct cmsghdr aligned; } control;
+    struct iovec part = { bytes, size };
+    struct msghdr message = {
+        .msg_iov = &part, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = sizeof control,
+    };
+    ssize_t n = recvmsg(c->fd, &message, MSG_CMSG_CLOEXEC);
+    struct cmsghdr *head = n >= 0 ? CMSG_FIRSTHDR(&message) : NULL;
+    if (head == NULL || head->cmsg_level != SOL_SOCKET || head->cmsg_type != SCM_RIGHTS) return n;
+    if (c->received > 0) close(c->received);
+    memcpy(&c->received, CMSG_DATA(head), sizeof(int));
+    return n;
+}
+
 void client_event(struct client *c, uint32_t events) {
     static char bytes[STDIN_READ_SIZE];
+    if (c->owner != NULL) {
+        if (c->closing || !flush(c)) client_remove(c->owner);
+        else rewatch(c);
+        return;
+    }
     if (events & EPOLLOUT && !flush(c)) { client_remove(c); return; }
     if (events & (EPOLLIN | EPOLLHUP | EPOLLERR)) {
-        ssize_t n = read(c->fd, bytes, sizeof bytes);
+        ssize_t n = receive(c, bytes, sizeof bytes);
         bool has_failed = n < 0 && (c->closing || (errno != EAGAIN && errno != EINTR));
         if (n == 0 || has_failed || (n > 0 && !take_bytes(c, bytes, (size_t)n))) { client_remove(c); return; }
     }

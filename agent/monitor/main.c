@@ -22,7 +22,7 @@
 #include <termios.h>
 #include <unistd.h>
 
-extern int epoll_fd, listen_tag;
+extern int epoll_fd, listen_tag, lent_tag;
 
 static struct options options = { .log_files_max = 1 };
 static int exit_fd = -1, signal_fd = -1, console_listen = -1, console_fd = -1;
@@ -46,15 +46,18 @@ bool stdin_closes_with_client(void) { return options.stdin_once && !options.tty;
 
 /* ---- standard input ---- */
 
+int stdin_pipe(void) { return options.tty || stdin_ending || exited ? -1 : in_fd; }
+
+void on_stdin_full(void) {
+    watch(in_fd, EPOLLOUT, &in_tag);
+    clients_input(false);
+}
+
 static void flush_input(void) {
     while (in_fd >= 0 && buffer_length(&input) > 0) {
         ssize_t n = write(in_fd, input.data + input.start, buffer_length(&input));
         if (n < 0 && errno == EINTR) continue;
-        if (n < 0 && errno == EAGAIN) {
-            watch(in_fd, EPOLLOUT, &in_tag);
-            clients_input(false);
-            return;
-        }
+        if (n < 0 && errno == EAGAIN) { on_stdin_full(); return; }
         buffer_drop(&input, n < 0 ? buffer_length(&input) : (size_t)n);
     }
     if (in_fd >= 0) unwatch(in_fd);
@@ -480,6 +483,7 @@ static void dispatch(void *tag, uint32_t events) {
     else if (tag == &out_tag) pump(options.tty ? &console_fd : &out_fd, F_STDOUT);
     else if (tag == &err_tag) pump(&err_fd, F_STDERR);
     else if (tag == &in_tag) flush_input();
+    else if (tag == &lent_tag) lent_event();
     else client_event(tag, events);
 }
 
@@ -514,8 +518,10 @@ int main(int argc, char **argv) {
     if (strcmp(name != NULL ? name + 1 : argv[0], "docker-init") == 0) return init_main(argc, argv);
     if (argc == 2 && strcmp(argv[1], "--version") == 0) return printf("shoal-monitor %d\n", PROTOCOL) < 0;
     if (argc >= 2 && strcmp(argv[1], "--namespaces") == 0) return namespaces_main(argc, argv);
+    if (argc >= 2 && strcmp(argv[1], "--listen") == 0) return listen_main(argc, argv);
     if (argc >= 2 && strcmp(argv[1], "--pack") == 0) return pack_main(argc, argv);
     if (argc >= 2 && strcmp(argv[1], "--unpack") == 0) return unpack_main(argc, argv);
+    if (argc >= 2 && strcmp(argv[1], "--unpack-body") == 0) return unpack_body_main(argc, argv);
     if (argc >= 2 && strcmp(argv[1], "--pipe") == 0) return pipe_main(argc, argv);
     if (argc >= 2 && strcmp(argv[1], "--join") == 0) return join_main(argc, argv);
     if (argc >= 2 && strcmp(argv[1], "--usage") == 0) return usage_main(argc, argv);

@@ -20,12 +20,14 @@ enum frame {
     F_SIGNAL = 10,
     F_LOGGED = 11,
     F_CUT = 12,
+    F_LEND = 13,
+    F_OUTPUT = 14,
 };
 /* Streams that a client requests in its attach frame. */
 enum want { W_STDOUT = 1, W_STDERR = 2, W_STDIN = 4, W_FOLLOW = 8 };
 
 /* Protocol version: increase it with every new option or frame, together with agent/kernel/monitor-protocol.ts. */
-#define PROTOCOL 9
+#define PROTOCOL 11
 
 #define HEADER_SIZE 8
 #define READ_SIZE 32768             /* one read of container output, so also the longest log record and output frame */
@@ -86,6 +88,11 @@ struct client {
     char head[HEADER_SIZE + 8];
     size_t head_length;
     uint32_t stdin_left;            /* payload bytes of a stdin frame still to come */
+    struct client *output;          /* its own connection, which gets its output */
+    struct client *owner;           /* of this connection: nothing is read here */
+    int output_fd;                  /* that connection, while output waits for what was sent before; 0: none */
+    bool is_overtaken;              /* output was sent all the same */
+    int received;                   /* a descriptor that came with its frames; 0: none */
 };
 void clients_listen(const char *path);
 struct client *client_add(int fd);
@@ -100,6 +107,12 @@ bool clients_end(bool has_output);  /* closes finished connections; false if non
 void clients_cut_stuck(void);
 void clients_input(bool on);        /* pause or resume standard input from clients */
 
+/* lend.c: standard input from a client's own connection */
+void lent_begin(struct client *c, int fd);
+void lent_end(const struct client *c);
+void lent_input(bool on);
+void lent_event(void);
+
 /* main.c: requests of clients */
 void on_stdin(const char *data, size_t n);
 void on_stdin_close(void);
@@ -109,6 +122,8 @@ void on_go(void);
 void on_control_gone(void);
 void on_first_client(void);
 bool stdin_is_full(void);
+void on_stdin_full(void);
+int stdin_pipe(void);               /* -1: none that takes more */
 bool is_launched(void);
 const char *state_json(void);
 bool stdin_closes_with_client(void);
@@ -129,6 +144,9 @@ int init_main(int argc, char **argv);
 /* namespaces.c: the same binary as a holder of namespaces */
 int namespaces_main(int argc, char **argv);
 
+/* listen.c: the same binary as a keeper of a proxy and its listening sockets */
+int listen_main(int argc, char **argv);
+
 /* sha256.c */
 struct sha256 {
     uint32_t state[8];
@@ -140,12 +158,13 @@ void sha256_start(struct sha256 *h);
 void sha256_add(struct sha256 *h, const void *data, size_t n);
 void sha256_text(struct sha256 *h, char text[65]); /* ends it */
 
-/* pack.c, parts.c, tree.c and unpack.c: the same binary as programs for trees of files (trees.h) */
+/* body.c, pack.c, parts.c, tree.c and unpack.c: the same binary as programs for trees of files (trees.h) */
 int pack_main(int argc, char **argv);
 int usage_main(int argc, char **argv);
 int changes_main(int argc, char **argv);
 int remove_main(int argc, char **argv);
 int unpack_main(int argc, char **argv);
+int unpack_body_main(int argc, char **argv);
 int pipe_main(int argc, char **argv);
 int join_main(int argc, char **argv);
 #endif

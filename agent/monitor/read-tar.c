@@ -32,7 +32,7 @@ static size_t look(size_t n) {
     end -= at;
     at = 0;
     while (end < n && !has_ended) {
-        ssize_t got = read(0, in + end, sizeof in - end);
+        ssize_t got = read_input(in + end, sizeof in - end);
         if (got < 0 && errno == EINTR) continue;
         if (got < 0) refuse_call("input");
         has_ended = got == 0;

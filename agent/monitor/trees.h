@@ -30,7 +30,10 @@ void remove_tree(int parent, const char *name);
 __attribute__((noreturn, format(printf, 2, 3))) void refuse(const char *kind, const char *text, ...);
 __attribute__((noreturn)) void refuse_call(const char *path);
 
-/* read-tar.c: the archive on standard input */
+/* body.c: standard input, or the body of a request */
+ssize_t read_input(char *to, size_t n);
+
+/* read-tar.c: the archive in the input */
 struct segment { long long offset, length; };
 struct attribute { const char *name, *value; size_t length; };
 struct entry {

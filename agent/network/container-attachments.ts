@@ -75,6 +75,10 @@ export class ContainerAttachments implements AsyncDisposable {
   has(containerId: string): boolean {
     return this.#parts.sandboxes.get(containerId) !== undefined
   }
+  /** Resolves when the interfaces of detached containers are gone: all, or those of one network or container. */
+  async departed(id?: string): Promise<void> {
+    await this.#parts.sandboxes.departed(id)
+  }
   endpoints(containerId: string): readonly EndpointRecord[] {
     return (this.#parts.sandboxes.get(containerId)?.endpoints ?? []).filter(endpoint => !endpoint.isHidden)
   }
@@ -125,6 +129,7 @@ export class ContainerAttachments implements AsyncDisposable {
     }
   }
 
+  /** Resolves when the container's ports and names are free; departed() waits for its interfaces. */
   async detach(containerId: string): Promise<void> {
     const record = this.#parts.sandboxes.get(containerId)
     if (record === undefined) return
@@ -224,6 +229,7 @@ export class ContainerAttachments implements AsyncDisposable {
         await this.detach(record.container.id)
       }
     }
+    await this.departed()
     await removeLeftovers(this.#parts)
     return gone
   }

@@ -66,8 +66,10 @@ export interface ContainerNetworks {
    * Reverts everything on failure.
    */
   attach(container: NetworkedContainer, userns?: UserNamespace): Promise<ContainerSandbox>
-  /** Reverts attach(); idempotent. */
+  /** Reverts attach(); idempotent. Resolves when ports and names are free; the interfaces go in the background. */
   detach(containerId: string): Promise<void>
+  /** Resolves when the interfaces of detached containers are gone. */
+  departed?(): Promise<void>
   /**
    * Takes over the sandboxes of running containers after a daemon restart. Removes all others, except those of
    * containers in `leftAlone`.

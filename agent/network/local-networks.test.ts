@@ -401,6 +401,29 @@ test('host and none modes need no interface', async () => {
   assert.equal(shared.netnsPath, none.netnsPath)
 })
 
+test('a container that left gives up its port at once, and its address when its link is gone', async () => {
+  const networks = await start({ defaultBridge: { bip: '10.77.0.1/30' } })
+  const web = (name: string): NetworkedContainer =>
+    container(name, { portBindings: { '80/tcp': [{ HostPort: '80' }] } })
+  await networks.attach(web('old'))
+  let open = (): void => undefined
+  const gate = new Promise<void>(resolve => (open = resolve))
+  const remove = kernel.links.remove.bind(kernel.links)
+  kernel.links.remove = async (netns, name) => {
+    await gate
+    await remove(netns, name)
+  }
+  await networks.detach(web('old').id)
+  assert.deepEqual([ourLinks().length, kernel.openSockets.size], [1, 0])
+  assert.deepEqual((await networks.inspect('bridge')).Containers, {})
+  const attached = networks.attach(web('new'))
+  await new Promise(setImmediate)
+  assert.equal(kernel.openSockets.size, 0)
+  open()
+  assert.equal((await attached).endpoints['bridge']?.IPAddress, '10.77.0.2', 'the only one')
+  assert.equal(ourLinks().length, 1)
+})
+
 test('concurrent changes of networks run one after the other', async () => {
   const networks = await start()
   const names = Array.from({ length: 10 }, (_, at) => `c${at}`)

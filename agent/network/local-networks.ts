@@ -114,6 +114,7 @@ export class LocalNetworks implements Networks, ContainerNetworks, AsyncDisposab
         `network ${found.name} belongs to the cluster; remove it on a manager`,
       )
     const { record } = found
+    await this.#parts.attachments.departed(record.id)
     const [member] = this.#parts.attachments.members(record.id)
     if (member !== undefined && !isPredefined(record.name))
       throw inUse(record.name, member.container.name, member.endpoint.id)
@@ -175,6 +176,7 @@ export class LocalNetworks implements Networks, ContainerNetworks, AsyncDisposab
   async removeOverlay(networkId: string): Promise<void> {
     await this.#changes.run(async () => {
       this.#parts.overlays.leave(networkId)
+      await this.#parts.attachments.departed(networkId)
       const [member] = this.#parts.attachments.members(networkId)
       if (member !== undefined) {
         const { code, message } = inUse(member.endpoint.networkName, member.container.name, member.endpoint.id)
@@ -234,9 +236,15 @@ export class LocalNetworks implements Networks, ContainerNetworks, AsyncDisposab
     if (left.length > 0) await this.#changes.run(() => this.#updateTasks('end', left))
     // Outside the mutex, so that many containers detach in parallel (D-380).
     await this.#parts.attachments.detach(containerId)
+    // Managers give the addresses of overlays to other hosts as soon as they are released.
+    if (endpoints.some(({ driver }) => driver === 'overlay')) await this.#parts.attachments.departed(containerId)
     if (endpoints.length > 0) await this.#endpoints.release(containerId)
     for (const { networkId, networkName, driver } of endpoints)
       this.#parts.emit('disconnect', { id: networkId, name: networkName, type: driver, container: containerId })
+  }
+
+  async departed(): Promise<void> {
+    await this.#parts.attachments.departed()
   }
 
   async #endStoppedTasks(): Promise<void> {
@@ -301,7 +309,8 @@ export class LocalNetworks implements Networks, ContainerNetworks, AsyncDisposab
 
   async takeDown(): Promise<void> {
     await this.#changes.run(async () => {
-      const { overlays, registry } = this.#parts
+      const { attachments, overlays, registry } = this.#parts
+      await attachments.departed()
       for (const { id } of overlays.all()) await overlays.remove(id)
       await registry.takeDown()
     })

@@ -21,6 +21,15 @@ export interface Joining {
   readonly isHidden: boolean
 }
 
+/** A removal in progress. */
+interface Departure {
+  readonly record: SandboxRecord
+  /** Resolves when the published ports are free. */
+  readonly ports: Promise<void>
+  /** Resolves when the interfaces are gone. Never rejects. */
+  readonly links: Promise<void>
+}
+
 type NetworkLookup = (networkId: string) => AttachableNetwork | undefined
 
 /**
@@ -42,7 +51,7 @@ export class Sandboxes {
   readonly #folder: string
   readonly #fixedAddresses: () => ReadonlySet<string>
   readonly #records: Map<string, SandboxRecord>
-  readonly #leaving = new Map<string, Promise<void>>()
+  readonly #departures = new Map<string, Departure>()
 
   constructor(options: {
     readonly kernel: NetworkKernel
@@ -64,11 +73,12 @@ export class Sandboxes {
     this.#records = options.files.load()
   }
 
+  /** Undefined for a container that leaves. */
   get(containerId: string): SandboxRecord | undefined {
-    return this.#records.get(containerId)
+    return this.#departures.has(containerId) ? undefined : this.#records.get(containerId)
   }
   all(): readonly SandboxRecord[] {
-    return [...this.#records.values()]
+    return [...this.#records.values()].filter(record => !this.#departures.has(record.container.id))
   }
   /** Containers on a network. */
   members(networkId: string): readonly { readonly container: NetworkedContainer; readonly endpoint: EndpointRecord }[] {
@@ -77,19 +87,29 @@ export class Sandboxes {
     )
   }
 
+  /** Resolves when the interfaces of removed containers are gone: all, or those of one network or container. */
+  async departed(id?: string): Promise<void> {
+    const awaited = [...this.#departures.values()].filter(
+      ({ record }) =>
+        id === undefined || record.container.id === id || record.endpoints.some(endpoint => endpoint.networkId === id),
+    )
+    await Promise.all(awaited.map(({ links }) => links))
+  }
+
   /** Creates a container's namespace and connects it to the networks. Reverts everything on failure. */
   async create(
     container: NetworkedContainer,
     joinings: readonly Joining[],
     userns?: UserNamespace,
   ): Promise<SandboxRecord> {
+    await this.departed(container.id)
     const netnsPath = join(this.#folder, container.id)
     let record: SandboxRecord = { container, netnsPath, endpoints: [], ports: [] }
     const undo: (() => void | Promise<void>)[] = [() => this.#kernel.netns.remove(netnsPath)]
     try {
       this.#kernel.netns.remove(netnsPath)
       for (const joining of joinings) {
-        const endpoint = this.#newEndpoint(joining, record.endpoints)
+        const endpoint = await this.#freeEndpoint(joining, record.endpoints)
         undo.push(() => joining.network.addresses.release(endpoint))
         record = { ...record, endpoints: [...record.endpoints, endpoint] }
       }
@@ -130,7 +150,7 @@ export class Sandboxes {
   /** Connects the container to one more network. */
   async join(record: SandboxRecord, joining: Joining, networks: readonly AttachableNetwork[]): Promise<SandboxRecord> {
     this.#checkStays(record)
-    const endpoint = this.#newEndpoint(joining, record.endpoints)
+    const endpoint = await this.#freeEndpoint(joining, record.endpoints)
     const joined = { ...record, endpoints: [...record.endpoints, endpoint] }
     try {
       this.#save(joined)
@@ -185,31 +205,29 @@ export class Sandboxes {
   }
 
   /**
-   * Removes a container's namespace. Other changes may run at the same time. The addresses are released only after the
-   * links are gone.
+   * Removes a container's namespace. Other changes may run at the same time. Resolves when the published ports are
+   * free; the interfaces go in the background, and their addresses are released after that (D-380).
    */
   async remove(containerId: string, networkOf: NetworkLookup): Promise<void> {
-    const record = this.#records.get(containerId)
-    if (record === undefined || this.#leaving.has(containerId)) return await this.#leaving.get(containerId)
-    const removed = this.#removeNow(record, networkOf)
-    this.#leaving.set(containerId, removed)
-    try {
-      await removed
-    } finally {
-      this.#leaving.delete(containerId)
-    }
+    const record = this.get(containerId)
+    if (record === undefined) return await this.#departures.get(containerId)?.ports
+    const ports = this.#publisher.unpublish(record.ports)
+    const links = this.#removeLinks(record, ports, networkOf)
+      .catch((err: unknown) => {
+        this.#logger.error('the network of a container was not removed', { container: containerId, err })
+      })
+      .finally(() => this.#departures.delete(containerId))
+    this.#departures.set(containerId, { record, ports, links })
+    await ports
   }
 
-  async #removeNow(record: SandboxRecord, networkOf: NetworkLookup): Promise<void> {
+  async #removeLinks(record: SandboxRecord, ports: Promise<void>, networkOf: NetworkLookup): Promise<void> {
     // A removed network took its interfaces with it.
     const plugged = record.endpoints.flatMap(endpoint => {
       const network = networkOf(endpoint.networkId)
       return network === undefined ? [] : [{ network, endpoint }]
     })
-    await Promise.all([
-      this.#publisher.unpublish(record.ports),
-      ...plugged.map(({ network, endpoint }) => network.unplug(record.netnsPath, endpoint)),
-    ])
+    await Promise.all([ports, ...plugged.map(({ network, endpoint }) => network.unplug(record.netnsPath, endpoint))])
     for (const { network, endpoint } of plugged) network.addresses.release(endpoint)
     this.#kernel.netns.remove(record.netnsPath)
     this.#forget(record.container.id)
@@ -229,8 +247,19 @@ export class Sandboxes {
   }
 
   #checkStays({ container }: SandboxRecord): void {
-    if (this.#leaving.has(container.id))
+    if (this.#departures.has(container.id))
       throw new ShoalError('failed-precondition', 'no-sandbox', `container ${container.name} is stopping`)
+  }
+
+  /** As #newEndpoint(). Waits for an address of a container that leaves, if no other is suitable. */
+  async #freeEndpoint(joining: Joining, siblings: readonly EndpointRecord[]): Promise<EndpointRecord> {
+    try {
+      return this.#newEndpoint(joining, siblings)
+    } catch (error) {
+      if (!hasCode(error, 'address-in-use') && !hasCode(error, 'no-free-address')) throw error
+      await this.departed(joining.network.id)
+      return this.#newEndpoint(joining, siblings)
+    }
   }
 
   #newEndpoint({ network, settings, isHidden }: Joining, siblings: readonly EndpointRecord[]): EndpointRecord {

@@ -15,6 +15,7 @@ declare -A why=(
   [crun]='starts containers (OCI runtime)'
   [runc]='starts containers where crun cannot (OCI runtime)'
   [libnftables1]='published ports, address translation, virtual IPs'
+  [haproxy]='serves the HTTP ingress of clusters'
   [nftables]='shows the rules to people (nft list ruleset)'
   [busybox-static]='the root file system of the example images'
   [iproute2]='network namespaces of the lab'
@@ -40,20 +41,24 @@ declare -A why=(
   [openssh-client]='runs commands on whole machines'
   [tcpdump]='shows what passes between whole machines'
   [iperf3]='measures the throughput of networks'
+  [wrk]='measures the HTTP ingress'
   [iptables]='is another firewall of the host in tests'
+  [git]='serves the repositories that tests build from'
+  [pebble]='is the certificate authority of tests'
   [skopeo]='reads our images in tests, as one who knows only the specifications'
 )
 packages=(
   crun runc libnftables1 nftables busybox-static iproute2 curl xz-utils zstd gcc libc6-dev make ca-certificates procps
+  haproxy
 )
 if [ "$level" = list ]; then echo "${packages[@]}"; exit; fi
 [ "$level" != machine ] || packages=(mmdebstrap qemu-system-x86 qemu-utils openssh-client iproute2 tcpdump)
 [ "$level" = bench ] && packages+=(etcd-server openssl)
 [[ $level = run || $level = bench || $level = machine ]] ||
-  packages+=(dnsutils docker-registry iptables skopeo wireguard-go)
+  packages+=(dnsutils docker-registry git iptables pebble skopeo wireguard-go)
 if [ "$level" = peer ] || { [ "$level" = test ] && ! command -v docker >/dev/null; }; then packages+=(docker.io); fi
 
-[ "$level" != peer ] || packages+=(docker-compose golang-go iperf3)
+[ "$level" != peer ] || packages+=(docker-compose golang-go iperf3 wrk)
 
 # An installed package has everything built.
 is_checkout=; [ ! -e tsconfig.json ] || is_checkout=1
@@ -78,6 +83,7 @@ if [ ${#missing[@]} -gt 0 ]; then
   rm -f "$log"
   # Debian enables it for the next boot; here it is only a program.
   case " ${missing[*]} " in *' etcd-server '*) systemctl --quiet disable etcd >/dev/null 2>&1 || true ;; esac
+  case " ${missing[*]} " in *' haproxy '*) systemctl --quiet disable haproxy >/dev/null 2>&1 || true ;; esac
 fi
 [ "$level" != machine ] && [ "$is_checkout" ] || exit 0
 

@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { Endpoint, Service, VirtualIp } from '../../src/api/swarm/objects.ts'
 import { isPredefinedNetwork } from '../../src/api/swarm/predefined-networks.ts'
 import type { Allocation } from './allocation.ts'
-import { hasIpv6, isAddressed, networksOf, publishesIngressPorts } from './network-roles.ts'
+import { hasIpv6, isAddressed, networksOf, usesIngress } from './network-roles.ts'
 import { PortSpace } from './port-space.ts'
 import { hasWantedIps, wantedIps } from './wanted-ips.ts'
 
@@ -63,7 +63,7 @@ function giveBack(allocation: Allocation, taken: readonly VirtualIp[]): undefine
 function networksWithVip(allocation: Allocation, service: Service): string[] | undefined {
   const ids: string[] = []
   const hasVip = service.spec?.endpoint?.mode !== 'dnsrr'
-  if (publishesIngressPorts(service)) {
+  if (usesIngress(service, allocation.view.cluster())) {
     const ingress = allocation.ingress()
     if (!isAddressed(ingress)) return undefined
     ids.push(ingress.id)

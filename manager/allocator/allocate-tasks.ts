@@ -4,7 +4,7 @@ import { isPredefinedNetwork } from '../../src/api/swarm/predefined-networks.ts'
 import { isTaskDesired } from '../../src/api/swarm/task-state.ts'
 import { addressesOf, attachmentOf, type Allocation } from './allocation.ts'
 import { hasEndpoint } from './allocate-endpoints.ts'
-import { isAddressed, publishesIngressPorts } from './network-roles.ts'
+import { isAddressed, usesIngress } from './network-roles.ts'
 import { endpointShortage, networkShortage } from './shortages.ts'
 
 /** Tasks allocated in one decision, which bounds the log entry. */
@@ -125,7 +125,7 @@ function targetsOf(allocation: Allocation, task: Task, service: Service | undefi
 function wantedNetworks(allocation: Allocation, task: Task, service: Service | undefined): NetworkAttachmentConfig[] {
   const asked = task.spec?.networks.length ? task.spec.networks : (service?.spec?.networks ?? [])
   const wanted = new Map(asked.map(config => [config.target, config]))
-  if (service === undefined || !publishesIngressPorts(service)) return [...wanted.values()]
+  if (service === undefined || !usesIngress(service, allocation.view.cluster())) return [...wanted.values()]
   const ingress = { target: allocation.ingress()?.id ?? '', aliases: [], addresses: [], driverOptions: {} }
   wanted.delete(ingress.target)
   return [ingress, ...wanted.values()]

@@ -1,4 +1,6 @@
-import type { Network, Service } from '../../src/api/swarm/objects.ts'
+import { hasHttpIngress } from '../../src/api/swarm/http/ingress-settings.ts'
+import { isRouted } from '../../src/api/swarm/http/read-http-routes.ts'
+import type { Cluster, Network, Service } from '../../src/api/swarm/objects.ts'
 import type { IpamConfig, NetworkAttachmentConfig, ServiceSpec } from '../../src/api/swarm/specs.ts'
 
 /** Whether the allocator gives out addresses of the network: it is an overlay with allocated subnets. */
@@ -22,7 +24,14 @@ export function networksOf(spec: ServiceSpec | undefined): readonly NetworkAttac
   return current.length > 0 ? current : (spec?.networks ?? [])
 }
 
-/** The service publishes a port on every node of the cluster. */
-export function publishesIngressPorts(service: Service): boolean {
-  return service.spec?.endpoint?.ports.some(port => port.publishMode === 'ingress') ?? false
+/**
+ * Whether the service's tasks need the ingress network: it publishes a port on every node of the cluster, or has routes
+ * of the HTTP ingress.
+ */
+export function usesIngress(service: Service, cluster: Cluster | undefined): boolean {
+  const { endpoint, annotations } = service.spec ?? {}
+  return (
+    endpoint?.ports.some(port => port.publishMode === 'ingress') === true ||
+    (hasHttpIngress(cluster) && isRouted(annotations?.labels ?? {}))
+  )
 }

@@ -4,7 +4,7 @@ import type { PortConfig } from '../../src/api/swarm/specs.ts'
 import { isPredefinedNetwork } from '../../src/api/swarm/predefined-networks.ts'
 import type { Allocation } from './allocation.ts'
 import { POOL_DEFAULT, SUBNET_SIZE_DEFAULT } from './allocate-networks.ts'
-import { isAddressed, networksOf, publishesIngressPorts } from './network-roles.ts'
+import { isAddressed, networksOf, usesIngress } from './network-roles.ts'
 import { hasWantedIps, wantedIps } from './wanted-ips.ts'
 
 /** Why a network has no free address, and how to fix it; shown by `docker service ps`. */
@@ -25,9 +25,9 @@ export function fullNetwork(network: Network): string {
 export function endpointShortage(allocation: Allocation, service: Service): string {
   const ids = networksOf(service.spec).map(({ target }) => target)
   const ingress = allocation.ingress()
-  if (publishesIngressPorts(service) && ingress === undefined)
+  if (usesIngress(service, allocation.view.cluster()) && ingress === undefined)
     return 'the ingress network is missing, which published ports need; make it with "docker network create --ingress"'
-  if (publishesIngressPorts(service)) ids.unshift(ingress?.id ?? '')
+  if (usesIngress(service, allocation.view.cluster())) ids.unshift(ingress?.id ?? '')
   for (const port of service.spec?.endpoint?.ports ?? []) {
     const owner = portOwner(allocation, service, port)
     if (owner !== undefined)

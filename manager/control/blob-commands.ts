@@ -1,5 +1,7 @@
 import { make } from '../../src/api/codec/codec.ts'
 import type { UpdateObjectRequest } from '../../src/api/swarm/control.ts'
+import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
+import type { Secret, Service } from '../../src/api/swarm/objects.ts'
 import type { ConfigSpec, SecretSpec } from '../../src/api/swarm/specs.ts'
 import { validateConfigSpec, validateSecretSpec } from '../../src/api/swarm/validate-blob-spec.ts'
 import { ShoalError } from '../../src/base/errors.ts'
@@ -51,9 +53,14 @@ function refuseTakenName(tx: StoreTx, kind: BlobKind, name: string): void {
 }
 
 function refuseUsed(tx: StoreTx, kind: BlobKind, name: string, ids: readonly string[]): void {
+  const hosts = ids.flatMap(id => (kind === 'secret' ? servedHost(tx.get('secret', id)) : []))
   const names = tx
     .list('service')
-    .filter(service => blobIdsOf(service.spec?.task, kind).some(id => ids.includes(id)))
+    .filter(
+      service =>
+        blobIdsOf(service.spec?.task, kind).some(id => ids.includes(id)) ||
+        (kind === 'secret' && servesWith(service, name, hosts)),
+    )
     .map(service => service.spec?.annotations?.name ?? service.id)
   if (names.length === 0) return
   throw new ShoalError(
@@ -61,4 +68,21 @@ function refuseUsed(tx: StoreTx, kind: BlobKind, name: string, ids: readonly str
     'in-use',
     `${kind} '${name}' is in use by the following service${names.length === 1 ? '' : 's'}: ${names.join(', ')}`,
   )
+}
+
+/** Without data the secret only has the authority's refusal: removing it orders the certificate anew. */
+function servedHost(secret: Secret | undefined): readonly string[] {
+  return secret?.certificate === undefined || secret.spec?.data.length === 0 ? [] : [secret.certificate.host]
+}
+
+/** Whether a route of the service needs the secret: as its own certificate, users, or the certificate of its host. */
+function servesWith(service: Service, name: string, hosts: readonly string[]): boolean {
+  return new ServiceRoutes()
+    .of(service)
+    .some(
+      ({ host, tls, middlewares: { auth } }) =>
+        (tls === 'auto' && hosts.includes(host)) ||
+        (typeof tls === 'object' && tls.secret === name) ||
+        (auth !== undefined && 'secret' in auth && auth.secret === name),
+    )
 }

@@ -5,6 +5,7 @@ import type { ClusterSpec } from '../../src/api/swarm/specs.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { validateClusterSpec } from '../../src/api/swarm/validate-cluster-spec.ts'
 import type { StoreTx } from '../store/object-store.ts'
+import { checkIngressPorts } from './check-http-routes.ts'
 import { findObject } from './find-object.ts'
 import type { RootPlan } from './plan-root.ts'
 
@@ -31,6 +32,7 @@ export function updateCluster(
   const spec = request.spec?.cluster ?? cluster.spec
   if (spec === undefined) throw invalidSpec('the update has no cluster spec')
   validate(spec, cluster)
+  checkIngressPorts(tx, spec)
   const rootCa = plan?.rootCa ?? cluster.rootCa
   tx.update('cluster', {
     ...cluster,

@@ -238,6 +238,33 @@ test('an update keeps one previous spec, and forgets the status of the last upda
   assert.equal(after.updateStatus, undefined)
 })
 
+test('an update without a change is confirmed, not written, and keeps the previous spec for a rollback', async () => {
+  let confirmed = 0
+  const { control, store } = await setUp([{ service: { id: 's1', spec: serviceSpec() } }], undefined, async () => {
+    confirmed += 1
+  })
+  const wider = serviceSpec({ replicated: { replicas: 3 } })
+  await control.update(updateOf(stored(store), wider), SIGNAL)
+  assert.equal(confirmed, 0, 'the write shows that this manager leads')
+  const before = stored(store)
+  const { object } = await control.update(updateOf(before, wider), SIGNAL)
+  assert.deepEqual(object?.service, before)
+  assert.equal(stored(store), before)
+  assert.equal(confirmed, 1)
+  await control.update({ ...updateOf(before), rollback: true }, SIGNAL)
+  assert.equal(stored(store).spec?.replicated?.replicas, 1)
+})
+
+test('an update without a change begins a paused update again', async () => {
+  const { control, store } = await setUp([
+    { service: { id: 's1', spec: serviceSpec(), updateStatus: { state: 'paused' } } },
+  ])
+  const before = stored(store)
+  await control.update(updateOf(before, serviceSpec()), SIGNAL)
+  assert.equal(stored(store).updateStatus, undefined)
+  assert.equal(stored(store).specVersion, before.meta?.version)
+})
+
 test('an update with a stale version is out of sequence, of kind unknown', async () => {
   const { control, store } = await setUp([{ service: { id: 's1', spec: serviceSpec() } }])
   await refusesAsync(
@@ -870,6 +897,7 @@ function stored(store: ReplicatedStore): Service {
 async function setUp(
   objects: readonly Draft<StoreObject>[] = [],
   clock = new FakeClock(),
+  confirmRead = async (): Promise<void> => {},
 ): Promise<{ control: ControlService; store: ReplicatedStore }> {
   const { store } = await createTestStore({ objects })
   const control = new ControlService({
@@ -877,6 +905,7 @@ async function setUp(
     clock,
     random: new SeededRandom(1),
     membership: { isMember: id => id === 'member', canRemove: () => true, managerStatus: () => undefined },
+    confirmRead,
     post: unreachablePost,
     secrets: { joinToken: () => 'fresh', unlockKey: () => `SWMKEY-1-${store.view().version}` },
   })

@@ -15,6 +15,7 @@ import type {
   WatchRequest,
 } from '../../src/api/swarm/control.ts'
 import type { ManagerStatus, StoreObject } from '../../src/api/swarm/objects.ts'
+import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import type { Cancellation } from '../../src/base/abort.ts'
 import type { Clock } from '../../src/base/clock.ts'
@@ -25,6 +26,7 @@ import type { SecurePost } from '../../src/base/secure-post.ts'
 import type { ObjectKind, ObjectStore, StoreTx } from '../store/object-store.ts'
 import { refuseWaitingForItself } from '../start-order/dependencies.ts'
 import { createConfig, createSecret, removeBlob, updateConfig, updateSecret } from './blob-commands.ts'
+import { checkNewCertificate } from './check-own-certificates.ts'
 import { updateCluster, type ClusterSecrets } from './cluster-commands.ts'
 import { filterObjects } from './filter-objects.ts'
 import { findObject } from './find-object.ts'
@@ -50,6 +52,8 @@ export interface ControlComponents {
   readonly random: Random
   readonly membership: ControlMembership
   readonly secrets: ClusterSecrets
+  /** As RaftNode.confirmRead. */
+  readonly confirmRead: (signal: Cancellation) => Promise<void>
   /** HTTPS client for external certificate authorities. */
   readonly post: SecurePost
 }
@@ -61,6 +65,7 @@ export interface ControlComponents {
  */
 export class ControlService {
   readonly #deps: ControlComponents
+  readonly #routes = new ServiceRoutes()
 
   constructor(components: ControlComponents) {
     this.#deps = components
@@ -90,7 +95,7 @@ export class ControlService {
       if (made !== undefined) return { kind: kindOf(spec), id: made }
       const id = newId
       if (spec.service !== undefined) {
-        createService(tx, id, spec.service, nowMs)
+        createService(tx, id, spec.service, nowMs, this.#routes)
         refuseWaitingForItself(tx, findObject(tx, 'service', id))
       } else if (spec.network !== undefined) createNetwork(tx, id, spec.network)
       else if (spec.secret !== undefined) createSecret(tx, id, spec.secret)
@@ -102,27 +107,37 @@ export class ControlService {
   }
 
   async update(request: UpdateObjectRequest, signal: Cancellation): Promise<UpdateObjectResponse> {
-    const id = await withSameSpec(this.#deps.store, request, wanted => this.#update(wanted, signal))
+    const { id, isWritten } = await withSameSpec(this.#deps.store, request, wanted => this.#update(wanted, signal))
+    // Without a write, nothing else shows that this manager still led when it compared the specs.
+    if (!isWritten) await this.#deps.confirmRead(signal)
     return { object: this.#stored(request.kind, id), warnings: [] }
   }
 
-  async #update(request: UpdateObjectRequest, signal: Cancellation): Promise<string> {
+  async #update(
+    request: UpdateObjectRequest,
+    signal: Cancellation,
+  ): Promise<{ readonly id: string; readonly isWritten: boolean }> {
     const { store, clock, random, membership, secrets } = this.#deps
     const nowMs = clock.nowMs()
     const newId = request.kind === 'secret' || request.kind === 'config' ? createId(random) : ''
     const plan = request.kind === 'cluster' ? await planRoot(store.view(), request, this.#deps) : undefined
-    return store.update(tx => {
+    let isWritten = true
+    const id = await store.update(tx => {
+      isWritten = true
       if (tx.claim(request.requestId ?? '', request.id) !== undefined) return request.id
       switch (request.kind) {
         case 'service':
-          updateService(tx, request, nowMs)
+          isWritten = updateService(tx, request, nowMs, this.#routes)
           if (!request.rollback) refuseWaitingForItself(tx, findObject(tx, 'service', request.id))
           return request.id
         case 'node':
           updateNode(tx, request, membership)
           return request.id
-        case 'secret':
-          return updateSecret(tx, request, newId)
+        case 'secret': {
+          const id = updateSecret(tx, request, newId)
+          checkNewCertificate(tx, request.spec?.secret?.annotations?.name ?? '')
+          return id
+        }
         case 'config':
           return updateConfig(tx, request, newId)
         case 'cluster':
@@ -132,6 +147,7 @@ export class ControlService {
           throw new ShoalError('not-implemented', 'not-supported', `a ${request.kind} can not be updated`)
       }
     }, signal)
+    return { id, isWritten }
   }
 
   async remove(request: RemoveObjectRequest, signal: Cancellation): Promise<RemoveObjectResponse> {

@@ -1,5 +1,7 @@
-import type { RootCa, StoreObject, Task } from '../../src/api/swarm/objects.ts'
+import { make } from '../../src/api/codec/codec.ts'
+import type { RootCa, Secret, StoreObject, Task } from '../../src/api/swarm/objects.ts'
 import type { ServiceSpec, TaskSpec } from '../../src/api/swarm/specs.ts'
+import { serverCertificateValidity } from '../../src/ca/server-certificate.ts'
 import { blobNameOf, isEarlierVersion, type Blob } from '../store/blob-versions.ts'
 import type { ObjectKind, ObjectTypes } from '../store/object-store.ts'
 
@@ -8,7 +10,7 @@ export function redactObject<K extends ObjectKind>(kind: K, object: ObjectTypes[
   const full: StoreObject = { [kind]: object }
   if (full.secret?.spec !== undefined) {
     const secret = withName(full.secret)
-    return { secret: { ...secret, spec: { ...secret.spec, data: new Uint8Array() } } }
+    return { secret: { ...secret, ...validityOf(full.secret), spec: { ...secret.spec, data: new Uint8Array() } } }
   }
   if (full.config !== undefined) return { config: withName(full.config) }
   if (full.cluster?.rootCa !== undefined)
@@ -19,6 +21,13 @@ export function redactObject<K extends ObjectKind>(kind: K, object: ObjectTypes[
   return {
     service: { ...service, spec: redactService(service.spec), previousSpec: redactService(service.previousSpec) },
   }
+}
+
+/** Lets users see when their own certificates end, which nobody renews. */
+function validityOf({ certificate, spec }: Secret): Pick<Secret, 'certificate'> {
+  if (certificate !== undefined || spec === undefined) return {}
+  const validity = serverCertificateValidity(Buffer.from(spec.data).toString('latin1'))
+  return validity === undefined ? {} : { certificate: make('HttpCertificate', validity) }
 }
 
 /** Gives an earlier version the name that users know. */

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { make } from '../../src/api/codec/codec.ts'
 import type { UpdateObjectRequest } from '../../src/api/swarm/control.ts'
+import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { Service } from '../../src/api/swarm/objects.ts'
 import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
 import { isJobMode, serviceMode } from '../../src/api/swarm/task-state.ts'
@@ -11,6 +12,7 @@ import { startScaling } from '../autoscale/scaled-service.ts'
 import { runIfForced, tendSchedule } from '../schedule/tend-schedule.ts'
 import { hasNewOrder } from '../start-order/dependencies.ts'
 import { checkService } from './check-service.ts'
+import { checkHttpRoutes } from './check-http-routes.ts'
 import { findObject } from './find-object.ts'
 import { checkPowers, withHostSettings } from './host-settings.ts'
 import { refuseImpossible } from './refuse-impossible.ts'
@@ -19,11 +21,18 @@ import { refuseImpossible } from './refuse-impossible.ts'
  * Creates a service. The control loops then make its tasks and allocate addresses and ports.
  * @throws see validateServiceSpec, checkService; `name-conflict`
  */
-export function createService(tx: StoreTx, id: string, asked: ServiceSpec, nowMs: number): void {
+export function createService(
+  tx: StoreTx,
+  id: string,
+  asked: ServiceSpec,
+  nowMs: number,
+  routes = new ServiceRoutes(),
+): void {
   const spec = withHostSettings(asked)
   validateServiceSpec(spec)
   const checked = checkService(tx, spec, '')
   refuseImpossible(checked)
+  checkHttpRoutes(tx, checked, routes, undefined)
   checkPowers(tx, spec)
   const name = spec.annotations?.name ?? ''
   if (tx.findByName('service', name) !== undefined) {
@@ -43,25 +52,53 @@ export function createService(tx: StoreTx, id: string, asked: ServiceSpec, nowMs
 
 /**
  * Replaces the spec and keeps the old one as the previous spec, or rolls back to it. Either cancels a running update.
+ * An update without a change writes nothing, so that a rollback still finds the last spec that differs.
+ * @returns whether it wrote
  * @throws ShoalError `out-of-sequence` when `request.version` is not the service's; `no-previous-spec`, `not-supported`
  */
-export function updateService(tx: StoreTx, request: UpdateObjectRequest, nowMs: number): void {
+export function updateService(
+  tx: StoreTx,
+  request: UpdateObjectRequest,
+  nowMs: number,
+  routes = new ServiceRoutes(),
+): boolean {
   const service = findObject(tx, 'service', request.id)
-  const changed = request.rollback ? rolledBack(service, nowMs) : replaced(tx, service, request)
+  const changed = request.rollback ? rolledBack(service, nowMs) : replaced(tx, service, request, routes)
   // Write with the version that the user read: the store refuses it if it is outdated.
   const tended = tendSchedule(tx, withNextIteration(changed, nowMs), nowMs)
-  tx.update('service', {
+  const next: Service = {
     ...startScaling(runIfForced(tended, service, nowMs), service, nowMs),
     ...(hasNewOrder(changed) && { followedUntilMs: nowMs }),
     meta: { createdAtMs: 0, updatedAtMs: 0, ...service.meta, version: request.version },
-  })
+  }
+  if (request.version === service.meta?.version && !request.rollback && isSameService(service, next)) return false
+  tx.update('service', next)
+  return true
+}
+
+/** Whether the services differ only in what every update notes. An unfinished update begins again. */
+function isSameService(old: Service, next: Service): boolean {
+  const state = old.updateStatus?.state
+  return (state === undefined || state === 'completed') && isDeepStrictEqual(withoutNotes(old), withoutNotes(next))
+}
+
+function withoutNotes(service: Service): Partial<Service> {
+  const {
+    meta: _meta,
+    specVersion: _specVersion,
+    previousSpec: _previousSpec,
+    previousSpecVersion: _previousSpecVersion,
+    updateStatus: _updateStatus,
+    ...rest
+  } = service
+  return rest
 }
 
 export function removeService(tx: StoreTx, ref: string): void {
   tx.remove('service', findObject(tx, 'service', ref).id)
 }
 
-function replaced(tx: StoreTx, service: Service, request: UpdateObjectRequest): Service {
+function replaced(tx: StoreTx, service: Service, request: UpdateObjectRequest, routes: ServiceRoutes): Service {
   const asked = request.spec?.service
   if (asked === undefined) throw new ShoalError('invalid-argument', 'invalid-spec', 'the update has no service spec')
   const known = keepRegistryAuth(asked, service, request.registryAuthFrom)
@@ -70,6 +107,7 @@ function replaced(tx: StoreTx, service: Service, request: UpdateObjectRequest): 
   checkUnchangeable(service, spec)
   const checked = checkService(tx, spec, service.id)
   refuseImpossible(checked, service.spec)
+  checkHttpRoutes(tx, checked, routes, service)
   checkPowers(tx, spec, service.spec)
   const { updateStatus: _cancelled, ...rest } = service
   return {

@@ -21,6 +21,7 @@ type PluginSecret = (secret: Secret, task: Task) => Secret | undefined
  * task's networks (D-131)
  * @param tableOf the node's table of a network
  * @param pluginSecret the secret with the value that its plugin returned for the task; undefined while there is none
+ * @param httpSecrets those that every node needs
  */
 export function assignmentSet(
   view: StoreView,
@@ -28,6 +29,7 @@ export function assignmentSet(
   sent: AssignmentSet,
   tableOf: (networkId: string, node: Node) => NetworkTable | undefined,
   pluginSecret: PluginSecret = () => undefined,
+  httpSecrets: readonly Secret[] = [],
 ): Map<string, Assignment> {
   const node = view.get('node', nodeId)
   if (node === undefined) return new Map()
@@ -36,6 +38,7 @@ export function assignmentSet(
     .filter(task => belongsOnNode(task) && (sent.has(`task/${task.id}`) || hasNetworks(node, task)))
   const set = new Map<string, Assignment>()
   for (const task of tasks) if (isTaskLive(task)) addSecretsAndConfigs(view, task, set, pluginSecret)
+  for (const secret of httpSecrets) set.set(`secret/${secret.id}`, { secret })
   const ofHost = tasks.filter(isTaskLive).flatMap(networksOfHost)
   for (const networkId of new Set([...node.attachments.map(attachment => attachment.networkId), ...ofHost])) {
     const network = tableOf(networkId, node)

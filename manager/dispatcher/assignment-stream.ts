@@ -3,6 +3,7 @@ import type { Clock } from '../../src/base/clock.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { assignmentSet, diffAssignments, type AssignmentSet } from './assignment-set.ts'
 import { applyChanges, changesOfTasks } from './changed-tasks.ts'
+import type { HttpSecrets } from './http-secrets.ts'
 import type { IncrementalTables } from './incremental-tables.ts'
 import type { NetworkTableCache } from './network-table-cache.ts'
 import { EVERYTHING, type NodeSession } from './node-session.ts'
@@ -15,6 +16,7 @@ export interface AssignmentStreamParts {
   readonly tables: NetworkTableCache
   readonly incrementalTables: IncrementalTables
   readonly secrets: PluginSecrets
+  readonly httpSecrets: HttpSecrets
 }
 
 /** Sends a node all of its assignments, then the changes each time that the session is woken. */
@@ -47,16 +49,18 @@ export async function* streamAssignments(
 }
 
 function assignmentsOf(
-  { view, tables, secrets }: AssignmentStreamParts,
+  { view: present, tables, secrets, httpSecrets }: AssignmentStreamParts,
   session: NodeSession,
   sent: AssignmentSet,
 ): Map<string, Assignment> {
+  const view = present()
   const set = assignmentSet(
-    view(),
+    view,
     session.nodeId,
     sent,
     (networkId, node) => tables.table(networkId, node),
     (secret, task) => secrets.valueFor(secret, task),
+    httpSecrets.of(view),
   )
   session.networks = new Set(
     [...set.values()].flatMap(({ network }) => (network === undefined ? [] : [network.networkId])),

@@ -1,6 +1,8 @@
 import type { NetworkEndpoint, NetworkNode, NetworkService, NetworkTable } from '../../src/api/swarm/dispatcher.ts'
 import type { Network, NetworkAttachment, Node, Service, Task } from '../../src/api/swarm/objects.ts'
 import { readAffinityLabel } from '../../src/api/swarm/affinity.ts'
+import { hasHttpIngress } from '../../src/api/swarm/http/ingress-settings.ts'
+import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { hostIpsOf } from '../../src/api/swarm/host/host-ips.ts'
 import { orReason } from '../../src/api/swarm/label-values.ts'
 import { hostnameOf } from '../../src/api/swarm/task-context.ts'
@@ -30,12 +32,14 @@ export type KnownEndpoints = WeakMap<Task, { readonly node: Node; readonly endpo
  * and the virtual IP before it stops.
  * @param tasks all tasks attached to the network
  * @param known endpoints of the same network, updated by the call
+ * @param routes read from labels for earlier tables
  */
 export function buildSharedTable(
   view: NetworkObjects,
   network: Network,
   tasks: readonly Task[],
   known: KnownEndpoints = new WeakMap(),
+  routes = new ServiceRoutes(),
 ): SharedTable {
   const isOverlay = isOverlayNetwork(network)
   // Other drivers keep their endpoints on each host (D-925).
@@ -58,7 +62,7 @@ export function buildSharedTable(
     endpoints,
     nodes: nodesOf(view, network.id),
     services: isOverlay
-      ? [...withReach(view, network, servicesOf(view, network, endpoints)), ...removedServices(view, tasks)]
+      ? [...withReach(view, network, servicesOf(view, network, endpoints, routes)), ...removedServices(view, tasks)]
       : [],
     ipv6Subnet: network.state?.ipv6?.subnet ?? '',
     ipv6Gateway: network.state?.ipv6?.gateway ?? '',
@@ -66,6 +70,9 @@ export function buildSharedTable(
     options,
     ...(isOverlay && 'encrypted' in options
       ? { encryption: networkEncryption(view, node => attachmentOn(node, network.id) !== undefined, dataAddressOf) }
+      : {}),
+    ...(network.spec?.ingress === true && hasHttpIngress(view.cluster())
+      ? { httpIngress: { acmeThumbprint: view.cluster()?.acmeThumbprint ?? '' } }
       : {}),
     ...(isOverlay ? {} : { driver: network.state?.driver ?? '', configFrom: network.spec?.configFrom ?? '' }),
   }
@@ -142,7 +149,12 @@ function nodesOf(view: NetworkObjects, networkId: string): NetworkNode[] {
   })
 }
 
-function servicesOf(view: NetworkObjects, network: Network, endpoints: readonly NetworkEndpoint[]): NetworkService[] {
+function servicesOf(
+  view: NetworkObjects,
+  network: Network,
+  endpoints: readonly NetworkEndpoint[],
+  routes: ServiceRoutes,
+): NetworkService[] {
   const backends = new Map<string, NetworkEndpoint[]>()
   for (const endpoint of endpoints) {
     let known = backends.get(endpoint.serviceId)
@@ -166,6 +178,8 @@ function servicesOf(view: NetworkObjects, network: Network, endpoints: readonly 
       ports: network.spec?.ingress === true ? ingressPorts(service) : [],
       hostIps: network.spec?.ingress === true ? ingressHostIps(service) : {},
       reaches: [],
+      httpLabels:
+        network.spec?.ingress === true && hasHttpIngress(view.cluster()) ? routingLabels(service, routes) : {},
       ...(vip?.address6 === undefined ? {} : { virtualIp6: withoutMask(vip.address6) }),
       backends6: (backends.get(service.id) ?? []).flatMap(({ address6 }) => address6 ?? []),
       ...groupOf(service.spec?.annotations),
@@ -188,6 +202,13 @@ function ingressPorts(service: Service): NetworkService['ports'] {
     ...everywhere,
     ...ports.filter(port => port.publishMode === 'host' && port.protocol === 'udp' && isShared(port.targetPort)),
   ]
+}
+
+/** The labels that the service's routes are read from; none if they are invalid. */
+function routingLabels(service: Service, routes: ServiceRoutes): Readonly<Record<string, string>> {
+  if (routes.of(service).length === 0) return {}
+  const labels = service.spec?.annotations?.labels ?? {}
+  return Object.fromEntries(Object.entries(labels).filter(([name]) => /^(shoal\.http|traefik)\b/i.test(name)))
 }
 
 /** Host addresses of the mesh ports that are not published on all addresses. */

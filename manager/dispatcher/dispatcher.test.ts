@@ -358,6 +358,7 @@ test('the table names endpoints, peers, virtual IPs and their ready backends', a
       backends: ['10.0.1.5'],
       ports: [],
       hostIps: {},
+      httpLabels: {},
       reaches: [],
       backends6: [],
     },

@@ -21,6 +21,7 @@ import { createId } from '../../src/base/ids.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Random } from '../../src/base/random.ts'
 import { addressOf, cancellationOf, type RpcContext } from '../../src/base/rpc.ts'
+import { hasHttpIngress } from '../../src/api/swarm/http/ingress-settings.ts'
 import type { AskSecretPlugin } from '../../src/base/secret-plugin.ts'
 import { TaskGroup } from '../../src/base/task-group.ts'
 import { followStore } from '../store/follow-store.ts'
@@ -36,6 +37,7 @@ import { NetworkTableCache } from './network-table-cache.ts'
 import { NetworkTablePacer } from './network-table-pacer.ts'
 import { nodeNotRegistered, RegistrationLimiter, registerNode } from './node-registration.ts'
 import { NodeSession } from './node-session.ts'
+import { HttpSecrets } from './http-secrets.ts'
 import { PluginSecrets } from './plugin-secrets.ts'
 import { isSessionChanged, sessionMessage, type SessionMessageParts } from './session-message.ts'
 import { UnknownNodes } from './unknown-nodes.ts'
@@ -83,6 +85,7 @@ export class Dispatcher implements AsyncDisposable {
   readonly #incrementalTables = new IncrementalTables()
   readonly #balancers: BalancerWaits
   readonly #secrets: PluginSecrets
+  readonly #httpSecrets = new HttpSecrets()
   readonly #unknownNodes: UnknownNodes
   #isStopping = false
 
@@ -210,6 +213,7 @@ export class Dispatcher implements AsyncDisposable {
         tables: this.#tables,
         incrementalTables: this.#incrementalTables,
         secrets: this.#secrets,
+        httpSecrets: this.#httpSecrets,
       },
       session,
       request,
@@ -324,6 +328,9 @@ export class Dispatcher implements AsyncDisposable {
       session?.wake('assignments')
     } else if (change.kind === 'network' && change.action === 'remove') {
       this.#balancers.forgetNetwork(change.object.id)
+    } else if (change.kind === 'secret' && hasHttpIngress(this.#deps.store.view().cluster())) {
+      // It may be a certificate, which all nodes serve.
+      for (const session of this.#sessions.values()) session.wake('assignments')
     } else if (change.kind === 'cluster') {
       for (const session of this.#sessions.values()) session.wake('session')
     }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make } from '../../src/api/codec/codec.ts'
+import { HTTP_INGRESS } from '../../src/api/swarm/http/ingress-settings.ts'
 import { createTestStore } from '../store/test-store.ts'
 import { NetworkTableCache } from './network-table-cache.ts'
 
@@ -48,4 +49,24 @@ test('the cache rebuilds only changed endpoints, sorted by task id, and drops re
     tx.remove('network', 'net')
   })
   assert.equal(tables.size, 0)
+})
+
+test('the table of the ingress network follows the settings of the HTTP ingress', async () => {
+  const { store } = await createTestStore({
+    objects: [
+      { network: { id: 'net', spec: { ingress: true } } },
+      { cluster: { id: 'c', spec: { annotations: { name: 'default', labels: { [HTTP_INGRESS]: 'true' } } } } },
+    ],
+  })
+  const tables = new NetworkTableCache(store.view())
+  assert.equal(tables.sharedTable('net')?.httpIngress?.acmeThumbprint, '')
+  const commits = store.watch(new AbortController().signal)[Symbol.asyncIterator]()
+  const next = commits.next()
+  await store.update(tx => {
+    const cluster = tx.cluster()
+    if (cluster !== undefined) tx.update('cluster', { ...cluster, acmeThumbprint: 'digest' })
+  })
+  const commit = await next
+  if (commit.done !== true) tables.refresh(tables.observe(commit.value))
+  assert.equal(tables.sharedTable('net')?.httpIngress?.acmeThumbprint, 'digest')
 })

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
+import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { NetworkTable } from '../../src/api/swarm/dispatcher.ts'
 import type { Node, Service, Task } from '../../src/api/swarm/objects.ts'
 import { isTaskLive } from '../../src/api/swarm/task-state.ts'
@@ -21,6 +22,7 @@ export class NetworkTableCache {
   readonly #shared = new Map<string, SharedTable>()
   readonly #stale = new Set<string>()
   readonly #endpoints = new Map<string, KnownEndpoints>()
+  readonly #routes = new ServiceRoutes()
   /** Networks whose newest tasks are still at the end of `#tasks`. */
   readonly #unsorted = new Set<string>()
   readonly #tables = new WeakMap<SharedTable, Map<string, NetworkTable>>()
@@ -83,7 +85,7 @@ export class NetworkTableCache {
     }
     let endpoints = this.#endpoints.get(networkId)
     if (endpoints === undefined) this.#endpoints.set(networkId, (endpoints = new WeakMap()))
-    const fresh = buildSharedTable(this.#view, network, this.#inOrder(networkId), endpoints)
+    const fresh = buildSharedTable(this.#view, network, this.#inOrder(networkId), endpoints, this.#routes)
     if (known !== undefined && isDeepStrictEqual({ ...fresh, revision: known.revision }, known)) return known
     this.#shared.set(networkId, fresh)
     return fresh
@@ -125,7 +127,9 @@ export class NetworkTableCache {
           ]),
         ]
       case 'cluster':
-        return [...this.#shared.values()].filter(table => table.encrypted).map(table => table.networkId)
+        return [...this.#shared.values()]
+          .filter(table => table.encrypted || table.ingress)
+          .map(table => table.networkId)
       default:
         return []
     }

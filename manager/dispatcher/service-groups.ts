@@ -32,6 +32,7 @@ export function removedServices(view: Pick<StoreView, 'get'>, tasks: readonly Ta
       ports: [],
       hostIps: {},
       reaches: [],
+      httpLabels: {},
       ...group,
     })
   }

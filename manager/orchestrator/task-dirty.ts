@@ -1,4 +1,5 @@
 import { nodeMeetsConstraints } from '../../src/api/swarm/constraint.ts'
+import { isRouted } from '../../src/api/swarm/http/read-http-routes.ts'
 import type { Node, Service, Task } from '../../src/api/swarm/objects.ts'
 import type { EndpointSpec, RestartPolicy, TaskSpec } from '../../src/api/swarm/specs.ts'
 import { plainTaskSpec } from '../../src/api/swarm/plain-task-spec.ts'
@@ -10,6 +11,7 @@ import { isSameData } from './same-data.ts'
  * node satisfies it, nor do changed registry credentials once the image is there.
  */
 export function isTaskDirty(service: Service, task: Task, node: Node | undefined): boolean {
+  if (lacksIngress(service, task)) return true
   if (task.specVersion === service.specVersion) return false
   if (service.spec?.task === undefined || task.spec === undefined) return service.spec?.task !== task.spec
   const wanted = plainTaskSpec(service.spec.task)
@@ -19,6 +21,16 @@ export function isTaskDirty(service: Service, task: Task, node: Node | undefined
   const hasImage = isAtLeast(state, 'ready') && !isTerminal(state)
   const keepsNode = node !== undefined && nodeMeetsConstraints(wanted.placement?.constraints, node)
   return !isSameData(comparable(wanted, actual, { hasImage, keepsNode }), actual)
+}
+
+/** The first route of the HTTP ingress puts a service on the ingress network: tasks from before cannot be reached. */
+export function lacksIngress({ spec, endpoint }: Service, task: Task): boolean {
+  if (endpoint === undefined || task.networks.length === endpoint.virtualIps.length || stateOf(task) === 'new')
+    return false
+  return (
+    isRouted(spec?.annotations?.labels ?? {}) &&
+    endpoint.virtualIps.some(vip => !task.networks.some(({ networkId }) => networkId === vip.networkId))
+  )
 }
 
 /** `wanted` with the values of `actual` in fields whose differences do not matter. */

@@ -6,7 +6,7 @@ import { isLeaving } from './leave-node.ts'
 import { newTask } from './new-task.ts'
 import type { ServicePlan } from './service-plan.ts'
 import { type Slot, youngest } from './slots.ts'
-import { isTaskDirty } from './task-dirty.ts'
+import { isTaskDirty, lacksIngress } from './task-dirty.ts'
 import { act, complete, failedTask, monitorMsOf, noteAwaited, startUpdate } from './update-status.ts'
 
 /**
@@ -25,9 +25,13 @@ export function updateSlots(
   for (const slot of split) retireReplaced(plan, slot)
   const own = ownTasks(plan)
   const ownIds = new Set(own.map(({ id }) => id))
-  // Each slot is tried once: if a start-first task fails and is not restarted, the old one stays.
+  // Each slot is tried once: if a start-first task fails and is not restarted, the old one stays. The HTTP ingress may
+  // have been turned on after the update.
   const pending = split.filter(
-    ({ slot, clean, dirty }) => clean.length === 0 && dirty.length > 0 && !slot.tasks.some(({ id }) => ownIds.has(id)),
+    ({ slot, clean, dirty }) =>
+      clean.length === 0 &&
+      dirty.length > 0 &&
+      !slot.tasks.some(task => ownIds.has(task.id) && !lacksIngress(plan.service, task)),
   )
   if (isImmediate) {
     for (const slot of pending) if (!plan.isFull) replace(plan, slot, 'stop-first')
@@ -50,9 +54,10 @@ export function isScheduledRun({ schedule, specVersion }: Service): boolean {
   return schedule !== undefined && schedule.runVersion !== 0 && schedule.runVersion === specVersion
 }
 
-/** A quick check for the common case, by spec version alone. */
+/** A quick check for the common case, without a look at specs. */
 function isCurrent(service: Service, slot: Slot): boolean {
-  return slot.live.length <= 1 && (slot.live[0] ?? youngest(slot))?.specVersion === service.specVersion
+  const task = slot.live[0] ?? youngest(slot)
+  return slot.live.length <= 1 && task?.specVersion === service.specVersion && !lacksIngress(service, task)
 }
 
 /** A rollback has its own config. */

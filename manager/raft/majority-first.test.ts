@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { createMessage } from 'raft-ts/create-message'
 import type { ConfState, Message } from 'raft-ts/message'
 import { only, TestPeer, textOf } from 'raft-ts/test-peer'
 import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
@@ -53,14 +54,30 @@ test('a leader sends appends at once to as many members as a majority needs', ()
   assert.deepEqual(of([1, 2]), ['2: a'])
 })
 
-test('a leader confirms reads with a majority, and sends the spare member one heartbeat 20 ms later', async () => {
+test('a leader asks the spare member to confirm a read only if the needed one has not after 20 ms', async () => {
   const leader = new Leader()
   const heartbeats = (): readonly number[] => only('MsgHeartbeat', leader.messages.splice(0)).map(({ to }) => to)
-  for (const read of [1, 2]) {
-    leader.peer.node.readIndex(Uint8Array.of(read))
-    leader.pass(leader.peer.work())
+  const read = (id: number): Uint8Array => {
+    leader.peer.node.readIndex(Uint8Array.of(id))
+    const messages = leader.peer.work()
+    leader.pass(messages)
     assert.deepEqual(heartbeats(), [2])
+    return only('MsgHeartbeat', messages)[0]?.context ?? assert.fail('the heartbeat has no context')
   }
+  const confirm = (context: Uint8Array): void => {
+    const { term } = leader.peer.node.raft
+    leader.peer.node.step(createMessage({ type: 'MsgHeartbeatResp', from: 2, to: 1, term, context }))
+    leader.pass(leader.peer.work())
+  }
+  confirm(read(1))
+  await leader.clock.advance(19)
+  const second = read(2)
+  await leader.clock.advance(19)
+  assert.deepEqual(heartbeats(), [], 'the first read was confirmed, and the second waits for less than 20 ms')
+  confirm(second)
+  await leader.clock.advance(20)
+  assert.deepEqual(heartbeats(), [])
+  read(3)
   await leader.clock.advance(20)
   assert.deepEqual(heartbeats(), [3])
 })

@@ -13,7 +13,7 @@ const MUCH_SLOWER_MS = 10
 
 /** Dependencies of MajorityFirst. */
 export interface MajorityFirstOptions {
-  readonly raft: Pick<Raft, 'id' | 'tracker' | 'leaderTransferee' | 'pendingConfIndex' | 'log'>
+  readonly raft: Pick<Raft, 'id' | 'tracker' | 'leaderTransferee' | 'pendingConfIndex' | 'log' | 'readOnly'>
   readonly send: (message: Message, records?: AsyncIterable<Uint8Array>) => void
   readonly clock: Clock
   /** Aborted when nothing may be sent any more. */
@@ -30,15 +30,18 @@ interface Gathered {
 
 /**
  * Sends a leader's appends at once to as many voters as a majority needs. The spare voters get them up to 20 ms later
- * as one message (D-743), which looks like a slow network to the core. So it is with the heartbeats that confirm reads,
- * of which the last one is enough. A needed voter is replaced by a spare one only
- * if it is much slower, since the spare one has to catch up first.
+ * as one message (D-743), which looks like a slow network to the core. Heartbeats that confirm reads go to the spare
+ * voters only if a read still waits after that time. A needed voter is replaced by a spare one only if it is much
+ * slower, since the spare one has to catch up first.
  */
 export class MajorityFirst {
   readonly #options: MajorityFirstOptions
   readonly #gathered = new Map<number, Gathered>()
-  /** The last delayed heartbeat to each spare voter. */
+  /** The last delayed heartbeat to each spare voter; it confirms all reads before it. */
   readonly #heartbeats = new Map<number, Message>()
+  /** The round of reads for which `#readTimer` was started. */
+  #awaitedRound: Uint8Array = new Uint8Array()
+  #readTimer: Timer | undefined
   readonly #paces = new Map<number, AckPace>()
   /** The other voters, beginning with those that a majority needs. */
   #ranked: readonly number[] = []
@@ -47,14 +50,19 @@ export class MajorityFirst {
 
   constructor(options: MajorityFirstOptions) {
     this.#options = options
-    options.signal.addEventListener('abort', () => this.#timer?.cancel(), { once: true })
+    const cancel = (): void => {
+      this.#timer?.cancel()
+      this.#readTimer?.cancel()
+    }
+    options.signal.addEventListener('abort', cancel, { once: true })
   }
 
   /** Sends a message of the core, or gathers it with others. */
   send(message: Message, records?: AsyncIterable<Uint8Array>): void {
-    if (isReadRound(message) && this.#isSpareNow(message.to)) {
+    const round = readRoundOf(message)
+    if (round !== undefined && this.#isSpareNow(message.to)) {
       this.#heartbeats.set(message.to, message)
-      this.#flushLater()
+      if (this.#readTimer === undefined) this.#askSparesLater(round)
       return
     }
     if (message.type !== 'MsgApp') return this.#options.send(message, records)
@@ -170,20 +178,39 @@ export class MajorityFirst {
     return pace
   }
 
+  #askSparesLater(round: Uint8Array): void {
+    this.#awaitedRound = round
+    this.#readTimer = this.#options.clock.after(GATHER_MS, () => this.#askSpares())
+  }
+
+  /** Sends the delayed heartbeats if the needed voters have not confirmed a read in time. */
+  #askSpares(): void {
+    const { raft, send } = this.#options
+    this.#readTimer = undefined
+    const waiting = raft.readOnly.heartbeatContext()
+    if (waiting !== undefined) {
+      // One round is under way at a time: another one began after the timer.
+      if (!isSameRound(waiting, this.#awaitedRound)) return this.#askSparesLater(waiting)
+      for (const heartbeat of this.#heartbeats.values()) send(heartbeat)
+    }
+    this.#heartbeats.clear()
+  }
+
   #flushLater(): void {
     this.#timer ??= this.#options.clock.after(GATHER_MS, () => this.#flushAll())
   }
 
   #flushAll(): void {
     this.#timer = undefined
-    const heartbeats = [...this.#heartbeats.values()]
-    this.#heartbeats.clear()
-    for (const heartbeat of heartbeats) this.#options.send(heartbeat)
     for (const to of [...this.#gathered.keys()]) this.#flush(to)
   }
 }
 
-/** Whether the message is a heartbeat that confirms reads (D-600). */
-function isReadRound({ type, context }: Message): boolean {
-  return type === 'MsgHeartbeat' && context !== undefined && context.length > 0
+/** The round of reads (D-600) that the message confirms, if it is such a heartbeat. */
+function readRoundOf({ type, context }: Message): Uint8Array | undefined {
+  return type === 'MsgHeartbeat' && context !== undefined && context.length > 0 ? context : undefined
+}
+
+function isSameRound(one: Uint8Array, other: Uint8Array): boolean {
+  return one.length === other.length && one.every((byte, at) => byte === other[at])
 }

@@ -3,7 +3,7 @@ import type { RaftStatus, RawNode } from 'raft-ts/raw-node'
 import { RaftError } from 'raft-ts/storage'
 import { encode } from '../../src/api/codec/codec.ts'
 import type { Proposal, RaftEnvelope, RaftMember, SnapshotChunk } from '../../src/api/swarm/raft.ts'
-import { abortable } from '../../src/base/abort.ts'
+import { abortable, type Cancellation } from '../../src/base/abort.ts'
 import type { Clock, Timer } from '../../src/base/clock.ts'
 import { hasCode, messageOf, ShoalError } from '../../src/base/errors.ts'
 import { createId } from '../../src/base/ids.ts'
@@ -264,7 +264,7 @@ export class RaftNode implements AsyncDisposable {
    * the state machine right after it are linearizable, even if this process was paused (D-600).
    * @throws ShoalError `not-leader`, `no-leader` (unavailable): ask the next leader; `reads-busy` (resource-exhausted)
    */
-  async confirmRead(signal?: AbortSignal): Promise<void> {
+  async confirmRead(signal?: Cancellation): Promise<void> {
     signal?.throwIfAborted()
     const { loop } = this.#checkLeads()
     const confirmed = this.#reads.wait()

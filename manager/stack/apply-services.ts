@@ -1,4 +1,5 @@
 import { make } from '../../src/api/codec/codec.ts'
+import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { Service } from '../../src/api/swarm/objects.ts'
 import type { PortConfig, ServiceSpec } from '../../src/api/swarm/specs.ts'
 import type { StackChange } from '../../src/api/swarm/stacks.ts'
@@ -30,13 +31,14 @@ export function applyServices(
     const service = ofSpec(spec)
     if (service !== undefined) giveUpPorts(tx, service, spec, wanted)
   }
+  const routes = new ServiceRoutes()
   const changes = wanted.map(spec => {
     const service = ofSpec(spec)
     const resolved = withNewestBlobs(tx, spec)
     return about(`service ${nameOf({ spec })}`, () =>
       service === undefined
-        ? createOne(tx, resolved, nextId(), nowMs)
-        : updateOne(tx, service, withForces(resolved, service), nowMs),
+        ? createOne(tx, resolved, nextId(), { nowMs, routes })
+        : updateOne(tx, service, withForces(resolved, service), { nowMs, routes }),
     )
   })
   for (const { id, name, action } of changes) {
@@ -46,12 +48,17 @@ export function applyServices(
   return changes
 }
 
-function createOne(tx: StoreTx, spec: ServiceSpec, id: string, nowMs: number): StackChange {
-  createService(tx, id, spec, nowMs)
+interface Moment {
+  readonly nowMs: number
+  readonly routes: ServiceRoutes
+}
+
+function createOne(tx: StoreTx, spec: ServiceSpec, id: string, { nowMs, routes }: Moment): StackChange {
+  createService(tx, id, spec, nowMs, routes)
   return stackChange({ kind: 'service', action: 'create', id, name: nameOf({ spec }), after: shownSpec(tx, id) })
 }
 
-function updateOne(tx: StoreTx, before: Service, spec: ServiceSpec, nowMs: number): StackChange {
+function updateOne(tx: StoreTx, before: Service, spec: ServiceSpec, { nowMs, routes }: Moment): StackChange {
   const { id } = before
   const name = nameOf(before)
   refuseOtherMode(before, spec)
@@ -64,7 +71,8 @@ function updateOne(tx: StoreTx, before: Service, spec: ServiceSpec, nowMs: numbe
   if (isSame && isAuthKept && !isStopped && !isJobMode(serviceMode(before)))
     return stackChange({ kind: 'service', id, name })
   const version = tx.get('service', id)?.meta?.version ?? 0
-  updateService(tx, make('UpdateObjectRequest', { kind: 'service', id, version, spec: { service: spec } }), nowMs)
+  const request = make('UpdateObjectRequest', { kind: 'service', id, version, spec: { service: spec } })
+  updateService(tx, request, nowMs, routes)
   const updated = tx.get('service', id)
   if (updated !== undefined)
     tx.update('service', {

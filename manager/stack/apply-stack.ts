@@ -4,13 +4,14 @@ import type { ChangeStackRequest, StackChange, StackContent } from '../../src/ap
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { STACK_LABEL } from '../../src/api/swarm/stack.ts'
 import { ShoalError } from '../../src/base/errors.ts'
+import { checkNewCertificate } from '../control/check-own-certificates.ts'
 import type { Blob, BlobKind } from '../store/blob-versions.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { applyBlob } from './apply-blobs.ts'
 import { applyNetwork } from './apply-networks.ts'
 import { applyServices } from './apply-services.ts'
 import { findRevision } from './revisions.ts'
-import { stackChange } from './stack-change.ts'
+import { about, stackChange } from './stack-change.ts'
 import { askedSpec, nameOf, stackObjects } from './stack-objects.ts'
 
 const STACK_NAME = /^[a-zA-Z0-9][a-zA-Z0-9_-]*$/
@@ -56,6 +57,9 @@ export function applyStack(
   for (const spec of content.secrets) changes.push(applyBlob(tx, 'secret', spec, nextId()))
   for (const spec of content.configs) changes.push(applyBlob(tx, 'config', spec, nextId()))
   changes.push(...applyServices(tx, content.services, services, nextId, nowMs))
+  // Only now, since a service and its certificate may get another host name together.
+  for (const { kind, action, name } of changes)
+    if (kind === 'secret' && action === 'update') about(`secret ${name}`, () => checkNewCertificate(tx, name))
   return {
     changes,
     message: revision === undefined ? '' : `rollback to ${revision.number}`,

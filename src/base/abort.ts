@@ -55,11 +55,12 @@ export class LightAbort implements Cancellation {
  * Rejects with `signal.reason` when the signal is or becomes aborted, else settles as `promise` does. Leaves no
  * listener.
  */
-export function abortable<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+export function abortable<T>(promise: Promise<T>, signal: Cancellation | undefined): Promise<T> {
   if (signal === undefined) return promise
-  if (signal.aborted) return Promise.reject(signal.reason as Error)
+  const reason = (): Error => signal.reason as Error
+  if (signal.aborted) return Promise.reject(reason())
   return new Promise<T>((resolve, reject) => {
-    const onAbort = (): void => reject(signal.reason as Error)
+    const onAbort = (): void => reject(reason())
     const settled =
       <V>(settle: (value: V) => void) =>
       (value: V): void => {

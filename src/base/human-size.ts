@@ -14,6 +14,14 @@ export function binarySize(bytes: number, digits: number): string {
   return inUnits(bytes, digits, 1024, BINARY_UNITS)
 }
 
+/** "64M", "1.5g", "100" -> bytes (binary units, as Docker reads them). Undefined for anything else. */
+export function parseBytes(text: string): number | undefined {
+  const match = /^(\d+(?:\.\d+)?)\s*([kmgtp]?)i?b?$/i.exec(text.trim())
+  if (match?.[1] === undefined) return undefined
+  const power = ['', 'k', 'm', 'g', 't', 'p'].indexOf((match[2] ?? '').toLowerCase())
+  return Math.floor(Number(match[1]) * 1024 ** power)
+}
+
 function inUnits(bytes: number, digits: number, step: number, units: readonly string[]): string {
   let value = bytes
   let at = 0

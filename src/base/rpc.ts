@@ -44,6 +44,8 @@ export interface RpcContext {
   readonly cancellation?: Cancellation
   /** Lower-case keys. A follower that forwards sets "x-shoal-forwarded-*" (see manager/leader-proxy.ts). */
   readonly metadata: Readonly<Record<string, string>>
+  /** Sends headers before the first answer of a stream; missing where a transport has none. */
+  readonly sendMetadata?: (metadata: Readonly<Record<string, string>>) => void
 }
 
 /**

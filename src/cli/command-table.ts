@@ -2,6 +2,7 @@ import { BUILD_ENTRIES } from './commands/build/entries.ts'
 import { CONTAINER_ENTRIES } from './commands/container/entries.ts'
 import { CONTEXT_ENTRIES } from './commands/context/entries.ts'
 import { IMAGE_ENTRIES } from './commands/image/entries.ts'
+import { INGRESS_ENTRIES } from './commands/ingress/entries.ts'
 import { NETWORK_ENTRIES } from './commands/network/entries.ts'
 import { NODE_ENTRIES } from './commands/node/entries.ts'
 import { REGISTRY_ENTRIES } from './commands/registry/entries.ts'
@@ -34,6 +35,7 @@ export const ENTRIES: readonly Entry[] = [
   ...CONTAINER_ENTRIES,
   ...CONTEXT_ENTRIES,
   ...IMAGE_ENTRIES,
+  ...INGRESS_ENTRIES,
   ...NETWORK_ENTRIES,
   ...NODE_ENTRIES,
   ...REGISTRY_ENTRIES,
@@ -54,6 +56,7 @@ export const GROUPS: Readonly<Record<string, string>> = {
   container: 'Manage containers',
   context: 'Manage contexts: named addresses of daemons',
   image: 'Manage images',
+  ingress: 'Look at the HTTP ingress: host names, certificates and what is wrong',
   network: 'Manage networks',
   node: 'Manage the nodes of the swarm',
   service: 'Manage services: replicated containers on a swarm',
@@ -81,7 +84,7 @@ const TOPICS: Table['topics'] = [
     ],
   ],
   ['Images', ['image', 'builder', 'history', 'import', 'load', 'pull', 'push', 'rmi', 'save', 'search', 'tag']],
-  ['Others', ['network', 'volume', 'secret', 'config', 'task', 'context', 'system', 'login', 'logout']],
+  ['Others', ['network', 'ingress', 'volume', 'secret', 'config', 'task', 'context', 'system', 'login', 'logout']],
 ]
 
 export const TABLE: Table = {

@@ -52,6 +52,7 @@ import { warmUp } from './api/warm-up.ts'
 import { idMapping, readHostText } from './config/user-namespaces.ts'
 import { VERSION } from './version.ts'
 
+export const MONITOR_PATH = fileURLToPath(new URL('../../../agent/monitor/shoal-monitor', import.meta.url))
 const TASK_LABEL = 'com.docker.swarm.task.id'
 
 /** All components of a host except its manager and containers. Started in order, disposed in reverse. */
@@ -97,6 +98,8 @@ export class Daemon implements AsyncDisposable {
     mkdirSync(config.execRoot, { recursive: true, mode: 0o711 })
     const kv = this.#own(await claimDataRoot(config.dataRoot))
     const kernel = createLinuxKernel()
+    // A read passes through the daemon and two managers, and would wait for a turn in each beside busy containers.
+    kernel.processes.preferShortTurns(process.pid)
     const id = engineId(config.dataRoot, random)
     const attachments: PlainAttachments = new PlainAttachments({ clock, logger, containers: () => engine.containers })
     let metrics: DaemonMetrics | undefined
@@ -114,7 +117,7 @@ export class Daemon implements AsyncDisposable {
     if (config.metricsAddress !== '') {
       // Loaded on demand: the metrics library takes 6 MB.
       const { createEngineMetrics } = await import('./metrics/engine-metrics.ts')
-      metrics = createEngineMetrics(engine, kernel, id)
+      metrics = createEngineMetrics(engine, kernel, id, config.execRoot)
       this.#own(await MetricsServer.listen(config.metricsAddress, metrics, logger))
     }
     const selfCheck = new SelfCheck({ networks: engine.networks, hostname: hostname(), clock, logger })
@@ -124,6 +127,7 @@ export class Daemon implements AsyncDisposable {
         dataFolder: config.dataRoot,
         execFolder: config.execRoot,
         managerProgram: fileURLToPath(new URL('./manager/manager-main.js', import.meta.url)),
+        onManagerStarted: pid => kernel.processes.preferShortTurns(pid),
         logLevel: config.logLevel,
         raftTickMs: config.swarmRaftTickMs,
         defaultAdvertiseAddress: config.swarmAdvertiseAddress,
@@ -137,7 +141,8 @@ export class Daemon implements AsyncDisposable {
           return createNodeAgent(
             {
               engine,
-              mounts: kernel.mounts,
+              kernel,
+              monitorPath: MONITOR_PATH,
               attachments,
               selfCheck,
               config: () => live.current,
@@ -303,7 +308,7 @@ export async function createEngine(
     clock,
     random,
     logger,
-    monitorPath: fileURLToPath(new URL('../../../agent/monitor/shoal-monitor', import.meta.url)),
+    monitorPath: MONITOR_PATH,
     defaultLog: { driver: config.logDriver, options: config.logOptions },
     containerDefaults: () => defaultsOf(live.current),
     defaultRuntime: () => live.current.runtime,

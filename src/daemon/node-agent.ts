@@ -5,6 +5,8 @@ import type { Drivers } from '../../agent/engine/drivers.ts'
 import type { Engine } from '../../agent/engine/engine.ts'
 import type { LocalEngine } from '../../agent/engine/local-engine.ts'
 import { EngineExecutor } from '../../agent/exec/engine-executor.ts'
+import { HttpIngress } from '../../agent/http-ingress/http-ingress.ts'
+import { IngressFiles } from '../../agent/http-ingress/ingress-files.ts'
 import { nodeDescription } from '../../agent/exec/node-description.ts'
 import { TaskImages } from '../../agent/exec/pull-image.ts'
 import type { PlainAttachments } from '../../agent/exec/plain-attachments.ts'
@@ -14,7 +16,8 @@ import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/logger.ts'
 import type { Random } from '../base/random.ts'
 import type { KvStore } from '../base/storage.ts'
-import type { KernelMounts } from '../../agent/kernel/kernel.ts'
+import type { Kernel } from '../../agent/kernel/kernel.ts'
+import { SANDBOX_PREFIX } from '../../agent/network/overlay/overlays.ts'
 import { toHost } from '../../agent/kernel/id-mapping.ts'
 import { MemoryFiles } from '../platform/files/memory-files.ts'
 import type { DaemonConfig } from './config/daemon-config.ts'
@@ -28,7 +31,8 @@ const READY_POLL_MS = 20
 /** Dependencies of a node agent. */
 export interface NodeAgentParts {
   readonly engine: Pick<LocalEngine, keyof Engine | 'idMapping' | 'findDrivers'>
-  readonly mounts: Pick<KernelMounts, 'mount' | 'unmount'>
+  readonly kernel: Pick<Kernel, 'mounts' | 'processes'>
+  readonly monitorPath: string
   readonly attachments: PlainAttachments
   readonly selfCheck: SelfCheck
   readonly config: () => DaemonConfig
@@ -44,11 +48,13 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
   const { engine, attachments, config, kv, clock, random, logger } = parts
   const files = new MemoryFiles({
     folder: join(config().execRoot, 'task-files'),
-    mounts: parts.mounts,
+    mounts: parts.kernel.mounts,
     ownerOnHost: owner => (engine.idMapping === undefined ? owner : toHost(engine.idMapping, owner)),
   })
+  const proxy = createHttpIngress(config().execRoot, parts)
   const executor = new EngineExecutor({
     engine,
+    proxy,
     attachments,
     clock,
     logger,
@@ -58,7 +64,12 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
       : { images: new TaskImages({ images: engine.images, clock, logger }) }),
     files,
     describe: async () =>
-      describe(config(), await engine.findDrivers(), { ...options, encryption: engine.networks.encryption?.() }),
+      describe(config(), await engine.findDrivers(), {
+        ...options,
+        encryption: engine.networks.encryption?.(),
+        httpProblem: proxy.problem,
+        httpFaults: proxy.faults,
+      }),
   })
   const { nodeId } = options.state
   let known = options.state.managers
@@ -113,21 +124,44 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
     useManagers: async addresses => agent.useManagers(addresses),
     reportTlsInfo: () => agent.reportTlsInfo(),
     removeTasks: async () => agent.removeTasks(),
-    goDown: async () => agent.goDown(),
+    goDown: async () => {
+      await agent.goDown()
+      await proxy.end()
+    },
     async [Symbol.asyncDispose]() {
       await parts.selfCheck[Symbol.asyncDispose]()
       attachments.connect(undefined)
       await agent[Symbol.asyncDispose]()
       await api[Symbol.asyncDispose]()
       await executor[Symbol.asyncDispose]()
+      await proxy[Symbol.asyncDispose]()
     },
   }
+}
+
+/** The HTTP ingress of this host, as its last daemon left it. */
+export function createHttpIngress(
+  execRoot: string,
+  { kernel, monitorPath, clock, logger }: Pick<NodeAgentParts, 'kernel' | 'monitorPath' | 'clock' | 'logger'>,
+): HttpIngress {
+  return new HttpIngress({
+    kernel,
+    files: new IngressFiles(join(execRoot, 'http-ingress'), kernel.mounts),
+    monitorPath,
+    netnsOf: networkId => join(execRoot, 'netns', `${SANDBOX_PREFIX}${networkId}`),
+    clock,
+    logger,
+  })
 }
 
 function describe(
   config: DaemonConfig,
   drivers: Drivers,
-  options: Pick<NodeAgentOptions, 'dataAddress' | 'tlsInfo'> & { readonly encryption: NodeEncryption | undefined },
+  options: Pick<NodeAgentOptions, 'dataAddress' | 'tlsInfo'> & {
+    readonly encryption: NodeEncryption | undefined
+    readonly httpProblem: string | undefined
+    readonly httpFaults: readonly string[]
+  },
 ): NodeDescription {
   return nodeDescription({
     hostname: hostname(),
@@ -143,6 +177,8 @@ function describe(
     genericResources: genericResources(config.nodeGenericResources),
     tlsInfo: options.tlsInfo(),
     encryption: options.encryption,
+    httpProblem: options.httpProblem,
+    httpFaults: options.httpFaults,
   })
 }
 

@@ -4,8 +4,9 @@ import { ShoalError } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
 import { CryptoRandom } from '../platform/clock/crypto-random.ts'
 import { SystemClock } from '../platform/clock/system-clock.ts'
-import { claimDataRoot, createEngine } from './daemon.ts'
+import { claimDataRoot, createEngine, MONITOR_PATH } from './daemon.ts'
 import type { LiveConfig } from './config/live-config.ts'
+import { createHttpIngress } from './node-agent.ts'
 import { endManager } from '../node/manager-process.ts'
 
 /**
@@ -26,7 +27,9 @@ export async function stopLeftovers(live: LiveConfig, logger: Logger): Promise<v
   })
   engine.goDown()
   await engine.restore()
+  await using ingress = createHttpIngress(live.current.execRoot, { kernel, monitorPath: MONITOR_PATH, clock, logger })
   await engine.endContainers({ shutdownTimeoutSeconds: live.current.shutdownTimeoutSeconds })
+  await ingress.end()
   if (!(await endManager(live.current.execRoot, clock)))
     throw new ShoalError(
       'unavailable',

@@ -16,6 +16,7 @@ import { distributionRoutes } from './routes/distribution.ts'
 import { eventRoutes } from './routes/events.ts'
 import { execRoutes } from './routes/execs.ts'
 import { imageRoutes } from './routes/images.ts'
+import { ingressRoutes } from './routes/ingress.ts'
 import { networkDoctorRoutes } from './routes/network-doctor.ts'
 import { networkRoutes } from './routes/networks.ts'
 import { nodeRoutes } from './routes/nodes.ts'
@@ -111,6 +112,7 @@ function routesOf({ backends, clock, random }: ApiServerParts, swarmEvents: Swar
     ...serviceRoutes(control, networks, random),
     ...taskRoutes(control),
     ...stackRoutes(control, networks),
+    ...ingressRoutes(control, clock),
     ...swarmLogRoutes(control),
     ...secretRoutes(control),
     ...configRoutes(control),

@@ -27,4 +27,6 @@ test('a named interface may be the loopback one', () => {
   assert.equal(resolveAddress('lo'), '127.0.0.1:2377')
   assert.equal(resolveAddress('lo:2400'), '127.0.0.1:2400')
   assert.throws(() => resolveAddress('nosuch0'), { code: 'bad-address' })
+  for (const address of ['999.1.1.1', '10.0.0', '10.0.0.1.2:2377', '[fd99::g]:2377'])
+    assert.throws(() => resolveAddress(address), { code: 'bad-address' }, address)
 })

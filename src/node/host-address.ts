@@ -20,7 +20,8 @@ export function resolveAddress(text: string, defaultPort = MANAGER_PORT): string
   const name = match[1] ?? match[2] ?? ''
   const port = Number(match[3] ?? defaultPort)
   if (port < 1 || port > 65535) throw badAddress(`${text}: port ${port} is out of range`)
-  if (/^[\d.]+$|:/.test(name)) return withPort(name, port)
+  if (parseIp(name) !== undefined) return withPort(name, port)
+  if (/^[\d.]+$|:/.test(name)) throw badAddress(`${name} is not an IP address`)
   // Allows the loopback interface, for a cluster of one host.
   const found = routable(networkInterfaces()[name] ?? [])
   if (found.length === 0) throw badAddress(`interface ${name} has no usable IP address, or does not exist`)

@@ -50,6 +50,8 @@ export interface ManagerProcessParts {
   /** Dials Unix sockets. */
   readonly dialer: FrameLinkDialer
   readonly execFolder: string
+  /** Called with the pid of each process that was started. */
+  readonly onStarted?: (pid: number) => void
   /** Read at each start of the process. */
   readonly orders: () => ManagerOrders
 }
@@ -233,7 +235,10 @@ export class ManagerProcess implements AsyncDisposable {
     child.stdin?.on('error', err => this.#parts.logger.debug('the manager process did not read its orders', { err }))
     // Written before the orders, without which the process does nothing. So every running manager is known to the next
     // daemon.
-    if (child.pid !== undefined) writeFileSync(this.#pidFile, String(child.pid))
+    if (child.pid !== undefined) {
+      writeFileSync(this.#pidFile, String(child.pid))
+      this.#parts.onStarted?.(child.pid)
+    }
     child.stdin?.end(JSON.stringify(this.#parts.orders()))
     child.unref()
   }

@@ -64,7 +64,7 @@ export class OwnManagers {
   create(state: SwarmState, through?: string): ManagerProcess {
     const contacts = state.managers.filter(peer => peer.nodeId !== state.nodeId).map(({ addr }) => addr)
     const joinAddress = through ?? contacts[0]
-    const { clock, random, logger, execFolder, managerProgram, logLevel, raftTickMs } = this.#parts
+    const { clock, random, logger, execFolder, managerProgram, onManagerStarted, logLevel, raftTickMs } = this.#parts
     const { stateFolder, certificateFolder } = this.#place
     return new ManagerProcess(
       {
@@ -82,6 +82,7 @@ export class OwnManagers {
       },
       {
         program: managerProgram,
+        ...(onManagerStarted === undefined ? {} : { onStarted: onManagerStarted }),
         clock,
         random,
         logger,

@@ -41,6 +41,8 @@ export interface SwarmNodeParts {
   readonly execFolder: string
   /** Path of the manager's program. */
   readonly managerProgram: string
+  /** Called with the pid of each manager process that was started. */
+  readonly onManagerStarted?: (pid: number) => void
   readonly logLevel: 'debug' | 'info' | 'warn' | 'error' | 'fatal'
   /** Raft tick of this host's managers; absent: the default. */
   readonly raftTickMs?: number

@@ -8,11 +8,13 @@ import { parseArgs } from 'node:util'
 import { Lab } from '../support/lab.ts'
 import { Api } from './api.ts'
 import { balance } from './balance.ts'
+import { BUILDS, builds } from './builds.ts'
 import { controlPlane, failovers } from './control-plane.ts'
 import { density, logs, run, runWithoutNetwork, type Subject } from './engine-workloads.ts'
 import { measureFloor } from './floor.ts'
 import { encryption } from './machines/encryption.ts'
 import { updates } from './machines/updates.ts'
+import { http } from './http.ts'
 import { many } from './many.ts'
 import { network } from './network.ts'
 import type { Row } from './measure.ts'
@@ -34,6 +36,7 @@ const FAILOVER = 'failover'
 const SPREAD = 'spread'
 const NETWORK = 'network'
 const BALANCE = 'balance'
+const HTTP = 'http'
 /** On whole machines, beside a Docker Swarm on others. */
 const ENCRYPTION = 'encryption'
 const UPDATES = 'updates'
@@ -52,7 +55,7 @@ const { values } = parseArgs({
   },
 })
 const usual = [...Object.keys(WORKLOADS), CONTROL]
-const names = [...usual, MANY, FAILOVER, SPREAD, NETWORK, BALANCE, ENCRYPTION, UPDATES]
+const names = [...usual, MANY, FAILOVER, SPREAD, NETWORK, BALANCE, HTTP, ENCRYPTION, UPDATES, ...BUILDS]
 const chosen = values.only?.split(',') ?? usual
 const unknown = chosen.find(name => !names.includes(name))
 if (unknown !== undefined) throw new Error(`there is no benchmark ${unknown}; choose of ${names.join(', ')}`)
@@ -114,6 +117,8 @@ const lines = [
   ...(chosen.includes(SPREAD) ? await spread() : []),
   ...(chosen.includes(NETWORK) ? await network(sizes.rounds) : []),
   ...(chosen.includes(BALANCE) ? await balance(sizes.rounds) : []),
+  ...(chosen.includes(HTTP) ? await http(sizes.rounds) : []),
+  ...(chosen.some(name => BUILDS.includes(name)) ? await builds(chosen, sizes.rounds) : []),
   ...(chosen.includes(ENCRYPTION) ? await encryption(sizes.rounds) : []),
   ...(chosen.includes(UPDATES) ? await updates(sizes.rounds) : []),
 ]

@@ -38,6 +38,7 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
       'manager/start-order',
     ],
   ],
+  ['manager/http-ingress', ['src/base', 'src/api', 'manager/store']],
   ['manager/logs', ['src/base', 'src/api', 'manager/store']],
   ['manager/task-access', ['src/base', 'src/api', 'manager/store']],
   ['manager', ['src/base', 'src/api', 'src/ca', 'manager']],
@@ -61,6 +62,7 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
       'agent/engine',
     ],
   ],
+  ['agent/http-ingress', ['src/base', 'src/api', 'agent/kernel', 'agent/disk']],
   ['agent/exec', ['src/base', 'src/api', 'agent/network', 'agent/engine']],
   ['agent', ['src/base', 'src/api', 'agent/exec']],
 
@@ -84,6 +86,7 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
   [/^pino$/, ['src/platform']],
   [/^re2js$/, ['src/base']],
   [/^fastest-levenshtein$/, ['src/base']],
+  [/^acme-client$/, ['src/platform/acme']],
   [/^croner$/, ['manager/schedule']],
   [/^prom-client$/, ['src/daemon/metrics']],
   [/^raft-ts\//, ['manager']],
@@ -118,6 +121,7 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
       'agent/network',
       'agent/engine',
       'agent/build',
+      'agent/http-ingress',
     ],
   ],
   [

@@ -164,6 +164,11 @@ export class CrashPoint implements Disposable {
           }),
     )
     if (options.descriptors === true) this.#wrapDescriptors(sync)
+    // A dead process makes no files.
+    else
+      this.#wrap(sync, 'openSync', (life, original, args) =>
+        original(...((life.isOver ? ['/dev/null', 'r+'] : args) as never[])),
+      )
     for (const [owner, name] of [
       [dgram, 'createSocket'],
       [net, 'createServer'],
@@ -260,7 +265,7 @@ function tear(name: string, args: readonly unknown[]): void {
   const path = String(args[0])
   if (name === 'writeFile')
     writeFileSync(
-      path,
+      typeof args[0] === 'number' ? args[0] : path,
       Buffer.from(args[1] as string).subarray(0, Math.floor(Buffer.byteLength(args[1] as string) / 2)),
     )
   if (name === 'rm' && existsSync(path) && statSync(path).isDirectory()) {

@@ -1,8 +1,10 @@
 import { createReadStream } from 'node:fs'
 import { createHash } from 'node:crypto'
 import type { ImageStore, StoredImage } from '../../engine/image/image-store.ts'
-import { compressedLayer } from '../../engine/registry/compressed-layer.ts'
+import type { KernelProcesses } from '../../kernel/kernel.ts'
+import { compressedLayer, zstdLayer } from '../../engine/registry/compressed-layer.ts'
 import { MEDIA } from '../../engine/registry/manifest.ts'
+import type { Compression } from './output.ts'
 
 const READ_BYTES = 1 << 18
 const OCI_LAYER = 'application/vnd.oci.image.layer.v1.tar'
@@ -26,7 +28,9 @@ export interface ImageBlobs extends AsyncDisposable {
 }
 
 export interface BlobOptions {
-  readonly isCompressed: boolean
+  readonly compression: Compression
+  /** Run zstd. */
+  readonly processes?: Pick<KernelProcesses, 'filter'>
   readonly hasOciTypes: boolean
   readonly annotations?: Readonly<Record<string, string>>
 }
@@ -34,7 +38,7 @@ export interface BlobOptions {
 export async function openImageBlobs(
   image: StoredImage,
   store: ImageStore,
-  { isCompressed, hasOciTypes, annotations = {} }: BlobOptions,
+  { compression, processes, hasOciTypes, annotations = {} }: BlobOptions,
   signal: AbortSignal,
 ): Promise<ImageBlobs> {
   const opened: AsyncDisposable[] = []
@@ -42,12 +46,15 @@ export async function openImageBlobs(
     for (const each of opened.splice(0)) await each[Symbol.asyncDispose]()
   }
   const open = async (diffId: string): Promise<Blob> => {
-    if (!isCompressed) return plainLayer(diffId, store, hasOciTypes)
-    const layer = await compressedLayer(store.layers, diffId, signal)
+    if (compression === 'uncompressed') return plainLayer(diffId, store, hasOciTypes)
+    const layer = await (compression === 'zstd' && processes !== undefined
+      ? zstdLayer(store.layers, diffId, processes, signal)
+      : compressedLayer(store.layers, diffId, signal))
     opened.push(layer)
+    const ociType = `${OCI_LAYER}+${compression}`
     return {
       descriptor: {
-        mediaType: hasOciTypes ? `${OCI_LAYER}+gzip` : MEDIA.dockerLayer,
+        mediaType: hasOciTypes ? ociType : MEDIA.dockerLayer.replace('gzip', compression),
         digest: layer.digest,
         size: layer.sizeBytes,
       },

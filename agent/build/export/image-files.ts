@@ -5,7 +5,7 @@ import type { SentFile } from '../../../src/api/buildkit/filesync.ts'
 import { make } from '../../../src/api/codec/codec.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 import { bytesOfName, isText, namesIn } from '../../engine/files/file-name.ts'
-import { goMode, type FileType } from '../buildkit/session/go-file-mode.ts'
+import { goMode, isRegularMode, type FileType } from '../buildkit/session/go-file-mode.ts'
 import type { FilesToSend } from '../buildkit/session/send-files.ts'
 
 const READ_BYTES = 1 << 18
@@ -16,6 +16,29 @@ export function filesBelow(root: string): FilesToSend {
     stats: statsBelow(root, '', new Map()),
     read: path => createReadStream(join(root, path), { highWaterMark: READ_BYTES }) as AsyncIterable<Uint8Array>,
   }
+}
+
+/** The same for several folders, each below its name. */
+export function filesInFolders(folders: ReadonlyMap<string, { readonly root: string }>): FilesToSend {
+  const names = [...folders.keys()].sort()
+  const rootOf = (name: string): string => folders.get(name)?.root ?? ''
+  const stats = async function* (): AsyncIterable<SentFile> {
+    for (const name of names) {
+      yield make('SentFile', { path: name, mode: goMode('directory', 0o755) })
+      for await (const stat of statsBelow(rootOf(name), '', new Map()))
+        yield {
+          ...stat,
+          path: `${name}/${stat.path}`,
+          // A hard link names the first file; the target of a symbolic one stays as it is.
+          linkName: isRegularMode(stat.mode) && stat.linkName !== '' ? `${name}/${stat.linkName}` : stat.linkName,
+        }
+    }
+  }
+  const read = (path: string): AsyncIterable<Uint8Array> => {
+    const slash = path.indexOf('/')
+    return filesBelow(rootOf(path.slice(0, slash))).read(path.slice(slash + 1))
+  }
+  return { stats: stats(), read }
 }
 
 /** @param seen inodes of files with several names, and the first of these names */

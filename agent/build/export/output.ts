@@ -5,15 +5,19 @@ import { ShoalError } from '../../../src/base/errors.ts'
 /** What a build makes of its result. `id` is its place among the client's outputs. */
 export type Output = { readonly id: number } & (
   | { readonly kind: 'image'; readonly names: readonly string[]; readonly isPushed: boolean }
-  | { readonly kind: 'folder' }
+  /** isSplit: of several platforms, each gets a folder of its own. */
+  | { readonly kind: 'folder'; readonly isSplit: boolean }
   | { readonly kind: 'tar' }
   | ArchiveOutput
 )
+const COMPRESSIONS = ['gzip', 'zstd', 'uncompressed'] as const
+/** How an archive has its layers. */
+export type Compression = (typeof COMPRESSIONS)[number]
 export interface ArchiveOutput {
   readonly kind: 'archive'
   readonly format: 'oci' | 'docker'
   readonly names: readonly string[]
-  readonly isCompressed: boolean
+  readonly compression: Compression
   readonly hasOciTypes: boolean
   readonly annotations: Readonly<Record<string, string>>
 }
@@ -50,14 +54,14 @@ function outputOf(type: string, id: number, take: (name: string) => string, left
     return { id, kind: 'image', names, isPushed }
   }
   if (type === 'local' || type === 'tar') {
-    // Only matters to builds for several platforms.
-    take('platform-split')
+    const split = take('platform-split')
     if (take('mode') === 'delete') throw notSupported('mode=delete of an output of type local')
-    return { id, kind: type === 'local' ? 'folder' : 'tar' }
+    return type === 'tar' ? { id, kind: 'tar' } : { id, kind: 'folder', isSplit: split === '' || !isOff(split) }
   }
   if (type !== 'oci' && type !== 'docker') throw notSupported(`output type ${type}`)
   const compression = take('compression')
-  if (!['', 'gzip', 'uncompressed'].includes(compression)) throw notSupported(`compression=${compression} of an output`)
+  const known = COMPRESSIONS.find(name => name === (compression === '' ? 'gzip' : compression))
+  if (known === undefined) throw notSupported(`compression=${compression} of an output`)
   const ociTypes = take('oci-mediatypes')
   if (take('tar') === 'false') throw notSupported(`tar=false of an output of type ${type}`)
   return {
@@ -65,7 +69,7 @@ function outputOf(type: string, id: number, take: (name: string) => string, left
     kind: 'archive',
     format: type,
     names: namesOf(take('name')),
-    isCompressed: compression !== 'uncompressed',
+    compression: known,
     hasOciTypes: ociTypes === '' ? type === 'oci' : isOn(ociTypes, 'oci-mediatypes'),
     annotations: annotationsOf(left),
   }

@@ -28,6 +28,11 @@ export interface StepCaller {
   readonly noCache: boolean
   /** Keeps new results for later builds. The classic builder keeps images instead. */
   readonly keeps: boolean
+  /**
+   * Gets what releases the result's layer, at the latest when nothing of the build needs it any more: its record may go
+   * or be replaced meanwhile.
+   */
+  readonly hold?: (release: () => Promise<void>) => void
   /** Gets the messages of the step, also when another build runs it. */
   readonly onMessage: OnMessage
 }
@@ -69,23 +74,38 @@ export class Solver {
   }
 
   async solve(step: Step, caller: StepCaller): Promise<StepResult> {
-    const running = `${step.key} ${caller.keeps}`
     for (;;) {
       caller.signal.throwIfAborted()
-      const known = caller.noCache ? undefined : this.#records.find(step.key)
-      if (known !== undefined) return { ...resultOf(step, known), isCached: true }
-      if (step.earlier !== undefined)
-        return { ...resultOf(step, await this.#adopt(step, step.earlier)), isCached: true }
-      const found = caller.noCache ? undefined : await step.find?.()
-      if (found !== undefined) {
-        const { key, description } = step
-        return { ...resultOf(step, await this.#records.add({ key, description, layer: found }, true)), isCached: true }
+      const found = await this.#find(step, caller)
+      if (found === undefined) continue
+      const { record, isCached } = found
+      if (caller.hold !== undefined && record.layer !== null) {
+        const release = await this.#records.pin(record.layer)
+        if (release === undefined) continue
+        caller.hold(release)
       }
-      const other = caller.noCache ? undefined : this.#running.get(running)
-      if (other === undefined) return { ...resultOf(step, await this.#start(running, step, caller)), isCached: false }
-      const record = await this.#follow(other, caller)
-      if (record !== undefined) return { ...resultOf(step, record), isCached: false }
+      return { ...resultOf(step, record), isCached }
     }
+  }
+
+  /** Undefined when the build was cancelled that ran the step. */
+  async #find(
+    step: Step,
+    caller: StepCaller,
+  ): Promise<{ readonly record: StepRecord; readonly isCached: boolean } | undefined> {
+    const running = `${step.key} ${caller.keeps}`
+    const known = caller.noCache ? undefined : this.#records.find(step.key)
+    if (known !== undefined) return { record: known, isCached: true }
+    if (step.earlier !== undefined) return { record: await this.#adopt(step, step.earlier), isCached: true }
+    const layer = caller.noCache ? undefined : await step.find?.()
+    if (layer !== undefined) {
+      const { key, description } = step
+      return { record: await this.#records.add({ key, description, layer }, true), isCached: true }
+    }
+    const other = caller.noCache ? undefined : this.#running.get(running)
+    if (other === undefined) return { record: await this.#start(running, step, caller), isCached: false }
+    const record = await this.#follow(other, caller)
+    return record === undefined ? undefined : { record, isCached: false }
   }
 
   async #adopt({ key, description, parent }: Step, layers: readonly string[]): Promise<StepRecord> {

@@ -71,6 +71,14 @@ export class StepRecords {
     return held.record
   }
 
+  /** Keeps a layer from being deleted. @returns what releases it; undefined when it is gone */
+  async pin(layer: string): Promise<(() => Promise<void>) | undefined> {
+    const release = await this.#store.pin([layer])
+    if ((await this.#store.layers.get(layer)) !== undefined) return release
+    await release()
+    return undefined
+  }
+
   /** @param keeps false: only returns the record */
   async add(record: Pick<StepRecord, 'key' | 'layer' | 'description'>, keeps: boolean): Promise<StepRecord> {
     const nowMs = this.#clock.nowMs()

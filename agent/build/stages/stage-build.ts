@@ -19,10 +19,10 @@ import { readTrigger } from '../../dockerfile/read-instruction.ts'
 import type { ImageConfigFile } from '../../engine/image/image-config.ts'
 import type { Layer } from '../../engine/image/layer-store.ts'
 import type { BuildSession } from '../build-session.ts'
-import { copyStep, planCopy } from '../copy-step.ts'
+import { copyStep, isIndependent, planCopy } from '../copy-step.ts'
 import { planRun, runStep } from '../run-step.ts'
 import type { OnMessage, Solver } from '../solver/solver.ts'
-import { EMPTY_TREE, type Tree } from '../solver/tree.ts'
+import { EMPTY_TREE, keyOf, type Tree } from '../solver/tree.ts'
 import { copyKey, runKey, workdirKey } from '../step-keys.ts'
 import { StepRoot } from '../step-root.ts'
 import { makeWorkdir } from '../workdir-step.ts'
@@ -50,6 +50,8 @@ export interface StageParts {
   readonly solver: Solver
   readonly steps: BuildSteps
   readonly sources: StageSources
+  /** Takes what releases a layer at the end of the build. */
+  readonly hold: (release: () => Promise<void>) => void
   /** Prefix of the names of steps: "build " or "". */
   readonly label: string
 }
@@ -154,16 +156,23 @@ export class StageBuild {
     const from = instruction.from === undefined ? undefined : this.#expand(instruction.from)
     const source = from === undefined ? undefined : await this.#parts.sources.find(from)
     await using root = source === undefined ? undefined : await this.#open(source.directories)
+    // Only layers have a key: their files never change.
+    const mounted = root === undefined || source?.key === undefined ? undefined : { ...source, root: root.root }
     const plan = await planCopy({ ...instruction, from }, this.#stage, root?.root ?? session.contextRoot, session, {
       isBuildkit: true,
+      ...(mounted === undefined ? {} : { checksumOf: session.layerChecksums.of(mounted.root, mounted.directories) }),
     })
-    const { layers } = this.#tree
+    const isLinked = instruction.link && isIndependent(plan)
+    const base = isLinked ? EMPTY_TREE : this.#tree
+    const { layers } = base
     await this.#solve(step, {
       after: this.#stage,
-      key: copyKey(this.#tree, plan),
+      base,
+      key: copyKey(base, plan),
       earlierText: plan.createdBy,
       createdBy: `${copyText(instruction, word => this.#expand(word))} # buildkit`,
-      run: () => copyStep(plan, layers, session),
+      // The layer of COPY --link may come onto any other, also one that has the same files.
+      run: () => copyStep(plan, layers, session, isLinked ? undefined : mounted),
     })
   }
 
@@ -175,18 +184,20 @@ export class StageBuild {
     const { Volumes: _volumes, Labels: _labels, ...config } = stage.config
     const mounts = await findMountSources(instruction, stage, session, this.#parts.sources)
     const { layers } = this.#tree
+    const { architecture: own } = session.parts
+    const { architecture = own } = this.#base.platform
     await this.#solve(step, {
       after: stage,
       key: runKey(this.#tree, instruction, plan, {
         config,
         hostConfig: session.request.hostConfig,
         mounts: mounts.keys,
+        foreign: architecture === own ? undefined : architecture,
       }),
       earlierText: mounts.keys.length === 0 ? plan.createdBy : undefined,
       createdBy: `RUN ${plan.history} # buildkit`,
       run: async onMessage => {
-        const { architecture: own } = session.parts
-        await checkRunnable(this.#base.platform.architecture ?? own, own)
+        await checkRunnable(architecture, own)
         const running = runStep(instruction, plan, { ...stage, config, layers, imageId: '' }, session, from =>
           this.#open(mounts.of(from), true),
         )
@@ -202,6 +213,8 @@ export class StageBuild {
     step: BuildStep,
     what: {
       readonly after: StageConfig
+      /** What the step sees, if that is not the stage: its layer then fits on any files. */
+      readonly base?: Tree
       readonly key: string
       /** Text of the step in the cache of earlier versions. */
       readonly earlierText: string | undefined
@@ -211,7 +224,8 @@ export class StageBuild {
   ): Promise<void> {
     const { session, solver } = this.#parts
     const { exchange } = session.request
-    const parent = this.#tree
+    const below = this.#tree
+    const parent = what.base ?? below
     const earlier = what.earlierText === undefined ? undefined : await this.#findEarlier(what.after, what.earlierText)
     if (what.earlierText === undefined) this.#earlierImage = undefined
     const { tree, createdMs, isCached } = await solver.solve(
@@ -221,19 +235,21 @@ export class StageBuild {
         parent,
         run: what.run,
         ...(exchange === undefined ? {} : { find: () => exchange.find(what.key) }),
-        ...(earlier === undefined ? {} : { earlier }),
+        ...(earlier === undefined || parent !== below ? {} : { earlier }),
       },
       {
         signal: session.signal,
         noCache: session.request.noCache,
         keeps: true,
+        hold: this.#parts.hold,
         onMessage: async message => showMessage(message, step),
       },
     )
     if (isCached) step.cached()
     const isChanged = tree.layers.length > parent.layers.length
     exchange?.used({ key: what.key, layer: isChanged ? (tree.layers.at(-1) ?? null) : null })
-    this.#tree = tree
+    this.#tree =
+      parent === below ? tree : { key: keyOf('link', below.key, tree.key), layers: [...below.layers, ...tree.layers] }
     this.#stage = what.after
     this.#history.push(filesEntry(what.createdBy, this.#dateMs ?? createdMs, isChanged))
   }

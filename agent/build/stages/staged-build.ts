@@ -4,6 +4,7 @@ import { expandWord } from '../../dockerfile/expand-word.ts'
 import { baseImage } from '../base-image.ts'
 import { directoriesOf, type BuildSession } from '../build-session.ts'
 import { findNamedContext } from '../named-contexts.ts'
+import { parsePlatform, platformText } from '../../engine/image/platform.ts'
 import type { Solver } from '../solver/solver.ts'
 import { treeOfImage } from '../solver/tree.ts'
 import { stageOfFolder, withNamedContexts } from './named-stages.ts'
@@ -27,8 +28,9 @@ export class StagedBuild implements AsyncDisposable {
   readonly #stages: readonly DockerfileStage[]
   readonly #results = new Map<DockerfileStage, Promise<StageResult>>()
   readonly #images = new Map<string, Promise<StageResult>>()
-  /** Releases the layers of base images, which someone may remove during the build. */
+  /** Releases the layers of base images and steps, which someone may remove during the build. */
   readonly #unpins: (() => Promise<void>)[] = []
+  readonly #hold = (release: () => Promise<void>): void => void this.#unpins.push(release)
 
   /** Ends the other stages when one has failed. */
   readonly #failed = new AbortController()
@@ -81,6 +83,7 @@ export class StagedBuild implements AsyncDisposable {
     return new StageBuild(base, {
       ...this.#parts,
       session: own,
+      hold: this.#hold,
       label,
       sources: { find: from => this.#sourceOf(from, stage) },
     }).run(stage)
@@ -99,7 +102,7 @@ export class StagedBuild implements AsyncDisposable {
     if (named?.kind === 'built') return this.#image(named.imageId, platform)
     if (named !== undefined) return this.#folder(name, stage)
     if (earlier !== undefined) return this.#stage(earlier)
-    return name === 'scratch' ? EMPTY_STAGE : this.#image(name, platform)
+    return name === 'scratch' ? this.#scratch(platform) : this.#image(name, platform)
   }
 
   /** The files of a named context as a base. */
@@ -108,11 +111,22 @@ export class StagedBuild implements AsyncDisposable {
     const parts = {
       ...this.#parts,
       session: { ...session, args: session.args.forStage() },
+      hold: this.#hold,
       label: `context ${name} `,
       sources: { find: () => this.#sourceOf(name, stage) },
     }
     const { tree } = await new StageBuild(EMPTY_STAGE, parts).run(stageOfFolder(name, stage))
-    return { ...EMPTY_STAGE, tree }
+    return { ...this.#scratch(session.request.platform), tree }
+  }
+
+  /** @param platform '' for this machine's */
+  #scratch(platform: string): StageResult {
+    if (platform === '') return EMPTY_STAGE
+    const { architecture, variant } = parsePlatform(platform, {
+      os: 'linux',
+      architecture: this.#parts.session.parts.architecture,
+    })
+    return { ...EMPTY_STAGE, platform: { architecture, ...(variant === undefined ? {} : { variant }) } }
   }
 
   /** @param platform '' for this machine's */
@@ -141,6 +155,11 @@ export class StagedBuild implements AsyncDisposable {
       this.#unpins.push(await store.pin(image.diffIds))
       step.end()
       const { architecture, variant, config = {}, author = '', history } = image.file
+      session.request.noteImage?.({
+        name,
+        platform: platformText({ os: 'linux', architecture: architecture ?? session.parts.architecture }),
+        digest: store.digestsOf(image.id)[0]?.replace(/^.*@/, ''),
+      })
       return {
         tree: treeOfImage(image),
         stage: { config, author, hasCmd: false },
@@ -168,7 +187,7 @@ export class StagedBuild implements AsyncDisposable {
     }
     const { tree } = await (named === undefined
       ? this.#stageOrImage(from, current)
-      : this.#image(named.kind === 'image' ? named.reference : named.imageId, ''))
+      : this.#image(named.kind === 'image' ? named.reference : named.imageId, request.platform))
     return { directories: directoriesOf(parts.store, tree.layers), key: tree.key }
   }
 
@@ -176,7 +195,7 @@ export class StagedBuild implements AsyncDisposable {
     const stage = /^\d+$/.test(from) ? this.#stages[Number(from)] : stageNamed(this.#stages, from)
     if (stage === undefined && /^\d+$/.test(from))
       throw new ShoalError('invalid-argument', 'bad-dockerfile', `invalid stage index ${from}`)
-    if (stage === undefined) return this.#image(from, '')
+    if (stage === undefined) return this.#image(from, this.#parts.session.request.platform)
     if (stage.index >= current.index)
       throw new ShoalError(
         'invalid-argument',

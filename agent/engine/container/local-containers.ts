@@ -326,35 +326,20 @@ export class LocalContainers implements Containers {
   }
 
   async changes(ref: string): Promise<readonly FilesystemChange[]> {
-    const container = this.#get(ref)
-    try {
-      return (await this.#options.files.changes(container)).map(({ path, kind }) => ({
-        Path: path,
-        Kind: CHANGE_KINDS[kind],
-      }))
-    } catch (error) {
-      // Throws `no-such-container` if the container was removed meanwhile.
-      this.#get(container.id)
-      throw error
-    }
+    const changes = await this.#withFiles(ref, container => this.#options.files.changes(container))
+    return changes.map(({ path, kind }) => ({ Path: path, Kind: CHANGE_KINDS[kind] }))
   }
 
   async export(ref: string): Promise<Readable> {
-    const container = this.#get(ref)
-    const stream = await this.#options.files.export(container)
-    this.#options.lifecycle.publish(container, 'export')
-    return stream
+    return this.#withFiles(ref, container => this.#options.files.export(container), 'export')
   }
 
   async statPath(ref: string, path: string): Promise<PathStat> {
-    return this.#options.files.stat(this.#get(ref), ref, path)
+    return this.#withFiles(ref, container => this.#options.files.stat(container, ref, path))
   }
 
   async readArchive(ref: string, path: string): Promise<{ readonly stat: PathStat; readonly stream: Readable }> {
-    const container = this.#get(ref)
-    const archive = await this.#options.files.read(container, ref, path)
-    this.#options.lifecycle.publish(container, 'archive-path')
-    return archive
+    return this.#withFiles(ref, container => this.#options.files.read(container, ref, path), 'archive-path')
   }
 
   async writeArchive(
@@ -363,9 +348,27 @@ export class LocalContainers implements Containers {
     tar: Readable,
     options: { readonly noOverwriteDirNonDir: boolean; readonly copyUidGid: boolean },
   ): Promise<void> {
+    await this.#withFiles(
+      ref,
+      container => this.#options.files.write(container, ref, path, tar, options),
+      'extract-to-dir',
+    )
+  }
+
+  /**
+   * Works on a container's files, then publishes the event. A removal at the same time takes the files away: the error
+   * is then about the removal. @throws `no-such-container`, `being-removed`
+   */
+  async #withFiles<T>(ref: string, work: (container: Container) => Promise<T>, event?: string): Promise<T> {
     const container = this.#get(ref)
-    await this.#options.files.write(container, ref, path, tar, options)
-    this.#options.lifecycle.publish(container, 'extract-to-dir')
+    try {
+      const result = await work(container)
+      if (event !== undefined) this.#options.lifecycle.publish(container, event)
+      return result
+    } catch (error) {
+      refuseRemoved(this.#get(container.id), 'access the files of')
+      throw error
+    }
   }
 
   async #sizes(container: Container): Promise<{ readonly SizeRw: number; readonly SizeRootFs: number }> {

@@ -4,8 +4,9 @@ import { Readable } from 'node:stream'
 import { ShoalError } from '../../../src/base/errors.ts'
 import type { KernelMounts } from '../../kernel/kernel.ts'
 import { diskFull } from '../../disk/durable-file.ts'
+import { removeSmall } from '../../disk/remove-small.ts'
 import { malformedImage } from '../image/malformed-image.ts'
-import { diskUsage } from '../snapshot/disk-usage.ts'
+import { diskUsage, smallUsage } from '../snapshot/disk-usage.ts'
 import type { ConfinedRoot, PinnedFile } from './confined-root.ts'
 import { entriesIn, nameOf } from './file-name.ts'
 import { layerSelection } from './layer-selection.ts'
@@ -149,15 +150,15 @@ export class FileTrees {
 
   /** As diskUsage(): bytes of the files below a directory. */
   async usage(directory: string): Promise<number> {
-    return this.#walk(
-      onEntry => diskUsage(directory, onEntry),
-      ['--usage', directory],
-      output => Number(output),
-    )
+    const bytes = smallUsage(directory, this.#smallTreeEntries)
+    if (bytes !== undefined) return bytes
+    if (this.#programs === undefined) return diskUsage(directory)
+    return Number(await this.#outputOf(this.#programs, '--usage', directory))
   }
 
   /** Removes a tree, also one deeper than the longest path. None is fine. */
   async remove(path: string): Promise<void> {
+    if (removeSmall(path)) return
     const isSmall = await this.#walk(
       async onEntry => {
         await countEntries(path, onEntry)
@@ -201,9 +202,13 @@ export class FileTrees {
     } catch (error) {
       if (error !== tooMany) throw error
     }
+    return read(await this.#outputOf(this.#programs, ...argv))
+  }
+
+  async #outputOf(programs: TreePrograms, ...argv: readonly string[]): Promise<Buffer> {
     const output: Uint8Array[] = []
-    for await (const piece of this.#programs.output(...argv)) output.push(piece)
-    return read(Buffer.concat(output))
+    for await (const piece of programs.output(...argv)) output.push(piece)
+    return Buffer.concat(output)
   }
 }
 

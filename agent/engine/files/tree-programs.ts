@@ -1,4 +1,6 @@
-import type { KernelProcesses } from '../../kernel/kernel.ts'
+import { Readable } from 'node:stream'
+import { lendsBody } from '../../../src/base/descriptors.ts'
+import type { KernelProcesses, RunResult } from '../../kernel/kernel.ts'
 import { refusal } from './unpack-errors.ts'
 
 export interface UnpackReport {
@@ -34,8 +36,23 @@ export class TreePrograms {
     tar: AsyncIterable<Uint8Array> | readonly string[],
     options: { readonly signal?: AbortSignal | undefined; readonly refusal?: typeof refusal } = {},
   ): Promise<UnpackReport> {
+    const lent = 'lend' in tar && lendsBody(tar) ? tar.lend() : undefined
+    if (lent !== undefined) {
+      try {
+        return report(
+          await this.#processes.run([this.#monitorPath, '--unpack-body', ...argv], {
+            ...options,
+            input: Readable.from([lent.head]),
+            fd: lent.fd,
+          }),
+          options.refusal,
+        )
+      } finally {
+        lent.giveBack()
+      }
+    }
     const isProgram = Array.isArray(tar)
-    const { code, stdout, stderr } = await this.#processes.run(
+    const result = await this.#processes.run(
       isProgram
         ? [this.#monitorPath, '--pipe', String(tar.length), ...(tar as readonly string[]), '--unpack', ...argv]
         : [this.#monitorPath, '--unpack', ...argv],
@@ -44,11 +61,15 @@ export class TreePrograms {
         ...(options.signal === undefined ? {} : { signal: options.signal }),
       },
     )
-    if (code !== 0) {
-      const [, kind = `status ${code}`, text = ''] = /^(\S+) (.*)/s.exec(stderr.toString().trimEnd()) ?? []
-      throw (options.refusal ?? refusal)(kind, text)
-    }
-    const [digest = '', tarBytes, fileBytes] = stdout.toString().trim().split(' ')
-    return { digest, tarBytes: Number(tarBytes), fileBytes: Number(fileBytes) }
+    return report(result, options.refusal)
   }
+}
+
+function report({ code, stdout, stderr }: RunResult, refuse = refusal): UnpackReport {
+  if (code !== 0) {
+    const [, kind = `status ${code}`, text = ''] = /^(\S+) (.*)/s.exec(stderr.toString().trimEnd()) ?? []
+    throw refuse(kind, text)
+  }
+  const [digest = '', tarBytes, fileBytes] = stdout.toString().trim().split(' ')
+  return { digest, tarBytes: Number(tarBytes), fileBytes: Number(fileBytes) }
 }

@@ -2,9 +2,10 @@ import { createHash } from 'node:crypto'
 import { createReadStream, createWriteStream } from 'node:fs'
 import { rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { Transform } from 'node:stream'
+import { Readable, Transform, type Writable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
+import type { KernelProcesses } from '../../kernel/kernel.ts'
 import type { LayerStore } from '../image/layer-store.ts'
 
 /** A layer as a gzip file for a push. Dispose removes a temporary file. */
@@ -31,12 +32,31 @@ export async function compressedLayer(
       [Symbol.asyncDispose]: async () => undefined,
     }
   }
+  return writeLayer(layers, pipe => pipeline(layers.tar(diffId), createGzip(), ...pipe, { signal }))
+}
+
+/** A layer compressed by the program zstd. @throws `tool-failed` */
+export function zstdLayer(
+  layers: LayerStore,
+  diffId: string,
+  processes: Pick<KernelProcesses, 'filter'>,
+  signal: AbortSignal,
+): Promise<CompressedLayer> {
+  const packed = Readable.from(processes.filter(['zstd', '-q', '-c'], layers.tar(diffId)))
+  return writeLayer(layers, pipe => pipeline(packed, ...pipe, { signal }))
+}
+
+/** Writes what `run` sends through the given streams to a temporary file. */
+async function writeLayer(
+  layers: LayerStore,
+  run: (pipe: readonly [Transform, Writable]) => Promise<void>,
+): Promise<CompressedLayer> {
   const directory = await layers.temporaryDirectory()
   const dispose = async (): Promise<void> => {
     await rm(directory, { recursive: true, force: true })
   }
   try {
-    const path = join(directory, 'layer.gz')
+    const path = join(directory, 'layer')
     const hash = createHash('sha256')
     let sizeBytes = 0
     const meter = new Transform({
@@ -46,7 +66,7 @@ export async function compressedLayer(
         done(null, chunk)
       },
     })
-    await pipeline(layers.tar(diffId), createGzip(), meter, createWriteStream(path), { signal })
+    await run([meter, createWriteStream(path)])
     return { path, digest: `sha256:${hash.digest('hex')}`, sizeBytes, [Symbol.asyncDispose]: dispose }
   } catch (error) {
     await dispose()

@@ -11,6 +11,7 @@ export const MEDIA = {
   dockerConfig: 'application/vnd.docker.container.image.v1+json',
   ociConfig: 'application/vnd.oci.image.config.v1+json',
   dockerLayer: 'application/vnd.docker.image.rootfs.diff.tar.gzip',
+  ociLayer: 'application/vnd.oci.image.layer.v1.tar+gzip',
 } as const
 export const ACCEPTED_MANIFESTS = [
   MEDIA.dockerManifest,

@@ -33,20 +33,28 @@ export interface PushSurroundings {
  */
 export async function pushImage(image: StoredImage, tag: string, around: PushSurroundings): Promise<void> {
   const { store, client, progress, repository, signal } = around
+  const { bytes, mediaType } = await pushContents(image, { ...around, hasOciTypes: false })
+  const digest = digestOf(bytes)
+  await client.putManifest(tag, bytes, mediaType, signal)
+  await store.name(`${repository}@${digest}`, image.id)
+  progress.message(`${tag}: digest: ${digest} size: ${bytes.length}`)
+  progress.aux({ Tag: tag, Digest: digest, Size: bytes.length })
+}
+
+/** Pushes layers and configuration. @returns the manifest, which is the caller's to push */
+export async function pushContents(
+  image: StoredImage,
+  around: PushSurroundings & { readonly hasOciTypes: boolean },
+): Promise<{ readonly bytes: Buffer; readonly mediaType: string }> {
+  const { store, progress, hasOciTypes } = around
   const diffIds = [...new Set(image.diffIds)]
   for (const diffId of diffIds.toReversed()) progress.update(shortDigest(diffId), 'Preparing')
   const blobs = await pushLayers(diffIds, around)
   const config = await store.configBytes(image.id)
   await pushSmall(config, around)
-  const manifest = manifestOf(
-    { digest: image.id, size: config.length },
-    image.diffIds.map(diffId => blobs.get(diffId) as Blob),
-  )
-  const digest = digestOf(manifest)
-  await client.putManifest(tag, manifest, MEDIA.dockerManifest, signal)
-  await store.name(`${repository}@${digest}`, image.id)
-  progress.message(`${tag}: digest: ${digest} size: ${manifest.length}`)
-  progress.aux({ Tag: tag, Digest: digest, Size: manifest.length })
+  const layers = image.diffIds.map(diffId => blobs.get(diffId) as Blob)
+  const mediaType = hasOciTypes ? MEDIA.ociManifest : MEDIA.dockerManifest
+  return { mediaType, bytes: manifestOf({ digest: image.id, size: config.length }, layers, mediaType) }
 }
 
 type Blob = Omit<LayerBlob, 'repositories'>
@@ -144,7 +152,7 @@ function metered(path: string, from: number, onBytes: (bytes: number) => void): 
   return source.pipe(meter)
 }
 
-async function pushSmall(bytes: Buffer, { client, signal }: PushSurroundings): Promise<void> {
+export async function pushSmall(bytes: Buffer, { client, signal }: PushSurroundings): Promise<void> {
   const digest = digestOf(bytes)
   if (await client.hasBlob(digest, signal)) return
   const begun = await client.beginUpload(signal)
@@ -156,14 +164,20 @@ async function pushSmall(bytes: Buffer, { client, signal }: PushSurroundings): P
 }
 
 /** Serializes the manifest exactly as dockerd does, so that both push an image with the same digest. */
-function manifestOf(config: { readonly digest: string; readonly size: number }, layers: readonly Blob[]): Buffer {
+function manifestOf(
+  config: { readonly digest: string; readonly size: number },
+  layers: readonly Blob[],
+  mediaType: string,
+): Buffer {
+  const isOci = mediaType === MEDIA.ociManifest
+  const layerType = isOci ? MEDIA.ociLayer : MEDIA.dockerLayer
   return Buffer.from(
     JSON.stringify(
       {
         schemaVersion: 2,
-        mediaType: MEDIA.dockerManifest,
-        config: { mediaType: MEDIA.dockerConfig, size: config.size, digest: config.digest },
-        layers: layers.map(({ digest, sizeBytes }) => ({ mediaType: MEDIA.dockerLayer, size: sizeBytes, digest })),
+        mediaType,
+        config: { mediaType: isOci ? MEDIA.ociConfig : MEDIA.dockerConfig, size: config.size, digest: config.digest },
+        layers: layers.map(({ digest, sizeBytes }) => ({ mediaType: layerType, size: sizeBytes, digest })),
       },
       null,
       3,

@@ -20,6 +20,7 @@ import { withProgress, type Progress, type ProgressLine } from '../image/progres
 import { pullError } from './pull-error.ts'
 import { pullImage } from './pull-image.ts'
 import { pushImage } from './push-image.ts'
+import { pushIndex } from './push-index.ts'
 import type { Registries } from './registries.ts'
 import { decodeRegistryAuth, type RegistryCredentials } from './registry-config.ts'
 import { HUB_DOMAIN } from './registry-endpoints.ts'
@@ -94,7 +95,7 @@ export class RegistryImages {
       signal,
       async (progress, stop) => {
         try {
-          await this.#push(reference, decodeRegistryAuth(request.registryAuth), progress, stop)
+          await this.#push(reference, request, progress, stop)
         } catch (error) {
           stop.throwIfAborted()
           throw clientError(error)
@@ -245,11 +246,12 @@ export class RegistryImages {
 
   async #push(
     reference: ImageReference,
-    credentials: RegistryCredentials,
+    { registryAuth, index }: PushRequest,
     progress: Progress,
     signal: AbortSignal,
   ): Promise<void> {
     const { store, registries, clock, events } = this.#options
+    const credentials = decodeRegistryAuth(registryAuth)
     const { repository } = reference
     const { uploadsMax, attemptsMax } = registries.config
     progress.message(`The push refers to repository [${repository}]`)
@@ -272,8 +274,9 @@ export class RegistryImages {
     await registries.atRepository(repository, credentials, { mirrors: false, signal }, async (session, path) => {
       const client = new RepositoryClient(session, path, 'pull,push')
       for (const tag of reference.tag === undefined ? tags : [reference.tag]) {
-        const image = store.get(`${repository}:${tag}`)
-        await pushImage(image, tag, { store, client, progress, repository, uploadsMax, attemptsMax, clock, signal })
+        const around = { store, client, progress, repository, uploadsMax, attemptsMax, clock, signal }
+        if (index === undefined) await pushImage(store.get(`${repository}:${tag}`), tag, around)
+        else await pushIndex(index, tag, around)
       }
     })
     const shown = reference.tag === undefined ? familiarRepository(repository) : familiarKey(referenceKey(reference))

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises'
 import { rootCertificates } from 'node:tls'
 
 /** Certificate bundles of distributions, with the administrator's additions. The first existing one applies. */
-const PATHS: readonly string[] = [
+export const ROOT_BUNDLES: readonly string[] = [
   '/etc/ssl/certs/ca-certificates.crt', // Debian, Ubuntu, Arch, Gentoo, Alpine
   '/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem', // Fedora, Red Hat
   '/etc/pki/tls/certs/ca-bundle.crt',
@@ -11,7 +11,7 @@ const PATHS: readonly string[] = [
 ]
 
 /** The host's certificate authorities in PEM; Node's own if the host has none. */
-export async function systemRoots(paths = PATHS): Promise<string> {
+export async function systemRoots(paths = ROOT_BUNDLES): Promise<string> {
   for (const path of paths) {
     const text = await readFile(path, 'utf8').catch(() => '')
     if (text !== '') return text

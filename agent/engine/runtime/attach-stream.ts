@@ -1,5 +1,6 @@
 import { Duplex } from 'node:stream'
 import { brokenOutput } from '../../../src/api/engine/stream-frame.ts'
+import type { DescriptorTaker, OutputGiver } from '../../../src/base/descriptors.ts'
 import { DetachScanner } from '../../../src/base/detach-keys.ts'
 import { createDeferred } from './deferred.ts'
 import { encodeFrame, FRAME, frameHeader, OutputSplitter, STDIN_FRAME_MAX, WANT, type Frame } from './monitor-frames.ts'
@@ -20,11 +21,14 @@ export interface AttachStreamOptions {
   readonly detachKeys: readonly number[]
 }
 
+/** Sends a frame with a descriptor on the stream's connection. Returns false if that is not possible now. */
+export type Lend = (frame: Uint8Array, fd: number) => boolean
+
 /**
  * A client's connection to a container's stdio through the monitor. Reads return output, framed as in Docker unless
  * `tty`; writes go to standard input. May be created before the container starts; writes wait until it is connected.
  */
-export class AttachStream extends Duplex {
+export class AttachStream extends Duplex implements DescriptorTaker, OutputGiver {
   /** Resolves when the monitor has registered the attachment, so that no further output is missed. */
   readonly attached: Promise<void>
   readonly #options: AttachStreamOptions
@@ -35,6 +39,9 @@ export class AttachStream extends Duplex {
   #waiting: (() => void) | undefined
   /** Set when the process has exited, the client has detached, or the loss was reported: the connection may close. */
   #isComplete = false
+  #lend: Lend | undefined
+  #lent: (() => void) | undefined
+  #passedOn: (() => Promise<boolean>) | undefined
 
   constructor(options: AttachStreamOptions) {
     super({ allowHalfOpen: true })
@@ -44,13 +51,15 @@ export class AttachStream extends Duplex {
     this.attached = this.#attached.promise
   }
 
-  connect(connection: Duplex): void {
+  /** @param lend only for monitors of this daemon's own version */
+  connect(connection: Duplex, lend?: Lend): void {
     if (this.destroyed) {
       connection.destroy()
       this.#attached.resolve()
       return
     }
     this.#connection = connection
+    this.#lend = lend
     const { stdin, stdout, stderr } = this.#options
     connection.write(
       encodeFrame(
@@ -62,6 +71,7 @@ export class AttachStream extends Duplex {
     connection.on('error', () => connection.destroy())
     connection.on('close', () => {
       if (!this.#isComplete && !this.destroyed) this.push(brokenOutput(CONNECTION_LOST, !this.#options.tty))
+      this.#lent?.()
       this.endOutput()
     })
     this.#waiting?.()
@@ -86,6 +96,20 @@ export class AttachStream extends Duplex {
   /** Adds earlier output, from the log. */
   replay(bytes: Uint8Array): void {
     this.push(bytes)
+  }
+
+  giveOutput(fd: number, passedOn: () => Promise<boolean>): void {
+    if (this.#options.tty || this.#connection?.destroyed !== false) return
+    if (this.#lend?.(encodeFrame(FRAME.output), fd) === true) this.#passedOn = passedOn
+  }
+
+  takeInput(fd: number): Promise<void> {
+    return new Promise(resolve => {
+      const { stdin, tty, detachKeys } = this.#options
+      const isPlain = stdin && !tty && detachKeys.length === 0 && this.#connection?.destroyed === false
+      if (isPlain && this.#lend?.(encodeFrame(FRAME.lend), fd) === true) this.#lent = resolve
+      else resolve()
+    })
   }
 
   override _read(): void {
@@ -127,6 +151,12 @@ export class AttachStream extends Duplex {
     callback(error)
   }
 
+  /** Lets the monitor write to the client, after all output that came through this process. */
+  async #goOn(): Promise<void> {
+    if ((await this.#passedOn?.()) === true && this.#connection?.destroyed === false)
+      this.#connection.write(encodeFrame(FRAME.output))
+  }
+
   #send(bytes: Buffer, done: () => void): void {
     const connection = this.#connection
     if (connection === undefined || connection.destroyed || bytes.length === 0) {
@@ -155,6 +185,8 @@ export class AttachStream extends Duplex {
   /** Returns what the reader is told. */
   #takeFrame({ type, body }: Pick<Frame, 'type' | 'body'>): Buffer | undefined {
     if (type === FRAME.attach) this.#attached.resolve()
+    if (type === FRAME.lend) this.#lent?.()
+    if (type === FRAME.output) void this.#goOn()
     if (type === FRAME.attach || type === FRAME.start || type === FRAME.exit) {
       const { code, failed } = parseState(body)
       if (code !== undefined || failed !== undefined) this.#isComplete = true

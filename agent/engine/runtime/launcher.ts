@@ -1,5 +1,4 @@
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { createHash } from 'node:crypto'
 import { join } from 'node:path'
 import type { Clock } from '../../../src/base/clock.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
@@ -8,6 +7,7 @@ import type { Kernel } from '../../kernel/kernel.ts'
 import { makeDirectory } from '../../disk/durable-file.ts'
 import type { AttachStream } from './attach-stream.ts'
 import { exitStatusOf, MonitorProcess, parseState, type ExitStatus, type MonitorState } from './monitor-process.ts'
+import { FilterCache } from './filter-cache.ts'
 import { joinFile, type JoinedContainer } from './join-file.ts'
 import { serializeSpec, type OciProcess, type OciSpec } from './oci-spec.ts'
 import type { OciRuntime, OciRuntimes } from './oci-runtime.ts'
@@ -39,6 +39,8 @@ export interface LaunchOptions extends StdioOptions {
   /** Name of a runtime; unknown names select the standard one. */
   readonly runtime: string
   readonly spec: OciSpec
+  /** Variables of the process that no file has once it runs. */
+  readonly secretEnv: readonly string[]
   readonly cgroupPath: string
   readonly log: LogTarget | undefined
   /** Descriptors that the monitor keeps open while the container runs, also without the daemon. */
@@ -95,8 +97,7 @@ export class Launcher {
   readonly monitorPath: string
   readonly #execRoot: string
   readonly #trash: Trash
-  /** Compiled seccomp filters by the hash of their rules. */
-  readonly #filters = new Map<string, string>()
+  readonly #filters: FilterCache
   #sealed: string | undefined
 
   constructor(options: LauncherOptions) {
@@ -112,6 +113,7 @@ export class Launcher {
     this.#runtimes = options.runtimes
     this.monitorPath = options.monitorPath
     this.#execRoot = options.execRoot
+    this.#filters = new FilterCache(options.clock)
     this.#trash = new Trash(join(options.execRoot, 'gone'))
   }
 
@@ -140,7 +142,19 @@ export class Launcher {
     rmSync(directory, { recursive: true, force: true })
     await makeDirectory(directory, 0o700)
     const runtime = this.#runtimes.byName.get(options.runtime) ?? this.#runtimes.standard
-    const { spec, remember } = this.#withCachedFilter(runtime, options.spec, options.id)
+    const rules = options.spec.linux['seccomp']
+    if (!runtime.cachesSeccomp || rules === undefined) return this.#launchIn(directory, runtime, options)
+    return this.#filters.start(rules, join(this.#stateRoot(runtime), options.id, 'seccomp.bpf'), filter =>
+      this.#launchIn(directory, runtime, options, filter),
+    )
+  }
+
+  /** @param filter the compiled seccomp filter in base64 */
+  async #launchIn(directory: string, runtime: OciRuntime, options: LaunchOptions, filter?: string): Promise<Launched> {
+    const spec: OciSpec =
+      filter === undefined
+        ? options.spec
+        : { ...options.spec, annotations: { ...options.spec.annotations, 'run.oci.seccomp_bpf_data': filter } }
     writeFileSync(join(directory, 'config.json'), serializeSpec(spec))
     const { log } = options
     const oom = this.#kernel.cgroups.filePath(
@@ -182,7 +196,9 @@ export class Launcher {
       options.spec.process.args[0] ?? '',
       options.keeps,
     )
-    remember()
+    if (options.secretEnv.length > 0)
+      for (const folder of [directory, join(this.#stateRoot(runtime), options.id)])
+        removeVariables(join(folder, 'config.json'), options.secretEnv)
     return launched
   }
 
@@ -382,7 +398,8 @@ export class Launcher {
         program: monitorArgs[0] === '-e' ? this.#sealedMonitor() : undefined,
       },
     )
-    if (client !== undefined) only?.connect(client)
+    if (client !== undefined)
+      only?.connect(client, (frame, fd) => this.#kernel.processes.sendDescriptor(client, frame, fd))
     const monitor = new MonitorProcess(control)
     if (waits) {
       await monitor.ready
@@ -437,31 +454,6 @@ export class Launcher {
       exitCode,
     )
   }
-
-  /** Adds a compiled seccomp filter. Compiling takes half of crun's time (D-213), so its result is reused. */
-  #withCachedFilter(
-    runtime: OciRuntime,
-    spec: OciSpec,
-    id: string,
-  ): { readonly spec: OciSpec; readonly remember: () => void } {
-    const rules = spec.linux['seccomp']
-    if (!runtime.cachesSeccomp || rules === undefined) return { spec, remember: () => undefined }
-    const key = createHash('sha256').update(JSON.stringify(rules)).digest('hex')
-    const filter = this.#filters.get(key)
-    if (filter !== undefined) {
-      return {
-        spec: { ...spec, annotations: { ...spec.annotations, 'run.oci.seccomp_bpf_data': filter } },
-        remember: () => undefined,
-      }
-    }
-    return {
-      spec,
-      remember: () => {
-        const path = join(this.#stateRoot(runtime), id, 'seccomp.bpf')
-        if (existsSync(path)) this.#filters.set(key, readFileSync(path).toString('base64'))
-      },
-    }
-  }
 }
 
 /** Whether a system call failed for lack of resources, which does not show the state of its target. */
@@ -483,4 +475,12 @@ export class RuntimeFailed extends Error {
 
 function readText(path: string): string {
   return existsSync(path) ? readFileSync(path, 'utf8') : ''
+}
+
+/** Rewrites a configuration of a running container, if it is there: runtimes keep copies. */
+function removeVariables(path: string, variables: readonly string[]): void {
+  if (!existsSync(path)) return
+  const spec = JSON.parse(readFileSync(path, 'utf8')) as OciSpec
+  const env = spec.process.env.filter(variable => !variables.includes(variable))
+  writeFileSync(path, serializeSpec({ ...spec, process: { ...spec.process, env } }))
 }

@@ -16,6 +16,8 @@ export const FRAME = {
   signal: 10,
   logged: 11,
   cut: 12,
+  lend: 13,
+  output: 14,
 } as const
 export const WANT = { stdout: 1, stderr: 2, stdin: 4, follow: 8 } as const
 

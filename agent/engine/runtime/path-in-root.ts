@@ -1,16 +1,37 @@
-import { lchown, lstat, mkdir, readlink, readFile } from 'node:fs/promises'
+import { lstatSync, readFileSync, readlinkSync, statSync } from 'node:fs'
+import { lchown, lstat, mkdir, readlink } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { ShoalError } from '../../../src/base/errors.ts'
 import { makeDirectory } from '../../disk/durable-file.ts'
 import type { Owner } from '../../kernel/id-mapping.ts'
 
 const SYMLINKS_MAX = 40
+const TEXT_BYTES_MAX = 8 * 1024 * 1024
 
 /**
  * Resolves a container path to a host path. Follows symbolic links as the container would, never out of the root. Keeps
  * missing parts as written. No process may run in the root, or links could change between the check and the use.
  */
 export async function resolveInRoot(root: string, path: string): Promise<string> {
+  const walk = follow(root, path)
+  let step = walk.next()
+  while (step.done !== true) step = walk.next(await linkTarget(step.value))
+  return step.value
+}
+
+/**
+ * The same in a container's own root file system, which lies on this host's disk and answers at once: a start resolves
+ * dozens of paths, and each call on another thread takes many times as long.
+ */
+export function resolveInOwnRoot(root: string, path: string): string {
+  const walk = follow(root, path)
+  let step = walk.next()
+  while (step.done !== true) step = walk.next(linkTargetNow(step.value))
+  return step.value
+}
+
+/** Asks for the target of each file that may be a link. */
+function* follow(root: string, path: string): Generator<string, string, string | undefined> {
   let todo = path.split('/')
   let done: string[] = []
   for (let links = 0; todo.length > 0;) {
@@ -21,7 +42,7 @@ export async function resolveInRoot(root: string, path: string): Promise<string>
       done = done.slice(0, -1)
       continue
     }
-    const target = await linkTarget(join(root, ...done, part))
+    const target = yield join(root, ...done, part)
     if (target === undefined) {
       done.push(part)
       continue
@@ -46,10 +67,20 @@ async function linkTarget(path: string): Promise<string | undefined> {
   }
 }
 
-/** Reads a text file in the root; "" when it does not exist. */
-export async function readInRoot(root: string, path: string): Promise<string> {
+function linkTargetNow(path: string): string | undefined {
   try {
-    return await readFile(await resolveInRoot(root, path), 'utf8')
+    return lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true ? readlinkSync(path) : undefined
+  } catch {
+    return undefined
+  }
+}
+
+/** Reads a text file in the root; "" when it does not exist, or is a pipe or far too large. */
+export function readInRoot(root: string, path: string): string {
+  try {
+    const at = resolveInOwnRoot(root, path)
+    const stat = statSync(at)
+    return stat.isFile() && stat.size <= TEXT_BYTES_MAX ? readFileSync(at, 'utf8') : ''
   } catch {
     return ''
   }

@@ -1,10 +1,11 @@
 import { mkdirSync, renameSync, rmSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { removeSmall } from '../../disk/remove-small.ts'
 
 /**
- * Removes folders by renaming them, and deletes their files in the background. Deleting the folders of many ending
- * containers at once would block other file access.
+ * Removes folders by renaming them, and deletes the files of larger ones in the background. Deleting the folders of
+ * many ending containers at once would block other file access.
  */
 export class Trash {
   readonly #folder: string
@@ -26,6 +27,7 @@ export class Trash {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return
       throw error
     }
+    if (removeSmall(place)) return
     // If this fails, the next start deletes the folder.
     rm(place, { recursive: true, force: true }).catch(() => undefined)
   }

@@ -1,8 +1,12 @@
-import type { Stats } from 'node:fs'
+import { lstatSync, readdirSync, type Stats } from 'node:fs'
 import { lstat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { entriesIn, pathOf } from '../files/file-name.ts'
+import { bytesOfName, entriesIn, pathOf } from '../files/file-name.ts'
 import { readAhead } from '../files/read-ahead.ts'
+
+const SLASH = Buffer.from('/')
+/** A folder has at most some 200 entries then, on each file system. */
+const SMALL_FOLDER_BYTES = 4096
 
 /** Size of the files below a directory; hard links count once. 0 when it does not exist. */
 export async function diskUsage(
@@ -24,5 +28,34 @@ export async function diskUsage(
   }
   for (const { name } of entries.filter(entry => entry.isDirectory()))
     bytes += await diskUsage(join(directory, name), onEntry, seen)
+  return bytes
+}
+
+/**
+ * The same of at most so many entries, in one go: each call on another thread takes many times as long. Undefined when
+ * there are more.
+ */
+export function smallUsage(directory: string, entriesMax: number): number | undefined {
+  const folders = [bytesOfName(directory)]
+  const seen = new Set<number>()
+  let left = entriesMax
+  let bytes = 0
+  for (const folder of folders) {
+    try {
+      if (lstatSync(folder).size > SMALL_FOLDER_BYTES) return undefined
+      for (const name of readdirSync(folder, 'buffer')) {
+        if (left-- === 0) return undefined
+        const path = Buffer.concat([folder, SLASH, name])
+        const stat = lstatSync(path, { throwIfNoEntry: false })
+        if (stat?.isDirectory() === true) folders.push(path)
+        else if (stat !== undefined && !(stat.nlink > 1 && seen.has(stat.ino))) {
+          seen.add(stat.ino)
+          bytes += stat.size
+        }
+      }
+    } catch {
+      continue // Gone meanwhile, or not readable.
+    }
+  }
   return bytes
 }

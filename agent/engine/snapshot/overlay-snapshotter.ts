@@ -17,6 +17,8 @@ export class OverlaySnapshotter implements Snapshotter {
   /** Snapshots mounted for a run, not only borrowed. */
   readonly #running = new Set<string>()
   readonly #borrowers = new Map<string, number>()
+  /** Starts that need a mount of their own, until the last borrower has left. */
+  readonly #waiting = new Map<string, readonly (() => void)[]>()
   /** Unmounts in progress. A new mount waits for them, or it would be unmounted too. */
   readonly #unmounting = new Map<string, Promise<void>>()
 
@@ -32,7 +34,15 @@ export class OverlaySnapshotter implements Snapshotter {
     await Promise.all([makeDirectory(join(base, 'work')), makeDirectory(join(base, 'merged'))])
   }
 
-  async mount(id: string, layers: readonly string[], mapped?: MappedFolders): Promise<string> {
+  async mount(
+    id: string,
+    layers: readonly string[],
+    mapped?: MappedFolders,
+    options: { readonly isMappedAnew?: boolean } = {},
+  ): Promise<string> {
+    // A borrowed mount still has the owners of the last run.
+    while (options.isMappedAnew === true && this.#borrowers.has(id))
+      await new Promise<void>(resolve => this.#waiting.set(id, [...(this.#waiting.get(id) ?? []), resolve]))
     this.#running.add(id)
     return this.#mount(id, layers, mapped)
   }
@@ -50,6 +60,8 @@ export class OverlaySnapshotter implements Snapshotter {
       }
       this.#borrowers.delete(id)
       if (!this.#running.has(id)) await this.#unmount(id)
+      for (const resolve of this.#waiting.get(id) ?? []) resolve()
+      this.#waiting.delete(id)
     }
     try {
       return { root: await this.#mount(id, layers, mapped), [Symbol.asyncDispose]: giveBack }
@@ -97,6 +109,7 @@ export class OverlaySnapshotter implements Snapshotter {
   async remove(id: string): Promise<void> {
     this.#running.delete(id)
     await this.#unmount(id)
+    await this.#unmounting.get(id)
     await this.#trees.remove(join(this.#root, id))
   }
 

@@ -10,9 +10,15 @@ export interface Snapshotter {
   prepare(id: string, layers: readonly string[]): Promise<void>
   /**
    * Mounts the root file system and returns its path, with owners as `mapped` shows them. No-op if it is mounted.
+   * @param options.isMappedAnew the last run had other owners: waits until its mount is no longer borrowed
    * @throws `too-many-layers`, `mount-failed`
    */
-  mount(id: string, layers: readonly string[], mapped?: MappedFolders): Promise<string>
+  mount(
+    id: string,
+    layers: readonly string[],
+    mapped?: MappedFolders,
+    options?: { readonly isMappedAnew?: boolean },
+  ): Promise<string>
   /** Idempotent. A borrowed root file system stays mounted until it is disposed. */
   unmount(id: string): Promise<void>
   /**

@@ -1,4 +1,5 @@
-import { mkdir, readdir, rename, rm, rmdir } from 'node:fs/promises'
+import { renameSync, rmdirSync, statSync, unlinkSync } from 'node:fs'
+import { mkdir, readdir, rm, rmdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { messageOf, ShoalError } from '../../../src/base/errors.ts'
 import { createHexId } from '../../../src/base/ids.ts'
@@ -6,6 +7,7 @@ import type { Logger } from '../../../src/base/logger.ts'
 import type { Random } from '../../../src/base/random.ts'
 import type { KernelMounts } from '../../kernel/kernel.ts'
 import {
+  createDurably,
   damagedRecord,
   makeDirectory,
   readJson,
@@ -47,6 +49,8 @@ export const FILLING = '_filling'
 export class VolumeRecords {
   readonly #options: VolumeRecordsOptions
   readonly #records = new Map<string, VolumeRecord>()
+  #isFlushWanted = false
+  #flushing: Promise<void> | undefined
 
   constructor(options: VolumeRecordsOptions) {
     this.#options = options
@@ -67,6 +71,16 @@ export class VolumeRecords {
         }
         await removeUnfinished(join(root, name))
         await rm(join(root, name, FILLING), { recursive: true, force: true })
+        // What createDurably() leaves when the power fails before the client has its answer.
+        if (statSync(this.#path(name), { throwIfNoEntry: false })?.size === 0) {
+          logger.warn(
+            'a volume has an empty record, as when the power fails while it is made: it is given up if it is empty',
+            {
+              volume: name,
+            },
+          )
+          unlinkSync(this.#path(name))
+        }
         const record = await readJson<VolumeRecord>(this.#path(name))
         if (record === undefined) await this.#removeEmpty(name)
         else if (isRecordOf(record, name)) this.#records.set(name, record)
@@ -90,23 +104,45 @@ export class VolumeRecords {
   /** Writes a record, and creates its folder if needed. Durable when it returns. */
   async save(record: VolumeRecord): Promise<void> {
     const { root } = this.#options
-    await makeDirectory(join(root, record.name), 0o755)
-    await Promise.all([
-      writeDurably(this.#path(record.name), JSON.stringify(record), { sync: true }),
-      ...(this.#records.has(record.name) ? [] : [syncDirectory(root)]),
-    ])
+    const text = JSON.stringify(record)
+    if (this.#records.has(record.name)) await writeDurably(this.#path(record.name), text, { sync: true })
+    else {
+      await makeDirectory(join(root, record.name), 0o755)
+      await createDurably(this.#path(record.name), text, [root])
+    }
     this.#records.set(record.name, record)
   }
 
-  /** Renames the folder before deleting it, so that a crash leaves either the whole volume or none. */
+  /**
+   * Renames the folder before deleting it, so that a crash leaves either the whole volume or none. The removal of a
+   * volume without files is on disk shortly afterwards: its return at a power failure costs nothing.
+   */
   async remove(name: string): Promise<void> {
     const { root, random } = this.#options
     const removed = join(root, `${REMOVED_PREFIX}${createHexId(random).slice(0, 16)}`)
     await this.#unmountBelow(join(root, name))
-    await rename(join(root, name), removed)
+    renameSync(join(root, name), removed)
     this.#records.delete(name)
+    if (removeEmptyVolume(removed)) return this.#flushSoon()
     await syncDirectory(root)
     await this.#deleteFolder(removed)
+  }
+
+  /** One flush at a time, for all removals since the one before. */
+  #flushSoon(): void {
+    this.#isFlushWanted = true
+    this.#flushing ??= this.#flush()
+  }
+
+  async #flush(): Promise<void> {
+    const { root, logger } = this.#options
+    while (this.#isFlushWanted) {
+      this.#isFlushWanted = false
+      await syncDirectory(root).catch((err: unknown) =>
+        logger.warn('removed volumes may come back at a power failure', { reason: messageOf(err) }),
+      )
+    }
+    this.#flushing = undefined
   }
 
   async #removeEmpty(name: string): Promise<void> {
@@ -146,6 +182,18 @@ export class VolumeRecords {
 
   #path(name: string): string {
     return join(this.#options.root, name, 'volume.json')
+  }
+}
+
+/** Removes a volume without files, at once instead of by many calls on other threads. Returns whether it was one. */
+function removeEmptyVolume(folder: string): boolean {
+  try {
+    rmdirSync(join(folder, '_data'))
+    unlinkSync(join(folder, 'volume.json'))
+    rmdirSync(folder)
+    return true
+  } catch {
+    return false
   }
 }
 

@@ -29,6 +29,8 @@ export interface Libc {
   socket(domain: number, type: number, protocol: number): number
   connect(fd: number, address: Uint8Array, length: number): number
   send(fd: number, bytes: Uint8Array, length: number, flags: number): number
+  /** sendmsg(2) with SCM_RIGHTS, without waiting. Returns whether all was sent. */
+  sendDescriptor(socket: number, bytes: Uint8Array, fd: number): boolean
   waitpid(pid: number, status: null, options: number): number
   memfdCreate(name: string, flags: number): number
   fcntl(fd: number, command: number, argument: number): number
@@ -38,6 +40,8 @@ export interface Libc {
   openTree(folder: number, path: string, flags: number): number
   mountSetattr(fd: number, path: string, flags: number, attributes: Uint8Array, size: number): number
   moveMount(fromFd: number, fromPath: string, toFolder: number, to: string, flags: number): number
+  schedSetattr(pid: number, attributes: Uint8Array, flags: number): number
+  schedGetattr(pid: number, attributes: Uint8Array, size: number, flags: number): number
   spawn(argv: readonly string[], environment: readonly string[], stdio: SpawnStdio): number
   errno(): number
 }
@@ -56,6 +60,17 @@ export interface SpawnStdio {
 /** koffi allows 256 asynchronous calls, and as many containers may stop at once. */
 const LATER_CALLS_MAX = 64
 
+/** System calls whose numbers depend on the architecture: sched_setattr(2) and sched_getattr(2). */
+const SCHED_CALLS: Readonly<Partial<Record<NodeJS.Architecture, readonly [set: number, get: number]>>> = {
+  x64: [314, 315],
+  arm64: [274, 275],
+}
+/** They fail with ENOSYS. */
+const NO_CALLS = [-1, -1] as const
+
+const SOL_SOCKET = 1
+const SCM_RIGHTS = 1
+const MSG_DONTWAIT_NOSIGNAL = 0x40 | 0x4000
 const POSIX_SPAWN_SETSIGMASK = 0x08
 const POSIX_SPAWN_SETSID = 0x80
 const O_RDWR = 2
@@ -71,6 +86,7 @@ export function loadLibc(): Libc {
   )
   const umount2 = lib.func('int umount2(const char *target, int flags)')
   const syncfs = lib.func('int syncfs(int fd)')
+  const [setNumber, getNumber] = SCHED_CALLS[process.arch] ?? NO_CALLS
   return {
     mount,
     mountAsync: (source, target, type, flags, data) => errnoOf(calls, mount, source, target, type, flags, data),
@@ -101,9 +117,12 @@ export function loadLibc(): Libc {
       429,
       'long fromFd, const char *fromPath, long toFolder, const char *to, unsigned long flags',
     ),
+    schedSetattr: systemCall(lib, setNumber, 'long pid, const uint8_t *attributes, unsigned long flags'),
+    schedGetattr: systemCall(lib, getNumber, 'long pid, uint8_t *attributes, unsigned long size, unsigned long flags'),
     socket: lib.func('int socket(int domain, int type, int protocol)'),
     connect: lib.func('int connect(int fd, const uint8_t *address, unsigned int length)'),
     send: lib.func('intptr_t send(int fd, const uint8_t *bytes, size_t length, int flags)'),
+    sendDescriptor: createSendDescriptor(lib),
     waitpid: lib.func('int waitpid(int pid, void *status, int options)'),
     spawn: createSpawn(lib),
     errno: () => koffi.errno(),
@@ -143,12 +162,45 @@ function later(
   )
 }
 
+function createSendDescriptor(lib: LibraryHandle): Libc['sendDescriptor'] {
+  const part = koffi.struct({ bytes: 'const uint8_t *', length: 'size_t' })
+  const message = koffi.struct({
+    name: 'void *',
+    nameLength: 'uint32_t',
+    parts: koffi.pointer(part),
+    partCount: 'size_t',
+    control: 'const uint8_t *',
+    controlLength: 'size_t',
+    flags: 'int',
+  })
+  const sendmsg = lib.func('sendmsg', 'intptr_t', ['int', koffi.pointer(message), 'int'])
+  return (socket, bytes, fd) => {
+    // struct cmsghdr: u64 length of itself and the descriptor, level, type
+    const control = Buffer.alloc(24)
+    control.writeBigUInt64LE(20n)
+    control.writeInt32LE(SOL_SOCKET, 8)
+    control.writeInt32LE(SCM_RIGHTS, 12)
+    control.writeInt32LE(fd, 16)
+    const parts = [{ bytes, length: bytes.length }]
+    const { length: controlLength } = control
+    const sent = sendmsg(
+      socket,
+      { name: null, nameLength: 0, parts, partCount: 1, control, controlLength, flags: 0 },
+      MSG_DONTWAIT_NOSIGNAL,
+    ) as number
+    return sent === bytes.length
+  }
+}
+
 function createSpawn(lib: LibraryHandle): Libc['spawn'] {
   const actionsInit = lib.func('int posix_spawn_file_actions_init(void *actions)')
   const actionsOpen = lib.func(
     'int posix_spawn_file_actions_addopen(void *actions, int fd, const char *path, int flags, unsigned int mode)',
   )
   const actionsDup = lib.func('int posix_spawn_file_actions_adddup2(void *actions, int from, int to)')
+  const actionsCloseFrom = optional(() =>
+    lib.func('int posix_spawn_file_actions_addclosefrom_np(void *actions, int from)'),
+  )
   const actionsDestroy = lib.func('int posix_spawn_file_actions_destroy(void *actions)')
   const attrInit = lib.func('int posix_spawnattr_init(void *attributes)')
   const attrFlags = lib.func('int posix_spawnattr_setflags(void *attributes, short flags)')
@@ -165,6 +217,8 @@ function createSpawn(lib: LibraryHandle): Libc['spawn'] {
     actionsOpen(actions, 1, '/dev/null', O_RDWR, 0)
     actionsOpen(actions, 2, stdio.stderrPath, O_CREAT_APPEND, 0o600)
     for (const [at, fd] of stdio.fds.entries()) actionsDup(actions, fd, 3 + at)
+    // LevelDB opens its files without close-on-exec, and the new process may live longer than they do.
+    actionsCloseFrom?.(actions, 3 + stdio.fds.length)
     attrInit(attributes)
     attrFlags(attributes, POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK)
     attrMask(attributes, Buffer.alloc(OPAQUE_SIZE))
@@ -180,6 +234,15 @@ function createSpawn(lib: LibraryHandle): Libc['spawn'] {
     actionsDestroy(actions)
     if (errno !== 0) throw new ShoalError('internal', 'spawn-failed', `cannot start ${argv[0]}: ${errnoName(errno)}`)
     return pid[0] ?? 0
+  }
+}
+
+/** Undefined if the C library lacks the function: this one came with glibc 2.34. */
+function optional<T>(load: () => T): T | undefined {
+  try {
+    return load()
+  } catch {
+    return undefined
   }
 }
 

@@ -1,5 +1,5 @@
 import { existsSync, readdirSync, readFileSync, statfsSync, writeFileSync } from 'node:fs'
-import { readdir, rm, rmdir } from 'node:fs/promises'
+import { readdir, rm, rmdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { messageOf, ShoalError } from '../../../src/base/errors.ts'
 import type { CgroupController, KernelCgroups } from '../kernel.ts'
@@ -25,6 +25,8 @@ export class LinuxCgroups implements KernelCgroups {
     this.version === 1 && hasControllers(`${ROOT}/unified`) ? `${ROOT}/unified` : undefined
 
   readonly #hierarchies = hierarchies(this.version)
+  readonly #ownProcesses = ownProcesses(this.version)
+  #preparing: Promise<void> | undefined
   readonly hasBlockWeight: boolean = this.version === 2 ? this.has('blkio') : existsSync(`${ROOT}/blkio/blkio.weight`)
 
   readonly hasSwapLimit: boolean =
@@ -70,6 +72,12 @@ export class LinuxCgroups implements KernelCgroups {
     return [...own, ...foldersIn(directory).flatMap(child => this.#pidsBelow(join(directory, child)))]
   }
 
+  async prepareMove(): Promise<void> {
+    // Moves this process to where it is. The kernel waits before it looks at what moves, and not again soon after.
+    this.#preparing ??= writeFile(this.#ownProcesses, '0').finally(() => (this.#preparing = undefined))
+    await this.#preparing.catch(() => undefined)
+  }
+
   async remove(cgroup: string): Promise<boolean> {
     const { mounted, plain } = this.#hierarchies
     const removed = await Promise.all(mounted.map(root => removeTree(join(root, cgroup))))
@@ -89,6 +97,14 @@ export class LinuxCgroups implements KernelCgroups {
       return undefined
     }
   }
+}
+
+/** The list of processes of this process's cgroup: cgroups(7), /proc/PID/cgroup. */
+function ownProcesses(version: 1 | 2): string {
+  const lines = readFileSync('/proc/self/cgroup', 'utf8').split('\n')
+  const name = version === 2 ? '0::' : ':name=systemd:'
+  const own = lines.find(line => line.includes(name))?.split(name)[1] ?? ''
+  return join(ROOT, version === 2 ? '' : 'systemd', own, 'cgroup.procs')
 }
 
 /** On a hybrid machine crun only sees version 1; runc sees both. */

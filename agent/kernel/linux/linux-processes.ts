@@ -1,13 +1,15 @@
-import { spawn } from 'node:child_process'
+import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process'
 import { accessSync, closeSync, constants, fstatSync, openSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { connect, Socket } from 'node:net'
 import { isAbsolute, join } from 'node:path'
 import { Readable, type Duplex } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
+import { descriptorOf } from '../../../src/base/descriptors.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 import type { DatagramSender, HeldPath, KernelProcesses, RunOptions, RunResult, SpawnedMonitor } from '../kernel.ts'
 import { connectDatagram } from './datagram-sender.ts'
 import { errnoError, type Libc } from './libc.ts'
+import { preferShortTurns } from './short-turns.ts'
 
 const OUTPUT_BUFFER_BYTES = 1 << 18
 const AF_UNIX = 1
@@ -52,6 +54,10 @@ export class LinuxProcesses implements KernelProcesses {
     return `/proc/${process.pid}/fd/${fd}`
   }
 
+  preferShortTurns(pid: number): void {
+    preferShortTurns(this.#libc, pid)
+  }
+
   spawnMonitor(argv: readonly string[], options: Parameters<KernelProcesses['spawnMonitor']>[1]): SpawnedMonitor {
     const pairs: (readonly [number, number])[] = []
     let pid: number
@@ -87,11 +93,11 @@ export class LinuxProcesses implements KernelProcesses {
   async run(argv: readonly string[], options: RunOptions = {}): Promise<RunResult> {
     const [command = '', ...args] = argv
     const child = spawn(command, args, {
-      stdio: 'pipe',
+      stdio: ['pipe', 'pipe', 'pipe', ...(options.fd === undefined ? [] : [options.fd])],
       env: { PATH: PATH.slice(5) },
       cwd: options.cwd,
       signal: options.signal,
-    })
+    }) as ChildProcessWithoutNullStreams
     const parts = [
       exitCode(child, command),
       collect(child.stdout, options.onStdout),
@@ -123,6 +129,11 @@ export class LinuxProcesses implements KernelProcesses {
         resolve(socket)
       })
     })
+  }
+
+  sendDescriptor(connection: Duplex, bytes: Uint8Array, fd: number): boolean {
+    const socket = descriptorOf(connection)
+    return socket !== undefined && connection.writableLength === 0 && this.#libc.sendDescriptor(socket, bytes, fd)
   }
 
   connectDatagram(path: string): DatagramSender | undefined {

@@ -15,7 +15,7 @@ import type { Allocation } from '../addresses/network-pools.ts'
 import type { EndpointRecord } from '../network-records.ts'
 import type { IngressPort } from '../bridge/firewall-rules.ts'
 import type { OverlayNetwork } from './overlay-network.ts'
-import { isBalanced, SANDBOX_GATEWAY } from './load-balancing-rules.ts'
+import { isBalanced, ownPorts, SANDBOX_GATEWAY } from './load-balancing-rules.ts'
 import type { PortPublisher } from '../bridge/port-publisher.ts'
 
 const HOST_LINK = 'shvingress'
@@ -70,12 +70,14 @@ export class IngressGateway {
       await this.#plug(network)
     }
     this.#network = network
-    const ports = network.table.services.flatMap(({ ports: published, hostIps = {} }) =>
-      published.filter(isBalanced).map(({ protocol, publishedPort: port }) => ({
+    const own = ownPorts(network.table).map(port => ({ protocol: 'tcp' as const, port: Number(port), hostIps: [] }))
+    const published = network.table.services.flatMap(({ ports, hostIps = {} }) =>
+      ports.filter(isBalanced).map(({ protocol, publishedPort: port }) => ({
         ...{ protocol, port },
         hostIps: hostIps[`${port}/${protocol}`]?.split(',') ?? [],
       })),
     )
+    const ports = [...own, ...published]
     const addresses = this.#addresses.filter(address => network.has(familyOf(address)))
     await this.#change(
       onePerPort(ports).flatMap(({ protocol, port, hostIps }) =>

@@ -66,6 +66,9 @@ table ${table} {
   set hiding_ports {
     typeof meta l4proto . th dport
   }
+  set own_ports {
+    type inet_service
+  }
   map vips {
     type ${type} : verdict
   }
@@ -92,6 +95,7 @@ ${view.ingress ? meshChains(view, mac) : ''}${isolationChain(view, own)}  chain 
     ${ip} daddr @known_vips meta l4proto { icmp, ipv6-icmp } accept
     ${ip} daddr @known_vips meta l4proto tcp reject with tcp reset
     ${ip} daddr @known_vips reject
+    iifname "${SANDBOX_GATEWAY}" tcp dport @own_ports accept
     iifname "${SANDBOX_GATEWAY}" meta l4proto tcp reject with tcp reset
     iifname "${SANDBOX_GATEWAY}" meta l4proto udp reject
   }
@@ -172,6 +176,7 @@ function changeView({ from, to }: Change, whole: Change): string {
     }
   }
   commands.push(...changeSet(`${table} hiding_ports`, hidingPorts(from), hidingPorts(to)))
+  commands.push(...changeSet(`${table} own_ports`, ownPorts(from), ownPorts(to)))
   commands.push(
     ...changeSet(`${table} known_vips`, virtualIps(from), virtualIps(to)),
     ...changeSet(`${table} self`, selfPairs(from), selfPairs(to)),
@@ -235,6 +240,11 @@ export function clientHidingPorts(service: OverlayService): readonly OverlayPort
     service.ports.filter(port => port.protocol === 'udp' && port.publishMode === 'host').map(port => port.targetPort),
   )
   return service.ports.filter(port => port.protocol === 'udp' && isIngressPort(port) && inHostMode.has(port.targetPort))
+}
+
+/** TCP ports of the routing mesh that the host itself answers in the sandbox: those of the HTTP ingress. */
+export function ownPorts(table: OverlayTable | undefined): readonly string[] {
+  return table?.httpIngress === undefined ? [] : ['80', '443']
 }
 
 function hidingPorts(table: OverlayTable | undefined): readonly string[] {

@@ -24,9 +24,15 @@ export interface BuildRef {
   readonly def?: BuildDefinition
 }
 
+/** refs: results of a build for several platforms; "refs.platforms" of the metadata describes them */
 export interface BuildResult {
   readonly ref?: BuildRef
+  readonly refs?: BuildRefs
   readonly metadata: Readonly<Record<string, Uint8Array>>
+}
+
+export interface BuildRefs {
+  readonly refs: Readonly<Record<string, BuildRef>>
 }
 
 export interface FrontendSolveResponse {

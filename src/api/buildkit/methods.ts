@@ -14,6 +14,8 @@ import type {
   ListBuildWorkersRequest,
   ListBuildWorkersResponse,
   PruneBuildsRequest,
+  UpdateBuildHistoryRequest,
+  UpdateBuildHistoryResponse,
 } from '../buildkit/control.ts'
 import type { BytesMessage, CredentialsRequest, CredentialsResponse, FilePacket } from '../buildkit/filesync.ts'
 import type { CheckAgentRequest, CheckAgentResponse } from '../buildkit/ssh.ts'
@@ -65,11 +67,11 @@ export const CONTROL_RPC = {
     'BuildHistoryRequest',
     'BuildHistoryEvent',
   ),
-  updateBuildHistory: rpcMethod<BuildHistoryRequest, BuildHistoryEvent>(
+  updateBuildHistory: rpcMethod<UpdateBuildHistoryRequest, UpdateBuildHistoryResponse>(
     'moby.buildkit.v1.Control/UpdateBuildHistory',
     'unary',
-    'BuildHistoryRequest',
-    'BuildHistoryEvent',
+    'UpdateBuildHistoryRequest',
+    'UpdateBuildHistoryResponse',
   ),
   diskUsage: rpcMethod<BuildUsageRequest, BuildUsageResponse>(
     'moby.buildkit.v1.Control/DiskUsage',

@@ -13,6 +13,7 @@ import type {
   BuildInfoRequest,
   BuildInfoResponse,
   BuildPlatform,
+  BuildRecord,
   BuildSource,
   BuildSourcePosition,
   BuildSourceRange,
@@ -31,6 +32,8 @@ import type {
   ListBuildWorkersRequest,
   ListBuildWorkersResponse,
   PruneBuildsRequest,
+  UpdateBuildHistoryRequest,
+  UpdateBuildHistoryResponse,
   VertexLog,
   VertexProgress,
 } from '../buildkit/control.ts'
@@ -47,6 +50,7 @@ import type {
   BuildError,
   BuildErrorDetail,
   BuildRef,
+  BuildRefs,
   BuildResult,
   EvaluateRequest,
   EvaluateResponse,
@@ -134,6 +138,7 @@ import type {
   FindNetworkResponse,
   HeartbeatRequest,
   HeartbeatResponse,
+  HttpIngress,
   NetworkChanges,
   NetworkEncryption,
   NetworkEndpoint,
@@ -170,6 +175,7 @@ import type {
   Config,
   ContainerStatus,
   Endpoint,
+  HttpCertificate,
   IssuedCertificate,
   JobStatus,
   JoinTokens,
@@ -319,7 +325,9 @@ export interface MessageTypes {
   readonly BuildInfoRequest: BuildInfoRequest
   readonly BuildInfoResponse: BuildInfoResponse
   readonly BuildPlatform: BuildPlatform
+  readonly BuildRecord: BuildRecord
   readonly BuildRef: BuildRef
+  readonly BuildRefs: BuildRefs
   readonly BuildResult: BuildResult
   readonly BuildSource: BuildSource
   readonly BuildSourcePosition: BuildSourcePosition
@@ -397,6 +405,8 @@ export interface MessageTypes {
   readonly HeartbeatResponse: HeartbeatResponse
   readonly HeldCertificate: HeldCertificate
   readonly HostSettings: HostSettings
+  readonly HttpCertificate: HttpCertificate
+  readonly HttpIngress: HttpIngress
   readonly IpamConfig: IpamConfig
   readonly IpamOptions: IpamOptions
   readonly IssueCertificateRequest: IssueCertificateRequest
@@ -557,6 +567,8 @@ export interface MessageTypes {
   readonly TunnelKey: TunnelKey
   readonly Ulimit: Ulimit
   readonly UnlockKeyState: UnlockKeyState
+  readonly UpdateBuildHistoryRequest: UpdateBuildHistoryRequest
+  readonly UpdateBuildHistoryResponse: UpdateBuildHistoryResponse
   readonly UpdateConfig: UpdateConfig
   readonly UpdateObjectRequest: UpdateObjectRequest
   readonly UpdateObjectResponse: UpdateObjectResponse

@@ -144,6 +144,11 @@ export const SCHEMA = {
          "type": "string",
          "id": 6
         },
+        "frontendAttrs": {
+         "keyType": "string",
+         "type": "string",
+         "id": 7
+        },
         "cache": {
          "type": "BuildCacheOptions",
          "id": 8
@@ -540,13 +545,112 @@ export const SCHEMA = {
       },
       "BuildHistoryRequest": {
        "fields": {
+        "activeOnly": {
+         "type": "bool",
+         "id": 1
+        },
         "ref": {
          "type": "string",
          "id": 2
+        },
+        "earlyExit": {
+         "type": "bool",
+         "id": 3
+        },
+        "limit": {
+         "type": "int64",
+         "id": 5
         }
        }
       },
       "BuildHistoryEvent": {
+       "fields": {
+        "type": {
+         "type": "int64",
+         "id": 1
+        },
+        "record": {
+         "type": "BuildRecord",
+         "id": 2
+        }
+       }
+      },
+      "BuildRecord": {
+       "fields": {
+        "ref": {
+         "type": "string",
+         "id": 1
+        },
+        "frontend": {
+         "type": "string",
+         "id": 2
+        },
+        "frontendAttrs": {
+         "keyType": "string",
+         "type": "string",
+         "id": 3
+        },
+        "exporters": {
+         "rule": "repeated",
+         "type": "BuildExporter",
+         "id": 4
+        },
+        "error": {
+         "type": "BuildError",
+         "id": 5
+        },
+        "createdAt": {
+         "type": "BuildTime",
+         "id": 6
+        },
+        "completedAt": {
+         "type": "BuildTime",
+         "id": 7
+        },
+        "exporterResponse": {
+         "keyType": "string",
+         "type": "string",
+         "id": 9
+        },
+        "cachedSteps": {
+         "type": "int64",
+         "id": 15
+        },
+        "totalSteps": {
+         "type": "int64",
+         "id": 16
+        },
+        "completedSteps": {
+         "type": "int64",
+         "id": 17
+        },
+        "warnings": {
+         "type": "int64",
+         "id": 19
+        }
+       }
+      },
+      "UpdateBuildHistoryRequest": {
+       "fields": {
+        "ref": {
+         "type": "string",
+         "id": 1
+        },
+        "pinned": {
+         "type": "bool",
+         "id": 2
+        },
+        "delete": {
+         "type": "bool",
+         "id": 3
+        },
+        "finalize": {
+         "type": "bool",
+         "id": 4
+        }
+       }
+      },
+      "UpdateBuildHistoryResponse": {
        "fields": {}
       },
       "SentFile": {
@@ -700,10 +804,23 @@ export const SCHEMA = {
          "type": "BuildRef",
          "id": 3
         },
+        "refs": {
+         "type": "BuildRefs",
+         "id": 4
+        },
         "metadata": {
          "keyType": "string",
          "type": "bytes",
          "id": 10
+        }
+       }
+      },
+      "BuildRefs": {
+       "fields": {
+        "refs": {
+         "keyType": "string",
+         "type": "BuildRef",
+         "id": 1
         }
        }
       },
@@ -2114,6 +2231,11 @@ export const SCHEMA = {
           "encryption"
          ]
         },
+        "_httpIngress": {
+         "oneof": [
+          "httpIngress"
+         ]
+        },
         "_changes": {
          "oneof": [
           "changes"
@@ -2241,12 +2363,27 @@ export const SCHEMA = {
           "proto3_optional": true
          }
         },
+        "httpIngress": {
+         "type": "HttpIngress",
+         "id": 60,
+         "options": {
+          "proto3_optional": true
+         }
+        },
         "changes": {
          "type": "NetworkChanges",
          "id": 80,
          "options": {
           "proto3_optional": true
          }
+        }
+       }
+      },
+      "HttpIngress": {
+       "fields": {
+        "acmeThumbprint": {
+         "type": "string",
+         "id": 1
         }
        }
       },
@@ -2510,6 +2647,11 @@ export const SCHEMA = {
          "keyType": "string",
          "type": "string",
          "id": 55
+        },
+        "httpLabels": {
+         "keyType": "string",
+         "type": "string",
+         "id": 60
         },
         "clientAffinity": {
          "type": "bool",
@@ -2888,6 +3030,11 @@ export const SCHEMA = {
          "oneof": [
           "keepsStacks"
          ]
+        },
+        "_httpProblem": {
+         "oneof": [
+          "httpProblem"
+         ]
         }
        },
        "fields": {
@@ -2942,6 +3089,18 @@ export const SCHEMA = {
          "options": {
           "proto3_optional": true
          }
+        },
+        "httpProblem": {
+         "type": "string",
+         "id": 60,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "httpFaults": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 61
         }
        }
       },
@@ -3644,6 +3803,13 @@ export const SCHEMA = {
        }
       },
       "Secret": {
+       "oneofs": {
+        "_certificate": {
+         "oneof": [
+          "certificate"
+         ]
+        }
+       },
        "fields": {
         "id": {
          "type": "string",
@@ -3660,6 +3826,55 @@ export const SCHEMA = {
         "earlierVersionOf": {
          "type": "string",
          "id": 4
+        },
+        "certificate": {
+         "type": "HttpCertificate",
+         "id": 60,
+         "options": {
+          "proto3_optional": true
+         }
+        }
+       }
+      },
+      "HttpCertificate": {
+       "oneofs": {
+        "_directory": {
+         "oneof": [
+          "directory"
+         ]
+        }
+       },
+       "fields": {
+        "host": {
+         "type": "string",
+         "id": 1
+        },
+        "notBeforeMs": {
+         "type": "int64",
+         "id": 2
+        },
+        "notAfterMs": {
+         "type": "int64",
+         "id": 3
+        },
+        "nextTryMs": {
+         "type": "int64",
+         "id": 4
+        },
+        "failures": {
+         "type": "uint32",
+         "id": 5
+        },
+        "error": {
+         "type": "string",
+         "id": 6
+        },
+        "directory": {
+         "type": "string",
+         "id": 7,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },
@@ -3833,6 +4048,13 @@ export const SCHEMA = {
        }
       },
       "Cluster": {
+       "oneofs": {
+        "_acmeThumbprint": {
+         "oneof": [
+          "acmeThumbprint"
+         ]
+        }
+       },
        "fields": {
         "id": {
          "type": "string",
@@ -3875,6 +4097,13 @@ export const SCHEMA = {
         "longestCertExpiryMs": {
          "type": "int64",
          "id": 10
+        },
+        "acmeThumbprint": {
+         "type": "string",
+         "id": 60,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },

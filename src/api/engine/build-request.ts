@@ -37,6 +37,8 @@ export interface BuildRequest {
   readonly registryAuth: Readonly<Record<string, string>>
   /** id -> contents, for RUN --mount=type=secret. */
   readonly secrets: ReadonlyMap<string, Uint8Array>
+  /** Asks the client for a secret when a step or a repository needs it; undefined when it has none. */
+  readonly readSecret?: (id: string) => Promise<Uint8Array | undefined>
   /** What `--build-context` gives the build, by name. */
   readonly contexts?: ReadonlyMap<string, NamedContext>
   /** Entitlements that the client grants with `--allow`, such as "security.insecure". */
@@ -45,6 +47,8 @@ export interface BuildRequest {
   readonly openAgent?: (id: string) => Promise<AgentSocket | undefined>
   /** Results of steps beyond this host's cache: `--cache-from` and `--cache-to`. */
   readonly exchange?: StepExchange
+  /** Called for each image that the build reads. */
+  readonly noteImage?: (image: BuildMaterial) => void
   /** Id for cancelling the build; '' for none. */
   readonly buildId: string
 }
@@ -67,6 +71,8 @@ export interface ContextFolder extends AsyncDisposable {
 
 /** What a folder contains, so that checksums of its files need no access to the disk. */
 export interface KnownFiles {
+  /** Checksums of whole files and directories for COPY, kept as long as nothing in the folder changes. */
+  readonly checksums: Map<string, string>
   /** The path below the folder, '' for the folder itself; undefined for files elsewhere and unknown ones. */
   pathOf(hostPath: string): string | undefined
   get(path: string): IndexedFile | undefined
@@ -80,6 +86,15 @@ export interface IndexedFile {
   readonly mode: number
   /** SHA-256 of a regular file, target of a link, number of a device; '' for a directory. */
   readonly content: string
+}
+
+/** An image that a build has read. */
+export interface BuildMaterial {
+  readonly name: string
+  /** "linux/amd64" */
+  readonly platform: string
+  /** Of its manifest; undefined for an image that was never in a registry. */
+  readonly digest: string | undefined
 }
 
 /** The result of a step that a build has used. */

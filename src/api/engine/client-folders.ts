@@ -9,8 +9,16 @@ export interface ClientFileContents {
   readonly contents: AsyncIterable<Uint8Array>
 }
 
-/** Lists the files of a folder. The contents of those that are known are not transferred. */
-export type ReceiveFolder = (isKnown: (file: ClientFile) => boolean) => AsyncIterable<ClientFileContents>
+/** Files of a client's folder that need not be transferred. It gets the whole list, in order. */
+export interface KnownList {
+  /** Whether the next file of the list is the known one in the same bytes. @param message that lists the file */
+  isNext(message: Uint8Array): boolean
+  /** Asked for the others. */
+  has(file: ClientFile, message: Uint8Array): boolean
+}
+
+/** The files of a folder that are not known. */
+export type ReceiveFolder = (known: KnownList) => AsyncIterable<ClientFileContents>
 
 /** Folders of clients, kept from build to build. */
 export interface ClientFolders {

@@ -41,6 +41,8 @@ export interface OverlayTable {
   readonly nodeDataAddress?: string
   /** Only for encrypted networks. */
   readonly encryption?: OverlayEncryption
+  /** Only for the ingress network: this host answers ports 80 and 443 of the routing mesh itself. */
+  readonly httpIngress?: object
 }
 
 /** Peers of encrypted networks, and their keys. */

@@ -163,8 +163,15 @@ export interface NetworkTable {
   readonly nodeDataAddress?: string
   /** only for encrypted networks */
   readonly encryption?: NetworkEncryption
+  /** ingress network, while the cluster has the HTTP ingress */
+  readonly httpIngress?: HttpIngress
   /** present: only new or changed endpoints, nodes and services are listed */
   readonly changes?: NetworkChanges
+}
+
+/** acme_thumbprint: digest of the key of the cluster's ACME account, with which every node answers challenges. */
+export interface HttpIngress {
+  readonly acmeThumbprint: string
 }
 
 /** The revision that the changes apply to, which was sent on the same stream, and the entries removed since. */
@@ -246,6 +253,8 @@ export interface NetworkService {
   readonly reaches: readonly string[]
   /** ingress network: host addresses, separated by commas, that a port is bound to, by port: "8080/tcp" */
   readonly hostIps: Readonly<Record<string, string>>
+  /** ingress network: labels with routes of the HTTP ingress */
+  readonly httpLabels: Readonly<Record<string, string>>
   /** source-IP affinity: a client always gets the same backend */
   readonly clientAffinity?: boolean
 }

@@ -63,6 +63,10 @@ export interface NodeDescription {
   readonly encryption?: NodeEncryption
   /** the node's manager supports stacks */
   readonly keepsStacks?: boolean
+  /** why the node does not serve the HTTP ingress; absent: it does, or it is off */
+  readonly httpProblem?: string
+  /** single routes that it does not serve, and why */
+  readonly httpFaults: readonly string[]
 }
 
 /** A node's public keys for encrypted networks. problem: why it has none; else empty. */
@@ -330,6 +334,26 @@ export interface Secret {
   readonly meta?: Meta
   readonly spec?: SecretSpec
   readonly earlierVersionOf: string
+  /** a certificate that the managers order and renew */
+  readonly certificate?: HttpCertificate
+}
+
+/**
+ * Status of a certificate for the HTTP ingress. The secret's data is the certificate, its chain and its key in PEM;
+ * empty before the first order succeeds. Answers also have the validity of users' own certificates, without a host.
+ */
+export interface HttpCertificate {
+  readonly host: string
+  readonly notBeforeMs: number
+  readonly notAfterMs: number
+  /** no order before this time */
+  readonly nextTryMs: number
+  /** orders that failed since the last success */
+  readonly failures: number
+  /** of the last order */
+  readonly error: string
+  /** of the authority that was asked last; absent: that of the cluster */
+  readonly directory?: string
 }
 
 export interface Config {
@@ -419,6 +443,8 @@ export interface Cluster {
   readonly unlockKey: string
   /** longest expiry of node certificates before the current setting */
   readonly longestCertExpiryMs: number
+  /** digest of the key of the cluster's ACME account; absent: none yet */
+  readonly acmeThumbprint?: string
 }
 
 /** An object of any kind: exactly one field is set. */

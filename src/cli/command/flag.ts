@@ -1,5 +1,5 @@
 import { parseDurationNs } from '../../base/duration.ts'
-import { parseBytes } from '../output/human.ts'
+import { parseBytes } from '../../base/human-size.ts'
 
 /** A flag: its spelling, help text, and the conversion of its value. */
 export interface Flag<Value = unknown> {

@@ -1,6 +1,6 @@
 import type { DeviceMapping, DeviceRequest, Resources, ThrottleDevice } from '../../api/engine/engine-json.ts'
+import { parseBytes } from '../../base/human-size.ts'
 import { texts, type FlagValues } from '../command/flag.ts'
-import { parseBytes } from '../output/human.ts'
 import { anyOf, badValue, objectOf, splitFields, splitPair } from './values.ts'
 
 export const DEVICE_FLAGS = {

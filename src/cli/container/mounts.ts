@@ -1,6 +1,6 @@
 import { resolve } from 'node:path'
 import type { Mount, MountType } from '../../api/engine/engine-json.ts'
-import { parseBytes } from '../output/human.ts'
+import { parseBytes } from '../../base/human-size.ts'
 import { badValue, isYes, objectOf, pairsOf } from './values.ts'
 
 /** Options of the API for `bind-recursive`. */

@@ -1,7 +1,7 @@
 import type { Resources } from '../../api/engine/engine-json.ts'
+import { parseBytes } from '../../base/human-size.ts'
 import { decimal, integer, size, text, toggle, type Flag, type FlagValues } from '../command/flag.ts'
 import { badUsage } from '../command/parse.ts'
-import { parseBytes } from '../output/human.ts'
 
 /** Bytes, or -1 for unlimited. */
 const swap: Flag<number | undefined> = {

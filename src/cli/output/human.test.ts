@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { parseDurationNs } from '../../base/duration.ts'
-import { compareNatural, humanDuration, parseBytes } from './human.ts'
+import { compareNatural, humanDuration } from './human.ts'
 import { renderObjects } from './format.ts'
 import { renderList } from './list.ts'
 
@@ -18,14 +18,7 @@ test("durations have Docker's format", () => {
   ])
 })
 
-test('sizes and durations are parsed with their units', () => {
-  assert.deepEqual(['100', '64M', '1.5g', '10kb', 'x'].map(parseBytes), [
-    100,
-    64 * 2 ** 20,
-    1.5 * 2 ** 30,
-    10_240,
-    undefined,
-  ])
+test('durations are parsed with their units', () => {
   assert.deepEqual(['10s', '1h30m', '1.5s', '500ms', '0', '10'].map(parseDurationNs), [
     10e9,
     5400e9,

@@ -16,14 +16,6 @@ export function humanDuration(durationMs: number): string {
   return `${Math.floor(hours / 24 / 365)} years`
 }
 
-/** "64M", "1.5g", "100" -> bytes (binary units, as Docker reads them). Undefined for anything else. */
-export function parseBytes(text: string): number | undefined {
-  const match = /^(\d+(?:\.\d+)?)\s*([kmgtp]?)i?b?$/i.exec(text.trim())
-  if (match?.[1] === undefined) return undefined
-  const power = ['', 'k', 'm', 'g', 't', 'p'].indexOf((match[2] ?? '').toLowerCase())
-  return Math.floor(Number(match[1]) * 1024 ** power)
-}
-
 /** The first 12 characters of an id, without "sha256:". */
 export function shortId(id: string): string {
   return id.replace(/^sha256:/, '').slice(0, 12)

@@ -73,11 +73,12 @@ async function withCluster(
       Managers: nodes.filter(({ node }) => node?.role === 'manager').length,
       ...(cluster === undefined ? {} : { Cluster: clusterJson(cluster) }),
     }
+    const known = nodes.flatMap(({ node }) => (node === undefined ? [] : [node]))
     const warnings = meshWarnings(
-      nodes.flatMap(({ node }) => (node === undefined ? [] : [node])),
+      known,
       networks.flatMap(({ network }) => (network === undefined ? [] : [network])),
     )
-    return { info, warnings }
+    return { info, warnings: [...warnings, ...httpWarnings(known)] }
   } catch (error) {
     // There is neither a leader nor a local state.
     if (error instanceof ShoalError) return { info: local, warnings: [] }
@@ -101,6 +102,15 @@ export function meshWarnings(
           `ports do not answer there: ${subnet} is too small for the nodes, published services and their tasks. ` +
           'Make the network anew with a larger subnet (docker network create --ingress --subnet).',
       ]
+}
+
+/** Warns of nodes on which the HTTP ingress does not answer. */
+export function httpWarnings(nodes: readonly Pick<Node, 'description' | 'status'>[]): readonly string[] {
+  return nodes.flatMap(({ description: { hostname, httpProblem } = {}, status }) =>
+    httpProblem === undefined || status?.state !== 'ready'
+      ? []
+      : [`WARNING: Node ${hostname} does not serve the newest routes of the HTTP ingress: ${httpProblem}`],
+  )
 }
 
 /**

@@ -4,10 +4,12 @@
  */
 import { createReadStream, mkdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { ROOT_BUNDLES, systemRoots } from '../../../agent/engine/registry/system-roots.ts'
 import { Manager } from '../../../manager/manager.ts'
 import type { RestoredState } from '../../../manager/restored-cluster.ts'
 import { warmCodecs } from '../../api/codec/warm-codecs.ts'
 import { messageOf } from '../../base/errors.ts'
+import { AcmeAuthority } from '../../platform/acme/acme-authority.ts'
 import { openBackup } from '../../platform/backup/open-backup.ts'
 import { CryptoRandom } from '../../platform/clock/crypto-random.ts'
 import { inNextTurn } from '../../platform/clock/next-turn.ts'
@@ -80,6 +82,7 @@ async function main(config: ManagerConfig, orders: ManagerOrders): Promise<void>
     later: inNextTurn,
     post: createSecurePost(credentials),
     queryMetric: queryPrometheus,
+    certificateAuthority: new AcmeAuthority(() => systemRoots([process.env['SSL_CERT_FILE'] ?? '', ...ROOT_BUNDLES])),
     askSecretPlugin: (plugin, question) => secretPlugins.ask(plugin, question),
     ...(orders.bootstrap === undefined ? {} : { bootstrap: orders.bootstrap }),
     ...(orders.forceNewCluster === undefined ? {} : { forceNewCluster: orders.forceNewCluster }),

@@ -51,11 +51,18 @@ test("the metrics have dockerd's names, and Prometheus can read them", async () 
       ],
     }),
   })
+  metrics.addHttp(async () => ({
+    connections: 5,
+    services: new Map([['web', { responses: new Map([['2xx', 9]]), receivedBytes: 10, sentBytes: 11 }]]),
+  }))
   const read = async (): Promise<string> => (await fetch(`http://127.0.0.1:${server.port}/metrics`)).text()
   const text = await read()
   for (const line of [
     'engine_daemon_container_states_containers{state="running"} 2',
     'engine_daemon_engine_cpus_cpus 4',
+    'shoal_http_connections 5',
+    'shoal_http_responses_total{service="web",code="2xx"} 9',
+    'shoal_http_sent_bytes_total{service="web"} 11',
     'engine_daemon_engine_memory_bytes 1024',
     'engine_daemon_events_total 3',
     'swarm_node_info{swarm_id="c1",node_id="n1"} 1',

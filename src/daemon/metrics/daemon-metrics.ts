@@ -1,4 +1,6 @@
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client'
+import type { ProxyFigures } from '../../../agent/http-ingress/proxy-figures.ts'
+import { HttpMetrics } from './http-metrics.ts'
 import { SwarmMetrics, type SwarmSources } from './swarm-metrics.ts'
 
 /** Data sources, read at each scrape. */
@@ -24,6 +26,7 @@ const LOOP_PRECISION_MS = 1000
 export class DaemonMetrics {
   readonly #registry = new Registry()
   #swarm: SwarmMetrics | undefined
+  #http: HttpMetrics | undefined
   readonly #containerActions = this.#histogram(
     'container_actions_seconds',
     'The number of seconds it takes to process each container action',
@@ -92,13 +95,18 @@ export class DaemonMetrics {
   }
   /** All metrics in Prometheus's text format. */
   async text(): Promise<string> {
-    await this.#swarm?.refresh()
+    await Promise.all([this.#swarm?.refresh(), this.#http?.refresh()])
     return this.#registry.metrics()
   }
 
   /** Adds the metrics of this host's swarm. */
   addSwarm(sources: SwarmSources): void {
     this.#swarm = new SwarmMetrics(this.#registry, sources)
+  }
+
+  /** Adds the metrics of this host's HTTP ingress. */
+  addHttp(read: () => Promise<ProxyFigures | undefined>): void {
+    this.#http = new HttpMetrics(this.#registry, read)
   }
 
   healthCheck(failed: boolean): void {

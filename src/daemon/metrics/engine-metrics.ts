@@ -1,13 +1,19 @@
 import { release } from 'node:os'
 import type { LocalEngine } from '../../../agent/engine/local-engine.ts'
+import { readProxyFigures } from '../../../agent/http-ingress/proxy-figures.ts'
 import type { Kernel } from '../../../agent/kernel/kernel.ts'
 import { machineName, operatingSystem } from '../api/machine-facts.ts'
 import { VERSION } from '../version.ts'
 import { DaemonMetrics } from './daemon-metrics.ts'
 
-/** The metrics of this host's engine. */
-export function createEngineMetrics(engine: LocalEngine, kernel: Kernel, engineId: string): DaemonMetrics {
-  return new DaemonMetrics({
+/** The metrics of this host's engine and HTTP ingress. */
+export function createEngineMetrics(
+  engine: LocalEngine,
+  kernel: Kernel,
+  engineId: string,
+  execRoot: string,
+): DaemonMetrics {
+  const metrics = new DaemonMetrics({
     states: async () => {
       const containers = await engine.containers.list({ all: true })
       const count = (...states: readonly string[]): number =>
@@ -31,4 +37,6 @@ export function createEngineMetrics(engine: LocalEngine, kernel: Kernel, engineI
       version: VERSION,
     },
   })
+  metrics.addHttp(() => readProxyFigures(kernel.processes, execRoot))
+  return metrics
 }

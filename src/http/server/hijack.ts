@@ -2,6 +2,9 @@ import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { Clock } from '../../base/clock.ts'
+import { ShoalError } from '../../base/errors.ts'
+import { pipeInput } from './lend-input.ts'
+import { lendOutput } from './lend-output.ts'
 import type { Reply } from './reply.ts'
 
 /** Timeout for a client to read the rest and close, after the process's output has ended. */
@@ -19,8 +22,14 @@ export function takeSocket(incoming: IncomingMessage): Socket {
   return socket
 }
 
-/** Switches the connection to another protocol. */
+/**
+ * Switches the connection to another protocol.
+ * @throws `bad-header` for a request with a body: its bytes would be taken for the other protocol's
+ */
 export function upgrade(incoming: IncomingMessage, { protocol, take }: Reply & { readonly kind: 'upgrade' }): void {
+  const { 'content-length': length = '0', 'transfer-encoding': encoding } = incoming.headers
+  if (length !== '0' || encoding !== undefined)
+    throw new ShoalError('invalid-argument', 'bad-header', `a request that switches to ${protocol} cannot have a body`)
   const socket = takeSocket(incoming)
   if (socket.destroyed) return
   socket.write(`HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${protocol}\r\n\r\n`)
@@ -49,7 +58,7 @@ export function hijack(incoming: IncomingMessage, reply: Reply & { readonly kind
       : 'HTTP/1.1 200 OK\r\nContent-Type: application/vnd.docker.raw-stream\r\n\r\n',
   )
   const input = isBodyOpen ? incoming : socket
-  if (reply.input) input.pipe(reply.stream)
+  if (reply.input) pipeInput(input, reply.stream)
   else input.resume()
   joinOutput(reply.stream, socket, clock)
 }
@@ -76,6 +85,7 @@ function joinOutput(stream: Duplex, socket: Socket, clock: Clock): void {
     stream.destroy()
   }
   stream.pipe(socket)
+  lendOutput(stream, socket, clock)
   stream.on('error', () => socket.destroy())
   stream.on('close', () => {
     if (!socket.writableEnded) socket.end()

@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { link, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises'
 import { request } from 'node:https'
 import { createServer, connect } from 'node:net'
 import type { SecureContextOptions } from 'node:tls'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { PassThrough } from 'node:stream'
 import { test } from 'node:test'
 import { createCertificateRequest } from '../../ca/certificate-request.ts'
 import { signNodeCertificate } from '../../ca/node-certificate.ts'
@@ -15,15 +17,16 @@ import { SystemClock } from '../../platform/clock/system-clock.ts'
 import { MemoryLogger } from '../../platform/log/memory-logger.ts'
 import { HttpServer } from './http-server.ts'
 import { json } from './reply.ts'
-import { route } from './route.ts'
+import { route, type Route } from './route.ts'
 import { Router } from './router.ts'
 import { ReplySender } from './send-reply.ts'
 import { WebSocketUpgrader } from './websocket.ts'
 
 const clock = new SystemClock()
 
-function newServer(logger = new MemoryLogger()): HttpServer {
+function newServer(logger = new MemoryLogger(), more: readonly Route[] = []): HttpServer {
   const routes = [
+    ...more,
     route('GET', '/hello', () => json({ hello: 'world' })),
     route('POST', '/refuses', async request => {
       for await (const _chunk of request.body) throw new ShoalError('invalid-argument', 'no', 'not this one')
@@ -196,3 +199,32 @@ test('a malformed HTTP request gets an error that names the violated limit', asy
     /^HTTP\/1\.1 431 [\s\S]*\{"message":"the request's headers are larger than 262144 bytes"\}/,
   )
 })
+
+test('the server notices that a client left a stream, even with an unread body', async () =>
+  inFolder(async folder => {
+    const path = join(folder, 'api.sock')
+    let leave = (): void => undefined
+    const left = new Promise<void>(resolve => (leave = resolve))
+    const routes = [
+      route('POST', '/follow', ({ signal }) => {
+        signal.addEventListener('abort', leave)
+        return { kind: 'stream', contentType: 'text/plain', stream: new PassThrough() }
+      }),
+      route('POST', '/switch', () => ({ kind: 'upgrade', protocol: 'h2c', take: () => assert.fail('was switched') })),
+    ]
+    await using server = newServer(new MemoryLogger(), routes)
+    await server.listen(path)
+    const body = `Content-Length: 1000000\r\n\r\n${'a'.repeat(500_000)}`
+    const client = connect(path)
+    client.write(`POST /follow HTTP/1.1\r\nHost: x\r\n${body}`)
+    await once(client, 'data')
+    client.destroy()
+    await left
+
+    const switching = connect(path)
+    switching.on('error', () => undefined)
+    switching.write(`POST /switch HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: h2c\r\n${body}`)
+    const [answer] = (await once(switching, 'data')) as [Buffer]
+    assert.match(answer.toString(), /^HTTP\/1.1 400 /)
+    switching.destroy()
+  }))

@@ -11,8 +11,10 @@ import { splitVersion, type ApiVersion } from './api-version.ts'
 import { clientVersion } from './client-version.ts'
 import type { ApiRequest } from './api-request.ts'
 import { readJsonBody } from './json-body.ts'
+import { trackBody } from './lend-body.ts'
 import { drainRest, requestBody } from './request-body.ts'
 import { Query } from './query.ts'
+import type { Reply } from './reply.ts'
 import type { Router } from './router.ts'
 import type { Exchange, ReplySender } from './send-reply.ts'
 
@@ -35,6 +37,8 @@ const PARSE_ERRORS: Readonly<Record<string, readonly [string, string]>> = {
     `the request's headers took longer than ${HEADERS_TIMEOUT_MS / 1000} s`,
   ],
 }
+/** Replies that go on with the connection itself, of which a request's body may be part. */
+const TAKES_CONNECTION: ReadonlySet<Reply['kind']> = new Set(['hijack', 'upgrade', 'websocket'])
 const MALFORMED = ['400 Bad Request', 'malformed HTTP request'] as const
 
 export interface TlsFiles {
@@ -75,6 +79,8 @@ export class HttpServer implements AsyncDisposable {
   readonly #servers: Server[] = []
   readonly #sockets = new Set<Socket>()
   readonly #stop = new AbortController()
+  /** One for all requests: each ends so, and the stack of a new error would cost more than a short request. */
+  readonly #clientGone = new ShoalError('cancelled', 'client-gone', 'the client closed the connection')
 
   constructor(parts: HttpServerParts) {
     this.#parts = parts
@@ -188,6 +194,7 @@ export class HttpServer implements AsyncDisposable {
   /** Never rejects: handles the errors of all requests. */
   async #serve(incoming: IncomingMessage, response: ServerResponse, guard: RequestGuard | undefined): Promise<void> {
     const { headers, sender, logger, clock } = this.#parts
+    const lendable = trackBody(incoming, response)
     drainRest(incoming, response, clock)
     const gone = new AbortController()
     const onStop = (): void => gone.abort(this.#stop.signal.reason)
@@ -196,9 +203,9 @@ export class HttpServer implements AsyncDisposable {
     incoming.on('error', () => response.destroy())
     response.on('close', () => {
       this.#stop.signal.removeEventListener('abort', onStop)
-      gone.abort(new ShoalError('cancelled', 'client-gone', 'the client closed the connection'))
+      gone.abort(this.#clientGone)
     })
-    const exchange: Exchange = { incoming, response, signal: gone.signal }
+    const exchange: Exchange = { incoming, response, signal: gone.signal, lendable }
     // Omits the query, which may have build passwords.
     const asked = { method: incoming.method, url: splitUrl(incoming.url ?? '/')[0] }
     try {
@@ -240,6 +247,8 @@ export class HttpServer implements AsyncDisposable {
     const reply = await match.handler(request)
     for (const [name, value] of Object.entries(this.#parts.requestHeaders?.(exchange.signal) ?? {}))
       exchange.response.setHeader(name, value)
+    // A paused request does not tell when its client has gone, and a reply may go on for days.
+    if (!request.isBodyUsed && !TAKES_CONNECTION.has(reply.kind)) incoming.resume()
     await sender.send(exchange, reply)
   }
 }
@@ -268,8 +277,11 @@ class IncomingRequest implements ApiRequest {
     this.stopping = parts.stopping
   }
 
+  get isBodyUsed(): boolean {
+    return this.#body !== undefined
+  }
   get body(): ApiRequest['body'] {
-    return (this.#body ??= requestBody(this.#exchange.incoming))
+    return (this.#body ??= requestBody(this.#exchange.incoming, this.#exchange.lendable))
   }
   get signal(): AbortSignal {
     return this.#exchange.signal

@@ -1,6 +1,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { Readable } from 'node:stream'
 import type { Clock } from '../../base/clock.ts'
+import type { BodyLender } from '../../base/descriptors.ts'
+import { lendBody, type Lendable } from './lend-body.ts'
 
 /** Time limit for a client that keeps sending after the response. */
 const LINGER_MS = 30_000
@@ -9,7 +11,7 @@ const LINGER_MS = 30_000
  * The request's body as a separate stream. Destroying it keeps the connection open, so that the client can read the
  * response. (Destroying the request itself would reset the connection, and lose an unread response.)
  */
-export function requestBody(incoming: IncomingMessage): Readable {
+export function requestBody(incoming: IncomingMessage, lendable?: Lendable): Readable {
   const body = new Readable({
     read: () => {
       incoming.resume()
@@ -34,7 +36,8 @@ export function requestBody(incoming: IncomingMessage): Readable {
   incoming.on('close', () => {
     if (!incoming.complete && !body.destroyed) body.destroy(new Error('the client closed the connection'))
   })
-  return body
+  if (lendable === undefined) return body
+  return Object.assign(body, { lend: () => lendBody(incoming, body, lendable) } satisfies BodyLender)
 }
 
 /** Reads and drops the rest of a request after its response, up to a time limit. */

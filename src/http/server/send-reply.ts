@@ -4,6 +4,7 @@ import { assertNever, messageOf } from '../../base/errors.ts'
 import type { Clock } from '../../base/clock.ts'
 import { errorReply } from './http-status.ts'
 import { hijack, upgrade } from './hijack.ts'
+import type { Lendable } from './lend-body.ts'
 import { formatLine } from './line-format.ts'
 import { ITEMS_AT_ONCE, type Reply } from './reply.ts'
 import type { WebSocketUpgrader } from './websocket.ts'
@@ -13,6 +14,7 @@ export interface Exchange {
   readonly response: ServerResponse
   /** Aborted when the client disconnects. */
   readonly signal: AbortSignal
+  readonly lendable?: Lendable | undefined
 }
 
 /** Sends replies. Resolves when the reply is written or the client has disconnected. */

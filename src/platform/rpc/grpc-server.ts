@@ -1,4 +1,5 @@
 import {
+  Metadata,
   Server,
   ServerCredentials,
   type ConnectionInjector,
@@ -282,7 +283,11 @@ export class GrpcServer implements MessageServer, FrameLinkServer {
     })
     try {
       if (!isLocal) this.#peers.check(call.getPeer())
-      const context = contextOf(call, isLocal, abort.signal)
+      const context = {
+        ...contextOf(call, isLocal, abort.signal),
+        sendMetadata: (entries: Readonly<Record<string, string>>) =>
+          call.sendMetadata(Metadata.fromHttp2Headers(entries)),
+      }
       const responses = handler(decoded(call, method, abort.signal), context)
       await writeAll(call, encoded(responses, method), () => call.cancelled || abort.signal.aborted)
       call.end()

@@ -11,6 +11,8 @@ import type { RpcMethod } from '../../base/rpc.ts'
 import { WINDOW_BYTES } from './rpc-limits.ts'
 
 const HEADER_BYTES = 5
+/** Limit on what has arrived and was not taken: the sender waits then. */
+const HELD_BYTES_MAX = 1 << 20
 const { HTTP2_HEADER_METHOD, HTTP2_HEADER_PATH } = constants
 /** Statuses of gRPC that callers tell apart. */
 const KINDS: Readonly<Record<string, ErrorKind>> = {
@@ -70,8 +72,18 @@ export class SocketClient implements Disposable {
   async *stream<Req, Res>(
     method: RpcMethod<Req, Res>,
     requests: AsyncIterable<Req>,
-    { metadata = {}, signal }: SocketCallOptions = {},
+    options: SocketCallOptions = {},
   ): AsyncGenerator<Res, void, undefined> {
+    for await (const messages of this.batches(method, requests, options))
+      for (const message of messages) yield method.decodeResponse(message)
+  }
+
+  /** As `stream`, for many small messages: those that arrive together, still encoded. */
+  async *batches<Req>(
+    method: RpcMethod<Req, unknown>,
+    requests: AsyncIterable<Req>,
+    { metadata = {}, signal }: SocketCallOptions = {},
+  ): AsyncGenerator<readonly Uint8Array[], void, undefined> {
     if (this.#session.destroyed) throw failure(method.path, '14', 'the connection has ended')
     const call = this.#session.request(
       {
@@ -94,7 +106,7 @@ export class SocketClient implements Disposable {
     call.on('trailers', note)
     send(call, method, requests).catch((error: unknown) => call.destroy(error as Error))
     try {
-      for await (const message of messagesOf(call)) yield method.decodeResponse(message)
+      yield* messagesOf(call)
     } catch (error) {
       signal?.throwIfAborted()
       throw failure(method.path, '14', (error as Error).message)
@@ -124,22 +136,77 @@ async function send<Req>(
 
 async function drained(call: ClientHttp2Stream): Promise<void> {
   await new Promise<void>(resolve => {
-    call.once('drain', resolve)
-    call.once('close', resolve)
+    const end = (): void => {
+      call.off('drain', end)
+      call.off('close', end)
+      resolve()
+    }
+    call.on('drain', end)
+    call.on('close', end)
   })
 }
 
 /** Messages stand behind a byte for compression, which is not used, and their length. */
-async function* messagesOf(call: AsyncIterable<unknown>): AsyncIterable<Uint8Array> {
+async function* messagesOf(call: ClientHttp2Stream): AsyncIterable<readonly Uint8Array[]> {
   let rest: Buffer = Buffer.alloc(0)
-  for await (const chunk of call) {
-    rest = rest.length === 0 ? (chunk as Buffer) : Buffer.concat([rest, chunk as Buffer])
-    while (rest.length >= HEADER_BYTES) {
-      const end = HEADER_BYTES + rest.readUInt32BE(1)
+  for await (const chunks of arrivals(call)) {
+    rest = Buffer.concat([rest, ...chunks])
+    const messages: Uint8Array[] = []
+    let at = 0
+    while (rest.length >= at + HEADER_BYTES) {
+      const end = at + HEADER_BYTES + rest.readUInt32BE(at + 1)
       if (rest.length < end) break
-      yield rest.subarray(HEADER_BYTES, end)
-      rest = rest.subarray(end)
+      messages.push(rest.subarray(at + HEADER_BYTES, end))
+      at = end
     }
+    rest = rest.subarray(at)
+    if (messages.length > 0) yield messages
+  }
+}
+
+/**
+ * What arrives in one turn of the event loop. The stream's own iterator runs promises for each frame, and most messages
+ * have a frame of their own.
+ */
+async function* arrivals(call: ClientHttp2Stream): AsyncIterable<readonly Buffer[]> {
+  const arrived = {
+    chunks: [] as Buffer[],
+    bytes: 0,
+    end: undefined as { readonly error?: Error } | undefined,
+    isWaking: false,
+    wake: (): void => undefined,
+  }
+  const changed = (): void => {
+    if (arrived.isWaking) return
+    arrived.isWaking = true
+    setImmediate(() => {
+      arrived.isWaking = false
+      arrived.wake()
+    })
+  }
+  const end = (error?: Error): void => {
+    arrived.end ??= error === undefined ? {} : { error }
+    changed()
+  }
+  call.on('data', (chunk: Buffer) => {
+    arrived.chunks.push(chunk)
+    arrived.bytes += chunk.length
+    if (arrived.bytes >= HELD_BYTES_MAX) call.pause()
+    changed()
+  })
+  call.on('end', () => end())
+  call.on('error', end)
+  call.on('close', () => end(new Error('the connection has ended')))
+  for (;;) {
+    if (arrived.chunks.length > 0) {
+      const taken = arrived.chunks
+      arrived.chunks = []
+      arrived.bytes = 0
+      call.resume()
+      yield taken
+    } else if (arrived.end === undefined) await new Promise<void>(resolve => (arrived.wake = resolve))
+    else if (arrived.end.error === undefined) return
+    else throw arrived.end.error
   }
 }
 

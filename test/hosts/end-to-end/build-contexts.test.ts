@@ -65,6 +65,42 @@ test('docker build takes a repository, a branch or tag of it, and a directory in
   assert.match(stderr, /none/)
 })
 
+/** Serves repositories to who sends the header. */
+const PRIVATE_SERVER = `
+const { readFile } = require('node:fs')
+const [, header, root] = process.argv
+require('node:http').createServer(({ headers, url }, answer) => {
+  if (headers.authorization !== header) return answer.writeHead(401, { 'www-authenticate': 'Basic' }).end()
+  readFile(root + url.split('?')[0], (error, data) => error ? answer.writeHead(404).end() : answer.end(data))
+}).listen(8001, '127.0.0.1')`
+
+test('docker build reads a private repository with the token that the client lends it', { skip }, async () => {
+  const token = `token-${process.pid}`
+  const header = `basic ${Buffer.from(`x-access-token:${token}`).toString('base64')}`
+  await user.sh('git -C repositories/site.git update-server-info')
+  serve(process.execPath, '-e', PRIVATE_SERVER, header, join(user.folder, 'repositories'))
+  const url = 'http://127.0.0.1:8001/site.git'
+  await eventually('the server answers', 20_000, async () =>
+    (await lab.lab('exec', '1', 'curl', '-s', url)).status === 0 ? true : undefined,
+  )
+  const refused = await user.docker('build', url)
+  assert.match(refused.stderr, /could not read Username|Authentication failed/)
+  const build = async (secret: string, value: string, ...args: readonly string[]): Promise<string> => {
+    const { status, stdout } = await user.sh(
+      `VALUE='${value}' docker build --no-cache --secret id=${secret},env=VALUE "$@" 2>&1`,
+      ...args,
+    )
+    assert.equal(status, 0, stdout)
+    return stdout
+  }
+  assert.match(await build('GIT_AUTH_TOKEN', token, `${url}#v1`), / first\n/)
+  assert.match(await build('GIT_AUTH_HEADER.127.0.0.1:8001', header, url), / second\n/)
+  user.write({ Adding: ['FROM busybox', `ADD --keep-git-dir=true ${url} /site`, 'RUN cat /site/page'] })
+  assert.match(await build('GIT_AUTH_TOKEN', token, '-f', 'Adding', '.'), / second\n/)
+  const { stdout } = await lab.lab('exec', '1', 'grep', '-rlaF', token, join(lab.folder, 'h1/data'))
+  assert.equal(stdout, '')
+})
+
 test('docker build takes an archive or a Dockerfile from an address, and from standard input', { skip }, async () => {
   await user.sh('tar cf site.tar -C site Dockerfile page')
   assert.match(await user.ok('build', '--no-cache', 'http://127.0.0.1:8000/site.tar'), / second\n/)
@@ -142,3 +178,23 @@ test('bake links targets, shares their context, and reads its file from a reposi
   await user.ok('buildx', 'bake', REPOSITORY)
   await user.ok('inspect', 'baked-from-git')
 })
+
+test('--build-context takes an image from an OCI layout, which stays there', { skip }, async () => {
+  user.write({
+    Base: ['FROM busybox', 'ENV FROM_LAYOUT=yes', 'RUN echo "from the layout" >/mark'],
+    Dockerfile: ['FROM base', 'COPY --from=base /mark /copied', 'RUN cat /copied; echo "env $FROM_LAYOUT"'],
+  })
+  const images = await lab.ok(1, 'images', '-aq')
+  const made = await user.sh(
+    'docker build -f Base -t base:1 -o type=oci,dest=base.tar,compression=zstd . && mkdir layout && ' +
+      'tar x -C layout -f base.tar && grep -l "tar+zstd" layout/blobs/sha256/*',
+  )
+  assert.equal(made.status, 0, made.stderr)
+  for (const name of ['layout:1', `layout@${/"digest":"(sha256:\w+)"/.exec(await index())?.[1]}`]) {
+    await user.ok('builder', 'prune', '-af')
+    const output = await user.ok('build', '--build-context', `base=oci-layout://${user.folder}/${name}`, '-o', 'o', '.')
+    assert.match(output, / from the layout\n[^]* env yes\n/)
+  }
+  assert.equal(await lab.ok(1, 'images', '-aq'), images)
+})
+const index = async (): Promise<string> => (await user.sh('cat layout/index.json')).stdout

@@ -82,13 +82,22 @@ test('a secret is in no layer, cache, history or log, also when its step fails',
   const running = user.sh(`${build} .`)
   const step = await eventually('the step runs', 20_000, async () => (await containers()) || undefined)
   assert.doesNotMatch(await user.ok('inspect', step), new RegExp(`TOKEN=${secret}`))
-  const onDisk = (await placesOf(secret)).filter(path => path.includes('/h1/data/'))
-  assert.deepEqual(onDisk, [])
+  assert.deepEqual(await placesOf(secret), [])
   assert.equal((await running).status, 0)
   user.write({ Dockerfile: ['FROM busybox', `RUN ${mount},env=TOKEN,target=/t false`] })
   assert.notEqual((await user.sh(`${build} .`)).status, 0)
   assert.deepEqual(await placesOf(secret), [])
   assert.doesNotMatch(await user.ok('history', '--no-trunc', 'secretive'), new RegExp(secret))
+})
+
+test('ids of secrets may have build arguments in them', { skip }, async () => {
+  const mount = '--mount=type=secret,id=${STAGE}-token,required'
+  user.write({ Dockerfile: ['FROM busybox', 'ARG STAGE=test', `RUN ${mount} wc -c </run/secrets/live-token`] })
+  const { status, stdout } = await user.sh(
+    'TOKEN=12345 docker build --build-arg STAGE=live --secret id=live-token,env=TOKEN . 2>&1',
+  )
+  assert.equal(status, 0, stdout)
+  assert.match(stdout, / 5\n/)
 })
 
 test("a private base image is pulled with the client's credentials", { skip }, async () => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { Readable } from 'node:stream'
 import { after, before, test } from 'node:test'
+import { setTimeout } from 'node:timers/promises'
 import type { BuildRequest } from '../../../src/api/engine/build-request.ts'
 import type { BuildSteps } from '../../../src/api/engine/build-steps.ts'
 import { tarOf } from '../../support/tar-of.ts'
@@ -120,9 +121,43 @@ test('a build goes on when another one is cancelled that began the step', { skip
   const dockerfile = 'FROM busybox\nRUN echo shared; sleep 1; echo done > /done'
   const first = build(dockerfile, {}, {}, cancel.signal)
   const second = build(dockerfile)
-  setTimeout(() => cancel.abort(new Error('cancelled')), 500)
+  await setTimeout(500)
+  cancel.abort(new Error('cancelled'))
   await assert.rejects(first, /cancelled/)
   assert.match((await second).id, /^sha256:/)
+})
+
+test(
+  'a build keeps its layers while another one makes its steps anew, and while the cache is pruned',
+  { skip },
+  async () => {
+    const anew = 'FROM busybox AS random\nRUN head -c 9 /dev/urandom > /random'
+    await build(anew)
+    const slow = build(`${anew}\nFROM busybox\nRUN sleep 2\nCOPY --from=random /random /copy`)
+    await setTimeout(500)
+    await build(anew, {}, { noCache: true })
+    await fixture.engine.builder.prune({ all: true, keepBytes: 0, filters: {} })
+    assert.equal((await slow).ran.length, 2)
+  },
+)
+
+test('a large file of another stage is the same file on disk, unless the image has it already', { skip }, async () => {
+  const { logs } = await build(`FROM busybox AS made
+    RUN mkdir /d; head -c 40000000 /dev/urandom > /d/large; chmod 640 /d/large; \\
+      touch -d @1000000000 /d/large; ln /d/large /d/hard
+    FROM busybox AS copied
+    COPY --from=made /d /copy
+    COPY --from=made /d/large /twice
+    COPY --from=made --chown=3:4 /d/large /owned
+    RUN stat -c %h /copy/large /owned
+    FROM made
+    COPY --from=copied /copy/large /copy
+    COPY --from=copied / /copied
+    RUN cd /copied; [ copy/hard -ef copy/large ]; echo $?; stat -c '%a %u %Y' copy/large twice owned
+    RUN cd /copied; for f in copy/hard copy/large twice owned; do cmp $f /d/large; done
+    RUN echo more >> /copy; stat -c %s /d/large; \\
+      stat -c %i /d/large /copy /copied/copy/large /copied/twice | sort -u | wc -l`)
+  assert.equal(logs, '4\n1\n0\n640 0 1000000000\n640 0 1000000000\n640 3 1000000000\n40000000\n4\n')
 })
 
 test('a change reruns only the steps that it concerns', { skip }, async () => {

@@ -497,10 +497,11 @@ test('a long service log of another node is complete and in order, with the orig
   const print = `seq ${lines}; echo end >&2; exec sleep 1000`
   await create('long', ...ON_WORKER, 'busybox', 'sh', '-c', print)
   const node = await lab.ok(1, 'node', 'inspect', '-f', '{{.ID}}', 'h2')
-  await eventually('all is written', 20_000, async () =>
-    (await lab.docker(1, 'service', 'logs', '--raw', '--tail', '1', 'long')).stderr === 'end\n' ? true : undefined,
-  )
-  const log = await lab.docker(1, 'service', 'logs', '--raw', 'long')
+  // What goes to two streams is logged in no fixed order: the last line of one says nothing about the other.
+  const log = await eventually('all is written', 20_000, async () => {
+    const { stdout, stderr } = await lab.docker(1, 'service', 'logs', '--raw', 'long')
+    return stderr === 'end\n' && stdout.endsWith(`\n${lines}\n`) ? { stdout, stderr } : undefined
+  })
   assert.deepEqual(log.stdout.split('\n'), [...Array.from({ length: lines }, (_, i) => String(i + 1)), ''])
   assert.equal(log.stderr, 'end\n')
   const last = await lab.docker(
@@ -516,7 +517,7 @@ test('a long service log of another node is complete and in order, with the orig
   )
   assert.match(
     last.stdout + last.stderr,
-    new RegExp(`^\\d{4}-\\d\\d-\\d\\dT\\d\\d:\\d\\d:\\d\\d\\.\\d{9}Z \\w+\\.1\\.\\w+@${node} +\\|  ?end\n$`),
+    new RegExp(`^[\\d-]{10}T[\\d:]{8}\\.\\d{9}Z \\w+\\.1\\.\\w+@${node} +\\|  ?(?:end|${lines})\n$`),
   )
   await lab.ok(1, 'service', 'rm', 'long')
 })

@@ -15,6 +15,7 @@ import { setTimeout } from 'node:timers/promises'
 import { WebSocket } from 'ws'
 import { Lab, type Output } from '../../support/lab.ts'
 import { eventually } from '../../support/until.ts'
+import { largeStreamTests } from './large-streams.ts'
 import { terminalTests } from './shoal-terminals.ts'
 
 const SOON_MS = 20_000
@@ -354,6 +355,7 @@ test('the archive API writes into a container, and refuses members that lead out
 })
 
 terminalTests(() => lab)
+largeStreamTests(() => lab)
 
 /** Prints what the host's journal receives: by perl, because Node has no datagram sockets of Unix. */
 const JOURNAL = [

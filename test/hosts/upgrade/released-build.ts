@@ -3,12 +3,14 @@ import { Lab, run } from '../../support/lab.ts'
 
 /** Counts as released: what was stored with it, and runs under it, goes on under every later build. */
 export const RELEASED = 'b26646b'
+/** The last one with a classic builder only. */
+export const CLASSIC_BUILDER = '0811581'
 /** With npm's packages and a compiler on a busy machine. */
 const BUILD_TIMEOUT_MS = 900_000
 
 /** The folder of the released build; made when it is not there. @throws Error with what the build said */
-export async function releasedBuild(): Promise<string> {
-  const output = await run('bash', ['test/hosts/upgrade/released-build.sh', RELEASED], { timeoutMs: BUILD_TIMEOUT_MS })
+export async function releasedBuild(commit = RELEASED): Promise<string> {
+  const output = await run('bash', ['test/hosts/upgrade/released-build.sh', commit], { timeoutMs: BUILD_TIMEOUT_MS })
   if (output.status !== 0) throw new Error(output.stderr.trim())
   return output.stdout.trim()
 }

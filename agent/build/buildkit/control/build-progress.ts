@@ -1,22 +1,16 @@
 import { createHash } from 'node:crypto'
-import type {
-  BuildStatus,
-  BuildTime,
-  BuildVertex,
-  BuildWarning,
-  VertexLog,
-  VertexProgress,
-} from '../../../../src/api/buildkit/control.ts'
+import type { BuildStatus, BuildTime, BuildVertex, BuildWarning } from '../../../../src/api/buildkit/control.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import type { Clock } from '../../../../src/base/clock.ts'
+import { ProgressQueue } from './progress-queue.ts'
 
 const STDOUT = 1
 /** A step's output after this many bytes is left out, as BuildKit does. */
 const STEP_LOG_BYTES_MAX = 2 * 1024 * 1024
-/** Output that the client has not read. Beyond it, more is left out: a client that stops reading holds up no build. */
+/** Output that a client has not read. Beyond it, more is left out: a client that stops reading holds up no build. */
 const UNREAD_BYTES_MAX = 16 * 1024 * 1024
-/** Clients refuse messages of more than 16 MiB. */
-const MESSAGE_LOG_BYTES = 1024 * 1024
+/** Output that the history of builds keeps. */
+const KEPT_BYTES_MAX = 2 * 1024 * 1024
 /** Changes are collected this long, so that a step with much output does not cost a message for each line. */
 const COLLECT_MS = 50
 
@@ -31,16 +25,15 @@ export interface ProgressStep {
   end(error?: string): void
 }
 
-/** What a build has done, for its client. Each change is read once. Memory is bounded, also if nobody reads. */
+/** What a build has done, for its client and for others that ask about it. */
 export class BuildProgress {
   readonly #clock: Clock
   readonly #ref: string
-  /** Changed since they were read, by digest. */
-  readonly #vertexes = new Map<string, BuildVertex>()
-  #parts: VertexProgress[] = []
-  #logs: VertexLog[] = []
-  #warnings: BuildWarning[] = []
-  #unreadBytes = 0
+  /** All of it, for the history and for later readers. */
+  readonly record = new ProgressQueue(KEPT_BYTES_MAX)
+  /** Of the build's client, which may come late. */
+  #unclaimed: ProgressQueue | undefined = new ProgressQueue(UNREAD_BYTES_MAX)
+  readonly #queues = new Set([this.record, this.#unclaimed as ProgressQueue])
   #steps = 0
   #isOver = false
   #wake: (() => void)[] = []
@@ -52,11 +45,10 @@ export class BuildProgress {
 
   begin(name: string): ProgressStep {
     const digest = `sha256:${createHash('sha256').update(`${this.#ref} ${++this.#steps}`).digest('hex')}`
-    let vertex: BuildVertex = make('BuildVertex', { digest, name, started: this.#now() })
+    let vertex: BuildVertex = make('BuildVertex', { digest, name, started: timeOf(this.#clock) })
     const tell = (change: Partial<BuildVertex>): void => {
       vertex = { ...vertex, ...change }
-      this.#vertexes.set(digest, vertex)
-      this.#changed()
+      this.#changed(queue => queue.vertex(vertex))
     }
     tell({})
     let logBytes = 0
@@ -65,24 +57,22 @@ export class BuildProgress {
         if (logBytes >= STEP_LOG_BYTES_MAX) return
         const data = Buffer.from(text)
         logBytes += data.length
-        if (logBytes < STEP_LOG_BYTES_MAX && this.#log(digest, data)) return
-        logBytes = STEP_LOG_BYTES_MAX
-        this.#log(digest, Buffer.from('\n[output clipped, log limit 2MiB reached]\n'), { isNote: true })
+        if (logBytes < STEP_LOG_BYTES_MAX) this.#log(digest, data)
+        else this.#log(digest, Buffer.from('\n[output clipped, log limit 2MiB reached]\n'))
       },
       did: part => {
-        const at = this.#now()
-        this.#parts.push(
-          make('VertexProgress', { id: part, vertex: digest, timestamp: at, started: at, completed: at }),
-        )
-        this.#changed()
+        const at = timeOf(this.#clock)
+        const done = make('VertexProgress', { id: part, vertex: digest, timestamp: at, started: at, completed: at })
+        this.#changed(queue => queue.part(done))
       },
       cached: () => tell({ cached: true }),
       warn: warnings => {
-        this.#warnings.push(...warnings.map(warning => ({ ...warning, vertex: digest })))
-        this.#changed()
+        const all = warnings.map(warning => ({ ...warning, vertex: digest }))
+        this.#changed(queue => queue.warn(all))
       },
       end: error => {
-        if (vertex.completed === undefined) tell({ completed: this.#now(), ...(error === undefined ? {} : { error }) })
+        if (vertex.completed === undefined)
+          tell({ completed: timeOf(this.#clock), ...(error === undefined ? {} : { error }) })
       },
     }
   }
@@ -92,16 +82,22 @@ export class BuildProgress {
     this.#changed()
   }
 
+  /** The first reader gets all output, later ones what the history keeps, and what follows. */
   async *read(signal: AbortSignal): AsyncIterable<BuildStatus> {
+    const queue = this.#unclaimed ?? new ProgressQueue(UNREAD_BYTES_MAX)
+    if (this.#unclaimed === undefined) queue.copy(this.record)
+    this.#unclaimed = undefined
+    this.#queues.add(queue)
     const wake = (): void => this.#changed()
     signal.addEventListener('abort', wake, { once: true })
     try {
       while (!signal.aborted) {
-        if (this.#vertexes.size + this.#parts.length + this.#logs.length + this.#warnings.length > 0) yield this.#take()
+        if (!queue.isEmpty) yield queue.take()
         else if (this.#isOver) return
         else await this.#nextChanges()
       }
     } finally {
+      this.#queues.delete(queue)
       signal.removeEventListener('abort', wake)
     }
   }
@@ -111,42 +107,18 @@ export class BuildProgress {
     if (!this.#isOver) await this.#clock.sleep(COLLECT_MS)
   }
 
-  #take(): BuildStatus {
-    const logs: VertexLog[] = []
-    for (let bytes = 0; bytes < MESSAGE_LOG_BYTES;) {
-      const log = this.#logs.shift()
-      if (log === undefined) break
-      logs.push(log)
-      bytes += log.data.length
-      this.#unreadBytes -= log.data.length
-    }
-    const status = make('BuildStatus', {
-      vertexes: [...this.#vertexes.values()],
-      statuses: this.#parts,
-      logs,
-      warnings: this.#warnings,
-    })
-    this.#vertexes.clear()
-    this.#warnings = []
-    this.#parts = []
-    return status
+  #log(vertex: string, data: Uint8Array): void {
+    const timestamp = timeOf(this.#clock)
+    this.#changed(queue => queue.log({ vertex, timestamp, stream: STDOUT, data }))
   }
 
-  /** @returns whether there was room for it */
-  #log(vertex: string, data: Uint8Array, { isNote } = { isNote: false }): boolean {
-    if (!isNote && this.#unreadBytes + data.length > UNREAD_BYTES_MAX) return false
-    this.#unreadBytes += data.length
-    this.#logs.push({ vertex, timestamp: this.#now(), stream: STDOUT, data })
-    this.#changed()
-    return true
-  }
-
-  #changed(): void {
+  #changed(change: (queue: ProgressQueue) => void = () => undefined): void {
+    for (const queue of this.#queues) change(queue)
     for (const wake of this.#wake.splice(0)) wake()
   }
+}
 
-  #now(): BuildTime {
-    const ms = this.#clock.nowMs()
-    return { seconds: Math.floor(ms / 1000), nanos: (ms % 1000) * 1_000_000 }
-  }
+export function timeOf(clock: Clock): BuildTime {
+  const ms = clock.nowMs()
+  return { seconds: Math.floor(ms / 1000), nanos: (ms % 1000) * 1_000_000 }
 }

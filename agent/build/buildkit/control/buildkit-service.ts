@@ -1,27 +1,26 @@
+import { join } from 'node:path'
 import type { Duplex } from 'node:stream'
 import type { BuildUsageRecord, BuildWorker, PruneBuildsRequest } from '../../../../src/api/buildkit/control.ts'
 import { CONTROL_RPC } from '../../../../src/api/buildkit/methods.ts'
-import { encode, make } from '../../../../src/api/codec/codec.ts'
+import { make } from '../../../../src/api/codec/codec.ts'
 import type { BuildCacheRecord } from '../../../../src/api/engine/build-request.ts'
 import { matchesCache } from '../../../../src/api/engine/cache-filter.ts'
 import type { Clock } from '../../../../src/base/clock.ts'
-import { DetailedError } from '../../../../src/base/detailed-error.ts'
 import { unaryHandler, type RpcServer } from '../../../../src/base/rpc.ts'
 import { VERSION } from '../../../../src/base/version.ts'
 import type { BuilderParts } from '../../../engine/builder-parts.ts'
 import type { Builder } from '../../../engine/engine.ts'
-import { exportResult, type ExportAnswer } from '../../export/export-result.ts'
-import { withSteps } from '../../export/cache/cache-image.ts'
-import { checkCache, exportCache } from '../../export/cache/export-cache.ts'
+import { checkCache } from '../../export/cache/export-cache.ts'
 import { readOutput } from '../../export/output.ts'
 import { ClientBuilds, type ClientBuild } from './client-builds.ts'
 import { connectionOver } from '../session/connection-over.ts'
 import { ClientSessions, type BuildClient } from '../session/client-session.ts'
 import { readEntitlements } from './entitlements.ts'
 import { emulatedArchitectures } from '../../emulation.ts'
-import { notSupported } from '../frontend/frontend-request.ts'
+import { BuildHistory } from '../history/build-history.ts'
+import { noteBuild, serveHistory } from '../history/history-calls.ts'
+import { finishBuild } from './finish-build.ts'
 import { LlbBridge } from './llb-bridge.ts'
-import { orAborted } from './or-aborted.ts'
 import { readCacheFilter } from './read-cache-filter.ts'
 
 const SESSION_HEADER = 'x-docker-expose-session-uuid'
@@ -46,11 +45,13 @@ export class BuildkitService {
   readonly #parts: BuildkitParts
   readonly #builds: ClientBuilds
   readonly #sessions: ClientSessions
+  readonly #history: BuildHistory
 
   constructor(parts: BuildkitParts) {
     this.#parts = parts
     this.#builds = new ClientBuilds(parts.clock)
     this.#sessions = new ClientSessions(parts.clock)
+    this.#history = new BuildHistory(join(parts.engine.root, 'history'))
   }
 
   /** A connection on which a client serves its files, secrets and credentials. */
@@ -84,6 +85,7 @@ export class BuildkitService {
       CONTROL_RPC.solve,
       unaryHandler(async (request, { signal }) => {
         const build = this.#builds.get(request.ref)
+        const end = request.internal ? undefined : noteBuild(request, build, { ...this.#parts, history: this.#history })
         build.startLimit.cancel()
         build.session = request.session
         const exporters =
@@ -98,12 +100,20 @@ export class BuildkitService {
           build.entitlements = readEntitlements(request.entitlements, this.#parts.entitlements)
           build.outputs = exporters.map(readOutput)
           build.opened.resolve()
-          return { exporterResponse: await this.#finish(build, AbortSignal.any([signal, build.stop.signal])) }
+          const exporterResponse = await finishBuild(
+            request.ref,
+            build,
+            { ...this.#parts, builds: this.#builds, sessions: this.#sessions },
+            AbortSignal.any([signal, build.stop.signal]),
+          )
+          await this.#builds.end(request.ref)
+          await end?.(exporterResponse)
+          return { exporterResponse }
         } catch (error) {
           build.stop.abort(error)
-          throw error
-        } finally {
           await this.#builds.end(request.ref)
+          await end?.(undefined, error)
+          throw error
         }
       }),
     )
@@ -111,12 +121,7 @@ export class BuildkitService {
       CONTROL_RPC.diskUsage,
       unaryHandler(async ({ filter }) => ({ record: (await this.#usage(filter)).map(usageRecord) })),
     )
-    // Clients ask before each build, and go on without it.
-    const refuse = async function* (): AsyncIterable<never> {
-      throw notSupported('buildx history')
-    }
-    server.handle(CONTROL_RPC.listenBuildHistory, refuse)
-    server.handle(CONTROL_RPC.updateBuildHistory, refuse)
+    serveHistory(server, this.#history, this.#parts.clock)
     server.handle(CONTROL_RPC.prune, requests => this.#prune(requests))
     new LlbBridge({ ...this.#parts, builds: this.#builds, sessions: this.#sessions }).register(server)
   }
@@ -126,34 +131,11 @@ export class BuildkitService {
     signal: AbortSignal,
   ): ReturnType<ClientBuild['progress']['read']> {
     for await (const { ref } of requests) {
-      yield* this.#builds.get(ref).progress.read(signal)
+      const ended = await this.#history.statusOf(ref)
+      if (ended !== undefined) yield ended
+      else yield* this.#builds.get(ref).progress.read(signal)
       return
     }
-  }
-
-  /** Exports what the client returns, or throws what it reports. */
-  async #finish(build: ClientBuild, signal: AbortSignal): Promise<Readonly<Record<string, string>>> {
-    const { error, result } = await orAborted(build.returned.promise, signal)
-    if (error !== undefined)
-      throw new DetailedError('unknown', 'build-step-failed', error.message, {
-        code: error.code,
-        bytes: encode('BuildError', error),
-      })
-    const imageId = build.images.get(result?.ref?.id ?? '')
-    if (imageId === undefined) return {}
-    if (build.outputs.length + build.cacheTo.length === 0) return {}
-    const { engine } = this.#parts
-    const client = await this.#sessions.find(build.session, signal)
-    const parts = { ...engine, progress: build.progress, client }
-    const steps = [...(build.exchange?.steps.values() ?? [])]
-    const image = engine.store.get(imageId)
-    const isInline = build.cacheTo.some(({ type }) => type === 'inline')
-    const { id } = isInline ? await withSteps(image, steps, engine.store) : image
-    const answers: ExportAnswer[] = []
-    for (const output of build.outputs) answers.push(await exportResult(id, output, parts, signal))
-    for (const place of build.cacheTo)
-      if (place.type !== 'inline') answers.push(await exportCache(place, steps, image, parts, signal))
-    return Object.assign({}, ...answers) as ExportAnswer
   }
 
   async #usage(filter: readonly string[]): Promise<readonly BuildCacheRecord[]> {

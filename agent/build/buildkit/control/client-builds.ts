@@ -1,11 +1,12 @@
 import type { BuildExporter } from '../../../../src/api/buildkit/control.ts'
 import type { ReturnResultRequest } from '../../../../src/api/buildkit/gateway.ts'
-import type { ContextFolder } from '../../../../src/api/engine/build-request.ts'
+import type { BuildMaterial, ContextFolder } from '../../../../src/api/engine/build-request.ts'
 import type { Clock, Timer } from '../../../../src/base/clock.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import { createDeferred, type Deferred } from '../../../engine/runtime/deferred.ts'
 import type { CacheExchange } from '../../export/cache/cache-exchange.ts'
 import type { Output } from '../../export/output.ts'
+import type { FrontendOptions } from '../frontend/frontend-request.ts'
 import { BuildProgress } from './build-progress.ts'
 
 /** A client may ask for the progress a moment after the build has ended. */
@@ -22,6 +23,9 @@ export interface ClientBuild {
   readonly opened: Deferred<void>
   /** Session that has the client's files. */
   session: string
+  /** What its client last asked for, which the history shows. */
+  frontend: string
+  options: FrontendOptions
   outputs: readonly Output[]
   /** --cache-from and --cache-to. */
   cacheFrom: readonly BuildExporter[]
@@ -29,6 +33,11 @@ export interface ClientBuild {
   exchange: CacheExchange | undefined
   /** What the client grants the build with --allow. */
   entitlements: readonly string[]
+  /** Images that the build has read. */
+  readonly materials: Map<string, BuildMaterial>
+  /** Images that were not here before the build. */
+  readonly fresh: Set<string>
+  readonly startedMs: number
   /** Images by the reference that the client got for them. */
   readonly images: Map<string, string>
   /** Sources that the client looks into, by reference. */
@@ -59,11 +68,16 @@ export class ClientBuilds {
         startLimit: this.#clock.after(START_LIMIT_MS, () => this.#refuse(ref)),
         opened: createDeferred<void>(),
         session: '',
+        frontend: '',
+        options: {},
         outputs: [],
         cacheFrom: [],
         cacheTo: [],
         exchange: undefined,
         entitlements: [],
+        materials: new Map(),
+        fresh: new Set(),
+        startedMs: this.#clock.nowMs(),
         images: new Map(),
         folders: new Map(),
         returned: createDeferred<ReturnResultRequest>(),
@@ -72,6 +86,11 @@ export class ClientBuilds {
       this.#builds.set(ref, build)
     }
     return build
+  }
+
+  /** Whether another build, running or just ended, keeps this image. */
+  isUsedElsewhere(imageId: string, build: ClientBuild): boolean {
+    return [...this.#builds.values()].some(each => each !== build && [...each.images.values()].includes(imageId))
   }
 
   #refuse(ref: string): void {

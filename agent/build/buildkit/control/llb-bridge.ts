@@ -12,9 +12,10 @@ import type { BuilderParts } from '../../../engine/builder-parts.ts'
 import type { Builder } from '../../../engine/engine.ts'
 import { resolveInRoot } from '../../../engine/runtime/path-in-root.ts'
 import { CacheExchange } from '../../export/cache/cache-exchange.ts'
-import { definitionOf, sourceOf } from '../frontend/definition.ts'
+import { buildPlatforms } from '../frontend/build-platforms.ts'
+import { sourceOf } from '../frontend/definition.ts'
 import { describeDockerfile } from '../frontend/describe-dockerfile.ts'
-import { agentsOf, buildDockerfile } from '../frontend/frontend.ts'
+import { lentBy } from '../frontend/frontend.ts'
 import { openSource } from '../frontend/open-folder.ts'
 import type { BuildClient, ClientSessions } from '../session/client-session.ts'
 import { goMode } from '../session/go-file-mode.ts'
@@ -59,6 +60,7 @@ const OPERATION_CAPABILITIES = [
   'meta.description',
   'constraints',
   'exporter.multiple',
+  'exporter.image.attestations',
 ]
 /** Clients take no larger messages. */
 const READ_BYTES_MAX = 12 * 1024 * 1024
@@ -143,24 +145,24 @@ export class LlbBridge {
       return id === undefined ? client : sessions.find(id, signal)
     }
     const folderKeyOf = (owner: BuildClient): string => sessions.folderKeyOf(owner)
-    const parts = { build, client, ownerOf, folderKeyOf, builder, engine, store, architecture, inputs: frontendInputs }
+    const steps = build.progress
+    const given = { build, steps, client, ownerOf, folderKeyOf, builder, engine, store, architecture }
+    const parts = { ...given, inputs: frontendInputs }
     if (frontend === '') {
       if (definition === undefined) return {}
-      const folders = { client, ownerOf, folderKeyOf, builder, engine, openAgent: agentsOf(parts, signal) }
+      const folders = { client, ownerOf, folderKeyOf, builder, engine, ...lentBy(parts, signal) }
       const id = `folder-${build.folders.size}`
       build.folders.set(id, await openSource(sourceOf(definition), folders, signal))
       return { result: { ref: { id, def: definition }, metadata: {} } }
     }
+    Object.assign(build, { frontend, options: withoutUser(frontendOpt) })
     if (frontend !== 'dockerfile.v0') checkSyntax(frontendOpt['source'] ?? frontend)
     if (frontendOpt['requestid'] !== undefined) {
       const answer = Object.entries(await describeDockerfile(frontendOpt, parts, signal))
       return { result: { metadata: Object.fromEntries(answer.map(([name, text]) => [name, Buffer.from(text)])) } }
     }
     build.exchange ??= new CacheExchange(build.cacheFrom, { ...engine, progress: build.progress, client }, signal)
-    const imageId = await buildDockerfile(frontendOpt, parts, signal)
-    const id = `image-${build.images.size}`
-    build.images.set(id, imageId)
-    return { result: { ref: { id, def: definitionOf(imageId) }, metadata: {} } }
+    return { result: await buildPlatforms(frontendOpt, parts, signal) }
   }
 
   #buildOf({ metadata }: RpcContext): ClientBuild {
@@ -215,4 +217,10 @@ async function orMissing<T>(path: string, work: () => Promise<T>): Promise<T> {
     if (!hasCode(error, 'ENOENT') && !hasCode(error, 'ENOTDIR')) throw error
     throw new ShoalError('not-found', 'no-such-path', `open ${path}: no such file or directory`, { cause: error })
   }
+}
+
+/** The history and attestations show the options, but no password in the address of a context. */
+function withoutUser(options: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
+  const entries = Object.entries(options)
+  return Object.fromEntries(entries.map(([name, value]) => [name, value.replace(/^(\w+:\/\/)[^/@]*@/, '$1')]))
 }

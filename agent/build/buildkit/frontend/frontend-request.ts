@@ -6,7 +6,7 @@ import { ShoalError } from '../../../../src/base/errors.ts'
 export type FrontendOptions = Readonly<Record<string, string>>
 
 /** Options that are refused unless they are empty, and the client's flags that send them. */
-const REFUSED: readonly (readonly [name: RegExp, what: string])[] = [[/^attest:/, '--sbom and --provenance']]
+const REFUSED: readonly (readonly [name: RegExp, what: string])[] = [[/^attest:sbom$/, '--sbom']]
 
 /** @throws `not-supported` (not-implemented), naming the client's flag; `bad-parameter` (invalid-argument) */
 export function frontendRequest(
@@ -15,8 +15,8 @@ export function frontendRequest(
 ): BuildRequest {
   for (const [pattern, what] of REFUSED)
     if (Object.entries(options).some(([name, value]) => pattern.test(name) && value !== '')) throw notSupported(what)
-  const platform = options['platform'] ?? ''
-  if (platform.includes(',')) throw notSupported('a build for several platforms')
+  // Of several, each has a request of its own; what only reads the Dockerfile takes the first.
+  const [platform = ''] = (options['platform'] ?? '').split(',')
   return {
     dockerfile: options['filename'] ?? '',
     tags: [],

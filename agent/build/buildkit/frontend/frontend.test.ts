@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { hasCode } from '../../../../src/base/errors.ts'
-import { needsOf } from './dockerfile-needs.ts'
+import { registriesOf } from './image-registries.ts'
 import { ignorePatterns } from './read-definition.ts'
 import { frontendRequest, type FrontendOptions } from './frontend-request.ts'
 
@@ -41,26 +41,20 @@ test("flags of docker build arrive as the builder's parameters", () => {
 })
 
 test('what the builder does not do is refused by the name of its flag', () => {
-  for (const [options, text] of [[{ platform: 'linux/amd64,linux/arm64' }, /several platforms/]] as const)
-    assert.throws(
-      () => request(options),
-      (error: Error) => hasCode(error, 'not-supported') && text.test(error.message),
-    )
+  assert.throws(
+    () => request({ 'attest:sbom': 'generator=docker/scout-sbom-indexer' }),
+    (error: Error) => hasCode(error, 'not-supported') && /--sbom/.test(error.message),
+  )
 })
 
-test('a Dockerfile says which secrets and registries its build needs', () => {
+test('a Dockerfile says which registries its build needs', () => {
   const dockerfile = `
 ARG REGISTRY=registry.example.com
 FROM --platform=linux/amd64 \${REGISTRY}/base:1 AS build
-RUN --mount=type=secret,id=token,required \\
-    --mount=type=secret,target=/run/secrets/key true
 COPY --from=localhost:5000/tools /bin/tool /bin/
 FROM busybox
 `
-  assert.deepEqual(needsOf(dockerfile, { REGISTRY: 'other:443' }), {
-    secrets: ['token', 'key'],
-    registries: ['other:443', 'localhost:5000', 'docker.io'],
-  })
+  assert.deepEqual(registriesOf(dockerfile, { REGISTRY: 'other:443' }), ['other:443', 'localhost:5000', 'docker.io'])
 })
 
 test('patterns of a .dockerignore reach the client cleaned', () => {

@@ -3,6 +3,7 @@ import { Readable } from 'node:stream'
 import type { BuildDefinition } from '../../../../src/api/buildkit/gateway.ts'
 import { SECRETS_RPC } from '../../../../src/api/buildkit/methods.ts'
 import type { BuildRequest, ContextFolder } from '../../../../src/api/engine/build-request.ts'
+import type { BuildSteps } from '../../../../src/api/engine/build-steps.ts'
 import { createHexId } from '../../../../src/base/ids.ts'
 import type { BuilderParts } from '../../../engine/builder-parts.ts'
 import type { Builder } from '../../../engine/engine.ts'
@@ -12,8 +13,9 @@ import type { BuildClient } from '../session/client-session.ts'
 import { credentialsFor } from '../session/credentials.ts'
 import { unlessMissing } from '../session/unless-missing.ts'
 import { checkDefinition, type HostImages } from './check-definition.ts'
-import { needsOf } from './dockerfile-needs.ts'
+import { registriesOf } from './image-registries.ts'
 import { frontendRequest, type FrontendOptions } from './frontend-request.ts'
+import { importLayouts } from './import-layout.ts'
 import { openMainContext } from './main-context.ts'
 import { openClientFolder, type FolderParts } from './open-folder.ts'
 import { readNamedContexts } from './named-contexts.ts'
@@ -21,6 +23,8 @@ import { showPlace } from './show-place.ts'
 
 export interface FrontendParts extends HostImages, Pick<FolderParts, 'client' | 'ownerOf' | 'folderKeyOf'> {
   readonly build: ClientBuild
+  /** Shows the steps of the Dockerfile. */
+  readonly steps: BuildSteps
   readonly builder: Builder
   readonly engine: Pick<BuilderParts, 'root' | 'random' | 'store' | 'kernel'>
   /** Definitions of contexts that the client has from elsewhere, by name. */
@@ -34,11 +38,12 @@ export async function buildDockerfile(
   signal: AbortSignal,
 ): Promise<string> {
   const { build, client, builder } = parts
-  const openAgent = agentsOf(parts, signal)
-  const folders = { ...parts, openAgent }
+  const lent = lentBy(parts, signal)
+  const folders = { ...parts, ...lent }
   // Refused before anything is read.
   const request = frontendRequest(options, { registryAuth: {}, secrets: new Map() })
-  const { contexts, registries } = readNamedContexts(options, folders)
+  const layouts = await importLayouts(options, { ...parts, store: parts.engine.store }, signal)
+  const { contexts, registries } = readNamedContexts(options, { ...folders, layouts })
   const { definition, folder: remote } = await openMainContext(options, folders, signal)
   const { text, excludes } = definition
   const file = { name: request.dockerfile === '' ? 'Dockerfile' : request.dockerfile, text }
@@ -48,7 +53,6 @@ export async function buildDockerfile(
     await remote?.[Symbol.asyncDispose]()
     throw showPlace(error, file)
   }
-  const needs = needsOf(text, request.buildArgs)
   const folder = remote ?? (await loadContext(excludes, parts, signal))
   const solving = builder.solve(
     {
@@ -57,13 +61,13 @@ export async function buildDockerfile(
       folder,
       contexts,
       entitlements: build.entitlements,
-      openAgent,
+      noteImage: material => build.materials.set(`${material.name} ${material.platform}`, material),
+      ...lent,
       ...(build.exchange === undefined ? {} : { exchange: build.exchange }),
-      secrets: await secretsOf(client, needs.secrets, signal),
-      registryAuth: await credentialsOf(client, [...needs.registries, ...registries], signal),
+      registryAuth: await credentialsOf(client, [...registriesOf(text, request.buildArgs), ...registries], signal),
     },
     Readable.from([]),
-    build.progress,
+    parts.steps,
     signal,
   )
   return solving.catch((error: unknown) => {
@@ -87,25 +91,15 @@ async function loadContext(
   }
 }
 
-/** Sockets to the client's SSH agents, each in a folder of its own. */
-export function agentsOf(
+/** What a client lends to steps and repositories: its SSH agents, each with a socket of its own, and its secrets. */
+export function lentBy(
   { client, engine: { root, random } }: Pick<FrontendParts, 'client' | 'engine'>,
   signal: AbortSignal,
-): NonNullable<BuildRequest['openAgent']> {
-  return id => openAgentSocket(client, id, join(root, 'secrets', createHexId(random).slice(0, 12)), signal)
-}
-
-async function secretsOf(
-  client: BuildClient,
-  ids: readonly string[],
-  signal: AbortSignal,
-): Promise<ReadonlyMap<string, Uint8Array>> {
-  const found = new Map<string, Uint8Array>()
-  for (const id of ids) {
-    const secret = await unlessMissing(client.unary(SECRETS_RPC.getSecret, { id }, { signal }))
-    if (secret !== undefined) found.set(id, secret.data)
+): Required<Pick<BuildRequest, 'openAgent' | 'readSecret'>> {
+  return {
+    openAgent: id => openAgentSocket(client, id, join(root, 'secrets', createHexId(random).slice(0, 12)), signal),
+    readSecret: async id => (await unlessMissing(client.unary(SECRETS_RPC.getSecret, { id }, { signal })))?.data,
   }
-  return found
 }
 
 async function credentialsOf(

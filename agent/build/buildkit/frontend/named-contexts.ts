@@ -10,6 +10,11 @@ import { readIgnore } from './read-definition.ts'
 const OPTION = 'context:'
 const IMAGE = 'docker-image://'
 
+export interface NamedContextParts extends MainContextParts {
+  /** Images of the client's OCI layouts, by the option that names them. */
+  readonly layouts: ReadonlyMap<string, string>
+}
+
 /**
  * What `--build-context` and the links of a bake file give a build.
  * @returns also the registries of its images
@@ -17,13 +22,14 @@ const IMAGE = 'docker-image://'
  */
 export function readNamedContexts(
   options: FrontendOptions,
-  parts: MainContextParts,
+  parts: NamedContextParts,
 ): { readonly contexts: ReadonlyMap<string, NamedContext>; readonly registries: readonly string[] } {
   const contexts = new Map<string, NamedContext>()
   const registries = new Set<string>()
   for (const [option, value] of Object.entries(options)) {
     if (!option.startsWith(OPTION)) continue
-    const context = contextOf(value, options, parts)
+    const imageId = parts.layouts.get(option)
+    const context: NamedContext = imageId === undefined ? contextOf(value, options, parts) : { kind: 'built', imageId }
     contexts.set(option.slice(OPTION.length), context)
     if (context.kind !== 'image') continue
     const { repository } = parseReference(context.reference)

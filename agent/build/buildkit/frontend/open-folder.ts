@@ -25,6 +25,7 @@ export interface FolderParts {
   /** The client's name for its folder, the same for each build; '' for none. */
   readonly folderKeyOf: (client: BuildClient) => string
   readonly openAgent: BuildRequest['openAgent']
+  readonly readSecret: BuildRequest['readSecret']
 }
 
 /** Copies files of the client into a folder, which is kept for the next build if the client has a name for it. */
@@ -38,14 +39,14 @@ export async function openClientFolder(
   const kept =
     key === ''
       ? undefined
-      : await builder.folders.use(key, request.folder, isKnown => receiveFiles(client, request, signal, isKnown))
+      : await builder.folders.use(key, request.folder, known => receiveFiles(client, request, signal, known))
   return kept ?? receiveContext(filesAsTar(receiveFiles(client, request, signal)), contextParts(engine))
 }
 
 /** Fetches what an address names: a repository, an archive, a single Dockerfile, or what the client reads. */
 export async function openAddress(
   address: string,
-  { client, engine, openAgent }: FolderParts,
+  { client, engine, openAgent, readSecret }: FolderParts,
   { keepsGitDir, dockerfile }: { readonly keepsGitDir: boolean; readonly dockerfile: string },
   signal: AbortSignal,
 ): Promise<ContextFolder> {
@@ -57,7 +58,7 @@ export async function openAddress(
     }
     return receiveContext(archive(), contextParts(engine))
   }
-  return receiveRemote(address, dockerfile, { ...contextParts(engine), openAgent, keepsGitDir }, signal)
+  return receiveRemote(address, dockerfile, { ...contextParts(engine), openAgent, readSecret, keepsGitDir }, signal)
 }
 
 /** Fetches a source of a definition. @throws `not-supported`, those of openAddress() */
@@ -79,7 +80,8 @@ export async function openSource(
       keepGitDir: attrs['git.keepgitdir'] === 'true',
       submodules: attrs['git.skipsubmodules'] !== 'true',
     }
-    return receiveRepository(address, { ...context, openAgent: parts.openAgent }, signal)
+    const { openAgent, readSecret } = parts
+    return receiveRepository(address, { ...context, openAgent, readSecret }, signal)
   }
   if (isUnpacked) return receiveRemote(identifier, '', context, signal)
   if (scheme === 'http' || scheme === 'https') {

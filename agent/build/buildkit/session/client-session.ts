@@ -15,6 +15,12 @@ interface CallOptions {
 export interface BuildClient {
   unary<Req, Res>(method: RpcMethod<Req, Res>, request: Req, options?: CallOptions): Promise<Res>
   stream<Req, Res>(method: RpcMethod<Req, Res>, requests: AsyncIterable<Req>, options?: CallOptions): AsyncIterable<Res>
+  /** As `stream`, for many small messages: those that arrive together, still encoded. */
+  batches<Req>(
+    method: RpcMethod<Req, unknown>,
+    requests: AsyncIterable<Req>,
+    options?: CallOptions,
+  ): AsyncIterable<readonly Uint8Array[]>
   /** Called once, when the connection has ended. */
   onClose(action: () => void): void
 }

@@ -25,6 +25,9 @@ function clientWith(files: Readonly<Record<string, readonly string[]>>): BuildCl
     unary: () => Promise.reject(new Error('no calls')),
     stream: <Req, Res>(_method: RpcMethod<Req, Res>, requests: AsyncIterable<Req>) =>
       serve(requests as AsyncIterable<FilePacket>) as AsyncIterable<Res>,
+    batches: async function* <Req>(method: RpcMethod<Req, unknown>, requests: AsyncIterable<Req>) {
+      for await (const each of serve(requests as AsyncIterable<FilePacket>)) yield [method.encodeResponse(each)]
+    },
     onClose: () => undefined,
   }
 }

@@ -1,5 +1,6 @@
 import type { FilePacket, SentFile } from '../../../../src/api/buildkit/filesync.ts'
 import { FILE_SYNC_RPC } from '../../../../src/api/buildkit/methods.ts'
+import type { KnownList } from '../../../../src/api/engine/client-folders.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import type { BuildClient } from './client-session.ts'
@@ -24,23 +25,25 @@ export interface ReceivedFile {
   readonly contents: AsyncIterable<Uint8Array>
 }
 
+const NOTHING_KNOWN: KnownList = { isNext: () => false, has: () => false }
+
 /**
- * Files of a client's folder in its order: a directory stands before what is in it. The client lists all files at once
- * and sends the contents of those that are asked for.
+ * Files of a client's folder that are not known, in its order: a directory stands before what is in it. The client
+ * lists all files at once and sends the contents of those that are asked for.
  */
 export async function* receiveFiles(
   client: BuildClient,
   { folder, includes = [], excludes = [] }: FilesRequest,
   signal: AbortSignal,
-  isKnown: (stat: SentFile) => boolean = () => false,
+  known: KnownList = NOTHING_KNOWN,
 ): AsyncGenerator<ReceivedFile, void, undefined> {
-  const transfer = new Transfer(isKnown)
+  const transfer = new Transfer(known)
   const metadata = {
     'dir-name': folder,
     ...headers('include-patterns', includes),
     ...headers('exclude-patterns', excludes),
   }
-  const reading = transfer.read(client.stream(FILE_SYNC_RPC.diffCopy, transfer.requests(), { metadata, signal }))
+  const reading = transfer.read(client.batches(FILE_SYNC_RPC.diffCopy, transfer.requests(), { metadata, signal }))
   reading.catch(() => undefined)
   try {
     yield* transfer.files()
@@ -65,30 +68,32 @@ interface Content {
 
 /** One transfer: packets come in any order, files go out in theirs. */
 class Transfer {
-  readonly #stats: SentFile[] = []
+  /** Files that are not known, with their numbers in the client's list. */
+  readonly #files: { readonly id: number; readonly stat: SentFile }[] = []
+  #listed = 0
   readonly #contents = new Map<number, Content>()
   readonly #out: FilePacket[] = []
   #isListed = false
   #isOver = false
   #failure: { readonly reason: unknown } | undefined
-  /** The next file whose contents may be asked for, and the bytes that were and have not been taken. */
-  #nextId = 0
+  /** Place of the next file whose contents may be asked for, and the bytes that were and have not been taken. */
+  #next = 0
   #aheadBytes = 0
   /** Contents that have arrived and have not been read. */
   #heldBytes = 0
   #wake: (() => void)[] = []
 
-  readonly #isKnown: (stat: SentFile) => boolean
+  readonly #known: KnownList
 
-  /** @param isKnown whether a file's contents need not be sent */
-  constructor(isKnown: (stat: SentFile) => boolean) {
-    this.#isKnown = isKnown
+  constructor(known: KnownList) {
+    this.#known = known
   }
 
-  async read(packets: AsyncIterable<FilePacket>): Promise<void> {
+  async read(batches: AsyncIterable<readonly Uint8Array[]>): Promise<void> {
     try {
-      for await (const packet of packets) {
-        this.#take(packet)
+      for await (const messages of batches) {
+        for (const message of messages) this.#take(message)
+        this.#changed()
         // More than was asked for ahead is of the present file, whose reader is behind.
         while (this.#heldBytes > 2 * AHEAD_BYTES && !this.#isOver) await this.#change()
       }
@@ -119,11 +124,12 @@ class Transfer {
   }
 
   async *files(): AsyncIterable<ReceivedFile> {
-    for (let id = 0; ; id++) {
-      while (this.#stats[id] === undefined && !this.#isListed) await this.#change()
-      const stat = this.#stats[id]
-      if (stat === undefined) return
-      this.#askAhead(id)
+    for (let at = 0; ; at++) {
+      while (this.#files[at] === undefined && !this.#isListed) await this.#change()
+      const file = this.#files[at]
+      if (file === undefined) return
+      const { id, stat } = file
+      this.#askAhead(at)
       yield { stat, contents: this.#contentsOf(id, stat) }
     }
   }
@@ -147,18 +153,24 @@ class Transfer {
   }
 
   #askAhead(current: number): void {
-    for (; this.#nextId < this.#stats.length; this.#nextId++) {
-      const stat = this.#stats[this.#nextId]
-      if (stat === undefined || !isRegularMode(stat.mode) || stat.linkName !== '' || this.#isKnown(stat)) continue
-      if (this.#nextId > current && this.#aheadBytes + stat.size > AHEAD_BYTES) return
-      this.#contents.set(this.#nextId, { pieces: [], isWhole: false })
+    for (; this.#next < this.#files.length; this.#next++) {
+      const file = this.#files[this.#next]
+      if (file === undefined || !isRegularMode(file.stat.mode) || file.stat.linkName !== '') continue
+      const { id, stat } = file
+      if (this.#next > current && this.#aheadBytes + stat.size > AHEAD_BYTES) return
+      this.#contents.set(id, { pieces: [], isWhole: false })
       this.#aheadBytes += stat.size
-      this.#out.push(make('FilePacket', { type: PACKET.request, id: this.#nextId }))
+      this.#out.push(make('FilePacket', { type: PACKET.request, id }))
     }
     this.#changed()
   }
 
-  #take({ type, stat, id, data }: FilePacket): void {
+  #take(message: Uint8Array): void {
+    if (!this.#isListed && this.#known.isNext(message)) {
+      this.#count()
+      return
+    }
+    const { type, stat, id, data } = FILE_SYNC_RPC.diffCopy.decodeResponse(message)
     if (type === PACKET.error)
       throw new ShoalError(
         'invalid-argument',
@@ -167,12 +179,10 @@ class Transfer {
       )
     if (type === PACKET.stat) {
       if (stat === undefined) this.#isListed = true
-      else if (this.#stats.push(stat) > FILES_MAX)
-        throw new ShoalError(
-          'invalid-argument',
-          'context-too-large',
-          `the build context has more than ${FILES_MAX} files; leave some out with .dockerignore`,
-        )
+      else {
+        const number = this.#count()
+        if (!this.#known.has(stat, message)) this.#files.push({ id: number, stat })
+      }
     }
     if (type === PACKET.data) {
       const content = this.#contents.get(id)
@@ -182,7 +192,17 @@ class Transfer {
         this.#heldBytes += data.length
       }
     }
-    this.#changed()
+  }
+
+  /** @returns the number of a listed file */
+  #count(): number {
+    if (this.#listed === FILES_MAX)
+      throw new ShoalError(
+        'invalid-argument',
+        'context-too-large',
+        `the build context has more than ${FILES_MAX} files; leave some out with .dockerignore`,
+      )
+    return this.#listed++
   }
 
   #changed(): void {

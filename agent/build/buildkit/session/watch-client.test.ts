@@ -20,6 +20,7 @@ class AskedClient implements Disposable {
   stream = (() => {
     throw new Error('no streams')
   }) as unknown as BuildClient['stream']
+  batches = this.stream as unknown as BuildClient['batches']
   onClose = (): void => undefined;
   [Symbol.dispose](): void {
     this.isOpen = false

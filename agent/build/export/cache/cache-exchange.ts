@@ -4,7 +4,7 @@ import { parseReference } from '../../../../src/api/engine/image-reference.ts'
 import { messageOf, ShoalError } from '../../../../src/base/errors.ts'
 import { ClientStore } from '../../buildkit/session/client-store.ts'
 import { credentialsFor } from '../../buildkit/session/credentials.ts'
-import type { ExportParts } from '../export-result.ts'
+import type { ExportParts } from '../export-parts.ts'
 import { dropCarrier, withBorrowedName } from './borrowed-name.ts'
 import { stepsIn } from './cache-image.ts'
 

@@ -4,17 +4,17 @@ import { familiarKey, parseReference, referenceKey } from '../../../../src/api/e
 import { ShoalError } from '../../../../src/base/errors.ts'
 import type { StoredImage } from '../../../engine/image/image-store.ts'
 import { ClientStore } from '../../buildkit/session/client-store.ts'
-import type { ExportAnswer, ExportParts } from '../export-result.ts'
+import type { ExportAnswer, ExportParts } from '../export-parts.ts'
 import { openImageBlobs } from '../image-blobs.ts'
 import { pushTagged } from '../push-tagged.ts'
 import { dropCarrier, withBorrowedName } from './borrowed-name.ts'
 import { addCacheImage } from './cache-image.ts'
 
-/** Writes the steps of a build to where `--cache-to` says. @param image the build's result */
+/** Writes the steps of a build to where `--cache-to` says. @param image layers of the build's result */
 export async function exportCache(
   { type, attrs }: BuildExporter,
   steps: readonly UsedStep[],
-  image: StoredImage,
+  image: Pick<StoredImage, 'diffIds'>,
   parts: ExportParts,
   signal: AbortSignal,
 ): Promise<ExportAnswer> {
@@ -35,7 +35,7 @@ export async function exportCache(
       return {}
     }
     const target = new ClientStore(client, `local:${attrs['dest'] ?? ''}`, signal)
-    await using blobs = await openImageBlobs(carrier, store, { isCompressed: true, hasOciTypes: true }, signal)
+    await using blobs = await openImageBlobs(carrier, store, { compression: 'gzip', hasOciTypes: true }, signal)
     for (const blob of [...blobs.layers, blobs.config, blobs.manifest]) await target.write(blob)
     step.end()
     return { 'cache.manifest': JSON.stringify(blobs.manifest.descriptor) }

@@ -1,8 +1,10 @@
+import { rmSync } from 'node:fs'
 import { mkdir, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { messageOf, ShoalError } from '../../../../src/base/errors.ts'
 import type { Logger } from '../../../../src/base/logger.ts'
 import { damagedRecord, makeDirectory, readJson, removeUnfinished, writeDurably } from '../../../disk/durable-file.ts'
+import { removeSmall } from '../../../disk/remove-small.ts'
 import { Container } from './container.ts'
 import type { ContainerRecord } from './container-record.ts'
 import { bridgeLinks } from './bridge-links.ts'
@@ -120,9 +122,10 @@ export class ContainerTable {
   }
 
   async remove(container: Container): Promise<void> {
-    await rm(this.#path(container.id), { force: true })
+    rmSync(this.#path(container.id), { force: true })
     // Retries, because the last log may still be compressed into this folder.
-    await rm(this.directory(container.id), { recursive: true, force: true, maxRetries: REMOVE_TRIES_MAX })
+    if (!removeSmall(this.directory(container.id)))
+      await rm(this.directory(container.id), { recursive: true, force: true, maxRetries: REMOVE_TRIES_MAX })
     this.#containers.delete(container.id)
     this.release(container.record.name)
   }

@@ -63,3 +63,15 @@ test('an update that the kernel refuses restores the limits written before', () 
   )
   assert.equal(kernel.cgroups.read('/c', 'cpu', 'cpu.max'), 'max 100000')
 })
+
+test('a limit that the kernel refuses as a value is an invalid update', () => {
+  const kernel = new FakeKernel()
+  kernel.cgroups.write('/c', 'memory', 'memory.max', 'max')
+  kernel.cgroups.write = () => {
+    throw new Error('cannot write', { cause: Object.assign(new Error('EBUSY'), { code: 'EBUSY' }) })
+  }
+  assert.throws(() => applyLimits(kernel, { cgroup: '/c', cpuWeight: linearWeight }, {}, { Memory: 6 << 20 }), {
+    code: 'invalid-update',
+    message: /memory\.max/,
+  })
+})

@@ -1,4 +1,5 @@
 import type { HostConfig } from '../../../../src/api/engine/engine-json.ts'
+import { ShoalError } from '../../../../src/base/errors.ts'
 import type { CgroupController, Kernel } from '../../../kernel/kernel.ts'
 import { linearWeight, type CpuWeight } from '../../runtime/cpu-weight.ts'
 import { CPU_PERIOD_US, cpuQuota } from '../../runtime/oci-resources.ts'
@@ -69,7 +70,7 @@ function memoryWrites(before: HostConfig, after: HostConfig, version: 1 | 2): re
 
 /**
  * Applies new limits to a running container. If the kernel refuses one, the limits written before are restored.
- * @throws `cgroup-write-failed`
+ * @throws `invalid-update` for a value that the kernel refuses, `cgroup-write-failed`
  */
 export function applyLimits(
   kernel: Kernel,
@@ -87,8 +88,20 @@ export function applyLimits(
     } catch (error) {
       for (const { write: earlier, was: value } of done.reverse())
         kernel.cgroups.write(cgroup, earlier.controller, earlier.file, earlier.undo ?? value.trim())
-      throw error
+      throw refusedValue(write, error)
     }
     if (was !== undefined) done.push({ write, was })
   }
+}
+
+/** EINVAL, EBUSY and ERANGE are about the value, such as a limit below what other limits or the present use allow. */
+function refusedValue({ file, text }: CgroupWrite, error: unknown): unknown {
+  const { cause } = error as { readonly cause?: NodeJS.ErrnoException }
+  if (!['EINVAL', 'EBUSY', 'ERANGE'].includes(cause?.code ?? '')) return error
+  return new ShoalError(
+    'invalid-argument',
+    'invalid-update',
+    `Cannot update the container: the kernel refuses ${text} for ${file}`,
+    { cause: error },
+  )
 }

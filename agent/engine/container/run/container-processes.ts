@@ -71,6 +71,11 @@ export class ContainerProcesses {
     applyLimits(kernel, { cgroup: this.cgroupPath(container), cpuWeight }, before, after)
   }
 
+  /** To be called at the beginning of a start, so that the runtime does not wait for the kernel later (D-1110). */
+  prepare(): void {
+    void this.#options.kernel.cgroups.prepareMove()
+  }
+
   async start(container: Container, surroundings: Surroundings): Promise<Launched> {
     const { table, launcher, logs, kernel, architecture, deviceFolders } = this.#options
     const { record } = container
@@ -94,6 +99,7 @@ export class ContainerProcesses {
         id: container.id,
         runtime: record.hostConfig.Runtime ?? '',
         spec,
+        secretEnv: container.secretEnv,
         cgroupPath: input.cgroupPath,
         attachments,
         tty: record.config.Tty === true,

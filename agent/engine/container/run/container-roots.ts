@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { MappedFolders } from '../../files/mapped-folders.ts'
 import type { LayerStore } from '../../image/layer-store.ts'
 import type { BorrowedSnapshot, Snapshotter } from '../../snapshot/snapshotter.ts'
@@ -31,7 +32,10 @@ export class ContainerRoots {
 
   /** @returns the mount point */
   mount(container: Container): Promise<string> {
-    return this.#options.snapshotter.mount(container.id, this.layers(container), this.mapped(container.record))
+    const mapped = this.mapped(container.record)
+    const hasRun = container.state.status !== 'created'
+    const isMappedAnew = hasRun && !isDeepStrictEqual(container.record.ids, mapped?.ids)
+    return this.#options.snapshotter.mount(container.id, this.layers(container), mapped, { isMappedAnew })
   }
 
   unmount({ id }: Container): Promise<void> {

@@ -2,6 +2,7 @@ import type { HostConfig } from '../../../../src/api/engine/engine-json.ts'
 import type { Clock } from '../../../../src/base/clock.ts'
 import { messageOf } from '../../../../src/base/errors.ts'
 import type { Logger } from '../../../../src/base/logger.ts'
+import type { TaskGroup } from '../../../../src/base/task-group.ts'
 import type { EventLog } from '../../event-log.ts'
 import { RuntimeFailed, type Launched } from '../../runtime/launcher.ts'
 import type { ExitStatus } from '../../runtime/monitor-process.ts'
@@ -22,6 +23,7 @@ export interface RunnerOptions {
   readonly events: EventLog
   readonly clock: Clock
   readonly logger: Logger
+  readonly tasks: TaskGroup
 }
 
 /** Starts and tears down a single container. The caller holds the container's lock. */
@@ -144,14 +146,15 @@ export class ContainerRunner {
    * caller removes the first with its next write, then the second with forget().
    */
   async takeDown(container: Container): Promise<void> {
-    const { roots, namespaces, mounts, processes } = this.#options
+    const { roots, namespaces, mounts, processes, tasks } = this.#options
     container.launched?.monitor.disconnect()
     container.launched = undefined
+    // Nobody waits for this: the next mount and the removal do so themselves.
+    tasks.run('unmount of a root file system', () => roots.unmount(container))
     // In parallel, since each step waits for the kernel and none depends on another (D-257).
     const steps = await Promise.allSettled([
       processes.cleanUp(container),
       namespaces.detach(container),
-      roots.unmount(container),
       ...mounts.release(container),
     ])
     for (const step of steps) if (step.status === 'rejected') throw step.reason
@@ -168,6 +171,7 @@ export class ContainerRunner {
 
   async #bringUp(container: Container): Promise<Launched> {
     const { roots, namespaces, mounts, processes } = this.#options
+    processes.prepare()
     const rootfs = await roots.mount(container)
     const sandbox = await namespaces.attach(container)
     // Records the sandbox before the process starts, so that a restarted daemon can clean it up.

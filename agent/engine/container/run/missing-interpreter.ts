@@ -1,8 +1,9 @@
+import { closeSync, openSync, readSync, statSync } from 'node:fs'
 import { open, stat } from 'node:fs/promises'
 import { join, relative } from 'node:path'
 import { ConfinedRoot } from '../../files/confined-root.ts'
 import type { OciMount } from '../../runtime/oci-spec.ts'
-import { resolveInRoot } from '../../runtime/path-in-root.ts'
+import { resolveInOwnRoot, resolveInRoot } from '../../runtime/path-in-root.ts'
 
 /** The kernel reads no more of the first line. */
 const LINE_BYTES_MAX = 256
@@ -57,7 +58,12 @@ async function findProgram(read: ReadStart, { env, cwd }: Command, name: string)
 }
 
 async function readStopped(files: Files, path: string): Promise<string | null | undefined> {
-  const at = await hostPath(files, path)
+  const inside = join('/', relative(files.rootfs, resolveInOwnRoot(files.rootfs, path)))
+  const mount = files.mounts
+    .filter(({ destination }) => `${inside}/`.startsWith(join(destination, '/')))
+    .toSorted((a, b) => b.destination.length - a.destination.length)[0]
+  if (mount === undefined) return readOwn(join(files.rootfs, inside))
+  const at = await pathIn(mount, inside)
   if (at === undefined) return undefined
   const found = await stat(at).catch((error: NodeJS.ErrnoException) => error)
   if (found instanceof Error) return isMissing(found) ? null : ''
@@ -78,12 +84,23 @@ function isMissing({ code }: NodeJS.ErrnoException): boolean {
   return code === 'ENOENT' || code === 'ENOTDIR'
 }
 
-async function hostPath({ rootfs, mounts }: Files, path: string): Promise<string | undefined> {
-  const inside = join('/', relative(rootfs, await resolveInRoot(rootfs, path)))
-  const mount = mounts
-    .filter(({ destination }) => `${inside}/`.startsWith(join(destination, '/')))
-    .toSorted((a, b) => b.destination.length - a.destination.length)[0]
-  if (mount === undefined) return join(rootfs, inside)
+/** As the rest of readStopped(), in one go: the container's own files answer at once, others may be on a server. */
+function readOwn(path: string): string | null {
+  try {
+    if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) return null
+    const fd = openSync(path, 'r')
+    try {
+      const buffer = Buffer.alloc(LINE_BYTES_MAX)
+      return buffer.toString('latin1', 0, readSync(fd, buffer, 0, LINE_BYTES_MAX, 0))
+    } finally {
+      closeSync(fd)
+    }
+  } catch (error) {
+    return isMissing(error as NodeJS.ErrnoException) ? null : ''
+  }
+}
+
+async function pathIn(mount: OciMount, inside: string): Promise<string | undefined> {
   const rest = relative(mount.destination, inside)
   const found = join(mount.source, rest)
   // A link inside a mount may lead anywhere in the container.

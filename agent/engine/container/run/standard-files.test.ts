@@ -13,7 +13,7 @@ async function rootOf(t: TestContext): Promise<string> {
 
 test('a new root gets the standard files once', async t => {
   const root = await rootOf(t)
-  for (let times = 0; times < 2; times++) await makeStandardFiles(root)
+  for (let times = 0; times < 2; times++) makeStandardFiles(root)
   assert.equal(await readFile(join(root, '.dockerenv'), 'utf8'), '')
   assert.equal(await readlink(join(root, 'etc/mtab')), '/proc/mounts')
   assert.equal(await standardFilesBytes(root), 12)
@@ -25,7 +25,7 @@ test('existing files of the image stay, and links do not lead out of the root', 
   await symlink('/data', join(root, 'etc'))
   await writeFile(join(root, 'data/mtab'), 'own')
   await symlink('/nonexistent/outside', join(root, '.dockerenv'))
-  await makeStandardFiles(root)
+  makeStandardFiles(root)
   assert.equal(await readFile(join(root, 'data/mtab'), 'utf8'), 'own')
   assert.equal(await standardFilesBytes(root), 0)
 })

@@ -1,7 +1,8 @@
-import { lchown, lstat, mkdir, readlink, symlink, writeFile } from 'node:fs/promises'
+import { lchownSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { lstat, readlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Owner } from '../../../kernel/id-mapping.ts'
-import { resolveInRoot } from '../../runtime/path-in-root.ts'
+import { resolveInOwnRoot } from '../../runtime/path-in-root.ts'
 
 const MOUNTS = '/proc/mounts'
 /** Errors when the path is taken: existing files stay. */
@@ -12,14 +13,14 @@ const TOLERATED = ['EEXIST', 'ENOTDIR', 'EISDIR', 'ELOOP']
  * `/etc/mtab` for df and mount. Existing files of the image stay. `docker diff` omits these files (MOUNT_POINTS). No
  * process may run in the root.
  */
-export async function makeStandardFiles(root: string, owner?: Owner): Promise<void> {
-  const made = async (path: string, work: Promise<unknown>): Promise<void> => {
-    if ((await isDone(work)) && owner !== undefined) await lchown(path, owner.uid, owner.gid)
+export function makeStandardFiles(root: string, owner?: Owner): void {
+  const make = (path: string, work: () => void): void => {
+    if (isDone(work) && owner !== undefined) lchownSync(path, owner.uid, owner.gid)
   }
-  await made(join(root, '.dockerenv'), writeFile(join(root, '.dockerenv'), '', { flag: 'wx', mode: 0o755 }))
-  const etc = await resolveInRoot(root, '/etc')
-  await made(etc, mkdir(etc, { mode: 0o755 }))
-  await made(join(etc, 'mtab'), symlink(MOUNTS, join(etc, 'mtab')))
+  make(join(root, '.dockerenv'), () => writeFileSync(join(root, '.dockerenv'), '', { flag: 'wx', mode: 0o755 }))
+  const etc = resolveInOwnRoot(root, '/etc')
+  make(etc, () => mkdirSync(etc, { mode: 0o755 }))
+  make(join(etc, 'mtab'), () => symlinkSync(MOUNTS, join(etc, 'mtab')))
 }
 
 /** Size of the standard files in a container's changes, which reported sizes leave out. */
@@ -30,12 +31,12 @@ export async function standardFilesBytes(written: string): Promise<number> {
   return (await readlink(join(etc, 'mtab')).catch(() => '')) === MOUNTS ? MOUNTS.length : 0
 }
 
-async function isDone(work: Promise<unknown>): Promise<boolean> {
-  return await work.then(
-    () => true,
-    (error: NodeJS.ErrnoException) => {
-      if (!TOLERATED.includes(error.code ?? '')) throw error
-      return false
-    },
-  )
+function isDone(work: () => void): boolean {
+  try {
+    work()
+    return true
+  } catch (error) {
+    if (!TOLERATED.includes((error as NodeJS.ErrnoException).code ?? '')) throw error
+    return false
+  }
 }

@@ -50,7 +50,7 @@ export async function planStart(record: ContainerRecord, context: StartContext):
   const cwd = config.WorkingDir === undefined || config.WorkingDir === '' ? '/' : config.WorkingDir
   const owner = context.userns === undefined ? undefined : rootOf(context.userns.ids)
   if (cwd !== '/') await makeDirectoryInRoot(context.rootfs, cwd, owner)
-  await makeStandardFiles(context.rootfs, owner)
+  makeStandardFiles(context.rootfs, owner)
   const edits = deviceEdits(hostConfig, context.deviceFolders, user)
   const security = securityOptions(hostConfig.SecurityOpt ?? [])
   const { granted } = chooseCapabilities(
@@ -177,8 +177,10 @@ function confinement({ appArmorProfile, hostConfig }: ContainerRecord, kernel: K
 }
 
 async function findUser(rootfs: string, user: string, groups: readonly string[]): Promise<LookedUpUser> {
-  const [passwd, group] = await Promise.all([readInRoot(rootfs, '/etc/passwd'), readInRoot(rootfs, '/etc/group')])
-  return lookUpUser(user, groups, { passwd, group })
+  return lookUpUser(user, groups, {
+    passwd: readInRoot(rootfs, '/etc/passwd'),
+    group: readInRoot(rootfs, '/etc/group'),
+  })
 }
 
 /** Looks up a user in a running container, which may change its links meanwhile. */

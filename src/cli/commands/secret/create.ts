@@ -52,7 +52,7 @@ function templating(driver: string | undefined): Pick<ConfigSpec, 'Templating'> 
 }
 
 /** The file's bytes in base64, unchanged: binary data and line ends at the end are kept. */
-async function readData(context: CliContext, file: string): Promise<string> {
+export async function readData(context: CliContext, file: string): Promise<string> {
   const chunks: Buffer[] = []
   let bytes = 0
   for await (const chunk of file === '-' ? context.stdin : await openFile(file)) {

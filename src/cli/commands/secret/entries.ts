@@ -23,6 +23,11 @@ export const SECRET_ENTRIES: readonly Entry[] = [
     load: async () => (await import('./rm.ts')).SECRET_REMOVE,
   },
   {
+    names: ['secret update'],
+    summary: 'Give a secret new data; containers get it when their service is updated',
+    load: async () => (await import('./update.ts')).SECRET_UPDATE,
+  },
+  {
     names: ['config create'],
     summary: 'Create a config from a file or standard input',
     load: async () => (await import('./create.ts')).CONFIG_CREATE,
@@ -41,5 +46,10 @@ export const SECRET_ENTRIES: readonly Entry[] = [
     names: ['config rm', 'config remove'],
     summary: 'Remove configs',
     load: async () => (await import('./rm.ts')).CONFIG_REMOVE,
+  },
+  {
+    names: ['config update'],
+    summary: 'Give a config new data; containers get it when their service is updated',
+    load: async () => (await import('./update.ts')).CONFIG_UPDATE,
   },
 ]

@@ -2,6 +2,7 @@ import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { count, texts, toggle } from '../../command/flag.ts'
 import { joinCommand } from '../../swarm/read-swarm.ts'
+import { HTTP_FLAGS, httpLabels } from '../../swarm/http-settings.ts'
 import { SETTING_FLAGS, withSettings } from '../../swarm/settings.ts'
 import { printUnlockKey } from '../../swarm/unlock-key.ts'
 import { DEFAULT_LISTEN_ADDRESS, MEMBER_FLAGS } from './address-flags.ts'
@@ -12,6 +13,7 @@ export const SWARM_INIT = command({
   flags: {
     ...MEMBER_FLAGS,
     ...SETTING_FLAGS,
+    ...HTTP_FLAGS,
     autolock: toggle('Require the unlock key to restart a manager (autolock)'),
     'data-path-port': count('UDP port for overlay network traffic (default 4789)', { value: 'uint32' }),
     'default-addr-pool': texts('Address pool for the subnets of overlay networks, such as 10.20.0.0/16', {
@@ -20,7 +22,7 @@ export const SWARM_INIT = command({
     'default-addr-pool-mask-length': count('Subnet mask length of overlay networks (default 24)', { value: 'uint32' }),
     'force-new-cluster': toggle("Create a new single-manager swarm from this manager's current state"),
   },
-  run: async (context, { flags }) => {
+  run: async (context, { flags, given }) => {
     const pool = flags['default-addr-pool'].flatMap(text => text.split(','))
     const nodeId = await context.api().post<string>('/swarm/init', {
       ListenAddr: flags['listen-addr'] ?? DEFAULT_LISTEN_ADDRESS,
@@ -31,7 +33,7 @@ export const SWARM_INIT = command({
       SubnetSize: flags['default-addr-pool-mask-length'] ?? 0,
       ForceNewCluster: flags['force-new-cluster'],
       Availability: flags.availability ?? 'active',
-      Spec: withSettings({}, flags),
+      Spec: { ...withSettings({}, flags), Labels: Object.fromEntries(httpLabels(flags, given)) },
       AutoLockManagers: flags.autolock,
     })
     print(

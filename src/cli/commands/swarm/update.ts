@@ -5,6 +5,7 @@ import { command } from '../../command/command.ts'
 import { texts, toggle } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
 import { readSwarm, updateSwarm } from '../../swarm/read-swarm.ts'
+import { HTTP_FLAGS, httpLabels } from '../../swarm/http-settings.ts'
 import { SETTING_FLAGS, withSettings } from '../../swarm/settings.ts'
 import { printUnlockKey } from '../../swarm/unlock-key.ts'
 
@@ -19,6 +20,7 @@ export const SWARM_UPDATE = command({
   words: [0, 0],
   flags: {
     ...SETTING_FLAGS,
+    ...HTTP_FLAGS,
     allow: texts(`Host access that services may request: ${HOST_POWERS.join(', ')}, or none`),
     autolock: toggle('Require the unlock key to restart a manager (autolock): true or false', { takesWord: true }),
     'encrypted-networks': toggle('Encrypt all new overlay networks: true or false', {
@@ -34,6 +36,7 @@ export const SWARM_UPDATE = command({
     const labels = Object.entries(LABELS).flatMap(([name, label]): (readonly [string, string])[] =>
       given.has(name) ? [[label, String(flags[name as keyof typeof LABELS])]] : [],
     )
+    labels.push(...httpLabels(flags, given))
     if (flags['renew-network-keys']) labels.push([KEYS_RENEWED, String(context.clock.nowMs())])
     if (given.has('allow')) labels.push([ALLOWED_POWERS, powersOf(flags.allow)])
     const swarm = await readSwarm(context)

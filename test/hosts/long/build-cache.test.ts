@@ -6,7 +6,7 @@ import { after, before, test } from 'node:test'
 import { BuildxUser, missingClients } from '../../support/current-clients.ts'
 import { DebianRegistry, hasRegistry } from '../../support/debian-registry.ts'
 import { Lab } from '../../support/lab.ts'
-import { canRunContainers } from './engine-fixture.ts'
+import { canRunContainers } from '../end-to-end/engine-fixture.ts'
 
 const skip = canRunContainers() && hasRegistry() ? await missingClients() : 'needs root, a runtime and docker-registry'
 const CACHE = 'localhost:5000/team/site'
@@ -92,15 +92,39 @@ test('a build for another processor copies files, and the rest is refused by nam
   const imported = await user.sh(`tar c -C foreign bin | docker import --platform ${other} - foreign`)
   assert.equal(imported.status, 0, imported.stderr)
   user.write({
-    Copying: ['FROM foreign', 'COPY --from=busybox /bin/busybox /b'],
+    Copying: ['FROM --platform=$BUILDPLATFORM busybox AS own', 'FROM foreign', 'COPY --from=own /bin/busybox /b'],
     Running: ['FROM foreign', 'RUN true'],
   })
   await user.ok('build', '--platform', other, '-t', 'copied', '-f', 'Copying', '.')
   assert.equal((await user.ok('inspect', '-f', '{{.Os}}/{{.Architecture}}', 'copied')).trim(), other)
   const { stderr } = await user.docker('build', '--platform', other, '-f', 'Running', '.')
   assert.match(stderr, new RegExp(`RUN for ${other} needs emulation.*qemu-user-static`))
-  const several = await user.docker('build', '--platform', 'linux/amd64,linux/arm64', '.')
-  assert.match(several.stderr, /a build for several platforms is not supported/)
-  assert.match((await user.docker('buildx', 'history', 'ls')).stderr, /buildx history is not supported by shoal/)
   assert.match(await user.ok('buildx', 'ls'), /linux\/(amd64|arm64)/)
+})
+
+test('COPY --link keeps its layer when the base changes, and hides nothing of the base', { skip }, async () => {
+  user.write({
+    '.dockerignore': '',
+    page: 'linked',
+    Dockerfile: [
+      'FROM busybox',
+      'ARG V=1',
+      'RUN mkdir -p /site && echo "$V" >/site/version',
+      'COPY --link page /site/',
+      'COPY --link --chown=5:6 page /site/deep/owned',
+      'RUN cat /site/version /site/page',
+    ],
+  })
+  await user.ok('build', '-t', 'linked', '.')
+  const output = await user.ok('build', '-t', 'linked', '--build-arg', 'V=2', '.')
+  const cached = [...output.matchAll(/^#(\d+) .*COPY --link/gm)].map(([, id]) => new RegExp(`^#${id} CACHED$`, 'm'))
+  assert.equal(cached.length, 2)
+  for (const line of cached) assert.match(output, line)
+  const look = ['run', '--rm', 'linked', 'sh', '-c', 'cd /site; cat version page; stat -c " %u:%g" deep/owned']
+  assert.equal(await lab.ok(1, ...look), '2\nlinked 5:6')
+  const { status, stderr } = await user.sh(
+    'docker save linked -o l.tar && docker rmi -f linked && docker load -i l.tar',
+  )
+  assert.equal(status, 0, stderr)
+  assert.equal(await lab.ok(1, ...look), '2\nlinked 5:6')
 })

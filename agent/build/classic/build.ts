@@ -1,14 +1,12 @@
-import type { BuildMessage } from '../../src/api/engine/build-request.ts'
-import { createHexId } from '../../src/base/ids.ts'
-import { Pipe } from '../../src/base/pipe.ts'
-import { ShoalError } from '../../src/base/errors.ts'
-import type { MappedFolders } from '../engine/files/mapped-folders.ts'
-import type { Layer } from '../engine/image/layer-store.ts'
-import { baseImage } from './base-image.ts'
-import { directoriesOf, type BuildSession } from './build-session.ts'
-import { copyStep, planCopy } from './copy-step.ts'
-import { expandWord } from '../dockerfile/expand-word.ts'
-import type { CopyInstruction, Instruction } from '../dockerfile/instruction.ts'
+import type { BuildMessage } from '../../../src/api/engine/build-request.ts'
+import { createHexId } from '../../../src/base/ids.ts'
+import { Pipe } from '../../../src/base/pipe.ts'
+import type { Layer } from '../../engine/image/layer-store.ts'
+import { baseImage } from '../base-image.ts'
+import { directoriesOf, type BuildSession } from '../build-session.ts'
+import { copyStep, planCopy } from '../copy-step.ts'
+import { expandWord } from '../../dockerfile/expand-word.ts'
+import type { CopyInstruction, Instruction } from '../../dockerfile/instruction.ts'
 import {
   applyMetadata,
   DEFAULT_PATH,
@@ -18,27 +16,16 @@ import {
   type MetadataInstruction,
   type StageConfig,
   workdirPath,
-} from '../dockerfile/metadata.ts'
-import { readTrigger } from '../dockerfile/read-instruction.ts'
-import { planRun, runStep } from './run-step.ts'
-import type { OnMessage, Solver } from './solver/solver.ts'
-import { EMPTY_TREE, treeOfImage, type Tree } from './solver/tree.ts'
-import { findMountSources } from './stages/stage-sources.ts'
-import { addStepImage } from './step-image.ts'
-import { copyKey, runKey, workdirKey } from './step-keys.ts'
-import { StepRoot } from './step-root.ts'
-import { makeWorkdir } from './workdir-step.ts'
-
-/** State of a stage during the build. */
-interface Stage extends StageConfig {
-  readonly name: string | undefined
-  /** Image of the last step; '' before the first. */
-  readonly imageId: string
-  /** Its file system. */
-  readonly tree: Tree
-  /** A step missed the cache of step images, so the following steps are not looked up there. */
-  readonly isFresh: boolean
-}
+} from '../../dockerfile/metadata.ts'
+import { readTrigger } from '../../dockerfile/read-instruction.ts'
+import { planRun, runStep } from '../run-step.ts'
+import type { OnMessage, Solver } from '../solver/solver.ts'
+import { findMountSources } from '../stages/stage-sources.ts'
+import { copyKey, runKey, workdirKey } from '../step-keys.ts'
+import { makeWorkdir } from '../workdir-step.ts'
+import { invalid, type Stage } from './stage.ts'
+import { commitStep, takeFromCache } from './step-images.ts'
+import { StepSources } from './step-sources.ts'
 
 type Steps = AsyncGenerator<BuildMessage, void>
 
@@ -53,9 +40,11 @@ export class Build {
   readonly #session: BuildSession
   readonly #solver: Solver
   readonly #stages: Stage[] = []
+  readonly #sources: StepSources
 
   constructor(session: BuildSession, solver: Solver) {
     this.#session = session
+    this.#sources = new StepSources(session, this.#stages)
     this.#solver = solver
   }
 
@@ -129,7 +118,7 @@ export class Build {
     this.#stages.push({
       name: instruction.name,
       imageId,
-      tree: earlier?.tree ?? this.#treeOf(imageId),
+      tree: earlier?.tree ?? this.#sources.treeOf(imageId),
       author: file?.author ?? '',
       hasCmd: false,
       isFresh: false,
@@ -150,7 +139,7 @@ export class Build {
       yield { stream: `Note: overriding previous HEALTHCHECK: [${test.join(' ')}]\n` }
     const { stage, comment } = applyMetadata(this.#stage, instruction, this.#session)
     const createdBy = [...shellOf(stage.config), '#(nop) ', comment].join(' ')
-    if (await this.#fromCache(stage, createdBy)) {
+    if (await this.#takeFromCache(stage, createdBy)) {
       yield { stream: ' ---> Using cache\n' }
       return
     }
@@ -177,7 +166,7 @@ export class Build {
     const mounts = await findMountSources(instruction, stage, this.#session, {
       find: async from => {
         if (from === undefined) return { directories: [this.#session.contextRoot], key: undefined }
-        const tree = await this.#sourceTree(from)
+        const tree = await this.#sources.find(from)
         return { directories: directoriesOf(this.#session.parts.store, tree.layers), key: tree.key }
       },
     })
@@ -189,7 +178,7 @@ export class Build {
       key,
       async onMessage => {
         const running = runStep(instruction, plan, { ...stage, layers: stage.tree.layers }, this.#session, from =>
-          this.#open(mounts.of(from), this.#session.parts.mapped),
+          this.#sources.open(mounts.of(from), this.#session.parts.mapped),
         )
         for (let next = await running.next(); ; next = await running.next()) {
           if (next.done === true) return next.value
@@ -203,7 +192,8 @@ export class Build {
   async *#copy(instruction: CopyInstruction): Steps {
     const stage = this.#stage
     const from = instruction.from === undefined ? undefined : this.#expand(instruction.from)
-    await using source = from === undefined ? undefined : await this.#openImage(yield* this.#sourceImage(from))
+    await using source =
+      from === undefined ? undefined : await this.#sources.openImage(yield* this.#sources.imageOf(from))
     const plan = await planCopy(
       { ...instruction, from },
       stage,
@@ -227,7 +217,7 @@ export class Build {
   ): Steps {
     const { signal, request, parts } = this.#session
     const parent = this.#stage.tree
-    if (!hasMounts && (await this.#fromCache(after, createdBy))) {
+    if (!hasMounts && (await this.#takeFromCache(after, createdBy))) {
       yield { stream: ' ---> Using cache\n' }
       this.#stage = { ...this.#stage, tree: { key, layers: parts.store.get(this.#stage.imageId).diffIds } }
       return
@@ -263,93 +253,14 @@ export class Build {
     await Promise.resolve()
   }
 
-  async #fromCache(after: StageConfig, createdBy: string): Promise<boolean> {
-    const { cache, request } = this.#session
-    const stage = this.#stage
-    if (request.noCache || stage.isFresh) return false
-    const found = await cache.find({ parent: stage.imageId, stage: stageConfig(after), createdBy })
-    this.#stage =
-      found === undefined ? { ...stage, isFresh: true } : { ...stage, ...stageConfig(after), imageId: found }
-    return found !== undefined
+  async #takeFromCache(after: StageConfig, createdBy: string): Promise<boolean> {
+    const { stage, isFound } = await takeFromCache(this.#stage, after, createdBy, this.#session)
+    this.#stage = stage
+    return isFound
   }
 
   async #commit(after: StageConfig, createdBy: string, layer: string | undefined): Promise<void> {
-    const {
-      parts: { store, architecture, clock },
-      signal,
-    } = this.#session
-    const stage = this.#stage
-    signal.throwIfAborted()
-    const unpin = layer === undefined ? undefined : await store.pin([layer])
-    try {
-      // The layer may have belonged to another image that was deleted before the pin.
-      if (layer !== undefined && (await store.layers.get(layer)) === undefined)
-        throw new ShoalError(
-          'unavailable',
-          'layer-gone',
-          'an image with the same layer was removed while it was built; build again',
-        )
-      const image = await addStepImage(store, architecture, {
-        parent: stage.imageId,
-        stage: stageConfig(after),
-        createdBy,
-        diffId: layer,
-        created: new Date(clock.nowMs()).toISOString(),
-      })
-      this.#finish(after, image.id)
-    } finally {
-      await unpin?.()
-    }
-  }
-
-  #finish(after: StageConfig, imageId: string): void {
-    const stage = this.#stage
-    this.#stage = { ...stage, ...stageConfig(after), imageId, isFresh: true }
-  }
-
-  /** Resolves `--from`: a stage by number or name, else an image. */
-  async *#sourceImage(from: string): AsyncGenerator<BuildMessage, string> {
-    const current = this.#stages.length - 1
-    if (/^\d+$/.test(from)) {
-      if (Number(from) === current) throw invalid(`invalid from flag value ${from}: refers to current build stage`)
-      const stage = this.#stages[Number(from)]
-      if (stage === undefined) throw invalid(`invalid from flag value ${from}: index out of bounds`)
-      return stage.imageId
-    }
-    const index = this.#stages.findIndex(stage => stage.name === from.toLowerCase())
-    if (index === current) throw invalid(`invalid from flag value ${from}: refers to current build stage`)
-    if (index >= 0) return this.#stages[index]?.imageId ?? ''
-    try {
-      return yield* baseImage(from, '', this.#session)
-    } catch (error) {
-      throw error instanceof ShoalError
-        ? new ShoalError(error.kind, error.code, `invalid from flag value ${from}: ${error.message}`, { cause: error })
-        : error
-    }
-  }
-
-  /** The files of a RUN --mount with from. Progress of a pull does not belong in the output of a step. */
-  async #sourceTree(from: string): Promise<Tree> {
-    const source = this.#sourceImage(from)
-    for (let next = await source.next(); ; next = await source.next())
-      if (next.done === true) return this.#treeOf(next.value)
-  }
-
-  #treeOf(imageId: string): Tree {
-    const stage = this.#stages.find(each => each.imageId === imageId)
-    return stage?.tree ?? (imageId === '' ? EMPTY_TREE : treeOfImage(this.#session.parts.store.get(imageId)))
-  }
-
-  #openImage(imageId: string): Promise<StepRoot> {
-    return this.#open(directoriesOf(this.#session.parts.store, this.#treeOf(imageId).layers))
-  }
-
-  #open(layers: readonly string[], mapped?: MappedFolders): Promise<StepRoot> {
-    const {
-      parts: { snapshotter, store },
-      token,
-    } = this.#session
-    return StepRoot.open(`${token}-${this.#session.next()}`, layers, { snapshotter, layers: store.layers }, mapped)
+    this.#stage = await commitStep(this.#stage, after, { createdBy, layer }, this.#session)
   }
 
   get #stage(): Stage {
@@ -368,11 +279,4 @@ export class Build {
   #expandGlobal(word: string): string {
     return expandWord(word, this.#session.args.globals(), this.#session.escape)
   }
-}
-
-function stageConfig({ config, author, hasCmd }: StageConfig): StageConfig {
-  return { config, author, hasCmd }
-}
-function invalid(message: string): ShoalError {
-  return new ShoalError('invalid-argument', 'bad-dockerfile', message)
 }

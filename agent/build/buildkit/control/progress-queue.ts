@@ -1,0 +1,99 @@
+import type {
+  BuildStatus,
+  BuildVertex,
+  BuildWarning,
+  VertexLog,
+  VertexProgress,
+} from '../../../../src/api/buildkit/control.ts'
+import { make } from '../../../../src/api/codec/codec.ts'
+
+/** Clients refuse messages of more than 16 MiB. */
+const MESSAGE_LOG_BYTES = 1024 * 1024
+const CLIPPED = Buffer.from('\n[output clipped, log limit reached]\n')
+
+/** Changes of a build that one reader has not seen. Memory is bounded, also if it stops reading. */
+export class ProgressQueue {
+  readonly #logBytesMax: number
+  /** Changed since they were read, by digest. */
+  readonly #vertexes = new Map<string, BuildVertex>()
+  #parts: VertexProgress[] = []
+  #logs: VertexLog[] = []
+  #warnings: BuildWarning[] = []
+  #logBytes = 0
+  /** Steps whose output did not fit. */
+  readonly #clipped = new Set<string>()
+
+  /** @param logBytesMax more output than this is left out, and a note says so */
+  constructor(logBytesMax: number) {
+    this.#logBytesMax = logBytesMax
+  }
+
+  get isEmpty(): boolean {
+    return this.#vertexes.size + this.#parts.length + this.#logs.length + this.#warnings.length === 0
+  }
+
+  vertex(vertex: BuildVertex): void {
+    this.#vertexes.set(vertex.digest, vertex)
+  }
+
+  part(part: VertexProgress): void {
+    this.#parts.push(part)
+  }
+
+  warn(warnings: readonly BuildWarning[]): void {
+    this.#warnings.push(...warnings)
+  }
+
+  log(log: VertexLog): void {
+    if (this.#clipped.has(log.vertex)) return
+    const isFull = this.#logBytes + log.data.length > this.#logBytesMax
+    if (isFull) this.#clipped.add(log.vertex)
+    const data = isFull ? CLIPPED : log.data
+    this.#logBytes += data.length
+    this.#logs.push({ ...log, data })
+  }
+
+  /** Adds what another queue has, which stays there. */
+  copy(other: ProgressQueue): void {
+    for (const vertex of other.#vertexes.values()) this.vertex(vertex)
+    this.#parts.push(...other.#parts)
+    this.#warnings.push(...other.#warnings)
+    for (const log of other.#logs) this.log(log)
+  }
+
+  /** The next changes, as one message. */
+  take(): BuildStatus {
+    const logs: VertexLog[] = []
+    for (let bytes = 0; bytes < MESSAGE_LOG_BYTES;) {
+      const log = this.#logs.shift()
+      if (log === undefined) break
+      logs.push(log)
+      bytes += log.data.length
+    }
+    for (const { data } of logs) this.#logBytes -= data.length
+    const status = make('BuildStatus', {
+      vertexes: [...this.#vertexes.values()],
+      statuses: this.#parts,
+      logs,
+      warnings: this.#warnings,
+    })
+    this.#vertexes.clear()
+    this.#warnings = []
+    this.#parts = []
+    return status
+  }
+
+  /** Counts of steps, as histories of builds have them. */
+  counts(): { readonly totalSteps: number; readonly completedSteps: number; readonly cachedSteps: number } {
+    const steps = [...this.#vertexes.values()]
+    return {
+      totalSteps: steps.length,
+      completedSteps: steps.filter(({ completed }) => completed !== undefined).length,
+      cachedSteps: steps.filter(({ cached }) => cached).length,
+    }
+  }
+
+  get warnings(): number {
+    return this.#warnings.length
+  }
+}

@@ -1,0 +1,87 @@
+import { ShoalError } from '../../../../src/base/errors.ts'
+import type { ImageStore } from '../../../engine/image/image-store.ts'
+import { choosePlatform, parsePlatform } from '../../../engine/image/platform.ts'
+import { MANIFEST_BYTES_MAX, parseManifest } from '../../../engine/registry/manifest.ts'
+import type { ClientBuild } from '../control/client-builds.ts'
+import type { BuildClient } from '../session/client-session.ts'
+import { ClientStore } from '../session/client-store.ts'
+import type { FrontendOptions } from './frontend-request.ts'
+
+const LAYOUT = /^oci-layout:\/\/([^/:@]+)(?::[^@]*)?@(sha256:[0-9a-f]{64})$/
+const CONFIG_BYTES_MAX = 8 * 1024 * 1024
+
+export interface LayoutParts {
+  readonly client: BuildClient
+  readonly build: ClientBuild
+  readonly store: ImageStore
+  /** "amd64" */
+  readonly architecture: string
+}
+
+/**
+ * Brings the images here that a client has in OCI layouts (`--build-context base=oci-layout://FOLDER`).
+ * @returns their ids by the option that names them
+ * @throws `wrong-platform`, `malformed-image`
+ */
+export async function importLayouts(
+  options: FrontendOptions,
+  parts: LayoutParts,
+  signal: AbortSignal,
+): Promise<ReadonlyMap<string, string>> {
+  const ids = new Map<string, string>()
+  for (const [option, value] of Object.entries(options)) {
+    const [, name, digest] = (option.startsWith('context:') ? LAYOUT.exec(value) : null) ?? []
+    if (name === undefined || digest === undefined) continue
+    const step = parts.build.progress.begin(`[context ${option.slice('context:'.length)}] load the OCI layout`)
+    try {
+      const source = new ClientStore(parts.client, `oci:${name}`, signal)
+      ids.set(option, await importImage(source, digest, options['platform'] ?? '', parts))
+      step.end()
+    } catch (error) {
+      step.end((error as Error).message)
+      throw error
+    }
+  }
+  return ids
+}
+
+async function importImage(
+  source: ClientStore,
+  digest: string,
+  platform: string,
+  parts: Omit<LayoutParts, 'client'>,
+): Promise<string> {
+  const { build, store, architecture } = parts
+  const manifest = parseManifest(await source.readSmall(digest, MANIFEST_BYTES_MAX), '')
+  const own = { os: 'linux', architecture }
+  if (manifest.kind === 'index') {
+    const found = choosePlatform(manifest.manifests, platform === '' ? own : parsePlatform(platform, own))
+    if (found === undefined)
+      throw new ShoalError('not-found', 'wrong-platform', `the OCI layout has no image for ${platform || 'this host'}`)
+    return importImage(source, found.digest, platform, parts)
+  }
+  const config = await source.readSmall(manifest.config.digest, CONFIG_BYTES_MAX)
+  const { rootfs } = JSON.parse(config.toString()) as { readonly rootfs: { readonly diff_ids: readonly string[] } }
+  const unpin = await store.pin(rootfs.diff_ids)
+  try {
+    for (const [at, diffId] of rootfs.diff_ids.entries()) {
+      if ((await store.layers.get(diffId)) !== undefined) continue
+      const blob = manifest.layers[at]?.digest ?? ''
+      const added = await store.layers.add(source.read(blob))
+      if (added.diffId !== diffId)
+        throw new ShoalError(
+          'invalid-argument',
+          'malformed-image',
+          `${blob} is the layer ${added.diffId}, not ${diffId}`,
+        )
+    }
+    const isNew = store.find(manifest.config.digest) === undefined
+    const { id } = await store.add(config)
+    if (id !== manifest.config.digest)
+      throw new ShoalError('invalid-argument', 'malformed-image', `${manifest.config.digest} is the image ${id}`)
+    if (isNew) build.fresh.add(id)
+    return id
+  } finally {
+    await unpin()
+  }
+}

@@ -1,0 +1,157 @@
+import { createHash } from 'node:crypto'
+import { mkdir, readdir, readFile, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import type {
+  BuildHistoryEvent,
+  BuildHistoryRequest,
+  BuildRecord,
+  BuildStatus,
+} from '../../../../src/api/buildkit/control.ts'
+import { decode, encode, make } from '../../../../src/api/codec/codec.ts'
+import { ShoalError } from '../../../../src/base/errors.ts'
+import { Mutex } from '../../../../src/base/mutex.ts'
+import { removeUnfinished, writeDurably } from '../../../disk/durable-file.ts'
+import type { ProgressQueue } from '../control/progress-queue.ts'
+
+/** Builds that are kept, as dockerd does; older ones are forgotten. */
+const BUILDS_MAX = 50
+const STARTED = 0
+const COMPLETE = 1
+const DELETED = 2
+
+/** The last builds, with their output: two files each, the record and what `docker buildx history logs` shows. */
+export class BuildHistory {
+  readonly #root: string
+  readonly #running = new Map<string, () => BuildRecord>()
+  /** Oldest first. */
+  readonly #ended = new Map<string, BuildRecord>()
+  readonly #changing = new Mutex()
+  #opening: Promise<void> | undefined
+  readonly #listeners = new Set<(event: BuildHistoryEvent) => void>()
+
+  constructor(root: string) {
+    this.#root = root
+  }
+
+  /** @param describe the record as it is now */
+  begin(ref: string, describe: () => BuildRecord): void {
+    this.#running.set(ref, describe)
+    this.#tell(STARTED, describe())
+  }
+
+  async end(record: BuildRecord, progress: ProgressQueue): Promise<void> {
+    await this.#open()
+    await this.#changing.run(async () => {
+      const messages: BuildStatus[] = []
+      while (!progress.isEmpty) messages.push(progress.take())
+      const path = this.#pathOf(record.ref)
+      const status = make('BuildStatus', {
+        vertexes: messages.flatMap(({ vertexes }) => vertexes),
+        statuses: messages.flatMap(({ statuses }) => statuses),
+        logs: messages.flatMap(({ logs }) => logs),
+        warnings: messages.flatMap(({ warnings }) => warnings),
+      })
+      await writeDurably(`${path}.log`, encode('BuildStatus', status), { sync: false })
+      await writeDurably(`${path}.record`, encode('BuildRecord', record), { sync: false })
+      this.#ended.delete(record.ref)
+      this.#ended.set(record.ref, record)
+      for (const ref of [...this.#ended.keys()].slice(0, -BUILDS_MAX)) await this.#delete(ref)
+    })
+    this.#running.delete(record.ref)
+    this.#tell(COMPLETE, record)
+  }
+
+  /** What an ended build has shown; undefined when it is not in the history. */
+  async statusOf(ref: string): Promise<BuildStatus | undefined> {
+    await this.#open()
+    if (this.#running.has(ref) || !this.#ended.has(ref)) return undefined
+    return decode('BuildStatus', await readFile(`${this.#pathOf(ref)}.log`))
+  }
+
+  /** @throws `no-such-build` (not-found) */
+  async remove(ref: string): Promise<void> {
+    await this.#open()
+    const record = this.#ended.get(ref)
+    if (record === undefined)
+      throw new ShoalError('not-found', 'no-such-build', `no record of a finished build ${ref}; see buildx history ls`)
+    await this.#changing.run(() => this.#delete(ref))
+    this.#tell(DELETED, record)
+  }
+
+  /** The builds that run, the latest ones before, and what happens from then on. */
+  async *listen(request: BuildHistoryRequest, signal: AbortSignal): AsyncIterable<BuildHistoryEvent> {
+    const { activeOnly, ref, earlyExit, limit } = request
+    await this.#open()
+    const isWanted = ({ record }: BuildHistoryEvent): boolean => ref === '' || record?.ref === ref
+    const waiting: BuildHistoryEvent[] = []
+    let wake = (): void => undefined
+    const listener = (event: BuildHistoryEvent): void => {
+      if (isWanted(event) && !(activeOnly && event.type !== STARTED)) waiting.push(event)
+      wake()
+    }
+    const ended = activeOnly ? [] : [...this.#ended.values()].reverse()
+    const known = [
+      ...[...this.#running.values()].map(describe => ({ type: STARTED, record: describe() })),
+      ...ended.map(record => ({ type: COMPLETE, record })),
+    ].filter(isWanted)
+    if (!earlyExit) this.#listeners.add(listener)
+    const stop = (): void => wake()
+    signal.addEventListener('abort', stop, { once: true })
+    try {
+      yield* limit > 0 ? known.slice(0, limit) : known
+      while (!earlyExit && !signal.aborted) {
+        const event = waiting.shift()
+        if (event === undefined) await new Promise<void>(resolve => (wake = resolve))
+        else yield event
+      }
+    } finally {
+      signal.removeEventListener('abort', stop)
+      this.#listeners.delete(listener)
+    }
+  }
+
+  #tell(type: number, record: BuildRecord): void {
+    for (const listener of this.#listeners) listener({ type, record })
+  }
+
+  #open(): Promise<void> {
+    this.#opening ??= this.#load()
+    return this.#opening
+  }
+
+  async #load(): Promise<void> {
+    await mkdir(this.#root, { recursive: true, mode: 0o700 })
+    await removeUnfinished(this.#root)
+    const names = await readdir(this.#root)
+    const records: BuildRecord[] = []
+    for (const name of names.filter(each => each.endsWith('.record'))) {
+      const record = await readRecord(join(this.#root, name))
+      // A power failure may have left an empty file.
+      if (record !== undefined && names.includes(name.replace('.record', '.log'))) records.push(record)
+    }
+    const startOf = ({ createdAt }: BuildRecord): number => createdAt?.seconds ?? 0
+    for (const record of records.sort((a, b) => startOf(a) - startOf(b))) this.#ended.set(record.ref, record)
+    const known = new Set(records.map(({ ref }) => this.#pathOf(ref)))
+    for (const name of names)
+      if (!known.has(join(this.#root, name.replace(/\.\w+$/, '')))) await rm(join(this.#root, name), { force: true })
+  }
+
+  async #delete(ref: string): Promise<void> {
+    this.#ended.delete(ref)
+    for (const part of ['record', 'log']) await rm(`${this.#pathOf(ref)}.${part}`, { force: true })
+  }
+
+  /** Clients choose the refs, so these are no file names. */
+  #pathOf(ref: string): string {
+    return join(this.#root, createHash('sha256').update(ref).digest('hex').slice(0, 32))
+  }
+}
+
+async function readRecord(path: string): Promise<BuildRecord | undefined> {
+  try {
+    const record = decode('BuildRecord', await readFile(path))
+    return record.ref === '' ? undefined : record
+  } catch {
+    return undefined
+  }
+}

@@ -1,0 +1,73 @@
+import type { BuildRecord, ControlSolveRequest } from '../../../../src/api/buildkit/control.ts'
+import { CONTROL_RPC } from '../../../../src/api/buildkit/methods.ts'
+import { make } from '../../../../src/api/codec/codec.ts'
+import type { Clock } from '../../../../src/base/clock.ts'
+import { messageOf, ShoalError } from '../../../../src/base/errors.ts'
+import { unaryHandler, type RpcServer } from '../../../../src/base/rpc.ts'
+import { timeOf } from '../control/build-progress.ts'
+import type { ClientBuild } from '../control/client-builds.ts'
+import { notSupported } from '../frontend/frontend-request.ts'
+import type { BuildHistory } from './build-history.ts'
+
+/** Header by which clients know how long a build has been running. */
+const NOW_HEADER = 'buildkit-current-timestamp'
+/** gRPC's numbers. */
+const CANCELLED = 1
+const UNKNOWN = 2
+
+/** `docker buildx history`, and what clients ask after each build. */
+export function serveHistory(server: RpcServer, history: BuildHistory, clock: Clock): void {
+  server.handle(CONTROL_RPC.listenBuildHistory, async function* (requests, { signal, sendMetadata }) {
+    sendMetadata?.({ [NOW_HEADER]: new Date(clock.nowMs()).toISOString() })
+    for await (const request of requests) {
+      yield* history.listen(request, signal)
+      return
+    }
+  })
+  server.handle(
+    CONTROL_RPC.updateBuildHistory,
+    unaryHandler(async request => {
+      if (request.pinned) throw notSupported('pinning a build in the history')
+      // Records are complete when their build has ended: there is nothing to finalize.
+      if (request.delete) await history.remove(request.ref)
+      return {}
+    }),
+  )
+}
+
+/** Notes a build from its beginning. @returns what notes its end, and gets the answer or the error */
+export function noteBuild(
+  request: ControlSolveRequest,
+  build: ClientBuild,
+  { history, clock }: { readonly history: BuildHistory; readonly clock: Clock },
+): (answer: Readonly<Record<string, string>> | undefined, error?: unknown) => Promise<void> {
+  const createdAt = timeOf(clock)
+  const describe = (): BuildRecord =>
+    make('BuildRecord', {
+      ref: request.ref,
+      frontend: build.frontend,
+      frontendAttrs: { ...request.frontendAttrs, ...build.options },
+      exporters: request.exporters,
+      createdAt,
+      ...build.progress.record.counts(),
+      warnings: build.progress.record.warnings,
+    })
+  history.begin(request.ref, describe)
+  return async (exporterResponse = {}, error) => {
+    const failure =
+      error === undefined
+        ? {}
+        : {
+            error: make('BuildError', isCancelled(error) ? CANCELLATION : { code: UNKNOWN, message: messageOf(error) }),
+          }
+    const record = { ...describe(), completedAt: timeOf(clock), exporterResponse, ...failure }
+    await history.end(record, build.progress.record)
+  }
+}
+
+/** Clients find cancelled builds by these words. */
+const CANCELLATION = { code: CANCELLED, message: 'context canceled' }
+
+function isCancelled(error: unknown): boolean {
+  return error instanceof ShoalError && (error.kind === 'cancelled' || error.code === 'build-client-left')
+}

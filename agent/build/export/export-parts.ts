@@ -1,0 +1,30 @@
+import type { BuilderParts } from '../../engine/builder-parts.ts'
+import type { BuildProgress } from '../buildkit/control/build-progress.ts'
+import type { BuildClient } from '../buildkit/session/client-session.ts'
+import type { BuiltImages } from './image-index.ts'
+
+export interface ExportParts extends Pick<
+  BuilderParts,
+  'images' | 'store' | 'snapshotter' | 'random' | 'architecture' | 'kernel'
+> {
+  readonly progress: BuildProgress
+  readonly client: BuildClient
+}
+/** What the client writes into its --metadata-file, and reads the image's id from. */
+export type ExportAnswer = Readonly<Record<string, string>>
+
+/** What clients read of an image, whatever output it went to. */
+export function imageAnswer(
+  { own }: BuiltImages,
+  names: readonly string[],
+  descriptor: { readonly digest: string } | undefined,
+): ExportAnswer {
+  return {
+    'containerimage.digest': descriptor?.digest ?? own.id,
+    'containerimage.config.digest': own.id,
+    ...(descriptor === undefined
+      ? {}
+      : { 'containerimage.descriptor': Buffer.from(JSON.stringify(descriptor)).toString('base64') }),
+    ...(names.length === 0 ? {} : { 'image.name': names.join(',') }),
+  }
+}

@@ -1,0 +1,37 @@
+import type { BuildRequest } from '../../src/api/engine/build-request.ts'
+
+/** What git sends to the server of a repository, by the configuration of this name. */
+export interface GitAuthorization {
+  /** "http.https://example.com/.extraHeader" */
+  readonly setting: string
+  readonly header: string
+}
+
+/**
+ * The authorization for a repository over HTTP, of the secrets that BuildKit's clients know: GIT_AUTH_HEADER, or a
+ * token in GIT_AUTH_TOKEN. With ".HOST" at their end they are for one server only.
+ */
+export async function gitAuthorization(
+  remote: string,
+  readSecret: BuildRequest['readSecret'],
+): Promise<GitAuthorization | undefined> {
+  if (readSecret === undefined || !/^https?:\/\//.test(remote) || !URL.canParse(remote)) return undefined
+  const { origin, host } = new URL(remote)
+  const setting = `http.${origin}/.extraHeader`
+  for (const end of [`.${host}`, '']) {
+    const header = textOf(await readSecret(`GIT_AUTH_HEADER${end}`))
+    if (header !== '') return { setting, header: `Authorization: ${header}` }
+    const token = textOf(await readSecret(`GIT_AUTH_TOKEN${end}`))
+    if (token !== '')
+      return { setting, header: `Authorization: basic ${Buffer.from(`x-access-token:${token}`).toString('base64')}` }
+  }
+  return undefined
+}
+
+/** The first line: files with a token often end with a line break. */
+function textOf(secret: Uint8Array | undefined): string {
+  const [line = ''] = Buffer.from(secret ?? [])
+    .toString()
+    .split(/\r?\n/)
+  return line.trim()
+}

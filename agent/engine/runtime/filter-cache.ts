@@ -1,0 +1,44 @@
+import { createHash } from 'node:crypto'
+import { existsSync, readFileSync } from 'node:fs'
+import type { Clock } from '../../../src/base/clock.ts'
+import { compactFilter } from './compact-filter.ts'
+
+/** Limit for waiting until another start has compiled the filter. */
+const COMPILE_WAIT_MS = 1_000
+
+/** Seccomp filters that the runtime compiled, by their rules. Compiling takes half of crun's time (D-213). */
+export class FilterCache {
+  readonly #clock: Clock
+  readonly #filters = new Map<string, string>()
+  /** Starts that compile a filter. Never reject. */
+  readonly #compiling = new Map<string, Promise<void>>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /**
+   * Starts a container with the filter for its rules in base64, or without one: the runtime then compiles it and leaves
+   * it at `path`. Of several starts with new rules the first compiles, and the others wait for it.
+   */
+  async start<T>(rules: unknown, path: string, start: (filter: string | undefined) => Promise<T>): Promise<T> {
+    const key = createHash('sha256').update(JSON.stringify(rules)).digest('hex')
+    const other = this.#compiling.get(key)
+    if (other !== undefined) await this.#waitFor(other)
+    const filter = this.#filters.get(key)
+    if (filter !== undefined) return start(filter)
+    const started = start(undefined).then(result => {
+      if (existsSync(path)) this.#filters.set(key, compactFilter(readFileSync(path)).toString('base64'))
+      return result
+    })
+    const forget = (): void => void this.#compiling.delete(key)
+    this.#compiling.set(key, started.then(forget, forget))
+    return started
+  }
+
+  async #waitFor(compiling: Promise<void>): Promise<void> {
+    const done = new AbortController()
+    await Promise.race([compiling, this.#clock.sleep(COMPILE_WAIT_MS, done.signal).catch(() => undefined)])
+    done.abort(new Error('the filter is compiled'))
+  }
+}

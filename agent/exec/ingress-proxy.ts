@@ -1,0 +1,10 @@
+import type { NetworkTable } from '../../src/api/swarm/dispatcher.ts'
+import type { Secret } from '../../src/api/swarm/objects.ts'
+
+/** The HTTP ingress of this host. */
+export interface IngressProxy {
+  /** Serves the routes of the ingress network's table; resolves when requests go only to the tasks that it lists. */
+  apply(table: NetworkTable, secrets: ReadonlyMap<string, Secret>): Promise<void>
+  /** The HTTP ingress has been turned off, or this network is about to go. */
+  stop(networkId?: string): Promise<void>
+}

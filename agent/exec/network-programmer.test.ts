@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { make } from '../../src/api/codec/codec.ts'
+import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
+import { MemoryLogger } from '../../src/platform/log/memory-logger.ts'
+import { until } from '../../test/support/until.ts'
+import { NetworkProgrammer } from './network-programmer.ts'
+
+test('the ingress network is confirmed when the proxy serves it, and other networks do not wait for that', async () => {
+  const applied = new Map<string, number>()
+  let serve = (): void => undefined
+  const programmer = new NetworkProgrammer({
+    engine: {
+      applyOverlay: async ({ networkId, revision }) => void applied.set(networkId, revision),
+      removeOverlay: async networkId => void applied.delete(networkId),
+      overlayRevisions: () => applied,
+    },
+    proxy: { apply: () => new Promise(resolve => (serve = resolve)), stop: async () => {} },
+    clock: new FakeClock(),
+    logger: new MemoryLogger(),
+  })
+  try {
+    const ingress = { networkId: 'mesh', ingress: true, httpIngress: { acmeThumbprint: '' } }
+    programmer.put(make('NetworkTable', { ...ingress, revision: 5 }))
+    await until(() => applied.get('mesh') === 5)
+    programmer.put(make('NetworkTable', { networkId: 'other', revision: 6 }))
+    await until(() => applied.get('other') === 6)
+    assert.deepEqual(
+      [...programmer.revisions()],
+      [
+        ['mesh', 0],
+        ['other', 6],
+      ],
+    )
+    serve()
+    await until(() => programmer.revisions().get('mesh') === 5)
+  } finally {
+    serve()
+    await programmer[Symbol.asyncDispose]()
+  }
+})

@@ -1,0 +1,261 @@
+import { createHash } from 'node:crypto'
+import type { NetworkTable } from '../../src/api/swarm/dispatcher.ts'
+import type { Secret } from '../../src/api/swarm/objects.ts'
+import type { Clock } from '../../src/base/clock.ts'
+import { messageOf, ShoalError } from '../../src/base/errors.ts'
+import type { Logger } from '../../src/base/logger.ts'
+import { Mutex } from '../../src/base/mutex.ts'
+import { TaskGroup } from '../../src/base/task-group.ts'
+import type { Kernel } from '../kernel/kernel.ts'
+import type { IngressFiles } from './ingress-files.ts'
+import { ingressState } from './ingress-state.ts'
+import { isLive, liveCommands } from './live-changes.ts'
+import { proxyFiles, type ProxyFiles } from './proxy-config.ts'
+import { ProxyControl, serverCommands } from './proxy-control.ts'
+import { ProxyKeeper } from './proxy-keeper.ts'
+import type { ProxyServer } from './proxy-servers.ts'
+
+const START_LIMIT_MS = 20_000
+const POLL_MS = 10
+/** Interval between looks at the keeper. The proxy serves on without it. */
+const WATCH_MS = 1_000
+/** Minimum interval between reloads: each leaves a process until its last connection ends. */
+const RELOAD_MS = 1_000
+/** Commands of one connection: HAProxy reads a line of at most 16 KiB. */
+const COMMANDS_MAX = 50
+const PROBLEM_MAX = 500
+const LOG_LINES = 5
+/** Servers that the proxy has, by backend: a restarted daemon keeps their places. */
+const SERVERS = 'servers.json'
+/** Exists while the proxy may lack what its files have: the next change then reloads it. */
+const UNFINISHED = 'unfinished'
+
+type Servers = readonly (readonly [backend: string, servers: readonly ProxyServer[]])[]
+
+export interface HttpIngressOptions {
+  readonly kernel: Pick<Kernel, 'processes'>
+  readonly files: IngressFiles
+  readonly monitorPath: string
+  /** Namespace in which an overlay network's tasks can be reached. */
+  readonly netnsOf: (networkId: string) => string
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+/**
+ * The HTTP ingress of this host: HAProxy in the network namespace of the ingress network, where it reaches all tasks.
+ * It outlives the daemon, like containers.
+ */
+export class HttpIngress implements AsyncDisposable {
+  readonly #options: HttpIngressOptions
+  readonly #control: ProxyControl
+  readonly #keeper: ProxyKeeper
+  readonly #turns = new Mutex()
+  readonly #group: TaskGroup
+  #isWatched = false
+  #isEnding = false
+  #servers: Servers
+  #reloadedMs = -Infinity
+  #problem: string | undefined
+  #faults: readonly string[] = []
+
+  constructor(options: HttpIngressOptions) {
+    const { kernel, files, monitorPath, clock, logger } = options
+    this.#options = options
+    this.#control = new ProxyControl(kernel.processes, files.path('control.sock'))
+    this.#keeper = new ProxyKeeper({ processes: kernel.processes, files, monitorPath, clock })
+    this.#servers = (files.read(SERVERS) as Servers | undefined) ?? []
+    this.#group = new TaskGroup(logger)
+    this.#watch()
+  }
+
+  /** Why the newest routes are not served; undefined when they are. */
+  get problem(): string | undefined {
+    return this.#problem
+  }
+
+  /** Single routes that are not served, and why. */
+  get faults(): readonly string[] {
+    return this.#faults
+  }
+
+  /**
+   * Serves the table's routes from now on: when it returns, requests go only to the tasks that it lists.
+   * @throws `http-proxy-missing`, `http-proxy-failed`
+   */
+  async apply(table: NetworkTable, secrets: ReadonlyMap<string, Secret>): Promise<void> {
+    if (this.#isEnding) return
+    try {
+      await this.#turns.run(() => this.#serve(table, secrets))
+      this.#problem = undefined
+    } catch (error) {
+      this.#problem = problemOf(error)
+      throw error
+    }
+  }
+
+  /**
+   * Ends the proxy; requests under way get two seconds.
+   * @param networkId only if it runs in this network
+   */
+  async stop(networkId?: string): Promise<void> {
+    await this.#turns.run(async () => {
+      if (networkId === undefined || this.#keeper.netns === this.#options.netnsOf(networkId)) await this.#stop()
+    })
+  }
+
+  /** Ends the proxy for good, before a shutdown. */
+  async end(): Promise<void> {
+    this.#isEnding = true
+    await this.stop()
+  }
+
+  /** The proxy goes on. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#group[Symbol.asyncDispose]()
+  }
+
+  async #serve(table: NetworkTable, secrets: ReadonlyMap<string, Secret>): Promise<void> {
+    const { files, netnsOf } = this.#options
+    const netns = netnsOf(table.networkId)
+    const state = ingressState(table, secrets)
+    if (this.#keeper.netns !== undefined && this.#keeper.netns !== netns) await this.#stop()
+    const before = new Map(this.#servers)
+    const paths = { folder: files.folder, controlSocket: this.#control.path }
+    const next = proxyFiles(state, paths, before)
+    this.#report(next.faults)
+    const digest = digestOf(next)
+    const present = files.has(UNFINISHED) ? undefined : await this.#control.description()
+    await files.write({ [UNFINISHED]: 'x' })
+    const changed = await files.write(withDescription(next.files, digest))
+    if (present !== digest || !this.#keeper.isRunning()) await this.#load(netns, digest, present)
+    if (present === digest) {
+      await this.#change(before, next.servers)
+      await this.#control.runEach(liveCommands(files.folder, changed, next.files))
+    }
+    this.#servers = [...next.servers]
+    await files.write({ [SERVERS]: JSON.stringify(this.#servers) })
+    await files.removeOne(UNFINISHED)
+  }
+
+  async #stop(): Promise<void> {
+    this.#problem = undefined
+    this.#faults = []
+    this.#servers = []
+    await this.#keeper.stop()
+    await this.#options.files.remove()
+  }
+
+  /** Replaces a keeper that was killed, until the proxy is stopped. */
+  #watch(): void {
+    if (this.#isWatched || this.#keeper.netns === undefined) return
+    this.#isWatched = true
+    const { clock, logger } = this.#options
+    this.#group.run('keeper of the HTTP ingress', async signal => {
+      try {
+        while (this.#keeper.netns !== undefined) {
+          if (!this.#keeper.isRunning())
+            await this.#turns.run(async () => {
+              const { netns } = this.#keeper
+              if (netns === undefined || this.#keeper.isRunning()) return
+              logger.warn('the keeper of the HTTP ingress has ended, and gets a successor')
+              await this.#keeper.start(netns, (await this.#control.description()) !== undefined)
+            })
+          await clock.sleep(WATCH_MS, signal)
+        }
+      } finally {
+        this.#isWatched = false
+      }
+    })
+  }
+
+  /** Logs what cannot be served, once. */
+  #report(faults: readonly string[]): void {
+    for (const fault of faults) if (!this.#faults.includes(fault)) this.#options.logger.warn(`HTTP ingress: ${fault}`)
+    this.#faults = faults
+  }
+
+  async #change(
+    before: ReadonlyMap<string, readonly ProxyServer[]>,
+    after: ReadonlyMap<string, readonly ProxyServer[]>,
+  ): Promise<void> {
+    const commands = [...after].flatMap(([name, servers]) => serverCommands(name, before.get(name) ?? [], servers))
+    for (let at = 0; at < commands.length; at += COMMANDS_MAX)
+      await this.#control.run(commands.slice(at, at + COMMANDS_MAX))
+  }
+
+  /**
+   * Starts the proxy with the written files, or lets it read them again, and waits until it serves them.
+   * @param present digest of what a proxy serves now; undefined: none runs, or it must be reloaded
+   */
+  async #load(netns: string, digest: string, present: string | undefined): Promise<void> {
+    const { clock } = this.#options
+    let hasProxy = true
+    if (!this.#keeper.isRunning()) {
+      await this.#check()
+      hasProxy = (await this.#control.description()) !== undefined
+      await this.#keeper.start(netns, hasProxy)
+      this.#watch()
+    }
+    if (present === digest) return
+    // A new proxy has read them.
+    if (hasProxy) {
+      await clock.sleep(Math.max(0, this.#reloadedMs + RELOAD_MS - clock.monotonicMs()))
+      this.#reloadedMs = clock.monotonicMs()
+      this.#keeper.reload()
+    }
+    const endMs = clock.monotonicMs() + START_LIMIT_MS
+    while ((await this.#control.description()) !== digest) {
+      if (!this.#keeper.isRunning() || clock.monotonicMs() > endMs) throw await this.#fault()
+      await clock.sleep(POLL_MS)
+    }
+  }
+
+  /** @throws `http-proxy-missing`, `http-proxy-failed` with HAProxy's own message */
+  async #check(): Promise<void> {
+    const fault = await this.#fault()
+    if (fault.code === 'http-proxy-missing') throw fault
+  }
+
+  async #fault(): Promise<ShoalError> {
+    const { kernel, files } = this.#options
+    try {
+      const { code, stdout, stderr } = await kernel.processes.run(['haproxy', '-c', '-f', files.path('haproxy.cfg')])
+      const said =
+        code === 0
+          ? files.lastLines('haproxy.log', LOG_LINES).join(' ')
+          : Buffer.concat([stderr, stdout]).toString().trim()
+      return new ShoalError(
+        'internal',
+        'http-proxy-failed',
+        `HAProxy does not serve the HTTP ingress: ${said.slice(0, 2000)}`,
+      )
+    } catch (cause) {
+      return new ShoalError(
+        'failed-precondition',
+        'http-proxy-missing',
+        'the HTTP ingress needs HAProxy on this host: install the package haproxy (apt-get install haproxy)',
+        { cause },
+      )
+    }
+  }
+}
+
+/** Without HAProxy's process ids: a node registers anew when its description changes. */
+function problemOf(error: unknown): string {
+  return messageOf(error)
+    .replaceAll(/ *\(\d+\) */g, ' ')
+    .slice(0, PROBLEM_MAX)
+}
+
+/** Of all that only a reload changes. */
+function digestOf({ structure }: ProxyFiles): string {
+  const parts = Object.entries(structure).filter(([name]) => !isLive(name))
+  return createHash('sha256').update(JSON.stringify(parts)).digest('hex').slice(0, 16)
+}
+
+/** The running proxy tells this digest, so that a restarted daemon knows what it serves. */
+function withDescription(files: Readonly<Record<string, string>>, digest: string): Readonly<Record<string, string>> {
+  const config = files['haproxy.cfg'] ?? ''
+  return { ...files, 'haproxy.cfg': config.replace('global\n', `global\n  description ${digest}\n`) }
+}

@@ -1,0 +1,82 @@
+import type { Clock } from '../../src/base/clock.ts'
+import type { KernelProcesses } from '../kernel/kernel.ts'
+import type { IngressFiles } from './ingress-files.ts'
+
+const PORTS = [80, 443]
+const SIGHUP = 1
+const SIGTERM = 15
+const POLL_MS = 10
+/** More than the keeper waits for its proxy (agent/monitor/listen.c). */
+const END_LIMIT_MS = 6_000
+const RECORD = 'keeper.json'
+const PROXY_PID = 'haproxy.pid'
+
+/** What a restarted daemon must know. */
+interface KeeperRecord {
+  readonly netns: string
+  readonly pid: number
+  readonly startTicks: number
+}
+
+export interface ProxyKeeperOptions {
+  readonly processes: Pick<KernelProcesses, 'spawnMonitor' | 'kill' | 'startTicks'>
+  readonly files: IngressFiles
+  readonly monitorPath: string
+  readonly clock: Clock
+}
+
+/** The process that keeps the listening sockets and runs HAProxy (agent/monitor/listen.c). It outlives the daemon. */
+export class ProxyKeeper {
+  readonly #options: ProxyKeeperOptions
+  #record: KeeperRecord | undefined
+
+  constructor(options: ProxyKeeperOptions) {
+    this.#options = options
+    this.#record = options.files.read(RECORD) as KeeperRecord | undefined
+  }
+
+  /** Namespace in which the proxy is to run; undefined after `stop`. */
+  get netns(): string | undefined {
+    return this.#record?.netns
+  }
+
+  isRunning(): boolean {
+    return this.#record !== undefined && this.#isAlive(this.#record)
+  }
+
+  /** @param hasProxy a proxy still runs without its keeper: the new one adopts it */
+  async start(netns: string, hasProxy: boolean): Promise<void> {
+    const { processes, files, monitorPath } = this.#options
+    const [config, pidFile] = [files.path('haproxy.cfg'), files.path(PROXY_PID)]
+    const adopted = hasProxy ? ['--adopt', String(files.read(PROXY_PID))] : []
+    const program = ['haproxy', '-W', '-db', '-p', pidFile, '-f', config]
+    const { pid, control } = processes.spawnMonitor(
+      [monitorPath, '--listen', netns, ...PORTS.map(String), ...adopted, '--', ...program],
+      { stderrPath: files.path('haproxy.log') },
+    )
+    // It only closes, when the keeper ends.
+    control.on('error', () => undefined).resume()
+    this.#record = { netns, pid, startTicks: processes.startTicks(pid) ?? 0 }
+    await files.write({ [RECORD]: JSON.stringify(this.#record) })
+  }
+
+  /** Lets the proxy read its files again. Returns false if no keeper runs. */
+  reload(): boolean {
+    return this.isRunning() && this.#options.processes.kill(this.#record?.pid ?? 0, SIGHUP)
+  }
+
+  /** Ends the proxy and resolves when it is gone. */
+  async stop(): Promise<void> {
+    const { processes, clock } = this.#options
+    const record = this.#record
+    this.#record = undefined
+    if (record === undefined || !this.#isAlive(record)) return
+    processes.kill(record.pid, SIGTERM)
+    const endMs = clock.monotonicMs() + END_LIMIT_MS
+    while (this.#isAlive(record) && clock.monotonicMs() < endMs) await clock.sleep(POLL_MS)
+  }
+
+  #isAlive({ pid, startTicks }: KeeperRecord): boolean {
+    return this.#options.processes.startTicks(pid) === startTicks
+  }
+}

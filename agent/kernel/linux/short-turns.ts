@@ -1,0 +1,22 @@
+import type { Libc } from './libc.ts'
+
+/** struct sched_attr: u32 size, u32 policy, u64 flags, i32 nice, u32 priority, u64 runtime, deadline and period. */
+const ATTRIBUTES_BYTES = 48
+const POLICY_AT = 4
+const FLAGS_AT = 8
+const RUNTIME_AT = 24
+const SCHED_OTHER = 0
+const RESET_ON_FORK = 1n
+/** The shortest that Linux takes. */
+const TURN_NS = 100_000n
+
+/** As KernelProcesses.preferShortTurns. */
+export function preferShortTurns(libc: Libc, pid: number): void {
+  const attributes = new Uint8Array(ATTRIBUTES_BYTES)
+  if (libc.schedGetattr(pid, attributes, ATTRIBUTES_BYTES, 0) !== 0) return
+  const view = new DataView(attributes.buffer)
+  if (view.getUint32(POLICY_AT, true) !== SCHED_OTHER) return
+  view.setBigUint64(FLAGS_AT, view.getBigUint64(FLAGS_AT, true) | RESET_ON_FORK, true)
+  view.setBigUint64(RUNTIME_AT, TURN_NS, true)
+  libc.schedSetattr(pid, attributes, 0)
+}

@@ -1,0 +1,41 @@
+import type { HttpRoute } from '../../src/api/swarm/http/http-route.ts'
+import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
+import type { SecretSpec } from '../../src/api/swarm/specs.ts'
+import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
+import { serverCertificateFault } from '../../src/ca/server-certificate.ts'
+import type { StoreView } from '../store/object-store.ts'
+
+/** Why a secret that routes name cannot be their certificate; undefined when each can. */
+export function ownCertificateFault(view: StoreView, routes: readonly HttpRoute[]): string | undefined {
+  for (const [name, hosts] of hostsOfSecrets(routes)) {
+    const fault = faultOf(view.findByName('secret', name)?.spec, hosts)
+    if (fault !== undefined) return `secret ${name} cannot serve as certificate: ${fault}`
+  }
+  return undefined
+}
+
+/**
+ * Checks a secret with new data.
+ * @throws ShoalError `invalid-spec` when it is the certificate of a service's routes, and cannot be that any more
+ */
+export function checkNewCertificate(view: StoreView, secretName: string): void {
+  const routes = new ServiceRoutes()
+  for (const service of view.list('service')) {
+    const hosts = hostsOfSecrets(routes.of(service)).get(secretName)
+    const fault = hosts === undefined ? undefined : faultOf(view.findByName('secret', secretName)?.spec, hosts)
+    if (fault !== undefined)
+      throw invalidSpec(`service ${service.spec?.annotations?.name ?? ''} has this secret as its certificate: ${fault}`)
+  }
+}
+
+function faultOf(spec: SecretSpec | undefined, hosts: readonly string[]): string | undefined {
+  if (spec?.driver !== undefined) return 'its data comes from a plugin; create it from a file'
+  return serverCertificateFault(Buffer.from(spec?.data ?? []).toString(), hosts)
+}
+
+function hostsOfSecrets(routes: readonly HttpRoute[]): ReadonlyMap<string, readonly string[]> {
+  const found = new Map<string, string[]>()
+  for (const { host, tls } of routes)
+    if (typeof tls === 'object') found.set(tls.secret, [...(found.get(tls.secret) ?? []), host])
+  return found
+}

@@ -1,0 +1,14 @@
+/** One check must not take longer than HAProxy's watchdog allows a thread: a second. */
+export const BCRYPT_COST_MAX = 12
+const SHA_ROUNDS_MAX = 500_000
+
+/** Whether the ingress can check a password by this hash, of htpasswd or of crypt(3), and in time. */
+export function isCheckable(hash: string): boolean {
+  const cost = /^\$2[abxy]\$(\d\d)\$/.exec(hash)?.[1]
+  const rounds = /^\$[56]\$rounds=(\d+)\$/.exec(hash)?.[1]
+  return (
+    /^(?:\$(?:2[abxy]|apr1|[156])\$|\{SHA\})[\x21-\x7e]+$/.test(hash) &&
+    Number(cost ?? 0) <= BCRYPT_COST_MAX &&
+    Number(rounds ?? 0) <= SHA_ROUNDS_MAX
+  )
+}

@@ -1,0 +1,50 @@
+import { createPrivateKey, X509Certificate } from 'node:crypto'
+import { splitPemCertificates } from './pem.ts'
+
+const RSA_BITS_MIN = 2048
+
+/**
+ * Why a file cannot serve these host names; undefined when it can. It must have the certificate, then its chain, and
+ * the certificate's key, all in PEM.
+ * @param hosts may have wildcards, which need a certificate with the same one
+ */
+export function serverCertificateFault(pem: string, hosts: readonly string[]): string | undefined {
+  const certificate = firstCertificate(pem)
+  if (certificate === undefined)
+    return 'it has no certificate; it must be PEM with the certificate, its chain and its key'
+  const key = privateKey(pem)
+  if (key === undefined) return 'it has no key that can be read; add the key in PEM, without a passphrase'
+  if ((key.asymmetricKeyDetails?.modulusLength ?? RSA_BITS_MIN) < RSA_BITS_MIN)
+    return `its RSA key is shorter than ${RSA_BITS_MIN} bits, which browsers refuse`
+  if (!certificate.checkPrivateKey(key))
+    return 'its key does not belong to its first certificate; the chain must follow the certificate'
+  const other = hosts.find(host => certificate.checkHost(host.replace('*', 'any'), { subject: 'never' }) === undefined)
+  if (other === undefined) return undefined
+  const names = certificate.subjectAltName?.replaceAll('DNS:', '') ?? 'no name'
+  return `its certificate is not for ${other}, but for ${names}`
+}
+
+/** When the certificate of such a file is valid; undefined for other files. */
+export function serverCertificateValidity(
+  pem: string,
+): { readonly notBeforeMs: number; readonly notAfterMs: number } | undefined {
+  const certificate = /^-----BEGIN [A-Z ]*PRIVATE KEY-----/m.test(pem) ? firstCertificate(pem) : undefined
+  if (certificate === undefined) return undefined
+  return { notBeforeMs: Date.parse(certificate.validFrom), notAfterMs: Date.parse(certificate.validTo) }
+}
+
+function firstCertificate(pem: string): X509Certificate | undefined {
+  try {
+    return new X509Certificate(splitPemCertificates(pem)[0] ?? '')
+  } catch {
+    return undefined
+  }
+}
+
+function privateKey(pem: string): ReturnType<typeof createPrivateKey> | undefined {
+  try {
+    return createPrivateKey(pem)
+  } catch {
+    return undefined
+  }
+}

@@ -1,0 +1,39 @@
+import type { HttpIngress, IngressRoute } from '../../../api/engine/ingress-json.ts'
+import { closest } from '../../../base/closest.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import type { CliContext } from '../../cli-context.ts'
+import { keepsStacks } from '../../stack/deploy/stack-services.ts'
+
+/** @throws ShoalError `not-supported` for Docker's managers */
+export async function readIngress(context: CliContext): Promise<HttpIngress> {
+  if (!(await keepsStacks(context)))
+    throw new ShoalError('not-implemented', 'not-supported', 'only Shoal managers have an HTTP ingress')
+  return context.api().get<HttpIngress>('/shoal/ingress')
+}
+
+/** The part of the ingress that serves a host name: its own routes, else those of a wildcard. */
+export function partOf(ingress: HttpIngress, host: string): HttpIngress {
+  const wanted = host.toLowerCase().replace(/\.$/, '')
+  const routesFor = (name: string): readonly IngressRoute[] => ingress.Routes.filter(({ Host }) => Host === name)
+  const own = routesFor(wanted)
+  const found = own.length === 0 ? routesFor(wanted.replace(/^[^.]+/, '*')) : own
+  const served = found[0]?.Host
+  return {
+    ...ingress,
+    Routes: found,
+    Certificates: ingress.Certificates.filter(({ Host }) => Host === served),
+    // Labels that cannot be read may be those of this name.
+    Problems: ingress.Problems.filter(({ Hosts, Service }) =>
+      Hosts === undefined ? Service === undefined || served === undefined : Hosts.includes(served ?? ''),
+    ),
+  }
+}
+
+export function unknownHost({ Routes }: HttpIngress, host: string): ShoalError {
+  const near = closest(
+    host,
+    Routes.map(({ Host }) => Host),
+  )
+  const hint = near === undefined ? '' : `; did you mean ${near}?`
+  return new ShoalError('not-found', 'no-such-object', `no service has the host name ${host}${hint}`)
+}

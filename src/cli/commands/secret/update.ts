@@ -1,0 +1,26 @@
+import type { Config, Secret } from '../../../api/engine/swarm-json.ts'
+import { print } from '../../cli-context.ts'
+import { command, type Command } from '../../command/command.ts'
+import { readData } from './create.ts'
+
+export const SECRET_UPDATE = updateCommand('secret')
+export const CONFIG_UPDATE = updateCommand('config')
+
+/** New data under the same name. Containers keep what they started with. */
+function updateCommand(kind: 'secret' | 'config'): Command {
+  return command({
+    usage: `${kind.toUpperCase()} FILE|-`,
+    words: [2, 2],
+    flags: {},
+    run: async (context, { words: [name = '', file = ''] }) => {
+      const Data = await readData(context, file)
+      const api = context.api()
+      const { ID, Version, Spec } = await api.get<Secret | Config>(`/${kind}s/${encodeURIComponent(name)}`)
+      await api.json('POST', `/${kind}s/${ID}/update`, {
+        query: { version: Version?.Index ?? 0 },
+        body: { ...Spec, Data },
+      })
+      print(context, name)
+    },
+  })
+}

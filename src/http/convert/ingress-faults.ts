@@ -1,0 +1,96 @@
+import type { IngressState } from '../../api/engine/ingress-json.ts'
+import type { HttpRoute } from '../../api/swarm/http/http-route.ts'
+import type { HttpCertificate } from '../../api/swarm/objects.ts'
+import { timeText } from './json-value.ts'
+
+/** Users' own certificates are theirs to renew. */
+const OWN_WARNING_MS = 14 * 24 * 3_600_000
+
+/** What a route needs to answer. */
+export interface RouteState {
+  readonly isOn: boolean
+  readonly authority: string
+  readonly nowMs: number
+  /** Of the authority, by host. */
+  readonly certificates: ReadonlyMap<string, HttpCertificate>
+  /** All secrets by name, with the validity of those that are certificates. */
+  readonly own: ReadonlyMap<string, HttpCertificate | undefined>
+  readonly service: string
+  readonly runningTasks: number
+  /** Text of findRouteConflict(). */
+  readonly conflict: string | undefined
+}
+
+export interface RouteFault {
+  readonly state: Exclude<IngressState, 'ready'>
+  readonly message: string
+  readonly remedy: string
+  /** The route answers all the same. */
+  readonly isHint?: boolean
+}
+
+/** The first reason why a route does not answer. */
+export function routeFault(route: HttpRoute, state: RouteState): RouteFault | undefined {
+  const { isOn, conflict, runningTasks, service } = state
+  const { tls } = route
+  if (!isOn) return { state: 'off', message: 'the HTTP ingress is off', remedy: '' }
+  if (conflict !== undefined)
+    return { state: 'conflict', message: `service ${service}: ${conflict}`, remedy: `shoal service update ${service}` }
+  if (runningTasks === 0)
+    return {
+      state: 'no task',
+      message: `service ${service} has no running task`,
+      remedy: `see "shoal service ps ${service}", and "shoal task why ${service}" for a task that waits`,
+    }
+  if (tls === 'auto') return certificateFault(route.host, state)
+  return tls === 'off' ? undefined : ownCertificateFault(route.host, tls.secret, state)
+}
+
+function ownCertificateFault(host: string, secret: string, { own, nowMs }: RouteState): RouteFault | undefined {
+  if (!own.has(secret))
+    return {
+      state: 'no secret',
+      message: `the secret ${secret} with the certificate of ${host} does not exist`,
+      remedy: `create it from a file with the certificate, its chain and its key: shoal secret create ${secret} FILE`,
+    }
+  const { notBeforeMs, notAfterMs } = own.get(secret) ?? { notBeforeMs: 0, notAfterMs: Infinity }
+  const leftMs = notAfterMs - nowMs
+  if (leftMs > Math.min(OWN_WARNING_MS, (notAfterMs - notBeforeMs) / 3)) return undefined
+  return {
+    state: 'expired',
+    isHint: leftMs > 0,
+    message: `the certificate in the secret ${secret} ${leftMs > 0 ? 'ends' : 'ended'} at ${timeText(notAfterMs)}`,
+    remedy: `shoal secret update ${secret} FILE, with a new one`,
+  }
+}
+
+function certificateFault(host: string, { authority, certificates, nowMs }: RouteState): RouteFault | undefined {
+  const certificate = certificates.get(host)
+  const { notAfterMs = 0, failures = 0, error = '', nextTryMs = 0 } = certificate ?? {}
+  const isValid = notAfterMs > nowMs
+  if (failures > 0)
+    return {
+      state: 'refused',
+      isHint: isValid,
+      message:
+        `the authority refused a certificate for ${host}: ${error}; next try at ${timeText(nextTryMs)}` +
+        (isValid ? `, the present one ends at ${timeText(notAfterMs)}` : ''),
+      remedy:
+        `let ${host} and its port 80 lead from the internet to the nodes` +
+        (notAfterMs === 0 ? `; to try again at once: shoal secret rm certificate.${host}` : ''),
+    }
+  if (isValid) return undefined
+  if (authority === '')
+    return {
+      state: 'no certificate',
+      message: `${host} has no certificate, and the cluster no authority to order one from`,
+      remedy:
+        'set one with "shoal swarm update --acme-directory letsencrypt", or give the service the label ' +
+        'shoal.http.tls=off or shoal.http.tls=secret:NAME',
+    }
+  return {
+    state: notAfterMs === 0 ? 'ordering' : 'expired',
+    message: `the certificate of ${host} ${notAfterMs === 0 ? 'is being ordered' : 'has expired'}`,
+    remedy: 'wait some seconds, and look again',
+  }
+}

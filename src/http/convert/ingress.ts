@@ -1,0 +1,199 @@
+import type {
+  HttpIngress,
+  IngressCertificate,
+  IngressNode,
+  IngressProblem,
+  IngressRoute,
+} from '../../api/engine/ingress-json.ts'
+import type { ServiceStatus } from '../../api/swarm/control.ts'
+import type { HttpRoute } from '../../api/swarm/http/http-route.ts'
+import { ACME_DIRECTORY, hasHttpIngress, targetPorts } from '../../api/swarm/http/ingress-settings.ts'
+import { isRouted, readHttpRoutes } from '../../api/swarm/http/read-http-routes.ts'
+import { findRouteConflict, type RoutedService } from '../../api/swarm/http/route-conflicts.ts'
+import { orReason } from '../../api/swarm/label-values.ts'
+import type { Cluster, HttpCertificate, Node, Secret, Service } from '../../api/swarm/objects.ts'
+import { routeFault, type RouteFault, type RouteState } from './ingress-faults.ts'
+import { timeText } from './json-value.ts'
+
+/** What the managers know of the HTTP ingress, at one moment. */
+export interface IngressObjects {
+  readonly cluster: Cluster | undefined
+  readonly services: readonly Service[]
+  readonly statuses: readonly ServiceStatus[]
+  readonly nodes: readonly Node[]
+  readonly secrets: readonly Secret[]
+}
+
+/** Routes, certificates and nodes, and what keeps names from answering. Free of secrets' data. */
+export function ingressToJson(objects: IngressObjects, nowMs: number): HttpIngress {
+  const { cluster, nodes, secrets } = objects
+  const isOn = hasHttpIngress(cluster)
+  const authority = cluster?.spec?.annotations?.labels[ACME_DIRECTORY] ?? ''
+  const certificates = secrets.flatMap(({ certificate }) => (certificate?.host ? [certificate] : []))
+  const own = new Map(secrets.map(({ spec, certificate }) => [spec?.annotations?.name ?? '', certificate]))
+  const byHost = new Map(certificates.map(certificate => [certificate.host, certificate]))
+  const state = { isOn, authority, nowMs, certificates: byHost, own }
+  const { routes, problems } = routesOf(objects, state)
+  const ingressNodes = nodes.map(nodeToJson)
+  const faults = faultsOfNodes(nodes, problems)
+  return {
+    IsOn: isOn,
+    Authority: authority,
+    Routes: routes.map(route => (isClosed(route, faults) ? { ...route, State: 'closed' } : route)),
+    Certificates: certificates.map(certificateToJson),
+    Nodes: ingressNodes,
+    Problems: [
+      ...(isOn ? ingressNodes.flatMap(nodeProblem) : [SWITCHED_OFF]),
+      ...problems,
+      ...[...faults].map(([fault, names]) => faultProblem(fault, names, routes)),
+    ],
+  }
+}
+
+const SWITCHED_OFF: IngressProblem = {
+  Level: 'error',
+  Message: 'the HTTP ingress is off',
+  Remedy: 'turn it on with "shoal swarm update --http-ingress true", with --acme-directory letsencrypt for HTTPS',
+}
+
+function routesOf(
+  { services, statuses }: IngressObjects,
+  state: Omit<RouteState, 'service' | 'conflict' | 'runningTasks'>,
+): { readonly routes: readonly IngressRoute[]; readonly problems: readonly IngressProblem[] } {
+  const counts = new Map(statuses.map(status => [status.serviceId, status]))
+  // By host, since thousands of services would take seconds to compare with each other.
+  const earlier = new Map<string, RoutedService[]>()
+  const problems: IngressProblem[] = []
+  const routes = services.flatMap(({ id, spec }): readonly IngressRoute[] => {
+    const { name = '', labels = {} } = spec?.annotations ?? {}
+    if (!isRouted(labels)) return []
+    const read = orReason(() => readHttpRoutes(labels, { ports: targetPorts(spec) }))
+    if (typeof read === 'string') {
+      problems.push(labelProblem('error', name, `service ${name} has no routes: ${read}`))
+      return []
+    }
+    const hosts = [...new Set(read.routes.map(({ host }) => host))]
+    for (const warning of read.warnings)
+      problems.push({ ...labelProblem('hint', name, `service ${name}: ${warning}`), Hosts: hosts })
+    const { runningTasks = 0, desiredTasks = 0 } = counts.get(id) ?? {}
+    const found = read.routes.map(route => {
+      const conflict = findRouteConflict([route], earlier.get(route.host) ?? [])
+      return { route, fault: routeFault(route, { ...state, service: name, conflict, runningTasks }) }
+    })
+    for (const host of hosts) {
+      const routes = read.routes.filter(route => route.host === host)
+      earlier.set(host, [...(earlier.get(host) ?? []), { name, routes }])
+    }
+    problems.push(...faultsToJson(found))
+    return found.map(({ route, fault }) => ({
+      ...routeToJson(route, name),
+      RunningTasks: runningTasks,
+      DesiredTasks: desiredTasks,
+      State: fault === undefined || fault.isHint === true ? 'ready' : fault.state,
+    }))
+  })
+  return { routes: routes.sort((a, b) => keyOf(a).localeCompare(keyOf(b))), problems }
+}
+
+function labelProblem(level: IngressProblem['Level'], service: string, message: string): IngressProblem {
+  const remedy =
+    level === 'error'
+      ? `correct the label: shoal service update --label-add NAME=VALUE ${service}`
+      : 'nothing has to be done: the other labels are in effect'
+  return { Level: level, Service: service, Message: message, Remedy: remedy }
+}
+
+/** Paths of a host have the same fault: it is told once. */
+function faultsToJson(
+  found: readonly { readonly route: HttpRoute; readonly fault: RouteFault | undefined }[],
+): readonly IngressProblem[] {
+  const hostsOf = new Map<string, { readonly fault: RouteFault; readonly hosts: Set<string> }>()
+  for (const { route, fault } of found) {
+    // All routes wait for an ingress that is off, which is told already.
+    if (fault === undefined || fault.state === 'off') continue
+    const known = hostsOf.get(fault.message) ?? { fault, hosts: new Set() }
+    hostsOf.set(fault.message, known)
+    known.hosts.add(route.host)
+  }
+  return [...hostsOf.values()].map(({ fault, hosts }) => ({
+    Level: fault.isHint === true ? 'hint' : 'error',
+    Message: fault.message,
+    Remedy: fault.remedy,
+    Hosts: [...hosts],
+  }))
+}
+
+function routeToJson(
+  { host, path, exact = false, port, protocol, tls, redirect, middlewares }: HttpRoute,
+  service: string,
+): Omit<IngressRoute, 'RunningTasks' | 'DesiredTasks' | 'State'> {
+  return {
+    Host: host,
+    Path: path,
+    IsExact: exact,
+    Service: service,
+    Port: port,
+    Protocol: protocol,
+    TLS: typeof tls === 'object' ? `secret:${tls.secret}` : tls,
+    Redirect: redirect,
+    // Names alone: their values may be hashes of passwords.
+    Middlewares: Object.keys(middlewares),
+  }
+}
+
+function certificateToJson(certificate: HttpCertificate): IngressCertificate {
+  const { host, notBeforeMs, notAfterMs, failures, error, nextTryMs } = certificate
+  return {
+    Host: host,
+    ...(notAfterMs === 0 ? {} : { NotBefore: timeText(notBeforeMs), NotAfter: timeText(notAfterMs) }),
+    Failures: failures,
+    Error: error,
+    ...(nextTryMs === 0 ? {} : { NextTry: timeText(nextTryMs) }),
+  }
+}
+
+function nodeToJson({ description, status }: Node): IngressNode {
+  return {
+    Hostname: description?.hostname ?? '',
+    Addr: status?.addr ?? '',
+    State: status?.state ?? 'unknown',
+    Problem: description?.httpProblem ?? '',
+  }
+}
+
+function nodeProblem({ Hostname, State, Problem }: IngressNode): readonly IngressProblem[] {
+  if (Problem === '' || State !== 'ready') return []
+  const remedy = 'the node tries again every second; until then lead no name to it'
+  return [{ Level: 'error', Message: `node ${Hostname} does not serve: ${Problem}`, Remedy: remedy }]
+}
+
+/** Faults of single routes with the nodes that have them, but for those that the labels show already. */
+function faultsOfNodes(
+  nodes: readonly Node[],
+  known: readonly IngressProblem[],
+): ReadonlyMap<string, readonly string[]> {
+  const found = new Map<string, readonly string[]>()
+  for (const { description, status } of nodes)
+    for (const fault of status?.state === 'ready' ? (description?.httpFaults ?? []) : [])
+      if (!known.some(({ Message }) => Message.startsWith(fault)))
+        found.set(fault, [...(found.get(fault) ?? []), description?.hostname ?? ''])
+  return found
+}
+
+function faultProblem(fault: string, names: readonly string[], routes: readonly IngressRoute[]): IngressProblem {
+  const hosts = routes.map(({ Host }) => Host).filter(host => fault.includes(host))
+  return {
+    Level: 'error',
+    Message: `${fault} (on ${names.join(', ')})`,
+    Remedy: 'correct the label or the secret that it names',
+    ...(hosts.length === 0 ? {} : { Hosts: [...new Set(hosts)] }),
+  }
+}
+
+function isClosed(route: IngressRoute, faults: ReadonlyMap<string, unknown>): boolean {
+  return route.State === 'ready' && [...faults.keys()].some(fault => fault.includes(`${keyOf(route)} is closed`))
+}
+
+function keyOf({ Host, Path }: IngressRoute): string {
+  return `${Host}${Path}`
+}

@@ -1,0 +1,72 @@
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
+import type { Readable } from 'node:stream'
+import { descriptorOf, type LentBody } from '../../base/descriptors.ts'
+import { ChunkPosition, headersEnd } from './chunk-position.ts'
+import { startReading, stopReading } from './lend-input.ts'
+
+/** A request whose body may be read elsewhere. */
+export interface Lendable {
+  readonly position: ChunkPosition
+  readonly response: ServerResponse
+}
+
+/**
+ * Notes the position in an uploaded archive, whose rest another process may then read from the connection. Call it with
+ * the request's event: Node's parser knows its bytes only until then.
+ */
+export function trackBody(incoming: IncomingMessage, response: ServerResponse): Lendable | undefined {
+  if (incoming.method !== 'PUT' || incoming.headers['transfer-encoding'] !== 'chunked') return undefined
+  const { socket } = incoming
+  const { parser } = socket as Socket & { readonly parser?: { getCurrentBuffer?(): Buffer } }
+  const bytes = descriptorOf(socket) === undefined ? undefined : parser?.getCurrentBuffer?.()
+  // Headers that came in several pieces, or behind another request, are rare.
+  if (bytes?.toString('latin1', 0, 4) !== 'PUT ') return undefined
+  const end = headersEnd(bytes)
+  if (end === undefined) return undefined
+  const position = new ChunkPosition()
+  position.take(bytes.subarray(end))
+  socket.on('data', (chunk: Buffer) => position.take(chunk))
+  return { position, response }
+}
+
+/** @param body what requestBody() made of the request */
+export function lendBody(
+  incoming: IncomingMessage,
+  body: Readable,
+  { position, response }: Lendable,
+): LentBody | undefined {
+  const { socket } = incoming
+  const fd = descriptorOf(socket)
+  if (fd === undefined || incoming.complete) return undefined
+  // Each read() passes the bytes on, from the connection to the request and from there to the body.
+  stopReading(socket)
+  while (incoming.read() !== null);
+  const contents: Buffer[] = []
+  for (let chunk = body.read() as Buffer | null; chunk !== null; chunk = body.read() as Buffer | null)
+    contents.push(chunk)
+  const whole = Buffer.concat(contents)
+  const head = position.bodyFrom(whole)
+  if (head === undefined) {
+    body.unshift(whole)
+    startReading(socket)
+    return undefined
+  }
+  response.setHeader('Connection', 'close')
+  socket.removeAllListeners('data')
+  socket.removeAllListeners('end')
+  // The client may still send after a refusal: closing at once would lose the answer. drainRest() limits the time.
+  socket.destroySoon = () => {
+    socket.end()
+  }
+  return {
+    fd,
+    head,
+    giveBack: () => {
+      body.destroy()
+      socket.on('end', () => socket.destroy())
+      socket.resume()
+      startReading(socket)
+    },
+  }
+}

@@ -1,0 +1,68 @@
+import { Socket } from 'node:net'
+import type { Duplex, Readable } from 'node:stream'
+import { descriptorOf, takesDescriptors, type DescriptorTaker } from '../../base/descriptors.ts'
+
+/** Input of so many bytes is large. Less reaches the process sooner through this one. */
+const LARGE_BYTES = 1 << 18
+
+/**
+ * Pipes a client's input into a stream. When it is large, and the stream can, another process reads the rest directly
+ * from the client's connection.
+ */
+export function pipeInput(input: Readable, stream: Duplex): void {
+  input.pipe(stream)
+  if (!(input instanceof Socket) || !takesDescriptors(stream)) return
+  let bytes = 0
+  const count = (chunk: Buffer): void => {
+    bytes += chunk.length
+    if (bytes < LARGE_BYTES) return
+    input.off('data', count)
+    void lend(input, stream)
+  }
+  input.on('data', count)
+}
+
+async function lend(socket: Socket, stream: Duplex & DescriptorTaker): Promise<void> {
+  const fd = descriptorOf(socket)
+  if (fd === undefined) return
+  socket.unpipe(stream)
+  const rest = stopReading(socket)
+  await new Promise<void>(resolve => {
+    stream.write(rest, () => resolve())
+  })
+  if (!socket.readableEnded && !stream.destroyed) await stream.takeInput(fd)
+  startReading(socket)
+  // Output that has ended meanwhile needs no more input: joinOutput() drops it.
+  if (!socket.destroyed && !socket.writableEnded) socket.pipe(stream)
+}
+
+interface Handle {
+  /** What net.Socket knows of it. */
+  reading: boolean
+  readStart(): void
+  readStop(): void
+}
+
+function handleOf(socket: Socket): Handle | undefined {
+  return (socket as unknown as { readonly _handle?: Handle | null })._handle ?? undefined
+}
+
+/** Leaves further bytes in the kernel. Returns those that were read already. */
+export function stopReading(socket: Socket): Buffer {
+  socket.pause()
+  const rest = (socket.read() as Buffer | null) ?? Buffer.alloc(0)
+  const handle = handleOf(socket)
+  if (handle !== undefined) {
+    handle.reading = false
+    handle.readStop()
+  }
+  return rest
+}
+
+/** The socket would wait for the bytes that it asked for before stopReading(). */
+export function startReading(socket: Socket): void {
+  const handle = handleOf(socket)
+  if (handle === undefined || handle.reading) return
+  handle.reading = true
+  handle.readStart()
+}
