@@ -10,7 +10,8 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
   ['src/http', ['src/base', 'src/api']],
   ['src/client', ['src/base', 'src/api', 'src/platform']],
   ['src/compose', ['src/base', 'src/api']],
-  ['src/cli', ['src/base', 'src/api', 'src/platform', 'src/client', 'src/compose']],
+  ['src/machine', ['src/base', 'src/api', 'src/client']],
+  ['src/cli', ['src/base', 'src/api', 'src/platform', 'src/client', 'src/compose', 'src/machine']],
 
   ['manager/raft-ts', []],
   ['manager/raft', ['src/base', 'src/api', 'manager/raft-ts']],
@@ -103,7 +104,7 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
   [/^@balena\/dockerignore$/, ['agent/build', 'src/cli']],
   [/^koffi$/, ['agent/kernel/linux']],
   [/^node:(assert|assert\/strict|util)$/, ['']],
-  [/^node:crypto$/, ['src/ca', 'src/platform', 'agent', 'manager/stack']],
+  [/^node:crypto$/, ['src/ca', 'src/platform', 'agent', 'manager/stack', 'src/machine']],
   [/^node:module$/, ['src/platform/log']],
   [/^node:worker_threads$/, ['src/platform/storage', 'src/daemon']],
   [
@@ -113,6 +114,7 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
       'src/http',
       'src/client',
       'src/compose',
+      'src/machine',
       'src/cli',
       'src/node',
       'src/daemon',
@@ -131,6 +133,7 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
       'src/http/server',
       'src/client',
       'src/compose',
+      'src/machine',
       'src/cli',
       'src/node',
       'src/daemon',
@@ -142,6 +145,6 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
       'agent/kernel/linux',
     ],
   ],
-  [/^node:(child_process|process)$/, ['agent/kernel/linux', 'src/node', 'src/daemon', 'src/cli', 'src/client']],
+  [/^node:(child_process|process)$/, ['agent/kernel/linux', 'src/node', 'src/daemon', 'src/cli', 'src/client', 'src/machine']],
   [/^node:(timers\/promises|perf_hooks|async_hooks|events)$/, ['src/platform']],
 ]

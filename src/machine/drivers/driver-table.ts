@@ -1,0 +1,17 @@
+import { ShoalError } from '../../base/errors.ts'
+import type { DriverParts, MachineDriver } from './driver.ts'
+
+/** The driver of hosts that exist already. It creates nothing, so it has no row. */
+export const SSH_DRIVER = 'ssh'
+
+/** A driver's code is loaded when it is used. */
+const DRIVERS: Readonly<Record<string, (parts: DriverParts) => Promise<MachineDriver>>> = {}
+
+export const DRIVER_NAMES: readonly string[] = [SSH_DRIVER, ...Object.keys(DRIVERS)]
+
+/** @throws ShoalError `unknown-driver` */
+export async function openDriver(name: string, parts: DriverParts): Promise<MachineDriver> {
+  const open = Object.hasOwn(DRIVERS, name) ? DRIVERS[name] : undefined
+  if (open !== undefined) return open(parts)
+  throw new ShoalError('invalid-argument', 'unknown-driver', `unknown driver "${name}": use ${DRIVER_NAMES.join(', ')}`)
+}

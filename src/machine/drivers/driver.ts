@@ -1,0 +1,64 @@
+import type { Clock } from '../../base/clock.ts'
+
+/** Settings of a driver by name: `region`, `size`, `image` and its own. Never credentials: they are stored. */
+export type DriverOptions = Readonly<Record<string, string>>
+
+export interface MachineOrder {
+  /** Also its host name. */
+  readonly name: string
+  /** One line of `authorized_keys`. */
+  readonly sshPublicKey: string
+  readonly options: DriverOptions
+}
+
+/** What an order would create. */
+export interface Quote {
+  /** Such as `cx22 with debian-12 in fsn1`. */
+  readonly description: string
+  /** Such as `0.006 €/h`; absent: the provider does not say. */
+  readonly price?: string
+}
+
+/** A machine as its provider reports it. */
+export interface ProvidedMachine {
+  readonly name: string
+  readonly id: string
+  readonly state: 'starting' | 'running' | 'stopping' | 'stopped'
+  /** For SSH; absent while it has none. */
+  readonly address?: string
+  /** In the provider's private network, if it is in one. */
+  readonly privateAddress?: string
+  /** Root, or a user with sudo without a password. */
+  readonly sshUser: string
+  /** Those of its order with all defaults filled in: they find it again. */
+  readonly options: DriverOptions
+}
+
+/** Something at the provider that carries Shoal's tag, and may cost money. */
+export interface TaggedResource {
+  /** Such as `server`, `disk`, `address`. */
+  readonly kind: string
+  readonly id: string
+  /** Name of the machine that it was created for. */
+  readonly machine: string
+}
+
+export type MachineAction = 'start' | 'stop' | 'kill' | 'remove'
+
+/** Creates hosts that accept an SSH login. All later steps are the same for every driver. */
+export interface MachineDriver {
+  /** Checks credentials and options, and changes nothing. */
+  check(order: MachineOrder, signal: AbortSignal): Promise<Quote>
+  /** Resolves when the machine runs and has an address. Idempotent: the same order twice gives the same machine. */
+  create(order: MachineOrder, signal: AbortSignal): Promise<ProvidedMachine>
+  find(name: string, options: DriverOptions, signal: AbortSignal): Promise<ProvidedMachine | undefined>
+  /** Resolves when it is done. `remove` also deletes what was created with the machine. */
+  act(machine: ProvidedMachine, action: MachineAction, signal: AbortSignal): Promise<void>
+  listTagged(options: DriverOptions, signal: AbortSignal): Promise<readonly TaggedResource[]>
+}
+
+export interface DriverParts {
+  /** Credentials come from here alone. */
+  readonly environment: Readonly<Record<string, string | undefined>>
+  readonly clock: Clock
+}
