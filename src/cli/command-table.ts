@@ -3,6 +3,7 @@ import { CONTAINER_ENTRIES } from './commands/container/entries.ts'
 import { CONTEXT_ENTRIES } from './commands/context/entries.ts'
 import { IMAGE_ENTRIES } from './commands/image/entries.ts'
 import { INGRESS_ENTRIES } from './commands/ingress/entries.ts'
+import { MACHINE_ENTRIES } from './commands/machine/entries.ts'
 import { NETWORK_ENTRIES } from './commands/network/entries.ts'
 import { NODE_ENTRIES } from './commands/node/entries.ts'
 import { REGISTRY_ENTRIES } from './commands/registry/entries.ts'
@@ -36,6 +37,7 @@ export const ENTRIES: readonly Entry[] = [
   ...CONTEXT_ENTRIES,
   ...IMAGE_ENTRIES,
   ...INGRESS_ENTRIES,
+  ...MACHINE_ENTRIES,
   ...NETWORK_ENTRIES,
   ...NODE_ENTRIES,
   ...REGISTRY_ENTRIES,
@@ -56,7 +58,8 @@ export const GROUPS: Readonly<Record<string, string>> = {
   container: 'Manage containers',
   context: 'Manage contexts: named addresses of daemons',
   image: 'Manage images',
-  ingress: 'Look at the HTTP ingress: host names, certificates and what is wrong',
+  ingress: 'Inspect the HTTP ingress: host names, certificates and problems',
+  machine: 'Set up and manage the hosts of a cluster over SSH',
   network: 'Manage networks',
   node: 'Manage the nodes of the swarm',
   service: 'Manage services: replicated containers on a swarm',
@@ -72,7 +75,7 @@ export const GROUPS: Readonly<Record<string, string>> = {
 /** The commands that a new user needs first. */
 const COMMON: Table['common'] = [
   ['Common commands:', ['run', 'ps', 'logs', 'exec', 'stop', 'build', 'images']],
-  ['Swarm commands:', ['swarm', 'node', 'service', 'stack']],
+  ['Swarm commands:', ['machine', 'swarm', 'node', 'service', 'stack']],
 ]
 
 const TOPICS: Table['topics'] = [

@@ -20,6 +20,8 @@ export type Endpoint =
       readonly user?: string
       readonly port?: number
       readonly path?: string
+      /** All arguments of ssh, instead of those that the other fields give. */
+      readonly sshArguments?: readonly string[]
     }
 
 export const DEFAULT_HOST = 'unix:///run/shoal.sock'

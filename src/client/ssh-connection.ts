@@ -2,6 +2,7 @@ import { spawn, type ChildProcess } from 'node:child_process'
 import { Duplex } from 'node:stream'
 import { ShoalError } from '../base/errors.ts'
 import type { Endpoint } from './endpoint.ts'
+import { shellQuote } from './shell-quote.ts'
 
 type SshEndpoint = Extract<Endpoint, { readonly kind: 'ssh' }>
 
@@ -22,7 +23,7 @@ export class SshConnection extends Duplex {
   constructor(endpoint: SshEndpoint) {
     super({ allowHalfOpen: true })
     this.#endpoint = endpoint
-    const child = spawn('ssh', sshArguments(endpoint), { stdio: ['pipe', 'pipe', 'pipe'] })
+    const child = spawn('ssh', endpoint.sshArguments ?? sshArguments(endpoint), { stdio: ['pipe', 'pipe', 'pipe'] })
     this.#child = child
     child.stdout.on('data', (chunk: Buffer) => {
       this.#hasAnswered = true
@@ -33,6 +34,8 @@ export class SshConnection extends Duplex {
     })
     child.stdin.on('error', () => child.stdin.destroy())
     child.once('error', error => this.destroy(this.#failure(error.message)))
+    // Else a keep-alive agent would send its next request to an ssh that has ended.
+    this.once('end', () => this.destroy())
     child.once('close', code => {
       if (code === 0 || this.#hasAnswered) this.push(null)
       else this.destroy(this.#failure(`exit status ${code}`))
@@ -86,7 +89,7 @@ export class SshConnection extends Duplex {
 
 /** Arguments for ssh that run `docker system dial-stdio` on the host, or shoal's where there is no docker. */
 export function sshArguments({ host, user, port, path }: SshEndpoint): readonly string[] {
-  const at = path === undefined ? '' : ` --host ${quote(`unix://${path}`)}`
+  const at = path === undefined ? '' : ` --host ${shellQuote(`unix://${path}`)}`
   return [
     ...(user === undefined ? [] : ['-l', user]),
     ...(port === undefined ? [] : ['-p', String(port)]),
@@ -97,9 +100,4 @@ export function sshArguments({ host, user, port, path }: SshEndpoint): readonly 
     host,
     ['docker', 'shoal'].map(program => `${program}${at} system dial-stdio`).join(' || '),
   ]
-}
-
-/** Quotes for the remote shell. */
-function quote(text: string): string {
-  return /^[\w./:-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`
 }

@@ -1,0 +1,98 @@
+import { hasCode, messageOf } from '../../../base/errors.ts'
+import { addMachines, type NewMachine } from '../../../machine/add-machines.ts'
+import { createMachines } from '../../../machine/create-machines.ts'
+import { SSH_DRIVER } from '../../../machine/drivers/driver-table.ts'
+import { KnownMachines } from '../../../machine/known-machines.ts'
+import { machineProblem, refuse, type MachineParts } from '../../../machine/machine-parts.ts'
+import { Logins } from '../../../machine/ssh/logins.ts'
+import { parseSshTarget } from '../../../machine/ssh/ssh-target.ts'
+import { onlyCluster } from '../../../machine/steps/find-cluster.ts'
+import { print } from '../../cli-context.ts'
+import { command, type Input } from '../../command/command.ts'
+import { badUsage } from '../../command/parse.ts'
+import { ADD_FLAGS, daemonSettings } from './add-flags.ts'
+import { driverOptions } from './driver-flags.ts'
+import { machineParts } from './machine-parts.ts'
+
+const MACHINES_MAX = 1_000
+const DRIVER_ONLY = ['count', 'driver-opt', 'image', 'region', 'size', 'ssh-key']
+
+export const MACHINE_ADD = command({
+  usage: '[OPTIONS] [USER@HOST[:PORT] | NAME]...',
+  words: [0, MACHINES_MAX],
+  flags: ADD_FLAGS,
+  run: async (context, input) => {
+    const { flags } = input
+    if ([flags.manager, flags.worker, flags.alone].filter(Boolean).length > 1)
+      throw badUsage('use only one of --manager, --worker and --alone')
+    const parts = machineParts(context)
+    const options = {
+      clusterName: flags.cluster,
+      isAlone: flags.alone,
+      isCheck: flags.check,
+      besideDocker: flags['beside-docker'],
+      openFirewall: flags['open-firewall'],
+      packageFiles: flags.package,
+      privateSubnet: flags.private,
+      swarmPort: flags['swarm-port'],
+      dataPathPort: flags['data-path-port'],
+      addressPools: flags['default-addr-pool'].flatMap(text => text.split(',')),
+      daemonSettings: daemonSettings(flags),
+    }
+    const role = flags.manager ? 'manager' : flags.worker ? 'worker' : undefined
+    await using logins = new Logins(parts)
+    try {
+      const isExisting = (flags.driver ?? SSH_DRIVER) === SSH_DRIVER
+      const machines = await (isExisting ? logIn : create)(input, logins, parts)
+      const withRoles = machines.map((machine): NewMachine => ({ ...machine, role }))
+      const cluster = machines.length === 0 ? undefined : await addMachines(withRoles, options, parts)
+      const next = cluster === undefined ? `${machines[0]?.host.hostname ?? ''} ps` : `${cluster} node ls`
+      print(
+        context,
+        flags.check ? 'Nothing is in the way, and nothing was changed.' : `\nNext: docker --context ${next}`,
+      )
+    } catch (error) {
+      if (!hasCode(error, 'machine-problems')) throw error
+      throw machineProblem(`\n${messageOf(error)}\n\nThen run the same command again: it goes on where it stopped.`)
+    }
+  },
+})
+
+/** Tries all hosts, so that one run names every login that fails. */
+async function logIn(
+  { words, given }: Input<typeof ADD_FLAGS>,
+  logins: Logins,
+  { environment, signal }: MachineParts,
+): Promise<readonly NewMachine[]> {
+  const misplaced = DRIVER_ONLY.find(name => given.has(name))
+  if (misplaced !== undefined) throw badUsage(`--${misplaced} needs --driver`)
+  if (words.length === 0) throw badUsage('name the hosts, such as root@192.0.2.11, or a provider with --driver')
+  const known = new KnownMachines(environment)
+  const targets = [...new Set(words)].map(word => parseSshTarget(known.find(word)?.SSH ?? word))
+  const machines: NewMachine[] = []
+  const problems: string[] = []
+  for (const target of targets)
+    try {
+      machines.push({ host: await logins.open(target) })
+    } catch (error) {
+      signal.throwIfAborted()
+      if (hasCode(error, 'program-missing')) throw error
+      problems.push(messageOf(error))
+    }
+  refuse(problems)
+  return machines
+}
+
+async function create(
+  { words, flags }: Input<typeof ADD_FLAGS>,
+  logins: Logins,
+  parts: MachineParts,
+): Promise<readonly NewMachine[]> {
+  const { driver = '', count = 0 } = flags
+  if (words.length > 0 === count > 0) throw badUsage('give the new machines names, or their number with --count')
+  if (count > MACHINES_MAX) throw badUsage(`--count is at most ${MACHINES_MAX}`)
+  const cluster = (): string => flags.cluster ?? onlyCluster(new KnownMachines(parts.environment))
+  const names = count === 0 ? [...new Set(words)] : Array.from({ length: count }, (_, at) => `${cluster()}-${at + 1}`)
+  const options = { driver, options: driverOptions(flags), keyFile: flags['ssh-key'], isCheck: flags.check }
+  return createMachines(names, options, logins, parts)
+}

@@ -1,0 +1,18 @@
+import { attachCluster } from '../../../machine/attach-cluster.ts'
+import { SshHost } from '../../../machine/ssh/ssh-host.ts'
+import { parseSshTarget } from '../../../machine/ssh/ssh-target.ts'
+import { print } from '../../cli-context.ts'
+import { command } from '../../command/command.ts'
+import { text } from '../../command/flag.ts'
+import { machineParts } from './machine-parts.ts'
+
+export const MACHINE_ATTACH = command({
+  usage: '[OPTIONS] USER@HOST[:PORT]',
+  words: [1, 1],
+  flags: { cluster: text("Name of the cluster's context (default: the one that its founder chose)") },
+  run: async (context, { words: [word = ''], flags }) => {
+    const parts = machineParts(context)
+    await using manager = await SshHost.open(parseSshTarget(word), parts)
+    print(context, `\nNext: docker --context ${await attachCluster(manager, flags.cluster, parts)} node ls`)
+  },
+})

@@ -1,0 +1,56 @@
+import type { Node, Swarm } from '../../../api/engine/swarm-json.ts'
+import { cloudInit, type CloudInitOptions } from '../../../machine/cloud-init.ts'
+import { openManager } from '../../../machine/cluster.ts'
+import { KnownMachines } from '../../../machine/known-machines.ts'
+import { onlyCluster } from '../../../machine/steps/find-cluster.ts'
+import { print, type CliContext } from '../../cli-context.ts'
+import { command } from '../../command/command.ts'
+import { text, toggle } from '../../command/flag.ts'
+import { badUsage } from '../../command/parse.ts'
+import { subnetFlag } from './add-flags.ts'
+import { machineParts } from './machine-parts.ts'
+
+export const MACHINE_CLOUD_INIT = command({
+  usage: '[OPTIONS]',
+  words: [0, 0],
+  flags: {
+    cluster: text('Cluster to join with --with-token (default: the only known one)'),
+    manager: toggle('With --with-token: join as a manager'),
+    'package-sha256': text('SHA-256 checksum that the package must have; required for http://', { value: 'hex' }),
+    'package-url': text('Address from which the host downloads the Debian package', { value: 'url' }),
+    private: subnetFlag("Open the cluster's ports for this subnet in the host's firewall"),
+    'with-token': toggle('Include a join token, which containers of the host may read from the metadata service'),
+    worker: toggle('With --with-token: join as a worker (the default)'),
+  },
+  run: async (context, { flags }) => {
+    const { 'package-url': packageUrl = '', 'package-sha256': packageSha256 } = flags
+    if (!/^https?:\/\/[!-~]+$/.test(packageUrl))
+      throw badUsage('--package-url must be the https:// address of a package')
+    if (packageSha256 === undefined ? packageUrl.startsWith('http:') : !/^[0-9a-f]{64}$/i.test(packageSha256))
+      throw badUsage('--package-sha256 must be the checksum of the package: sha256sum shoal_*.deb')
+    if (flags.manager && flags.worker) throw badUsage('use only one of --manager and --worker')
+    const role = flags.manager ? 'manager' : 'worker'
+    const join = flags['with-token'] ? await readJoin(context, flags.cluster, role) : undefined
+    print(context, cloudInit({ packageUrl, packageSha256, subnet: flags.private, join }))
+    context.stderr.write(
+      join === undefined
+        ? `When the host is up: shoal machine add${flags.manager || flags.worker ? ` --${role}` : ''} USER@HOST\n`
+        : `The file has a join token. When the hosts have joined: docker swarm join-token --rotate ${role}\n`,
+    )
+  },
+})
+
+async function readJoin(
+  context: CliContext,
+  asked: string | undefined,
+  role: string,
+): Promise<CloudInitOptions['join']> {
+  const known = new KnownMachines(context.environment)
+  const cluster = asked ?? onlyCluster(known)
+  await using manager = await openManager(cluster, known.membersOf(cluster), machineParts(context))
+  const [{ JoinTokens }, nodes] = [await manager.api().get<Swarm>('/swarm'), await manager.api().get<Node[]>('/nodes')]
+  return {
+    token: (role === 'manager' ? JoinTokens?.Manager : JoinTokens?.Worker) ?? '',
+    managers: nodes.flatMap(({ ManagerStatus }) => ManagerStatus?.Addr ?? []),
+  }
+}

@@ -1,0 +1,58 @@
+import { KnownMachines } from '../../../machine/known-machines.ts'
+import { powerMachine, restartMachine } from '../../../machine/power-machine.ts'
+import { removeMachines } from '../../../machine/remove-machines.ts'
+import { onlyCluster } from '../../../machine/steps/find-cluster.ts'
+import { upgradeMachines } from '../../../machine/upgrade-machines.ts'
+import { confirm } from '../../ask.ts'
+import { command, type Command } from '../../command/command.ts'
+import { toggle } from '../../command/flag.ts'
+import { forEach } from '../../command/for-each.ts'
+import { machineParts, namedMachine, namedMachines, PACKAGE_FLAG } from './machine-parts.ts'
+
+export function powerCommand(action: 'start' | 'stop' | 'kill' | 'restart'): Command {
+  return command({
+    usage: 'MACHINE [MACHINE...]',
+    words: [1],
+    flags: {},
+    run: async (context, { words }) =>
+      forEach(context, words, async name => {
+        const [machine, parts] = [namedMachine(context, name), machineParts(context)]
+        await (action === 'restart' ? restartMachine(machine, parts) : powerMachine(machine, action, parts))
+        return name
+      }),
+  })
+}
+
+export const MACHINE_REMOVE = command({
+  usage: '[OPTIONS] MACHINE|CLUSTER...',
+  words: [1],
+  flags: {
+    force: toggle('Go on when a machine or its cluster does not answer; implies --yes', { short: 'f' }),
+    yes: toggle('Do not ask for confirmation', { short: 'y' }),
+  },
+  run: async (context, { words, flags }) => {
+    const ask = async (plan: readonly string[]): Promise<boolean> => {
+      const isAgreed = flags.yes || flags.force || (await confirm(context, `${plan.join('\n')}\nGo on?`))
+      if (!isAgreed) context.setExitCode(1)
+      return isAgreed
+    }
+    await removeMachines(namedMachines(context, words), { isForced: flags.force, confirm: ask }, machineParts(context))
+  },
+})
+
+export const MACHINE_UPGRADE = command({
+  usage: '[OPTIONS] [MACHINE|CLUSTER...]',
+  words: [0],
+  flags: { package: PACKAGE_FLAG },
+  run: async (context, { words, flags }) => {
+    const known = new KnownMachines(context.environment)
+    const all = (): readonly string[] => [
+      known.clusters().length > 0 ? onlyCluster(known) : namedMachine(context, undefined).Name,
+    ]
+    await upgradeMachines(
+      namedMachines(context, words.length > 0 ? words : all()),
+      flags.package,
+      machineParts(context),
+    )
+  },
+})

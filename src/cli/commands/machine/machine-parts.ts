@@ -1,0 +1,39 @@
+import { KnownMachines, type KnownMachine } from '../../../machine/known-machines.ts'
+import type { MachineParts } from '../../../machine/machine-parts.ts'
+import type { CliContext } from '../../cli-context.ts'
+import { texts } from '../../command/flag.ts'
+import { badUsage } from '../../command/parse.ts'
+
+const NAME_COLUMNS = 12
+const STEP_COLUMNS = 8
+
+export const PACKAGE_FLAG = texts(
+  'Debian package to install, one for each architecture (default: the one in this directory, or the installed one)',
+  { value: 'file' },
+)
+
+export function machineParts({ environment, clock, signal, stdout }: CliContext): MachineParts {
+  return {
+    environment,
+    clock,
+    signal,
+    report: (machine, step, text) =>
+      stdout.write(`${machine.padEnd(NAME_COLUMNS)} ${step.padEnd(STEP_COLUMNS)} ${text}\n`),
+  }
+}
+
+/** The machine of that name; without a name, the only one. */
+export function namedMachine({ environment }: CliContext, name: string | undefined): KnownMachine {
+  const known = new KnownMachines(environment)
+  if (name !== undefined) return known.get(name)
+  const [only, ...others] = known.list()
+  if (only === undefined || others.length > 0) throw badUsage('name a machine: "shoal machine ls" lists them')
+  return only
+}
+
+/** A cluster's name stands for all its machines. */
+export function namedMachines({ environment }: CliContext, names: readonly string[]): readonly KnownMachine[] {
+  const known = new KnownMachines(environment)
+  const all = names.flatMap(name => (known.membersOf(name).length > 0 ? known.membersOf(name) : [known.get(name)]))
+  return [...new Map(all.map(machine => [machine.Name, machine])).values()]
+}

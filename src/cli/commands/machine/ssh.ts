@@ -1,0 +1,58 @@
+import { spawn } from 'node:child_process'
+import { KnownMachines } from '../../../machine/known-machines.ts'
+import { programMissing } from '../../../machine/ssh/run-program.ts'
+import { describeTarget, loginArguments, parseSshTarget } from '../../../machine/ssh/ssh-target.ts'
+import type { CliContext } from '../../cli-context.ts'
+import { command } from '../../command/command.ts'
+import { toggle } from '../../command/flag.ts'
+import { badUsage } from '../../command/parse.ts'
+import { namedMachine } from './machine-parts.ts'
+
+export const MACHINE_SSH = command({
+  usage: 'MACHINE [SSH-OPTION...] [COMMAND...]',
+  words: [0],
+  flags: {},
+  endsAtWord: true,
+  run: async (context, { words: [name, ...rest] }) => {
+    // Without "--", ssh reads options after the host too.
+    const login = loginArguments(parseSshTarget(namedMachine(context, name).SSH)).filter(word => word !== '--')
+    await runInTerminal(context, 'ssh', [...login, ...rest])
+  },
+})
+
+export const MACHINE_SCP = command({
+  usage: '[OPTIONS] [MACHINE:]PATH [MACHINE:]PATH',
+  words: [2, 2],
+  flags: {
+    delta: toggle('Send only differences, with rsync', { short: 'd' }),
+    quiet: toggle('Show no progress', { short: 'q' }),
+    recursive: toggle('Copy directories', { short: 'r' }),
+  },
+  run: async (context, { words, flags }) => {
+    const known = new KnownMachines(context.environment)
+    const places = words.map(word => {
+      const [, name, path = word] = /^([^/:]+):(.*)$/s.exec(word) ?? []
+      return { target: name === undefined ? undefined : parseSshTarget(known.get(name).SSH), path }
+    })
+    const ports = new Set(places.flatMap(({ target }) => (target === undefined ? [] : [target.port])))
+    if (ports.size > 1) throw badUsage('the machines have different SSH ports: copy to this computer first')
+    const [port] = ports
+    const paths = places.map(({ target, path }) => {
+      if (target === undefined) return path
+      const { port: _port, ...login } = target
+      return `${describeTarget(login)}:${path}`
+    })
+    const options = [...(flags.recursive ? ['-r'] : []), ...(flags.quiet ? ['-q'] : [])]
+    const portOption = port === undefined ? [] : flags.delta ? ['-e', `ssh -p ${port}`] : ['-P', `${port}`]
+    await runInTerminal(context, flags.delta ? 'rsync' : 'scp', [...options, ...portOption, '--', ...paths])
+  },
+})
+
+async function runInTerminal(context: CliContext, program: string, args: readonly string[]): Promise<void> {
+  const child = spawn(program, args, { stdio: 'inherit', env: context.environment })
+  const status = await new Promise<number>((resolve, reject) => {
+    child.once('error', error => reject(programMissing(program, error)))
+    child.once('exit', code => resolve(code ?? 1))
+  })
+  context.setExitCode(status)
+}

@@ -1,0 +1,162 @@
+import type { SwarmInfo } from '../api/engine/engine-json.ts'
+import { VERSION } from '../base/version.ts'
+import { nameOfNode } from './cluster.ts'
+import { SSH_DRIVER } from './drivers/driver-table.ts'
+import { formCluster, type FormOptions, type Joiner } from './form-cluster.ts'
+import { KnownMachines, type MachineOrigin } from './known-machines.ts'
+import { machineProblem, onAll, refuse, type MachineParts } from './machine-parts.ts'
+import { Logins } from './ssh/logins.ts'
+import type { SshHost } from './ssh/ssh-host.ts'
+import { describeTarget } from './ssh/ssh-target.ts'
+import { checkClock } from './steps/clock.ts'
+import { chooseAddresses } from './steps/cluster-address.ts'
+import { applySettings, type DaemonSettings } from './steps/daemon-settings.ts'
+import { findCluster, type TargetCluster } from './steps/find-cluster.ts'
+import { fitProblems, nameProblems, renameHost, type SeenHost } from './steps/fit.ts'
+import { readFacts } from './steps/host-facts.ts'
+import { installPackage, startDaemon } from './steps/install.ts'
+import { settledMembership, type Role } from './steps/join.ts'
+import { Packages } from './steps/packages.ts'
+
+export interface NewMachine {
+  readonly host: SshHost
+  /** Absent: a manager until the cluster has three. A member keeps its role. */
+  readonly role?: Role | undefined
+  /** Of a machine that a driver has created. */
+  readonly origin?: Omit<MachineOrigin, 'SSH'> | undefined
+  readonly privateAddress?: string | undefined
+}
+
+export interface AddOptions extends FormOptions {
+  readonly clusterName?: string | undefined
+  /** Install only, and join no cluster. */
+  readonly isAlone?: boolean
+  /** Stop before the first change. */
+  readonly isCheck?: boolean
+  readonly besideDocker?: boolean
+  readonly packageFiles?: readonly string[]
+  readonly privateSubnet?: string | undefined
+  readonly daemonSettings?: DaemonSettings
+}
+
+interface Seen extends NewMachine, SeenHost {
+  readonly membership: SwarmInfo | undefined
+}
+
+/**
+ * Takes hosts to nodes of a cluster. Each step looks first and acts only if it must, and no progress is recorded: a
+ * second run resumes, repairs or adds.
+ * @returns the name of the cluster's context; undefined if there is none
+ * @throws ShoalError `machine-problems`, `machine-timeout`
+ */
+export async function addMachines(
+  machines: readonly NewMachine[],
+  options: AddOptions,
+  parts: MachineParts,
+): Promise<string | undefined> {
+  const known = new KnownMachines(parts.environment)
+  await using logins = new Logins(parts)
+  using packages = new Packages(options.packageFiles ?? [], parts)
+  const seen = await onAll(machines, async machine => examine(machine, options, parts))
+  refuse(nameProblems(seen))
+  const cluster =
+    options.isAlone === true ? undefined : await findCluster(seen, options.clusterName, { ...parts, known, logins })
+  refuse(seen.flatMap(each => takenName(each, cluster, known)))
+  const joiners = cluster === undefined ? [] : withAddresses(seen, cluster, options, known)
+  for (const { facts } of seen) if (facts.shoalVersion === '') await packages.fileFor(facts.architecture)
+  if (options.isCheck === true) return undefined
+
+  await onAll(seen, async each => install(each, packages, options, parts))
+  if (cluster !== undefined) await formCluster(joiners, cluster, options, { ...parts, known, logins })
+  else
+    for (const each of seen) await known.save({ ...known.find(each.name), Name: each.name, ...originOf(each, known) })
+  return cluster?.name
+}
+
+async function examine(machine: NewMachine, options: AddOptions, parts: MachineParts): Promise<Seen> {
+  const { host } = machine
+  const facts = await readFacts(host)
+  const seen = { ...machine, name: host.hostname, ssh: describeTarget(host.target), facts }
+  parts.report(seen.name, 'reach', `${seen.ssh}${host.login.hasSudo ? ' with sudo' : ''}, ${facts.system}`)
+  refuse(fitProblems(seen, options.besideDocker === true))
+  parts.report(seen.name, 'fit', (await checkClock(host, options.isCheck !== true, parts)) || 'ok')
+  if (facts.shoalVersion === '') return { ...seen, membership: undefined }
+  if (options.isCheck !== true) await startDaemon(host, parts)
+  return { ...seen, membership: await settledMembership(host, parts) }
+}
+
+/** A name that another node or context has. */
+function takenName(
+  { name, ssh, membership }: Seen,
+  cluster: TargetCluster | undefined,
+  known: KnownMachines,
+): readonly string[] {
+  const node = cluster?.existing?.nodes.find(node => nameOfNode(node) === name && node.ID !== membership?.NodeID)
+  if (node !== undefined && membership === undefined)
+    return [
+      `${renameHost(ssh, name, `the node at ${node.Status?.Addr ?? ''}`)}; or remove a lost node: shoal machine rm -f ${name}`,
+    ]
+  const other = known.find(name)
+  const isOther = other !== undefined && other.SSH !== ssh && other.NodeID !== (membership?.NodeID ?? '')
+  if (isOther) return [renameHost(ssh, name, `the known machine ${other.SSH}`)]
+  return known.isTaken(name, 'ShoalMachine') || name === cluster?.name ? [renameHost(ssh, name, 'a context')] : []
+}
+
+function withAddresses(
+  seen: readonly Seen[],
+  { existing }: TargetCluster,
+  { privateSubnet }: AddOptions,
+  known: KnownMachines,
+): readonly Joiner[] {
+  const fresh = seen.filter(({ membership }) => membership === undefined)
+  if (existing === undefined && fresh.every(({ role }) => role === 'worker'))
+    throw machineProblem('there is no cluster yet, so one of the hosts must be a manager: leave out --worker')
+  const addresses = chooseAddresses(
+    fresh.map(({ name, facts, host, privateAddress = '' }) => ({
+      name,
+      addresses: facts.addresses,
+      preferred: [privateAddress, host.login.sshAddress],
+    })),
+    {
+      subnet: privateSubnet,
+      manager: existing?.nodes.find(({ ManagerStatus }) => ManagerStatus?.Leader)?.Status?.Addr,
+    },
+  )
+  return seen.map(each => ({
+    host: each.host,
+    role: each.role,
+    origin: originOf(each, known),
+    nodeId: each.membership?.NodeID,
+    address: each.membership?.NodeAddr ?? addresses[fresh.indexOf(each)] ?? '',
+  }))
+}
+
+function originOf({ name, ssh, facts, origin }: Seen, known: KnownMachines): MachineOrigin {
+  const { Driver = SSH_DRIVER, Options, Price } = { ...known.find(name), ...origin }
+  return {
+    SSH: ssh,
+    Driver,
+    ...(Options !== undefined && { Options }),
+    ...(Price !== undefined && { Price }),
+    ...(facts.hasDockerd && { HasDockerd: true }),
+  }
+}
+
+async function install(
+  { host, name, facts }: Seen,
+  packages: Packages,
+  { daemonSettings = {} }: AddOptions,
+  parts: MachineParts,
+): Promise<void> {
+  const { clock, report } = parts
+  if (facts.shoalVersion === '') {
+    const beganMs = clock.monotonicMs()
+    const { version } = await installPackage(host, await packages.fileFor(facts.architecture), parts)
+    await startDaemon(host, parts)
+    report(name, 'install', `${version} in ${Math.round((clock.monotonicMs() - beganMs) / 1000)} s`)
+  } else {
+    const hint = facts.shoalVersion === VERSION ? '' : `; "shoal machine upgrade" installs ${VERSION}`
+    report(name, 'install', `${facts.shoalVersion} is there${hint}`)
+  }
+  if (await applySettings(host, daemonSettings)) report(name, 'install', 'daemon.json changed')
+}

@@ -1,0 +1,49 @@
+import type { Node, Swarm } from '../api/engine/swarm-json.ts'
+import { checkClusterName, nameOfCluster, nameOfNode, originOfNode, readMembership } from './cluster.ts'
+import { SSH_DRIVER } from './drivers/driver-table.ts'
+import { KnownMachines, urlOf, type KnownMachine } from './known-machines.ts'
+import { machineProblem, refuse, type MachineParts } from './machine-parts.ts'
+import type { SshHost } from './ssh/ssh-host.ts'
+import { describeTarget, parseSshTarget } from './ssh/ssh-target.ts'
+import { readFacts } from './steps/host-facts.ts'
+
+/**
+ * Writes contexts for a manager's cluster and all its nodes, and forgets machines that have left it. Changes no host.
+ * @returns the name of the cluster's context
+ */
+export async function attachCluster(manager: SshHost, asked: string | undefined, parts: MachineParts): Promise<string> {
+  const known = new KnownMachines(parts.environment)
+  const { shoalVersion, hasDockerd } = await readFacts(manager)
+  const membership = shoalVersion === '' ? {} : await readMembership(manager)
+  if (membership.ControlAvailable !== true) {
+    const managers = (membership.RemoteManagers ?? []).map(({ Addr = '' }) => Addr.replace(/:\d+$/, ''))
+    const remedy = managers.length > 0 ? `Attach to one of ${managers.join(', ')}` : 'Use "shoal machine add"'
+    throw machineProblem(`${manager.hostname}: it is not a manager of a cluster. ${remedy}`)
+  }
+  const [swarm, nodes] = [await manager.api().get<Swarm>('/swarm'), await manager.api().get<Node[]>('/nodes')]
+  const Cluster = asked ?? nameOfCluster(swarm, known)
+  checkClusterName(Cluster, swarm.ID, known)
+  const self = nodes.find(({ ID }) => ID === membership.NodeID) ?? {}
+  const foundersUser = parseSshTarget(originOfNode(self)?.SSH ?? 'unknown').user
+  const machines = nodes.map((node): KnownMachine => {
+    const origin = originOfNode(node) ?? { SSH: node.Status?.Addr ?? '', Driver: SSH_DRIVER, HasDockerd: hasDockerd }
+    const { user, ...place } = parseSshTarget(origin.SSH)
+    // Colleagues have logins of their own where the founder had the same one as here.
+    const own = user === undefined || user === foundersUser ? manager.target.user : user
+    const SSH = describeTarget(node === self ? manager.target : { ...place, ...(own !== undefined && { user: own }) })
+    return { ...origin, Name: nameOfNode(node), SSH, Cluster, NodeID: node.ID ?? '', Role: node.Spec?.Role ?? 'worker' }
+  })
+  refuse(
+    machines
+      .filter(({ Name }) => known.isTaken(Name, 'ShoalMachine') || (known.find(Name)?.Cluster ?? Cluster) !== Cluster)
+      .map(({ Name }) => `${Name}: another context has this name. Remove it first: shoal context rm ${Name}`),
+  )
+  for (const { Name } of known.membersOf(Cluster))
+    if (!machines.some(each => each.Name === Name)) await known.forget(Name)
+  for (const machine of machines) {
+    await known.save(machine)
+    if (machine.NodeID === self.ID) await known.saveCluster({ name: Cluster, id: swarm.ID ?? '', url: urlOf(machine) })
+    parts.report(machine.Name, 'attach', `${machine.Role ?? ''}, ${machine.SSH}`)
+  }
+  return Cluster
+}

@@ -1,0 +1,111 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { SwarmInfo } from '../api/engine/engine-json.ts'
+import type { Node, NodeSpec, Swarm } from '../api/engine/swarm-json.ts'
+import { messageOf } from '../base/errors.ts'
+import type { ApiClient } from '../client/api-client.ts'
+import { SSH_DRIVER } from './drivers/driver-table.ts'
+import { urlOf, type KnownMachine, type KnownMachines, type MachineOrigin } from './known-machines.ts'
+import { machineProblem, waitFor, type MachineParts } from './machine-parts.ts'
+import { SshHost } from './ssh/ssh-host.ts'
+import { parseSshTarget } from './ssh/ssh-target.ts'
+
+/** Node label with a `MachineOrigin` in JSON, and cluster label with the name of its context. */
+const ORIGIN_LABEL = 'shoal.machine'
+export const CLUSTER_NAME_LABEL = 'shoal.machine.cluster'
+export const DEFAULT_CLUSTER_NAME = 'swarm'
+/** For a node to start or to catch up, also on a slow machine. */
+export const NODE_LIMIT_MS = 180_000
+
+export async function readMembership(host: SshHost): Promise<SwarmInfo> {
+  return (await host.api().get<{ readonly Swarm?: SwarmInfo }>('/info')).Swarm ?? {}
+}
+
+export function isNodeReady({ Spec, Status, ManagerStatus }: Node): boolean {
+  return Status?.State === 'ready' && (Spec?.Role !== 'manager' || ManagerStatus?.Reachability === 'reachable')
+}
+
+export function nameOfNode({ ID = '', Description }: Node): string {
+  return Description?.Hostname ?? ID
+}
+
+/** Reads and writes a node until no other change comes between; writes nothing if the spec stays the same. */
+export async function changeNode(
+  manager: ApiClient,
+  id: string,
+  parts: MachineParts,
+  change: (spec: NodeSpec) => NodeSpec,
+): Promise<void> {
+  await waitFor(`the update of node ${id}`, NODE_LIMIT_MS, parts, async () => {
+    const { Spec, Version } = await manager.get<Node>(`/nodes/${id}`)
+    const spec = change(Spec ?? {})
+    if (!isDeepStrictEqual(spec, Spec))
+      await manager.post(`/nodes/${id}/update`, spec, { version: Version?.Index ?? 0 })
+    return true
+  })
+}
+
+export async function labelNode(
+  manager: ApiClient,
+  id: string,
+  { SSH, Driver, Options, Price, HasDockerd }: MachineOrigin,
+  parts: MachineParts,
+): Promise<void> {
+  const label = JSON.stringify({ SSH, Driver, Options, Price, HasDockerd })
+  await changeNode(manager, id, parts, spec => ({ ...spec, Labels: { ...spec.Labels, [ORIGIN_LABEL]: label } }))
+}
+
+/** Undefined for a node that joined by hand, or whose label was damaged. */
+export function originOfNode({ Spec }: Node): MachineOrigin | undefined {
+  try {
+    const origin = JSON.parse(Spec?.Labels?.[ORIGIN_LABEL] ?? '') as MachineOrigin
+    parseSshTarget(origin.SSH)
+    return { ...origin, Driver: origin.Driver || SSH_DRIVER }
+  } catch {
+    return undefined
+  }
+}
+
+/** The name under which a cluster is known here, or was named by its founder. */
+export function nameOfCluster({ ID, Spec }: Swarm, known: KnownMachines): string {
+  const here = known.clusters().find(({ id }) => id === ID)?.name
+  return here ?? Spec?.Labels?.[CLUSTER_NAME_LABEL] ?? DEFAULT_CLUSTER_NAME
+}
+
+/** @throws ShoalError `machine-problems` if the name belongs to another cluster or context */
+export function checkClusterName(name: string, id: string | undefined, known: KnownMachines): void {
+  if (known.isTaken(name, 'ShoalCluster') || known.clusters().some(each => each.name === name && each.id !== id))
+    throw machineProblem(`the context "${name}" exists, and is not this cluster's: choose a name with --cluster`)
+}
+
+/** Logs in to the first of the machines that is a working manager. @throws ShoalError `machine-problems` */
+export async function openManager(
+  cluster: string,
+  machines: readonly KnownMachine[],
+  parts: MachineParts,
+): Promise<SshHost> {
+  const reasons: string[] = []
+  for (const { Name, SSH } of machines) {
+    let host: SshHost | undefined
+    try {
+      host = await SshHost.open(parseSshTarget(SSH), parts)
+      await host.api().get('/swarm')
+      return host
+    } catch (error) {
+      await host?.[Symbol.asyncDispose]()
+      parts.signal.throwIfAborted()
+      reasons.push(`  ${Name}: ${messageOf(error)}`)
+    }
+  }
+  throw machineProblem([`no manager of the cluster "${cluster}" answers`, ...reasons.slice(0, 5)].join('\n'))
+}
+
+/** Keeps the cluster's context on a known manager; removes it with the last machine. */
+export async function repointCluster(name: string, known: KnownMachines): Promise<void> {
+  const cluster = known.clusters().find(each => each.name === name)
+  const members = known.membersOf(name)
+  const [first] = members
+  if (cluster === undefined) return
+  if (first === undefined) await known.forget(name)
+  else if (!members.some(member => member.Role === 'manager' && urlOf(member) === cluster.url))
+    await known.saveCluster({ ...cluster, url: urlOf(first) })
+}

@@ -1,0 +1,113 @@
+import { ShoalError } from '../base/errors.ts'
+import { configFolder, readClientConfig, writeClientConfig } from '../client/config-folder.ts'
+import { checkContextName, ContextStore, type StoredContext } from '../client/context-store.ts'
+import { describeEndpoint } from '../client/endpoint.ts'
+import type { Environment } from '../client/environment.ts'
+import type { DriverOptions } from './drivers/driver.ts'
+import { SHOAL_SOCKET } from './ssh/ssh-host.ts'
+import { parseSshTarget } from './ssh/ssh-target.ts'
+
+/** How a machine is reached and who provides it. Its node's labels have the same. */
+export interface MachineOrigin {
+  /** `USER@HOST:PORT` */
+  readonly SSH: string
+  readonly Driver: string
+  readonly Options?: DriverOptions
+  readonly Price?: string
+  /** A dockerd is installed, so clients must name Shoal's socket. */
+  readonly HasDockerd?: boolean
+}
+
+export interface KnownMachine extends MachineOrigin {
+  readonly Name: string
+  /** Name of its cluster's context; absent: it has joined none. */
+  readonly Cluster?: string
+  readonly NodeID?: string
+  /** As last seen: managers are asked first. */
+  readonly Role?: 'manager' | 'worker'
+}
+
+export interface KnownCluster {
+  readonly name: string
+  readonly id: string
+  /** Its context's address. */
+  readonly url: string
+}
+
+/** Machines and clusters as contexts of the docker CLI, which keeps metadata that it does not know. */
+export class KnownMachines {
+  readonly #folder: string
+  readonly #contexts: ContextStore
+
+  constructor(environment: Environment) {
+    this.#folder = configFolder(environment)
+    this.#contexts = new ContextStore(this.#folder)
+  }
+
+  /** Sorted by name. */
+  list(): readonly KnownMachine[] {
+    return this.#contexts.list().flatMap(machineOf)
+  }
+
+  find(name: string): KnownMachine | undefined {
+    return this.list().find(({ Name }) => Name === name)
+  }
+
+  /** @throws ShoalError `no-such-machine` */
+  get(name: string): KnownMachine {
+    const found = this.find(name)
+    if (found !== undefined) return found
+    const message = `no machine "${name}": "shoal machine ls" lists them, "shoal machine attach HOST" finds a cluster's`
+    throw new ShoalError('not-found', 'no-such-machine', message)
+  }
+
+  /** Managers first. */
+  membersOf(cluster: string): readonly KnownMachine[] {
+    const members = this.list().filter(({ Cluster }) => Cluster === cluster)
+    return members.sort((one, other) => Number(other.Role === 'manager') - Number(one.Role === 'manager'))
+  }
+
+  clusters(): readonly KnownCluster[] {
+    return this.#contexts.list().flatMap(({ Name, Metadata: { ShoalCluster: id }, Endpoints }) => {
+      return typeof id === 'string' ? [{ name: Name, id, url: Endpoints['docker']?.Host ?? '' }] : []
+    })
+  }
+
+  /**
+   * Whether saving would replace a context that is not this machine's or cluster's.
+   * @throws ShoalError `bad-context-name`
+   */
+  isTaken(name: string, kind: 'ShoalMachine' | 'ShoalCluster'): boolean {
+    checkContextName(name)
+    return this.#contexts.list().some(({ Name, Metadata }) => Name === name && Metadata[kind] === undefined)
+  }
+
+  async save({ Name, ...machine }: KnownMachine): Promise<void> {
+    await this.#save(Name, { Description: 'Shoal machine', ShoalMachine: machine }, urlOf(machine))
+  }
+
+  async saveCluster({ name, id, url }: KnownCluster): Promise<void> {
+    await this.#save(name, { Description: 'Shoal cluster', ShoalCluster: id }, url)
+  }
+
+  /** Removes a machine's or a cluster's context. */
+  async forget(name: string): Promise<void> {
+    const { currentContext, ...others } = readClientConfig(this.#folder)
+    if (currentContext === name) writeClientConfig(this.#folder, others)
+    await this.#contexts.remove(name)
+  }
+
+  async #save(Name: string, Metadata: StoredContext['Metadata'], Host: string): Promise<void> {
+    await this.#contexts.save({ Name, Metadata, Endpoints: { docker: { Host, SkipTLSVerify: false } } }, {})
+  }
+}
+
+/** The value of DOCKER_HOST. With a path only where it is needed: older docker CLIs refuse one. */
+export function urlOf({ SSH, HasDockerd }: MachineOrigin): string {
+  return describeEndpoint({ kind: 'ssh', ...parseSshTarget(SSH), ...(HasDockerd === true && { path: SHOAL_SOCKET }) })
+}
+
+function machineOf({ Name, Metadata }: StoredContext): readonly KnownMachine[] {
+  const stored = Metadata['ShoalMachine'] as Omit<KnownMachine, 'Name'> | undefined
+  return stored === undefined ? [] : [{ Name, ...stored }]
+}

@@ -1,0 +1,67 @@
+import type { Clock } from '../base/clock.ts'
+import { messageOf, ShoalError } from '../base/errors.ts'
+import { Limiter } from '../base/limiter.ts'
+import type { Environment } from '../client/environment.ts'
+
+/** What the operations on machines need from their caller. */
+export interface MachineParts {
+  readonly environment: Environment
+  readonly clock: Clock
+  readonly signal: AbortSignal
+  /** Shows the outcome of a step on a machine. */
+  readonly report: (machine: string, step: string, text: string) => void
+}
+
+const POLL_MS = 500
+/** Machines that are worked on at once: each has an ssh process or two. */
+const PARALLEL_MAX = 16
+
+/**
+ * Polls until `look` returns a value. Its errors count as "not yet", since daemons restart and leaders change.
+ * @param what completes "timed out waiting for …"
+ * @throws ShoalError `machine-timeout` with the last error
+ */
+export async function waitFor<T>(
+  what: string,
+  limitMs: number,
+  { clock, signal }: Pick<MachineParts, 'clock' | 'signal'>,
+  look: () => Promise<T | undefined>,
+): Promise<T> {
+  const endMs = clock.monotonicMs() + limitMs
+  for (;;) {
+    let reason = ''
+    try {
+      const found = await look()
+      if (found !== undefined) return found
+    } catch (error) {
+      reason = `: ${messageOf(error)}`
+    }
+    if (clock.monotonicMs() > endMs)
+      throw new ShoalError('deadline-exceeded', 'machine-timeout', `timed out waiting for ${what}${reason}`)
+    await clock.sleep(POLL_MS, signal)
+  }
+}
+
+/**
+ * Runs a step for all items in parallel and to its end, so that one run reports the problems of all hosts.
+ * @throws ShoalError `machine-problems` with every message
+ */
+export async function onAll<Item, Result>(
+  items: readonly Item[],
+  step: (item: Item) => Promise<Result>,
+): Promise<readonly Result[]> {
+  const limiter = new Limiter(PARALLEL_MAX)
+  const results = await Promise.allSettled(items.map(async item => limiter.run(async () => step(item))))
+  refuse(results.flatMap(result => (result.status === 'rejected' ? [messageOf(result.reason)] : [])))
+  return results.flatMap(result => (result.status === 'fulfilled' ? [result.value] : []))
+}
+
+/** @throws ShoalError `machine-problems`, unless there are none */
+export function refuse(problems: readonly string[]): void {
+  if (problems.length > 0) throw machineProblem(problems.join('\n'))
+}
+
+/** @param text names the machine, the cause and the remedy */
+export function machineProblem(text: string): ShoalError {
+  return new ShoalError('failed-precondition', 'machine-problems', text)
+}

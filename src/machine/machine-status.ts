@@ -1,0 +1,69 @@
+import type { SwarmInfo } from '../api/engine/engine-json.ts'
+import type { Node } from '../api/engine/swarm-json.ts'
+import { abortable } from '../base/abort.ts'
+import { messageOf } from '../base/errors.ts'
+import { openDriver, SSH_DRIVER } from './drivers/driver-table.ts'
+import type { KnownMachine } from './known-machines.ts'
+import type { MachineParts } from './machine-parts.ts'
+import { SshHost } from './ssh/ssh-host.ts'
+import { parseSshTarget } from './ssh/ssh-target.ts'
+import { clockOffset } from './steps/clock.ts'
+
+export interface MachineStatus {
+  /** In docker-machine's words, which scripts compare. */
+  readonly State: 'Running' | 'Starting' | 'Stopping' | 'Stopped' | 'Timeout' | 'Error'
+  /** `leader`, `manager`, `worker`, or the state of its membership. */
+  readonly Role: string
+  readonly Version: string
+  readonly Clock: string
+  readonly Error: string
+}
+
+const UNKNOWN = { Role: '', Version: '', Clock: '', Error: '' }
+const PROVIDER_STATES = { starting: 'Starting', stopping: 'Stopping', stopped: 'Stopped' } as const
+
+/** Asks the machine, and its provider if there is one. Never throws for a machine that does not answer. */
+export async function machineStatus(
+  machine: KnownMachine,
+  limitMs: number,
+  parts: MachineParts,
+): Promise<MachineStatus> {
+  const limit = new AbortController()
+  const timer = parts.clock.after(limitMs, () => limit.abort(new Error(`no answer within ${limitMs / 1000} s`)))
+  const signal = AbortSignal.any([parts.signal, limit.signal])
+  try {
+    return (await askProvider(machine, { ...parts, signal })) ?? (await askHost(machine, { ...parts, signal }))
+  } catch (error) {
+    parts.signal.throwIfAborted()
+    const State = limit.signal.aborted ? 'Timeout' : 'Error'
+    return { ...UNKNOWN, State, Error: messageOf(error).split('\n')[0] ?? '' }
+  } finally {
+    timer.cancel()
+  }
+}
+
+/** Undefined if it runs, or if the provider cannot be asked: colleagues may have no credentials. */
+async function askProvider(
+  { Name, Driver, Options = {} }: KnownMachine,
+  parts: MachineParts,
+): Promise<MachineStatus | undefined> {
+  if (Driver === SSH_DRIVER) return undefined
+  const found = await openDriver(Driver, parts)
+    .then(async driver => (await driver.find(Name, Options, parts.signal))?.state ?? 'missing')
+    .catch(() => 'running' as const)
+  if (found === 'missing') return { ...UNKNOWN, State: 'Error', Error: `${Driver} has no such machine` }
+  return found === 'running' ? undefined : { ...UNKNOWN, State: PROVIDER_STATES[found] }
+}
+
+async function askHost({ SSH }: KnownMachine, parts: MachineParts): Promise<MachineStatus> {
+  await using host = await SshHost.open(parseSshTarget(SSH), parts, { isBatch: true })
+  const aheadMs = Math.round((await clockOffset(host, parts)).aheadMs)
+  const Clock = `${aheadMs < 0 ? '' : '+'}${Math.abs(aheadMs) < 1000 ? `${aheadMs} ms` : `${Math.round(aheadMs / 1000)} s`}`
+  const get = async <T>(path: string): Promise<T> => abortable(host.api().get<T>(path), parts.signal)
+  const { Swarm = {} } = await get<{ readonly Swarm?: SwarmInfo }>('/info')
+  const Version = await host.run("dpkg-query -W -f='${Version}' shoal")
+  const { LocalNodeState, ControlAvailable, NodeID = '', Error = '' } = Swarm
+  const node = ControlAvailable === true && Error === '' ? await get<Node>(`/nodes/${NodeID}`) : {}
+  const role = node.ManagerStatus?.Leader === true ? 'leader' : ControlAvailable === true ? 'manager' : 'worker'
+  return { State: 'Running', Role: LocalNodeState === 'active' ? role : (LocalNodeState ?? ''), Version, Clock, Error }
+}

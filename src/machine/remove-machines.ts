@@ -1,0 +1,120 @@
+import type { Node, Task } from '../api/engine/swarm-json.ts'
+import { messageOf } from '../base/errors.ts'
+import type { ApiClient } from '../client/api-client.ts'
+import { changeNode, isNodeReady, NODE_LIMIT_MS, openManager, readMembership, repointCluster } from './cluster.ts'
+import { forgetHostKey } from './create-machines.ts'
+import { openDriver, SSH_DRIVER } from './drivers/driver-table.ts'
+import { KnownMachines, type KnownMachine } from './known-machines.ts'
+import { machineProblem, waitFor, type MachineParts } from './machine-parts.ts'
+import { SshHost } from './ssh/ssh-host.ts'
+import { parseSshTarget } from './ssh/ssh-target.ts'
+
+/** Tasks may wait five minutes for their successors, and then have their grace period. */
+const DRAIN_LIMIT_MS = 600_000
+
+export interface RemoveOptions {
+  /** Go on when a host or its cluster does not answer. */
+  readonly isForced: boolean
+  /** Gets what would happen, before the first change. */
+  readonly confirm: (plan: readonly string[]) => Promise<boolean>
+}
+
+/** Why these nodes cannot be taken from a cluster that goes on; undefined if they can. */
+export function majorityProblem(nodes: readonly Node[], ids: readonly (string | undefined)[]): string | undefined {
+  const staying = nodes.filter(({ ID }) => !ids.includes(ID))
+  const isManager = ({ Spec }: Node): boolean => Spec?.Role === 'manager'
+  const [managers, kept] = [nodes.filter(isManager), staying.filter(isManager)]
+  if (staying.length === 0 || kept.length === managers.length) return undefined
+  if (kept.length * 2 < managers.length)
+    return `that would take ${managers.length - kept.length} of ${managers.length} managers. Promote other nodes first`
+  return kept.filter(isNodeReady).length * 2 > kept.length
+    ? undefined
+    : 'the remaining managers would have no working majority. Repair or remove those that are down first'
+}
+
+/** Drains, demotes and removes nodes, deletes the machines that a driver created, and forgets their contexts. */
+export async function removeMachines(
+  machines: readonly KnownMachine[],
+  { isForced, confirm }: RemoveOptions,
+  parts: MachineParts,
+): Promise<void> {
+  const known = new KnownMachines(parts.environment)
+  const attempt = async <T>(name: string, step: () => Promise<T>): Promise<T | undefined> => {
+    try {
+      return await step()
+    } catch (error) {
+      parts.signal.throwIfAborted()
+      if (!isForced) throw machineProblem(`${messageOf(error)}\nIf ${name} is lost, add --force`)
+      parts.report(name, 'remove', `going on without it: ${messageOf(error).split('\n')[0] ?? ''}`)
+      return undefined
+    }
+  }
+  for (const cluster of new Set(machines.map(({ Cluster }) => Cluster))) {
+    const going = machines.filter(({ Cluster }) => Cluster === cluster)
+    const ids = going.map(({ NodeID }) => NodeID)
+    const staying = known.membersOf(cluster ?? '').filter(({ NodeID }) => !ids.includes(NodeID))
+    await using manager =
+      cluster === undefined
+        ? undefined
+        : await attempt(cluster, async () => openManager(cluster, [...staying, ...going], parts))
+    const nodes = (await manager?.api().get<Node[]>('/nodes')) ?? []
+    const problem = majorityProblem(nodes, ids)
+    if (problem !== undefined) throw machineProblem(problem)
+    const isEnding = nodes.length > 0 && nodes.every(({ ID }) => ids.includes(ID))
+    const end = isEnding ? [`The cluster ${cluster ?? ''} ends, with its services, secrets and configs.`] : []
+    if (!(await confirm([...going.map(describeRemoval), ...end]))) continue
+    // No tasks may move from one of them to the next.
+    const members = isEnding ? [] : nodes.filter(({ ID }) => ids.includes(ID))
+    for (const { ID = '' } of members)
+      if (manager !== undefined)
+        await changeNode(manager.api(), ID, parts, spec => ({ ...spec, Availability: 'drain' }))
+    for (const machine of going) {
+      const node = members.find(({ ID }) => ID === machine.NodeID)
+      if (manager !== undefined && node !== undefined) await retire(machine, node, manager.api(), parts)
+      const mustLeave = cluster !== undefined && machine.Driver === SSH_DRIVER
+      if (mustLeave) await attempt(machine.Name, async () => leave(machine, parts))
+      if (machine.Driver !== SSH_DRIVER) await deleteAtProvider(machine, parts)
+      if (node !== undefined) await manager?.api().delete(`/nodes/${node.ID ?? ''}`, { force: true })
+      await known.forget(machine.Name)
+      if (cluster !== undefined) await repointCluster(cluster, known)
+      parts.report(machine.Name, 'remove', 'done')
+    }
+  }
+}
+
+function describeRemoval({ Name, Driver, Cluster }: KnownMachine): string {
+  if (Driver !== SSH_DRIVER) return `${Name} is deleted at its provider (${Driver}), with all its volumes.`
+  return `${Name} ${Cluster === undefined ? 'is forgotten' : `leaves the cluster ${Cluster}`}; its volumes stay on it.`
+}
+
+/** Waits until its tasks have ended, and demotes it. */
+async function retire({ Name }: KnownMachine, node: Node, manager: ApiClient, parts: MachineParts): Promise<void> {
+  const { ID = '' } = node
+  if (node.Status?.State === 'ready') {
+    await waitFor(`the tasks of ${Name} to end`, DRAIN_LIMIT_MS, parts, async () => {
+      const tasks = await manager.get<Task[]>('/tasks', { filters: JSON.stringify({ node: [ID] }) })
+      return tasks.every(({ Status }) => Status?.State !== 'running') || undefined
+    })
+    parts.report(Name, 'remove', 'drained')
+  }
+  await changeNode(manager, ID, parts, spec => ({ ...spec, Role: 'worker' }))
+  await waitFor(`the demotion of ${Name}`, NODE_LIMIT_MS, parts, async () => {
+    const { ManagerStatus } = await manager.get<Node>(`/nodes/${ID}`)
+    return (ManagerStatus ?? undefined) === undefined || undefined
+  })
+}
+
+async function leave({ SSH, NodeID }: KnownMachine, parts: MachineParts): Promise<void> {
+  await using host = await SshHost.open(parseSshTarget(SSH), parts)
+  const { NodeID: present = '', LocalNodeState } = await readMembership(host)
+  // It may have left in an interrupted run, or joined another cluster since.
+  if (LocalNodeState !== 'inactive' && [NodeID, ''].includes(present))
+    await host.api().post('/swarm/leave', undefined, { force: true })
+}
+
+async function deleteAtProvider({ Name, SSH, Driver, Options = {} }: KnownMachine, parts: MachineParts): Promise<void> {
+  const driver = await openDriver(Driver, parts)
+  const machine = await driver.find(Name, Options, parts.signal)
+  if (machine !== undefined) await driver.act(machine, 'remove', parts.signal)
+  await forgetHostKey(parseSshTarget(SSH), parts)
+}

@@ -1,0 +1,26 @@
+import { ShoalError } from '../../base/errors.ts'
+import { describeTarget, type SshTarget } from './ssh-target.ts'
+
+/** Messages of OpenSSH's client, and what to do about each. */
+const REMEDIES: readonly (readonly [RegExp, (target: SshTarget, login: string) => string])[] = [
+  [
+    /REMOTE HOST IDENTIFICATION HAS CHANGED|has changed and you have requested strict checking/,
+    ({ host, port }) =>
+      'its host key differs from the known one. If the host was reinstalled, compare the fingerprint with its ' +
+      `console and remove the old key: ssh-keygen -R '${port === undefined ? host : `[${host}]:${port}`}'`,
+  ],
+  [/Host key verification failed/, (_, login) => `its host key is unknown. Check and accept it once: ssh ${login}`],
+  [/Permission denied/, (_, login) => `the login was refused. Check the user, and add your key: ssh-copy-id ${login}`],
+  [/Could not resolve hostname/, () => 'its name is neither in DNS nor in ~/.ssh/config'],
+]
+
+/** @param said the error output of ssh, whose last lines are shown as they are */
+export function loginError(target: SshTarget, said: string): ShoalError {
+  const login = `${target.port === undefined ? '' : `-p ${target.port} `}${describeTarget({ host: target.host, ...(target.user === undefined ? {} : { user: target.user }) })}`
+  const remedy =
+    REMEDIES.find(([pattern]) => pattern.test(said))?.[1](target, login) ??
+    `it does not answer. Check that it runs and that its SSH port is open: ssh ${login}`
+  const lines = said.trim().split(/\r?\n/).slice(-2)
+  const message = `${describeTarget(target)}: ${remedy}\n${lines.map(line => `  ssh said: ${line}`).join('\n')}`
+  return new ShoalError('unavailable', 'ssh-login-failed', message)
+}

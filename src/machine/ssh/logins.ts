@@ -1,0 +1,28 @@
+import type { MachineParts } from '../machine-parts.ts'
+import { SshHost, type LoginOptions } from './ssh-host.ts'
+import { describeTarget, type SshTarget } from './ssh-target.ts'
+
+/** The open logins of a command, one for each target. */
+export class Logins implements AsyncDisposable {
+  readonly #parts: MachineParts
+  readonly #hosts: SshHost[] = []
+
+  constructor(parts: MachineParts) {
+    this.#parts = parts
+  }
+
+  /** Call it for one host after another, so that questions for passwords do not mix. */
+  async open(target: SshTarget, options: LoginOptions = {}): Promise<SshHost> {
+    const open = this.#hosts.find(host => describeTarget(host.target) === describeTarget(target))
+    return open ?? this.keep(await SshHost.open(target, this.#parts, options))
+  }
+
+  keep(host: SshHost): SshHost {
+    this.#hosts.push(host)
+    return host
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const host of this.#hosts) await host[Symbol.asyncDispose]()
+  }
+}

@@ -1,0 +1,153 @@
+import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { Readable } from 'node:stream'
+import { abortable } from '../../base/abort.ts'
+import { ShoalError } from '../../base/errors.ts'
+import { ApiClient } from '../../client/api-client.ts'
+import { shellQuote } from '../../client/shell-quote.ts'
+import { machineProblem, type MachineParts } from '../machine-parts.ts'
+import { loginError } from './login-error.ts'
+import { programMissing, runProgram, STDERR_CHARACTERS_MAX } from './run-program.ts'
+import { describeTarget, loginArguments, type SshTarget } from './ssh-target.ts'
+
+export const SHOAL_SOCKET = '/run/shoal.sock'
+const CONNECT_SECONDS = 20
+/** Holds the connection until its standard input ends, which it also does when this process is killed. */
+const GREETING = `
+  if [ "$(id -u)" = 0 ]; then root=is; elif ! command -v sudo >/dev/null; then root=no-sudo
+  elif sudo -n true 2>/dev/null; then root=sudo; else root=password; fi
+  echo "shoal-login $(id -un) $root $(uname -n) $SSH_CONNECTION"; exec cat >/dev/null`
+
+export interface LoginOptions {
+  /** Accept an unknown host key: only for a machine that a driver has just created. */
+  readonly isNew?: boolean
+  /** Fail instead of asking for passwords. */
+  readonly isBatch?: boolean
+}
+
+interface Login {
+  readonly user: string
+  readonly hasSudo: boolean
+  readonly hostname: string
+  /** The address at which the host accepted the connection. */
+  readonly sshAddress: string
+}
+
+/** One login by the system's ssh, with the user's own configuration. All commands share its connection. */
+export class SshHost implements AsyncDisposable {
+  readonly target: SshTarget
+  readonly login: Login
+  readonly #master: Master
+  readonly #parts: MachineParts
+  readonly #clients = new Map<string, ApiClient>()
+
+  private constructor(target: SshTarget, login: Login, master: Master, parts: MachineParts) {
+    this.target = target
+    this.login = login
+    this.#master = master
+    this.#parts = parts
+  }
+
+  /** @throws ShoalError `ssh-login-failed`, `program-missing`; `machine-problems` if the user cannot become root */
+  static async open(target: SshTarget, parts: MachineParts, options: LoginOptions = {}): Promise<SshHost> {
+    const master = startMaster(target, parts, options)
+    try {
+      const greeting = await abortable(greetingOf(master.child, target), parts.signal)
+      return new SshHost(target, readGreeting(greeting, describeTarget(target)), master, parts)
+    } catch (error) {
+      stopMaster(master)
+      throw error
+    }
+  }
+
+  get hostname(): string {
+    return this.login.hostname
+  }
+
+  /** Runs a POSIX shell script as root, with `set -e`; returns its output. @throws ShoalError `ssh-command-failed` */
+  async run(script: string, { input }: { readonly input?: string | Readable } = {}): Promise<string> {
+    const { status, stdout, stderr } = await runProgram(['ssh', ...this.#arguments(script)], this.#parts, input)
+    if (status === 0) return stdout.trim()
+    throw new ShoalError('unknown', 'ssh-command-failed', `${this.hostname}: ${stderr || `exit status ${status}`}`)
+  }
+
+  /** The Engine API on a socket of the host, as root. */
+  api(socketPath = SHOAL_SOCKET): ApiClient {
+    let client = this.#clients.get(socketPath)
+    if (client === undefined) {
+      const dial = `-H ${shellQuote(`unix://${socketPath}`)} system dial-stdio`
+      const script = `if command -v shoal >/dev/null; then exec shoal ${dial}; else exec docker ${dial}; fi`
+      client = new ApiClient({ kind: 'ssh', ...this.target, sshArguments: this.#arguments(script) })
+      this.#clients.set(socketPath, client)
+    }
+    return client
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    stopMaster(this.#master)
+  }
+
+  #arguments(script: string): readonly string[] {
+    const shell = `sh -ec ${shellQuote(`export LC_ALL=C PATH="$PATH:/usr/sbin:/sbin"\n${script}`)}`
+    return [
+      ...['-T', '-o', 'ControlMaster=no', '-o', `ControlPath=${this.#master.socket}`, '-o', 'BatchMode=yes'],
+      ...loginArguments(this.target),
+      this.login.hasSudo ? `sudo -n ${shell}` : shell,
+    ]
+  }
+}
+
+interface Master {
+  readonly child: ChildProcessWithoutNullStreams
+  readonly socket: string
+}
+
+function startMaster(target: SshTarget, { environment }: MachineParts, { isNew, isBatch }: LoginOptions): Master {
+  const socket = join(mkdtempSync(join(tmpdir(), 'shoal-ssh-')), 's')
+  const options = [
+    ...['ControlMaster=yes', `ControlPath=${socket}`, 'ControlPersist=no'],
+    ...[`ConnectTimeout=${CONNECT_SECONDS}`, 'ServerAliveInterval=15'],
+    ...(isNew === true ? ['StrictHostKeyChecking=accept-new'] : []),
+    ...(isBatch === true ? ['BatchMode=yes'] : []),
+  ].flatMap(option => ['-o', option])
+  const args = ['-T', ...options, ...loginArguments(target), `sh -c ${shellQuote(GREETING)}`]
+  return { child: spawn('ssh', args, { env: environment }), socket }
+}
+
+function stopMaster({ child, socket }: Master): void {
+  child.kill()
+  rmSync(join(socket, '..'), { recursive: true, force: true })
+}
+
+/** The output up to the end of the greeting's line. */
+async function greetingOf(child: ChildProcessWithoutNullStreams, target: SshTarget): Promise<string> {
+  let [stdout, stderr] = ['', '']
+  return new Promise((resolve, reject) => {
+    child.stdout.on('data', (chunk: Buffer) => {
+      stdout = (stdout + chunk.toString()).slice(-STDERR_CHARACTERS_MAX)
+      if (/shoal-login .*\n/.test(stdout)) resolve(stdout)
+    })
+    child.stderr.on('data', (chunk: Buffer) => (stderr = (stderr + chunk.toString()).slice(-STDERR_CHARACTERS_MAX)))
+    child.once('error', error => reject(programMissing('ssh', error)))
+    child.once('close', () => reject(loginError(target, stderr || stdout)))
+  })
+}
+
+function readGreeting(output: string, name: string): Login {
+  const [marker, user = '', root, hostname = '', , , sshAddress = ''] = output.trim().split(' ')
+  if (marker !== 'shoal-login')
+    throw machineProblem(
+      `${name}: its shell prints text at login (${JSON.stringify(output.split('\n')[0])}), which would garble the ` +
+        'API. Print it for interactive shells only, in ~/.bashrc and the like',
+    )
+  if (root === 'no-sudo')
+    throw machineProblem(`${name}: ${user} is not root, and sudo is not installed. Log in as root, or install sudo`)
+  if (root === 'password')
+    throw machineProblem(
+      `${name}: sudo asks ${user} for a password. Log in as root, or allow it there: ` +
+        `echo '${user} ALL=(ALL) NOPASSWD: ALL' | sudo tee /etc/sudoers.d/shoal`,
+    )
+  return { user, hasSudo: root === 'sudo', hostname, sshAddress }
+}

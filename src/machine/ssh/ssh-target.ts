@@ -1,0 +1,31 @@
+import { ShoalError } from '../../base/errors.ts'
+import { describeEndpoint, parseHost } from '../../client/endpoint.ts'
+
+/** A login. `host` may be an alias of the user's SSH configuration. */
+export interface SshTarget {
+  readonly host: string
+  readonly user?: string
+  readonly port?: number
+}
+
+/**
+ * Reads `[ssh://][USER@]HOST[:PORT]`; an IPv6 address needs brackets only before a port.
+ * @throws ShoalError `bad-host`
+ */
+export function parseSshTarget(text: string): SshTarget {
+  const bare = text.trim().replace(/^ssh:\/\//i, '')
+  const endpoint = parseHost(`ssh://${bare.replace(/(?<=^|@)([0-9a-f]*:[0-9a-f]*:[0-9a-f:.]*)$/i, '[$1]')}`)
+  if (endpoint.kind !== 'ssh' || endpoint.path !== undefined)
+    throw new ShoalError('invalid-argument', 'bad-host', `invalid host ${text}: use USER@HOST or USER@HOST:PORT`)
+  const { kind: _kind, ...target } = endpoint
+  return target
+}
+
+export function describeTarget(target: SshTarget): string {
+  return describeEndpoint({ kind: 'ssh', ...target }).slice('ssh://'.length)
+}
+
+/** The last arguments of `ssh` before the remote command. */
+export function loginArguments({ host, user, port }: SshTarget): readonly string[] {
+  return [...(user === undefined ? [] : ['-l', user]), ...(port === undefined ? [] : ['-p', `${port}`]), '--', host]
+}

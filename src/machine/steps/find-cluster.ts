@@ -1,0 +1,59 @@
+import type { SwarmInfo } from '../../api/engine/engine-json.ts'
+import type { Node, Swarm } from '../../api/engine/swarm-json.ts'
+import { checkClusterName, DEFAULT_CLUSTER_NAME, nameOfCluster, NODE_LIMIT_MS, openManager } from '../cluster.ts'
+import type { KnownMachines } from '../known-machines.ts'
+import { machineProblem, refuse, waitFor, type MachineParts } from '../machine-parts.ts'
+import type { Logins } from '../ssh/logins.ts'
+import type { SshHost } from '../ssh/ssh-host.ts'
+
+/** The cluster that hosts are added to. */
+export interface TargetCluster {
+  readonly name: string
+  /** Absent: it is yet to be founded. */
+  readonly existing?: { readonly manager: SshHost; readonly swarm: Swarm; readonly nodes: readonly Node[] }
+}
+
+export interface FindClusterParts extends MachineParts {
+  readonly known: KnownMachines
+  readonly logins: Logins
+}
+
+/**
+ * The cluster of a manager among the hosts; else the one of that name, or the only known one; else a new one.
+ * @throws ShoalError `machine-problems` if a host is in another one
+ */
+export async function findCluster(
+  hosts: readonly { readonly host: SshHost; readonly membership: SwarmInfo | undefined }[],
+  asked: string | undefined,
+  parts: FindClusterParts,
+): Promise<TargetCluster> {
+  const { known, logins } = parts
+  let manager = hosts.find(({ membership }) => membership?.ControlAvailable === true)?.host
+  if (manager === undefined) {
+    const name = asked ?? onlyCluster(known)
+    if (known.membersOf(name).length > 0) manager = logins.keep(await openManager(name, known.membersOf(name), parts))
+  }
+  const api = manager?.api()
+  const read = async (): Promise<readonly [Swarm?, Node[]?]> =>
+    api === undefined ? [] : [await api.get<Swarm>('/swarm'), await api.get<Node[]>('/nodes')]
+  const [swarm, nodes = []] = await waitFor('a leader of the cluster', NODE_LIMIT_MS, parts, read)
+  refuse(
+    hosts.flatMap(({ host, membership }) =>
+      membership === undefined || nodes.some(({ ID }) => ID === membership.NodeID)
+        ? []
+        : `${host.hostname}: it is a node of another cluster, or was removed from this one. Name a manager of its ` +
+          'cluster too, or run "shoal swarm leave --force" there',
+    ),
+  )
+  const name = asked ?? (swarm === undefined ? DEFAULT_CLUSTER_NAME : nameOfCluster(swarm, known))
+  checkClusterName(name, swarm?.ID, known)
+  return manager === undefined || swarm === undefined ? { name } : { name, existing: { manager, swarm, nodes } }
+}
+
+/** @throws ShoalError `machine-problems` if several are known */
+export function onlyCluster(known: KnownMachines): string {
+  const names = known.clusters().map(({ name }) => name)
+  if (names.length > 1)
+    throw machineProblem(`several clusters are known (${names.join(', ')}): name one with --cluster`)
+  return names[0] ?? DEFAULT_CLUSTER_NAME
+}

@@ -1,0 +1,49 @@
+import type { HostFacts } from './host-facts.ts'
+
+/** The package, unpacked and packed, with its dependencies. */
+const INSTALL_MIB = 500
+const ARCHITECTURES = ['amd64', 'arm64']
+
+export interface SeenHost {
+  readonly name: string
+  /** The login as it was typed. */
+  readonly ssh: string
+  readonly facts: HostFacts
+}
+
+/** Why Shoal cannot be set up on a host, each with its remedy. */
+export function fitProblems({ name, facts }: SeenHost, besideDocker: boolean): readonly string[] {
+  const { system, architecture, missing, freeMib, shoalVersion, dockerContainers } = facts
+  const isInstalled = shoalVersion !== ''
+  const problems: string[] = []
+  if (architecture === '') problems.push(`${system || 'its system'} has no apt. Install Debian 12 or 13`)
+  else if (!ARCHITECTURES.includes(architecture))
+    problems.push(`there is no package for ${architecture}. Use a host with ${ARCHITECTURES.join(' or ')}`)
+  if (missing.length > 0)
+    problems.push(`it lacks ${missing.join(' and ')}. Use a virtual or physical machine with Debian's kernel`)
+  if (!isInstalled && freeMib < INSTALL_MIB)
+    problems.push(
+      `its disk is full: ${freeMib} MiB are free, and the installation needs ${INSTALL_MIB}. Make room in /usr and /var ` +
+        '(df -h; apt-get clean)',
+    )
+  if (!isInstalled && !besideDocker && dockerContainers > 0)
+    problems.push(
+      `its dockerd has ${dockerContainers} container(s). Add --beside-docker to run both engines, or move a Docker ` +
+        'Swarm over with "shoal swarm adopt"',
+    )
+  return problems.map(problem => `${name}: ${problem}`)
+}
+
+/** Names must be unique: they name nodes and contexts. */
+export function nameProblems(hosts: readonly SeenHost[]): readonly string[] {
+  return hosts.flatMap(({ name, ssh, facts }, at) => {
+    const first = hosts.slice(0, at).find(other => other.name === name)
+    if (first === undefined) return []
+    if (first.facts.bootId === facts.bootId) return [`${ssh} and ${first.ssh} are the same host. Name it once`]
+    return [renameHost(ssh, name, first.ssh)]
+  })
+}
+
+export function renameHost(ssh: string, name: string, other: string): string {
+  return `${ssh}: its host name "${name}" is also that of ${other}. Rename it there: hostnamectl set-hostname NAME`
+}

@@ -1,0 +1,90 @@
+import type { SwarmInfo } from '../../api/engine/engine-json.ts'
+import type { Node, Swarm } from '../../api/engine/swarm-json.ts'
+import { ENCRYPTED_NETWORKS } from '../../api/swarm/defaults.ts'
+import { messageOf } from '../../base/errors.ts'
+import { familyOf } from '../../base/ip-address.ts'
+import { CLUSTER_NAME_LABEL, isNodeReady, NODE_LIMIT_MS, readMembership } from '../cluster.ts'
+import { machineProblem, waitFor, type MachineParts } from '../machine-parts.ts'
+import type { SshHost } from '../ssh/ssh-host.ts'
+import { withPort } from './cluster-address.ts'
+import type { ClusterPorts } from './open-ports.ts'
+
+/** Three survive the loss of one. */
+const MANAGERS = 3
+
+export type Role = 'manager' | 'worker'
+
+/**
+ * The host's membership once a join of an interrupted run has ended; undefined: it is in no cluster.
+ * @throws ShoalError `machine-problems` if it is locked or broken
+ */
+export async function settledMembership(host: SshHost, parts: MachineParts): Promise<SwarmInfo | undefined> {
+  const what = `${host.hostname} to reach its cluster ("shoal swarm leave --force" there gives it up)`
+  const info = await waitFor(what, NODE_LIMIT_MS, parts, async () => {
+    const info = await readMembership(host)
+    return info.LocalNodeState === 'pending' ? undefined : info
+  })
+  if (info.LocalNodeState === 'locked')
+    throw machineProblem(`${host.hostname}: its manager is locked. Run "shoal swarm unlock" there`)
+  if (info.LocalNodeState === 'error')
+    throw machineProblem(
+      `${host.hostname}: ${info.Error ?? ''}. To join it anew, run "shoal swarm leave --force" there`,
+    )
+  return info.LocalNodeState === 'active' ? info : undefined
+}
+
+/** Hosts without a role become managers until the cluster has three. */
+export function assignRoles(asked: readonly (Role | undefined)[], managers: number): readonly Role[] {
+  let free = MANAGERS - managers - asked.filter(role => role === 'manager').length
+  return asked.map(role => role ?? (free-- > 0 ? 'manager' : 'worker'))
+}
+
+function addresses(address: string, port: number): object {
+  return {
+    ListenAddr: withPort(familyOf(address) === 4 ? '0.0.0.0' : '::', port),
+    AdvertiseAddr: withPort(address, port),
+  }
+}
+
+export async function foundCluster(
+  host: SshHost,
+  address: string,
+  cluster: ClusterPorts & { readonly name: string; readonly addressPools: readonly string[] },
+): Promise<void> {
+  const Labels = { [CLUSTER_NAME_LABEL]: cluster.name, ...(cluster.isEncrypted && { [ENCRYPTED_NETWORKS]: 'true' }) }
+  await post(host, '/swarm/init', {
+    ...addresses(address, cluster.swarmPort),
+    DataPathPort: cluster.dataPathPort,
+    DefaultAddrPool: cluster.addressPools.length === 0 ? null : cluster.addressPools,
+    Spec: { Labels },
+  })
+}
+
+/** The token travels in the API's request, so it is in no command line. */
+export async function joinCluster(
+  host: SshHost,
+  { address, role, port }: { readonly address: string; readonly role: Role; readonly port: number },
+  manager: SshHost,
+): Promise<void> {
+  const [{ JoinTokens }, nodes] = [await manager.api().get<Swarm>('/swarm'), await manager.api().get<Node[]>('/nodes')]
+  await post(host, '/swarm/join', {
+    ...addresses(address, port),
+    RemoteAddrs: nodes.filter(isNodeReady).flatMap(({ ManagerStatus }) => ManagerStatus?.Addr ?? []),
+    JoinToken: role === 'manager' ? JoinTokens?.Manager : JoinTokens?.Worker,
+  })
+}
+
+export async function waitUntilReady(manager: SshHost, id: string, name: string, parts: MachineParts): Promise<Node> {
+  return waitFor(`node ${name} to be ready`, NODE_LIMIT_MS, parts, async () => {
+    const node = await manager.api().get<Node>(`/nodes/${id}`)
+    return isNodeReady(node) ? node : undefined
+  })
+}
+
+async function post(host: SshHost, path: string, body: object): Promise<void> {
+  try {
+    await host.api().post(path, body)
+  } catch (error) {
+    throw machineProblem(`${host.hostname}: ${messageOf(error)}`)
+  }
+}

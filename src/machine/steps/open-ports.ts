@@ -1,0 +1,50 @@
+import { onAll, refuse, type MachineParts } from '../machine-parts.ts'
+import { openFirewallScript } from './firewall.ts'
+import { describeBlocked, probePorts, type Peer, type Port } from './ports.ts'
+
+export const SWARM_PORT = 2377
+export const VXLAN_PORT = 4789
+const WIREGUARD_PORTS: readonly Port[] = ['4787/udp', '4788/udp']
+
+export interface ClusterPorts {
+  readonly swarmPort: number
+  readonly dataPathPort: number
+  readonly isEncrypted: boolean
+}
+
+/** The managers' port on all nodes: each may be promoted. */
+export function portsOf({ swarmPort, dataPathPort, isEncrypted }: ClusterPorts): readonly Port[] {
+  return [`${swarmPort}/tcp`, `${dataPathPort}/udp`, ...(isEncrypted ? WIREGUARD_PORTS : [])]
+}
+
+/**
+ * Makes sure that the hosts reach each other.
+ * @param mayOpen `--open-firewall`
+ * @throws ShoalError `machine-problems` with each closed port
+ */
+export async function openPorts(
+  peers: readonly Peer[],
+  cluster: ClusterPorts,
+  mayOpen: boolean,
+  parts: MachineParts,
+): Promise<void> {
+  if (peers.length < 2 || !peers.some(({ isNew }) => isNew)) return
+  const ports = portsOf(cluster)
+  let blocked = await probePorts(peers, ports)
+  const closed = peers.filter(peer => blocked.some(({ to, isLocal }) => to === peer && isLocal))
+  if (mayOpen && closed.length > 0) {
+    await onAll(closed, async peer => {
+      const sources = new Set(blocked.flatMap(({ to, from, isLocal }) => (to === peer && isLocal ? from : [])))
+      // Also those for encryption, which a network may ask for later.
+      const all = portsOf({ ...cluster, isEncrypted: true })
+      const openings = [...sources].flatMap(({ address }) => all.map(port => ({ from: address, port })))
+      const firewall = await peer.host.run(openFirewallScript(openings))
+      parts.report(peer.host.hostname, 'ports', firewall === '' ? 'unknown firewall' : `opened in ${firewall}`)
+    })
+    blocked = await probePorts(peers, ports)
+  }
+  for (const peer of peers)
+    if (peer.isNew && !blocked.some(({ to }) => to === peer))
+      parts.report(peer.host.hostname, 'ports', ports.join(', '))
+  refuse(blocked.map(each => describeBlocked(each, mayOpen)))
+}

@@ -1,0 +1,72 @@
+import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { basename, join, resolve } from 'node:path'
+import { VERSION } from '../../base/version.ts'
+import { machineProblem, type MachineParts } from '../machine-parts.ts'
+import { runProgram } from '../ssh/run-program.ts'
+
+const INSTALLED = `dpkg-query -W -f='\${db:Status-Status} \${Architecture}' shoal`
+/** Builds the package again from its installed files, into the folder $1. Manual pages may have been excluded. */
+const REPACK = String.raw`
+  cd "$1"; mkdir -p root/DEBIAN
+  dpkg-query -L shoal | sed -n 's|^/\([^.]\)|\1|p' | tar -C / --no-recursion --ignore-failed-read -cf - -T - | tar -C root -xpf -
+  dpkg-query -s shoal | grep -v '^Status:\|^Config-Version:' >root/DEBIAN/control
+  for name in $(dpkg-query --control-list shoal); do
+    dpkg-query --control-show shoal $name >root/DEBIAN/$name
+    [ $name = md5sums ] || chmod 755 root/DEBIAN/$name
+  done
+  chmod 755 root root/DEBIAN
+  dpkg-deb --root-owner-group -Zzstd -z3 --build root shoal.deb; rm -r root`
+
+/** The Debian packages that hosts get, by architecture. */
+export class Packages implements Disposable {
+  readonly #files: readonly string[]
+  readonly #parts: MachineParts
+  readonly #found = new Map<string, Promise<string>>()
+  #folder: string | undefined
+
+  /** @param files `--package`; one for each architecture, which stands at the end of its name */
+  constructor(files: readonly string[], parts: MachineParts) {
+    this.#files = files
+    this.#parts = parts
+  }
+
+  /**
+   * A file that was named, else one in the working directory, else this computer's installed Shoal packed again.
+   * @throws ShoalError `machine-problems`
+   */
+  async fileFor(architecture: string): Promise<string> {
+    let found = this.#found.get(architecture)
+    if (found === undefined) this.#found.set(architecture, (found = this.#find(architecture)))
+    return found
+  }
+
+  [Symbol.dispose](): void {
+    if (this.#folder !== undefined) rmSync(this.#folder, { recursive: true, force: true })
+  }
+
+  async #find(architecture: string): Promise<string> {
+    const usual = `shoal_${VERSION}_${architecture}.deb`
+    const named = this.#files.find(
+      file => (/_(amd64|arm64)\b/.exec(basename(file))?.[1] ?? architecture) === architecture,
+    )
+    if (named !== undefined && !existsSync(named)) throw machineProblem(`--package: ${named} does not exist`)
+    if (named !== undefined) return named
+    if (this.#files.length === 0) {
+      if (existsSync(usual)) return resolve(usual)
+      const { stdout } = await runProgram(['sh', '-c', INSTALLED], this.#parts)
+      if (stdout === `installed ${architecture}`) return this.#repack()
+    }
+    throw machineProblem(
+      `there is no package for ${architecture}. Name it with --package ${usual}; in a checkout, ` +
+        `"npm run package -- ${architecture}" makes it`,
+    )
+  }
+
+  async #repack(): Promise<string> {
+    this.#folder = mkdtempSync(join(tmpdir(), 'shoal-package-'))
+    const { status, stderr } = await runProgram(['sh', '-ec', REPACK, 'sh', this.#folder], this.#parts)
+    if (status !== 0) throw machineProblem(`cannot pack the installed Shoal: ${stderr}\nName a file with --package`)
+    return join(this.#folder, 'shoal.deb')
+  }
+}

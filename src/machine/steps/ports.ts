@@ -1,0 +1,107 @@
+import { familyOf, formatIp, parseIp } from '../../base/ip-address.ts'
+import { onAll } from '../machine-parts.ts'
+import type { SshHost } from '../ssh/ssh-host.ts'
+
+const TABLE = 'inet shoal_probe'
+
+/** Such as `4789/udp`. */
+export type Port = `${number}/${'tcp' | 'udp'}`
+
+export interface Peer {
+  readonly host: SshHost
+  readonly address: string
+  /** Pairs of members are not tested again. */
+  readonly isNew: boolean
+}
+
+/** Probes that did not get through to a host. */
+export interface Blocked {
+  readonly to: Peer
+  readonly from: readonly Peer[]
+  readonly port: Port
+  /** They reached the host, and its own firewall dropped them. */
+  readonly isLocal: boolean
+}
+
+/**
+ * Sends a packet to each port between all pairs with a new host. nftables counts them before and after the host's
+ * firewall: that needs no listener, works while an overlay holds its port, and tells whose firewall is closed.
+ */
+export async function probePorts(peers: readonly Peer[], ports: readonly Port[]): Promise<readonly Blocked[]> {
+  const othersOf = (peer: Peer): readonly Peer[] => peers.filter(other => other !== peer && (other.isNew || peer.isNew))
+  await onAll(peers, async ({ host, address }) => host.run('nft -f -', { input: counters(address, ports) }))
+  await onAll(peers, async peer => peer.host.run('bash -s', { input: probes(othersOf(peer), ports) }))
+  const found = await onAll(peers, async to => {
+    const seen = readCounters(await to.host.run(`nft -j list table ${TABLE}; nft delete table ${TABLE}`))
+    return ports.flatMap(port =>
+      [true, false].flatMap((isLocal): readonly Blocked[] => {
+        const from = othersOf(to).filter(({ address }) => {
+          const key = `${canonical(address)} ${port}`
+          return !seen.has(`passed ${key}`) && seen.has(`arrived ${key}`) === isLocal
+        })
+        return from.length === 0 ? [] : [{ to, from, port, isLocal }]
+      }),
+    )
+  })
+  return found.flat()
+}
+
+function counters(address: string, ports: readonly Port[]): string {
+  const [ip, type] = familyOf(address) === 4 ? ['ip', 'ipv4_addr'] : ['ip6', 'ipv6_addr']
+  const stage = (name: string, hook: string): readonly string[] => [
+    `set ${name} { type ${type} . inet_proto . inet_service; flags dynamic; size 65535; }`,
+    `chain count_${name} { type filter hook ${hook};`,
+    ...ports.map(port => {
+      const [number = '', protocol = ''] = port.split('/')
+      return `${protocol} dport ${number} add @${name} { ${ip} saddr . meta l4proto . th dport }`
+    }),
+    '}',
+  ]
+  const stages = [...stage('arrived', 'prerouting priority -500'), ...stage('passed', 'input priority 1000')]
+  // A killed run may have left the table.
+  return [`table ${TABLE}`, `delete table ${TABLE}`, `table ${TABLE} {`, ...stages, '}', ''].join('\n')
+}
+
+/** Twice, since the first packet to a neighbour may be lost. */
+function probes(peers: readonly Peer[], ports: readonly Port[]): string {
+  const lines = peers.flatMap(({ address }) =>
+    ports.map(port => {
+      const [number = '', protocol = ''] = port.split('/')
+      const send = protocol === 'udp' ? 'echo' : ':'
+      return `timeout 2 bash -c '${send} >/dev/${protocol}/${address}/${number}' 2>/dev/null &`
+    }),
+  )
+  return [...lines, 'wait; sleep 0.3', ...lines, 'wait; sleep 0.3', ''].join('\n')
+}
+
+interface ListedSet {
+  readonly name: string
+  readonly elem?: readonly { readonly concat: readonly [string, string, number] }[]
+}
+
+/** Entries such as `passed 192.0.2.1 2377/tcp`. */
+function readCounters(json: string): ReadonlySet<string> {
+  const { nftables } = JSON.parse(json) as { readonly nftables: readonly { readonly set?: ListedSet }[] }
+  return new Set(
+    nftables.flatMap(({ set }) =>
+      (set?.elem ?? []).map(
+        ({ concat: [address, protocol, port] }) => `${set?.name ?? ''} ${canonical(address)} ${port}/${protocol}`,
+      ),
+    ),
+  )
+}
+
+function canonical(address: string): string {
+  const ip = parseIp(address)
+  return ip === undefined ? address : formatIp(ip)
+}
+
+export function describeBlocked({ to, from, port, isLocal }: Blocked, wasOpened: boolean): string {
+  const names = from.map(({ host }) => host.hostname).join(', ')
+  const addresses = from.map(({ address }) => address).join(', ')
+  const text = isLocal
+    ? `its own firewall drops ${port} from ${names}. Open it for ${addresses}${wasOpened ? '' : ', or add --open-firewall'}`
+    : `nothing arrives on ${port} from ${names}. Open it for ${addresses} at the provider or router; if the hosts ` +
+      `should use another network than that of ${to.address}, name it with --private`
+  return `${to.host.hostname}: ${text}`
+}

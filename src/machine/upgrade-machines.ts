@@ -1,0 +1,70 @@
+import type { Node } from '../api/engine/swarm-json.ts'
+import { isNodeReady, nameOfNode, NODE_LIMIT_MS, openManager } from './cluster.ts'
+import { KnownMachines, type KnownMachine } from './known-machines.ts'
+import { machineProblem, refuse, waitFor, type MachineParts } from './machine-parts.ts'
+import { SshHost } from './ssh/ssh-host.ts'
+import { parseSshTarget } from './ssh/ssh-target.ts'
+import { readFacts } from './steps/host-facts.ts'
+import { installPackage, startDaemon } from './steps/install.ts'
+import { settledMembership } from './steps/join.ts'
+import { Packages } from './steps/packages.ts'
+
+/** Workers first and the leader last, so that leadership changes once. */
+export function upgradeOrder(machines: readonly KnownMachine[], nodes: readonly Node[]): readonly KnownMachine[] {
+  const rank = ({ NodeID }: KnownMachine): number => {
+    const { Spec, ManagerStatus } = nodes.find(({ ID }) => ID === NodeID) ?? {}
+    return Number(Spec?.Role === 'manager') + Number(ManagerStatus?.Leader === true)
+  }
+  return [...machines].sort((one, other) => rank(one) - rank(other))
+}
+
+/** Installs the package node by node, and stops at the first that does not come back. Containers go on. */
+export async function upgradeMachines(
+  machines: readonly KnownMachine[],
+  packageFiles: readonly string[],
+  parts: MachineParts,
+): Promise<void> {
+  const known = new KnownMachines(parts.environment)
+  using packages = new Packages(packageFiles, parts)
+  for (const cluster of new Set(machines.map(({ Cluster }) => Cluster))) {
+    await using manager =
+      cluster === undefined ? undefined : await openManager(cluster, known.membersOf(cluster), parts)
+    const nodes = (await manager?.api().get<Node[]>('/nodes')) ?? []
+    const members = machines.filter(({ Cluster }) => Cluster === cluster)
+    refuse(
+      nodes
+        .filter(node => node.Spec?.Role === 'manager' && !isNodeReady(node))
+        .map(
+          node =>
+            `${nameOfNode(node)}: this manager is down, and an upgrade restarts others. Repair or remove it first`,
+        ),
+    )
+    for (const machine of upgradeOrder(members, nodes)) await upgradeOne(machine, manager, packages, parts)
+  }
+}
+
+async function upgradeOne(
+  { Name, SSH, NodeID }: KnownMachine,
+  manager: SshHost | undefined,
+  packages: Packages,
+  parts: MachineParts,
+): Promise<void> {
+  await using host = await SshHost.open(parseSshTarget(SSH), parts)
+  const { architecture, shoalVersion } = await readFacts(host)
+  const { version, isChanged } = await installPackage(host, await packages.fileFor(architecture), parts)
+  await startDaemon(host, parts)
+  if (manager !== undefined) {
+    const membership = await settledMembership(host, parts)
+    if (membership === undefined)
+      throw machineProblem(`${Name}: it has left its cluster. Run "shoal machine add ${Name}"`)
+    // A manager's own answer shows that its new process has caught up.
+    const witness = membership.ControlAvailable === true ? host : manager
+    await waitFor(`${Name} and all managers to be ready`, NODE_LIMIT_MS, parts, async () => {
+      const nodes = await witness.api().get<Node[]>('/nodes')
+      return (
+        nodes.every(node => isNodeReady(node) || (node.ID !== NodeID && node.Spec?.Role !== 'manager')) || undefined
+      )
+    })
+  }
+  parts.report(Name, 'upgrade', isChanged ? `${shoalVersion} to ${version}, ready` : `${version} is there`)
+}
