@@ -49,8 +49,6 @@ export const FILLING = '_filling'
 export class VolumeRecords {
   readonly #options: VolumeRecordsOptions
   readonly #records = new Map<string, VolumeRecord>()
-  #isFlushWanted = false
-  #flushing: Promise<void> | undefined
 
   constructor(options: VolumeRecordsOptions) {
     this.#options = options
@@ -113,36 +111,17 @@ export class VolumeRecords {
     this.#records.set(record.name, record)
   }
 
-  /**
-   * Renames the folder before deleting it, so that a crash leaves either the whole volume or none. The removal of a
-   * volume without files is on disk shortly afterwards: its return at a power failure costs nothing.
-   */
+  /** Renames the folder before deleting it, so that a crash leaves either the whole volume or none. */
   async remove(name: string): Promise<void> {
     const { root, random } = this.#options
     const removed = join(root, `${REMOVED_PREFIX}${createHexId(random).slice(0, 16)}`)
     await this.#unmountBelow(join(root, name))
     renameSync(join(root, name), removed)
     this.#records.delete(name)
-    if (removeEmptyVolume(removed)) return this.#flushSoon()
+    const isGone = removeEmptyVolume(removed)
     await syncDirectory(root)
+    if (isGone) return
     await this.#deleteFolder(removed)
-  }
-
-  /** One flush at a time, for all removals since the one before. */
-  #flushSoon(): void {
-    this.#isFlushWanted = true
-    this.#flushing ??= this.#flush()
-  }
-
-  async #flush(): Promise<void> {
-    const { root, logger } = this.#options
-    while (this.#isFlushWanted) {
-      this.#isFlushWanted = false
-      await syncDirectory(root).catch((err: unknown) =>
-        logger.warn('removed volumes may come back at a power failure', { reason: messageOf(err) }),
-      )
-    }
-    this.#flushing = undefined
   }
 
   async #removeEmpty(name: string): Promise<void> {
