@@ -22,7 +22,11 @@ const STATE: IngressState = {
     },
   ],
   certificates: new Map(),
+  challenges: new Map(),
   acmeThumbprint: '',
+  tlsAlpn: false,
+  trustedProxies: [],
+  proxyProtocol: [],
   cookieKey: '',
   secrets: new Map(),
   services: [

@@ -1,7 +1,10 @@
 import { CLIENT, LOG_REQUESTS } from './access-log.ts'
 import { answer, DETECT_BROWSER, RETRY_LATER, TYPE_OF_ANSWER } from './answers.ts'
+import { expectProxyProtocol, trustForwardedHeaders } from './client-address.ts'
 import type { IngressState } from './ingress-state.ts'
 import { NORMALIZE_PATH, OTHER_READING } from './request-path.ts'
+import type { SharedParts } from './shared-parts.ts'
+import { HTTPS_SOCKET, tlsAlpnStage } from './tls-alpn.ts'
 
 /** Descriptors of the listening sockets that the keeper passes (agent/monitor/listen.c). */
 const HTTP_FD = 3
@@ -13,16 +16,27 @@ export interface FrontendPaths {
   readonly listen?: { readonly http: string; readonly https: string }
 }
 
-/** The sections that accept requests and find their backends. */
+/**
+ * The sections that accept requests and find their backends.
+ * @param defaults the section with defaults for HTTP, which must follow those for TCP
+ */
 export function frontends(
-  { acmeThumbprint }: IngressState,
+  state: IngressState,
   { folder, listen }: FrontendPaths,
-  threads: string,
+  parts: SharedParts,
+  { threads, defaults }: { readonly threads: string; readonly defaults: readonly string[] },
 ): readonly string[] {
+  const { acmeThumbprint, tlsAlpn } = state
   const certificates = `ssl strict-sni crt-list ${folder}/certificates.list alpn h2,http/1.1`
-  return [
+  const listener = (address: string, options = ''): readonly string[] => [
+    `bind ${address} ${threads} ${options}`,
+    ...expectProxyProtocol(state, parts),
+  ]
+  const https = listen?.https ?? `fd@${HTTPS_FD}`
+  const sections = [
     'frontend http',
-    `  bind ${listen?.http ?? `fd@${HTTP_FD}`} ${threads}`,
+    ...listener(listen?.http ?? `fd@${HTTP_FD}`),
+    ...trustForwardedHeaders(state, parts),
     ...(acmeThumbprint === '' ? [] : [challengeAnswer(acmeThumbprint)]),
     ...findBackend(folder, 'http'),
     'http-request redirect code 308 location https://%[var(txn.host)]%[pathq] if { var(txn.to) -m str redirect }',
@@ -34,10 +48,14 @@ export function frontends(
     ),
     ...useBackend('http', 80),
     'frontend https',
-    `  bind ${listen?.https ?? `fd@${HTTPS_FD}`} ${threads} ${certificates}`,
+    ...(tlsAlpn
+      ? [`bind ${parts.socket(HTTPS_SOCKET)} ${threads} accept-proxy ${certificates}`]
+      : listener(https, certificates)),
+    ...trustForwardedHeaders(state, parts),
     ...findBackend(folder, 'https'),
     ...useBackend('https', 443),
   ].map(line => (/^(?:frontend| )/.test(line) ? line : `  ${line}`))
+  return [...(tlsAlpn ? tlsAlpnStage(listener(https), parts, threads) : []), ...defaults, ...sections]
 }
 
 /** Any node answers for any order: the answer to an HTTP-01 challenge only depends on the key of the account. */
@@ -100,8 +118,11 @@ function useBackend(protocol: 'http' | 'https', port: number): readonly string[]
     `http-request set-header X-Real-Ip %[${CLIENT}]`,
     `http-request set-header X-Forwarded-Proto ${protocol}`,
     `http-request set-header X-Forwarded-Port ${port}`,
+    'http-request set-header X-Forwarded-Proto https if { var(txn.tls) -m found }',
+    'http-request set-header X-Forwarded-Port 443 if { var(txn.tls) -m found }',
     'http-request set-header X-Forwarded-Host %[req.hdr(host)]',
     `http-request set-var(txn.scheme) str(${protocol})`,
+    'http-request set-var(txn.scheme) str(https) if { var(txn.tls) -m found }',
     // A task that ends without an answer may have done the work.
     'http-request disable-l7-retry unless METH_GET',
     ...TYPE_OF_ANSWER,

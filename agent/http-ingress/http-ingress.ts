@@ -8,7 +8,7 @@ import { Mutex } from '../../src/base/mutex.ts'
 import { TaskGroup } from '../../src/base/task-group.ts'
 import type { Kernel } from '../kernel/kernel.ts'
 import type { IngressFiles } from './ingress-files.ts'
-import { ingressState } from './ingress-state.ts'
+import { IngressCache, ingressState } from './ingress-state.ts'
 import { isLive, liveCommands } from './live-changes.ts'
 import { proxyFiles, type ProxyFiles } from './proxy-config.ts'
 import { ProxyControl, serverCommands } from './proxy-control.ts'
@@ -50,6 +50,7 @@ export class HttpIngress implements AsyncDisposable {
   readonly #options: HttpIngressOptions
   readonly #control: ProxyControl
   readonly #keeper: ProxyKeeper
+  readonly #cache = new IngressCache()
   readonly #turns = new Mutex()
   readonly #group: TaskGroup
   #isWatched = false
@@ -118,7 +119,7 @@ export class HttpIngress implements AsyncDisposable {
   async #serve(table: NetworkTable, secrets: ReadonlyMap<string, Secret>): Promise<void> {
     const { files, netnsOf } = this.#options
     const netns = netnsOf(table.networkId)
-    const state = ingressState(table, secrets)
+    const state = ingressState(table, secrets, this.#cache)
     if (this.#keeper.netns !== undefined && this.#keeper.netns !== netns) await this.#stop()
     const before = new Map(this.#servers)
     const paths = { folder: files.folder, controlSocket: this.#control.path }
@@ -131,7 +132,12 @@ export class HttpIngress implements AsyncDisposable {
     if (present !== digest || !this.#keeper.isRunning()) await this.#load(netns, digest, present)
     if (present === digest) {
       await this.#change(before, next.servers)
-      await this.#control.runEach(liveCommands(files.folder, changed, next.files))
+      try {
+        await this.#control.runEach(liveCommands(files.folder, changed, next.files))
+      } catch (err) {
+        this.#options.logger.info('HAProxy needs a reload for a change', { reason: messageOf(err) })
+        await this.#load(netns, digest, undefined)
+      }
     }
     this.#servers = [...next.servers]
     await files.write({ [SERVERS]: JSON.stringify(this.#servers) })

@@ -1,17 +1,18 @@
-import type { NetworkService, NetworkTable } from '../../src/api/swarm/dispatcher.ts'
-import type { HttpRoute } from '../../src/api/swarm/http/http-route.ts'
+import { make } from '../../src/api/codec/codec.ts'
+import type { HttpIngress, NetworkService, NetworkTable } from '../../src/api/swarm/dispatcher.ts'
+import type { HttpRoute, HttpRoutes } from '../../src/api/swarm/http/http-route.ts'
 import { readHttpRoutes } from '../../src/api/swarm/http/read-http-routes.ts'
 import { orReason } from '../../src/api/swarm/label-values.ts'
 import type { Secret } from '../../src/api/swarm/objects.ts'
 import { isUsableCertificate } from './usable-certificate.ts'
 
 /** What the proxy of this host has to serve. */
-export interface IngressState {
+export interface IngressState extends HttpIngress {
   readonly backends: readonly IngressBackend[]
   /** Certificates with their chains and keys in PEM, by host name. */
   readonly certificates: ReadonlyMap<string, string>
-  /** Digest of the key of the cluster's ACME account; empty: none. */
-  readonly acmeThumbprint: string
+  /** Validation certificates of TLS-ALPN-01 challenges, likewise. */
+  readonly challenges: ReadonlyMap<string, string>
   /** The same on all nodes, so that a client with a sticky cookie meets its task through each of them. */
   readonly cookieKey: string
   /** Texts of the secrets that this node has, by name. */
@@ -34,22 +35,49 @@ export interface IngressService extends Pick<NetworkService, 'names' | 'group' |
   readonly addresses: readonly string[]
 }
 
+/** Results for the objects of earlier tables: with 1,000 services, reading all again takes half a second. */
+export class IngressCache {
+  readonly #routes = new WeakMap<NetworkService, HttpRoutes | string>()
+  readonly #usable = new WeakMap<Secret, boolean>()
+
+  /** A text says why the labels are invalid. */
+  routesOf(service: NetworkService): HttpRoutes | string {
+    const ports = service.ports.map(({ targetPort }) => targetPort)
+    const read = this.#routes.get(service) ?? orReason(() => readHttpRoutes(service.httpLabels, { ports }))
+    this.#routes.set(service, read)
+    return read
+  }
+
+  hasCertificate(secret: Secret): boolean {
+    const isUsable = this.#usable.get(secret) ?? isUsableCertificate(textOf(secret))
+    this.#usable.set(secret, isUsable)
+    return isUsable
+  }
+}
+
 /** The routes in a table of the ingress network, and the certificates that this node has for them. */
-export function ingressState(table: NetworkTable, secrets: ReadonlyMap<string, Secret>): IngressState {
-  const texts = new Map([...secrets.values()].map(secret => [secret.spec?.annotations?.name ?? '', textOf(secret)]))
-  const usable = new Map<string, string | undefined>()
+export function ingressState(
+  table: NetworkTable,
+  secrets: ReadonlyMap<string, Secret>,
+  cache = new IngressCache(),
+): IngressState {
+  const byName = new Map([...secrets.values()].map(secret => [secret.spec?.annotations?.name ?? '', secret]))
+  const texts = new Map([...byName].map(([name, secret]) => [name, textOf(secret)]))
   const certificateIn = (name: string): string | undefined => {
-    const text = texts.get(name) ?? ''
-    if (!usable.has(name)) usable.set(name, isUsableCertificate(text) ? text : undefined)
-    return usable.get(name)
+    const secret = byName.get(name)
+    return secret !== undefined && cache.hasCertificate(secret) ? texts.get(name) : undefined
   }
   const certificates = new Map<string, string>()
   const faults: string[] = []
-  for (const secret of secrets.values())
-    if (secret.certificate !== undefined) certificates.set(secret.certificate.host, textOf(secret))
+  const challenges = new Map<string, string>()
+  for (const { certificate, spec } of secrets.values()) {
+    if (certificate === undefined) continue
+    const pem = texts.get(spec?.annotations?.name ?? '') ?? ''
+    if (pem !== '') certificates.set(certificate.host, pem)
+    if (certificate.challenge !== undefined) challenges.set(certificate.host, certificate.challenge)
+  }
   const backends = table.services.flatMap(service => {
-    const ports = service.ports.map(({ targetPort }) => targetPort)
-    const read = orReason(() => readHttpRoutes(service.httpLabels, { ports }))
+    const read = cache.routesOf(service)
     if (typeof read === 'string') {
       faults.push(`service ${service.name} has no routes: ${read}`)
       return []
@@ -63,9 +91,10 @@ export function ingressState(table: NetworkTable, secrets: ReadonlyMap<string, S
     })
   })
   return {
+    ...(table.httpIngress ?? make('HttpIngress', {})),
     backends,
     certificates,
-    acmeThumbprint: table.httpIngress?.acmeThumbprint ?? '',
+    challenges,
     cookieKey: table.networkId,
     secrets: texts,
     services: table.services.map(service => ({ ...service, addresses: addressesOf(service) })),

@@ -1,10 +1,13 @@
-/** Files whose new content HAProxy takes over its control socket: renewed certificates and maps. */
+const CERTIFICATE_LISTS = ['certificates.list', 'challenges.list']
+
+/** Files whose new content HAProxy takes over its control socket: certificates, their lists, and maps. */
 export function isLive(name: string): boolean {
-  return /\.(?:pem|map)$/.test(name)
+  return /\.(?:pem|map)$/.test(name) || CERTIFICATE_LISTS.includes(name)
 }
 
 /**
- * Commands that bring a running proxy from the old content of its files to the new one, in order.
+ * Commands that bring a running proxy from the old content of its files to the new one, in order: a host has its
+ * certificate for as long as a map redirects to it.
  * @param before earlier texts of the files that changed, by name
  */
 export function liveCommands(
@@ -12,12 +15,29 @@ export function liveCommands(
   before: ReadonlyMap<string, string>,
   after: Readonly<Record<string, string>>,
 ): readonly string[] {
-  return [...before].flatMap(([name, old]) => {
+  const added: string[] = []
+  const changed: string[] = []
+  const removed: string[] = []
+  for (const [name, old] of before) {
     const text = after[name]
-    if (text === undefined || !isLive(name)) return []
+    if (text === undefined) continue
     const path = `${folder}/${name}`
-    return name.endsWith('.pem') ? certificateCommands(path, text) : mapCommands(path, old, text)
-  })
+    if (name.endsWith('.pem')) changed.push(...certificateCommands(path, text))
+    else if (name.endsWith('.map')) changed.push(...mapCommands(path, old, text))
+    else if (CERTIFICATE_LISTS.includes(name)) {
+      const [was, is] = [entriesOf(old), entriesOf(text)]
+      for (const [file, host] of is)
+        if (!was.has(file))
+          added.push(
+            `new ssl cert ${file}`,
+            ...certificateCommands(file, after[file.slice(folder.length + 1)] ?? ''),
+            `add ssl crt-list ${path} <<\n${file} ${host}\n`,
+          )
+      for (const file of was.keys())
+        if (!is.has(file)) removed.push(`del ssl crt-list ${path} ${file}`, `del ssl cert ${file}`)
+    }
+  }
+  return [...added, ...changed, ...removed]
 }
 
 /** An empty line ends the certificate. */

@@ -75,7 +75,11 @@ export function proxyFiles(
   const checks = passwordChecks(parts, threads.passwords)
   const sections = [...backends, ...deciders]
   const servers = new Map(sections.map(section => [section.name, serversOf(section, before.get(section.name))]))
-  const head = [...global(paths, groups, threads.settings), ...frontends(state, paths, threads.requests), ...checks]
+  const head = [
+    ...global(paths, groups, threads.settings),
+    ...frontends(state, paths, parts, { threads: threads.requests, defaults: HTTP_DEFAULTS }),
+    ...checks,
+  ]
   const config = (line: (server: ProxyServer, protocol: HttpRoute['protocol']) => string): string =>
     lines([
       ...head,
@@ -89,7 +93,8 @@ export function proxyFiles(
     'actions.lua': LUA_ACTIONS,
     ...Object.fromEntries(parts.files),
     ...routeMaps(groups, state),
-    ...certificateFiles(state, paths),
+    ...certificateFiles('certificates.list', '.pem', state.certificates, paths),
+    ...(state.tlsAlpn ? certificateFiles('challenges.list', '+challenge.pem', state.challenges, paths) : {}),
   }
   return {
     structure: { 'haproxy.cfg': config(({ name }, protocol) => `${name} ${protocol}`), ...others },
@@ -149,10 +154,16 @@ export function hasCertificate(hosts: ReadonlySet<string>, host: string): boolea
   return hosts.has(host) || hosts.has(host.replace(/^[^.]+/, '*'))
 }
 
-function certificateFiles({ certificates }: IngressState, { folder }: ProxyPaths): Readonly<Record<string, string>> {
-  const fileOf = (host: string): string => `${host.replace('*', '_')}.pem`
+/** A `crt-list`, and a file for each host. */
+function certificateFiles(
+  list: string,
+  suffix: string,
+  certificates: IngressState['certificates'],
+  { folder }: ProxyPaths,
+): Readonly<Record<string, string>> {
+  const fileOf = (host: string): string => `${host.replace('*', '_')}${suffix}`
   return {
-    'certificates.list': lines([...certificates.keys()].map(host => `${folder}/${fileOf(host)} ${host}`).sort()),
+    [list]: lines([...certificates.keys()].map(host => `${folder}/${fileOf(host)} ${host}`).sort()),
     ...Object.fromEntries([...certificates].map(([host, pem]) => [fileOf(host), pem])),
   }
 }
@@ -201,28 +212,31 @@ function global(
     ...threads,
     `  lua-load-per-thread ${folder}/actions.lua`,
     ...accessLog(),
-    'defaults',
-    '  mode http',
-    '  option redispatch 1',
-    '  option idle-close-on-response',
-    // Else each part of a stream waits 200 ms for more.
-    '  option http-no-delay',
-    '  retries 3',
-    '  retry-on conn-failure empty-response',
-    // Notices a lost host that had already got the request.
-    '  option srvtcpka',
-    '  srvtcpka-idle 5s',
-    '  srvtcpka-intvl 1s',
-    '  srvtcpka-cnt 3',
-    '  timeout connect 1s',
-    '  timeout client 60s',
-    '  timeout server 10m',
-    '  timeout tunnel 24h',
-    '  timeout http-request 30s',
-    `  timeout http-keep-alive ${KEEP_ALIVE_MS}ms`,
-    `  ${NO_TASK_ANSWER}`,
   ]
 }
+
+const HTTP_DEFAULTS: readonly string[] = [
+  'defaults',
+  '  mode http',
+  '  option redispatch 1',
+  '  option idle-close-on-response',
+  // Else each part of a stream waits 200 ms for more.
+  '  option http-no-delay',
+  '  retries 3',
+  '  retry-on conn-failure empty-response',
+  // Notices a lost host that had already got the request.
+  '  option srvtcpka',
+  '  srvtcpka-idle 5s',
+  '  srvtcpka-intvl 1s',
+  '  srvtcpka-cnt 3',
+  '  timeout connect 1s',
+  '  timeout client 60s',
+  '  timeout server 10m',
+  '  timeout tunnel 24h',
+  '  timeout http-request 30s',
+  `  timeout http-keep-alive ${KEEP_ALIVE_MS}ms`,
+  `  ${NO_TASK_ANSWER}`,
+]
 
 /** Of the headers that a route adds, in thousands, so that small changes need no other buffers. */
 function headerBytes({ route: { middlewares } }: RouteGroup): number {

@@ -32,7 +32,10 @@ export class ProxyControl {
   async runEach(commands: readonly string[]): Promise<void> {
     for (const command of commands) {
       const answer = (await this.run([command])).trim()
-      if (answer !== '' && !/^Transaction created|Success!/.test(answer))
+      if (
+        answer !== '' &&
+        !/^Transaction created|^New empty certificate|Success!|deleted(?:!| in crtlist)/.test(answer)
+      )
         throw new ShoalError(
           'internal',
           'http-proxy-failed',

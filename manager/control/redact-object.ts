@@ -23,9 +23,13 @@ export function redactObject<K extends ObjectKind>(kind: K, object: ObjectTypes[
   }
 }
 
-/** Lets users see when their own certificates end, which nobody renews. */
+/** Status of a certificate. For users' own ones, which are not renewed, it shows when they expire. */
 function validityOf({ certificate, spec }: Secret): Pick<Secret, 'certificate'> {
-  if (certificate !== undefined || spec === undefined) return {}
+  if (certificate !== undefined) {
+    const { challenge: _withKey, ...status } = certificate
+    return { certificate: status }
+  }
+  if (spec === undefined) return {}
   const validity = serverCertificateValidity(Buffer.from(spec.data).toString('latin1'))
   return validity === undefined ? {} : { certificate: make('HttpCertificate', validity) }
 }

@@ -21,7 +21,7 @@ type PluginSecret = (secret: Secret, task: Task) => Secret | undefined
  * task's networks (D-131)
  * @param tableOf the node's table of a network
  * @param pluginSecret the secret with the value that its plugin returned for the task; undefined while there is none
- * @param httpSecrets those that every node needs
+ * @param httpSecrets those that the node needs for the HTTP ingress
  */
 export function assignmentSet(
   view: StoreView,

@@ -60,7 +60,7 @@ function assignmentsOf(
     sent,
     (networkId, node) => tables.table(networkId, node),
     (secret, task) => secrets.valueFor(secret, task),
-    httpSecrets.of(view),
+    httpSecrets.of(view, session.nodeId),
   )
   session.networks = new Set(
     [...set.values()].flatMap(({ network }) => (network === undefined ? [] : [network.networkId])),

@@ -1,7 +1,7 @@
 import type { NetworkEndpoint, NetworkNode, NetworkService, NetworkTable } from '../../src/api/swarm/dispatcher.ts'
 import type { Network, NetworkAttachment, Node, Service, Task } from '../../src/api/swarm/objects.ts'
 import { readAffinityLabel } from '../../src/api/swarm/affinity.ts'
-import { hasHttpIngress } from '../../src/api/swarm/http/ingress-settings.ts'
+import { hasHttpIngress, isIngressNode, proxySettings } from '../../src/api/swarm/http/ingress-settings.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { hostIpsOf } from '../../src/api/swarm/host/host-ips.ts'
 import { orReason } from '../../src/api/swarm/label-values.ts'
@@ -21,7 +21,10 @@ const MTU_OPTION = 'com.docker.network.driver.mtu'
 const SHORT_ID_LENGTH = 12
 
 /** The part of a network's table that is the same for all nodes. */
-export type SharedTable = Omit<NetworkTable, 'nodeAddress' | 'nodeAddress6' | 'nodeDataAddress'>
+export type SharedTable = Omit<NetworkTable, 'nodeAddress' | 'nodeAddress6' | 'nodeDataAddress'> & {
+  /** Ids of the nodes that do not serve the HTTP ingress. Not sent; a change gives the table a new revision. */
+  readonly withoutHttp?: ReadonlySet<string>
+}
 
 /** Endpoints of earlier tables with the nodes that they were built from, since most tasks do not change. */
 export type KnownEndpoints = WeakMap<Task, { readonly node: Node; readonly endpoint: NetworkEndpoint }>
@@ -71,15 +74,13 @@ export function buildSharedTable(
     ...(isOverlay && 'encrypted' in options
       ? { encryption: networkEncryption(view, node => attachmentOn(node, network.id) !== undefined, dataAddressOf) }
       : {}),
-    ...(network.spec?.ingress === true && hasHttpIngress(view.cluster())
-      ? { httpIngress: { acmeThumbprint: view.cluster()?.acmeThumbprint ?? '' } }
-      : {}),
+    ...(network.spec?.ingress === true ? httpPart(view) : {}),
     ...(isOverlay ? {} : { driver: network.state?.driver ?? '', configFrom: network.spec?.configFrom ?? '' }),
   }
 }
 
 /** Builds the table for one node: the shared table with the node's own addresses, and without the node as a peer. */
-export function buildNetworkTable(shared: SharedTable, node: Node): NetworkTable {
+export function buildNetworkTable({ httpIngress, withoutHttp, ...shared }: SharedTable, node: Node): NetworkTable {
   const { addresses = [], address6 } = attachmentOn(node, shared.networkId) ?? {}
   return {
     ...shared,
@@ -88,7 +89,15 @@ export function buildNetworkTable(shared: SharedTable, node: Node): NetworkTable
     ...(address6 === undefined ? {} : { nodeAddress6: address6 }),
     nodes: shared.nodes.filter(other => other.nodeId !== node.id),
     ...(shared.encryption === undefined ? {} : { encryption: encryptionFor(node, shared.encryption) }),
+    ...(httpIngress === undefined || withoutHttp?.has(node.id) === true ? {} : { httpIngress }),
   }
+}
+
+function httpPart(view: NetworkObjects): Pick<SharedTable, 'httpIngress' | 'withoutHttp'> {
+  const cluster = view.cluster()
+  if (!hasHttpIngress(cluster)) return {}
+  const others = view.list('node').filter(node => !isIngressNode(cluster, node))
+  return { httpIngress: proxySettings(cluster), withoutHttp: new Set(others.map(({ id }) => id)) }
 }
 
 function isOverlayNetwork({ state }: Network): boolean {

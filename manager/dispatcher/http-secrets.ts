@@ -1,15 +1,16 @@
-import { hasHttpIngress } from '../../src/api/swarm/http/ingress-settings.ts'
+import { hasHttpIngress, isIngressNode } from '../../src/api/swarm/http/ingress-settings.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { Secret } from '../../src/api/swarm/objects.ts'
 import type { StoreView } from '../store/object-store.ts'
 
-/** Finds the secrets that every node needs for the HTTP ingress: certificates, and users that may enter. */
+/** Finds the secrets that the nodes of the HTTP ingress need: certificates, and users that may enter. */
 export class HttpSecrets {
   readonly #routes = new ServiceRoutes()
   #last: { readonly view: StoreView; readonly secrets: readonly Secret[] } | undefined
 
-  of(view: StoreView): readonly Secret[] {
-    if (!hasHttpIngress(view.cluster())) return []
+  of(view: StoreView, nodeId: string): readonly Secret[] {
+    const cluster = view.cluster()
+    if (!hasHttpIngress(cluster) || !isIngressNode(cluster, view.get('node', nodeId))) return []
     // All nodes ask for the same view, one after another.
     if (this.#last?.view !== view) this.#last = { view, secrets: this.#find(view) }
     return this.#last.secrets
@@ -24,10 +25,13 @@ export class HttpSecrets {
       ]),
     )
     return [
-      ...view
-        .list('secret')
-        .filter(({ certificate, spec }) => certificate !== undefined && (spec?.data.length ?? 0) > 0),
+      ...view.list('secret').filter(isServed),
       ...[...names].flatMap(name => view.findByName('secret', name) ?? []),
     ]
   }
+}
+
+/** Whether the secret has a certificate of the authority, or the answer to a challenge. */
+function isServed({ certificate, spec }: Secret): boolean {
+  return certificate !== undefined && ((spec?.data.length ?? 0) > 0 || certificate.challenge !== undefined)
 }

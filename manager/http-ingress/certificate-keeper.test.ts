@@ -1,9 +1,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { Draft } from '../../src/api/codec/codec.ts'
-import { ACME_DIRECTORY, HTTP_INGRESS } from '../../src/api/swarm/http/ingress-settings.ts'
+import { make, type Draft } from '../../src/api/codec/codec.ts'
+import { ACME_CHALLENGE, ACME_DIRECTORY, HTTP_INGRESS } from '../../src/api/swarm/http/ingress-settings.ts'
 import type { Secret, StoreObject } from '../../src/api/swarm/objects.ts'
-import type { AcmeAccount, CertificateAuthority, IssuedCertificate } from '../../src/base/certificate-authority.ts'
+import type {
+  AcmeAccount,
+  CertificateAuthority,
+  CertificateOrder,
+  IssuedCertificate,
+} from '../../src/base/certificate-authority.ts'
 import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
 import { MemoryLogger } from '../../src/platform/log/memory-logger.ts'
 import type { ObjectStore } from '../store/object-store.ts'
@@ -27,8 +32,9 @@ class FakeAuthority implements CertificateAuthority {
   async createKey(): Promise<{ readonly keyPem: string; readonly thumbprint: string }> {
     return { keyPem: `key ${++this.keys}`, thumbprint: `thumbprint ${this.keys}` }
   }
-  async order(_account: AcmeAccount, host: string): Promise<IssuedCertificate> {
+  async order(_account: AcmeAccount, { host, presentTlsAlpn }: CertificateOrder): Promise<IssuedCertificate> {
     this.orders.push(host)
+    await presentTlsAlpn?.(`challenge ${this.orders.length}`)
     this.most = Math.max(this.most, ++this.underWay)
     await this.#clock.sleep(1_000)
     this.underWay--
@@ -148,4 +154,21 @@ test('certificates without a route are removed when they end', async () => {
   assert.notEqual(certificateOf(world, 'a.example.test'), undefined)
   await world.clock.advance(20_000)
   assert.equal(certificateOf(world, 'a.example.test'), undefined)
+})
+
+test('a new leader finishes an order by TLS-ALPN-01 that the last one began, and removes the challenge', async () => {
+  const world = await worldOf(['a.example.test'])
+  await world.store.update(tx => {
+    const annotations = { name: 'default', labels: { ...LABELS, [ACME_CHALLENGE]: 'tls-alpn-01' } }
+    tx.update('cluster', make('Cluster', { ...tx.cluster(), spec: { annotations } }))
+  })
+  const challenge = (): string | undefined => certificateOf(world, 'a.example.test')?.certificate?.challenge
+  {
+    await using _first = world.lead()
+    await world.clock.advance(4_000)
+    assert.equal(challenge(), 'challenge 1')
+  }
+  await using _next = world.lead()
+  await world.clock.advance(10_000)
+  assert.deepEqual([dataOf(world, 'a.example.test'), challenge()], ['PEM 2', undefined])
 })

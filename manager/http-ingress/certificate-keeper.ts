@@ -1,5 +1,5 @@
 import { make } from '../../src/api/codec/codec.ts'
-import { ACME_DIRECTORY, ACME_EMAIL, hasHttpIngress } from '../../src/api/swarm/http/ingress-settings.ts'
+import { ACME_DIRECTORY, ACME_EMAIL, hasHttpIngress, usesTlsAlpn } from '../../src/api/swarm/http/ingress-settings.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { HttpCertificate, Secret } from '../../src/api/swarm/objects.ts'
 import { abortable } from '../../src/base/abort.ts'
@@ -13,8 +13,8 @@ import { afterFailure, dueOrders, endedCertificates, type DueOrder } from './cer
 
 const LOOK_MS = 1_000
 const IDLE_LOOK_MS = 5_000
-/** Time for all nodes to learn the account's thumbprint, with which they answer challenges. */
-const ACCOUNT_SETTLE_MS = 2_000
+/** Time for all nodes to get what they answer challenges with: the account's thumbprint, a validation certificate. */
+const SETTLE_MS = 2_000
 const STORE_RETRY_MS = 1_000
 const SIDE_BY_SIDE_MAX = 4
 const ACCOUNT_NAME = 'shoal.acme-account'
@@ -91,10 +91,18 @@ export class CertificateKeeper implements AsyncDisposable {
     { host, secret }: DueOrder,
     signal: AbortSignal,
   ): Promise<{ readonly status: HttpCertificate; readonly pem: string | undefined }> {
-    const { authority, clock, logger } = this.#options
+    const { store, authority, clock, logger } = this.#options
     const { directory } = account
+    const present = async (challenge: string): Promise<void> => {
+      await this.#keep({ ...(secret?.certificate ?? make('HttpCertificate', { host })), challenge }, undefined, signal)
+      await clock.sleep(SETTLE_MS, signal)
+    }
+    const presentTlsAlpn = usesTlsAlpn(store.view().cluster()) ? present : undefined
     try {
-      const issued: IssuedCertificate = await abortable(authority.order(account, host, signal), signal)
+      const issued: IssuedCertificate = await abortable(
+        authority.order(account, { host, presentTlsAlpn }, signal),
+        signal,
+      )
       const { notBeforeMs, notAfterMs, pem } = issued
       logger.info('a certificate was issued', { host, notAfterMs })
       return { status: { host, notBeforeMs, notAfterMs, nextTryMs: 0, failures: 0, error: '', directory }, pem }
@@ -158,7 +166,7 @@ export class CertificateKeeper implements AsyncDisposable {
       tx.create('secret', secretNamed(id, ACCOUNT_NAME, Buffer.from(keyPem)))
       tx.update('cluster', { ...cluster, acmeThumbprint: thumbprint })
     }, signal)
-    await clock.sleep(ACCOUNT_SETTLE_MS, signal)
+    await clock.sleep(SETTLE_MS, signal)
     return { directory, email, keyPem }
   }
 }

@@ -38,7 +38,11 @@ export function stateOf(backends: readonly IngressBackend[], others: Partial<Ing
   return {
     backends,
     certificates: new Map(),
+    challenges: new Map(),
     acmeThumbprint: '',
+    tlsAlpn: false,
+    trustedProxies: [],
+    proxyProtocol: [],
     cookieKey: COOKIE_KEY,
     secrets: new Map(),
     services: [],

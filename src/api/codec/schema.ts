@@ -2384,6 +2384,20 @@ export const SCHEMA = {
         "acmeThumbprint": {
          "type": "string",
          "id": 1
+        },
+        "tlsAlpn": {
+         "type": "bool",
+         "id": 2
+        },
+        "trustedProxies": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 3
+        },
+        "proxyProtocol": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 4
         }
        }
       },
@@ -3842,6 +3856,11 @@ export const SCHEMA = {
          "oneof": [
           "directory"
          ]
+        },
+        "_challenge": {
+         "oneof": [
+          "challenge"
+         ]
         }
        },
        "fields": {
@@ -3872,6 +3891,13 @@ export const SCHEMA = {
         "directory": {
          "type": "string",
          "id": 7,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "challenge": {
+         "type": "string",
+         "id": 8,
          "options": {
           "proto3_optional": true
          }

@@ -163,15 +163,21 @@ export interface NetworkTable {
   readonly nodeDataAddress?: string
   /** only for encrypted networks */
   readonly encryption?: NetworkEncryption
-  /** ingress network, while the cluster has the HTTP ingress */
+  /** ingress network, if this node serves the HTTP ingress */
   readonly httpIngress?: HttpIngress
   /** present: only new or changed endpoints, nodes and services are listed */
   readonly changes?: NetworkChanges
 }
 
-/** acme_thumbprint: digest of the key of the cluster's ACME account, with which every node answers challenges. */
 export interface HttpIngress {
+  /** digest of the ACME account's key, with which every node answers HTTP-01 */
   readonly acmeThumbprint: string
+  /** port 443 answers TLS-ALPN-01 challenges */
+  readonly tlsAlpn: boolean
+  /** subnets whose X-Forwarded-For and X-Forwarded-Proto are believed */
+  readonly trustedProxies: readonly string[]
+  /** subnets whose connections begin with a PROXY protocol header */
+  readonly proxyProtocol: readonly string[]
 }
 
 /** The revision that the changes apply to, which was sent on the same stream, and the entries removed since. */

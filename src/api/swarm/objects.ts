@@ -354,6 +354,8 @@ export interface HttpCertificate {
   readonly error: string
   /** of the authority that was asked last; absent: that of the cluster */
   readonly directory?: string
+  /** during an order by TLS-ALPN-01: the validation certificate with its key, in PEM */
+  readonly challenge?: string
 }
 
 export interface Config {

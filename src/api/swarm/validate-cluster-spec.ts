@@ -1,5 +1,6 @@
 import { parseIpv4Block } from '../../base/ip-address.ts'
 import { defaultClusterSpec } from './default-cluster-spec.ts'
+import { validateIngressLabels } from './http/ingress-settings.ts'
 import { validateRebalanceLabel } from './rebalance.ts'
 import type { ClusterSpec } from './specs.ts'
 import { invalidSpec } from './validate-annotations.ts'
@@ -14,6 +15,7 @@ const DATA_PATH_PORT_MAX = 49_151
 /** Checks the settings of new and existing clusters. @throws ShoalError `invalid-spec` */
 export function validateClusterSpec(spec: ClusterSpec): void {
   validateRebalanceLabel(spec.annotations?.labels)
+  validateIngressLabels(spec.annotations?.labels)
   if (spec.heartbeatPeriodNs < 0) throw invalidSpec('heartbeat time period cannot be a negative duration')
   if (spec.nodeCertExpiryNs !== 0 && spec.nodeCertExpiryNs < NODE_CERT_EXPIRY_MIN_NS)
     throw invalidSpec('minimum certificate expiry time is: 1h0m0s')

@@ -1,4 +1,12 @@
-import { ACME_DIRECTORY, ACME_EMAIL, HTTP_INGRESS } from '../../api/swarm/http/ingress-settings.ts'
+import {
+  ACME_CHALLENGE,
+  ACME_DIRECTORY,
+  ACME_EMAIL,
+  HTTP_INGRESS,
+  HTTP_NODES,
+  PROXY_PROTOCOL,
+  TRUSTED_PROXIES,
+} from '../../api/swarm/http/ingress-settings.ts'
 import { text, toggle, type FlagValues } from '../command/flag.ts'
 import { badUsage } from '../command/parse.ts'
 
@@ -18,8 +26,27 @@ export const HTTP_FLAGS = {
       'its terms of service. Turns on the HTTP ingress',
     { value: 'url' },
   ),
-  'acme-email': text('Address to which the certificate authority writes', { value: 'address' }),
+  'acme-email': text('Contact e-mail address for the certificate authority', { value: 'address' }),
+  'acme-challenge': text('ACME challenge: http-01 (port 80, the default) or tls-alpn-01 (port 443)', { value: 'type' }),
+  'http-nodes': text('Serve the HTTP ingress only on nodes with this label, NAME or NAME=VALUE; "" for all nodes', {
+    value: 'label',
+  }),
+  'http-trusted-proxies': text('Load balancers whose X-Forwarded-For header is trusted, separated by commas', {
+    value: 'subnets',
+  }),
+  'http-proxy-protocol': text('Load balancers that send a PROXY protocol header, separated by commas', {
+    value: 'subnets',
+  }),
 }
+
+/** Flags whose values are stored as they are; the managers check them. */
+const PLAIN_LABELS = [
+  ['acme-email', ACME_EMAIL],
+  ['acme-challenge', ACME_CHALLENGE],
+  ['http-nodes', HTTP_NODES],
+  ['http-trusted-proxies', TRUSTED_PROXIES],
+  ['http-proxy-protocol', PROXY_PROTOCOL],
+] as const
 
 /** Cluster labels for the flags that were given. */
 export function httpLabels(
@@ -27,12 +54,14 @@ export function httpLabels(
   given: ReadonlySet<string>,
 ): readonly (readonly [string, string])[] {
   const directory = flags['acme-directory']
-  const email = flags['acme-email']
   const isOn = given.has('http-ingress') ? flags['http-ingress'] : (directory ?? '') !== ''
   return [
     ...(given.has('http-ingress') || isOn ? [[HTTP_INGRESS, String(isOn)] as const] : []),
     ...(directory === undefined ? [] : [[ACME_DIRECTORY, directoryUrl(directory)] as const]),
-    ...(email === undefined ? [] : [[ACME_EMAIL, email] as const]),
+    ...PLAIN_LABELS.flatMap(([flag, label]) => {
+      const value = flags[flag]
+      return value === undefined ? [] : [[label, value] as const]
+    }),
   ]
 }
 

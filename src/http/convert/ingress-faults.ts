@@ -10,6 +10,8 @@ const OWN_WARNING_MS = 14 * 24 * 3_600_000
 export interface RouteState {
   readonly isOn: boolean
   readonly authority: string
+  /** Port on which the authority validates names. */
+  readonly challengePort: number
   readonly nowMs: number
   /** Of the authority, by host. */
   readonly certificates: ReadonlyMap<string, HttpCertificate>
@@ -64,7 +66,10 @@ function ownCertificateFault(host: string, secret: string, { own, nowMs }: Route
   }
 }
 
-function certificateFault(host: string, { authority, certificates, nowMs }: RouteState): RouteFault | undefined {
+function certificateFault(
+  host: string,
+  { authority, challengePort, certificates, nowMs }: RouteState,
+): RouteFault | undefined {
   const certificate = certificates.get(host)
   const { notAfterMs = 0, failures = 0, error = '', nextTryMs = 0 } = certificate ?? {}
   const isValid = notAfterMs > nowMs
@@ -76,7 +81,7 @@ function certificateFault(host: string, { authority, certificates, nowMs }: Rout
         `the authority refused a certificate for ${host}: ${error}; next try at ${timeText(nextTryMs)}` +
         (isValid ? `, the present one ends at ${timeText(notAfterMs)}` : ''),
       remedy:
-        `let ${host} and its port 80 lead from the internet to the nodes` +
+        `let ${host} and its port ${challengePort} lead from the internet to the nodes` +
         (notAfterMs === 0 ? `; to try again at once: shoal secret rm certificate.${host}` : ''),
     }
   if (isValid) return undefined

@@ -7,7 +7,14 @@ import type {
 } from '../../api/engine/ingress-json.ts'
 import type { ServiceStatus } from '../../api/swarm/control.ts'
 import type { HttpRoute } from '../../api/swarm/http/http-route.ts'
-import { ACME_DIRECTORY, hasHttpIngress, targetPorts } from '../../api/swarm/http/ingress-settings.ts'
+import {
+  ACME_DIRECTORY,
+  hasHttpIngress,
+  HTTP_NODES,
+  isIngressNode,
+  targetPorts,
+  usesTlsAlpn,
+} from '../../api/swarm/http/ingress-settings.ts'
 import { isRouted, readHttpRoutes } from '../../api/swarm/http/read-http-routes.ts'
 import { findRouteConflict, type RoutedService } from '../../api/swarm/http/route-conflicts.ts'
 import { orReason } from '../../api/swarm/label-values.ts'
@@ -26,13 +33,15 @@ export interface IngressObjects {
 
 /** Routes, certificates and nodes, and what keeps names from answering. Free of secrets' data. */
 export function ingressToJson(objects: IngressObjects, nowMs: number): HttpIngress {
-  const { cluster, nodes, secrets } = objects
+  const { cluster, secrets } = objects
+  const nodes = objects.nodes.filter(node => isIngressNode(cluster, node))
   const isOn = hasHttpIngress(cluster)
   const authority = cluster?.spec?.annotations?.labels[ACME_DIRECTORY] ?? ''
   const certificates = secrets.flatMap(({ certificate }) => (certificate?.host ? [certificate] : []))
   const own = new Map(secrets.map(({ spec, certificate }) => [spec?.annotations?.name ?? '', certificate]))
   const byHost = new Map(certificates.map(certificate => [certificate.host, certificate]))
-  const state = { isOn, authority, nowMs, certificates: byHost, own }
+  const challengePort = usesTlsAlpn(cluster) ? 443 : 80
+  const state = { isOn, authority, challengePort, nowMs, certificates: byHost, own }
   const { routes, problems } = routesOf(objects, state)
   const ingressNodes = nodes.map(nodeToJson)
   const faults = faultsOfNodes(nodes, problems)
@@ -44,6 +53,7 @@ export function ingressToJson(objects: IngressObjects, nowMs: number): HttpIngre
     Nodes: ingressNodes,
     Problems: [
       ...(isOn ? ingressNodes.flatMap(nodeProblem) : [SWITCHED_OFF]),
+      ...(nodes.length === 0 ? noNodeProblem(cluster) : []),
       ...problems,
       ...[...faults].map(([fault, names]) => faultProblem(fault, names, routes)),
     ],
@@ -54,6 +64,13 @@ const SWITCHED_OFF: IngressProblem = {
   Level: 'error',
   Message: 'the HTTP ingress is off',
   Remedy: 'turn it on with "shoal swarm update --http-ingress true", with --acme-directory letsencrypt for HTTPS',
+}
+
+function noNodeProblem(cluster: Cluster | undefined): readonly IngressProblem[] {
+  const label = cluster?.spec?.annotations?.labels[HTTP_NODES] ?? ''
+  if (label === '') return []
+  const Remedy = `shoal node update --label-add ${label} NODE, or for all nodes: shoal swarm update --http-nodes ""`
+  return [{ Level: 'error', Message: `no node has the label ${label}, so none serves the HTTP ingress`, Remedy }]
 }
 
 function routesOf(

@@ -1,14 +1,19 @@
 import { createHash } from 'node:crypto'
 import { Agent } from 'node:https'
 import type * as Acme from 'acme-client'
-import type { AcmeAccount, CertificateAuthority, IssuedCertificate } from '../../base/certificate-authority.ts'
+import type {
+  AcmeAccount,
+  CertificateAuthority,
+  CertificateOrder,
+  IssuedCertificate,
+} from '../../base/certificate-authority.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
 
 const REQUEST_TIMEOUT_MS = 30_000
 /** Pauses between questions whether a challenge was checked: some two minutes in all. */
 const POLLING = { backoffAttempts: 16, backoffMin: 500, backoffMax: 10_000 }
 
-/** Orders certificates by ACME (RFC 8555) with HTTP-01 challenges. */
+/** Orders certificates by ACME (RFC 8555) with HTTP-01 or TLS-ALPN-01 (RFC 8737) challenges. */
 export class AcmeAuthority implements CertificateAuthority {
   readonly #roots: () => Promise<string>
   #client: Promise<typeof Acme> | undefined
@@ -27,7 +32,11 @@ export class AcmeAuthority implements CertificateAuthority {
     return { keyPem: key.toString(), thumbprint }
   }
 
-  async order(account: AcmeAccount, host: string, signal: AbortSignal): Promise<IssuedCertificate> {
+  async order(
+    account: AcmeAccount,
+    { host, presentTlsAlpn }: CertificateOrder,
+    signal: AbortSignal,
+  ): Promise<IssuedCertificate> {
     const { Client, crypto } = await this.#load()
     const client = new Client({ directoryUrl: account.directory, accountKey: account.keyPem, ...POLLING })
     try {
@@ -36,8 +45,17 @@ export class AcmeAuthority implements CertificateAuthority {
       for (const authorization of await client.getAuthorizations(order)) {
         signal.throwIfAborted()
         if (authorization.status === 'valid') continue
-        const challenge = authorization.challenges.find(({ type }) => type === 'http-01')
-        if (challenge === undefined) throw new Error('the authority offers no HTTP-01 challenge')
+        const wanted: string = presentTlsAlpn === undefined ? 'http-01' : 'tls-alpn-01'
+        const challenge = authorization.challenges.find(({ type }) => type === wanted)
+        if (challenge === undefined) throw new Error(`the authority offers no ${wanted} challenge`)
+        if (presentTlsAlpn !== undefined) {
+          const [key, certificate] = await crypto.createAlpnCertificate(
+            authorization,
+            await client.getChallengeKeyAuthorization(challenge),
+            await crypto.createPrivateEcdsaKey('P-256'),
+          )
+          await presentTlsAlpn(`${certificate.toString().trim()}\n${key.toString()}`)
+        }
         await client.completeChallenge(challenge)
         await client.waitForValidStatus(challenge)
       }

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { certificatePair } from '../../support/certificate-pair.ts'
 import { dispose } from '../../support/dispose.ts'
 import { IngressWorld } from '../../support/ingress-world.ts'
-import { until } from '../../support/until.ts'
+import { eventually, until } from '../../support/until.ts'
 
 const HOST = 'a.test'
 const ONE = '127.0.0.2'
@@ -91,13 +91,18 @@ test('tasks are replaced without a reload, and requests go only to the listed on
   assert.equal(world.reloads(), 0)
 })
 
-test('a host gets HTTPS and a redirect with its first certificate', async () => {
-  const status = async (): Promise<string> => {
-    const child = world.spawn('curl', '-s', '-o', '/dev/null', '-w', '%{http_code}', '-H', 'Host: b.test', '127.0.0.1')
-    return text(child.stdout)
+test('a host gets HTTPS and a redirect with its first certificate, without a reload, and loses both with it', async () => {
+  const status = async (port: number): Promise<string> => {
+    const how = ['-sk', '-o', '/dev/null', '-w', '%{http_code}', '--resolve', `b.test:${port}:127.0.0.1`]
+    return text(world.spawn('curl', ...how, `${port === 80 ? 'http' : 'https'}://b.test/`).stdout)
   }
-  await world.serve({ 'b.test': [ONE] })
-  assert.equal(await status(), '200')
-  await world.serve({ 'b.test': [ONE] }, { 'b.test': certificatePair('b.test') })
-  assert.equal(await status(), '308')
+  const services = { 'b.test': [ONE] }
+  await world.serve(services)
+  assert.deepEqual([await status(80), await status(443)], ['200', '000'])
+  const reloads = world.reloads()
+  await world.serve(services, { 'b.test': certificatePair('b.test') })
+  assert.deepEqual([await status(80), await status(443), world.reloads()], ['308', '200', reloads])
+  await world.serve(services)
+  await eventually('plain HTTP alone', 10_000, async () => (await status(443)) === '000' || undefined)
+  assert.equal(await status(80), '200')
 })

@@ -132,6 +132,43 @@ test('a refused certificate is told with the message of the authority', async ()
   assert.match((await lab.docker(1, 'secret', 'rm', 'certificate.web.example.test')).stderr, /in use .* web/)
 })
 
+test('a certificate is issued by TLS-ALPN-01 while port 80 is closed', async () => {
+  assert.match((await shoal('swarm', 'update', '--acme-challenge', 'dns-01')).stderr, /is not http-01 or tls-alpn-01/)
+  const set = await shoal('swarm', 'update', '--acme-challenge', 'tls-alpn-01')
+  assert.equal(set.status, 0, set.stderr)
+  const closed = 'add table inet closed; add chain inet closed out { type filter hook output priority 0; };'
+  assert.equal((await lab.lab('client', 'nft', `${closed} add rule inet closed out tcp dport 80 reject`)).status, 0)
+  await serve('alpn', {})
+  const serial = await eventually('the certificate', LIMIT_MS, async () => serialOn(1, 'alpn.example.test'))
+  await eventually('its renewal, on the other node too', LIMIT_MS, async () => {
+    const next = await serialOn(2, 'alpn.example.test')
+    return next === undefined || next === serial ? undefined : true
+  })
+  assert.doesNotMatch((await shoal('ingress', 'inspect', 'alpn.example.test')).stdout, /PRIVATE KEY/)
+  await lab.lab('client', 'nft', 'delete table inet closed')
+})
+
+test('only nodes with the chosen label listen and have keys', async () => {
+  const servesOnly = async (hosts: readonly number[]): Promise<void> => {
+    await eventually(`only ${hosts.join(', ')} serve`, LIMIT_MS, async () => {
+      for (const host of [1, 2]) {
+        const hasKeys =
+          (await lab.lab('exec', `${host}`, 'ls', `${lab.folder}/h${host}/exec/http-ingress`)).status === 0
+        const serves = (await serialOn(host, 'own.example.test')) !== undefined
+        if (serves !== hosts.includes(host) || hasKeys !== serves) return undefined
+      }
+      return true
+    })
+  }
+  await shoal('swarm', 'update', '--http-nodes', 'edge=true')
+  await servesOnly([])
+  assert.match((await shoal('ingress', 'check')).stdout, /no node has the label edge=true/)
+  await lab.ok(1, 'node', 'update', '--label-add', 'edge=true', 'h1')
+  await servesOnly([1])
+  await shoal('swarm', 'update', '--http-nodes', '')
+  await servesOnly([1, 2])
+})
+
 test('a route that nodes keep closed is told with the reason', async () => {
   const path = join(lab.folder, 'users')
   writeFileSync(path, 'nobody')

@@ -67,9 +67,3 @@ export interface HttpRoutes {
   readonly routes: readonly HttpRoute[]
   readonly warnings: readonly string[]
 }
-
-/** Cluster labels, set by `shoal swarm update`. */
-export const HTTP_INGRESS = 'shoal.http.ingress'
-/** URL of the ACME directory, and the address that the authority writes to. */
-export const ACME_DIRECTORY = 'shoal.http.acme-directory'
-export const ACME_EMAIL = 'shoal.http.acme-email'

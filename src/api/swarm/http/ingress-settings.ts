@@ -1,14 +1,68 @@
-import type { Cluster } from '../objects.ts'
+import type { HttpIngress } from '../dispatcher.ts'
+import type { Labels } from '../label-values.ts'
+import type { Cluster, Node } from '../objects.ts'
 import type { ServiceSpec } from '../specs.ts'
+import { badValue, listOf, readAddresses } from './http-values.ts'
 
 /** Cluster labels of the HTTP ingress, set by `shoal swarm update`. */
 export const HTTP_INGRESS = 'shoal.http.ingress'
 /** URL of the directory of the ACME certificate authority, and the address that it writes to. */
 export const ACME_DIRECTORY = 'shoal.http.acme-directory'
 export const ACME_EMAIL = 'shoal.http.acme-email'
+/** One of ACME_CHALLENGES; absent: the first. */
+export const ACME_CHALLENGE = 'shoal.http.acme-challenge'
+export const ACME_CHALLENGES = ['http-01', 'tls-alpn-01'] as const
+/** `NAME` or `NAME=VALUE`: only nodes with this label serve the ingress and get its keys. Absent: all nodes. */
+export const HTTP_NODES = 'shoal.http.nodes'
+/** Addresses and subnets of load balancers that name the client in X-Forwarded-For, or by the PROXY protocol. */
+export const TRUSTED_PROXIES = 'shoal.http.trusted-proxies'
+export const PROXY_PROTOCOL = 'shoal.http.proxy-protocol'
+
+export const CLUSTER_LABELS: readonly string[] = [
+  ...[HTTP_INGRESS, ACME_DIRECTORY, ACME_EMAIL, ACME_CHALLENGE],
+  ...[HTTP_NODES, TRUSTED_PROXIES, PROXY_PROTOCOL],
+]
 
 export function hasHttpIngress(cluster: Cluster | undefined): boolean {
-  return cluster?.spec?.annotations?.labels[HTTP_INGRESS] === 'true'
+  return settingOf(cluster, HTTP_INGRESS) === 'true'
+}
+
+export function usesTlsAlpn(cluster: Cluster | undefined): boolean {
+  return settingOf(cluster, ACME_CHALLENGE) === 'tls-alpn-01'
+}
+
+/** Whether the node listens on ports 80 and 443 while the ingress is on. */
+export function isIngressNode(cluster: Cluster | undefined, node: Node | undefined): boolean {
+  const [name = '', ...value] = settingOf(cluster, HTTP_NODES).split('=')
+  if (name === '') return true
+  const labels = node?.spec?.annotations?.labels ?? {}
+  return Object.hasOwn(labels, name) && (value.length === 0 || labels[name] === value.join('='))
+}
+
+/** The settings that the proxies of nodes need. */
+export function proxySettings(cluster: Cluster | undefined): HttpIngress {
+  return {
+    acmeThumbprint: cluster?.acmeThumbprint ?? '',
+    tlsAlpn: usesTlsAlpn(cluster),
+    trustedProxies: listOf(settingOf(cluster, TRUSTED_PROXIES)),
+    proxyProtocol: listOf(settingOf(cluster, PROXY_PROTOCOL)),
+  }
+}
+
+/** An empty label is an absent one. @throws ShoalError `invalid-spec` */
+export function validateIngressLabels(labels: Labels = {}): void {
+  for (const [name, value] of Object.entries(labels)) {
+    if (value === '') continue
+    if (name === TRUSTED_PROXIES || name === PROXY_PROTOCOL) readAddresses({ name, value })
+    if (name === ACME_CHALLENGE && !ACME_CHALLENGES.some(known => known === value))
+      throw badValue({ name, value }, ACME_CHALLENGES.join(' or '))
+    if (name === HTTP_NODES && !/^[^\s=!]+(?:=(?!=).*)?$/.test(value))
+      throw badValue({ name, value }, 'a node label such as edge or zone=dmz')
+  }
+}
+
+function settingOf(cluster: Cluster | undefined, label: string): string {
+  return cluster?.spec?.annotations?.labels[label] ?? ''
 }
 
 /** Ports of the service's tasks: a route without a port takes the only one. */

@@ -1,6 +1,6 @@
 import type { Labels } from '../label-values.ts'
-import { ACME_DIRECTORY, ACME_EMAIL, HTTP_INGRESS } from './http-route.ts'
 import { badLabelText, unknownName, type Label } from './http-values.ts'
+import { CLUSTER_LABELS } from './ingress-settings.ts'
 
 export const PREFIX = 'shoal.http.'
 const NAMES = [
@@ -24,8 +24,6 @@ const NAMES = [
 export type Name = (typeof NAMES)[number]
 /** Groups of labels that end with the name of a header. */
 export const HEADER_GROUPS = ['headers', 'request-headers'] as const
-
-const CLUSTER_LABELS = [HTTP_INGRESS, ACME_DIRECTORY, ACME_EMAIL]
 
 /** Reads the value of a label; undefined when it is absent. */
 export type Read = <T>(name: Name, reader: (label: Label) => T) => T | undefined
