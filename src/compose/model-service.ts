@@ -1,5 +1,6 @@
 import type { BuildModel, DevelopModel } from './model-build.ts'
 import type { DeployModel, DeviceRequestModel } from './model-deploy.ts'
+import type { HttpModel } from './model-http.ts'
 import type {
   Duration,
   FileReferenceModel,
@@ -120,6 +121,7 @@ export interface ServiceModel {
   readonly volumes?: readonly MountModel[]
   readonly volumes_from?: Texts
   readonly working_dir?: string
+  readonly 'x-shoal-http'?: HttpModel
 }
 
 export interface DependencyModel {

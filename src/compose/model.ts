@@ -13,7 +13,7 @@ export type KeyPath = readonly (string | number)[]
 /**
  * The merged content of stack files, in the long form of the Compose specification. Includes, extensions, variables,
  * profiles, `env_file` and `label_file` are resolved, and paths on the client are absolute. Keys that no file has are
- * absent; there are no defaults. `x-` keys are dropped.
+ * absent; there are no defaults. Unknown `x-` keys are dropped.
  */
 export interface StackModel {
   /**

@@ -5,6 +5,7 @@ import { effectiveCapabilities } from './capabilities.ts'
 import { convertMode, convertPlacement, convertResources, convertRestart, convertRollout } from './convert-deploy.ts'
 import { configReferences, secretReferences } from './convert-files.ts'
 import { aliasesOf, convertHost } from './convert-host.ts'
+import { convertHttp } from './convert-http.ts'
 import { convertMounts } from './convert-mounts.ts'
 import { convertAttachments, hasMode } from './convert-networks.ts'
 import { publishedPorts } from './convert-ports.ts'
@@ -34,6 +35,7 @@ export function convertService(scope: Scope, name: string, service: ServiceModel
     Name: `${scope.stack}_${name}`,
     Labels: {
       ...(scope.isShoal ? dependsOn(service.depends_on) : {}),
+      ...(scope.isShoal ? convertHttp(scope, name, service) : {}),
       ...withNamespace(scope, deploy?.labels),
       [IMAGE_LABEL]: image,
     },

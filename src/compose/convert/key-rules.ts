@@ -277,12 +277,13 @@ const DEPLOY_KEYS: readonly Group[] = [
 
 const EXTENSION: KeyRule = { verdict: 'effect', note: 'for anchors and other tools' }
 
-/** Every key of the Compose specification and of version 3.13, except `x-` keys; see ruleOf(). */
+/** Every key of the Compose specification and of version 3.13, and Shoal's own; for other `x-` keys see ruleOf(). */
 export const KEY_RULES: ReadonlyMap<string, KeyRule> = new Map([
   ...rulesOf('', [...TOP, ...OBJECTS]),
   [SERVICE + '.deploy', { verdict: 'effect', note: '' }],
   ...rulesOf(`${SERVICE}.`, SERVICE_KEYS),
   ...rulesOf(`${SERVICE}.deploy.`, DEPLOY_KEYS),
+  [`${SERVICE}.x-shoal-http`, { verdict: 'shoal', note: 'the labels shoal.http' }],
 ])
 
 /** @param key as in "services.<name>.ports[].target" */

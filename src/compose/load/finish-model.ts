@@ -1,3 +1,4 @@
+import { HTTP_KEY, httpLabels } from '../http-labels.ts'
 import type { Named } from '../model-parts.ts'
 import type { ServiceModel } from '../model-service.ts'
 import type { ConfigModel, KeyPath, SecretModel } from '../model.ts'
@@ -26,8 +27,26 @@ export function finishServices(
   const finished = active.map(([name, service]) => [name, finishService(scope, name, service, host)] as const)
   const result = scope.places.keep(Object.fromEntries(finished), scope.places.of(services))
   for (const name of Object.keys(result)) checkReferences(scope, source, result, name)
+  for (const name of Object.keys(result)) checkHttpLabels(scope, result, name)
   checkOrder(scope, result)
   return result
+}
+
+/** Reports settings that are both in `x-shoal-http` and in labels. Names of headers have no case. */
+function checkHttpLabels({ places, faults }: LoadScope, services: Named<ServiceModel>, name: string): void {
+  const service = services[name] ?? {}
+  const fullName = (label: string): string => (label === 'shoal.http' ? 'shoal.http.host' : label.toLowerCase())
+  for (const label of httpLabels(service[HTTP_KEY])) {
+    const same = Object.keys(service.deploy?.labels ?? {}).find(other => fullName(other) === fullName(label.name))
+    if (same === undefined) continue
+    const other = places.find(service, ['deploy', 'labels', same])
+    const where = other === undefined ? '' : ` (${other.file}:${other.line})`
+    faults.add(
+      places.find(service, label.path),
+      ['services', name, ...label.path],
+      `deploy.labels has ${same} too${where}; leave one of them out`,
+    )
+  }
 }
 
 /** A dependency cycle would prevent all its services from starting. */

@@ -100,6 +100,24 @@ test('a service is guarded by addresses, by users of a secret and by another ser
       )
 })
 
+test('a stack file gives a service its routes by x-shoal-http', async () => {
+  const file = join(lab.folder, 'stack.yaml')
+  const service = [
+    'image: busybox',
+    `command: sh -c 'echo shop >index.html && exec httpd -f -p 8080'`,
+    'x-shoal-http:',
+    '  { host: [shop.test, store.test], port: 8080, path: /v1, strip: /v1, tls: false, headers: { X-Release: 1.10 } }',
+  ]
+  writeFileSync(file, `services:\n  web:\n${service.map(line => `    ${line}\n`).join('')}`)
+  const deployed = await lab.shoal(1, 'stack', 'deploy', '--resolve-image', 'never', '-c', file, 'shop')
+  assert.equal(deployed.status, 0, deployed.stderr)
+  for (const url of ['http://shop.test/v1/', 'http://store.test/v1/'])
+    await eventually(url, START_LIMIT_MS, async () =>
+      (await fetchFrom(2, url, '-w', '%header{x-release}')) === 'shop\n1.10' ? true : undefined,
+    )
+  assert.match((await lab.shoal(1, 'stack', 'config', '-c', file)).stdout, /x-shoal-http:\n +host:\n +- shop\.test/)
+})
+
 test('no request is lost while routes change and the tasks of a service are replaced', async () => {
   const labels = { 'shoal.http': ADDRESSES.join(), 'shoal.http.tls': 'off', 'shoal.http.port': '8080' }
   // With an init the server ends at once when its task is stopped.

@@ -5,8 +5,8 @@ import { scalarText } from '../yaml/plain-scalar.ts'
 import { isDate, isFloat, type ScalarTree, type Tree } from '../yaml/tree.ts'
 import { refuse, type Reader, type Shape } from './shape.ts'
 
-const TRUE = /^(y|yes|true|on)$/i
-const FALSE = /^(n|no|false|off)$/i
+export const TRUE = /^(y|yes|true|on)$/i
+export const FALSE = /^(n|no|false|off)$/i
 
 /** Explains an invalid number if a look-alike character caused it. */
 function withCause(tree: Tree, wanted: string): string {

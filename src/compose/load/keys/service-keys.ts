@@ -5,6 +5,7 @@ import { list, named, object, textOrTexts, texts } from './collections.ts'
 import { options, pairs, textMap } from './pairs.ts'
 import { deploy } from './deploy-keys.ts'
 import * as forms from './forms.ts'
+import { http, withoutHttp } from './http-keys.ts'
 import { localPath, mounts } from './mounts.ts'
 import { ports } from './ports.ts'
 import { choice, duration, isText, parseSize, processors, ratio, size, text, whole, yesNo } from './scalars.ts'
@@ -134,7 +135,7 @@ export const service: Shape<ServiceSource> = object<ServiceSource>({
   cpuset: since(text),
   credential_spec: object<NonNullable<ServiceModel['credential_spec']>>({ config: text, file: text, registry: text }),
   depends_on: forms.dependencies,
-  deploy,
+  deploy: withoutHttp(deploy),
   develop: since(develop),
   device_cgroup_rules: since(texts),
   devices: forms.devices,
@@ -251,4 +252,5 @@ export const service: Shape<ServiceSource> = object<ServiceSource>({
   volumes: mounts,
   volumes_from: since(texts),
   working_dir: text,
+  'x-shoal-http': http,
 })

@@ -1,0 +1,28 @@
+import { readHttpRoutes } from '../../api/swarm/http/read-http-routes.ts'
+import { orReason } from '../../api/swarm/label-values.ts'
+import { HTTP_KEY, httpLabels } from '../http-labels.ts'
+import type { TextMap } from '../model-parts.ts'
+import type { ServiceModel } from '../model-service.ts'
+import { faultAt, type Scope } from './scope.ts'
+
+/**
+ * The labels for `x-shoal-http`, checked as the managers do, who could not name the place in the file.
+ * @throws ShoalError `bad-stack-file` with position and key
+ */
+export function convertHttp(scope: Scope, name: string, service: ServiceModel): TextMap {
+  if (service[HTTP_KEY] === undefined) return {}
+  const own = httpLabels(service[HTTP_KEY])
+  if (own.length === 0) throw faultAt(scope, ['services', name, HTTP_KEY], 'the key host is missing')
+  const labels = Object.fromEntries(own.map(label => [label.name, label.value]))
+  const ports = (service.ports ?? [])
+    .filter(({ protocol = 'tcp', mode }) => protocol.toLowerCase() === 'tcp' && mode?.toLowerCase() !== 'host')
+    .flatMap(({ target }) => target ?? [])
+  const read = orReason(() => readHttpRoutes({ ...service.deploy?.labels, ...labels }, { ports }))
+  if (typeof read !== 'string') return labels
+  const wrong = own.find(label => read.startsWith(`label ${label.name}: `))
+  const reason =
+    wrong === undefined
+      ? read.replace(/^label shoal\.http\.(\w+) is missing/, 'the key $1 is missing')
+      : read.slice(`label ${wrong.name}: `.length)
+  throw faultAt(scope, ['services', name, ...(wrong?.path ?? [HTTP_KEY])], reason)
+}

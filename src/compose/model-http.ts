@@ -1,0 +1,23 @@
+import type { TextMap, Texts } from './model-parts.ts'
+
+/** `x-shoal-http` of a service: the labels `shoal.http.*` by the rest of their names. */
+export interface HttpModel {
+  readonly host?: Texts
+  readonly port?: string
+  readonly path?: Texts
+  readonly strip?: Texts
+  readonly tls?: string
+  readonly redirect?: string
+  readonly www?: string
+  readonly protocol?: string
+  readonly sticky?: string
+  readonly weight?: string
+  readonly auth?: string
+  readonly 'forward-auth'?: string
+  readonly 'forward-auth-headers'?: Texts
+  readonly allow?: Texts
+  readonly rate?: string
+  readonly body?: string
+  readonly headers?: TextMap
+  readonly 'request-headers'?: TextMap
+}
