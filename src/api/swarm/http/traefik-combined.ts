@@ -60,9 +60,9 @@ export class TraefikMiddlewares {
 
   /** Those that no router has used: a forgotten one may have been meant to protect the service. */
   warnOfUnused(): void {
-    for (const [name, { first }] of this.#options)
-      if (!this.#effects.has(name))
-        this.#warn(`label ${shown(first.name)}: no router of this service has this middleware`)
+    for (const [name, { labels }] of this.#options)
+      for (const label of this.#effects.has(name) ? [] : labels)
+        this.#warn(`label ${shown(label.name)}: no router of this service has this middleware`)
   }
 
   #effect(name: string): Effect | undefined {
@@ -113,7 +113,7 @@ function readMiddleware(options: TraefikOptions, warn: Warn): Effect {
   const refusal = REFUSED_KINDS.get(kind)
   if (refusal !== undefined) throw badLabelText(own.first, `the ingress has no ${kind}; ${refusal}`)
   if (IGNORED_KINDS.includes(kind)) {
-    warn(`label ${shown(own.first.name)}: accepted without effect`)
+    for (const label of own.labels) warn(`label ${shown(label.name)}: accepted without effect`)
     return {}
   }
   if (known === undefined) throw unknownName(own.first, kind, [...KINDS.keys(), 'chain', ...IGNORED_KINDS])

@@ -12,6 +12,8 @@ import { readTraefikRouter, type Front } from './traefik-routers.ts'
 import { TraefikServices } from './traefik-services.ts'
 
 const SECTIONS = ['enable', 'http', 'tcp', 'udp', 'tls', 'docker', 'swarm']
+/** Labels of Traefik 1, which may have the name of a segment first. */
+const VERSION_1 = /^(?:[^.]+\.)?(?:(?:frontend|backend)(?:\.|$)|(?:port|protocol|weight|domain)$)/
 
 /** Whether Traefik would have routes for the service. An invalid `traefik.enable` counts as true. */
 export function hasTraefikRoutes(labels: Labels): boolean {
@@ -45,6 +47,7 @@ export function readTraefikLabels(labels: Labels, port: number | undefined): Htt
   }
   refuseUncovered(fronts)
   middlewares.warnOfUnused()
+  services.warnOfUnused()
   return { routes: joinFronts(fronts, warn), warnings: [...warnings] }
 }
 
@@ -54,6 +57,10 @@ function checkOthers(labels: Labels, warn: Warn): void {
     const [section = ''] = rest.split('.', 1)
     if (rest === 'enable' && !/^(?:[01tf]|true|false)$/i.test(label.value.trim()))
       throw badValue(label, 'true or false')
+    if (!SECTIONS.includes(section) && VERSION_1.test(rest)) {
+      warn(`label ${shown(label.name)}: accepted without effect; it is for Traefik 1`)
+      continue
+    }
     const near = similar(section, SECTIONS, 1)
     if (near !== undefined) warn(`label ${shown(label.name)}: accepted without effect; did you mean traefik.${near}?`)
   }

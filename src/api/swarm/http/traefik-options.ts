@@ -25,6 +25,10 @@ export class TraefikOptions {
     this.first = labels.values().next().value ?? { name: '', value: '' }
   }
 
+  get labels(): readonly Label[] {
+    return [...this.#labels.values()]
+  }
+
   /** The options by the first part of their names, without it. */
   groups(): readonly (readonly [part: string, options: TraefikOptions])[] {
     const groups = new Map<string, Map<string, Label>>()

@@ -12,7 +12,7 @@ const PATHS = ['/', '/a/b?c=d']
 
 /**
  * Finds out what the expression is for by trying it on addresses of the host.
- * @returns undefined when it leaves them alone, as one for certain paths does
+ * @returns undefined when it leaves them alone, as one for certain paths does, or only leads from `/` to a start page
  * @throws ShoalError `invalid-spec` for a redirect to elsewhere
  */
 export function judgeRedirect(redirect: RegexRedirect, host: string): HostRedirect | undefined {
@@ -37,6 +37,8 @@ function outcome(
   const after = expression.replaceAll(before, replacement) ?? before
   if (after === before) return undefined
   const [, newScheme = '', newHost = '', rest = ''] = /^(https?):\/\/([^/]*)(.*)$/.exec(after) ?? []
+  const isStartPage = path === '/' && newHost === host && rest !== path
+  if (isStartPage) return undefined
   if (rest !== path || (newScheme === 'http' && scheme === 'https')) return 'elsewhere'
   if (newHost === host) return 'https'
   if (newHost === `www.${host}`) return 'add'

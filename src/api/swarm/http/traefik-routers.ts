@@ -25,6 +25,11 @@ export interface Front {
 
 const PLAIN = ['web', 'http']
 const SECURE = ['websecure', 'https']
+/** Other usual names. Those like `internal` stay unknown: such a port may not be open to everybody. */
+const ALIASES: ReadonlyMap<string, string> = new Map([
+  ...['webinsecure', 'insecure'].map(name => [name, 'web'] as const),
+  ...['websecured', 'secure', 'webssl', 'webtls'].map(name => [name, 'websecure'] as const),
+])
 const UNREAD: Unread = { ignored: ['observability', 'parentrefs', 'rulesyntax', 'tls.domains'] }
 
 export interface RouterParts {
@@ -96,7 +101,7 @@ function judgeRedirects(
 /** Without entry points Traefik listens on all of them, and an entry point for HTTPS may bring its own TLS. */
 function portsOf(options: TraefikOptions, secures: boolean): Front['serves'] {
   const label = options.label('entrypoints')
-  const names = listOf(label?.value ?? '').map(lowerCase)
+  const names = listOf(label?.value ?? '').map(entryPoint)
   const unknown = names.find(name => ![...PLAIN, ...SECURE].includes(name))
   if (label !== undefined && unknown !== undefined)
     throw badLabelText(label, `"${shown(unknown)}" is none of ${[...PLAIN, ...SECURE].join(', ')}`)
@@ -107,6 +112,12 @@ function portsOf(options: TraefikOptions, secures: boolean): Front['serves'] {
     throw badLabelText(label, 'this entry point is plain HTTP, and the router has TLS; write websecure')
   if (isSecure) return isPlain && !asksTls && !secures ? 'both' : 'secure'
   return secures ? 'redirect' : 'plain'
+}
+
+/** `web-secure` and `web_secured` are `websecure`; unknown names stay as they are. */
+function entryPoint(text: string): string {
+  const joined = lowerCase(text).replaceAll(/[-_]/g, '')
+  return ALIASES.get(joined) ?? ([...PLAIN, ...SECURE].includes(joined) ? joined : text)
 }
 
 /** Any certificate resolver is the authority of the cluster. */

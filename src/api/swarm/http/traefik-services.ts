@@ -38,6 +38,7 @@ export class TraefikServices {
   /** Port of the service's endpoint, if it is the only one. */
   readonly #port: number | undefined
   readonly #warn: Warn
+  readonly #used = new Set<TraefikOptions>()
   constructor(options: ReadonlyMap<string, TraefikOptions>, port: number | undefined, warn: Warn) {
     this.#options = options
     this.#port = port
@@ -61,7 +62,15 @@ export class TraefikServices {
       : this.#read(options, name ?? only)
   }
 
+  /** Those that no router has used, such as one for the router of another service. */
+  warnOfUnused(): void {
+    for (const options of this.#options.values())
+      for (const label of this.#used.has(options) ? [] : options.labels)
+        this.#warn(`label ${shown(label.name)}: accepted without effect; no router in these labels leads there`)
+  }
+
   #read(options: TraefikOptions, name = ''): TraefikService {
+    this.#used.add(options)
     const port = options.label('loadbalancer.server.port')
     const scheme = options.label('loadbalancer.server.scheme')
     const protocol = PROTOCOLS.find(known => known === (scheme?.value.trim().toLowerCase() ?? 'http'))

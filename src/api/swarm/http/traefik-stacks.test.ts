@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { placesOf, traefikLabels } from '../../../../test/support/http-labels.ts'
+import { placesOf, readRouter, traefikLabels } from '../../../../test/support/http-labels.ts'
+import type { HttpRoutes } from './http-route.ts'
 import { readHttpRoutes } from './read-http-routes.ts'
 
 /** Labels in the ways in which published stacks write them. */
@@ -103,4 +104,54 @@ test('a single sign-on that its own labels define for others', () => {
   const app = { 'routers.app.rule': 'Host(`app.example.com`)', 'routers.app.tls': 'true' }
   const guarded = traefikLabels({ ...app, 'routers.app.middlewares': 'sso@docker' })
   assert.throws(() => readHttpRoutes(guarded, { ports: [80] }), /defines the middleware "sso"; add its labels here/)
+})
+
+test('entry points with other usual names are ports 80 and 443, and private ones are refused', () => {
+  const tlsOf = (name: string): unknown => readRouter({ 'routers.r.entrypoints': name }).routes[0]?.tls
+  for (const name of ['web-secure', 'web-secured', 'Web_Secure', 'secure']) assert.equal(tlsOf(name), 'auto', name)
+  assert.equal(tlsOf('web-insecure'), 'off')
+  for (const name of ['internal', 'websecure-lan']) assert.throws(() => tlsOf(name), new RegExp(`"${name}" is none of`))
+})
+
+/** Names of the labels that the warnings are about. */
+const warnedOf = ({ warnings }: HttpRoutes): readonly string[] =>
+  warnings.map(text => /^label (\S+):/.exec(text)?.[1] ?? text).sort()
+
+test('each label of Traefik 1 beside newer ones gives a warning', () => {
+  const old = {
+    'traefik.admin.port': '81',
+    'traefik.frontend.auth.forward.address': 'http://sso:4181',
+    'traefik.frontend.rule': 'Host:a.example',
+    'traefik.port': '81',
+  }
+  const router = { 'routers.frontend.rule': 'Host(`a.example`)', 'routers.frontend.tls': 'true' }
+  const result = readHttpRoutes({ ...old, ...traefikLabels(router) }, { ports: [80] })
+  assert.deepEqual(placesOf(result), ['a.example/ 80'])
+  assert.deepEqual(warnedOf(result), Object.keys(old))
+})
+
+test('each label of an ignored or unused middleware, and of an unused service, gives a warning', () => {
+  const idle = {
+    'middlewares.pages.errors.query': '/{status}.html',
+    'middlewares.pages.errors.status': '500-599',
+    'middlewares.spare.redirectscheme.permanent': 'true',
+    'middlewares.spare.redirectscheme.scheme': 'https',
+    'services.metrics.loadbalancer.server.port': '9100',
+  }
+  const result = readRouter({ 'routers.r.middlewares': 'pages', 'routers.r.service': 's', ...idle })
+  assert.deepEqual(warnedOf(result), Object.keys(traefikLabels(idle)))
+})
+
+test('a redirect from the root to a start page gives a warning, and one that hides all paths is refused', () => {
+  const redirect = (regex: string, replacement: string): HttpRoutes =>
+    readRouter({
+      'routers.r.middlewares': 'm',
+      'middlewares.m.redirectregex.regex': regex,
+      'middlewares.m.redirectregex.replacement': replacement,
+    })
+  const start = redirect('^https://([^/]+)/?$', 'https://${1}/home')
+  assert.deepEqual(placesOf(start), ['a.example/ 80'])
+  assert.deepEqual(warnedOf(start), ['traefik.http.middlewares.m.redirectregex.regex'])
+  assert.throws(() => redirect('^https://([^/]+)/.*', 'https://${1}/closed'), /a redirect may only/)
+  assert.throws(() => redirect('^https://([^/]+)/$', 'https://b.example/home'), /a redirect may only/)
 })
