@@ -2,6 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { Lab } from '../support/lab.ts'
 import { eventually } from '../support/until.ts'
 import { quantile, type Row } from './measure.ts'
+import { installTraefik } from './traefik.ts'
 
 const LAB = 'shoalhttpbench'
 const ADDRESS = '10.99.0.1'
@@ -17,26 +18,47 @@ interface Way {
   readonly proxy?: string
 }
 
-/** `published`: a service that is a proxy itself, which clients reach by its published port, as with Traefik. */
+/** `haproxy`, `published` and `traefik` are services; the first has its port on the host, without the routing mesh. */
 const WAYS: readonly Way[] = [
   { name: 'direct', port: 8080 },
+  { name: 'haproxy', port: 8082, proxy: '/alone.cfg' },
   { name: 'published', port: 8081, proxy: '/proxy.cfg' },
+  { name: 'traefik', port: 8083, proxy: '/routes.yml' },
   { name: 'ingress', port: 80, proxy: `${LAB}-lab/h1/exec/http-ingress/haproxy.cfg` },
 ]
 const DEFAULTS = 'defaults\n mode http\n timeout connect 5s\n timeout client 30s\n timeout server 30s\n'
 const TASK = `${DEFAULTS}frontend f\n bind :8080\n http-request return status 200 content-type text/plain string ok\n`
-const PROXY = `${DEFAULTS}frontend f\n bind :8080\n default_backend b\nbackend b\n server s web:8080\n`
+const PROXY = `${DEFAULTS}frontend f\n bind :8080\n default_backend b\nbackend b\n server s tasks.web:8080\n`
+/** Like its provider for Swarm, it sends requests to the task, not to the virtual IP. */
+const ROUTES = JSON.stringify({
+  http: {
+    routers: { web: { rule: 'Host(`web.test`)', service: 'web' } },
+    services: { web: { loadBalancer: { servers: [{ url: 'http://tasks.web:8080' }] } } },
+  },
+})
+const HAPROXY = 'haproxy -db -f '
+const TRAEFIK =
+  '/traefik --global.checkNewVersion=false --global.sendAnonymousUsage=false --entryPoints.web.address=:8080 ' +
+  '--providers.file.filename='
 
 /** A small answer through the HTTP ingress, beside other ways to the same task. Medians of rounds in turn. */
 export async function http(rounds: number): Promise<readonly Row[]> {
+  const traefik = await installTraefik()
   await using lab = await Lab.up(LAB, 1)
   await lab.form(1, 1)
   const turnedOn = await lab.shoal(1, 'swarm', 'update', '--http-ingress')
   if (turnedOn.status !== 0) throw new Error(turnedOn.stderr)
   await lab.ok(1, 'network', 'create', '-d', 'overlay', 'inner')
   const labels = ['shoal.http=web.test', 'shoal.http.port=8080', 'shoal.http.tls=off']
-  await serve(lab, 'web', 'task.cfg', TASK, ['-p', '8080:8080', ...labels.flatMap(label => ['--label', label])])
-  await serve(lab, 'proxy', 'proxy.cfg', PROXY, ['-p', '8081:8080'])
+  await serve(lab, 'web', HAPROXY, 'task.cfg', TASK, [
+    '-p',
+    '8080:8080',
+    ...labels.flatMap(label => ['--label', label]),
+  ])
+  await serve(lab, 'proxy', HAPROXY, 'proxy.cfg', PROXY, ['-p', '8081:8080'])
+  await serve(lab, 'alone', HAPROXY, 'alone.cfg', PROXY, ['-p', 'mode=host,published=8082,target=8080'])
+  const program = ['--mount', `type=bind,src=${traefik},dst=/traefik,readonly`]
+  await serve(lab, 'traefik', TRAEFIK, 'routes.yml', ROUTES, ['-p', '8083:8080', ...program])
   for (const { name, port } of WAYS)
     await eventually(name, SOON_MS, async () => {
       const answer = await lab.lab('client', 'curl', '-sf', '-H', 'Host: web.test', `http://${ADDRESS}:${port}/`)
@@ -54,14 +76,24 @@ export async function http(rounds: number): Promise<readonly Row[]> {
   })
 }
 
-/** Runs this machine's HAProxy in a container: as the task, it costs little itself. */
-async function serve(lab: Lab, name: string, file: string, config: string, flags: readonly string[]): Promise<void> {
+/**
+ * Runs a program of this machine in a container. The task is HAProxy too, since it costs little itself.
+ * @param start command line up to the path of the configuration
+ */
+async function serve(
+  lab: Lab,
+  name: string,
+  start: string,
+  file: string,
+  config: string,
+  flags: readonly string[],
+): Promise<void> {
   const folders = { '/usr': '/usr', '/usr/lib': '/lib', '/usr/lib64': '/lib64' }
   const mounts = Object.entries(folders).flatMap(([from, to]) => [
     '--mount',
     `type=bind,src=${from},dst=${to},readonly`,
   ])
-  const program = `printf %s "$CONFIG" > /${file}; exec haproxy -db -f /${file}`
+  const program = `printf %s "$CONFIG" > /${file}; exec ${start}/${file}`
   const environment = ['-e', `CONFIG=${config}`, '-e', 'PATH=/usr/sbin:/usr/bin:/bin']
   const command = ['busybox', 'sh', '-c', program]
   const where = ['--name', name, '--network', 'inner']
@@ -70,8 +102,10 @@ async function serve(lab: Lab, name: string, file: string, config: string, flags
 
 async function measure(lab: Lab, { name, port, proxy }: Way): Promise<readonly Row[]> {
   const beforeUs = cpuUs(proxy)
+  const machineBeforeUs = machineCpuUs()
   const how = ['-t', '1', '-c', '32', '-d', `${SECONDS}s`, '--latency', '-H', 'Host: web.test']
   const { stdout, stderr } = await lab.lab('client', 'wrk', ...how, `http://${ADDRESS}:${port}/`)
+  const machineUs = machineCpuUs() - machineBeforeUs
   const usedUs = cpuUs(proxy) - beforeUs
   const requests = Number(/(\d+) requests in/.exec(stdout)?.[1])
   const [, p99 = '', unit = ''] = /99%\s+([\d.]+)(us|ms|s)/.exec(stdout) ?? []
@@ -80,7 +114,14 @@ async function measure(lab: Lab, { name, port, proxy }: Way): Promise<readonly R
     { name: `http.${name}.requests`, value: requests / SECONDS, unit: '/s' },
     { name: `http.${name}.p99`, value: (Number(p99) * (MICROSECONDS[unit] ?? NaN)) / 1_000, unit: 'ms' },
     ...(proxy === undefined ? [] : [{ name: `http.${name}.cpu`, value: usedUs / requests, unit: 'µs' as const }]),
+    { name: `http.${name}.cpu.machine`, value: machineUs / requests, unit: 'µs' },
   ]
+}
+
+/** CPU time of everything: client, proxy, task, and the kernel's forwarding between them. */
+function machineCpuUs(): number {
+  const [, user, nice, system, , , irq, softIrq] = readFileSync('/proc/stat', 'utf8').split(/\s+/, 8)
+  return [user, nice, system, irq, softIrq].reduce((sum, ticks) => sum + Number(ticks), 0) * TICK_US
 }
 
 /** CPU time of all processes with this text in their command lines. */

@@ -15,6 +15,7 @@ import { measureFloor } from './floor.ts'
 import { encryption } from './machines/encryption.ts'
 import { updates } from './machines/updates.ts'
 import { http } from './http.ts'
+import { httpScale } from './http-scale.ts'
 import { many } from './many.ts'
 import { network } from './network.ts'
 import type { Row } from './measure.ts'
@@ -37,6 +38,7 @@ const SPREAD = 'spread'
 const NETWORK = 'network'
 const BALANCE = 'balance'
 const HTTP = 'http'
+const HTTP_SCALE = 'http-scale'
 /** On whole machines, beside a Docker Swarm on others. */
 const ENCRYPTION = 'encryption'
 const UPDATES = 'updates'
@@ -51,11 +53,12 @@ const { values } = parseArgs({
     only: { type: 'string' },
     rounds: { type: 'string', default: '20' },
     replicas: { type: 'string', default: '30' },
+    services: { type: 'string', default: '1000' },
     json: { type: 'string' },
   },
 })
 const usual = [...Object.keys(WORKLOADS), CONTROL]
-const names = [...usual, MANY, FAILOVER, SPREAD, NETWORK, BALANCE, HTTP, ENCRYPTION, UPDATES, ...BUILDS]
+const names = [...usual, MANY, FAILOVER, SPREAD, NETWORK, BALANCE, HTTP, HTTP_SCALE, ENCRYPTION, UPDATES, ...BUILDS]
 const chosen = values.only?.split(',') ?? usual
 const unknown = chosen.find(name => !names.includes(name))
 if (unknown !== undefined) throw new Error(`there is no benchmark ${unknown}; choose of ${names.join(', ')}`)
@@ -118,6 +121,7 @@ const lines = [
   ...(chosen.includes(NETWORK) ? await network(sizes.rounds) : []),
   ...(chosen.includes(BALANCE) ? await balance(sizes.rounds) : []),
   ...(chosen.includes(HTTP) ? await http(sizes.rounds) : []),
+  ...(chosen.includes(HTTP_SCALE) ? await httpScale(Number(values.services), sizes.rounds) : []),
   ...(chosen.some(name => BUILDS.includes(name)) ? await builds(chosen, sizes.rounds) : []),
   ...(chosen.includes(ENCRYPTION) ? await encryption(sizes.rounds) : []),
   ...(chosen.includes(UPDATES) ? await updates(sizes.rounds) : []),
