@@ -19,7 +19,7 @@ case $kind in
 esac
 server=(
   systemd-sysv dbus udev kmod netbase iproute2 iputils-ping nftables procps apparmor openssh-server curl ca-certificates
-  linux-image-cloud-amd64 initramfs-tools
+  linux-image-cloud-amd64 initramfs-tools sudo
 )
 # Without the compilers that a checkout is built with; it is brought along as it is.
 mapfile -t ours < <(bash "$here/../setup/install.sh" list | tr ' ' '\n' | grep -vE '^(gcc|libc6-dev|make)$')

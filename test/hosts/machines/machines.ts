@@ -37,6 +37,10 @@ export class Machines implements AsyncDisposable {
   get lan(): string {
     return `${this.#lab.name}-lan`
   }
+  /** Removed with the machines. */
+  get folder(): string {
+    return this.#lab.folder
+  }
   address(machine: number): string {
     return `10.99.0.${100 + machine}`
   }
@@ -108,6 +112,6 @@ export async function succeeded(output: Promise<Output>): Promise<string> {
 
 /** SHOAL_PACKAGE, or the package of this checkout. */
 let made: Promise<string> | undefined
-async function packageFile(): Promise<string> {
+export async function packageFile(): Promise<string> {
   return (made ??= Promise.resolve(process.env['SHOAL_PACKAGE'] ?? debianPackage()))
 }

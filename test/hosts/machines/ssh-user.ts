@@ -1,0 +1,90 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { run, type Output } from '../../support/lab.ts'
+import { succeeded, TEST_MS, type Machines } from './machines.ts'
+
+const SHOAL = join(process.cwd(), 'deploy/bin/shoal')
+/** The key that root of every machine accepts. */
+export const LAB_KEY = join(process.env['SHOAL_MACHINES'] ?? '/var/cache/shoal-machines', 'key')
+
+/** A person at a computer on the machines' network, with a home folder and an SSH configuration of their own. */
+export class SshUser {
+  readonly home: string
+  /** Tests may add to it, such as SSH_AUTH_SOCK. */
+  readonly environment: Record<string, string>
+  readonly #lan: string
+
+  constructor(machines: Pick<Machines, 'folder' | 'lan'>, name: string) {
+    this.home = join(machines.folder, `home-${name}`)
+    this.#lan = machines.lan
+    for (const folder of ['bin', '.ssh', 'tmp']) mkdirSync(join(this.home, folder), { recursive: true })
+    // OpenSSH finds its configuration by the password file, not by HOME.
+    for (const program of ['ssh', 'scp'])
+      writeFileSync(join(this.home, 'bin', program), `#!/bin/sh\nexec /usr/bin/${program} -F ${this.#config} "$@"\n`, {
+        mode: 0o755,
+      })
+    const known = [`UserKnownHostsFile ${this.knownHosts}`, 'StrictHostKeyChecking accept-new', 'BatchMode yes']
+    writeFileSync(this.#config, [...known, 'Match user root', `  IdentityFile ${LAB_KEY}`, ''].join('\n'))
+    this.environment = {
+      HOME: this.home,
+      TMPDIR: join(this.home, 'tmp'),
+      PATH: `${join(this.home, 'bin')}:${process.env['PATH'] ?? ''}`,
+      DOCKER_CONFIG: join(this.home, '.docker'),
+      DOCKER_HOST: '',
+      DOCKER_CLI_HINTS: 'false',
+    }
+  }
+
+  get knownHosts(): string {
+    return join(this.home, '.ssh/known_hosts')
+  }
+  get #config(): string {
+    return join(this.home, '.ssh/config')
+  }
+
+  /** Adds lines to the SSH configuration. */
+  configure(...lines: readonly string[]): void {
+    appendFileSync(this.#config, `${lines.join('\n')}\n`)
+  }
+
+  async run(command: readonly string[], input = ''): Promise<Output> {
+    return run('ip', ['netns', 'exec', this.#lan, ...command], { env: this.environment, timeoutMs: TEST_MS, input })
+  }
+  async shoal(...args: readonly string[]): Promise<Output> {
+    return this.run([SHOAL, ...args])
+  }
+  /** Returns what `shoal` printed. @throws when it fails */
+  async ok(...args: readonly string[]): Promise<string> {
+    return succeeded(this.shoal(...args))
+  }
+  /** The stock CLI. @throws when it fails */
+  async docker(...args: readonly string[]): Promise<string> {
+    return succeeded(this.run(['docker', ...args]))
+  }
+
+  /**
+   * Runs `shoal`, and kills it with SIGKILL once its output matches and `when` has resolved.
+   * @throws if it ends before that
+   */
+  async killAt(pattern: RegExp, args: readonly string[], when?: () => Promise<unknown>): Promise<void> {
+    const env = { ...process.env, ...this.environment }
+    const child = spawn('ip', ['netns', 'exec', this.#lan, SHOAL, ...args], { env, stdio: ['ignore', 'pipe', 'pipe'] })
+    const ended = once(child, 'exit')
+    let output = ''
+    const matched = new Promise<void>(resolve => {
+      for (const stream of [child.stdout, child.stderr])
+        stream.on('data', (chunk: Buffer) => {
+          if (pattern.test((output += chunk.toString()))) resolve()
+        })
+    })
+    try {
+      await Promise.race([matched.then(when), ended])
+    } finally {
+      child.kill('SIGKILL')
+    }
+    const [, signal] = (await ended) as [number | null, string | null]
+    if (signal !== 'SIGKILL') throw new Error(`shoal ended before ${String(pattern)}:\n${output}`)
+  }
+}
