@@ -25,12 +25,14 @@ export async function attachCluster(manager: SshHost, asked: string | undefined,
   checkClusterName(Cluster, swarm.ID, known)
   const self = nodes.find(({ ID }) => ID === membership.NodeID) ?? {}
   const foundersUser = parseSshTarget(originOfNode(self)?.SSH ?? 'unknown').user
+  const before = known.list()
   const machines = nodes.map((node): KnownMachine => {
     const origin = originOfNode(node) ?? { SSH: node.Status?.Addr ?? '', Driver: SSH_DRIVER, HasDockerd: hasDockerd }
     const { user, ...place } = parseSshTarget(origin.SSH)
     // Colleagues have logins of their own where the founder had the same one as here.
     const own = user === undefined || user === foundersUser ? manager.target.user : user
-    const SSH = describeTarget(node === self ? manager.target : { ...place, ...(own !== undefined && { user: own }) })
+    const target = node === self ? manager.target : { ...place, ...(own !== undefined && { user: own }) }
+    const SSH = before.find(({ NodeID }) => NodeID === node.ID && node !== self)?.SSH ?? describeTarget(target)
     return { ...origin, Name: nameOfNode(node), SSH, Cluster, NodeID: node.ID ?? '', Role: node.Spec?.Role ?? 'worker' }
   })
   refuse(

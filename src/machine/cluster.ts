@@ -6,8 +6,9 @@ import type { ApiClient } from '../client/api-client.ts'
 import { SSH_DRIVER } from './drivers/driver-table.ts'
 import { urlOf, type KnownMachine, type KnownMachines, type MachineOrigin } from './known-machines.ts'
 import { machineProblem, waitFor, type MachineParts } from './machine-parts.ts'
+import { resolveTarget } from './ssh/ssh-config.ts'
 import { SshHost } from './ssh/ssh-host.ts'
-import { parseSshTarget } from './ssh/ssh-target.ts'
+import { describeTarget, parseSshTarget } from './ssh/ssh-target.ts'
 
 /** Node label with a `MachineOrigin` in JSON, and cluster label with the name of its context. */
 const ORIGIN_LABEL = 'shoal.machine'
@@ -50,7 +51,8 @@ export async function labelNode(
   { SSH, Driver, Options, Price, HasDockerd }: MachineOrigin,
   parts: MachineParts,
 ): Promise<void> {
-  const label = JSON.stringify({ SSH, Driver, Options, Price, HasDockerd })
+  const login = describeTarget(await resolveTarget(parseSshTarget(SSH), parts))
+  const label = JSON.stringify({ SSH: login, Driver, Options, Price, HasDockerd })
   await changeNode(manager, id, parts, spec => ({ ...spec, Labels: { ...spec.Labels, [ORIGIN_LABEL]: label } }))
 }
 

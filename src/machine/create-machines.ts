@@ -1,5 +1,4 @@
 import { existsSync, readFileSync } from 'node:fs'
-import { homedir } from 'node:os'
 import { hasCode } from '../base/errors.ts'
 import type { NewMachine } from './add-machines.ts'
 import { openDriver } from './drivers/driver-table.ts'
@@ -8,6 +7,7 @@ import { KnownMachines } from './known-machines.ts'
 import { machineProblem, onAll, refuse, waitFor, type MachineParts } from './machine-parts.ts'
 import type { Logins } from './ssh/logins.ts'
 import { runProgram } from './ssh/run-program.ts'
+import { forgetHostKey, sshSettings } from './ssh/ssh-config.ts'
 import type { SshHost } from './ssh/ssh-host.ts'
 import { describeTarget, type SshTarget } from './ssh/ssh-target.ts'
 
@@ -90,7 +90,7 @@ async function publicKey(file: string | undefined, parts: MachineParts): Promise
     file === undefined
       ? [
           (await runProgram(['ssh-add', '-L'], parts)).stdout,
-          ...(await sshSettings('identityfile', 'new-machine', parts)).map(path => read(`${path}.pub`)),
+          ...(await sshSettings('identityfile', { host: 'new-machine' }, parts)).map(path => read(`${path}.pub`)),
         ]
       : [read(`${file}.pub`), read(file)]
   const key = texts.flatMap(text => /^(?:ssh|ecdsa|sk)-\S+ [A-Za-z0-9+/=]+/m.exec(text)?.[0] ?? [])[0]
@@ -100,24 +100,4 @@ async function publicKey(file: string | undefined, parts: MachineParts): Promise
       ? 'there is no SSH key to put on the machines. Make one with "ssh-keygen -t ed25519", or name it with --ssh-key'
       : `--ssh-key: ${file} is not a public key of OpenSSH`,
   )
-}
-
-/** Providers give old addresses to new machines. @returns whether there was a key */
-export async function forgetHostKey({ host }: SshTarget, parts: MachineParts): Promise<boolean> {
-  let wasKnown = false
-  for (const file of await sshSettings('userknownhostsfile', host, parts)) {
-    if ((await runProgram(['ssh-keygen', '-F', host, '-f', file], parts)).status !== 0) continue
-    await runProgram(['ssh-keygen', '-R', host, '-f', file], parts)
-    wasKnown = true
-  }
-  return wasKnown
-}
-
-/** Paths in the user's SSH configuration for a host. */
-async function sshSettings(key: string, host: string, parts: MachineParts): Promise<readonly string[]> {
-  const { stdout } = await runProgram(['ssh', '-G', '--', host], parts)
-  return stdout
-    .split('\n')
-    .flatMap(line => (line.startsWith(`${key} `) ? line.split(' ').slice(1) : []))
-    .map(path => path.replace(/^~(?=\/)/, homedir()))
 }

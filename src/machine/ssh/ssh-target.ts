@@ -15,7 +15,8 @@ export interface SshTarget {
 export function parseSshTarget(text: string): SshTarget {
   const bare = text.trim().replace(/^ssh:\/\//i, '')
   const endpoint = parseHost(`ssh://${bare.replace(/(?<=^|@)([0-9a-f]*:[0-9a-f]*:[0-9a-f:.]*)$/i, '[$1]')}`)
-  if (endpoint.kind !== 'ssh' || endpoint.path !== undefined)
+  // Targets also come from labels of nodes, and ssh may put them into a ProxyCommand's shell.
+  if (endpoint.kind !== 'ssh' || endpoint.path !== undefined || !/^[\w.:@%+[\]-]+$/.test(bare))
     throw new ShoalError('invalid-argument', 'bad-host', `invalid host ${text}: use USER@HOST or USER@HOST:PORT`)
   const { kind: _kind, ...target } = endpoint
   return target

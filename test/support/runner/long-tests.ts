@@ -76,8 +76,8 @@ export const TURNS: readonly (readonly LongTest[])[] = [
 ]
 
 /**
- * Run by `npm run test:extended` alone: comparisons with a real dockerd, and tests that have not passed five times in a
- * row as they are.
+ * Not run by continuous integration: comparisons with a real dockerd, tests that have not passed five times in a row as
+ * they are (`npm run test:extended`), and those with more than two whole machines (`npm run test:hosts`).
  */
 export const EXTENDED: readonly string[] = [
   'chaos',
@@ -89,7 +89,9 @@ export const EXTENDED: readonly string[] = [
   'managers',
   'managers-updates',
   'member-addresses',
-].map(name => `test/hosts/long/${name}.test.ts`)
+]
+  .map(name => `test/hosts/long/${name}.test.ts`)
+  .concat(['machine-commands'].map(name => `test/hosts/machines/${name}.test.ts`))
 
 /** Rows whose seconds are far from what a run took. */
 export function findWrongSeconds(

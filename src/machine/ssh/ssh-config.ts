@@ -1,0 +1,38 @@
+import { homedir } from 'node:os'
+import type { MachineParts } from '../machine-parts.ts'
+import { runProgram } from './run-program.ts'
+import { loginArguments, type SshTarget } from './ssh-target.ts'
+
+const SSH_PORT = 22
+
+/** The values of a lower-case key in the user's SSH configuration for a target, with `~` expanded. */
+export async function sshSettings(key: string, target: SshTarget, parts: MachineParts): Promise<readonly string[]> {
+  const { stdout } = await runProgram(['ssh', '-G', ...loginArguments(target)], parts)
+  return stdout
+    .split('\n')
+    .flatMap(line => (line.startsWith(`${key} `) ? line.split(' ').slice(1) : []))
+    .map(value => value.replace(/^~(?=\/)/, homedir()))
+}
+
+/** The target without this user's aliases, so that it means the same to colleagues. */
+export async function resolveTarget(target: SshTarget, parts: MachineParts): Promise<SshTarget> {
+  const [host = target.host, user = target.user, port] = await Promise.all(
+    ['hostname', 'user', 'port'].map(async key => (await sshSettings(key, target, parts))[0]),
+  )
+  return {
+    host,
+    ...(user !== undefined && { user }),
+    ...(Number(port ?? SSH_PORT) !== SSH_PORT && { port: Number(port) }),
+  }
+}
+
+/** Removes a host from known_hosts: providers give old addresses to new machines. @returns whether it was there */
+export async function forgetHostKey(target: SshTarget, parts: MachineParts): Promise<boolean> {
+  let wasKnown = false
+  for (const file of await sshSettings('userknownhostsfile', target, parts)) {
+    if ((await runProgram(['ssh-keygen', '-F', target.host, '-f', file], parts)).status !== 0) continue
+    await runProgram(['ssh-keygen', '-R', target.host, '-f', file], parts)
+    wasKnown = true
+  }
+  return wasKnown
+}
