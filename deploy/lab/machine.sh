@@ -19,7 +19,8 @@
 #   machine.sh make KIND…      make these kinds' disks and pictures; the first boot does it too, in some minutes
 #   machine.sh forget          remove them; they are kept in $SHOAL_MACHINES
 #
-# `lab.sh down` takes machines down too.
+# With SHOAL_MACHINE_CONTAINERS=1, machines of all kinds but checkout are system containers: as fast as this machine,
+# and without a kernel and a clock of their own. `lab.sh down` takes machines down too.
 set -euo pipefail
 LAB=${LAB:-shoal}
 LAB_DIR=${LAB_DIR:-/var/lib/$LAB-lab}
@@ -92,6 +93,7 @@ make() {
       { tail -20 "$SHOAL_MACHINES/$kind.log" >&2; exit 1; }
     echo "$made_by" >"$store/made-by"
   fi
+  if [ -n "${SHOAL_MACHINE_CONTAINERS:-}" ]; then exec 7>&-; return; fi
   # Another qemu may not read it.
   made_by="$(qemu-system-x86_64 --version | head -1) $MIB $KERNEL_OPTIONS"
   if [ "$(cat "$store/taken-by" 2>/dev/null)" != "$made_by" ]; then
@@ -149,7 +151,15 @@ boot() {
   for word; do case $word in [0-9]*) mib=$word ;; *) kind=$word ;; esac; done
   ! is_on "$i" || { echo "machine $i is on already" >&2; exit 1; }
   [ "$(uname -m)" = x86_64 ] || { echo 'whole machines are made for x86_64 only' >&2; exit 1; }
-  if [ -e "$dir/disk" ]; then
+  if [ -n "${SHOAL_MACHINE_CONTAINERS:-}" ]; then
+    if [ ! -e "$dir/disk" ]; then
+      bash "$here/../setup/install.sh" machine >&2
+      make "$kind"
+      mkdir -p "$dir"
+      cp --sparse=always "$SHOAL_MACHINES/$kind/disk" "$dir/disk"
+    fi
+    LAB=$LAB bash "$here/machine-container.sh" boot "$i" "$dir"
+  elif [ -e "$dir/disk" ]; then
     power_on "$i" "$(cat "$dir/kind")" "$mib" "$dir/disk" -monitor none </dev/null
   else
     bash "$here/../setup/install.sh" machine >&2

@@ -1,6 +1,6 @@
 /**
  * `shoal machine` from bare Debian machines to a cluster of five and back, by the real ssh, apt and systemd. The tests
- * build on each other, since an installation takes minutes on an emulated machine.
+ * build on each other. The machines are system containers; with `WHOLE_MACHINES=1` they are emulated, which takes an hour.
  */
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
@@ -26,7 +26,7 @@ let user: SshUser
 let add: readonly string[]
 before(async () => {
   if (skip !== false) return
-  machines = await Machines.up('shoalmachine')
+  machines = await Machines.up('shoalmachine', { areContainers: process.env['WHOLE_MACHINES'] !== '1' })
   user = new SshUser(machines, 'founder')
   add = ['machine', 'add', '--package', await packageFile()]
   await Promise.all(MANAGERS.map(async i => machines.machine(['boot', i, 'debian12'])))
@@ -60,12 +60,15 @@ test(
   'a clock two hours off, a full disk and two hosts of one name are named with their remedies',
   options,
   async () => {
-    await machines.sh(1, "date -s '-2 hours'")
+    const shiftClock = async (shift: string): Promise<string> => machines.sh(1, `date -s '${shift}'`)
+    // A container shares this machine's clock, so only its `date` is off.
+    const wrongDate = `printf '#!/bin/sh\\nexec /bin/date -d "-2 hours" "$@"' >/usr/local/bin/date; chmod +x /usr/local/bin/date`
+    await (machines.areContainers ? machines.sh(1, wrongDate) : shiftClock('-2 hours'))
     await machines.sh(2, 'fallocate -l $(($(df -k --output=avail / | tail -1) - 50000))K /filler')
     const said = await refusal(...MANAGERS.map(root))
     assert.match(said, /^m1: its clock is 2 h behind.*timedatectl set-ntp true$/m)
     assert.match(said, /^m2: its disk is full: \d+ MiB are free.*Make room/m)
-    await machines.sh(1, "date -s '+2 hours'")
+    await (machines.areContainers ? machines.sh(1, 'rm /usr/local/bin/date') : shiftClock('+2 hours'))
     await machines.sh(2, 'rm /filler; hostname m1')
     assert.match(await refusal(...MANAGERS.map(root)), /\.102: its host name "m1" is also that of .*\.101.*hostnamectl/)
     await machines.sh(2, 'hostname m2')

@@ -21,13 +21,16 @@ export async function whyNoMachines(): Promise<string | false> {
 
 /** Whole machines of deploy/lab/machine.sh, on a network of their own. Dispose removes every trace. */
 export class Machines implements AsyncDisposable {
+  /** System containers: with their own systemd, at native speed, on this machine's kernel and clock. */
+  readonly areContainers: boolean
   readonly #lab: Lab
 
-  private constructor(lab: Lab) {
+  private constructor(lab: Lab, areContainers: boolean) {
     this.#lab = lab
+    this.areContainers = areContainers
   }
-  static async up(name: string): Promise<Machines> {
-    return new Machines(await Lab.up(name, 0, { images: false }))
+  static async up(name: string, { areContainers = false } = {}): Promise<Machines> {
+    return new Machines(await Lab.up(name, 0, { images: false }), areContainers)
   }
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#lab[Symbol.asyncDispose]()
@@ -46,7 +49,8 @@ export class Machines implements AsyncDisposable {
   }
   /** machine.sh with these arguments. Returns what it printed. @throws when it fails */
   async machine(args: readonly (string | number)[], input = ''): Promise<string> {
-    const options = { env: { LAB: this.#lab.name }, timeoutMs: COMMAND_MS, input }
+    const env = { LAB: this.#lab.name, SHOAL_MACHINE_CONTAINERS: this.areContainers ? '1' : '' }
+    const options = { env, timeoutMs: COMMAND_MS, input }
     return succeeded(run('bash', [SCRIPT, ...args.map(String)], options))
   }
   /** Runs a script on a machine, where DOCKER_HOST names Shoal. Returns what it printed. @throws when it fails */
