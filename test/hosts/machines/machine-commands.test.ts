@@ -109,7 +109,7 @@ test('the command is killed in every step, names a closed port, and then makes t
   t.diagnostic(await user.ok(...all))
   assert.match(await nodes(), /^m1 Ready (Leader|Reachable)\nm2 Ready (Leader|Reachable)\nm3 Ready (Leader|Reachable)$/)
   for (const i of MANAGERS)
-    assert.equal(await machines.sh(i, 'nft list tables | grep probe; ls /var/tmp | grep shoal-inst; true'), '')
+    assert.equal(await machines.sh(i, '(nft list tables; ls /var/tmp) | grep -E "probe|shoal-install" || true'), '')
 })
 
 test('a published service answers on each machine, and another run changes nothing', options, async () => {
