@@ -33,6 +33,8 @@ import { Membership } from './raft/membership.ts'
 import { MembershipClient } from './raft/membership-client.ts'
 import { NetworkAttacher } from './network-attacher.ts'
 import { noLeader } from './raft/not-leader.ts'
+import { BlobServer, type ReadBlob } from './pushed-images/blob-server.ts'
+import { registerImageService } from './pushed-images/image-service.ts'
 import { RaftNode } from './raft/raft-node.ts'
 import type { RaftStop } from './raft/raft-stop.ts'
 import { RAFT_MESSAGES } from './raft/peer-stream.ts'
@@ -98,6 +100,8 @@ export interface ManagerOptions {
   readonly askSecretPlugin?: AskSecretPlugin
   /** Orders certificates for the HTTP ingress. */
   readonly certificateAuthority?: CertificateAuthority
+  /** Reads this host's blobs of pushed images; absent: it serves none. */
+  readonly readBlob?: ReadBlob
   /** This process's id, for ManagerAdmin.Status. */
   readonly pid: number
   /** Called when ManagerAdmin.Stop asks this process to exit. */
@@ -128,6 +132,7 @@ export class Manager implements AsyncDisposable {
   readonly #proxy: LeaderProxy
   readonly #group: TaskGroup
   readonly #relays: TaskAccessRelay
+  readonly #blobs: BlobServer
   #work: LeaderWork | undefined
   /** The other managers were made workers after the forced new cluster. Only once, because they may join again. */
   #isForced = false
@@ -155,6 +160,7 @@ export class Manager implements AsyncDisposable {
     const { clock, random } = options
     const summon = this.#proxy.wrap(RELAY_RPC.summon, summonHandler(this.#gate))
     this.#relays = new TaskAccessRelay({ clock, random, summon })
+    this.#blobs = new BlobServer({ clock, read: options.readBlob })
   }
 
   /**
@@ -280,6 +286,8 @@ export class Manager implements AsyncDisposable {
     const { store, raft, membership } = this.#parts
     const { clock, random, post = unreachablePost, onStop } = this.#options
     registerRaftService(server, raft, membership)
+    const { logger } = this.#options
+    registerImageService(server, { store, clock, logger, blobs: this.#blobs, managers: () => this.#peers() })
     registerServices(server, {
       control: new ControlService({
         store,

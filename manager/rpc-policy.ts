@@ -28,6 +28,12 @@ const POLICIES: Readonly<Record<string, RpcPolicy>> = {
   'Relay/Summon': { callers: 'manager', answeredBy: 'leader', isRead: true },
   'RelayNode/ListenSummons': { callers: 'node', answeredBy: 'leader' },
   'RelayNode/Answer': { callers: 'node', answeredBy: 'here' },
+  'PushedImages/Resolve': { callers: 'node', answeredBy: 'leader', withoutLeader: 'stale', isRead: true },
+  'PushedImages/ReadBlob': { callers: 'node', answeredBy: 'here' },
+  'PushedImages/Watch': { callers: 'local', answeredBy: 'here' },
+  // Never stale: managers delete the blobs of images that the list lacks.
+  'PushedImages/List': { callers: 'manager', answeredBy: 'leader', isRead: true },
+  'PushedImages/*': { callers: 'manager', answeredBy: 'leader' },
   'Control/Get': { callers: 'manager', answeredBy: 'leader', withoutLeader: 'stale', isRead: true },
   'Control/List': { callers: 'manager', answeredBy: 'leader', withoutLeader: 'stale', isRead: true },
   'Control/ListServiceStatuses': { callers: 'manager', answeredBy: 'leader', withoutLeader: 'stale', isRead: true },

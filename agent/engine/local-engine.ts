@@ -143,6 +143,7 @@ export interface LocalEngine extends Engine {
   readonly findDrivers: () => Promise<Drivers>
   readonly eventLog: EventLog
   readonly imageStore: ImageStore
+  readonly pullFrom: RegistryImages['pullFrom']
   readonly builder: EngineBuilder
   /** What the builder was made with, for what becomes of its images. */
   readonly buildParts: BuilderParts
@@ -370,6 +371,8 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
       UpperDir: image.diffIds.length === 0 ? '' : images.layers.directory(image.diffIds.at(-1) ?? ''),
     },
   })
+  const registry = new RegistryImages({
+ store: images, downloads, registries, events, clock, platform: { os: 'linux', architecture } })
   const localImages: LocalImages = new LocalImages({
     store: images,
     events,
@@ -378,14 +381,7 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
     graphDriver,
     usesOf: id => usesOf(table, id, builder.userOf(id)),
     pruneDownloads: () => downloads.prune(),
-    registry: new RegistryImages({
-      store: images,
-      downloads,
-      registries,
-      events,
-      clock,
-      platform: { os: 'linux', architecture },
-    }),
+    registry,
     committing: (request, work, name) => commitContainer({ table, files, lifecycle }, request, work, name),
   })
   const buildParts: BuilderParts = {
@@ -409,6 +405,7 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
     appArmor,
     eventLog: events,
     imageStore: images,
+    pullFrom: (source, reference, signal) => registry.pullFrom(source, reference, signal),
     drivers: () => driversWith(volumes.driverNames()),
     findDrivers: async () => driversWith(await volumes.findDriverNames()),
     containers,

@@ -54,7 +54,7 @@ export class ContainerController implements Controller {
     if ((await this.#find()) !== undefined) return
     checkNetworks(this.#task, this.#around.networks)
     const files = taskFiles(this.#task, this.#around.secrets, taskContext(this.#task, this.#around.node()))
-    // A failed pull is only logged: creating the container fails if the image is missing.
+    // A failed pull from a registry is only logged: creating the container fails if the image is missing.
     await this.#around.images?.bring(this.#task, signal)
     signal.throwIfAborted()
     const paths = await this.#around.files.write(this.#task.id, files)

@@ -43,6 +43,7 @@ export function nodeDescription(facts: HostFacts): NodeDescription {
     dataAddress: facts.dataAddress,
     followsRoot: true,
     keepsStacks: true,
+    fetchesPushedImages: true,
     ...(facts.tlsInfo === undefined ? {} : { tlsInfo: facts.tlsInfo }),
     ...(facts.encryption === undefined ? {} : { encryption: facts.encryption }),
     httpFaults: (facts.httpFaults ?? []).slice(0, FAULTS_MAX).map(fault => fault.slice(0, FAULT_LENGTH_MAX)),

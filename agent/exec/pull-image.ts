@@ -12,6 +12,22 @@ const PATIENCE_MS = 5_000
 /** Tasks of the same service version that start within this time share one request. */
 const SHARED_MS = 60_000
 
+/**
+ * Fetches an image that was pushed to the cluster.
+ * @param isHere whether this node has a version of it, which is used if the managers do not answer soon
+ * @returns false if no image was pushed under that name
+ * @throws ShoalError `pushed-image-unavailable`
+ */
+export type PullPushedImage = (image: string, isHere: boolean) => Promise<boolean>
+
+export interface TaskImagesOptions {
+  readonly images: Images
+  /** Absent: all images come from registries. */
+  readonly pullPushed?: PullPushedImage
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
 interface Pull {
   readonly done: Promise<void>
   readonly startedAtMs: number
@@ -23,17 +39,22 @@ interface Pull {
  */
 export class TaskImages {
   readonly #images: Images
+  readonly #pullPushed: PullPushedImage | undefined
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #pulls = new Map<string, Pull>()
 
-  constructor(options: { readonly images: Images; readonly clock: Clock; readonly logger: Logger }) {
+  constructor(options: TaskImagesOptions) {
+    this.#pullPushed = options.pullPushed
     this.#images = options.images
     this.#clock = options.clock
     this.#logger = options.logger
   }
 
-  /** A failed pull is only logged: creating the container fails if the image is missing. */
+  /**
+   * A failed pull from a registry is only logged: creating the container fails if the image is missing.
+   * @throws ShoalError `pushed-image-unavailable`
+   */
   async bring(task: Task, signal: AbortSignal): Promise<void> {
     const image = task.spec?.container?.image ?? ''
     const here = await this.#inspect(image)
@@ -60,13 +81,16 @@ export class TaskImages {
     const done = this.#pull(image, task.spec?.container?.registryAuth ?? '', isHere).catch((err: unknown) => {
       this.#logger.warn('cannot pull image', { image, isHere, err })
       // The next task retries a missing image.
-      if (!isHere) this.#pulls.delete(key)
+      if (isHere) return
+      this.#pulls.delete(key)
+      if (hasCode(err, 'pushed-image-unavailable')) throw err
     })
     this.#pulls.set(key, { done, startedAtMs: nowMs })
     return done
   }
 
   async #pull(image: string, registryAuth: string, isHere: boolean): Promise<void> {
+    if (this.#pullPushed !== undefined && (await this.#pullPushed(image, isHere))) return
     const silent = new AbortController()
     const timer = isHere
       ? this.#clock.after(PATIENCE_MS, () => {

@@ -1,3 +1,4 @@
+import { normalizeArchitecture } from '../../src/api/swarm/architecture.ts'
 import { compileConstraints } from '../../src/api/swarm/constraint.ts'
 import { ALLOWED_POWERS, askedPowers, powersOf, type AskedPower } from '../../src/api/swarm/host/host-powers.ts'
 import type { Task } from '../../src/api/swarm/objects.ts'
@@ -138,13 +139,10 @@ function runsOn(wanted: Platform, actual: Platform | undefined): boolean {
   const isOsRight = wanted.os === '' || wanted.os === actual?.os
   return (
     isOsRight &&
-    (wanted.architecture === '' || normalized(wanted.architecture) === normalized(actual?.architecture ?? ''))
+    (wanted.architecture === '' || normalizeArchitecture(wanted.architecture) === normalizeArchitecture(actual?.architecture ?? ''))
   )
 }
 
-function normalized(architecture: string): string {
-  return architecture === 'x86_64' ? 'amd64' : architecture === 'aarch64' ? 'arm64' : architecture
-}
 
 function hostPortFilter(task: Task): Filter | undefined {
   const ports = hostPortsOf(task)

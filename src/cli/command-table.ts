@@ -4,6 +4,7 @@ import { CONTEXT_ENTRIES } from './commands/context/entries.ts'
 import { IMAGE_ENTRIES } from './commands/image/entries.ts'
 import { INGRESS_ENTRIES } from './commands/ingress/entries.ts'
 import { MACHINE_ENTRIES } from './commands/machine/entries.ts'
+import { MACHINE_IMAGE_ENTRIES } from './commands/machine/image-entries.ts'
 import { NETWORK_ENTRIES } from './commands/network/entries.ts'
 import { NODE_ENTRIES } from './commands/node/entries.ts'
 import { REGISTRY_ENTRIES } from './commands/registry/entries.ts'
@@ -38,6 +39,7 @@ export const ENTRIES: readonly Entry[] = [
   ...IMAGE_ENTRIES,
   ...INGRESS_ENTRIES,
   ...MACHINE_ENTRIES,
+  ...MACHINE_IMAGE_ENTRIES,
   ...NETWORK_ENTRIES,
   ...NODE_ENTRIES,
   ...REGISTRY_ENTRIES,

@@ -20,6 +20,7 @@ import { createApiServer } from '../http/api-server.ts'
 import { clusterInfoToJson } from '../http/convert/cluster.ts'
 import { CryptoRandom } from '../platform/clock/crypto-random.ts'
 import { SystemClock } from '../platform/clock/system-clock.ts'
+import { BLOB_FOLDER, BlobFolder } from '../platform/files/blob-folder.ts'
 import { LevelStore } from '../platform/storage/level-store.ts'
 import { TaskGroup } from '../base/task-group.ts'
 import { createClusterTlsReader } from '../ca/tls-info.ts'
@@ -38,6 +39,8 @@ import type { DaemonMetrics } from './metrics/daemon-metrics.ts'
 import { MetricsServer } from './metrics/metrics-server.ts'
 import { proxiesOf } from './config/proxies.ts'
 import { AddressWatcher } from '../node/address-watcher.ts'
+import { ImageBlobs } from './pushed-images/image-blobs.ts'
+import { createPushedImagesBackend } from './pushed-images/pushed-images-backend.ts'
 import { createRecoveryBackend } from './recovery/recovery-backend.ts'
 import { ScheduledBackups } from './recovery/scheduled-backups.ts'
 import { createTaskAccess } from './task-access/task-access.ts'
@@ -122,7 +125,8 @@ export class Daemon implements AsyncDisposable {
     }
     const selfCheck = new SelfCheck({ networks: engine.networks, hostname: hostname(), clock, logger })
     const work = this.#own(new TaskGroup(logger))
-    const swarm = this.#own(
+    const imageBlobs = new ImageBlobs(new BlobFolder(join(config.dataRoot, 'swarm', BLOB_FOLDER)), clock)
+    const swarm: SwarmNode = this.#own(
       new SwarmNode({
         dataFolder: config.dataRoot,
         execFolder: config.execRoot,
@@ -145,6 +149,8 @@ export class Daemon implements AsyncDisposable {
               monitorPath: MONITOR_PATH,
               attachments,
               selfCheck,
+              imageBlobs,
+              ownManager: () => swarm.ownManager?.client,
               config: () => live.current,
               kv,
               clock,
@@ -240,6 +246,7 @@ export class Daemon implements AsyncDisposable {
           volumes: engine.volumes,
           events: engine.events,
           taskAccess,
+          pushedImages: createPushedImagesBackend({ swarm, blobs: imageBlobs, engineImages: engine.imageStore, logger }),
           swarm: swarmBackend,
           recovery: createRecoveryBackend(swarm, clock),
           doctor: createDoctorBackend({ control, taskAccess, networks: engine.networks, hostname: hostname(), clock }),

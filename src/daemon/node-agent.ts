@@ -15,6 +15,7 @@ import type { GenericResource } from '../api/swarm/specs.ts'
 import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/logger.ts'
 import type { Random } from '../base/random.ts'
+import type { RpcClient } from '../base/rpc.ts'
 import type { KvStore } from '../base/storage.ts'
 import type { Kernel } from '../../agent/kernel/kernel.ts'
 import { SANDBOX_PREFIX } from '../../agent/network/overlay/overlays.ts'
@@ -23,6 +24,9 @@ import { MemoryFiles } from '../platform/files/memory-files.ts'
 import type { DaemonConfig } from './config/daemon-config.ts'
 import type { NodeAgent, NodeAgentOptions } from '../node/swarm-node-parts.ts'
 import type { SelfCheck } from './doctor/self-check.ts'
+import type { ImageBlobs } from './pushed-images/image-blobs.ts'
+import { ImageReplicator } from './pushed-images/image-replicator.ts'
+import { PushedImagePuller } from './pushed-images/pushed-image-puller.ts'
 import { createTaskApi } from './task-access/task-api.ts'
 import { VERSION } from './version.ts'
 
@@ -30,11 +34,14 @@ const READY_POLL_MS = 20
 
 /** Dependencies of a node agent. */
 export interface NodeAgentParts {
-  readonly engine: Pick<LocalEngine, keyof Engine | 'idMapping' | 'findDrivers'>
+  readonly engine: Pick<LocalEngine, keyof Engine | 'idMapping' | 'findDrivers' | 'pullFrom'>
   readonly kernel: Pick<Kernel, 'mounts' | 'processes'>
   readonly monitorPath: string
   readonly attachments: PlainAttachments
   readonly selfCheck: SelfCheck
+  readonly imageBlobs: ImageBlobs
+  /** This host's manager; undefined if it has none. */
+  readonly ownManager: () => RpcClient | undefined
   readonly config: () => DaemonConfig
   /** Tasks and their statuses; owned by the caller. */
   readonly kv: KvStore
@@ -52,6 +59,15 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
     ownerOnHost: owner => (engine.idMapping === undefined ? owner : toHost(engine.idMapping, owner)),
   })
   const proxy = createHttpIngress(config().execRoot, parts)
+  const { nodeId } = options.state
+  const holders = { nodeId, dialer: options.dialer, blobs: parts.imageBlobs, random, logger }
+  const puller: PushedImagePuller = new PushedImagePuller({
+    ...holders,
+    call: (method, request, callOptions) => agent.call(method, request, callOptions),
+    pullFrom: engine.pullFrom,
+  })
+  const replicator = new ImageReplicator({ ...holders, clock, manager: parts.ownManager })
+  const pullPushed = (image: string, isHere: boolean): Promise<boolean> => puller.pull(image, isHere)
   const executor = new EngineExecutor({
     engine,
     proxy,
@@ -61,7 +77,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
     // As in dockerd: with this variable set, the agent pulls no images.
     ...(process.env['DOCKER_SERVICE_PREFER_OFFLINE_IMAGE'] === '1'
       ? {}
-      : { images: new TaskImages({ images: engine.images, clock, logger }) }),
+      : { images: new TaskImages({ images: engine.images, pullPushed, clock, logger }) }),
     files,
     describe: async () =>
       describe(config(), await engine.findDrivers(), {
@@ -71,7 +87,6 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
         httpFaults: proxy.faults,
       }),
   })
-  const { nodeId } = options.state
   let known = options.state.managers
   const api = createTaskApi({
     containers: engine.containers,
@@ -110,6 +125,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
   return {
     start: async () => {
       await agent.start()
+      replicator.start()
       parts.selfCheck.start(() => known.filter(manager => manager.nodeId !== nodeId).map(({ addr }) => addr))
     },
     untilReady: async signal => {
@@ -130,8 +146,10 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
     },
     async [Symbol.asyncDispose]() {
       await parts.selfCheck[Symbol.asyncDispose]()
+      await replicator[Symbol.asyncDispose]()
       attachments.connect(undefined)
       await agent[Symbol.asyncDispose]()
+      puller[Symbol.dispose]()
       await api[Symbol.asyncDispose]()
       await executor[Symbol.asyncDispose]()
       await proxy[Symbol.asyncDispose]()

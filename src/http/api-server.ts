@@ -20,6 +20,7 @@ import { ingressRoutes } from './routes/ingress.ts'
 import { networkDoctorRoutes } from './routes/network-doctor.ts'
 import { networkRoutes } from './routes/networks.ts'
 import { nodeRoutes } from './routes/nodes.ts'
+import { pushedImageRoutes } from './routes/pushed-images.ts'
 import { refusalRoutes } from './routes/refusals.ts'
 import { secretRoutes } from './routes/secrets.ts'
 import { serviceRoutes } from './routes/services.ts'
@@ -80,7 +81,7 @@ export function createApiServer(parts: ApiServerParts): HttpServer {
 
 function routesOf({ backends, clock, random }: ApiServerParts, swarmEvents: SwarmEvents): readonly Route[] {
   const { system, containers, execs, images, builder, networks, volumes, events, swarm, recovery, control } = backends
-  const { taskAccess, doctor } = backends
+  const { taskAccess, doctor, pushedImages } = backends
   const ofContainers = [
     ...containerRoutes(
       containers,
@@ -102,7 +103,8 @@ function routesOf({ backends, clock, random }: ApiServerParts, swarmEvents: Swar
     ...(taskAccess === undefined ? ofContainers : forwardingRoutes(ofContainers, taskAccess)),
     ...imageRoutes(images),
     ...buildRoutes(builder),
-    ...distributionRoutes(images),
+    ...distributionRoutes(images, pushedImages),
+    ...(pushedImages === undefined ? [] : pushedImageRoutes(pushedImages)),
     ...networkRoutes(networks, control, clock),
     ...(doctor === undefined ? [] : networkDoctorRoutes(doctor)),
     ...volumeRoutes(volumes, control),

@@ -10,6 +10,7 @@ import type { ExecsBackend } from './routes/execs.ts'
 import type { ImagesBackend } from './routes/images.ts'
 import type { NetworkDoctorBackend } from './routes/network-doctor.ts'
 import type { NetworksBackend } from './routes/networks.ts'
+import type { PushedImagesBackend } from './routes/pushed-images.ts'
 import type { RecoveryBackend } from './routes/swarm-recovery.ts'
 import type { SwarmBackend } from './routes/swarm.ts'
 import type { SystemBackend } from './routes/system.ts'
@@ -35,6 +36,8 @@ export interface Backends {
   readonly swarm: SwarmBackend
   /** Backup and restore of the swarm; absent: no such endpoints. */
   readonly recovery?: RecoveryBackend
+  /** Images that were pushed to the swarm; absent: no such endpoints. */
+  readonly pushedImages?: PushedImagesBackend
   /** Network diagnosis; absent: no such endpoint. */
   readonly doctor?: NetworkDoctorBackend
   /** The control service of the swarm's managers. */

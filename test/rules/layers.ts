@@ -41,6 +41,7 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
   ],
   ['manager/http-ingress', ['src/base', 'src/api', 'manager/store']],
   ['manager/logs', ['src/base', 'src/api', 'manager/store']],
+  ['manager/pushed-images', ['src/base', 'src/api', 'manager/store']],
   ['manager/task-access', ['src/base', 'src/api', 'manager/store']],
   ['manager', ['src/base', 'src/api', 'src/ca', 'manager']],
 
@@ -98,7 +99,7 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
   [/^string-width$/, ['src/cli/output']],
   [/^@peculiar\/(asn1-schema|asn1-x509|asn1-csr|utils\/pem)$/, ['src/ca']],
   [/^dns-packet$/, ['agent/network']],
-  [/^tar-stream$/, ['agent/engine', 'src/cli', 'src/client']],
+  [/^tar-stream$/, ['agent/engine', 'src/cli', 'src/client', 'src/machine']],
   [/^undici$/, ['agent/engine/registry']],
   [/^@msgpack\/msgpack$/, ['agent/engine/log']],
   [/^@balena\/dockerignore$/, ['agent/build', 'src/cli']],

@@ -13,10 +13,13 @@ import type { FetchedManifest, RepositoryClient } from './repository-client.ts'
 /** Limit for configurations, which are read into memory; real ones have a few KiB. */
 const CONFIG_BYTES_MAX = 8 * 1024 * 1024
 
+/** The calls of a repository that a pull needs. */
+export type PullSource = Pick<RepositoryClient, 'path' | 'manifest' | 'manifestDigest' | 'smallBlob' | 'blob'>
+
 export interface PullSurroundings {
   readonly store: ImageStore
   readonly downloads: LayerDownloads
-  readonly client: RepositoryClient
+  readonly client: PullSource
   readonly progress: Progress
   readonly platform: Platform
   /** Whether the client requested this platform explicitly. */
@@ -53,7 +56,7 @@ export async function pullImage(reference: ImageReference, around: PullSurroundi
  * Checks the tag's digest, to skip the download of a present image. Undefined when the registry does not report it; the
  * manifest is requested then.
  */
-async function currentDigest(client: RepositoryClient, tag: string, signal: AbortSignal): Promise<string | undefined> {
+async function currentDigest(client: PullSource, tag: string, signal: AbortSignal): Promise<string | undefined> {
   try {
     return await client.manifestDigest(tag, signal)
   } catch (error) {
@@ -195,7 +198,8 @@ async function unpack(
   try {
     if ((await store.layers.get(diffId)) === undefined)
       await store.layers.addFile(file, diffId, {
-        blob,
+        // An uncompressed layer has no other digest to preserve, and its tar need not be kept whole.
+        ...(layer.digest === diffId ? {} : { blob }),
         signal,
         onRead: bytes => {
           progress.figure(id, 'Extracting', bytes, layer.size)

@@ -18,7 +18,7 @@ import { MEDIA } from './manifest.ts'
 import { parsePlatform, type Platform } from '../image/platform.ts'
 import { withProgress, type Progress, type ProgressLine } from '../image/progress.ts'
 import { pullError } from './pull-error.ts'
-import { pullImage } from './pull-image.ts'
+import { pullImage, type PullSource } from './pull-image.ts'
 import { pushImage } from './push-image.ts'
 import { pushIndex } from './push-index.ts'
 import type { Registries } from './registries.ts'
@@ -78,6 +78,21 @@ export class RegistryImages {
         }
       },
     )
+  }
+
+  /** Pulls from a source that is no registry, in one attempt. The next pull resumes partial downloads. */
+  async pullFrom(client: PullSource, reference: ImageReference, signal: AbortSignal): Promise<void> {
+    const { store, downloads, registries, platform, events, clock } = this.#options
+    const { downloadsMax } = registries.config
+    const around = { store, downloads, client, platform, downloadsMax, isPlatformAsked: false, attemptsMax: 1 }
+    const lines = withProgress(
+      () => clock.monotonicMs(),
+      signal,
+      async (progress, stop) => void (await pullImage(reference, { ...around, progress, signal: stop })),
+    )
+    for await (const _line of lines) continue
+    const name = familiarRepository(reference.repository)
+    events.publish('image', 'pull', familiarKey(referenceKey(reference)), { name })
   }
 
   /**

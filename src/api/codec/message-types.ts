@@ -157,6 +157,23 @@ import type {
   WeightedPeer,
 } from '../swarm/dispatcher.ts'
 import type {
+  BlobChunk,
+  ImageHolder,
+  ImagesChanged,
+  ListImagesRequest,
+  ListImagesResponse,
+  ReadBlobRequest,
+  RecordImageRequest,
+  RecordImageResponse,
+  RemoveImageRequest,
+  RemoveImageResponse,
+  ReportImagesRequest,
+  ReportImagesResponse,
+  ResolveImageRequest,
+  ResolveImageResponse,
+  WatchImagesRequest,
+} from '../swarm/images.ts'
+import type {
   ListenSubscriptionsRequest,
   LogAttribute,
   LogContext,
@@ -176,6 +193,7 @@ import type {
   ContainerStatus,
   Endpoint,
   HttpCertificate,
+  ImageCatalog,
   IssuedCertificate,
   JobStatus,
   JoinTokens,
@@ -189,6 +207,7 @@ import type {
   NodeEncryption,
   NodeStatus,
   Plugin,
+  PushedImage,
   RemovedNode,
   RootCa,
   RootRotation,
@@ -314,6 +333,7 @@ export interface MessageTypes {
   readonly AwaitBalancersRequest: AwaitBalancersRequest
   readonly AwaitBalancersResponse: AwaitBalancersResponse
   readonly BindOptions: BindOptions
+  readonly BlobChunk: BlobChunk
   readonly BuildCacheOptions: BuildCacheOptions
   readonly BuildCapability: BuildCapability
   readonly BuildDefinition: BuildDefinition
@@ -407,6 +427,9 @@ export interface MessageTypes {
   readonly HostSettings: HostSettings
   readonly HttpCertificate: HttpCertificate
   readonly HttpIngress: HttpIngress
+  readonly ImageCatalog: ImageCatalog
+  readonly ImageHolder: ImageHolder
+  readonly ImagesChanged: ImagesChanged
   readonly IpamConfig: IpamConfig
   readonly IpamOptions: IpamOptions
   readonly IssueCertificateRequest: IssueCertificateRequest
@@ -420,6 +443,8 @@ export interface MessageTypes {
   readonly LeaveRaftResponse: LeaveRaftResponse
   readonly ListBuildWorkersRequest: ListBuildWorkersRequest
   readonly ListBuildWorkersResponse: ListBuildWorkersResponse
+  readonly ListImagesRequest: ListImagesRequest
+  readonly ListImagesResponse: ListImagesResponse
   readonly ListObjectsRequest: ListObjectsRequest
   readonly ListObjectsResponse: ListObjectsResponse
   readonly ListServiceStatusesRequest: ListServiceStatusesRequest
@@ -482,18 +507,24 @@ export interface MessageTypes {
   readonly PruneBuildsRequest: PruneBuildsRequest
   readonly PublishLogsMessage: PublishLogsMessage
   readonly PublishLogsResponse: PublishLogsResponse
+  readonly PushedImage: PushedImage
   readonly RaftConfig: RaftConfig
   readonly RaftEnvelope: RaftEnvelope
   readonly RaftEnvelopeAck: RaftEnvelopeAck
   readonly RaftMember: RaftMember
+  readonly ReadBlobRequest: ReadBlobRequest
   readonly ReadContentRequest: ReadContentRequest
   readonly ReadContentResponse: ReadContentResponse
   readonly ReadDirRequest: ReadDirRequest
   readonly ReadDirResponse: ReadDirResponse
   readonly ReadFileRequest: ReadFileRequest
   readonly ReadFileResponse: ReadFileResponse
+  readonly RecordImageRequest: RecordImageRequest
+  readonly RecordImageResponse: RecordImageResponse
   readonly RelayPart: RelayPart
   readonly RelayTarget: RelayTarget
+  readonly RemoveImageRequest: RemoveImageRequest
+  readonly RemoveImageResponse: RemoveImageResponse
   readonly RemoveObjectRequest: RemoveObjectRequest
   readonly RemoveObjectResponse: RemoveObjectResponse
   readonly RemoveStackRequest: RemoveStackRequest
@@ -501,6 +532,10 @@ export interface MessageTypes {
   readonly RemovedNode: RemovedNode
   readonly ReplicatedJob: ReplicatedJob
   readonly ReplicatedService: ReplicatedService
+  readonly ReportImagesRequest: ReportImagesRequest
+  readonly ReportImagesResponse: ReportImagesResponse
+  readonly ResolveImageRequest: ResolveImageRequest
+  readonly ResolveImageResponse: ResolveImageResponse
   readonly ResourceRequirements: ResourceRequirements
   readonly Resources: Resources
   readonly RestartPolicy: RestartPolicy
@@ -581,6 +616,7 @@ export interface MessageTypes {
   readonly VertexProgress: VertexProgress
   readonly VirtualIp: VirtualIp
   readonly VolumeOptions: VolumeOptions
+  readonly WatchImagesRequest: WatchImagesRequest
   readonly WatchMessage: WatchMessage
   readonly WatchRequest: WatchRequest
   readonly WatchUnlockKeyRequest: WatchUnlockKeyRequest

@@ -18,6 +18,22 @@ import type {
   UpdateTaskStatusResponse,
 } from '../swarm/dispatcher.ts'
 import type {
+  BlobChunk,
+  ImagesChanged,
+  ListImagesRequest,
+  ListImagesResponse,
+  ReadBlobRequest,
+  RecordImageRequest,
+  RecordImageResponse,
+  RemoveImageRequest,
+  RemoveImageResponse,
+  ReportImagesRequest,
+  ReportImagesResponse,
+  ResolveImageRequest,
+  ResolveImageResponse,
+  WatchImagesRequest,
+} from '../swarm/images.ts'
+import type {
   ChangeStackRequest,
   ChangeStackResponse,
   RemoveStackRequest,
@@ -244,6 +260,51 @@ export const RESOURCE_ALLOCATOR_RPC = {
     'unary',
     'AttachNetworkRequest',
     'AttachNetworkResponse',
+  ),
+}
+
+export const PUSHED_IMAGES_RPC = {
+  list: rpcMethod<ListImagesRequest, ListImagesResponse>(
+    'shoal.v1.PushedImages/List',
+    'unary',
+    'ListImagesRequest',
+    'ListImagesResponse',
+  ),
+  resolve: rpcMethod<ResolveImageRequest, ResolveImageResponse>(
+    'shoal.v1.PushedImages/Resolve',
+    'unary',
+    'ResolveImageRequest',
+    'ResolveImageResponse',
+  ),
+  record: rpcMethod<RecordImageRequest, RecordImageResponse>(
+    'shoal.v1.PushedImages/Record',
+    'unary',
+    'RecordImageRequest',
+    'RecordImageResponse',
+  ),
+  remove: rpcMethod<RemoveImageRequest, RemoveImageResponse>(
+    'shoal.v1.PushedImages/Remove',
+    'unary',
+    'RemoveImageRequest',
+    'RemoveImageResponse',
+  ),
+  report: rpcMethod<ReportImagesRequest, ReportImagesResponse>(
+    'shoal.v1.PushedImages/Report',
+    'unary',
+    'ReportImagesRequest',
+    'ReportImagesResponse',
+  ),
+  watch: rpcMethod<WatchImagesRequest, ImagesChanged>(
+    'shoal.v1.PushedImages/Watch',
+    'server-stream',
+    'WatchImagesRequest',
+    'ImagesChanged',
+  ),
+  readBlob: rpcMethod<ReadBlobRequest, BlobChunk>(
+    'shoal.v1.PushedImages/ReadBlob',
+    'server-stream',
+    'ReadBlobRequest',
+    'BlobChunk',
   ),
 }
 

@@ -2783,6 +2783,154 @@ export const SCHEMA = {
         }
        }
       },
+      "ImageHolder": {
+       "fields": {
+        "nodeId": {
+         "type": "string",
+         "id": 1
+        },
+        "hostname": {
+         "type": "string",
+         "id": 2
+        },
+        "addr": {
+         "type": "string",
+         "id": 3
+        },
+        "ready": {
+         "type": "bool",
+         "id": 4
+        }
+       }
+      },
+      "ListImagesRequest": {
+       "fields": {}
+      },
+      "ListImagesResponse": {
+       "fields": {
+        "images": {
+         "rule": "repeated",
+         "type": "PushedImage",
+         "id": 1
+        },
+        "managers": {
+         "rule": "repeated",
+         "type": "ImageHolder",
+         "id": 2
+        },
+        "outdatedManagers": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 3
+        },
+        "outdatedNodes": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 4
+        },
+        "architectures": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 5
+        }
+       }
+      },
+      "ResolveImageRequest": {
+       "fields": {
+        "reference": {
+         "type": "string",
+         "id": 1
+        }
+       }
+      },
+      "ResolveImageResponse": {
+       "fields": {
+        "image": {
+         "type": "PushedImage",
+         "id": 1
+        },
+        "managers": {
+         "rule": "repeated",
+         "type": "ImageHolder",
+         "id": 2
+        }
+       }
+      },
+      "RecordImageRequest": {
+       "fields": {
+        "image": {
+         "type": "PushedImage",
+         "id": 1
+        }
+       }
+      },
+      "RecordImageResponse": {
+       "fields": {}
+      },
+      "RemoveImageRequest": {
+       "fields": {
+        "reference": {
+         "type": "string",
+         "id": 1
+        },
+        "force": {
+         "type": "bool",
+         "id": 2
+        }
+       }
+      },
+      "RemoveImageResponse": {
+       "fields": {
+        "removed": {
+         "rule": "repeated",
+         "type": "PushedImage",
+         "id": 1
+        }
+       }
+      },
+      "ReportImagesRequest": {
+       "fields": {
+        "held": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 1
+        },
+        "lacking": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 2
+        }
+       }
+      },
+      "ReportImagesResponse": {
+       "fields": {}
+      },
+      "WatchImagesRequest": {
+       "fields": {}
+      },
+      "ImagesChanged": {
+       "fields": {}
+      },
+      "ReadBlobRequest": {
+       "fields": {
+        "digest": {
+         "type": "string",
+         "id": 1
+        },
+        "offset": {
+         "type": "uint64",
+         "id": 2
+        }
+       }
+      },
+      "BlobChunk": {
+       "fields": {
+        "data": {
+         "type": "bytes",
+         "id": 1
+        }
+       }
+      },
       "LogSelector": {
        "fields": {
         "serviceIds": {
@@ -3045,6 +3193,11 @@ export const SCHEMA = {
           "keepsStacks"
          ]
         },
+        "_fetchesPushedImages": {
+         "oneof": [
+          "fetchesPushedImages"
+         ]
+        },
         "_httpProblem": {
          "oneof": [
           "httpProblem"
@@ -3100,6 +3253,13 @@ export const SCHEMA = {
         "keepsStacks": {
          "type": "bool",
          "id": 80,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "fetchesPushedImages": {
+         "type": "bool",
+         "id": 90,
          "options": {
           "proto3_optional": true
          }
@@ -4073,6 +4233,56 @@ export const SCHEMA = {
         }
        }
       },
+      "PushedImage": {
+       "fields": {
+        "repository": {
+         "type": "string",
+         "id": 1
+        },
+        "tag": {
+         "type": "string",
+         "id": 2
+        },
+        "digest": {
+         "type": "string",
+         "id": 3
+        },
+        "manifestBytes": {
+         "type": "uint64",
+         "id": 4
+        },
+        "sizeBytes": {
+         "type": "uint64",
+         "id": 5
+        },
+        "platform": {
+         "type": "Platform",
+         "id": 6
+        },
+        "pushedAtMs": {
+         "type": "int64",
+         "id": 7
+        },
+        "superseded": {
+         "type": "bool",
+         "id": 8
+        },
+        "holders": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 9
+        }
+       }
+      },
+      "ImageCatalog": {
+       "fields": {
+        "images": {
+         "rule": "repeated",
+         "type": "PushedImage",
+         "id": 1
+        }
+       }
+      },
       "Cluster": {
        "oneofs": {
         "_acmeThumbprint": {
@@ -4130,6 +4340,10 @@ export const SCHEMA = {
          "options": {
           "proto3_optional": true
          }
+        },
+        "imageCatalog": {
+         "type": "ImageCatalog",
+         "id": 90
         }
        }
       },

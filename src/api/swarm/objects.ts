@@ -63,6 +63,8 @@ export interface NodeDescription {
   readonly encryption?: NodeEncryption
   /** the node's manager supports stacks */
   readonly keepsStacks?: boolean
+  /** the node fetches pushed images, and stores them as a manager */
+  readonly fetchesPushedImages?: boolean
   /** why the node does not serve the HTTP ingress; absent: it does, or it is off */
   readonly httpProblem?: string
   /** single routes that it does not serve, and why */
@@ -429,6 +431,29 @@ export interface RemovedNode {
   readonly removedAtMs: number
 }
 
+/** A version of a tag that was pushed to the cluster. */
+export interface PushedImage {
+  /** canonical: "docker.io/library/app" */
+  readonly repository: string
+  readonly tag: string
+  /** of the manifest */
+  readonly digest: string
+  readonly manifestBytes: number
+  /** of the layers */
+  readonly sizeBytes: number
+  readonly platform?: Platform
+  readonly pushedAtMs: number
+  /** the tag has a newer version; this one is found by its digest only */
+  readonly superseded: boolean
+  /** ids of the managers that have all of its blobs */
+  readonly holders: readonly string[]
+}
+
+/** images: oldest first. */
+export interface ImageCatalog {
+  readonly images: readonly PushedImage[]
+}
+
 export interface Cluster {
   readonly id: string
   readonly meta?: Meta
@@ -447,6 +472,8 @@ export interface Cluster {
   readonly longestCertExpiryMs: number
   /** digest of the key of the cluster's ACME account; absent: none yet */
   readonly acmeThumbprint?: string
+  /** absent: no image was pushed yet */
+  readonly imageCatalog?: ImageCatalog
 }
 
 /** An object of any kind: exactly one field is set. */

@@ -10,6 +10,7 @@ import type { RestoredState } from '../../../manager/restored-cluster.ts'
 import { warmCodecs } from '../../api/codec/warm-codecs.ts'
 import { messageOf } from '../../base/errors.ts'
 import { AcmeAuthority } from '../../platform/acme/acme-authority.ts'
+import { BLOB_FOLDER, BlobFolder } from '../../platform/files/blob-folder.ts'
 import { openBackup } from '../../platform/backup/open-backup.ts'
 import { CryptoRandom } from '../../platform/clock/crypto-random.ts'
 import { inNextTurn } from '../../platform/clock/next-turn.ts'
@@ -64,6 +65,7 @@ async function main(config: ManagerConfig, orders: ManagerOrders): Promise<void>
       }),
   })
   const { kv, log } = secrets
+  const blobs = new BlobFolder(join(dirname(config.stateFolder), BLOB_FOLDER))
   const secretPlugins = new SecretPlugins({ clock })
   const manager = await Manager.start({
     clock,
@@ -90,6 +92,7 @@ async function main(config: ManagerConfig, orders: ManagerOrders): Promise<void>
     ...(config.contacts === undefined ? {} : { contacts: config.contacts }),
     ...(orders.restore === undefined ? {} : { restore: restoredState(orders.restore) }),
     ...(config.raftTickMs === undefined ? {} : { raftTickMs: config.raftTickMs }),
+    readBlob: (digest, offset) => blobs.read(digest, offset),
     pid: process.pid,
     onStop: () => {
       process.kill(process.pid, 'SIGTERM')

@@ -2,6 +2,7 @@ import type { DistributionInspect, ImageInspect } from '../../api/engine/engine-
 import { ShoalError } from '../../base/errors.ts'
 import { json } from '../server/reply.ts'
 import { route, type Route } from '../server/route.ts'
+import type { PushedImagesBackend } from './pushed-images.ts'
 
 export interface DistributionBackend {
   /** Inspects the local image. @throws not-found */
@@ -12,13 +13,16 @@ export interface DistributionBackend {
 
 /**
  * GET /distribution/{name}/json: clients resolve an image's digest and platforms here before they create a service.
+ * An image that was pushed to the swarm takes precedence over a registry's.
  * Without a registry client, the local image answers if it was pulled by digest; else the request fails at once, and
  * the CLI warns and continues without pinning.
  */
-export function distributionRoutes(backend: DistributionBackend): readonly Route[] {
+export function distributionRoutes(backend: DistributionBackend, pushed?: Pick<PushedImagesBackend, 'describe'>): readonly Route[] {
   return [
     route('GET', '/distribution/{name...}/json', async request => {
       const name = request.params.name ?? ''
+      const ofCluster = await pushed?.describe(name, request.signal)
+      if (ofCluster !== undefined) return json(ofCluster)
       if (backend.distribution !== undefined)
         return json(await backend.distribution(name, request.header('x-registry-auth'), request.signal))
       const image = await localImage(backend, name)

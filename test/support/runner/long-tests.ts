@@ -28,6 +28,7 @@ export const TURNS: readonly (readonly LongTest[])[] = [
     row('long/apps', 40, 'src/compose src/cli/stack manager/stack'),
     row('long/automation', 40, 'manager/autoscale manager/schedule'),
     row('long/late-join', 15, 'src/node src/daemon'),
+    row('long/pushed-images', 60, 'src/machine/push src/daemon/pushed-images manager/pushed-images agent/exec'),
     row('long/dockerd-beside', 30, 'agent/network agent/engine src/daemon'),
     row('long/security', 30, 'agent/engine agent/kernel agent/monitor'),
     row('long/kill-chaos', 75, 'agent/engine agent/build agent/monitor agent/disk'),

@@ -1,0 +1,136 @@
+import {
+  familiarRepository,
+  parseReference,
+  type ImageReference,
+} from '../../src/api/engine/image-reference.ts'
+import type { PushedImage } from '../../src/api/swarm/objects.ts'
+import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
+import { ShoalError } from '../../src/base/errors.ts'
+import type { StoreTx, StoreView } from '../store/object-store.ts'
+
+/** Limit for all versions together: each change of the catalog rewrites it, at some 250 bytes a version. */
+export const IMAGES_MAX = 1_000
+/** Unused earlier versions that a tag keeps. */
+export const SUPERSEDED_MAX = 5
+const DIGEST_PREFIX = /^(?:sha256:)?([0-9a-f]{12,64})$/
+
+/** All versions, oldest first. */
+export function imagesOf(view: StoreView): readonly PushedImage[] {
+  return view.cluster()?.imageCatalog?.images ?? []
+}
+
+/** The version with the reference's digest; without one, the newest version of its tag. */
+export function resolveImage(view: StoreView, reference: string): PushedImage | undefined {
+  const parsed = tryParse(reference)
+  return parsed === undefined ? undefined : imagesOf(view).find(image => isMeant(image, parsed))
+}
+
+/**
+ * Makes an image the newest version of its tag, and drops the tag's oldest unused versions.
+ * @throws ShoalError `too-many-pushed-images` (resource-exhausted)
+ */
+export function recordImage(tx: StoreTx, pushed: PushedImage): void {
+  const before = imagesOf(tx)
+  const isOfTag = ({ repository, tag }: PushedImage): boolean => repository === pushed.repository && tag === pushed.tag
+  const same = before.filter(({ digest }) => digest === pushed.digest)
+  if (same.some(image => isOfTag(image) && !image.superseded)) return
+  const others = before
+    .filter(image => !isOfTag(image) || image.digest !== pushed.digest)
+    .map(image => (isOfTag(image) ? { ...image, superseded: true } : image))
+  const specs = [...serviceSpecs(tx), ...tx.list('stack').flatMap(stack => stack.revisions.flatMap(r => r.services))]
+  const expired = others.filter(image => isOfTag(image) && usersOf(image, specs).length === 0).slice(0, -SUPERSEDED_MAX)
+  const kept = others.filter(image => !expired.includes(image))
+  if (kept.length >= IMAGES_MAX)
+    throw new ShoalError(
+      'resource-exhausted',
+      'too-many-pushed-images',
+      `the swarm has ${IMAGES_MAX} pushed images; remove some with "shoal machine rmi"`,
+    )
+  const holders = [...new Set([...pushed.holders, ...same.flatMap(image => image.holders)])]
+  write(tx, [...kept, { ...pushed, superseded: false, holders }])
+}
+
+/**
+ * Removes all versions of a tag, or one version by its digest.
+ * @throws ShoalError `no-such-pushed-image` (not-found), `pushed-image-in-use` (conflict)
+ */
+export function removeImage(tx: StoreTx, reference: string, force: boolean): readonly PushedImage[] {
+  const removed = imagesOf(tx).filter(selectorOf(reference))
+  if (removed.length === 0)
+    throw new ShoalError(
+      'not-found',
+      'no-such-pushed-image',
+      `no image ${reference} was pushed to this swarm; "shoal machine images" lists them`,
+    )
+  const kept = imagesOf(tx).filter(image => !removed.includes(image))
+  // A service that is pinned to a digest does not need this tag, if another tag of the repository has the digest too.
+  const specs = serviceSpecs(tx).filter(spec => !kept.some(image => usersOf(image, [spec]).length > 0))
+  const users = new Set(force ? [] : removed.flatMap(image => usersOf(image, specs)))
+  if (users.size > 0)
+    throw new ShoalError(
+      'conflict',
+      'pushed-image-in-use',
+      `${reference} is needed to run or roll back these services: ${[...users].join(', ')}; remove them first, or ` +
+        'use --force',
+    )
+  write(tx, kept)
+  return removed
+}
+
+/** Notes which images a manager has, and forgets holders that are no longer managers. */
+export function reportImages(
+  tx: StoreTx,
+  nodeId: string,
+  { held, lacking }: { readonly held: readonly string[]; readonly lacking: readonly string[] },
+): void {
+  const before = imagesOf(tx)
+  const after = before.map(image => {
+    const isHeld = held.includes(image.digest)
+    if (isHeld ? image.holders.includes(nodeId) : !lacking.includes(image.digest) || !image.holders.includes(nodeId))
+      return image
+    const others = image.holders.filter(id => id !== nodeId && tx.get('node', id)?.role === 'manager')
+    return { ...image, holders: isHeld ? [...others, nodeId] : others }
+  })
+  if (after.some((image, at) => image !== before[at])) write(tx, after)
+}
+
+function write(tx: StoreTx, images: readonly PushedImage[]): void {
+  const cluster = tx.cluster()
+  if (cluster !== undefined) tx.update('cluster', { ...cluster, imageCatalog: { ...cluster.imageCatalog, images } })
+}
+
+function selectorOf(reference: string): (image: PushedImage) => boolean {
+  const prefix = DIGEST_PREFIX.exec(reference)?.[1]
+  if (prefix !== undefined) return ({ digest }) => digest.startsWith(`sha256:${prefix}`)
+  const parsed = parseReference(reference)
+  return image => isMeant({ ...image, superseded: false }, parsed)
+}
+
+function isMeant(image: PushedImage, { repository, tag = 'latest', digest }: ImageReference): boolean {
+  if (image.repository !== repository) return false
+  return digest === undefined ? image.tag === tag && !image.superseded : image.digest === digest
+}
+
+/** The specs that services run or would roll back to. */
+function serviceSpecs(view: StoreView): readonly ServiceSpec[] {
+  return view.list('service').flatMap(({ spec, previousSpec }) => [spec ?? [], previousSpec ?? []].flat())
+}
+
+/** Names of the services whose spec refers to the image. */
+function usersOf(image: PushedImage, specs: readonly ServiceSpec[]): readonly string[] {
+  const name = familiarRepository(image.repository)
+  return specs.flatMap(({ task, annotations }) => {
+    const text = task?.container?.image ?? ''
+    const parsed = text.includes(name) ? tryParse(text) : undefined
+    return parsed !== undefined && isMeant(image, parsed) ? [annotations?.name ?? ''] : []
+  })
+}
+
+/** Undefined for an image id, which a service may have instead of a name. */
+function tryParse(reference: string): ImageReference | undefined {
+  try {
+    return parseReference(reference)
+  } catch {
+    return undefined
+  }
+}

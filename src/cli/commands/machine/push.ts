@@ -1,0 +1,97 @@
+import type { PushedImageJson } from '../../../api/engine/pushed-image-json.ts'
+import { humanSize } from '../../../base/human-size.ts'
+import { ApiClient } from '../../../client/api-client.ts'
+import { chooseTarget } from '../../../machine/push/choose-target.ts'
+import { pushImage } from '../../../machine/push/push-image.ts'
+import { askSwarm, listImages, waitForCopies } from '../../../machine/push/swarm-images.ts'
+import { print, type CliContext } from '../../cli-context.ts'
+import { command } from '../../command/command.ts'
+import { text, toggle } from '../../command/flag.ts'
+import { humanDuration } from '../../output/human.ts'
+import { FORMAT_HELP, renderList } from '../../output/list.ts'
+
+const TO = text("Context or address of one of the cluster's managers (default: the only context of a cluster)")
+const COLUMNS = [
+  ['REPOSITORY', 'Repository'],
+  ['TAG', 'Tag'],
+  ['DIGEST', 'Digest'],
+  ['PLATFORM', 'Platform'],
+  ['PUSHED', 'Pushed'],
+  ['SIZE', 'Size'],
+  ['STORED ON', 'StoredOn'],
+] as const
+
+export const MACHINE_PUSH = command({
+  usage: '[OPTIONS] IMAGE [IMAGE...]',
+  words: [1],
+  flags: { to: TO },
+  run: async (context, { flags, words }) => {
+    const { clock, signal, stderr } = context
+    const target = await connect(context, flags.to)
+    const onLayer = (digest: string, bytes: number): void => print(context, `${short(digest)}: sent ${size(bytes)}`)
+    for (const word of words) {
+      const pushed = await pushImage(word, { source: context.api(), target, signal, onLayer })
+      print(context, `${pushed.name}: sent ${pushed.sentLayers} of ${pushed.layers} layers, ${size(pushed.sentBytes)}`)
+      for (const warning of pushed.Warnings) stderr.write(`Warning: ${warning}\n`)
+      const managers = await waitForCopies(pushed.Digest, { target, clock, signal })
+      print(context, `${pushed.name}@${pushed.Digest} is stored on ${storedOn(managers)}`)
+      for (const { Hostname, Ready } of managers.filter(({ Stored }) => !Stored))
+        stderr.write(
+          Ready
+            ? `Warning: manager ${Hostname} has no copy yet and keeps trying; its daemon's log has the reason\n`
+            : `Warning: manager ${Hostname} is down; it copies the image when it is back\n`,
+        )
+    }
+  },
+})
+
+export const MACHINE_IMAGES = command({
+  usage: '[OPTIONS]',
+  words: [0, 0],
+  flags: { format: text(FORMAT_HELP), 'no-trunc': toggle("Don't truncate digests"), to: TO },
+  run: async (context, { flags }) => {
+    const images = await listImages(await connect(context, flags.to), context.signal)
+    const rows = images.toReversed().map(image => ({
+      Repository: image.Repository,
+      Tag: image.Superseded ? `${image.Tag} (earlier)` : image.Tag,
+      Digest: flags['no-trunc'] ? image.Digest : short(image.Digest),
+      Platform: image.Platform,
+      Pushed: `${humanDuration(context.clock.nowMs() - Date.parse(image.PushedAt))} ago`,
+      Size: size(image.Size),
+      StoredOn: storedOn(image.Managers),
+    }))
+    print(context, renderList({ columns: COLUMNS, rows }, flags))
+  },
+})
+
+export const MACHINE_RMI = command({
+  usage: '[OPTIONS] IMAGE [IMAGE...]',
+  words: [1],
+  flags: { force: toggle('Remove an image even if services use it', { short: 'f' }), to: TO },
+  run: async (context, { flags, words }) => {
+    const target = await connect(context, flags.to)
+    const request = { query: { force: flags.force }, signal: context.signal }
+    for (const word of words) {
+      const path = `/swarm/images/${encodeURIComponent(word)}`
+      const { Removed } = await askSwarm<{ readonly Removed: readonly string[] }>(target, 'DELETE', path, request)
+      for (const name of Removed) print(context, `Removed: ${name}`)
+    }
+  },
+})
+
+async function connect(context: CliContext, to: string | undefined): Promise<ApiClient> {
+  return new ApiClient(await chooseTarget(to, context))
+}
+
+function storedOn(managers: PushedImageJson['Managers']): string {
+  const holders = managers.filter(({ Stored }) => Stored)
+  return holders.map(({ Hostname, Ready }) => (Ready ? Hostname : `${Hostname} (down)`)).join(', ') || 'no manager'
+}
+
+function short(digest: string): string {
+  return digest.slice('sha256:'.length).slice(0, 12)
+}
+
+function size(bytes: number): string {
+  return humanSize(bytes, 3)
+}

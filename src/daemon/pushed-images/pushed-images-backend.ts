@@ -1,0 +1,151 @@
+import type { ImageStore } from '../../../agent/engine/image/image-store.ts'
+import { MEDIA } from '../../../agent/engine/registry/manifest.ts'
+import { make } from '../../api/codec/codec.ts'
+import { PUSHED_IMAGES_RPC } from '../../api/codec/methods.ts'
+import type { DistributionInspect } from '../../api/engine/engine-json.ts'
+import { familiarRepository, parseReference } from '../../api/engine/image-reference.ts'
+import type { PushedImageJson } from '../../api/engine/pushed-image-json.ts'
+import { normalizeArchitecture } from '../../api/swarm/architecture.ts'
+import type { ImageHolder, ListImagesResponse } from '../../api/swarm/images.ts'
+import type { PushedImage } from '../../api/swarm/objects.ts'
+import { hasCode, ShoalError } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { RpcMethod } from '../../base/rpc.ts'
+import type { PushedImagesBackend } from '../../http/routes/pushed-images.ts'
+import type { SwarmNode } from '../../node/swarm-node.ts'
+import { nameOf } from './holders.ts'
+import type { ImageBlobs, ImageContent } from './image-blobs.ts'
+
+/** Docker's timeout for swarm requests. */
+const CALL_TIMEOUT_MS = 20_000
+
+export interface PushedImagesParts {
+  readonly swarm: Pick<SwarmNode, 'manager' | 'ownManager' | 'untilManagerAnswers'>
+  readonly blobs: ImageBlobs
+  readonly engineImages: ImageStore
+  readonly logger: Logger
+}
+
+/** Receives pushed images on a manager, and reads and changes the catalog through it. */
+export function createPushedImagesBackend(parts: PushedImagesParts): PushedImagesBackend {
+  const { swarm, blobs } = parts
+  const call = async <Req, Res>(method: RpcMethod<Req, Res>, request: Req, signal: AbortSignal): Promise<Res> => {
+    await swarm.untilManagerAnswers()
+    try {
+      return await swarm.manager().unary(method, request, { signal, timeoutMs: CALL_TIMEOUT_MS })
+    } catch (error) {
+      throw hasCode(error, 'no-such-method') ? outdated(['the leader']) : error
+    }
+  }
+  const listForPush = async (signal: AbortSignal): Promise<ListImagesResponse> => {
+    const cluster = await call(PUSHED_IMAGES_RPC.list, {}, signal)
+    if (cluster.outdatedManagers.length > 0) throw outdated(cluster.outdatedManagers)
+    return cluster
+  }
+  return {
+    list: async signal => {
+      const { images, managers } = await call(PUSHED_IMAGES_RPC.list, {}, signal)
+      return images.map(image => imageToJson(image, managers))
+    },
+    describe: async (reference, signal) => {
+      if (swarm.ownManager === undefined) return undefined
+      try {
+        const { image } = await call(PUSHED_IMAGES_RPC.resolve, { reference }, signal)
+        return image === undefined ? undefined : distributionOf(image)
+      } catch (error) {
+        if (hasCode(error, 'managers-outdated')) return undefined
+        throw error
+      }
+    },
+    findMissing: async (digests, signal) => {
+      await listForPush(signal)
+      const missing: string[] = []
+      for (const digest of new Set(digests)) {
+        signal.throwIfAborted()
+        // Checks the digest's form before it is leased.
+        await blobs.folder.sizeOf(digest)
+        blobs.lease(digest)
+        if (!(await blobs.folder.verify(digest)) && !(await copyFromEngine(parts, digest))) missing.push(digest)
+      }
+      return missing
+    },
+    putBlob: async (digest, content) => {
+      // Throws unless this host is a manager.
+      swarm.manager()
+      await blobs.folder.sizeOf(digest)
+      blobs.lease(digest)
+      await blobs.folder.write(digest, content)
+    },
+    record: async ({ Name, Config }, signal) => {
+      const { repository, tag = 'latest', digest } = parseReference(Name)
+      if (digest !== undefined)
+        throw new ShoalError('invalid-argument', 'bad-parameter', 'cannot push a digest reference; give the image a tag')
+      const cluster = await listForPush(signal)
+      const content = await blobs.commit(Config, async stored => {
+        await call(PUSHED_IMAGES_RPC.record, { image: make('PushedImage', { ...stored, repository, tag }) }, signal)
+      })
+      return { Digest: content.digest, Warnings: warningsOf(content, cluster) }
+    },
+    remove: async (reference, force, signal) => {
+      const { removed } = await call(PUSHED_IMAGES_RPC.remove, { reference, force }, signal)
+      return removed.map(image => `${nameOf(image)}@${image.digest}`)
+    },
+  }
+}
+
+/** Takes a layer or configuration that this host has built or pulled, so that the client need not send it. */
+async function copyFromEngine({ blobs, engineImages, logger }: PushedImagesParts, digest: string): Promise<boolean> {
+  try {
+    if (engineImages.find(digest) !== undefined) await blobs.folder.write(digest, [await engineImages.configBytes(digest)])
+    else if ((await engineImages.layers.get(digest)) === undefined) return false
+    else await blobs.folder.write(digest, engineImages.layers.tar(digest))
+    return true
+  } catch (err) {
+    if (hasCode(err, 'no-space-for-image')) throw err
+    logger.warn('cannot use a local layer for a pushed image; the client sends it', { digest, err })
+    return false
+  }
+}
+
+function outdated(managers: readonly string[]): ShoalError {
+  return new ShoalError(
+    'failed-precondition',
+    'managers-outdated',
+    `pushed images need a newer version of Shoal on all managers; upgrade ${managers.join(', ')} first`,
+  )
+}
+
+function warningsOf({ platform }: ImageContent, { outdatedNodes, architectures }: ListImagesResponse): string[] {
+  const wanted = platform?.architecture ?? ''
+  const present = [...new Set(architectures.map(normalizeArchitecture))]
+  const warnings: string[] = []
+  if (wanted !== '' && present.length > 0 && !present.includes(wanted))
+    warnings.push(
+      `the image is for ${wanted}, but the nodes are ${present.join(', ')}; build it with --platform linux/${present[0]}`,
+    )
+  if (outdatedNodes.length > 0)
+    warnings.push(`these nodes cannot fetch pushed images until Shoal is upgraded there: ${outdatedNodes.join(', ')}`)
+  return warnings
+}
+
+function distributionOf({ digest, manifestBytes, platform }: PushedImage): DistributionInspect {
+  return {
+    Descriptor: { mediaType: MEDIA.ociManifest, digest, size: manifestBytes },
+    Platforms: [{ architecture: platform?.architecture ?? '', os: platform?.os ?? '' }],
+  }
+}
+
+function imageToJson(image: PushedImage, managers: readonly ImageHolder[]): PushedImageJson {
+  return {
+    Repository: familiarRepository(image.repository),
+    Tag: image.tag,
+    Digest: image.digest,
+    Size: image.sizeBytes,
+    Platform: `${image.platform?.os ?? ''}/${image.platform?.architecture ?? ''}`,
+    PushedAt: new Date(image.pushedAtMs).toISOString(),
+    Superseded: image.superseded,
+    Managers: managers
+      .map(({ nodeId, hostname, ready }) => ({ Hostname: hostname, Ready: ready, Stored: image.holders.includes(nodeId) }))
+      .sort((a, b) => a.Hostname.localeCompare(b.Hostname)),
+  }
+}

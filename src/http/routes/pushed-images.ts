@@ -1,0 +1,70 @@
+import type { Readable } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
+import { createGunzip } from 'node:zlib'
+import type { DistributionInspect } from '../../api/engine/engine-json.ts'
+import type {
+  BlobList,
+  PushedImageJson,
+  PushImageRequest,
+  PushImageResponse,
+} from '../../api/engine/pushed-image-json.ts'
+import { messageOf, ShoalError } from '../../base/errors.ts'
+import { object, STRINGS } from '../json/shape.ts'
+import { empty, json } from '../server/reply.ts'
+import { route, type Route } from '../server/route.ts'
+
+/** Limit for one request: an image has at most 125 layers. */
+const DIGESTS_MAX = 256
+const INFLATE_CHUNK_BYTES = 256 * 1024
+const BLOB_LIST = object({ Digests: STRINGS })
+const PUSH_IMAGE = object({ Name: 'string', Config: 'string' })
+
+/** Shoal extension: images that are pushed to the swarm instead of a registry. Created in src/daemon. */
+export interface PushedImagesBackend {
+  list(signal: AbortSignal): Promise<readonly PushedImageJson[]>
+  /** Undefined if no image was pushed under that name, or this host is no manager. */
+  describe(name: string, signal: AbortSignal): Promise<DistributionInspect | undefined>
+  /** The blobs that a client has to send. The others are kept for its push. */
+  findMissing(digests: readonly string[], signal: AbortSignal): Promise<readonly string[]>
+  putBlob(digest: string, content: AsyncIterable<Uint8Array>): Promise<void>
+  record(request: PushImageRequest, signal: AbortSignal): Promise<PushImageResponse>
+  /** @returns the removed versions, as "name:tag@digest" */
+  remove(reference: string, force: boolean, signal: AbortSignal): Promise<readonly string[]>
+}
+
+export function pushedImageRoutes(backend: PushedImagesBackend): readonly Route[] {
+  return [
+    route('GET', '/swarm/images', async ({ signal }) => json(await backend.list(signal))),
+    route('POST', '/swarm/images', async request => {
+      const { Name = '', Config = '' } = await request.json<Partial<PushImageRequest>>(PUSH_IMAGE)
+      return json(await backend.record({ Name, Config }, request.signal), 201)
+    }),
+    route('DELETE', '/swarm/images/{name...}', async ({ params, query, signal }) =>
+      json({ Removed: await backend.remove(params.name ?? '', query.flag('force'), signal) }),
+    ),
+    route('POST', '/swarm/blobs/missing', async request => {
+      const { Digests = [] } = await request.json<Partial<BlobList>>(BLOB_LIST)
+      if (Digests.length > DIGESTS_MAX)
+        throw new ShoalError('invalid-argument', 'bad-parameter', `ask for at most ${DIGESTS_MAX} digests at once`)
+      return json({ Digests: await backend.findMissing(Digests, request.signal) } satisfies BlobList)
+    }),
+    route('PUT', '/swarm/blobs/{digest}', async request => {
+      const isCompressed = request.header('content-encoding') === 'gzip'
+      await backend.putBlob(request.params.digest ?? '', isCompressed ? inflated(request.body) : request.body)
+      return empty(201)
+    }),
+  ]
+}
+
+async function* inflated(body: Readable): AsyncIterable<Uint8Array> {
+  const gunzip = createGunzip({ chunkSize: INFLATE_CHUNK_BYTES })
+  // A failure destroys `gunzip`, and is thrown by its reader.
+  pipeline(body, gunzip).catch(() => undefined)
+  try {
+    yield* gunzip
+  } catch (cause) {
+    throw new ShoalError('invalid-argument', 'blob-mismatch', `cannot decompress the blob: ${messageOf(cause)}`, {
+      cause,
+    })
+  }
+}

@@ -1,0 +1,118 @@
+import { createHash } from 'node:crypto'
+import { Readable } from 'node:stream'
+import { pipeline } from 'node:stream/promises'
+import { constants, createGzip } from 'node:zlib'
+import type { ImageInspect } from '../../api/engine/engine-json.ts'
+import { familiarKey, parseReference, referenceKey } from '../../api/engine/image-reference.ts'
+import type { BlobList, PushImageResponse } from '../../api/engine/pushed-image-json.ts'
+import { ShoalError } from '../../base/errors.ts'
+import type { ApiClient } from '../../client/api-client.ts'
+import { sendLayers, unusable } from './image-archive.ts'
+import { askSwarm } from './swarm-images.ts'
+
+const GZIP = { level: constants.Z_BEST_SPEED, chunkSize: 256 * 1024 }
+
+export interface PushParts {
+  /** The engine that has the image. */
+  readonly source: ApiClient
+  /** A manager of the swarm. */
+  readonly target: ApiClient
+  readonly signal: AbortSignal
+  /** Called after each layer that was sent, with its compressed size. */
+  readonly onLayer: (digest: string, sentBytes: number) => void
+}
+
+export interface PushResult extends PushImageResponse {
+  /** With its tag. */
+  readonly name: string
+  readonly layers: number
+  readonly sentLayers: number
+  /** Compressed, the configuration included. */
+  readonly sentBytes: number
+}
+
+/**
+ * Sends a manager the layers of an image that it lacks, and has the swarm record the image.
+ * @throws ShoalError `bad-usage`, `unusable-image-archive`, `api-error`
+ */
+export async function pushImage(reference: string, parts: PushParts): Promise<PushResult> {
+  const { source, target, signal } = parts
+  const parsed = parseReference(reference)
+  const name = familiarKey(referenceKey(parsed))
+  if (parsed.digest !== undefined)
+    throw new ShoalError('invalid-argument', 'bad-usage', `cannot push ${reference} by its digest; give it a tag`)
+  const image = await source.json<ImageInspect>('GET', `/images/${name}/json`, { signal })
+  const layers = [...new Set(image.RootFS?.Layers ?? [])]
+  const findMissing = async (Digests: readonly string[]): Promise<readonly string[]> =>
+    (await askSwarm<BlobList>(target, 'POST', '/swarm/blobs/missing', { body: { Digests }, signal })).Digests
+  // The id is the digest of the configuration, except in containerd's store, where it is that of a manifest.
+  let config = image.Id ?? ''
+  const missing = await findMissing([config, ...layers])
+  const wanted = layers.filter(layer => missing.includes(layer))
+  let sentBytes = 0
+  if (missing.length > 0) {
+    // By id, because the tag may move meanwhile.
+    const archive = await source.stream('GET', `/images/${encodeURIComponent(config)}/get`, { signal })
+    const send = async (digest: string, content: AsyncIterable<Uint8Array>): Promise<void> => {
+      const bytes = await sendBlob(digest, content, parts)
+      sentBytes += bytes
+      parts.onLayer(digest, bytes)
+    }
+    const documents = await sendLayers(archive, { layers, wanted, send }).finally(() => archive.destroy())
+    const bytes = findConfig(documents, image)
+    config = digestOf(bytes)
+    if ((await findMissing([config])).length > 0) sentBytes += await sendBlob(config, [bytes], parts)
+  }
+  const body = { Name: name, Config: config }
+  const recorded = await askSwarm<PushImageResponse>(target, 'POST', '/swarm/images', { body, signal })
+  return { ...recorded, name, layers: layers.length, sentLayers: wanted.length, sentBytes }
+}
+
+/** @returns the compressed size */
+async function sendBlob(
+  digest: string,
+  content: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+  { target, signal }: PushParts,
+): Promise<number> {
+  const gzip = createGzip(GZIP)
+  // A failure destroys `gzip`, and with it the request.
+  pipeline(content, gzip).catch(() => undefined)
+  let bytes = 0
+  async function* counted(): AsyncIterable<Buffer> {
+    for await (const chunk of gzip as AsyncIterable<Buffer>) {
+      bytes += chunk.length
+      yield chunk
+    }
+  }
+  const body = Readable.from(counted(), { objectMode: false })
+  const headers = { 'content-type': 'application/octet-stream', 'content-encoding': 'gzip' }
+  const request = new AbortController()
+  try {
+    const stop = AbortSignal.any([signal, request.signal])
+    await target.json('PUT', `/swarm/blobs/${encodeURIComponent(digest)}`, { body, headers, signal: stop })
+    return bytes
+  } catch (error) {
+    // The manager may refuse before it has read the body: the rest is not sent.
+    request.abort()
+    gzip.destroy()
+    throw error
+  }
+}
+
+/** The configuration of the inspected image. An archive may have those of other platforms and of attestations too. */
+function findConfig(documents: readonly Buffer[], { Id, RootFS, Architecture }: ImageInspect): Buffer {
+  const isOfImage = (bytes: Buffer): boolean => {
+    const { rootfs, architecture } = JSON.parse(bytes.toString()) as {
+      readonly rootfs?: { readonly diff_ids?: readonly string[] | null }
+      readonly architecture?: string
+    }
+    return rootfs !== undefined && architecture === Architecture && String(rootfs.diff_ids ?? []) === String(RootFS?.Layers ?? [])
+  }
+  const config = documents.find(bytes => digestOf(bytes) === Id && isOfImage(bytes)) ?? documents.find(isOfImage)
+  if (config === undefined) throw unusable('it lacks the configuration of the image')
+  return config
+}
+
+function digestOf(bytes: Uint8Array): string {
+  return `sha256:${createHash('sha256').update(bytes).digest('hex')}`
+}

@@ -1,0 +1,36 @@
+import type { PushedImageJson } from '../../api/engine/pushed-image-json.ts'
+import type { Clock } from '../../base/clock.ts'
+import { hasCode, messageOf, ShoalError } from '../../base/errors.ts'
+import type { ApiClient, ApiRequest } from '../../client/api-client.ts'
+
+const POLL_MS = 200
+/** Time for the other managers to copy an image: this much, and as long as it takes at the slowest expected rate. */
+const COPY_BASE_MS = 30_000
+const COPY_BYTES_PER_MS = 5_000
+
+/** A request for pushed images. @throws ShoalError `managers-outdated` if the daemon has no such route */
+export async function askSwarm<T>(target: ApiClient, method: string, path: string, request: ApiRequest): Promise<T> {
+  try {
+    return await target.json<T>(method, path, request)
+  } catch (cause) {
+    if (!hasCode(cause, 'api-error') || !messageOf(cause).endsWith('page not found')) throw cause
+    const message = 'the target cannot store images: it runs dockerd or an older version of Shoal; upgrade it'
+    throw new ShoalError('failed-precondition', 'managers-outdated', message, { cause })
+  }
+}
+
+export async function listImages(target: ApiClient, signal: AbortSignal): Promise<readonly PushedImageJson[]> {
+  return askSwarm(target, 'GET', '/swarm/images', { signal })
+}
+
+/** Waits, up to a time limit, until all managers that are up store the image. @returns the managers at that time */
+export async function waitForCopies(
+  digest: string,
+  { target, clock, signal }: { readonly target: ApiClient; readonly clock: Clock; readonly signal: AbortSignal },
+): Promise<PushedImageJson['Managers']> {
+  for (const startMs = clock.monotonicMs(); ; await clock.sleep(POLL_MS, signal)) {
+    const { Managers = [], Size = 0 } = (await listImages(target, signal)).findLast(each => each.Digest === digest) ?? {}
+    const isLate = clock.monotonicMs() - startMs > COPY_BASE_MS + Size / COPY_BYTES_PER_MS
+    if (isLate || Managers.every(({ Ready, Stored }) => Stored || !Ready)) return Managers
+  }
+}

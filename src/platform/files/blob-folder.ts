@@ -1,0 +1,123 @@
+import { createHash, randomUUID } from 'node:crypto'
+import { createReadStream } from 'node:fs'
+import { mkdir, open, readdir, rename, rm, stat, statfs } from 'node:fs/promises'
+import { join } from 'node:path'
+import { hasCode, ShoalError } from '../../base/errors.ts'
+
+/** Name of the folder in DATA/swarm. */
+export const BLOB_FOLDER = 'images'
+const CHUNK_BYTES = 128 * 1024
+/** Free space that blobs must leave, because the Raft log is on the same disk. */
+const RESERVE_BYTES = 256 * 1024 * 1024
+/** Interval for checking the free space and flushing: a large backlog of dirty pages would delay the log's flushes. */
+const FLUSH_BYTES = 16 * 1024 * 1024
+
+/** Files named by their SHA-256 digest. A file with such a name is complete and flushed. One process writes. */
+export class BlobFolder {
+  readonly #root: string
+  readonly #writing = new Set<string>()
+
+  constructor(root: string) {
+    this.#root = root
+  }
+
+  /** Undefined for a missing blob. */
+  async sizeOf(digest: string): Promise<number | undefined> {
+    return stat(this.#pathOf(digest)).then(({ size }) => size, ignoreMissing)
+  }
+
+  /** @throws ShoalError `no-such-blob` (not-found) */
+  async *read(digest: string, offset = 0): AsyncIterable<Uint8Array> {
+    try {
+      yield* createReadStream(this.#pathOf(digest), { start: offset, highWaterMark: CHUNK_BYTES })
+    } catch (error) {
+      ignoreMissing(error)
+      throw new ShoalError('not-found', 'no-such-blob', `blob ${digest.slice(7, 19)} is not stored there`)
+    }
+  }
+
+  /** Whether the blob is there and has its digest. A damaged one is deleted. */
+  async verify(digest: string): Promise<boolean> {
+    const hash = createHash('sha256')
+    try {
+      for await (const chunk of this.read(digest)) hash.update(chunk)
+    } catch (error) {
+      if (hasCode(error, 'no-such-blob')) return false
+      throw error
+    }
+    if (`sha256:${hash.digest('hex')}` === digest) return true
+    await rm(this.#pathOf(digest), { force: true })
+    return false
+  }
+
+  /** @throws ShoalError `blob-mismatch` (invalid-argument), `no-space-for-image` (resource-exhausted) */
+  async write(digest: string, chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<void> {
+    const path = this.#pathOf(digest)
+    const name = `${randomUUID()}.part`
+    const part = join(this.#root, name)
+    this.#writing.add(name)
+    try {
+      await mkdir(this.#root, { recursive: true, mode: 0o700 })
+      const found = await this.#writePart(part, chunks)
+      if (found !== digest)
+        throw new ShoalError('invalid-argument', 'blob-mismatch', `the content sent for ${digest} has digest ${found}`)
+      await rename(part, path)
+      const folder = await open(this.#root, 'r')
+      await folder.sync().finally(() => folder.close())
+    } finally {
+      await rm(part, { force: true })
+      this.#writing.delete(name)
+    }
+  }
+
+  /** Deletes all other blobs, and the partial files of an earlier process. */
+  async keepOnly(isKept: (digest: string) => boolean): Promise<void> {
+    for (const name of (await readdir(this.#root).catch(ignoreMissing)) ?? [])
+      if (!this.#writing.has(name) && !isKept(`sha256:${name}`)) await rm(join(this.#root, name), { force: true })
+  }
+
+  /** @returns the digest of the content */
+  async #writePart(path: string, chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<string> {
+    const hash = createHash('sha256')
+    await this.#checkSpace()
+    const file = await open(path, 'ax', 0o600)
+    try {
+      let unflushed = 0
+      for await (const chunk of chunks) {
+        hash.update(chunk)
+        await file.appendFile(chunk)
+        unflushed += chunk.length
+        if (unflushed < FLUSH_BYTES) continue
+        unflushed = 0
+        await file.datasync()
+        await this.#checkSpace()
+      }
+      await file.sync()
+    } finally {
+      await file.close()
+    }
+    return `sha256:${hash.digest('hex')}`
+  }
+
+  async #checkSpace(): Promise<void> {
+    const { bavail, bsize } = await statfs(this.#root)
+    if (bavail * bsize < RESERVE_BYTES)
+      throw new ShoalError(
+        'resource-exhausted',
+        'no-space-for-image',
+        `less than ${RESERVE_BYTES / 2 ** 20} MiB are free in ${this.#root}; free some space, for example with ` +
+          '"shoal machine rmi" or "shoal system prune"',
+      )
+  }
+
+  #pathOf(digest: string): string {
+    if (!/^sha256:[0-9a-f]{64}$/.test(digest))
+      throw new ShoalError('invalid-argument', 'bad-parameter', 'a digest must be "sha256:" and 64 hexadecimal digits')
+    return join(this.#root, digest.slice('sha256:'.length))
+  }
+}
+
+function ignoreMissing(error: unknown): undefined {
+  if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+  return undefined
+}
