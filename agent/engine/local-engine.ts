@@ -372,7 +372,13 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
     },
   })
   const registry = new RegistryImages({
- store: images, downloads, registries, events, clock, platform: { os: 'linux', architecture } })
+    store: images,
+    downloads,
+    registries,
+    events,
+    clock,
+    platform: { os: 'linux', architecture },
+  })
   const localImages: LocalImages = new LocalImages({
     store: images,
     events,

@@ -31,6 +31,7 @@ export interface TaskImagesOptions {
 interface Pull {
   readonly done: Promise<void>
   readonly startedAtMs: number
+  isOver: boolean
 }
 
 /**
@@ -77,15 +78,20 @@ export class TaskImages {
     for (const [key, { startedAtMs }] of this.#pulls) if (nowMs - startedAtMs > SHARED_MS) this.#pulls.delete(key)
     const key = `${task.serviceId} ${task.specVersion} ${image}`
     const known = this.#pulls.get(key)
-    if (known !== undefined) return known.done
-    const done = this.#pull(image, task.spec?.container?.registryAuth ?? '', isHere).catch((err: unknown) => {
-      this.#logger.warn('cannot pull image', { image, isHere, err })
-      // The next task retries a missing image.
-      if (isHere) return
-      this.#pulls.delete(key)
-      if (hasCode(err, 'pushed-image-unavailable')) throw err
-    })
-    this.#pulls.set(key, { done, startedAtMs: nowMs })
+    // A prune may have removed the result of a finished pull.
+    if (known !== undefined && (isHere || !known.isOver)) return known.done
+    const done = this.#pull(image, task.spec?.container?.registryAuth ?? '', isHere)
+      .catch((err: unknown) => {
+        this.#logger.warn('cannot pull image', { image, isHere, err })
+        if (isHere) return
+        this.#pulls.delete(key)
+        if (hasCode(err, 'pushed-image-unavailable')) throw err
+      })
+      .finally(() => {
+        pull.isOver = true
+      })
+    const pull: Pull = { done, startedAtMs: nowMs, isOver: false }
+    this.#pulls.set(key, pull)
     return done
   }
 

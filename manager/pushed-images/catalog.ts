@@ -1,8 +1,4 @@
-import {
-  familiarRepository,
-  parseReference,
-  type ImageReference,
-} from '../../src/api/engine/image-reference.ts'
+import { familiarRepository, parseReference, type ImageReference } from '../../src/api/engine/image-reference.ts'
 import type { PushedImage } from '../../src/api/swarm/objects.ts'
 import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
 import { ShoalError } from '../../src/base/errors.ts'

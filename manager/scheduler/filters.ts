@@ -139,10 +139,10 @@ function runsOn(wanted: Platform, actual: Platform | undefined): boolean {
   const isOsRight = wanted.os === '' || wanted.os === actual?.os
   return (
     isOsRight &&
-    (wanted.architecture === '' || normalizeArchitecture(wanted.architecture) === normalizeArchitecture(actual?.architecture ?? ''))
+    (wanted.architecture === '' ||
+      normalizeArchitecture(wanted.architecture) === normalizeArchitecture(actual?.architecture ?? ''))
   )
 }
-
 
 function hostPortFilter(task: Task): Filter | undefined {
   const ports = hostPortsOf(task)

@@ -246,7 +246,12 @@ export class Daemon implements AsyncDisposable {
           volumes: engine.volumes,
           events: engine.events,
           taskAccess,
-          pushedImages: createPushedImagesBackend({ swarm, blobs: imageBlobs, engineImages: engine.imageStore, logger }),
+          pushedImages: createPushedImagesBackend({
+            swarm,
+            blobs: imageBlobs,
+            engineImages: engine.imageStore,
+            logger,
+          }),
           swarm: swarmBackend,
           recovery: createRecoveryBackend(swarm, clock),
           doctor: createDoctorBackend({ control, taskAccess, networks: engine.networks, hostname: hostname(), clock }),

@@ -146,6 +146,9 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
       'agent/kernel/linux',
     ],
   ],
-  [/^node:(child_process|process)$/, ['agent/kernel/linux', 'src/node', 'src/daemon', 'src/cli', 'src/client', 'src/machine']],
+  [
+    /^node:(child_process|process)$/,
+    ['agent/kernel/linux', 'src/node', 'src/daemon', 'src/cli', 'src/client', 'src/machine'],
+  ],
   [/^node:(timers\/promises|perf_hooks|async_hooks|events)$/, ['src/platform']],
 ]

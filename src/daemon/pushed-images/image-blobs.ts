@@ -46,7 +46,11 @@ export class ImageBlobs {
   async commit(configDigest: string, record: (content: ImageContent) => Promise<void>): Promise<ImageContent> {
     return this.#catalog.run(async () => {
       const config = await this.#describe(configDigest, MEDIA.ociConfig)
-      const { rootfs, os = 'linux', architecture = '' } = parseImageConfig(await readJsonBlob(this.folder.read(configDigest)))
+      const {
+        rootfs,
+        os = 'linux',
+        architecture = '',
+      } = parseImageConfig(await readJsonBlob(this.folder.read(configDigest)))
       const layers: Descriptor[] = []
       for (const diffId of rootfs?.diff_ids ?? []) layers.push(await this.#describe(diffId, LAYER_MEDIA_TYPE))
       const manifest = Buffer.from(JSON.stringify({ schemaVersion: 2, mediaType: MEDIA.ociManifest, config, layers }))
@@ -96,7 +100,11 @@ export async function readJsonBlob(chunks: AsyncIterable<Uint8Array>): Promise<B
   for await (const chunk of chunks) {
     bytes += chunk.length
     if (bytes > JSON_BYTES_MAX)
-      throw new ShoalError('invalid-argument', 'malformed-image', `a configuration has more than ${JSON_BYTES_MAX} bytes`)
+      throw new ShoalError(
+        'invalid-argument',
+        'malformed-image',
+        `a configuration has more than ${JSON_BYTES_MAX} bytes`,
+      )
     all.push(chunk)
   }
   return Buffer.concat(all)

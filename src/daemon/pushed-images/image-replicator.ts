@@ -59,7 +59,7 @@ export class ImageReplicator implements AsyncDisposable {
 
   async #run(signal: AbortSignal): Promise<void> {
     const { manager, clock, logger } = this.#parts
-    for (let pauseMs = REVIEW_MS; ; ) {
+    for (let pauseMs = REVIEW_MS; ;) {
       await clock.sleep(pauseMs, this.#pause.signal).catch(() => undefined)
       signal.throwIfAborted()
       this.#pause = new AbortController()
@@ -86,7 +86,8 @@ export class ImageReplicator implements AsyncDisposable {
         (err: unknown) => {
           signal.throwIfAborted()
           failures.add(messageOf(err))
-          if (!this.#failures.has(messageOf(err))) logger.warn('cannot copy a pushed image', { image: nameOf(image), err })
+          if (!this.#failures.has(messageOf(err)))
+            logger.warn('cannot copy a pushed image', { image: nameOf(image), err })
           return false
         },
       )
@@ -104,7 +105,8 @@ export class ImageReplicator implements AsyncDisposable {
     const { blobs, nodeId } = this.#parts
     if ((await this.#missing(image)).length === 0) return
     const copy = async (read: ReadFromHolder): Promise<void> => {
-      if ((await blobs.partsOf(image.digest)) === undefined) await blobs.folder.write(image.digest, read(image.digest, 0))
+      if ((await blobs.partsOf(image.digest)) === undefined)
+        await blobs.folder.write(image.digest, read(image.digest, 0))
       for (const digest of await this.#missing(image)) await blobs.folder.write(digest, read(digest, 0))
     }
     const others = managers.filter(manager => manager.nodeId !== nodeId)

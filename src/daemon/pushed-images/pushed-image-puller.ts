@@ -67,7 +67,11 @@ function sourceOf({ repository, digest }: PushedImage, read: ReadFromHolder): Pu
   return {
     path: splitRepository(repository).path,
     manifestDigest: async () => digest,
-    manifest: async (_, signal) => ({ bytes: await readVerified(digest, signal), mediaType: MEDIA.ociManifest, digest }),
+    manifest: async (_, signal) => ({
+      bytes: await readVerified(digest, signal),
+      mediaType: MEDIA.ociManifest,
+      digest,
+    }),
     smallBlob: (wanted, _bytesMax, signal) => readVerified(wanted, signal),
     blob: async (wanted, startByte, signal) => ({
       startByte,

@@ -30,9 +30,15 @@ export interface PushedImagesParts {
 export function createPushedImagesBackend(parts: PushedImagesParts): PushedImagesBackend {
   const { swarm, blobs } = parts
   const call = async <Req, Res>(method: RpcMethod<Req, Res>, request: Req, signal: AbortSignal): Promise<Res> => {
-    await swarm.untilManagerAnswers()
+    const attempt = async (): Promise<Res> =>
+      swarm.manager().unary(method, request, { signal, timeoutMs: CALL_TIMEOUT_MS })
     try {
-      return await swarm.manager().unary(method, request, { signal, timeoutMs: CALL_TIMEOUT_MS })
+      return await attempt().catch(async (error: unknown) => {
+        // The manager's process is starting.
+        if (!hasCode(error, 'rpc-refused') && !hasCode(error, 'rpc-not-connected')) throw error
+        await swarm.untilManagerAnswers()
+        return attempt()
+      })
     } catch (error) {
       throw hasCode(error, 'no-such-method') ? outdated(['the leader']) : error
     }
@@ -79,7 +85,11 @@ export function createPushedImagesBackend(parts: PushedImagesParts): PushedImage
     record: async ({ Name, Config }, signal) => {
       const { repository, tag = 'latest', digest } = parseReference(Name)
       if (digest !== undefined)
-        throw new ShoalError('invalid-argument', 'bad-parameter', 'cannot push a digest reference; give the image a tag')
+        throw new ShoalError(
+          'invalid-argument',
+          'bad-parameter',
+          'cannot push a digest reference; give the image a tag',
+        )
       const cluster = await listForPush(signal)
       const content = await blobs.commit(Config, async stored => {
         await call(PUSHED_IMAGES_RPC.record, { image: make('PushedImage', { ...stored, repository, tag }) }, signal)
@@ -96,7 +106,8 @@ export function createPushedImagesBackend(parts: PushedImagesParts): PushedImage
 /** Takes a layer or configuration that this host has built or pulled, so that the client need not send it. */
 async function copyFromEngine({ blobs, engineImages, logger }: PushedImagesParts, digest: string): Promise<boolean> {
   try {
-    if (engineImages.find(digest) !== undefined) await blobs.folder.write(digest, [await engineImages.configBytes(digest)])
+    if (engineImages.find(digest) !== undefined)
+      await blobs.folder.write(digest, [await engineImages.configBytes(digest)])
     else if ((await engineImages.layers.get(digest)) === undefined) return false
     else await blobs.folder.write(digest, engineImages.layers.tar(digest))
     return true
@@ -145,7 +156,11 @@ function imageToJson(image: PushedImage, managers: readonly ImageHolder[]): Push
     PushedAt: new Date(image.pushedAtMs).toISOString(),
     Superseded: image.superseded,
     Managers: managers
-      .map(({ nodeId, hostname, ready }) => ({ Hostname: hostname, Ready: ready, Stored: image.holders.includes(nodeId) }))
+      .map(({ nodeId, hostname, ready }) => ({
+        Hostname: hostname,
+        Ready: ready,
+        Stored: image.holders.includes(nodeId),
+      }))
       .sort((a, b) => a.Hostname.localeCompare(b.Hostname)),
   }
 }

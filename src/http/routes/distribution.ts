@@ -17,7 +17,10 @@ export interface DistributionBackend {
  * Without a registry client, the local image answers if it was pulled by digest; else the request fails at once, and
  * the CLI warns and continues without pinning.
  */
-export function distributionRoutes(backend: DistributionBackend, pushed?: Pick<PushedImagesBackend, 'describe'>): readonly Route[] {
+export function distributionRoutes(
+  backend: DistributionBackend,
+  pushed?: Pick<PushedImagesBackend, 'describe'>,
+): readonly Route[] {
   return [
     route('GET', '/distribution/{name...}/json', async request => {
       const name = request.params.name ?? ''

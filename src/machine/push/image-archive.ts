@@ -30,7 +30,10 @@ export interface ArchiveReader {
  * @returns the archive's JSON files, among them the configuration
  * @throws ShoalError `unusable-image-archive` (failed-precondition)
  */
-export async function sendLayers(archive: Readable, { layers, wanted, send }: ArchiveReader): Promise<readonly Buffer[]> {
+export async function sendLayers(
+  archive: Readable,
+  { layers, wanted, send }: ArchiveReader,
+): Promise<readonly Buffer[]> {
   const left = new Set(wanted)
   const documents: Buffer[] = []
   let documentBytes = 0

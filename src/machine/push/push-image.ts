@@ -106,7 +106,11 @@ function findConfig(documents: readonly Buffer[], { Id, RootFS, Architecture }: 
       readonly rootfs?: { readonly diff_ids?: readonly string[] | null }
       readonly architecture?: string
     }
-    return rootfs !== undefined && architecture === Architecture && String(rootfs.diff_ids ?? []) === String(RootFS?.Layers ?? [])
+    return (
+      rootfs !== undefined &&
+      architecture === Architecture &&
+      String(rootfs.diff_ids ?? []) === String(RootFS?.Layers ?? [])
+    )
   }
   const config = documents.find(bytes => digestOf(bytes) === Id && isOfImage(bytes)) ?? documents.find(isOfImage)
   if (config === undefined) throw unusable('it lacks the configuration of the image')

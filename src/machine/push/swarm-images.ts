@@ -29,7 +29,8 @@ export async function waitForCopies(
   { target, clock, signal }: { readonly target: ApiClient; readonly clock: Clock; readonly signal: AbortSignal },
 ): Promise<PushedImageJson['Managers']> {
   for (const startMs = clock.monotonicMs(); ; await clock.sleep(POLL_MS, signal)) {
-    const { Managers = [], Size = 0 } = (await listImages(target, signal)).findLast(each => each.Digest === digest) ?? {}
+    const { Managers = [], Size = 0 } =
+      (await listImages(target, signal)).findLast(each => each.Digest === digest) ?? {}
     const isLate = clock.monotonicMs() - startMs > COPY_BASE_MS + Size / COPY_BYTES_PER_MS
     if (isLate || Managers.every(({ Ready, Stored }) => Stored || !Ready)) return Managers
   }

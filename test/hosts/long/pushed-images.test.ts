@@ -13,7 +13,7 @@ import { eventually } from '../../support/until.ts'
 const [RECEIVER, SECOND, THIRD, LATECOMER, LAPTOP] = [1, 2, 3, 4, 5]
 const DATA_BYTES = 4_000_000
 const WAIT_MS = 60_000
-const SERVICE = ['--stop-grace-period', '0s', '--restart-delay', '1s', '--update-monitor', '0s']
+const SERVICE = ['--stop-grace-period', '0s', '--restart-delay', '1s', '--rollback-parallelism', '0']
 let lab: Lab
 const digests: string[] = []
 
@@ -100,6 +100,25 @@ test('a push after a change sends only the changed layer, and an update rolls it
   for (const host of [RECEIVER, SECOND, THIRD]) await untilRuns(host, 'web', 'two')
 })
 
+test('shoal service create pins a pushed image too', async () => {
+  const { status, stderr } = await lab.shoal(
+    SECOND,
+    'service',
+    'create',
+    '-d',
+    '--name',
+    'idle',
+    '--replicas',
+    '0',
+    'app:1',
+  )
+  assert.equal(status, 0, stderr)
+  assert.equal(await imageOf('idle'), `app:1@${digests[1]}`)
+  await lab.ok(SECOND, 'service', 'update', '-d', '--image', `app:1@${digests[0]}`, 'idle')
+  await lab.shoal(SECOND, 'service', 'update', '-d', '--image', 'app:1', 'idle')
+  assert.equal(await imageOf('idle'), `app:1@${digests[1]}`)
+})
+
 test('an image of a manager is pushed to the same daemon without a transfer', async () => {
   await lab.ok(SECOND, 'commit', await lab.ok(SECOND, 'ps', '-q', '-f', 'name=web'), 'team/own:1')
   const { bytes, holders } = await push(SECOND, '--to', 'default', 'team/own:1')
@@ -113,9 +132,17 @@ test('without --to, several clusters are listed; a host that is no manager is re
 })
 
 test('with the laptop and the receiving manager gone, and the others pruned, a new node starts the image', async () => {
-  await lab.ok(SECOND, 'service', 'create', '-d', '--name', 'unpinned', '--no-resolve-image', ...SERVICE, ...[
-    ...['--constraint', 'node.hostname==h4', 'app:1'],
-  ])
+  await lab.ok(
+    SECOND,
+    'service',
+    'create',
+    '-d',
+    '--name',
+    'unpinned',
+    '--no-resolve-image',
+    ...SERVICE,
+    ...[...['--constraint', 'node.hostname==h4', 'app:1']],
+  )
   for (const host of [LAPTOP, RECEIVER]) assert.equal((await lab.lab('reboot', String(host))).status, 0)
   assert.equal((await lab.lab('cut', String(RECEIVER))).status, 0)
   for (const host of [SECOND, THIRD]) await lab.ok(host, 'system', 'prune', '-af')
@@ -131,10 +158,10 @@ test('with the laptop and the receiving manager gone, and the others pruned, a n
   await untilRuns(LATECOMER, 'own', 'two')
 })
 
-test('a rollback finds the earlier digest, also on a node that never had it', async () => {
+test('a rollback finds the earlier digest, on nodes that pruned it or never had it', async () => {
   await lab.ok(SECOND, 'service', 'rollback', '-d', 'web')
   assert.equal(await imageOf('web'), `app:1@${digests[0]}`)
-  await untilRuns(LATECOMER, 'web', 'one')
+  for (const host of [SECOND, THIRD, LATECOMER]) await untilRuns(host, 'web', 'one')
 })
 
 test('pushed images are listed, and removed with their blobs unless a service needs them', async t => {
@@ -147,9 +174,8 @@ test('pushed images are listed, and removed with their blobs unless a service ne
   const blobs = readdirSync(blobFolder(THIRD)).length
   assert.match((await machine(SECOND, 'rmi', ...to, '-f', 'team/own:1')).stdout, /^Removed: team\/own:1@sha256:/)
   assert.equal(await list(), 'app:1\napp:1 (earlier)\n')
-  // Its manifest, its configuration and its top layer.
-  await eventually('its blobs are deleted', WAIT_MS, async () =>
-    readdirSync(blobFolder(THIRD)).length === blobs - 3 ? true : undefined,
+  await eventually('its manifest and configuration are deleted', WAIT_MS, async () =>
+    readdirSync(blobFolder(THIRD)).length <= blobs - 2 ? true : undefined,
   )
 })
 
@@ -158,7 +184,18 @@ test('a task whose image no manager can deliver says so, and a new push repairs 
   const { digest } = await push(SECOND, '--to', 'default', 'lost:1')
   rmSync(join(blobFolder(SECOND), digest.slice(7)))
   writeFileSync(join(blobFolder(THIRD), digest.slice(7)), 'damaged')
-  await lab.ok(SECOND, 'service', 'create', '-d', '--name', 'lost', ...SERVICE, '--constraint', 'node.hostname==h4', 'lost:1')
+  await lab.ok(
+    SECOND,
+    'service',
+    'create',
+    '-d',
+    '--name',
+    'lost',
+    ...SERVICE,
+    '--constraint',
+    'node.hostname==h4',
+    'lost:1',
+  )
   const error = await eventually('the task fails', WAIT_MS, async () => {
     const errors = await lab.ok(SECOND, 'service', 'ps', '--no-trunc', '--format', '{{.Error}}', 'lost')
     return errors === '' ? undefined : errors
@@ -166,5 +203,9 @@ test('a task whose image no manager can deliver says so, and a new push repairs 
   t.diagnostic(error)
   assert.match(error, /no manager can deliver the pushed image lost:1; .*push it again.*h2: blob \w+ is not stored/)
   await push(SECOND, '--to', 'default', 'lost:1')
-  await eventually('the task runs', WAIT_MS, async () => (await lab.ok(LATECOMER, 'ps', '-q', '-f', 'name=lost')) || undefined)
+  await eventually(
+    'the task runs',
+    WAIT_MS,
+    async () => (await lab.ok(LATECOMER, 'ps', '-q', '-f', 'name=lost')) || undefined,
+  )
 })

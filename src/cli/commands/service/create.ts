@@ -1,6 +1,7 @@
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { registryAuth } from '../../registry/pull-image.ts'
+import { pinPushedImage } from '../../service/pin-pushed-image.ts'
 import { createService, flagSource, waitUnless } from '../../service/service-api.ts'
 import { CREATE_FLAGS } from '../../service/service-flags.ts'
 import { newServiceSpec } from '../../service/service-spec.ts'
@@ -12,7 +13,8 @@ export const SERVICE_CREATE = command({
   flags: CREATE_FLAGS,
   run: async (context, input) => {
     const { flags, words } = input
-    const spec = await newServiceSpec(input, flagSource(context))
+    const asked = await newServiceSpec(input, flagSource(context))
+    const spec = flags['no-resolve-image'] ? asked : await pinPushedImage(context, asked)
     const request = flags['with-registry-auth'] ? await registryAuth(context, words[0] ?? '') : {}
     const id = await createService(context, spec, request)
     print(context, id)
