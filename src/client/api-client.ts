@@ -23,6 +23,8 @@ export interface ApiRequest {
   readonly body?: unknown
   readonly headers?: Readonly<Record<string, string>>
   readonly signal?: AbortSignal
+  /** Uses the daemon's own API version: dockerd before 28.2 refuses API_VERSION. */
+  readonly isUnversioned?: boolean
 }
 
 /**
@@ -153,7 +155,7 @@ function openRequest(
     headers['content-type'] ??= isStream(request.body) ? 'application/x-tar' : 'application/json'
   return open({
     method,
-    path: `/v${API_VERSION}${path}${text === '' ? '' : `?${text}`}`,
+    path: `${request.isUnversioned === true ? '' : `/v${API_VERSION}`}${path}${text === '' ? '' : `?${text}`}`,
     headers,
     ...(request.signal === undefined ? {} : { signal: request.signal }),
     ...(agent === undefined ? {} : { agent }),

@@ -41,7 +41,8 @@ export async function pushImage(reference: string, parts: PushParts): Promise<Pu
   const name = familiarKey(referenceKey(parsed))
   if (parsed.digest !== undefined)
     throw new ShoalError('invalid-argument', 'bad-usage', `cannot push ${reference} by its digest; give it a tag`)
-  const image = await source.json<ImageInspect>('GET', `/images/${name}/json`, { signal })
+  const ofSource = { signal, isUnversioned: true }
+  const image = await source.json<ImageInspect>('GET', `/images/${name}/json`, ofSource)
   const layers = [...new Set(image.RootFS?.Layers ?? [])]
   const findMissing = async (Digests: readonly string[]): Promise<readonly string[]> =>
     (await askSwarm<BlobList>(target, 'POST', '/swarm/blobs/missing', { body: { Digests }, signal })).Digests
@@ -52,7 +53,7 @@ export async function pushImage(reference: string, parts: PushParts): Promise<Pu
   let sentBytes = 0
   if (missing.length > 0) {
     // By id, because the tag may move meanwhile.
-    const archive = await source.stream('GET', `/images/${encodeURIComponent(config)}/get`, { signal })
+    const archive = await source.stream('GET', `/images/${encodeURIComponent(config)}/get`, ofSource)
     const send = async (digest: string, content: AsyncIterable<Uint8Array>): Promise<void> => {
       const bytes = await sendBlob(digest, content, parts)
       sentBytes += bytes

@@ -11,7 +11,7 @@ const COPY_BYTES_PER_MS = 5_000
 /** A request for pushed images. @throws ShoalError `managers-outdated` if the daemon has no such route */
 export async function askSwarm<T>(target: ApiClient, method: string, path: string, request: ApiRequest): Promise<T> {
   try {
-    return await target.json<T>(method, path, request)
+    return await target.json<T>(method, path, { ...request, isUnversioned: true })
   } catch (cause) {
     if (!hasCode(cause, 'api-error') || !messageOf(cause).endsWith('page not found')) throw cause
     const message = 'the target cannot store images: it runs dockerd or an older version of Shoal; upgrade it'
