@@ -59,7 +59,10 @@ export function registerImageService(server: Pick<RpcServer, 'handle'>, parts: I
   )
   server.handle(PUSHED_IMAGES_RPC.watch, (_requests, { signal }) => watchCatalog(parts, signal))
   server.handle(PUSHED_IMAGES_RPC.readBlob, async function* (requests, { signal }) {
-    for await (const request of requests) return yield* blobs.serve(request, signal)
+    for await (const request of requests) {
+      yield* blobs.serve(request, signal)
+      return
+    }
   })
 }
 
