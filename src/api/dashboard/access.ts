@@ -1,0 +1,36 @@
+/** Who may do what, in the dashboard and on the API's TCP listener. */
+export const ROLES = ['viewer', 'operator', 'admin'] as const
+export type Role = (typeof ROLES)[number]
+
+/** Body of the gate's `POST /shoal/session`: the part of the link after `#`. */
+export interface SessionRequest {
+  readonly Token: string
+}
+
+/** Answer of the gate's `POST /shoal/session`. */
+export interface Session {
+  /** Sent as `Authorization: Bearer KEY`; on WebSockets after KEY_PROTOCOL_PREFIX as a second subprotocol. */
+  readonly Key: string
+  readonly Name: string
+  readonly Role: Role
+}
+
+/** The subprotocol that the gate answers with. */
+export const SOCKET_PROTOCOL = 'shoal'
+export const KEY_PROTOCOL_PREFIX = 'shoal.key.'
+
+/** Row of `GET /shoal/audit?limit=N`, newest first: a request that changed the cluster, or was refused. */
+export interface AuditEntry {
+  readonly Time: string
+  /** Name of the session or the certificate; for the Unix socket, what is known of the caller. */
+  readonly Who: string
+  readonly Role: Role
+  /** Such as `dashboard`, `tcp`, `socket`. */
+  readonly Via: string
+  /** Such as `service scale`, `stack deploy`, `task terminal`. */
+  readonly Action: string
+  /** The object as the request named it: an id or a name. */
+  readonly Object: string
+  /** HTTP status of the answer. */
+  readonly Status: number
+}

@@ -1,0 +1,31 @@
+/**
+ * Bodies of narrow changes that need no spec, so that the role `operator` can be allowed to make them:
+ *
+ *     POST /shoal/services/{id}/scale
+ *     POST /shoal/services/{id}/pause, /resume, /rollback, /restart
+ *     POST /shoal/nodes/{id}/availability
+ */
+export interface ActionRequest {
+  /** The object's version that the person saw. If its spec has changed since, the answer is an error. Absent: any. */
+  readonly Version?: number
+}
+
+export interface ScaleRequest extends ActionRequest {
+  readonly Replicas: number
+}
+
+export interface AvailabilityRequest extends ActionRequest {
+  readonly Availability: 'active' | 'pause' | 'drain'
+}
+
+/** Answer of `GET /shoal/stacks/{name}/file`: a Compose file made from the specs that run. */
+export interface StackFile {
+  readonly File: string
+}
+
+/** Body of `POST /shoal/stacks/{name}/file`, which answers with a `StackDeployed`; with `?plan=1` with a `StackPlan`. */
+export interface StackFileRequest {
+  readonly File: string
+  readonly Prune?: boolean
+  readonly PlanID?: string
+}

@@ -1,0 +1,179 @@
+/** Messages of the WebSocket `GET /shoal/live`, in JSON. Nothing in them is hidden from the role `viewer`. */
+
+/** From the client. A field replaces the earlier subscription of its kind; null ends it. */
+export interface LiveRequest {
+  /** Nodes, services, tasks and events: all of them, then changes. */
+  readonly watch?: boolean
+  readonly load?: LoadRequest | null
+  readonly logs?: LogsRequest | null
+}
+
+/** From the daemon. Changes are joined for 250 ms. */
+export interface LiveMessage {
+  /** In the first message, and when it changes. */
+  readonly info?: LiveInfo
+  /** The rows of this message replace all earlier ones: at the start, and after the client has lagged. */
+  readonly reset?: true
+  /** New or changed. */
+  readonly nodes?: readonly NodeRow[]
+  readonly services?: readonly ServiceRow[]
+  readonly tasks?: readonly TaskRow[]
+  /** Ids of nodes, services and tasks. */
+  readonly removed?: readonly string[]
+  /** Oldest first; with `reset`, the last few hundred that the daemon knows. */
+  readonly events?: readonly EventRow[]
+  /** The rows may be out of date, as when there is no leader; null: they are current again. */
+  readonly stale?: { readonly sinceMs: number; readonly reason: string } | null
+  readonly load?: LoadMessage
+  readonly logs?: LogsMessage
+}
+
+export interface LiveInfo {
+  /** The host whose daemon answers, and its clock. */
+  readonly hostname: string
+  readonly nowMs: number
+  readonly version: string
+  /** A worker has rows of itself and its own tasks alone; a host outside a cluster has none. */
+  readonly role: 'manager' | 'worker' | 'none'
+  /** Addresses. */
+  readonly managers: readonly string[]
+}
+
+export interface NodeRow {
+  readonly id: string
+  readonly version: number
+  readonly name: string
+  readonly address: string
+  readonly state: 'ready' | 'down' | 'unknown' | 'disconnected'
+  readonly message: string
+  readonly updatedMs: number
+  readonly availability: 'active' | 'pause' | 'drain'
+  /** Absent: a worker. */
+  readonly manager?: 'leader' | 'reachable' | 'unreachable'
+  readonly cpus: number
+  readonly memoryBytes: number
+  /** Such as `linux/x86_64`. */
+  readonly platform: string
+  readonly engineVersion: string
+  readonly labels: Readonly<Record<string, string>>
+}
+
+export interface Resources {
+  /** 0: not set. */
+  readonly cpus: number
+  readonly memoryBytes: number
+}
+
+export interface ServiceRow {
+  readonly id: string
+  readonly version: number
+  readonly name: string
+  /** Empty: none. */
+  readonly stack: string
+  /** Without a digest, if it has a tag. */
+  readonly image: string
+  readonly mode: 'replicated' | 'global' | 'replicated-job' | 'global-job'
+  /** Of a replicated service. */
+  readonly replicas?: number
+  /** Such as `8080:80/tcp`. */
+  readonly ports: readonly string[]
+  readonly reserved: Resources
+  readonly limit: Resources
+  /** The image of the spec to which a rollback would return; absent: there is no such spec. */
+  readonly previousImage?: string
+  /** Absent: it was never updated. */
+  readonly update?: {
+    readonly state: 'updating' | 'paused' | 'completed' | 'rollback_started' | 'rollback_paused' | 'rollback_completed'
+    readonly startedMs: number
+    readonly message: string
+  }
+  readonly updateRule: {
+    readonly parallelism: number
+    readonly delayMs: number
+    readonly order: 'stop-first' | 'start-first'
+    readonly failureAction: string
+  }
+}
+
+/** Bits of a task's flags. */
+export const TASK_WANTED = 1
+/** Its spec is the service's present one: an update would not replace it. */
+export const TASK_CURRENT = 2
+export const TASK_OUT_OF_MEMORY = 4
+
+/** An array, since there may be tens of thousands. Ended tasks are there as long as the cluster keeps them. */
+export type TaskRow = readonly [
+  id: string,
+  serviceId: string,
+  /** 0 in a global service. */
+  slot: number,
+  /** Empty: none yet. */
+  nodeId: string,
+  /** As in the Engine API: `pending`, `running`, `failed`, ... */
+  state: string,
+  flags: number,
+  createdMs: number,
+  /** Time of its state. */
+  sinceMs: number,
+  /** Its error, or why it waits; empty: neither. */
+  error: string,
+  /** What the scheduler counts for it while it has not ended. */
+  reservedCpus: number,
+  reservedBytes: number,
+]
+
+export interface EventRow {
+  readonly atMs: number
+  readonly kind: 'service' | 'task' | 'node' | 'network' | 'secret' | 'config'
+  readonly id: string
+  readonly name: string
+  /** Such as `scaled from 2 to 3`, `update to web:2 started`, `failed: out of memory`. */
+  readonly text: string
+  readonly tone: 'plain' | 'good' | 'change' | 'warning' | 'failure'
+}
+
+/** `cluster`, `node:ID`, `service:ID` (the sum of its tasks) or `task:ID`. */
+export type LoadKey = string
+
+export interface LoadRequest {
+  /** Keys whose newest sample is wanted. `node:*` and `service:*` stand for all of their kind. */
+  readonly latest: readonly LoadKey[]
+  /** At most ten keys whose last hour is wanted once; their newer samples come with `latest`. */
+  readonly history: readonly LoadKey[]
+}
+
+/** Nodes count the whole host. `disk` is the used share of the data root's file system, for nodes alone. */
+export type LoadSample = readonly [atMs: number, cpus: number, memoryBytes: number, disk?: number]
+
+export interface LoadMessage {
+  readonly latest?: Readonly<Record<LoadKey, LoadSample>>
+  /** Oldest first. */
+  readonly history?: Readonly<Record<LoadKey, readonly LoadSample[]>>
+}
+
+export interface LogsRequest {
+  /** Chosen by the client and repeated in the answers, so that those of an earlier request can be dropped. */
+  readonly id: number
+  /** Ids. Lines of all of them are merged. */
+  readonly services: readonly string[]
+  readonly tasks: readonly string[]
+  /** Earlier lines of each task. */
+  readonly tail: number
+}
+
+export type LogLine = readonly [atMs: number, taskId: string, isStderr: 0 | 1, text: string]
+
+export interface LogsMessage {
+  readonly id: number
+  readonly lines: readonly LogLine[]
+  /** Lines that were left out because the client was too slow. */
+  readonly dropped?: number
+  readonly error?: string
+}
+
+/**
+ * Text messages of the WebSocket `GET /shoal/tasks/{id}/terminal?cols=80&rows=24`. Binary messages are the bytes of the
+ * terminal, both ways. The process ends with the connection.
+ */
+export type TerminalRequest = { readonly resize: readonly [cols: number, rows: number] }
+export type TerminalMessage = { readonly exit: number } | { readonly error: string }
