@@ -1,0 +1,185 @@
+import { CloudDriver } from '../cloud/cloud-driver.ts'
+import { badCredentials, readVariable } from '../cloud/environment.ts'
+import { nameTaken, unlessMissing } from '../cloud/provider-errors.ts'
+import { TAG } from '../cloud/provider.ts'
+import type { Call, CloudMachine, CloudResource, PowerAction, Provider } from '../cloud/provider.ts'
+import { badOption, unknownChoice, wholeNumber } from '../driver-options.ts'
+import type { DriverParts, MachineDriver, Quote } from '../driver.ts'
+import * as bodies from './resource-bodies.ts'
+import { ResourceManager } from './resource-manager.ts'
+
+const DEFAULTS = {
+  region: 'eastus',
+  size: 'Standard_B2s',
+  image: 'Debian:debian-13:13-gen2:latest',
+  disk: '30',
+  subscription: '',
+}
+const TYPES = {
+  server: 'Microsoft.Compute/virtualMachines',
+  disk: 'Microsoft.Compute/disks',
+  interface: 'Microsoft.Network/networkInterfaces',
+  address: 'Microsoft.Network/publicIPAddresses',
+  network: 'Microsoft.Network/virtualNetworks',
+  firewall: 'Microsoft.Network/networkSecurityGroups',
+}
+type Kind = keyof typeof TYPES
+/** In the order of deletion: each refers to the next. */
+const OWN = ['server', 'disk', 'interface', 'address'] as const
+const SHARED = ['network', 'firewall'] as const
+const STATES: Readonly<Record<string, CloudMachine['state']>> = {
+  'PowerState/running': 'running',
+  'PowerState/stopping': 'stopping',
+  'PowerState/deallocating': 'stopping',
+  'PowerState/stopped': 'stopped',
+  'PowerState/deallocated': 'stopped',
+}
+
+interface Resource<Properties = unknown> {
+  readonly id: string
+  readonly name: string
+  readonly type: string
+  readonly tags?: Readonly<Record<string, string>>
+  readonly properties: Properties
+}
+type VirtualMachine = Resource<{ instanceView?: { statuses?: readonly { code: string }[] } }>
+type Interface = Resource<{ ipConfigurations: readonly { properties: { privateIPAddress?: string } }[] }>
+type AzureCall = Call<keyof typeof DEFAULTS>
+
+export function openAzure(parts: DriverParts): MachineDriver {
+  const defaults = { ...DEFAULTS, subscription: readVariable(parts.environment, 'AZURE_SUBSCRIPTION_ID') ?? '' }
+  return new CloudDriver({ name: 'azure', defaults, connect: call => new Azure(call) }, parts)
+}
+
+class Azure implements Provider {
+  readonly #settings: AzureCall['settings']
+  readonly #arm: ResourceManager
+  readonly #subscription: string
+  /** One for each region, because a virtual network has one region. */
+  readonly #group: string
+
+  constructor(call: AzureCall) {
+    const { subscription, region } = call.settings
+    this.#settings = call.settings
+    this.#arm = new ResourceManager(call)
+    if (subscription === '') throw badCredentials("AZURE_SUBSCRIPTION_ID is not set: set it to the subscription's id")
+    this.#subscription = `/subscriptions/${encodeURIComponent(subscription)}`
+    this.#group = `${this.#subscription}/resourceGroups/${TAG}-${encodeURIComponent(region)}`
+  }
+
+  async quote(publicKey: string): Promise<Quote> {
+    const { region, size, image, disk } = this.#settings
+    wholeNumber('disk', disk, 30)
+    if (!/^ssh-(rsa|ed25519) /.test(publicKey)) throw badOption('Azure takes only RSA and Ed25519 keys: use such a key')
+    const namesAt = async (path: string) => (await this.#arm.list<Resource>(path)).map(({ name }) => name)
+    const regions = await namesAt(`${this.#subscription}/locations`)
+    if (!regions.includes(region)) throw unknownChoice('region', region, 'at Azure', regions)
+    const compute = `${this.#subscription}/providers/Microsoft.Compute/locations/${region}`
+    const sizes = await namesAt(`${compute}/vmSizes`)
+    if (!sizes.includes(size)) throw unknownChoice('size', size, `in ${region}`, sizes)
+    const { publisher, offer, sku, version } = imageReferenceOf(image)
+    const versions = await this.#arm.get<Resource[]>(
+      `${compute}/publishers/${publisher}/artifacttypes/vmimage/offers/${offer}/skus/${sku}/versions`,
+    )
+    if (versions?.some(({ name }) => version === 'latest' || version === name) !== true) throw unknownImage(image)
+    return { description: `${size} with ${image} in ${region}` }
+  }
+
+  async find(name: string): Promise<CloudMachine | undefined> {
+    const machine = await this.#arm.get<VirtualMachine>(this.#id('server', name), { $expand: 'instanceView' })
+    if (machine?.tags?.[TAG] !== name) return undefined
+    const address = await this.#arm.get<Resource<{ ipAddress?: string }>>(this.#id('address', name))
+    const card = await this.#arm.get<Interface>(this.#id('interface', name))
+    const power = machine.properties.instanceView?.statuses?.find(({ code }) => code.startsWith('PowerState/'))
+    return {
+      name,
+      id: machine.id,
+      state: STATES[power?.code ?? ''] ?? 'starting',
+      address: address?.properties.ipAddress,
+      privateAddress: card?.properties.ipConfigurations[0]?.properties.privateIPAddress,
+      sshUser: bodies.USER,
+    }
+  }
+
+  async launch(name: string, publicKey: string): Promise<void> {
+    const { region, size, image, disk } = this.#settings
+    for (const kind of OWN) {
+      const existing = await this.#arm.get<Resource>(this.#id(kind, name))
+      if (existing !== undefined && existing.tags?.[TAG] !== name) throw nameTaken('Azure', name)
+    }
+    const put = (id: string, body: object) =>
+      this.#arm.change('PUT', id, { json: { location: region, tags: { [TAG]: name }, ...body } })
+    // A PUT replaces a resource, and with it the rules that the user has added.
+    const ensure = async (id: string, body: object) => (await this.#arm.get(id)) ?? (await put(id, body))
+    const [firewall, network] = [this.#id('firewall', TAG), this.#id('network', TAG)]
+    const [address, interfaceId] = [this.#id('address', name), this.#id('interface', name)]
+    await ensure(this.#group, {})
+    await ensure(firewall, bodies.securityGroup())
+    await ensure(network, bodies.virtualNetwork(firewall))
+    await put(address, bodies.publicAddress())
+    await put(interfaceId, bodies.networkInterface(network, address))
+    const imageReference = imageReferenceOf(image)
+    const spec = { name, publicKey, size, diskSizeGB: Number(disk), imageReference, interfaceId }
+    await put(this.#id('server', name), bodies.virtualMachine(spec))
+  }
+
+  async power({ name }: CloudMachine, action: PowerAction): Promise<void> {
+    const id = this.#id('server', name)
+    if (action === 'kill') await this.#arm.change('POST', `${id}/powerOff`, { query: { skipShutdown: 'true' } })
+    // A machine that is only powered off is still billed.
+    await this.#arm.change('POST', `${id}/${action === 'start' ? 'start' : 'deallocate'}`)
+  }
+
+  async remove(name: string): Promise<void> {
+    for (const kind of OWN) await this.#deleteIfTagged(this.#id(kind, name))
+    // Asked of the network provider: the group's own list lags behind.
+    const interfaces = await unlessMissing(this.#arm.list(`${this.#group}/providers/${TYPES.interface}`))
+    if (interfaces === undefined || interfaces.length > 0) return
+    for (const kind of SHARED) await this.#deleteIfTagged(this.#id(kind, TAG))
+    // Deleting a group deletes its content, which may be the user's.
+    const isGone = (resource: Resource): boolean => resource.tags?.[TAG] === name || isShared(resource)
+    if ((await this.#resources()).every(isGone)) await this.#deleteIfTagged(this.#group)
+  }
+
+  async listTagged(): Promise<readonly CloudResource[]> {
+    const group = await this.#arm.get<Resource>(this.#group)
+    if (group === undefined) return []
+    return [...(await this.#resources()), group].flatMap(resource => {
+      const machine = resource.tags?.[TAG]
+      if (machine === undefined) return []
+      const isGroup = resource === group
+      const kind = isGroup ? 'resource-group' : kindOf(resource)
+      return { kind, id: resource.id, machine, isShared: isGroup || isShared(resource) }
+    })
+  }
+
+  async #resources(): Promise<Resource[]> {
+    return (await unlessMissing(this.#arm.list<Resource>(`${this.#group}/resources`))) ?? []
+  }
+
+  async #deleteIfTagged(id: string): Promise<void> {
+    if ((await this.#arm.get<Resource>(id))?.tags?.[TAG] !== undefined) await this.#arm.delete(id)
+  }
+
+  #id(kind: Kind, name: string): string {
+    return `${this.#group}/providers/${TYPES[kind]}/${name}`
+  }
+}
+
+function kindOf({ type }: Resource): string {
+  return Object.entries(TYPES).find(([, known]) => known.toLowerCase() === type.toLowerCase())?.[0] ?? type
+}
+
+function isShared(resource: Resource): boolean {
+  return resource.tags?.[TAG] !== undefined && SHARED.some(kind => kind === kindOf(resource))
+}
+
+function imageReferenceOf(urn: string): Record<'publisher' | 'offer' | 'sku' | 'version', string> {
+  if (!/^\w[\w.-]*(:\w[\w.-]*){3}$/.test(urn)) throw unknownImage(urn)
+  const [publisher = '', offer = '', sku = '', version = ''] = urn.split(':')
+  return { publisher, offer, sku, version }
+}
+
+function unknownImage(urn: string): Error {
+  return badOption(`unknown image "${urn}" at Azure: use a URN such as ${DEFAULTS.image}`)
+}

@@ -1,0 +1,65 @@
+import { PRIVATE_SUBNET, PUBLIC_TCP_PORTS } from '../cloud/provider.ts'
+
+export const USER = 'shoal'
+export const SUBNET = 'machines'
+
+/** Azure's default rules allow everything inside the virtual network, and so the cluster's ports. */
+export function securityGroup(): object {
+  const properties = {
+    priority: 1000,
+    direction: 'Inbound',
+    access: 'Allow',
+    protocol: 'Tcp',
+    sourceAddressPrefix: '*',
+    sourcePortRange: '*',
+    destinationAddressPrefix: '*',
+    destinationPortRanges: PUBLIC_TCP_PORTS,
+  }
+  return { properties: { securityRules: [{ name: 'public', properties }] } }
+}
+
+export function virtualNetwork(securityGroupId: string): object {
+  const properties = { addressPrefix: PRIVATE_SUBNET, networkSecurityGroup: { id: securityGroupId } }
+  return {
+    properties: { addressSpace: { addressPrefixes: [PRIVATE_SUBNET] }, subnets: [{ name: SUBNET, properties }] },
+  }
+}
+
+export function publicAddress(): object {
+  return { sku: { name: 'Standard' }, properties: { publicIPAllocationMethod: 'Static' } }
+}
+
+export function networkInterface(networkId: string, addressId: string): object {
+  const properties = { subnet: { id: `${networkId}/subnets/${SUBNET}` }, publicIPAddress: { id: addressId } }
+  return { properties: { ipConfigurations: [{ name: 'primary', properties }] } }
+}
+
+export interface MachineSpec {
+  readonly name: string
+  readonly publicKey: string
+  readonly size: string
+  readonly diskSizeGB: number
+  readonly imageReference: object
+  readonly interfaceId: string
+}
+
+export function virtualMachine(spec: MachineSpec): object {
+  const { name, diskSizeGB, imageReference } = spec
+  const managedDisk = { storageAccountType: 'StandardSSD_LRS' }
+  const publicKeys = [{ path: `/home/${USER}/.ssh/authorized_keys`, keyData: spec.publicKey }]
+  return {
+    properties: {
+      hardwareProfile: { vmSize: spec.size },
+      storageProfile: {
+        imageReference,
+        osDisk: { name, createOption: 'FromImage', deleteOption: 'Delete', diskSizeGB, managedDisk },
+      },
+      osProfile: {
+        computerName: name,
+        adminUsername: USER,
+        linuxConfiguration: { disablePasswordAuthentication: true, ssh: { publicKeys } },
+      },
+      networkProfile: { networkInterfaces: [{ id: spec.interfaceId }] },
+    },
+  }
+}

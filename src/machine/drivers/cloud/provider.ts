@@ -1,0 +1,59 @@
+import { createHash } from 'node:crypto'
+import type { Clock } from '../../../base/clock.ts'
+import type { Settings } from '../driver-options.ts'
+import type { DriverParts, MachineAction, ProvidedMachine, Quote, TaggedResource } from '../driver.ts'
+
+/** The tag or label on everything that a driver creates. Its value is the machine's name. */
+export const TAG = 'shoal-machine'
+
+/** Open to everybody: SSH and the HTTP ingress. */
+export const PUBLIC_TCP_PORTS = ['22', '80', '443'] as const
+/** Open between machines: the control plane, WireGuard of encrypted overlays (4787, 4788), and VXLAN (4789). */
+export const CLUSTER_PORTS = [
+  { protocol: 'tcp', ports: '2377' },
+  { protocol: 'udp', ports: '4787-4789' },
+] as const
+/** For networks that a driver creates: outside the default pools of overlays (10/8) and bridges (from 172.17). */
+export const PRIVATE_SUBNET = '172.16.0.0/20'
+
+export type PowerAction = Exclude<MachineAction, 'remove'>
+export type CloudMachine = Omit<ProvidedMachine, 'options'>
+export interface CloudResource extends TaggedResource {
+  /** Used by all machines, and deleted with the last. */
+  readonly isShared?: boolean
+}
+
+/** One call of a driver. */
+export interface Call<Name extends string> extends DriverParts {
+  readonly settings: Settings<Name>
+  readonly signal: AbortSignal
+}
+
+/** What differs between clouds. cloud-driver.ts has the order of the steps, and the waiting. */
+export interface Provider {
+  /** Refuses an unknown region, size or image. */
+  quote(publicKey: string): Promise<Quote>
+  /** Only machines with the tag. */
+  find(name: string): Promise<CloudMachine | undefined>
+  /** Creates the machine and what it needs, each unless it exists. */
+  launch(name: string, publicKey: string): Promise<void>
+  power(machine: CloudMachine, action: PowerAction): Promise<void>
+  /** Deletes whatever exists of the machine, and the shared resources if no machine is left. */
+  remove(name: string): Promise<void>
+  listTagged(): Promise<readonly CloudResource[]>
+}
+
+/** The MD5 fingerprint, by which Hetzner and DigitalOcean know a key. */
+export function fingerprintOf(publicKey: string): string {
+  const hash = createHash('md5').update(Buffer.from(publicKey.split(' ')[1] ?? '', 'base64'))
+  return hash.digest('hex').replace(/..(?!$)/g, '$&:')
+}
+
+/**
+ * An idempotency key in the form of a UUID, for one request and its retries. It includes the time, because providers
+ * remember keys: a machine that was removed could not be created again.
+ */
+export function requestIdOf(subject: string, clock: Clock): string {
+  const hex = createHash('sha256').update(`${subject} ${clock.nowMs()} ${clock.monotonicMs()}`).digest('hex')
+  return hex.replace(/^(.{8})(.{4})(.{3})(.{3})(.{12}).*/, '$1-$2-4$3-8$4-$5')
+}
