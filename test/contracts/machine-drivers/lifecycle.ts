@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { MachineDriver, MachineOrder, ProvidedMachine } from '../../../src/machine/drivers/driver.ts'
 
-export const signal = new AbortController().signal
-/** Made for these tests; its private half was not kept. */
+export const signal: AbortSignal = new AbortController().signal
+/** Only the form of a key: it has no private half. */
 export const PUBLIC_KEY = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIHh0c2hvYWwgdGVzdCBrZXkgd2l0aG91dCBvd25lci4u'
 
 export interface DriverUnderTest {

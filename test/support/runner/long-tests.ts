@@ -92,7 +92,7 @@ export const EXTENDED: readonly string[] = [
   'member-addresses',
 ]
   .map(name => `test/hosts/long/${name}.test.ts`)
-  .concat(['machine-commands'].map(name => `test/hosts/machines/${name}.test.ts`))
+  .concat(['local-driver', 'machine-commands'].map(name => `test/hosts/machines/${name}.test.ts`))
 
 /** Rows whose seconds are far from what a run took. */
 export function findWrongSeconds(

@@ -77,7 +77,9 @@ class Aws implements Provider {
       TagSpecification: ['instance', 'volume'].map(type => tagsOf(type, { [TAG]: name, Name: name })),
       ...(subnet === ''
         ? { SecurityGroupId }
-        : { NetworkInterface: [{ DeviceIndex: 0, SubnetId: subnet, AssociatePublicIpAddress: true, SecurityGroupId }] }),
+        : {
+            NetworkInterface: [{ DeviceIndex: 0, SubnetId: subnet, AssociatePublicIpAddress: true, SecurityGroupId }],
+          }),
     })
   }
 

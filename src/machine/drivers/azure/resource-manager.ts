@@ -81,7 +81,10 @@ function refusalOf({ code, message }: Refusal): Refusal {
   // The quota of cores has the general code OperationNotAllowed.
   const reason = reasonOf(`${code} ${message}`, [
     [/^(AnotherOperationInProgress|RetryableError|NicReservedForAnotherVm|ReferencedResourceNotProvisioned) /, 'busy'],
-    [/^(\w*QuotaExceeded|\w+LimitReached|SkuNotAvailable|\w*AllocationFailed) |^OperationNotAllowed .*quota/is, 'quota'],
+    [
+      /^(\w*QuotaExceeded|\w+LimitReached|SkuNotAvailable|\w*AllocationFailed) |^OperationNotAllowed .*quota/is,
+      'quota',
+    ],
     [/^(SubscriptionNotFound|InvalidSubscriptionId) /, 'credentials'],
     [/^(OperationNotAllowed|MissingSubscriptionRegistration) /, 'refused'],
   ])

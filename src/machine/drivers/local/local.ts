@@ -20,7 +20,7 @@ import { DEBIAN_IMAGE, ensureDebianImage, IMAGE_PROGRAMS } from './debian-image.
 import { MachineStore, type MachineRecord } from './machine-store.ts'
 import { checkSubnet, connectTap, prefixOf, prefixOfSubnet, removeBridge } from './network.ts'
 import { localFailure, Programs, unusableHost } from './programs.ts'
-import { answersSsh, pressPowerButton, qemuPid, startQemu } from './qemu.ts'
+import { answersSsh, hasKvm, pressPowerButton, qemuPid, startQemu } from './qemu.ts'
 import { writeSeed } from './seed.ts'
 
 const ROOT = '/var/lib/shoal-local'
@@ -51,7 +51,7 @@ function readSettings(given: DriverOptions) {
     memoryMib: Number(memory),
     diskGib: wholeNumber('disk', options.disk, 4),
     prefix: prefixOfSubnet(options.subnet),
-    accelerators: accel !== 'auto' ? [accel] : existsSync('/dev/kvm') ? ['kvm', 'tcg'] : ['tcg'],
+    accelerators: accel !== 'auto' ? [accel] : hasKvm() ? ['kvm', 'tcg'] : ['tcg'],
   }
 }
 

@@ -22,7 +22,8 @@ export function prefixOfSubnet(subnet: string): string {
 }
 
 export const prefixOf = (address: string): string => address.slice(0, address.lastIndexOf('.'))
-const bytesOf = (address: string): string[] => address.split('.').map(byte => Number(byte).toString(16).padStart(2, '0'))
+const bytesOf = (address: string): string[] =>
+  address.split('.').map(byte => Number(byte).toString(16).padStart(2, '0'))
 /** The bridge of a prefix, or the tap device of an address. */
 export const linkOf = (address: string): string => `shoal${bytesOf(address).join('')}`
 export const macOf = (address: string): string => ['52', '54', ...bytesOf(address)].join(':')

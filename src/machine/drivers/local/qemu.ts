@@ -1,3 +1,4 @@
+import { existsSync, readFileSync } from 'node:fs'
 import { chmod, readFile } from 'node:fs/promises'
 import { connect } from 'node:net'
 import { join } from 'node:path'
@@ -12,6 +13,11 @@ export interface Hardware {
   readonly memoryMib: number
   /** qemu takes the first that it can initialize. */
   readonly accelerators: readonly string[]
+}
+
+/** Some cloud hosts have a /dev/kvm without hardware virtualization (PVM), on which an ordinary guest hangs. */
+export function hasKvm(): boolean {
+  return existsSync('/dev/kvm') && /^flags.* (vmx|svm)\b/m.test(readFileSync('/proc/cpuinfo', 'utf8'))
 }
 
 /** In qemu's options a comma is written twice. */

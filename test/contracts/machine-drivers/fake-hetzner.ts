@@ -1,0 +1,157 @@
+import assert from 'node:assert/strict'
+import { createHash } from 'node:crypto'
+import { checkFields, FakeCloud, jsonOf, pageOf, SECRET, type FakeRequest, type FakeResponse } from './fake-cloud.ts'
+
+interface Item {
+  id: number
+  name: string
+  labels?: Record<string, string>
+  status?: string
+  fingerprint?: string
+  public_key?: string
+  rules?: { direction: string; protocol: string; port: string; source_ips: string[] }[]
+  subnets?: { type: string; network_zone: string }[]
+  ssh_keys?: number[]
+  networks?: number[]
+  firewalls?: { firewall: number }[]
+  [other: string]: unknown
+}
+
+const FIELDS: Record<string, [required: string, optional: string]> = {
+  servers: ['name server_type image', 'labels location ssh_keys firewalls networks user_data public_net'],
+  firewalls: ['name', 'labels rules apply_to'],
+  networks: ['name ip_range', 'labels subnets routes'],
+  ssh_keys: ['name public_key', 'labels'],
+}
+const prices = [{ location: 'fsn1', price_hourly: { net: '0.0050000000', gross: '0.0060000000' } }]
+const CATALOG: Record<string, Item[]> = {
+  locations: ['nbg1', 'fsn1'].map((name, id) => ({ id, name, network_zone: 'eu-central' })),
+  server_types: ['cpx22', 'cx23'].map((name, id) => ({ id, name, architecture: 'x86', prices })),
+  images: ['debian-12', 'debian-13'].map((name, id) => ({ id, name, architecture: 'x86' })),
+}
+const refuse = (status: number, code: string): FakeResponse => [status, { error: { code, message: code } }]
+
+export function md5Fingerprint(key = ''): string {
+  const bytes = createHash('md5').update(key.split(' ')[1] ?? '', 'base64')
+  return [...bytes.digest()].map(byte => byte.toString(16).padStart(2, '0')).join(':')
+}
+
+/** After the OpenAPI description of the Hetzner Cloud API. */
+export class FakeHetzner extends FakeCloud {
+  readonly #items = new Map<Item, string>()
+  readonly #actions = new Map<number, { id: number; status: string; error: null }>()
+
+  environment(): Record<string, string> {
+    return { HCLOUD_TOKEN: SECRET, HCLOUD_ENDPOINT: `${this.url}/v1` }
+  }
+
+  remains(): string[] {
+    return [...this.#items].map(([{ name }, collection]) => `${collection} ${name}`)
+  }
+
+  access(name: string) {
+    const server = this.#all('servers').find(each => each.name === name) ?? assert.fail(name)
+    const rules = server.firewalls?.flatMap(({ firewall }) => this.#byId('firewalls', firewall)?.rules ?? []) ?? []
+    const open = rules.filter(({ direction, source_ips }) => direction === 'in' && source_ips.includes('0.0.0.0/0'))
+    return {
+      keys: server.ssh_keys?.map(id => this.#byId('ssh_keys', id)?.public_key ?? '') ?? [],
+      ports: open.map(rule => `everybody ${rule.protocol}/${rule.port}`).concat(server.networks ? 'machines all' : []),
+    }
+  }
+
+  addForeign(name: string): void {
+    this.#items.set({ id: this.nextId(), name, labels: {}, status: 'running' }, 'servers')
+  }
+
+  addKey(public_key: string): void {
+    const fingerprint = md5Fingerprint(public_key)
+    this.#items.set({ id: this.nextId(), name: 'laptop', labels: {}, public_key, fingerprint }, 'ssh_keys')
+  }
+
+  protected respond(request: FakeRequest): FakeResponse {
+    if (request.headers.authorization !== `Bearer ${this.secret}`) return refuse(401, 'unauthorized')
+    const [, version, collection = '', id, , command] = request.url.pathname.split('/')
+    assert.equal(version, 'v1')
+    if (collection === 'pricing') return [200, { pricing: { currency: 'EUR' } }]
+    if (collection === 'actions') return [200, { action: this.#actions.get(Number(id)) }]
+    assert.ok(collection in FIELDS || collection in CATALOG, collection)
+    if (id === undefined)
+      return request.method === 'GET' ? this.#list(collection, request.url) : this.#create(collection, jsonOf(request))
+    const item = this.#byId(collection, Number(id))
+    if (item === undefined) return refuse(404, 'not_found')
+    if (request.method === 'DELETE') return this.#delete(collection, item)
+    assert.equal(request.method, 'POST')
+    assert.match(command ?? '', /^(poweron|poweroff|shutdown)$/)
+    if (item.status !== 'running' && item.status !== 'off') return refuse(423, 'locked')
+    item.status = command === 'poweron' ? 'starting' : 'stopping'
+    return [201, { action: this.#action(() => (item.status = command === 'poweron' ? 'running' : 'off')) }]
+  }
+
+  #list(collection: string, { searchParams }: URL): FakeResponse {
+    const query = Object.fromEntries(searchParams)
+    const { label_selector, page, per_page, ...equal } = checkFields(
+      query,
+      '',
+      'name fingerprint architecture label_selector page per_page',
+    )
+    assert.ok(Number(per_page ?? 25) <= 50)
+    const [key, value] = label_selector?.split('=') ?? []
+    const matches = (CATALOG[collection] ?? this.#all(collection))
+      .filter(item => Object.entries(equal).every(([field, wanted]) => item[field] === wanted))
+      .filter(({ labels = {} }) => key === undefined || (key in labels && (value ?? labels[key]) === labels[key]))
+    const [items, next_page = null] = pageOf(matches, page)
+    return [200, { [collection]: items, meta: { pagination: { next_page } } }]
+  }
+
+  #create(collection: string, body: Item): FakeResponse {
+    const item: Item = { ...checkFields(body, ...(FIELDS[collection] ?? ['', ''])), id: this.nextId() }
+    for (const rule of item.rules ?? []) checkFields(rule, 'direction protocol port source_ips')
+    for (const subnet of item.subnets ?? []) checkFields(subnet, 'type network_zone', 'ip_range')
+    if (collection === 'ssh_keys') item.fingerprint = md5Fingerprint(item.public_key)
+    const isSame = (other: Item) => other.name === item.name || (other.fingerprint ?? 0) === item.fingerprint
+    if (this.#all(collection).some(isSame)) return refuse(409, 'uniqueness_error')
+    if (collection !== 'servers') {
+      this.#items.set(item, collection)
+      return [201, { [collection.slice(0, -1)]: item }]
+    }
+    if (this.#all('servers').length >= this.quota) return refuse(403, 'resource_limit_exceeded')
+    for (const id of item.ssh_keys ?? []) assert.ok(this.#byId('ssh_keys', id))
+    for (const id of item.networks ?? []) assert.equal(this.#byId('networks', id)?.subnets?.[0]?.type, 'cloud')
+    const public_net = { ipv4: { ip: `192.0.2.${item.id}` } }
+    this.#items.set(Object.assign(item, { status: 'initializing', public_net, private_net: [] }), collection)
+    const action = this.#action(() => {
+      item.status = 'running'
+      this.later(() => (item.private_net = [{ ip: `172.16.0.${item.id}` }]))
+    })
+    return [201, { server: item, action, next_actions: [], root_password: null }]
+  }
+
+  #delete(collection: string, item: Item): FakeResponse {
+    if (collection === 'servers') {
+      item.status = 'deleting'
+      return [200, { action: this.#action(() => this.#items.delete(item)) }]
+    }
+    if (this.#all('servers').some(server => server.firewalls?.some(({ firewall }) => firewall === item.id)))
+      return refuse(422, 'resource_in_use')
+    this.#items.delete(item)
+    return [204]
+  }
+
+  #action(change: () => unknown): object {
+    const action = { id: this.nextId(), status: 'running', error: null }
+    this.#actions.set(action.id, action)
+    this.later(() => {
+      change()
+      action.status = 'success'
+    })
+    return action
+  }
+
+  #all(collection: string): Item[] {
+    return [...this.#items].filter(([, where]) => where === collection).map(([item]) => item)
+  }
+
+  #byId(collection: string, id: number): Item | undefined {
+    return this.#all(collection).find(item => item.id === id)
+  }
+}
