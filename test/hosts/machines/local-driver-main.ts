@@ -1,7 +1,9 @@
 /** The tests of local-driver.test.ts, which runs them in namespaces of their own. */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
+import { once } from 'node:events'
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { openDriver } from '../../../src/machine/drivers/driver-table.ts'
@@ -64,7 +66,11 @@ test('local continues an interrupted create, boots an image file, and its machin
 
   const [gannet, puffin] = await Promise.all([driver.create(orders[0], signal), driver.create(orders[1], signal)])
   rmSync(file)
-  assert.equal(ssh(puffin, 'hostname'), 'puffin')
+  assert.deepEqual(await driver.create(orders[1], signal), puffin)
+  // The way out ends at this namespace's loopback.
+  const server = createServer(socket => socket.destroy()).unref()
+  await once(server.listen(8080, '127.0.0.1'), 'listening')
+  assert.match(ssh(puffin, ': </dev/tcp/192.168.212.2/8080 && resolvectl dns eth1'), /192\.168\.212\.3$/)
   assert.match(ssh(gannet, `head -1 </dev/tcp/${puffin.address}/22`), /^SSH-2/)
   await driver.act(gannet, 'remove', signal)
   assert.equal(ssh(puffin, 'hostname'), 'puffin')

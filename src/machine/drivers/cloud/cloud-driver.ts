@@ -130,7 +130,8 @@ async function power(
     state === 'running' || state === 'stopped' || (state === 'stopping' && action === 'kill')
   const machine = await waitFor(`${name} to finish starting or stopping`, call, async () => {
     const now = await provider.find(name)
-    return now !== undefined && isReady(now) && now
+    if (now !== undefined) return isReady(now) && now
+    throw new ShoalError('not-found', 'provider-not-found', `${name} has just been deleted: create it again`)
   })
   if (machine.state !== target) {
     try {

@@ -72,7 +72,8 @@ class LocalDriver implements MachineDriver {
     checkOrder(order)
     const { options, cpus, memoryMib, prefix } = readSettings(order.options)
     const isDebian = options.image === DEBIAN_IMAGE
-    if (!isDebian && !existsSync(options.image))
+    // An existing machine has its own copy of the file.
+    if (!isDebian && !existsSync(options.image) && (await this.#store.read(order.name)) === undefined)
       throw badOption(`unknown image "${options.image}": give ${DEBIAN_IMAGE}, or the path of a cloud image`)
     requireRoot()
     this.#programs.require(['qemu-system-x86_64', 'qemu-img', 'ip', ...(isDebian ? IMAGE_PROGRAMS : [])])

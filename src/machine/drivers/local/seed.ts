@@ -13,7 +13,6 @@ export async function writeSeed(folder: string, name: string, address: string, p
   const uplink = { address: UPLINK.address, gateway: UPLINK.gateway, dns_nameservers: [UPLINK.nameServer] }
   const config = [card('eth0', macOf(address), { address: `${address}/24` }), card('eth1', UPLINK.mac, uplink)]
   const user = {
-    users: [],
     disable_root: false,
     ssh_authorized_keys: [publicKey],
     // Under emulation an RSA key takes a minute.
