@@ -56,6 +56,7 @@ export const TURNS: readonly (readonly LongTest[])[] = [
     row('long/containers-on-any-node', 15, 'agent/task-access.ts manager/task-access src/daemon/task-access src/http'),
     row('long/bursts', 25, 'agent/engine agent/exec agent/worker.ts'),
     row('long/changed-secrets', 25, 'manager/stack src/compose'),
+    row('long/cloud-drivers', 10, 'src/machine/drivers test/contracts/machine-drivers'),
     row('long/compose-files', 10, 'src/compose'),
     row('long/compose-projects', 30, 'src/http src/daemon/api agent/engine'),
     row('long/current-clients', 30, 'src/http src/daemon/api agent/build'),
