@@ -1,5 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { hasCode } from '../base/errors.ts'
+import { Mutex } from '../base/mutex.ts'
 import type { NewMachine } from './add-machines.ts'
 import { openDriver } from './drivers/driver-table.ts'
 import type { DriverOptions, ProvidedMachine } from './drivers/driver.ts'
@@ -41,21 +42,19 @@ export async function createMachines(
     return { order, price }
   })
   if (isCheck) return []
-  const created: (readonly [SshTarget, Omit<NewMachine, 'host'>])[] = []
-  // One after another, since they share keys and firewalls at the provider. They boot side by side.
-  for (const { order, price } of orders) {
+  const knownHosts = new Mutex()
+  return onAll(orders, async ({ order, price }) => {
     const isKnown = known.find(order.name) !== undefined
     const machine = await driver.create(order, signal)
     const target = targetOf(machine)
     const origin = { Driver, Options: machine.options, ...(price !== undefined && { Price: price }) }
-    if (!isKnown && (await forgetHostKey(target, parts)))
+    if (!isKnown && (await knownHosts.run(async () => forgetHostKey(target, parts))))
       report(order.name, 'create', `removed the host key of an earlier machine at ${target.host} from known_hosts`)
     // At once, so that `rm` finds what costs money even if a later step fails.
     await known.save({ ...known.find(order.name), Name: order.name, SSH: describeTarget(target), ...origin })
     report(order.name, 'create', target.host)
-    created.push([target, { origin, privateAddress: machine.privateAddress }])
-  }
-  return onAll(created, async ([target, machine]) => ({ ...machine, host: await awaitBoot(target, logins, parts) }))
+    return { origin, privateAddress: machine.privateAddress, host: await awaitBoot(target, logins, parts) }
+  })
 }
 
 export function targetOf({ address = '', sshUser }: ProvidedMachine): SshTarget {

@@ -114,7 +114,8 @@ async function leave({ SSH, NodeID }: KnownMachine, parts: MachineParts): Promis
 
 async function deleteAtProvider({ Name, SSH, Driver, Options = {} }: KnownMachine, parts: MachineParts): Promise<void> {
   const driver = await openDriver(Driver, parts)
-  const machine = await driver.find(Name, Options, parts.signal)
-  if (machine !== undefined) await driver.act(machine, 'remove', parts.signal)
+  // An interrupted removal may have left its disk, address or firewall.
+  const gone = { name: Name, options: Options, id: '', state: 'stopped', sshUser: '' } as const
+  await driver.act((await driver.find(Name, Options, parts.signal)) ?? gone, 'remove', parts.signal)
   await forgetHostKey(parseSshTarget(SSH), parts)
 }
