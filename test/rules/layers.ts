@@ -13,6 +13,9 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
   ['src/machine', ['src/base', 'src/api', 'src/client']],
   ['src/cli', ['src/base', 'src/api', 'src/platform', 'src/client', 'src/compose', 'src/machine']],
 
+  ['src/dashboard/model', ['src/base', 'src/api']],
+  ['src/dashboard/page', ['src/base', 'src/api', 'src/dashboard/model']],
+
   ['manager/raft-ts', []],
   ['manager/raft', ['src/base', 'src/api', 'manager/raft-ts']],
   ['manager/store', ['src/base', 'src/api']],
@@ -103,6 +106,7 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
   [/^undici$/, ['agent/engine/registry']],
   [/^@msgpack\/msgpack$/, ['agent/engine/log']],
   [/^@balena\/dockerignore$/, ['agent/build', 'src/cli']],
+  [/^(preact|@xterm)(\/|$)/, ['src/dashboard/page']],
   [/^koffi$/, ['agent/kernel/linux']],
   [/^node:(assert|assert\/strict|util)$/, ['']],
   [/^node:crypto$/, ['src/ca', 'src/platform', 'agent', 'manager/stack', 'src/machine']],

@@ -13,10 +13,14 @@ const AMBIENT_PARTS = [
   /process\.(env|exit|on|hrtime)|console\.\w+/,
 ]
 const AMBIENT = new RegExp(`^(${AMBIENT_PARTS.map(({ source }) => source).join('|')})$`)
-const AMBIENT_ALLOWED = /^(src\/platform|src\/node|src\/daemon|src\/cli|agent\/kernel\/linux|test)\//
+const AMBIENT_ALLOWED =
+  /^(src\/platform|src\/node|src\/daemon|src\/cli|src\/dashboard\/page|agent\/kernel\/linux|test)\//
 const FOLDERS = ['src', 'manager', 'agent', 'test', 'deploy', 'proto']
-const CODE = /\.(ts|mjs|sh|c|h)$/
+const CODE = /\.(tsx?|mjs|sh|c|h)$/
 const DOCUMENT = /\.md$/
+/** Ways to turn text into markup or code: users' text must stay text. */
+const MARKUP =
+  /^(innerHTML|outerHTML|insertAdjacentHTML|dangerouslySetInnerHTML|srcdoc|DOMParser|createContextualFragment)$/
 const CONSTANT_NEW = /^(Set|Map|RegExp|TextEncoder|TextDecoder|URL)$/
 
 export interface Fault {
@@ -34,7 +38,7 @@ export interface Source {
 export function tidy(sources: readonly Source[]): Fault[] {
   const faults: Fault[] = []
   const graph = new Map<string, string[]>()
-  for (const source of sources.filter(({ path }) => path.endsWith('.ts'))) {
+  for (const source of sources.filter(({ path }) => /\.tsx?$/.test(path))) {
     const tree = ts.createSourceFile(source.path, source.text, ts.ScriptTarget.Latest, true)
     const report = (node: ts.Node, text: string): void => {
       faults.push({ path: source.path, line: tree.getLineAndCharacterOfPosition(node.getStart()).line + 1, text })
@@ -119,6 +123,7 @@ function checkBodies(tree: ts.SourceFile, path: string, report: Report): void {
       if (ts.isNewExpression(node) && node.expression.getText() === 'Date' && (node.arguments?.length ?? 0) === 0)
         report(node, 'new Date(): take a Clock')
     }
+    if (ts.isIdentifier(node) && MARKUP.test(node.text)) report(node, `${node.text}: make text nodes`)
     ts.forEachChild(node, visit)
   }
   visit(tree)

@@ -1,0 +1,106 @@
+import {
+  TASK_CURRENT,
+  TASK_OUT_OF_MEMORY,
+  TASK_WANTED,
+  type EventRow,
+  type LiveInfo,
+  type LiveMessage,
+  type LoadKey,
+  type LoadSample,
+  type NodeRow,
+  type ServiceRow,
+  type TaskRow,
+} from '../../api/dashboard/live.ts'
+
+const EVENTS_MAX = 1_000
+const HISTORY_MS = 3_600_000
+const FAILED = new Set(['failed', 'rejected', 'orphaned'])
+const ENDED = new Set([...FAILED, 'complete', 'shutdown', 'remove'])
+
+/** The states that the page tells apart, each with a shape of its own. */
+export type Phase = 'running' | 'starting' | 'pending' | 'failed' | 'ended'
+
+export interface Task {
+  readonly id: string
+  readonly serviceId: string
+  readonly slot: number
+  readonly nodeId: string
+  readonly state: string
+  readonly phase: Phase
+  readonly hasEnded: boolean
+  readonly isWanted: boolean
+  readonly isCurrent: boolean
+  readonly isOutOfMemory: boolean
+  readonly createdMs: number
+  readonly sinceMs: number
+  readonly error: string
+  readonly reservedCpus: number
+  readonly reservedBytes: number
+}
+
+/** What the messages of `/shoal/live` add up to. */
+export class ClusterState {
+  info: LiveInfo | undefined
+  stale: NonNullable<LiveMessage['stale']> | undefined
+  hasRows = false
+  /** Counts changes of the rows. */
+  revision = 0
+  readonly nodes = new Map<string, NodeRow>()
+  readonly services = new Map<string, ServiceRow>()
+  readonly tasks = new Map<string, Task>()
+  /** Oldest first. */
+  events: readonly EventRow[] = []
+  readonly latest = new Map<LoadKey, LoadSample>()
+  readonly history = new Map<LoadKey, readonly LoadSample[]>()
+
+  apply(message: LiveMessage): void {
+    const { info, reset, nodes, services, tasks, removed, events, stale, load } = message
+    this.info = info ?? this.info
+    if (stale !== undefined || reset) this.stale = stale ?? undefined
+    if (reset) {
+      for (const rows of [this.nodes, this.services, this.tasks]) rows.clear()
+      this.events = []
+      this.hasRows = true
+    }
+    for (const node of nodes ?? []) this.nodes.set(node.id, node)
+    for (const service of services ?? []) this.services.set(service.id, service)
+    for (const row of tasks ?? []) this.tasks.set(row[0], taskOf(row))
+    for (const id of removed ?? []) for (const rows of [this.nodes, this.services, this.tasks]) rows.delete(id)
+    if ((reset ?? nodes ?? services ?? tasks ?? removed) !== undefined) this.revision++
+    if (events !== undefined) this.events = [...this.events, ...events].slice(-EVENTS_MAX)
+    for (const [key, samples] of Object.entries(load?.history ?? {})) this.history.set(key, samples)
+    for (const [key, sample] of Object.entries(load?.latest ?? {})) this.#addSample(key, sample)
+  }
+
+  /** Drops the samples of an earlier view. */
+  forgetLoad(): void {
+    this.latest.clear()
+    this.history.clear()
+  }
+
+  #addSample(key: LoadKey, sample: LoadSample): void {
+    this.latest.set(key, sample)
+    const samples = this.history.get(key)
+    if (samples !== undefined && sample[0] > (samples.at(-1)?.[0] ?? 0))
+      this.history.set(key, [...samples.filter(([atMs]) => atMs > sample[0] - HISTORY_MS), sample])
+  }
+}
+
+function taskOf(row: TaskRow): Task {
+  const [id, serviceId, slot, nodeId, state, flags, createdMs, sinceMs, error, reservedCpus, reservedBytes] = row
+  return {
+    ...{ id, serviceId, slot, nodeId, state, createdMs, sinceMs, error, reservedCpus, reservedBytes },
+    phase: phaseOf(state),
+    hasEnded: ENDED.has(state),
+    isWanted: (flags & TASK_WANTED) !== 0,
+    isCurrent: (flags & TASK_CURRENT) !== 0,
+    isOutOfMemory: (flags & TASK_OUT_OF_MEMORY) !== 0,
+  }
+}
+
+function phaseOf(state: string): Phase {
+  if (FAILED.has(state)) return 'failed'
+  if (ENDED.has(state)) return 'ended'
+  if (state === 'new' || state === 'pending') return 'pending'
+  return state === 'running' ? 'running' : 'starting'
+}

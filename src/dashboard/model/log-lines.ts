@@ -1,0 +1,33 @@
+import type { LogLine } from '../../api/dashboard/live.ts'
+
+export const LOG_LINES_MAX = 5_000
+export type Level = 'info' | 'warning' | 'error'
+
+/** Guessed from the usual words, since programs write all kinds of lines to standard error. */
+export function levelOf(text: string): Level {
+  if (/\b(?:error|err|fatal|panic|crit(?:ical)?|exception)\b/i.test(text)) return 'error'
+  return /\bwarn(?:ing)?\b/i.test(text) ? 'warning' : 'info'
+}
+
+/** In the order of their times, which differs from that of their arrival; without colour codes; the newest ones. */
+export function mergeLines(present: readonly LogLine[], added: readonly LogLine[]): readonly LogLine[] {
+  const clean = added.map(([atMs, task, stream, text]): LogLine => [atMs, task, stream, withoutEscapes(text)])
+  return [...present, ...clean].sort(([one], [other]) => one - other).slice(-LOG_LINES_MAX)
+}
+
+function withoutEscapes(text: string): string {
+  return text.replace(/\p{Cc}\[[\d;]*[A-Za-z]/gu, '').trimEnd()
+}
+
+/**
+ * Reads a filter: all words must be in the line, in any case, and none that begins with `-`. Not a regular expression,
+ * which a shared link could use to hang the page.
+ */
+export function lineFilter(query: string, least: Level): (text: string) => boolean {
+  const words = [...query.toLowerCase().matchAll(/(-?)(?:"([^"]+)"|(\S+))/g)]
+  return text => {
+    const lower = text.toLowerCase()
+    if (!words.every(([, minus, quoted, word = '']) => lower.includes(quoted ?? word) === (minus === ''))) return false
+    return least === 'info' || [least, 'error'].includes(levelOf(text))
+  }
+}

@@ -1,0 +1,41 @@
+import { binarySize } from '../../base/human-size.ts'
+
+/** `3 tasks`, `1 task`. */
+export function counted(count: number, one: string, several = `${one}s`): string {
+  return `${count.toLocaleString('en')} ${count === 1 ? one : several}`
+}
+
+/** `1.5 GiB` */
+export function size(bytes: number): string {
+  return binarySize(Math.max(0, bytes), bytes / 1024 ** Math.floor(Math.log2(bytes) / 10) < 999.5 ? 3 : 4).replace(
+    /(?<=\d)(?=[A-Za-z])/,
+    ' ',
+  )
+}
+
+export function percent(share: number): string {
+  return `${Math.round(share * 100)} %`
+}
+
+/** In its largest unit: `14 min`. */
+export function duration(ms: number): string {
+  const seconds = Math.max(0, Math.round(ms / 1000))
+  if (seconds < 120) return `${seconds} s`
+  if (seconds < 7200) return `${Math.floor(seconds / 60)} min`
+  return seconds < 172_800 ? `${Math.floor(seconds / 3600)} h` : `${Math.floor(seconds / 86_400)} days`
+}
+
+/** In the browser's time zone: `16:08:41`. */
+export function timeOfDay(atMs: number): string {
+  return new Date(atMs).toTimeString().slice(0, 8)
+}
+
+/** The tag of an image, or its name if it has none. */
+export function tagOf(image: string): string {
+  return /:([^:/]+)$/.exec(image)?.[1]?.slice(0, 20) ?? image
+}
+
+/** With a capital letter and a full stop. */
+export function sentence(text: string): string {
+  return `${text.charAt(0).toUpperCase()}${text.slice(1)}${/[.!?]$/.test(text) ? '' : '.'}`
+}

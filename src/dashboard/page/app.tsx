@@ -1,0 +1,163 @@
+import type { ComponentChild, VNode } from 'preact'
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
+import type { Session } from '../../api/dashboard/access.ts'
+import { overviewOf } from '../model/overview.ts'
+import { troublesOf } from '../model/troubles.ts'
+import { duration, sentence } from '../model/words.ts'
+import { DashboardContext, linkTo, useDashboard } from './dashboard.ts'
+import type { LiveFeed } from './live-feed.ts'
+import { Heading, Icon, Missing, type IconName } from './parts.tsx'
+import { ClusterView } from './views/cluster.tsx'
+import { EventsView } from './views/events.tsx'
+import { FilesView } from './views/files.tsx'
+import { LogsView } from './views/logs.tsx'
+import { NodeView } from './views/node.tsx'
+import { ServiceView } from './views/service.tsx'
+import { ServicesView } from './views/services.tsx'
+import { TaskView } from './views/task.tsx'
+
+const TICK_MS = 1_000
+const NOTICE_MS = 12_000
+/** Each view, and the entry of the menu that it belongs to. */
+const VIEWS: Readonly<Record<string, readonly [(props: { readonly name: string }) => VNode, string]>> = {
+  '': [ClusterView, ''],
+  node: [NodeView, ''],
+  services: [ServicesView, 'services'],
+  service: [ServiceView, 'services'],
+  task: [TaskView, 'services'],
+  logs: [LogsView, 'logs'],
+  files: [FilesView, 'files'],
+  events: [EventsView, 'events'],
+}
+const MENU: readonly (readonly [view: string, text: string, icon: IconName])[] = [
+  ['', 'Cluster', 'cluster'],
+  ['services', 'Services', 'services'],
+  ['logs', 'Logs', 'logs'],
+  ['files', 'Files', 'files'],
+  ['events', 'Events', 'events'],
+]
+
+function readRoute(): { readonly view: string; readonly name: string } {
+  const [, view = '', name = ''] = /^#\/([^/?]*)\/?([^?]*)/.exec(location.hash) ?? []
+  try {
+    return { view, name: decodeURIComponent(name) }
+  } catch {
+    return { view, name }
+  }
+}
+
+export function App({ session, feed }: { readonly session: Session; readonly feed: LiveFeed }): VNode {
+  const [, setRenders] = useState(0)
+  const [dialog, showDialog] = useState<ComponentChild>(undefined)
+  const [notice, setNotice] = useState<{ readonly text: string; readonly isError: boolean; readonly atMs: number }>()
+  const main = useRef<HTMLElement>(null)
+  useLayoutEffect(() => {
+    const render = (): void => setRenders(count => count + 1)
+    feed.onChange = render
+    addEventListener('hashchange', render)
+    setInterval(render, TICK_MS)
+  }, [])
+  const { view, name } = readRoute()
+  useEffect(() => {
+    main.current?.focus({ preventScroll: true })
+    scrollTo(0, 0)
+  }, [view, name])
+  const { state } = feed
+  const nowMs = feed.nowMs()
+  const [overview, troubles] = useMemo(() => {
+    const overview = overviewOf(state, nowMs)
+    return [overview, troublesOf(overview, nowMs)] as const
+  }, [state.revision, Math.floor(nowMs / TICK_MS)])
+  useEffect(() => {
+    document.title = troubles.length > 0 ? `(${troubles.length}) Shoal` : 'Shoal'
+  }, [troubles.length])
+  if (feed.isSignedOut) return <SignedOut reason="this session has ended" />
+  const showNotice = (text: string, isError = false): void => setNotice({ text, isError, atMs: feed.nowMs() })
+  const [View, menu] = (Object.hasOwn(VIEWS, view) ? VIEWS[view] : undefined) ?? [
+    () => <Missing what="such view" />,
+    '',
+  ]
+  return (
+    <DashboardContext.Provider value={{ session, feed, state, overview, troubles, nowMs, showDialog, showNotice }}>
+      <Rail current={menu} />
+      <main ref={main} tabIndex={-1}>
+        <Banner />
+        {state.info?.role === 'none' ? (
+          <Heading title={`${state.info.hostname} is not in a cluster`} text="Create one with: docker swarm init" />
+        ) : state.hasRows ? (
+          <View key={`${view}/${name}`} name={name} />
+        ) : (
+          <Heading title="Connecting…" />
+        )}
+        <div class="notices" role="status">
+          {notice !== undefined && nowMs - notice.atMs < NOTICE_MS && (
+            <p class={notice.isError ? 'failure' : ''}>{sentence(notice.text)}</p>
+          )}
+        </div>
+      </main>
+      {dialog}
+    </DashboardContext.Provider>
+  )
+}
+
+function Rail({ current }: { readonly current: string }): VNode {
+  const { session, feed, state, troubles } = useDashboard()
+  const isLive = (feed.outage ?? state.stale) === undefined
+  return (
+    <header class="rail">
+      <a class="brand" href={linkTo('')}>
+        <img src="icon.svg" alt="" width={24} height={24} />
+        shoal
+      </a>
+      <nav aria-label="Views">
+        {MENU.map(([view, text, icon]) => (
+          <a href={linkTo(view)} aria-current={view === current ? 'page' : undefined}>
+            <Icon name={icon} />
+            {text}
+            {view === '' && troubles.length > 0 && <b class="badge">{troubles.length}</b>}
+          </a>
+        ))}
+      </nav>
+      <div class="session">
+        <span class={`mark ${isLive ? 'running' : 'pending'}`} />
+        <div>
+          <b>{isLive ? `Live from ${state.info?.hostname ?? '…'}` : 'Not live'}</b>
+          <small>
+            {session.Name}, {session.Role}
+          </small>
+        </div>
+      </div>
+    </header>
+  )
+}
+
+/** Old or partial data must not pass for the cluster's present state. */
+function Banner(): VNode | null {
+  const { feed, state, nowMs } = useDashboard()
+  const old = feed.outage ?? state.stale
+  if (old !== undefined)
+    return (
+      <p class="banner" role="alert">
+        <b>As of {duration(nowMs - old.sinceMs)} ago.</b> {sentence(old.reason)}
+      </p>
+    )
+  if (state.info?.role !== 'worker') return null
+  return (
+    <p class="banner">
+      <b>{state.info.hostname} is a worker,</b> and knows only its own tasks. For the whole cluster, open the dashboard
+      on a manager: {state.info.managers.join(', ')}.
+    </p>
+  )
+}
+
+export function SignedOut({ reason }: { readonly reason: string }): VNode {
+  return (
+    <main class="signed-out">
+      <h1>Open a new link</h1>
+      <p>{sentence(reason)}</p>
+      <p>
+        Run <code>shoal dashboard</code> for a link, or ask an administrator for an invitation.
+      </p>
+    </main>
+  )
+}

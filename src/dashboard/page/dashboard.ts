@@ -1,0 +1,111 @@
+import { createContext, type ComponentChild } from 'preact'
+import { useContext, useEffect, useState } from 'preact/hooks'
+import { ROLES, type Role, type Session } from '../../api/dashboard/access.ts'
+import type { LoadKey, LogLine } from '../../api/dashboard/live.ts'
+import type { ClusterState } from '../model/cluster-state.ts'
+import { mergeLines } from '../model/log-lines.ts'
+import type { Overview } from '../model/overview.ts'
+import type { Trouble } from '../model/troubles.ts'
+import type { LiveFeed } from './live-feed.ts'
+import { request } from './session.ts'
+
+/** What every view gets. */
+export interface Dashboard {
+  readonly session: Session
+  readonly feed: LiveFeed
+  readonly state: ClusterState
+  readonly overview: Overview
+  readonly troubles: readonly Trouble[]
+  readonly nowMs: number
+  readonly showDialog: (dialog: ComponentChild) => void
+  readonly showNotice: (text: string, isError?: boolean) => void
+}
+
+export const DashboardContext = createContext<Dashboard | undefined>(undefined)
+
+export function useDashboard(): Dashboard {
+  const dashboard = useContext(DashboardContext)
+  if (dashboard === undefined) throw new Error('a view is outside the dashboard')
+  return dashboard
+}
+
+/** Only hides buttons: the gate enforces roles. A worker can change nothing of the cluster. */
+export function useMay(role: Role): boolean {
+  const { session, state } = useDashboard()
+  return state.info?.role === 'manager' && ROLES.indexOf(session.Role) >= ROLES.indexOf(role)
+}
+
+/** Subscribes to load while the view is shown; one call for each view. */
+export function useLoad(latest: readonly LoadKey[], history: readonly LoadKey[]): void {
+  const { feed } = useDashboard()
+  useEffect(() => {
+    feed.subscribe({ load: { latest: [...new Set([...latest, ...history])], history } })
+    return () => {
+      feed.subscribe({ load: null })
+      feed.state.forgetLoad()
+    }
+  }, [JSON.stringify([latest, history])])
+}
+
+export interface Logs {
+  readonly lines: readonly LogLine[]
+  readonly dropped: number
+  readonly error: string
+}
+
+const NO_LOGS: Logs = { lines: [], dropped: 0, error: '' }
+
+/** The merged lines of services and tasks; one call for each view. */
+export function useLogs(services: readonly string[], tasks: readonly string[], tail: number): Logs {
+  const { feed } = useDashboard()
+  const [logs, setLogs] = useState(NO_LOGS)
+  useEffect(() => {
+    setLogs(NO_LOGS)
+    if (services.length + tasks.length === 0) return undefined
+    feed.onLogs = message =>
+      setLogs(({ lines, dropped, error }) =>
+        message === undefined
+          ? NO_LOGS
+          : {
+              lines: mergeLines(lines, message.lines),
+              dropped: dropped + (message.dropped ?? 0),
+              error: message.error ?? error,
+            },
+      )
+    feed.subscribe({ logs: { id: 0, services, tasks, tail } })
+    return () => {
+      feed.onLogs = () => undefined
+      feed.subscribe({ logs: null })
+    }
+  }, [JSON.stringify([services, tasks])])
+  return logs
+}
+
+/**
+ * GETs a path, and again when `trigger` changes; the last answer stays meanwhile.
+ * @param path undefined: nothing to get
+ */
+export function useGet<T>(
+  path: string | undefined,
+  trigger?: unknown,
+): { readonly value?: T; readonly error?: string } {
+  const { session } = useDashboard()
+  const [result, setResult] = useState<{ readonly path?: string; readonly value?: T; readonly error?: string }>({})
+  useEffect(() => {
+    let isWanted = true
+    if (path !== undefined)
+      request<T>(session, 'GET', path).then(
+        value => isWanted && setResult({ path, value }),
+        (error: Error) => isWanted && setResult({ path, error: error.message }),
+      )
+    return () => {
+      isWanted = false
+    }
+  }, [path, trigger])
+  return result.path === path ? result : {}
+}
+
+/** The address of a view. */
+export function linkTo(view: string, name?: string): string {
+  return `#/${view}${name === undefined ? '' : `/${encodeURIComponent(name)}`}`
+}

@@ -1,0 +1,69 @@
+import type { VNode } from 'preact'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { useDashboard } from './dashboard.ts'
+import { Button, type Children } from './parts.tsx'
+
+interface DialogProps extends Children {
+  readonly title: string
+  /** Text of the button that submits. */
+  readonly action: string
+  /** Gets the fields by name. Its error is shown, and the dialog stays open. */
+  readonly onSubmit: (field: (name: string) => string) => Promise<unknown>
+}
+
+/** A modal form. The browser keeps the focus inside, closes it on Escape, and then gives the focus back. */
+export function Dialog({ title, action, onSubmit, children }: DialogProps): VNode {
+  const { showDialog } = useDashboard()
+  const dialog = useRef<HTMLDialogElement>(null)
+  const [error, setError] = useState('')
+  const isBusy = useRef(false)
+  useLayoutEffect(() => dialog.current?.showModal(), [])
+  const submit = async (form: HTMLFormElement): Promise<void> => {
+    if (isBusy.current) return
+    isBusy.current = true
+    try {
+      await onSubmit(name => (form.elements.namedItem(name) as HTMLInputElement).value.trim())
+      dialog.current?.close()
+    } catch (cause) {
+      setError((cause as Error).message)
+    } finally {
+      isBusy.current = false
+    }
+  }
+  return (
+    <dialog ref={dialog} aria-labelledby="dialog-title" onClose={() => showDialog(undefined)}>
+      <form
+        onSubmit={event => {
+          event.preventDefault()
+          void submit(event.currentTarget)
+        }}
+      >
+        <h2 id="dialog-title">{title}</h2>
+        {children}
+        {error !== '' && (
+          <p class="failure" role="alert">
+            {error}
+          </p>
+        )}
+        <div class="actions">
+          <Button onClick={() => dialog.current?.close()}>Cancel</Button>
+          <button class="button primary">{action}</button>
+        </div>
+      </form>
+    </dialog>
+  )
+}
+
+export function Field({
+  name,
+  label,
+  value = '',
+  hint,
+}: Readonly<Record<'name' | 'label', string>> & { readonly value?: string; readonly hint?: string }): VNode {
+  return (
+    <label class="field">
+      <span>{label}</span>
+      <input name={name} defaultValue={value} placeholder={hint} autocomplete="off" spellcheck={false} />
+    </label>
+  )
+}

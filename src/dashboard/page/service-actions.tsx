@@ -1,0 +1,194 @@
+import type { VNode } from 'preact'
+import type { ServiceRow } from '../../api/dashboard/live.ts'
+import type { Service } from '../../api/engine/swarm-json.ts'
+import { parseBytes } from '../../base/human-size.ts'
+import { isUpdating } from '../model/overview.ts'
+import { size } from '../model/words.ts'
+import { useDashboard, useMay, type Dashboard } from './dashboard.ts'
+import { Dialog, Field } from './dialog.tsx'
+import { Button, type Children } from './parts.tsx'
+import { request } from './session.ts'
+
+const NANOCPUS = 1e9
+
+interface OfService {
+  readonly service: ServiceRow
+}
+
+/** Sends the version that was shown, so that another person's change is not overwritten. */
+async function act(
+  { session }: Dashboard,
+  { id, version }: ServiceRow,
+  action: string,
+  body: object = {},
+): Promise<void> {
+  await request(session, 'POST', `/shoal/services/${id}/${action}`, { Version: version, ...body })
+}
+
+function actNow(dashboard: Dashboard, ...what: [service: ServiceRow, action: string, body?: object]): void {
+  act(dashboard, ...what).catch((error: Error) => dashboard.showNotice(error.message, true))
+}
+
+export function Scale({ service }: OfService): VNode {
+  const dashboard = useDashboard()
+  const { name, replicas, mode } = service
+  if (!useMay('operator') || replicas === undefined) return <span class="dim">{replicas ?? mode}</span>
+  const step = (Replicas: number): void => actNow(dashboard, service, 'scale', { Replicas })
+  const ask = (proposal: number): void =>
+    dashboard.showDialog(
+      <Dialog
+        title={`Scale ${name}`}
+        action="Scale"
+        onSubmit={async field => {
+          if (!/^\d+$/.test(field('replicas'))) throw new Error('The number of replicas must be a whole number.')
+          await act(dashboard, service, 'scale', { Replicas: Number(field('replicas')) })
+        }}
+      >
+        <Field name="replicas" label="Replicas (0 stops the service)" value={`${proposal}`} />
+      </Dialog>,
+    )
+  return (
+    <span class="stepper" role="group" aria-label={`Replicas of ${name}`}>
+      <button
+        type="button"
+        aria-label={`Fewer replicas of ${name}`}
+        onClick={() => (replicas > 1 ? step(replicas - 1) : ask(0))}
+      >
+        −
+      </button>
+      <button type="button" aria-label={`${replicas}: set the replicas of ${name}`} onClick={() => ask(replicas)}>
+        {replicas}
+      </button>
+      <button type="button" aria-label={`More replicas of ${name}`} onClick={() => step(replicas + 1)}>
+        +
+      </button>
+    </span>
+  )
+}
+
+/** Pause or resume while an update runs, and roll back. */
+export function UpdateActions({ service }: OfService): VNode | null {
+  const dashboard = useDashboard()
+  if (!useMay('operator')) return null
+  const { name, update, previousImage } = service
+  const isPaused = update?.state.endsWith('paused') === true
+  const rollBack = (
+    <Dialog title={`Roll back ${name}?`} action="Roll back" onSubmit={async () => act(dashboard, service, 'rollback')}>
+      <p>
+        Its tasks are replaced by the previous configuration, with the image <code>{previousImage}</code>.
+      </p>
+    </Dialog>
+  )
+  return (
+    <>
+      {isUpdating(service) && (
+        <Button
+          icon={isPaused ? 'play' : 'pause'}
+          onClick={() => actNow(dashboard, service, isPaused ? 'resume' : 'pause')}
+        >
+          {isPaused ? 'Resume' : 'Pause'}
+        </Button>
+      )}
+      {previousImage !== undefined && (
+        <Button icon="undo" onClick={() => dashboard.showDialog(rollBack)}>
+          Roll back…
+        </Button>
+      )}
+    </>
+  )
+}
+
+export function Restart({ service }: OfService): VNode | null {
+  const dashboard = useDashboard()
+  const dialog = (
+    <Dialog
+      title={`Restart ${service.name}?`}
+      action="Restart"
+      onSubmit={async () => act(dashboard, service, 'restart')}
+    >
+      <p>Its tasks are replaced in a rolling update.</p>
+    </Dialog>
+  )
+  return useMay('operator') ? <Button onClick={() => dashboard.showDialog(dialog)}>Restart…</Button> : null
+}
+
+/** A button that opens the form for a service's image and resources. */
+export function Edit({
+  service,
+  isPrimary,
+  children,
+}: OfService & Children & { readonly isPrimary?: boolean }): VNode | null {
+  const { session, showDialog, showNotice } = useDashboard()
+  if (!useMay('admin')) return null
+  const open = (): void => {
+    request<Service>(session, 'GET', `/services/${service.id}`).then(
+      whole => showDialog(<EditDialog service={service} whole={whole} />),
+      (error: Error) => showNotice(error.message, true),
+    )
+  }
+  return (
+    <Button isPrimary={isPrimary} onClick={open}>
+      {children}
+    </Button>
+  )
+}
+
+function EditDialog({ service, whole: { Spec, Version } }: OfService & { readonly whole: Service }): VNode {
+  const { session } = useDashboard()
+  const { ContainerSpec, Resources } = Spec?.TaskTemplate ?? {}
+  const shownBytes = (bytes = 0): string => (bytes === 0 ? '' : size(bytes))
+  const shownCpus = (nanocpus = 0): string => (nanocpus === 0 ? '' : `${nanocpus / NANOCPUS}`)
+  const save = async (field: (name: string) => string): Promise<void> => {
+    const resources = (kind: 'Limits' | 'Reservations'): object => {
+      const old = Resources?.[kind]
+      const [memory, cpus] = [field(`memory${kind}`), field(`cpus${kind}`)]
+      // The shown size is rounded.
+      const MemoryBytes =
+        memory === shownBytes(old?.MemoryBytes) ? old?.MemoryBytes : memory === '' ? 0 : readBytes(memory)
+      return { ...old, MemoryBytes, NanoCPUs: Math.round(readNumber(cpus) * NANOCPUS) }
+    }
+    const Image = field('image') === service.image ? ContainerSpec?.Image : field('image')
+    const TaskTemplate = {
+      ...Spec?.TaskTemplate,
+      ContainerSpec: { ...ContainerSpec, Image },
+      Resources: { ...Resources, Limits: resources('Limits'), Reservations: resources('Reservations') },
+    }
+    await request(session, 'POST', `/services/${service.id}/update?version=${Version?.Index ?? 0}`, {
+      ...Spec,
+      TaskTemplate,
+    })
+  }
+  const { Limits, Reservations } = Resources ?? {}
+  return (
+    <Dialog title={`Edit ${service.name}`} action="Update" onSubmit={save}>
+      <div class="fields">
+        <Field name="memoryLimits" label="Memory limit" value={shownBytes(Limits?.MemoryBytes)} hint="none" />
+        <Field
+          name="memoryReservations"
+          label="Memory reservation"
+          value={shownBytes(Reservations?.MemoryBytes)}
+          hint="none"
+        />
+        <Field name="cpusLimits" label="CPU limit" value={shownCpus(Limits?.NanoCPUs)} hint="none" />
+        <Field name="cpusReservations" label="CPU reservation" value={shownCpus(Reservations?.NanoCPUs)} hint="none" />
+      </div>
+      <Field name="image" label="Image" value={service.image} />
+      <p class="dim">
+        Its tasks are replaced in a rolling update.
+        {service.stack !== '' &&
+          ` The next deployment of the stack ${service.stack} overwrites this, so change its file too.`}
+      </p>
+    </Dialog>
+  )
+}
+
+function readBytes(text: string): number {
+  const bytes = parseBytes(text.replace(/,(?=\d{1,2}\D*$)/, '.'))
+  if (bytes === undefined) throw new Error(`"${text}" is not a size such as 512 MiB or 2g.`)
+  return bytes
+}
+
+function readNumber(text: string): number {
+  if (!/^\d*([.,]\d+)?$/.test(text)) throw new Error(`"${text}" is not a number of CPUs such as 0.5.`)
+  return Number(text.replace(',', '.'))
+}

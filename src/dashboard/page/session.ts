@@ -1,0 +1,61 @@
+import { KEY_PROTOCOL_PREFIX, SOCKET_PROTOCOL, type Session } from '../../api/dashboard/access.ts'
+
+/** Not a cookie: browsers send those of 127.0.0.1 along from pages on all its ports. */
+const STORAGE_KEY = 'shoal.session'
+
+export function storedSession(): Session | undefined {
+  return (JSON.parse(sessionStorage.getItem(STORAGE_KEY) ?? 'null') as Session | null) ?? undefined
+}
+
+/** Whether the address has a link's token after `#`, and not a view. */
+export function hasToken(): boolean {
+  return /^#[^/]/.test(location.hash)
+}
+
+/** Exchanges the link's token for a session, or continues the one of this tab. @throws Error with the gate's reason */
+export async function signIn(): Promise<Session> {
+  if (hasToken()) {
+    const Token = location.hash.slice(1)
+    history.replaceState(null, '', '#/')
+    sessionStorage.setItem(STORAGE_KEY, JSON.stringify(await request(undefined, 'POST', '/shoal/session', { Token })))
+  }
+  const session = storedSession()
+  if (session === undefined) throw new Error('this tab has no session')
+  return session
+}
+
+export class RequestError extends Error {
+  readonly status: number
+  constructor(status: number, message: string) {
+    super(message)
+    this.status = status
+  }
+}
+
+/** A request to the Engine API through the gate. @throws RequestError */
+export async function request<T>(
+  session: Session | undefined,
+  method: string,
+  path: string,
+  body?: object,
+): Promise<T> {
+  const response = await fetch(path, {
+    method,
+    headers: {
+      ...(session !== undefined && { authorization: `Bearer ${session.Key}` }),
+      ...(body !== undefined && { 'content-type': 'application/json' }),
+    },
+    ...(body !== undefined && { body: JSON.stringify(body) }),
+  })
+  const isJson = response.headers.get('content-type')?.includes('json') === true
+  const text = await response.text()
+  const answer = (isJson && text !== '' ? JSON.parse(text) : undefined) as { readonly message?: string } | undefined
+  if (response.ok) return answer as T
+  const message = (answer?.message ?? (text || response.statusText)).replace(/^rpc error: code = \w+ desc = /, '')
+  throw new RequestError(response.status, message)
+}
+
+export function openSocket({ Key }: Session, path: string): WebSocket {
+  const url = `${location.protocol === 'https:' ? 'wss' : 'ws'}://${location.host}${path}`
+  return new WebSocket(url, [SOCKET_PROTOCOL, `${KEY_PROTOCOL_PREFIX}${Key}`])
+}

@@ -1,0 +1,83 @@
+import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
+import type { AuditEntry } from '../../../api/dashboard/access.ts'
+import type { EventRow } from '../../../api/dashboard/live.ts'
+import { timeOfDay } from '../../model/words.ts'
+import { useDashboard, useGet } from '../dashboard.ts'
+import { Choice, Heading, Panel } from '../parts.tsx'
+
+const ROWS_MAX = 300
+const REFRESH_MS = 3_000
+const FILTERS = {
+  all: () => true,
+  requests: ({ kind }: Row) => kind === 'request',
+  services: ({ kind }: Row) => kind === 'service' || kind === 'task',
+  nodes: ({ kind }: Row) => kind === 'node',
+  failures: ({ tone }: Row) => tone === 'failure',
+}
+
+type Row = Omit<EventRow, 'kind' | 'id'> & { readonly kind: string }
+
+/** Who changed what, and what followed? */
+export function EventsView(): VNode {
+  const { state, nowMs } = useDashboard()
+  const [filter, setFilter] = useState<keyof typeof FILTERS>('all')
+  const [text, setText] = useState('')
+  const audit = useGet<AuditEntry[]>(`/shoal/audit?limit=${ROWS_MAX}`, Math.floor(nowMs / REFRESH_MS))
+  const requests = (audit.value ?? []).map(({ Time, Who, Via, Action, Object: id, Status }): Row => {
+    const object = (state.services.get(id) ?? state.nodes.get(id))?.name ?? id
+    const outcome = Status >= 400 ? `, refused with status ${Status}` : ''
+    const tone = Status >= 400 ? 'failure' : 'change'
+    return {
+      atMs: Date.parse(Time),
+      kind: 'request',
+      name: Who,
+      text: `${Action} ${object}, via ${Via}${outcome}`,
+      tone,
+    }
+  })
+  const rows = [...state.events.toReversed(), ...requests]
+    .filter(row => FILTERS[filter](row) && `${row.name} ${row.text}`.toLowerCase().includes(text.trim().toLowerCase()))
+    .sort((one, other) => other.atMs - one.atMs)
+    .slice(0, ROWS_MAX)
+  const dayOf = ({ atMs }: Row): string => new Date(atMs).toDateString()
+  return (
+    <>
+      <Heading title="Events" text="Who asked for what, and what followed" />
+      <div class="filters">
+        <input
+          aria-label="Filter"
+          placeholder="Filter by name or text"
+          value={text}
+          onInput={event => setText(event.currentTarget.value)}
+        />
+        <Choice
+          label="Kind"
+          options={Object.keys(FILTERS) as (keyof typeof FILTERS)[]}
+          value={filter}
+          onChange={setFilter}
+        />
+      </div>
+      {audit.error !== undefined && <p class="banner">The audit log cannot be read: {audit.error}</p>}
+      {rows.length === 0 && <p class="dim">No events</p>}
+      {[...new Set(rows.map(dayOf))].map(day => (
+        <Panel key={day} title={day}>
+          <ol class="timeline">
+            {rows
+              .filter(row => dayOf(row) === day)
+              .map(({ atMs, kind, name, text, tone }) => (
+                <li>
+                  <time>{timeOfDay(atMs)}</time>
+                  <i class={tone} />
+                  <div>
+                    <b>{name}</b> <small>{kind}</small>
+                    <p>{text}</p>
+                  </div>
+                </li>
+              ))}
+          </ol>
+        </Panel>
+      ))}
+    </>
+  )
+}

@@ -1,0 +1,166 @@
+import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
+import type { NodeRow } from '../../../api/dashboard/live.ts'
+import { isUpdating, shortName, type NodeSummary } from '../../model/overview.ts'
+import { counted, percent, size } from '../../model/words.ts'
+import { linkTo, useDashboard } from '../dashboard.ts'
+import { Choice, Mark, Meter, Panel } from '../parts.tsx'
+
+/** Up to these numbers of nodes, tasks have names, or are dots. Beyond them a node is one square. */
+const NAMED_MAX = 12
+const DOTTED_MAX = 150
+const TASKS_SHOWN_MAX = 40
+const HURT_MAX = 40
+const SHADES = ['reserved', 'memory', 'CPU'] as const
+const ZONE_LABELS = ['zone', 'topology.kubernetes.io/zone', 'region', 'datacenter', 'rack']
+
+const isHurt = ({ node, slots }: NodeSummary): boolean =>
+  node.state !== 'ready' || node.manager === 'unreachable' || slots.some(({ phase }) => phase === 'failed')
+
+/** One map at three scales. What is in trouble keeps its name at each of them. */
+export function NodeMap(): VNode {
+  const { overview, state } = useDashboard()
+  const [shade, setShade] = useState<(typeof SHADES)[number]>('reserved')
+  const nodes = [...overview.nodes.values()]
+  const zoneLabel = ZONE_LABELS.find(label => nodes.some(({ node }) => label in node.labels)) ?? ''
+  const zoneOf = ({ labels }: NodeRow): string => (zoneLabel in labels ? `${zoneLabel} ${labels[zoneLabel] ?? ''}` : '')
+  if (nodes.length <= NAMED_MAX)
+    return (
+      <Panel title="Nodes">
+        <div class="node-cards">
+          {nodes.map(summary => (
+            <NodeCard key={summary.node.id} summary={summary} zone={zoneOf(summary.node)} />
+          ))}
+        </div>
+      </Panel>
+    )
+  const isDotted = nodes.length <= DOTTED_MAX
+  const levelOf = ({ node, reservedBytes }: NodeSummary): number => {
+    const [, cpus = 0, bytes = 0] = state.latest.get(`node:${node.id}`) ?? []
+    return Math.min(
+      1,
+      (shade === 'CPU' ? cpus / node.cpus : (shade === 'memory' ? bytes : reservedBytes) / node.memoryBytes) || 0,
+    )
+  }
+  const zones = new Map<string, NodeSummary[]>()
+  for (const each of nodes) zones.get(zoneOf(each.node))?.push(each) ?? zones.set(zoneOf(each.node), [each])
+  const hurt = nodes.filter(isHurt)
+  return (
+    <Panel
+      title="Nodes"
+      side={!isDotted && <Choice label="Shade" options={SHADES} value={shade} onChange={setShade} />}
+    >
+      <div class="chips">
+        {hurt.slice(0, HURT_MAX).map(({ node, slots }) => (
+          <a class="chip failed" href={linkTo('node', node.id)}>
+            <Mark phase="failed" />
+            <b>{node.name}</b>{' '}
+            {node.state === 'ready'
+              ? (slots.find(({ phase }) => phase === 'failed')?.name ?? node.manager)
+              : node.state}
+          </a>
+        ))}
+        {hurt.length > HURT_MAX && <small>and {hurt.length - HURT_MAX} more</small>}
+      </div>
+      <div class={`zones ${isDotted ? 'dotted' : 'squares'}`}>
+        {[...zones]
+          .sort(([one], [other]) => one.localeCompare(other))
+          .map(([zone, members]) => (
+            <div key={zone}>
+              <h3>
+                {zone || (zones.size > 1 ? `no ${zoneLabel}` : 'All')} <small>{counted(members.length, 'node')}</small>
+              </h3>
+              <div class="cells" aria-hidden={!isDotted}>
+                {members.map(each =>
+                  isDotted ? <DottedNode key={each.node.id} summary={each} /> : square(each, levelOf(each)),
+                )}
+              </div>
+            </div>
+          ))}
+      </div>
+      <p class="legend">
+        {isDotted
+          ? 'Each dot is a task.'
+          : `Each square is a node: the stronger its colour, the more ${shade === 'reserved' ? 'memory is reserved' : `${shade} is in use`}.`}
+      </p>
+    </Panel>
+  )
+}
+
+/** No stop of the Tab key: there are hundreds, and the search reaches each. */
+function square(summary: NodeSummary, level: number): VNode {
+  const { node, slots } = summary
+  const title = `${node.name}: ${counted(slots.length, 'task')}, ${percent(level)}`
+  return (
+    <a
+      key={node.id}
+      class={isHurt(summary) ? 'failed' : ''}
+      href={linkTo('node', node.id)}
+      title={title}
+      tabIndex={-1}
+      style={{ '--level': level.toFixed(2) }}
+    />
+  )
+}
+
+function DottedNode({ summary: { node, slots } }: { readonly summary: NodeSummary }): VNode {
+  return (
+    <a class={node.state === 'ready' ? '' : 'failed'} href={linkTo('node', node.id)}>
+      <small>{node.name}</small>
+      <span>
+        {slots.slice(0, TASKS_SHOWN_MAX).map(({ phase, task, service }) => (
+          <i class={`mark ${phase === 'running' && task.isCurrent && isUpdating(service) ? 'updated' : phase}`} />
+        ))}
+      </span>
+    </a>
+  )
+}
+
+function NodeCard({ summary, zone }: { readonly summary: NodeSummary; readonly zone: string }): VNode {
+  const { node, slots, reservedCpus, reservedBytes } = summary
+  const { state } = useDashboard()
+  const sample = node.state === 'ready' ? state.latest.get(`node:${node.id}`) : undefined
+  const [, cpus = 0, bytes = 0] = sample ?? []
+  const shown = slots.filter(({ phase }, at) => at < TASKS_SHOWN_MAX || phase === 'failed')
+  return (
+    <article class="node-card">
+      <h3>
+        <a href={linkTo('node', node.id)}>{node.name}</a>
+        <NodeTags node={node} />
+        <small>{zone}</small>
+      </h3>
+      <div class="meters">
+        <small>CPU</small>
+        <Meter used={cpus / node.cpus} reserved={reservedCpus / node.cpus} />
+        <small>{sample ? percent(cpus / node.cpus) : '–'}</small>
+        <small>Memory</small>
+        <Meter used={bytes / node.memoryBytes} reserved={reservedBytes / node.memoryBytes} />
+        <small>{sample ? size(bytes) : '–'}</small>
+      </div>
+      <div class="chips">
+        {shown.map(({ key, name, phase, service, task }) => (
+          <a key={key} class={`chip ${phase}`} href={linkTo('task', key)} title={name}>
+            <Mark phase={phase} />
+            {shortName(service)}
+            {task.slot > 0 && `.${task.slot}`}
+          </a>
+        ))}
+        {slots.length > shown.length && <small>and {slots.length - shown.length} more</small>}
+      </div>
+    </article>
+  )
+}
+
+export function NodeTags({ node: { manager, state, availability } }: { readonly node: NodeRow }): VNode {
+  return (
+    <>
+      {manager !== undefined && (
+        <span class={manager === 'unreachable' ? 'tag failure' : 'tag'}>
+          {manager === 'reachable' ? 'manager' : manager}
+        </span>
+      )}
+      {state !== 'ready' && <span class="tag failure">{state}</span>}
+      {availability !== 'active' && <span class="tag warning">{availability === 'drain' ? 'drained' : 'paused'}</span>}
+    </>
+  )
+}

@@ -1,0 +1,96 @@
+import type { VNode } from 'preact'
+import type { NodeSummary, Slot } from '../../model/overview.ts'
+import { counted, duration, percent, size } from '../../model/words.ts'
+import { useDashboard, useLoad } from '../dashboard.ts'
+import { Availability, NodeLabels, RemoveNode } from '../node-actions.tsx'
+import { Chart, Facts, Heading, Missing, Panel, SlotLink, Table } from '../parts.tsx'
+import { NodeTags } from './node-map.tsx'
+
+const ROWS_MAX = 200
+
+/** How full is it, and what uses it? @param name its id or its name */
+export function NodeView({ name }: { readonly name: string }): VNode {
+  const { nodes } = useDashboard().overview
+  const summary = nodes.get(name) ?? [...nodes.values()].find(({ node }) => node.name === name)
+  return summary === undefined ? <Missing what={`node ${name}`} /> : <NodePage summary={summary} />
+}
+
+function NodePage({ summary: { node, slots, reservedCpus, reservedBytes } }: { readonly summary: NodeSummary }): VNode {
+  const { state, nowMs } = useDashboard()
+  const key = `node:${node.id}`
+  const shown = slots.slice(0, ROWS_MAX)
+  useLoad(
+    shown.map(({ task }) => `task:${task.id}`),
+    [key],
+  )
+  const [latest, samples] = [node.state === 'ready' ? state.latest.get(key) : undefined, state.history.get(key)]
+  const bytesOf = ({ task }: Slot): number => state.latest.get(`task:${task.id}`)?.[2] ?? 0
+  return (
+    <>
+      <Heading
+        title={
+          <>
+            {node.name} <NodeTags node={node} />
+          </>
+        }
+        text={`${node.address} · ${counted(node.cpus, 'CPU')} · ${size(node.memoryBytes)}`}
+      >
+        <Availability node={node} slots={slots} />
+        <RemoveNode node={node} />
+      </Heading>
+      <div class="columns">
+        <div>
+          <div class="thirds">
+            <Panel title="CPU" side={<b>{latest ? percent(latest[1] / node.cpus) : '–'}</b>}>
+              <Chart isTall samples={samples} of="cpu" limit={node.cpus} reserved={reservedCpus} />
+            </Panel>
+            <Panel title="Memory" side={<b>{latest ? size(latest[2]) : '–'}</b>}>
+              <Chart isTall samples={samples} of="memory" limit={node.memoryBytes} reserved={reservedBytes} />
+            </Panel>
+            <Panel title="Disk" side={<b>{latest?.[3] === undefined ? '–' : percent(latest[3])}</b>}>
+              <Chart isTall samples={samples} of="disk" limit={1} />
+            </Panel>
+          </div>
+          <Panel title={counted(slots.length, 'task')} side="most memory first">
+            <Table label="Tasks" columns={['Task', 'CPU', 'Memory', 'Reserved', 'State']}>
+              {shown
+                .toSorted((one, other) => bytesOf(other) - bytesOf(one))
+                .map(slot => {
+                  const { id, reservedBytes, state: taskState, sinceMs } = slot.task
+                  const sample = state.latest.get(`task:${id}`)
+                  return (
+                    <tr key={slot.key}>
+                      <th scope="row">
+                        <SlotLink slot={slot} />
+                      </th>
+                      <td>{sample?.[1].toFixed(2) ?? '–'}</td>
+                      <td>{sample ? size(sample[2]) : '–'}</td>
+                      <td class="dim">{reservedBytes > 0 ? size(reservedBytes) : '–'}</td>
+                      <td class="dim">
+                        {taskState} {duration(nowMs - sinceMs)}
+                      </td>
+                    </tr>
+                  )
+                })}
+            </Table>
+          </Panel>
+        </div>
+        <div>
+          <Panel title="Details">
+            <Facts
+              facts={{
+                State: node.message === '' ? node.state : `${node.state}: ${node.message}`,
+                Role: node.manager === undefined ? 'worker' : `manager, ${node.manager}`,
+                Availability: node.availability,
+                'Free to reserve': `${(node.cpus - reservedCpus).toFixed(1)} CPUs, ${size(node.memoryBytes - reservedBytes)}`,
+                Platform: node.platform,
+                Engine: node.engineVersion,
+              }}
+            />
+          </Panel>
+          <NodeLabels node={node} />
+        </div>
+      </div>
+    </>
+  )
+}

@@ -1,0 +1,51 @@
+import type { VNode } from 'preact'
+import type { ServiceSummary } from '../../model/overview.ts'
+import { duration, tagOf } from '../../model/words.ts'
+import { linkTo, useDashboard } from '../dashboard.ts'
+import { Meter } from '../parts.tsx'
+import { UpdateActions } from '../service-actions.tsx'
+
+/** Beyond this, one bar stands for all slots. */
+const SLOTS_MAX = 60
+const STATES: Readonly<Record<string, string>> = {
+  updating: 'updating',
+  paused: 'update paused',
+  rollback_started: 'rolling back',
+  rollback_paused: 'rollback paused',
+}
+
+/** An update in progress, slot by slot. */
+export function Rollout({ summary: { service, slots, updated, wanted } }: { readonly summary: ServiceSummary }): VNode {
+  const { nowMs } = useDashboard()
+  const { name, image, previousImage = image, update } = service
+  const { state = '', startedMs = nowMs } = update ?? {}
+  const isMoving = !state.endsWith('paused') && updated > 0 && updated < wanted
+  return (
+    <article class="card rollout">
+      <div>
+        <h2>
+          <a href={linkTo('service', name)}>{name}</a> <span class="tag change">{STATES[state]}</span>
+        </h2>
+        <p>
+          {previousImage !== image && (
+            <>
+              <code>{tagOf(previousImage)}</code> → <code class="change">{tagOf(image)}</code> ·{' '}
+            </>
+          )}
+          {updated} of {wanted} replaced
+          {isMoving && ` · about ${duration(((nowMs - startedMs) / updated) * (wanted - updated))} left`}
+        </p>
+      </div>
+      <div class="actions">
+        <UpdateActions service={service} />
+      </div>
+      <div class="steps" aria-hidden="true">
+        {slots.length > SLOTS_MAX ? (
+          <Meter used={updated / wanted} tone="change" />
+        ) : (
+          slots.map(({ name, task, phase }) => <i class={task.isCurrent ? phase : ''} title={name} />)
+        )}
+      </div>
+    </article>
+  )
+}

@@ -1,0 +1,220 @@
+import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
+import type { Resources, ServiceRow } from '../../../api/dashboard/live.ts'
+import type { Service } from '../../../api/engine/swarm-json.ts'
+import { isUpdating, shortName, type ServiceSummary } from '../../model/overview.ts'
+import { specChanges, type SpecChange } from '../../model/spec-changes.ts'
+import { failureReason } from '../../model/troubles.ts'
+import { counted, duration, size, timeOfDay } from '../../model/words.ts'
+import { linkTo, useDashboard, useGet, useLoad, useMay } from '../dashboard.ts'
+import { Chart, Choice, Facts, Gauge, Heading, Mark, Missing, Panel, SlotLink, Table } from '../parts.tsx'
+import { Edit, Restart, Scale, UpdateActions } from '../service-actions.tsx'
+import { logsLink } from './logs.tsx'
+import { Rollout } from './rollout.tsx'
+
+/** Rows of the table; those in trouble come first if there are more. */
+const ROWS_MAX = 100
+const OUTCOMES = { completed: 'completed', rollback_completed: 'rolled back' } as Readonly<Record<string, string>>
+
+/** How far is the update, is the new version worse, and what changed? */
+export function ServiceView({ name }: { readonly name: string }): VNode {
+  const summary = [...useDashboard().overview.services.values()].find(({ service }) => service.name === name)
+  return summary === undefined ? <Missing what={`service ${name}`} /> : <ServicePage summary={summary} />
+}
+
+function ServicePage({ summary }: { readonly summary: ServiceSummary }): VNode {
+  const { service, running, wanted } = summary
+  const { update, updateRule } = service
+  return (
+    <>
+      <Heading
+        title={<ServiceName service={service} />}
+        text={
+          <>
+            {running} of {counted(wanted, 'task')} running · <code>{service.image}</code>
+          </>
+        }
+      >
+        <Scale service={service} />
+        <a class="button" href={logsLink([service.name])}>
+          Logs
+        </a>
+        {!isUpdating(service) && <UpdateActions service={service} />}
+        <Restart service={service} />
+        <Edit service={service}>Edit…</Edit>
+      </Heading>
+      <div class="columns">
+        <div>
+          {isUpdating(service) && <Rollout summary={summary} />}
+          <Tasks summary={summary} />
+        </div>
+        <div>
+          <ServiceLoad summary={summary} />
+          <Changes service={service} />
+          <Panel title="Updates">
+            <Facts
+              facts={{
+                'Last one':
+                  update === undefined
+                    ? 'none'
+                    : `${timeOfDay(update.startedMs)}, ${OUTCOMES[update.state] ?? update.message}`,
+                'At a time': `${updateRule.parallelism || 'all'}, ${duration(updateRule.delayMs)} apart`,
+                Order: updateRule.order,
+                'On failure': updateRule.failureAction,
+              }}
+            />
+          </Panel>
+          <Panel title="Each task">
+            <Facts
+              facts={{
+                Reserved: describeResources(service.reserved),
+                Limit: describeResources(service.limit),
+                Ports: service.ports.join(', ') || 'none',
+              }}
+            />
+          </Panel>
+        </div>
+      </div>
+    </>
+  )
+}
+
+export function describeResources({ cpus, memoryBytes }: Resources): string {
+  return (
+    [...(cpus > 0 ? [counted(cpus, 'CPU')] : []), ...(memoryBytes > 0 ? [size(memoryBytes)] : [])].join(', ') || 'none'
+  )
+}
+
+function ServiceName({ service }: { readonly service: ServiceRow }): VNode {
+  return (
+    <>
+      {service.stack !== '' && (
+        <a class="parent" href={linkTo('services')}>
+          {service.stack} /{' '}
+        </a>
+      )}
+      {shortName(service)}
+    </>
+  )
+}
+
+function Tasks({ summary: { service, slots } }: { readonly summary: ServiceSummary }): VNode {
+  const { state, overview, nowMs } = useDashboard()
+  const [which, setWhich] = useState<'current' | 'ended'>('current')
+  const ordered =
+    slots.length > ROWS_MAX
+      ? slots.toSorted((one, other) => Number(one.phase === 'running') - Number(other.phase === 'running'))
+      : slots
+  const all =
+    which === 'current'
+      ? ordered.map(slot => ({ slot, task: slot.task }))
+      : [...overview.slots.values()]
+          .filter(slot => slot.service.id === service.id)
+          .flatMap(slot => slot.attempts.filter(({ hasEnded }) => hasEnded).map(task => ({ slot, task })))
+          .sort((one, other) => other.task.sinceMs - one.task.sinceMs)
+  const rows = all.slice(0, ROWS_MAX)
+  useLoad(
+    rows.flatMap(({ task }) => (task.phase === 'running' ? [`task:${task.id}`] : [])),
+    [`service:${service.id}`],
+  )
+  const side = <Choice label="Which tasks" options={['current', 'ended']} value={which} onChange={setWhich} />
+  return (
+    <Panel title="Tasks" side={side}>
+      <Table label="Tasks" columns={['Task', 'Version', 'Node', 'CPU', 'Memory', 'State']}>
+        {rows.map(({ slot, task }) => {
+          const sample = task.phase === 'running' ? state.latest.get(`task:${task.id}`) : undefined
+          return (
+            <tr key={which === 'current' ? slot.key : task.id}>
+              <th scope="row">
+                {which === 'current' ? (
+                  <SlotLink slot={slot} />
+                ) : (
+                  <a class="slot-link" href={linkTo('task', slot.key)}>
+                    <Mark phase={task.phase} />
+                    {slot.name}
+                  </a>
+                )}
+              </th>
+              <td class={task.isCurrent && isUpdating(service) ? 'change' : 'dim'}>
+                {task.isCurrent ? 'current' : 'older'}
+              </td>
+              <td>
+                {task.nodeId === '' ? (
+                  '–'
+                ) : (
+                  <a href={linkTo('node', task.nodeId)}>{state.nodes.get(task.nodeId)?.name ?? task.nodeId}</a>
+                )}
+              </td>
+              <td>{sample?.[1].toFixed(2) ?? '–'}</td>
+              <td>{sample ? size(sample[2]) : '–'}</td>
+              <td class="dim wrap">
+                {task.phase === 'failed' ? failureReason(task, service) : task.state} {duration(nowMs - task.sinceMs)}
+                {task.hasEnded && ' ago'}
+              </td>
+            </tr>
+          )
+        })}
+      </Table>
+      {all.length > rows.length && <p class="legend">And {all.length - rows.length} more.</p>}
+    </Panel>
+  )
+}
+
+/** The sum of all tasks, beside what it was when the last update began. */
+function ServiceLoad({ summary: { service, slots, running } }: { readonly summary: ServiceSummary }): VNode {
+  const { state } = useDashboard()
+  const [latest, samples] = [state.latest.get(`service:${service.id}`), state.history.get(`service:${service.id}`)]
+  const before = samples?.findLast(([atMs]) => atMs < (service.update?.startedMs ?? 0))
+  const failures = slots.reduce((sum, slot) => sum + slot.failures.length, 0)
+  return (
+    <Panel title="Load" side="all tasks, up to an hour">
+      <Gauge value={latest?.[1].toFixed(2) ?? '–'} text={before ? `CPUs, was ${before[1].toFixed(2)}` : 'CPUs'}>
+        <Chart samples={samples} of="cpu" reserved={service.reserved.cpus * running} />
+      </Gauge>
+      <Gauge value={latest ? size(latest[2]) : '–'} text={before ? `was ${size(before[2])}` : 'memory'}>
+        <Chart samples={samples} of="memory" reserved={service.reserved.memoryBytes * running} />
+      </Gauge>
+      <p class="legend">
+        {before && '"Was" is before the last update. '}
+        {failures > 0
+          ? `${counted(failures, 'recent failure')} of the current version.`
+          : 'No task of the current version is failing.'}
+      </p>
+    </Panel>
+  )
+}
+
+/** Specs may hold secrets in their variables, so only administrators get them. */
+function Changes({ service }: { readonly service: ServiceRow }): VNode | null {
+  const { value } = useGet<Service>(useMay('admin') ? `/services/${service.id}` : undefined, service.version)
+  if (!value?.PreviousSpec) return null
+  return (
+    <Panel title="Last change">
+      <Diff changes={specChanges(value.PreviousSpec, value.Spec)} />
+    </Panel>
+  )
+}
+
+export function Diff({ changes }: { readonly changes: readonly SpecChange[] }): VNode {
+  return (
+    <div class="diff">
+      {changes.map(({ path, before, after }) => {
+        const name = path.replace(/^TaskTemplate\.(ContainerSpec\.)?/, '')
+        return (
+          <>
+            {before !== undefined && (
+              <del>
+                − {name}: {before}
+              </del>
+            )}
+            {after !== undefined && (
+              <ins>
+                + {name}: {after}
+              </ins>
+            )}
+          </>
+        )
+      })}
+    </div>
+  )
+}

@@ -1,0 +1,131 @@
+import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
+import type { StackFile, StackFileRequest } from '../../../api/dashboard/actions.ts'
+import type { StackChange, StackDeployed, StackPlan } from '../../../api/engine/stack-json.ts'
+import { specChanges } from '../../model/spec-changes.ts'
+import { counted } from '../../model/words.ts'
+import { linkTo, useDashboard, useGet } from '../dashboard.ts'
+import { Dialog } from '../dialog.tsx'
+import { Button, Panel } from '../parts.tsx'
+import { request } from '../session.ts'
+import { Diff } from './service.tsx'
+
+const EXAMPLE = 'services:\n  web:\n    image: nginx\n    ports: ["8080:80"]\n'
+const ROWS_MIN = 16
+
+/** A stack's file: edit it, see the plan, deploy exactly that plan. @param stack empty: a new one */
+export function StackEditor({ stack }: { readonly stack: string }): VNode {
+  const { session, showDialog, showNotice } = useDashboard()
+  const [deployments, setDeployments] = useState(0)
+  const running = useGet<StackFile>(
+    stack === '' ? undefined : `/shoal/stacks/${encodeURIComponent(stack)}/file`,
+    deployments,
+  )
+  const [edited, setEdited] = useState<string>()
+  const [name, setName] = useState(stack)
+  const [isPruned, setPruned] = useState(false)
+  const [error, setError] = useState('')
+  const text = edited ?? running.value?.File ?? (stack === '' ? EXAMPLE : '')
+  const post = async <T,>(query: string, more: Partial<StackFileRequest> = {}): Promise<T> =>
+    request<T>(session, 'POST', `/shoal/stacks/${encodeURIComponent(name.trim())}/file${query}`, {
+      File: text,
+      Prune: isPruned,
+      ...more,
+    })
+  const deploy = async (PlanID: string): Promise<void> => {
+    const { Name, Revision } = await post<StackDeployed>('', { PlanID })
+    showNotice(`deployed ${Name} as revision ${Revision}`)
+    setEdited(undefined)
+    setDeployments(count => count + 1)
+    if (stack === '') location.hash = linkTo('files', `stack/${Name}`)
+  }
+  const review = async (): Promise<void> => {
+    setError('')
+    if (name.trim() === '') throw new Error('The stack needs a name.')
+    const { ID, HasChanges, Changes } = await post<StackPlan>('?plan=1')
+    if (!HasChanges) return showNotice('the file is valid, and changes nothing')
+    showDialog(
+      <Dialog title={`Deploy ${name}?`} action="Deploy" onSubmit={async () => deploy(ID)}>
+        {Changes.filter(({ Action }) => Action !== 'none').map(change => (
+          <PlannedChange change={change} />
+        ))}
+        <p class="dim">A stack with a bind mount can act as root on the nodes.</p>
+      </Dialog>,
+    )
+  }
+  const copy = async (): Promise<void> => {
+    await navigator.clipboard.writeText(text)
+    showNotice('copied')
+  }
+  const run = (action: () => Promise<void>) => (): void =>
+    void action().catch((cause: Error) => setError(cause.message))
+  const side = (
+    <>
+      {edited !== undefined && <Button onClick={() => setEdited(undefined)}>Discard changes</Button>}
+      <Button onClick={run(copy)}>Copy</Button>
+      <Button isPrimary onClick={run(review)}>
+        Check and deploy…
+      </Button>
+    </>
+  )
+  const lines = text.split('\n')
+  return (
+    <Panel title={stack === '' ? 'New stack' : `${stack}.yaml`} side={side}>
+      {(error || running.error) && (
+        <pre class="failure text" role="alert">
+          {error || running.error}
+        </pre>
+      )}
+      {stack === '' && (
+        <div class="fields">
+          <label class="field">
+            <span>Name of the stack</span>
+            <input value={name} onInput={event => setName(event.currentTarget.value)} />
+          </label>
+          <label class="field">
+            <span>Load a file</span>
+            <input
+              type="file"
+              onChange={({ currentTarget: { files } }) => run(async () => setEdited(await files?.[0]?.text()))()}
+            />
+          </label>
+        </div>
+      )}
+      <div class="editor">
+        <pre aria-hidden="true">{lines.map((_, at) => at + 1).join('\n')}</pre>
+        <textarea
+          aria-label="Stack file"
+          wrap="off"
+          spellcheck={false}
+          rows={Math.max(ROWS_MIN, lines.length + 1)}
+          value={text}
+          onInput={event => setEdited(event.currentTarget.value)}
+        />
+      </div>
+      <label class="legend">
+        <input type="checkbox" checked={isPruned} onChange={event => setPruned(event.currentTarget.checked)} />
+        Remove the stack's services that are not in the file
+      </label>
+    </Panel>
+  )
+}
+
+function PlannedChange({
+  change: { Kind, Name, Action, Fields, Restarts = 0, Problems = [] },
+}: {
+  readonly change: StackChange
+}): VNode {
+  return (
+    <div>
+      <h3>
+        {Action} {Kind} {Name} {Restarts > 0 && <span class="tag change">replaces {counted(Restarts, 'task')}</span>}
+      </h3>
+      {Action === 'update' && (
+        <Diff changes={Fields.flatMap(({ Path, Before, After }) => specChanges(Before, After, Path))} />
+      )}
+      {Problems.map(problem => (
+        <p class="warning">{problem}</p>
+      ))}
+    </div>
+  )
+}

@@ -1,0 +1,155 @@
+import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
+import type { Slot } from '../../model/overview.ts'
+import { failureReason } from '../../model/troubles.ts'
+import { counted, duration, size, timeOfDay } from '../../model/words.ts'
+import { linkTo, useDashboard, useLoad, useLogs, useMay } from '../dashboard.ts'
+import { Button, Chart, Facts, Gauge, Heading, Mark, Missing, Panel, Table } from '../parts.tsx'
+import { Edit } from '../service-actions.tsx'
+import { LogLines, logsLink } from './logs.tsx'
+import { Placement } from './placement.tsx'
+import { describeResources } from './service.tsx'
+
+const LAST_LINES = 20
+
+/** Why does it wait, or why did it end? The page follows the slot through its restarts. */
+export function TaskView({ name }: { readonly name: string }): VNode {
+  const { overview, state, nowMs } = useDashboard()
+  const [terminalOf, setTerminalOf] = useState<string>()
+  const mayEnter = useMay('admin')
+  const slot = overview.slots.get(name)
+  if (slot === undefined) return <Missing what={`task ${name}`} />
+  const { task, service, failures } = slot
+  const node = state.nodes.get(task.nodeId)
+  const title = (
+    <>
+      <a class="parent" href={linkTo('service', service.name)}>
+        {service.name}
+      </a>
+      {slot.name.slice(service.name.length)}
+    </>
+  )
+  const text = (
+    <>
+      <Mark phase={task.phase} /> {task.state} for {duration(nowMs - task.sinceMs)}
+      {node && (
+        <>
+          {' '}
+          on{' '}
+          <a class="link" href={linkTo('node', node.id)}>
+            {node.name}
+          </a>
+        </>
+      )}
+    </>
+  )
+  const remedy =
+    task.phase === 'pending' ? 'Edit the reservation…' : failures[0]?.isOutOfMemory ? 'Raise the limit…' : undefined
+  return (
+    <>
+      <Heading title={title} text={text}>
+        {mayEnter && task.phase === 'running' && (
+          <Button icon="terminal" onClick={() => setTerminalOf(task.id)}>
+            Terminal
+          </Button>
+        )}
+        <Edit service={service} isPrimary={remedy !== undefined}>
+          {remedy ?? 'Edit…'}
+        </Edit>
+      </Heading>
+      {terminalOf !== undefined && (
+        <TerminalPanel key={terminalOf} taskId={terminalOf} onClose={() => setTerminalOf(undefined)} />
+      )}
+      {task.phase === 'pending' ? <Placement slot={slot} /> : <Attempts slot={slot} />}
+    </>
+  )
+}
+
+function TerminalPanel({ taskId, onClose }: { readonly taskId: string; readonly onClose: () => void }): VNode {
+  const close = (
+    <button type="button" id="close-terminal" class="button" onClick={onClose}>
+      Close the terminal
+    </button>
+  )
+  return (
+    <Panel title="Terminal" side={close}>
+      <iframe class="terminal" title="Terminal" src={`terminal.html#${taskId}`} />
+      <p class="legend">
+        Ctrl+] leaves the terminal. The shell has the rights of the task: with a bind mount, that can be root on its
+        node.
+      </p>
+    </Panel>
+  )
+}
+
+function Attempts({ slot: { service, task, attempts, failures, name } }: { readonly slot: Slot }): VNode {
+  const { state } = useDashboard()
+  const [failure] = failures
+  // Of a task that fails, the attempt that failed says more than the one that has just begun.
+  const key = `task:${(failure ?? task).id}`
+  useLoad([], [key])
+  const logs = useLogs(
+    [],
+    attempts.slice(0, 3).map(({ id }) => id),
+    LAST_LINES,
+  )
+  const samples = state.history.get(key)
+  const [, cpus, bytes] = samples?.at(-1) ?? []
+  return (
+    <>
+      {failure !== undefined && (
+        <article class="answer failed">
+          <h2>{failureReason(failure, service)}</h2>
+          <p>
+            {counted(failures.length, 'recent failure')}, the last at {timeOfDay(failure.sinceMs)}.{' '}
+            {failure.isOutOfMemory
+              ? 'Raise the limit, or find out in its last lines what needs the memory.'
+              : 'Its last lines may show the cause.'}
+          </p>
+        </article>
+      )}
+      <div class="columns">
+        <div>
+          <Panel title="Last lines" side={<a href={logsLink([service.name])}>All logs</a>}>
+            <LogLines lines={logs.lines.slice(-LAST_LINES)} hasSources={false} />
+            {logs.lines.length === 0 && <p class="dim">{logs.error || `${name} has written nothing`}</p>}
+          </Panel>
+          <Panel title="Attempts" side="newest first">
+            <Table label="Attempts" columns={['Created', 'Node', 'Lasted', 'Outcome']}>
+              {attempts.map(each => (
+                <tr key={each.id}>
+                  <td>
+                    <Mark phase={each.phase} /> {timeOfDay(each.createdMs)}
+                  </td>
+                  <td>{state.nodes.get(each.nodeId)?.name ?? '–'}</td>
+                  <td>{each.hasEnded ? duration(each.sinceMs - each.createdMs) : '–'}</td>
+                  <td class="wrap">{each.phase === 'failed' ? failureReason(each, service) : each.state}</td>
+                </tr>
+              ))}
+            </Table>
+          </Panel>
+        </div>
+        <div>
+          <Panel title="Load" side={failure === undefined ? 'up to an hour' : 'before the failure'}>
+            <Gauge value={cpus?.toFixed(2) ?? '–'} text="CPUs">
+              <Chart samples={samples} of="cpu" limit={service.limit.cpus} reserved={task.reservedCpus} />
+            </Gauge>
+            <Gauge value={bytes === undefined ? '–' : size(bytes)} text="memory">
+              <Chart samples={samples} of="memory" limit={service.limit.memoryBytes} reserved={task.reservedBytes} />
+            </Gauge>
+          </Panel>
+          <Panel title="Details">
+            <Facts
+              facts={{
+                Image: task.isCurrent ? <code>{service.image}</code> : 'of an older version',
+                Reserved: describeResources({ cpus: task.reservedCpus, memoryBytes: task.reservedBytes }),
+                Limit: task.isCurrent ? describeResources(service.limit) : 'of an older version',
+                ID: <code>{task.id}</code>,
+              }}
+            />
+          </Panel>
+        </div>
+      </div>
+    </>
+  )
+}
