@@ -279,7 +279,7 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
   })
   const publish = (container: Container, action: string, more: Readonly<Record<string, string>> = {}): void =>
     runner.publish(container, action, more)
-  const execs = new LocalExecs({ table, launcher, kernel, random, tasks, publish })
+  const execs = new LocalExecs({ table, launcher, kernel, clock, random, tasks, publish })
   const health = new HealthMonitor({
     clock,
     publish,

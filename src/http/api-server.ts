@@ -5,6 +5,7 @@ import type { Random } from '../base/random.ts'
 import type { Backends } from './backends.ts'
 import { ClusterEvents } from './task-access/cluster-events.ts'
 import { forwardingRoutes } from './task-access/forwarding-routes.ts'
+import { terminalRoutes } from './terminal/terminal-routes.ts'
 import { SwarmEvents } from './events/swarm-events.ts'
 import { buildRoutes } from './routes/build.ts'
 import { configRoutes } from './routes/configs.ts'
@@ -101,6 +102,7 @@ function routesOf({ backends, clock, random }: ApiServerParts, swarmEvents: Swar
     ),
     ...diskUsageRoutes({ containers, images, volumes, builder }),
     ...(taskAccess === undefined ? ofContainers : forwardingRoutes(ofContainers, taskAccess)),
+    ...terminalRoutes({ ...backends, clock }),
     ...imageRoutes(images),
     ...buildRoutes(builder),
     ...distributionRoutes(images, pushedImages),

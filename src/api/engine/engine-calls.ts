@@ -35,6 +35,8 @@ export interface ExecConfig {
   readonly user?: string
   readonly privileged: boolean
   readonly detachKeys?: string
+  /** The command ends when its client disconnects, and no keys detach. Not in the Engine API. */
+  readonly endsWithClient?: boolean
 }
 
 export type WaitCondition = 'not-running' | 'next-exit' | 'removed'

@@ -38,7 +38,7 @@ const PARSE_ERRORS: Readonly<Record<string, readonly [string, string]>> = {
   ],
 }
 /** Replies that go on with the connection itself, of which a request's body may be part. */
-const TAKES_CONNECTION: ReadonlySet<Reply['kind']> = new Set(['hijack', 'upgrade', 'websocket'])
+const TAKES_CONNECTION: ReadonlySet<Reply['kind']> = new Set(['hijack', 'terminal', 'upgrade', 'websocket'])
 const MALFORMED = ['400 Bad Request', 'malformed HTTP request'] as const
 
 export interface TlsFiles {

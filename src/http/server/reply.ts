@@ -28,6 +28,8 @@ export type Reply =
       /** Default: application/json. */
       readonly format?: LineFormat
     }
+  /** A WebSocket as a stream of text and binary messages (terminal-socket.ts). */
+  | { readonly kind: 'terminal'; readonly take: (messages: Duplex) => void }
   | { readonly kind: 'stream'; readonly contentType: string; readonly stream: Readable; readonly headers?: Headers }
   /** The forwarded response of another server. */
   | { readonly kind: 'answer'; readonly status: number; readonly headers: Headers; readonly stream: Readable }

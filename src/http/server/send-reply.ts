@@ -7,6 +7,7 @@ import { hijack, upgrade } from './hijack.ts'
 import type { Lendable } from './lend-body.ts'
 import { formatLine } from './line-format.ts'
 import { ITEMS_AT_ONCE, type Reply } from './reply.ts'
+import { acceptTerminalSocket } from './terminal-socket.ts'
 import type { WebSocketUpgrader } from './websocket.ts'
 
 export interface Exchange {
@@ -52,6 +53,8 @@ export class ReplySender {
         response.writeHead(reply.status, reply.headers)
         response.flushHeaders()
         return ignoreCut(exchange, pipeline(reply.stream, response))
+      case 'terminal':
+        return acceptTerminalSocket(incoming, reply.take, this.#clock)
       case 'hijack':
         return hijack(incoming, reply, this.#clock)
       case 'upgrade':

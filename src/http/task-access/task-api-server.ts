@@ -15,6 +15,7 @@ import type { Route } from '../server/route.ts'
 import { Router } from '../server/router.ts'
 import { ReplySender } from '../server/send-reply.ts'
 import { WebSocketUpgrader } from '../server/websocket.ts'
+import { nodeTerminalRoute } from '../terminal/terminal-routes.ts'
 import { execIdWithNode, splitExecId } from './exec-id.ts'
 import { isForTasks } from './task-routes.ts'
 
@@ -43,6 +44,7 @@ export function createTaskApiServer({ containers, execs, events, logger, clock, 
   return new HttpServer({
     router: new Router([
       ...routes.filter(isForTasks).map(route => guarded(route, { ...parts, execs })),
+      guarded(nodeTerminalRoute({ containers, execs, clock }), { ...parts, execs }),
       ...taskEventRoutes({ events, guard: parts.guard, clock }),
       ...(parts.examine === undefined ? [] : examinationRoutes(parts.examine)),
     ]),

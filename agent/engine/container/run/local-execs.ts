@@ -1,3 +1,4 @@
+import type { Clock } from '../../../../src/base/clock.ts'
 import { createHexId } from '../../../../src/base/ids.ts'
 import { messageOf, ShoalError } from '../../../../src/base/errors.ts'
 import type { Random } from '../../../../src/base/random.ts'
@@ -19,6 +20,7 @@ import type { ContainerRecord } from '../record/container-record.ts'
 import { bridgeLinks } from '../record/bridge-links.ts'
 import { linkEnvironment } from './link-environment.ts'
 import type { ContainerTable } from '../record/container-table.ts'
+import { hangUp } from './hang-up.ts'
 import { HEALTH_OUTPUT_MAX } from './health.ts'
 import { missingInterpreter } from './missing-interpreter.ts'
 import { planExec } from './start-plan.ts'
@@ -45,6 +47,7 @@ export interface LocalExecsOptions {
   readonly table: ContainerTable
   readonly launcher: Launcher
   readonly kernel: Kernel
+  readonly clock: Clock
   readonly random: Random
   readonly tasks: TaskGroup
   readonly publish: (container: Container, action: string, more: Readonly<Record<string, string>>) => void
@@ -108,7 +111,7 @@ export class LocalExecs implements Execs {
           stderr: config.attachStderr && !options.tty,
           tty: options.tty,
           endClosesStdin: !config.tty,
-          detachKeys: config.tty || config.detachKeys !== undefined ? detachKeysOf(config.detachKeys) : [],
+          detachKeys: canDetach(config) ? detachKeysOf(config.detachKeys) : [],
         })
     const starting = this.#launch(exec, stream, { size: options.size, isProbe: false })
     exec.starting = starting.then(
@@ -129,7 +132,16 @@ export class LocalExecs implements Execs {
         if (!(error instanceof ShoalError)) throw error
       }
     })
+    if (config.endsWithClient === true) stream.once('close', () => this.#hangUp(exec))
     return { tty: options.tty, stream }
+  }
+
+  #hangUp(exec: Exec): void {
+    const { kernel, clock, tasks } = this.#options
+    tasks.run('hang up an exec', async signal => {
+      await exec.starting
+      if (exec.launched !== undefined) await hangUp(exec.launched, kernel, clock, signal)
+    })
   }
 
   /** Variables for links to containers that still exist. */
@@ -323,6 +335,10 @@ async function refuseWithoutInterpreter(pid: number, process: OciProcess): Promi
 /** The command in events, as in dockerd: program, blank, arguments. */
 function commandText({ cmd: [program = '', ...args] }: ExecConfig): string {
   return `: ${program} ${args.join(' ')}`
+}
+
+function canDetach({ tty, detachKeys, endsWithClient }: ExecConfig): boolean {
+  return endsWithClient !== true && (tty || detachKeys !== undefined)
 }
 
 function requireRunning(container: Container): void {

@@ -1,0 +1,40 @@
+import { readFileSync } from 'node:fs'
+import type { Clock } from '../../../../src/base/clock.ts'
+import type { Kernel } from '../../../kernel/kernel.ts'
+import type { Launched } from '../../runtime/launcher.ts'
+
+const SIGHUP = 1
+const SIGKILL = 9
+/** Time to save the shell's history or an editor's buffer. */
+const GRACE_MS = 2_000
+
+/**
+ * Ends a shell and its foreground job as a closed terminal does, and kills them if they ignore that. Background jobs
+ * are left to the shell, so `nohup` works.
+ */
+export async function hangUp(shell: Launched, kernel: Kernel, clock: Clock, signal: AbortSignal): Promise<void> {
+  const stat = statOf(shell.pid)
+  const group = stat?.session === shell.pid ? stat.foregroundGroup : 0
+  const signalGroup = (number: number): void => {
+    // A group may outlive its first process; if the number is in use in another session, the group has ended.
+    if (group > 1 && (statOf(group)?.session ?? shell.pid) === shell.pid) kernel.processes.kill(-group, number)
+  }
+  let hasExited = false
+  void shell.exit.then(() => (hasExited = true))
+  shell.monitor.signal(SIGHUP)
+  signalGroup(SIGHUP)
+  await clock.sleep(GRACE_MS, signal).catch(() => undefined)
+  signalGroup(SIGKILL)
+  if (!(hasExited as boolean)) shell.monitor.signal(SIGKILL)
+}
+
+/** The fields `session` and `tpgid` of proc_pid_stat(5); undefined if there is no such process. */
+function statOf(pid: number): { readonly session: number; readonly foregroundGroup: number } | undefined {
+  try {
+    const text = readFileSync(`/proc/${pid}/stat`, 'utf8')
+    const fields = text.slice(text.lastIndexOf(')') + 2).split(' ')
+    return { session: Number(fields[3]), foregroundGroup: Number(fields[5]) }
+  } catch {
+    return undefined
+  }
+}

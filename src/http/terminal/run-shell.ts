@@ -1,0 +1,124 @@
+import type { Duplex } from 'node:stream'
+import type { TerminalMessage } from '../../api/dashboard/live.ts'
+import type { Clock, Timer } from '../../base/clock.ts'
+import { messageOf, ShoalError } from '../../base/errors.ts'
+import type { Backends } from '../backends.ts'
+import type { TerminalSize } from '../routes/terminal-size.ts'
+import { readResize } from './terminal-request.ts'
+
+const SHELLS = ['bash', 'sh']
+/** Searched after the container's own PATH. */
+const USUAL_FOLDERS = ['/bin', '/usr/bin', '/usr/local/bin']
+/** Input that may wait for the shell before the connection is paused. */
+const INPUT_BYTES_MAX = 1024 * 1024
+/** A paused connection hides its end, so it is not paused for longer than this. */
+const INPUT_STALL_MS = 20_000
+/** The end of the output and the exit code come on two connections to the monitor, in either order. */
+const EXIT_POLL_MS = 20
+const EXIT_POLLS_MAX = 250
+
+export interface ShellParts extends Pick<Backends, 'containers' | 'execs'> {
+  readonly clock: Clock
+}
+
+/** Sends the last message of a terminal, and closes its connection. */
+export function endTerminal(client: Duplex, last: TerminalMessage): void {
+  if (client.writable) client.end(JSON.stringify(last))
+  // The client's close frame may wait behind input.
+  client.unpipe().removeAllListeners('data').resume()
+}
+
+/** Runs a shell in a container of this host until it exits or the client disconnects. */
+export async function runShell(
+  parts: ShellParts,
+  containerId: string,
+  size: TerminalSize,
+  client: Duplex,
+): Promise<void> {
+  const { Id } = await parts.execs.create(containerId, {
+    cmd: [await findShell(parts, containerId)],
+    attachStdin: true,
+    attachStdout: true,
+    attachStderr: true,
+    tty: true,
+    env: ['TERM=xterm-256color'],
+    privileged: false,
+    endsWithClient: true,
+  })
+  const shell = (await parts.execs.start(Id, { detach: false, tty: true, size }))?.stream
+  if (shell === undefined || client.destroyed) return void shell?.destroy()
+  try {
+    await new Promise<void>((resolve, reject) => {
+      shell.once('end', resolve).on('error', reject)
+      client.once('close', resolve)
+      passInput(client, shell, { clock: parts.clock, resize: to => parts.execs.resize(Id, to), fail: reject })
+      shell.pipe(client, { end: false })
+    })
+    if (client.writable) endTerminal(client, await exitOf(parts, Id))
+  } finally {
+    shell.unpipe().destroy()
+  }
+}
+
+interface InputParts {
+  readonly clock: Clock
+  readonly resize: (size: TerminalSize) => Promise<void>
+  readonly fail: (error: unknown) => void
+}
+
+function passInput(client: Duplex, shell: Duplex, { clock, resize, fail }: InputParts): void {
+  let stall: Timer | undefined
+  const goOn = (): void => {
+    stall?.cancel()
+    stall = undefined
+    client.resume()
+  }
+  shell.on('drain', goOn).once('close', goOn)
+  client.on('data', (message: Buffer | string) => {
+    try {
+      // A resize fails only after the shell has ended, which its output reports.
+      if (typeof message === 'string') return void resize(readResize(message)).catch(() => undefined)
+    } catch (error) {
+      return fail(error)
+    }
+    shell.write(message)
+    if (shell.writableLength < INPUT_BYTES_MAX) return
+    client.pause()
+    stall ??= clock.after(INPUT_STALL_MS, () => fail(inputStalled()))
+  })
+}
+
+function inputStalled(): ShoalError {
+  return new ShoalError(
+    'resource-exhausted',
+    'terminal-stalled',
+    `the program in the terminal has not read its input for ${INPUT_STALL_MS / 1000} s; use "docker cp" for files`,
+  )
+}
+
+/** @throws ShoalError `no-shell` (failed-precondition) */
+async function findShell({ containers }: ShellParts, containerId: string): Promise<string> {
+  const { Config } = await containers.inspect(containerId, { size: false })
+  const own = Config?.Env?.findLast(entry => entry.startsWith('PATH='))?.slice('PATH='.length) ?? ''
+  const folders = new Set([...own.split(':').filter(folder => folder.startsWith('/')), ...USUAL_FOLDERS])
+  for (const path of SHELLS.flatMap(name => [...folders].map(folder => `${folder}/${name}`)))
+    if ((await containers.statPath?.(containerId, path).catch(() => undefined)) !== undefined) return path
+  throw new ShoalError(
+    'failed-precondition',
+    'no-shell',
+    'the task has neither bash nor sh: add a shell to its image, or run another program with "docker exec"',
+  )
+}
+
+async function exitOf({ execs, clock }: ShellParts, execId: string): Promise<TerminalMessage> {
+  try {
+    for (let polls = 0; polls < EXIT_POLLS_MAX; polls++) {
+      const code = (await execs.inspect(execId))['ExitCode']
+      if (typeof code === 'number') return { exit: code }
+      await clock.sleep(EXIT_POLL_MS)
+    }
+    return { error: 'the connection to the shell was lost' }
+  } catch (error) {
+    return { error: `the task has ended: ${messageOf(error)}` }
+  }
+}
