@@ -18,7 +18,14 @@ on() { local i=$1; shift; deploy/bin/shoal -H "unix://$LAB_DIR/h$i/shoal.sock" "
 fetch() { "$lab" client curl -sS --max-time 5 "http://10.99.0.$1:8080/"; }
 
 next_steps() {
+  # Through the second host, so that the page goes on when the first one is killed.
+  local link port; link=$("$lab" dashboard 2); port=${link##*:}; port=${port%%/*}
   cat <<TEXT
+
+Open the dashboard
+  $link
+      works once; ${start:-npm start} prints a new link
+      from another machine, first run: ssh -L $port:127.0.0.1:$port ${SUDO_USER:-root}@$(hostname)
 
 Try next
   $shoal -H unix://$LAB_DIR/h1/shoal.sock service ls

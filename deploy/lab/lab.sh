@@ -12,6 +12,7 @@
 #   lab.sh exec I CMD…       run a command on host I
 #   lab.sh client CMD…       run a command beside the hosts (on the bridge)
 #   lab.sh cut I | mend I    pull host I's cable, plug it in again
+#   lab.sh dashboard I       print a new link to the dashboard; the first call starts its gate, to host I
 #   lab.sh down              stop everything and remove every trace
 #
 # LAB (default shoal) keeps several labs apart; state is in $LAB_DIR (default /var/lib/$LAB-lab), sockets are at
@@ -159,8 +160,35 @@ remove_cgroups() {
   done
 }
 
+# The process id of the dashboard's gate, if it runs. After a reboot the id may be another program's.
+gate_pid() {
+  local pid; pid=$(cat "$LAB_DIR/dashboard/pid" 2>/dev/null || true)
+  if alive "$pid" && grep -qaF "unix://$LAB_DIR/h" "/proc/$pid/cmdline"; then echo "$pid"; fi
+}
+
+# The gate prints a link at its start, and one for each line of its input, which is a named pipe.
+dashboard() {
+  local dir=$LAB_DIR/dashboard known=0 link
+  if [ -n "$(gate_pid)" ]; then
+    known=$(grep -c '^http' "$dir/log" || true)
+    echo 1<>"$dir/input"
+  else
+    rm -rf "$dir"; mkdir -m 700 "$dir"; mkfifo "$dir/input"; touch "$dir/log"
+    setsid "$shoal" -H "unix://$(host_dir "$1")/shoal.sock" dashboard --no-browser <>"$dir/input" >>"$dir/log" 2>&1 &
+    echo $! >"$dir/pid"
+  fi
+  for _ in $(seq 600); do
+    link=$(awk -v known="$known" '/^http/ && ++seen > known { print; exit }' "$dir/log")
+    [ -z "$link" ] || { echo "$link"; return; }
+    alive "$(cat "$dir/pid")" || break
+    sleep 0.1
+  done
+  cat "$dir/log" >&2; echo 'the dashboard did not start' >&2; return 1
+}
+
 down() {
   local dir ns
+  gate_pid | xargs -r kill -9 2>/dev/null || true
   for dir in "$LAB_DIR"/h*; do if [ -d "$dir" ]; then stop "${dir##*/h}" & fi; done
   wait
   end_processes "$(echo "$LAB_DIR"/h*)" "$LAB-lab"
@@ -171,7 +199,7 @@ down() {
   rm -rf "$LAB_DIR"
 }
 
-command=${1:?up|start|stop|kill|reboot|exec|client|cut|mend|down}; shift
+command=${1:?up|start|stop|kill|reboot|exec|client|cut|mend|dashboard|down}; shift
 case $command in
   up) up "${1:?number of hosts}" ;;
   make-host) make_host "$@" ;;
@@ -183,6 +211,7 @@ case $command in
   client) exec ip netns exec "$lan" "$@" ;;
   cut) ip -n "$lan" link set "p${1:?host}" down ;;
   mend) ip -n "$lan" link set "p${1:?host}" up ;;
+  dashboard) dashboard "${1:?host}" ;;
   down) down ;;
   *) echo "unknown command $command: see the head of $0" >&2; exit 2 ;;
 esac

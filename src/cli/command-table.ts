@@ -1,6 +1,7 @@
 import { BUILD_ENTRIES } from './commands/build/entries.ts'
 import { CONTAINER_ENTRIES } from './commands/container/entries.ts'
 import { CONTEXT_ENTRIES } from './commands/context/entries.ts'
+import { DASHBOARD_ENTRIES } from './commands/dashboard/entries.ts'
 import { IMAGE_ENTRIES } from './commands/image/entries.ts'
 import { INGRESS_ENTRIES } from './commands/ingress/entries.ts'
 import { MACHINE_ENTRIES } from './commands/machine/entries.ts'
@@ -36,6 +37,7 @@ export const ENTRIES: readonly Entry[] = [
   ...BUILD_ENTRIES,
   ...CONTAINER_ENTRIES,
   ...CONTEXT_ENTRIES,
+  ...DASHBOARD_ENTRIES,
   ...IMAGE_ENTRIES,
   ...INGRESS_ENTRIES,
   ...MACHINE_ENTRIES,
@@ -77,7 +79,7 @@ export const GROUPS: Readonly<Record<string, string>> = {
 /** The commands that a new user needs first. */
 const COMMON: Table['common'] = [
   ['Common commands:', ['run', 'ps', 'logs', 'exec', 'stop', 'build', 'images']],
-  ['Swarm commands:', ['machine', 'swarm', 'node', 'service', 'stack']],
+  ['Swarm commands:', ['machine', 'swarm', 'node', 'service', 'stack', 'dashboard']],
 ]
 
 const TOPICS: Table['topics'] = [

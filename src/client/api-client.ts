@@ -86,6 +86,22 @@ export class ApiClient {
     })
   }
 
+  /**
+   * Begins a request for a proxy, with the path as it is. The caller sends the body and handles all events.
+   * @returns also a function that turns the request's errors into ShoalErrors
+   */
+  async open(
+    method: string,
+    path: string,
+    headers: http.OutgoingHttpHeaders,
+  ): Promise<{ readonly outgoing: http.ClientRequest; readonly explain: (error: Error) => Error }> {
+    const { endpoint, request, agent } = await this.#transport()
+    return {
+      outgoing: request({ method, path, headers: { ...headers, host: 'shoal' }, agent, ...addressOf(endpoint) }),
+      explain: error => connectError(error, endpoint),
+    }
+  }
+
   /** The raw connection, before any request; each direction can be closed by itself. */
   async dial(): Promise<Duplex> {
     const { endpoint: to } = await this.#transport()

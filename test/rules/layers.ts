@@ -11,7 +11,11 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
   ['src/client', ['src/base', 'src/api', 'src/platform']],
   ['src/compose', ['src/base', 'src/api']],
   ['src/machine', ['src/base', 'src/api', 'src/client']],
-  ['src/cli', ['src/base', 'src/api', 'src/platform', 'src/client', 'src/compose', 'src/machine']],
+  ['src/dashboard/gate', ['src/base', 'src/api', 'src/client']],
+  [
+    'src/cli',
+    ['src/base', 'src/api', 'src/platform', 'src/client', 'src/compose', 'src/machine', 'src/dashboard/gate'],
+  ],
 
   ['src/dashboard/model', ['src/base', 'src/api']],
   ['src/dashboard/page', ['src/base', 'src/api', 'src/dashboard/model']],
@@ -110,6 +114,7 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
   [/^koffi$/, ['agent/kernel/linux']],
   [/^node:(assert|assert\/strict|util)$/, ['']],
   [/^node:crypto$/, ['src/ca', 'src/platform', 'agent', 'manager/stack', 'src/machine']],
+  [/^node:(crypto|fs|fs\/promises|http|https|net|path|stream|zlib)$/, ['src/dashboard/gate']],
   [/^node:module$/, ['src/platform/log']],
   [/^node:worker_threads$/, ['src/platform/storage', 'src/daemon']],
   [

@@ -19,6 +19,9 @@ export interface Session {
 export const SOCKET_PROTOCOL = 'shoal'
 export const KEY_PROTOCOL_PREFIX = 'shoal.key.'
 
+/** Request header with the value `dashboard`, from the gate of `shoal dashboard`: sets `Via` in the audit log. */
+export const VIA_HEADER = 'shoal-via'
+
 /** Row of `GET /shoal/audit?limit=N`, newest first: a request that changed the cluster, or was refused. */
 export interface AuditEntry {
   readonly Time: string

@@ -1,0 +1,9 @@
+import type { Entry } from '../../command/command.ts'
+
+export const DASHBOARD_ENTRIES: readonly Entry[] = [
+  {
+    names: ['dashboard'],
+    summary: 'Open the dashboard in a browser',
+    load: async () => (await import('./open.ts')).OPEN_DASHBOARD,
+  },
+]

@@ -1,0 +1,170 @@
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
+import type { AddressInfo, Socket } from 'node:net'
+import { KEY_PROTOCOL_PREFIX, SOCKET_PROTOCOL } from '../../api/dashboard/access.ts'
+import { messageOf, ShoalError, type ErrorKind } from '../../base/errors.ts'
+import { PageFiles, pageFileAt } from './page-files.ts'
+import { SECURITY_HEADERS } from './security-headers.ts'
+import type { Sessions, Visitor } from './sessions.ts'
+
+const CONNECTIONS_MAX = 1024
+const SIGN_IN_BYTES_MAX = 4096
+/** Time limits against slow clients. They end with the request's body, so streams and WebSockets are not affected. */
+export const SERVER_OPTIONS = { headersTimeout: 10_000, requestTimeout: 300_000, connectionsCheckingInterval: 2_500 }
+const STATUS: Readonly<Partial<Record<ErrorKind, number>>> = {
+  'invalid-argument': 400,
+  unauthenticated: 401,
+  'permission-denied': 403,
+  'not-found': 404,
+  unavailable: 503,
+}
+const MISDIRECTED = 421
+
+/** Answers an admitted request. Its headers no longer have the key, the origin or cookies. */
+export type Pass = (incoming: IncomingMessage, response: ServerResponse, visitor: Visitor) => Promise<void>
+
+export interface GateParts {
+  readonly sessions: Sessions
+  readonly pageFolder: string
+  /** Whether browsers may call the gate by this host name or address (lower case, no port, no brackets). */
+  readonly isOwnName: (name: string) => boolean
+  readonly pass: Pass
+  /** An HTTPS server with SERVER_OPTIONS; absent: plain HTTP. */
+  readonly tlsServer?: Server
+  /** Called for each sign-in, and for each request that is refused for its token, key, origin or host. */
+  readonly onAccess?: (access: Access) => void
+}
+
+export interface Access {
+  readonly address: string
+  readonly status: number
+  /** Absent: refused. */
+  readonly visitor?: Pick<Visitor, 'name' | 'role'>
+}
+
+/** Serves the dashboard's page, and passes the requests of its sessions to the API. */
+export class Gate implements AsyncDisposable {
+  readonly #parts: GateParts
+  readonly #files: PageFiles
+  readonly #server: Server
+  readonly #sockets = new Set<Socket>()
+
+  constructor(parts: GateParts) {
+    this.#parts = parts
+    this.#files = new PageFiles(parts.pageFolder)
+    this.#server = parts.tlsServer ?? createServer(SERVER_OPTIONS)
+    this.#server.maxConnections = CONNECTIONS_MAX
+    // Without an 'upgrade' listener, WebSocket handshakes arrive here too (D-026).
+    this.#server.on('request', (incoming, response) => void this.#serve(incoming, response))
+    this.#server.on('connection', (socket: Socket) => {
+      this.#sockets.add(socket)
+      socket.on('close', () => this.#sockets.delete(socket))
+    })
+  }
+
+  /** @returns the bound port @throws ShoalError `address-in-use` (failed-precondition) */
+  async listen(host: string, port: number): Promise<number> {
+    await new Promise<void>((resolve, reject) => {
+      // The listener stays: a failed accept() must not end the process.
+      this.#server.on('error', cause => {
+        const message = `the dashboard cannot listen on ${host}:${port}: ${cause.message}`
+        reject(new ShoalError('failed-precondition', 'address-in-use', message, { cause }))
+      })
+      this.#server.listen({ host, port }, resolve)
+    })
+    return (this.#server.address() as AddressInfo).port
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    const closed = new Promise(resolve => this.#server.close(resolve))
+    for (const socket of this.#sockets) socket.destroy()
+    await closed
+  }
+
+  /** Never rejects. */
+  async #serve(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
+    incoming.on('error', () => response.destroy())
+    for (const [name, value] of Object.entries(SECURITY_HEADERS)) response.setHeader(name, value)
+    try {
+      this.#checkSite(incoming)
+      const [path = ''] = (incoming.url ?? '').split('?')
+      const file = incoming.method === 'GET' || incoming.method === 'HEAD' ? pageFileAt(path) : undefined
+      if (file !== undefined) await this.#files.send(file, incoming, response)
+      else if (incoming.method === 'POST' && path === '/shoal/session') await this.#signIn(incoming, response)
+      else await this.#admit(incoming, response)
+    } catch (error) {
+      if (response.headersSent) return void response.destroy()
+      const { kind, code } = error instanceof ShoalError ? error : { kind: 'unknown' as const, code: undefined }
+      const status = code === 'foreign-host' ? MISDIRECTED : (STATUS[kind] ?? 502)
+      if (kind === 'unauthenticated' || kind === 'permission-denied') this.#report(incoming, { status })
+      if (kind === 'unauthenticated') response.setHeader('WWW-Authenticate', 'Bearer')
+      // Closes the connection, so that the rest of a refused body is not read.
+      response.setHeader('Connection', 'close')
+      sendJson(response, status, { message: messageOf(error), code })
+    }
+  }
+
+  /** Refuses DNS rebinding (by Host) and other pages (by Origin). Any port is accepted, for forwarded ones. */
+  #checkSite({ headers: { host = '', origin } }: IncomingMessage): void {
+    const [, address, name] = /^(?:\[([0-9a-f:.]+)\]|([a-z0-9_.-]+))(?::\d+)?$/.exec(host.toLowerCase()) ?? []
+    const called = address ?? name
+    if (called === undefined || !this.#parts.isOwnName(called))
+      throw new ShoalError('permission-denied', 'foreign-host', 'the dashboard has another name: use that of its link')
+    const scheme = this.#parts.tlsServer === undefined ? 'http' : 'https'
+    if (origin !== undefined && origin !== `${scheme}://${host.toLowerCase()}`)
+      throw new ShoalError('permission-denied', 'foreign-origin', 'only the page of the dashboard may use its API')
+  }
+
+  async #signIn(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
+    const session = this.#parts.sessions.open(await readToken(incoming))
+    if (session === undefined)
+      throw new ShoalError('unauthenticated', 'bad-link', 'this link is used, expired or revoked: get a new one')
+    this.#report(incoming, { status: 200, visitor: { name: session.Name, role: session.Role } })
+    sendJson(response, 200, session)
+  }
+
+  async #admit(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { headers, socket } = incoming
+    const isWebSocket = headers.upgrade?.toLowerCase() === 'websocket'
+    const protocols = isWebSocket ? (headers['sec-websocket-protocol'] ?? '').split(',').map(each => each.trim()) : []
+    const key =
+      protocols.find(each => each.startsWith(KEY_PROTOCOL_PREFIX))?.slice(KEY_PROTOCOL_PREFIX.length) ??
+      /^Bearer (\S+)$/i.exec(headers.authorization ?? '')?.[1]
+    const visitor = key === undefined ? undefined : this.#parts.sessions.find(key)
+    if (visitor === undefined)
+      throw new ShoalError('unauthenticated', 'no-session', 'there is no session, or it has ended: open a new link')
+    delete headers.authorization
+    delete headers.cookie
+    delete headers.origin
+    delete headers['sec-websocket-protocol']
+    if (protocols.includes(SOCKET_PROTOCOL)) headers['sec-websocket-protocol'] = SOCKET_PROTOCOL
+    // A response that takes over the connection closes with it.
+    const stopWatching = visitor.onEnd(() => socket.destroy())
+    response.once('close', stopWatching)
+    await this.#parts.pass(incoming, response, visitor)
+  }
+
+  #report({ socket }: IncomingMessage, access: Omit<Access, 'address'>): void {
+    this.#parts.onAccess?.({ ...access, address: socket.remoteAddress ?? '' })
+  }
+}
+
+async function readToken(incoming: IncomingMessage): Promise<string> {
+  const invalid = new ShoalError('invalid-argument', 'invalid-json', 'the body must be {"Token": "…"}')
+  let text = ''
+  for await (const chunk of incoming.iterator({ destroyOnReturn: false })) {
+    text += String(chunk)
+    if (text.length > SIGN_IN_BYTES_MAX) throw invalid
+  }
+  let token: unknown
+  try {
+    token = (JSON.parse(text) as { readonly Token?: unknown }).Token
+  } catch {
+    throw invalid
+  }
+  if (typeof token !== 'string') throw invalid
+  return token
+}
+
+function sendJson(response: ServerResponse, status: number, body: unknown): void {
+  response.writeHead(status, { 'Content-Type': 'application/json' }).end(`${JSON.stringify(body)}\n`)
+}
