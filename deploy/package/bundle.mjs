@@ -4,7 +4,7 @@
  * command line's.
  */
 import { createHash } from 'node:crypto'
-import { readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
 import { decode, encode } from '@jridgewell/sourcemap-codec'
 import { build } from 'esbuild'
@@ -115,5 +115,7 @@ rmSync(join(root, 'bundle', process.argv[2] === 'cli' ? 'src/cli' : '.'), { recu
 const files = await bundleCli()
 if (process.argv[2] !== 'cli') {
   for (const program of PROGRAMS) files.push(...(await bundleProgram(program)))
+  cpSync(join(root, 'dist/dashboard/page'), join(root, 'bundle/dashboard/page'), { recursive: true })
+  files.push(...JSON.parse(readFileSync(join(root, 'dist/dashboard/inputs.json'), 'utf8')))
   writeFileSync(join(root, 'bundle/LICENSES'), licences(files).join(`\n${'-'.repeat(80)}\n\n`))
 }

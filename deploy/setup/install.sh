@@ -41,6 +41,8 @@ declare -A why=(
   [openssh-client]='runs commands on whole machines'
   [tcpdump]='shows what passes between whole machines'
   [iperf3]='measures the throughput of networks'
+  [chromium]='is the browser in which the dashboard is tested'
+  [fonts-inter]='is the font in pictures of the dashboard'
   [wrk]='measures the HTTP ingress'
   [iptables]='is another firewall of the host in tests'
   [git]='serves the repositories that tests build from'
@@ -58,7 +60,7 @@ if [ "$level" = list ]; then echo "${packages[@]}"; exit; fi
   packages+=(dnsutils docker-registry git iptables pebble skopeo wireguard-go)
 if [ "$level" = peer ] || { [ "$level" = test ] && ! command -v docker >/dev/null; }; then packages+=(docker.io); fi
 
-[ "$level" != peer ] || packages+=(docker-compose golang-go iperf3 wrk)
+[ "$level" != peer ] || packages+=(chromium docker-compose fonts-inter golang-go iperf3 wrk)
 
 # An installed package has everything built.
 is_checkout=; [ ! -e tsconfig.json ] || is_checkout=1

@@ -1,0 +1,138 @@
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { test } from 'node:test'
+import { gzipSync } from 'node:zlib'
+import {
+  TASK_CURRENT,
+  TASK_OUT_OF_MEMORY,
+  TASK_WANTED,
+  type NodeRow,
+  type ServiceRow,
+  type TaskRow,
+} from '../../api/dashboard/live.ts'
+import { ClusterState } from './cluster-state.ts'
+import { lineFilter, mergeLines } from './log-lines.ts'
+import { overviewOf } from './overview.ts'
+import { specChanges } from './spec-changes.ts'
+import { spareManagers, troublesOf } from './troubles.ts'
+import { size } from './words.ts'
+
+const NOW_MS = 10_000_000
+const MIB = 2 ** 20
+const LIVE = TASK_WANTED | TASK_CURRENT
+const NODE: NodeRow = {
+  ...{
+    id: 'n',
+    version: 1,
+    name: 'tern',
+    address: '',
+    state: 'ready',
+    message: '',
+    updatedMs: 0,
+    availability: 'active',
+  },
+  ...{ cpus: 4, memoryBytes: 1024 * MIB, platform: '', engineVersion: '', labels: {} },
+}
+const SERVICE: ServiceRow = {
+  ...{ id: 's', version: 1, name: 'web', stack: '', image: 'web:1', mode: 'replicated', replicas: 1, ports: [] },
+  reserved: { cpus: 0, memoryBytes: MIB },
+  limit: { cpus: 0, memoryBytes: 256 * MIB },
+  updateRule: { parallelism: 1, delayMs: 0, order: 'stop-first', failureAction: 'pause' },
+}
+
+function task(state: string, flags: number, agoS: number, error = ''): TaskRow {
+  const atMs = NOW_MS - agoS * 1000
+  return [`t${agoS}`, 's', 1, state === 'pending' ? '' : 'n', state, flags, atMs, atMs, error, 0, MIB]
+}
+
+function stateWith(...tasks: readonly TaskRow[]): ClusterState {
+  const state = new ClusterState()
+  state.apply({ reset: true, nodes: [NODE], services: [SERVICE], tasks })
+  return state
+}
+
+function troubles(...tasks: readonly TaskRow[]): readonly string[] {
+  return troublesOf(overviewOf(stateWith(...tasks), NOW_MS), NOW_MS).map(({ title, text }) => `${title}: ${text}`)
+}
+
+test('a task is in trouble between its restarts, until it has run for a minute or its spec has changed', () => {
+  const killed = [100, 90].map(agoS => task('failed', TASK_CURRENT | TASK_OUT_OF_MEMORY, agoS))
+  assert.deepEqual(troubles(...killed, task('running', LIVE, 5)), [
+    'web.1 keeps failing: 2 recent failures. Killed: it used more than its memory limit of 256 MiB.',
+  ])
+  assert.deepEqual(troubles(...killed, task('running', LIVE, 70)), [])
+  assert.deepEqual(troubles(task('failed', TASK_OUT_OF_MEMORY, 20), task('running', LIVE, 5)), [])
+  assert.deepEqual(troubles(task('failed', TASK_CURRENT, 9_000, 'exit 3')), ['web.1 failed: Exit 3.'])
+})
+
+test('a pending task is a trouble once it has a reason, or has waited', () => {
+  assert.deepEqual(troubles(task('pending', LIVE, 1)), [])
+  assert.deepEqual(troubles(task('pending', LIVE, 1, 'no suitable node')), [
+    '1 task of web is pending: No suitable node.',
+  ])
+  assert.equal(troubles(task('pending', LIVE, 30)).length, 1)
+})
+
+test('ended tasks reserve nothing, and tasks of a node that is down do not count as running', () => {
+  const state = stateWith(task('shutdown', 0, 50), task('running', LIVE, 5))
+  assert.equal(overviewOf(state, NOW_MS).nodes.get('n')?.reservedBytes, MIB)
+  assert.equal(overviewOf(state, NOW_MS).services.get('s')?.running, 1)
+  state.apply({ nodes: [{ ...NODE, state: 'down' }] })
+  assert.equal(overviewOf(state, NOW_MS).services.get('s')?.running, 0)
+})
+
+test('a reset replaces all rows, and samples extend a history within its hour', () => {
+  const state = stateWith(task('running', LIVE, 5))
+  state.apply({
+    load: {
+      history: {
+        cluster: [
+          [0, 1, 1],
+          [NOW_MS - 1, 2, 2],
+        ],
+      },
+    },
+  })
+  state.apply({ reset: true, nodes: [NODE], load: { latest: { cluster: [NOW_MS, 3, 3] } } })
+  assert.deepEqual([state.tasks.size, state.history.get('cluster')?.map(([, cpus]) => cpus)], [0, [2, 3]])
+})
+
+test('the managers that may fail are those beyond a majority', () => {
+  const spare = (...managers: readonly NodeRow['manager'][]): number =>
+    spareManagers(managers.map(manager => ({ ...NODE, manager })))
+  assert.deepEqual(
+    [spare('leader'), spare('leader', 'reachable'), spare('leader', 'reachable', 'reachable')],
+    [0, 0, 1],
+  )
+  assert.equal(spare('leader', 'unreachable', 'unreachable'), -1)
+})
+
+test('log lines are merged by time without colour codes, and filtered by words', () => {
+  const lines = mergeLines([[2, 'a', 0, 'GET /Lamps 200']], [[1, 'b', 1, '\u001b[31mERROR\u001b[0m no (stock\r']])
+  const texts = lines.map(([, , , text]) => text)
+  assert.deepEqual(texts, ['ERROR no (stock', 'GET /Lamps 200'])
+  for (const query of ['lamps get', '"/lamps 200"', '-(stock'])
+    assert.deepEqual(texts.filter(lineFilter(query, 'info')), [texts[1]])
+  assert.deepEqual(texts.filter(lineFilter('', 'warning')), [texts[0]])
+})
+
+test('changes of a spec name their paths, and lists their members', () => {
+  assert.deepEqual(
+    specChanges({ a: { Image: 'x:1', Env: ['A=1', 'B=2'], Zero: 0 } }, { a: { Image: 'x:2', Env: ['B=2'] } }),
+    [
+      { path: 'a.Image', before: 'x:1', after: 'x:2' },
+      { path: 'a.Env', before: 'A=1' },
+    ],
+  )
+})
+
+test('sizes have three digits, and no exponent', () => {
+  assert.deepEqual([0, 1536, 1000 * MIB, -1].map(size), ['0 B', '1.5 KiB', '1000 MiB', '0 B'])
+})
+
+test("the page's first load is at most 60 kB compressed, and the terminal 100 kB more", () => {
+  const compressed = (...files: readonly string[]): number =>
+    files.reduce((sum, file) => sum + gzipSync(readFileSync(`dist/dashboard/page/${file}`)).length, 0)
+  assert.ok(compressed('index.html', 'app.js', 'app.css', 'icon.svg') <= 60_000)
+  assert.ok(compressed('terminal.html', 'terminal.js', 'terminal.css') <= 100_000)
+})
