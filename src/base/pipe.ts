@@ -1,11 +1,11 @@
-/** A bounded queue between one writer and one reader. put() waits while it is full, like a socket. */
+/** A bounded queue between writers and one reader. put() waits while it is full, like a socket. */
 export class Pipe<T> implements AsyncIterable<T> {
   readonly #capacity: number
   readonly #queue: T[] = []
   #end: { readonly error?: unknown } | undefined
   #isReaderGone = false
   #wakeReader: (() => void) | undefined
-  #wakeWriter: (() => void) | undefined
+  readonly #wakeWriters: (() => void)[] = []
 
   constructor(capacity: number) {
     this.#capacity = capacity
@@ -15,7 +15,7 @@ export class Pipe<T> implements AsyncIterable<T> {
   async put(value: T): Promise<boolean> {
     while (this.#queue.length >= this.#capacity && !this.#isReaderGone && this.#end === undefined) {
       await new Promise<void>(resolve => {
-        this.#wakeWriter = resolve
+        this.#wakeWriters.push(resolve)
       })
     }
     if (this.#isReaderGone || this.#end !== undefined) return false
@@ -61,10 +61,9 @@ export class Pipe<T> implements AsyncIterable<T> {
   }
 
   #wake(): void {
-    const [reader, writer] = [this.#wakeReader, this.#wakeWriter]
+    const reader = this.#wakeReader
     this.#wakeReader = undefined
-    this.#wakeWriter = undefined
     reader?.()
-    writer?.()
+    for (const writer of this.#wakeWriters.splice(0)) writer()
   }
 }
