@@ -1,6 +1,7 @@
 import { DISPATCHER_RPC } from '../src/api/codec/methods.ts'
 import type { SessionMessage, WeightedPeer } from '../src/api/swarm/dispatcher.ts'
-import type { Node, TlsInfo } from '../src/api/swarm/objects.ts'
+import type { SubscribeLogsRequest } from '../src/api/swarm/logs.ts'
+import type { Node, Task, TlsInfo } from '../src/api/swarm/objects.ts'
 import { Backoff } from '../src/base/backoff.ts'
 import type { Clock } from '../src/base/clock.ts'
 import { hasCode, messageOf, ShoalError } from '../src/base/errors.ts'
@@ -201,6 +202,16 @@ export class Agent implements AsyncDisposable {
       this.#options.logger.warn('could not report the shutdown to a manager: missing heartbeats will show it', { err })
     }
     await this.#worker.endTasks()
+  }
+
+  /** The tasks of services on this node, with their present status. */
+  tasks(): readonly Task[] {
+    return this.#worker.tasks().flatMap(({ task, status }) => (task.serviceId === '' ? [] : { ...task, status }))
+  }
+
+  /** See LogPublisher.follow. */
+  followLogs(request: SubscribeLogsRequest, signal: AbortSignal): AsyncIterable<Uint8Array> {
+    return this.#logs.follow(request, AbortSignal.any([signal, this.#group.signal]))
   }
 
   /** Whether the container belongs to a service's task; containers that are only attached to a network do not. */

@@ -1,7 +1,7 @@
 import { encode } from '../src/api/codec/codec.ts'
-import { encodePublishedLogs, PUBLISH_LOGS_UNREAD } from '../src/api/codec/log-batch.ts'
+import { encodePublishedLogs, passOnLogs, PUBLISH_LOGS_UNREAD } from '../src/api/codec/log-batch.ts'
 import { LOG_BROKER_RPC } from '../src/api/codec/methods.ts'
-import type { LogSelector, SubscriptionMessage } from '../src/api/swarm/logs.ts'
+import type { LogSelector, SubscribeLogsRequest, SubscriptionMessage } from '../src/api/swarm/logs.ts'
 import type { Task } from '../src/api/swarm/objects.ts'
 import { isAtLeast } from '../src/api/swarm/task-state.ts'
 import { messageOf } from '../src/base/errors.ts'
@@ -48,6 +48,19 @@ export class LogPublisher {
     }
   }
 
+  /** Streams the logs of this node's tasks without a manager, as encoded SubscribeLogsMessages. */
+  async *follow(request: SubscribeLogsRequest, signal: AbortSignal): AsyncIterable<Uint8Array> {
+    const pipe = new Pipe<Uint8Array>(WINDOW)
+    const stop = new AbortController()
+    const reading = this.#read({ ...request, id: '', close: false }, pipe, AbortSignal.any([signal, stop.signal]))
+    try {
+      for await (const published of pipe) yield passOnLogs(published).batch
+    } finally {
+      stop.abort()
+      await reading
+    }
+  }
+
   async #publish(client: RpcClient, subscription: SubscriptionMessage, signal: AbortSignal): Promise<void> {
     const pipe = new Pipe<Uint8Array>(WINDOW)
     const reading = this.#read(subscription, pipe, signal)
@@ -69,7 +82,7 @@ export class LogPublisher {
     const started = new Set<string>()
     const readings = new Set<Promise<void>>()
     const errors: string[] = []
-    const read = (manager: TaskManager): void => {
+    const read = (manager: TaskManager, isNew: boolean): void => {
       const { task } = manager
       if (
         started.has(task.id) ||
@@ -78,15 +91,15 @@ export class LogPublisher {
       )
         return
       started.add(task.id)
-      const reading = this.#readTask(manager, subscription, pipe, signal)
+      const reading = this.#readTask(manager, isNew ? forNewTask(subscription) : subscription, pipe, signal)
         .catch((error: unknown) => {
           if (!signal.aborted) errors.push(`${task.annotations?.name ?? task.id}: ${messageOf(error)}`)
         })
         .finally(() => readings.delete(reading))
       readings.add(reading)
     }
-    const unwatch = isFollowing ? this.#worker.watch(read) : undefined
-    for (const manager of this.#worker.tasks()) read(manager)
+    const unwatch = isFollowing ? this.#worker.watch(manager => read(manager, true)) : undefined
+    for (const manager of this.#worker.tasks()) read(manager, false)
     if (isFollowing) await untilAborted(signal)
     await Promise.all(readings)
     unwatch?.()
@@ -119,6 +132,12 @@ function isSelected(task: Task, nodeId: string, selector: LogSelector | undefine
     selector.serviceIds.includes(task.serviceId) ||
     selector.nodeIds.includes(nodeId)
   )
+}
+
+function forNewTask(subscription: SubscriptionMessage): SubscriptionMessage {
+  if (subscription.options?.wholeNewTasks !== true) return subscription
+  const { tail: _tail, ...options } = subscription.options
+  return { ...subscription, options }
 }
 
 function optionsOf({ options }: SubscriptionMessage): TaskLogOptions {

@@ -1,7 +1,7 @@
 import type { TickCounts } from 'raft-ts/raft-config'
 import { CallTable } from '../src/api/calls/call-table.ts'
-import { RELAY_RPC } from '../src/api/codec/methods.ts'
-import type { ManagerStatusResponse, NodeKey } from '../src/api/swarm/control.ts'
+import { CONTROL_RPC, RELAY_RPC } from '../src/api/codec/methods.ts'
+import type { ManagerStatusResponse, NodeKey, RowsMessage } from '../src/api/swarm/control.ts'
 import type { WeightedPeer } from '../src/api/swarm/dispatcher.ts'
 import type { Cluster, ManagerStatus } from '../src/api/swarm/objects.ts'
 import type { CertificateAuthority } from '../src/base/certificate-authority.ts'
@@ -14,7 +14,7 @@ import type { QueryMetric } from '../src/base/query-metric.ts'
 import type { Random } from '../src/base/random.ts'
 import type { AskSecretPlugin } from '../src/base/secret-plugin.ts'
 import { unreachablePost, type SecurePost } from '../src/base/secure-post.ts'
-import type { RpcServer } from '../src/base/rpc.ts'
+import { unaryHandler, type RpcContext, type RpcServer } from '../src/base/rpc.ts'
 import type { AppendLog, KvStore } from '../src/base/storage.ts'
 import { TaskGroup } from '../src/base/task-group.ts'
 import { createJoinToken } from '../src/ca/join-token.ts'
@@ -27,6 +27,7 @@ import { LeaderGate } from './leader-gate.ts'
 import { LeaderProxy } from './leader-proxy.ts'
 import { LeaderWork } from './leader-work.ts'
 import { leaderlessReason } from './leaderless.ts'
+import { followRows, type RowSource } from './live/follow-rows.ts'
 import type { CompactionSettings } from './raft/compaction.ts'
 import { MemberFinder } from './raft/member-finder.ts'
 import { Membership } from './raft/membership.ts'
@@ -288,20 +289,22 @@ export class Manager implements AsyncDisposable {
     registerRaftService(server, raft, membership)
     const { logger } = this.#options
     registerImageService(server, { store, clock, logger, blobs: this.#blobs, managers: () => this.#peers() })
+    const control = new ControlService({
+      store,
+      clock,
+      random,
+      post,
+      confirmRead: signal => raft.confirmRead(signal),
+      secrets: { joinToken: rootPem => createJoinToken(rootPem, random), unlockKey: () => createUnlockKey(random) },
+      membership: {
+        isMember: id => this.#isMember(id),
+        canRemove: id => membership.canRemove(id),
+        managerStatus: id => this.#managerStatus(id),
+      },
+    })
     registerServices(server, {
-      control: new ControlService({
-        store,
-        clock,
-        random,
-        post,
-        confirmRead: signal => raft.confirmRead(signal),
-        secrets: { joinToken: rootPem => createJoinToken(rootPem, random), unlockKey: () => createUnlockKey(random) },
-        membership: {
-          isMember: id => this.#isMember(id),
-          canRemove: id => membership.canRemove(id),
-          managerStatus: id => this.#managerStatus(id),
-        },
-      }),
+      control,
+      rows: context => this.#followRows(control, context),
       stacks: new StackService({ store, clock, random }),
       certificates: new CertificateService({ store, clock, random, post }),
       attacher: new NetworkAttacher({ store, clock, random, logger: this.#options.logger }),
@@ -316,6 +319,29 @@ export class Manager implements AsyncDisposable {
       meet: (addresses, signal) => this.#parts.finder.meet(addresses, signal),
       useNodeKeys: ({ keys, sealing }) => this.#options.onNodeKeys?.({ keys, isSealing: sealing }),
     })
+  }
+
+  #followRows(control: ControlService, context: RpcContext): AsyncIterable<RowsMessage> {
+    const { store, raft } = this.#parts
+    const list = this.#proxy.wrap(
+      CONTROL_RPC.list,
+      unaryHandler(async request => ({ ...control.list(request), staleMs: 0 })),
+    )
+    const statusOf = (nodeId: string): (readonly [string, ManagerStatus])[] => {
+      const status = this.#managerStatus(nodeId)
+      return status === undefined ? [] : [[nodeId, status]]
+    }
+    const source: RowSource = {
+      store,
+      clock: this.#options.clock,
+      status: () => this.status(),
+      ownManagers: () => new Map(raft.table.members.flatMap(({ nodeId }) => statusOf(nodeId))),
+      listManagers: async () => {
+        const answer = await list.unary?.({ kind: 'node', filters: { role: { values: ['manager'] } } }, context)
+        return answer?.objects.flatMap(({ node }) => node ?? []) ?? []
+      },
+    }
+    return followRows(source, context.signal)
   }
 
   async #takePart(): Promise<void> {

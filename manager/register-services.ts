@@ -11,7 +11,7 @@ import {
   RESOURCE_ALLOCATOR_RPC,
   STACKS_RPC,
 } from '../src/api/codec/methods.ts'
-import type { ContactAnswer, ManagerStatusResponse, UseNodeKeysRequest } from '../src/api/swarm/control.ts'
+import type { ContactAnswer, ManagerStatusResponse, RowsMessage, UseNodeKeysRequest } from '../src/api/swarm/control.ts'
 import type { SummonRequest, SummonResponse } from '../src/api/swarm/relay.ts'
 import { createTurnQueue } from '../src/base/turn-queue.ts'
 import { cancellationOf, unaryHandler, type RpcContext, type RpcHandler, type RpcServer } from '../src/base/rpc.ts'
@@ -44,6 +44,8 @@ export interface ManagerServices {
   readonly stop: () => void
   /** The present unlock key, then each later one; '' without autolock. */
   readonly unlockKeys: (signal: AbortSignal) => AsyncIterable<string>
+  /** The dashboard's rows, then their changes. */
+  readonly rows: (context: RpcContext) => AsyncIterable<RowsMessage>
   readonly useNodeKeys: (request: UseNodeKeysRequest) => void
   /** Runs its argument in the next turn of the event loop; by default at once. */
   readonly later?: ((work: () => void) => void) | undefined
@@ -196,6 +198,10 @@ export function registerServices(server: Pick<RpcServer, 'handle'>, services: Ma
   server.handle(
     MANAGER_ADMIN_RPC.countObjects,
     unaryHandler(async () => ({ counts: countObjects(services.survey.view()) })),
+  )
+  server.handle(
+    MANAGER_ADMIN_RPC.followRows,
+    streamHandler((_, context) => services.rows(context)),
   )
   server.handle(MANAGER_ADMIN_RPC.watchUnlockKey, async function* (_requests, { signal }) {
     for await (const unlockKey of services.unlockKeys(signal)) yield { unlockKey }

@@ -14,7 +14,7 @@ import { containerRequest, hostPorts, portKey, stopGraceSeconds } from './contai
 import type { Controller, Observation, TaskClients, TaskLogEntry, TaskLogOptions } from './controller.ts'
 import type { NetworkProgrammer } from './network-programmer.ts'
 import type { TaskImages } from './pull-image.ts'
-import { taskExit, UNHEALTHY } from './task-exit.ts'
+import { causeOf, taskExit, UNHEALTHY } from './task-exit.ts'
 import { taskFiles, type TaskFileStore, type TaskSecretSource } from './task-files.ts'
 import type { Turns } from '../engine/start-limiter.ts'
 
@@ -246,7 +246,7 @@ export class ContainerController implements Controller {
     const container = await this.#require()
     const { State: state } = container
     if (verdictOf(container) !== 'ended') return false
-    if ((state?.ExitCode ?? 0) !== 0) throw taskExit(state?.ExitCode ?? 0, state?.Error ?? '')
+    if ((state?.ExitCode ?? 0) !== 0) throw taskExit(state?.ExitCode ?? 0, causeOf(state))
     return true
   }
 }

@@ -1,3 +1,4 @@
+import { OUT_OF_MEMORY } from '../../src/api/swarm/task-state.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 
 /** Error of a task whose process exited with a status other than 0, or that was stopped as unhealthy. */
@@ -7,6 +8,13 @@ export function taskExit(exitCode: number, cause: string): ShoalError {
     'task-exited',
     cause === '' ? `task: non-zero exit (${exitCode})` : `task: non-zero exit (${exitCode}): ${cause}`,
   )
+}
+
+/** Why a container has ended, beside its exit status; empty if that is not known. */
+export function causeOf(
+  state: { readonly OOMKilled?: boolean | null; readonly Error?: string | null } | null | undefined,
+): string {
+  return state?.Error || (state?.OOMKilled === true ? OUT_OF_MEMORY : '')
 }
 
 export const UNHEALTHY = 'dockerexec: unhealthy container'

@@ -15,6 +15,7 @@ import { checkService } from './check-service.ts'
 import { checkHttpRoutes } from './check-http-routes.ts'
 import { findObject } from './find-object.ts'
 import { checkPowers, withHostSettings } from './host-settings.ts'
+import { isScaledWhilePaused, pausedStatus } from './pause-update.ts'
 import { refuseImpossible } from './refuse-impossible.ts'
 
 /**
@@ -63,6 +64,7 @@ export function updateService(
   routes = new ServiceRoutes(),
 ): boolean {
   const service = findObject(tx, 'service', request.id)
+  if (request.pauseUpdate !== undefined) return pauseUpdate(tx, service, request, nowMs)
   const changed = request.rollback ? rolledBack(service, nowMs) : replaced(tx, service, request, routes)
   // Write with the version that the user read: the store refuses it if it is outdated.
   const tended = tendSchedule(tx, withNextIteration(changed, nowMs), nowMs)
@@ -73,6 +75,14 @@ export function updateService(
   }
   if (request.version === service.meta?.version && !request.rollback && isSameService(service, next)) return false
   tx.update('service', next)
+  return true
+}
+
+function pauseUpdate(tx: StoreTx, service: Service, request: UpdateObjectRequest, nowMs: number): boolean {
+  const updateStatus = pausedStatus(service, request.pauseUpdate === true, nowMs)
+  if (updateStatus === service.updateStatus && request.version === service.meta?.version) return false
+  const meta = { createdAtMs: 0, updatedAtMs: 0, ...service.meta, version: request.version }
+  tx.update('service', { ...service, updateStatus, meta })
   return true
 }
 
@@ -109,6 +119,7 @@ function replaced(tx: StoreTx, service: Service, request: UpdateObjectRequest, r
   refuseImpossible(checked, service.spec)
   checkHttpRoutes(tx, checked, routes, service)
   checkPowers(tx, spec, service.spec)
+  if (isScaledWhilePaused(service, checked)) return { ...service, spec: checked }
   const { updateStatus: _cancelled, ...rest } = service
   return {
     ...rest,

@@ -40,12 +40,17 @@ export function updateSlots(
   if (plan.service.updateStatus === undefined && pending.length === 0) return
   startUpdate(plan, pending.length)
   const state = plan.service.updateStatus?.state
-  if (state === 'paused' || state === 'rollback-paused') return
-  const isRolling = state === 'updating' || state === 'rollback-started'
   const config = configOf(plan.service)
+  if (state === 'paused' || state === 'rollback-paused') {
+    // The monitor period of a task that starts during the pause must not begin at the resume.
+    if (plan.service.updateStatus?.pausedByUser === true) noteRunning(plan, own, monitorMsOf(config))
+    return
+  }
+  const isRolling = state === 'updating' || state === 'rollback-started'
   const inherited = inheritedBy(plan, split, ownIds)
-  if (isRolling && stopsForFailure(plan, own, inherited.failed, config)) return
-  if (isRolling && awaitsRecovery(plan, split, own, config)) return noteRunning(plan, own, monitorMsOf(config))
+  const judged = withoutAcceptedFailures(plan, own)
+  if (isRolling && stopsForFailure(plan, judged, withoutAcceptedFailures(plan, inherited.failed), config)) return
+  if (isRolling && awaitsRecovery(plan, split, judged, config)) return noteRunning(plan, own, monitorMsOf(config))
   rollOn(plan, split, { own, pending, config, isRolling, inherited: inherited.waiting.length })
 }
 
@@ -62,8 +67,15 @@ function isCurrent(service: Service, slot: Slot): boolean {
 
 /** A rollback has its own config. */
 function configOf(service: Service): EffectiveUpdateConfig {
-  const isRollback = service.updateStatus?.state === 'rollback-started'
+  const state = service.updateStatus?.state
+  const isRollback = state === 'rollback-started' || state === 'rollback-paused'
   return updateConfigOf(isRollback ? service.spec?.rollback : service.spec?.update)
+}
+
+/** Omits the tasks whose last status is from before a user resumed the update in spite of its failures. */
+function withoutAcceptedFailures(plan: ServicePlan, tasks: readonly Task[]): readonly Task[] {
+  const acceptedAtMs = plan.service.updateStatus?.failuresAcceptedAtMs
+  return acceptedAtMs === undefined ? tasks : tasks.filter(task => (task.status?.appliedAtMs ?? 0) > acceptedAtMs)
 }
 
 /** Tasks created by this update, without their replacements after failures. */

@@ -50,6 +50,11 @@ export class ChangeHistory {
     this.#notify()
   }
 
+  /** All changes that are held, oldest first. */
+  all(): readonly StoreChanges[] {
+    return this.#held.slice()
+  }
+
   /** The changes after `version`, in order and without a gap; undefined when not all of them are held. */
   since(version: number): readonly StoreChanges[] | undefined {
     if (version < this.#startsAfter) return undefined

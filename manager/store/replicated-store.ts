@@ -122,6 +122,10 @@ export class ReplicatedStore implements ObjectStore, AsyncDisposable {
   changesSince(version: number): readonly StoreChanges[] | undefined {
     return this.#history.since(version)
   }
+  /** The last few thousand changes since this process started, oldest first. */
+  recentChanges(): readonly StoreChanges[] {
+    return this.#history.all()
+  }
 
   /** Raft index up to which all entries are applied. */
   get appliedIndex(): number {

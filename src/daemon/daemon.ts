@@ -27,6 +27,7 @@ import { createClusterTlsReader } from '../ca/tls-info.ts'
 import { containerDefaults } from './config/container-defaults.ts'
 import { createBuildBackend } from './api/build-backend.ts'
 import { createControlBackend } from './api/control-client.ts'
+import { createLiveBackend, type OwnAgent } from './api/live-backend.ts'
 import type { DaemonConfig } from './config/daemon-config.ts'
 import { deviceFolders } from './config/device-folders.ts'
 import { checkDataFormat } from './data-format.ts'
@@ -126,6 +127,7 @@ export class Daemon implements AsyncDisposable {
     const selfCheck = new SelfCheck({ networks: engine.networks, hostname: hostname(), clock, logger })
     const work = this.#own(new TaskGroup(logger))
     const imageBlobs = new ImageBlobs(new BlobFolder(join(config.dataRoot, 'swarm', BLOB_FOLDER)), clock)
+    let ownAgent: OwnAgent | undefined
     const swarm: SwarmNode = this.#own(
       new SwarmNode({
         dataFolder: config.dataRoot,
@@ -151,6 +153,7 @@ export class Daemon implements AsyncDisposable {
               selfCheck,
               imageBlobs,
               ownManager: () => swarm.ownManager?.client,
+              onAgent: agent => (ownAgent = agent),
               config: () => live.current,
               kv,
               clock,
@@ -251,6 +254,17 @@ export class Daemon implements AsyncDisposable {
             blobs: imageBlobs,
             engineImages: engine.imageStore,
             logger,
+          }),
+          live: createLiveBackend({
+            info: () => ({
+              hostname: hostname(),
+              version: VERSION,
+              role: swarm.state?.role ?? 'none',
+              managers: swarm.state?.managers.map(({ addr }) => addr) ?? [],
+            }),
+            manager: () => swarm.manager(),
+            agent: () => ownAgent,
+            clock,
           }),
           swarm: swarmBackend,
           recovery: createRecoveryBackend(swarm, clock),

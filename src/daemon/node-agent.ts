@@ -42,6 +42,8 @@ export interface NodeAgentParts {
   readonly imageBlobs: ImageBlobs
   /** This host's manager; undefined if it has none. */
   readonly ownManager: () => RpcClient | undefined
+  /** Called with the agent once it exists, and without one when it ends. */
+  readonly onAgent?: (agent: Agent | undefined) => void
   readonly config: () => DaemonConfig
   /** Tasks and their statuses; owned by the caller. */
   readonly kv: KvStore
@@ -122,6 +124,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
     },
   })
   attachments.connect(agent)
+  parts.onAgent?.(agent)
   return {
     start: async () => {
       await agent.start()
@@ -148,6 +151,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
       await parts.selfCheck[Symbol.asyncDispose]()
       await replicator[Symbol.asyncDispose]()
       attachments.connect(undefined)
+      parts.onAgent?.(undefined)
       await agent[Symbol.asyncDispose]()
       puller[Symbol.dispose]()
       await api[Symbol.asyncDispose]()

@@ -7,6 +7,8 @@ import { ClusterEvents } from './task-access/cluster-events.ts'
 import { forwardingRoutes } from './task-access/forwarding-routes.ts'
 import { terminalRoutes } from './terminal/terminal-routes.ts'
 import { SwarmEvents } from './events/swarm-events.ts'
+import { LiveFeed } from './live/live-feed.ts'
+import { actionRoutes } from './routes/actions.ts'
 import { buildRoutes } from './routes/build.ts'
 import { configRoutes } from './routes/configs.ts'
 import { containerFileRoutes } from './routes/container-files.ts'
@@ -63,12 +65,13 @@ const CORS_HEADERS = {
 export function createApiServer(parts: ApiServerParts): HttpServer {
   const { backends, logger, clock, version, corsOrigins = '' } = parts
   const swarmEvents = new SwarmEvents({ control: backends.control, clock, logger })
+  const feed = backends.live && new LiveFeed({ backend: backends.live, load: backends.load, clock, logger })
   return new HttpServer({
-    router: new Router(routesOf(parts, swarmEvents)),
+    router: new Router([...(feed?.routes() ?? []), ...routesOf(parts, swarmEvents)]),
     sender: new ReplySender(clock, new WebSocketUpgrader()),
     logger,
     clock,
-    owned: [swarmEvents],
+    owned: feed === undefined ? [swarmEvents] : [swarmEvents, feed],
     ...(parts.requestHeaders === undefined ? {} : { requestHeaders: parts.requestHeaders }),
     headers: {
       'Api-Version': formatApiVersion(API_VERSION_MAX),
@@ -114,6 +117,7 @@ function routesOf({ backends, clock, random }: ApiServerParts, swarmEvents: Swar
     ...(recovery === undefined ? [] : swarmRecoveryRoutes(recovery)),
     ...nodeRoutes(control),
     ...serviceRoutes(control, networks, random),
+    ...actionRoutes(control),
     ...taskRoutes(control),
     ...stackRoutes(control, networks),
     ...ingressRoutes(control, clock),

@@ -1,4 +1,6 @@
 import type { TaskAccessBackend } from './task-access/task-access-backend.ts'
+import type { LiveBackend } from './live/live-backend.ts'
+import type { LoadBackend } from './live/load-backend.ts'
 import type { BuildBackend } from './routes/build.ts'
 import type { ContainerFilesBackend } from './routes/container-files.ts'
 import type { ContainersBackend } from './routes/containers.ts'
@@ -40,6 +42,10 @@ export interface Backends {
   readonly pushedImages?: PushedImagesBackend
   /** Network diagnosis; absent: no such endpoint. */
   readonly doctor?: NetworkDoctorBackend
+  /** Rows and logs for the dashboard; absent: no such endpoint. */
+  readonly live?: LiveBackend
+  /** Load for the dashboard; absent: none is sent. */
+  readonly load?: LoadBackend
   /** The control service of the swarm's managers. */
   readonly control: ControlBackend
 }

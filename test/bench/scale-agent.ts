@@ -20,6 +20,7 @@ const REPORT_AGAIN_MS = 500
  */
 export class ScaleAgent {
   readonly nodeId: string
+  readonly #hostname: string
   readonly #dispatcher: Dispatcher
   readonly #clock: Clock
   readonly #onRunning: (taskId: string) => void
@@ -34,6 +35,7 @@ export class ScaleAgent {
 
   constructor(options: {
     readonly nodeId: string
+    readonly hostname?: string
     readonly dispatcher: Dispatcher
     readonly clock: Clock
     readonly onRunning: (taskId: string) => void
@@ -43,6 +45,7 @@ export class ScaleAgent {
     readonly onTable?: (table: NetworkTable) => void
   }) {
     this.nodeId = options.nodeId
+    this.#hostname = options.hostname ?? `node-${options.nodeId}`
     this.#dispatcher = options.dispatcher
     this.#clock = options.clock
     this.#onRunning = options.onRunning
@@ -60,7 +63,7 @@ export class ScaleAgent {
 
   async #session(): Promise<void> {
     const description = make('NodeDescription', {
-      hostname: `node-${this.nodeId}`,
+      hostname: this.#hostname,
       platform: { os: 'linux', architecture: 'x86_64' },
       resources: { nanoCpus: 64e9, memoryBytes: 256 * 2 ** 30 },
     })

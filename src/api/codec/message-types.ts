@@ -90,6 +90,7 @@ import type {
   CreateObjectResponse,
   ExplainPlacementRequest,
   ExplainPlacementResponse,
+  FollowRowsRequest,
   GetObjectRequest,
   GetObjectResponse,
   ListObjectsRequest,
@@ -107,6 +108,7 @@ import type {
   PlacementLack,
   RemoveObjectRequest,
   RemoveObjectResponse,
+  RowsMessage,
   ServiceStatus,
   SigningCa,
   StopManagerRequest,
@@ -405,6 +407,7 @@ export interface MessageTypes {
   readonly FileTarget: FileTarget
   readonly FindNetworkRequest: FindNetworkRequest
   readonly FindNetworkResponse: FindNetworkResponse
+  readonly FollowRowsRequest: FollowRowsRequest
   readonly FrontendPingRequest: FrontendPingRequest
   readonly FrontendPongResponse: FrontendPongResponse
   readonly FrontendSolveRequest: FrontendSolveRequest
@@ -543,6 +546,7 @@ export interface MessageTypes {
   readonly ReturnResultResponse: ReturnResultResponse
   readonly RootCa: RootCa
   readonly RootRotation: RootRotation
+  readonly RowsMessage: RowsMessage
   readonly SaveStateRequest: SaveStateRequest
   readonly ScheduleStatus: ScheduleStatus
   readonly Secret: Secret

@@ -46,6 +46,7 @@ import type {
   CreateObjectResponse,
   ExplainPlacementRequest,
   ExplainPlacementResponse,
+  FollowRowsRequest,
   GetObjectRequest,
   GetObjectResponse,
   ListObjectsRequest,
@@ -58,6 +59,7 @@ import type {
   MeetManagersResponse,
   RemoveObjectRequest,
   RemoveObjectResponse,
+  RowsMessage,
   StopManagerRequest,
   StopManagerResponse,
   UnlockKeyState,
@@ -171,6 +173,12 @@ export const CONTROL_RPC = {
 }
 
 export const MANAGER_ADMIN_RPC = {
+  followRows: rpcMethod<FollowRowsRequest, RowsMessage>(
+    'shoal.v1.ManagerAdmin/FollowRows',
+    'server-stream',
+    'FollowRowsRequest',
+    'RowsMessage',
+  ),
   meetManagers: rpcMethod<MeetManagersRequest, MeetManagersResponse>(
     'shoal.v1.ManagerAdmin/MeetManagers',
     'unary',

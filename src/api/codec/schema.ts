@@ -1424,6 +1424,11 @@ export const SCHEMA = {
       },
       "UpdateObjectRequest": {
        "oneofs": {
+        "_pauseUpdate": {
+         "oneof": [
+          "pauseUpdate"
+         ]
+        },
         "_requestId": {
          "oneof": [
           "requestId"
@@ -1470,6 +1475,13 @@ export const SCHEMA = {
         "signingCa": {
          "type": "SigningCa",
          "id": 10
+        },
+        "pauseUpdate": {
+         "type": "bool",
+         "id": 11,
+         "options": {
+          "proto3_optional": true
+         }
         },
         "requestId": {
          "type": "string",
@@ -1895,6 +1907,21 @@ export const SCHEMA = {
          "rule": "repeated",
          "type": "ContactAnswer",
          "id": 1
+        }
+       }
+      },
+      "FollowRowsRequest": {
+       "fields": {}
+      },
+      "RowsMessage": {
+       "fields": {
+        "json": {
+         "type": "string",
+         "id": 1
+        },
+        "more": {
+         "type": "bool",
+         "id": 2
         }
        }
       },
@@ -2963,6 +2990,11 @@ export const SCHEMA = {
          "oneof": [
           "tail"
          ]
+        },
+        "_wholeNewTasks": {
+         "oneof": [
+          "wholeNewTasks"
+         ]
         }
        },
        "fields": {
@@ -2985,6 +3017,13 @@ export const SCHEMA = {
         "sinceMs": {
          "type": "int64",
          "id": 4
+        },
+        "wholeNewTasks": {
+         "type": "bool",
+         "id": 5,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },
@@ -3426,6 +3465,18 @@ export const SCHEMA = {
        }
       },
       "UpdateStatus": {
+       "oneofs": {
+        "_pausedByUser": {
+         "oneof": [
+          "pausedByUser"
+         ]
+        },
+        "_failuresAcceptedAtMs": {
+         "oneof": [
+          "failuresAcceptedAtMs"
+         ]
+        }
+       },
        "fields": {
         "state": {
          "type": "UpdateState",
@@ -3450,6 +3501,20 @@ export const SCHEMA = {
         "allReplacedAtMs": {
          "type": "int64",
          "id": 6
+        },
+        "pausedByUser": {
+         "type": "bool",
+         "id": 7,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "failuresAcceptedAtMs": {
+         "type": "int64",
+         "id": 8,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },

@@ -83,6 +83,8 @@ export interface UpdateObjectRequest {
   readonly registryAuthFrom: string
   /** cluster: the new root */
   readonly signingCa?: SigningCa
+  /** services: true pauses the update, false resumes it; spec is ignored */
+  readonly pauseUpdate?: boolean
   readonly requestId?: string
 }
 
@@ -255,4 +257,14 @@ export interface ContactAnswer {
 
 export interface MeetManagersResponse {
   readonly answers: readonly ContactAnswer[]
+}
+
+export interface FollowRowsRequest {}
+
+/**
+ * json: RowChanges of the dashboard; daemon and manager are of one build. more: further parts of this change follow.
+ */
+export interface RowsMessage {
+  readonly json: string
+  readonly more: boolean
 }

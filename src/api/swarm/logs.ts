@@ -14,6 +14,8 @@ export interface LogOptions {
   /** absent: all */
   readonly tail?: number
   readonly sinceMs: number
+  /** tail does not apply to tasks that start later */
+  readonly wholeNewTasks?: boolean
 }
 
 export interface LogContext {

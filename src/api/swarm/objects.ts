@@ -140,6 +140,9 @@ export interface UpdateStatus {
   readonly dirtySlotsTotal: number
   /** when the last slot was replaced; the final monitor period starts here */
   readonly allReplacedAtMs: number
+  readonly pausedByUser?: boolean
+  /** a user resumed the update after failures: earlier ones do not count */
+  readonly failuresAcceptedAtMs?: number
 }
 
 /** Addresses are CIDRs. address is empty on a network without IPv4. */

@@ -86,6 +86,15 @@ export function hasStopped(task: Pick<Task, 'status' | 'desiredState'>): boolean
   return isTerminal(stateOf(task)) || willNeverRun(task)
 }
 
+/** The cause in the error of a task that the kernel killed for memory, after its exit status. */
+export const OUT_OF_MEMORY = 'out of memory'
+const OUT_OF_MEMORY_ERROR = new RegExp(`^task: non-zero exit \\(\\d+\\): ${OUT_OF_MEMORY}`)
+
+/** True when the task failed because the kernel killed it for memory. */
+export function isOutOfMemory(task: Pick<Task, 'status'>): boolean {
+  return OUT_OF_MEMORY_ERROR.test(task.status?.err ?? '')
+}
+
 export type ServiceMode = 'replicated' | 'global' | 'replicated-job' | 'global-job'
 
 /** The mode of a service. Validation refuses a spec without one; it counts as replicated. */

@@ -38,6 +38,8 @@ export interface UpdateCall<K extends keyof ControlSpecs> {
   /** Absent for a rollback. */
   readonly spec?: ControlSpecs[K]
   readonly rollback?: boolean
+  /** True pauses the service's update, false resumes it; without a spec. */
+  readonly pauseUpdate?: boolean
   readonly registryAuthFrom?: '' | 'spec' | 'previous-spec'
   readonly rotateWorkerToken?: boolean
   readonly rotateManagerToken?: boolean

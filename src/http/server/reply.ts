@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net'
 import type { Duplex, Readable } from 'node:stream'
 import type { LineFormat } from './line-format.ts'
+import type { MessageService } from './message-socket.ts'
 
 /** Objects that are converted in one turn of the event loop. */
 export const ITEMS_AT_ONCE = 100
@@ -36,6 +37,8 @@ export type Reply =
   /** The connection becomes the stream of an attach or exec. Without `input`, data from the client is dropped. */
   | { readonly kind: 'hijack'; readonly contentType: string; readonly stream: Duplex; readonly input: boolean }
   | { readonly kind: 'websocket'; readonly stream: Duplex }
+  /** A WebSocket that carries whole messages. */
+  | ({ readonly kind: 'messages' } & MessageService)
   /** The connection goes on with another protocol, spoken by its new owner. */
   | { readonly kind: 'upgrade'; readonly protocol: string; readonly take: (connection: Connection) => void }
 

@@ -6,6 +6,7 @@ import { errorReply } from './http-status.ts'
 import { hijack, upgrade } from './hijack.ts'
 import type { Lendable } from './lend-body.ts'
 import { formatLine } from './line-format.ts'
+import { serveMessages } from './message-socket.ts'
 import { ITEMS_AT_ONCE, type Reply } from './reply.ts'
 import { acceptTerminalSocket } from './terminal-socket.ts'
 import type { WebSocketUpgrader } from './websocket.ts'
@@ -61,6 +62,8 @@ export class ReplySender {
         return upgrade(incoming, reply)
       case 'websocket':
         return this.#webSockets.upgrade(incoming, reply.stream)
+      case 'messages':
+        return serveMessages(incoming, reply)
       default:
         return assertNever(reply)
     }

@@ -22,9 +22,19 @@ export const SERVICE_ENTRIES: readonly Entry[] = [
     load: async () => (await import('./list.ts')).SERVICE_LIST,
   },
   {
+    names: ['service pause'],
+    summary: 'Pause the running update or rollback of services',
+    load: async () => (await import('./pause.ts')).SERVICE_PAUSE,
+  },
+  {
     names: ['service ps'],
     summary: 'List the tasks of services',
     load: async () => (await import('./tasks.ts')).SERVICE_PS,
+  },
+  {
+    names: ['service resume'],
+    summary: 'Resume the paused update or rollback of services',
+    load: async () => (await import('./pause.ts')).SERVICE_RESUME,
   },
   {
     names: ['service rm', 'service remove'],

@@ -1,0 +1,118 @@
+import {
+  failureEvents,
+  newestEvents,
+  nodeEvents,
+  resourceEvents,
+  serviceEvents,
+} from '../../src/api/dashboard/event-rows.ts'
+import type { EventRow, NodeRow, TaskRow } from '../../src/api/dashboard/live.ts'
+import type { RowChanges } from '../../src/api/dashboard/row-changes.ts'
+import { nodeRow, serviceRow, taskRow } from '../../src/api/dashboard/rows.ts'
+import type { ManagerStatus, Node, Task } from '../../src/api/swarm/objects.ts'
+import { stateOf } from '../../src/api/swarm/task-state.ts'
+import { isTaskDirty } from '../orchestrator/task-dirty.ts'
+import type { StoreChange, StoreChanges, StoreView } from '../store/object-store.ts'
+
+/** Rows that are converted in one turn of the event loop, and sent in one message. */
+const PART_ROWS = 2_000
+
+/** Raft status by node id. */
+export type Managers = ReadonlyMap<string, ManagerStatus>
+
+/** All rows, and the events of `history`. Lazy, in parts. */
+export function* allRows(view: StoreView, history: readonly StoreChanges[], managers: Managers): Iterable<RowChanges> {
+  const tasks = view.list('task')
+  // Failed tasks are kept for longer than the history of changes.
+  const events = [...tasks.flatMap(failureEvents), ...eventsOf(history).filter(({ kind }) => kind !== 'task')]
+  yield { reset: true, events: newestEvents(events) }
+  for (const part of parts(view.list('node'))) yield { nodes: nodeRows(part, managers) }
+  for (const part of parts(view.list('service'))) yield { services: part.map(serviceRow) }
+  for (const part of parts(tasks)) yield { tasks: taskRows(view, part) }
+}
+
+/**
+ * The rows that `history` touched, as they are in `view`. Lazy, in parts.
+ * @param nodeIds further nodes, whose raft status has changed
+ */
+export function* changedRows(
+  view: StoreView,
+  history: readonly StoreChanges[],
+  { managers, nodeIds }: { readonly managers: Managers; readonly nodeIds: readonly string[] },
+): Iterable<RowChanges> {
+  const ids = { node: new Set(nodeIds), service: new Set<string>(), task: new Set<string>() }
+  for (const { changes } of history)
+    for (const change of changes) {
+      if (change.kind === 'node' || change.kind === 'service' || change.kind === 'task')
+        ids[change.kind].add(change.object.id)
+      for (const { id } of affectedTasks(view, change)) ids.task.add(id)
+    }
+  const removed: string[] = []
+  const present = <T>(wanted: ReadonlySet<string>, get: (id: string) => T | undefined): T[] => {
+    const found: T[] = []
+    for (const id of wanted) {
+      const object = get(id)
+      if (object === undefined) removed.push(id)
+      else found.push(object)
+    }
+    return found
+  }
+  const nodes = present(ids.node, id => view.get('node', id))
+  const services = present(ids.service, id => view.get('service', id))
+  const [first = [], ...rest] = parts(present(ids.task, id => view.get('task', id)))
+  const events = newestEvents(eventsOf(history))
+  if (nodes.length + services.length + first.length + removed.length + events.length === 0) return
+  const tasks = taskRows(view, first)
+  yield { nodes: nodeRows(nodes, managers), services: services.map(serviceRow), tasks, removed, events }
+  for (const part of rest) yield { tasks: taskRows(view, part) }
+}
+
+/** A new spec changes which of the service's tasks are current. */
+function affectedTasks(view: StoreView, change: StoreChange): readonly Task[] {
+  return change.kind === 'service' && change.object.specVersion !== change.old?.specVersion
+    ? view.tasksOfService(change.object.id)
+    : []
+}
+
+function eventsOf(history: readonly StoreChanges[]): EventRow[] {
+  const events: EventRow[] = []
+  for (const { changes, atMs } of history) for (const change of changes) events.push(...eventsOfChange(change, atMs))
+  return events
+}
+
+function eventsOfChange(change: StoreChange, atMs: number): readonly EventRow[] {
+  switch (change.kind) {
+    case 'task':
+      return change.action === 'remove' || stateOf(change.old ?? {}) === stateOf(change.object)
+        ? []
+        : failureEvents(change.object)
+    case 'service':
+      return serviceEvents(change, atMs)
+    case 'node':
+      return nodeEvents(change, atMs)
+    case 'network':
+    case 'secret':
+    case 'config':
+      return resourceEvents(change.kind, change, atMs)
+    case 'cluster':
+    case 'stack':
+      return []
+  }
+}
+
+function nodeRows(nodes: readonly Node[], managers: Managers): NodeRow[] {
+  return nodes.map(node => nodeRow(node, managers.get(node.id)))
+}
+
+/** Omits the tasks that only attach a container to a network. */
+function taskRows(view: StoreView, tasks: readonly Task[]): TaskRow[] {
+  return tasks
+    .filter(task => task.serviceId !== '')
+    .map(task => {
+      const service = view.get('service', task.serviceId)
+      return taskRow(task, service !== undefined && !isTaskDirty(service, task, view.get('node', task.nodeId)))
+    })
+}
+
+function* parts<T>(all: readonly T[]): Iterable<readonly T[]> {
+  for (let at = 0; at < all.length; at += PART_ROWS) yield all.slice(at, at + PART_ROWS)
+}

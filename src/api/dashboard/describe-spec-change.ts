@@ -1,0 +1,55 @@
+import { isDeepStrictEqual } from 'node:util'
+import { replicasOf } from '../swarm/defaults.ts'
+import type { NodeSpec, ServiceSpec } from '../swarm/specs.ts'
+import { imageOf } from './rows.ts'
+
+/** Parts of a spec by the names that users know. Values are never shown: the role `viewer` reads these texts. */
+const PARTS: readonly (readonly [name: string, of: (spec: ServiceSpec) => unknown])[] = [
+  ['command', ({ task }) => [task?.container?.command, task?.container?.args]],
+  ['environment', ({ task }) => task?.container?.env],
+  ['mounts', ({ task }) => task?.container?.mounts],
+  ['secrets', ({ task }) => task?.container?.secrets],
+  ['configs', ({ task }) => task?.container?.configs],
+  ['health check', ({ task }) => task?.container?.healthcheck],
+  ['limits', ({ task }) => task?.resources?.limits],
+  ['reservations', ({ task }) => task?.resources?.reservations],
+  ['placement', ({ task }) => task?.placement],
+  ['restart policy', ({ task }) => task?.restart],
+  ['networks', ({ task, networks }) => [task?.networks, networks]],
+  ['ports', ({ endpoint }) => endpoint?.ports ?? []],
+  ['labels', ({ annotations, task }) => [annotations?.labels, task?.container?.labels]],
+  ['update settings', ({ update, rollback }) => [update, rollback]],
+]
+
+/** The difference in plain words, such as "scaled from 2 to 3, environment changed"; empty if there is none. */
+export function describeServiceChange(old: ServiceSpec | undefined, spec: ServiceSpec | undefined): string {
+  if (old === undefined || spec === undefined || isDeepStrictEqual(old, spec)) return ''
+  const parts = PARTS.filter(([, of]) => !isDeepStrictEqual(of(old), of(spec))).map(([name]) => name)
+  const texts = [
+    replicasOf(old) === replicasOf(spec) ? '' : `scaled from ${replicasOf(old)} to ${replicasOf(spec)}`,
+    imageChange(old, spec),
+    parts.length === 0 ? '' : `${parts.join(', ')} changed`,
+    (spec.task?.forceUpdate ?? 0) > (old.task?.forceUpdate ?? 0) ? 'restart requested' : '',
+  ]
+  return texts.filter(text => text !== '').join(', ') || 'settings changed'
+}
+
+function imageChange(old: ServiceSpec, spec: ServiceSpec): string {
+  if (old.task?.container?.image === spec.task?.container?.image) return ''
+  const [before, now] = [imageOf(old), imageOf(spec)]
+  return before === now ? `image ${now} has a new digest` : `image changed from ${before} to ${now}`
+}
+
+/** As describeServiceChange(). */
+export function describeNodeChange(old: NodeSpec | undefined, spec: NodeSpec | undefined): string {
+  if (old === undefined || spec === undefined) return ''
+  const roleChange = spec.role === 'manager' ? 'promoted to manager' : 'demoted to worker'
+  const texts = [
+    old.availability === spec.availability
+      ? ''
+      : `availability changed from ${old.availability} to ${spec.availability}`,
+    old.role === spec.role ? '' : roleChange,
+    isDeepStrictEqual(old.annotations?.labels ?? {}, spec.annotations?.labels ?? {}) ? '' : 'labels changed',
+  ]
+  return texts.filter(text => text !== '').join(', ')
+}

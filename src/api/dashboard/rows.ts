@@ -1,0 +1,122 @@
+import { replicasOf, updateConfigOf } from '../swarm/defaults.ts'
+import type { ManagerStatus, Node, Service, Task, UpdateState } from '../swarm/objects.ts'
+import type { PortConfig, ServiceSpec } from '../swarm/specs.ts'
+import { stackOf } from '../swarm/stack.ts'
+import { isOutOfMemory, isTaskDesired, serviceMode, stateOf } from '../swarm/task-state.ts'
+import {
+  TASK_CURRENT,
+  TASK_OUT_OF_MEMORY,
+  TASK_WANTED,
+  type NodeRow,
+  type Resources,
+  type ServiceRow,
+  type TaskRow,
+} from './live.ts'
+
+const NANO_CPUS = 1e9
+/** An error may quote a long answer of a registry; the task's own route has all of it. */
+const ERROR_LENGTH_MAX = 500
+const UPDATE_STATES: Readonly<Record<Exclude<UpdateState, 'none'>, NonNullable<ServiceRow['update']>['state']>> = {
+  updating: 'updating',
+  paused: 'paused',
+  completed: 'completed',
+  'rollback-started': 'rollback_started',
+  'rollback-paused': 'rollback_paused',
+  'rollback-completed': 'rollback_completed',
+}
+
+/** @param manager absent: the node is no raft member */
+export function nodeRow(node: Node, manager: ManagerStatus | undefined): NodeRow {
+  const { description, status, spec } = node
+  const platform = description?.platform
+  return {
+    id: node.id,
+    version: node.meta?.version ?? 0,
+    name: nodeName(node),
+    address: status?.addr ?? '',
+    state: status?.state ?? 'unknown',
+    message: status?.message ?? '',
+    updatedMs: node.meta?.updatedAtMs ?? 0,
+    availability: spec?.availability ?? 'active',
+    ...(manager !== undefined && { manager: managerState(manager) }),
+    ...resourcesOf(description?.resources),
+    platform: platform === undefined ? '' : `${platform.os}/${platform.architecture}`,
+    engineVersion: description?.engineVersion ?? '',
+    labels: spec?.annotations?.labels ?? {},
+  }
+}
+
+export function nodeName(node: Node): string {
+  return node.description?.hostname || node.id
+}
+
+export function managerState({ leader, reachability }: ManagerStatus): NonNullable<NodeRow['manager']> {
+  if (reachability === 'unreachable') return 'unreachable'
+  return leader ? 'leader' : 'reachable'
+}
+
+export function serviceRow(service: Service): ServiceRow {
+  const { spec, previousSpec, updateStatus: status } = service
+  const mode = serviceMode(service)
+  const { parallelism, delayMs, order, failureAction } = updateConfigOf(spec?.update)
+  return {
+    id: service.id,
+    version: service.meta?.version ?? 0,
+    name: spec?.annotations?.name ?? '',
+    stack: stackOf(spec?.annotations) ?? '',
+    image: imageOf(spec),
+    mode,
+    ...(mode === 'replicated' && spec?.replicated !== undefined && { replicas: replicasOf(spec) }),
+    ports: (service.endpoint?.ports ?? spec?.endpoint?.ports ?? []).map(portText),
+    reserved: resourcesOf(spec?.task?.resources?.reservations),
+    limit: resourcesOf(spec?.task?.resources?.limits),
+    ...(previousSpec !== undefined && { previousImage: imageOf(previousSpec) }),
+    ...(status !== undefined &&
+      status.state !== 'none' && {
+        update: { state: UPDATE_STATES[status.state], startedMs: status.startedAtMs, message: status.message },
+      }),
+    updateRule: { parallelism, delayMs, order, failureAction },
+  }
+}
+
+/** The image without its digest, if it has a tag. */
+export function imageOf(spec: ServiceSpec | undefined): string {
+  const image = spec?.task?.container?.image ?? ''
+  const [name = ''] = image.split('@')
+  return name.lastIndexOf(':') > name.lastIndexOf('/') ? name : image
+}
+
+/** @param isCurrent whether an update would keep the task */
+export function taskRow(task: Task, isCurrent: boolean): TaskRow {
+  const { status } = task
+  const { cpus, memoryBytes } = resourcesOf(task.spec?.resources?.reservations)
+  const createdMs = task.meta?.createdAtMs ?? 0
+  const error = status?.err || (task.waitsFor === undefined ? '' : `waits for ${task.waitsFor}`)
+  return [
+    task.id,
+    task.serviceId,
+    task.slot,
+    task.nodeId,
+    stateOf(task),
+    (isTaskDesired(task) ? TASK_WANTED : 0) |
+      (isCurrent ? TASK_CURRENT : 0) |
+      (isOutOfMemory(task) ? TASK_OUT_OF_MEMORY : 0),
+    createdMs,
+    status?.timestampMs || createdMs,
+    shortError(error),
+    cpus,
+    memoryBytes,
+  ]
+}
+
+export function shortError(error: string): string {
+  return error.length > ERROR_LENGTH_MAX ? `${error.slice(0, ERROR_LENGTH_MAX)}…` : error
+}
+
+function resourcesOf(resources: { readonly nanoCpus: number; readonly memoryBytes: number } | undefined): Resources {
+  return { cpus: (resources?.nanoCpus ?? 0) / NANO_CPUS, memoryBytes: resources?.memoryBytes ?? 0 }
+}
+
+function portText({ publishedPort, targetPort, protocol }: PortConfig): string {
+  return `${publishedPort === 0 ? '' : `${publishedPort}:`}${targetPort}/${protocol}`
+}

@@ -1,0 +1,5 @@
+import type { LoadMessage, LoadRequest } from '../../api/dashboard/live.ts'
+
+export interface LoadBackend {
+  followLoad(request: LoadRequest, signal: AbortSignal): AsyncIterable<LoadMessage>
+}

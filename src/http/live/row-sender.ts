@@ -1,0 +1,58 @@
+import type { MessageSocket } from '../server/message-socket.ts'
+import type { Watcher } from './shared-watch.ts'
+
+/** Characters of changes that wait for one page. Beyond that they are dropped, and the page gets all rows again. */
+export const BACKLOG_MAX = 1024 * 1024
+
+/** Sends rows to one page, one message at a time. */
+export class RowSender implements Watcher {
+  readonly #socket: Pick<MessageSocket, 'send'>
+  readonly #whole: () => string
+  #queue: string[] = []
+  #backlog = 0
+  #needsWhole = false
+  #isSending = false
+
+  constructor(socket: Pick<MessageSocket, 'send'>, whole: () => string) {
+    this.#socket = socket
+    this.#whole = whole
+  }
+
+  reset(): void {
+    this.clear()
+    this.#needsWhole = true
+    void this.#drain()
+  }
+
+  change(message: string): void {
+    if (this.#needsWhole) return
+    if (this.#isSending && this.#backlog + message.length > BACKLOG_MAX) return this.reset()
+    this.#queue.push(message)
+    this.#backlog += message.length
+    void this.#drain()
+  }
+
+  /** Drops what is not sent yet. */
+  clear(): void {
+    this.#queue = []
+    this.#backlog = 0
+    this.#needsWhole = false
+  }
+
+  async #drain(): Promise<void> {
+    if (this.#isSending) return
+    this.#isSending = true
+    for (let message = this.#next(); message !== undefined; message = this.#next()) await this.#socket.send(message)
+    this.#isSending = false
+  }
+
+  #next(): string | undefined {
+    if (this.#needsWhole) {
+      this.#needsWhole = false
+      return this.#whole()
+    }
+    const message = this.#queue.shift()
+    this.#backlog -= message?.length ?? 0
+    return message
+  }
+}

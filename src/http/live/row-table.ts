@@ -1,0 +1,78 @@
+import { EVENTS_MAX } from '../../api/dashboard/event-rows.ts'
+import type { EventRow, LiveMessage } from '../../api/dashboard/live.ts'
+import type { RowChanges } from '../../api/dashboard/row-changes.ts'
+
+type Kind = 'nodes' | 'services' | 'tasks'
+const KINDS: readonly Kind[] = ['nodes', 'services', 'tasks']
+
+/** The rows that pages have, as JSON texts: they are compared and joined without being converted again. */
+export class RowTable {
+  readonly #rows = {
+    nodes: new Map<string, string>(),
+    services: new Map<string, string>(),
+    tasks: new Map<string, string>(),
+  }
+  #events: readonly string[] = []
+  #stale: NonNullable<LiveMessage['stale']> | null = null
+  #whole: string | undefined
+
+  /** A LiveMessage with `reset`. */
+  whole(): string {
+    this.#whole ??= `{${[
+      '"reset":true',
+      ...KINDS.map(kind => `"${kind}":[${[...this.#rows[kind].values()].join(',')}]`),
+      `"events":[${this.#events.join(',')}]`,
+      `"stale":${JSON.stringify(this.#stale)}`,
+    ].join(',')}}`
+    return this.#whole
+  }
+
+  /** @returns a LiveMessage with what really changed, also for a `reset`; undefined if nothing did */
+  apply(changes: RowChanges): string | undefined {
+    const removed: string[] = []
+    const fields = KINDS.map(kind => listField(kind, this.#put(kind, changes, removed)))
+    fields.push(listField('removed', removed), listField('events', this.#addEvents(changes.events ?? [])))
+    const { stale = this.#stale } = changes
+    if (stale?.reason !== this.#stale?.reason) {
+      this.#stale = stale && { ...stale, sinceMs: this.#stale?.sinceMs ?? stale.sinceMs }
+      fields.push(`"stale":${JSON.stringify(this.#stale)}`)
+    }
+    const text = fields.filter(field => field !== '').join(',')
+    if (text === '') return undefined
+    this.#whole = undefined
+    return `{${text}}`
+  }
+
+  #put(kind: Kind, changes: RowChanges, removed: string[]): readonly string[] {
+    const known = this.#rows[kind]
+    const gone = new Set(changes.reset === true ? known.keys() : changes.removed)
+    const changed: string[] = []
+    for (const row of changes[kind] ?? []) {
+      const id = 'id' in row ? row.id : row[0]
+      const text = JSON.stringify(row)
+      gone.delete(id)
+      if (known.get(id) === text) continue
+      known.set(id, text)
+      changed.push(text)
+    }
+    for (const id of gone) if (known.delete(id)) removed.push(JSON.stringify(id))
+    return changed
+  }
+
+  /** A source that starts again repeats its recent events. */
+  #addEvents(events: readonly EventRow[]): readonly string[] {
+    if (events.length === 0) return []
+    const known = new Set(this.#events)
+    const oldest = this.#events.length < EVENTS_MAX ? undefined : (JSON.parse(this.#events[0] ?? '') as EventRow)
+    const added = events
+      .filter(({ atMs }) => oldest === undefined || atMs > oldest.atMs)
+      .map(event => JSON.stringify(event))
+      .filter(text => !known.has(text))
+    this.#events = [...this.#events, ...added].slice(-EVENTS_MAX)
+    return added
+  }
+}
+
+function listField(name: string, texts: readonly string[]): string {
+  return texts.length === 0 ? '' : `"${name}":[${texts.join(',')}]`
+}

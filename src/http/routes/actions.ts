@@ -1,0 +1,114 @@
+import type { ActionRequest, AvailabilityRequest, ScaleRequest } from '../../api/dashboard/actions.ts'
+import { describeServiceChange } from '../../api/dashboard/describe-spec-change.ts'
+import { nodeName } from '../../api/dashboard/rows.ts'
+import { make } from '../../api/codec/codec.ts'
+import type { Node, Service } from '../../api/swarm/objects.ts'
+import type { ServiceSpec } from '../../api/swarm/specs.ts'
+import { serviceMode } from '../../api/swarm/task-state.ts'
+import { hasCode, ShoalError } from '../../base/errors.ts'
+import { object } from '../json/shape.ts'
+import type { ApiRequest } from '../server/api-request.ts'
+import { json, type Reply } from '../server/reply.ts'
+import { route, type Route } from '../server/route.ts'
+import type { ControlBackend, ControlObjects, UpdateCall } from './control-backend.ts'
+
+export type ActionsBackend = Pick<ControlBackend, 'get' | 'update'>
+
+const ACTION = object({ Version: 'integer' })
+const SCALE = object({ Version: 'integer', Replicas: 'integer' })
+const AVAILABILITY = object({ Version: 'integer', Availability: 'string' })
+const AVAILABILITIES: readonly unknown[] = ['active', 'pause', 'drain']
+/** Attempts of an action without a version, while others change the object. */
+const TRIES_MAX = 5
+
+interface Action<K extends 'service' | 'node'> {
+  readonly kind: K
+  readonly version: number | undefined
+  readonly change: (object: ControlObjects[K]) => Pick<UpdateCall<K>, 'spec' | 'rollback' | 'pauseUpdate'>
+  /** What another change has made of the object. */
+  readonly describe: (object: ControlObjects[K]) => string
+}
+
+/** Narrow changes that need no spec from the client. */
+export function actionRoutes(backend: ActionsBackend): readonly Route[] {
+  const onService = (name: string, change: Action<'service'>['change']): Route =>
+    route('POST', `/shoal/services/{id}/${name}`, async request => {
+      const body = await request.optionalJson<ActionRequest>(ACTION)
+      return act(backend, request, { kind: 'service', version: body?.Version, change, describe: describeService })
+    })
+  return [
+    route('POST', '/shoal/services/{id}/scale', async request => {
+      const { Version: version, Replicas: replicas = -1 } = await request.json<Partial<ScaleRequest>>(SCALE)
+      if (replicas < 0) throw badAction('Replicas must be a whole number, 0 or more')
+      const change = (service: Service): { spec: ServiceSpec } => ({ spec: scaled(service, replicas) })
+      return act(backend, request, { kind: 'service', version, change, describe: describeService })
+    }),
+    onService('pause', () => ({ pauseUpdate: true })),
+    onService('resume', () => ({ pauseUpdate: false })),
+    onService('rollback', () => ({ rollback: true })),
+    onService('restart', service => ({ spec: restarted(service) })),
+    route('POST', '/shoal/nodes/{id}/availability', async request => {
+      const { Version: version, Availability: availability } = await request.json<AvailabilityRequest>(AVAILABILITY)
+      if (!AVAILABILITIES.includes(availability)) throw badAction('Availability must be active, pause or drain')
+      return act(backend, request, {
+        kind: 'node',
+        version,
+        change: ({ spec }) => ({ spec: { ...(spec ?? make('NodeSpec', {})), availability } }),
+        describe: describeNode,
+      })
+    }),
+  ]
+}
+
+/** The managers accept an old version as long as they know that the spec has not changed since. */
+async function act<K extends 'service' | 'node'>(
+  backend: ActionsBackend,
+  { params, signal }: ApiRequest,
+  { kind, version, change, describe }: Action<K>,
+): Promise<Reply> {
+  if (version !== undefined && !(Number.isSafeInteger(version) && version >= 0))
+    throw badAction('Version must be a whole number, 0 or more')
+  for (let tries = 1; ; tries++) {
+    const found = await backend.get(kind, params.id ?? '', signal)
+    try {
+      const call = { kind, id: found.id, version: version ?? found.meta?.version ?? 0, ...change(found) }
+      const written = await backend.update(call, signal)
+      return json({ Version: written.object.meta?.version ?? 0 })
+    } catch (cause) {
+      if (!hasCode(cause, 'out-of-sequence')) throw cause
+      if (version === undefined && tries < TRIES_MAX) continue
+      const message = `${describe(await backend.get(kind, found.id, signal))}. Check it, then try again.`
+      throw new ShoalError('conflict', 'changed-meanwhile', message, { cause })
+    }
+  }
+}
+
+function describeService({ spec, previousSpec, updateStatus }: Service): string {
+  const last = describeServiceChange(previousSpec, spec) || updateStatus?.message || ''
+  return `service ${spec?.annotations?.name ?? ''} was changed meanwhile${last === '' ? '' : `: ${last}`}`
+}
+
+function describeNode(node: Node): string {
+  const labels = Object.keys(node.spec?.annotations?.labels ?? {}).join(', ')
+  return (
+    `node ${nodeName(node)} was changed meanwhile: it is now a ${node.spec?.role ?? node.role} with availability ` +
+    `${node.spec?.availability ?? 'active'} and ${labels === '' ? 'no labels' : `the labels ${labels}`}`
+  )
+}
+
+function scaled(service: Service, replicas: number): ServiceSpec {
+  const { spec } = service
+  if (spec?.replicated === undefined)
+    throw badAction(`only replicated services can be scaled; the mode of this one is ${serviceMode(service)}`)
+  return { ...spec, replicated: { ...spec.replicated, replicas } }
+}
+
+/** As `docker service update --force`. */
+function restarted({ spec }: Service): ServiceSpec {
+  if (spec?.task === undefined) throw badAction('the service has no tasks to restart')
+  return { ...spec, task: { ...spec.task, forceUpdate: spec.task.forceUpdate + 1 } }
+}
+
+function badAction(message: string): ShoalError {
+  return new ShoalError('invalid-argument', 'bad-action', message)
+}
