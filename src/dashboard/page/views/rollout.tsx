@@ -17,9 +17,12 @@ const STATES: Readonly<Record<string, string>> = {
 /** An update in progress, slot by slot. */
 export function Rollout({ summary: { service, slots, updated, wanted } }: { readonly summary: ServiceSummary }): VNode {
   const { nowMs } = useDashboard()
-  const { name, image, previousImage = image, update } = service
+  const { name, image, previousImage = image, update, updateRule } = service
   const { state = '', startedMs = nowMs } = update ?? {}
   const isMoving = !state.endsWith('paused') && updated > 0 && updated < wanted
+  const byPaceMs = ((nowMs - startedMs) / updated) * (wanted - updated)
+  const byDelaysMs =
+    state === 'updating' ? Math.ceil((wanted - updated) / (updateRule.parallelism || wanted)) * updateRule.delayMs : 0
   return (
     <article class="card rollout">
       <div>
@@ -33,7 +36,7 @@ export function Rollout({ summary: { service, slots, updated, wanted } }: { read
             </>
           )}
           {updated} of {wanted} replaced
-          {isMoving && ` · about ${duration(((nowMs - startedMs) / updated) * (wanted - updated))} left`}
+          {isMoving && ` · about ${duration(Math.max(byPaceMs, byDelaysMs))} left`}
         </p>
       </div>
       <div class="actions">
