@@ -36,6 +36,7 @@ class World {
       executor,
       managers,
       events,
+      load: () => make('NodeLoad', { number: Math.floor(clock.monotonicMs() / 10_000) }),
       nodeId: 'n1',
       random: new SeededRandom(1),
       logger: this.logger,
@@ -359,4 +360,17 @@ test('a node that leaves removes its tasks and refuses replacements', async () =
   await agent.removeTasks()
   await world.incremental(1, task('t3'))
   assert.equal(world.processes.processes.size, 0)
+})
+
+test('heartbeats carry load only while the manager wants it, and each sample once', async () => {
+  const world = new World()
+  await using _agent = await started(world)
+  const sent = (): readonly number[] => world.manager.beats.flatMap(({ load }) => load?.number ?? [])
+  await world.clock.advance(60_000)
+  assert.deepEqual(sent(), [])
+  world.manager.wantsLoad = true
+  await world.clock.advance(30_000)
+  world.manager.wantsLoad = false
+  await world.clock.advance(60_000)
+  assert.deepEqual(sent(), [7, 8, 9])
 })

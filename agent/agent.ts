@@ -3,6 +3,7 @@ import type { SessionMessage, WeightedPeer } from '../src/api/swarm/dispatcher.t
 import type { SubscribeLogsRequest } from '../src/api/swarm/logs.ts'
 import type { Node, Task, TlsInfo } from '../src/api/swarm/objects.ts'
 import { Backoff } from '../src/base/backoff.ts'
+import type { NodeLoad } from '../src/api/swarm/load.ts'
 import type { Clock } from '../src/base/clock.ts'
 import { hasCode, messageOf, ShoalError } from '../src/base/errors.ts'
 import type { Logger } from '../src/base/logger.ts'
@@ -47,6 +48,8 @@ export interface AgentOptions {
   readonly managers: readonly string[]
   /** Current trust root and certificate issuer of this node; absent: as in its description. */
   readonly tlsInfo?: () => TlsInfo | undefined
+  /** The newest sample of this node's load; absent: it reports none. */
+  readonly load?: () => NodeLoad | undefined
   /** Receives changes from the managers. Called in order; a returned promise is awaited. */
   readonly events?: AgentEvents
   /** Answers the managers' requests about containers of this node's tasks. Absent: they are not answered. */
@@ -267,6 +270,7 @@ export class Agent implements AsyncDisposable {
       reporter: this.#reporter,
       logs: this.#logs,
       taskAccess: this.#taskAccess,
+      load: this.#options.load,
       clock,
       logger,
       ...(this.#options.tlsInfo === undefined ? {} : { tlsInfo: this.#options.tlsInfo }),

@@ -3,6 +3,7 @@ import { encode } from '../src/api/codec/codec.ts'
 import type { NetworkRevision, SessionMessage } from '../src/api/swarm/dispatcher.ts'
 import type { NodeDescription, TlsInfo } from '../src/api/swarm/objects.ts'
 import { abortable } from '../src/base/abort.ts'
+import type { NodeLoad } from '../src/api/swarm/load.ts'
 import type { Clock } from '../src/base/clock.ts'
 import { hasCode, ShoalError } from '../src/base/errors.ts'
 import type { Logger } from '../src/base/logger.ts'
@@ -46,6 +47,8 @@ export interface SessionOptions extends SessionParts {
   readonly client: RpcClient
   /** Current trust root and issuer; absent: as in the node's description. */
   readonly tlsInfo?: () => TlsInfo | undefined
+  /** The newest sample of this node's load; absent: it reports none. */
+  readonly load?: (() => NodeLoad | undefined) | undefined
   /** Id of the previous session, or empty. */
   readonly previousSessionId: string
   /**
@@ -153,10 +156,13 @@ export class Session {
     const { client, executor } = this.#options
     let reported = described
     let measured: readonly string[] = []
+    /** Present while the leader wants the load: the number of the sample that it has. */
+    let sentLoad: number | undefined
     for (let periodMs = 0; ;) {
       await this.#untilBeat(periodMs, signal)
       const trusts = this.#options.tlsInfo?.() ?? reported
       const usages = await measureTasks(this.#options, measured)
+      const load = sentLoad === undefined ? undefined : this.#options.load?.()
       const response = await client.unary(
         DISPATCHER_RPC.heartbeat,
         {
@@ -164,12 +170,14 @@ export class Session {
           appliedNetworks: revisionsOf(executor),
           ...(isSameTrust(trusts, reported) ? {} : { tlsInfo: trusts }),
           ...(usages.length > 0 && { usages: { tasks: usages } }),
+          ...(load !== undefined && load.number !== sentLoad && { load }),
         },
         { signal, timeoutMs: BEAT_TIMEOUT_MS },
       )
       reported = trusts
       periodMs = response.periodMs > 0 ? response.periodMs : FIRST_PERIOD_MS
       measured = response.measured?.ids ?? []
+      sentLoad = response.wantsLoad === true ? (load?.number ?? -1) : undefined
     }
   }
 

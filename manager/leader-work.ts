@@ -11,6 +11,7 @@ import { Autoscaler } from './autoscale/autoscaler.ts'
 import { Dispatcher } from './dispatcher/dispatcher.ts'
 import { TaskOrphaner } from './dispatcher/orphan-tasks.ts'
 import { CertificateKeeper } from './http-ingress/certificate-keeper.ts'
+import { LoadBoard } from './load/load-board.ts'
 import { LogBroker } from './logs/log-broker.ts'
 import { ReconcileLoop } from './loop.ts'
 import { ConstraintEnforcer } from './orchestrator/constraint-enforcer.ts'
@@ -49,6 +50,7 @@ export interface LeaderComponents {
 /** The control loops and services that run on the leader only, for one leadership. */
 export class LeaderWork implements AsyncDisposable {
   readonly dispatcher: Dispatcher
+  readonly loadBoard: LoadBoard
   readonly logBroker: LogBroker
   readonly taskAccessBroker: TaskAccessBroker
   readonly #loops: readonly ReconcileLoop[]
@@ -86,6 +88,7 @@ export class LeaderWork implements AsyncDisposable {
     const authority = components.certificateAuthority
     if (authority !== undefined)
       this.#certificates = new CertificateKeeper({ store, clock, logger, createId: () => createId(random), authority })
+    this.loadBoard = new LoadBoard({ store, clock })
     this.dispatcher = new Dispatcher({
       store,
       clock,
@@ -97,6 +100,7 @@ export class LeaderWork implements AsyncDisposable {
       onReturn: resumeTasks,
       ...(components.askSecretPlugin !== undefined && { askSecretPlugin: components.askSecretPlugin }),
       issuerFor: nodeId => this.#rootRotation.issuerFor(nodeId),
+      load: this.loadBoard,
       usages: {
         wanted: id => autoscaler.measuredTasks(id),
         record: usages => autoscaler.usages.record(usages, clock.monotonicMs()),

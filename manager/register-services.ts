@@ -3,6 +3,7 @@ import {
   CA_RPC,
   CONTROL_RPC,
   DISPATCHER_RPC,
+  LOAD_RPC,
   LOG_BROKER_RPC,
   MANAGER_ADMIN_RPC,
   RECOVERY_RPC,
@@ -172,6 +173,11 @@ export function registerServices(server: Pick<RpcServer, 'handle'>, services: Ma
   server.handle(PUBLISH_LOGS_UNREAD, async function* (requests, context) {
     yield await work(gate).logBroker.publish(requests, context)
   })
+
+  server.handle(
+    LOAD_RPC.read,
+    unaryHandler(async request => work(gate).loadBoard.read(request)),
+  )
 
   server.handle(RELAY_RPC.summon, summonHandler(gate))
   server.handle(RELAY_RPC.ask, (requests, context) => services.relays.ask(requests, context))

@@ -24,6 +24,7 @@ const POLICIES: Readonly<Record<string, RpcPolicy>> = {
   'LogBroker/*': { callers: 'node', answeredBy: 'leader' },
   'ResourceAllocator/*': { callers: 'node', answeredBy: 'leader' },
   'Logs/*': { callers: 'manager', answeredBy: 'leader' },
+  'Load/Read': { callers: 'manager', answeredBy: 'leader' },
   'Relay/Ask': { callers: 'local', answeredBy: 'here' },
   'Relay/Summon': { callers: 'manager', answeredBy: 'leader', isRead: true },
   'RelayNode/ListenSummons': { callers: 'node', answeredBy: 'leader' },

@@ -15,7 +15,7 @@ import { commitContainer } from './container/commit-container.ts'
 import { ContainerLogs } from './container/run/container-logs.ts'
 import { ContainerFiles } from './container/container-files.ts'
 import { ContainerCreator, type DefaultLog } from './container/create/container-creator.ts'
-import { imagesOf, isUp } from './container/record/container-record.ts'
+import { imagesOf, isTask, isUp } from './container/record/container-record.ts'
 import { endContainers, type EndContainersOptions } from './container/run/end-containers.ts'
 import { ContainerNamespaces } from './container/run/container-namespaces.ts'
 import { ContainerProcesses } from './container/run/container-processes.ts'
@@ -26,6 +26,7 @@ import { readHostFacts, type HostFacts } from './container/create/host-facts.ts'
 import { HealthMonitor } from './container/run/health-monitor.ts'
 import { Lifecycle } from './container/run/lifecycle.ts'
 import { LocalContainers } from './container/local-containers.ts'
+import { cgroupUsage, type CgroupUsage } from './container/cgroup-usage.ts'
 import { LocalExecs } from './container/run/local-execs.ts'
 import { MountSources } from './container/run/mount-sources.ts'
 import { restoreContainers } from './container/run/restore.ts'
@@ -141,6 +142,8 @@ export interface LocalEngine extends Engine {
   readonly drivers: () => Drivers
   /** As drivers(), but also contacts new volume plugins. */
   readonly findDrivers: () => Promise<Drivers>
+  /** Counters and labels of the running containers of tasks. */
+  readonly taskUsages: () => readonly (CgroupUsage & { readonly labels: Readonly<Record<string, string>> })[]
   readonly eventLog: EventLog
   readonly imageStore: ImageStore
   readonly pullFrom: RegistryImages['pullFrom']
@@ -410,6 +413,12 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
     idMapping: mapped?.ids,
     appArmor,
     eventLog: events,
+    taskUsages: () =>
+      table.all().flatMap(container => {
+        const { record, state } = container
+        const usage = isUp(state) && isTask(record) && cgroupUsage(kernel.cgroups, runner.cgroupPath(container))
+        return usage ? [{ ...usage, labels: record.config.Labels ?? {} }] : []
+      }),
     imageStore: images,
     pullFrom: (source, reference, signal) => registry.pullFrom(source, reference, signal),
     drivers: () => driversWith(volumes.driverNames()),

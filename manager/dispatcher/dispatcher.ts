@@ -14,6 +14,7 @@ import type {
   UpdateTaskStatusRequest,
   UpdateTaskStatusResponse,
 } from '../../src/api/swarm/dispatcher.ts'
+import type { NodeLoad } from '../../src/api/swarm/load.ts'
 import type { Node, TlsInfo } from '../../src/api/swarm/objects.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
@@ -61,6 +62,8 @@ export interface DispatcherComponents extends SessionMessageParts {
   readonly onReturn?: (tx: StoreTx, node: Node) => void
   /** Absent: no secret comes from a plugin. */
   readonly askSecretPlugin?: AskSecretPlugin
+  /** Takes a heartbeat's load, and says whether more is wanted. */
+  readonly load?: { exchange(nodeId: string, load: NodeLoad | undefined): boolean }
   /** Resource usage of tasks, for autoscaling. */
   readonly usages?: {
     /** Ids of the tasks that this node measures until its next heartbeat. */
@@ -179,6 +182,7 @@ export class Dispatcher implements AsyncDisposable {
     return {
       periodMs: Math.max(1, Math.round(periodMs + jitterMs)),
       ...(measured.length > 0 && { measured: { ids: measured } }),
+      ...(this.#deps.load?.exchange(session.nodeId, request.load) === true && { wantsLoad: true }),
     }
   }
 

@@ -36,6 +36,7 @@ import { listenOnHosts } from './listen.ts'
 import type { LiveConfig } from './config/live-config.ts'
 import { createDoctorBackend } from './doctor/doctor-backend.ts'
 import { SelfCheck } from './doctor/self-check.ts'
+import { createLoadBackend, createLoadSampler } from './load/create-load.ts'
 import type { DaemonMetrics } from './metrics/daemon-metrics.ts'
 import { MetricsServer } from './metrics/metrics-server.ts'
 import { proxiesOf } from './config/proxies.ts'
@@ -126,6 +127,7 @@ export class Daemon implements AsyncDisposable {
     }
     const selfCheck = new SelfCheck({ networks: engine.networks, hostname: hostname(), clock, logger })
     const work = this.#own(new TaskGroup(logger))
+    const sampler = createLoadSampler(engine, config.dataRoot, { kernel, clock, logger })
     const imageBlobs = new ImageBlobs(new BlobFolder(join(config.dataRoot, 'swarm', BLOB_FOLDER)), clock)
     let ownAgent: OwnAgent | undefined
     const swarm: SwarmNode = this.#own(
@@ -152,6 +154,7 @@ export class Daemon implements AsyncDisposable {
               attachments,
               selfCheck,
               imageBlobs,
+              sampler,
               ownManager: () => swarm.ownManager?.client,
               onAgent: agent => (ownAgent = agent),
               config: () => live.current,
@@ -266,6 +269,7 @@ export class Daemon implements AsyncDisposable {
             agent: () => ownAgent,
             clock,
           }),
+          load: createLoadBackend(swarm, taskAccess, { sampler, control, clock }),
           swarm: swarmBackend,
           recovery: createRecoveryBackend(swarm, clock),
           doctor: createDoctorBackend({ control, taskAccess, networks: engine.networks, hostname: hostname(), clock }),
@@ -280,6 +284,7 @@ export class Daemon implements AsyncDisposable {
     listening.socket = await listenOnHosts(server, config, process.env, logger)
     listening.link = DockerSocketLink.make(listening.socket?.path, logger)
     await engine.restore()
+    work.run('sample the load', signal => sampler.run(signal))
     await swarm.restore()
     backups.start()
     moves.start()

@@ -24,6 +24,7 @@ import { MemoryFiles } from '../platform/files/memory-files.ts'
 import type { DaemonConfig } from './config/daemon-config.ts'
 import type { NodeAgent, NodeAgentOptions } from '../node/swarm-node-parts.ts'
 import type { SelfCheck } from './doctor/self-check.ts'
+import type { LoadSampler } from './load/load-sampler.ts'
 import type { ImageBlobs } from './pushed-images/image-blobs.ts'
 import { ImageReplicator } from './pushed-images/image-replicator.ts'
 import { PushedImagePuller } from './pushed-images/pushed-image-puller.ts'
@@ -40,6 +41,7 @@ export interface NodeAgentParts {
   readonly attachments: PlainAttachments
   readonly selfCheck: SelfCheck
   readonly imageBlobs: ImageBlobs
+  readonly sampler: Pick<LoadSampler, 'latest' | 'answer'>
   /** This host's manager; undefined if it has none. */
   readonly ownManager: () => RpcClient | undefined
   /** Called with the agent once it exists, and without one when it ends. */
@@ -98,6 +100,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
     hostname: hostname(),
     isOfTask: id => agent.hasContainer(id),
     isAllowed: () => config().swarmTaskAccess,
+    ownLoad: keys => parts.sampler.answer(keys),
     examine: engine.networks.examine?.bind(engine.networks),
     clock,
     logger,
@@ -111,6 +114,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
     dialer: options.dialer,
     nodeId,
     serve: api.serve,
+    load: () => parts.sampler.latest,
     managers: options.state.managers.map(({ addr }) => addr),
     tlsInfo: options.tlsInfo,
     events: {

@@ -20,6 +20,7 @@ import { eventRoutes } from './routes/events.ts'
 import { execRoutes } from './routes/execs.ts'
 import { imageRoutes } from './routes/images.ts'
 import { ingressRoutes } from './routes/ingress.ts'
+import { loadRoutes } from './routes/load.ts'
 import { networkDoctorRoutes } from './routes/network-doctor.ts'
 import { networkRoutes } from './routes/networks.ts'
 import { nodeRoutes } from './routes/nodes.ts'
@@ -112,6 +113,7 @@ function routesOf({ backends, clock, random }: ApiServerParts, swarmEvents: Swar
     ...(pushedImages === undefined ? [] : pushedImageRoutes(pushedImages)),
     ...networkRoutes(networks, control, clock),
     ...(doctor === undefined ? [] : networkDoctorRoutes(doctor)),
+    ...(backends.load === undefined ? [] : loadRoutes(backends.load)),
     ...volumeRoutes(volumes, control),
     ...swarmRoutes(swarm, control),
     ...(recovery === undefined ? [] : swarmRecoveryRoutes(recovery)),

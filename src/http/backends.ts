@@ -40,12 +40,12 @@ export interface Backends {
   readonly recovery?: RecoveryBackend
   /** Images that were pushed to the swarm; absent: no such endpoints. */
   readonly pushedImages?: PushedImagesBackend
+  /** CPU and memory of the last hour; absent: none is reported. */
+  readonly load?: LoadBackend
   /** Network diagnosis; absent: no such endpoint. */
   readonly doctor?: NetworkDoctorBackend
   /** Rows and logs for the dashboard; absent: no such endpoint. */
   readonly live?: LiveBackend
-  /** Load for the dashboard; absent: none is sent. */
-  readonly load?: LoadBackend
   /** The control service of the swarm's managers. */
   readonly control: ControlBackend
 }

@@ -48,6 +48,7 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
   ],
   ['manager/http-ingress', ['src/base', 'src/api', 'manager/store']],
   ['manager/live', ['src/base', 'src/api', 'manager/store', 'manager/orchestrator']],
+  ['manager/load', ['src/base', 'src/api', 'manager/store']],
   ['manager/logs', ['src/base', 'src/api', 'manager/store']],
   ['manager/pushed-images', ['src/base', 'src/api', 'manager/store']],
   ['manager/task-access', ['src/base', 'src/api', 'manager/store']],

@@ -24,6 +24,7 @@ export class FakeManager {
   subscriptions = new Pipe<SubscriptionMessage>(100)
   assignmentStreams = 0
   failReports = false
+  wantsLoad = false
   #sessions = 0
 
   /** The first message of each session; more may follow through `session`. */
@@ -35,7 +36,7 @@ export class FakeManager {
       DISPATCHER_RPC.heartbeat,
       unaryHandler(async request => {
         this.beats.push(request)
-        return { periodMs: 5_000 }
+        return { periodMs: 5_000, ...(this.wantsLoad && { wantsLoad: true }) }
       }),
     )
     server.handle(DISPATCHER_RPC.assignments, () => {

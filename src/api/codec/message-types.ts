@@ -175,6 +175,7 @@ import type {
   ResolveImageResponse,
   WatchImagesRequest,
 } from '../swarm/images.ts'
+import type { KeyLoad, NodeLoad, ReadLoadRequest, ReadLoadResponse, TaskLoad } from '../swarm/load.ts'
 import type {
   ListenSubscriptionsRequest,
   LogAttribute,
@@ -442,6 +443,7 @@ export interface MessageTypes {
   readonly JoinRaftRequest: JoinRaftRequest
   readonly JoinRaftResponse: JoinRaftResponse
   readonly JoinTokens: JoinTokens
+  readonly KeyLoad: KeyLoad
   readonly LeaveRaftRequest: LeaveRaftRequest
   readonly LeaveRaftResponse: LeaveRaftResponse
   readonly ListBuildWorkersRequest: ListBuildWorkersRequest
@@ -493,6 +495,7 @@ export interface MessageTypes {
   readonly NodeDescription: NodeDescription
   readonly NodeEncryption: NodeEncryption
   readonly NodeKey: NodeKey
+  readonly NodeLoad: NodeLoad
   readonly NodePlacement: NodePlacement
   readonly NodeSpec: NodeSpec
   readonly NodeStatus: NodeStatus
@@ -522,6 +525,8 @@ export interface MessageTypes {
   readonly ReadDirResponse: ReadDirResponse
   readonly ReadFileRequest: ReadFileRequest
   readonly ReadFileResponse: ReadFileResponse
+  readonly ReadLoadRequest: ReadLoadRequest
+  readonly ReadLoadResponse: ReadLoadResponse
   readonly RecordImageRequest: RecordImageRequest
   readonly RecordImageResponse: RecordImageResponse
   readonly RelayPart: RelayPart
@@ -593,6 +598,7 @@ export interface MessageTypes {
   readonly SurveyedManager: SurveyedManager
   readonly Task: Task
   readonly TaskIds: TaskIds
+  readonly TaskLoad: TaskLoad
   readonly TaskMove: TaskMove
   readonly TaskRestart: TaskRestart
   readonly TaskSpec: TaskSpec

@@ -104,6 +104,7 @@ import type {
   SurveyRequest,
   SurveyResponse,
 } from '../swarm/recovery.ts'
+import type { ReadLoadRequest, ReadLoadResponse } from '../swarm/load.ts'
 import { rpcMethod } from './rpc-method.ts'
 
 export const CA_RPC = {
@@ -313,6 +314,15 @@ export const PUSHED_IMAGES_RPC = {
     'server-stream',
     'ReadBlobRequest',
     'BlobChunk',
+  ),
+}
+
+export const LOAD_RPC = {
+  read: rpcMethod<ReadLoadRequest, ReadLoadResponse>(
+    'shoal.v1.Load/Read',
+    'unary',
+    'ReadLoadRequest',
+    'ReadLoadResponse',
   ),
 }
 

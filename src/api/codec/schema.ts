@@ -2014,10 +2014,21 @@ export const SCHEMA = {
         "usages": {
          "type": "TaskUsages",
          "id": 5
+        },
+        "load": {
+         "type": "NodeLoad",
+         "id": 6
         }
        }
       },
       "HeartbeatResponse": {
+       "oneofs": {
+        "_wantsLoad": {
+         "oneof": [
+          "wantsLoad"
+         ]
+        }
+       },
        "fields": {
         "periodMs": {
          "type": "int64",
@@ -2026,6 +2037,13 @@ export const SCHEMA = {
         "measured": {
          "type": "TaskIds",
          "id": 2
+        },
+        "wantsLoad": {
+         "type": "bool",
+         "id": 3,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },
@@ -2955,6 +2973,103 @@ export const SCHEMA = {
         "data": {
          "type": "bytes",
          "id": 1
+        }
+       }
+      },
+      "TaskLoad": {
+       "fields": {
+        "taskId": {
+         "type": "string",
+         "id": 1
+        },
+        "serviceId": {
+         "type": "string",
+         "id": 2
+        },
+        "microCpus": {
+         "type": "uint64",
+         "id": 3
+        },
+        "memoryBytes": {
+         "type": "uint64",
+         "id": 4
+        }
+       }
+      },
+      "NodeLoad": {
+       "fields": {
+        "number": {
+         "type": "uint64",
+         "id": 1
+        },
+        "microCpus": {
+         "type": "uint64",
+         "id": 2
+        },
+        "memoryBytes": {
+         "type": "uint64",
+         "id": 3
+        },
+        "diskPermille": {
+         "type": "uint32",
+         "id": 4
+        },
+        "tasks": {
+         "rule": "repeated",
+         "type": "TaskLoad",
+         "id": 5
+        }
+       }
+      },
+      "ReadLoadRequest": {
+       "fields": {
+        "keys": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 1
+        }
+       }
+      },
+      "KeyLoad": {
+       "oneofs": {
+        "_diskPermille": {
+         "oneof": [
+          "diskPermille"
+         ]
+        }
+       },
+       "fields": {
+        "key": {
+         "type": "string",
+         "id": 1
+        },
+        "microCpus": {
+         "type": "uint64",
+         "id": 2
+        },
+        "memoryBytes": {
+         "type": "uint64",
+         "id": 3
+        },
+        "diskPermille": {
+         "type": "uint32",
+         "id": 4,
+         "options": {
+          "proto3_optional": true
+         }
+        }
+       }
+      },
+      "ReadLoadResponse": {
+       "fields": {
+        "loads": {
+         "rule": "repeated",
+         "type": "KeyLoad",
+         "id": 1
+        },
+        "complete": {
+         "type": "bool",
+         "id": 2
         }
        }
       },

@@ -1,4 +1,5 @@
 import type { EventMessage } from '../../api/engine/engine-json.ts'
+import type { NodeLoadAnswer } from '../../api/swarm/select-load.ts'
 import type { Clock } from '../../base/clock.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -8,6 +9,7 @@ import { containerStreamRoutes } from '../routes/container-streams.ts'
 import { containerRoutes } from '../routes/containers.ts'
 import { eventRoutes, type EventsBackend } from '../routes/events.ts'
 import { execRoutes, type ExecsBackend } from '../routes/execs.ts'
+import { nodeLoadRoute } from '../routes/load.ts'
 import { examinationRoutes, type Examine } from '../routes/network-doctor.ts'
 import type { ApiRequest } from '../server/api-request.ts'
 import { HttpServer } from '../server/http-server.ts'
@@ -29,6 +31,8 @@ export interface TaskApiParts extends Pick<Backends, 'containers' | 'execs' | 'e
   readonly guard: () => void
   /** Checks this node's networks. Not subject to `guard`, because the result has no container data. */
   readonly examine?: Examine | undefined
+  /** Not subject to `guard`: heartbeats carry the same figures. */
+  readonly ownLoad?: (keys: readonly string[]) => NodeLoadAnswer
   readonly logger: Logger
   readonly clock: Clock
 }
@@ -46,6 +50,7 @@ export function createTaskApiServer({ containers, execs, events, logger, clock, 
       ...routes.filter(isForTasks).map(route => guarded(route, { ...parts, execs })),
       guarded(nodeTerminalRoute({ containers, execs, clock }), { ...parts, execs }),
       ...taskEventRoutes({ events, guard: parts.guard, clock }),
+      ...(parts.ownLoad === undefined ? [] : [nodeLoadRoute(parts.ownLoad)]),
       ...(parts.examine === undefined ? [] : examinationRoutes(parts.examine)),
     ]),
     sender: new ReplySender(clock, new WebSocketUpgrader()),

@@ -1,6 +1,9 @@
 /** What the dashboard needs of a cluster: terminals, load, stack files and metrics. */
 import assert from 'node:assert/strict'
+import { get, type IncomingMessage } from 'node:http'
+import { createInterface } from 'node:readline'
 import { after, before, test } from 'node:test'
+import type { LoadMessage } from '../../../src/api/dashboard/live.ts'
 import { dispose } from '../../support/dispose.ts'
 import { Lab } from '../../support/lab.ts'
 import { TaskTerminal } from '../../support/task-terminal.ts'
@@ -18,9 +21,9 @@ before(async () => {
 })
 after(async () => dispose(lab))
 
-async function startTask(name: string, script: string): Promise<string> {
-  const flags = ['--name', name, '--constraint', 'node.hostname==h3', '--stop-grace-period', '1s']
-  await lab.ok(LEADER, 'service', 'create', '-d', ...flags, 'busybox', 'sh', '-c', script)
+async function startTask(name: string, script: string, ...more: readonly string[]): Promise<string> {
+  const flags = ['--no-resolve-image', '--name', name, '--constraint', 'node.hostname==h3', '--stop-grace-period', '1s']
+  await lab.ok(LEADER, 'service', 'create', '-d', ...flags, ...more, 'busybox', 'sh', '-c', script)
   return eventually(`${name} runs`, 60_000, async () => {
     const row = await lab.ok(LEADER, 'service', 'ps', '--no-trunc', '--format', '{{.ID}} {{.CurrentState}}', name)
     return /^(\w+) Running/.exec(row)?.[1]
@@ -94,4 +97,74 @@ test('a terminal prefers bash, and says why it cannot open', async () => {
   await lab.ok(LEADER, 'exec', 'odd.1', 'rm', '/bin/bash', '/bin/sh')
   assert.match(await errorOf(odd), /error.*neither bash nor sh/)
   await lab.ok(LEADER, 'service', 'rm', 'odd')
+})
+
+/** Reads GET /shoal/load until `isDone` accepts a message. Returns the messages so far. */
+async function loadUntil(
+  host: number,
+  query: string,
+  isDone: (message: LoadMessage, before: readonly LoadMessage[]) => boolean,
+): Promise<readonly LoadMessage[]> {
+  const response = await new Promise<IncomingMessage>((resolve, reject) => {
+    const signal = AbortSignal.timeout(90_000)
+    get({ socketPath: lab.socket(host), path: `/shoal/load?${query}`, signal }, resolve).on('error', reject)
+  })
+  const messages: LoadMessage[] = []
+  for await (const line of createInterface(response)) {
+    const message = JSON.parse(line) as LoadMessage
+    if (isDone(message, messages)) {
+      response.destroy()
+      return [...messages, message]
+    }
+    messages.push(message)
+  }
+  throw new Error(`the load ended after ${JSON.stringify(messages)}`)
+}
+
+test('a manager reports the load of all nodes, services and tasks, and the history of an ended task', async () => {
+  const script = 'head -c 20000000 /dev/zero >/dev/shm/x; while :; do :; done'
+  const task = `task:${await startTask('busy', script, '--limit-cpu', '0.2')}`
+  const service = `service:${await lab.ok(LEADER, 'service', 'inspect', '-f', '{{.ID}}', 'busy')}`
+  const node = `node:${await lab.ok(WORKER, 'info', '-f', '{{.Swarm.NodeID}}')}`
+  const all = `latest=cluster&latest=node:*&latest=service:*&latest=${task}`
+  // From the fourth message on, the figures have come with heartbeats.
+  const { latest = {} } =
+    (
+      await loadUntil(FOLLOWER, all, ({ latest = {} }, before) => {
+        const nodes = Object.keys(latest).filter(key => key.startsWith('node:'))
+        return before.length >= 3 && nodes.length === 3 && 'cluster' in latest && (latest[task]?.[1] ?? 0) > 0.03
+      })
+    ).at(-1) ?? {}
+  const [, cpus = 0, bytes = 0] = latest[task] ?? []
+  assert.ok(cpus < 0.3 && bytes > 19e6 && bytes < 40e6, JSON.stringify(latest))
+  assert.deepEqual(latest[service], latest[task])
+  assert.ok((latest['cluster']?.[2] ?? 0) > (latest[node]?.[2] ?? Infinity))
+  assert.ok((latest[node]?.[3] ?? 0) > 0)
+  const [own] = await loadUntil(WORKER, all, () => true)
+  assert.deepEqual(
+    Object.keys(own?.latest ?? {}).filter(key => !key.startsWith('service:')),
+    [node, 'cluster', task],
+  )
+  await lab.ok(LEADER, 'service', 'rm', 'busy')
+  await eventually('the task ends', 30_000, async () => !(await lab.ok(WORKER, 'ps')).includes('busy.1') || undefined)
+  for (const key of [task, service, node, 'cluster'])
+    await loadUntil(
+      LEADER,
+      `history=${key}`,
+      ({ history }) => history?.[key]?.some(([, , used]) => used > 19e6) === true,
+    )
+})
+
+test('a frozen node does not hold up the load of the others', async () => {
+  process.kill(lab.pid(WORKER, 'daemon'), 'SIGSTOP')
+  try {
+    const messages = await loadUntil(
+      LEADER,
+      'history=cluster',
+      ({ history }) => (history?.['cluster']?.length ?? 0) > 0,
+    )
+    assert.ok(messages.length <= 5, 'the history came before the next samples')
+  } finally {
+    process.kill(lab.pid(WORKER, 'daemon'), 'SIGCONT')
+  }
 })

@@ -1,0 +1,61 @@
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { make } from '../../src/api/codec/codec.ts'
+import type { NodeLoad } from '../../src/api/swarm/load.ts'
+import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
+import { createTestStore } from '../store/test-store.ts'
+import { LoadBoard } from './load-board.ts'
+
+const range = (length: number): readonly number[] => Array.from({ length }, (_, i) => i)
+const tasksOf = (node: number) => range(10).map(i => ({ taskId: `t${node}.${i}`, serviceId: `s${i}` }))
+const loadOf = (node: number): NodeLoad =>
+  make('NodeLoad', {
+    microCpus: 100,
+    memoryBytes: 1000,
+    tasks: tasksOf(node).map(task => ({ ...task, microCpus: 1, memoryBytes: 10 })),
+  })
+
+async function createBoard(nodes: number): Promise<{ readonly board: LoadBoard; readonly clock: FakeClock }> {
+  const objects = range(nodes).flatMap(node => [
+    { node: { id: `n${node}`, status: { state: 'ready' as const } } },
+    ...tasksOf(node).map(({ taskId, serviceId }) => ({ task: { id: taskId, serviceId, nodeId: `n${node}` } })),
+  ])
+  const [{ store }, clock] = [await createTestStore({ objects }), new FakeClock()]
+  return { board: new LoadBoard({ store, clock }), clock }
+}
+
+test('the leader wants load only while it is being read', async () => {
+  const { board, clock } = await createBoard(1)
+  assert.equal(board.exchange('n0', undefined), false)
+  board.read({ keys: ['cluster'] })
+  assert.equal(board.exchange('n0', loadOf(0)), true)
+  await clock.advance(26_000)
+  assert.equal(board.exchange('n0', loadOf(0)), false)
+  assert.deepEqual(board.read({ keys: ['node:*'] }), { loads: [], complete: false })
+})
+
+test('the leader sums 1,000 nodes, and does not wait for ever for one that never reports', async () => {
+  const { board, clock } = await createBoard(1000)
+  const request = { keys: ['cluster', 'node:*', 'service:*'] }
+  board.read(request)
+  for (const node of range(999)) board.exchange(`n${node}`, loadOf(node))
+  assert.equal(board.read(request).loads.length, 999, 'no partial sums yet')
+  await clock.advance(13_000)
+  const { loads, complete } = board.read(request)
+  assert.deepEqual([complete, loads.length], [true, 999 + 1 + 10])
+  assert.deepEqual(loads.slice(999, 1001), [
+    { key: 'cluster', microCpus: 99_900, memoryBytes: 999_000 },
+    { key: 'service:s0', microCpus: 999, memoryBytes: 9990 },
+  ])
+})
+
+test("a node's report counts only for its own tasks, and not after it has fallen silent", async () => {
+  const { board, clock } = await createBoard(2)
+  const keysOf = (): readonly string[] => board.read({ keys: ['node:*', 'task:t1.0'] }).loads.map(({ key }) => key)
+  keysOf()
+  board.exchange('n0', loadOf(1))
+  for (const expected of [['node:n0'], ['node:n0'], ['node:n0'], []]) {
+    assert.deepEqual(keysOf(), expected)
+    await clock.advance(20_000)
+  }
+})

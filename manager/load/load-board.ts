@@ -1,0 +1,55 @@
+import type { NodeLoad, ReadLoadRequest, ReadLoadResponse } from '../../src/api/swarm/load.ts'
+import { isSumKey, selectLoad } from '../../src/api/swarm/select-load.ts'
+import type { Clock } from '../../src/base/clock.ts'
+import type { ObjectStore } from '../store/object-store.ts'
+
+/** Nodes report for this long after the last read. Readers come every 10 s. */
+const LEASE_MS = 25_000
+/** Two heartbeats and some slack: one that is asked, one that answers. Nodes of older builds never do. */
+const WARM_UP_MS = 12_500
+/** A node that has missed about three samples no longer counts. */
+const STALE_MS = 45_000
+
+/** The newest sample of each node, in the leader's memory and only while it is being read. */
+export class LoadBoard {
+  readonly #store: Pick<ObjectStore, 'view'>
+  readonly #clock: Clock
+  readonly #samples = new Map<string, { readonly load: NodeLoad; readonly atMs: number }>()
+  #firstReadMs = 0
+  #lastReadMs = -Infinity
+
+  constructor(parts: { readonly store: Pick<ObjectStore, 'view'>; readonly clock: Clock }) {
+    this.#store = parts.store
+    this.#clock = parts.clock
+  }
+
+  /** Takes the sample of a heartbeat. Returns whether the node is to send further ones. */
+  exchange(nodeId: string, load: NodeLoad | undefined): boolean {
+    const nowMs = this.#clock.monotonicMs()
+    if (nowMs - this.#lastReadMs > LEASE_MS) {
+      if (this.#samples.size > 0) this.#samples.clear()
+      return false
+    }
+    if (load === undefined) return true
+    const view = this.#store.view()
+    // A node speaks only for its own tasks.
+    const tasks = load.tasks.filter(({ taskId, serviceId }) => {
+      const task = view.get('task', taskId)
+      return task?.nodeId === nodeId && task.serviceId === serviceId
+    })
+    this.#samples.set(nodeId, { load: { ...load, tasks }, atMs: nowMs })
+    return true
+  }
+
+  read({ keys }: ReadLoadRequest): ReadLoadResponse {
+    const nowMs = this.#clock.monotonicMs()
+    if (nowMs - this.#lastReadMs > LEASE_MS) this.#firstReadMs = nowMs
+    this.#lastReadMs = nowMs
+    const nodes = this.#store.view().list('node')
+    const ready = new Set(nodes.filter(({ status }) => status?.state === 'ready').map(({ id }) => id))
+    for (const [id, { atMs }] of this.#samples) if (!ready.has(id) || nowMs - atMs > STALE_MS) this.#samples.delete(id)
+    const complete = (ready.size > 0 && this.#samples.size === ready.size) || nowMs - this.#firstReadMs >= WARM_UP_MS
+    const samples = [...this.#samples].map(([id, { load }]) => [id, load] as const)
+    return { loads: selectLoad(samples, complete ? keys : keys.filter(key => !isSumKey(key))), complete }
+  }
+}

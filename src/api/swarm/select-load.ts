@@ -1,0 +1,54 @@
+import type { KeyLoad, NodeLoad } from './load.ts'
+
+/** Sampling interval of every node. */
+export const LOAD_INTERVAL_MS = 10_000
+/** Samples of one hour. */
+export const LOAD_SAMPLES = 360
+
+/** Up to LOAD_SAMPLES values, newest first; null: not measured. Has no times, because the nodes' clocks may differ. */
+export interface LoadSeries {
+  readonly cpus: readonly (number | null)[]
+  readonly memoryBytes: readonly (number | null)[]
+  readonly disk?: readonly (number | null)[]
+}
+
+/** Answer of a node's `GET /shoal/load?history=KEY`. */
+export interface NodeLoadAnswer {
+  readonly latest?: NodeLoad | undefined
+  /** The node's share of each key that it has samples of. */
+  readonly history: Readonly<Record<string, LoadSeries>>
+}
+
+/** Whether a key's load is a sum over several nodes. */
+export function isSumKey(key: string): boolean {
+  return key === 'cluster' || key.startsWith('service:')
+}
+
+/** The load of the wanted keys, from samples by node id. Keys without a sample are left out. */
+export function selectLoad(
+  samples: Iterable<readonly [nodeId: string, load: NodeLoad]>,
+  keys: readonly string[],
+): readonly KeyLoad[] {
+  const wanted = new Set(keys)
+  const [hasAllNodes, hasAllServices] = [wanted.has('node:*'), wanted.has('service:*')]
+  const hasTasks = keys.some(key => key.startsWith('task:'))
+  const singles: KeyLoad[] = []
+  const sums = new Map<string, { readonly key: string; microCpus: number; memoryBytes: number }>()
+  const add = (key: string, microCpus: number, memoryBytes: number): void => {
+    const sum = sums.get(key)
+    if (sum === undefined) return void sums.set(key, { key, microCpus, memoryBytes })
+    sum.microCpus += microCpus
+    sum.memoryBytes += memoryBytes
+  }
+  for (const [nodeId, { microCpus, memoryBytes, diskPermille, tasks }] of samples) {
+    const key = `node:${nodeId}`
+    if (wanted.has('cluster')) add('cluster', microCpus, memoryBytes)
+    if (nodeId !== '' && (hasAllNodes || wanted.has(key))) singles.push({ key, microCpus, memoryBytes, diskPermille })
+    for (const task of tasks) {
+      const service = `service:${task.serviceId}`
+      if (hasAllServices || wanted.has(service)) add(service, task.microCpus, task.memoryBytes)
+      if (hasTasks && wanted.has(`task:${task.taskId}`)) add(`task:${task.taskId}`, task.microCpus, task.memoryBytes)
+    }
+  }
+  return [...singles, ...sums.values()]
+}

@@ -1,0 +1,158 @@
+import type { LoadKey, LoadMessage, LoadRequest, LoadSample } from '../../api/dashboard/live.ts'
+import type { KeyLoad, NodeLoad, ReadLoadResponse } from '../../api/swarm/load.ts'
+import { isSumKey, LOAD_INTERVAL_MS, selectLoad } from '../../api/swarm/select-load.ts'
+import type { Clock } from '../../base/clock.ts'
+import type { LoadBackend } from '../../http/live/load-backend.ts'
+import type { ControlBackend } from '../../http/routes/control-backend.ts'
+import { HistorySum, loadSample } from './load-history.ts'
+import type { LoadSampler } from './load-sampler.ts'
+import { NodeSurvey, type AskNode, type SurveyListener } from './node-survey.ts'
+
+const HISTORIES_MAX = 10
+/** Up to this many nodes are simply asked, which is faster than two heartbeats. */
+const FEW_NODES = 32
+/** Interval of reads until the nodes have begun to report. */
+const WARM_UP_POLL_MS = 2_500
+/** The history of more than FEW_NODES nodes is reused for this long. */
+const CACHE_MS = 60_000
+
+export interface ClusterLoadParts {
+  readonly sampler: Pick<LoadSampler, 'latest' | 'answer'>
+  /** `nodeId` is empty outside a cluster. */
+  readonly self: () => { readonly nodeId: string; readonly isManager: boolean }
+  readonly control: Pick<ControlBackend, 'get' | 'list'>
+  readonly readLeader: (keys: readonly LoadKey[], signal: AbortSignal) => Promise<ReadLoadResponse>
+  readonly askNode: AskNode
+  readonly clock: Clock
+}
+
+type Send = (message: LoadMessage) => void
+
+/** The load of the whole cluster at a manager, and of this host elsewhere (docs/architecture/load.md). */
+export class ClusterLoad implements LoadBackend {
+  readonly #parts: ClusterLoadParts
+  readonly #survey: NodeSurvey
+  readonly #cache = new Map<LoadKey, { readonly atMs: number; readonly samples: readonly LoadSample[] }>()
+
+  constructor(parts: ClusterLoadParts) {
+    this.#parts = parts
+    this.#survey = new NodeSurvey(
+      async (nodeId, keys, signal) =>
+        nodeId === parts.self().nodeId ? parts.sampler.answer(keys) : parts.askNode(nodeId, keys, signal),
+      parts.clock,
+    )
+  }
+
+  /** Ends when the signal aborts. Messages that wait for a slow reader are merged. */
+  async *followLoad(request: LoadRequest, outer: AbortSignal): AsyncIterable<LoadMessage> {
+    const life = new AbortController()
+    const signal = AbortSignal.any([outer, life.signal])
+    const histories = [...new Set(request.history)].slice(0, HISTORIES_MAX)
+    const keys = [...new Set([...request.latest, ...histories])]
+    let pending: LoadMessage | undefined = { latest: this.#latestOf(this.#own(keys)) }
+    let wake = (): void => undefined
+    const send: Send = ({ latest = pending?.latest, history }) => {
+      const all = { ...pending?.history, ...history }
+      pending = { ...(latest !== undefined && { latest }), ...(Object.keys(all).length > 0 && { history: all }) }
+      wake()
+    }
+    signal.addEventListener('abort', () => wake(), { once: true })
+    if (keys.length > 0) this.#follow(keys, send, signal).catch(() => life.abort())
+    for (const key of histories) void this.#sendHistory(key, send, signal)
+    try {
+      while (!signal.aborted) {
+        const message: LoadMessage | undefined = pending as LoadMessage | undefined
+        pending = undefined
+        if (message === undefined) await new Promise<void>(resolve => (wake = resolve))
+        else yield message
+      }
+    } finally {
+      life.abort()
+    }
+  }
+
+  async #follow(keys: readonly LoadKey[], send: Send, signal: AbortSignal): Promise<void> {
+    const { self, readLeader, clock } = this.#parts
+    for (let isFirst = true; ; isFirst = false) {
+      // Without a leader, or with one of an older build, this host's own load remains.
+      const read = self().isManager ? await readLeader(keys, signal).catch(() => undefined) : undefined
+      if (read !== undefined || !isFirst) send({ latest: this.#latestOf([...(read?.loads ?? []), ...this.#own(keys)]) })
+      const isWarmingUp = read?.complete === false
+      if (isFirst && isWarmingUp) void this.#askFewNodes(keys, send, signal)
+      await clock.sleep(isWarmingUp ? WARM_UP_POLL_MS : LOAD_INTERVAL_MS, signal)
+    }
+  }
+
+  /** At a manager, this host's share is not the whole of a sum. */
+  #own(keys: readonly LoadKey[]): readonly KeyLoad[] {
+    const [{ nodeId, isManager }, { latest }] = [this.#parts.self(), this.#parts.sampler]
+    if (latest === undefined) return []
+    return selectLoad([[nodeId, latest]], isManager ? keys.filter(key => !isSumKey(key)) : keys)
+  }
+
+  async #askFewNodes(keys: readonly LoadKey[], send: Send, signal: AbortSignal): Promise<void> {
+    const nodeIds = await this.#readyNodes(signal).catch(() => [])
+    if (nodeIds.length === 0 || nodeIds.length > FEW_NODES) return
+    const samples = new Map<string, NodeLoad>()
+    const listener: SurveyListener = {
+      onAnswer: (nodeId, { latest }) => {
+        if (latest !== undefined && Array.isArray(latest.tasks)) samples.set(nodeId, latest)
+      },
+      onResult: () => send({ latest: this.#latestOf(selectLoad(samples, keys)) }),
+    }
+    await this.#survey.run(nodeIds, [], listener, signal)
+  }
+
+  async #sendHistory(key: LoadKey, send: Send, signal: AbortSignal): Promise<void> {
+    const { clock, self } = this.#parts
+    for (const [other, { atMs }] of this.#cache) if (clock.monotonicMs() - atMs > CACHE_MS) this.#cache.delete(other)
+    const cached = this.#cache.get(key)
+    if (cached !== undefined) return send({ history: { [key]: cached.samples } })
+    const { nodeId, isManager } = self()
+    const own = key.startsWith('node:') && key !== `node:${nodeId}` ? [] : [nodeId]
+    const nodeIds = isManager ? await this.#nodesOf(key, signal).catch(() => (isSumKey(key) ? [] : own)) : own
+    const [sum, nowMs] = [new HistorySum(), clock.nowMs()]
+    const listener: SurveyListener = {
+      onAnswer: (_, { history }) => {
+        const series = Object.hasOwn(history, key) ? history[key] : undefined
+        if (series !== undefined) sum.add(series)
+      },
+      onResult: () => send({ history: { [key]: sum.samples(nowMs) } }),
+    }
+    await this.#survey.run(nodeIds, [key], listener, signal)
+    if (nodeIds.length > FEW_NODES && !signal.aborted && this.#cache.size < HISTORIES_MAX)
+      this.#cache.set(key, { atMs: clock.monotonicMs(), samples: sum.samples(nowMs) })
+  }
+
+  /** The nodes that may have samples of a key. */
+  async #nodesOf(key: LoadKey, signal: AbortSignal): Promise<readonly string[]> {
+    const { control } = this.#parts
+    const id = key.slice(key.indexOf(':') + 1)
+    if (key.startsWith('node:')) return [id]
+    if (key.startsWith('task:')) {
+      const task = await control.get('task', id, signal).catch(() => undefined)
+      if (task !== undefined) return task.nodeId === '' ? [] : [task.nodeId]
+    }
+    const ready = await this.#readyNodes(signal)
+    // Nodes also remember tasks that the managers have deleted.
+    if (key === 'cluster' || ready.length <= FEW_NODES) return ready
+    if (!key.startsWith('service:')) return []
+    const used = new Set((await control.list('task', { service: [id] }, signal)).map(({ nodeId }) => nodeId))
+    return ready.filter(nodeId => used.has(nodeId))
+  }
+
+  async #readyNodes(signal: AbortSignal): Promise<readonly string[]> {
+    const nodes = await this.#parts.control.list('node', {}, signal)
+    return nodes.filter(({ status }) => status?.state === 'ready').map(({ id }) => id)
+  }
+
+  #latestOf(loads: readonly KeyLoad[]): Readonly<Record<LoadKey, LoadSample>> {
+    const nowMs = this.#parts.clock.nowMs()
+    return Object.fromEntries(
+      loads.map(({ key, microCpus, memoryBytes, diskPermille: disk }) => [
+        key,
+        loadSample(nowMs, microCpus / 1e6, memoryBytes, disk === undefined ? undefined : disk / 1000),
+      ]),
+    )
+  }
+}

@@ -1,0 +1,42 @@
+import type { LocalEngine } from '../../../agent/engine/local-engine.ts'
+import type { Kernel } from '../../../agent/kernel/kernel.ts'
+import { LOAD_RPC } from '../../api/codec/methods.ts'
+import type { Clock } from '../../base/clock.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { LoadBackend } from '../../http/live/load-backend.ts'
+import type { TaskAccessBackend } from '../../http/task-access/task-access-backend.ts'
+import type { SwarmNode } from '../../node/swarm-node.ts'
+import { askNode } from './ask-node.ts'
+import { ClusterLoad, type ClusterLoadParts } from './cluster-load.ts'
+import { diskShare, hostUsage } from './host-usage.ts'
+import { LoadSampler } from './load-sampler.ts'
+
+const READ_TIMEOUT_MS = 5_000
+
+export function createLoadSampler(
+  engine: Pick<LocalEngine, 'taskUsages'>,
+  dataRoot: string,
+  { kernel, clock, logger }: { readonly kernel: Kernel; readonly clock: Clock; readonly logger: Logger },
+): LoadSampler {
+  return new LoadSampler({
+    host: () => hostUsage(kernel.host.clockTicksPerSecond),
+    tasks: engine.taskUsages,
+    disk: () => diskShare(dataRoot),
+    clock,
+    logger,
+  })
+}
+
+export function createLoadBackend(
+  swarm: Pick<SwarmNode, 'state' | 'ownManager' | 'manager'>,
+  taskAccess: TaskAccessBackend,
+  parts: Pick<ClusterLoadParts, 'sampler' | 'control' | 'clock'>,
+): LoadBackend {
+  return new ClusterLoad({
+    ...parts,
+    self: () => ({ nodeId: swarm.state?.nodeId ?? '', isManager: swarm.ownManager !== undefined }),
+    readLeader: async (keys, signal) =>
+      swarm.manager().unary(LOAD_RPC.read, { keys }, { signal, timeoutMs: READ_TIMEOUT_MS }),
+    askNode: (nodeId, keys, signal) => askNode(taskAccess, nodeId, keys, signal),
+  })
+}

@@ -1,0 +1,130 @@
+import type { CgroupUsage } from '../../../agent/engine/container/cgroup-usage.ts'
+import type { NodeLoad, TaskLoad } from '../../api/swarm/load.ts'
+import { LOAD_INTERVAL_MS, LOAD_SAMPLES, type LoadSeries, type NodeLoadAnswer } from '../../api/swarm/select-load.ts'
+import type { Clock } from '../../base/clock.ts'
+import type { Logger } from '../../base/logger.ts'
+import { SampleRing, seriesOf } from './sample-ring.ts'
+
+/** CPU use is a difference, so the first sample comes this long after the first reading. */
+const FIRST_SAMPLE_MS = 1_000
+/** Ended tasks whose samples are kept, of 3 kB each; the oldest go first. */
+const ENDED_TASKS_MAX = 500
+
+/** Counters of a task's running container. */
+export interface TaskReading extends CgroupUsage {
+  readonly labels: Readonly<Record<string, string>>
+}
+
+export interface LoadSamplerParts {
+  readonly host: () => CgroupUsage
+  readonly tasks: () => readonly TaskReading[]
+  readonly disk: () => Promise<number>
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+interface SampledTask {
+  readonly serviceId: string
+  readonly ring: SampleRing
+  cpuUs: number
+}
+
+/** Samples this host and its tasks every 10 s, and keeps an hour in memory. */
+export class LoadSampler {
+  readonly #parts: LoadSamplerParts
+  readonly #host = new SampleRing(3)
+  readonly #tasks = new Map<string, SampledTask>()
+  #before: { readonly atMs: number; readonly cpuUs: number } | undefined
+  #disk = 0
+  #isReadingDisk = false
+  #latest: NodeLoad | undefined
+
+  constructor(parts: LoadSamplerParts) {
+    this.#parts = parts
+  }
+
+  /** Undefined in the daemon's first second. */
+  get latest(): NodeLoad | undefined {
+    return this.#latest
+  }
+
+  /** Samples until the signal aborts. */
+  async run(signal: AbortSignal): Promise<void> {
+    const { clock, logger } = this.#parts
+    const firstMs = clock.monotonicMs() + FIRST_SAMPLE_MS
+    for (let number = -1; ;) {
+      try {
+        this.#sample(number)
+      } catch (err) {
+        logger.debug('the load could not be sampled', { err })
+      }
+      await clock.sleep(Math.max(0, firstMs + (number + 1) * LOAD_INTERVAL_MS - clock.monotonicMs()), signal)
+      // A process that was stopped leaves a gap.
+      number = Math.max(number + 1, Math.round((clock.monotonicMs() - firstMs) / LOAD_INTERVAL_MS))
+    }
+  }
+
+  /** The newest sample, and this host's share in the last hour of each key. Any `node:` key means this host. */
+  answer(keys: readonly string[]): NodeLoadAnswer {
+    const history = keys.flatMap((key): readonly (readonly [string, LoadSeries])[] => {
+      const rings = this.#ringsOf(key)
+      return rings.length === 0 ? [] : [[key, seriesOf(rings, this.#latest?.number ?? -1, key.startsWith('node:'))]]
+    })
+    return { latest: this.#latest, history: Object.fromEntries(history) }
+  }
+
+  #ringsOf(key: string): readonly SampleRing[] {
+    if (key === 'cluster' || key.startsWith('node:')) return [this.#host]
+    return [...this.#tasks]
+      .filter(([id, { serviceId }]) => key === `task:${id}` || key === `service:${serviceId}`)
+      .map(([, { ring }]) => ring)
+  }
+
+  #sample(number: number): void {
+    this.#readDisk()
+    const [atMs, host, before] = [this.#parts.clock.monotonicMs(), this.#parts.host(), this.#before]
+    this.#before = { atMs, cpuUs: host.cpuUs }
+    const elapsedUs = before === undefined ? undefined : Math.max(1, atMs - before.atMs) * 1000
+    const tasks = this.#parts.tasks().flatMap(reading => this.#sampleTask(reading, number, elapsedUs) ?? [])
+    if (before === undefined || elapsedUs === undefined) return
+    const cpus = Math.max(0, host.cpuUs - before.cpuUs) / elapsedUs
+    this.#host.put(number, [cpus, host.memoryBytes, this.#disk])
+    const diskPermille = Math.round(this.#disk * 1000)
+    this.#latest = { number, microCpus: Math.round(cpus * 1e6), memoryBytes: host.memoryBytes, diskPermille, tasks }
+    this.#forgetEnded(number, tasks.length)
+  }
+
+  #sampleTask(reading: TaskReading, number: number, elapsedUs: number | undefined): TaskLoad | undefined {
+    const { labels, cpuUs, memoryBytes } = reading
+    const taskId = labels['com.docker.swarm.task.id'] ?? ''
+    const serviceId = labels['com.docker.swarm.service.id'] ?? ''
+    // A new or restarted container has counted from zero since the last sample.
+    const task = this.#tasks.get(taskId) ?? { serviceId, ring: new SampleRing(2), cpuUs: 0 }
+    const usedUs = cpuUs >= task.cpuUs ? cpuUs - task.cpuUs : cpuUs
+    task.cpuUs = cpuUs
+    this.#tasks.set(taskId, task)
+    if (elapsedUs === undefined) return undefined
+    task.ring.put(number, [usedUs / elapsedUs, memoryBytes])
+    return { taskId, serviceId, microCpus: Math.round((usedUs / elapsedUs) * 1e6), memoryBytes }
+  }
+
+  #forgetEnded(number: number, running: number): void {
+    if (this.#tasks.size === running) return
+    const ended = [...this.#tasks].filter(([, { ring }]) => ring.newest < number)
+    for (const [at, [id, { ring }]] of ended.sort(([, a], [, b]) => b.ring.newest - a.ring.newest).entries())
+      if (at >= ENDED_TASKS_MAX || ring.newest <= number - LOAD_SAMPLES) this.#tasks.delete(id)
+  }
+
+  /** For the next sample: a file system that hangs must not delay this one. */
+  #readDisk(): void {
+    if (this.#isReadingDisk) return
+    this.#isReadingDisk = true
+    void this.#parts
+      .disk()
+      .then(
+        share => (this.#disk = share),
+        () => undefined,
+      )
+      .finally(() => (this.#isReadingDisk = false))
+  }
+}

@@ -1,0 +1,115 @@
+import assert from 'node:assert/strict'
+import test, { type TestContext } from 'node:test'
+import { cgroupUsage } from '../../../agent/engine/container/cgroup-usage.ts'
+import { make } from '../../api/codec/codec.ts'
+import type { LoadMessage, LoadRequest } from '../../api/dashboard/live.ts'
+import { FakeClock } from '../../platform/clock/fake-clock.ts'
+import { MemoryLogger } from '../../platform/log/memory-logger.ts'
+import { ClusterLoad, type ClusterLoadParts } from './cluster-load.ts'
+import { LoadSampler } from './load-sampler.ts'
+
+/** A host that uses one core, with tasks of the service "s" that use a quarter each. */
+function startSampler(t: TestContext) {
+  const [clock, life, running] = [new FakeClock(), new AbortController(), new Map<string, number>()]
+  const sampler = new LoadSampler({
+    host: () => ({ cpuUs: clock.monotonicMs() * 1000, memoryBytes: 4096 }),
+    tasks: () =>
+      [...running].map(([id, sinceMs]) => ({
+        labels: { 'com.docker.swarm.task.id': id, 'com.docker.swarm.service.id': 's' },
+        cpuUs: (clock.monotonicMs() - sinceMs) * 250,
+        memoryBytes: 100,
+      })),
+    disk: async () => 0.5,
+    clock,
+    logger: new MemoryLogger(),
+  })
+  sampler.run(life.signal).catch(() => undefined)
+  t.after(() => life.abort())
+  return { clock, sampler, running }
+}
+
+function follow(t: TestContext, parts: ClusterLoadParts, request: LoadRequest) {
+  const [life, messages] = [new AbortController(), [] as LoadMessage[]]
+  const ended = (async () => {
+    for await (const message of new ClusterLoad(parts).followLoad(request, life.signal)) messages.push(message)
+  })()
+  t.after(() => life.abort())
+  return { life, messages, ended }
+}
+
+test('cgroups of both versions give CPU time, and memory without inactive page cache', () => {
+  const files: Readonly<Record<string, string>> = {
+    'cpuacct.usage': '7000\n',
+    'cpu.stat': 'usage_usec 9\nuser_usec 4\n',
+    'memory.usage_in_bytes': '1000\n',
+    'memory.current': '2000\n',
+    'memory.stat': 'inactive_file 10\ntotal_inactive_file 30\n',
+  }
+  const read = (cgroup: string, _: string, file: string): string | undefined =>
+    cgroup === '/a' ? files[file] : undefined
+  assert.deepEqual(cgroupUsage({ version: 1, read }, '/a'), { cpuUs: 7, memoryBytes: 970 })
+  assert.deepEqual(cgroupUsage({ version: 2, read }, '/a'), { cpuUs: 9, memoryBytes: 1990 })
+  assert.equal(cgroupUsage({ version: 2, read }, '/gone'), undefined)
+})
+
+test('the sampler keeps an hour, also of tasks that have ended', async t => {
+  const { clock, sampler, running } = startSampler(t)
+  const cpusOf = (key: string) => sampler.answer([key]).history[key]?.cpus
+  await clock.advance(1_000)
+  running.set('a', clock.monotonicMs()).set('b', clock.monotonicMs())
+  await clock.advance(20_000)
+  running.delete('a')
+  await clock.advance(10_000)
+  assert.deepEqual(cpusOf('task:a'), [null, 0.25, 0.25, null])
+  assert.deepEqual(cpusOf('service:s'), [0.25, 0.5, 0.5, null])
+  assert.deepEqual(sampler.latest?.tasks, [{ taskId: 'b', serviceId: 's', microCpus: 250_000, memoryBytes: 100 }])
+  await clock.advance(3_600_000)
+  assert.equal(cpusOf('task:a'), undefined)
+  assert.deepEqual(cpusOf('cluster'), new Array(360).fill(1))
+})
+
+test('a manager of 1,000 nodes answers at once, leaves out silent and older nodes, and rests without a reader', async t => {
+  const { clock, sampler } = startSampler(t)
+  await clock.advance(1_000)
+  const nodes = Array.from({ length: 1000 }, (_, i) => make('Node', { id: `n${i}`, status: { state: 'ready' } }))
+  let calls = 0
+  const parts: ClusterLoadParts = {
+    sampler,
+    clock,
+    self: () => ({ nodeId: 'n0', isManager: true }),
+    control: { list: async () => nodes, get: () => Promise.reject(new Error('none')) } as ClusterLoadParts['control'],
+    readLeader: async () => ({ loads: [{ key: 'cluster', microCpus: ++calls, memoryBytes: 1 }], complete: true }),
+    askNode: async (nodeId, keys) => {
+      calls++
+      return nodeId === 'n1' ? new Promise(() => undefined) : nodeId === 'n2' ? undefined : sampler.answer(keys)
+    },
+  }
+  const { life, messages, ended } = follow(t, parts, { latest: ['node:*'], history: ['cluster'] })
+  const atMs = clock.nowMs()
+  await clock.advance(0)
+  assert.deepEqual(messages[0], { latest: { 'node:n0': [atMs, 1, 4096, 0.5] } })
+  await clock.advance(1_000)
+  assert.deepEqual(messages.at(-1)?.history, { cluster: [[atMs, 998, 998 * 4096]] })
+  await clock.advance(59_000)
+  assert.equal(calls, 999 + 7, 'each node once, and the leader every 10 s')
+  life.abort()
+  await ended
+  await clock.advance(60_000)
+  assert.equal(calls, 999 + 7)
+})
+
+test('a worker reports its own host and asks no other', async t => {
+  const { clock, sampler } = startSampler(t)
+  await clock.advance(1_000)
+  const never = (): never => assert.fail('asked')
+  const self = () => ({ nodeId: 'w', isManager: false })
+  const parts = { sampler, clock, self, control: { list: never, get: never }, readLeader: never, askNode: never }
+  const { messages } = follow(t, parts, { latest: ['cluster'], history: ['node:w', 'node:other'] })
+  const atMs = clock.nowMs()
+  await clock.advance(1)
+  assert.deepEqual(messages[0]?.latest, { 'node:w': [atMs, 1, 4096, 0.5], cluster: [atMs, 1, 4096] })
+  assert.deepEqual(Object.assign({}, ...messages.map(({ history }) => history)), {
+    'node:w': [[atMs, 1, 4096, 0.5]],
+    'node:other': [],
+  })
+})

@@ -1,0 +1,76 @@
+import type { NodeLoadAnswer } from '../../api/swarm/select-load.ts'
+import { abortable } from '../../base/abort.ts'
+import type { Clock, Timer } from '../../base/clock.ts'
+import { Limiter } from '../../base/limiter.ts'
+
+/** Nodes that are asked at once, for all subscribers together. */
+const AT_ONCE = 32
+const ANSWER_TIMEOUT_MS = 8_000
+/** When no node has answered for this long, the answers so far are shown. */
+const PATIENCE_MS = 1_000
+
+export type AskNode = (
+  nodeId: string,
+  keys: readonly string[],
+  signal: AbortSignal,
+) => Promise<NodeLoadAnswer | undefined>
+
+export interface SurveyListener {
+  readonly onAnswer: (nodeId: string, answer: NodeLoadAnswer) => void
+  /** Called at the end, and before it if some nodes are slow; in both cases only if there is news. */
+  readonly onResult: () => void
+}
+
+/** Asks many nodes once. Nodes that fail or stay silent are left out. */
+export class NodeSurvey {
+  readonly #ask: AskNode
+  readonly #clock: Clock
+  readonly #limiter = new Limiter(AT_ONCE)
+
+  constructor(ask: AskNode, clock: Clock) {
+    this.#ask = ask
+    this.#clock = clock
+  }
+
+  /** Never rejects. */
+  async run(
+    nodeIds: readonly string[],
+    keys: readonly string[],
+    { onAnswer, onResult }: SurveyListener,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const state: { hasNews: boolean; patience?: Timer } = { hasNews: true }
+    const show = (): void => {
+      if (state.hasNews && !signal.aborted) onResult()
+      state.hasNews = false
+    }
+    const wait = (): void => {
+      state.patience?.cancel()
+      state.patience = this.#clock.after(PATIENCE_MS, show)
+    }
+    wait()
+    await Promise.allSettled(
+      nodeIds.map(async nodeId => {
+        const answer = await this.#limiter.run(() => this.#askInTime(nodeId, keys, signal))
+        if (answer === undefined) return
+        onAnswer(nodeId, answer)
+        state.hasNews = true
+        wait()
+      }),
+    )
+    state.patience?.cancel()
+    show()
+  }
+
+  async #askInTime(nodeId: string, keys: readonly string[], outer: AbortSignal): Promise<NodeLoadAnswer | undefined> {
+    outer.throwIfAborted()
+    const timeout = new AbortController()
+    const timer = this.#clock.after(ANSWER_TIMEOUT_MS, () => timeout.abort(new Error('the node did not answer')))
+    const signal = AbortSignal.any([outer, timeout.signal])
+    try {
+      return await abortable(this.#ask(nodeId, keys, signal), signal)
+    } finally {
+      timer.cancel()
+    }
+  }
+}
