@@ -1,7 +1,7 @@
 import type { NodeRow, ServiceRow } from '../../api/dashboard/live.ts'
 import type { ClusterState, Phase, Task } from './cluster-state.ts'
 
-/** A replacement that has run this long has made up for the failure before it. */
+/** A replacement has recovered when it has run this long, and twice as long as the attempt that failed. */
 const RECOVERED_MS = 60_000
 const RECENT_FAILURE_MS = 600_000
 
@@ -85,9 +85,10 @@ export function overviewOf(state: ClusterState, nowMs: number): Overview {
 }
 
 function slotOf(service: ServiceRow, attempts: Task[], state: ClusterState, nowMs: number): readonly Slot[] {
-  const [task] = attempts.sort((one, other) => other.createdMs - one.createdMs)
+  const [task, last] = attempts.sort((one, other) => other.createdMs - one.createdMs)
   if (task === undefined) return []
-  const hasRecovered = task.phase === 'ended' || (task.phase === 'running' && nowMs - task.sinceMs > RECOVERED_MS)
+  const recoveredMs = Math.max(RECOVERED_MS, 2 * ((last?.sinceMs ?? 0) - (last?.createdMs ?? 0)))
+  const hasRecovered = task.phase === 'ended' || (task.phase === 'running' && nowMs - task.sinceMs > recoveredMs)
   const failures = attempts.filter(
     each =>
       !hasRecovered &&

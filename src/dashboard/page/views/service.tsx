@@ -14,6 +14,8 @@ import { Rollout } from './rollout.tsx'
 
 /** Rows of the table; those in trouble come first if there are more. */
 const ROWS_MAX = 100
+/** Repeats the image. */
+const IMAGE_LABEL = 'Labels.com.docker.stack.image'
 const OUTCOMES = { completed: 'completed', rollback_completed: 'rolled back' } as Readonly<Record<string, string>>
 
 /** How far is the update, is the new version worse, and what changed? */
@@ -190,7 +192,7 @@ function Changes({ service }: { readonly service: ServiceRow }): VNode | null {
   if (!value?.PreviousSpec) return null
   return (
     <Panel title="Last change">
-      <Diff changes={specChanges(value.PreviousSpec, value.Spec)} />
+      <Diff changes={specChanges(value.PreviousSpec, value.Spec).filter(({ path }) => path !== IMAGE_LABEL)} />
     </Panel>
   )
 }
