@@ -181,7 +181,7 @@ test('a node is drained and activated', async () => {
 
 test('markup in labels, errors, configs and log lines is shown as text', async () => {
   await lab.ok(1, 'node', 'update', '--label-add', `zone=${MARKUP}`, 'h4')
-  await create('broken', '--restart-condition', 'none', 'busybox', MARKUP)
+  await create('broken', '--restart-condition', 'none', '--mount', `type=bind,src=/${MARKUP},dst=/x`, 'busybox')
   await lab.dockerWith({ input: MARKUP }, 1, 'config', 'create', 'page', '-')
   const config = await lab.ok(1, 'config', 'ls', '-q')
   const views = ['', 'node/h4', 'task/broken.1', 'events', `files/config%2F${config}`, 'logs?of=shop_web&text=bold']
