@@ -23,6 +23,8 @@ import { sharedLinkSettings } from './bridge/shared-link-settings.ts'
 import { isEnabled, requestedSubnets } from './addresses/subnet-request.ts'
 
 export const GATEWAY_BRIDGE = 'docker_gwbridge'
+/** Interface of the gateway bridge: a dockerd in swarm mode uses the one that is named like the network (D-772). */
+const GATEWAY_LINK = 'shoal_gwbridge'
 /** Limit of local networks. Each costs a bridge and two rules. */
 const NETWORKS_MAX = 1000
 
@@ -137,7 +139,7 @@ export class NetworkRegistry {
           Name: GATEWAY_BRIDGE,
           Driver: 'bridge',
           Options: {
-            'com.docker.network.bridge.name': GATEWAY_BRIDGE,
+            'com.docker.network.bridge.name': GATEWAY_LINK,
             'com.docker.network.bridge.enable_icc': 'false',
             'com.docker.network.bridge.enable_ip_masquerade': 'true',
           },
