@@ -12,3 +12,10 @@ test("an API error has the daemon's message, without its error code", async () =
     message: 'Error response from daemon: No such container: none',
   })
 })
+
+test('a client of another API version names that version, and its origin keeps its own', async () => {
+  await using api = await startApi(fakeBackends())
+  const client = new ApiClient({ kind: 'unix', path: api.socketPath })
+  await assert.rejects(client.withVersion('1.99').get('/containers/json'), /client version 1\.99 is too new/)
+  assert.deepEqual(await client.withVersion('').get('/containers/json'), await client.get('/containers/json'))
+})

@@ -34,10 +34,19 @@ export interface ApiRequest {
 export class ApiClient {
   readonly #find: () => Promise<Endpoint>
   #found: Promise<Transport> | undefined
+  /** Set for a client of another API version, which shares the connections of its origin. */
+  #derived: { readonly origin: ApiClient; readonly prefix: string } | undefined
 
   /** @param endpoint the API's endpoint, or a function that resolves it at the first request */
   constructor(endpoint: Endpoint | (() => Promise<Endpoint>)) {
     this.#find = typeof endpoint === 'function' ? endpoint : async () => endpoint
+  }
+
+  /** A client that requests another API version, for older daemons; empty: none, which means the daemon's newest. */
+  withVersion(version: string): ApiClient {
+    const client = new ApiClient(this.#find)
+    client.#derived = { origin: this, prefix: version === '' ? '' : `/v${encodeURIComponent(version)}` }
+    return client
   }
 
   async get<T>(path: string, query?: Query): Promise<T> {
@@ -120,7 +129,11 @@ export class ApiClient {
   }
 
   #transport(): Promise<Transport> {
-    return (this.#found ??= this.#find().then(transportTo))
+    const derived = this.#derived
+    return (this.#found ??=
+      derived === undefined
+        ? this.#find().then(transportTo)
+        : derived.origin.#transport().then(transport => ({ ...transport, prefix: derived.prefix })))
   }
 }
 
@@ -132,6 +145,8 @@ interface Transport {
   readonly endpoint: Endpoint
   readonly request: typeof http.request
   readonly agent?: http.Agent
+  /** The version in paths, if it is not API_VERSION. */
+  readonly prefix?: string
 }
 
 async function transportTo(endpoint: Endpoint): Promise<Transport> {
@@ -152,7 +167,7 @@ async function connectBySsh(endpoint: Extract<Endpoint, { readonly kind: 'ssh' }
 }
 
 function openRequest(
-  { endpoint, request: open, agent }: Transport,
+  { endpoint, request: open, agent, prefix = `/v${API_VERSION}` }: Transport,
   method: string,
   path: string,
   request: ApiRequest,
@@ -171,7 +186,7 @@ function openRequest(
     headers['content-type'] ??= isStream(request.body) ? 'application/x-tar' : 'application/json'
   return open({
     method,
-    path: `${request.isUnversioned === true ? '' : `/v${API_VERSION}`}${path}${text === '' ? '' : `?${text}`}`,
+    path: `${request.isUnversioned === true ? '' : prefix}${path}${text === '' ? '' : `?${text}`}`,
     headers,
     ...(request.signal === undefined ? {} : { signal: request.signal }),
     ...(agent === undefined ? {} : { agent }),
