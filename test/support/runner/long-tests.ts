@@ -56,6 +56,7 @@ export const TURNS: readonly (readonly LongTest[])[] = [
   ],
   [
     row('long/containers-on-any-node', 15, 'agent/task-access.ts manager/task-access src/daemon/task-access src/http'),
+    row('long/adopt', 130, 'src/machine/adopt agent/network agent/engine/volume'),
     row('long/bursts', 25, 'agent/engine agent/exec agent/worker.ts'),
     row('long/changed-secrets', 25, 'manager/stack src/compose'),
     row('long/cloud-drivers', 10, 'src/machine/drivers test/contracts/machine-drivers'),
@@ -95,7 +96,7 @@ export const EXTENDED: readonly string[] = [
   'member-addresses',
 ]
   .map(name => `test/hosts/long/${name}.test.ts`)
-  .concat(['local-driver', 'machine-commands'].map(name => `test/hosts/machines/${name}.test.ts`))
+  .concat(['adopt', 'local-driver', 'machine-commands'].map(name => `test/hosts/machines/${name}.test.ts`))
 
 /** Rows whose seconds are far from what a run took. */
 export function findWrongSeconds(

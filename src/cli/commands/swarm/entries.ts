@@ -2,6 +2,11 @@ import type { Entry } from '../../command/command.ts'
 
 export const SWARM_ENTRIES: readonly Entry[] = [
   {
+    names: ['swarm adopt'],
+    summary: 'Move a running Docker Swarm to Shoal on the same hosts, stack by stack',
+    load: async () => (await import('./adopt.ts')).SWARM_ADOPT,
+  },
+  {
     names: ['swarm announce'],
     summary: 'Reconnect this node to the swarm after IP addresses changed',
     load: async () => (await import('./announce.ts')).SWARM_ANNOUNCE,

@@ -1,0 +1,89 @@
+import type { Config, EndpointPortConfig } from '../../api/engine/swarm-json.ts'
+import { messageOf } from '../../base/errors.ts'
+import type { ApiClient } from '../../client/api-client.ts'
+import { refusal } from './requests.ts'
+
+/** Label of a record's config, with its `MoveState` as JSON: the data of a config cannot change, but its labels can. */
+const STATE_LABEL = 'shoal.adopt.state'
+const FORMAT = 1
+
+/**
+ * Progress of a move. It decides which copy of the volumes is current: Docker's in `stopping` and `restarting`, Shoal's
+ * in the others. It changes only while no container of either engine uses them, or without changing that side.
+ */
+export type Phase = 'stopping' | 'starting' | 'adopted' | 'returning' | 'restarting'
+
+export interface MoveState {
+  readonly phase: Phase
+  /** Host names by service name: the nodes that have its data. Services without local data are absent. */
+  readonly nodes: Readonly<Record<string, readonly string[]>>
+}
+
+/** What parking removes from a Docker service. */
+export interface SavedService {
+  readonly id: string
+  readonly name: string
+  /** Absent for a global service. */
+  readonly replicas?: number
+  readonly ports: readonly EndpointPortConfig[]
+  /** Number of tasks that ran before the move: as many must run after it. */
+  readonly running: number
+}
+
+export interface MoveContent {
+  readonly stacks: readonly string[]
+  readonly services: readonly SavedService[]
+  readonly volumes: readonly string[]
+}
+
+/** The journal of one group of services, kept as a config in the Docker swarm from the first change on. */
+export interface MoveRecord extends MoveContent, MoveState {
+  readonly config: Config
+}
+
+export function isRecord({ Spec }: Config): boolean {
+  return Spec?.Labels?.[STATE_LABEL] !== undefined
+}
+
+/** @throws ShoalError `adopt-refused` for a record of a later version */
+export function parseRecord(config: Config): MoveRecord {
+  const { Name = '', Data = '', Labels } = config.Spec ?? {}
+  const content = JSON.parse(Buffer.from(Data, 'base64').toString()) as MoveContent & { readonly format: number }
+  if (content.format !== FORMAT) throw refusal(`a later version of Shoal wrote the config ${Name}: use that version`)
+  return { ...content, ...(JSON.parse(Labels?.[STATE_LABEL] ?? '') as MoveState), config }
+}
+
+export async function createRecord(docker: ApiClient, content: MoveContent, state: MoveState): Promise<MoveRecord> {
+  const { ID } = await docker.post<{ readonly ID: string }>('/configs/create', {
+    // Unique names make the second of two simultaneous runs fail here.
+    Name: `shoal-adopt-${content.services.map(({ id }) => id).sort()[0] ?? ''}`,
+    Labels: { [STATE_LABEL]: JSON.stringify(state) },
+    Data: Buffer.from(JSON.stringify({ format: FORMAT, ...content })).toString('base64'),
+  })
+  return parseRecord(await docker.get<Config>(`/configs/${ID}`))
+}
+
+/**
+ * Compare-and-swap on the config's version. Each run begins with one, so an earlier run that is still alive fails at its
+ * next phase, before it starts anything.
+ */
+export async function updateRecord(
+  docker: ApiClient,
+  record: MoveRecord,
+  change: Partial<MoveState>,
+): Promise<MoveRecord> {
+  const { ID = '', Version, Spec } = record.config
+  const state: MoveState = { phase: record.phase, nodes: record.nodes, ...change }
+  const Labels = { [STATE_LABEL]: JSON.stringify(state) }
+  await docker
+    .post(`/configs/${ID}/update`, { ...Spec, Labels }, { version: Version?.Index })
+    .catch((error: unknown) => {
+      if (!messageOf(error).includes('update out of sequence')) throw error
+      throw refusal(`another run of swarm adopt has taken over ${record.stacks.join(', ')}: let it finish`)
+    })
+  return parseRecord(await docker.get<Config>(`/configs/${ID}`))
+}
+
+export async function removeRecord(docker: ApiClient, { config }: MoveRecord): Promise<void> {
+  await docker.delete(`/configs/${config.ID ?? ''}`)
+}

@@ -1,0 +1,58 @@
+import type { AdoptParts, Clusters } from './adopt-host.ts'
+import { removeRecord, updateRecord, type MoveRecord, type MoveState } from './move-record.ts'
+import { titleOf } from './plan/describe-plan.ts'
+import { nodesOfService } from './plan/placement.ts'
+import type { Move } from './plan/plan-moves.ts'
+import { waitFor } from './requests.ts'
+import { copyVolumesToDocker, removeShoalVolumes } from './steps/copy-volumes.ts'
+import {
+  parkInDocker,
+  removeFromShoal,
+  unparkInDocker,
+  waitForPorts,
+  waitUntilRunning,
+  waitUntilStopped,
+} from './steps/switch-services.ts'
+import { readCluster } from './survey.ts'
+
+/** Returns services and their current data to Docker, from any phase of a move. */
+export async function moveToDocker(
+  clusters: Clusters,
+  move: Move & { readonly record: MoveRecord },
+  parts: AdoptParts,
+): Promise<void> {
+  const { docker, hosts } = clusters
+  let record = await updateRecord(docker, move.record, await firstState(clusters, move.record))
+  if (record.phase === 'returning') {
+    parts.report('  stopping the services in Shoal')
+    // A deployment to the wrong cluster may have started them in Docker too.
+    await parkInDocker(clusters, move.services)
+    await removeFromShoal(clusters, record)
+    await waitUntilStopped(clusters, 'shoal', move.services, parts)
+    await waitUntilStopped(clusters, 'docker', move.services, parts)
+    await copyVolumesToDocker(hosts, record.volumes, record.config.ID ?? '', parts)
+    await waitForPorts(clusters, record, parts)
+    record = await updateRecord(docker, record, { phase: 'restarting' })
+  }
+  await waitFor(parts, parts.timeoutMs, async () => removeShoalVolumes(hosts, record.volumes))
+  parts.report('  starting the services in Docker')
+  await unparkInDocker(clusters, record)
+  await removeRecord(docker, record)
+  await waitUntilRunning(docker, record, parts)
+  parts.report(`${titleOf(move)} runs in Docker`)
+}
+
+async function firstState({ shoal }: Clusters, { phase, nodes }: MoveRecord): Promise<Partial<MoveState>> {
+  // Shoal has not started anything, and its copies may be incomplete.
+  if (phase === 'stopping') return { phase: 'restarting' }
+  if (phase === 'starting') return { phase: 'returning' }
+  if (phase !== 'adopted') return {}
+  // The user may have moved a service to other nodes since, and the current data is there.
+  const state = await readCluster(shoal)
+  const current = Object.entries(nodes).map(([name, before]) => {
+    const id = state.services.find(({ Spec }) => Spec?.Name === name)?.ID
+    const now = id === undefined ? [] : nodesOfService(state, id)
+    return [name, now.every(hostname => before.includes(hostname)) ? before : now] as const
+  })
+  return { phase: 'returning', nodes: Object.fromEntries(current) }
+}

@@ -1,0 +1,84 @@
+import { messageOf, ShoalError } from '../../base/errors.ts'
+import type { AdoptParts, Clusters } from './adopt-host.ts'
+import { createRecord, updateRecord, type MoveRecord } from './move-record.ts'
+import { moveToDocker } from './move-to-docker.ts'
+import { titleOf } from './plan/describe-plan.ts'
+import { pins } from './plan/placement.ts'
+import type { Move } from './plan/plan-moves.ts'
+import { forShoal, withConstraints } from './plan/service-specs.ts'
+import { copyVolumesToShoal, keepAnonymousVolumes } from './steps/copy-volumes.ts'
+import { parkInDocker, waitForPorts, waitUntilRunning, waitUntilStopped } from './steps/switch-services.ts'
+import { readCluster, type ClusterState } from './survey.ts'
+
+/** A move whose networks, secrets, configs and images are in Shoal. */
+export interface PreparedMove extends Move {
+  readonly docker: ClusterState
+  /** Image in Shoal by service name. */
+  readonly images: ReadonlyMap<string, string>
+}
+
+/**
+ * Stops the services in Docker, copies their volumes, and starts them in Shoal; or continues where the record says.
+ * @throws ShoalError `adopt-failed`, after it has returned the services to Docker if it could
+ */
+export async function moveToShoal(clusters: Clusters, move: PreparedMove, parts: AdoptParts): Promise<void> {
+  const beganMs = parts.clock.monotonicMs()
+  let record = await claim(clusters, move)
+  try {
+    if (record.phase === 'stopping') {
+      parts.report('  stopping the services in Docker')
+      await keepAnonymousVolumes(clusters.hosts, move.services)
+      await parkInDocker(clusters, move.services)
+      await waitUntilStopped(clusters, 'docker', move.services, parts)
+      await copyVolumesToShoal(clusters.hosts, record.volumes, parts)
+      await waitForPorts(clusters, record, parts)
+      parts.signal.throwIfAborted()
+      record = await updateRecord(clusters.docker, record, { phase: 'starting' })
+    }
+    parts.report('  starting the services in Shoal')
+    await createServices(clusters, move, parts)
+    await waitUntilRunning(clusters.shoal, record, parts)
+  } catch (error) {
+    parts.signal.throwIfAborted()
+    throw await putBack(clusters, { ...move, record }, error, parts)
+  }
+  await updateRecord(clusters.docker, record, { phase: 'adopted' })
+  parts.report(`${titleOf(move)} runs in Shoal (${Math.round((parts.clock.monotonicMs() - beganMs) / 1000)} s)`)
+}
+
+async function claim({ docker }: Clusters, { record, stacks, services, volumes }: Move): Promise<MoveRecord> {
+  if (record !== undefined) return updateRecord(docker, record, {})
+  const saved = services.map(({ id, name, replicas, ports, running }) => ({
+    ...{ id, name, ports, running },
+    ...(replicas === undefined ? {} : { replicas }),
+  }))
+  const nodes = Object.fromEntries(services.flatMap(({ name, nodes }) => (nodes === undefined ? [] : [[name, nodes]])))
+  return createRecord(docker, { stacks, services: saved, volumes }, { phase: 'stopping', nodes })
+}
+
+async function createServices(clusters: Clusters, move: PreparedMove, parts: AdoptParts): Promise<void> {
+  const shoal = await readCluster(clusters.shoal)
+  const shoalSocket = clusters.hosts[0]?.sockets.shoal ?? ''
+  for (const { name, spec, nodes } of move.services) {
+    if (shoal.services.some(({ Spec }) => Spec?.Name === name)) continue
+    const image = move.images.get(name) ?? ''
+    const pinned = withConstraints(spec, pins(spec, move.docker.nodes, nodes))
+    const body = forShoal(pinned, { docker: move.docker, shoal, image, shoalSocket })
+    await clusters.shoal.json('POST', '/services/create', { body, headers: await parts.registryHeaders(image) })
+  }
+}
+
+async function putBack(
+  clusters: Clusters,
+  move: Move & { readonly record: MoveRecord },
+  cause: unknown,
+  parts: AdoptParts,
+): Promise<ShoalError> {
+  const failure = `${titleOf(move)} did not come up in Shoal: ${messageOf(cause)}`
+  parts.report(`  ${failure}; returning it to Docker`)
+  const outcome = await moveToDocker(clusters, move, parts).then(
+    () => 'It runs in Docker again.',
+    (error: unknown) => `Its return to Docker is incomplete: ${messageOf(error)}. Run the command again with --back.`,
+  )
+  return new ShoalError('failed-precondition', 'adopt-failed', `${failure}. ${outcome}`, { cause })
+}

@@ -1,0 +1,60 @@
+/** Where tasks run, and the constraints that keep them with their data. Pure. */
+import type { Node, ServiceSpec, Task } from '../../../api/engine/swarm-json.ts'
+import type { ClusterState } from '../survey.ts'
+import { constraintsOf } from './service-specs.ts'
+
+export function hostnameOf(node: Node | undefined): string {
+  return node?.Description?.Hostname ?? ''
+}
+
+export function runningTasks(tasks: readonly Task[], serviceId: string | undefined): readonly Task[] {
+  return tasks.filter(
+    ({ ServiceID, Status, DesiredState }) =>
+      ServiceID === serviceId && Status?.State === 'running' && DesiredState === 'running',
+  )
+}
+
+/** Host names of the nodes that run the service; without running tasks, that of the last one that had a container. */
+export function nodesOfService({ nodes, tasks }: ClusterState, serviceId: string | undefined): readonly string[] {
+  const running = runningTasks(tasks, serviceId)
+  const last = tasks
+    .filter(({ ServiceID, Status }) => ServiceID === serviceId && (Status?.ContainerStatus?.ContainerID ?? '') !== '')
+    .sort((one, other) => Date.parse(other.CreatedAt ?? '') - Date.parse(one.CreatedAt ?? ''))
+    .slice(0, 1)
+  const ids = new Set((running.length > 0 ? running : last).map(({ NodeID }) => NodeID))
+  return nodes
+    .filter(({ ID }) => ids.has(ID))
+    .map(hostnameOf)
+    .sort()
+}
+
+/** Host names of the nodes that the constraints allow. A constraint of another kind allows all. */
+export function allowedNodes(spec: ServiceSpec, nodes: readonly Node[]): readonly string[] {
+  return nodes.filter(node => constraintsOf(spec).every(constraint => allows(constraint, node))).map(hostnameOf)
+}
+
+/**
+ * Constraints that keep a service on the nodes with its data. Without them the scheduler may choose another node, where
+ * the volume is empty or stale.
+ */
+export function pins(spec: ServiceSpec, nodes: readonly Node[], withData: readonly string[] = []): readonly string[] {
+  const others = allowedNodes(spec, nodes).filter(name => !withData.includes(name))
+  if (withData.length === 0 || others.length === 0) return []
+  return withData.length === 1 ? [`node.hostname==${withData.join()}`] : others.map(name => `node.hostname!=${name}`)
+}
+
+function allows(constraint: string, node: Node): boolean {
+  const [, key = '', operator, wanted = ''] = /^\s*(\S+?)\s*([=!]=)\s*(.*?)\s*$/.exec(constraint) ?? []
+  const value = valueOf(key, node)
+  return value === undefined || (value.toLowerCase() === wanted.toLowerCase()) === (operator === '==')
+}
+
+function valueOf(key: string, node: Node): string | undefined {
+  const label = /^node\.labels\.(.+)$/i.exec(key)?.[1]
+  if (label !== undefined) return node.Spec?.Labels?.[label] ?? ''
+  return new Map([
+    ['node.id', node.ID ?? ''],
+    ['node.hostname', hostnameOf(node)],
+    ['node.role', node.Spec?.Role ?? ''],
+  ]).get(key.toLowerCase())
+}

@@ -1,0 +1,111 @@
+/** Decides what moves, in which groups, and what cannot. Pure. */
+import type { Secret } from '../../../api/engine/swarm-json.ts'
+import { humanSize } from '../../../base/human-size.ts'
+import type { MoveRecord } from '../move-record.ts'
+import { refusal } from '../requests.ts'
+import type { DiskState, Survey } from '../survey.ts'
+import { groupServices, type ServiceGroup } from './group-services.ts'
+import { serviceNotes } from './notes.ts'
+import { findObstacles } from './obstacles.ts'
+import { planService, type PlannedService } from './service-needs.ts'
+import { isJob, isParked } from './service-specs.ts'
+
+/** A group of stacks that moves in one step. */
+export interface Move extends ServiceGroup {
+  /** Present once the move has begun. */
+  readonly record?: MoveRecord
+  readonly volumes: readonly string[]
+  readonly obstacles: readonly string[]
+  readonly notes: readonly string[]
+}
+
+/**
+ * @param stacks names of stacks, or of services without one; empty: all
+ * @throws ShoalError `adopt-refused` for an unknown name
+ */
+export function planMoves(survey: Survey, stacks: readonly string[]): readonly Move[] {
+  const services = survey.docker.services
+    .filter(({ Spec }) => !isJob(Spec ?? {}))
+    .map(service => planService(service, survey))
+    .sort((one, other) => one.name.localeCompare(other.name))
+  const begun = survey.records.map(record => begunMove(record, services, survey))
+  const rest = services.filter(service => !begun.some(move => move.services.includes(service)))
+  const moves = [...begun, ...groupServices(rest).map(group => newMove(group, survey))]
+  if (stacks.length === 0) return moves
+  const known = moves.flatMap(move => move.stacks)
+  const unknown = stacks.find(name => !known.includes(name))
+  if (unknown !== undefined)
+    throw refusal(`the swarm has no stack ${unknown}; it has ${known.length === 0 ? 'none' : known.join(', ')}`)
+  return moves
+    .filter(move => move.stacks.some(name => stacks.includes(name)))
+    .map(move => {
+      const flags = move.stacks.filter(name => !stacks.includes(name)).map(name => `--stack ${name}`)
+      return flags.length === 0 ? move : withObstacles(move, [`these stacks move together: add ${flags.join(' ')}`])
+    })
+}
+
+/** Adds obstacles for volumes that cannot be copied. Each move uses up space before the next. */
+export function checkDisks(moves: readonly Move[], disks: ReadonlyMap<string, DiskState>): readonly Move[] {
+  const used = new Map<string, number>()
+  return moves.map(move => {
+    if (move.record !== undefined || move.obstacles.length > 0) return move
+    const obstacles: string[] = []
+    const needed = new Map<string, number>()
+    for (const [hostname, { volumes, freeBytes }] of disks) {
+      let bytes = 0
+      for (const name of move.volumes) {
+        const size = volumes.get(name) ?? 0
+        if (size !== 'elsewhere') bytes += size
+        else obstacles.push(`volume ${name} on ${hostname} is a link or a mount point: use a bind mount of its data`)
+      }
+      const free = freeBytes - (used.get(hostname) ?? 0)
+      if (bytes > free)
+        obstacles.push(
+          `copies of the volumes need ${humanSize(bytes, 3)} on ${hostname}, which has ${humanSize(free, 3)}: make room`,
+        )
+      needed.set(hostname, bytes)
+    }
+    if (obstacles.length === 0) for (const [name, bytes] of needed) used.set(name, (used.get(name) ?? 0) + bytes)
+    return withObstacles(move, obstacles)
+  })
+}
+
+export function isPending({ record, obstacles }: Move): boolean {
+  return obstacles.length === 0 && record?.phase !== 'adopted'
+}
+
+export function secretsOf(services: readonly PlannedService[], { docker }: Survey): readonly Secret[] {
+  const ids = services.flatMap(({ spec }) => spec.TaskTemplate?.ContainerSpec?.Secrets ?? []).map(s => s.SecretID)
+  return docker.secrets.filter(({ ID }) => ids.includes(ID))
+}
+
+export function configNames(services: readonly PlannedService[]): readonly string[] {
+  const references = services.flatMap(({ spec }) => spec.TaskTemplate?.ContainerSpec?.Configs ?? [])
+  return [...new Set(references.map(({ ConfigName = '' }) => ConfigName))]
+}
+
+function newMove(group: ServiceGroup, survey: Survey): Move {
+  return {
+    ...group,
+    volumes: [...new Set(group.services.flatMap(({ volumes }) => volumes))],
+    obstacles: findObstacles(group.services, survey),
+    notes: [...new Set(group.services.flatMap(service => [...serviceNotes(service, survey)]))],
+  }
+}
+
+function begunMove(record: MoveRecord, all: readonly PlannedService[], { docker }: Survey): Move {
+  const services = all.filter(({ id }) => record.services.some(each => each.id === id))
+  const isInShoal = record.phase !== 'stopping' && record.phase !== 'restarting'
+  const notes = record.services.flatMap(({ id, name }) => {
+    const spec = docker.services.find(({ ID }) => ID === id)?.Spec ?? undefined
+    if (spec === undefined) return `${name} was removed from Docker, and cannot go back`
+    return isInShoal && !isParked(spec)
+      ? `${name} was deployed to Docker again, where its volumes are stale: deploy to Shoal, and remove it or go back`
+      : []
+  })
+  return { stacks: record.stacks, services, ties: [], record, volumes: record.volumes, obstacles: [], notes }
+}
+
+export function withObstacles(move: Move, more: readonly string[]): Move {
+  return { ...move, obstacles: [...move.obstacles, ...more] }
+}

@@ -1,0 +1,124 @@
+/** What one Docker service uses. Pure. */
+import type { ContainerSummary, Mount, Network } from '../../../api/engine/engine-json.ts'
+import type { Service, ServiceSpec } from '../../../api/engine/swarm-json.ts'
+import type { SavedService } from '../move-record.ts'
+import { networkTargets, type Survey } from '../survey.ts'
+import { nodesOfService, runningTasks } from './placement.ts'
+import { isDockerSocket, mountsOf, publishedPorts, unparked, withScale } from './service-specs.ts'
+
+export const SERVICE_ID_LABEL = 'com.docker.swarm.service.id'
+const STACK_LABEL = 'com.docker.stack.namespace'
+const PREDEFINED_NETWORKS = ['host', 'bridge', 'none']
+const TEMPLATE = /\{\{\s*(.*?)\s*\}\}/
+
+export interface PlannedService extends SavedService {
+  /** Its stack; its own name if it has none. */
+  readonly stack: string
+  /** As it runs in Docker, also while it is parked. */
+  readonly spec: ServiceSpec
+  readonly isUpdating: boolean
+  readonly networks: readonly Network[]
+  /** Names of volumes, with templates resolved. */
+  readonly volumes: readonly string[]
+  /** Host paths that it may write to. */
+  readonly paths: readonly string[]
+  /** Host names of the nodes with its data; absent if it keeps none on its nodes, or runs on all. */
+  readonly nodes?: readonly string[]
+}
+
+export function planService(service: Service, survey: Survey): PlannedService {
+  const { ID: id = '', UpdateStatus } = service
+  const record = survey.records.find(({ services }) => services.some(each => each.id === id))
+  const saved = record?.services.find(each => each.id === id) ?? save(service, survey)
+  const spec = withScale(unparked(service.Spec ?? {}, saved), saved.replicas, saved.ports)
+  const volumes = [...new Set(mountsOf(spec).flatMap(mount => volumeNames(mount, saved.name, survey)))]
+  const paths = mountsOf(spec)
+    .filter(mount => mount.Type === 'bind' && mount.ReadOnly !== true && !isDockerSocket(mount))
+    .map(({ Source = '' }) => Source.replace(/(?<=.)\/+$/, ''))
+  const nodes =
+    record !== undefined
+      ? record.nodes[saved.name]
+      : saved.replicas === undefined
+        ? undefined
+        : nodesWithData(id, volumes, paths, survey)
+  return {
+    ...saved,
+    stack: spec.Labels?.[STACK_LABEL] ?? saved.name,
+    spec,
+    isUpdating: UpdateStatus?.State === 'updating' || UpdateStatus?.State === 'rollback_started',
+    networks: survey.docker.networks.filter(
+      ({ Id = '', Name = '' }) => networkTargets(spec).includes(Id) && !PREDEFINED_NETWORKS.includes(Name),
+    ),
+    volumes,
+    paths,
+    ...(nodes === undefined ? {} : { nodes }),
+  }
+}
+
+export function isUserNetwork({ Name = '', Ingress }: Network): boolean {
+  return Ingress !== true && !PREDEFINED_NETWORKS.includes(Name)
+}
+
+export function containerName({ Names, Id = '' }: ContainerSummary): string {
+  return Names?.[0]?.replace(/^\//, '') ?? Id
+}
+
+/** Volumes of a task's container that its spec does not name: the swarm deletes them with the container. */
+export function anonymousVolumes({ Mounts }: ContainerSummary, service: PlannedService): readonly Mount[] {
+  return (Mounts ?? [])
+    .filter(({ Type, Name = '' }) => Type === 'volume' && !service.volumes.includes(Name))
+    .map(({ Name = '', Destination = '' }) => ({ Type: 'volume', Source: Name, Target: Destination }))
+}
+
+/** The placeholders in the names of a service's volumes, such as `.Task.Slot`. */
+export function volumePlaceholders(spec: ServiceSpec): readonly string[] {
+  return mountsOf(spec)
+    .filter(({ Type }) => Type === 'volume')
+    .flatMap(({ Source = '' }) => Source.split(TEMPLATE).filter((_, at) => at % 2 === 1))
+}
+
+function save(service: Service, { docker }: Survey): SavedService {
+  const replicas = service.Spec?.Mode?.Replicated?.Replicas
+  return {
+    id: service.ID ?? '',
+    name: service.Spec?.Name ?? '',
+    ...(replicas === undefined ? {} : { replicas }),
+    ports: publishedPorts(service),
+    running: runningTasks(docker.tasks, service.ID).length,
+  }
+}
+
+function volumeNames({ Type, Source = '' }: Mount, service: string, { hosts }: Survey): readonly string[] {
+  if (Type !== 'volume' || Source === '') return []
+  if (!TEMPLATE.test(Source)) return [Source]
+  const literal = (text: string): string => text.replace(/[^\w-]/g, '\\$&')
+  const placeholders = new Map([
+    ['.Service.Name', literal(service)],
+    ['.Node.Hostname', `(?:${hosts.map(({ hostname }) => literal(hostname)).join('|')})`],
+    ['.Task.Slot', '\\d+'],
+  ])
+  const parts = Source.split(TEMPLATE).map((part, at) =>
+    at % 2 === 0 ? literal(part) : (placeholders.get(part) ?? '(?!)'),
+  )
+  const pattern = new RegExp(`^${parts.join('')}$`)
+  return hosts.flatMap(({ docker }) => docker.volumes.map(({ Name = '' }) => Name)).filter(name => pattern.test(name))
+}
+
+function nodesWithData(
+  id: string,
+  volumes: readonly string[],
+  paths: readonly string[],
+  survey: Survey,
+): readonly string[] | undefined {
+  const holders = survey.hosts.filter(({ docker }) =>
+    docker.volumes.some(({ Name = '', Options }) => volumes.includes(Name) && !isOnServer(Options ?? {})),
+  )
+  if (holders.length === 0 && paths.length === 0) return undefined
+  const nodes = nodesOfService(survey.docker, id)
+  return nodes.length > 0 ? nodes : holders.map(({ hostname }) => hostname)
+}
+
+/** Whether the options of a local volume mount a network file system, which is the same on all nodes. */
+function isOnServer({ type = '' }: Readonly<Record<string, string>>): boolean {
+  return /^(nfs4?|cifs|smb3|ceph|glusterfs)$/.test(type)
+}

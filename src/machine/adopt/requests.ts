@@ -1,0 +1,60 @@
+import { ShoalError } from '../../base/errors.ts'
+import type { AdoptParts } from './adopt-host.ts'
+
+const POLL_MS = 250
+
+/** The result of a request; undefined if its object does not exist. */
+export async function ifFound<T>(request: Promise<T>): Promise<T | undefined> {
+  try {
+    return await request
+  } catch (error) {
+    if (error instanceof ShoalError && error.kind === 'not-found') return undefined
+    throw error
+  }
+}
+
+/** As `Promise.all`, but a failure is thrown only when all work has ended, so that none goes on during a rollback. */
+export async function inParallel<T, R>(items: readonly T[], work: (item: T) => Promise<R>): Promise<R[]> {
+  const results = await Promise.allSettled(items.map(work))
+  return results.map(result => {
+    if (result.status === 'rejected') throw result.reason
+    return result.value
+  })
+}
+
+/**
+ * Polls until nothing is pending.
+ * @param pending describes what has not happened yet
+ * @returns what was still pending at the timeout; empty on success
+ */
+export async function poll(
+  { clock, signal }: AdoptParts,
+  timeoutMs: number,
+  pending: () => Promise<readonly string[]>,
+): Promise<readonly string[]> {
+  const endMs = clock.monotonicMs() + timeoutMs
+  for (;;) {
+    const left = await pending()
+    if (left.length === 0 || clock.monotonicMs() > endMs) return left
+    await clock.sleep(POLL_MS, signal)
+  }
+}
+
+/** As `poll`. @throws ShoalError `adopt-timeout` with what is still pending */
+export async function waitFor(
+  parts: AdoptParts,
+  timeoutMs: number,
+  pending: () => Promise<readonly string[]>,
+): Promise<void> {
+  const left = await poll(parts, timeoutMs, pending)
+  if (left.length > 0)
+    throw new ShoalError(
+      'deadline-exceeded',
+      'adopt-timeout',
+      `after ${Math.round(timeoutMs / 1000)} s (--timeout), ${left.join('; ')}`,
+    )
+}
+
+export function refusal(message: string): ShoalError {
+  return new ShoalError('failed-precondition', 'adopt-refused', message)
+}

@@ -1,0 +1,35 @@
+import type { AdoptHost, AdoptParts } from './adopt-host.ts'
+import type { Selection } from './adopt-swarm.ts'
+import { connectDocker, connectShoal } from './connect.ts'
+import { moveToDocker } from './move-to-docker.ts'
+import { describeReturn, titleOf } from './plan/describe-plan.ts'
+import { planMoves } from './plan/plan-moves.ts'
+import { planReturn } from './plan/plan-return.ts'
+import { refusal } from './requests.ts'
+import { survey } from './survey.ts'
+
+/**
+ * Returns adopted stacks to Docker, with the data that they have now.
+ * @throws ShoalError `adopt-refused` if some cannot return, after the others have
+ */
+export async function returnSwarm(hosts: readonly AdoptHost[], options: Selection, parts: AdoptParts): Promise<void> {
+  const swarm = await connectDocker(hosts)
+  const state = await survey(swarm)
+  const moves = planMoves(state, options.stacks).flatMap(move =>
+    move.record === undefined ? [] : { ...planReturn(move, state), record: move.record },
+  )
+  if (moves.length === 0) return parts.report('Nothing has to return: it runs in Docker.')
+  const clusters = { ...swarm, shoal: await connectShoal(swarm.hosts) }
+  for (const move of moves) parts.report(describeReturn(move))
+  const possible = moves.filter(({ obstacles }) => obstacles.length === 0)
+  if (!options.isCheck && possible.length > 0) {
+    await options.confirm('Each stack is down while it returns, and its services and volumes leave Shoal. Go on?')
+    for (const move of possible) {
+      parts.report(`\nReturning ${titleOf(move)}`)
+      await moveToDocker(clusters, move, parts)
+    }
+  }
+  const blocked = moves.filter(move => !possible.includes(move))
+  if (blocked.length > 0)
+    throw refusal(`${blocked.map(titleOf).join(', ')} cannot return: remove the obstacles above and run this again`)
+}

@@ -1,0 +1,48 @@
+/** Nodes' settings, networks and configs in Shoal. Each function leaves alone what is there already. */
+import type { Network } from '../../../api/engine/engine-json.ts'
+import type { Config, Node } from '../../../api/engine/swarm-json.ts'
+import type { ApiClient } from '../../../client/api-client.ts'
+import type { AdoptParts } from '../adopt-host.ts'
+import { hostnameOf } from '../plan/placement.ts'
+import { waitFor } from '../requests.ts'
+
+/** Docker's VXLAN id, which it shows among the options; Shoal chooses its own. */
+const VXLAN_IDS = 'com.docker.network.driver.overlay.vxlanid_list'
+/** Label of a node in Shoal: its settings were copied, and later changes are the user's. */
+const COPIED_LABEL = 'shoal.adopt.node'
+
+/** Waits until all nodes are ready in Shoal, and gives them the labels and availability that they have in Docker. */
+export async function copyNodes(shoal: ApiClient, nodes: readonly Node[], parts: AdoptParts): Promise<void> {
+  await waitFor(parts, parts.timeoutMs, async () => {
+    const twins = await shoal.get<readonly Node[]>('/nodes')
+    const pending: string[] = []
+    for (const node of nodes) {
+      const twin = twins.find(each => hostnameOf(each) === hostnameOf(node) && each.Status?.State === 'ready')
+      if (twin === undefined) pending.push(`node ${hostnameOf(node)} is not ready in Shoal`)
+      else if (twin.Spec?.Labels?.[COPIED_LABEL] !== node.ID) {
+        const Labels = { ...twin.Spec?.Labels, ...node.Spec?.Labels, [COPIED_LABEL]: node.ID }
+        const spec = { ...twin.Spec, Labels, Availability: node.Spec?.Availability }
+        await shoal.post(`/nodes/${twin.ID ?? ''}/update`, spec, { version: twin.Version?.Index })
+      }
+    }
+    return pending
+  })
+}
+
+/** Subnets are kept, since applications name them in their lists of trusted addresses. */
+export async function copyNetworks(shoal: ApiClient, networks: readonly Network[]): Promise<void> {
+  const names = new Set((await shoal.get<readonly Network[]>('/networks')).map(({ Name }) => Name))
+  for (const { Name, Driver, Internal, Attachable, EnableIPv4, EnableIPv6, IPAM, Options, Labels } of networks) {
+    if (names.has(Name)) continue
+    names.add(Name)
+    await shoal.post('/networks/create', {
+      ...{ Name, Driver, Internal, Attachable, EnableIPv4, EnableIPv6, IPAM, Labels },
+      Options: Object.fromEntries(Object.entries(Options ?? {}).filter(([key]) => key !== VXLAN_IDS)),
+    })
+  }
+}
+
+export async function copyConfigs(shoal: ApiClient, configs: readonly Config[]): Promise<void> {
+  const names = new Set((await shoal.get<readonly Config[]>('/configs')).map(({ Spec }) => Spec?.Name))
+  for (const { Spec } of configs) if (!names.has(Spec?.Name)) await shoal.post('/configs/create', Spec)
+}

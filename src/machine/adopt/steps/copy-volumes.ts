@@ -1,0 +1,136 @@
+/** Copies volumes between the two engines of each host. The data never leaves its host. */
+import type { ContainerSummary, Volume } from '../../../api/engine/engine-json.ts'
+import type { ApiClient } from '../../../client/api-client.ts'
+import { shellQuote } from '../../../client/shell-quote.ts'
+import type { AdoptHost, AdoptParts, EngineName } from '../adopt-host.ts'
+import { anonymousVolumes, containerName, SERVICE_ID_LABEL, type PlannedService } from '../plan/service-needs.ts'
+import { ifFound, inParallel, refusal } from '../requests.ts'
+import { hasOwnData } from '../survey.ts'
+
+/**
+ * Fills a folder beside the target, then renames it, so the target is never half a copy. The lock waits for the script
+ * of a killed run, which goes on without its SSH connection. `cp -a` alone ignores attributes that it cannot set.
+ */
+const PREPARE = `exec 9<"$lock"; flock 9
+new="$to.incoming"
+rm -rf "$new"; trap 'rm -rf "$new"' EXIT
+copy() { cp -a --preserve=xattr --reflink=auto -T "$from" "$new"; }`
+
+const TO_SHOAL = `copy
+sync -f "$new"
+rm -rf "$to"; mv -T "$new" "$to"
+sync -f "$to"`
+
+/**
+ * Hard links need neither time nor space, so a full disk cannot prevent the way back; Shoal's names for the files are
+ * removed before Docker starts. The data from before the move is kept, in case Shoal's is damaged.
+ */
+const TO_DOCKER = `cp -al --preserve=xattr -T "$from" "$new" 2>/dev/null || { rm -rf "$new"; copy; }
+sync -f "$new"
+if [ -e "$kept" ]; then rm -rf "$to"; elif [ -e "$to" ]; then rmdir "$to" 2>/dev/null || mv -T "$to" "$kept"; fi
+mv -T "$new" "$to"
+sync -f "$to"
+if [ -e "$kept" ]; then echo kept; fi`
+
+/** Docker's data stays as it is. */
+export async function copyVolumesToShoal(
+  hosts: readonly AdoptHost[],
+  names: readonly string[],
+  parts: AdoptParts,
+): Promise<void> {
+  await forEachCopy(hosts, names, 'docker', async (host, name, from, to) => {
+    parts.report(`  copying the volume ${name} on ${host.hostname}`)
+    await host.run(script({ from, to, lock: `${from}/..` }, TO_SHOAL))
+  })
+}
+
+/** @param moveId names the folder that keeps Docker's earlier data */
+export async function copyVolumesToDocker(
+  hosts: readonly AdoptHost[],
+  names: readonly string[],
+  moveId: string,
+  parts: AdoptParts,
+): Promise<void> {
+  await forEachCopy(hosts, names, 'shoal', async (host, name, from, to) => {
+    const kept = `${to}.before-${moveId}`
+    const output = await host.run(script({ from, to, kept, lock: to.replace(/\/[^/]*$/, '') }, TO_DOCKER))
+    const note = output.includes('kept') ? `; its data from before the move is kept in ${kept}` : ''
+    parts.report(`  moved the volume ${name} back on ${host.hostname}${note}`)
+  })
+}
+
+/** For volumes whose current data is Docker's. Stopped containers would hold them. */
+export async function removeShoalVolumes(hosts: readonly AdoptHost[], names: readonly string[]): Promise<string[]> {
+  const left = await inParallel(hosts, async ({ hostname, shoal }) => {
+    const busy: string[] = []
+    for (const name of names) {
+      const [user] = await usersOf(shoal, name, { all: true })
+      if (user === undefined) await ifFound(shoal.delete(pathOf(name)))
+      else busy.push(`container ${containerName(user)} of Shoal on ${hostname} holds the volume ${name}: remove it`)
+    }
+    return busy
+  })
+  return left.flat()
+}
+
+/** A swarm deletes a task's anonymous volumes with its container, unless another container refers to them. */
+export async function keepAnonymousVolumes(
+  hosts: readonly AdoptHost[],
+  services: readonly PlannedService[],
+): Promise<void> {
+  await inParallel(hosts, async ({ docker }) => {
+    for (const container of await docker.get<readonly ContainerSummary[]>('/containers/json')) {
+      const service = services.find(({ id }) => id === container.Labels?.[SERVICE_ID_LABEL])
+      const Mounts = service === undefined ? [] : anonymousVolumes(container, service)
+      const name = `shoal-adopt-kept-${containerName(container)}`
+      if (Mounts.length === 0 || (await ifFound(docker.get(`/containers/${name}/json`))) !== undefined) continue
+      const holder = { Image: container.ImageID, Cmd: ['true'], HostConfig: { Mounts, NetworkMode: 'none' } }
+      await docker.post('/containers/create', holder, { name })
+    }
+  })
+}
+
+/** Creates each volume in the other engine, and calls `copy` with both folders if it has data of its own. */
+async function forEachCopy(
+  hosts: readonly AdoptHost[],
+  names: readonly string[],
+  source: EngineName,
+  copy: (host: AdoptHost, name: string, from: string, to: string) => Promise<void>,
+): Promise<void> {
+  await inParallel(hosts, async host => {
+    const target = host[source === 'docker' ? 'shoal' : 'docker']
+    for (const name of names) {
+      const volume = await ifFound(host[source].get<Volume>(pathOf(name)))
+      if (volume === undefined) continue
+      const [user] = [...(await usersOf(host.docker, name)), ...(await usersOf(host.shoal, name))]
+      if (user !== undefined)
+        throw refusal(`container ${containerName(user)} on ${host.hostname} uses the volume ${name}: stop it`)
+      const { Driver, Options: DriverOpts, Labels } = volume
+      const twin =
+        (await ifFound(target.get<Volume>(pathOf(name)))) ??
+        (await target.post<Volume>('/volumes/create', { Name: name, Driver, DriverOpts, Labels }))
+      if (hasOwnData(volume) !== hasOwnData(twin))
+        throw refusal(`the volume ${name} on ${host.hostname} has other options in each engine: remove the unused one`)
+      if (hasOwnData(volume)) await copy(host, name, folderOf(volume), folderOf(twin))
+    }
+  })
+}
+
+/** Scripts delete and rename this path as root, so it must be what both engines use for local volumes. */
+function folderOf({ Name = '', Mountpoint = '' }: Volume): string {
+  if (Mountpoint.startsWith('/') && Mountpoint.endsWith(`/${Name}/_data`)) return Mountpoint
+  throw refusal(`the volume ${Name} has the unexpected folder "${Mountpoint}": move this stack by hand`)
+}
+
+async function usersOf(api: ApiClient, name: string, { all = false } = {}): Promise<readonly ContainerSummary[]> {
+  return api.get('/containers/json', { all, filters: JSON.stringify({ volume: [name] }) })
+}
+
+function pathOf(name: string): string {
+  return `/volumes/${encodeURIComponent(name)}`
+}
+
+function script(variables: Readonly<Record<string, string>>, body: string): string {
+  const assignments = Object.entries(variables).map(([name, value]) => `${name}=${shellQuote(value)}`)
+  return ['set -e', ...assignments, PREPARE, body].join('\n')
+}

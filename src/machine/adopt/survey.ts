@@ -1,0 +1,128 @@
+import type { ContainerSummary, Network, SystemInfo, Volume, VolumeListResponse } from '../../api/engine/engine-json.ts'
+import type { Config, Node, Secret, Service, ServiceSpec, Task } from '../../api/engine/swarm-json.ts'
+import type { ApiClient } from '../../client/api-client.ts'
+import { shellQuote } from '../../client/shell-quote.ts'
+import type { AdoptHost } from './adopt-host.ts'
+import { findShoal, type DockerSwarm } from './connect.ts'
+import { isRecord, parseRecord, type MoveRecord } from './move-record.ts'
+import { ifFound, inParallel } from './requests.ts'
+
+/** Name of the service that reads secrets, and of its image. */
+export const SECRET_READER = 'shoal-adopt-secret-reader'
+const SHOAL_ROOT = '/var/lib/shoal'
+
+export interface ClusterState {
+  readonly nodes: readonly Node[]
+  readonly services: readonly Service[]
+  readonly tasks: readonly Task[]
+  readonly networks: readonly Network[]
+  readonly secrets: readonly Secret[]
+  readonly configs: readonly Config[]
+}
+
+export interface EngineState {
+  readonly info: SystemInfo
+  /** Of dockerd the running ones; of Shoal all, since a stopped one holds its volumes too. */
+  readonly containers: readonly ContainerSummary[]
+  readonly volumes: readonly Volume[]
+}
+
+export interface HostState {
+  readonly hostname: string
+  readonly docker: EngineState
+  readonly shoal?: EngineState | undefined
+}
+
+/** Everything that plans are made from. Shoal's parts are absent before it is set up. */
+export interface Survey {
+  readonly docker: ClusterState
+  readonly shoal?: ClusterState | undefined
+  readonly hosts: readonly HostState[]
+  readonly records: readonly MoveRecord[]
+}
+
+/** Disk usage of one host. */
+export interface DiskState {
+  /** On the file system of Shoal's data root. */
+  readonly freeBytes: number
+  /** By volume name; `elsewhere`: its `_data` is a symbolic link or a mount point. */
+  readonly volumes: ReadonlyMap<string, number | 'elsewhere'>
+}
+
+/** Reads both clusters and every host; changes nothing. */
+export async function survey({ docker, hosts }: DockerSwarm): Promise<Survey> {
+  const shoal = await findShoal(hosts)
+  const [state, shoalState, hostStates] = await Promise.all([
+    readCluster(docker),
+    shoal === undefined ? undefined : readCluster(shoal),
+    inParallel(hosts, async host => ({
+      hostname: host.hostname,
+      docker: await readEngine(host.docker, { all: false }),
+      shoal: await readEngine(host.shoal, { all: true }).catch(() => undefined),
+    })),
+  ])
+  return {
+    docker: {
+      ...state,
+      services: state.services.filter(({ Spec }) => Spec?.Name !== SECRET_READER),
+      configs: state.configs.filter(config => !isRecord(config)),
+    },
+    shoal: shoalState,
+    hosts: hostStates,
+    records: state.configs.filter(isRecord).map(parseRecord),
+  }
+}
+
+export async function readCluster(api: ApiClient): Promise<ClusterState> {
+  const nodes = await api.get<readonly Node[]>('/nodes')
+  const services = await api.get<readonly Service[]>('/services')
+  const tasks = await api.get<readonly Task[]>('/tasks')
+  const secrets = await api.get<readonly Secret[]>('/secrets')
+  const configs = await api.get<readonly Config[]>('/configs')
+  const networks = (await api.get<readonly Network[]>('/networks')).filter(({ Scope }) => Scope === 'swarm')
+  // Services name the predefined networks, such as host, by ids that the list does not have.
+  for (const id of new Set(services.flatMap(({ Spec }) => networkTargets(Spec ?? {})))) {
+    if (networks.some(({ Id }) => Id === id)) continue
+    const network = await ifFound(api.get<Network>(`/networks/${encodeURIComponent(id)}`))
+    if (network !== undefined) networks.push({ ...network, Id: id })
+  }
+  return { nodes, services, tasks, networks, secrets, configs }
+}
+
+async function readEngine(api: ApiClient, query: { readonly all: boolean }): Promise<EngineState> {
+  return {
+    info: await api.get<SystemInfo>('/info'),
+    containers: await api.get<readonly ContainerSummary[]>('/containers/json', query),
+    volumes: (await api.get<VolumeListResponse>('/volumes')).Volumes ?? [],
+  }
+}
+
+/** Ids of a service's networks. Clients before API 1.44 could also set them beside the task template. */
+export function networkTargets(spec: ServiceSpec): readonly string[] {
+  return (spec.TaskTemplate?.Networks ?? spec.Networks ?? []).map(({ Target = '' }) => Target)
+}
+
+/** Whether the engine itself keeps the volume's data, as opposed to a mounted file system or a plugin. */
+export function hasOwnData({ Driver, Options }: Volume): boolean {
+  return Driver === 'local' && Options?.['device'] === undefined
+}
+
+/** Measures these volumes of dockerd, and the space for their copies. */
+export async function measureDisk(host: AdoptHost, state: HostState, names: ReadonlySet<string>): Promise<DiskState> {
+  const volumes = state.docker.volumes.filter(volume => names.has(volume.Name ?? '') && hasOwnData(volume))
+  const output = await host.run(`set -e
+root=${shellQuote(state.shoal?.info.DockerRootDir ?? SHOAL_ROOT)}
+while [ ! -e "$root" ]; do root=$(dirname "$root"); done
+df -Pk "$root" | awk 'NR == 2 { print $4 }'
+for data in ${volumes.map(({ Mountpoint = '' }) => shellQuote(Mountpoint)).join(' ')}; do
+  if [ -L "$data" ] || mountpoint -q "$data"; then echo elsewhere
+  else du -sk "$data" 2>/dev/null | awk '{ size = $1 } END { print size == "" ? 0 : size }'; fi
+done`)
+  const [free, ...sizes] = output.trim().split('\n')
+  return {
+    freeBytes: Number(free) * 1024,
+    volumes: new Map(
+      volumes.map(({ Name = '' }, at) => [Name, sizes[at] === 'elsewhere' ? 'elsewhere' : Number(sizes[at]) * 1024]),
+    ),
+  }
+}
