@@ -1,7 +1,9 @@
 import { ShoalError } from '../../base/errors.ts'
+import { Limiter } from '../../base/limiter.ts'
 import type { AdoptParts } from './adopt-host.ts'
 
 const POLL_MS = 250
+const PARALLEL_MAX = 16
 
 /** The result of a request; undefined if its object does not exist. */
 export async function ifFound<T>(request: Promise<T>): Promise<T | undefined> {
@@ -15,7 +17,8 @@ export async function ifFound<T>(request: Promise<T>): Promise<T | undefined> {
 
 /** As `Promise.all`, but a failure is thrown only when all work has ended, so that none goes on during a rollback. */
 export async function inParallel<T, R>(items: readonly T[], work: (item: T) => Promise<R>): Promise<R[]> {
-  const results = await Promise.allSettled(items.map(work))
+  const limiter = new Limiter(PARALLEL_MAX)
+  const results = await Promise.allSettled(items.map(async item => limiter.run(async () => work(item))))
   return results.map(result => {
     if (result.status === 'rejected') throw result.reason
     return result.value

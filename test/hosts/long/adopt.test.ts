@@ -5,9 +5,9 @@
  */
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
+import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { join } from 'node:path'
-import { createHash } from 'node:crypto'
 import { after, before, test } from 'node:test'
 import type { EngineName } from '../../../src/machine/adopt/adopt-host.ts'
 import { adoptSwarm } from '../../../src/machine/adopt/adopt-swarm.ts'

@@ -26,3 +26,23 @@ test('swarm init and update change only the settings of their flags', async () =
     [3, 6e9, 'true'],
   )
 })
+
+test('swarm adopt refuses wrong usage before it logs in, and does not repeat what may be a secret', async () => {
+  for (const [flags, message] of [
+    ['--back --finish', /only one of --back and --finish/],
+    ['--finish --stack shop', /leave out --stack/],
+    ['--back --read-secrets', /--read-secrets has no effect with --back/],
+    ['--swarm-port 70000', /from 1 to 65535/],
+    ['--secret swordfish', /takes NAME=FILE/],
+    ['--secret db=swordfish', /secret db cannot be read: ENOENT/],
+    ['--secret db=/dev/null', /secret db is empty/],
+    ['--secret db=/dev/zero', /larger than 1 MiB/],
+  ] as const) {
+    const { stderr, status } = await runLine(['swarm', 'adopt', ...flags.split(' '), 'root@host.invalid'], {
+      environment: { PATH: '/nowhere' },
+    })
+    assert.match(stderr, message)
+    assert.doesNotMatch(stderr, /swordfish/)
+    assert.notEqual(status, 0)
+  }
+})

@@ -4,6 +4,7 @@ import type { ImageInspect } from '../../../api/engine/engine-json.ts'
 import { familiarRepository, parseReference } from '../../../api/engine/image-reference.ts'
 import type { Node } from '../../../api/engine/swarm-json.ts'
 import { messageOf } from '../../../base/errors.ts'
+import { Limiter } from '../../../base/limiter.ts'
 import type { ApiClient } from '../../../client/api-client.ts'
 import { shellQuote } from '../../../client/shell-quote.ts'
 import type { AdoptHost, AdoptParts } from '../adopt-host.ts'
@@ -50,13 +51,17 @@ export async function copyImage(
   const tag = digest === undefined ? (reference?.tag ?? 'latest') : `adopted-${digest.slice(-64, -52)}`
   const architecture = (host: AdoptHost): string | undefined =>
     nodes.find(node => hostnameOf(node) === host.hostname)?.Description?.Platform?.Architecture
+  // Copies between hosts share this machine's link, and sshd allows ten sessions on a connection.
+  const relay = new Limiter(1)
   await inParallel(targets, async target => {
     const source =
       sources.find(({ host }) => host === target) ??
       sources.find(({ host }) => architecture(host) === architecture(target))
     if (source === undefined || isSame(await inspect(target.shoal, `${repository}:${tag}`), source.image)) return
     parts.report(`  copying the image ${repository}:${tag} to Shoal on ${target.hostname}`)
-    await target.shoal.post(`/images/${await load(source, target, parts)}/tag`, undefined, { repo: repository, tag })
+    const copy = async (): Promise<string> => load(source, target, parts)
+    const id = await (source.host === target ? copy() : relay.run(copy))
+    await target.shoal.post(`/images/${id}/tag`, undefined, { repo: repository, tag })
   })
   return digest === undefined ? name : `${repository}:${tag}`
 }

@@ -12,6 +12,7 @@ import { ifFound, inParallel, poll, waitFor } from '../requests.ts'
 
 const SERVICE_NAME_LABEL = 'com.docker.swarm.service.name'
 const ENDED: readonly TaskState[] = ['complete', 'shutdown', 'failed', 'rejected', 'remove', 'orphaned']
+const UNASSIGNED: readonly TaskState[] = ['new', 'allocated', 'pending']
 /** A task counts as up when it has run this long: Docker's default for monitoring an update. */
 const STABLE_MS = 5000
 const PORT_RELEASE_MS = 10_000
@@ -52,8 +53,7 @@ export async function waitUntilStopped(
       .filter(({ Spec }) => !names.includes(Spec?.Name ?? ''))
       .map(({ ID }) => ID)
     const tasks = (await clusters[engine].get<readonly Task[]>('/tasks')).filter(
-      ({ ServiceID = '', NodeID = '', Status }) =>
-        ServiceID !== '' && NodeID !== '' && !others.includes(ServiceID) && !ENDED.includes(Status?.State ?? 'new'),
+      task => (task.ServiceID ?? '') !== '' && !others.includes(task.ServiceID) && mayRun(task),
     )
     if (tasks.length > 0) return tasks.map(({ ID = '' }) => `task ${ID} has not stopped`)
     const running = await inParallel(clusters.hosts, async host =>
@@ -102,6 +102,15 @@ export async function waitUntilRunning(api: ApiClient, record: MoveRecord, parts
       return `${name} has ${stable} of ${wanted} tasks running${error === undefined ? '' : ` (${error})`}`
     })
   })
+}
+
+/** A task that no agent has got, and that is no longer wanted, never starts; its state may stay as it is. */
+function mayRun({ Status, DesiredState }: Task): boolean {
+  const state = Status?.State ?? 'new'
+  return (
+    !ENDED.includes(state) &&
+    !(UNASSIGNED.includes(state) && (DesiredState === 'shutdown' || DesiredState === 'remove'))
+  )
 }
 
 /** @param change returns undefined if the spec is as it should be */
