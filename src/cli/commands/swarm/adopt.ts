@@ -69,8 +69,8 @@ export const SWARM_ADOPT = command({
       isCheck: flags.check,
       confirm: async (question: string) => (flags.yes ? undefined : askToGoOn(context, question)),
     }
-    if (flags.back) return returnSwarm(hosts, selection, parts)
-    if (flags.finish) return finishSwarm(hosts, selection, parts)
+    if (flags.back) return await returnSwarm(hosts, selection, parts)
+    if (flags.finish) return await finishSwarm(hosts, selection, parts)
     const pools = flags['default-addr-pool'].flatMap(pool => pool.split(','))
     const setUpOptions = {
       clusterName: flags.cluster,

@@ -35,7 +35,7 @@ export function swarmNotes({ docker, hosts }: Survey): readonly string[] {
     const settings = Object.entries({
       'log-driver': LoggingDriver !== 'json-file',
       'registry-mirrors': (RegistryConfig?.Mirrors ?? []).length > 0,
-      'insecure-registries': Object.values(RegistryConfig?.IndexConfigs ?? {}).some(each => each?.Secure === false),
+      'insecure-registries': Object.values(RegistryConfig?.IndexConfigs ?? {}).some(each => each.Secure === false),
       proxies: HttpProxy !== '' || HttpsProxy !== '',
     }).flatMap(([key, isSet]) => (isSet ? key : []))
     if (settings.length > 0)
