@@ -37,7 +37,7 @@ volumes: { data: {} }
 secrets: { word: { external: true } }
 configs: { page: { external: true } }`
 const PAGE = `#!/bin/sh
-if data=$(wget -T 3 -qO- http://db); then printf 'Content-Type: text/plain\\r\\n\\r\\n%s ' "$data"; cat /run/secrets/word
+if data=$(wget -qO- http://db); then printf 'Content-Type: text/plain\\r\\n\\r\\n%s ' "$data"; cat /run/secrets/word
 else printf 'Status: 502 Bad Gateway\\r\\n\\r\\n'; fi`
 
 const skip = await whyNoMachines()
