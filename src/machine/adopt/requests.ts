@@ -2,7 +2,8 @@ import { ShoalError } from '../../base/errors.ts'
 import { Limiter } from '../../base/limiter.ts'
 import type { AdoptParts } from './adopt-host.ts'
 
-const POLL_MS = 250
+/** Each poll lists all tasks, which costs a small manager the time that it needs to start them. */
+const POLL_MS = 1000
 const PARALLEL_MAX = 16
 
 /** The result of a request; undefined if its object does not exist. */
