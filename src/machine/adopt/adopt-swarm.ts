@@ -12,7 +12,7 @@ import { checkDisks, configNames, isPending, planMoves, secretsOf, type Move } f
 import { isUserNetwork } from './plan/service-needs.ts'
 import { inParallel, refusal } from './requests.ts'
 import { copyImage } from './steps/copy-images.ts'
-import { copyConfigs, copyNetworks, copyNodes } from './steps/copy-objects.ts'
+import { copyConfigs, copyHeartbeat, copyNetworks, copyNodes } from './steps/copy-objects.ts'
 import { copySecrets, isReadable, needsData, type SecretSources } from './steps/copy-secrets.ts'
 import { measureDisk, survey, type DiskState, type Survey } from './survey.ts'
 
@@ -61,6 +61,7 @@ export async function adoptSwarm(hosts: readonly AdoptHost[], options: AdoptOpti
     else if (!isSetUp) await options.confirm('Set up Shoal?')
     await options.setUp(cluster)
     const clusters = { ...swarm, shoal: await connectShoal(swarm.hosts) }
+    await copyHeartbeat(clusters)
     await copyNodes(clusters.shoal, state.docker.nodes, parts)
     const secrets = secretsFor(state, pending, options)
     await copySecrets(clusters, await survey(swarm), { secrets, sources }, parts)

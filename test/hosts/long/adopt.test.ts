@@ -73,6 +73,7 @@ const service = async (name: string, script: string, ...flags: readonly string[]
 
 before(async () => {
   lab = await AdoptLab.up('shoaladopt', 2)
+  await docker('swarm', 'update', '--dispatcher-heartbeat', '8s')
   await lab.cli('docker', 2, ['tag', 'busybox', 'only-here:1'])
   for (const node of ['h1', 'h2']) await docker('node', 'update', '--label-add', 'disk=ssd', node)
   await lab.cli('docker', 1, ['secret', 'create', 'key', '-'], KEY)
@@ -140,6 +141,7 @@ test('a stack moves with its secret, config, image, data and ports, although run
   assert.equal(await inDb('shoal', 'sha256sum </run/secrets/key'), `${sum}  -`)
   assert.match(await inDb('shoal', `printf 'GET / HTTP/1.0\\r\\n\\r\\n' | nc -w 5 web 80`), /shop$/)
   assert.equal(await shoal('node', 'inspect', '-f', '{{.Spec.Labels.disk}} {{.Spec.Role}}', 'h2'), 'ssd worker')
+  assert.equal(await shoal('info', '-f', '{{.Swarm.Cluster.Spec.Dispatcher.HeartbeatPeriod}}'), '8s')
   assert.equal(await shoal('secret', 'ls', '--format', '{{.Name}}'), 'key')
   assert.equal(await lab.sh(2, `cat ${lab.peer.folder}/h2/docker-data/volumes/*/_data/file`), 'scratch')
 })

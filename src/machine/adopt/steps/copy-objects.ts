@@ -1,8 +1,8 @@
-/** Nodes' settings, networks and configs in Shoal. Each function leaves alone what is there already. */
+/** Settings of the cluster and its nodes, networks and configs in Shoal. Each function leaves alone what is there already. */
 import type { Network } from '../../../api/engine/engine-json.ts'
-import type { Config, Node } from '../../../api/engine/swarm-json.ts'
+import type { Config, Node, Swarm } from '../../../api/engine/swarm-json.ts'
 import type { ApiClient } from '../../../client/api-client.ts'
-import type { AdoptParts } from '../adopt-host.ts'
+import type { AdoptParts, Clusters } from '../adopt-host.ts'
 import { hostnameOf } from '../plan/placement.ts'
 import { waitFor } from '../requests.ts'
 
@@ -10,6 +10,14 @@ import { waitFor } from '../requests.ts'
 const VXLAN_IDS = 'com.docker.network.driver.overlay.vxlanid_list'
 /** Label of a node in Shoal: its settings were copied, and later changes are the user's. */
 const COPIED_LABEL = 'shoal.adopt.node'
+
+/** A swarm on slow hosts or links has a longer heartbeat period; without it, Shoal would keep marking its nodes down. */
+export async function copyHeartbeat({ docker, shoal }: Clusters): Promise<void> {
+  const HeartbeatPeriod = (await docker.get<Swarm>('/swarm')).Spec?.Dispatcher?.HeartbeatPeriod ?? 0
+  const { Spec, Version } = await shoal.get<Swarm>('/swarm')
+  if (HeartbeatPeriod > (Spec?.Dispatcher?.HeartbeatPeriod ?? 0))
+    await shoal.post('/swarm/update', { ...Spec, Dispatcher: { HeartbeatPeriod } }, { version: Version?.Index })
+}
 
 /** Waits until all nodes are ready in Shoal, and gives them the labels and availability that they have in Docker. */
 export async function copyNodes(shoal: ApiClient, nodes: readonly Node[], parts: AdoptParts): Promise<void> {
