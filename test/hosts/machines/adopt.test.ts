@@ -1,5 +1,5 @@
 /**
- * `shoal swarm adopt` over SSH on a Docker swarm of three whole machines: to Shoal, back, to Shoal again, and finished.
+ * `shoal swarm adopt` over SSH on a Docker swarm of three machines: to Shoal, back, to Shoal again, and finished.
  * Refusals, killed runs and failing stacks are in test/hosts/long/adopt.
  */
 import assert from 'node:assert/strict'
@@ -7,7 +7,7 @@ import { after, before, test, type TestContext } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { dispose } from '../../support/dispose.ts'
 import { eventually } from '../../support/until.ts'
-import { Machines, packageFile, TEST_MS, whyNoMachines } from './machines.ts'
+import { Machines, packageFile, TEST_MS, WHOLE_MACHINES, whyNoMachines } from './machines.ts'
 import { SshUser } from './ssh-user.ts'
 
 const NODES = [1, 2, 3]
@@ -15,6 +15,10 @@ const PORT = 8080
 const WAIT_MS = 300_000
 const PROBE_MS = 250
 const DOCKERD = 'docker -H unix:///run/docker.sock'
+/** dockerd's virtual IPs and routing mesh need IPVS, which only the kernel of whole machines is sure to have. */
+const [ENDPOINT_MODE, PUBLISH_MODE, WEB_TASKS] = WHOLE_MACHINES
+  ? ['vip', 'ingress', 'replicas: 2']
+  : ['dnsrr', 'host', 'mode: global']
 /** The page comes from the volume of db, over the overlay network, and from the secret. */
 const STACK = `
 version: "3.8"
@@ -24,15 +28,15 @@ services:
     command: httpd -f -p 80 -h /data
     init: true
     volumes: ["data:/data"]
-    deploy: { placement: { constraints: ["node.labels.disk==ssd"] } }
+    deploy: { endpoint_mode: ${ENDPOINT_MODE}, placement: { constraints: ["node.labels.disk==ssd"] } }
   web:
     image: busybox
     command: httpd -f -p 80 -h /www
     configs: [{ source: page, target: /www/cgi-bin/index.cgi, mode: 0555 }]
     init: true
-    ports: ["${PORT}:80"]
+    ports: [{ published: ${PORT}, target: 80, mode: ${PUBLISH_MODE} }]
     secrets: [word]
-    deploy: { replicas: 2 }
+    deploy: { endpoint_mode: ${ENDPOINT_MODE}, ${WEB_TASKS} }
 volumes: { data: {} }
 secrets: { word: { external: true } }
 configs: { page: { external: true } }`
@@ -46,7 +50,7 @@ let machines: Machines
 let user: SshUser
 before(async () => {
   if (skip !== false) return
-  machines = await Machines.up('shoaladoptvm')
+  machines = await Machines.up('shoaladoptvm', { areContainers: !WHOLE_MACHINES })
   user = new SshUser(machines, 'owner')
 })
 after(async () => {

@@ -10,7 +10,7 @@ import { after, before, test } from 'node:test'
 import { dispose } from '../../support/dispose.ts'
 import { run } from '../../support/lab.ts'
 import { eventually, until } from '../../support/until.ts'
-import { Machines, packageFile, succeeded, TEST_MS, whyNoMachines } from './machines.ts'
+import { Machines, packageFile, succeeded, TEST_MS, WHOLE_MACHINES, whyNoMachines } from './machines.ts'
 import { LAB_KEY, SshUser } from './ssh-user.ts'
 
 const MANAGERS = [1, 2, 3]
@@ -26,7 +26,7 @@ let user: SshUser
 let add: readonly string[]
 before(async () => {
   if (skip !== false) return
-  machines = await Machines.up('shoalmachine', { areContainers: process.env['WHOLE_MACHINES'] !== '1' })
+  machines = await Machines.up('shoalmachine', { areContainers: !WHOLE_MACHINES })
   user = new SshUser(machines, 'founder')
   add = ['machine', 'add', '--package', await packageFile()]
   await Promise.all(MANAGERS.map(async i => machines.machine(['boot', i, 'debian12'])))
@@ -146,6 +146,13 @@ test('a published service answers on each machine, and another run changes nothi
   const was = await state()
   assert.equal((await user.ok(...add, ...MANAGERS.map(root))).match(/manager already/g)?.length, 3)
   assert.deepEqual(await state(), was)
+})
+
+test('an image is pushed over SSH once', options, async () => {
+  await user.docker('--context', 'm1', 'tag', 'busybox', 'app:1')
+  const push = async (): Promise<string> => user.ok('--context', 'm1', 'machine', 'push', 'app:1')
+  assert.match(await push(), /1 of 1 layer/)
+  assert.match(await push(), /0 of 1 layer/)
 })
 
 test('a worker is added through a jump host, by a user with sudo whose key is in an agent', options, async t => {

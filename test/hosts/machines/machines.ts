@@ -8,6 +8,8 @@ import { Lab, run, type Output } from '../../support/lab.ts'
 
 /** Emulation is five to ten times slower than this machine, and the first boot makes Debian's disk. */
 export const TEST_MS = 1_800_000
+/** Tests that can do with system containers use emulated machines instead. */
+export const WHOLE_MACHINES = process.env['WHOLE_MACHINES'] === '1'
 const COMMAND_MS = 600_000
 const SCRIPT = join(process.cwd(), 'deploy/lab/machine.sh')
 
