@@ -21,7 +21,7 @@ const STEADY_MS = 10_000
 /** Follows logs until the signal aborts. After a break, such as a change of leader, it continues where it was. */
 export async function followLogs(
   request: LogsRequest,
-  { backend, sender, clock }: { backend: LiveBackend; sender: LogSender; clock: Clock },
+  { backend, sender, clock }: { backend: Pick<LiveBackend, 'subscribeLogs'>; sender: LogSender; clock: Clock },
   signal: AbortSignal,
 ): Promise<void> {
   sender.sendSoon()
