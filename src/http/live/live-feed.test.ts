@@ -10,6 +10,7 @@ import { until } from '../../../test/support/until.ts'
 import type { TaskPlacement } from '../../api/engine/placement-json.ts'
 import { PAGES_MAX } from './live-feed.ts'
 import type { LoadBackend } from './load-backend.ts'
+import { BACKLOG_MAX } from './row-sender.ts'
 
 const folder = mkdtempSync(join(tmpdir(), 'shoal-live-'))
 const socketPath = join(folder, 'api.sock')
@@ -88,6 +89,27 @@ test('a page beyond the limit is closed with the reason', async () => {
   for (const page of pages) page.socket.close()
   await Promise.all(pages.map(async page => page.closed))
   assert.deepEqual(closed, { code: 1013, reason: '64 pages are open; close one of them' })
+})
+
+test('a page that stops reading does not delay others, and gets all rows again when it reads on', async () => {
+  using slow = await watch()
+  using fast = await watch()
+  slow.socket.pause()
+  for (const letter of 'abcde') {
+    const labels = { big: letter.repeat(BACKLOG_MAX / 2) }
+    await cluster.store.update(tx => {
+      const node = tx.findByName('node', 'node-2')
+      if (node?.spec !== undefined)
+        tx.update('node', { ...node, spec: { ...node.spec, annotations: { name: '', labels } } })
+    })
+    await fast.sees(() => fast.node('node-2')?.labels.big === labels.big)
+  }
+  slow.socket.resume()
+  await slow.sees(() => slow.node('node-2')?.labels.big?.startsWith('e'))
+  assert.deepEqual(
+    [slow, fast].map(({ messages }) => messages.filter(({ reset }) => reset).length),
+    [2, 1],
+  )
 })
 
 test('an action with an old version is refused with the other change', async () => {

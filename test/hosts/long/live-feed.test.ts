@@ -168,6 +168,20 @@ test('a manager that is cut off says that its rows are stale, until there is a l
   t.diagnostic(`current again after ${Math.round(performance.now() - continuedMs)} ms, with the election`)
 })
 
+test('a page says that its rows are stale while the manager process of its own host is frozen', async t => {
+  using page = await watch(1)
+  const pid = lab.pid(1, 'manager')
+  const frozenMs = performance.now()
+  try {
+    process.kill(pid, 'SIGSTOP')
+    await page.sees(() => page.stale?.reason.includes('manager does not answer'))
+    t.diagnostic(`stale after ${Math.round(performance.now() - frozenMs)} ms`)
+  } finally {
+    process.kill(pid, 'SIGCONT')
+  }
+  await page.sees(() => page.stale === null)
+})
+
 test('a page goes on when the manager process of its own host is killed', async () => {
   using page = await watch(1)
   process.kill(lab.pid(1, 'manager'), 'SIGKILL')
