@@ -40,6 +40,7 @@ import { RaftNode } from './raft/raft-node.ts'
 import type { RaftStop } from './raft/raft-stop.ts'
 import { RAFT_MESSAGES } from './raft/peer-stream.ts'
 import { messagesHandler, registerRaftService } from './raft/raft-service.ts'
+import { registerDashboardKey } from './dashboard-key.ts'
 import { registerServices, summonHandler } from './register-services.ts'
 import { TaskAccessRelay } from './task-access/task-access-relay.ts'
 import { StackService } from './stack/stack-service.ts'
@@ -302,6 +303,7 @@ export class Manager implements AsyncDisposable {
         managerStatus: id => this.#managerStatus(id),
       },
     })
+    registerDashboardKey(server, { store, clock, random, logger })
     registerServices(server, {
       control,
       rows: context => this.#followRows(control, context),

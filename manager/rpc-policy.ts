@@ -35,6 +35,8 @@ const POLICIES: Readonly<Record<string, RpcPolicy>> = {
   // Never stale: managers delete the blobs of images that the list lacks.
   'PushedImages/List': { callers: 'manager', answeredBy: 'leader', isRead: true },
   'PushedImages/*': { callers: 'manager', answeredBy: 'leader' },
+  'DashboardKey/Get': { callers: 'manager', answeredBy: 'leader', isRead: true },
+  'DashboardKey/Watch': { callers: 'local', answeredBy: 'here' },
   'Control/Get': { callers: 'manager', answeredBy: 'leader', withoutLeader: 'stale', isRead: true },
   'Control/List': { callers: 'manager', answeredBy: 'leader', withoutLeader: 'stale', isRead: true },
   'Control/ListServiceStatuses': { callers: 'manager', answeredBy: 'leader', withoutLeader: 'stale', isRead: true },

@@ -1,11 +1,11 @@
 import { make } from '../../src/api/codec/codec.ts'
-import type { RootCa, Secret, StoreObject, Task } from '../../src/api/swarm/objects.ts'
+import type { Cluster, RootCa, Secret, StoreObject, Task } from '../../src/api/swarm/objects.ts'
 import type { ServiceSpec, TaskSpec } from '../../src/api/swarm/specs.ts'
 import { serverCertificateValidity } from '../../src/ca/server-certificate.ts'
 import { blobNameOf, isEarlierVersion, type Blob } from '../store/blob-versions.ts'
 import type { ObjectKind, ObjectTypes } from '../store/object-store.ts'
 
-/** Removes what must not leave the managers: secret data, registry passwords and the CA's key. */
+/** Removes what must not leave the managers: secret data, registry passwords, and the keys of the CA and of invitations. */
 export function redactObject<K extends ObjectKind>(kind: K, object: ObjectTypes[K]): StoreObject {
   const full: StoreObject = { [kind]: object }
   if (full.secret?.spec !== undefined) {
@@ -13,8 +13,7 @@ export function redactObject<K extends ObjectKind>(kind: K, object: ObjectTypes[
     return { secret: { ...secret, ...validityOf(full.secret), spec: { ...secret.spec, data: new Uint8Array() } } }
   }
   if (full.config !== undefined) return { config: withName(full.config) }
-  if (full.cluster?.rootCa !== undefined)
-    return { cluster: { ...full.cluster, rootCa: redactRoot(full.cluster.rootCa) } }
+  if (full.cluster !== undefined) return { cluster: redactCluster(full.cluster) }
   if (full.task !== undefined) return { task: redactTask(full.task) }
   const { service } = full
   if (service === undefined) return full
@@ -41,6 +40,10 @@ function withName<T extends Blob>(blob: T): T {
     ...blob,
     spec: { ...blob.spec, annotations: { labels: {}, ...blob.spec?.annotations, name: blobNameOf(blob) } },
   }
+}
+
+function redactCluster({ dashboardKey: _key, ...cluster }: Cluster): Cluster {
+  return cluster.rootCa === undefined ? cluster : { ...cluster, rootCa: redactRoot(cluster.rootCa) }
 }
 
 function redactRoot({ rotation, ...rootCa }: RootCa): RootCa {

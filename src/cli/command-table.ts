@@ -61,6 +61,7 @@ export const GROUPS: Readonly<Record<string, string>> = {
   builder: 'Build images and manage the build cache',
   container: 'Manage containers',
   context: 'Manage contexts: named addresses of daemons',
+  dashboard: 'Open the dashboard, and invite people to it',
   image: 'Manage images',
   ingress: 'Inspect the HTTP ingress: host names, certificates and problems',
   machine: 'Set up and manage the hosts of a cluster over SSH',

@@ -24,6 +24,10 @@ import { BLOB_FOLDER, BlobFolder } from '../platform/files/blob-folder.ts'
 import { LevelStore } from '../platform/storage/level-store.ts'
 import { TaskGroup } from '../base/task-group.ts'
 import { createClusterTlsReader } from '../ca/tls-info.ts'
+import { AuditLog } from './access/audit-log.ts'
+import { Callers } from './access/callers.ts'
+import { createInvitationsBackend } from './access/invitations-backend.ts'
+import type { TeamAccess } from './access/team-access.ts'
 import { containerDefaults } from './config/container-defaults.ts'
 import { createBuildBackend } from './api/build-backend.ts'
 import { createControlBackend } from './api/control-client.ts'
@@ -125,6 +129,9 @@ export class Daemon implements AsyncDisposable {
       metrics = createEngineMetrics(engine, kernel, id, config.execRoot)
       this.#own(await MetricsServer.listen(config.metricsAddress, metrics, logger))
     }
+    const audit = this.#own(
+      await AuditLog.open({ folder: join(config.dataRoot, 'audit'), hostname: hostname(), clock, logger }),
+    )
     const selfCheck = new SelfCheck({ networks: engine.networks, hostname: hostname(), clock, logger })
     const work = this.#own(new TaskGroup(logger))
     const sampler = createLoadSampler(engine, config.dataRoot, { kernel, clock, logger })
@@ -151,6 +158,7 @@ export class Daemon implements AsyncDisposable {
               engine,
               kernel,
               monitorPath: MONITOR_PATH,
+              audit,
               attachments,
               selfCheck,
               imageBlobs,
@@ -233,6 +241,7 @@ export class Daemon implements AsyncDisposable {
     this.#own({ [Symbol.asyncDispose]: async () => listening.link?.[Symbol.dispose]() })
     const builds = createBuildBackend(engine, { clock, logger, ...config.builder })
     this.#own(builds.server)
+    let team: TeamAccess | undefined
     const server = this.#own(
       createApiServer({
         logger,
@@ -270,6 +279,13 @@ export class Daemon implements AsyncDisposable {
             clock,
           }),
           load: createLoadBackend(swarm, taskAccess, { sampler, control, clock }),
+          audit,
+          invitations: createInvitationsBackend({
+            manager: () => swarm.manager(),
+            untilManagerAnswers: () => swarm.untilManagerAnswers(),
+            origin: () => team?.origin(),
+            clock,
+          }),
           swarm: swarmBackend,
           recovery: createRecoveryBackend(swarm, clock),
           doctor: createDoctorBackend({ control, taskAccess, networks: engine.networks, hostname: hostname(), clock }),
@@ -281,8 +297,14 @@ export class Daemon implements AsyncDisposable {
     // Listens before containers start, because some mount the socket. Responses wait until all containers are adopted.
     const restored = createDeferred<void>()
     server.holdUntil(restored.promise)
-    listening.socket = await listenOnHosts(server, config, process.env, logger)
+    const callers = new Callers(() => live.current.apiRoles)
+    listening.socket = await listenOnHosts({ server, callers }, config, process.env, logger)
     listening.link = DockerSocketLink.make(listening.socket?.path, logger)
+    if (config.dashboard !== undefined) {
+      const { openTeamAccess } = await import('./access/team-access.ts')
+      const parts = { live, server, manager: () => swarm.ownManager?.client, record: audit.record, clock, logger }
+      team = this.#own(await openTeamAccess(config.dashboard, parts))
+    }
     await engine.restore()
     work.run('sample the load', signal => sampler.run(signal))
     await swarm.restore()

@@ -8,6 +8,7 @@ import { ShoalError, messageOf } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
 import type { HttpServer, RequestGuard, TlsFiles } from '../http/server/http-server.ts'
 import { createPageGuard } from '../http/server/page-guard.ts'
+import type { Callers } from './access/callers.ts'
 import { activatedSockets } from './activated-sockets.ts'
 import type { DaemonConfig, TlsConfig } from './config/daemon-config.ts'
 import { isOwnName } from './own-names.ts'
@@ -16,13 +17,18 @@ import { readHostText } from './config/user-namespaces.ts'
 /** Process name of agent/monitor in the kernel. */
 const MONITOR_NAME = 'shoal-monitor'
 
+interface Api {
+  readonly server: HttpServer
+  readonly callers: Callers
+}
+
 /**
  * Listens on every configured address. Unix sockets never use TLS.
  * @returns the first Unix socket, if any
  * @throws ShoalError when an address cannot be opened
  */
 export async function listenOnHosts(
-  server: HttpServer,
+  api: Api,
   config: DaemonConfig,
   environment: Readonly<Record<string, string | undefined>>,
   logger: Logger,
@@ -32,11 +38,13 @@ export async function listenOnHosts(
     logger.warn('certificates are configured, but TLS is not: they are not used without --tls or --tlsverify')
   for (const host of config.hosts) {
     if (host.startsWith('unix://')) {
-      sockets.push(await listenOnPath(server, host, config, logger))
-    } else if (host.startsWith('tcp://')) await listenOnNetwork(server, host, config, logger)
+      sockets.push(await listenOnPath(api, host, config, logger))
+    } else if (host.startsWith('tcp://')) await listenOnNetwork(api, host, config, logger)
     else
       for (const { fd, isUnix, path } of activatedSockets(host, environment, process.pid)) {
-        await (isUnix ? server.listen(`fd://${fd}`) : listenOnNetwork(server, `fd://${fd}`, config, logger))
+        await (isUnix
+          ? api.server.listen(`fd://${fd}`, { callerOf: api.callers.ofSocket })
+          : listenOnNetwork(api, `fd://${fd}`, config, logger))
         if (path !== undefined) sockets.push({ path })
       }
   }
@@ -44,7 +52,7 @@ export async function listenOnHosts(
 }
 
 async function listenOnPath(
-  server: HttpServer,
+  { server, callers: { ofSocket: callerOf } }: Api,
   host: string,
   config: DaemonConfig,
   logger: Logger,
@@ -59,8 +67,8 @@ async function listenOnPath(
   // Containers may have mounted an earlier daemon's socket, whose file is gone. Their monitors kept the socket open.
   const kept = takeListeners(path, MONITOR_NAME)
   if (kept.length > 0) rmSync(path, { force: true })
-  for (const fd of kept) await server.listen(`fd://${fd}`)
-  await server.listen(host, socketGroupId === undefined ? {} : { socketGroupId })
+  for (const fd of kept) await server.listen(`fd://${fd}`, { callerOf })
+  await server.listen(host, socketGroupId === undefined ? { callerOf } : { callerOf, socketGroupId })
   if (socketGroupId !== undefined) await letPass(path, socketGroupId, config, logger)
   return { path, fd: listenerAt(path, kept) }
 }
@@ -83,7 +91,12 @@ async function letPass(
   }
 }
 
-async function listenOnNetwork(server: HttpServer, host: string, config: DaemonConfig, logger: Logger): Promise<void> {
+async function listenOnNetwork(
+  { server, callers }: Api,
+  host: string,
+  config: DaemonConfig,
+  logger: Logger,
+): Promise<void> {
   const tls = config.tls === undefined ? undefined : readTls(config.tls)
   if (tls === undefined)
     logger.warn(
@@ -99,7 +112,9 @@ async function listenOnNetwork(server: HttpServer, host: string, config: DaemonC
     )
   await server.listen(host, {
     ...(tls === undefined ? {} : { tls }),
-    ...(tls?.clientCaPem === undefined ? { guard: pageGuard(config) } : {}),
+    ...(tls?.clientCaPem === undefined
+      ? { guard: pageGuard(config), callerOf: callers.ofAddress }
+      : { callerOf: callers.ofCertificate }),
   })
 }
 

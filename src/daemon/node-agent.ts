@@ -23,6 +23,7 @@ import { toHost } from '../../agent/kernel/id-mapping.ts'
 import { MemoryFiles } from '../platform/files/memory-files.ts'
 import type { DaemonConfig } from './config/daemon-config.ts'
 import type { NodeAgent, NodeAgentOptions } from '../node/swarm-node-parts.ts'
+import type { AuditLog } from './access/audit-log.ts'
 import type { SelfCheck } from './doctor/self-check.ts'
 import type { LoadSampler } from './load/load-sampler.ts'
 import type { ImageBlobs } from './pushed-images/image-blobs.ts'
@@ -38,6 +39,7 @@ export interface NodeAgentParts {
   readonly engine: Pick<LocalEngine, keyof Engine | 'idMapping' | 'findDrivers' | 'pullFrom'>
   readonly kernel: Pick<Kernel, 'mounts' | 'processes'>
   readonly monitorPath: string
+  readonly audit?: AuditLog
   readonly attachments: PlainAttachments
   readonly selfCheck: SelfCheck
   readonly imageBlobs: ImageBlobs
@@ -94,6 +96,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
   let known = options.state.managers
   const api = createTaskApi({
     containers: engine.containers,
+    audit: parts.audit,
     execs: engine.execs,
     events: engine.events,
     nodeId,

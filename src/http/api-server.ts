@@ -2,6 +2,7 @@ import type { Clock } from '../base/clock.ts'
 import { createTurnQueue } from '../base/turn-queue.ts'
 import type { Logger } from '../base/logger.ts'
 import type { Random } from '../base/random.ts'
+import { createAccessCheck } from './access/access-check.ts'
 import type { Backends } from './backends.ts'
 import { ClusterEvents } from './task-access/cluster-events.ts'
 import { forwardingRoutes } from './task-access/forwarding-routes.ts'
@@ -9,6 +10,7 @@ import { terminalRoutes } from './terminal/terminal-routes.ts'
 import { SwarmEvents } from './events/swarm-events.ts'
 import { LiveFeed } from './live/live-feed.ts'
 import { actionRoutes } from './routes/actions.ts'
+import { auditRoutes } from './routes/audit.ts'
 import { buildRoutes } from './routes/build.ts'
 import { configRoutes } from './routes/configs.ts'
 import { containerFileRoutes } from './routes/container-files.ts'
@@ -21,6 +23,7 @@ import { execRoutes } from './routes/execs.ts'
 import { imageRoutes } from './routes/images.ts'
 import { ingressRoutes } from './routes/ingress.ts'
 import { loadRoutes } from './routes/load.ts'
+import { invitationRoutes } from './routes/invitations.ts'
 import { networkDoctorRoutes } from './routes/network-doctor.ts'
 import { networkRoutes } from './routes/networks.ts'
 import { nodeRoutes } from './routes/nodes.ts'
@@ -69,6 +72,7 @@ export function createApiServer(parts: ApiServerParts): HttpServer {
   const feed = backends.live && new LiveFeed({ backend: backends.live, load: backends.load, clock, logger })
   return new HttpServer({
     router: new Router([...(feed?.routes() ?? []), ...routesOf(parts, swarmEvents)]),
+    access: createAccessCheck(backends.audit?.record ?? (() => {})),
     sender: new ReplySender(clock, new WebSocketUpgrader()),
     logger,
     clock,
@@ -84,7 +88,8 @@ export function createApiServer(parts: ApiServerParts): HttpServer {
   })
 }
 
-function routesOf({ backends, clock, random }: ApiServerParts, swarmEvents: SwarmEvents): readonly Route[] {
+/** All routes of the API. Each needs a row in access/route-rules.ts. */
+export function routesOf({ backends, clock, random }: ApiServerParts, swarmEvents: SwarmEvents): readonly Route[] {
   const { system, containers, execs, images, builder, networks, volumes, events, swarm, recovery, control } = backends
   const { taskAccess, doctor, pushedImages } = backends
   const ofContainers = [
@@ -103,7 +108,10 @@ function routesOf({ backends, clock, random }: ApiServerParts, swarmEvents: Swar
       swarmEvents,
       clock,
       taskAccess === undefined ? undefined : new ClusterEvents({ taskAccess, control, clock }),
+      backends.audit?.events,
     ),
+    ...(backends.audit === undefined ? [] : auditRoutes(backends.audit, taskAccess && { taskAccess, control, clock })),
+    ...(backends.invitations === undefined ? [] : invitationRoutes(backends.invitations)),
     ...diskUsageRoutes({ containers, images, volumes, builder }),
     ...(taskAccess === undefined ? ofContainers : forwardingRoutes(ofContainers, taskAccess)),
     ...terminalRoutes({ ...backends, clock }),

@@ -1,6 +1,7 @@
 import type { TaskAccessBackend } from './task-access/task-access-backend.ts'
 import type { LiveBackend } from './live/live-backend.ts'
 import type { LoadBackend } from './live/load-backend.ts'
+import type { AuditBackend } from './routes/audit.ts'
 import type { BuildBackend } from './routes/build.ts'
 import type { ContainerFilesBackend } from './routes/container-files.ts'
 import type { ContainersBackend } from './routes/containers.ts'
@@ -10,6 +11,7 @@ import type { DistributionBackend } from './routes/distribution.ts'
 import type { EventsBackend } from './routes/events.ts'
 import type { ExecsBackend } from './routes/execs.ts'
 import type { ImagesBackend } from './routes/images.ts'
+import type { InvitationsBackend } from './routes/invitations.ts'
 import type { NetworkDoctorBackend } from './routes/network-doctor.ts'
 import type { NetworksBackend } from './routes/networks.ts'
 import type { PushedImagesBackend } from './routes/pushed-images.ts'
@@ -34,6 +36,10 @@ export interface Backends {
   readonly events: EventsBackend
   /** Containers of tasks on other nodes; absent: only this host's containers are available. */
   readonly taskAccess?: TaskAccessBackend
+  /** Absent: nothing is recorded, and no such endpoint. */
+  readonly audit?: AuditBackend
+  /** Invitations to the dashboard; absent: no such endpoints. */
+  readonly invitations?: InvitationsBackend
   /** This node's membership in a swarm. */
   readonly swarm: SwarmBackend
   /** Backup and restore of the swarm; absent: no such endpoints. */

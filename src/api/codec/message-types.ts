@@ -175,6 +175,7 @@ import type {
   ResolveImageResponse,
   WatchImagesRequest,
 } from '../swarm/images.ts'
+import type { DashboardKeyResponse, GetDashboardKeyRequest, WatchDashboardKeyRequest } from '../swarm/invitations.ts'
 import type { KeyLoad, NodeLoad, ReadLoadRequest, ReadLoadResponse, TaskLoad } from '../swarm/load.ts'
 import type {
   ListenSubscriptionsRequest,
@@ -391,6 +392,7 @@ export interface MessageTypes {
   readonly CreateObjectResponse: CreateObjectResponse
   readonly CredentialsRequest: CredentialsRequest
   readonly CredentialsResponse: CredentialsResponse
+  readonly DashboardKeyResponse: DashboardKeyResponse
   readonly DeviceMapping: DeviceMapping
   readonly DeviceRequest: DeviceRequest
   readonly DnsConfig: DnsConfig
@@ -414,6 +416,7 @@ export interface MessageTypes {
   readonly FrontendSolveRequest: FrontendSolveRequest
   readonly FrontendSolveResponse: FrontendSolveResponse
   readonly GenericResource: GenericResource
+  readonly GetDashboardKeyRequest: GetDashboardKeyRequest
   readonly GetObjectRequest: GetObjectRequest
   readonly GetObjectResponse: GetObjectResponse
   readonly GetRootCaRequest: GetRootCaRequest
@@ -626,6 +629,7 @@ export interface MessageTypes {
   readonly VertexProgress: VertexProgress
   readonly VirtualIp: VirtualIp
   readonly VolumeOptions: VolumeOptions
+  readonly WatchDashboardKeyRequest: WatchDashboardKeyRequest
   readonly WatchImagesRequest: WatchImagesRequest
   readonly WatchMessage: WatchMessage
   readonly WatchRequest: WatchRequest

@@ -71,6 +71,7 @@ import type {
   WatchRequest,
   WatchUnlockKeyRequest,
 } from '../swarm/control.ts'
+import type { DashboardKeyResponse, GetDashboardKeyRequest, WatchDashboardKeyRequest } from '../swarm/invitations.ts'
 import type {
   GetRootCaRequest,
   GetRootCaResponse,
@@ -314,6 +315,21 @@ export const PUSHED_IMAGES_RPC = {
     'server-stream',
     'ReadBlobRequest',
     'BlobChunk',
+  ),
+}
+
+export const DASHBOARD_KEY_RPC = {
+  get: rpcMethod<GetDashboardKeyRequest, DashboardKeyResponse>(
+    'shoal.v1.DashboardKey/Get',
+    'unary',
+    'GetDashboardKeyRequest',
+    'DashboardKeyResponse',
+  ),
+  watch: rpcMethod<WatchDashboardKeyRequest, DashboardKeyResponse>(
+    'shoal.v1.DashboardKey/Watch',
+    'server-stream',
+    'WatchDashboardKeyRequest',
+    'DashboardKeyResponse',
   ),
 }
 

@@ -2976,6 +2976,25 @@ export const SCHEMA = {
         }
        }
       },
+      "GetDashboardKeyRequest": {
+       "fields": {
+        "renew": {
+         "type": "bool",
+         "id": 1
+        }
+       }
+      },
+      "WatchDashboardKeyRequest": {
+       "fields": {}
+      },
+      "DashboardKeyResponse": {
+       "fields": {
+        "key": {
+         "type": "bytes",
+         "id": 1
+        }
+       }
+      },
       "TaskLoad": {
        "fields": {
         "taskId": {
@@ -4469,6 +4488,11 @@ export const SCHEMA = {
          "oneof": [
           "acmeThumbprint"
          ]
+        },
+        "_dashboardKey": {
+         "oneof": [
+          "dashboardKey"
+         ]
         }
        },
        "fields": {
@@ -4524,6 +4548,13 @@ export const SCHEMA = {
         "imageCatalog": {
          "type": "ImageCatalog",
          "id": 90
+        },
+        "dashboardKey": {
+         "type": "bytes",
+         "id": 110,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },

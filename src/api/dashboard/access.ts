@@ -28,7 +28,7 @@ export interface AuditEntry {
   /** Name of the session or the certificate; for the Unix socket, what is known of the caller. */
   readonly Who: string
   readonly Role: Role
-  /** Such as `dashboard`, `tcp`, `socket`. */
+  /** `dashboard` (an invitation), `tcp` or `socket`; through `shoal dashboard`, such as `socket+dashboard`. */
   readonly Via: string
   /** Such as `service scale`, `stack deploy`, `task terminal`. */
   readonly Action: string
@@ -36,4 +36,18 @@ export interface AuditEntry {
   readonly Object: string
   /** HTTP status of the answer. */
   readonly Status: number
+  /** Host name of the daemon that got the request. */
+  readonly Node?: string
+}
+
+/** Body of `POST /shoal/dashboard/invitations`. `DELETE` of that path revokes all. */
+export interface InvitationRequest {
+  readonly Name: string
+  readonly Role: Role
+  readonly Seconds: number
+}
+
+export interface Invitation {
+  readonly Link: string
+  readonly Until: string
 }

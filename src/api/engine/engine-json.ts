@@ -1048,6 +1048,7 @@ export interface EventActor {
 
 export interface EventMessage {
   readonly Type?:
+    | 'audit'
     | 'builder'
     | 'config'
     | 'container'

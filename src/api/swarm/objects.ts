@@ -477,6 +477,8 @@ export interface Cluster {
   readonly acmeThumbprint?: string
   /** absent: no image was pushed yet */
   readonly imageCatalog?: ImageCatalog
+  /** signs invitations to the dashboard; absent: none was made yet */
+  readonly dashboardKey?: Uint8Array
 }
 
 /** An object of any kind: exactly one field is set. */

@@ -52,6 +52,12 @@ export function completeConfig(settings: Settings): DaemonConfig {
       "swarm-backup-dir needs swarm-backup-passphrase-file: backups are encrypted, for they hold the cluster's secrets",
     )
   const tls = tlsOf(settings)
+  if (settings.dashboard !== undefined && (settings.dashboardCertFile === '' || settings.dashboardKeyFile === ''))
+    throw badConfig(
+      "dashboard needs dashboard-cert and dashboard-key: it is served by HTTPS only; 'shoal dashboard' needs neither",
+    )
+  if (Object.keys(settings.apiRoles).length > 0 && tls?.verify !== true)
+    throw badConfig('api-roles needs tlsverify: roles go by the names in verified client certificates')
   return {
     ...settings,
     hosts: settings.hosts.map(host => withPort(host, tls)),

@@ -166,4 +166,5 @@ export const SWARM_JOIN = object({
   JoinToken: 'string',
   Availability: 'string',
 })
+export const INVITATION = object({ Name: 'string', Role: 'string', Seconds: 'integer' })
 export const SWARM_UNLOCK = object({ UnlockKey: 'string' })

@@ -26,14 +26,16 @@ export interface EventsBackend {
 
 /**
  * Merges the host's events and, on a manager, the swarm's. With scope=cluster, adds those of containers on other nodes.
+ * @param audit only for readers that ask for type=audit: Docker has no such type
  */
 export function eventRoutes(
   local: EventsBackend,
   swarm: EventsBackend,
   clock: Clock,
   cluster?: ClusterEvents,
+  audit?: EventsBackend,
 ): readonly Route[] {
-  return [route('GET', '/events', request => events({ local, swarm, clock, cluster }, request))]
+  return [route('GET', '/events', request => events({ local, swarm, clock, cluster, audit }, request))]
 }
 
 interface Sources {
@@ -41,9 +43,10 @@ interface Sources {
   readonly swarm: EventsBackend
   readonly clock: Clock
   readonly cluster: ClusterEvents | undefined
+  readonly audit: EventsBackend | undefined
 }
 
-function events(sources: Sources, request: ApiRequest): Reply | Promise<Reply> {
+function events(all: Sources, request: ApiRequest): Reply | Promise<Reply> {
   const { query, signal } = request
   const sinceMs = momentOf(query.text('since'), 'since')
   const untilMs = momentOf(query.text('until'), 'until')
@@ -55,6 +58,7 @@ function events(sources: Sources, request: ApiRequest): Reply | Promise<Reply> {
     )
   }
   const filters = parseFilters(query.text('filters'))
+  const sources = filters['type']?.includes('audit') === true ? all : { ...all, audit: undefined }
   const isOver = untilMs !== undefined && untilMs <= sources.clock.nowMs()
   const past =
     sinceMs === undefined && !isOver
@@ -120,7 +124,7 @@ async function* output(
  * @param since if given: also adds events of other nodes after that time
  */
 function merged(
-  { local, swarm, clock, cluster }: Sources,
+  { local, swarm, clock, cluster, audit }: Sources,
   { untilMs, since }: { readonly untilMs: number | undefined; readonly since?: string },
   signal: AbortSignal,
 ): AsyncIterable<EventMessage> {
@@ -143,6 +147,7 @@ function merged(
     void cluster.follow(queue, since, stop.signal)
   }
   void pump(queue, swarm, stop.signal)
+  if (audit !== undefined) void pump(queue, audit, stop.signal)
   return queue
 }
 
@@ -161,8 +166,8 @@ async function pump(
   }
 }
 
-function recentOf({ local, swarm }: Sources): readonly EventMessage[] {
-  return inOrder([...local.recent(), ...swarm.recent()])
+function recentOf({ local, swarm, audit }: Sources): readonly EventMessage[] {
+  return inOrder([...local.recent(), ...swarm.recent(), ...(audit?.recent() ?? [])])
 }
 
 function inOrder(events: readonly EventMessage[]): readonly EventMessage[] {

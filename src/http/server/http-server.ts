@@ -8,6 +8,7 @@ import type { Logger } from '../../base/logger.ts'
 import type { Clock } from '../../base/clock.ts'
 import { TLS_CIPHERS } from '../../base/tls-ciphers.ts'
 import { splitVersion, type ApiVersion } from './api-version.ts'
+import type { AccessCheck, Caller } from './caller.ts'
 import { clientVersion } from './client-version.ts'
 import type { ApiRequest } from './api-request.ts'
 import { readJsonBody } from './json-body.ts'
@@ -40,6 +41,7 @@ const PARSE_ERRORS: Readonly<Record<string, readonly [string, string]>> = {
 /** Replies that go on with the connection itself, of which a request's body may be part. */
 const TAKES_CONNECTION: ReadonlySet<Reply['kind']> = new Set(['hijack', 'terminal', 'upgrade', 'websocket'])
 const MALFORMED = ['400 Bad Request', 'malformed HTTP request'] as const
+const UNKNOWN_ADMIN: Caller = { role: 'admin', via: 'socket', name: () => 'unknown' }
 
 export interface TlsFiles {
   readonly certPem: string | Uint8Array
@@ -56,6 +58,8 @@ export interface ListenOptions {
   readonly socketGroupId?: number
   /** Called before each request is handled. Throws the error to answer with. */
   readonly guard?: RequestGuard
+  /** Default: all callers are admins. */
+  readonly callerOf?: (incoming: IncomingMessage) => Caller
 }
 
 export type RequestGuard = (request: Pick<IncomingMessage, 'method' | 'headers'>) => void
@@ -69,6 +73,8 @@ export interface HttpServerParts {
   readonly headers: Readonly<Record<string, string>>
   /** Additional headers for one response, read when it is sent. The signal identifies the request. */
   readonly requestHeaders?: (signal: AbortSignal) => Readonly<Record<string, string>>
+  /** Absent: all calls are allowed. */
+  readonly access?: AccessCheck
   /** Disposed after the last connection is closed. */
   readonly owned?: readonly AsyncDisposable[]
 }
@@ -134,6 +140,11 @@ export class HttpServer implements AsyncDisposable {
   }
   #inner: Server | undefined
 
+  /** Answers a request that another server has read, and whose caller it has identified. Never rejects. */
+  async serve(incoming: IncomingMessage, response: ServerResponse, caller: Caller): Promise<void> {
+    await this.#serve(incoming, response, { callerOf: () => caller })
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stop.abort(new ShoalError('unavailable', 'server-stopping', 'the daemon is stopping'))
     const closed = this.#servers.splice(0).map(server => new Promise<void>(resolve => server.close(() => resolve())))
@@ -142,9 +153,10 @@ export class HttpServer implements AsyncDisposable {
     for (const each of this.#parts.owned ?? []) await each[Symbol.asyncDispose]()
   }
 
-  #createServer({ tls, guard }: ListenOptions): Server {
+  #createServer(options: ListenOptions): Server {
+    const { tls } = options
     const onRequest = (incoming: IncomingMessage, response: ServerResponse): void => {
-      void this.#serve(incoming, response, guard)
+      void this.#serve(incoming, response, options)
     }
     const server: Server =
       tls === undefined
@@ -192,7 +204,7 @@ export class HttpServer implements AsyncDisposable {
   }
 
   /** Never rejects: handles the errors of all requests. */
-  async #serve(incoming: IncomingMessage, response: ServerResponse, guard: RequestGuard | undefined): Promise<void> {
+  async #serve(incoming: IncomingMessage, response: ServerResponse, { guard, callerOf }: ListenOptions): Promise<void> {
     const { headers, sender, logger, clock } = this.#parts
     const lendable = trackBody(incoming, response)
     drainRest(incoming, response, clock)
@@ -213,7 +225,7 @@ export class HttpServer implements AsyncDisposable {
       guard?.(incoming)
       await this.#ready
       gone.signal.throwIfAborted()
-      await this.#answer(exchange)
+      await this.#answer(exchange, callerOf?.(incoming) ?? UNKNOWN_ADMIN)
       logger.debug('a request was answered', { ...asked, status: response.statusCode })
     } catch (err) {
       if (gone.signal.aborted) {
@@ -230,8 +242,8 @@ export class HttpServer implements AsyncDisposable {
     }
   }
 
-  async #answer(exchange: Exchange): Promise<void> {
-    const { router, sender } = this.#parts
+  async #answer(exchange: Exchange, caller: Caller): Promise<void> {
+    const { router, sender, access } = this.#parts
     const { incoming } = exchange
     const [pathname = '/', search = ''] = splitUrl(incoming.url ?? '/')
     const { version: inPath, path } = splitVersion(pathname)
@@ -244,7 +256,9 @@ export class HttpServer implements AsyncDisposable {
       ...clientVersion(inPath, incoming.headers),
       stopping: this.#stop.signal,
     })
-    const reply = await match.handler(request)
+    const { params, query, signal } = request
+    const call = { caller, route: match.route, params, query, signal, nameInBody: () => request.nameInBody }
+    const reply = await (access === undefined ? match.handler(request) : access(call, () => match.handler(request)))
     for (const [name, value] of Object.entries(this.#parts.requestHeaders?.(exchange.signal) ?? {}))
       exchange.response.setHeader(name, value)
     // A paused request does not tell when its client has gone, and a reply may go on for days.
@@ -262,6 +276,8 @@ class IncomingRequest implements ApiRequest {
   readonly #exchange: Exchange
   readonly #clock: Clock
   #body: Readable | undefined
+  /** For the audit log. */
+  nameInBody: string | undefined
 
   constructor(
     exchange: Exchange,
@@ -301,7 +317,10 @@ class IncomingRequest implements ApiRequest {
 
   async optionalJson<T>(shape: Parameters<ApiRequest['json']>[0], bytesMax?: number): Promise<T | undefined> {
     const contentType = this.header('content-type')
-    return (await readJsonBody(this.body, { contentType, shape, clock: this.#clock, bytesMax })) as T | undefined
+    const value: unknown = await readJsonBody(this.body, { contentType, shape, clock: this.#clock, bytesMax })
+    const name = (value as { readonly Name?: unknown } | null | undefined)?.Name
+    if (typeof name === 'string' && name !== '') this.nameInBody = name
+    return value as T | undefined
   }
 }
 

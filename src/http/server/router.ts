@@ -5,12 +5,15 @@ import type { Handler, Method, Route } from './route.ts'
 const SEGMENT_LENGTH_MAX = 4096
 
 export interface Match {
+  /** Method and path as declared: `GET /services/{id}`. */
+  readonly route: string
   readonly handler: Handler
   readonly params: Readonly<Record<string, string>>
 }
 
 /** The literal suffix of a greedy route (`/json`, or nothing). */
 interface Ending {
+  readonly route: string
   readonly rest: string
   readonly param: string
   readonly handler: Handler
@@ -23,13 +26,14 @@ export class Router {
   constructor(routes: readonly Route[]) {
     const greedy = new Map<string, Ending[]>()
     for (const { method, path, handler } of routes) {
+      const route = `${method} ${path}`
       const match = /^(.*)\{(\w+)\.\.\.\}(.*)$/.exec(path)
       if (match === null) {
-        this.#tree.on(method, path.replace(/\{(\w+)\}/g, ':$1'), () => {}, [{ rest: '', param: '', handler }])
+        this.#tree.on(method, path.replace(/\{(\w+)\}/g, ':$1'), () => {}, [{ route, rest: '', param: '', handler }])
         continue
       }
       const key = `${method} ${match[1]}*`
-      greedy.set(key, [...(greedy.get(key) ?? []), { rest: match[3] ?? '', param: match[2] ?? '', handler }])
+      greedy.set(key, [...(greedy.get(key) ?? []), { route, rest: match[3] ?? '', param: match[2] ?? '', handler }])
     }
     for (const [key, endings] of greedy) {
       const [method, path] = key.split(' ') as [Method, string]
@@ -51,10 +55,15 @@ export class Router {
     const endings = found.store as readonly Ending[] | undefined
     const params = Object.fromEntries(Object.entries(found.params).map(([name, value]) => [name, value ?? '']))
     const tail = params['*']
-    if (tail === undefined) return endings?.[0] === undefined ? undefined : { handler: endings[0].handler, params }
+    const first = endings?.[0]
+    if (tail === undefined) return first && { route: first.route, handler: first.handler, params }
     const ending = endings?.find(({ rest }) => tail.endsWith(rest) && tail.length > rest.length)
     return ending === undefined
       ? undefined
-      : { handler: ending.handler, params: { [ending.param]: tail.slice(0, tail.length - ending.rest.length) } }
+      : {
+          route: ending.route,
+          handler: ending.handler,
+          params: { [ending.param]: tail.slice(0, tail.length - ending.rest.length) },
+        }
   }
 }

@@ -4,6 +4,7 @@ import type { Clock } from '../../base/clock.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Backends } from '../backends.ts'
+import { auditRoutes, type AuditBackend } from '../routes/audit.ts'
 import { containerFileRoutes } from '../routes/container-files.ts'
 import { containerStreamRoutes } from '../routes/container-streams.ts'
 import { containerRoutes } from '../routes/containers.ts'
@@ -24,6 +25,8 @@ import { isForTasks } from './task-routes.ts'
 const TASK_LABEL = 'com.docker.swarm.task.id'
 
 export interface TaskApiParts extends Pick<Backends, 'containers' | 'execs' | 'events'> {
+  /** Not subject to `guard`: any manager shows the entries of all. */
+  readonly audit?: Pick<AuditBackend, 'newest'> | undefined
   readonly nodeId: string
   /** Whether the container belongs to a task that the managers assigned to this node. */
   readonly isOfTask: (containerId: string) => boolean
@@ -49,6 +52,7 @@ export function createTaskApiServer({ containers, execs, events, logger, clock, 
     router: new Router([
       ...routes.filter(isForTasks).map(route => guarded(route, { ...parts, execs })),
       guarded(nodeTerminalRoute({ containers, execs, clock }), { ...parts, execs }),
+      ...(parts.audit === undefined ? [] : auditRoutes(parts.audit)),
       ...taskEventRoutes({ events, guard: parts.guard, clock }),
       ...(parts.ownLoad === undefined ? [] : [nodeLoadRoute(parts.ownLoad)]),
       ...(parts.examine === undefined ? [] : examinationRoutes(parts.examine)),

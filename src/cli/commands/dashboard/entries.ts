@@ -6,4 +6,9 @@ export const DASHBOARD_ENTRIES: readonly Entry[] = [
     summary: 'Open the dashboard in a browser',
     load: async () => (await import('./open.ts')).OPEN_DASHBOARD,
   },
+  {
+    names: ['dashboard invite'],
+    summary: "Print a link that admits a person to the managers' dashboard, or revoke all such links",
+    load: async () => (await import('./invite.ts')).INVITE,
+  },
 ]

@@ -1,3 +1,4 @@
+import { ACCESS_SETTINGS } from './access-settings.ts'
 import { CONTAINER_SETTINGS } from './container-settings.ts'
 import { IMAGE_SETTINGS } from './image-settings.ts'
 import { LOG_SETTINGS } from './log-settings.ts'
@@ -24,6 +25,7 @@ export const SETTINGS = {
   ...NETWORK_SETTINGS,
   ...LOG_SETTINGS,
   ...SWARM_SETTINGS,
+  ...ACCESS_SETTINGS,
 } as const
 
 export type Settings = SettingValues<typeof SETTINGS>

@@ -1,0 +1,99 @@
+import { mkdir } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { AuditEntry } from '../../api/dashboard/access.ts'
+import type { EventMessage } from '../../api/engine/engine-json.ts'
+import { channelUntil, type Channel } from '../../base/channel.ts'
+import type { Clock } from '../../base/clock.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { AuditBackend } from '../../http/routes/audit.ts'
+import type { EventsBackend } from '../../http/routes/events.ts'
+import { AuditFile, ENTRIES_MAX } from './audit-file.ts'
+
+const TEXT_LENGTH_MAX = 128
+
+type Files = Readonly<Record<'admin' | 'operator' | 'other', AuditFile>>
+
+export interface AuditLogParts {
+  readonly folder: string
+  readonly hostname: string
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+/**
+ * Who asked this daemon for which change. Admins, operators and all others have a file each, so that a flood of
+ * requests cannot push out the entries of a higher role.
+ */
+export class AuditLog implements AuditBackend, AsyncDisposable {
+  readonly #parts: AuditLogParts
+  readonly #files: Files
+  readonly #readers = new Set<Channel<EventMessage>>()
+
+  private constructor(parts: AuditLogParts, files: Files) {
+    this.#parts = parts
+    this.#files = files
+  }
+
+  static async open(parts: AuditLogParts): Promise<AuditLog> {
+    const { folder, logger } = parts
+    await mkdir(folder, { recursive: true, mode: 0o700 }).catch((err: unknown) => {
+      logger.error('the audit log cannot be written', { path: folder, err })
+    })
+    const file = (name: string): Promise<AuditFile> => AuditFile.open(join(folder, `${name}.jsonl`), logger)
+    const files = { admin: await file('admin'), operator: await file('operator'), other: await file('other') }
+    return new AuditLog(parts, files)
+  }
+
+  readonly record = ({ Who, Role, Via, Action, Object, Status }: Omit<AuditEntry, 'Time'>): void => {
+    const { clock, hostname } = this.#parts
+    const Time = new Date(clock.nowMs()).toISOString()
+    const entry = {
+      Time,
+      Who: printable(Who),
+      Role,
+      Via,
+      Action,
+      Object: printable(Object).replaceAll(' ', '?'),
+      Status,
+      Node: hostname,
+    }
+    this.#files[Role === 'viewer' || Status === 403 ? 'other' : Role].append(entry)
+    for (const reader of this.#readers) reader.push(eventOf(entry))
+  }
+
+  newest(limit: number): readonly AuditEntry[] {
+    const all = Object.values(this.#files).flatMap(({ entries }) => entries.slice(-limit).reverse())
+    return all.sort((a, b) => Date.parse(b.Time) - Date.parse(a.Time)).slice(0, limit)
+  }
+
+  readonly events: EventsBackend = {
+    recent: () => this.newest(ENTRIES_MAX).map(eventOf).reverse(),
+    subscribe: signal => {
+      const reader = channelUntil<EventMessage>(signal, ENTRIES_MAX, ended => this.#readers.delete(ended))
+      this.#readers.add(reader)
+      return reader
+    },
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const file of Object.values(this.#files)) await file[Symbol.asyncDispose]()
+  }
+}
+
+/** Callers choose these texts, and `docker events` prints them: line breaks or escapes could fake an entry. */
+function printable(text: string): string {
+  // A copy, because a slice would keep the whole request in memory.
+  return Buffer.from(text.slice(0, TEXT_LENGTH_MAX).replace(/[\p{C}\p{Zl}\p{Zp}]/gu, '?')).toString()
+}
+
+function eventOf({ Time, Who, Role, Via, Action, Object, Status }: AuditEntry): EventMessage {
+  const atMs = Date.parse(Time)
+  return {
+    Type: 'audit',
+    Action,
+    Actor: { ID: Object, Attributes: { who: Who, role: Role, via: Via, status: String(Status) } },
+    scope: 'local',
+    time: Math.floor(atMs / 1000),
+    timeNano: atMs * 1_000_000,
+  }
+}

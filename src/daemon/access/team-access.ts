@@ -1,0 +1,102 @@
+import { readFileSync } from 'node:fs'
+import { hostname } from 'node:os'
+import { DASHBOARD_KEY_RPC } from '../../api/codec/methods.ts'
+import type { Clock } from '../../base/clock.ts'
+import { messageOf } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import { streamOf, type RpcClient } from '../../base/rpc.ts'
+import { TaskGroup } from '../../base/task-group.ts'
+import { InvitedSessions } from '../../dashboard/gate/invited-sessions.ts'
+import { findPageFolder } from '../../dashboard/gate/page-files.ts'
+import { TeamGate, type KeyPair } from '../../dashboard/gate/team-gate.ts'
+import type { RecordCall } from '../../http/access/access-check.ts'
+import type { HttpServer } from '../../http/server/http-server.ts'
+import type { DaemonConfig } from '../config/daemon-config.ts'
+import type { LiveConfig } from '../config/live-config.ts'
+import { badConfig } from '../config/settings/setting-types.ts'
+
+/** Interval for checking whether this host has become a manager, and for reconnecting to its manager. */
+const RECONNECT_MS = 500
+
+export interface TeamAccessParts {
+  readonly live: Pick<LiveConfig, 'current' | 'onReload'>
+  readonly server: Pick<HttpServer, 'serve'>
+  /** This host's manager; undefined if it has none. */
+  readonly manager: () => RpcClient | undefined
+  readonly record: RecordCall
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+export interface TeamAccess extends AsyncDisposable {
+  /** `https://HOST:PORT` */
+  origin(): string
+}
+
+/** Serves the dashboard to invited people. @throws ShoalError `bad-daemon-config`, `address-in-use` */
+export async function openTeamAccess(
+  { host, port }: NonNullable<DaemonConfig['dashboard']>,
+  parts: TeamAccessParts,
+): Promise<TeamAccess> {
+  const { live, server, record, clock, logger } = parts
+  const sessions = new InvitedSessions(clock)
+  const team = withKeyPair(
+    live.current,
+    pair =>
+      new TeamGate(pair, {
+        sessions,
+        pageFolder: findPageFolder(process.argv[1] ?? ''),
+        pass: (incoming, response, { name, role }) =>
+          server.serve(incoming, response, { role, via: 'dashboard', name: () => name }),
+        onAccess: ({ address, status, visitor = { name: 'unknown', role: 'viewer' } }) => {
+          const { name: Who, role: Role } = visitor
+          record({ Who, Role, Via: 'dashboard', Action: 'dashboard sign-in', Object: address, Status: status })
+        },
+      }),
+  )
+  const bound = await team.gate.listen(host, port)
+  live.onReload(config => {
+    try {
+      withKeyPair(config, pair => team.useKeyPair(pair))
+    } catch (error) {
+      logger.error('the dashboard keeps its certificate', { reason: messageOf(error) })
+    }
+  })
+  const work = new TaskGroup(logger)
+  work.run('follow the key of invitations', signal => followKey(sessions, parts, signal))
+  return {
+    origin: () => {
+      const name = team.nameForLinks([host, hostname()]) ?? hostname()
+      return `https://${name.includes(':') ? `[${name}]` : name}:${bound}`
+    },
+    [Symbol.asyncDispose]: async () => {
+      await team.gate[Symbol.asyncDispose]()
+      await work[Symbol.asyncDispose]()
+    },
+  }
+}
+
+function withKeyPair<T>({ dashboardCertFile, dashboardKeyFile }: DaemonConfig, use: (pair: KeyPair) => T): T {
+  try {
+    return use({ cert: readFileSync(dashboardCertFile), key: readFileSync(dashboardKeyFile) })
+  } catch (cause) {
+    throw badConfig(
+      `dashboard-cert "${dashboardCertFile}" and dashboard-key "${dashboardKeyFile}" must be a certificate and its ` +
+        `key in PEM: ${messageOf(cause)}`,
+    )
+  }
+}
+
+async function followKey(sessions: InvitedSessions, parts: TeamAccessParts, signal: AbortSignal): Promise<void> {
+  const { manager, clock, logger } = parts
+  for (; ; await clock.sleep(RECONNECT_MS, signal)) {
+    try {
+      for await (const { key } of manager()?.stream(DASHBOARD_KEY_RPC.watch, streamOf({}), { signal }) ?? [])
+        sessions.useKey(key)
+    } catch (err) {
+      logger.debug('the watch of the key of invitations ended', { err })
+    }
+    // A revocation would go unnoticed now.
+    sessions.useKey(undefined)
+  }
+}

@@ -1,0 +1,98 @@
+import { ROLES, type AuditEntry, type Role } from '../../api/dashboard/access.ts'
+import { ShoalError } from '../../base/errors.ts'
+import type { AccessCheck, Call } from '../server/caller.ts'
+import { errorReply } from '../server/http-status.ts'
+import { readText } from '../server/json-body.ts'
+import { json, type Reply } from '../server/reply.ts'
+import { ROUTE_RULES, type RouteRule } from './route-rules.ts'
+import type { View } from './views.ts'
+
+/** The client left before the answer, so the change may or may not have happened. The number is nginx's. */
+const CLIENT_GONE = 499
+/** Query parameters that name the object of a route without one in its path. */
+const NAMING_PARAMETERS = ['name', 'container', 'fromImage', 'repo', 't']
+
+export type RecordCall = (entry: Omit<AuditEntry, 'Time'>) => void
+
+/** Applies ROUTE_RULES to each call, and records changes and refusals. */
+export function createAccessCheck(record: RecordCall): AccessCheck {
+  return (call, handle) => {
+    const { role } = call.caller
+    const rule = ROUTE_RULES[call.route] ?? { role: 'admin', action: call.route }
+    if (role === undefined || ROLES.indexOf(role) < ROLES.indexOf(rule.role)) {
+      record(entryOf(call, rule, { Who: call.caller.name(), Status: 403 }))
+      throw refusal(call, rule.role)
+    }
+    const { view } = rule
+    const answer = role === 'admin' || view === undefined ? handle : async () => narrow(await handle(), view)
+    return rule.action === undefined || isPlan(call) ? answer() : recorded(call, rule, answer, record)
+  }
+}
+
+async function recorded(
+  call: Call,
+  rule: RouteRule,
+  answer: () => Promise<Reply> | Reply,
+  record: RecordCall,
+): Promise<Reply> {
+  const Who = call.caller.name()
+  try {
+    const reply = await answer()
+    record(entryOf(call, rule, { Who, Status: statusOf(reply) }))
+    return reply
+  } catch (error) {
+    record(entryOf(call, rule, { Who, Status: call.signal.aborted ? CLIENT_GONE : errorReply(error).status }))
+    throw error
+  }
+}
+
+function isPlan({ route, query }: Call): boolean {
+  return route === 'POST /shoal/stacks/{name}/file' && query.text('plan') === '1'
+}
+
+function entryOf(call: Call, rule: RouteRule, rest: Pick<AuditEntry, 'Who' | 'Status'>): Omit<AuditEntry, 'Time'> {
+  const { caller, params, query } = call
+  const inQuery = (): string | undefined => NAMING_PARAMETERS.map(name => query.text(name)).find(text => text !== '')
+  return {
+    ...rest,
+    Role: caller.role ?? 'viewer',
+    Via: caller.via,
+    Action: rule.action ?? call.route,
+    Object: params['id'] ?? params['name'] ?? call.nameInBody() ?? inQuery() ?? '',
+  }
+}
+
+function statusOf(reply: Reply): number {
+  if ('status' in reply) return reply.status
+  return ['array', 'later', 'lines', 'stream'].includes(reply.kind) ? 200 : 101
+}
+
+function refusal({ caller, route }: Call, needed: Role): ShoalError {
+  const has = caller.role === undefined ? 'no role in "api-roles" of daemon.json' : `the role ${caller.role}`
+  return new ShoalError('permission-denied', 'role-too-low', `${route} needs the role ${needed}; you have ${has}`)
+}
+
+async function narrow(reply: Reply, view: View): Promise<Reply> {
+  switch (reply.kind) {
+    case 'json':
+      return { ...reply, body: Array.isArray(reply.body) ? reply.body.map(item => view(item)) : view(reply.body) }
+    case 'array':
+      return { ...reply, items: eachItem(reply.items, view) }
+    case 'lines':
+      return { ...reply, values: eachLine(reply.values, view) }
+    // From the node of a task's container.
+    case 'answer':
+      return json(view(JSON.parse(await readText(reply.stream))), reply.status)
+    default:
+      if (reply.kind === 'text' && reply.status >= 400) return reply
+      throw new ShoalError('internal', 'unexpected-value', `a reply of the kind ${reply.kind} cannot be filtered`)
+  }
+}
+
+function* eachItem(items: Iterable<unknown>, view: View): Iterable<unknown> {
+  for (const item of items) yield view(item)
+}
+
+async function* eachLine(values: AsyncIterable<unknown>, view: View): AsyncIterable<unknown> {
+  for await (const value of values) yield view(value)
+}

@@ -1,0 +1,103 @@
+import assert from 'node:assert/strict'
+import { after, test } from 'node:test'
+import { fakeBackends } from '../../../test/support/fake-backends.ts'
+import { ask } from '../../../test/support/gate-client.ts'
+import { ROLES, type AuditEntry, type Role } from '../../api/dashboard/access.ts'
+import { SeededRandom } from '../../platform/clock/seeded-random.ts'
+import { SystemClock } from '../../platform/clock/system-clock.ts'
+import { MemoryLogger } from '../../platform/log/memory-logger.ts'
+import { routesOf } from '../api-server.ts'
+import { SwarmEvents } from '../events/swarm-events.ts'
+import { HttpServer } from '../server/http-server.ts'
+import { json } from '../server/reply.ts'
+import { route, type Method } from '../server/route.ts'
+import { Router } from '../server/router.ts'
+import { ReplySender } from '../server/send-reply.ts'
+import { WebSocketUpgrader } from '../server/websocket.ts'
+import { createAccessCheck } from './access-check.ts'
+import { ROUTE_RULES } from './route-rules.ts'
+
+/** A second opinion on the table: opening a route to a lower role takes a change here too. */
+const OF_VIEWERS = new RegExp(
+  '^(HEAD /_ping|GET /(_ping|version|info|events|shoal/(live|audit|tasks/{id}/placement)|' +
+    '(services|tasks)(/{id}(/logs)?)?|(nodes|secrets|configs|networks)(/{id})?|containers/(json|{id}/(json|logs|stats))))$',
+)
+const OF_OPERATORS = /^POST \/shoal\/(services\/{id}\/(scale|pause|resume|rollback|restart)|nodes\/{id}\/availability)$/
+const UNDECIDED = 'POST /undecided'
+
+const [clock, logger] = [new SystemClock(), new MemoryLogger()]
+// With every optional backend, so that no route is left out.
+const backends = new Proxy(fakeBackends(), { get: (all, name): unknown => Reflect.get(all, name) ?? {} })
+const swarmEvents = new SwarmEvents({ control: backends.control, clock, logger })
+const parts = { backends, clock, logger, random: new SeededRandom(1), version: '0' }
+const declared = routesOf(parts, swarmEvents).map(({ method, path }) => `${method} ${path}`)
+const names = [...new Set([...declared, ...Object.keys(ROUTE_RULES), UNDECIDED])]
+
+const handled: string[] = []
+const recorded: Omit<AuditEntry, 'Time'>[] = []
+const server = new HttpServer({
+  router: new Router(
+    names.map(name => {
+      const [method, path] = name.split(' ') as [Method, string]
+      return route(method, path, () => json({ count: handled.push(name) }))
+    }),
+  ),
+  access: createAccessCheck(entry => recorded.push(entry)),
+  sender: new ReplySender(clock, new WebSocketUpgrader()),
+  logger,
+  clock,
+  headers: {},
+  owned: [swarmEvents],
+})
+after(() => server[Symbol.asyncDispose]())
+
+async function listenFor(role: Role | undefined): Promise<string> {
+  const callerOf = () => ({ role, via: 'tcp', name: () => 'ada' })
+  return `http://127.0.0.1:${await server.listen('tcp://127.0.0.1:0', { callerOf })}`
+}
+
+function mayCall(role: Role | undefined, name: string): boolean {
+  if (role === undefined) return false
+  return role === 'admin' || OF_VIEWERS.test(name) || (role === 'operator' && OF_OPERATORS.test(name))
+}
+
+test('every route of the API has a decision', () => {
+  assert.ok(declared.length > 120)
+  const undecided = declared.filter(name => !(name in ROUTE_RULES))
+  assert.deepEqual(undecided, [], 'add them to route-rules.ts')
+})
+
+for (const role of [...ROLES, undefined])
+  test(`the role ${role ?? 'none'} reaches its routes and no others, and each refusal is recorded`, async () => {
+    const address = await listenFor(role)
+    for (const name of names) {
+      const [method = '', path = ''] = name
+        .replace(/{\w+\.\.\.}/, 'a/b')
+        .replace(/{\w+}/g, 'x')
+        .split(' ')
+      handled.length = recorded.length = 0
+      const { status } = await ask(address, `/v1.50${path}`, { method })
+      assert.deepEqual([status, handled], mayCall(role, name) ? [200, [name]] : [403, []], name)
+      const isRecorded = status === 403 || name === UNDECIDED || ROUTE_RULES[name]?.action !== undefined
+      assert.deepEqual(
+        recorded.map(({ Who, Status }) => [Who, Status]),
+        isRecorded ? [['ada', status]] : [],
+        name,
+      )
+    }
+  })
+
+test('no other spelling of a path takes a viewer to a route of admins', async () => {
+  const address = await listenFor('viewer')
+  handled.length = 0
+  for (const path of [
+    ...['/swarm/', '/v1.24/swarm', '/%73warm', '//swarm', '/swarm?/services', '/swarm#/services', '/swarm;/services'],
+    ...['/services/../swarm', '/services/..%2Fswarm', '/v1.50/v1.50/swarm', 'http://shoal/swarm'],
+    ...['/containers/web/db/export', '/containers/json/export', '/containers/x/logs/export', '/images/json/json'],
+  ])
+    await ask(address, path, { headers: { 'x-http-method-override': 'POST' } })
+  assert.deepEqual(
+    handled.filter(name => !OF_VIEWERS.test(name)),
+    [],
+  )
+})

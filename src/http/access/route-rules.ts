@@ -1,0 +1,185 @@
+import type { Role } from '../../api/dashboard/access.ts'
+import * as views from './views.ts'
+
+export interface RouteRule {
+  /** The least role that may call the route. */
+  readonly role: Role
+  /** Its name in the audit log. Absent: only refusals are recorded. */
+  readonly action?: string
+  /** What roles below admin get of each object in the answer. Absent: all of it. */
+  readonly view?: views.View
+}
+
+const VIEWER: RouteRule = { role: 'viewer' }
+const ADMIN: RouteRule = { role: 'admin' }
+const viewer = (view: views.View): RouteRule => ({ role: 'viewer', view })
+const operator = (action: string): RouteRule => ({ role: 'operator', action })
+const admin = (action: string): RouteRule => ({ role: 'admin', action })
+
+/**
+ * The decision for each route of the API, by its declaration. A route without a row is for admins alone, and fails a
+ * test. Roles below admin must not see environment values, commands, users' labels of services and containers, the
+ * contents of configs, join tokens or credentials.
+ */
+export const ROUTE_RULES: Readonly<Record<string, RouteRule>> = {
+  'GET /_ping': VIEWER,
+  'HEAD /_ping': VIEWER,
+  'GET /version': VIEWER,
+  'GET /info': viewer(views.INFO),
+  'GET /events': viewer(views.event),
+  'GET /system/df': ADMIN,
+  'POST /auth': ADMIN,
+  'GET /shoal/live': VIEWER,
+  'GET /shoal/audit': VIEWER,
+  'POST /shoal/dashboard/invitations': admin('dashboard invite'),
+  'DELETE /shoal/dashboard/invitations': admin('dashboard revoke-all'),
+
+  'GET /services': viewer(views.SERVICE),
+  'GET /services/{id}': viewer(views.SERVICE),
+  'GET /services/{id}/logs': VIEWER,
+  'POST /services/create': admin('service create'),
+  'POST /services/{id}/update': admin('service update'),
+  'DELETE /services/{id}': admin('service remove'),
+  'POST /shoal/services/{id}/scale': operator('service scale'),
+  'POST /shoal/services/{id}/pause': operator('service pause'),
+  'POST /shoal/services/{id}/resume': operator('service resume'),
+  'POST /shoal/services/{id}/rollback': operator('service rollback'),
+  'POST /shoal/services/{id}/restart': operator('service restart'),
+
+  'GET /tasks': viewer(views.TASK),
+  'GET /tasks/{id}': viewer(views.TASK),
+  'GET /tasks/{id}/logs': VIEWER,
+  'GET /shoal/tasks/{id}/placement': VIEWER,
+  'GET /shoal/tasks/{id}/terminal': admin('task terminal'),
+
+  'GET /nodes': viewer(views.NODE),
+  'GET /nodes/{id}': viewer(views.NODE),
+  'POST /nodes/{id}/update': admin('node update'),
+  'DELETE /nodes/{id}': admin('node remove'),
+  'POST /shoal/nodes/{id}/availability': operator('node availability'),
+
+  'GET /shoal/stacks': ADMIN,
+  'GET /shoal/stacks/{name}': ADMIN,
+  'GET /shoal/stacks/{name}/revisions': ADMIN,
+  'GET /shoal/stacks/{name}/diff': ADMIN,
+  'GET /shoal/stacks/{name}/file': ADMIN,
+  'POST /shoal/stacks/{name}/file': admin('stack deploy'),
+  'POST /shoal/stacks/{name}/plan': ADMIN,
+  'POST /shoal/stacks/{name}/deploy': admin('stack deploy'),
+  'POST /shoal/stacks/{name}/rollback': admin('stack rollback'),
+  'DELETE /shoal/stacks/{name}': admin('stack remove'),
+
+  'GET /secrets': viewer(views.NAMED),
+  'GET /secrets/{id}': viewer(views.NAMED),
+  'POST /secrets/create': admin('secret create'),
+  'POST /secrets/{id}/update': admin('secret update'),
+  'DELETE /secrets/{id}': admin('secret remove'),
+  'GET /configs': viewer(views.NAMED),
+  'GET /configs/{id}': viewer(views.NAMED),
+  'POST /configs/create': admin('config create'),
+  'POST /configs/{id}/update': admin('config update'),
+  'DELETE /configs/{id}': admin('config remove'),
+
+  'GET /swarm': ADMIN,
+  'GET /swarm/unlockkey': admin('swarm unlock-key'),
+  'POST /swarm/init': admin('swarm init'),
+  'POST /swarm/join': admin('swarm join'),
+  'POST /swarm/leave': admin('swarm leave'),
+  'POST /swarm/update': admin('swarm update'),
+  'POST /swarm/unlock': admin('swarm unlock'),
+  'GET /shoal/swarm/managers': ADMIN,
+  'POST /shoal/swarm/backup': admin('swarm backup'),
+  'POST /shoal/swarm/announce': admin('swarm announce'),
+  'POST /shoal/swarm/restore': admin('swarm restore'),
+  'GET /swarm/images': ADMIN,
+  'POST /swarm/images': admin('machine push'),
+  'DELETE /swarm/images/{name...}': admin('machine rmi'),
+  // Steps of a push, which take effect with POST /swarm/images.
+  'POST /swarm/blobs/missing': ADMIN,
+  'PUT /swarm/blobs/{digest}': ADMIN,
+  'GET /shoal/ingress': ADMIN,
+
+  'GET /containers/json': viewer(views.LISTED_CONTAINER),
+  'GET /containers/{id}/json': viewer(views.CONTAINER),
+  'GET /containers/{id}/logs': VIEWER,
+  'GET /containers/{id}/stats': VIEWER,
+  'GET /containers/{id}/top': ADMIN,
+  'GET /containers/{id}/changes': ADMIN,
+  'GET /containers/{id}/export': admin('container export'),
+  'HEAD /containers/{id}/archive': ADMIN,
+  'GET /containers/{id}/archive': admin('container copy-from'),
+  'PUT /containers/{id}/archive': admin('container copy-to'),
+  'POST /containers/create': admin('container create'),
+  'POST /containers/prune': admin('container prune'),
+  'POST /containers/{id}/start': admin('container start'),
+  'POST /containers/{id}/stop': admin('container stop'),
+  'POST /containers/{id}/restart': admin('container restart'),
+  'POST /containers/{id}/kill': admin('container kill'),
+  'POST /containers/{id}/pause': admin('container pause'),
+  'POST /containers/{id}/unpause': admin('container unpause'),
+  'POST /containers/{id}/rename': admin('container rename'),
+  'POST /containers/{id}/update': admin('container update'),
+  'POST /containers/{id}/resize': ADMIN,
+  'POST /containers/{id}/wait': ADMIN,
+  'DELETE /containers/{id}': admin('container remove'),
+  'POST /containers/{id}/attach': admin('container attach'),
+  'GET /containers/{id}/attach/ws': admin('container attach'),
+  'POST /containers/{id}/exec': admin('container exec'),
+  'POST /exec/{id}/start': admin('exec start'),
+  'POST /exec/{id}/resize': ADMIN,
+  'GET /exec/{id}/json': ADMIN,
+
+  'GET /images/json': ADMIN,
+  'GET /images/search': ADMIN,
+  'GET /images/get': ADMIN,
+  'GET /images/{name...}/json': ADMIN,
+  'GET /images/{name...}/attestations': ADMIN,
+  'GET /images/{name...}/history': ADMIN,
+  'GET /images/{name...}/get': ADMIN,
+  'GET /distribution/{name...}/json': ADMIN,
+  'POST /images/create': admin('image pull'),
+  'POST /images/load': admin('image load'),
+  'POST /images/prune': admin('image prune'),
+  'POST /images/{name...}/tag': admin('image tag'),
+  'POST /images/{name...}/push': admin('image push'),
+  'DELETE /images/{name...}': admin('image remove'),
+  'POST /commit': admin('container commit'),
+  'POST /build': admin('image build'),
+  'POST /build/cancel': admin('builder cancel'),
+  'POST /build/prune': admin('builder prune'),
+  'POST /grpc': admin('builder connect'),
+  'POST /session': ADMIN,
+
+  'GET /networks': viewer(views.NETWORK),
+  'GET /networks/{id}': viewer(views.NETWORK),
+  'POST /networks/create': admin('network create'),
+  'POST /networks/prune': admin('network prune'),
+  'POST /networks/{id}/connect': admin('network connect'),
+  'POST /networks/{id}/disconnect': admin('network disconnect'),
+  'DELETE /networks/{id}': admin('network remove'),
+  'GET /shoal/network/doctor': ADMIN,
+
+  // The options of a volume may hold the password of a file server.
+  'GET /volumes': ADMIN,
+  'GET /volumes/{name}': ADMIN,
+  'POST /volumes/create': admin('volume create'),
+  'POST /volumes/prune': admin('volume prune'),
+  'PUT /volumes/{name}': admin('volume update'),
+  'DELETE /volumes/{name}': admin('volume remove'),
+
+  // Not supported: they change nothing.
+  'GET /plugins': ADMIN,
+  'GET /plugins/privileges': ADMIN,
+  'GET /plugins/{name...}/json': ADMIN,
+  'POST /plugins/pull': ADMIN,
+  'POST /plugins/create': ADMIN,
+  'POST /plugins/{name...}/enable': ADMIN,
+  'POST /plugins/{name...}/disable': ADMIN,
+  'POST /plugins/{name...}/upgrade': ADMIN,
+  'POST /plugins/{name...}/push': ADMIN,
+  'POST /plugins/{name...}/set': ADMIN,
+  'DELETE /plugins/{name...}': ADMIN,
+  'GET /containers/{id}/checkpoints': ADMIN,
+  'POST /containers/{id}/checkpoints': ADMIN,
+  'DELETE /containers/{id}/checkpoints/{checkpoint}': ADMIN,
+}

@@ -1,0 +1,79 @@
+/** What roles below admin see of objects. Views name the fields to keep, so a new field is hidden until it is added. */
+
+export type View = (value: unknown) => unknown
+type Fields = Readonly<Record<string, unknown>>
+
+/** Labels that Docker's clients set and need. Others may hold credentials, such as those of basic authentication. */
+const OWN_LABEL = /^com\.docker\.(stack\.(namespace|image)|swarm\.[a-z.]+|compose\.(project|service))$/
+const EVENT_ATTRIBUTE =
+  /^(name|image|type|container|driver|exitCode|signal|execID|node\.(id|name)|(replicas|updatestate|state|availability|role|image)\.(old|new))$/
+
+/** @param whole fields that are kept as they are, separated by spaces @param parts fields with a view of their own */
+function keep(whole: string, parts: Readonly<Record<string, View>> = {}): View {
+  const names = whole.split(' ')
+  return value => {
+    if (typeof value !== 'object' || value === null) return value
+    const kept: Record<string, unknown> = {}
+    for (const name of names) kept[name] = (value as Fields)[name]
+    for (const [name, view] of Object.entries(parts)) kept[name] = view((value as Fields)[name])
+    return kept
+  }
+}
+
+function keysLike(...patterns: readonly RegExp[]): View {
+  return value =>
+    typeof value === 'object' && value !== null
+      ? Object.fromEntries(Object.entries(value).filter(([key]) => patterns.some(pattern => pattern.test(key))))
+      : value
+}
+
+const Labels = keysLike(OWN_LABEL)
+const META = 'ID Version CreatedAt UpdatedAt'
+const TASK_SPEC = keep('Resources RestartPolicy Placement ForceUpdate Runtime', {
+  ContainerSpec: keep('Image TTY', { Labels }),
+})
+const SERVICE_SPEC = keep('Name Mode UpdateConfig RollbackConfig EndpointSpec', { Labels, TaskTemplate: TASK_SPEC })
+
+export const SERVICE = keep(`${META} Endpoint UpdateStatus ServiceStatus JobStatus`, {
+  Spec: SERVICE_SPEC,
+  PreviousSpec: SERVICE_SPEC,
+})
+export const TASK = keep(`${META} Name ServiceID Slot NodeID Status DesiredState JobIteration`, {
+  Labels,
+  Spec: TASK_SPEC,
+})
+export const NODE = keep(`${META} Spec Description Status ManagerStatus`)
+/** A secret or a config. */
+export const NAMED = keep(META, { Spec: keep('Name', { Labels }) })
+export const NETWORK = keep('Name Id Created Scope Driver EnableIPv4 EnableIPv6 Internal Attachable Ingress', {
+  Labels,
+  IPAM: keep('Driver Config'),
+})
+export const LISTED_CONTAINER = keep('Id Names Image ImageID Created State Status Ports SizeRw SizeRootFs', { Labels })
+export const CONTAINER = keep('Id Name Created Image RestartCount Platform', {
+  State: keep('Status Running Paused Restarting OOMKilled Dead ExitCode StartedAt FinishedAt', {
+    Health: keep('Status FailingStreak'),
+  }),
+  Config: keep('Hostname Image Tty', { Labels }),
+})
+export const INFO = keep(
+  'ID Name ServerVersion NCPU MemTotal KernelVersion OperatingSystem OSType Architecture SystemTime ' +
+    'Containers ContainersRunning ContainersPaused ContainersStopped Images',
+  {
+    Swarm: keep('NodeID NodeAddr LocalNodeState ControlAvailable Error RemoteManagers Nodes Managers', {
+      Cluster: keep(`${META} TLSInfo RootRotationInProgress`),
+    }),
+  },
+)
+
+/** The action of an exec has its command after a colon. */
+const withoutCommand: View = action => (typeof action === 'string' ? action.replace(/^(exec_\w+):.*/s, '$1') : action)
+const EVENT = keep('Type scope time timeNano id from', {
+  Action: withoutCommand,
+  status: withoutCommand,
+  Actor: keep('ID', { Attributes: keysLike(EVENT_ATTRIBUTE, OWN_LABEL) }),
+})
+
+export function event(value: unknown): unknown {
+  return (value as Fields)['Type'] === 'audit' ? value : EVENT(value)
+}

@@ -1,0 +1,28 @@
+import type { Role } from '../../api/dashboard/access.ts'
+import type { Query } from './query.ts'
+import type { Reply } from './reply.ts'
+
+/** The sender of a request. The listener determines it from the connection or the session. */
+export interface Caller {
+  /** Undefined: it may do nothing. */
+  readonly role: Role | undefined
+  /** `socket`, `tcp` or `dashboard`. */
+  readonly via: string
+  /** Called only for the audit log, while the connection is open. */
+  name(): string
+}
+
+/** A request whose route is found. */
+export interface Call {
+  readonly caller: Caller
+  /** Method and path of the route as it was declared: `POST /services/{id}/update`. */
+  readonly route: string
+  readonly params: Readonly<Record<string, string>>
+  readonly query: Query
+  readonly signal: AbortSignal
+  /** The field `Name` of a JSON body, after the handler has read it. */
+  nameInBody(): string | undefined
+}
+
+/** Decides about a call, and gets its reply from `handle` if it is allowed. */
+export type AccessCheck = (call: Call, handle: () => Promise<Reply> | Reply) => Promise<Reply> | Reply
