@@ -57,7 +57,8 @@ export async function openSocket(
   { key, ...options }: ClientOptions & { readonly key?: string },
 ): Promise<WebSocket> {
   const { origin } = new URL(link)
-  const protocols = [SOCKET_PROTOCOL, ...(key === undefined ? [] : [`${KEY_PROTOCOL_PREFIX}${key}`])]
+  // The key first: a server that echoes the first subprotocol would return it.
+  const protocols = [...(key === undefined ? [] : [`${KEY_PROTOCOL_PREFIX}${key}`]), SOCKET_PROTOCOL]
   const socket = new WebSocket(`${origin.replace('http', 'ws')}${path}`, protocols, { origin, ...options })
   return new Promise((resolve, reject) => socket.once('open', () => resolve(socket)).on('error', reject))
 }
