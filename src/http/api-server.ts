@@ -88,8 +88,8 @@ export function createApiServer(parts: ApiServerParts): HttpServer {
   })
 }
 
-/** All routes of the API. Each needs a row in access/route-rules.ts. */
-export function routesOf({ backends, clock, random }: ApiServerParts, swarmEvents: SwarmEvents): readonly Route[] {
+/** Each route needs a row in access/route-rules.ts. */
+function routesOf({ backends, clock, random }: ApiServerParts, swarmEvents: SwarmEvents): readonly Route[] {
   const { system, containers, execs, images, builder, networks, volumes, events, swarm, recovery, control } = backends
   const { taskAccess, doctor, pushedImages } = backends
   const ofContainers = [

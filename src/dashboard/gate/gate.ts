@@ -131,7 +131,7 @@ export class Gate implements AsyncDisposable {
       /^Bearer (\S+)$/i.exec(headers.authorization ?? '')?.[1]
     const visitor = key === undefined ? undefined : this.#parts.sessions.find(key)
     if (visitor === undefined)
-      throw new ShoalError('unauthenticated', 'no-session', 'there is no session, or it has ended: open a new link')
+      throw new ShoalError('unauthenticated', 'not-signed-in', 'there is no session, or it has ended: open a new link')
     delete headers.authorization
     delete headers.cookie
     delete headers.origin

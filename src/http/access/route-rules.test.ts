@@ -6,8 +6,7 @@ import { ROLES, type AuditEntry, type Role } from '../../api/dashboard/access.ts
 import { SeededRandom } from '../../platform/clock/seeded-random.ts'
 import { SystemClock } from '../../platform/clock/system-clock.ts'
 import { MemoryLogger } from '../../platform/log/memory-logger.ts'
-import { routesOf } from '../api-server.ts'
-import { SwarmEvents } from '../events/swarm-events.ts'
+import { createApiServer } from '../api-server.ts'
 import { HttpServer } from '../server/http-server.ts'
 import { json } from '../server/reply.ts'
 import { route, type Method } from '../server/route.ts'
@@ -28,9 +27,8 @@ const UNDECIDED = 'POST /undecided'
 const [clock, logger] = [new SystemClock(), new MemoryLogger()]
 // With every optional backend, so that no route is left out.
 const backends = new Proxy(fakeBackends(), { get: (all, name): unknown => Reflect.get(all, name) ?? {} })
-const swarmEvents = new SwarmEvents({ control: backends.control, clock, logger })
-const parts = { backends, clock, logger, random: new SeededRandom(1), version: '0' }
-const declared = routesOf(parts, swarmEvents).map(({ method, path }) => `${method} ${path}`)
+const api = createApiServer({ backends, clock, logger, random: new SeededRandom(1), version: '0' })
+const declared = api.routes
 const names = [...new Set([...declared, ...Object.keys(ROUTE_RULES), UNDECIDED])]
 
 const handled: string[] = []
@@ -47,7 +45,7 @@ const server = new HttpServer({
   logger,
   clock,
   headers: {},
-  owned: [swarmEvents],
+  owned: [api],
 })
 after(() => server[Symbol.asyncDispose]())
 

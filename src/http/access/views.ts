@@ -30,7 +30,7 @@ function keysLike(...patterns: readonly RegExp[]): View {
 const Labels = keysLike(OWN_LABEL)
 const META = 'ID Version CreatedAt UpdatedAt'
 const TASK_SPEC = keep('Resources RestartPolicy Placement ForceUpdate Runtime', {
-  ContainerSpec: keep('Image TTY', { Labels }),
+  ContainerSpec: keep('Image TTY Secrets Configs', { Labels }),
 })
 const SERVICE_SPEC = keep('Name Mode UpdateConfig RollbackConfig EndpointSpec', { Labels, TaskTemplate: TASK_SPEC })
 

@@ -92,6 +92,11 @@ export class HttpServer implements AsyncDisposable {
     this.#parts = parts
   }
 
+  /** Method and path of each route. */
+  get routes(): readonly string[] {
+    return this.#parts.router.declared
+  }
+
   /**
    * @param address "unix:///path", "tcp://host:port" (without a host: 127.0.0.1), "/path", or "fd://N" for a socket
    * that is already listening. May be called several times.

@@ -22,11 +22,14 @@ interface Ending {
 /** Finds the route for a method and path. Literal paths win over parameters, longer suffixes over shorter ones. */
 export class Router {
   readonly #tree = findMyWay({ maxParamLength: SEGMENT_LENGTH_MAX, ignoreTrailingSlash: true })
+  /** All routes, as in Match.route. */
+  readonly declared: string[] = []
 
   constructor(routes: readonly Route[]) {
     const greedy = new Map<string, Ending[]>()
     for (const { method, path, handler } of routes) {
       const route = `${method} ${path}`
+      this.declared.push(route)
       const match = /^(.*)\{(\w+)\.\.\.\}(.*)$/.exec(path)
       if (match === null) {
         this.#tree.on(method, path.replace(/\{(\w+)\}/g, ':$1'), () => {}, [{ route, rest: '', param: '', handler }])

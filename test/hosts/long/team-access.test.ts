@@ -142,6 +142,8 @@ test('an invitation is valid at every manager, until all are revoked', async () 
   const bearer = ['-H', `Authorization: Bearer ${Key}`]
   for (const host of [1, 2]) assert.match((await curl(`${gateOf(host)}/services`, ...bearer)).text, /"web"/)
   assert.equal((await curl(`${gateOf(2)}/shoal/dashboard/invitations`, ...bearer, '-X', 'DELETE')).status, 403)
+  const act = ['-H', 'Content-Type: application/json', '-d', '{"Availability":"pause"}']
+  assert.equal((await curl(`${gateOf(2)}/shoal/nodes/h3/availability`, ...bearer, ...act)).status, 200)
   const stream = curl(`${gateOf(2)}/events`, ...bearer)
   const listeners = () => lab.ok(2, 'info', '--format', '{{.NEventsListener}}')
   await eventually('a stream', WAIT_MS, async () => (await listeners()) !== '0' || undefined)
@@ -173,6 +175,7 @@ test("each manager shows all managers' audit logs, also after a kill, and no hea
     'h1 vic viewer tcp node remove h3 403',
     'h1 root admin socket dashboard invite ops 201',
     'h2 ops operator dashboard dashboard sign-in 10.99.0.254 200',
+    'h2 ops operator dashboard node availability h3 200',
     'h2 ops operator dashboard dashboard revoke-all  403',
     'h2 unknown viewer dashboard dashboard sign-in 10.99.0.254 401',
   ]

@@ -28,7 +28,6 @@ export const TURNS: readonly (readonly LongTest[])[] = [
     row('long/apps', 40, 'src/compose src/cli/stack manager/stack'),
     row('long/automation', 40, 'manager/autoscale manager/schedule'),
     row('long/dashboard-data', 80, 'src/http/terminal src/daemon/load src/daemon/metrics src/compose manager/load'),
-    row('long/team-access', 25, 'src/dashboard/gate src/http/access src/daemon/access manager/dashboard-key'),
     row('long/late-join', 15, 'src/node src/daemon'),
     row('long/pushed-images', 60, 'src/machine/push src/daemon/pushed-images manager/pushed-images agent/exec'),
     row('long/dockerd-beside', 30, 'agent/network agent/engine src/daemon'),
@@ -77,6 +76,7 @@ export const TURNS: readonly (readonly LongTest[])[] = [
     row('long/stack-files', 30, 'src/compose'),
     row('long/stack-keys', 20, 'src/compose manager/stack agent/exec'),
     row('long/stacks', 20, 'src/compose manager/stack src/cli/stack'),
+    row('long/team-access', 25, 'src/dashboard/gate src/http/access src/daemon/access manager/dashboard-key.ts'),
     row('long/start-order', 30, 'manager/start-order manager/orchestrator agent/exec'),
   ],
 ]
