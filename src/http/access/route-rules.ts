@@ -30,6 +30,7 @@ export const ROUTE_RULES: Readonly<Record<string, RouteRule>> = {
   'GET /system/df': ADMIN,
   'POST /auth': ADMIN,
   'GET /shoal/live': VIEWER,
+  'GET /shoal/load': VIEWER,
   'GET /shoal/audit': VIEWER,
   'POST /shoal/dashboard/invitations': admin('dashboard invite'),
   'DELETE /shoal/dashboard/invitations': admin('dashboard revoke-all'),
