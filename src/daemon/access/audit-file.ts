@@ -1,32 +1,41 @@
 import { open, readFile, rename, type FileHandle } from 'node:fs/promises'
 import type { AuditEntry } from '../../api/dashboard/access.ts'
+import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 
 /** Entries in memory, and the limit for those that wait for a slow disk. */
 export const ENTRIES_MAX = 1000
 /** A file of this size becomes FILE.1, and replaces the earlier one. */
 export const FILE_BYTES_MAX = 2 * 2 ** 20
+/** Entries of this time share a write, which costs more than a short request. */
+const BATCH_MS = 100
 
-/** Audit entries as JSON lines. Requests never wait for the disk: entries that arrive during a write share the next. */
+interface AuditFileParts {
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+/** Audit entries as JSON lines. Requests never wait for the disk. */
 export class AuditFile implements AsyncDisposable {
   readonly #path: string
-  readonly #logger: Logger
+  readonly #parts: AuditFileParts
+  readonly #closing = new AbortController()
   readonly #entries: AuditEntry[]
   #pending: AuditEntry[] = []
   #writing: Promise<void> | undefined
   #file: { readonly handle: FileHandle; bytes: number } | undefined
   #hasFailed = false
 
-  private constructor(path: string, logger: Logger, entries: AuditEntry[]) {
+  private constructor(path: string, parts: AuditFileParts, entries: AuditEntry[]) {
     this.#path = path
-    this.#logger = logger
+    this.#parts = parts
     this.#entries = entries
   }
 
-  static async open(path: string, logger: Logger): Promise<AuditFile> {
+  static async open(path: string, parts: AuditFileParts): Promise<AuditFile> {
     const newer = await readEntries(path)
     const older = newer.length < ENTRIES_MAX ? await readEntries(`${path}.1`) : []
-    return new AuditFile(path, logger, [...older, ...newer].slice(-ENTRIES_MAX))
+    return new AuditFile(path, parts, [...older, ...newer].slice(-ENTRIES_MAX))
   }
 
   /** Oldest first. */
@@ -41,6 +50,7 @@ export class AuditFile implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    this.#closing.abort()
     await this.#writing
     await this.#close()
   }
@@ -48,13 +58,14 @@ export class AuditFile implements AsyncDisposable {
   /** Never rejects: a full disk must not stop the API, which is needed to make room. */
   async #writePending(): Promise<void> {
     while (this.#pending.length > 0) {
+      await this.#parts.clock.sleep(BATCH_MS, this.#closing.signal).catch(() => undefined)
       const text = this.#pending.map(entry => `${JSON.stringify(entry)}\n`).join('')
       this.#pending = []
       try {
         await this.#write(text)
         this.#hasFailed = false
       } catch (err) {
-        if (!this.#hasFailed) this.#logger.error('the audit log cannot be written', { path: this.#path, err })
+        if (!this.#hasFailed) this.#parts.logger.error('the audit log cannot be written', { path: this.#path, err })
         this.#hasFailed = true
         await this.#close()
       }

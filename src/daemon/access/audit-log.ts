@@ -39,7 +39,7 @@ export class AuditLog implements AuditBackend, AsyncDisposable {
     await mkdir(folder, { recursive: true, mode: 0o700 }).catch((err: unknown) => {
       logger.error('the audit log cannot be written', { path: folder, err })
     })
-    const file = (name: string): Promise<AuditFile> => AuditFile.open(join(folder, `${name}.jsonl`), logger)
+    const file = (name: string): Promise<AuditFile> => AuditFile.open(join(folder, `${name}.jsonl`), parts)
     const files = { admin: await file('admin'), operator: await file('operator'), other: await file('other') }
     return new AuditLog(parts, files)
   }
