@@ -49,6 +49,7 @@ import { ImageBlobs } from './pushed-images/image-blobs.ts'
 import { createPushedImagesBackend } from './pushed-images/pushed-images-backend.ts'
 import { createRecoveryBackend } from './recovery/recovery-backend.ts'
 import { ScheduledBackups } from './recovery/scheduled-backups.ts'
+import { createStackFilesBackend } from './stack-files/stack-files-backend.ts'
 import { createTaskAccess } from './task-access/task-access.ts'
 import { reloadAttributes } from './config/reload-attributes.ts'
 import { networkOptions } from './config/network-options.ts'
@@ -239,6 +240,12 @@ export class Daemon implements AsyncDisposable {
       random,
     })
     this.#own({ [Symbol.asyncDispose]: async () => listening.link?.[Symbol.dispose]() })
+    const pushedImages = createPushedImagesBackend({
+      swarm,
+      blobs: imageBlobs,
+      engineImages: engine.imageStore,
+      logger,
+    })
     const builds = createBuildBackend(engine, { clock, logger, ...config.builder })
     this.#own(builds.server)
     let team: TeamAccess | undefined
@@ -261,12 +268,6 @@ export class Daemon implements AsyncDisposable {
           volumes: engine.volumes,
           events: engine.events,
           taskAccess,
-          pushedImages: createPushedImagesBackend({
-            swarm,
-            blobs: imageBlobs,
-            engineImages: engine.imageStore,
-            logger,
-          }),
           live: createLiveBackend({
             info: () => ({
               hostname: hostname(),
@@ -278,6 +279,12 @@ export class Daemon implements AsyncDisposable {
             agent: () => ownAgent,
             clock,
           }),
+          pushedImages,
+          stackFiles: createStackFilesBackend(
+            control,
+            async (image, signal) =>
+              (await pushedImages.describe(image, signal)) ?? engine.images.distribution(image, undefined, signal),
+          ),
           load: createLoadBackend(swarm, taskAccess, { sampler, control, clock }),
           audit,
           invitations: createInvitationsBackend({

@@ -31,7 +31,7 @@ import { pushedImageRoutes } from './routes/pushed-images.ts'
 import { refusalRoutes } from './routes/refusals.ts'
 import { secretRoutes } from './routes/secrets.ts'
 import { serviceRoutes } from './routes/services.ts'
-import { stackRoutes } from './routes/stacks.ts'
+import { stackFileRoutes, stackRoutes } from './routes/stacks.ts'
 import { swarmLogRoutes } from './routes/swarm-logs.ts'
 import { swarmRecoveryRoutes } from './routes/swarm-recovery.ts'
 import { swarmRoutes } from './routes/swarm.ts'
@@ -130,6 +130,7 @@ function routesOf({ backends, clock, random }: ApiServerParts, swarmEvents: Swar
     ...actionRoutes(control),
     ...taskRoutes(control),
     ...stackRoutes(control, networks),
+    ...(backends.stackFiles === undefined ? [] : stackFileRoutes(backends.stackFiles, control, networks)),
     ...ingressRoutes(control, clock),
     ...swarmLogRoutes(control),
     ...secretRoutes(control),

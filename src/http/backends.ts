@@ -15,6 +15,7 @@ import type { InvitationsBackend } from './routes/invitations.ts'
 import type { NetworkDoctorBackend } from './routes/network-doctor.ts'
 import type { NetworksBackend } from './routes/networks.ts'
 import type { PushedImagesBackend } from './routes/pushed-images.ts'
+import type { StackFilesBackend } from './routes/stacks.ts'
 import type { RecoveryBackend } from './routes/swarm-recovery.ts'
 import type { SwarmBackend } from './routes/swarm.ts'
 import type { SystemBackend } from './routes/system.ts'
@@ -48,6 +49,8 @@ export interface Backends {
   readonly pushedImages?: PushedImagesBackend
   /** CPU and memory of the last hour; absent: none is reported. */
   readonly load?: LoadBackend
+  /** Stacks as Compose files; absent: no such endpoints. */
+  readonly stackFiles?: StackFilesBackend
   /** Network diagnosis; absent: no such endpoint. */
   readonly doctor?: NetworkDoctorBackend
   /** Rows and logs for the dashboard; absent: no such endpoint. */

@@ -67,6 +67,8 @@ export interface StackPlan {
   readonly Revision: number
   readonly HasChanges: boolean
   readonly Changes: readonly StackChange[]
+  /** Only from /file: keys without effect, and images without a digest. */
+  readonly Warnings?: readonly string[]
 }
 
 /** Response of /deploy and /rollback. */
@@ -76,6 +78,8 @@ export interface StackDeployed {
   readonly Revision: number
   readonly HasChanges: boolean
   readonly Changes: readonly StackChange[]
+  /** As in StackPlan. */
+  readonly Warnings?: readonly string[]
   /** All services of the stack, in the order of the request. */
   readonly Services: readonly { readonly ID: string; readonly Name: string }[]
 }

@@ -99,7 +99,7 @@ function containerSpec(scope: Scope, name: string, service: ServiceModel): Conta
 }
 
 /** The docker CLI's short form of an image name, with a tag. */
-function familiarImage(image: string): string {
+export function familiarImage(image: string): string {
   return withTag(image.replace(/^(?:index\.)?docker\.io\//, '').replace(/^library\/(?=[^/]+$)/, ''))
 }
 

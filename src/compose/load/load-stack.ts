@@ -1,4 +1,5 @@
 import { basename, dirname, resolve } from 'node:path'
+import { ShoalError } from '../../base/errors.ts'
 import type { ConfigModel, KeyPath, Place, SecretModel, StackModel } from '../model.ts'
 import { withEnvFiles, type Environment } from './environment.ts'
 import { Faults } from './faults.ts'
@@ -7,6 +8,8 @@ import { Places } from './keys/places.ts'
 import { loadFiles } from './load-files.ts'
 import type { LoadScope } from './read-file.ts'
 import { TextFiles } from './text-files.ts'
+
+const TEXT_BYTES_MAX = 2 ** 20
 
 export interface LoadOptions {
   /** Stack files in the order in which they are merged; "-" is standard input. */
@@ -30,7 +33,24 @@ export interface LoadOptions {
  * @throws ShoalError `bad-stack-file` with all errors of all files
  */
 export async function loadStack(options: LoadOptions): Promise<StackModel> {
-  const files = new TextFiles(options.folder, options.stdin ?? new Uint8Array())
+  return loadFrom(new TextFiles(options.folder, options.stdin ?? new Uint8Array()), options)
+}
+
+/**
+ * Loads a text that was sent to a daemon, without reading any file or variable.
+ * @throws ShoalError `bad-stack-file`, also for keys that would need them
+ */
+export async function loadStackText(text: string): Promise<StackModel> {
+  const bytes = Buffer.from(text)
+  const refusal = (reason: string): ShoalError => new ShoalError('invalid-argument', 'bad-stack-file', reason)
+  if (bytes.length > TEXT_BYTES_MAX) throw refusal(`the stack file is larger than ${TEXT_BYTES_MAX} bytes`)
+  const environment = Object.create(null) as Environment
+  const model = await loadFrom(new TextFiles('', bytes, true), { files: ['-'], folder: '', environment })
+  if (Object.keys(model.services).length === 0) throw refusal('stack.yaml:1:1: the stack file has no services')
+  return model
+}
+
+async function loadFrom(files: TextFiles, options: LoadOptions): Promise<StackModel> {
   const asStack = new Attempt(options, files, 'stack')
   const stackModel = asStack.load()
   if (!asStack.isBeyondVersion3 && asStack.faults.count === 0) return Promise.resolve(stackModel)
@@ -127,8 +147,10 @@ class Attempt {
 
   #warnOfMissing(beside: Environment): void {
     for (const [name, { place, path, hasDefault }] of this.#missing)
-      if (this.#dialect === 'stack' && beside[name] !== undefined)
+      if (this.#dialect === 'stack' && Object.hasOwn(beside, name))
         this.faults.warn(place, path, `${name} is not set, and has its default; .env has it: --env-file reads that`)
+      else if (!hasDefault && this.#files.isSealed)
+        this.faults.add(place, path, `the variable ${name} is not set: write its value, or $$ for a dollar sign`)
       else if (!hasDefault) this.faults.warn(place, path, `${name} is not set and counts as empty`)
   }
 }

@@ -4,6 +4,7 @@ import type { Faults } from './faults.ts'
 import { file as fileShape, type FileSource } from './keys/file-keys.ts'
 import type { Places } from './keys/places.ts'
 import type { Reader } from './keys/shape.ts'
+import { refuseOutside } from './refuse-outside.ts'
 import type { TextFiles } from './text-files.ts'
 import { fillInAsStock } from './stock-variables.ts'
 import { fillIn, fillInTree } from './variables.ts'
@@ -72,13 +73,13 @@ export function readFile(scope: LoadScope, tree: Tree, context: FileContext, has
   }
   const fill = (text: string, place: Place, path: KeyPath): string =>
     (dialect === 'stack' ? fillInAsStock : fillIn)(text, {
-      lookup: name => context.environment[name],
+      lookup: name => (scope.files.isSealed ? undefined : context.environment[name]),
       missing: (name, hasDefault) => {
         if (!hasDefault) unset.set(placeKey(place), name)
         scope.missing(place, path, name, hasDefault)
       },
       otherwise: name => {
-        const value = scope.beside[name]
+        const value = scope.files.isSealed ? undefined : scope.beside[name]
         if (value !== undefined)
           warn(place, path, `${name} is not set, and is taken from .env, which docker stack deploy does not read`)
         return value
@@ -88,7 +89,9 @@ export function readFile(scope: LoadScope, tree: Tree, context: FileContext, has
       },
     })
   const filled = scope.keepsVariables ? tree : fillInTree(tree, [], fill, fault)
-  return fileShape.read(filled, [], reader) ?? places.keep({}, new Map())
+  const source = fileShape.read(filled, [], reader) ?? places.keep({}, new Map())
+  if (scope.files.isSealed) refuseOutside(source, places)
+  return source
 }
 
 function placeKey({ line, column }: Place): string {

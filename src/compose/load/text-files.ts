@@ -9,19 +9,22 @@ export class TextFiles {
   readonly #read = new Map<string, Uint8Array | Error>()
   readonly #folder: string
   readonly #stdin: Uint8Array
-  constructor(folder: string, stdin: Uint8Array) {
+  /** Only standard input can be read. */
+  readonly isSealed: boolean
+  constructor(folder: string, stdin: Uint8Array, isSealed = false) {
+    this.isSealed = isSealed
     this.#folder = folder
     this.#stdin = stdin
   }
 
   /** The path for messages, relative to the user's folder if the file is in it. */
   shown(path: string): string {
-    if (path === '-') return 'standard input'
+    if (path === '-') return this.isSealed ? 'stack.yaml' : 'standard input'
     const short = relative(this.#folder, resolve(this.#folder, path))
     return short === '' || short.startsWith('..') ? path : short
   }
   exists(path: string): boolean {
-    return statSync(resolve(this.#folder, path), { throwIfNoEntry: false })?.isFile() === true
+    return !this.isSealed && statSync(resolve(this.#folder, path), { throwIfNoEntry: false })?.isFile() === true
   }
   /** Undefined when the file is missing, which is reported; `from` is the position that refers to it. */
   bytes(
@@ -55,6 +58,7 @@ export class TextFiles {
 
   #readNow(path: string): Uint8Array | Error {
     if (path === '-') return this.#stdin
+    if (this.isSealed) return new Error('a file that is sent as text cannot refer to other files')
     try {
       return readFileSync(resolve(this.#folder, path))
     } catch (error) {

@@ -14,5 +14,8 @@ export const STACK_DEPLOY = object({
   PlanID: 'string',
 })
 
+/** Body of POST /shoal/stacks/{name}/file. */
+export const STACK_FILE = object({ File: 'string', Prune: 'boolean', PlanID: 'string' })
+
 /** Body of POST /shoal/stacks/{name}/rollback. */
 export const STACK_ROLLBACK = object({ Revision: 'integer', PlanID: 'string' })

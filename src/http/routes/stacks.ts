@@ -1,4 +1,10 @@
-import type { StackDeployRequest, StackRollbackRequest, StackSummary } from '../../api/engine/stack-json.ts'
+import type { StackFile, StackFileRequest } from '../../api/dashboard/actions.ts'
+import type {
+  StackDeployRequest,
+  StackRequest,
+  StackRollbackRequest,
+  StackSummary,
+} from '../../api/engine/stack-json.ts'
 import type { Service, Stack } from '../../api/swarm/objects.ts'
 import { STACK_LABEL, stackOf } from '../../api/swarm/stack.ts'
 import { ShoalError } from '../../base/errors.ts'
@@ -13,8 +19,9 @@ import {
   stackRevisionsToJson,
   stackUpdatedAt,
 } from '../convert/stack.ts'
-import { STACK_DEPLOY, STACK_ROLLBACK } from '../json/stack-shapes.ts'
+import { STACK_DEPLOY, STACK_FILE, STACK_ROLLBACK } from '../json/stack-shapes.ts'
 import type { ApiRequest } from '../server/api-request.ts'
+import { API_VERSION_MAX, type ApiVersion } from '../server/api-version.ts'
 import { json } from '../server/reply.ts'
 import { route, type Route } from '../server/route.ts'
 import type { ControlBackend, StackCall } from './control-backend.ts'
@@ -26,6 +33,19 @@ export type StacksBackend = Pick<
   ControlBackend,
   'get' | 'list' | 'serviceStatuses' | 'planStack' | 'deployStack' | 'removeStack'
 >
+
+export interface LoadedStackFile {
+  readonly request: StackRequest
+  readonly warnings: readonly string[]
+}
+
+/** Compose files as text. Created in src/daemon. */
+export interface StackFilesBackend {
+  /** @throws ShoalError `no-such-stack` (not-found) */
+  write(name: string, signal: AbortSignal): Promise<string>
+  /** @throws ShoalError `bad-stack-file` (invalid-argument) */
+  read(name: string, text: string, signal: AbortSignal): Promise<LoadedStackFile>
+}
 
 /** Has room for the data of many secrets and configs in base64, a third larger than the managers' limit. */
 const BODY_BYTES_MAX = 48 * 2 ** 20
@@ -92,9 +112,41 @@ export function stackRoutes(backend: StacksBackend, networks: Pick<NetworksBacke
   ]
 }
 
+/** Shoal extension: a stack as the text of a Compose file. */
+export function stackFileRoutes(
+  files: StackFilesBackend,
+  backend: StacksBackend,
+  networks: Pick<NetworksBackend, 'inspect'>,
+): readonly Route[] {
+  const sources = { host: (ref: string) => networks.inspect(ref), swarm: backend }
+  return [
+    route('GET', '/shoal/stacks/{name}/file', async ({ params, signal }) =>
+      json({ File: await files.write(params.name ?? '', signal) } satisfies StackFile),
+    ),
+    route('POST', '/shoal/stacks/{name}/file', async request => {
+      const { File = '', ...options } = await request.json<Partial<StackFileRequest>>(STACK_FILE)
+      const loaded = await files.read(request.params.name ?? '', File, request.signal)
+      const call = await callOf({ ...loaded.request, ...options }, API_VERSION_MAX, request, sources)
+      const answer = request.query.flag('plan')
+        ? planToJson(call.name, await control(backend.planStack(call)))
+        : deployedToJson(call.name, await control(backend.deployStack(call)))
+      return json({ ...answer, Warnings: loaded.warnings })
+    }),
+  ]
+}
+
 async function deployCall(request: ApiRequest, sources: NetworkSources): Promise<StackCall> {
   const body = await request.json<StackDeployRequest>(STACK_DEPLOY, BODY_BYTES_MAX)
-  const content = stackContentFromJson(body, request.version)
+  return callOf(body, request.version, request, sources)
+}
+
+async function callOf(
+  body: StackDeployRequest,
+  version: ApiVersion,
+  request: ApiRequest,
+  sources: NetworkSources,
+): Promise<StackCall> {
+  const content = stackContentFromJson(body, version)
   const own = new Set(content.networks.map(({ annotations }) => annotations?.name ?? ''))
   await checkServiceNetworks(content.services, sources, { own, signal: request.signal })
   return {

@@ -4,8 +4,9 @@ import { get, type IncomingMessage } from 'node:http'
 import { createInterface } from 'node:readline'
 import { after, before, test } from 'node:test'
 import type { LoadMessage } from '../../../src/api/dashboard/live.ts'
+import type { StackPlan } from '../../../src/api/engine/stack-json.ts'
 import { dispose } from '../../support/dispose.ts'
-import { Lab } from '../../support/lab.ts'
+import { Lab, run } from '../../support/lab.ts'
 import { TaskTerminal } from '../../support/task-terminal.ts'
 import { eventually } from '../../support/until.ts'
 
@@ -167,4 +168,47 @@ test('a frozen node does not hold up the load of the others', async () => {
   } finally {
     process.kill(lab.pid(WORKER, 'daemon'), 'SIGCONT')
   }
+})
+
+const STACK = `version: "3.8"
+services:
+  app:
+    image: busybox
+    command: sh -c 'echo $$HOSTNAME; sleep 1000'
+    stop_grace_period: 1s
+    environment: { COLOUR: red }
+    secrets: [key]
+    volumes: ["data:/data"]
+    networks: { back: { aliases: [api] } }
+    ports: ["8088:80"]
+    deploy: { replicas: 2, update_config: { order: start-first }, resources: { limits: { memory: 64M } } }
+networks: { back: { ipam: { config: [{ subnet: 10.77.0.0/24 }] } } }
+volumes: { data: {} }
+secrets: { key: { file: deploy/examples/image.sh } }
+`
+
+test('the file of a stack that the stock CLI deployed plans no change, and deploys an edit', async () => {
+  const deploy = ['stack', 'deploy', '--resolve-image', 'never', '-c', '-', 'shop']
+  const first = await lab.dockerWith({ input: STACK }, LEADER, ...deploy)
+  assert.equal(first.status, 0, first.stderr)
+  const { stdout: file, stderr } = await lab.shoal(FOLLOWER, 'stack', 'config', '--running', 'shop')
+  assert.match(file, /^# Made from the running specs.*subnet: 10.77.0.0\/24/s, stderr)
+  assert.doesNotMatch(file, /cannot express/)
+  const post = async (query: string, body: object): Promise<StackPlan & { readonly message?: string }> => {
+    const curl = ['-sS', '--unix-socket', lab.socket(FOLLOWER), '--json', JSON.stringify(body)]
+    return JSON.parse((await run('curl', [...curl, `http://localhost/shoal/stacks/shop/file${query}`])).stdout) as never
+  }
+  assert.equal((await post('?plan=1', { File: file })).HasChanges, false)
+  const edited = file.replace('COLOUR: red', 'COLOUR: blue')
+  const plan = await post('?plan=1', { File: edited })
+  assert.deepEqual(
+    plan.Changes.flatMap(({ Fields }) => Fields),
+    [{ Path: 'TaskTemplate.ContainerSpec.Env.COLOUR', Before: 'red', After: 'blue' }],
+  )
+  assert.equal((await post('', { File: edited, PlanID: plan.ID })).HasChanges, true)
+  assert.match(await lab.ok(LEADER, 'service', 'inspect', 'shop_app'), /COLOUR=blue/)
+  assert.match((await post('', { File: STACK })).message ?? '', /^stack.yaml:15:\d+: secrets.key.file: is not possible/)
+  const again = await lab.dockerWith({ input: file }, LEADER, ...deploy)
+  assert.equal(again.status, 0, again.stderr)
+  assert.match((await lab.shoal(LEADER, 'stack', 'config', '--running', 'none')).stderr, /nothing found in stack/)
 })

@@ -28,6 +28,7 @@ export const TURNS: readonly (readonly LongTest[])[] = [
     row('long/apps', 40, 'src/compose src/cli/stack manager/stack'),
     row('long/automation', 40, 'manager/autoscale manager/schedule'),
     row('long/dashboard-data', 80, 'src/http/terminal src/daemon/load src/daemon/metrics src/compose manager/load'),
+    row('long/running-files', 15, 'src/compose src/daemon/stack-files'),
     row('long/late-join', 15, 'src/node src/daemon'),
     row('long/pushed-images', 60, 'src/machine/push src/daemon/pushed-images manager/pushed-images agent/exec'),
     row('long/dockerd-beside', 30, 'agent/network agent/engine src/daemon'),

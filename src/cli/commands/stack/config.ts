@@ -1,3 +1,4 @@
+import type { StackFile } from '../../../api/dashboard/actions.ts'
 import type { StackRevision } from '../../../api/engine/stack-json.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { command } from '../../command/command.ts'
@@ -13,9 +14,17 @@ export const STACK_CONFIG = command({
   flags: {
     ...STACK_FILE_FLAGS,
     'skip-interpolation': toggle('Do not replace variables such as ${NAME}'),
+    running: toggle('Make the file from the running specs of STACK, however it was deployed'),
   },
   run: async (context, { words, flags }) => {
     const [name, revision] = words
+    if (flags.running) {
+      if (name === undefined || revision !== undefined || flags['compose-file'].length > 0)
+        throw new ShoalError('invalid-argument', 'bad-flag', '--running needs a stack name, and no revision or file')
+      await needStacks(context)
+      context.stdout.write((await context.api().get<StackFile>(pathOf(name, 'file'))).File)
+      return
+    }
     if (name === undefined || flags['compose-file'].length > 0) {
       const hasVariables = flags['skip-interpolation']
       const model = await loadForCommand(context, flags, { keepsVariables: hasVariables, omitsData: true })

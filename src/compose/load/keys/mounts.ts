@@ -82,8 +82,12 @@ export const localPath: Shape<string> = {
   },
 }
 
-/** A path on the hosts, made absolute: "~" is the client user's home, and relative paths start at the file's folder. */
+/**
+ * A path on the hosts, made absolute: "~" is the client user's home, and relative paths start at the file's folder. A
+ * text without a folder keeps its paths.
+ */
 export function hostPath(path: string, reader: Pick<Reader, 'folder' | 'home'>): string {
+  if (reader.folder === '') return path
   const full = path.startsWith('~') && reader.home !== undefined ? `${reader.home}${path.slice(1)}` : path
   return isAbsolute(full) || /^([a-z]:)?\\/i.test(full) || /^[a-z]:\//i.test(full) ? full : resolve(reader.folder, full)
 }

@@ -1,0 +1,31 @@
+import { isDeepStrictEqual } from 'node:util'
+
+type Fields = Readonly<Record<string, unknown>>
+
+/**
+ * A three-way merge of JSON: where `edited` equals `exported`, the running value stays. That keeps what a file cannot
+ * say, such as the digest of an image or the order of variables, and with it the tasks.
+ */
+export function keepUnedited<T>(running: T, exported: T, edited: T): T {
+  return merged(running, asJson(exported), asJson(edited)) as T
+}
+
+function merged(running: unknown, exported: unknown, edited: unknown): unknown {
+  if (isDeepStrictEqual(exported, edited)) return running
+  if (!isFields(running) || !isFields(exported) || !isFields(edited)) return edited
+  const own = (fields: Fields, key: string): unknown => (Object.hasOwn(fields, key) ? fields[key] : undefined)
+  return Object.fromEntries(
+    Object.keys({ ...running, ...edited })
+      .map(key => [key, merged(own(running, key), own(exported, key), own(edited, key))] as const)
+      .filter(([, value]) => value !== undefined),
+  )
+}
+
+function isFields(value: unknown): value is Fields {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
+}
+
+/** Without undefined fields. */
+function asJson(value: unknown): unknown {
+  return JSON.parse(JSON.stringify(value))
+}
