@@ -26,7 +26,7 @@ import { readHostFacts, type HostFacts } from './container/create/host-facts.ts'
 import { HealthMonitor } from './container/run/health-monitor.ts'
 import { Lifecycle } from './container/run/lifecycle.ts'
 import { LocalContainers } from './container/local-containers.ts'
-import { cgroupUsage, type CgroupUsage } from './container/cgroup-usage.ts'
+import { CgroupUsages, type CgroupUsage } from './container/cgroup-usage.ts'
 import { LocalExecs } from './container/run/local-execs.ts'
 import { MountSources } from './container/run/mount-sources.ts'
 import { restoreContainers } from './container/run/restore.ts'
@@ -282,6 +282,7 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
   })
   const publish = (container: Container, action: string, more: Readonly<Record<string, string>> = {}): void =>
     runner.publish(container, action, more)
+  const usages = new CgroupUsages(kernel.cgroups)
   const execs = new LocalExecs({ table, launcher, kernel, clock, random, tasks, publish })
   const health = new HealthMonitor({
     clock,
@@ -413,12 +414,14 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
     idMapping: mapped?.ids,
     appArmor,
     eventLog: events,
-    taskUsages: () =>
-      table.all().flatMap(container => {
-        const { record, state } = container
-        const usage = isUp(state) && isTask(record) && cgroupUsage(kernel.cgroups, runner.cgroupPath(container))
-        return usage ? [{ ...usage, labels: record.config.Labels ?? {} }] : []
-      }),
+    taskUsages: () => {
+      const running = table.all().filter(({ record, state }) => isUp(state) && isTask(record))
+      return usages
+        .read(running.map(container => runner.cgroupPath(container)))
+        .flatMap((usage, at) =>
+          usage === undefined ? [] : { ...usage, labels: running[at]?.record.config.Labels ?? {} },
+        )
+    },
     imageStore: images,
     pullFrom: (source, reference, signal) => registry.pullFrom(source, reference, signal),
     drivers: () => driversWith(volumes.driverNames()),

@@ -1,4 +1,5 @@
-import type { KernelCgroups } from '../../kernel/kernel.ts'
+import { closeSync, openSync, readSync } from 'node:fs'
+import type { CgroupController, KernelCgroups } from '../../kernel/kernel.ts'
 
 /** Cumulative CPU time, and memory without reclaimable page cache, as in `docker stats`. */
 export interface CgroupUsage {
@@ -6,19 +7,79 @@ export interface CgroupUsage {
   readonly memoryBytes: number
 }
 
-/** Reads three files, where stats.ts reads a dozen. Undefined if the cgroup is gone. */
-export function cgroupUsage(cgroups: Pick<KernelCgroups, 'version' | 'read'>, cgroup: string): CgroupUsage | undefined {
-  const isV1 = cgroups.version === 1
-  const cpu = isV1 ? cgroups.read(cgroup, 'cpuacct', 'cpuacct.usage') : cgroups.read(cgroup, 'cpu', 'cpu.stat')
-  if (cpu === undefined) return undefined
-  const used = Number(cgroups.read(cgroup, 'memory', isV1 ? 'memory.usage_in_bytes' : 'memory.current') ?? 0)
-  const stat = cgroups.read(cgroup, 'memory', 'memory.stat') ?? ''
-  return {
-    cpuUs: isV1 ? Number(cpu) / 1000 : numberIn(cpu, /^usage_usec (\d+)/m),
-    memoryBytes: Math.max(0, used - numberIn(stat, isV1 ? /^total_inactive_file (\d+)/m : /^inactive_file (\d+)/m)),
-  }
+interface Counter {
+  readonly controller: CgroupController
+  readonly file: string
+  readonly pattern: RegExp
 }
 
-function numberIn(text: string, pattern: RegExp): number {
-  return Number(pattern.exec(text)?.[1] ?? 0)
+/** CPU time, memory, and inactive page cache. */
+const COUNTERS: Readonly<Record<1 | 2, readonly Counter[]>> = {
+  1: [
+    { controller: 'cpuacct', file: 'cpuacct.usage', pattern: /^(\d+)/ },
+    { controller: 'memory', file: 'memory.usage_in_bytes', pattern: /^(\d+)/ },
+    { controller: 'memory', file: 'memory.stat', pattern: /\ntotal_inactive_file (\d+)/ },
+  ],
+  2: [
+    { controller: 'cpu', file: 'cpu.stat', pattern: /^usage_usec (\d+)/m },
+    { controller: 'memory', file: 'memory.current', pattern: /^(\d+)/ },
+    { controller: 'memory', file: 'memory.stat', pattern: /\ninactive_file (\d+)/ },
+  ],
+}
+/** memory.stat has about 2 kB. */
+const FILE_BYTES_MAX = 8192
+
+/** Reads the same cgroups again and again. Their files stay open, because opening one costs more than reading it. */
+export class CgroupUsages {
+  readonly #cgroups: Pick<KernelCgroups, 'version' | 'filePath'>
+  readonly #buffer = Buffer.alloc(FILE_BYTES_MAX)
+  /** Descriptors in the order of COUNTERS; undefined where the host lacks the controller. */
+  readonly #files = new Map<string, readonly (number | undefined)[]>()
+
+  constructor(cgroups: Pick<KernelCgroups, 'version' | 'filePath'>) {
+    this.#cgroups = cgroups
+  }
+
+  /** Undefined for cgroups that are gone. Closes the files of all that are not named. */
+  read(cgroups: readonly string[]): readonly (CgroupUsage | undefined)[] {
+    const wanted = new Set(cgroups)
+    for (const cgroup of this.#files.keys()) if (!wanted.has(cgroup)) this.#close(cgroup)
+    // The second attempt opens the cgroup that a restarted container has under the same path.
+    return cgroups.map(cgroup => this.#readOne(cgroup) ?? this.#readOne(cgroup))
+  }
+
+  #readOne(cgroup: string): CgroupUsage | undefined {
+    const files = this.#files.get(cgroup) ?? this.#open(cgroup)
+    const { version } = this.#cgroups
+    const [cpu, used = 0, cache = 0] = COUNTERS[version].map(({ pattern }, at) => this.#number(files[at], pattern))
+    if (cpu === undefined) return void this.#close(cgroup)
+    return { cpuUs: version === 1 ? cpu / 1000 : cpu, memoryBytes: Math.max(0, used - cache) }
+  }
+
+  #number(fd: number | undefined, pattern: RegExp): number | undefined {
+    if (fd === undefined) return undefined
+    try {
+      const length = readSync(fd, this.#buffer, 0, FILE_BYTES_MAX, 0)
+      return Number(pattern.exec(this.#buffer.toString('latin1', 0, length))?.[1] ?? 0)
+    } catch {
+      return undefined
+    }
+  }
+
+  #open(cgroup: string): readonly (number | undefined)[] {
+    const files = COUNTERS[this.#cgroups.version].map(({ controller, file }) => {
+      try {
+        return openSync(this.#cgroups.filePath(cgroup, controller, file), 'r')
+      } catch {
+        return undefined
+      }
+    })
+    this.#files.set(cgroup, files)
+    return files
+  }
+
+  #close(cgroup: string): void {
+    for (const fd of this.#files.get(cgroup) ?? []) if (fd !== undefined) closeSync(fd)
+    this.#files.delete(cgroup)
+  }
 }

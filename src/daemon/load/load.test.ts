@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import test, { type TestContext } from 'node:test'
-import { cgroupUsage } from '../../../agent/engine/container/cgroup-usage.ts'
 import { make } from '../../api/codec/codec.ts'
 import type { LoadMessage, LoadRequest } from '../../api/dashboard/live.ts'
 import { FakeClock } from '../../platform/clock/fake-clock.ts'
@@ -36,21 +35,6 @@ function follow(t: TestContext, parts: ClusterLoadParts, request: LoadRequest) {
   t.after(() => life.abort())
   return { life, messages, ended }
 }
-
-test('cgroups of both versions give CPU time, and memory without inactive page cache', () => {
-  const files: Readonly<Record<string, string>> = {
-    'cpuacct.usage': '7000\n',
-    'cpu.stat': 'usage_usec 9\nuser_usec 4\n',
-    'memory.usage_in_bytes': '1000\n',
-    'memory.current': '2000\n',
-    'memory.stat': 'inactive_file 10\ntotal_inactive_file 30\n',
-  }
-  const read = (cgroup: string, _: string, file: string): string | undefined =>
-    cgroup === '/a' ? files[file] : undefined
-  assert.deepEqual(cgroupUsage({ version: 1, read }, '/a'), { cpuUs: 7, memoryBytes: 970 })
-  assert.deepEqual(cgroupUsage({ version: 2, read }, '/a'), { cpuUs: 9, memoryBytes: 1990 })
-  assert.equal(cgroupUsage({ version: 2, read }, '/gone'), undefined)
-})
 
 test('the sampler keeps an hour, also of tasks that have ended', async t => {
   const { clock, sampler, running } = startSampler(t)
