@@ -238,6 +238,8 @@ export class Manager implements AsyncDisposable {
       leaderlessMs: this.#gate.leaderlessMs,
       leaderlessReason: hasLeader ? '' : this.#leaderlessReason(),
       refusal: raft.refusal,
+      commitIndex: raft.logEnd().commit,
+      peers: raft.table.members.length,
     }
   }
 

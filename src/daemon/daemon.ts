@@ -239,6 +239,13 @@ export class Daemon implements AsyncDisposable {
       clock,
       random,
     })
+    metrics?.addCluster({
+      managerStatus: () => swarm.managerStatus(),
+      load: () => sampler.latest,
+      taskLabels: () => engine.taskUsages().map(({ labels }) => labels),
+      control,
+      clock,
+    })
     this.#own({ [Symbol.asyncDispose]: async () => listening.link?.[Symbol.dispose]() })
     const pushedImages = createPushedImagesBackend({
       swarm,

@@ -1800,6 +1800,14 @@ export const SCHEMA = {
         "refusal": {
          "type": "string",
          "id": 13
+        },
+        "commitIndex": {
+         "type": "uint64",
+         "id": 14
+        },
+        "peers": {
+         "type": "uint32",
+         "id": 15
         }
        }
       },

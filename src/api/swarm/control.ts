@@ -201,6 +201,9 @@ export interface ManagerStatusResponse {
   readonly leaderlessMs: number
   readonly leaderlessReason: string
   readonly refusal: string
+  readonly commitIndex: number
+  /** members of the consensus group, including this one */
+  readonly peers: number
 }
 
 export interface CountObjectsRequest {}

@@ -1,6 +1,8 @@
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client'
 import type { ProxyFigures } from '../../../agent/http-ingress/proxy-figures.ts'
+import { ClusterMetrics, type ClusterSources } from './cluster-metrics.ts'
 import { HttpMetrics } from './http-metrics.ts'
+import { NodeMetrics, type NodeSources } from './node-metrics.ts'
 import { SwarmMetrics, type SwarmSources } from './swarm-metrics.ts'
 
 /** Data sources, read at each scrape. */
@@ -27,6 +29,8 @@ export class DaemonMetrics {
   readonly #registry = new Registry()
   #swarm: SwarmMetrics | undefined
   #http: HttpMetrics | undefined
+  #node: NodeMetrics | undefined
+  #cluster: ClusterMetrics | undefined
   readonly #containerActions = this.#histogram(
     'container_actions_seconds',
     'The number of seconds it takes to process each container action',
@@ -95,13 +99,20 @@ export class DaemonMetrics {
   }
   /** All metrics in Prometheus's text format. */
   async text(): Promise<string> {
-    await Promise.all([this.#swarm?.refresh(), this.#http?.refresh()])
+    await Promise.all([this.#swarm?.refresh(), this.#http?.refresh(), this.#node?.refresh(), this.#cluster?.refresh()])
     return this.#registry.metrics()
   }
 
   /** Adds the metrics of this host's swarm. */
   addSwarm(sources: SwarmSources): void {
     this.#swarm = new SwarmMetrics(this.#registry, sources)
+  }
+
+  /** Adds the metrics of load, consensus, services, nodes and networks. */
+  addCluster(sources: NodeSources & Omit<ClusterSources, 'isLeader'>): void {
+    const isLeader = async (): Promise<boolean> => (await sources.managerStatus())?.leader === true
+    this.#node = new NodeMetrics(this.#registry, sources)
+    this.#cluster = new ClusterMetrics(this.#registry, { ...sources, isLeader })
   }
 
   /** Adds the metrics of this host's HTTP ingress. */

@@ -1,5 +1,6 @@
 /** What the dashboard needs of a cluster: terminals, load, stack files and metrics. */
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
 import { get, type IncomingMessage } from 'node:http'
 import { createInterface } from 'node:readline'
 import { after, before, test } from 'node:test'
@@ -211,4 +212,40 @@ test('the file of a stack that the stock CLI deployed plans no change, and deplo
   const again = await lab.dockerWith({ input: file }, LEADER, ...deploy)
   assert.equal(again.status, 0, again.stderr)
   assert.match((await lab.shoal(LEADER, 'stack', 'config', '--running', 'none')).stderr, /nothing found in stack/)
+})
+
+test('the nodes serve every metric that the Grafana dashboard names', async () => {
+  const board = readFileSync('deploy/grafana/shoal.json', 'utf8')
+  const queries = [...board.matchAll(/"(?:expr|query)": (".*")/g)].map(([, text = '']) => JSON.parse(text) as string)
+  // Words with an underscore, except functions and the label node_id.
+  const names = new Set(queries.flatMap(query => query.match(/\b(?!node_id\b)[a-z]+_\w+\b(?!\()/g) ?? []))
+  assert.ok(names.size > 20)
+  const [leader = '', follower = '', worker = ''] = await eventually('all metrics have series', 60_000, async () => {
+    const texts = await Promise.all([LEADER, FOLLOWER, WORKER].map(host => lab.fetch(host, 9323, '/metrics')))
+    const missing = [...names].filter(name => !new RegExp(`^${name}[{ ]`, 'm').test(texts.join('\n')))
+    assert.deepEqual(missing, [])
+    assert.match(texts[2] ?? '', /^shoal_task_memory_bytes\{service="web",slot="1"\} [1-9]/m)
+    return texts
+  })
+  const managers = `${leader}\n${follower}`
+  assert.equal(managers.match(/^shoal_raft_is_leader 1$/gm)?.length, 1)
+  assert.equal(managers.match(/^shoal_raft_(peers 2|commit_index [1-9]\d+)$/gm)?.length, 4)
+  assert.equal(managers.match(/^shoal_raft_peer_reachable\{.*\} 1$/gm)?.length, 2)
+  assert.equal(managers.match(/^shoal_service_tasks_desired\{service="shop_app",stack="shop"\} 2$/gm)?.length, 1)
+  assert.match(managers, /^shoal_network_addresses_free\{network="shop_back",subnet="10.77.0.0\/24"\} 2[45]\d$/m)
+  assert.doesNotMatch(worker, /^shoal_(raft|service|node|network)_/m)
+})
+
+test('a terminal ends with an error when its input is not read, and when its node is lost', async () => {
+  const [stalled, lost] = await Promise.all([
+    TaskTerminal.open(lab.socket(LEADER), web),
+    TaskTerminal.open(lab.socket(LEADER), web),
+  ])
+  stalled.type('stty raw -echo; echo $((6 * 7)); sleep 777\n')
+  await stalled.shows(/42/)
+  for (let i = 0; i < 16; i++) stalled.type('x'.repeat(500_000))
+  assert.match(JSON.stringify(await stalled.ended), /error.*has not read its input/)
+  await eventually('the job ends', 30_000, async () => !(await processes()).includes('sleep 777') || undefined)
+  process.kill(lab.pid(WORKER, 'daemon'), 'SIGKILL')
+  assert.deepEqual(await lost.ended, [{ error: 'the connection to node h3 was lost' }])
 })

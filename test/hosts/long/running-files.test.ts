@@ -40,7 +40,7 @@ async function* models(): AsyncIterable<readonly [string, () => Promise<StackMod
 /** With an image for each build, and without keys that a cluster refuses. */
 function deployable(model: StackModel): StackModel {
   const services = Object.entries(model.services).map(([name, service]) => {
-    const { volumes_from: _a, models: _b, pre_start: _c, provider: _d, ...rest } = service
+    const { volumes_from: _a, models: _b, pre_start: _c, provider: _d, isolation: _e, ...rest } = service
     return [name, { image: 'built:1', ...rest }] as const
   })
   const networks = Object.entries(model.networks).map(

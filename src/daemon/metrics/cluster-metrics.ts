@@ -1,0 +1,152 @@
+import type { Registry } from 'prom-client'
+import type { ServiceStatus } from '../../api/swarm/control.ts'
+import type { Network, Node, Service, Task } from '../../api/swarm/objects.ts'
+import { stackOf } from '../../api/swarm/stack.ts'
+import { isTaskLive, stateOf } from '../../api/swarm/task-state.ts'
+import type { Clock } from '../../base/clock.ts'
+import { networkToJson } from '../../http/convert/network.ts'
+import { clusterAddresses, networkStatus } from '../../http/convert/network-status.ts'
+import type { ControlBackend } from '../../http/routes/control-backend.ts'
+import { GaugeSet } from './gauge-set.ts'
+
+/** The endpoint has no authentication, and a list of all tasks costs the leader time: scrapes share one this long. */
+const REUSE_MS = 2_000
+/** Below Prometheus's default timeout of 10 s, so that the other metrics still arrive. */
+const READ_TIMEOUT_MS = 5_000
+
+export interface ClusterSources {
+  readonly isLeader: () => Promise<boolean>
+  readonly control: Pick<ControlBackend, 'list' | 'listWithStatuses'>
+  readonly clock: Clock
+}
+
+const NODE = ['node', 'node_id'] as const
+const GAUGES = {
+  service_tasks_desired: ['The number of tasks that a service should run', 'service', 'stack'],
+  service_tasks_running: ['The number of tasks that a service runs', 'service', 'stack'],
+  service_tasks: ['Tasks of a service by state, including the ended ones that are kept', 'service', 'stack', 'state'],
+  service_update_state: ["1 for the state of a service's last update", 'service', 'stack', 'state'],
+  node_info: ['1 for each node', ...NODE, 'role', 'availability', 'version'],
+  node_ready: ['Whether a node is ready', ...NODE],
+  node_tasks_running: ['The number of tasks that a node runs', ...NODE],
+  node_cpu_cores: ['CPU cores of a node', ...NODE],
+  node_memory_bytes: ['Memory of a node', ...NODE],
+  node_reserved_cpu_cores: ["CPU cores that a node's tasks reserve", ...NODE],
+  node_reserved_memory_bytes: ["Memory that a node's tasks reserve", ...NODE],
+  raft_peer_reachable: ['Whether the leader reaches a manager', ...NODE],
+  network_addresses_used: ['Addresses of a subnet that are assigned or reserved', 'network', 'subnet'],
+  network_addresses_free: ['Addresses of a subnet that can still be assigned', 'network', 'subnet'],
+} as const
+
+interface Objects {
+  readonly services: readonly Service[]
+  readonly statuses: readonly ServiceStatus[]
+  readonly tasks: readonly Task[]
+  readonly nodes: readonly Node[]
+  readonly networks: readonly Network[]
+}
+
+/** Metrics of each service, node and network. Only the leader serves them, so each series exists once. */
+export class ClusterMetrics {
+  readonly #gauges: GaugeSet<keyof typeof GAUGES>
+  readonly #sources: ClusterSources
+  #last: { readonly done: Promise<void>; untilMs: number } | undefined
+
+  constructor(registry: Registry, sources: ClusterSources) {
+    this.#gauges = new GaugeSet(registry, GAUGES)
+    this.#sources = sources
+  }
+
+  async refresh(): Promise<void> {
+    const { clock } = this.#sources
+    if (this.#last === undefined || clock.monotonicMs() >= this.#last.untilMs) {
+      const done = this.#fill().finally(() => (last.untilMs = clock.monotonicMs() + REUSE_MS))
+      const last = { done, untilMs: Infinity }
+      this.#last = last
+    }
+    await this.#last.done
+  }
+
+  async #fill(): Promise<void> {
+    const objects = await this.#read()
+    this.#gauges.clear()
+    if (objects === undefined) return
+    this.#addServices(objects)
+    this.#addNodes(objects)
+    this.#addNetworks(objects)
+  }
+
+  /** Undefined unless this host leads and answers in time. */
+  async #read(): Promise<Objects | undefined> {
+    const { isLeader, control } = this.#sources
+    if (!(await isLeader())) return undefined
+    const signal = AbortSignal.timeout(READ_TIMEOUT_MS)
+    return Promise.all([
+      control.listWithStatuses({}, signal),
+      control.list('task', {}, signal),
+      control.list('node', {}, signal),
+      control.list('network', {}, signal),
+    ]).then(
+      ([services, tasks, nodes, networks]) => ({ ...services, tasks, nodes, networks }),
+      () => undefined,
+    )
+  }
+
+  #addServices({ services, statuses, tasks }: Objects): void {
+    const statusOf = new Map(statuses.map(status => [status.serviceId, status]))
+    const tasksOf = grouped(tasks, ({ serviceId }) => [serviceId])
+    for (const { id, spec, updateStatus } of services) {
+      const labels = { service: spec?.annotations?.name ?? id, stack: stackOf(spec?.annotations) ?? '' }
+      this.#gauges.add('service_tasks_desired', labels, statusOf.get(id)?.desiredTasks ?? 0)
+      this.#gauges.add('service_tasks_running', labels, statusOf.get(id)?.runningTasks ?? 0)
+      for (const [state, { length }] of grouped(tasksOf.get(id) ?? [], task => [stateOf(task)]))
+        this.#gauges.add('service_tasks', { ...labels, state }, length)
+      if (updateStatus !== undefined)
+        this.#gauges.add('service_update_state', { ...labels, state: updateStatus.state.replace('-', '_') }, 1)
+    }
+  }
+
+  #addNodes({ nodes, tasks }: Objects): void {
+    // As in the scheduler, a task holds its reservation until it has ended.
+    const tasksOf = grouped(tasks.filter(isTaskLive), ({ nodeId }) => [nodeId])
+    for (const { id, role, spec, description, status, managerStatus } of nodes) {
+      const labels = { node: description?.hostname ?? '', node_id: id }
+      const own = tasksOf.get(id) ?? []
+      const reserved = (what: 'nanoCpus' | 'memoryBytes'): number =>
+        own.reduce((sum, task) => sum + (task.spec?.resources?.reservations?.[what] ?? 0), 0)
+      const version = description?.engineVersion ?? ''
+      this.#gauges.add('node_info', { ...labels, role, availability: spec?.availability ?? '', version }, 1)
+      this.#gauges.add('node_ready', labels, status?.state === 'ready')
+      this.#gauges.add('node_tasks_running', labels, own.filter(task => stateOf(task) === 'running').length)
+      this.#gauges.add('node_cpu_cores', labels, (description?.resources?.nanoCpus ?? 0) / 1e9)
+      this.#gauges.add('node_memory_bytes', labels, description?.resources?.memoryBytes ?? 0)
+      this.#gauges.add('node_reserved_cpu_cores', labels, reserved('nanoCpus') / 1e9)
+      this.#gauges.add('node_reserved_memory_bytes', labels, reserved('memoryBytes'))
+      if (managerStatus !== undefined)
+        this.#gauges.add('raft_peer_reachable', labels, managerStatus.reachability === 'reachable')
+    }
+  }
+
+  #addNetworks({ networks, services, tasks, nodes }: Objects): void {
+    const tasksOf = grouped(tasks, task => task.networks.map(({ networkId }) => networkId))
+    for (const each of networks) {
+      const { Name: network = '', IPAM } = networkToJson(each)
+      const addresses = clusterAddresses(each.id, { services, nodes, tasks: tasksOf.get(each.id) ?? [] })
+      for (const [subnet, counts] of Object.entries(networkStatus(IPAM?.Config ?? [], addresses).IPAM.Subnets)) {
+        this.#gauges.add('network_addresses_used', { network, subnet }, counts.IPsInUse)
+        this.#gauges.add('network_addresses_free', { network, subnet }, counts.DynamicIPsAvailable)
+      }
+    }
+  }
+}
+
+function grouped<T>(items: readonly T[], keysOf: (item: T) => readonly string[]): ReadonlyMap<string, readonly T[]> {
+  const groups = new Map<string, T[]>()
+  for (const item of items)
+    for (const key of keysOf(item)) {
+      const group = groups.get(key) ?? []
+      group.push(item)
+      groups.set(key, group)
+    }
+  return groups
+}

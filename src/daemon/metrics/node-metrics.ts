@@ -1,0 +1,70 @@
+import type { Registry } from 'prom-client'
+import type { ManagerStatusResponse } from '../../api/swarm/control.ts'
+import type { NodeLoad } from '../../api/swarm/load.ts'
+import { GaugeSet } from './gauge-set.ts'
+
+/** Sources of the metrics that each node has of itself. */
+export interface NodeSources {
+  /** Undefined without a manager that responds. */
+  readonly managerStatus: () => Promise<ManagerStatusResponse | undefined>
+  readonly load: () => NodeLoad | undefined
+  /** Labels of the running containers of tasks. */
+  readonly taskLabels: () => readonly Readonly<Record<string, string>>[]
+}
+
+const GAUGES = {
+  host_cpu_cores: ['CPU cores in use on this host'],
+  host_memory_used_bytes: ['Memory of this host that is not available'],
+  host_disk_used_ratio: ["Used share of the data root's file system"],
+  task_cpu_cores: ["CPU cores in use by this node's tasks", 'service', 'slot'],
+  task_memory_bytes: ["Memory of this node's tasks, without inactive page cache", 'service', 'slot'],
+  raft_term: ['The election term that this manager knows'],
+  raft_has_leader: ['Whether this manager knows a leader'],
+  raft_is_leader: ['Whether this manager is the leader'],
+  raft_commit_index: ['The last log entry that this manager knows to be committed'],
+  raft_applied_index: ['The last log entry that this manager has applied to its store'],
+  raft_peers: ['The number of managers in the consensus group, including this one'],
+} as const
+
+/** The load of this host and its tasks, and its manager's view of consensus. */
+export class NodeMetrics {
+  readonly #gauges: GaugeSet<keyof typeof GAUGES>
+  readonly #sources: NodeSources
+
+  constructor(registry: Registry, sources: NodeSources) {
+    this.#gauges = new GaugeSet(registry, GAUGES)
+    this.#sources = sources
+  }
+
+  async refresh(): Promise<void> {
+    const [status, load] = [await this.#sources.managerStatus(), this.#sources.load()]
+    this.#gauges.clear()
+    if (status !== undefined) this.#addRaft(status)
+    if (load !== undefined) this.#addLoad(load)
+  }
+
+  #addRaft(status: ManagerStatusResponse): void {
+    this.#gauges.add('raft_term', {}, status.term)
+    this.#gauges.add('raft_has_leader', {}, status.hasLeader)
+    this.#gauges.add('raft_is_leader', {}, status.leader)
+    this.#gauges.add('raft_commit_index', {}, status.commitIndex)
+    this.#gauges.add('raft_applied_index', {}, status.appliedIndex)
+    this.#gauges.add('raft_peers', {}, status.peers)
+  }
+
+  #addLoad({ microCpus, memoryBytes, diskPermille, tasks }: NodeLoad): void {
+    this.#gauges.add('host_cpu_cores', {}, microCpus / 1e6)
+    this.#gauges.add('host_memory_used_bytes', {}, memoryBytes)
+    this.#gauges.add('host_disk_used_ratio', {}, diskPermille / 1000)
+    const byId = new Map(this.#sources.taskLabels().map(labels => [labels['com.docker.swarm.task.id'], labels]))
+    for (const task of tasks) {
+      const { 'com.docker.swarm.service.name': service, 'com.docker.swarm.task.name': name = '' } =
+        byId.get(task.taskId) ?? {}
+      if (service === undefined) continue
+      // A task's id would make a new series at each restart. Tasks of global services have no slot.
+      const slot = /\.(\d{1,10})\.[^.]+$/.exec(name)?.[1] ?? '0'
+      this.#gauges.add('task_cpu_cores', { service, slot }, task.microCpus / 1e6)
+      this.#gauges.add('task_memory_bytes', { service, slot }, task.memoryBytes)
+    }
+  }
+}
