@@ -61,7 +61,7 @@ export class ClusterLoad implements LoadBackend {
     for (const key of histories) void this.#sendHistory(key, send, signal)
     try {
       while (!signal.aborted) {
-        const message: LoadMessage | undefined = pending as LoadMessage | undefined
+        const message: LoadMessage | undefined = pending
         pending = undefined
         if (message === undefined) await new Promise<void>(resolve => (wake = resolve))
         else yield message
