@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # npm run bench: this product beside a real dockerd. Options after "--" go to test/bench/main.ts; "placement" measures
 # the deciders alone, "scale" a whole leader with thousands of simulated nodes, "balance-scale" how soon hundreds of
-# them balance to a new task, "live-feed" what an open dashboard page costs.
+# them balance to a new task, "live-feed" what an open dashboard page costs, "dashboard" how fast that page is.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 if [ "${1:-}" = placement ]; then
@@ -18,6 +18,11 @@ if [ "${1:-}" = live-feed ]; then
   shift
   bash deploy/setup/install.sh run
   exec node --expose-gc dist/test/bench/live-feed.js "$@"
+fi
+if [ "${1:-}" = dashboard ]; then
+  shift
+  bash deploy/setup/install.sh peer
+  exec node dist/test/bench/dashboard.js "$@"
 fi
 if [ "${1:-}" = balance-scale ]; then
   shift

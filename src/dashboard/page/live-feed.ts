@@ -61,7 +61,7 @@ export class LiveFeed {
     const sinceMs = this.outage?.sinceMs ?? this.nowMs()
     let reason = 'The live connection was closed; a proxy on the way must pass WebSockets'
     try {
-      await request(this.#session, 'GET', '/shoal/audit?limit=1')
+      await request(this.#session, 'GET', '/version')
     } catch (error) {
       this.isSignedOut = error instanceof RequestError && error.status === UNAUTHORIZED
       reason = error instanceof RequestError ? error.message : '"shoal dashboard" or the daemon does not answer'

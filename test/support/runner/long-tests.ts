@@ -1,5 +1,5 @@
 /**
- * The long tests that continuous integration runs, in five turns: each landing runs one turn's whatever it changes
+ * The long tests that continuous integration runs, in six turns: each landing runs one turn's whatever it changes
  * (choose-long-tests.ts). A new test goes into the turn with the fewest seconds; a test of this table says which it is.
  */
 export interface LongTest {
@@ -27,7 +27,6 @@ export const TURNS: readonly (readonly LongTest[])[] = [
     row('long/fuzz', 80, 'src/http src/base src/daemon/api agent/engine'),
     row('long/apps', 40, 'src/compose src/cli/stack manager/stack'),
     row('long/automation', 40, 'manager/autoscale manager/schedule'),
-    row('long/dashboard-data', 80, 'src/http/terminal src/daemon/load src/daemon/metrics src/compose manager/load'),
     row('long/running-files', 15, 'src/compose src/daemon/stack-files'),
     row('long/late-join', 15, 'src/node src/daemon'),
     row('long/pushed-images', 60, 'src/machine/push src/daemon/pushed-images manager/pushed-images agent/exec'),
@@ -56,7 +55,6 @@ export const TURNS: readonly (readonly LongTest[])[] = [
   ],
   [
     row('long/containers-on-any-node', 15, 'agent/task-access.ts manager/task-access src/daemon/task-access src/http'),
-    row('long/adopt', 130, 'src/machine/adopt agent/network agent/engine/volume'),
     row('long/bursts', 25, 'agent/engine agent/exec agent/worker.ts'),
     row('long/changed-secrets', 25, 'manager/stack src/compose'),
     row('long/cloud-drivers', 10, 'src/machine/drivers test/contracts/machine-drivers'),
@@ -80,11 +78,19 @@ export const TURNS: readonly (readonly LongTest[])[] = [
     row('long/team-access', 25, 'src/dashboard/gate src/http/access src/daemon/access manager/dashboard-key.ts'),
     row('long/start-order', 30, 'manager/start-order manager/orchestrator agent/exec'),
   ],
+  [
+    row('machines/machine-commands', 240, 'src/machine src/cli/commands/machine src/client deploy'),
+    row('machines/adopt', 90, 'src/machine deploy'),
+    row('long/adopt', 130, 'src/machine/adopt agent/network agent/engine/volume'),
+    row('long/dashboard', 120, 'src/dashboard src/api/dashboard src/http/live manager/live'),
+    row('long/dashboard-data', 80, 'src/http/terminal src/daemon/load src/daemon/metrics src/compose manager/load'),
+    row('long/dashboard-guards', 10, 'src/dashboard'),
+  ],
 ]
 
 /**
  * Not run by continuous integration: comparisons with a real dockerd, tests that have not passed five times in a row as
- * they are (`npm run test:extended`), and those with more than two whole machines (`npm run test:hosts`).
+ * they are (`npm run test:extended`), and the driver that boots machines of its own (`npm run test:hosts`).
  */
 export const EXTENDED: readonly string[] = [
   'chaos',
@@ -98,7 +104,7 @@ export const EXTENDED: readonly string[] = [
   'member-addresses',
 ]
   .map(name => `test/hosts/long/${name}.test.ts`)
-  .concat(['adopt', 'local-driver', 'machine-commands'].map(name => `test/hosts/machines/${name}.test.ts`))
+  .concat('test/hosts/machines/local-driver.test.ts')
 
 /** Rows whose seconds are far from what a run took. */
 export function findWrongSeconds(
