@@ -19,11 +19,11 @@ const CHANGES_PER_SECOND = 200
 const STEP_MS = 50
 const CHANGING_MS = 10_000
 /** Notes the time of the frame after the one that has the map. */
-const WATCH = `new MutationObserver((_, observer) => {
+const WATCH = `window.pictureMs = new Promise(done => new MutationObserver((_, observer) => {
     if (document.querySelector('.cells, .node-cards') === null) return
     observer.disconnect()
-    requestAnimationFrame(() => setTimeout(() => (window.pictureMs = performance.now())))
-  }).observe(document, { childList: true, subtree: true })`
+    requestAnimationFrame(() => setTimeout(() => done(performance.now())))
+  }).observe(document, { childList: true, subtree: true }))`
 const LONGEST_PAUSE = `new Promise(done => {
     const endMs = performance.now() + ${CHANGING_MS}
     let [lastMs, longestMs] = [performance.now(), 0]
@@ -52,9 +52,7 @@ for (let round = 1; round <= ROUNDS; round++) {
   await using page = await browser.newPage({ viewport: DESKTOP })
   await page.addInitScript(WATCH)
   await page.goto(gate.createLink())
-  times.push(
-    Math.round(await (await page.waitForFunction<number>('window.pictureMs', undefined, { polling: 100 })).jsonValue()),
-  )
+  times.push(Math.round(await page.evaluate<number>('window.pictureMs')))
   if (round < ROUNDS) continue
   console.log(await page.locator('.heading p').innerText())
   console.log(`first picture: ${quantile(times, 0.5)} ms, the median of ${times.join(', ')}`)
