@@ -49,7 +49,9 @@ init() {
   if [ ! -e "$dir/named" ]; then
     echo "m$i" >etc/hostname; printf '127.0.0.1 localhost\n127.0.1.1 m%s\n' "$i" >etc/hosts
     : >etc/fstab; tr -d - </proc/sys/kernel/random/uuid >etc/machine-id
-    for unit in systemd-networkd.{service,socket} console-getty.service; do ln -sf /dev/null "etc/systemd/system/$unit"; done
+    for unit in systemd-networkd.{service,socket} console-getty.service; do
+      ln -sf /dev/null "etc/systemd/system/$unit"
+    done
     touch "$dir/named"
   fi
   # Of the kernel's settings it may change only those of its own network, and it sees no disks.
@@ -57,7 +59,9 @@ init() {
   mount --bind proc/sys/net proc/sys/net; mount --rbind proc/sys proc/sys; mount -o remount,bind,ro proc/sys
   mount -t sysfs -o ro sysfs sys
   mount -t tmpfs -o mode=755 tmpfs sys/fs/cgroup
-  while read -r type folder options; do mkdir -p ".$folder"; mount -t "$type" -o "$options" "$type" ".$folder"; done <<<"$mounts"
+  while read -r type folder options; do
+    mkdir -p ".$folder"; mount -t "$type" -o "$options" "$type" ".$folder"
+  done <<<"$mounts"
   mount -t tmpfs -o mode=755 tmpfs dev
   for device in null zero full random urandom tty; do cp -a "/dev/$device" dev/; done
   mkdir dev/pts; mount -t devpts -o newinstance,ptmxmode=666 devpts dev/pts; ln -s pts/ptmx dev/ptmx

@@ -5,7 +5,7 @@ import { serverCertificateValidity } from '../../src/ca/server-certificate.ts'
 import { blobNameOf, isEarlierVersion, type Blob } from '../store/blob-versions.ts'
 import type { ObjectKind, ObjectTypes } from '../store/object-store.ts'
 
-/** Removes what must not leave the managers: secret data, registry passwords, and the keys of the CA and of invitations. */
+/** Removes what must not leave the managers: secret data, registry passwords, keys of the CA and of invitations. */
 export function redactObject<K extends ObjectKind>(kind: K, object: ObjectTypes[K]): StoreObject {
   const full: StoreObject = { [kind]: object }
   if (full.secret?.spec !== undefined) {

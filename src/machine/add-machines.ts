@@ -94,7 +94,8 @@ function takenName(
   const node = cluster?.existing?.nodes.find(node => nameOfNode(node) === name && node.ID !== membership?.NodeID)
   if (node !== undefined && membership === undefined)
     return [
-      `${renameHost(ssh, name, `the node at ${node.Status?.Addr ?? ''}`)}; or remove a lost node: shoal machine rm -f ${name}`,
+      renameHost(ssh, name, `the node at ${node.Status?.Addr ?? ''}`) +
+        `; or remove a lost node: shoal machine rm -f ${name}`,
     ]
   const other = known.find(name)
   const isOther = other !== undefined && other.SSH !== ssh && other.NodeID !== (membership?.NodeID ?? '')

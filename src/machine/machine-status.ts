@@ -58,7 +58,8 @@ async function askProvider(
 async function askHost({ SSH }: KnownMachine, parts: MachineParts): Promise<MachineStatus> {
   await using host = await SshHost.open(parseSshTarget(SSH), parts, { isBatch: true })
   const aheadMs = Math.round((await clockOffset(host, parts)).aheadMs)
-  const Clock = `${aheadMs < 0 ? '' : '+'}${Math.abs(aheadMs) < 1000 ? `${aheadMs} ms` : `${Math.round(aheadMs / 1000)} s`}`
+  const offset = Math.abs(aheadMs) < 1000 ? `${aheadMs} ms` : `${Math.round(aheadMs / 1000)} s`
+  const Clock = aheadMs < 0 ? offset : `+${offset}`
   const get = async <T>(path: string): Promise<T> => abortable(host.api().get<T>(path), parts.signal)
   const { Swarm = {} } = await get<{ readonly Swarm?: SwarmInfo }>('/info')
   const Version = await host.run("dpkg-query -W -f='${Version}' shoal")

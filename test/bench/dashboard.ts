@@ -1,6 +1,6 @@
 /**
- * `npm run bench -- dashboard [nodes] [services] [tasks of each]`: the page in Chromium, through the gate, in front of a
- * simulated cluster. Measures the first picture, and the longest pause of the page's main thread under changes.
+ * `npm run bench -- dashboard [nodes] [services] [tasks of each]`: the page in Chromium, through the gate, in front of
+ * a simulated cluster. Measures the first picture, and the longest pause of the page's main thread under changes.
  */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

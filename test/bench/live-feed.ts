@@ -88,7 +88,8 @@ function describeChanges(pages: readonly Page[]): void {
   const gaps = pages.flatMap(page => page.changes.slice(1).map(({ atMs }, at) => atMs - (page.changes[at]?.atMs ?? 0)))
   console.log(
     `  ${rows} of ${seconds * CHANGES_PER_SECOND} rows arrived, ${Math.round(bytes / seconds / 1000)} kB a second, ` +
-      `longest gap ${Math.round(Math.max(...gaps))} ms; all rows after ${Math.round(median(pages.map(page => page.firstMs)))} ms`,
+      `longest gap ${Math.round(Math.max(...gaps))} ms; ` +
+      `all rows after ${Math.round(median(pages.map(page => page.firstMs)))} ms`,
   )
 }
 

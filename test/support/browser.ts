@@ -10,7 +10,7 @@ export const PHONE = { width: 375, height: 740 }
 const WAIT_MS = 90_000
 const TAB_STOPS_MAX = 250
 const FOCUSED_NAME = `(({ ariaLabel, labels, innerText }) => (ariaLabel ?? labels?.[0]?.innerText ?? innerText).trim())(
-  document.activeElement === document.body ? { innerText: '' } : document.activeElement.matches('main') ? { innerText: '' } : document.activeElement)`
+  document.activeElement.matches('body, main') ? { innerText: '' } : document.activeElement)`
 
 /** The Chromium in PATH, or the one that CHROMIUM names. */
 export async function launchBrowser(...args: readonly string[]): Promise<Browser> {
@@ -91,7 +91,8 @@ export class Visitor implements AsyncDisposable {
     return this.page.evaluate<
       string[]
     >(`axe.run({ runOnly: ['wcag2a', 'wcag2aa', 'wcag21aa'], preload: false }).then(({ violations }) => [
-      ...violations.flatMap(({ id, nodes }) => nodes.map(({ html, failureSummary }) => id + ': ' + html + ' ' + failureSummary)),
+      ...violations.flatMap(({ id, nodes }) =>
+        nodes.map(({ html, failureSummary }) => id + ': ' + html + ' ' + failureSummary)),
       ...(document.documentElement.scrollWidth > innerWidth ? ['the page scrolls sideways'] : [])])`)
   }
 

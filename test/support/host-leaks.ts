@@ -134,7 +134,7 @@ export async function hostLeaks(lab: Lab, host: number, api: EngineClient): Prom
     ...compare('interfaces', [String(links.filter(name => name.startsWith('shv')).length)], [String(endpoints.length)]),
     ...compare(
       'bridge in the rules',
-      [...new Set(rules.match(/\b(docker[0-9_a-z]+|shoal\d+|br-[0-9a-f]{12})\b/g) ?? [])],
+      [...new Set(rules.match(/\b(docker[0-9_a-z]+|shoal\d+|shoal_gwbridge|br-[0-9a-f]{12})\b/g) ?? [])],
       bridges,
     ),
     ...compare(

@@ -23,7 +23,7 @@ export interface StackFile {
   readonly File: string
 }
 
-/** Body of `POST /shoal/stacks/{name}/file`, which answers with a `StackDeployed`; with `?plan=1` with a `StackPlan`. */
+/** Body of `POST /shoal/stacks/{name}/file`. The answer is a `StackDeployed`; with `?plan=1` a `StackPlan`. */
 export interface StackFileRequest {
   readonly File: string
   readonly Prune?: boolean

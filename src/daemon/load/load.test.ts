@@ -52,7 +52,7 @@ test('the sampler keeps an hour, also of tasks that have ended', async t => {
   assert.deepEqual(cpusOf('cluster'), new Array(360).fill(1))
 })
 
-test('a manager of 1,000 nodes answers at once, leaves out silent and older nodes, and rests without a reader', async t => {
+test('a manager of 1,000 nodes answers at once, omits silent and older nodes, and rests when unread', async t => {
   const { clock, sampler } = startSampler(t)
   await clock.advance(1_000)
   const nodes = Array.from({ length: 1000 }, (_, i) => make('Node', { id: `n${i}`, status: { state: 'ready' } }))

@@ -132,7 +132,8 @@ function warningsOf({ platform }: ImageContent, { outdatedNodes, architectures }
   const warnings: string[] = []
   if (wanted !== '' && present.length > 0 && !present.includes(wanted))
     warnings.push(
-      `the image is for ${wanted}, but the nodes are ${present.join(', ')}; build it with --platform linux/${present[0]}`,
+      `the image is for ${wanted}, but the nodes are ${present.join(', ')}; ` +
+        `build it with --platform linux/${present[0]}`,
     )
   if (outdatedNodes.length > 0)
     warnings.push(`these nodes cannot fetch pushed images until Shoal is upgraded there: ${outdatedNodes.join(', ')}`)

@@ -67,7 +67,8 @@ function pending({ service, slots }: ServiceSummary, nowMs: number): readonly Tr
 function pausedUpdate({ service, updated, wanted }: ServiceSummary): readonly Trouble[] {
   const { update, name } = service
   if (update?.state.endsWith('paused') !== true) return []
-  const title = `The ${update.state === 'paused' ? 'update' : 'rollback'} of ${name} is paused at ${updated} of ${wanted}`
+  const what = update.state === 'paused' ? 'update' : 'rollback'
+  const title = `The ${what} of ${name} is paused at ${updated} of ${wanted}`
   return [{ kind: 'update', service, title, text: sentence(update.message || 'paused') }]
 }
 

@@ -19,7 +19,8 @@ import { ROUTE_RULES } from './route-rules.ts'
 /** A second opinion on the table: opening a route to a lower role takes a change here too. */
 const OF_VIEWERS = new RegExp(
   '^(HEAD /_ping|GET /(_ping|version|info|events|shoal/(live|load|audit|tasks/{id}/placement)|' +
-    '(services|tasks)(/{id}(/logs)?)?|(nodes|secrets|configs|networks)(/{id})?|containers/(json|{id}/(json|logs|stats))))$',
+    '(services|tasks)(/{id}(/logs)?)?|(nodes|secrets|configs|networks)(/{id})?|' +
+    'containers/(json|{id}/(json|logs|stats))))$',
 )
 const OF_OPERATORS = /^POST \/shoal\/(services\/{id}\/(scale|pause|resume|rollback|restart)|nodes\/{id}\/availability)$/
 const UNDECIDED = 'POST /undecided'

@@ -5,8 +5,10 @@ type Fields = Readonly<Record<string, unknown>>
 
 /** Labels that Docker's clients set and need. Others may hold credentials, such as those of basic authentication. */
 const OWN_LABEL = /^com\.docker\.(stack\.(namespace|image)|swarm\.[a-z.]+|compose\.(project|service))$/
-const EVENT_ATTRIBUTE =
-  /^(name|image|type|container|driver|exitCode|signal|execID|node\.(id|name)|(replicas|updatestate|state|availability|role|image)\.(old|new))$/
+const EVENT_ATTRIBUTE = new RegExp(
+  '^(name|image|type|container|driver|exitCode|signal|execID|node\\.(id|name)|' +
+    '(replicas|updatestate|state|availability|role|image)\\.(old|new))$',
+)
 
 /** @param whole fields that are kept as they are, separated by spaces @param parts fields with a view of their own */
 function keep(whole: string, parts: Readonly<Record<string, View>> = {}): View {

@@ -2,7 +2,7 @@ import type { LiveInfo } from '../../api/dashboard/live.ts'
 import type { RowChanges } from '../../api/dashboard/row-changes.ts'
 import type { SubscribeLogsRequest } from '../../api/swarm/logs.ts'
 
-/** The sources of `GET /shoal/live`: this host's manager, or its agent on a worker. Streams are for the present role. */
+/** Sources of `GET /shoal/live`: this host's manager, or its agent on a worker. Streams are for the present role. */
 export interface LiveBackend {
   info(): Omit<LiveInfo, 'nowMs'>
   /** The first value has `reset`; any later one may. */

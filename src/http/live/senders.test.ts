@@ -58,7 +58,7 @@ test('a slow reader gets the newest log lines, and the count of the others', asy
   assert(socket.sent.every(text => text.length <= LOG_BACKLOG_MAX))
 })
 
-test('logs continue after a broken stream without repeating a line, and lasting failures are reported once', async () => {
+test('logs continue after a broken stream without repeating a line, and a failure is reported once', async () => {
   const [socket, clock, stop] = [new SlowSocket(), new FakeClock(), new AbortController()]
   socket.read()
   const streams = [

@@ -75,7 +75,8 @@ export class SharedWatch {
       } catch (error) {
         cause = messageOf(error)
       }
-      const reason = `This host's ${this.#backend.info().role === 'manager' ? 'manager' : 'agent'} does not answer: ${cause}`
+      const source = this.#backend.info().role === 'manager' ? 'manager' : 'agent'
+      const reason = `This host's ${source} does not answer: ${cause}`
       this.#publish({ stale: { sinceMs: this.#clock.nowMs(), reason } }, signal)
       await this.#clock.sleep(RETRY_MS, signal).catch(() => undefined)
     }

@@ -9,7 +9,7 @@ import { ifFound, inParallel, refusal } from './requests.ts'
 import { survey } from './survey.ts'
 
 /**
- * A config in Shoal, with the host names that are to be finished. Once nodes leave, the Docker swarm cannot say any more
+ * A config in Shoal, with the names of the hosts to finish. Once nodes leave, the Docker swarm cannot say any more
  * that the checks have passed.
  */
 const FINISHING = 'shoal-adopt-finishing'

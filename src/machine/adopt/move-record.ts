@@ -64,7 +64,7 @@ export async function createRecord(docker: ApiClient, content: MoveContent, stat
 }
 
 /**
- * Compare-and-swap on the config's version. Each run begins with one, so an earlier run that is still alive fails at its
+ * Compare-and-swap on the config's version. Each run begins with one, so an earlier run still in progress fails at its
  * next phase, before it starts anything.
  */
 export async function updateRecord(

@@ -16,7 +16,8 @@ const REMEDIES: readonly (readonly [RegExp, (target: SshTarget, login: string) =
 
 /** @param said the error output of ssh, whose last lines are shown as they are */
 export function loginError(target: SshTarget, said: string): ShoalError {
-  const login = `${target.port === undefined ? '' : `-p ${target.port} `}${describeTarget({ host: target.host, ...(target.user === undefined ? {} : { user: target.user }) })}`
+  const { port, ...account } = target
+  const login = `${port === undefined ? '' : `-p ${port} `}${describeTarget(account)}`
   const remedy =
     REMEDIES.find(([pattern]) => pattern.test(said))?.[1](target, login) ??
     `it does not answer. Check that it runs and that its SSH port is open: ssh ${login}`

@@ -27,7 +27,8 @@ export function openFirewallScript(openings: readonly Opening[]): string {
     `  for when in '' --permanent; do firewall-cmd -q $when \\`,
     each(
       (from, port, protocol, family) =>
-        `--add-rich-rule='rule family=ipv${family} source address=${from} port port=${port} protocol=${protocol} accept' \\`,
+        `--add-rich-rule='rule family=ipv${family} source address=${from} ` +
+        `port port=${port} protocol=${protocol} accept' \\`,
     ),
     '  ; done; echo firewalld',
     'elif nft list chain inet filter input >/dev/null 2>&1; then',
@@ -35,7 +36,8 @@ export function openFirewallScript(openings: readonly Opening[]): string {
     `    printf '\\n%s\\n' "$1" >>/etc/nftables.conf; }`,
     each(
       (from, port, protocol, family) =>
-        `keep 'insert rule inet filter input ${family === 4 ? 'ip' : 'ip6'} saddr ${from} ${protocol} dport ${port} accept'`,
+        `keep 'insert rule inet filter input ${family === 4 ? 'ip' : 'ip6'} saddr ${from} ` +
+        `${protocol} dport ${port} accept'`,
     ),
     '  echo nftables',
     'fi',

@@ -23,8 +23,8 @@ export function fitProblems({ name, facts }: SeenHost, besideDocker: boolean): r
     problems.push(`it lacks ${missing.join(' and ')}. Use a virtual or physical machine with Debian's kernel`)
   if (!isInstalled && freeMib < INSTALL_MIB)
     problems.push(
-      `its disk is full: ${freeMib} MiB are free, and the installation needs ${INSTALL_MIB}. Make room in /usr and /var ` +
-        '(df -h; apt-get clean)',
+      `its disk is full: ${freeMib} MiB are free, and the installation needs ${INSTALL_MIB}. ` +
+        'Make room in /usr and /var (df -h; apt-get clean)',
     )
   if (!isInstalled && !besideDocker && dockerContainers > 0)
     problems.push(

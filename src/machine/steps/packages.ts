@@ -9,7 +9,8 @@ const INSTALLED = `dpkg-query -W -f='\${db:Status-Status} \${Architecture}' shoa
 /** Builds the package again from its installed files, into the folder $1. Manual pages may have been excluded. */
 const REPACK = String.raw`
   cd "$1"; mkdir -p root/DEBIAN
-  dpkg-query -L shoal | sed -n 's|^/\([^.]\)|\1|p' | tar -C / --no-recursion --ignore-failed-read -cf - -T - | tar -C root -xpf -
+  dpkg-query -L shoal | sed -n 's|^/\([^.]\)|\1|p' |
+    tar -C / --no-recursion --ignore-failed-read -cf - -T - | tar -C root -xpf -
   dpkg-query -s shoal | grep -v '^Status:\|^Config-Version:' >root/DEBIAN/control
   for name in $(dpkg-query --control-list shoal); do
     dpkg-query --control-show shoal $name >root/DEBIAN/$name

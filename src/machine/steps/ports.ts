@@ -99,8 +99,9 @@ function canonical(address: string): string {
 export function describeBlocked({ to, from, port, isLocal }: Blocked, wasOpened: boolean): string {
   const names = from.map(({ host }) => host.hostname).join(', ')
   const addresses = from.map(({ address }) => address).join(', ')
+  const hint = wasOpened ? '' : ', or add --open-firewall'
   const text = isLocal
-    ? `its own firewall drops ${port} from ${names}. Open it for ${addresses}${wasOpened ? '' : ', or add --open-firewall'}`
+    ? `its own firewall drops ${port} from ${names}. Open it for ${addresses}${hint}`
     : `nothing arrives on ${port} from ${names}. Open it for ${addresses} at the provider or router; if the hosts ` +
       `should use another network than that of ${to.address}, name it with --private`
   return `${to.host.hostname}: ${text}`

@@ -91,7 +91,7 @@ test('tasks are replaced without a reload, and requests go only to the listed on
   assert.equal(world.reloads(), 0)
 })
 
-test('a host gets HTTPS and a redirect with its first certificate, without a reload, and loses both with it', async () => {
+test('a host gets HTTPS and a redirect with its certificate, without a reload, and loses both with it', async () => {
   const status = async (port: number): Promise<string> => {
     const how = ['-sk', '-o', '/dev/null', '-w', '%{http_code}', '--resolve', `b.test:${port}:127.0.0.1`]
     return text(world.spawn('curl', ...how, `${port === 80 ? 'http' : 'https'}://b.test/`).stdout)

@@ -197,7 +197,7 @@ test('a service that does not come up in Shoal is put back', async () => {
   await docker('service', 'rm', 'picky')
 })
 
-test('an image with a digest is pulled, and copied from the dockerd that has it to nodes that cannot pull it', async () => {
+test('an image with a digest is pulled, and copied from a dockerd to nodes that cannot pull it', async () => {
   const program = join(import.meta.dirname, '../../support/memory-registry-main.js')
   const registry = spawn('bash', [lab.peer.script, 'exec', '2', process.execPath, program, '5000={}'], {
     env: { ...process.env, LAB: lab.peer.name },

@@ -46,16 +46,19 @@ test('a link works once and leaves the address bar; a reload keeps the session, 
 
 test('a page on another port can neither call the API nor frame the dashboard', async () => {
   await using other = await Visitor.open(browser, `http://127.0.0.1:${(foreign.address() as AddressInfo).port}/`)
-  const post = `fetch('${origin}/volumes/create', { method: 'POST', mode: 'no-cors', credentials: 'include', body: '{}' })`
+  const post = `fetch('${origin}/volumes/create',
+    { method: 'POST', mode: 'no-cors', credentials: 'include', body: '{}' })`
   await other.page.evaluate(`${post}.then(() => 0, () => 0)`)
   assert.equal(await lab.ok(2, 'volume', 'ls', '-q'), '')
   assert.equal(await other.page.evaluate(`fetch('${origin}/info').then(() => 'read', () => 'refused')`), 'refused')
-  const socket = `new Promise(done => Object.assign(new WebSocket('${origin.replace('http', 'ws')}/shoal/live', 'shoal'),
+  const socket = `new Promise(done => Object.assign(
+    new WebSocket('${origin.replace('http', 'ws')}/shoal/live', 'shoal'),
     { onopen: () => done('open'), onerror: () => done('refused') }))`
   assert.equal(await other.page.evaluate(socket), 'refused')
   for (const file of ['', 'terminal.html']) {
     await other.page.evaluate(`new Promise(onload =>
-      document.body.replaceChildren(Object.assign(document.createElement('iframe'), { src: '${origin}/${file}', onload })))`)
+      document.body.replaceChildren(
+        Object.assign(document.createElement('iframe'), { src: '${origin}/${file}', onload })))`)
     assert.match(other.page.frames().at(-1)?.url() ?? '', /^chrome-error:/, file)
   }
 })
@@ -67,7 +70,7 @@ test('the gate refuses another name that resolves to its address', async () => {
 
 test('markup that got into the page all the same runs no script', async () => {
   await visitor.page.evaluate(`new Promise(done => {
-    addEventListener('securitypolicyviolation', ({ effectiveDirective }) => effectiveDirective.startsWith('script') && done())
+    addEventListener('securitypolicyviolation', event => event.effectiveDirective.startsWith('script') && done())
     window.ran = done
     document.body.insertAdjacentHTML('beforeend', '<img src=/none onerror="window.hasRun = true; ran()">')
   })`)

@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict'
 import { after, before, test, type TestContext } from 'node:test'
+import type { LoadMessage } from '../../../src/api/dashboard/live.ts'
 import { dispose } from '../../support/dispose.ts'
 import { eventually } from '../../support/until.ts'
 import { encryptionTests } from './encryption-tests.ts'
@@ -56,6 +57,18 @@ test('bare machines with Debian 12 and 13 become a cluster that serves the examp
     await machines.sh(MANAGER, 'docker stack deploy -c /tmp/stack.yaml shop')
     for (const text of await onAll(page)) assert.match(text, /^hello from \w+ on m[12]$/)
   })
+})
+
+test('the load of nodes and services is read from cgroup v2', options, async () => {
+  const stream = "curl -sN -m 60 --unix-socket /run/shoal.sock 'http://shoal/shoal/load?latest=service:*&latest=node:*'"
+  const line = await eventually('the load of a service', WAIT_MS, async () =>
+    machines.sh(MANAGER, `grep -m 1 '"service:' < <(${stream} 2>/dev/null </dev/null)`),
+  )
+  const samples = Object.values((JSON.parse(line) as LoadMessage).latest ?? {})
+  assert.ok(
+    samples.some(([, , bytes, disk]) => disk === undefined && bytes > 0),
+    line,
+  )
 })
 
 encryptionTests(() => machines, options)

@@ -1,6 +1,6 @@
 /**
  * `shoal machine` from bare Debian machines to a cluster of five and back, by the real ssh, apt and systemd. The tests
- * build on each other. The machines are system containers; with `WHOLE_MACHINES=1` they are emulated, which takes an hour.
+ * build on each other. The machines are system containers; with `WHOLE_MACHINES=1` they are emulated.
  */
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
@@ -62,7 +62,8 @@ test(
   async () => {
     const shiftClock = async (shift: string): Promise<string> => machines.sh(1, `date -s '${shift}'`)
     // A container shares this machine's clock, so only its `date` is off.
-    const wrongDate = `printf '#!/bin/sh\\nexec /bin/date -d "-2 hours" "$@"' >/usr/local/bin/date; chmod +x /usr/local/bin/date`
+    const wrongDate = `printf '#!/bin/sh\\nexec /bin/date -d "-2 hours" "$@"' >/usr/local/bin/date
+      chmod +x /usr/local/bin/date`
     await (machines.areContainers ? machines.sh(1, wrongDate) : shiftClock('-2 hours'))
     await machines.sh(2, 'fallocate -l $(($(df -k --output=avail / | tail -1) - 50000))K /filler')
     const said = await refusal(...MANAGERS.map(root))

@@ -21,7 +21,7 @@ services:
   api:
     image: shop/api:${version}
     init: true
-    command: ${talk('POST /orders 201 31 ms', 'warning: slow query, 412 ms', 'GET /stock 200 4 ms', 'error: search does not answer')}
+    command: ${talk('POST /orders 201 31 ms', 'warning: slow query', 'GET /stock 200', 'error: search timed out')}
     deploy:
       replicas: 8
       resources: { reservations: { memory: 1G } }
@@ -38,7 +38,10 @@ services:
   imap:
     image: mail/imap:3.2
     init: true
-    command: [sh, -c, 'x=$$(seq 400000); all=; for i in $$(seq 99); do echo "$$((i * 40)) mailboxes indexed"; all=$$all$$x; sleep 4; done']
+    command:
+      - sh
+      - -c
+      - 'x=$$(seq 400000); for i in $$(seq 40 40 4000); do echo $$i mailboxes indexed; all=$$all$$x; sleep 4; done'
     deploy: { resources: { limits: { memory: 64M } }, restart_policy: { delay: 2s } }
 `
 const VIEWS = {

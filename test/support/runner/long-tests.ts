@@ -80,6 +80,7 @@ export const TURNS: readonly (readonly LongTest[])[] = [
   ],
   [
     row('machines/machine-commands', 240, 'src/machine src/cli/commands/machine src/client deploy'),
+    row('machines/machine-origins', 60, 'src/machine src/cli/commands/machine deploy'),
     row('machines/adopt', 90, 'src/machine deploy'),
     row('long/adopt', 130, 'src/machine/adopt agent/network agent/engine/volume'),
     row('long/dashboard', 120, 'src/dashboard src/api/dashboard src/http/live manager/live'),

@@ -26,7 +26,8 @@ export function ClusterView(): VNode {
   const calm = state.stale === undefined ? 'Nothing needs attention' : 'The present state is unknown'
   const text =
     `${total('running').toLocaleString('en')} of ${counted(total('wanted'), 'task')} running on ` +
-    `${counted(overview.nodes.size, 'node')}.${updates.length > 0 ? ` ${counted(updates.length, 'update')} in progress.` : ''}`
+    `${counted(overview.nodes.size, 'node')}.` +
+    (updates.length > 0 ? ` ${counted(updates.length, 'update')} in progress.` : '')
   return (
     <>
       <Heading

@@ -48,13 +48,11 @@ export function LogsView(): VNode {
     show([...new Set([...sources, name])], text, level)
     input.value = ''
   }
+  const cut = lines.length > SHOWN_MAX ? `, the last ${SHOWN_MAX} shown` : ''
   const dropped = logs.dropped > 0 ? `; ${logs.dropped} were skipped because they came too fast` : ''
   return (
     <>
-      <Heading
-        title="Logs"
-        text={`${counted(lines.length, 'line')}${lines.length > SHOWN_MAX ? `, the last ${SHOWN_MAX} shown` : ''}${dropped}`}
-      >
+      <Heading title="Logs" text={`${counted(lines.length, 'line')}${cut}${dropped}`}>
         <Choice
           label="Follow"
           options={['follow', 'pause']}

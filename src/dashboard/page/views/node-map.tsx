@@ -43,7 +43,12 @@ export function NodeMap(): VNode {
     )
   }
   const zones = new Map<string, NodeSummary[]>()
-  for (const each of nodes) zones.get(zoneOf(each.node))?.push(each) ?? zones.set(zoneOf(each.node), [each])
+  for (const each of nodes) {
+    const members = zones.get(zoneOf(each.node)) ?? []
+    members.push(each)
+    zones.set(zoneOf(each.node), members)
+  }
+  const meaning = shade === 'reserved' ? 'memory is reserved' : `${shade} is in use`
   const hurt = nodes.filter(isHurt)
   return (
     <Panel
@@ -79,9 +84,7 @@ export function NodeMap(): VNode {
           ))}
       </div>
       <p class="legend">
-        {isDotted
-          ? 'Each dot is a task.'
-          : `Each square is a node: the stronger its colour, the more ${shade === 'reserved' ? 'memory is reserved' : `${shade} is in use`}.`}
+        {isDotted ? 'Each dot is a task.' : `Each square is a node: the stronger its colour, the more ${meaning}.`}
       </p>
     </Panel>
   )

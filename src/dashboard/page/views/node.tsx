@@ -82,7 +82,8 @@ function NodePage({ summary: { node, slots, reservedCpus, reservedBytes } }: { r
                 State: node.message === '' ? node.state : `${node.state}: ${node.message}`,
                 Role: node.manager === undefined ? 'worker' : `manager, ${node.manager}`,
                 Availability: node.availability,
-                'Free to reserve': `${(node.cpus - reservedCpus).toFixed(1)} CPUs, ${size(node.memoryBytes - reservedBytes)}`,
+                'Free to reserve':
+                  `${(node.cpus - reservedCpus).toFixed(1)} CPUs, ` + size(node.memoryBytes - reservedBytes),
                 Platform: node.platform,
                 Engine: node.engineVersion,
               }}

@@ -15,7 +15,7 @@ export function ServicesView(): VNode {
   useLoad(['service:*'], [])
   const services = [...overview.services.values()]
   const stacks = [...new Set(services.map(({ service }) => service.stack))].sort()
-  const text = `${counted(services.length, 'service')}, ${counted(stacks.filter(stack => stack !== '').length, 'stack')}`
+  const text = `${counted(services.length, 'service')}, ${counted(stacks.filter(Boolean).length, 'stack')}`
   return (
     <>
       <Heading title="Services" text={text}>

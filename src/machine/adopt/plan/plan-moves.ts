@@ -61,7 +61,8 @@ export function checkDisks(moves: readonly Move[], disks: ReadonlyMap<string, Di
       const free = freeBytes - (used.get(hostname) ?? 0)
       if (bytes > free)
         obstacles.push(
-          `copies of the volumes need ${humanSize(bytes, 3)} on ${hostname}, which has ${humanSize(free, 3)}: make room`,
+          `copies of the volumes need ${humanSize(bytes, 3)} on ${hostname}, ` +
+            `which has ${humanSize(free, 3)}: make room`,
         )
       needed.set(hostname, bytes)
     }

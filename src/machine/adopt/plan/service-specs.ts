@@ -42,7 +42,7 @@ export function publishedPorts({ Spec, Endpoint }: Service): readonly EndpointPo
   })
 }
 
-/** Without tasks and ports. The service stays, and with it its secrets and the registry credentials that no API shows. */
+/** Without tasks and ports. The service stays, with its secrets and the registry credentials that no API shows. */
 export function parked(spec: ServiceSpec): ServiceSpec {
   return withConstraints(withScale(spec, 0, []), [PARKED])
 }

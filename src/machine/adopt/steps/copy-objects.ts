@@ -1,4 +1,4 @@
-/** Settings of the cluster and its nodes, networks and configs in Shoal. Each function leaves alone what is there already. */
+/** Settings of the cluster and its nodes, networks and configs in Shoal. Each function keeps what exists. */
 import type { Network } from '../../../api/engine/engine-json.ts'
 import type { Config, Node, Swarm } from '../../../api/engine/swarm-json.ts'
 import type { ApiClient } from '../../../client/api-client.ts'
@@ -11,7 +11,7 @@ const VXLAN_IDS = 'com.docker.network.driver.overlay.vxlanid_list'
 /** Label of a node in Shoal: its settings were copied, and later changes are the user's. */
 const COPIED_LABEL = 'shoal.adopt.node'
 
-/** A swarm on slow hosts or links has a longer heartbeat period; without it, Shoal would keep marking its nodes down. */
+/** A swarm on slow hosts or links has a longer heartbeat period; without it, Shoal would mark its nodes down. */
 export async function copyHeartbeat({ docker, shoal }: Clusters): Promise<void> {
   const HeartbeatPeriod = (await docker.get<Swarm>('/swarm')).Spec?.Dispatcher?.HeartbeatPeriod ?? 0
   const { Spec, Version } = await shoal.get<Swarm>('/swarm')
