@@ -27,12 +27,13 @@ export function EventsView(): VNode {
   const requests = (audit.value ?? []).map(({ Time, Who, Via, Action, Object: id, Status }): Row => {
     const object = (state.services.get(id) ?? state.nodes.get(id))?.name ?? id
     const outcome = Status >= 400 ? `, refused with status ${Status}` : ''
+    const way = Via.endsWith('dashboard') ? 'dashboard' : Via
     const tone = Status >= 400 ? 'failure' : 'change'
     return {
       atMs: Date.parse(Time),
       kind: 'request',
       name: Who,
-      text: `${Action} ${object}, via ${Via}${outcome}`,
+      text: `${Action} ${object}, via ${way}${outcome}`,
       tone,
     }
   })

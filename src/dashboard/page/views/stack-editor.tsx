@@ -42,12 +42,15 @@ export function StackEditor({ stack }: { readonly stack: string }): VNode {
   const review = async (): Promise<void> => {
     setError('')
     if (name.trim() === '') throw new Error('The stack needs a name.')
-    const { ID, HasChanges, Changes } = await post<StackPlan>('?plan=1')
+    const { ID, HasChanges, Changes, Warnings = [] } = await post<StackPlan>('?plan=1')
     if (!HasChanges) return showNotice('the file is valid, and changes nothing')
     showDialog(
       <Dialog title={`Deploy ${name}?`} action="Deploy" onSubmit={async () => deploy(ID)}>
         {Changes.filter(({ Action }) => Action !== 'none').map(change => (
           <PlannedChange change={change} />
+        ))}
+        {Warnings.map(warning => (
+          <p class="warning">{warning}</p>
         ))}
         <p class="dim">A stack with a bind mount can act as root on the nodes.</p>
       </Dialog>,
