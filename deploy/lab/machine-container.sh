@@ -21,10 +21,13 @@ boot() {
   ip -n "$netns" link set eth0 up
   ip -n "$netns" address replace "10.99.0.$((100 + i))/24" dev eth0
   ip -n "$netns" route replace default via 10.99.0.254
+  rm -f "$dir/console"
   # The parent stays in the lab's network, where `lab.sh down` finds it.
   setsid nsenter --net="/run/netns/$lan" unshare --pid --fork --kill-child bash "$0" isolate "$i" "$dir/" \
     </dev/null 7>&- 8>&- >"$dir/qemu.log" 2>&1 &
   echo $! >"$dir/pid"
+  # Until then its command line changes, by which machine.sh tells that it runs.
+  while [ ! -e "$dir/console" ] && kill -0 $! 2>/dev/null; do sleep 0.05; done
 }
 
 isolate() {

@@ -150,10 +150,10 @@ test('a published service answers on each machine, and another run changes nothi
 })
 
 test('an image is pushed over SSH once', options, async () => {
-  await user.docker('--context', 'm1', 'tag', 'busybox', 'app:1')
-  const push = async (): Promise<string> => user.ok('--context', 'm1', 'machine', 'push', 'app:1')
-  assert.match(await push(), /1 of 1 layer/)
-  assert.match(await push(), /0 of 1 layer/)
+  await machines.sh(2, 'docker run --name made busybox touch /new; docker commit made app:1; docker rm made')
+  const push = async (): Promise<string> => user.ok('--context', 'm2', 'machine', 'push', 'app:1')
+  assert.match(await push(), /sent [12] of 2 layers[^]*stored on m1, m2, m3/)
+  assert.match(await push(), /sent 0 of 2 layers/)
 })
 
 test('a worker is added through a jump host, by a user with sudo whose key is in an agent', options, async t => {
