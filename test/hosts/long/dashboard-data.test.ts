@@ -220,6 +220,8 @@ test('the nodes serve every metric that the Grafana dashboard names', async () =
   // Words with an underscore, except functions and the label node_id.
   const names = new Set(queries.flatMap(query => query.match(/\b(?!node_id\b)[a-z]+_\w+\b(?!\()/g) ?? []))
   assert.ok(names.size > 20)
+  // Only a service that was updated has an update state.
+  await lab.ok(LEADER, 'service', 'update', '-d', '--force', 'shop_app')
   const [leader = '', follower = '', worker = ''] = await eventually('all metrics have series', 60_000, async () => {
     const texts = await Promise.all([LEADER, FOLLOWER, WORKER].map(host => lab.fetch(host, 9323, '/metrics')))
     const missing = [...names].filter(name => !new RegExp(`^${name}[{ ]`, 'm').test(texts.join('\n')))
