@@ -39,7 +39,8 @@ test('an older manager takes a state with pushed images, and further pushes are 
 })
 
 test('under an older leader, tasks still get their images from registries', async () => {
-  await lab.ok(PRESENT, 'node', 'demote', 'h1')
+  // Refused while the new manager is still a learner.
+  await eventually('the demotion', SOON_MS, async () => lab.ok(PRESENT, 'node', 'demote', 'h1'))
   await eventually('the older manager leads', SOON_MS, async () => {
     const { stdout } = await lab.docker(RELEASED, 'node', 'ls', '--format', '{{.Hostname}} {{.ManagerStatus}}')
     return stdout.includes('h2 Leader') ? true : undefined
