@@ -44,6 +44,8 @@ test('wrong usage is refused before any login', async () => {
     [['add', '--count', '2', 'tern'], /--count needs --driver/],
     [['add', '--private', '10.0.0.0/8; reboot', 'tern'], /a subnet such as/],
     [['add', '--driver', 'virtualbox', 'one'], /unknown driver "virtualbox": use ssh/],
+    [['ls', '--driver', 'aws'], /--driver needs --left-over/],
+    [['ls', '--left-over', '--filter', 'name=tern'], /--filter cannot be combined with --left-over/],
     [['stop', 'tern'], /no driver created it/],
     [['ssh', 'heron'], /no machine "heron"/],
     [['cloud-init', '--package-url', 'http://example.com/shoal.deb'], /--package-sha256/],

@@ -39,7 +39,11 @@ export const MACHINE_LIST = command({
   usage: '[OPTIONS]',
   words: [0, 0],
   flags: FLAGS,
-  run: async (context, { flags }) => {
+  run: async (context, { flags, given }) => {
+    const forMachines = ['filter', 'timeout']
+    const misplaced = (flags['left-over'] ? forMachines : Object.keys(DRIVER_FLAGS)).find(name => given.has(name))
+    if (misplaced !== undefined)
+      throw badUsage(`--${misplaced} ${flags['left-over'] ? 'cannot be combined with' : 'needs'} --left-over`)
     const machines = new KnownMachines(context.environment).list()
     if (flags['left-over']) return listLeftOver(context, machines, flags)
     const filters = flags.filter.map(readFilter)
