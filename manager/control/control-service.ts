@@ -203,6 +203,8 @@ function removeOne(tx: StoreTx, kind: ObjectKind, removeTheNode: () => void, ref
       return tx.remove('task', findObject(tx, 'task', ref).id)
     case 'stack':
       throw new ShoalError('not-implemented', 'not-supported', 'a stack is removed with all that is in it')
+    case 'volume':
+      throw new ShoalError('not-implemented', 'not-supported', 'a volume is removed on its node, with its data')
     case 'cluster':
       throw new ShoalError(
         'failed-precondition',

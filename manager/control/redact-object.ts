@@ -1,6 +1,7 @@
 import { make } from '../../src/api/codec/codec.ts'
 import type { Cluster, RootCa, Secret, StoreObject, Task } from '../../src/api/swarm/objects.ts'
 import type { ServiceSpec, TaskSpec } from '../../src/api/swarm/specs.ts'
+import { withoutKeys } from '../../src/api/swarm/volume/transfer-keys.ts'
 import { serverCertificateValidity } from '../../src/ca/server-certificate.ts'
 import { blobNameOf, isEarlierVersion, type Blob } from '../store/blob-versions.ts'
 import type { ObjectKind, ObjectTypes } from '../store/object-store.ts'
@@ -15,6 +16,7 @@ export function redactObject<K extends ObjectKind>(kind: K, object: ObjectTypes[
   if (full.config !== undefined) return { config: withName(full.config) }
   if (full.cluster !== undefined) return { cluster: redactCluster(full.cluster) }
   if (full.task !== undefined) return { task: redactTask(full.task) }
+  if (full.volume !== undefined) return { volume: withoutKeys(full.volume) }
   const { service } = full
   if (service === undefined) return full
   return {

@@ -95,6 +95,7 @@ function eventsOfChange(change: StoreChange, atMs: number): readonly EventRow[] 
       return resourceEvents(change.kind, change, atMs)
     case 'cluster':
     case 'stack':
+    case 'volume':
       return []
   }
 }

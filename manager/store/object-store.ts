@@ -1,4 +1,4 @@
-import type { Cluster, Config, Network, Node, Secret, Service, Stack, Task } from '../../src/api/swarm/objects.ts'
+import type { Cluster, Config, Network, Node, Secret, Service, Stack, Task, Volume } from '../../src/api/swarm/objects.ts'
 import type { Cancellation } from '../../src/base/abort.ts'
 
 /**
@@ -14,6 +14,8 @@ export interface ObjectTypes {
   readonly cluster: Cluster
   /** Stored only while all managers know this kind (keepsStacks). Its id is its name. */
   readonly stack: Stack
+  /** Stored only while all managers know this kind (keepsVolumes). Its name is unique on its node. */
+  readonly volume: Volume
 }
 export type ObjectKind = keyof ObjectTypes
 
@@ -29,6 +31,8 @@ export interface StoreView {
   list<K extends ObjectKind>(kind: K): readonly ObjectTypes[K][]
   /** Finds by exact name, compared in lower case. Nodes: by hostname, the first in order of id. */
   findByName<K extends ObjectKind>(kind: K, name: string): ObjectTypes[K] | undefined
+  /** The volumes with exactly this name, one for each node that has it. */
+  volumesNamed(name: string): readonly Volume[]
   tasksOfService(serviceId: string): readonly Task[]
   tasksOfNode(nodeId: string): readonly Task[]
   /** Waiting tasks in this state, service by service. Lazy, because a million may wait. */

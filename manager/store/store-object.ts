@@ -12,6 +12,7 @@ export const OBJECT_KINDS: readonly ObjectKind[] = [
   'service',
   'task',
   'stack',
+  'volume',
 ]
 /** Kinds whose names are unique (compared in lower case). */
 export const NAMED_KINDS: ReadonlySet<ObjectKind> = new Set<ObjectKind>([

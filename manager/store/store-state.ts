@@ -1,4 +1,4 @@
-import type { Cluster, Task } from '../../src/api/swarm/objects.ts'
+import type { Cluster, Task, Volume } from '../../src/api/swarm/objects.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import type { ObjectKind, ObjectTypes, StoreView, WaitingState } from './object-store.ts'
 import { SortedMap, type Edit } from './sorted-map.ts'
@@ -92,6 +92,12 @@ export class StoreState implements StoreView {
     return ids
   }
 
+  volumesNamed(name: string): readonly Volume[] {
+    return this.holdersOfName('volume', name, Infinity)
+      .flatMap(id => this.get('volume', id) ?? [])
+      .filter(volume => nameOf('volume', volume) === name)
+  }
+
   tasksOfService(serviceId: string): readonly Task[] {
     return this.#byService.get(serviceId)?.values() ?? []
   }
@@ -160,7 +166,7 @@ function tablesOf<V>(make: (kind: ObjectKind) => SortedMap<V>): TablesOf<V> {
 
 /** Written out kind by kind: much faster than a spread with a computed key, and every change of the state does it. */
 function withTable<V>(
-  { node, service, task, network, secret, config, cluster, stack }: TablesOf<V>,
+  { node, service, task, network, secret, config, cluster, stack, volume }: TablesOf<V>,
   kind: ObjectKind,
   table: SortedMap<V>,
 ): TablesOf<V> {
@@ -173,6 +179,7 @@ function withTable<V>(
     config: kind === 'config' ? table : config,
     cluster: kind === 'cluster' ? table : cluster,
     stack: kind === 'stack' ? table : stack,
+    volume: kind === 'volume' ? table : volume,
   }
 }
 

@@ -1,4 +1,4 @@
-import type { Cluster, Task } from '../../src/api/swarm/objects.ts'
+import type { Cluster, Task, Volume } from '../../src/api/swarm/objects.ts'
 import type { StoreAction } from '../../src/api/swarm/raft.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { ObjectKind, ObjectTypes, StoreTx, WaitingState } from './object-store.ts'
@@ -63,6 +63,9 @@ export class StoreTransaction implements StoreTx {
   }
   findByName<K extends ObjectKind>(kind: K, name: string): ObjectTypes[K] | undefined {
     return this.#state.findByName(kind, name)
+  }
+  volumesNamed(name: string): readonly Volume[] {
+    return this.#state.volumesNamed(name)
   }
   tasksOfService(serviceId: string): readonly Task[] {
     return this.#state.tasksOfService(serviceId)

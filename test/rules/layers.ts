@@ -51,6 +51,7 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
   ['manager/load', ['src/base', 'src/api', 'manager/store']],
   ['manager/logs', ['src/base', 'src/api', 'manager/store']],
   ['manager/pushed-images', ['src/base', 'src/api', 'manager/store']],
+  ['manager/volumes', ['src/base', 'src/api', 'manager/store', 'manager/scheduler']],
   ['manager/task-access', ['src/base', 'src/api', 'manager/store']],
   ['manager', ['src/base', 'src/api', 'src/ca', 'manager']],
 
@@ -74,6 +75,7 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
     ],
   ],
   ['agent/http-ingress', ['src/base', 'src/api', 'agent/kernel', 'agent/disk']],
+  ['agent/volumes', ['src/base', 'src/api', 'agent/kernel', 'agent/disk', 'agent/engine']],
   ['agent/exec', ['src/base', 'src/api', 'agent/network', 'agent/engine']],
   ['agent', ['src/base', 'src/api', 'agent/exec']],
 
@@ -136,6 +138,7 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
       'agent/engine',
       'agent/build',
       'agent/http-ingress',
+      'agent/volumes',
     ],
   ],
   [
@@ -154,6 +157,7 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
       'agent/network',
       'agent/engine/volume',
       'agent/engine/log',
+      'agent/volumes',
       'agent/kernel/linux',
     ],
   ],

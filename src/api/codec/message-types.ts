@@ -227,10 +227,17 @@ import type {
   TaskMove,
   TaskRestart,
   TaskStatus,
+  TaskVolumes,
   TlsInfo,
   TunnelKey,
   UpdateStatus,
   VirtualIp,
+  Volume,
+  VolumeCopy,
+  VolumeFailure,
+  VolumeSpec,
+  VolumeTransfer,
+  VolumeUser,
 } from '../swarm/objects.ts'
 import type {
   ClientRequest,
@@ -323,9 +330,29 @@ import type {
   StackContent,
   StackPlacement,
 } from '../swarm/stacks.ts'
+import type {
+  AcquireVolumesRequest,
+  AcquireVolumesResponse,
+  ListVolumesRequest,
+  ListVolumesResponse,
+  LooseVolume,
+  MoveVolumeRequest,
+  MoveVolumeResponse,
+  PollVolumesRequest,
+  PollVolumesResponse,
+  RenewLeaseRequest,
+  RenewLeaseResponse,
+  ReportTransferRequest,
+  ReportTransferResponse,
+  TransferProgress,
+  VolumeInventory,
+  VolumeStatus,
+} from '../swarm/volumes.ts'
 
 /** Every message by its name. */
 export interface MessageTypes {
+  readonly AcquireVolumesRequest: AcquireVolumesRequest
+  readonly AcquireVolumesResponse: AcquireVolumesResponse
   readonly Annotations: Annotations
   readonly Assignment: Assignment
   readonly AssignmentChange: AssignmentChange
@@ -457,6 +484,8 @@ export interface MessageTypes {
   readonly ListObjectsResponse: ListObjectsResponse
   readonly ListServiceStatusesRequest: ListServiceStatusesRequest
   readonly ListServiceStatusesResponse: ListServiceStatusesResponse
+  readonly ListVolumesRequest: ListVolumesRequest
+  readonly ListVolumesResponse: ListVolumesResponse
   readonly ListenSubscriptionsRequest: ListenSubscriptionsRequest
   readonly ListenSummonsRequest: ListenSummonsRequest
   readonly LlbCopy: LlbCopy
@@ -472,6 +501,7 @@ export interface MessageTypes {
   readonly LogMessage: LogMessage
   readonly LogOptions: LogOptions
   readonly LogSelector: LogSelector
+  readonly LooseVolume: LooseVolume
   readonly ManagerStatus: ManagerStatus
   readonly ManagerStatusRequest: ManagerStatusRequest
   readonly ManagerStatusResponse: ManagerStatusResponse
@@ -481,6 +511,8 @@ export interface MessageTypes {
   readonly MembersResponse: MembersResponse
   readonly Meta: Meta
   readonly Mount: Mount
+  readonly MoveVolumeRequest: MoveVolumeRequest
+  readonly MoveVolumeResponse: MoveVolumeResponse
   readonly Network: Network
   readonly NetworkAttachment: NetworkAttachment
   readonly NetworkAttachmentConfig: NetworkAttachmentConfig
@@ -510,6 +542,8 @@ export interface MessageTypes {
   readonly PlacementPreference: PlacementPreference
   readonly Platform: Platform
   readonly Plugin: Plugin
+  readonly PollVolumesRequest: PollVolumesRequest
+  readonly PollVolumesResponse: PollVolumesResponse
   readonly PortConfig: PortConfig
   readonly Privileges: Privileges
   readonly Proposal: Proposal
@@ -541,10 +575,14 @@ export interface MessageTypes {
   readonly RemoveStackRequest: RemoveStackRequest
   readonly RemoveStackResponse: RemoveStackResponse
   readonly RemovedNode: RemovedNode
+  readonly RenewLeaseRequest: RenewLeaseRequest
+  readonly RenewLeaseResponse: RenewLeaseResponse
   readonly ReplicatedJob: ReplicatedJob
   readonly ReplicatedService: ReplicatedService
   readonly ReportImagesRequest: ReportImagesRequest
   readonly ReportImagesResponse: ReportImagesResponse
+  readonly ReportTransferRequest: ReportTransferRequest
+  readonly ReportTransferResponse: ReportTransferResponse
   readonly ResolveImageRequest: ResolveImageRequest
   readonly ResolveImageResponse: ResolveImageResponse
   readonly ResourceRequirements: ResourceRequirements
@@ -609,9 +647,11 @@ export interface MessageTypes {
   readonly TaskStatusUpdate: TaskStatusUpdate
   readonly TaskUsage: TaskUsage
   readonly TaskUsages: TaskUsages
+  readonly TaskVolumes: TaskVolumes
   readonly ThrottleDevice: ThrottleDevice
   readonly TlsInfo: TlsInfo
   readonly TmpfsOptions: TmpfsOptions
+  readonly TransferProgress: TransferProgress
   readonly TunnelKey: TunnelKey
   readonly Ulimit: Ulimit
   readonly UnlockKeyState: UnlockKeyState
@@ -628,7 +668,15 @@ export interface MessageTypes {
   readonly VertexLog: VertexLog
   readonly VertexProgress: VertexProgress
   readonly VirtualIp: VirtualIp
+  readonly Volume: Volume
+  readonly VolumeCopy: VolumeCopy
+  readonly VolumeFailure: VolumeFailure
+  readonly VolumeInventory: VolumeInventory
   readonly VolumeOptions: VolumeOptions
+  readonly VolumeSpec: VolumeSpec
+  readonly VolumeStatus: VolumeStatus
+  readonly VolumeTransfer: VolumeTransfer
+  readonly VolumeUser: VolumeUser
   readonly WatchDashboardKeyRequest: WatchDashboardKeyRequest
   readonly WatchImagesRequest: WatchImagesRequest
   readonly WatchMessage: WatchMessage

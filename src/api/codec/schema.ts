@@ -1266,7 +1266,8 @@ export const SCHEMA = {
         "secret": 4,
         "config": 5,
         "cluster": 6,
-        "stack": 80
+        "stack": 80,
+        "volume": 120
        }
       },
       "ObjectSpec": {
@@ -3379,6 +3380,11 @@ export const SCHEMA = {
           "fetchesPushedImages"
          ]
         },
+        "_keepsVolumes": {
+         "oneof": [
+          "keepsVolumes"
+         ]
+        },
         "_httpProblem": {
          "oneof": [
           "httpProblem"
@@ -3441,6 +3447,13 @@ export const SCHEMA = {
         "fetchesPushedImages": {
          "type": "bool",
          "id": 90,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "keepsVolumes": {
+         "type": "bool",
+         "id": 120,
          "options": {
           "proto3_optional": true
          }
@@ -3766,6 +3779,11 @@ export const SCHEMA = {
          "oneof": [
           "followedUntilMs"
          ]
+        },
+        "_hasStickyVolumes": {
+         "oneof": [
+          "hasStickyVolumes"
+         ]
         }
        },
        "fields": {
@@ -3816,6 +3834,13 @@ export const SCHEMA = {
         "followedUntilMs": {
          "type": "int64",
          "id": 12,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "hasStickyVolumes": {
+         "type": "bool",
+         "id": 120,
          "options": {
           "proto3_optional": true
          }
@@ -4097,6 +4122,23 @@ export const SCHEMA = {
          "options": {
           "proto3_optional": true
          }
+        },
+        "volumes": {
+         "type": "TaskVolumes",
+         "id": 120
+        }
+       }
+      },
+      "TaskVolumes": {
+       "fields": {
+        "ids": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 1
+        },
+        "note": {
+         "type": "string",
+         "id": 2
         }
        }
       },
@@ -4376,6 +4418,223 @@ export const SCHEMA = {
         }
        }
       },
+      "VolumeSpec": {
+       "fields": {
+        "annotations": {
+         "type": "Annotations",
+         "id": 1
+        },
+        "hookService": {
+         "type": "string",
+         "id": 2
+        }
+       }
+      },
+      "VolumeUser": {
+       "fields": {
+        "service": {
+         "type": "string",
+         "id": 1
+        },
+        "slot": {
+         "type": "uint64",
+         "id": 2
+        }
+       }
+      },
+      "VolumeCopy": {
+       "fields": {
+        "nodeId": {
+         "type": "string",
+         "id": 1
+        },
+        "treeId": {
+         "type": "string",
+         "id": 2
+        },
+        "atMs": {
+         "type": "int64",
+         "id": 3
+        },
+        "bytes": {
+         "type": "uint64",
+         "id": 4
+        }
+       }
+      },
+      "TransferPhase": {
+       "values": {
+        "copying": 0,
+        "stopping": 1,
+        "finishing": 2
+       }
+      },
+      "VolumeTransfer": {
+       "oneofs": {
+        "_endpoint": {
+         "oneof": [
+          "endpoint"
+         ]
+        },
+        "_isRestore": {
+         "oneof": [
+          "isRestore"
+         ]
+        }
+       },
+       "fields": {
+        "id": {
+         "type": "string",
+         "id": 1
+        },
+        "toNodeId": {
+         "type": "string",
+         "id": 2
+        },
+        "phase": {
+         "type": "TransferPhase",
+         "id": 3
+        },
+        "startedAtMs": {
+         "type": "int64",
+         "id": 4
+        },
+        "key": {
+         "type": "string",
+         "id": 5
+        },
+        "endpoint": {
+         "type": "string",
+         "id": 6,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "byDrain": {
+         "type": "bool",
+         "id": 7
+        },
+        "isRestore": {
+         "type": "bool",
+         "id": 8,
+         "options": {
+          "proto3_optional": true
+         }
+        }
+       }
+      },
+      "VolumeFailure": {
+       "fields": {
+        "message": {
+         "type": "string",
+         "id": 1
+        },
+        "atMs": {
+         "type": "int64",
+         "id": 2
+        },
+        "count": {
+         "type": "uint32",
+         "id": 3
+        },
+        "transferId": {
+         "type": "string",
+         "id": 4
+        }
+       }
+      },
+      "Volume": {
+       "oneofs": {
+        "_missing": {
+         "oneof": [
+          "missing"
+         ]
+        }
+       },
+       "fields": {
+        "id": {
+         "type": "string",
+         "id": 1
+        },
+        "meta": {
+         "type": "Meta",
+         "id": 2
+        },
+        "spec": {
+         "type": "VolumeSpec",
+         "id": 3
+        },
+        "nodeId": {
+         "type": "string",
+         "id": 4
+        },
+        "hostname": {
+         "type": "string",
+         "id": 5
+        },
+        "epoch": {
+         "type": "uint64",
+         "id": 6
+        },
+        "hasData": {
+         "type": "bool",
+         "id": 7
+        },
+        "treeId": {
+         "type": "string",
+         "id": 8
+        },
+        "users": {
+         "rule": "repeated",
+         "type": "VolumeUser",
+         "id": 9
+        },
+        "copies": {
+         "rule": "repeated",
+         "type": "VolumeCopy",
+         "id": 10
+        },
+        "move": {
+         "type": "VolumeTransfer",
+         "id": 11
+        },
+        "copying": {
+         "type": "VolumeTransfer",
+         "id": 12
+        },
+        "moveFailure": {
+         "type": "VolumeFailure",
+         "id": 13
+        },
+        "copyFailure": {
+         "type": "VolumeFailure",
+         "id": 14
+        },
+        "origin": {
+         "type": "string",
+         "id": 15
+        },
+        "epochAtMs": {
+         "type": "int64",
+         "id": 16
+        },
+        "pauseMs": {
+         "type": "int64",
+         "id": 17
+        },
+        "missing": {
+         "type": "string",
+         "id": 18,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "stoppedAtMs": {
+         "type": "int64",
+         "id": 19
+        }
+       }
+      },
       "JoinTokens": {
        "fields": {
         "worker": {
@@ -4599,6 +4858,10 @@ export const SCHEMA = {
         "stack": {
          "type": "Stack",
          "id": 80
+        },
+        "volume": {
+         "type": "Volume",
+         "id": 120
         }
        }
       },
@@ -6671,6 +6934,260 @@ export const SCHEMA = {
         "removed": {
          "rule": "repeated",
          "type": "StackChange",
+         "id": 1
+        }
+       }
+      },
+      "VolumeInventory": {
+       "fields": {
+        "plain": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 1
+        },
+        "foreign": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 2
+        }
+       }
+      },
+      "PollVolumesRequest": {
+       "fields": {
+        "seen": {
+         "type": "string",
+         "id": 1
+        },
+        "inventory": {
+         "type": "VolumeInventory",
+         "id": 2
+        },
+        "removed": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 3
+        },
+        "missing": {
+         "keyType": "string",
+         "type": "string",
+         "id": 4
+        }
+       }
+      },
+      "PollVolumesResponse": {
+       "fields": {
+        "revision": {
+         "type": "string",
+         "id": 1
+        },
+        "volumes": {
+         "rule": "repeated",
+         "type": "Volume",
+         "id": 2
+        }
+       }
+      },
+      "AcquireVolumesRequest": {
+       "fields": {
+        "taskId": {
+         "type": "string",
+         "id": 1
+        },
+        "starts": {
+         "type": "bool",
+         "id": 2
+        }
+       }
+      },
+      "AcquireVolumesResponse": {
+       "fields": {
+        "volumes": {
+         "rule": "repeated",
+         "type": "Volume",
+         "id": 1
+        }
+       }
+      },
+      "RenewLeaseRequest": {
+       "fields": {}
+      },
+      "RenewLeaseResponse": {
+       "fields": {
+        "ids": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 1
+        }
+       }
+      },
+      "TransferStep": {
+       "values": {
+        "progress": 0,
+        "ready": 1,
+        "synced": 2,
+        "complete": 3,
+        "failed": 4
+       }
+      },
+      "TransferProgress": {
+       "fields": {
+        "pass": {
+         "type": "uint32",
+         "id": 1
+        },
+        "bytes": {
+         "type": "uint64",
+         "id": 2
+        },
+        "totalBytes": {
+         "type": "uint64",
+         "id": 3
+        },
+        "bytesPerSecond": {
+         "type": "uint64",
+         "id": 4
+        }
+       }
+      },
+      "ReportTransferRequest": {
+       "fields": {
+        "transferId": {
+         "type": "string",
+         "id": 1
+        },
+        "step": {
+         "type": "TransferStep",
+         "id": 2
+        },
+        "endpoint": {
+         "type": "string",
+         "id": 3
+        },
+        "ageMs": {
+         "type": "int64",
+         "id": 4
+        },
+        "bytes": {
+         "keyType": "string",
+         "type": "uint64",
+         "id": 5
+        },
+        "error": {
+         "type": "string",
+         "id": 6
+        },
+        "progress": {
+         "type": "TransferProgress",
+         "id": 7
+        }
+       }
+      },
+      "ReportTransferResponse": {
+       "fields": {}
+      },
+      "VolumeState": {
+       "values": {
+        "here": 0,
+        "moving": 1,
+        "away": 2,
+        "lost": 3
+       }
+      },
+      "VolumeStatus": {
+       "fields": {
+        "volume": {
+         "type": "Volume",
+         "id": 1
+        },
+        "state": {
+         "type": "VolumeState",
+         "id": 2
+        },
+        "problem": {
+         "type": "string",
+         "id": 3
+        },
+        "progress": {
+         "type": "TransferProgress",
+         "id": 4
+        }
+       }
+      },
+      "LooseVolume": {
+       "fields": {
+        "service": {
+         "type": "string",
+         "id": 1
+        },
+        "name": {
+         "type": "string",
+         "id": 2
+        }
+       }
+      },
+      "ListVolumesRequest": {
+       "fields": {}
+      },
+      "ListVolumesResponse": {
+       "fields": {
+        "volumes": {
+         "rule": "repeated",
+         "type": "VolumeStatus",
+         "id": 1
+        },
+        "hostnames": {
+         "keyType": "string",
+         "type": "string",
+         "id": 2
+        },
+        "loose": {
+         "rule": "repeated",
+         "type": "LooseVolume",
+         "id": 3
+        }
+       }
+      },
+      "MoveSource": {
+       "values": {
+        "live": 0,
+        "copy": 1,
+        "empty": 2,
+        "none": 3
+       }
+      },
+      "MoveVolumeRequest": {
+       "fields": {
+        "name": {
+         "type": "string",
+         "id": 1
+        },
+        "from": {
+         "type": "string",
+         "id": 2
+        },
+        "to": {
+         "type": "string",
+         "id": 3
+        },
+        "source": {
+         "type": "MoveSource",
+         "id": 4
+        },
+        "force": {
+         "type": "bool",
+         "id": 5
+        },
+        "requestId": {
+         "type": "string",
+         "id": 6
+        }
+       }
+      },
+      "MoveVolumeResponse": {
+       "fields": {
+        "volumes": {
+         "rule": "repeated",
+         "type": "Volume",
          "id": 1
         }
        }

@@ -2,7 +2,7 @@
 import type { ClusterSpec, ConfigSpec, NetworkSpec, NodeSpec, SecretSpec, ServiceSpec } from './specs.ts'
 import type { StoreObject } from './objects.ts'
 
-export type ObjectKind = 'node' | 'service' | 'task' | 'network' | 'secret' | 'config' | 'cluster' | 'stack'
+export type ObjectKind = 'node' | 'service' | 'task' | 'network' | 'secret' | 'config' | 'cluster' | 'stack' | 'volume'
 
 export interface ObjectSpec {
   readonly node?: NodeSpec

@@ -65,6 +65,8 @@ export interface NodeDescription {
   readonly keepsStacks?: boolean
   /** the node fetches pushed images, and stores them as a manager */
   readonly fetchesPushedImages?: boolean
+  /** the node's manager stores volumes, and its agent checks and transfers them */
+  readonly keepsVolumes?: boolean
   /** why the node does not serve the HTTP ingress; absent: it does, or it is off */
   readonly httpProblem?: string
   /** single routes that it does not serve, and why */
@@ -203,6 +205,8 @@ export interface Service {
   readonly autoscale?: AutoscaleStatus
   /** the service was restarted for updates of its dependencies up to this time; absent: never */
   readonly followedUntilMs?: number
+  /** default of shoal.volume.follow; absent: created by an older build */
+  readonly hasStickyVolumes?: boolean
 }
 
 /** Numbers as in swarmkit. A task's state only moves forward; see docs/architecture/task-lifecycle.md. */
@@ -302,6 +306,14 @@ export interface Task {
   readonly move?: TaskMove
   /** dependencies that must be met before it starts, as "shop_db to be healthy"; absent: none */
   readonly waitsFor?: string
+  /** set with its node; absent: it mounts no sticky volume */
+  readonly volumes?: TaskVolumes
+}
+
+/** ids: of Volume objects. note: what became of their data after the task's node was lost. */
+export interface TaskVolumes {
+  readonly ids: readonly string[]
+  readonly note: string
 }
 
 export interface TaskMove {
@@ -405,6 +417,89 @@ export interface Stack {
   readonly revisions: readonly StackRevision[]
 }
 
+/**
+ * annotations.name: the local volume's name. annotations.labels: the settings (shoal.volume.*) of its services.
+ * hook_service: name of the service in whose container the hooks run.
+ */
+export interface VolumeSpec {
+  readonly annotations?: Annotations
+  readonly hookService: string
+}
+
+/**
+ * A slot whose tasks mount the volume. By the service's name, so that a stack that is deployed anew finds its data.
+ */
+export interface VolumeUser {
+  readonly service: string
+  readonly slot: number
+}
+
+/** A complete copy on another node, as the data was at at_ms. tree_id: id of the transfer that made it. */
+export interface VolumeCopy {
+  readonly nodeId: string
+  readonly treeId: string
+  readonly atMs: number
+  readonly bytes: number
+}
+
+/** copying: the tasks run. stopping: they are being stopped. finishing: they have stopped, and the rest is copied. */
+export type TransferPhase = 'copying' | 'stopping' | 'finishing'
+
+/** A transfer of data to a node. Volumes that are transferred together carry the same one. */
+export interface VolumeTransfer {
+  /** also names the tree that the target builds */
+  readonly id: string
+  readonly toNodeId: string
+  readonly phase: TransferPhase
+  readonly startedAtMs: number
+  /** pre-shared key of the connections between the two nodes */
+  readonly key: string
+  /** "host:port" where the source listens; empty: it has no port; absent: the source is not ready yet */
+  readonly endpoint?: string
+  readonly byDrain: boolean
+  /** the target fills the tree from a backup, and no source takes part */
+  readonly isRestore?: boolean
+}
+
+/** The last failure of a transfer. count: failures in a row. */
+export interface VolumeFailure {
+  readonly message: string
+  readonly atMs: number
+  readonly count: number
+  readonly transferId: string
+}
+
+/** The data of a sticky volume on one node. Replicas on several nodes have one such object for each node. */
+export interface Volume {
+  readonly id: string
+  readonly meta?: Meta
+  readonly spec?: VolumeSpec
+  readonly nodeId: string
+  /** of that node, which may be removed */
+  readonly hostname: string
+  /** grows whenever other data takes over; 0: the node has not marked the data yet */
+  readonly epoch: number
+  /** a task was started with it, or it was found on the node */
+  readonly hasData: boolean
+  /** the tree that the node installs as this epoch's data; empty: none, or an empty volume */
+  readonly treeId: string
+  readonly users: readonly VolumeUser[]
+  readonly copies: readonly VolumeCopy[]
+  readonly move?: VolumeTransfer
+  readonly copying?: VolumeTransfer
+  readonly moveFailure?: VolumeFailure
+  readonly copyFailure?: VolumeFailure
+  /** how this epoch began, and what was lost with it */
+  readonly origin: string
+  readonly epochAtMs: number
+  /** from the stop of its tasks to the commit of the last move */
+  readonly pauseMs: number
+  /** why its node cannot find the data; absent: it can */
+  readonly missing?: string
+  /** when the present move began to stop the tasks */
+  readonly stoppedAtMs: number
+}
+
 export interface JoinTokens {
   readonly worker: string
   readonly manager: string
@@ -491,4 +586,5 @@ export interface StoreObject {
   readonly config?: Config
   readonly cluster?: Cluster
   readonly stack?: Stack
+  readonly volume?: Volume
 }

@@ -1,0 +1,93 @@
+import { badLabel, countLabel, durationLabelMs, type Labels } from '../label-values.ts'
+import type { Volume } from '../objects.ts'
+import { invalidSpec } from '../validate-annotations.ts'
+
+export const VOLUME_LABEL_PREFIX = 'shoal.volume.'
+export const FOLLOW_LABEL = 'shoal.volume.follow'
+const COPIES = 'shoal.volume.copies'
+const EVERY = 'shoal.volume.every'
+const FREEZE = 'shoal.volume.freeze'
+const FAILOVER = 'shoal.volume.failover'
+const BEFORE = 'shoal.volume.before'
+const AFTER = 'shoal.volume.after'
+const KNOWN_LABELS = [FOLLOW_LABEL, COPIES, EVERY, FREEZE, FAILOVER, BEFORE, AFTER]
+
+const COPIES_MAX = 5
+const EVERY_DEFAULT_MS = 10 * 60_000
+const EVERY_MIN_MS = 5_000
+const FREEZE_DEFAULT_MS = 5_000
+/** A lease must outlast an election and the reconnect of the agent. */
+const FAILOVER_MIN_MS = 15_000
+
+/** The settings of a sticky volume: labels of its service or, overriding them, of its mount. */
+export interface VolumeSettings {
+  /** Undefined: the service's default. */
+  readonly follows: boolean | undefined
+  readonly copies: number
+  readonly everyMs: number
+  /** Longest freeze of the containers for a copy or backup; 0: they are not frozen. */
+  readonly freezeMs: number
+  /** Lease of the node; undefined: a copy takes over only on request. */
+  readonly failoverMs: number | undefined
+  /** Shell commands that run in the container around a copy or backup; '' for none. */
+  readonly before: string
+  readonly after: string
+}
+
+/** The labels that are settings of volumes. */
+export function volumeLabels(...layers: readonly (Labels | undefined)[]): Labels {
+  return Object.fromEntries(
+    layers.flatMap(labels => Object.entries(labels ?? {})).filter(([key]) => key.startsWith(VOLUME_LABEL_PREFIX)),
+  )
+}
+
+/** @throws ShoalError `invalid-spec` */
+export function readVolumeSettings(labels: Labels): VolumeSettings {
+  const unknown = Object.keys(labels).find(key => key.startsWith(VOLUME_LABEL_PREFIX) && !KNOWN_LABELS.includes(key))
+  if (unknown !== undefined) throw invalidSpec(`label ${unknown} is unknown; volumes have ${KNOWN_LABELS.join(', ')}`)
+  const copies = countLabel(labels, COPIES, 0) ?? 0
+  if (copies > COPIES_MAX) throw badLabel(labels, COPIES, `a number from 0 to ${COPIES_MAX}`)
+  const failoverMs = atLeast(labels, FAILOVER, FAILOVER_MIN_MS)
+  if (failoverMs !== undefined && copies === 0)
+    throw invalidSpec(`label ${FAILOVER} needs a copy to fail over to: add ${COPIES}=1`)
+  return {
+    follows: readFollows(labels),
+    copies,
+    everyMs: atLeast(labels, EVERY, EVERY_MIN_MS) ?? EVERY_DEFAULT_MS,
+    freezeMs: durationLabelMs(labels, FREEZE) ?? FREEZE_DEFAULT_MS,
+    failoverMs,
+    before: labels[BEFORE]?.trim() ?? '',
+    after: labels[AFTER]?.trim() ?? '',
+  }
+}
+
+/** As readVolumeSettings(), for labels that are stored: invalid ones, which an older build accepted, count as absent. */
+export function storedVolumeSettings(labels: Labels): VolumeSettings {
+  try {
+    return readVolumeSettings(labels)
+  } catch {
+    return readVolumeSettings({})
+  }
+}
+
+export function settingsOf(volume: Volume): VolumeSettings {
+  return storedVolumeSettings(volume.spec?.annotations?.labels ?? {})
+}
+
+export function volumeName(volume: Volume): string {
+  return volume.spec?.annotations?.name ?? ''
+}
+
+function readFollows(labels: Labels): boolean | undefined {
+  const text = labels[FOLLOW_LABEL]?.trim().toLowerCase()
+  if (text === undefined) return undefined
+  if (text === 'always' || text === 'true') return true
+  if (text === 'never' || text === 'false') return false
+  throw badLabel(labels, FOLLOW_LABEL, 'always or never')
+}
+
+function atLeast(labels: Labels, name: string, leastMs: number): number | undefined {
+  const ms = durationLabelMs(labels, name)
+  if (ms !== undefined && ms < leastMs) throw badLabel(labels, name, `a duration of ${leastMs / 1000}s or more`)
+  return ms
+}
