@@ -27,6 +27,7 @@ import { RootRotation } from './root-rotation.ts'
 import { Scheduler } from './scheduler/scheduler.ts'
 import { StackNoter } from './stack/stack-noter.ts'
 import type { ObjectStore } from './store/object-store.ts'
+import { VolumeService } from './volumes/volume-service.ts'
 
 /** Dependencies of the leader's loops and services. */
 export interface LeaderComponents {
@@ -53,6 +54,7 @@ export class LeaderWork implements AsyncDisposable {
   readonly loadBoard: LoadBoard
   readonly logBroker: LogBroker
   readonly taskAccessBroker: TaskAccessBroker
+  readonly volumes: VolumeService
   readonly #loops: readonly ReconcileLoop[]
   readonly #scheduler: Scheduler
   readonly #roleManager: RoleManager
@@ -62,6 +64,7 @@ export class LeaderWork implements AsyncDisposable {
 
   constructor(components: LeaderComponents) {
     const { store, clock, random, logger, nodeId } = components
+    this.volumes = new VolumeService(components)
     const reconcilers = [
       new ServiceReconciler({ createId: () => createId(random) }),
       new Allocator(),
@@ -72,9 +75,10 @@ export class LeaderWork implements AsyncDisposable {
       new Rebalancer(),
       new VersionReaper(),
       new StackNoter(),
+      this.volumes.reconciler,
     ]
     this.#loops = reconcilers.map(reconciler => new ReconcileLoop({ store, reconciler, clock, logger }))
-    this.#scheduler = new Scheduler({ store, clock, logger })
+    this.#scheduler = new Scheduler({ store, clock, logger, inventories: this.volumes.inventories })
     this.#roleManager = new RoleManager({ store, clock, logger, membership: components.membership })
     this.#rootRotation = new RootRotation({
       store,
@@ -113,6 +117,7 @@ export class LeaderWork implements AsyncDisposable {
   async start(): Promise<void> {
     await this.dispatcher.start()
     this.logBroker.start()
+    this.volumes.start()
     for (const loop of this.#loops) loop.start()
     this.#scheduler.start()
     this.#roleManager.start()
@@ -126,6 +131,7 @@ export class LeaderWork implements AsyncDisposable {
     const parts: readonly AsyncDisposable[] = [
       this.dispatcher,
       this.logBroker,
+      this.volumes,
       this.#roleManager,
       this.#rootRotation,
       this.#autoscaler,

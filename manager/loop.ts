@@ -3,8 +3,9 @@ import { ShoalError } from '../src/base/errors.ts'
 import type { Logger } from '../src/base/logger.ts'
 import { TaskGroup } from '../src/base/task-group.ts'
 import { WorkQueue } from '../src/base/work-queue.ts'
+import { applyWrites } from './store/apply-writes.ts'
 import { followStore } from './store/follow-store.ts'
-import type { ObjectStore, StoreCommit, StoreTx, StoreWrite } from './store/object-store.ts'
+import type { ObjectStore, StoreCommit } from './store/object-store.ts'
 import type { Reconciler } from './store/reconciler.ts'
 
 /** Keys worked in one store update: a bound on how long one transaction computes. */
@@ -156,13 +157,5 @@ export class ReconcileLoop implements AsyncDisposable {
         this.#queue.add(key)
       }),
     )
-  }
-}
-
-function applyWrites(tx: StoreTx, writes: readonly StoreWrite[]): void {
-  for (const write of writes) {
-    if (write.action === 'remove') tx.remove(write.kind, write.id)
-    else if (write.action === 'create') tx.create(write.kind, write.object)
-    else tx.update(write.kind, write.object)
   }
 }

@@ -29,6 +29,7 @@ import { saveState } from './save-state.ts'
 import { explainPlacement } from './scheduler/explain-placement.ts'
 import type { StackService } from './stack/stack-service.ts'
 import { staleMsOf } from './stale-answer.ts'
+import { registerVolumeService } from './volumes/volume-service.ts'
 
 /** Dependencies of the handlers. */
 export interface ManagerServices {
@@ -178,6 +179,8 @@ export function registerServices(server: Pick<RpcServer, 'handle'>, services: Ma
     LOAD_RPC.read,
     unaryHandler(async request => work(gate).loadBoard.read(request)),
   )
+
+  registerVolumeService(server, () => work(gate).volumes)
 
   server.handle(RELAY_RPC.summon, summonHandler(gate))
   server.handle(RELAY_RPC.ask, (requests, context) => services.relays.ask(requests, context))

@@ -35,6 +35,11 @@ const POLICIES: Readonly<Record<string, RpcPolicy>> = {
   // Never stale: managers delete the blobs of images that the list lacks.
   'PushedImages/List': { callers: 'manager', answeredBy: 'leader', isRead: true },
   'PushedImages/*': { callers: 'manager', answeredBy: 'leader' },
+  // A deposed leader must neither let a task start nor renew a lease, and nodes delete trees that it does not name.
+  'VolumeNode/Report': { callers: 'node', answeredBy: 'leader' },
+  'VolumeNode/*': { callers: 'node', answeredBy: 'leader', isRead: true },
+  'StickyVolumes/List': { callers: 'manager', answeredBy: 'leader', isRead: true },
+  'StickyVolumes/*': { callers: 'manager', answeredBy: 'leader' },
   'DashboardKey/Get': { callers: 'manager', answeredBy: 'leader', isRead: true },
   'DashboardKey/Watch': { callers: 'local', answeredBy: 'here' },
   'Control/Get': { callers: 'manager', answeredBy: 'leader', withoutLeader: 'stale', isRead: true },

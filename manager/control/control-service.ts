@@ -19,6 +19,7 @@ import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import type { Cancellation } from '../../src/base/abort.ts'
 import type { Clock } from '../../src/base/clock.ts'
+import { newVolumeWarnings, volumeWarnings } from '../../src/api/swarm/volume/check-volumes.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { createId } from '../../src/base/ids.ts'
 import type { Random } from '../../src/base/random.ts'
@@ -103,14 +104,16 @@ export class ControlService {
       else throw invalidSpec('the request has no spec of a service, network, secret or config')
       return { kind: kindOf(spec), id }
     }, signal)
-    return { object: this.#stored(kind, id), warnings: [] }
+    const object = this.#stored(kind, id)
+    return { object, warnings: object.service === undefined ? [] : volumeWarnings(object.service) }
   }
 
   async update(request: UpdateObjectRequest, signal: Cancellation): Promise<UpdateObjectResponse> {
     const { id, isWritten } = await withSameSpec(this.#deps.store, request, wanted => this.#update(wanted, signal))
     // Without a write, nothing else shows that this manager still led when it compared the specs.
     if (!isWritten) await this.#deps.confirmRead(signal)
-    return { object: this.#stored(request.kind, id), warnings: [] }
+    const object = this.#stored(request.kind, id)
+    return { object, warnings: object.service === undefined || !isWritten ? [] : newVolumeWarnings(object.service) }
   }
 
   async #update(

@@ -6,6 +6,7 @@ import { readAffinityLabel } from '../../src/api/swarm/affinity.ts'
 import { readDependsOnLabel } from '../../src/api/swarm/depends-on.ts'
 import { readReachesLabel } from '../../src/api/swarm/isolation.ts'
 import { orReason } from '../../src/api/swarm/label-values.ts'
+import { volumeLabelProblems } from '../../src/api/swarm/volume/check-volumes.ts'
 import { tryAutoscaleLabels } from '../autoscale/autoscale-labels.ts'
 import { tryScheduleLabels } from '../schedule/schedule-labels.ts'
 
@@ -44,6 +45,7 @@ function impossible(spec: ServiceSpec): readonly string[] {
         'leave them out, or publish them with mode=host',
     )
   }
+  reasons.push(...volumeLabelProblems(spec))
   const affinity = orReason(() => readAffinityLabel(spec))
   const dependsOn = orReason(() => readDependsOnLabel(spec.annotations?.labels ?? {}))
   const reaches = orReason(() => readReachesLabel(spec.annotations?.labels ?? {}))

@@ -46,6 +46,7 @@ export function createService(
   const service = make('Service', {
     id,
     spec: checked,
+    hasStickyVolumes: true,
     ...(isJobSpec(spec) ? { jobStatus: { iteration: 0, lastExecutionMs: nowMs } } : {}),
   })
   tx.create('service', startScaling(tendSchedule(tx, service, nowMs), undefined, nowMs))

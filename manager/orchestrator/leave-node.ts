@@ -10,13 +10,14 @@ import type { Slot } from './slots.ts'
 
 /**
  * Whether a serving task on a drained node stays until its replacement is healthy elsewhere: its service allows
- * start-first (D-881). Other tasks of a drained node are stopped at once.
+ * start-first (D-881), and it has no sticky volume, which only one node may write.
  */
 export function isLeaving(plan: ServicePlan, task: Task, slot: Slot): boolean {
   const node = plan.node(task.nodeId)
   return (
     node?.spec?.availability === 'drain' &&
     !isNodeDead(node) &&
+    task.volumes === undefined &&
     plan.service.spec?.update?.order === 'start-first' &&
     serviceMode(plan.service) === 'replicated' &&
     task.desiredState === 'running' &&

@@ -8,14 +8,17 @@ import { shouldRestart } from './restart-policy.ts'
 import type { ServicePlan } from './service-plan.ts'
 import type { Slot } from './slots.ts'
 
-/** Whether a desired task has ended, or its node is removed, down or drained. */
+/** Whether a desired task has ended, its volumes move, or its node is removed, down or drained. */
 export function needsRestart(plan: ServicePlan, task: Task): boolean {
+  const hold = plan.volumeHold(task)
+  if (hold !== undefined) return hold === 'stop'
   return isTerminal(stateOf(task)) || (task.nodeId !== '' && isNodeLost(plan.node(task.nodeId)))
 }
 
 /** Whether a failed replacement still waits for its restart delay: failing early must not shorten the delay. */
 export function isHeldBack(plan: ServicePlan, task: Task): boolean {
-  const held = task.desiredState === 'ready' && (task.restart?.notBeforeMs ?? 0) > plan.nowMs
+  const held =
+    task.desiredState === 'ready' && plan.volumeHold(task) !== 'stop' && (task.restart?.notBeforeMs ?? 0) > plan.nowMs
   if (held) plan.wakeAt(task.restart?.notBeforeMs ?? 0)
   return held
 }
@@ -28,11 +31,13 @@ export function isHeldBack(plan: ServicePlan, task: Task): boolean {
 export function restartTask(plan: ServicePlan, task: Task, slot: Slot): Task | undefined {
   const isJob = isJobMode(serviceMode(plan.service))
   plan.desire(task, 'shutdown')
-  if (!shouldRestart(task, slot.tasks, { isJob })) return undefined
+  // A stop for a move is no failure, so the restart policy neither forbids the replacement nor counts it.
+  const followsData = plan.volumeHold(task) === 'stop'
+  if (!followsData && !shouldRestart(task, slot.tasks, { isJob })) return undefined
   const node = plan.node(task.nodeId)
   const isNodeSilent = task.nodeId !== '' && isNodeDead(node)
   // The delay prevents a tight loop of failures. It does not apply to a task that lost its node (D-124).
-  const isMoved = node?.spec?.availability === 'drain' || (isNodeSilent && !isTerminal(stateOf(task)))
+  const isMoved = followsData || node?.spec?.availability === 'drain' || (isNodeSilent && !isTerminal(stateOf(task)))
   const notBeforeMs = plan.nowMs + (isMoved ? 0 : restartPolicyOf(task.spec?.restart).delayMs)
   const besideSinceMs = task.restart?.besideSinceMs
   const created = newTask({
@@ -51,6 +56,7 @@ export function restartTask(plan: ServicePlan, task: Task, slot: Slot): Task | u
       runningAtMs: 0,
       waitForPredecessor: !isTerminal(stateOf(task)) && !isNodeSilent,
       ...(besideSinceMs !== undefined && { besideSinceMs }),
+      ...(followsData && { moveReason: 'it follows its volumes' }),
     },
     ...(task.jobIteration !== undefined && { jobIteration: task.jobIteration }),
   })

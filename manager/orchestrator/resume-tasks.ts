@@ -2,6 +2,7 @@ import type { Node, Service, Task } from '../../src/api/swarm/objects.ts'
 import { isJobMode, isTaskServing, occupiesSlot, serviceMode } from '../../src/api/swarm/task-state.ts'
 import type { StoreTx } from '../store/object-store.ts'
 import { isTaskDirty } from './task-dirty.ts'
+import { volumeHold } from './volume-hold.ts'
 
 /**
  * Resumes tasks on a node that was down and returns, unless a replacement serves already (D-826). Their desired state
@@ -13,6 +14,7 @@ export function resumeTasks(tx: StoreTx, node: Node): void {
   for (const task of tx.tasksOfNode(node.id)) {
     const service = tx.get('service', task.serviceId)
     if (service === undefined || !isGivenUp(task, node) || !isWanted(service, task, node)) continue
+    if (volumeHold(tx, task) === 'stop') continue
     const others = tx.tasksOfService(service.id).filter(other => isInPlaceOf(other, task))
     if (others.some(isTaskServing)) continue
     for (const other of others) tx.update('task', { ...other, desiredState: 'remove' })

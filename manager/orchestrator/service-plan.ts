@@ -5,6 +5,7 @@ import type { Decision } from '../store/reconciler.ts'
 import { StartOrder } from '../start-order/start-order.ts'
 import { groupSlots, type Slot } from './slots.ts'
 import { isTaskDirty } from './task-dirty.ts'
+import { volumeHold } from './volume-hold.ts'
 
 /**
  * Limits the writes of one decision, and so its log entry to about a megabyte. Larger jobs continue with the next
@@ -69,6 +70,10 @@ export class ServicePlan {
   node(id: string): Node | undefined {
     if (!this.#nodes.has(id)) this.#nodes.set(id, this.#view.get('node', id))
     return this.#nodes.get(id)
+  }
+
+  volumeHold(task: Task): ReturnType<typeof volumeHold> {
+    return volumeHold(this.#view, task)
   }
 
   has(kind: 'secret' | 'config', id: string): boolean {

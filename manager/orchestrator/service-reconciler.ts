@@ -50,6 +50,11 @@ export class ServiceReconciler implements Reconciler {
     ) {
       yield* servicesOfNode(view, change.object.id)
     }
+    if (change.kind === 'volume')
+      for (const name of new Set(change.object.users.map(({ service }) => service))) {
+        const service = view.findByName('service', name)
+        if (service !== undefined) yield service.id
+      }
     for (const service of this.#waitingFor(change, view)) yield service.id
   }
 
@@ -121,6 +126,8 @@ function concernsService(view: StoreView, task: Task, old: Task | undefined): bo
   if (old === undefined) return task.restart !== undefined
   if (old.desiredState !== task.desiredState || isTerminal(stateOf(old)) !== isTerminal(stateOf(task))) return true
   if ((old.move === undefined) !== (task.move === undefined)) return true
+  // Its volumes may have begun to move while it was placed, or no longer hold it on a drained node.
+  if ((old.volumes === undefined) !== (task.volumes === undefined)) return true
   if (task.restart?.excludesPredecessor === true && old.restart?.excludesPredecessor !== true) return true
   const turnsUnhealthy = task.status?.leaving === true && old.status?.leaving !== true
   if (stateOf(task) === 'running' && (stateOf(old) !== 'running' || turnsUnhealthy))

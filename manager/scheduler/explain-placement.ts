@@ -7,6 +7,7 @@ import { createFilters } from './filters.ts'
 import { loadsOf } from './loads.ts'
 import type { NodeLoad } from './node-load.ts'
 import { surroundingsOf } from './filter-input.ts'
+import { VolumeHomes } from './volume-homes.ts'
 
 /** What each node lacks for a task, not counting the task itself, and a sentence on what the task waits for. */
 export function explainPlacement(
@@ -16,7 +17,11 @@ export function explainPlacement(
   if (task === undefined) return { taskId: '', summary: '', nodes: [] }
   const others = view.list('task').filter(other => other.id !== task.id && stateOf(other) !== 'pending')
   const loads = loadsOf(view, others, Infinity)
-  const filters = createFilters(task, surroundingsOf(view, loads))
+  const homes = new VolumeHomes(view)
+  const filters = [
+    ...createFilters(task, surroundingsOf(view, loads)),
+    homes.filterOf(homes.needsOf(task)) ?? [],
+  ].flat()
   const isPreassigned = task.slot === 0 && task.nodeId !== ''
   const asked = [...loads.values()].filter(({ node }) => !isPreassigned || node.id === task.nodeId)
   return {

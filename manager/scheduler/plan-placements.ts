@@ -11,6 +11,8 @@ import { PlacementTree } from './placement-tree.ts'
 import { treeLevels } from './preferences.ts'
 import { constraintsAboutServices, isNear } from './service-constraints.ts'
 import { surroundingsOf } from './filter-input.ts'
+import { explainVolumes } from './explain-volumes.ts'
+import { VolumeHomes, type VolumeInventories, type VolumeNeed } from './volume-homes.ts'
 
 /** The plan for one pending task. */
 export type Placement =
@@ -46,13 +48,14 @@ export function planPlacements(
   view: StoreView,
   nowMs: number,
   loads: ReadonlyMap<string, NodeLoad> = loadsOf(view, view.list('task'), nowMs),
+  inventories?: VolumeInventories,
 ): PlacementPlan {
   const waiting = [...view.waitingTasks('pending')]
   const pending = waiting.filter(task => isTaskDesired(task) && task.waitsFor === undefined)
   const unwanted = waiting.filter(task => task.desiredState === 'shutdown')
   const placements = unwanted.map(({ id }): Placement => ({ kind: 'shut-down', taskId: id }))
   if (pending.length === 0) return { placements, unplaced: 0, awaitsNeighbours: false }
-  using run = new Run(view, loads)
+  using run = new Run(view, loads, new VolumeHomes(view, inventories))
   for (const task of pending) if (task.nodeId !== '') run.confirm(task)
   run.spreadAll(groupsOf(pending))
   return {
@@ -83,8 +86,10 @@ class Run implements Disposable {
   readonly #loads: ReadonlyMap<string, NodeLoad>
   readonly #surroundings: Surroundings
   readonly #added: (readonly [load: NodeLoad, task: Task])[] = []
+  readonly #homes: VolumeHomes
 
-  constructor(view: StoreView, loads: ReadonlyMap<string, NodeLoad>) {
+  constructor(view: StoreView, loads: ReadonlyMap<string, NodeLoad>, homes: VolumeHomes) {
+    this.#homes = homes
     this.#loads = loads
     this.#surroundings = surroundingsOf(view, loads)
   }
@@ -129,17 +134,48 @@ class Run implements Disposable {
     const [first] = group
     if (first === undefined) return
     const filters = createFilters(first, this.#surroundings)
-    const fit = (load: NodeLoad): boolean => isFit(filters, load)
-    const levels = treeLevels(first, this.#surroundings)
-    const tree = new PlacementTree([...this.#loads.values()].filter(fit), levels, {
-      serviceId: first.serviceId,
-      key: groupKey(first),
-    })
-    for (const [index, task] of group.entries()) {
-      if (tree.placeNext(fit, load => this.#assign(task, load, false)) !== undefined) continue
-      this.#leaveAll(group.slice(index), filters, [...this.#loads.values()])
+    const isSticky = this.#homes.needsOf(first).length > 0
+    const free = isSticky ? group.filter(task => !this.#placeAtData(task, filters)) : group
+    if (free.length === 0) return
+    const volumes = isSticky ? this.#homes.filterOf(this.#homes.needsOf(free[0] ?? first)) : undefined
+    const all = volumes === undefined ? filters : [...filters, volumes]
+    const tree = this.#treeOf(first, [...this.#loads.values()], all)
+    for (const [index, task] of free.entries()) {
+      if (this.#placeIn(tree, task, all, isSticky ? this.#homes.needsOf(task) : [])) continue
+      this.#leaveAll(free.slice(index), all, [...this.#loads.values()])
       return
     }
+  }
+
+  /** Places a task whose data lies on certain nodes, or leaves it pending. @returns false if any node will do */
+  #placeAtData(task: Task, filters: readonly Filter[]): boolean {
+    const needs = this.#homes.needsOf(task)
+    const homes = needs.find(need => need.homes.length > 0)?.homes ?? []
+    const volumes = this.#homes.filterOf(needs)
+    if (homes[0] === undefined || volumes === undefined) return false
+    const all = [...filters, volumes]
+    const loads = homes.flatMap(({ nodeId }) => this.#loads.get(nodeId) ?? [])
+    if (this.#placeIn(this.#treeOf(task, loads, all), task, all, needs)) return true
+    this.#leaveAll([task], all, loads, explainVolumes(this.#homes, needs, all, this.#loads))
+    // One slot waits for the data, not every new one.
+    this.#homes.add(task, needs, homes[0].nodeId)
+    return true
+  }
+
+  #treeOf(task: Task, loads: readonly NodeLoad[], filters: readonly Filter[]): PlacementTree {
+    const fit = loads.filter(load => isFit(filters, load))
+    return new PlacementTree(fit, treeLevels(task, this.#surroundings), {
+      serviceId: task.serviceId,
+      key: groupKey(task),
+    })
+  }
+
+  #placeIn(tree: PlacementTree, task: Task, filters: readonly Filter[], needs: readonly VolumeNeed[]): boolean {
+    const assign = (load: NodeLoad): void => {
+      this.#assign(task, load, false)
+      this.#homes.add(task, needs, load.node.id)
+    }
+    return tree.placeNext(load => isFit(filters, load), assign) !== undefined
   }
 
   #assign(task: Task, load: NodeLoad, isPreassigned: boolean): void {
@@ -151,8 +187,12 @@ class Run implements Disposable {
     this.placements.push({ kind: 'assign', taskId: task.id, nodeId: load.node.id, generic, isPreassigned })
   }
 
-  #leaveAll(tasks: readonly Task[], filters: readonly Filter[], loads: readonly NodeLoad[]): void {
-    const reason = explain(filters, loads)
+  #leaveAll(
+    tasks: readonly Task[],
+    filters: readonly Filter[],
+    loads: readonly NodeLoad[],
+    reason = explain(filters, loads),
+  ): void {
     const err = reason === '' ? 'no suitable node' : `no suitable node (${reason})`
     const { view } = this.#surroundings
     const isExcluding = createExclusionCheck(filters, { view, loads: this.#loads, placed: this.#added })

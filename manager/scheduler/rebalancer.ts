@@ -111,7 +111,7 @@ class Run {
   }
 }
 
-/** Whether all replicas are healthy, each alone in its slot, and no update is running or paused. */
+/** Whether all replicas are healthy, each alone in its slot and without a sticky volume, and no update is running or paused. */
 function isSettled(service: Service, live: readonly Task[]): boolean {
   const update = service.updateStatus?.state ?? 'none'
   return (
@@ -119,7 +119,7 @@ function isSettled(service: Service, live: readonly Task[]): boolean {
     ['none', 'completed', 'rollback-completed'].includes(update) &&
     live.length > 0 &&
     live.length === replicasOf(service.spec) &&
-    live.every(task => isTaskServing(task) && task.desiredState === 'running') &&
+    live.every(task => isTaskServing(task) && task.desiredState === 'running' && task.volumes === undefined) &&
     new Set(live.map(({ slot }) => slot)).size === live.length
   )
 }

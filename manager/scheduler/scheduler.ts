@@ -3,10 +3,13 @@ import { abortable } from '../../src/base/abort.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import { TaskGroup } from '../../src/base/task-group.ts'
+import { applyWrites } from '../store/apply-writes.ts'
 import { followStore } from '../store/follow-store.ts'
 import type { ObjectStore, StoreChange, StoreCommit } from '../store/object-store.ts'
+import { bindVolumes } from './bind-volumes.ts'
 import { LoadTable } from './load-table.ts'
 import { changesPlacement, placedTask, planPlacements, type Placement } from './plan-placements.ts'
+import { NO_INVENTORIES, type VolumeInventories } from './volume-homes.ts'
 
 /** Quiet time after a change before planning, so that a service's tasks are placed together; and the longest delay. */
 const DEBOUNCE_MS = 50
@@ -25,6 +28,7 @@ export class Scheduler implements AsyncDisposable {
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #tasks: TaskGroup
+  readonly #inventories: VolumeInventories
   #firstChangeMs: number | undefined
   #lastChangeMs = 0
   #unplaced = 0
@@ -33,7 +37,13 @@ export class Scheduler implements AsyncDisposable {
   readonly #table = new LoadTable()
   #onSeen = (): void => {}
 
-  constructor(options: { readonly store: ObjectStore; readonly clock: Clock; readonly logger: Logger }) {
+  constructor(options: {
+    readonly store: ObjectStore
+    readonly clock: Clock
+    readonly logger: Logger
+    readonly inventories?: VolumeInventories
+  }) {
+    this.#inventories = options.inventories ?? NO_INVENTORIES
     this.#store = options.store
     this.#clock = options.clock
     this.#logger = options.logger.with({ loop: 'scheduler' })
@@ -123,7 +133,7 @@ export class Scheduler implements AsyncDisposable {
     const { view } = this.#table
     if (view === undefined) return
     const nowMs = this.#clock.nowMs()
-    const plan = planPlacements(view, nowMs, this.#table.loads(nowMs))
+    const plan = planPlacements(view, nowMs, this.#table.loads(nowMs), this.#inventories)
     this.#unplaced = plan.unplaced
     this.#awaitsNeighbours = plan.awaitsNeighbours
     for (let at = 0; at < plan.placements.length; at += WRITES_PER_UPDATE_MAX) {
@@ -147,12 +157,19 @@ export class Scheduler implements AsyncDisposable {
 
   async #commit(placements: readonly Placement[], signal: AbortSignal): Promise<void> {
     const nowMs = this.#clock.nowMs()
-    await this.#store.update(tx => {
+    const isOutdated = await this.#store.update(tx => {
+      let hasDataMoved = false
       for (const placement of placements) {
         const task = placedTask(tx.get('task', placement.taskId), placement, nowMs)
-        if (task !== undefined) tx.update('task', task)
+        if (task === undefined) continue
+        const bound = placement.kind === 'assign' ? bindVolumes(tx, task, this.#inventories) : { task, writes: [] }
+        hasDataMoved ||= bound === undefined
+        if (bound !== undefined)
+          applyWrites(tx, [...bound.writes, { action: 'update', kind: 'task', object: bound.task }])
       }
+      return hasDataMoved
     }, signal)
+    if (isOutdated) this.#changed()
   }
 }
 
@@ -173,7 +190,7 @@ function mayMakeRoom(change: StoreChange): boolean {
   if (change.kind === 'node') return change.action === 'remove' || changesPlacement(change.object, change.old)
   // Other names, labels or constraints of services can end an anti-affinity.
   if (change.kind === 'service') return change.object.spec !== change.old?.spec
-  if (change.kind !== 'task') return false
+  if (change.kind !== 'task') return change.kind === 'volume'
   if (change.action === 'remove') return true
   const { object: task, old } = change
   return (

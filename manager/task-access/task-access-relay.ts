@@ -6,7 +6,7 @@ import { ShoalError } from '../../src/base/errors.ts'
 import { createId } from '../../src/base/ids.ts'
 import { createLatch } from '../../src/base/latch.ts'
 import type { Random } from '../../src/base/random.ts'
-import { streamOf, type RpcContext, type RpcHandler } from '../../src/base/rpc.ts'
+import { splitFirst, streamOf, type RpcContext, type RpcHandler } from '../../src/base/rpc.ts'
 
 /** Connections to other nodes at a time: streams of logs and terminals that people have open. */
 const RELAYS_MAX = 1_000
@@ -56,7 +56,7 @@ export class TaskAccessRelay {
         'too-many-relays',
         `${RELAYS_MAX} connections to containers on other nodes are open; close some of them`,
       )
-    const { first, rest } = await split(requests)
+    const { first, rest } = await splitFirst(requests)
     const relayId = createId(this.#parts.random)
     const over = createLatch()
     let answer = (_: Answerer): void => {}
@@ -65,7 +65,9 @@ export class TaskAccessRelay {
     })
     this.#relays.set(relayId, { asked: rest, answer, over: over.opened })
     try {
-      const { first: found } = await split(this.#parts.summon(streamOf({ target: first.target, relayId }), context))
+      const { first: found } = await splitFirst(
+        this.#parts.summon(streamOf({ target: first.target, relayId }), context),
+      )
       yield make('RelayPart', { found })
       if (!found.here) yield* this.#read(await this.#untilAnswered(answered, found, context.signal), found, context)
     } finally {
@@ -79,7 +81,7 @@ export class TaskAccessRelay {
    * @throws ShoalError `no-such-relay` (not-found): whoever asked is gone
    */
   async *answer(requests: AsyncIterable<RelayPart>, { identity }: RpcContext): AsyncIterable<RelayPart> {
-    const { first, rest } = await split(requests)
+    const { first, rest } = await splitFirst(requests)
     const relay = this.#relays.get(first.relayId)
     if (relay === undefined || identity === undefined)
       throw new ShoalError('not-found', 'no-such-relay', 'whoever asked this node is gone')
@@ -122,13 +124,4 @@ export class TaskAccessRelay {
 
 function gone(hostname: string, why: string, cause?: unknown): ShoalError {
   return new ShoalError('unavailable', 'node-unreachable', `node ${hostname} does not answer: ${why}`, { cause })
-}
-
-/** The first part, which says what the connection is for, and those after it. */
-async function split<T>(parts: AsyncIterable<T>): Promise<{ readonly first: T; readonly rest: AsyncIterable<T> }> {
-  const iterator = parts[Symbol.asyncIterator]()
-  const first = await iterator.next()
-  if (first.done === true)
-    throw new ShoalError('invalid-argument', 'no-relay-target', 'a connection began without a word')
-  return { first: first.value, rest: { [Symbol.asyncIterator]: () => iterator } }
 }

@@ -143,3 +143,17 @@ export async function onlyAnswer<Req, Res>(
     throw new ShoalError('internal', 'no-response', `${client.address} ended ${method.path} without an answer`)
   return response.value
 }
+
+/**
+ * The first message of a stream, which says what the connection is for, and those after it.
+ * @throws ShoalError `no-relay-target` (invalid-argument) if there is none
+ */
+export async function splitFirst<T>(
+  parts: AsyncIterable<T>,
+): Promise<{ readonly first: T; readonly rest: AsyncIterable<T> }> {
+  const iterator = parts[Symbol.asyncIterator]()
+  const first = await iterator.next()
+  if (first.done === true)
+    throw new ShoalError('invalid-argument', 'no-relay-target', 'a connection began without a word')
+  return { first: first.value, rest: { [Symbol.asyncIterator]: () => iterator } }
+}

@@ -333,13 +333,12 @@ import type {
 import type {
   AcquireVolumesRequest,
   AcquireVolumesResponse,
+  Arrival,
   ListVolumesRequest,
   ListVolumesResponse,
   LooseVolume,
   MoveVolumeRequest,
   MoveVolumeResponse,
-  PollVolumesRequest,
-  PollVolumesResponse,
   RenewLeaseRequest,
   RenewLeaseResponse,
   ReportTransferRequest,
@@ -347,6 +346,8 @@ import type {
   TransferProgress,
   VolumeInventory,
   VolumeStatus,
+  WatchVolumesRequest,
+  WatchVolumesResponse,
 } from '../swarm/volumes.ts'
 
 /** Every message by its name. */
@@ -354,6 +355,7 @@ export interface MessageTypes {
   readonly AcquireVolumesRequest: AcquireVolumesRequest
   readonly AcquireVolumesResponse: AcquireVolumesResponse
   readonly Annotations: Annotations
+  readonly Arrival: Arrival
   readonly Assignment: Assignment
   readonly AssignmentChange: AssignmentChange
   readonly AssignmentsMessage: AssignmentsMessage
@@ -542,8 +544,6 @@ export interface MessageTypes {
   readonly PlacementPreference: PlacementPreference
   readonly Platform: Platform
   readonly Plugin: Plugin
-  readonly PollVolumesRequest: PollVolumesRequest
-  readonly PollVolumesResponse: PollVolumesResponse
   readonly PortConfig: PortConfig
   readonly Privileges: Privileges
   readonly Proposal: Proposal
@@ -682,6 +682,8 @@ export interface MessageTypes {
   readonly WatchMessage: WatchMessage
   readonly WatchRequest: WatchRequest
   readonly WatchUnlockKeyRequest: WatchUnlockKeyRequest
+  readonly WatchVolumesRequest: WatchVolumesRequest
+  readonly WatchVolumesResponse: WatchVolumesResponse
   readonly WeightDevice: WeightDevice
   readonly WeightedPeer: WeightedPeer
   readonly WriteContentRequest: WriteContentRequest

@@ -6,12 +6,12 @@ import type {
   ListVolumesResponse,
   MoveVolumeRequest,
   MoveVolumeResponse,
-  PollVolumesRequest,
-  PollVolumesResponse,
   RenewLeaseRequest,
   RenewLeaseResponse,
   ReportTransferRequest,
   ReportTransferResponse,
+  WatchVolumesRequest,
+  WatchVolumesResponse,
 } from '../swarm/volumes.ts'
 import type {
   AssignmentsMessage,
@@ -468,11 +468,11 @@ export const STACKS_RPC = {
 }
 
 export const VOLUME_NODE_RPC = {
-  poll: rpcMethod<PollVolumesRequest, PollVolumesResponse>(
-    'shoal.v1.VolumeNode/Poll',
-    'unary',
-    'PollVolumesRequest',
-    'PollVolumesResponse',
+  watch: rpcMethod<WatchVolumesRequest, WatchVolumesResponse>(
+    'shoal.v1.VolumeNode/Watch',
+    'server-stream',
+    'WatchVolumesRequest',
+    'WatchVolumesResponse',
   ),
   acquire: rpcMethod<AcquireVolumesRequest, AcquireVolumesResponse>(
     'shoal.v1.VolumeNode/Acquire',

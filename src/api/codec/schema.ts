@@ -4459,6 +4459,10 @@ export const SCHEMA = {
         "bytes": {
          "type": "uint64",
          "id": 4
+        },
+        "tookMs": {
+         "type": "int64",
+         "id": 5
         }
        }
       },
@@ -4540,6 +4544,10 @@ export const SCHEMA = {
         "transferId": {
          "type": "string",
          "id": 4
+        },
+        "nodeId": {
+         "type": "string",
+         "id": 5
         }
        }
       },
@@ -4548,6 +4556,16 @@ export const SCHEMA = {
         "_missing": {
          "oneof": [
           "missing"
+         ]
+        },
+        "_stuck": {
+         "oneof": [
+          "stuck"
+         ]
+        },
+        "_leaseMs": {
+         "oneof": [
+          "leaseMs"
          ]
         }
        },
@@ -4632,6 +4650,20 @@ export const SCHEMA = {
         "stoppedAtMs": {
          "type": "int64",
          "id": 19
+        },
+        "stuck": {
+         "type": "string",
+         "id": 20,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "leaseMs": {
+         "type": "int64",
+         "id": 21,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },
@@ -6952,12 +6984,8 @@ export const SCHEMA = {
         }
        }
       },
-      "PollVolumesRequest": {
+      "WatchVolumesRequest": {
        "fields": {
-        "seen": {
-         "type": "string",
-         "id": 1
-        },
         "inventory": {
          "type": "VolumeInventory",
          "id": 2
@@ -6971,19 +6999,34 @@ export const SCHEMA = {
          "keyType": "string",
          "type": "string",
          "id": 4
+        },
+        "held": {
+         "keyType": "string",
+         "type": "uint64",
+         "id": 5
         }
        }
       },
-      "PollVolumesResponse": {
+      "WatchVolumesResponse": {
        "fields": {
-        "revision": {
-         "type": "string",
-         "id": 1
-        },
         "volumes": {
          "rule": "repeated",
          "type": "Volume",
          "id": 2
+        },
+        "arrivals": {
+         "keyType": "string",
+         "type": "Arrival",
+         "id": 3
+        }
+       }
+      },
+      "Arrival": {
+       "fields": {
+        "tasks": {
+         "rule": "repeated",
+         "type": "Task",
+         "id": 1
         }
        }
       },
@@ -7009,7 +7052,13 @@ export const SCHEMA = {
        }
       },
       "RenewLeaseRequest": {
-       "fields": {}
+       "fields": {
+        "leases": {
+         "keyType": "string",
+         "type": "int64",
+         "id": 1
+        }
+       }
       },
       "RenewLeaseResponse": {
        "fields": {
@@ -7147,12 +7196,13 @@ export const SCHEMA = {
         }
        }
       },
-      "MoveSource": {
+      "MoveAction": {
        "values": {
         "live": 0,
-        "copy": 1,
+        "from-copy": 1,
         "empty": 2,
-        "none": 3
+        "cancel": 3,
+        "forget": 4
        }
       },
       "MoveVolumeRequest": {
@@ -7169,8 +7219,8 @@ export const SCHEMA = {
          "type": "string",
          "id": 3
         },
-        "source": {
-         "type": "MoveSource",
+        "action": {
+         "type": "MoveAction",
          "id": 4
         },
         "force": {

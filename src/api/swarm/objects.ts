@@ -440,6 +440,7 @@ export interface VolumeCopy {
   readonly treeId: string
   readonly atMs: number
   readonly bytes: number
+  readonly tookMs: number
 }
 
 /** copying: the tasks run. stopping: they are being stopped. finishing: they have stopped, and the rest is copied. */
@@ -467,6 +468,8 @@ export interface VolumeFailure {
   readonly atMs: number
   readonly count: number
   readonly transferId: string
+  /** its target */
+  readonly nodeId: string
 }
 
 /** The data of a sticky volume on one node. Replicas on several nodes have one such object for each node. */
@@ -498,6 +501,10 @@ export interface Volume {
   readonly missing?: string
   /** when the present move began to stop the tasks */
   readonly stoppedAtMs: number
+  /** its node is drained: why the data cannot leave it */
+  readonly stuck?: string
+  /** its node kills the containers after this long without a renewal; absent: it does not */
+  readonly leaseMs?: number
 }
 
 export interface JoinTokens {

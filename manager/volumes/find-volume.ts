@@ -1,0 +1,68 @@
+import type { Node, Volume } from '../../src/api/swarm/objects.ts'
+import { ShoalError } from '../../src/base/errors.ts'
+import type { VolumeInventories } from '../scheduler/volume-homes.ts'
+import type { StoreTx, StoreView } from '../store/object-store.ts'
+import { areVolumesKept, newVolume } from '../store/volume-records.ts'
+import { hostOf } from './choose-target.ts'
+
+/**
+ * Finds a volume's record. A plain volume that only a node knows gets one.
+ * @param from its node by name or id; '' if only one has it
+ * @throws ShoalError `no-such-volume` (not-found), `ambiguous-reference` (invalid-argument), `volume-not-movable`
+ */
+export function findVolume(
+  tx: StoreTx,
+  name: string,
+  from: string,
+  { inventories, createId }: { readonly inventories: VolumeInventories; readonly createId: () => string },
+): Volume {
+  const isOn = (nodeId: string, hostname: string): boolean =>
+    from === '' || nodeId.startsWith(from) || hostname.toLowerCase() === from.toLowerCase()
+  const hostnameOf = ({ nodeId, hostname }: Volume): string => tx.get('node', nodeId)?.description?.hostname ?? hostname
+  const known = tx.volumesNamed(name).filter(volume => isOn(volume.nodeId, hostnameOf(volume)))
+  const holders = inventories
+    .holdersOf(name)
+    .flatMap(id => tx.get('node', id) ?? [])
+    .filter(node => isOn(node.id, hostOf(node)))
+  const hosts = known.length > 0 ? known.map(hostnameOf) : holders.map(hostOf)
+  if (hosts.length > 1)
+    throw new ShoalError(
+      'invalid-argument',
+      'ambiguous-reference',
+      `several nodes have a volume ${name} (${hosts.slice(0, 5).join(', ')}); name one with --from`,
+    )
+  if (known[0] !== undefined) return known[0]
+  if (holders[0] === undefined) {
+    const why = inventories.isForeign(name) ? ': it has a driver or options, so its data is not kept by a node' : ''
+    throw new ShoalError(
+      'not-found',
+      'no-such-volume',
+      `${from === '' ? 'no node has a' : `node ${from} has no`} local volume ${name}${why}`,
+    )
+  }
+  // The leader needs a record, which would stop an older manager.
+  if (!areVolumesKept(tx))
+    throw new ShoalError(
+      'failed-precondition',
+      'volume-not-movable',
+      'upgrade all managers first: some do not know volumes',
+    )
+  const id = createId()
+  tx.create('volume', newVolume(id, name, holders[0], true))
+  return tx.get('volume', id) as Volume
+}
+
+/** @throws ShoalError `object-not-found` (not-found), `ambiguous-reference` (invalid-argument) */
+export function findNode(view: StoreView, ref: string): Node {
+  const nodes = view.list('node')
+  const named = nodes.filter(node => node.id === ref || hostOf(node).toLowerCase() === ref.toLowerCase())
+  const found = named.length > 0 ? named : nodes.filter(({ id }) => id.startsWith(ref))
+  if (found.length > 1)
+    throw new ShoalError(
+      'invalid-argument',
+      'ambiguous-reference',
+      `node ${ref} is ambiguous (${found.length} matches found)`,
+    )
+  if (found[0] === undefined) throw new ShoalError('not-found', 'object-not-found', `node ${ref} not found`)
+  return found[0]
+}

@@ -1,0 +1,81 @@
+import type { Volume } from '../../src/api/swarm/objects.ts'
+import { isTaskDesired, isTaskLive } from '../../src/api/swarm/task-state.ts'
+import { settingsOf, volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
+import { isClosed } from '../../src/api/swarm/volume/volume-state.ts'
+import type { AcquireVolumesRequest, WatchVolumesRequest, RenewLeaseRequest } from '../../src/api/swarm/volumes.ts'
+import { ShoalError } from '../../src/base/errors.ts'
+import { bindVolumes } from '../scheduler/bind-volumes.ts'
+import type { VolumeInventories } from '../scheduler/volume-homes.ts'
+import { applyWrites } from '../store/apply-writes.ts'
+import type { StoreTx } from '../store/object-store.ts'
+import { volumesOfTask } from '../store/volume-records.ts'
+import { hostOf } from './choose-target.ts'
+import { volumesOfNode } from './volume-group.ts'
+
+/**
+ * Lets a task use its volumes on its node. Every start passes here, so a node that has missed a move cannot start a task
+ * on old data.
+ * @throws ShoalError `volume-not-ready` (unavailable): the node asks again, until the task is allowed or stopped
+ */
+export function acquireVolumes(
+  tx: StoreTx,
+  nodeId: string,
+  { taskId, starts }: AcquireVolumesRequest,
+  inventories: VolumeInventories,
+): readonly Volume[] {
+  const known = tx.get('task', taskId)
+  if (known?.nodeId !== nodeId || !isTaskDesired(known) || !isTaskLive(known)) throw notReady('the task is not wanted')
+  if (tx.get('node', nodeId)?.status?.state === 'down') throw notReady('the node is marked as down')
+  const isBound = volumesOfTask(tx, known).length === known.volumes?.ids.length
+  const binding = isBound ? { task: known, writes: [] } : bindVolumes(tx, known, inventories)
+  if (binding === undefined)
+    throw new ShoalError('failed-precondition', 'volume-elsewhere', 'the data of its volumes is on another node now')
+  applyWrites(tx, binding.writes)
+  if (binding.task !== known) tx.update('task', binding.task)
+  for (const volume of volumesOfTask(tx, binding.task)) {
+    if (volume.nodeId !== nodeId || isClosed(volume)) throw notReady(`volume ${volumeName(volume)} is being moved`)
+    if (starts && (!volume.hasData || volume.epoch === 0))
+      tx.update('volume', { ...volume, hasData: true, epoch: Math.max(volume.epoch, 1) })
+  }
+  return volumesOfTask(tx, binding.task)
+}
+
+/** Notes the leases that the node enforces. @returns the ids of the volumes that it may go on writing */
+export function renewLeases(tx: StoreTx, nodeId: string, { leases }: RenewLeaseRequest): readonly string[] {
+  if ((tx.get('node', nodeId)?.status?.state ?? 'down') === 'down') return []
+  return Object.entries(leases).flatMap(([id, leaseMs]) => {
+    const volume = tx.get('volume', id)
+    if (volume?.nodeId !== nodeId) return []
+    if (volume.leaseMs !== leaseMs && settingsOf(volume).failoverMs === leaseMs)
+      tx.update('volume', { ...volume, leaseMs })
+    return id
+  })
+}
+
+/** Applies what a node found on its disk. */
+export function noteFindings(tx: StoreTx, nodeId: string, { removed, missing, held }: WatchVolumesRequest): void {
+  const node = tx.get('node', nodeId)
+  if (node === undefined) return
+  for (const { missing: was, ...volume } of volumesOfNode(tx, nodeId)) {
+    const why = missing[volume.id]
+    if (removed.includes(volume.id)) tx.remove('volume', volume.id)
+    else if (why !== undefined && why !== was) tx.update('volume', { ...volume, missing: why })
+    else if (was !== undefined && why === undefined && held[volume.id] !== undefined) tx.update('volume', volume)
+  }
+  for (const [id, epoch] of Object.entries(held)) {
+    const volume = tx.get('volume', id)
+    if (volume === undefined || volume.move !== undefined) continue
+    // The host has joined again under a new id, or the managers' state was restored from before a move.
+    const hasRejoined = epoch === Math.max(volume.epoch, 1) && tx.get('node', volume.nodeId) === undefined
+    const isNewer = epoch > Math.max(volume.epoch, 1)
+    const isTaken = tx.volumesNamed(volumeName(volume)).some(other => other.id !== id && other.nodeId === nodeId)
+    if (!(hasRejoined || isNewer) || isTaken) continue
+    const { missing: _missing, leaseMs: _leaseMs, copying: _copying, ...rest } = volume
+    const copies = volume.copies.filter(copy => copy.nodeId !== nodeId)
+    tx.update('volume', { ...rest, nodeId, hostname: hostOf(node), epoch, hasData: true, copies })
+  }
+}
+
+function notReady(message: string): ShoalError {
+  return new ShoalError('unavailable', 'volume-not-ready', message)
+}

@@ -1,0 +1,99 @@
+import type { Volume } from '../../src/api/swarm/objects.ts'
+import { withoutKeys } from '../../src/api/swarm/volume/transfer-keys.ts'
+import type { WatchVolumesRequest, WatchVolumesResponse, VolumeInventory } from '../../src/api/swarm/volumes.ts'
+import { abortable } from '../../src/base/abort.ts'
+import { createLatch } from '../../src/base/latch.ts'
+import type { VolumeInventories } from '../scheduler/volume-homes.ts'
+import type { ObjectStore, StoreCommit, StoreView } from '../store/object-store.ts'
+import { nextTasksOf } from './volume-group.ts'
+
+/** Streams to each node the volumes that concern it, and keeps the inventories that the nodes report. */
+export class NodeWatches implements VolumeInventories {
+  readonly #store: ObjectStore
+  readonly #watchers = new Map<string, Set<() => void>>()
+  readonly #inventories = new Map<string, VolumeInventory>()
+  /** Node ids by volume name. */
+  readonly #holders = { plain: new Map<string, Set<string>>(), foreign: new Map<string, Set<string>>() }
+
+  constructor(store: ObjectStore) {
+    this.#store = store
+  }
+
+  holdersOf(name: string): readonly string[] {
+    return [...(this.#holders.plain.get(name) ?? [])].sort()
+  }
+
+  isForeign(name: string): boolean {
+    return this.#holders.foreign.has(name)
+  }
+
+  /** @param inventory undefined: the node was removed */
+  noteInventory(nodeId: string, inventory: VolumeInventory | undefined): void {
+    for (const kind of ['plain', 'foreign'] as const) {
+      const holders = this.#holders[kind]
+      for (const name of this.#inventories.get(nodeId)?.[kind] ?? []) {
+        holders.get(name)?.delete(nodeId)
+        if (holders.get(name)?.size === 0) holders.delete(name)
+      }
+      for (const name of inventory?.[kind] ?? []) holders.set(name, (holders.get(name) ?? new Set()).add(nodeId))
+    }
+    if (inventory === undefined) this.#inventories.delete(nodeId)
+    else this.#inventories.set(nodeId, inventory)
+  }
+
+  /** Yields the node's volumes, now and after changes. A slow reader gets one message for several. */
+  async *follow(
+    nodeId: string,
+    request: WatchVolumesRequest,
+    signal: AbortSignal,
+  ): AsyncIterable<WatchVolumesResponse> {
+    let changed = createLatch()
+    const wake = (): void => changed.open()
+    const watchers = this.#watchers.get(nodeId) ?? new Set()
+    this.#watchers.set(nodeId, watchers.add(wake))
+    try {
+      for (;;) {
+        changed = createLatch()
+        yield volumesFor(this.#store.view(), nodeId, request)
+        await abortable(changed.opened, signal)
+      }
+    } finally {
+      watchers.delete(wake)
+      if (watchers.size === 0) this.#watchers.delete(nodeId)
+    }
+  }
+
+  observe({ changes }: Pick<StoreCommit, 'changes'>): void {
+    if (changes === 'all') return this.#wake(this.#watchers.keys())
+    for (const change of changes) {
+      if (change.kind === 'node' && change.action === 'remove') this.noteInventory(change.object.id, undefined)
+      if (change.kind === 'volume') this.#wake([change.object, change.old ?? change.object].flatMap(nodesOf))
+    }
+  }
+
+  #wake(nodeIds: Iterable<string>): void {
+    for (const id of nodeIds) for (const wake of this.#watchers.get(id) ?? []) wake()
+  }
+}
+
+function nodesOf({ nodeId, copies, move, copying }: Volume): readonly string[] {
+  return [nodeId, ...copies.map(copy => copy.nodeId), ...[move, copying].flatMap(each => each?.toNodeId ?? [])]
+}
+
+function volumesFor(view: StoreView, nodeId: string, { held }: WatchVolumesRequest): WatchVolumesResponse {
+  const volumes = view.list('volume').filter(volume => volume.id in held || nodesOf(volume).includes(nodeId))
+  const arriving = volumes.filter(({ move }) => move?.toNodeId === nodeId)
+  const arrivals = [...new Set(arriving.map(({ move }) => move?.id ?? ''))].map(id => {
+    const tasks = nextTasksOf(
+      view,
+      arriving.filter(({ move }) => move?.id === id),
+    )
+    return [id, { tasks: [...new Map(tasks.map(task => [task.serviceId, task])).values()] }] as const
+  })
+  const takesPart = ({ nodeId: owner, move, copying }: Volume): boolean =>
+    [owner, move?.toNodeId, copying?.toNodeId].includes(nodeId)
+  return {
+    volumes: volumes.map(volume => (takesPart(volume) ? volume : withoutKeys(volume))),
+    arrivals: Object.fromEntries(arrivals),
+  }
+}

@@ -1,0 +1,69 @@
+import type { Node, Volume, VolumeCopy } from '../../src/api/swarm/objects.ts'
+import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
+import { timeText } from '../../src/api/swarm/volume/volume-state.ts'
+import type { StoreView, StoreWrite } from '../store/object-store.ts'
+import { hostOf, type Targets } from './choose-target.ts'
+import { beginEpoch } from './transfers.ts'
+import { liveTasksOf, type VolumeGroup } from './volume-group.ts'
+
+/** Covers the watchdog's interval, and the time between the last renewal's check and the mark as down. */
+const LEASE_MARGIN_MS = 5_000
+
+/**
+ * From when the group's node has certainly killed its containers; undefined if it holds no lease or is not down.
+ * @param leadsSinceMs an earlier leader's clock may be behind this one's, so its times are not trusted
+ */
+export function fencedAtMs(group: VolumeGroup, node: Node | undefined, leadsSinceMs: number): number | undefined {
+  if (node?.status?.state !== 'down' || group.some(({ leaseMs }) => leaseMs === undefined)) return undefined
+  const leaseMs = Math.max(...group.map(volume => volume.leaseMs ?? 0))
+  return Math.max(node.downSinceMs, leadsSinceMs) + leaseMs + LEASE_MARGIN_MS
+}
+
+/** The copies that have all volumes of the group from one instant, newest first. */
+export function wholeCopies([first, ...others]: VolumeGroup): readonly VolumeCopy[] {
+  return first.copies
+    .filter(({ treeId }) => others.every(({ copies }) => copies.some(copy => copy.treeId === treeId)))
+    .sort((a, b) => b.atMs - a.atMs)
+}
+
+/** The newest copy whose node can run the tasks, or why there is none. */
+export function chooseCopy(
+  view: StoreView,
+  targets: Targets,
+  group: VolumeGroup,
+  onNodeId?: string,
+): { readonly copy: VolumeCopy; readonly node: Node } | string {
+  const reasons: string[] = []
+  for (const copy of wholeCopies(group)) {
+    const node = view.get('node', copy.nodeId)
+    if (node === undefined || (onNodeId !== undefined && node.id !== onNodeId)) continue
+    const why = targets.whyNot(group, node, 'copy')
+    if (why === undefined) return { copy, node }
+    reasons.push(`${hostOf(node)}: ${why}`)
+  }
+  if (reasons.length > 0) return `no node with a copy can take it (${reasons.join('; ')})`
+  return onNodeId === undefined ? 'it has no copy' : 'that node has no copy of it'
+}
+
+/** Continues the volumes on another node without their present data. @param copy undefined: they start empty */
+export function takeOver(
+  view: StoreView,
+  volumes: readonly Volume[],
+  { node, copy }: { readonly node: Node; readonly copy?: VolumeCopy },
+  nowMs: number,
+): readonly StoreWrite[] {
+  const host = volumes[0]?.hostname ?? ''
+  const origin =
+    copy === undefined
+      ? `started empty on request; the data on node ${host} was given up`
+      : `continued from the copy of ${timeText(copy.atMs)}; what was written on node ${host} after that is lost`
+  const epoch = { node, treeId: copy?.treeId ?? '', origin, keepsCopies: copy !== undefined, nowMs }
+  const note = `volume ${volumes.map(volumeName).join(', ')} ${origin}`
+  return [
+    ...volumes.map(volume => ({ action: 'update', kind: 'volume', object: beginEpoch(volume, epoch) }) as const),
+    ...liveTasksOf(view, volumes).map(
+      task =>
+        ({ action: 'update', kind: 'task', object: { ...task, volumes: { ids: [], ...task.volumes, note } } }) as const,
+    ),
+  ]
+}

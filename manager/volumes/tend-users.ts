@@ -1,0 +1,79 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { Labels } from '../../src/api/swarm/label-values.ts'
+import type { Volume } from '../../src/api/swarm/objects.ts'
+import { isTaskDesired, occupiesNode, stateOf } from '../../src/api/swarm/task-state.ts'
+import { stickyMounts } from '../../src/api/swarm/volume/sticky-mounts.ts'
+import { storedVolumeSettings, volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
+import { bindVolumes } from '../scheduler/bind-volumes.ts'
+import type { VolumeInventories } from '../scheduler/volume-homes.ts'
+import type { StoreView, StoreWrite } from '../store/object-store.ts'
+import { volumesOfTask } from '../store/volume-records.ts'
+import { liveTasksOf, taskOfSlot, type VolumeGroup } from './volume-group.ts'
+
+/** Settings that hold for a whole group, because its copies are of one instant. */
+const GROUP_LABELS = /^shoal\.volume\.(?:copies|every|freeze|failover)$/
+
+/**
+ * Follows changed labels for tasks that are on the node already: binds one whose volumes became sticky, and releases one
+ * whose volumes no longer are. One task for each decision, since the next depends on these writes.
+ */
+export function tendTasks(view: StoreView, nodeId: string, inventories: VolumeInventories): readonly StoreWrite[] {
+  for (const task of view.tasksOfNode(nodeId)) {
+    if (!occupiesNode(task) || !isTaskDesired(task)) continue
+    const wanted = stickyMounts(view.get('service', task.serviceId), task)
+    const bound = volumesOfTask(view, task)
+    if (bound.some(volume => volume.nodeId !== nodeId || volume.move !== undefined)) continue
+    if (wanted.length === 0 && task.volumes !== undefined) {
+      const { volumes: _released, ...object } = task
+      return [{ action: 'update', kind: 'task', object }]
+    }
+    if (wanted.length === bound.length) continue
+    const binding = bindVolumes(view, task, inventories, stateOf(task) === 'running')
+    if (binding !== undefined && !isDeepStrictEqual(binding.task.volumes, task.volumes))
+      return [...binding.writes, { action: 'update', kind: 'task', object: binding.task }]
+  }
+  return []
+}
+
+/** The records with the users and settings that their services have now. Those of removed services stay. */
+export function withSettings(view: StoreView, group: VolumeGroup): VolumeGroup {
+  const [first, ...others] = group.map(volume => withOwnSettings(view, volume)) as [Volume, ...Volume[]]
+  const shared = Object.fromEntries(
+    [first, ...others].flatMap(volume => Object.entries(labelsOf(volume))).filter(([key]) => GROUP_LABELS.test(key)),
+  )
+  const finish = (volume: Volume, at: number): Volume => {
+    const labels = { ...labelsOf(volume), ...shared }
+    const { leaseMs, ...rest } = volume
+    const next = {
+      ...rest,
+      spec: { hookService: '', ...volume.spec, annotations: { name: volumeName(volume), labels } },
+      // The node must confirm a lease of another length before a failover counts on it.
+      ...(leaseMs !== undefined && leaseMs === storedVolumeSettings(labels).failoverMs && { leaseMs }),
+    }
+    const old = group[at] ?? volume
+    return isDeepStrictEqual(next, old) ? old : next
+  }
+  return [finish(first, 0), ...others.map((volume, at) => finish(volume, at + 1))]
+}
+
+function withOwnSettings(view: StoreView, volume: Volume): Volume {
+  const name = volumeName(volume)
+  const live = liveTasksOf(view, [volume])
+  let labels: Labels | undefined
+  let hookService = ''
+  const users = volume.users.filter(user => {
+    const service = view.findByName('service', user.service)
+    if (service === undefined) return true
+    const tasks = [taskOfSlot(service, user.slot), ...live.filter(({ serviceId }) => serviceId === service.id)]
+    const mount = tasks.flatMap(task => stickyMounts(service, task)).find(each => each.name === name)
+    labels = { ...mount?.labels, ...labels }
+    const { before, after } = storedVolumeSettings(mount?.labels ?? {})
+    if (hookService === '' && before + after !== '') hookService = user.service
+    return mount !== undefined
+  })
+  return labels === undefined ? volume : { ...volume, users, spec: { hookService, annotations: { name, labels } } }
+}
+
+function labelsOf(volume: Volume): Labels {
+  return volume.spec?.annotations?.labels ?? {}
+}

@@ -1,0 +1,65 @@
+import { make } from '../../src/api/codec/codec.ts'
+import type { Service, Task, Volume } from '../../src/api/swarm/objects.ts'
+import { isTaskLive } from '../../src/api/swarm/task-state.ts'
+import type { StoreView } from '../store/object-store.ts'
+
+/** Volumes of one node that move and are copied together, because slots use several of them. Never empty. */
+export type VolumeGroup = readonly [Volume, ...Volume[]]
+
+export function volumesOfNode(view: StoreView, nodeId: string): readonly Volume[] {
+  return view.list('volume').filter(volume => volume.nodeId === nodeId)
+}
+
+/** Splits a node's volumes into groups: connected components over the slots of existing services, and over moves. */
+export function groupsOf(view: StoreView, volumes: readonly Volume[]): readonly VolumeGroup[] {
+  const linksOf = ({ users, move }: Volume): readonly string[] => [
+    ...users.flatMap(({ service, slot }) => (view.findByName('service', service) ? `${service}/${slot}` : [])),
+    ...(move === undefined ? [] : [move.id]),
+  ]
+  const linked = new Map<string, Volume[]>()
+  for (const volume of volumes)
+    for (const link of linksOf(volume)) linked.set(link, [...(linked.get(link) ?? []), volume])
+  const seen = new Set<Volume>()
+  const groups: VolumeGroup[] = []
+  for (const first of volumes) {
+    if (seen.has(first)) continue
+    const group = new Set([first])
+    for (const member of group)
+      for (const link of linksOf(member)) for (const other of linked.get(link) ?? []) group.add(other)
+    for (const member of group) seen.add(member)
+    groups.push([first, ...[...group].slice(1)])
+  }
+  return groups
+}
+
+export function groupOf(view: StoreView, volume: Volume): VolumeGroup {
+  const groups = groupsOf(view, volumesOfNode(view, volume.nodeId))
+  return groups.find(group => group.some(({ id }) => id === volume.id)) ?? [volume]
+}
+
+/** The tasks on the volumes' node that mount one of them and have not ended. */
+export function liveTasksOf(view: StoreView, volumes: readonly Volume[]): readonly Task[] {
+  const ids = new Set(volumes.map(({ id }) => id))
+  return view
+    .tasksOfNode(volumes[0]?.nodeId ?? '')
+    .filter(task => isTaskLive(task) && task.volumes?.ids.some(id => ids.has(id)) === true)
+}
+
+/** For each slot that uses the volumes, the task that its service would make now. */
+export function nextTasksOf(view: StoreView, volumes: readonly Volume[]): readonly Task[] {
+  const tasks = new Map<string, Task>()
+  for (const { service: name, slot } of volumes.flatMap(({ users }) => users)) {
+    const service = view.findByName('service', name)
+    if (service !== undefined) tasks.set(`${name}/${slot}`, taskOfSlot(service, slot))
+  }
+  return [...tasks.values()]
+}
+
+export function taskOfSlot({ id, spec, specVersion, endpoint }: Service, slot: number): Task {
+  return {
+    ...make('Task', { id: `${id}-${slot}`, serviceId: id, slot, specVersion, desiredState: 'running' }),
+    ...(spec?.task !== undefined && { spec: spec.task }),
+    ...(spec?.annotations !== undefined && { serviceAnnotations: spec.annotations }),
+    ...(endpoint !== undefined && { endpoint }),
+  }
+}

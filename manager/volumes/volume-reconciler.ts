@@ -1,0 +1,105 @@
+import type { Task } from '../../src/api/swarm/objects.ts'
+import { isTaskLive, stateOf } from '../../src/api/swarm/task-state.ts'
+import { plainVolumeMounts } from '../../src/api/swarm/volume/sticky-mounts.ts'
+import { changesPlacement } from '../scheduler/plan-placements.ts'
+import type { VolumeInventories } from '../scheduler/volume-homes.ts'
+import type { StoreChange, StoreView } from '../store/object-store.ts'
+import type { Decision, Reconciler } from '../store/reconciler.ts'
+import { chooseCopy, fencedAtMs, takeOver } from './take-over.ts'
+import { tendCopies } from './tend-copies.ts'
+import { tendDrain, tendMove } from './tend-moves.ts'
+import { tendTasks, withSettings } from './tend-users.ts'
+import { groupsOf, liveTasksOf, nextTasksOf, volumesOfNode, type VolumeGroup } from './volume-group.ts'
+import { VolumePlan } from './volume-plan.ts'
+
+export interface VolumeReconcilerOptions {
+  readonly createId: () => string
+  readonly inventories: VolumeInventories
+  readonly leadsSinceMs: number
+}
+
+/** Drives the moves, copies and failovers of sticky volumes. Key: the id of their node, also a removed one. */
+export class VolumeReconciler implements Reconciler {
+  readonly name = 'volumes'
+  readonly #options: VolumeReconcilerOptions
+
+  constructor(options: VolumeReconcilerOptions) {
+    this.#options = options
+  }
+
+  keys(view: StoreView): Iterable<string> {
+    return new Set([...view.list('node').map(({ id }) => id), ...view.list('volume').map(({ nodeId }) => nodeId)])
+  }
+
+  keysOf(change: StoreChange, view: StoreView): Iterable<string> {
+    switch (change.kind) {
+      case 'volume':
+        return [change.object.nodeId]
+      case 'task':
+        return change.action === 'remove' || isNews(change.object, change.old) ? nodeOfSticky(change.object) : []
+      case 'node':
+        return change.action === 'remove' || changesPlacement(change.object, change.old)
+          ? new Set(view.list('volume').map(({ nodeId }) => nodeId))
+          : []
+      case 'service': {
+        const { object: service, old } = change
+        const hasVolumes = [service, old].some(each => each && plainVolumeMounts(each, each.spec?.task).length > 0)
+        if (!hasVolumes || service.spec === old?.spec) return []
+        const name = service.spec?.annotations?.name
+        const used = view.list('volume').filter(({ users }) => users.some(user => user.service === name))
+        return new Set([...used, ...view.tasksOfService(service.id)].flatMap(({ nodeId }) => nodeId || []))
+      }
+      default:
+        return []
+    }
+  }
+
+  decide(view: StoreView, nodeId: string, nowMs: number): Decision {
+    const writes = tendTasks(view, nodeId, this.#options.inventories)
+    if (writes.length > 0) return { writes, wakeAtMs: nowMs }
+    const plan = new VolumePlan(view, nodeId, nowMs, this.#options.createId)
+    for (const group of groupsOf(view, volumesOfNode(view, nodeId))) this.#tend(plan, group)
+    return plan.decision()
+  }
+
+  #tend(plan: VolumePlan, group: VolumeGroup): void {
+    const { view } = plan
+    const current = withSettings(view, group).filter(volume => !group.includes(volume))
+    if (current.length > 0) return plan.update(current, volume => volume)
+    const move = group.find(volume => volume.move !== undefined)?.move
+    if (move !== undefined) return tendMove(plan, group, move)
+    // A volume that no task ever started with binds nothing, so that a node that rejects the task is not its only one.
+    const isSilent = plan.node === undefined || plan.node.status?.state === 'down'
+    const unused = group.filter(
+      volume => !volume.hasData && volume.epoch === 0 && (isSilent || liveTasksOf(view, [volume]).length === 0),
+    )
+    for (const { id } of unused) plan.writes.push({ action: 'remove', kind: 'volume', id })
+    if (unused.length > 0) return
+    const isUsed = nextTasksOf(view, group).length > 0
+    if (isUsed && (this.#failOver(plan, group) || tendDrain(plan, group))) return
+    if (isUsed || group.some(({ copying }) => copying !== undefined)) tendCopies(plan, group)
+  }
+
+  /** Continues from a copy once the lease of a node that is down has certainly ended. */
+  #failOver(plan: VolumePlan, group: VolumeGroup): boolean {
+    const atMs = fencedAtMs(group, plan.node, this.#options.leadsSinceMs)
+    if (atMs === undefined || plan.isAhead(atMs)) return false
+    const chosen = chooseCopy(plan.view, plan.targets, group)
+    if (typeof chosen === 'string') return false
+    plan.writes.push(...takeOver(plan.view, group, chosen, plan.nowMs))
+    return true
+  }
+}
+
+function isNews(task: Task, old: Task | undefined): boolean {
+  return old !== undefined && (isTaskLive(old) !== isTaskLive(task) || isRunning(old) !== isRunning(task))
+}
+
+function isRunning(task: Task): boolean {
+  return stateOf(task) === 'running'
+}
+
+function nodeOfSticky({ nodeId, volumes, spec }: Task): readonly string[] {
+  const mayBeSticky = volumes !== undefined || spec?.container?.mounts.some(({ type }) => type === 'volume') === true
+  return nodeId !== '' && mayBeSticky ? [nodeId] : []
+}

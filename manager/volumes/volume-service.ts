@@ -1,0 +1,169 @@
+import { STICKY_VOLUMES_RPC, VOLUME_NODE_RPC } from '../../src/api/codec/methods.ts'
+import type { RelayPart } from '../../src/api/swarm/relay.ts'
+import { withoutKeys } from '../../src/api/swarm/volume/transfer-keys.ts'
+import type {
+  AcquireVolumesRequest,
+  AcquireVolumesResponse,
+  ListVolumesResponse,
+  MoveVolumeRequest,
+  MoveVolumeResponse,
+  WatchVolumesRequest,
+  WatchVolumesResponse,
+  RenewLeaseRequest,
+  RenewLeaseResponse,
+  ReportTransferRequest,
+  TransferProgress,
+} from '../../src/api/swarm/volumes.ts'
+import type { Clock } from '../../src/base/clock.ts'
+import { createId } from '../../src/base/ids.ts'
+import type { Logger } from '../../src/base/logger.ts'
+import type { Random } from '../../src/base/random.ts'
+import { splitFirst, unaryHandler, type RpcContext, type RpcServer } from '../../src/base/rpc.ts'
+import { TaskGroup } from '../../src/base/task-group.ts'
+import { followStore } from '../store/follow-store.ts'
+import type { ObjectStore, StoreCommit } from '../store/object-store.ts'
+import { listVolumes } from './list-volumes.ts'
+import { moveVolume, type MoveContext } from './move-volume.ts'
+import { NodeWatches } from './node-watches.ts'
+import { acquireVolumes, noteFindings, renewLeases } from './node-requests.ts'
+import { findTransfer, reportTransfer } from './report-transfer.ts'
+import { TransferTunnels } from './transfer-tunnels.ts'
+import { VolumeReconciler } from './volume-reconciler.ts'
+
+export interface VolumeServiceParts {
+  readonly store: ObjectStore
+  readonly clock: Clock
+  readonly random: Random
+  readonly logger: Logger
+}
+
+type Caller = Pick<RpcContext, 'identity' | 'signal'>
+
+/** Answers nodes and users about sticky volumes, for one leadership. */
+export class VolumeService implements AsyncDisposable {
+  readonly inventories: NodeWatches
+  readonly reconciler: VolumeReconciler
+  readonly #parts: VolumeServiceParts
+  readonly #group: TaskGroup
+  readonly #leadsSinceMs: number
+  readonly #tunnels = new TransferTunnels()
+  /** By transfer id. Not stored, since it changes every second. */
+  readonly #progress = new Map<string, TransferProgress>()
+
+  constructor(parts: VolumeServiceParts) {
+    this.#parts = parts
+    this.#group = new TaskGroup(parts.logger)
+    this.#leadsSinceMs = parts.clock.nowMs()
+    this.inventories = new NodeWatches(parts.store)
+    this.reconciler = new VolumeReconciler(this.context())
+  }
+
+  start(): void {
+    this.#group.run('follow the volumes', signal => followStore(this.#parts, commit => this.#observe(commit), signal))
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#group[Symbol.asyncDispose]()
+  }
+
+  /** What a change that a user asks for needs besides the store. */
+  context(): MoveContext {
+    const { clock, random } = this.#parts
+    const { inventories } = this
+    return { createId: () => createId(random), nowMs: clock.nowMs(), inventories, leadsSinceMs: this.#leadsSinceMs }
+  }
+
+  list(): ListVolumesResponse {
+    return listVolumes(this.#parts.store.view(), { ...this.context(), progressOf: id => this.#progress.get(id) })
+  }
+
+  async move(request: MoveVolumeRequest, signal: AbortSignal): Promise<MoveVolumeResponse> {
+    const { store } = this.#parts
+    const context = this.context()
+    await store.update(tx => {
+      if (tx.claim(request.requestId, 'moved') === undefined) moveVolume(tx, request, context)
+    }, signal)
+    return { volumes: store.view().volumesNamed(request.name).map(withoutKeys) }
+  }
+
+  async *watch(requests: AsyncIterable<WatchVolumesRequest>, caller: Caller): AsyncIterable<WatchVolumesResponse> {
+    const { first: request } = await splitFirst(requests)
+    const nodeId = nodeIdOf(caller)
+    this.inventories.noteInventory(nodeId, request.inventory)
+    const hasFindings = request.removed.length + Object.keys({ ...request.held, ...request.missing }).length > 0
+    if (hasFindings) await this.#parts.store.update(tx => noteFindings(tx, nodeId, request), caller.signal)
+    yield* this.inventories.follow(nodeId, request, AbortSignal.any([caller.signal, this.#group.signal]))
+  }
+
+  async acquire(request: AcquireVolumesRequest, caller: Caller): Promise<AcquireVolumesResponse> {
+    const { store } = this.#parts
+    const volumes = await store.update(
+      tx => acquireVolumes(tx, nodeIdOf(caller), request, this.inventories),
+      caller.signal,
+    )
+    return { volumes }
+  }
+
+  async renewLease(request: RenewLeaseRequest, caller: Caller): Promise<RenewLeaseResponse> {
+    return { ids: await this.#parts.store.update(tx => renewLeases(tx, nodeIdOf(caller), request), caller.signal) }
+  }
+
+  async report(request: ReportTransferRequest, caller: Caller): Promise<void> {
+    const { store, clock } = this.#parts
+    if (request.step !== 'progress') {
+      const nowMs = clock.nowMs()
+      return store.update(tx => reportTransfer(tx, nodeIdOf(caller), request, nowMs), caller.signal)
+    }
+    findTransfer(store.view(), request.transferId, nodeIdOf(caller))
+    if (request.progress !== undefined) this.#progress.set(request.transferId, request.progress)
+  }
+
+  async *tunnel(requests: AsyncIterable<RelayPart>, caller: Caller): AsyncIterable<RelayPart> {
+    const { first, rest } = await splitFirst(requests)
+    const { isSource } = findTransfer(this.#parts.store.view(), first.relayId, nodeIdOf(caller))
+    yield* this.#tunnels.join(first.relayId, isSource, rest, AbortSignal.any([caller.signal, this.#group.signal]))
+  }
+
+  #observe(commit: StoreCommit): void {
+    this.inventories.observe(commit)
+    if (commit.changes === 'all') return this.#progress.clear()
+    for (const { kind, object, old } of commit.changes) {
+      if (kind !== 'volume') continue
+      const before = (old?.move ?? old?.copying)?.id
+      if (before !== undefined && before !== (object.move ?? object.copying)?.id) this.#progress.delete(before)
+    }
+  }
+}
+
+/** @param service that of the present leadership; throws if this manager no longer leads */
+export function registerVolumeService(server: Pick<RpcServer, 'handle'>, service: () => VolumeService): void {
+  server.handle(
+    STICKY_VOLUMES_RPC.list,
+    unaryHandler(async () => service().list()),
+  )
+  server.handle(
+    STICKY_VOLUMES_RPC.move,
+    unaryHandler((request, { signal }) => service().move(request, signal)),
+  )
+  server.handle(VOLUME_NODE_RPC.watch, (requests, caller) => service().watch(requests, caller))
+  server.handle(
+    VOLUME_NODE_RPC.acquire,
+    unaryHandler((request, caller) => service().acquire(request, caller)),
+  )
+  server.handle(
+    VOLUME_NODE_RPC.renewLease,
+    unaryHandler((request, caller) => service().renewLease(request, caller)),
+  )
+  server.handle(
+    VOLUME_NODE_RPC.report,
+    unaryHandler(async (request, caller) => {
+      await service().report(request, caller)
+      return {}
+    }),
+  )
+  server.handle(VOLUME_NODE_RPC.tunnel, (requests, caller) => service().tunnel(requests, caller))
+}
+
+function nodeIdOf({ identity }: Caller): string {
+  return identity?.nodeId ?? ''
+}

@@ -1,0 +1,56 @@
+import { orReason, type Labels } from '../label-values.ts'
+import type { Service, Task } from '../objects.ts'
+import type { Mount, TaskSpec } from '../specs.ts'
+import { taskContext } from '../task-context.ts'
+import { serviceMode } from '../task-state.ts'
+import { expandTemplate } from '../template.ts'
+import { storedVolumeSettings, volumeLabels } from './volume-labels.ts'
+
+/** A name with these fields differs for each node or task, so no later task looks for the same data. */
+const NOT_PER_SLOT = /\.Node\b|\.Task\.(?:ID|Name)\b/
+
+export interface StickyMount {
+  readonly name: string
+  /** Its settings, from the service's labels and its own. */
+  readonly labels: Labels
+}
+
+/** The mounts that could be sticky: named volumes of the local driver without options, of a replicated service or job. */
+export function plainVolumeMounts(service: Pick<Service, 'spec'>, spec: TaskSpec | undefined): readonly Mount[] {
+  const mode = serviceMode(service)
+  if (mode === 'global' || mode === 'global-job') return []
+  return (spec?.container?.mounts ?? []).filter(
+    ({ type, source, volume }) =>
+      type === 'volume' &&
+      source !== '' &&
+      !NOT_PER_SLOT.test(source) &&
+      ['', 'local'].includes(volume?.driver?.name ?? '') &&
+      Object.keys(volume?.driver?.options ?? {}).length === 0,
+  )
+}
+
+export function mountSettings(service: Pick<Service, 'spec'>, mount: Mount): Labels {
+  return volumeLabels(service.spec?.annotations?.labels, mount.volume?.labels)
+}
+
+/** Asking for copies or backups makes a volume sticky, also in a service of an older build. */
+export function isSticky(service: Service, mount: Mount): boolean {
+  const labels = mountSettings(service, mount)
+  return storedVolumeSettings(labels).follows ?? (service.hasStickyVolumes === true || Object.keys(labels).length > 0)
+}
+
+/** The sticky volumes of a task, with templates expanded. One whose template fails is left out: its node rejects it. */
+export function stickyMounts(service: Service | undefined, task: Task): readonly StickyMount[] {
+  if (service === undefined) return []
+  const found = new Map<string, StickyMount>()
+  for (const mount of plainVolumeMounts(service, task.spec)) {
+    if (!isSticky(service, mount)) continue
+    const expanded = mount.source.includes('{{')
+      ? orReason(() => ({ name: expandTemplate(mount.source, taskContext(task, undefined)) }))
+      : { name: mount.source }
+    if (typeof expanded === 'string' || expanded.name === '') continue
+    const labels = { ...found.get(expanded.name)?.labels, ...mountSettings(service, mount) }
+    found.set(expanded.name, { name: expanded.name, labels })
+  }
+  return [...found.values()]
+}

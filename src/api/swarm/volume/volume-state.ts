@@ -1,0 +1,57 @@
+import type { Node, Volume, VolumeCopy } from '../objects.ts'
+import type { VolumeState } from '../volumes.ts'
+import { volumeName } from './volume-labels.ts'
+
+/** Whether a move has stopped the volume's tasks, or is stopping them: none may start. */
+export function isCuttingOver({ move }: Volume): boolean {
+  return move !== undefined && move.phase !== 'copying'
+}
+
+/** Whether no task may get the volume now: its tasks are stopped for a move, or its first data is being restored. */
+export function isClosed(volume: Volume): boolean {
+  return isCuttingOver(volume) || (volume.move !== undefined && !volume.hasData)
+}
+
+/** @param node the volume's node; undefined if it was removed */
+export function volumeState(volume: Volume, node: Node | undefined): VolumeState {
+  if (volume.move !== undefined) return 'moving'
+  if (node === undefined || volume.missing !== undefined) return 'lost'
+  return node.status?.state === 'down' ? 'away' : 'here'
+}
+
+export function newestCopy({ copies }: Volume): VolumeCopy | undefined {
+  return copies.toSorted((a, b) => b.atMs - a.atMs)[0]
+}
+
+/** A time in messages: UTC, since managers and readers are in different zones. */
+export function timeText(ms: number): string {
+  return `${new Date(ms).toISOString().slice(0, 19).replace('T', ' ')} UTC`
+}
+
+/**
+ * Why no task can have the volume now, and what a user can do about it; undefined if one can.
+ * @param isOneOfSeveral other nodes have a volume of the same name, so commands must name the node
+ */
+export function whyUnavailable(volume: Volume, node: Node | undefined, isOneOfSeveral: boolean): string | undefined {
+  const name = volumeName(volume)
+  const host = node?.description?.hostname ?? volume.hostname
+  if (isClosed(volume)) return `volume ${name} is being ${volume.move?.isRestore === true ? 'restored' : 'moved'}`
+  const command = `shoal volume move ${name}${isOneOfSeveral ? ` --from ${host}` : ''}`
+  const copy = newestCopy(volume)
+  const remedy =
+    copy === undefined
+      ? `it has no copy: restore a backup, or start without the data by \`${command} --empty\``
+      : `\`${command} --from-copy\` starts it from the copy of ${timeText(copy.atMs)}`
+  const where = `data of volume ${name} is on node ${host}`
+  if (node === undefined) return `data of volume ${name} was on node ${host}, which was removed; ${remedy}`
+  if (volume.missing !== undefined)
+    return `data of volume ${name} is missing on node ${host}: ${volume.missing}; ${remedy}`
+  if (node.status?.state === 'down') {
+    const since = node.downSinceMs === 0 ? '' : ` since ${timeText(node.downSinceMs)}`
+    return `${where}, which has been down${since}; it waits for the node, or ${remedy.replace('it has no copy: ', '')}`
+  }
+  if (node.spec?.availability !== 'drain') return undefined
+  if (volume.move !== undefined) return `volume ${name} is being moved`
+  const why = volume.stuck ?? volume.moveFailure?.message
+  return `${where}, which is drained${why === undefined ? '' : `, and cannot be moved: ${why}`}`
+}
