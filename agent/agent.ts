@@ -8,7 +8,7 @@ import type { Clock } from '../src/base/clock.ts'
 import { hasCode, messageOf, ShoalError } from '../src/base/errors.ts'
 import type { Logger } from '../src/base/logger.ts'
 import type { Random } from '../src/base/random.ts'
-import type { RpcCallOptions, RpcClient, RpcDialer, RpcMethod } from '../src/base/rpc.ts'
+import { streamOf, type RpcCallOptions, type RpcClient, type RpcDialer, type RpcMethod } from '../src/base/rpc.ts'
 import type { KvStore } from '../src/base/storage.ts'
 import { TaskGroup } from '../src/base/task-group.ts'
 import type { Executor } from './exec/executor.ts'
@@ -161,11 +161,7 @@ export class Agent implements AsyncDisposable {
   async call<Req, Res>(method: RpcMethod<Req, Res>, request: Req, options: RpcCallOptions = {}): Promise<Res> {
     const { clock } = this.#options
     const endMs = clock.monotonicMs() + (options.timeoutMs ?? CALL_TIMEOUT_MS)
-    let last = new ShoalError(
-      'unavailable',
-      'no-session',
-      'this node has no connection to a manager; see whether the managers are up',
-    )
+    let last = noSession()
     for (let leftMs = endMs - clock.monotonicMs(); leftMs > 0; leftMs = endMs - clock.monotonicMs()) {
       try {
         if (this.#client !== undefined)
@@ -177,6 +173,12 @@ export class Agent implements AsyncDisposable {
       await clock.sleep(CALL_RETRY_MS, options.signal)
     }
     throw last
+  }
+
+  /** Opens a stream that ends with the present session. @throws ShoalError `no-session` (unavailable) */
+  async *stream<Req, Res>(method: RpcMethod<Req, Res>, request: Req, signal: AbortSignal): AsyncIterable<Res> {
+    if (this.#client === undefined) throw noSession()
+    yield* this.#client.stream(method, streamOf(request), { signal })
   }
 
   /** Reports this node's trust root and issuer at once, without waiting for the next heartbeat. */
@@ -340,4 +342,12 @@ export class Agent implements AsyncDisposable {
 /** Whether the manager refuses this node itself. An unreachable manager or an expired session is no refusal. */
 function isRefusal(error: unknown): boolean {
   return error instanceof ShoalError && (error.kind === 'permission-denied' || error.kind === 'unauthenticated')
+}
+
+function noSession(): ShoalError {
+  return new ShoalError(
+    'unavailable',
+    'no-session',
+    'this node has no connection to a manager; see whether the managers are up',
+  )
 }

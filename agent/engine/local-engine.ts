@@ -57,6 +57,7 @@ import { chooseRuntimes, type OciRuntime } from './runtime/oci-runtime.ts'
 import { CopySnapshotter } from './snapshot/copy-snapshotter.ts'
 import { OverlaySnapshotter } from './snapshot/overlay-snapshotter.ts'
 import { Turns } from './start-limiter.ts'
+import type { VolumeIndex } from './volume/volume-records.ts'
 import { LocalVolumes } from './volume/local-volumes.ts'
 import { SubpathMounts } from './volume/subpath-mounts.ts'
 import type { PluginFolders } from './volume/volume-plugins.ts'
@@ -144,6 +145,9 @@ export interface LocalEngine extends Engine {
   readonly findDrivers: () => Promise<Drivers>
   /** Counters and labels of the running containers of tasks. */
   readonly taskUsages: () => readonly (CgroupUsage & { readonly labels: Readonly<Record<string, string>> })[]
+  readonly volumeIndex: VolumeIndex
+  /** The cgroup that a container has or will have, by its full id. */
+  readonly cgroupOf: (containerId: string) => string | undefined
   readonly eventLog: EventLog
   readonly imageStore: ImageStore
   readonly pullFrom: RegistryImages['pullFrom']
@@ -421,6 +425,11 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
         .flatMap((usage, at) =>
           usage === undefined ? [] : { ...usage, labels: running[at]?.record.config.Labels ?? {} },
         )
+    },
+    volumeIndex: volumes.index,
+    cgroupOf: id => {
+      const container = table.all().find(({ record }) => record.id === id)
+      return container === undefined ? undefined : runner.cgroupPath(container)
     },
     imageStore: images,
     pullFrom: (source, reference, signal) => registry.pullFrom(source, reference, signal),

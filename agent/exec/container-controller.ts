@@ -10,12 +10,14 @@ import { checkNetworks } from './check-networks.ts'
 import { verdictOf, waitForVerdict } from './container-health.ts'
 import { runHooks } from './container-hooks.ts'
 import { readContainerLogs } from './container-logs.ts'
+import { volumeLabelsOf } from './container-mounts.ts'
 import { containerRequest, hostPorts, portKey, stopGraceSeconds } from './container-request.ts'
 import type { Controller, Observation, TaskClients, TaskLogEntry, TaskLogOptions } from './controller.ts'
 import type { NetworkProgrammer } from './network-programmer.ts'
 import type { TaskImages } from './pull-image.ts'
 import { causeOf, taskExit, UNHEALTHY } from './task-exit.ts'
 import { taskFiles, type TaskFileStore, type TaskSecretSource } from './task-files.ts'
+import type { VolumeGate } from './volume-gate.ts'
 import type { Turns } from '../engine/start-limiter.ts'
 
 /** Drain time: open connections may finish, and DNS answers with the address expire. */
@@ -29,6 +31,8 @@ export interface ContainerSurroundings {
   readonly secrets: TaskSecretSource
   /** Absent: images are not pulled. */
   readonly images?: TaskImages
+  /** Absent: no task has sticky volumes. */
+  readonly volumes?: VolumeGate | undefined
   /** Shared by all tasks of this node. */
   readonly turns: Turns
   readonly node: () => Node | undefined
@@ -57,6 +61,7 @@ export class ContainerController implements Controller {
     // A failed pull from a registry is only logged: creating the container fails if the image is missing.
     await this.#around.images?.bring(this.#task, signal)
     signal.throwIfAborted()
+    await this.#gate?.prepare(this.#task, volumeLabelsOf(this.#task, this.#around.node()), signal)
     const paths = await this.#around.files.write(this.#task.id, files)
     const mounts = files.map((file, i) => ({ source: paths[i] ?? '', target: file.target }))
     await this.#around.turns.run(() => this.#create(mounts), signal)
@@ -67,6 +72,7 @@ export class ContainerController implements Controller {
     const id = container.Id ?? this.#name
     // A container that has run before is not started again; wait() returns its exit status.
     if (NEVER_STARTED.test(container.State?.StartedAt ?? '')) {
+      await this.#gate?.admit(this.#task, id, signal)
       await this.#around.turns.run(() => this.#startContainer(id), signal)
       await this.#runPostStart(id, signal)
     }
@@ -133,6 +139,10 @@ export class ContainerController implements Controller {
 
   async *logs(options: TaskLogOptions, signal: AbortSignal): AsyncIterable<readonly TaskLogEntry[]> {
     yield* readContainerLogs(this.#around.engine.containers, this.#name, options, signal)
+  }
+
+  get #gate(): VolumeGate | undefined {
+    return this.#task.volumes === undefined ? undefined : this.#around.volumes
   }
 
   get #name(): string {

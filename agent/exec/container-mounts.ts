@@ -1,4 +1,7 @@
 import type { Mount as EngineMount } from '../../src/api/engine/engine-json.ts'
+import type { Labels } from '../../src/api/swarm/label-values.ts'
+import type { Node, Task } from '../../src/api/swarm/objects.ts'
+import { taskContext } from '../../src/api/swarm/task-context.ts'
 import type { Mount } from '../../src/api/swarm/specs.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { expandTemplate, type TemplateContext } from '../../src/api/swarm/template.ts'
@@ -26,6 +29,15 @@ export function engineMount(mount: Mount, context: TemplateContext): EngineMount
     ...tmpfsOptions(mount),
     ...(mount.imageSubpath === undefined ? {} : { ImageOptions: { Subpath: mount.imageSubpath } }),
   }
+}
+
+/** The labels that the task's mounts give a volume, by its name. */
+export function volumeLabelsOf(task: Task, node: Node | undefined): (name: string) => Labels {
+  const context = taskContext(task, node)
+  const mounts = (task.spec?.container?.mounts ?? [])
+    .filter(({ type }) => type === 'volume')
+    .map(mount => engineMount(mount, context))
+  return name => mounts.find(({ Source }) => Source === name)?.VolumeOptions?.Labels ?? {}
 }
 
 function bindOptions({ bind }: Mount): Pick<EngineMount, 'BindOptions'> {

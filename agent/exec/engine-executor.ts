@@ -12,6 +12,7 @@ import { NetworkProgrammer } from './network-programmer.ts'
 import type { PlainAttachments } from './plain-attachments.ts'
 import type { TaskImages } from './pull-image.ts'
 import type { TaskFileStore } from './task-files.ts'
+import type { VolumeGate } from './volume-gate.ts'
 import { Turns } from '../engine/start-limiter.ts'
 
 export interface EngineExecutorOptions {
@@ -23,6 +24,8 @@ export interface EngineExecutorOptions {
   readonly images?: TaskImages
   /** Absent: plain containers cannot join cluster networks. */
   readonly attachments?: PlainAttachments
+  /** Absent: no task has sticky volumes. */
+  readonly volumes?: VolumeGate
   /** Absent: no HTTP ingress. */
   readonly proxy?: IngressProxy
   readonly clock: Clock
@@ -69,6 +72,7 @@ export class EngineExecutor implements Executor {
       logger,
       networks: this.#networks,
       turns: this.#turns,
+      volumes: this.#options.volumes,
       node: () => this.#node,
       secrets: { secret: id => this.#secrets.get(id), config: id => this.#configs.get(id) },
       ...(images === undefined ? {} : { images }),

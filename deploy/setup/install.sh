@@ -16,6 +16,7 @@ declare -A why=(
   [runc]='starts containers where crun cannot (OCI runtime)'
   [libnftables1]='published ports, address translation, virtual IPs'
   [haproxy]='serves the HTTP ingress of clusters'
+  [rsync]='moves and copies volumes between nodes'
   [nftables]='shows the rules to people (nft list ruleset)'
   [busybox-static]='the root file system of the example images'
   [iproute2]='network namespaces of the lab'
@@ -47,20 +48,24 @@ declare -A why=(
   [iptables]='is another firewall of the host in tests'
   [git]='serves the repositories that tests build from'
   [pebble]='is the certificate authority of tests'
+  [postgresql-15]='is the database whose volume tests move'
+  [acl]='gives files of tests access control lists'
+  [attr]='gives files of tests extended attributes'
+  [xfsprogs]='makes a file system with reflinks for tests'
   [skopeo]='reads our images in tests, as one who knows only the specifications'
 )
 packages=(
   crun runc libnftables1 nftables busybox-static iproute2 curl xz-utils zstd gcc libc6-dev make ca-certificates procps
-  haproxy
+  haproxy rsync
 )
 if [ "$level" = list ]; then echo "${packages[@]}"; exit; fi
 [ "$level" != machine ] || packages=(mmdebstrap qemu-system-x86 qemu-utils openssh-client iproute2 tcpdump)
 [ "$level" = bench ] && packages+=(etcd-server openssl)
 [[ $level = run || $level = bench || $level = machine ]] ||
-  packages+=(dnsutils docker-registry git iptables pebble skopeo wireguard-go)
+  packages+=(acl attr dnsutils docker-registry git iptables pebble skopeo wireguard-go)
 if [ "$level" = peer ] || { [ "$level" = test ] && ! command -v docker >/dev/null; }; then packages+=(docker.io); fi
 
-[ "$level" != peer ] || packages+=(chromium docker-compose fonts-inter golang-go iperf3 wrk)
+[ "$level" != peer ] || packages+=(chromium docker-compose fonts-inter golang-go iperf3 postgresql-15 wrk xfsprogs)
 
 # An installed package has everything built.
 is_checkout=; [ ! -e tsconfig.json ] || is_checkout=1

@@ -6,6 +6,7 @@ import type { Service } from '../../src/api/swarm/objects.ts'
 import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
 import { isJobMode, serviceMode } from '../../src/api/swarm/task-state.ts'
 import { isJobSpec, validateServiceSpec } from '../../src/api/swarm/validate-service-spec.ts'
+import { asksToFollow } from '../../src/api/swarm/volume/sticky-mounts.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { StoreTx } from '../store/object-store.ts'
 import { startScaling } from '../autoscale/scaled-service.ts'
@@ -71,6 +72,8 @@ export function updateService(
   const tended = tendSchedule(tx, withNextIteration(changed, nowMs), nowMs)
   const next: Service = {
     ...startScaling(runIfForced(tended, service, nowMs), service, nowMs),
+    // Outlasts the label, which the next deployment of a stack file without it removes.
+    ...(asksToFollow(changed) && { hasStickyVolumes: true }),
     ...(hasNewOrder(changed) && { followedUntilMs: nowMs }),
     meta: { createdAtMs: 0, updatedAtMs: 0, ...service.meta, version: request.version },
   }

@@ -21,6 +21,7 @@ export function listVolumes(view: StoreView, { nowMs, inventories, progressOf }:
     return {
       volume: withoutKeys(volume),
       state: volumeState(volume, view.get('node', volume.nodeId)),
+      services: [...new Set(volume.users.map(user => user.service))].filter(name => view.findByName('service', name)),
       problem: problemOf(view, volume, nowMs),
       ...(progress !== undefined && { progress }),
     }

@@ -1,7 +1,8 @@
-import type { Node, Volume, VolumeCopy } from '../../src/api/swarm/objects.ts'
+import type { Node, Task, Volume, VolumeCopy } from '../../src/api/swarm/objects.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { timeText } from '../../src/api/swarm/volume/volume-state.ts'
 import type { StoreView, StoreWrite } from '../store/object-store.ts'
+import { isSameUser, userOf } from '../store/volume-records.ts'
 import { hostOf, type Targets } from './choose-target.ts'
 import { beginEpoch } from './transfers.ts'
 import { liveTasksOf, type VolumeGroup } from './volume-group.ts'
@@ -59,11 +60,16 @@ export function takeOver(
       : `continued from the copy of ${timeText(copy.atMs)}; what was written on node ${host} after that is lost`
   const epoch = { node, treeId: copy?.treeId ?? '', origin, keepsCopies: copy !== undefined, nowMs }
   const note = `volume ${volumes.map(volumeName).join(', ')} ${origin}`
+  // The last task on the old node shows the loss as its error, and the one that waits for the data as its message.
+  const users = volumes.flatMap(volume => volume.users)
+  const waiting = [...view.waitingTasks('pending')].filter(task => users.some(user => isSameUser(user, userOf(task))))
+  const noted = [...liveTasksOf(view, volumes), ...waiting]
   return [
     ...volumes.map(volume => ({ action: 'update', kind: 'volume', object: beginEpoch(volume, epoch) }) as const),
-    ...liveTasksOf(view, volumes).map(
-      task =>
-        ({ action: 'update', kind: 'task', object: { ...task, volumes: { ids: [], ...task.volumes, note } } }) as const,
-    ),
+    ...noted.map(task => withNote(task, note)),
   ]
+}
+
+function withNote(task: Task, note: string): StoreWrite {
+  return { action: 'update', kind: 'task', object: { ...task, volumes: { ids: task.volumes?.ids ?? [], note } } }
 }

@@ -1,12 +1,10 @@
 import { STICKY_VOLUMES_RPC, VOLUME_NODE_RPC } from '../../src/api/codec/methods.ts'
 import type { RelayPart } from '../../src/api/swarm/relay.ts'
-import { withoutKeys } from '../../src/api/swarm/volume/transfer-keys.ts'
 import type {
   AcquireVolumesRequest,
   AcquireVolumesResponse,
   ListVolumesResponse,
   MoveVolumeRequest,
-  MoveVolumeResponse,
   WatchVolumesRequest,
   WatchVolumesResponse,
   RenewLeaseRequest,
@@ -77,13 +75,11 @@ export class VolumeService implements AsyncDisposable {
     return listVolumes(this.#parts.store.view(), { ...this.context(), progressOf: id => this.#progress.get(id) })
   }
 
-  async move(request: MoveVolumeRequest, signal: AbortSignal): Promise<MoveVolumeResponse> {
-    const { store } = this.#parts
+  async move(request: MoveVolumeRequest, signal: AbortSignal): Promise<ListVolumesResponse> {
     const context = this.context()
-    await store.update(tx => {
-      if (tx.claim(request.requestId, 'moved') === undefined) moveVolume(tx, request, context)
-    }, signal)
-    return { volumes: store.view().volumesNamed(request.name).map(withoutKeys) }
+    const ids = await this.#parts.store.update(tx => moveVolume(tx, request, context), signal)
+    const { volumes, hostnames } = this.list()
+    return { volumes: volumes.filter(({ volume }) => ids.includes(volume?.id ?? '')), hostnames, loose: [] }
   }
 
   async *watch(requests: AsyncIterable<WatchVolumesRequest>, caller: Caller): AsyncIterable<WatchVolumesResponse> {

@@ -61,6 +61,7 @@ import { createSystemBackend } from './api/system-backend.ts'
 import { warmUp } from './api/warm-up.ts'
 import { idMapping, readHostText } from './config/user-namespaces.ts'
 import { VERSION } from './version.ts'
+import { createStickyVolumesBackend } from './volumes/sticky-volumes-backend.ts'
 
 export const MONITOR_PATH = fileURLToPath(new URL('../../../agent/monitor/shoal-monitor', import.meta.url))
 const TASK_LABEL = 'com.docker.swarm.task.id'
@@ -287,6 +288,7 @@ export class Daemon implements AsyncDisposable {
             clock,
           }),
           pushedImages,
+          stickyVolumes: createStickyVolumesBackend(swarm),
           stackFiles: createStackFilesBackend(
             control,
             async (image, signal) =>

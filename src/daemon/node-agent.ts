@@ -31,13 +31,15 @@ import { ImageReplicator } from './pushed-images/image-replicator.ts'
 import { PushedImagePuller } from './pushed-images/pushed-image-puller.ts'
 import { createTaskApi } from './task-access/task-api.ts'
 import { VERSION } from './version.ts'
+import { createVolumeKeeper, type VolumeKeeperParts } from './volumes/create-volume-keeper.ts'
 
 const READY_POLL_MS = 20
 
 /** Dependencies of a node agent. */
 export interface NodeAgentParts {
-  readonly engine: Pick<LocalEngine, keyof Engine | 'idMapping' | 'findDrivers' | 'pullFrom'>
-  readonly kernel: Pick<Kernel, 'mounts' | 'processes'>
+  readonly engine: Pick<LocalEngine, keyof Engine | 'idMapping' | 'findDrivers' | 'pullFrom'> &
+    VolumeKeeperParts['engine']
+  readonly kernel: Kernel
   readonly monitorPath: string
   readonly audit?: AuditLog
   readonly attachments: PlainAttachments
@@ -74,16 +76,20 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
   })
   const replicator = new ImageReplicator({ ...holders, clock, manager: parts.ownManager })
   const pullPushed = (image: string, isHere: boolean): Promise<boolean> => puller.pull(image, isHere)
+  // As in dockerd: with this variable set, the agent pulls no images.
+  const images =
+    process.env['DOCKER_SERVICE_PREFER_OFFLINE_IMAGE'] === '1'
+      ? undefined
+      : new TaskImages({ images: engine.images, pullPushed, clock, logger })
+  const volumes = createVolumeKeeper({ ...parts, ...options, nodeId, config: config(), agent: () => agent, images })
   const executor = new EngineExecutor({
     engine,
     proxy,
     attachments,
+    volumes,
     clock,
     logger,
-    // As in dockerd: with this variable set, the agent pulls no images.
-    ...(process.env['DOCKER_SERVICE_PREFER_OFFLINE_IMAGE'] === '1'
-      ? {}
-      : { images: new TaskImages({ images: engine.images, pullPushed, clock, logger }) }),
+    ...(images === undefined ? {} : { images }),
     files,
     describe: async () =>
       describe(config(), await engine.findDrivers(), {
@@ -134,6 +140,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
   parts.onAgent?.(agent)
   return {
     start: async () => {
+      await volumes.start()
       await agent.start()
       replicator.start()
       parts.selfCheck.start(() => known.filter(manager => manager.nodeId !== nodeId).map(({ addr }) => addr))
@@ -157,6 +164,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
     async [Symbol.asyncDispose]() {
       await parts.selfCheck[Symbol.asyncDispose]()
       await replicator[Symbol.asyncDispose]()
+      await volumes[Symbol.asyncDispose]()
       attachments.connect(undefined)
       parts.onAgent?.(undefined)
       await agent[Symbol.asyncDispose]()

@@ -28,6 +28,7 @@ import { networkDoctorRoutes } from './routes/network-doctor.ts'
 import { networkRoutes } from './routes/networks.ts'
 import { nodeRoutes } from './routes/nodes.ts'
 import { pushedImageRoutes } from './routes/pushed-images.ts'
+import { stickyVolumeRoutes } from './routes/sticky-volumes.ts'
 import { refusalRoutes } from './routes/refusals.ts'
 import { secretRoutes } from './routes/secrets.ts'
 import { serviceRoutes } from './routes/services.ts'
@@ -123,6 +124,7 @@ function routesOf({ backends, clock, random }: ApiServerParts, swarmEvents: Swar
     ...(doctor === undefined ? [] : networkDoctorRoutes(doctor)),
     ...(backends.load === undefined ? [] : loadRoutes(backends.load)),
     ...volumeRoutes(volumes, control),
+    ...(backends.stickyVolumes === undefined ? [] : stickyVolumeRoutes(backends.stickyVolumes)),
     ...swarmRoutes(swarm, control),
     ...(recovery === undefined ? [] : swarmRecoveryRoutes(recovery)),
     ...nodeRoutes(control),

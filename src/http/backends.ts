@@ -15,6 +15,7 @@ import type { InvitationsBackend } from './routes/invitations.ts'
 import type { NetworkDoctorBackend } from './routes/network-doctor.ts'
 import type { NetworksBackend } from './routes/networks.ts'
 import type { PushedImagesBackend } from './routes/pushed-images.ts'
+import type { StickyVolumesBackend } from './routes/sticky-volumes.ts'
 import type { StackFilesBackend } from './routes/stacks.ts'
 import type { RecoveryBackend } from './routes/swarm-recovery.ts'
 import type { SwarmBackend } from './routes/swarm.ts'
@@ -47,6 +48,8 @@ export interface Backends {
   readonly recovery?: RecoveryBackend
   /** Images that were pushed to the swarm; absent: no such endpoints. */
   readonly pushedImages?: PushedImagesBackend
+  /** Absent: no such endpoints. */
+  readonly stickyVolumes?: StickyVolumesBackend
   /** CPU and memory of the last hour; absent: none is reported. */
   readonly load?: LoadBackend
   /** Stacks as Compose files; absent: no such endpoints. */

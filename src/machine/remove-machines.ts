@@ -1,5 +1,6 @@
+import type { StickyVolumeList } from '../api/engine/sticky-volume-json.ts'
 import type { Node, Task } from '../api/engine/swarm-json.ts'
-import { messageOf } from '../base/errors.ts'
+import { messageOf, ShoalError } from '../base/errors.ts'
 import type { ApiClient } from '../client/api-client.ts'
 import { changeNode, isNodeReady, NODE_LIMIT_MS, openManager, readMembership, repointCluster } from './cluster.ts'
 import { openDriver, SSH_DRIVER } from './drivers/driver-table.ts'
@@ -11,6 +12,7 @@ import { parseSshTarget } from './ssh/ssh-target.ts'
 
 /** Tasks may wait five minutes for their successors, and then have their grace period. */
 const DRAIN_LIMIT_MS = 600_000
+const VOLUME_POLL_MS = 500
 
 export interface RemoveOptions {
   /** Go on when a host or its cluster does not answer. */
@@ -70,7 +72,10 @@ export async function removeMachines(
         await changeNode(manager.api(), ID, parts, spec => ({ ...spec, Availability: 'drain' }))
     for (const machine of going) {
       const node = members.find(({ ID }) => ID === machine.NodeID)
-      if (manager !== undefined && node !== undefined) await retire(machine, node, manager.api(), parts)
+      if (manager !== undefined && node !== undefined) {
+        await attempt(machine.Name, async () => awaitVolumes(machine, node, manager.api(), parts))
+        await retire(machine, node, manager.api(), parts)
+      }
       const mustLeave = cluster !== undefined && machine.Driver === SSH_DRIVER
       if (mustLeave) await attempt(machine.Name, async () => leave(machine, parts))
       if (machine.Driver !== SSH_DRIVER) await deleteAtProvider(machine, parts)
@@ -83,8 +88,31 @@ export async function removeMachines(
 }
 
 function describeRemoval({ Name, Driver, Cluster }: KnownMachine): string {
-  if (Driver !== SSH_DRIVER) return `${Name} is deleted at its provider (${Driver}), with all its volumes.`
-  return `${Name} ${Cluster === undefined ? 'is forgotten' : `leaves the cluster ${Cluster}`}; its volumes stay on it.`
+  if (Driver !== SSH_DRIVER)
+    return `${Name} is deleted at its provider (${Driver}), with all volumes that do not follow a service.`
+  return `${Name} ${Cluster === undefined ? 'is forgotten' : `leaves the cluster ${Cluster}`}; volumes that follow no service stay on it.`
+}
+
+/** Waits until the drain has moved the volumes of services. @throws if one cannot leave the node */
+async function awaitVolumes(
+  { Name }: KnownMachine,
+  node: Node,
+  manager: ApiClient,
+  parts: MachineParts,
+): Promise<void> {
+  for (let reported = ''; ; await parts.clock.sleep(VOLUME_POLL_MS, parts.signal)) {
+    const list = await manager.get<StickyVolumeList>('/shoal/volumes').catch((error: unknown) => {
+      // Managers of an older version have no sticky volumes.
+      if (!(error instanceof ShoalError) || !['not-found', 'not-implemented'].includes(error.kind)) throw error
+    })
+    const left = (list?.Volumes ?? []).filter(({ NodeID, Services }) => NodeID === node.ID && Services.length > 0)
+    if (left.length === 0) return
+    const blocked = left.find(({ Stuck, State }) => Stuck !== undefined || State === 'away' || State === 'lost')
+    if (blocked !== undefined) throw machineProblem(blocked.Problem ?? `volume ${blocked.Name} cannot leave ${Name}`)
+    const failure = left.find(({ MoveFailure }) => MoveFailure !== undefined)?.MoveFailure?.Message
+    const text = `moving the volumes ${left.map(each => each.Name).join(', ')}${failure ? `; last failure: ${failure}` : ''}`
+    if (text !== reported) parts.report(Name, 'remove', (reported = text))
+  }
 }
 
 /** Waits until its tasks have ended, and demotes it. */

@@ -17,7 +17,7 @@ import type { DriverVolume, VolumeDriver } from './volume-driver.ts'
 import { volumeFilter } from './volume-filters.ts'
 import { checkVolumeName } from './volume-name.ts'
 import { VolumePlugins, type PluginFolders } from './volume-plugins.ts'
-import { VolumeRecords, type VolumeRecord } from './volume-records.ts'
+import { VolumeRecords, type VolumeIndex, type VolumeRecord } from './volume-records.ts'
 import type { Filters } from '../../../src/api/engine/filters.ts'
 
 export interface LocalVolumesOptions {
@@ -66,6 +66,11 @@ export class LocalVolumes implements Volumes {
       folders: options.pluginFolders,
       waitMs: options.pluginWaitMs,
     })
+  }
+
+  /** The volumes as stored, without asking plugins. */
+  get index(): VolumeIndex {
+    return this.#records
   }
 
   /** Loads all volumes. */

@@ -42,13 +42,18 @@ export interface VolumeRecordsOptions {
 
 /** Prefix of folders being deleted; volume names cannot begin with a dot. */
 const REMOVED_PREFIX = '.removed-'
+/** Folder for the copies of other nodes' volumes, on the file system of the volumes that they may become. */
+export const TREES_FOLDER = '.trees'
 /** Temporary folder beside the data, for copying an image's files into a new volume. */
 export const FILLING = '_filling'
+
+export type VolumeIndex = Pick<VolumeRecords, 'all' | 'find' | 'watch'>
 
 /** Volume records on disk. */
 export class VolumeRecords {
   readonly #options: VolumeRecordsOptions
   readonly #records = new Map<string, VolumeRecord>()
+  readonly #watchers = new Set<() => void>()
 
   constructor(options: VolumeRecordsOptions) {
     this.#options = options
@@ -62,6 +67,7 @@ export class VolumeRecords {
     const { root, logger } = this.#options
     await mkdir(root, { recursive: true, mode: 0o700 })
     for (const name of await readdir(root)) {
+      if (name === TREES_FOLDER) continue
       try {
         if (name.startsWith(REMOVED_PREFIX)) {
           await this.#deleteFolder(join(root, name))
@@ -99,6 +105,12 @@ export class VolumeRecords {
     return this.all().filter(record => record.owner === containerId)
   }
 
+  /** Calls back after a volume was created or removed, until the result is disposed. */
+  watch(callback: () => void): Disposable {
+    this.#watchers.add(callback)
+    return { [Symbol.dispose]: () => void this.#watchers.delete(callback) }
+  }
+
   /** Writes a record, and creates its folder if needed. Durable when it returns. */
   async save(record: VolumeRecord): Promise<void> {
     const { root } = this.#options
@@ -109,6 +121,7 @@ export class VolumeRecords {
       await createDurably(this.#path(record.name), text, [root])
     }
     this.#records.set(record.name, record)
+    for (const watcher of this.#watchers) watcher()
   }
 
   /** Renames the folder before deleting it, so that a crash leaves either the whole volume or none. */
@@ -118,6 +131,7 @@ export class VolumeRecords {
     await this.#unmountBelow(join(root, name))
     renameSync(join(root, name), removed)
     this.#records.delete(name)
+    for (const watcher of this.#watchers) watcher()
     const isGone = removeEmptyVolume(removed)
     await syncDirectory(root)
     if (isGone) return

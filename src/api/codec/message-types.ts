@@ -338,7 +338,6 @@ import type {
   ListVolumesResponse,
   LooseVolume,
   MoveVolumeRequest,
-  MoveVolumeResponse,
   RenewLeaseRequest,
   RenewLeaseResponse,
   ReportTransferRequest,
@@ -514,7 +513,6 @@ export interface MessageTypes {
   readonly Meta: Meta
   readonly Mount: Mount
   readonly MoveVolumeRequest: MoveVolumeRequest
-  readonly MoveVolumeResponse: MoveVolumeResponse
   readonly Network: Network
   readonly NetworkAttachment: NetworkAttachment
   readonly NetworkAttachmentConfig: NetworkAttachmentConfig

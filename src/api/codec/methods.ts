@@ -5,7 +5,6 @@ import type {
   ListVolumesRequest,
   ListVolumesResponse,
   MoveVolumeRequest,
-  MoveVolumeResponse,
   RenewLeaseRequest,
   RenewLeaseResponse,
   ReportTransferRequest,
@@ -502,10 +501,10 @@ export const STICKY_VOLUMES_RPC = {
     'ListVolumesRequest',
     'ListVolumesResponse',
   ),
-  move: rpcMethod<MoveVolumeRequest, MoveVolumeResponse>(
+  move: rpcMethod<MoveVolumeRequest, ListVolumesResponse>(
     'shoal.v1.StickyVolumes/Move',
     'unary',
     'MoveVolumeRequest',
-    'MoveVolumeResponse',
+    'ListVolumesResponse',
   ),
 }

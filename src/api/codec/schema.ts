@@ -7159,6 +7159,11 @@ export const SCHEMA = {
         "progress": {
          "type": "TransferProgress",
          "id": 4
+        },
+        "services": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 5
         }
        }
       },
@@ -7226,19 +7231,6 @@ export const SCHEMA = {
         "force": {
          "type": "bool",
          "id": 5
-        },
-        "requestId": {
-         "type": "string",
-         "id": 6
-        }
-       }
-      },
-      "MoveVolumeResponse": {
-       "fields": {
-        "volumes": {
-         "rule": "repeated",
-         "type": "Volume",
-         "id": 1
         }
        }
       }

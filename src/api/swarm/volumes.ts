@@ -87,6 +87,8 @@ export interface VolumeStatus {
   readonly state: VolumeState
   readonly problem: string
   readonly progress?: TransferProgress
+  /** names of its users that exist */
+  readonly services: readonly string[]
 }
 
 /** A volume of a service that would start empty on another node. */
@@ -120,10 +122,4 @@ export interface MoveVolumeRequest {
   readonly to: string
   readonly action: MoveAction
   readonly force: boolean
-  readonly requestId: string
-}
-
-/** volumes: all that move together, as they are after the request. */
-export interface MoveVolumeResponse {
-  readonly volumes: readonly Volume[]
 }

@@ -192,7 +192,7 @@ export function createControlBackend({
 
 function watchRequest(resume: WatchPosition | undefined): WatchRequest {
   return make('WatchRequest', {
-    kinds: ['service', 'node', 'network', 'secret', 'config'],
+    kinds: ['service', 'node', 'network', 'secret', 'config', 'volume'],
     includeOldObject: true,
     ...(resume === undefined ? {} : { resumeFrom: resume.version, clusterId: resume.clusterId }),
   })

@@ -10,14 +10,11 @@ import type { ImageHolder, ListImagesResponse } from '../../api/swarm/images.ts'
 import type { PushedImage } from '../../api/swarm/objects.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
-import type { RpcMethod } from '../../base/rpc.ts'
 import type { PushedImagesBackend } from '../../http/routes/pushed-images.ts'
 import type { SwarmNode } from '../../node/swarm-node.ts'
+import { managerCaller } from '../api/call-manager.ts'
 import { nameOf } from './holders.ts'
 import type { ImageBlobs, ImageContent } from './image-blobs.ts'
-
-/** Docker's timeout for swarm requests. */
-const CALL_TIMEOUT_MS = 20_000
 
 export interface PushedImagesParts {
   readonly swarm: Pick<SwarmNode, 'manager' | 'ownManager' | 'untilManagerAnswers'>
@@ -29,20 +26,7 @@ export interface PushedImagesParts {
 /** Receives pushed images on a manager, and reads and changes the catalog through it. */
 export function createPushedImagesBackend(parts: PushedImagesParts): PushedImagesBackend {
   const { swarm, blobs } = parts
-  const call = async <Req, Res>(method: RpcMethod<Req, Res>, request: Req, signal: AbortSignal): Promise<Res> => {
-    const attempt = async (): Promise<Res> =>
-      swarm.manager().unary(method, request, { signal, timeoutMs: CALL_TIMEOUT_MS })
-    try {
-      return await attempt().catch(async (error: unknown) => {
-        // The manager's process is starting.
-        if (!hasCode(error, 'rpc-refused') && !hasCode(error, 'rpc-not-connected')) throw error
-        await swarm.untilManagerAnswers()
-        return attempt()
-      })
-    } catch (error) {
-      throw hasCode(error, 'no-such-method') ? outdated(['the leader']) : error
-    }
-  }
+  const call = managerCaller(swarm, () => outdated(['the leader']))
   const listForPush = async (signal: AbortSignal): Promise<ListImagesResponse> => {
     const cluster = await call(PUSHED_IMAGES_RPC.list, {}, signal)
     if (cluster.outdatedManagers.length > 0) throw outdated(cluster.outdatedManagers)

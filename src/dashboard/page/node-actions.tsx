@@ -16,8 +16,8 @@ export function Availability({ node, slots }: Pick<NodeSummary, 'node' | 'slots'
   const drain = (
     <Dialog title={`Drain ${node.name}?`} action="Drain" onSubmit={async () => set('drain')}>
       <p>
-        Its {counted(slots.length, 'task')} will move to other nodes. Local volumes stay on {node.name}, so those tasks
-        start with empty ones.
+        Its {counted(slots.length, 'task')} will move to other nodes. Sticky volumes are copied first, and their tasks
+        run on until then. Other local volumes stay on {node.name}.
       </p>
     </Dialog>
   )

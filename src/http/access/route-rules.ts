@@ -161,6 +161,8 @@ export const ROUTE_RULES: Readonly<Record<string, RouteRule>> = {
   'GET /shoal/network/doctor': ADMIN,
 
   // The options of a volume may hold the password of a file server.
+  'GET /shoal/volumes': ADMIN,
+  'POST /shoal/volumes/{name}/move': admin('volume move'),
   'GET /volumes': ADMIN,
   'GET /volumes/{name}': ADMIN,
   'POST /volumes/create': admin('volume create'),

@@ -3,12 +3,15 @@ import type { EventMessage } from '../../api/engine/engine-json.ts'
 import type { StoreEvent } from '../../api/swarm/control.ts'
 import type { Network, Node, Service, StoreObject } from '../../api/swarm/objects.ts'
 import { updateStateText } from './service.ts'
+import { volumeEvent } from './sticky-volume.ts'
 
 type Attributes = Readonly<Record<string, string>>
 interface Subject {
   readonly type: NonNullable<EventMessage['Type']>
   readonly id: string
   readonly attributes: Attributes
+  /** Absent: that of the store. */
+  readonly action?: string
 }
 
 /**
@@ -20,7 +23,7 @@ export function storeEventToJson(event: StoreEvent): EventMessage | undefined {
   if (subject === undefined) return undefined
   return {
     Type: subject.type,
-    Action: event.action,
+    Action: subject.action ?? event.action,
     Actor: { ID: subject.id, Attributes: subject.attributes },
     scope: 'swarm',
     time: Math.floor(event.atMs / 1000),
@@ -32,6 +35,10 @@ function subjectOf(object: StoreObject, old: StoreObject): Subject | undefined {
   const { service, node, network, secret, config } = object
   if ((secret ?? config)?.earlierVersionOf) return undefined
   if (network !== undefined && old.network !== undefined && isSameNetwork(network, old.network)) return undefined
+  if (object.volume !== undefined) {
+    const event = old.volume === undefined ? undefined : volumeEvent(object.volume, old.volume)
+    return event && { type: 'volume', id: event.attributes['name'] ?? '', ...event }
+  }
   if (service !== undefined)
     return {
       type: 'service',

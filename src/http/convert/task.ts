@@ -5,6 +5,7 @@ import type {
   TaskStatus as StatusJson,
 } from '../../api/engine/swarm-json.ts'
 import type { Network, NetworkAttachment, Task, TaskStatus } from '../../api/swarm/objects.ts'
+import { isTaskDesired } from '../../api/swarm/task-state.ts'
 import { annotationsToJson, genericToJson, metaToJson } from './common.ts'
 import { some, timeText } from './json-value.ts'
 import { ipamOfSpec, ipamOfState, networkOptions } from './network.ts'
@@ -22,16 +23,21 @@ export function taskToJson(task: Task, networks: ReadonlyMap<string, Network>): 
     Slot: some(task.slot),
     NodeID: some(task.nodeId),
     AssignedGenericResources: genericToJson(task.genericResources),
-    Status: { ...statusToJson(task.status), Message: some(messageOf(task)) },
+    Status: { ...statusToJson(task.status), Message: some(messageOf(task)), Err: some(errorOf(task)) },
     DesiredState: task.desiredState,
     NetworksAttachments: some(task.networks.map(attachment => attachmentToJson(attachment, networks))),
     JobIteration: task.jobIteration === undefined ? undefined : { Index: task.jobIteration },
   }
 }
 
-/** The status message, with the reason of a move on both the old and the new task. */
-function messageOf({ status, move, restart }: Task): string {
-  return [status?.message ?? '', move?.reason ?? restart?.moveReason ?? ''].filter(text => text !== '').join('; ')
+/** The status message, with the reason of a move on both the old and the new task, and what its volumes lost. */
+function messageOf({ status, move, restart, volumes }: Task): string {
+  return [status?.message, move?.reason ?? restart?.moveReason, volumes?.note].filter(text => text).join('; ')
+}
+
+/** `docker service ps` shows errors only, so a loss of data stands there, on the task whose writes were lost. */
+function errorOf(task: Task): string {
+  return [isTaskDesired(task) ? '' : task.volumes?.note, task.status?.err].filter(text => text).join('; ')
 }
 
 function statusToJson(status: TaskStatus | undefined): StatusJson {
@@ -39,7 +45,6 @@ function statusToJson(status: TaskStatus | undefined): StatusJson {
   return {
     Timestamp: timeText(status?.timestampMs ?? 0),
     State: status?.state ?? 'new',
-    Err: some(status?.err),
     ContainerStatus:
       container === undefined
         ? undefined

@@ -33,6 +33,10 @@ export function mountSettings(service: Pick<Service, 'spec'>, mount: Mount): Lab
   return volumeLabels(service.spec?.annotations?.labels, mount.volume?.labels)
 }
 
+export function asksToFollow({ spec }: Pick<Service, 'spec'>): boolean {
+  return storedVolumeSettings(volumeLabels(spec?.annotations?.labels)).follows === true
+}
+
 /** Asking for copies or backups makes a volume sticky, also in a service of an older build. */
 export function isSticky(service: Service, mount: Mount): boolean {
   const labels = mountSettings(service, mount)

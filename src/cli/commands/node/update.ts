@@ -1,8 +1,9 @@
 import type { NodeSpec } from '../../../api/engine/swarm-json.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
-import { text, texts } from '../../command/flag.ts'
+import { text, texts, toggle } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
+import { awaitDrain } from '../volume/await-moves.ts'
 import { readNode, updateNode } from './read-node.ts'
 
 export const NODE_UPDATE = command({
@@ -10,6 +11,9 @@ export const NODE_UPDATE = command({
   words: [1, 1],
   flags: {
     availability: text('Availability: active, pause or drain'),
+    detach: toggle('Return at once; false waits until the volumes of services have left a drained node', {
+      initial: true,
+    }),
     'label-add': texts('Add or update a node label: KEY=VALUE'),
     'label-rm': texts('Remove a node label by its key'),
     role: text('Role of the node: worker or manager'),
@@ -31,5 +35,7 @@ export const NODE_UPDATE = command({
       Labels: Object.fromEntries(labels),
     })
     print(context, ref)
+    if (!flags.detach && (flags.availability ?? node.Spec?.Availability) === 'drain')
+      await awaitDrain(context, node.ID ?? '')
   },
 })

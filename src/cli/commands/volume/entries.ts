@@ -27,6 +27,21 @@ export const VOLUME_ENTRIES: readonly Entry[] = [
     load: async () => (await import('./prune.ts')).VOLUME_PRUNE,
   },
   {
+    names: ['volume status'],
+    summary: "Show on which nodes the data of services' volumes lies, with copies and problems",
+    load: async () => (await import('./status.ts')).VOLUME_STATUS,
+  },
+  {
+    names: ['volume move'],
+    summary: 'Move a volume with its services to another node, or continue from a copy',
+    load: async () => (await import('./move.ts')).VOLUME_MOVE,
+  },
+  {
+    names: ['volume follow'],
+    summary: 'Make the volumes of existing services sticky, without a restart',
+    load: async () => (await import('./follow.ts')).VOLUME_FOLLOW,
+  },
+  {
     names: ['volume update'],
     summary: 'Not supported: only cluster volumes of CSI plugins can be updated',
     load: async () => (await import('./update.ts')).VOLUME_UPDATE,

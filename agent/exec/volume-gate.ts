@@ -1,0 +1,13 @@
+import type { Labels } from '../../src/api/swarm/label-values.ts'
+import type { Task } from '../../src/api/swarm/objects.ts'
+
+/**
+ * Guards the sticky volumes of tasks; see agent/volumes. Both methods throw `dependency-missing` while the task must
+ * wait, and other errors if it cannot run here.
+ */
+export interface VolumeGate {
+  /** Gives the volumes their data. @param labelsOf labels for a volume that does not exist yet */
+  prepare(task: Task, labelsOf: (name: string) => Labels, signal: AbortSignal): Promise<void>
+  /** Resolves if the container may start now. */
+  admit(task: Task, containerId: string, signal: AbortSignal): Promise<void>
+}

@@ -1,0 +1,118 @@
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import type { Duplex } from 'node:stream'
+import { VOLUME_NODE_RPC } from '../../src/api/codec/methods.ts'
+import type { Volume } from '../../src/api/swarm/objects.ts'
+import { settingsOf, volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
+import { createId } from '../../src/base/ids.ts'
+import { writeDurablySync } from '../disk/durable-file.ts'
+import { writersOf, type VolumeHost } from './volume-host.ts'
+
+export const RENEW_MS = 3_000
+
+/**
+ * Kills the processes of each container whose lease has ended. A process of its own, because containers outlive a dead
+ * daemon. It ends without leases, or when a new daemon's watchdog takes over. Arguments: folder, token.
+ */
+const WATCHDOG = `cd "$1" || exit
+while read -r owner < owner && [ "$owner" = "$2" ]; do
+  read -r now _ < /proc/uptime; left=
+  for lease in *.lease; do
+    read -r until cgroup < "$lease" || continue
+    if [ "\${now%.*}" -lt "$until" ]; then left=1
+    elif [ -d "$cgroup" ]; then left=1; kill -9 $(find "$cgroup" -name cgroup.procs -exec cat {} +)
+    fi
+  done
+  [ -n "$left" ] || exit
+  sleep 1
+done`
+
+/** Self-fencing for volumes with automatic failover: their containers run only while the leader renews the lease. */
+export class Leases implements Disposable {
+  readonly #host: VolumeHost
+  readonly #folder: string
+  #watchdog: Duplex | undefined
+
+  constructor(host: VolumeHost) {
+    this.#host = host
+    this.#folder = join(host.runFolder, 'leases')
+  }
+
+  /** Renews the leases of running containers, and ends those that no volume needs. @param owned all of this node */
+  async renewAll(owned: readonly Volume[], signal: AbortSignal): Promise<void> {
+    const leased = owned.filter(volume => settingsOf(volume).failoverMs !== undefined)
+    // First, so that a container which starts meanwhile is seen in one of the two states.
+    const idle: string[] = []
+    for (const file of existsSync(this.#folder) ? readdirSync(this.#folder) : []) {
+      const id = /^(.*)\.lease$/.exec(file)?.[1]
+      if (id !== undefined && !(await this.#isStarting(id))) idle.push(id)
+    }
+    const users = new Map<string, Volume[]>()
+    for (const volume of leased)
+      for (const { id } of await writersOf(this.#host, [volumeName(volume)]))
+        users.set(id, [...(users.get(id) ?? []), volume])
+    for (const id of idle) if (!users.has(id)) rmSync(this.#pathOf(id), { force: true })
+    if (leased.length > 0) await this.#renew(leased, users, signal)
+  }
+
+  /** Gives a container its lease before it starts. @returns false if the leader refuses it */
+  async begin(containerId: string, volumes: readonly Volume[], signal: AbortSignal): Promise<boolean> {
+    const leased = volumes.filter(volume => settingsOf(volume).failoverMs !== undefined)
+    return leased.length === 0 || this.#renew(leased, new Map([[containerId, leased]]), signal)
+  }
+
+  /** The watchdog goes on. */
+  [Symbol.dispose](): void {
+    this.#watchdog?.destroy()
+  }
+
+  async #renew(
+    volumes: readonly Volume[],
+    users: ReadonlyMap<string, readonly Volume[]>,
+    signal: AbortSignal,
+  ): Promise<boolean> {
+    // Counted from before the request, so that the lease ends here before the leader thinks so.
+    const askedAt = Number.parseFloat(readFileSync('/proc/uptime', 'latin1'))
+    // The leader learns of a lease only once it is enforced.
+    for (const [id, used] of users) if (!existsSync(this.#pathOf(id))) this.#write(id, used, askedAt)
+    if (users.size > 0) this.#watch()
+    const leases = Object.fromEntries(volumes.map(volume => [volume.id, settingsOf(volume).failoverMs ?? 0]))
+    const { ids } = await this.#host.leader.call(
+      VOLUME_NODE_RPC.renewLease,
+      { leases },
+      { signal, timeoutMs: RENEW_MS },
+    )
+    for (const [id, used] of users) if (used.every(volume => ids.includes(volume.id))) this.#write(id, used, askedAt)
+    if (users.size > 0) this.#watch()
+    return volumes.every(({ id }) => ids.includes(id))
+  }
+
+  #write(containerId: string, volumes: readonly Volume[], fromSeconds: number): void {
+    const cgroup = this.#host.engine.cgroupOf(containerId)
+    if (cgroup === undefined) return
+    const leaseMs = Math.min(...volumes.map(volume => settingsOf(volume).failoverMs ?? 0))
+    const folder = dirname(this.#host.kernel.cgroups.filePath(cgroup, 'freezer', 'cgroup.procs'))
+    mkdirSync(this.#folder, { recursive: true, mode: 0o700 })
+    writeDurablySync(this.#pathOf(containerId), `${Math.floor(fromSeconds + leaseMs / 1000)} ${folder}\n`, {
+      sync: false,
+    })
+  }
+
+  #watch(): void {
+    if (this.#watchdog?.destroyed === false || !existsSync(this.#folder)) return
+    const token = createId(this.#host.random)
+    writeDurablySync(join(this.#folder, 'owner'), `${token}\n`, { sync: false })
+    const argv = ['/bin/sh', '-c', WATCHDOG, 'shoal-volume-lease', this.#folder, token]
+    const { control } = this.#host.kernel.processes.spawnMonitor(argv, { stderrPath: '/dev/null' })
+    this.#watchdog = control.on('error', () => undefined).resume()
+  }
+
+  async #isStarting(containerId: string): Promise<boolean> {
+    const container = await this.#host.engine.containers.inspect(containerId).catch(() => undefined)
+    return container?.State?.Status === 'created'
+  }
+
+  #pathOf(containerId: string): string {
+    return join(this.#folder, `${containerId}.lease`)
+  }
+}

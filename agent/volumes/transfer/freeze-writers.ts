@@ -1,0 +1,63 @@
+import { isFrozen, freeze, thaw } from '../../engine/container/run/freezer.ts'
+import type { VolumeHost } from '../volume-host.ts'
+
+/**
+ * Thaws the cgroups unless the daemon reports in time that it has: a dead daemon must not leave a database frozen.
+ * Arguments: seconds, the text that thaws, the files that take it.
+ */
+const WATCHDOG = `[ "$(timeout "$1" head -c1 <&3)" = x ] && exit
+text=$2; shift 2; for file; do echo "$text" > "$file"; done`
+/** The daemon's own timer comes first. */
+const WATCHDOG_MARGIN_MS = 1_000
+
+export interface Freeze {
+  /** Thaws the containers; idempotent. @returns whether they were frozen until now */
+  end(): boolean
+}
+
+/** Freezes containers for at most `limitMs`. Those that a user has paused stay so. */
+export async function freezeWriters(
+  host: VolumeHost,
+  containerIds: readonly string[],
+  limitMs: number,
+): Promise<Freeze> {
+  const { kernel, clock, engine } = host
+  const all = containerIds.flatMap(id => engine.cgroupOf(id) ?? [])
+  const cgroups = all.filter(cgroup => !isFrozen(kernel, cgroup))
+  const [text, file] = kernel.cgroups.version === 1 ? ['THAWED', 'freezer.state'] : ['0', 'cgroup.freeze']
+  const files = cgroups.map(cgroup => kernel.cgroups.filePath(cgroup, 'freezer', file))
+  const seconds = String((limitMs + WATCHDOG_MARGIN_MS) / 1000)
+  const argv = ['/bin/sh', '-c', WATCHDOG, 'shoal-volume-thaw', seconds, text, ...files]
+  const watchdog = kernel.processes.spawnMonitor(argv, { stderrPath: '/dev/null' }).control
+  watchdog.on('error', () => undefined).resume()
+  let [isOver, isExpired] = [false, false]
+  const end = (): boolean => {
+    if (isOver) return false
+    isOver = true
+    timer.cancel()
+    const wasFrozen = all.every(cgroup => isFrozen(kernel, cgroup))
+    for (const cgroup of cgroups) thawQuietly(host, cgroup)
+    watchdog.end('x')
+    return wasFrozen && !isExpired
+  }
+  const timer = clock.after(limitMs, () => {
+    isExpired = true
+    end()
+  })
+  // All at once, so that the instant is the same for all.
+  const results = await Promise.allSettled(cgroups.map(cgroup => freeze(kernel, cgroup, clock)))
+  // On cgroup v1 freeze() writes the state again and again, also after the limit.
+  if (isOver) for (const cgroup of cgroups) thawQuietly(host, cgroup)
+  const failed = results.find(result => result.status === 'rejected')
+  if (failed === undefined) return { end }
+  end()
+  throw failed.reason
+}
+
+function thawQuietly({ kernel, logger }: VolumeHost, cgroup: string): void {
+  try {
+    thaw(kernel, cgroup)
+  } catch (err) {
+    logger.debug('cannot thaw a container, which may have ended', { cgroup, err })
+  }
+}

@@ -1,0 +1,34 @@
+import type { Duplex } from 'node:stream'
+import type { Labels } from '../../../src/api/swarm/label-values.ts'
+import { ShoalError } from '../../../src/base/errors.ts'
+
+export interface VolumeFacts {
+  /** On disk, so holes do not count. */
+  readonly bytes: number
+  readonly files: number
+  /** Bytes that are holes of sparse files. */
+  readonly holeBytes: number
+  readonly labels: Labels
+}
+
+/** The volumes of one transfer on their node, as the receiver drives it. Twins: LocalSource, RemoteSource. */
+export interface Source {
+  /** By volume id. */
+  describe(): Promise<Readonly<Record<string, VolumeFacts>>>
+  /** Flushes the data. Every file that changes from now on has a ctime of the result or later, by the source's clock. */
+  stamp(): Promise<number>
+  /** The paths of the regular files whose ctime is `sinceMs` or later, each with a NUL after it. */
+  changes(volumeId: string, sinceMs: number): Promise<AsyncIterable<Uint8Array>>
+  /** Connects to an rsync daemon that can only read this volume. */
+  rsync(volumeId: string, password: string): Promise<Duplex>
+  /** Runs the hook that precedes a copy. @returns whether there was one */
+  before(): Promise<boolean>
+  /** Keeps the data still: for a move, waits until no container has it; for a copy, freezes them. */
+  hold(sinceMs: number): Promise<void>
+  /** Ends the hold. @returns the time since it began @throws if the data may have changed meanwhile */
+  release(): Promise<number>
+}
+
+export function transferFailed(message: string, cause?: unknown): ShoalError {
+  return new ShoalError('failed-precondition', 'transfer-failed', message, { cause })
+}

@@ -1,0 +1,91 @@
+import { existsSync } from 'node:fs'
+import { mkdir, readdir, rmdir } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Labels } from '../../src/api/swarm/label-values.ts'
+import { ShoalError } from '../../src/base/errors.ts'
+import { readJson, writeDurably } from '../disk/durable-file.ts'
+import { TREES_FOLDER } from '../engine/volume/volume-records.ts'
+import type { VolumeHost } from './volume-host.ts'
+import type { TreeFolders } from './volume-job.ts'
+
+const ID = /^[\w-]+$/
+
+/** Written when a tree is complete. */
+export interface TreeNote {
+  /** Of the local volume that it was copied from. */
+  readonly labels?: Labels
+  /** The tree has every change from before `sinceMs`, by the clock of the node that owned this epoch. */
+  readonly source?: { readonly epoch: number; readonly sinceMs: number }
+}
+
+/** Copies of volumes that are not mounted anywhere: `.trees/VOLUME/TREE/data`, with `tree.json` once complete. */
+export class TreeStore implements TreeFolders {
+  readonly #host: Pick<VolumeHost, 'kernel'>
+  readonly #root: string
+  readonly #held = new Set<string>()
+
+  constructor(host: Pick<VolumeHost, 'kernel' | 'volumesFolder'>) {
+    this.#host = host
+    this.#root = join(host.volumesFolder, TREES_FOLDER)
+  }
+
+  dataOf(volumeId: string, treeId: string): string {
+    return join(this.#folderOf(volumeId, treeId), 'data')
+  }
+
+  async open(volumeId: string, treeId: string): Promise<string> {
+    // Closed to other users: the trees hold files with the owners and setuid bits of containers.
+    await mkdir(this.#folderOf(volumeId, treeId), { recursive: true, mode: 0o700 })
+    await mkdir(this.dataOf(volumeId, treeId), { recursive: true, mode: 0o755 })
+    return this.dataOf(volumeId, treeId)
+  }
+
+  async complete(volumeId: string, treeId: string, note: TreeNote = {}): Promise<void> {
+    await this.#host.kernel.mounts.sync(this.dataOf(volumeId, treeId))
+    await writeDurably(join(this.#folderOf(volumeId, treeId), 'tree.json'), JSON.stringify(note), { sync: true })
+  }
+
+  /** Undefined unless the tree is complete. */
+  async noteOf(volumeId: string, treeId: string): Promise<TreeNote | undefined> {
+    if (treeId === '' || !existsSync(this.dataOf(volumeId, treeId))) return undefined
+    return readJson<TreeNote>(join(this.#folderOf(volumeId, treeId), 'tree.json'))
+  }
+
+  /** Keeps the trees of this id, though no record names them, until the result is disposed; then deletes them. */
+  hold(treeId: string, volumeIds: readonly string[]): AsyncDisposable {
+    this.#held.add(treeId)
+    return {
+      [Symbol.asyncDispose]: async () => {
+        for (const volumeId of volumeIds) await this.remove(volumeId, treeId)
+        this.#held.delete(treeId)
+      },
+    }
+  }
+
+  /** Deletes all other trees. @param isWanted asked right before each deletion */
+  async retain(isWanted: (treeId: string) => boolean): Promise<void> {
+    for (const volumeId of await foldersIn(this.#root)) {
+      const unwanted = (treeId: string): boolean => !isWanted(treeId) && !this.#held.has(treeId)
+      for (const treeId of await foldersIn(join(this.#root, volumeId)))
+        if (unwanted(treeId)) await this.remove(volumeId, treeId)
+    }
+  }
+
+  async remove(volumeId: string, treeId: string): Promise<void> {
+    // The note first, so that a half-deleted tree is not complete. `rm` is several times faster than Node's.
+    const folder = this.#folderOf(volumeId, treeId)
+    await this.#host.kernel.processes.run(['rm', '-rf', '--one-file-system', '--', join(folder, 'tree.json'), folder])
+    await rmdir(join(this.#root, volumeId)).catch(() => undefined)
+  }
+
+  #folderOf(volumeId: string, treeId: string): string {
+    if (!ID.test(volumeId) || !ID.test(treeId))
+      throw new ShoalError('invalid-argument', 'malformed-message', `${volumeId}/${treeId} is no id of a volume's copy`)
+    return join(this.#root, volumeId, treeId)
+  }
+}
+
+async function foldersIn(path: string): Promise<readonly string[]> {
+  const entries = await readdir(path, { withFileTypes: true }).catch(() => [])
+  return entries.filter(entry => entry.isDirectory() && ID.test(entry.name)).map(({ name }) => name)
+}

@@ -1,0 +1,63 @@
+import type { Duplex } from 'node:stream'
+import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Clock } from '../../src/base/clock.ts'
+import type { Logger } from '../../src/base/logger.ts'
+import type { Random } from '../../src/base/random.ts'
+import type { RpcCallOptions, RpcMethod } from '../../src/base/rpc.ts'
+import type { LocalEngine } from '../engine/local-engine.ts'
+import type { Kernel } from '../kernel/kernel.ts'
+
+const TASK_LABEL = 'com.docker.swarm.task.id'
+const SERVICE_LABEL = 'com.docker.swarm.service.name'
+
+/** The way to the leader, through the agent's session. */
+export interface VolumeLeader {
+  /** Retries while there is no session, up to the time limit. */
+  call<Req, Res>(method: RpcMethod<Req, Res>, request: Req, options?: RpcCallOptions): Promise<Res>
+  /** Fails at once without a session, and when it ends. */
+  stream<Req, Res>(method: RpcMethod<Req, Res>, request: Req, signal: AbortSignal): AsyncIterable<Res>
+  /** Resolves when the leader has joined this node to the transfer's other one. */
+  tunnel(transferId: string, signal: AbortSignal): Promise<Duplex>
+}
+
+/** What the work on sticky volumes needs of its node. */
+export interface VolumeHost {
+  readonly nodeId: string
+  readonly hostname: string
+  /** The engine's folder of volumes. */
+  readonly volumesFolder: string
+  /** A folder of its own below the exec root, for state that a reboot ends. */
+  readonly runFolder: string
+  readonly engine: Pick<LocalEngine, 'containers' | 'volumes' | 'volumeIndex' | 'cgroupOf' | 'eventLog'>
+  readonly kernel: Kernel
+  readonly leader: VolumeLeader
+  /** The address that other nodes send data to. */
+  readonly dataAddress: () => string
+  /** Runs a shell command in a container. @throws ShoalError `hook-failed` */
+  readonly runHook: (containerId: string, command: string, signal: AbortSignal) => Promise<void>
+  /** Pulls the task's image. @throws if this node could not start it */
+  readonly prepareFor: (task: Task, signal: AbortSignal) => Promise<void>
+  readonly clock: Clock
+  readonly random: Random
+  readonly logger: Logger
+}
+
+export interface VolumeWriter {
+  readonly id: string
+  readonly name: string
+  /** '' for a container that belongs to no task. */
+  readonly service: string
+}
+
+/** The containers that have one of the volumes mounted now. */
+export async function writersOf(
+  { engine }: Pick<VolumeHost, 'engine'>,
+  names: readonly string[],
+): Promise<readonly VolumeWriter[]> {
+  const containers = names.length === 0 ? [] : await engine.containers.list({ filters: { volume: [...names] } })
+  return containers.map(({ Id = '', Names, Labels }) => ({
+    id: Id,
+    name: Names?.[0]?.replace(/^\//, '') ?? Id,
+    service: Labels?.[TASK_LABEL] === undefined ? '' : (Labels[SERVICE_LABEL] ?? ''),
+  }))
+}

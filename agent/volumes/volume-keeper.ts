@@ -1,0 +1,238 @@
+import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { VOLUME_NODE_RPC } from '../../src/api/codec/methods.ts'
+import type { Labels } from '../../src/api/swarm/label-values.ts'
+import type { Task, Volume } from '../../src/api/swarm/objects.ts'
+import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
+import type { WatchVolumesRequest, WatchVolumesResponse } from '../../src/api/swarm/volumes.ts'
+import { hasCode, messageOf, ShoalError } from '../../src/base/errors.ts'
+import { Mutex } from '../../src/base/mutex.ts'
+import { TaskGroup } from '../../src/base/task-group.ts'
+import { Alarm } from './alarm.ts'
+import { JobRunner } from './job-runner.ts'
+import { Leases, RENEW_MS } from './leases.ts'
+import { LocalData, type DataState } from './local-data.ts'
+import { OwnerMarks } from './owner-marks.ts'
+import { removeExpired } from './set-aside.ts'
+import { transferJobs } from './transfer/transfer-jobs.ts'
+import { TreeStore } from './tree-store.ts'
+import type { VolumeHost } from './volume-host.ts'
+
+const RECONNECT_MS = 250
+/** While the leader is of an older build. */
+const RECONNECT_OLD_MS = 5_000
+/** Interval between checks while containers keep old data in use, and otherwise. */
+const RECHECK_MS = 500
+const REVIEW_MS = 60_000
+/** Gathers the creation of many volumes into one report. */
+const GATHER_MS = 50
+
+/** Follows the leader's records of sticky volumes: guards the starts of tasks, installs data, and runs transfers. */
+export class VolumeKeeper implements AsyncDisposable {
+  readonly #host: VolumeHost
+  readonly #marks: OwnerMarks
+  readonly #trees: TreeStore
+  readonly #data: LocalData
+  readonly #leases: Leases
+  readonly #jobs: JobRunner
+  readonly #group: TaskGroup
+  readonly #lock = new Mutex()
+  readonly #review: Alarm
+  readonly #sweep: Alarm
+  readonly #states = new Map<string, DataState>()
+  /** Undefined until the leader has answered. */
+  #latest: WatchVolumesResponse | undefined
+  #watch: { readonly findings: string; readonly end: AbortController } | undefined
+
+  constructor(host: VolumeHost) {
+    this.#host = host
+    this.#marks = new OwnerMarks(host)
+    this.#trees = new TreeStore(host)
+    this.#data = new LocalData(host, this.#marks, this.#trees)
+    this.#leases = new Leases(host)
+    this.#group = new TaskGroup(host.logger)
+    this.#review = new Alarm(host.clock)
+    this.#sweep = new Alarm(host.clock)
+    const transfers = transferJobs({
+      host,
+      trees: this.#trees,
+      check: volume => this.#require(volume),
+      arrivalsOf: id => this.#latest?.arrivals[id]?.tasks ?? [],
+    })
+    this.#jobs = new JobRunner([transfers], host.logger, () => this.#review.ring())
+  }
+
+  async start(): Promise<void> {
+    await this.#marks.open()
+    await rm(join(this.#host.runFolder, 'transfers'), { recursive: true, force: true })
+    this.#group.run('watch the volumes', signal => this.#follow(signal))
+    this.#group.run('keep the volumes', signal => this.#keep(signal))
+    this.#group.run('delete old copies of volumes', signal => this.#sweepTrees(signal))
+    this.#group.run('renew the leases of volumes', signal => this.#renew(signal))
+  }
+
+  /**
+   * Gives the task's volumes their data, before its container is created.
+   * @param labelsOf labels for a volume that does not exist yet
+   * @throws ShoalError `dependency-missing` (unavailable): try again; `volume-missing` (failed-precondition)
+   */
+  async prepare(task: Task, labelsOf: (name: string) => Labels, signal: AbortSignal): Promise<void> {
+    for (const volume of await this.#acquire(task, false, signal))
+      await this.#require(volume, labelsOf(volumeName(volume)))
+  }
+
+  /** Resolves if the container may start now. @throws as prepare() */
+  async admit(task: Task, containerId: string, signal: AbortSignal): Promise<void> {
+    const volumes = await this.#acquire(task, true, signal)
+    for (const volume of volumes) {
+      await this.#require(volume, {})
+      await this.#lock.run(() => this.#data.markUsed(volume))
+    }
+    const isLeased = await this.#leases.begin(containerId, volumes, signal).catch(() => false)
+    if (!isLeased) throw notYet('the leader has not granted the lease')
+    this.#review.ring()
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#group[Symbol.asyncDispose]()
+    await this.#jobs[Symbol.asyncDispose]()
+    this.#leases[Symbol.dispose]()
+  }
+
+  async #acquire(task: Task, starts: boolean, signal: AbortSignal): Promise<readonly Volume[]> {
+    try {
+      const { volumes } = await this.#host.leader.call(VOLUME_NODE_RPC.acquire, { taskId: task.id, starts }, { signal })
+      if (this.#latest === undefined) throw notYet('the leader has not sent the volumes of this node yet')
+      return volumes
+    } catch (error) {
+      signal.throwIfAborted()
+      throw hasCode(error, 'volume-elsewhere') ? error : notYet(messageOf(error))
+    }
+  }
+
+  async #require(volume: Volume, labels?: Labels): Promise<void> {
+    const name = volumeName(volume)
+    const state = await this.#lock.run(async () => {
+      await this.#marks.noteRemovals()
+      for (const other of [...(this.#latest?.volumes ?? []), volume])
+        if (volumeName(other) === name && !(await this.#data.retire(other))) throw notYet('its old data is in use')
+      return this.#provide(volume, labels)
+    })
+    this.#review.ring()
+    if (state.kind === 'missing')
+      throw new ShoalError(
+        'failed-precondition',
+        'volume-missing',
+        `data of volume ${name} is missing on node ${this.#host.hostname}: ${state.why}`,
+      )
+    if (state.kind !== 'ready')
+      throw notYet(`volume ${name}: ${state.kind === 'waits' ? state.why : 'it is not there'}`)
+  }
+
+  async #provide(volume: Volume, labels?: Labels): Promise<DataState> {
+    const state = await this.#data.provide(volume, labels)
+    this.#states.set(volume.id, state)
+    return state
+  }
+
+  async #follow(signal: AbortSignal): Promise<void> {
+    const { leader, clock, logger } = this.#host
+    for (;;) {
+      const request = this.#findings()
+      const end = new AbortController()
+      const stop = (): void => end.abort(signal.reason)
+      signal.addEventListener('abort', stop, { once: true })
+      this.#watch = { findings: JSON.stringify(request), end }
+      let pauseMs = RECONNECT_MS
+      try {
+        for await (const latest of leader.stream(VOLUME_NODE_RPC.watch, request, end.signal)) {
+          this.#latest = latest
+          this.#jobs.update(latest.volumes)
+          this.#review.ring()
+        }
+      } catch (err) {
+        if (hasCode(err, 'no-such-method')) pauseMs = RECONNECT_OLD_MS
+        if (!end.signal.aborted && !hasCode(err, 'no-session')) logger.debug('the watch of volumes ended', { err })
+      } finally {
+        signal.removeEventListener('abort', stop)
+      }
+      await clock.sleep(end.signal.aborted ? GATHER_MS : pauseMs, signal)
+    }
+  }
+
+  async #keep(signal: AbortSignal): Promise<void> {
+    using _watch = this.#host.engine.volumeIndex.watch(() => this.#review.ring())
+    for (;;) {
+      const isSettled = await this.#lock.run(() => this.#settle())
+      if (this.#watch?.findings !== JSON.stringify(this.#findings())) this.#watch?.end.abort(new Error('new findings'))
+      this.#sweep.ring()
+      await this.#host.clock.sleep(GATHER_MS, signal)
+      await this.#review.wait(isSettled ? REVIEW_MS : RECHECK_MS, signal)
+    }
+  }
+
+  /** @returns false if something must be looked at again soon */
+  async #settle(): Promise<boolean> {
+    const { nodeId, logger } = this.#host
+    let isSettled = true
+    const attempt = async (work: () => Promise<boolean | void>): Promise<void> => {
+      const isDone = await work().catch((err: unknown) => void logger.warn('cannot update a volume', { err }))
+      isSettled &&= isDone !== false
+    }
+    await attempt(() => this.#marks.noteRemovals())
+    const volumes = this.#latest?.volumes
+    if (volumes === undefined) return true
+    const owned = volumes.filter(volume => volume.nodeId === nodeId)
+    for (const id of this.#states.keys()) if (!owned.some(volume => volume.id === id)) this.#states.delete(id)
+    for (const volume of volumes) await attempt(() => this.#data.retire(volume))
+    for (const volume of owned) await attempt(async () => (await this.#provide(volume)).kind !== 'waits')
+    await attempt(() => this.#marks.retainRemovals(new Set(owned.map(({ id }) => id))))
+    return isSettled
+  }
+
+  #findings(): WatchVolumesRequest {
+    const states = [...this.#states]
+    const gone = states.flatMap(([id, { kind }]) => (kind === 'gone' ? id : []))
+    return {
+      inventory: this.#data.inventory(),
+      removed: [...new Set([...this.#marks.removed, ...gone])],
+      missing: Object.fromEntries(states.flatMap(([id, state]) => (state.kind === 'missing' ? [[id, state.why]] : []))),
+      held: Object.fromEntries(this.#marks.entries().map(([, { id, epoch }]) => [id, epoch])),
+    }
+  }
+
+  /** Apart from the other work, which must not wait for the deletion of a large tree. */
+  async #sweepTrees(signal: AbortSignal): Promise<void> {
+    const isWanted = (treeId: string): boolean =>
+      this.#jobs.builds(treeId) || (this.#latest?.volumes.some(volume => this.#needs(volume, treeId)) ?? true)
+    for (;;) {
+      await this.#sweep.wait(REVIEW_MS, signal)
+      await this.#trees
+        .retain(isWanted)
+        .then(() => removeExpired(this.#host))
+        .catch((err: unknown) => this.#host.logger.warn('cannot delete old data of volumes', { err }))
+    }
+  }
+
+  #needs(volume: Volume, treeId: string): boolean {
+    const mark = this.#marks.get(volumeName(volume))
+    const isInstalled = mark?.id === volume.id && mark.epoch === volume.epoch && mark.installing === undefined
+    const named = [volume.move?.id, volume.copying?.id, ...volume.copies.map(copy => copy.treeId)]
+    return named.includes(treeId) || (volume.treeId === treeId && !isInstalled)
+  }
+
+  async #renew(signal: AbortSignal): Promise<void> {
+    const { nodeId, clock, logger } = this.#host
+    for (; ; await clock.sleep(RENEW_MS, signal)) {
+      const owned = this.#latest?.volumes.filter(volume => volume.nodeId === nodeId)
+      if (owned === undefined) continue
+      await this.#leases
+        .renewAll(owned, signal)
+        .catch((err: unknown) => signal.aborted || logger.warn('cannot renew the leases of volumes', { err }))
+    }
+  }
+}
+
+function notYet(why: string): ShoalError {
+  return new ShoalError('unavailable', 'dependency-missing', `the volumes of the task are not ready: ${why}`)
+}

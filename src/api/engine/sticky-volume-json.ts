@@ -1,0 +1,66 @@
+/** Shoal extension: sticky volumes under /shoal/volumes. Times are RFC 3339, nodes are host names. */
+
+export interface VolumeCopyJson {
+  readonly Node: string
+  /** The instant that the copy shows. */
+  readonly Time: string
+  readonly Bytes: number
+}
+
+export interface VolumeTransferJson {
+  readonly ID: string
+  readonly To: string
+  /** copying: the tasks run. stopping: they are being stopped. finishing: they have stopped. */
+  readonly Phase: 'copying' | 'stopping' | 'finishing'
+  readonly StartedAt: string
+  /** Absent until the target has reported. Bytes: in this pass. */
+  readonly Progress?: {
+    readonly Pass: number
+    readonly Bytes: number
+    readonly TotalBytes: number
+    readonly BytesPerSecond: number
+  }
+}
+
+export interface StickyVolumeJson {
+  readonly ID: string
+  readonly Name: string
+  readonly Node: string
+  readonly NodeID: string
+  /** here: on its node. away: that node is down. lost: the node was removed, or lacks the data. */
+  readonly State: 'here' | 'moving' | 'away' | 'lost'
+  readonly Epoch: number
+  /** Those that exist. */
+  readonly Services: readonly string[]
+  readonly Labels: Readonly<Record<string, string>>
+  readonly Copies: readonly VolumeCopyJson[]
+  readonly Move?: VolumeTransferJson
+  readonly Copying?: VolumeTransferJson
+  /** Why the last move ended where it began. */
+  readonly MoveFailure?: { readonly ID: string; readonly Message: string; readonly Time: string }
+  /** How this epoch began, and what was lost with it. PauseMs: from the stop of the tasks to the switch. */
+  readonly Origin?: { readonly Message: string; readonly Time: string; readonly PauseMs: number }
+  /** Its node is drained: why the data cannot leave it. */
+  readonly Stuck?: string
+  /** What a user should know or do. */
+  readonly Problem?: string
+}
+
+export interface StickyVolumeList {
+  readonly Volumes: readonly StickyVolumeJson[]
+  /** Volumes of services from an older version, which would start empty on another node. */
+  readonly Loose: readonly { readonly Service: string; readonly Name: string }[]
+}
+
+export const MOVE_ACTIONS = ['live', 'from-copy', 'empty', 'cancel', 'forget'] as const
+
+export interface MoveVolumeJson {
+  /** The node that has the volume; needed if several have one of that name. */
+  readonly From?: string | undefined
+  /** Absent: the managers choose. */
+  readonly To?: string | undefined
+  /** Default: live. */
+  readonly Action?: (typeof MOVE_ACTIONS)[number]
+  /** The volume's node, which is down, is known to be off. */
+  readonly Force?: boolean
+}

@@ -1,0 +1,84 @@
+import type { StickyVolumeJson, StickyVolumeList } from '../../../api/engine/sticky-volume-json.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { print, type CliContext } from '../../cli-context.ts'
+import { LiveLines } from '../../output/live-lines.ts'
+import { transferText } from '../../output/sticky-volumes.ts'
+
+const POLL_MS = 200
+/** Elsewhere than on a terminal each change is a line, so bytes are shown less often. */
+const LOG_MS = 5_000
+/** The managers may be electing a leader; the move goes on meanwhile. */
+const SILENCE_LIMIT_MS = 60_000
+
+/** Shows the progress of volumes until `isOver`. @returns them as they are then */
+async function follow(
+  context: CliContext,
+  ids: readonly string[],
+  isOver: (volumes: readonly StickyVolumeJson[]) => boolean,
+): Promise<readonly StickyVolumeJson[]> {
+  const { clock, signal, stdout } = context
+  const lines = new LiveLines(context, false)
+  let shown = { phases: '', atMs: 0 }
+  for (let heardMs = clock.monotonicMs(); ; await clock.sleep(POLL_MS, signal)) {
+    const list = await context
+      .api()
+      .json<StickyVolumeList>('GET', '/shoal/volumes', { signal })
+      .catch((error: unknown) => {
+        if (signal.aborted || clock.monotonicMs() - heardMs > SILENCE_LIMIT_MS) throw error
+      })
+    if (list === undefined) continue
+    heardMs = clock.monotonicMs()
+    const volumes = list.Volumes.filter(({ ID }) => ids.includes(ID))
+    if (isOver(volumes)) {
+      lines.show([])
+      return volumes
+    }
+    const phases = volumes.map(({ Move }) => `${Move?.ID} ${Move?.Phase} ${Move?.Progress?.Pass}`).join()
+    if (stdout.isTTY !== true && phases === shown.phases && heardMs - shown.atMs < LOG_MS) continue
+    shown = { phases, atMs: heardMs }
+    lines.show(
+      volumes.flatMap(({ Name, Move, MoveFailure }) => {
+        if (Move !== undefined) return `${Name}: ${transferText(Move)}`
+        return MoveFailure === undefined ? [] : `${Name}: failed, and will be tried again: ${MoveFailure.Message}`
+      }),
+    )
+  }
+}
+
+/** Waits for the end of the move that these volumes are in. @throws ShoalError `transfer-failed` */
+export async function awaitMove(context: CliContext, begun: readonly StickyVolumeJson[]): Promise<void> {
+  const moveId = begun[0]?.Move?.ID
+  const ids = begun.map(({ ID }) => ID)
+  const ended = await follow(context, ids, volumes => volumes.every(({ Move }) => Move?.ID !== moveId))
+  const stayed = ended.find(({ ID, Epoch }) => Epoch === begun.find(each => each.ID === ID)?.Epoch)
+  if (stayed === undefined) return print(context, ended.map(arrivalText).join('\n'))
+  const why = stayed.MoveFailure?.Message ?? 'the move was ended'
+  throw failure(`volume ${stayed.Name} stays as it was on node ${stayed.Node}: ${why}`)
+}
+
+/** Waits until the volumes of services have left a drained node. @throws ShoalError `transfer-failed` if some cannot */
+export async function awaitDrain(context: CliContext, nodeId: string): Promise<void> {
+  const { Volumes } = await context.api().get<StickyVolumeList>('/shoal/volumes')
+  const ids = Volumes.filter(({ NodeID, Services }) => NodeID === nodeId && Services.length > 0).map(({ ID }) => ID)
+  const isSettled = ({ NodeID, Stuck, State, Services }: StickyVolumeJson): boolean =>
+    NodeID !== nodeId || Stuck !== undefined || State === 'away' || State === 'lost' || Services.length === 0
+  const ended = await follow(context, ids, volumes => volumes.every(isSettled))
+  print(
+    context,
+    ended
+      .filter(({ NodeID }) => NodeID !== nodeId)
+      .map(arrivalText)
+      .join('\n'),
+  )
+  const left = ended.flatMap(({ NodeID, Problem }) => (NodeID === nodeId ? (Problem ?? []) : []))
+  if (left.length > 0) throw failure(`the node is drained, but not empty: ${left.join('; ')}`)
+}
+
+export function arrivalText({ Name, Node, Origin }: StickyVolumeJson): string {
+  const pause = Origin?.PauseMs ? `; its tasks were stopped for ${(Origin.PauseMs / 1000).toFixed(1)} s` : ''
+  return `${Name} is on node ${Node}${Origin === undefined ? '' : `: ${Origin.Message}`}${pause}`
+}
+
+function failure(message: string): ShoalError {
+  return new ShoalError('failed-precondition', 'transfer-failed', message)
+}

@@ -1,0 +1,29 @@
+import type { StickyVolumeList } from '../../../api/engine/sticky-volume-json.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { print } from '../../cli-context.ts'
+import { command } from '../../command/command.ts'
+import { text, toggle } from '../../command/flag.ts'
+import { FORMAT_HELP, renderListOf } from '../../output/list.ts'
+import { listStickyVolumes, volumeHistory, volumeProblems } from '../../output/sticky-volumes.ts'
+
+/** Exit status when something needs attention, as of `network doctor`. */
+const EXIT_PROBLEMS = 2
+
+export const VOLUME_STATUS = command({
+  usage: '[OPTIONS] [VOLUME...]',
+  words: [0],
+  flags: { format: text(FORMAT_HELP), quiet: toggle('Only show names', { short: 'q' }) },
+  run: async (context, { words, flags }) => {
+    const all = await context.api().get<StickyVolumeList>('/shoal/volumes')
+    const isAsked = ({ Name }: { readonly Name: string }): boolean => words.length === 0 || words.includes(Name)
+    const list = { Volumes: all.Volumes.filter(isAsked), Loose: all.Loose.filter(isAsked) }
+    const unknown = words.find(word => ![...list.Volumes, ...list.Loose].some(({ Name }) => Name === word))
+    if (unknown !== undefined)
+      throw new ShoalError('not-found', 'no-such-volume', `${unknown} is no sticky volume of a service`)
+    print(context, renderListOf(listStickyVolumes(list.Volumes, context.clock.nowMs()), { ...flags, idField: 'Name' }))
+    const problems = volumeProblems(list)
+    const notes = [...volumeHistory(list.Volumes), ...problems]
+    if (notes.length > 0 && flags.format === undefined && !flags.quiet) print(context, `\n${notes.join('\n')}`)
+    if (problems.length > 0) context.setExitCode(EXIT_PROBLEMS)
+  },
+})
