@@ -1,7 +1,7 @@
 import { mkdirSync, renameSync } from 'node:fs'
 import { opendir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { hasCode } from '../../src/base/errors.ts'
+import { hasCode, ShoalError } from '../../src/base/errors.ts'
 import { syncDirectory } from '../disk/durable-file.ts'
 import type { OwnerMark } from './owner-marks.ts'
 import type { VolumeHost } from './volume-host.ts'
@@ -23,6 +23,7 @@ export async function setAside(host: VolumeHost, name: string, mark: OwnerMark |
   const { engine, clock, logger } = host
   const data = dataFolderOf(host, name)
   if (await isEmpty(data)) return void mkdirSync(data, { recursive: true, mode: 0o755 })
+  refuseOwnDisk(host, name)
   const base = `${name}.epoch-${mark?.epoch ?? 0}`
   let aside = base
   for (let count = 2; engine.volumeIndex.find(aside) !== undefined; count++) aside = `${base}-${count}`
@@ -33,6 +34,13 @@ export async function setAside(host: VolumeHost, name: string, mark: OwnerMark |
   await Promise.all([aside, name].map(each => syncDirectory(join(host.volumesFolder, each))))
   engine.eventLog.publish('volume', 'set-aside', name, { driver: 'local', as: aside, expires })
   logger.info('the old data of a volume is set aside', { volume: name, as: aside, expires })
+}
+
+/** @throws ShoalError `transfer-failed` if a disk is mounted at the volume, so that its data cannot be renamed */
+export function refuseOwnDisk({ kernel, volumesFolder }: VolumeHost, name: string): void {
+  const [mount] = kernel.mounts.under(join(volumesFolder, name))
+  if (mount !== undefined)
+    throw new ShoalError('failed-precondition', 'transfer-failed', `a disk is mounted at ${mount}: unmount it first`)
 }
 
 /** Removes the volumes with replaced data whose time is over, unless a container refers to them. */

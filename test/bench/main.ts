@@ -22,6 +22,7 @@ import type { Row } from './measure.ts'
 import { startPeer } from './peer.ts'
 import { services } from './service-workloads.ts'
 import { spread } from './spread.ts'
+import { volumes } from './volumes.ts'
 
 const WORKLOADS: Readonly<Record<string, (subject: Subject) => Promise<readonly Row[]>>> = {
   run,
@@ -39,6 +40,7 @@ const NETWORK = 'network'
 const BALANCE = 'balance'
 const HTTP = 'http'
 const HTTP_SCALE = 'http-scale'
+const VOLUMES = 'volumes'
 /** On whole machines, beside a Docker Swarm on others. */
 const ENCRYPTION = 'encryption'
 const UPDATES = 'updates'
@@ -58,7 +60,20 @@ const { values } = parseArgs({
   },
 })
 const usual = [...Object.keys(WORKLOADS), CONTROL]
-const names = [...usual, MANY, FAILOVER, SPREAD, NETWORK, BALANCE, HTTP, HTTP_SCALE, ENCRYPTION, UPDATES, ...BUILDS]
+const names = [
+  ...usual,
+  MANY,
+  FAILOVER,
+  SPREAD,
+  NETWORK,
+  BALANCE,
+  HTTP,
+  HTTP_SCALE,
+  VOLUMES,
+  ENCRYPTION,
+  UPDATES,
+  ...BUILDS,
+]
 const chosen = values.only?.split(',') ?? usual
 const unknown = chosen.find(name => !names.includes(name))
 if (unknown !== undefined) throw new Error(`there is no benchmark ${unknown}; choose of ${names.join(', ')}`)
@@ -123,6 +138,7 @@ const lines = [
   ...(chosen.includes(HTTP) ? await http(sizes.rounds) : []),
   ...(chosen.includes(HTTP_SCALE) ? await httpScale(Number(values.services), sizes.rounds) : []),
   ...(chosen.some(name => BUILDS.includes(name)) ? await builds(chosen, sizes.rounds) : []),
+  ...(chosen.includes(VOLUMES) ? await volumes(sizes.rounds) : []),
   ...(chosen.includes(ENCRYPTION) ? await encryption(sizes.rounds) : []),
   ...(chosen.includes(UPDATES) ? await updates(sizes.rounds) : []),
 ]

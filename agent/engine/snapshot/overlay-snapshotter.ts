@@ -115,6 +115,8 @@ export class OverlaySnapshotter implements Snapshotter {
 
   async retain(ids: ReadonlySet<string>, running: ReadonlySet<string>): Promise<void> {
     for (const target of this.#mounts.under(this.#root)) {
+      // An operator's disk for all writable layers.
+      if (target === this.#root) continue
       const id = target.slice(this.#root.length + 1).split('/')[0] ?? ''
       if (running.has(id)) {
         this.#mounted.add(id)

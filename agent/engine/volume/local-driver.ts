@@ -77,11 +77,13 @@ export class LocalDriver implements VolumeDriver {
     await this.#mounts.unmount(this.data(name))
   }
 
-  /** Unmounts leftovers of a killed daemon. */
-  async unmountUnused(): Promise<void> {
-    const used = [...this.#users.keys()].map(name => this.data(name))
-    for (const target of this.#mounts.under(this.#root))
-      if (!used.some(path => target === path || target.startsWith(`${path}/`))) await this.#mounts.unmount(target)
+  /**
+   * Unmounts leftovers of a killed daemon. Other mounts are an operator's disks, and stay.
+   * @param names the volumes whose options ask for a mount
+   */
+  async unmountUnused(names: readonly string[]): Promise<void> {
+    for (const name of names.filter(each => !this.#users.has(each)))
+      for (const target of this.#mounts.under(this.data(name))) await this.#mounts.unmount(target)
   }
 }
 

@@ -330,7 +330,8 @@ export class LocalVolumes implements Volumes {
 
   /** Unmounts unused volumes. Call after running containers were adopted and before any starts. */
   async settle(): Promise<void> {
-    await this.#local.unmountUnused()
+    const mounted = this.#records.all().filter(({ driver, options }) => !driver && isMountedVolume(options ?? {}))
+    await this.#local.unmountUnused(mounted.map(({ name }) => name))
   }
 
   /**

@@ -6,6 +6,7 @@ import type { ReportTransferRequest } from '../../../src/api/swarm/volumes.ts'
 import { hasCode, messageOf, ShoalError } from '../../../src/base/errors.ts'
 import { TaskGroup } from '../../../src/base/task-group.ts'
 import { isPlain } from '../local-data.ts'
+import { refuseOwnDisk } from '../set-aside.ts'
 import type { TreeStore } from '../tree-store.ts'
 import { writersOf, type VolumeHost } from '../volume-host.ts'
 import type { FindJobs, LatestVolumes, VolumeJob } from '../volume-job.ts'
@@ -53,8 +54,7 @@ export function transferJobs(parts: TransferParts): FindJobs {
           await (nodeId === host.nodeId ? send(work, listener) : receive(work, latest))
         } catch (error) {
           signal.throwIfAborted()
-          const side = nodeId === host.nodeId ? 'from' : 'to'
-          const message = `${side} node ${host.hostname}: ${messageOf(error)}`
+          const message = `${nodeId === host.nodeId ? 'from' : 'to'} node ${host.hostname}: ${messageOf(error)}`
           host.logger.warn('the transfer of a volume failed', { volumes: volumes.map(volumeName), reason: message })
           await reportStep(host, { transferId: transfer.id, step: 'failed', error: message }, signal)
         }
@@ -133,6 +133,7 @@ async function checkArrival({ host, volumes, transfer, arrivalsOf, signal }: Wor
     const record = host.engine.volumeIndex.find(name)
     if (record !== undefined && !isPlain(record))
       throw transferFailed(`it has a volume ${name} with a driver or options`)
+    refuseOwnDisk(host, name)
     const [writer] = await writersOf(host, [name])
     if (writer !== undefined) throw transferFailed(`its container ${writer.name} uses another volume ${name}`)
   }

@@ -24,6 +24,7 @@ before(async () => {
   await lab.form(4, 1)
   cluster = new VolumeLab(lab)
   await cluster.docker('node', 'update', '--availability', 'pause', 'h1')
+  await cluster.docker('swarm', 'update', '--dispatcher-heartbeat', '2s')
 })
 afterEach(async () => {
   const services = (await cluster.docker('service', 'ls', '-q')).split('\n').filter(id => id !== '')

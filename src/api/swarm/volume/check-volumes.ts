@@ -1,7 +1,7 @@
 import { replicasOf } from '../defaults.ts'
 import { orReason } from '../label-values.ts'
 import type { Service } from '../objects.ts'
-import type { ServiceSpec } from '../specs.ts'
+import type { Mount, ServiceSpec } from '../specs.ts'
 import { isSticky, mountSettings, plainVolumeMounts } from './sticky-mounts.ts'
 import { FOLLOW_LABEL, readVolumeSettings, volumeLabels } from './volume-labels.ts'
 
@@ -15,16 +15,17 @@ export function volumeLabelProblems(spec: ServiceSpec): readonly string[] {
     .slice(plain.length === 0 ? 0 : 1)
     .map(labels => orReason(() => readVolumeSettings(labels)))
     .filter(settings => typeof settings === 'string')
+  const isKept = (mount: Mount): boolean => plain.includes(mount) && isSticky({ spec, hasStickyVolumes: true }, mount)
   const idle = [
-    ...(plain.length === 0 ? [own] : []),
-    ...(spec.task?.container?.mounts ?? []).filter(m => !plain.includes(m)).map(m => volumeLabels(m.volume?.labels)),
+    ...(plain.some(isKept) ? [] : [own]),
+    ...(spec.task?.container?.mounts ?? []).filter(mount => !isKept(mount)).map(m => volumeLabels(m.volume?.labels)),
   ].flatMap(labels => asksForMore(labels) ?? [])
   return [
     ...problems,
     ...idle.map(
       label =>
         `label ${label} needs a sticky volume: a named volume without a driver or options, in a service that is ` +
-        'not global',
+        `not global, and without ${FOLLOW_LABEL}=never`,
     ),
   ]
 }

@@ -38,7 +38,7 @@ export function asksToFollow({ spec }: Pick<Service, 'spec'>): boolean {
 }
 
 /** Asking for copies or backups makes a volume sticky, also in a service of an older build. */
-export function isSticky(service: Service, mount: Mount): boolean {
+export function isSticky(service: Pick<Service, 'spec' | 'hasStickyVolumes'>, mount: Mount): boolean {
   const labels = mountSettings(service, mount)
   return storedVolumeSettings(labels).follows ?? (service.hasStickyVolumes === true || Object.keys(labels).length > 0)
 }
