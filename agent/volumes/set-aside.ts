@@ -36,11 +36,15 @@ export async function setAside(host: VolumeHost, name: string, mark: OwnerMark |
   logger.info('the old data of a volume is set aside', { volume: name, as: aside, expires })
 }
 
-/** @throws ShoalError `transfer-failed` if a disk is mounted at the volume, so that its data cannot be renamed */
+/** @throws ShoalError `volume-transfer-failed` if a disk is mounted at the volume, so that its data cannot be renamed */
 export function refuseOwnDisk({ kernel, volumesFolder }: VolumeHost, name: string): void {
   const [mount] = kernel.mounts.under(join(volumesFolder, name))
   if (mount !== undefined)
-    throw new ShoalError('failed-precondition', 'transfer-failed', `a disk is mounted at ${mount}: unmount it first`)
+    throw new ShoalError(
+      'failed-precondition',
+      'volume-transfer-failed',
+      `a disk is mounted at ${mount}: unmount it first`,
+    )
 }
 
 /** Removes the volumes with replaced data whose time is over, unless a container refers to them. */

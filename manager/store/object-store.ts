@@ -1,4 +1,14 @@
-import type { Cluster, Config, Network, Node, Secret, Service, Stack, Task, Volume } from '../../src/api/swarm/objects.ts'
+import type {
+  Cluster,
+  Config,
+  Network,
+  Node,
+  Secret,
+  Service,
+  Stack,
+  Task,
+  Volume,
+} from '../../src/api/swarm/objects.ts'
 import type { Cancellation } from '../../src/base/abort.ts'
 
 /**

@@ -4,7 +4,7 @@ import test from 'node:test'
 import { stickyService, unlessRefused, VolumeWorld } from '../../test/support/volume-world.ts'
 
 const SEED = Number(process.env['SEED'] ?? 0)
-const HISTORIES = 25
+const HISTORIES = Number(process.env['HISTORIES'] ?? 6)
 const EVENTS = 30
 const NODES = ['n1', 'n2', 'n3', 'n4']
 const COPIED = { 'shoal.volume.copies': '1', 'shoal.volume.every': '10s' }

@@ -38,6 +38,12 @@ export class VolumeReconciler implements Reconciler {
       case 'task':
         return change.action === 'remove' || isNews(change.object, change.old) ? nodeOfSticky(change.object) : []
       case 'node':
+        // With the upgrade of the last manager, tasks that run already get their records.
+        if (
+          change.old !== undefined &&
+          change.object.description?.keepsVolumes !== change.old.description?.keepsVolumes
+        )
+          return this.keys(view)
         return change.action === 'remove' || changesPlacement(change.object, change.old)
           ? new Set(view.list('volume').map(({ nodeId }) => nodeId))
           : []

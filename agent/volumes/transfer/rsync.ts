@@ -16,7 +16,7 @@ const PARTIAL_CODES = [23, 24]
 const CHANGED = /vanished|No such file or dir|No data available|failed verification|a directory|skipping file deletion/
 const SUMMARY = /^rsync (?:error|warning): /
 
-/** @throws ShoalError `transfer-failed` if rsync is not installed */
+/** @throws ShoalError `volume-transfer-failed` if rsync is not installed */
 export async function requireRsync(processes: Pick<KernelProcesses, 'run'>, hostname: string): Promise<void> {
   await processes.run(['rsync', '--version']).catch((cause: unknown) => {
     throw transferFailed(`node ${hostname} has no rsync: install the package rsync`, cause)
@@ -56,7 +56,7 @@ export interface Pull {
 /**
  * Runs rsync against the daemon behind the connection, which it ends. rsync reaches it by a port on the loopback
  * interface; the password keeps other users of the host from taking its place.
- * @throws ShoalError `transfer-failed`
+ * @throws ShoalError `volume-transfer-failed`
  */
 export async function pullWithRsync(
   processes: Pick<KernelProcesses, 'run'>,

@@ -30,5 +30,5 @@ export interface Source {
 }
 
 export function transferFailed(message: string, cause?: unknown): ShoalError {
-  return new ShoalError('failed-precondition', 'transfer-failed', message, { cause })
+  return new ShoalError('failed-precondition', 'volume-transfer-failed', message, { cause })
 }

@@ -56,7 +56,7 @@ async function prepareFor(task: Task, { engine, images }: VolumeKeeperParts, sig
   const refuse = (lack: string): Error =>
     new ShoalError(
       'failed-precondition',
-      'transfer-failed',
+      'volume-transfer-failed',
       `service ${task.serviceAnnotations?.name} could not start there: ${lack}`,
     )
   const bind = mounts.find(

@@ -1,5 +1,5 @@
 /**
- * The long tests that continuous integration runs, in six turns: each landing runs one turn's whatever it changes
+ * The long tests that continuous integration runs, in seven turns: each landing runs one turn's whatever it changes
  * (choose-long-tests.ts). A new test goes into the turn with the fewest seconds; a test of this table says which it is.
  */
 export interface LongTest {
@@ -86,6 +86,10 @@ export const TURNS: readonly (readonly LongTest[])[] = [
     row('long/dashboard', 120, 'src/dashboard src/api/dashboard src/http/live manager/live'),
     row('long/dashboard-data', 80, 'src/http/terminal src/daemon/load src/daemon/metrics src/compose manager/load'),
     row('long/dashboard-guards', 10, 'src/dashboard'),
+  ],
+  [
+    row('long/volume-moves', 130, 'agent/volumes manager/volumes manager/scheduler agent/engine/volume'),
+    row('long/volume-failures', 300, 'agent/volumes manager/volumes manager/orchestrator'),
   ],
 ]
 

@@ -45,7 +45,7 @@ async function follow(
   }
 }
 
-/** Waits for the end of the move that these volumes are in. @throws ShoalError `transfer-failed` */
+/** Waits for the end of the move that these volumes are in. @throws ShoalError `volume-transfer-failed` */
 export async function awaitMove(context: CliContext, begun: readonly StickyVolumeJson[]): Promise<void> {
   const moveId = begun[0]?.Move?.ID
   const ids = begun.map(({ ID }) => ID)
@@ -56,7 +56,7 @@ export async function awaitMove(context: CliContext, begun: readonly StickyVolum
   throw failure(`volume ${stayed.Name} stays as it was on node ${stayed.Node}: ${why}`)
 }
 
-/** Waits until the volumes of services have left a drained node. @throws ShoalError `transfer-failed` if some cannot */
+/** Waits until the volumes of services have left a drained node. @throws ShoalError `volume-transfer-failed` if some cannot */
 export async function awaitDrain(context: CliContext, nodeId: string): Promise<void> {
   const { Volumes } = await context.api().get<StickyVolumeList>('/shoal/volumes')
   const ids = Volumes.filter(({ NodeID, Services }) => NodeID === nodeId && Services.length > 0).map(({ ID }) => ID)
@@ -80,5 +80,5 @@ export function arrivalText({ Name, Node, Origin }: StickyVolumeJson): string {
 }
 
 function failure(message: string): ShoalError {
-  return new ShoalError('failed-precondition', 'transfer-failed', message)
+  return new ShoalError('failed-precondition', 'volume-transfer-failed', message)
 }
