@@ -36,7 +36,9 @@ export async function setAside(host: VolumeHost, name: string, mark: OwnerMark |
   logger.info('the old data of a volume is set aside', { volume: name, as: aside, expires })
 }
 
-/** @throws ShoalError `volume-transfer-failed` if a disk is mounted at the volume, so that its data cannot be renamed */
+/**
+ * @throws ShoalError `volume-transfer-failed` if a disk is mounted at the volume, so that its data cannot be renamed
+ */
 export function refuseOwnDisk({ kernel, volumesFolder }: VolumeHost, name: string): void {
   const [mount] = kernel.mounts.under(join(volumesFolder, name))
   if (mount !== undefined)

@@ -111,7 +111,10 @@ class Run {
   }
 }
 
-/** Whether all replicas are healthy, each alone in its slot and without a sticky volume, and no update is running or paused. */
+/**
+ * Whether all replicas are healthy, each alone in its slot and without a sticky volume, and no update is running or
+ * paused.
+ */
 function isSettled(service: Service, live: readonly Task[]): boolean {
   const update = service.updateStatus?.state ?? 'none'
   return (

@@ -13,8 +13,8 @@ import { hostOf } from './choose-target.ts'
 import { volumesOfNode } from './volume-group.ts'
 
 /**
- * Lets a task use its volumes on its node. Every start passes here, so a node that has missed a move cannot start a task
- * on old data.
+ * Lets a task use its volumes on its node. Every start passes here, so a node that has missed a move cannot start a
+ * task on old data.
  * @throws ShoalError `volume-not-ready` (unavailable): the node asks again, until the task is allowed or stopped
  */
 export function acquireVolumes(

@@ -14,8 +14,8 @@ import { liveTasksOf, taskOfSlot, type VolumeGroup } from './volume-group.ts'
 const GROUP_LABELS = /^shoal\.volume\.(?:copies|every|freeze|failover)$/
 
 /**
- * Follows changed labels for tasks that are on the node already: binds one whose volumes became sticky, and releases one
- * whose volumes no longer are. One task for each decision, since the next depends on these writes.
+ * Follows changed labels for tasks that are on the node already: binds one whose volumes became sticky, and releases
+ * one whose volumes no longer are. One task for each decision, since the next depends on these writes.
  */
 export function tendTasks(view: StoreView, nodeId: string, inventories: VolumeInventories): readonly StoreWrite[] {
   for (const task of view.tasksOfNode(nodeId)) {

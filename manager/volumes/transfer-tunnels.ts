@@ -10,7 +10,9 @@ interface End {
   readonly drained: Latch
 }
 
-/** Joins the streams of a transfer's two nodes. They are encrypted end to end, and read as fast as the other side takes. */
+/**
+ * Joins the streams of a transfer's two nodes. They are encrypted end to end, and read as fast as the other side takes.
+ */
 export class TransferTunnels {
   /** At most one end for each transfer and side. */
   readonly #waiting = new Map<string, End>()

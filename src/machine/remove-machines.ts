@@ -90,7 +90,8 @@ export async function removeMachines(
 function describeRemoval({ Name, Driver, Cluster }: KnownMachine): string {
   if (Driver !== SSH_DRIVER)
     return `${Name} is deleted at its provider (${Driver}), with all volumes that do not follow a service.`
-  return `${Name} ${Cluster === undefined ? 'is forgotten' : `leaves the cluster ${Cluster}`}; volumes that follow no service stay on it.`
+  if (Cluster === undefined) return `${Name} is forgotten; its volumes stay on it.`
+  return `${Name} leaves the cluster ${Cluster}; volumes that follow no service stay on it.`
 }
 
 /** Waits until the drain has moved the volumes of services. @throws if one cannot leave the node */
@@ -110,7 +111,8 @@ async function awaitVolumes(
     const blocked = left.find(({ Stuck, State }) => Stuck !== undefined || State === 'away' || State === 'lost')
     if (blocked !== undefined) throw machineProblem(blocked.Problem ?? `volume ${blocked.Name} cannot leave ${Name}`)
     const failure = left.find(({ MoveFailure }) => MoveFailure !== undefined)?.MoveFailure?.Message
-    const text = `moving the volumes ${left.map(each => each.Name).join(', ')}${failure ? `; last failure: ${failure}` : ''}`
+    const names = left.map(each => each.Name).join(', ')
+    const text = `moving the volumes ${names}${failure ? `; last failure: ${failure}` : ''}`
     if (text !== reported) parts.report(Name, 'remove', (reported = text))
   }
 }

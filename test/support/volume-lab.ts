@@ -12,7 +12,8 @@ export const WAIT_MS = 90_000
 /** Files with everything that a copy can lose. */
 export const MAKE_FILES = `set -e; cd "$1"
 mkdir -p sub/empty; echo one >sub/plain; echo hash >'#comment'; echo bytes >"$(printf 'a\\377\\nb')"
-chown 1234:5678 sub/plain sub/empty .; chmod 2750 sub/empty; chmod 751 .; echo x >setuid; chown 77 setuid; chmod 4711 setuid
+chown 1234:5678 sub/plain sub/empty .; chmod 2750 sub/empty; chmod 751 .
+echo x >setuid; chown 77 setuid; chmod 4711 setuid
 ln sub/plain linked; ln -s /etc/passwd absolute; ln -s sub/plain relative; chown -h 42 relative; mkfifo fifo
 mknod device c 1 3; truncate -s 300M sparse; echo middle | dd of=sparse bs=1M seek=100 conv=notrunc status=none
 setfattr -n user.note -v kept sub/plain; setfattr -n trusted.note -v too sub; setfattr -n security.capability \\
@@ -23,7 +24,8 @@ const DESCRIBE_FILES = `set -e; cd "$1"; export LC_ALL=C
 find . -printf '%p %y %m %U %G %n %l' \\( -type f -printf ' %s %T@' -o -true \\) -printf '\\n' | sort
 find . -type f -print0 | sort -z | xargs -0r cksum
 find . -print0 | sort -z | xargs -0 getfattr -h -d -m - -e hex
-find . -type f -size +100M -printf '%p is sparse: ' -exec sh -c '[ $(stat -c %b "$0") -lt 9000 ] && echo yes || echo no' {} \\;`
+find . -type f -size +100M -printf '%p is sparse: ' \\
+  -exec sh -c '[ $(stat -c %b "$0") -lt 9000 ] && echo yes || echo no' {} \\;`
 
 /** Names, types, modes, owners, links, times, contents, attributes, ACLs and holes of a folder, as a text. */
 export async function describeFiles(folder: string): Promise<string> {

@@ -24,8 +24,8 @@ export async function requireRsync(processes: Pick<KernelProcesses, 'run'>, host
 }
 
 /**
- * Starts an rsync daemon for one connection, as inetd would. It can only read, and only below its chroot, so a container
- * that swaps a folder for a symbolic link gets no file of the host into its volume.
+ * Starts an rsync daemon for one connection, as inetd would. It can only read, and only below its chroot, so a
+ * container that swaps a folder for a symbolic link gets no file of the host into its volume.
  */
 export function serveRsync(
   processes: Pick<KernelProcesses, 'spawnMonitor'>,

@@ -15,7 +15,9 @@ export interface VolumeFacts {
 export interface Source {
   /** By volume id. */
   describe(): Promise<Readonly<Record<string, VolumeFacts>>>
-  /** Flushes the data. Every file that changes from now on has a ctime of the result or later, by the source's clock. */
+  /**
+   * Flushes the data. Every file that changes from now on has a ctime of the result or later, by the source's clock.
+   */
   stamp(): Promise<number>
   /** The paths of the regular files whose ctime is `sinceMs` or later, each with a NUL after it. */
   changes(volumeId: string, sinceMs: number): Promise<AsyncIterable<Uint8Array>>

@@ -74,7 +74,9 @@ export class TreePuller {
   }
 }
 
-/** Deletes the listed files that have other names too: a write in place would change the basis, or a former hard link. */
+/**
+ * Deletes the listed files that have other names too: a write in place would change the basis, or a former hard link.
+ */
 async function unshare(folder: string, list: string): Promise<void> {
   // Names are bytes, which latin1 keeps as they are.
   const root = realpathSync.native(folder, 'latin1')

@@ -5,6 +5,7 @@ import { describeBlocked, probePorts, type Peer, type Port } from './ports.ts'
 export const SWARM_PORT = 2377
 export const VXLAN_PORT = 4789
 const WIREGUARD_PORTS: readonly Port[] = ['4787/udp', '4788/udp']
+const VOLUME_PORT: Port = '7946/tcp'
 
 export interface ClusterPorts {
   readonly swarmPort: number
@@ -35,8 +36,8 @@ export async function openPorts(
   if (mayOpen && closed.length > 0) {
     await onAll(closed, async peer => {
       const sources = new Set(blocked.flatMap(({ to, from, isLocal }) => (to === peer && isLocal ? from : [])))
-      // Also those for encryption, which a network may ask for later.
-      const all = portsOf({ ...cluster, isEncrypted: true })
+      // Also those for encryption and for moves of volumes, which may be asked for later.
+      const all = [...portsOf({ ...cluster, isEncrypted: true }), VOLUME_PORT]
       const openings = [...sources].flatMap(({ address }) => all.map(port => ({ from: address, port })))
       const firewall = await peer.host.run(openFirewallScript(openings))
       parts.report(peer.host.hostname, 'ports', firewall === '' ? 'unknown firewall' : `opened in ${firewall}`)

@@ -15,7 +15,9 @@ export interface StickyMount {
   readonly labels: Labels
 }
 
-/** The mounts that could be sticky: named volumes of the local driver without options, of a replicated service or job. */
+/**
+ * The mounts that could be sticky: named volumes of the local driver without options, of a replicated service or job.
+ */
 export function plainVolumeMounts(service: Pick<Service, 'spec'>, spec: TaskSpec | undefined): readonly Mount[] {
   const mode = serviceMode(service)
   if (mode === 'global' || mode === 'global-job') return []

@@ -61,7 +61,9 @@ export function readVolumeSettings(labels: Labels): VolumeSettings {
   }
 }
 
-/** As readVolumeSettings(), for labels that are stored: invalid ones, which an older build accepted, count as absent. */
+/**
+ * As readVolumeSettings(), for labels that are stored: invalid ones, which an older build accepted, count as absent.
+ */
 export function storedVolumeSettings(labels: Labels): VolumeSettings {
   try {
     return readVolumeSettings(labels)

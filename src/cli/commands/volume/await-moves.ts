@@ -56,7 +56,10 @@ export async function awaitMove(context: CliContext, begun: readonly StickyVolum
   throw failure(`volume ${stayed.Name} stays as it was on node ${stayed.Node}: ${why}`)
 }
 
-/** Waits until the volumes of services have left a drained node. @throws ShoalError `volume-transfer-failed` if some cannot */
+/**
+ * Waits until the volumes of services have left a drained node.
+ * @throws ShoalError `volume-transfer-failed` if some cannot
+ */
 export async function awaitDrain(context: CliContext, nodeId: string): Promise<void> {
   const { Volumes } = await context.api().get<StickyVolumeList>('/shoal/volumes')
   const ids = Volumes.filter(({ NodeID, Services }) => NodeID === nodeId && Services.length > 0).map(({ ID }) => ID)
