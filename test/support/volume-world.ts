@@ -39,8 +39,8 @@ export function stickyService(
   more: Draft<Service['spec']> = {},
 ): Draft<Service> {
   const mounts = sources.map(source => ({ type: 'volume' as const, source, target: `/${source}` }))
-  const task = { ...more?.task, container: { image: 'db', mounts } }
-  const annotations = { ...more?.annotations, name }
+  const task = { ...more.task, container: { image: 'db', mounts } }
+  const annotations = { ...more.annotations, name }
   return { id: name, hasStickyVolumes: true, spec: { replicated: { replicas: 1 }, ...more, annotations, task } }
 }
 

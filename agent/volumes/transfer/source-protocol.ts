@@ -106,7 +106,10 @@ async function* terminated(list: AsyncIterable<Uint8Array>): AsyncIterable<Uint8
 async function* untilTerminator(connection: Duplex): AsyncIterable<Uint8Array> {
   let previous = 0
   for await (const chunk of connection as AsyncIterable<Buffer>) {
-    if (chunk.at(-1) === 0 && (chunk.at(-2) ?? previous) === 0) return yield chunk.subarray(0, -1)
+    if (chunk.at(-1) === 0 && (chunk.at(-2) ?? previous) === 0) {
+      yield chunk.subarray(0, -1)
+      return
+    }
     previous = chunk.at(-1) ?? previous
     yield chunk
   }
