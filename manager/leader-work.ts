@@ -27,6 +27,7 @@ import { RootRotation } from './root-rotation.ts'
 import { Scheduler } from './scheduler/scheduler.ts'
 import { StackNoter } from './stack/stack-noter.ts'
 import type { ObjectStore } from './store/object-store.ts'
+import { BackupService } from './volumes/backup/backup-service.ts'
 import { VolumeService } from './volumes/volume-service.ts'
 
 /** Dependencies of the leader's loops and services. */
@@ -55,6 +56,7 @@ export class LeaderWork implements AsyncDisposable {
   readonly logBroker: LogBroker
   readonly taskAccessBroker: TaskAccessBroker
   readonly volumes: VolumeService
+  readonly backups: BackupService
   readonly #loops: readonly ReconcileLoop[]
   readonly #scheduler: Scheduler
   readonly #roleManager: RoleManager
@@ -65,6 +67,7 @@ export class LeaderWork implements AsyncDisposable {
   constructor(components: LeaderComponents) {
     const { store, clock, random, logger, nodeId } = components
     this.volumes = new VolumeService(components)
+    this.backups = new BackupService(components, () => this.volumes.context())
     const reconcilers = [
       new ServiceReconciler({ createId: () => createId(random) }),
       new Allocator(),
@@ -76,6 +79,7 @@ export class LeaderWork implements AsyncDisposable {
       new VersionReaper(),
       new StackNoter(),
       this.volumes.reconciler,
+      this.backups.reconciler,
     ]
     this.#loops = reconcilers.map(reconciler => new ReconcileLoop({ store, reconciler, clock, logger }))
     this.#scheduler = new Scheduler({ store, clock, logger, inventories: this.volumes.inventories })
@@ -118,6 +122,7 @@ export class LeaderWork implements AsyncDisposable {
     await this.dispatcher.start()
     this.logBroker.start()
     this.volumes.start()
+    this.backups.start()
     for (const loop of this.#loops) loop.start()
     this.#scheduler.start()
     this.#roleManager.start()
@@ -132,6 +137,7 @@ export class LeaderWork implements AsyncDisposable {
       this.dispatcher,
       this.logBroker,
       this.volumes,
+      this.backups,
       this.#roleManager,
       this.#rootRotation,
       this.#autoscaler,

@@ -29,6 +29,7 @@ import { saveState } from './save-state.ts'
 import { explainPlacement } from './scheduler/explain-placement.ts'
 import type { StackService } from './stack/stack-service.ts'
 import { staleMsOf } from './stale-answer.ts'
+import { registerBackupService } from './volumes/backup/register-backups.ts'
 import { registerVolumeService } from './volumes/volume-service.ts'
 
 /** Dependencies of the handlers. */
@@ -181,6 +182,7 @@ export function registerServices(server: Pick<RpcServer, 'handle'>, services: Ma
   )
 
   registerVolumeService(server, () => work(gate).volumes)
+  registerBackupService(server, () => work(gate).backups)
 
   server.handle(RELAY_RPC.summon, summonHandler(gate))
   server.handle(RELAY_RPC.ask, (requests, context) => services.relays.ask(requests, context))

@@ -105,6 +105,11 @@ export interface RunOptions {
   readonly fd?: number
   /** Receives the tool's output as it is printed; `stdout` of the result is then empty. */
   readonly onStdout?: (chunk: Uint8Array) => void
+  /** The same for `stderr`. */
+  readonly onStderr?: (chunk: Uint8Array) => void
+  /** Variables beside PATH. */
+  readonly env?: Readonly<Record<string, string>>
+  readonly onSpawn?: (pid: number) => void
 }
 
 export interface KernelProcesses {

@@ -9,11 +9,13 @@ import { hasCode, messageOf, ShoalError } from '../../src/base/errors.ts'
 import { Mutex } from '../../src/base/mutex.ts'
 import { TaskGroup } from '../../src/base/task-group.ts'
 import { Alarm } from './alarm.ts'
+import { answerSearches, backupJobs } from './backup/node-backups.ts'
 import { JobRunner } from './job-runner.ts'
 import { Leases, RENEW_MS } from './leases.ts'
 import { LocalData, type DataState } from './local-data.ts'
 import { OwnerMarks } from './owner-marks.ts'
 import { removeExpired } from './set-aside.ts'
+import { snapshotTaker } from './take-snapshot.ts'
 import { transferJobs } from './transfer/transfer-jobs.ts'
 import { TreeStore } from './tree-store.ts'
 import type { VolumeHost } from './volume-host.ts'
@@ -53,19 +55,17 @@ export class VolumeKeeper implements AsyncDisposable {
     this.#group = new TaskGroup(host.logger)
     this.#review = new Alarm(host.clock)
     this.#sweep = new Alarm(host.clock)
-    const transfers = transferJobs({
-      host,
-      trees: this.#trees,
-      check: volume => this.#require(volume),
-      arrivalsOf: id => this.#latest?.arrivals[id]?.tasks ?? [],
-    })
-    this.#jobs = new JobRunner([transfers], host.logger, () => this.#review.ring())
+    const parts = { host, trees: this.#trees, check: (volume: Volume) => this.#require(volume) }
+    const transfers = transferJobs({ ...parts, arrivalsOf: id => this.#latest?.arrivals[id]?.tasks ?? [] })
+    const backups = backupJobs(host, this.#trees, snapshotTaker(parts))
+    this.#jobs = new JobRunner([transfers, backups], host.logger, () => this.#review.ring())
   }
 
   async start(): Promise<void> {
     await this.#marks.open()
     await rm(join(this.#host.runFolder, 'transfers'), { recursive: true, force: true })
     this.#group.run('watch the volumes', signal => this.#follow(signal))
+    this.#group.run('list backups', signal => answerSearches(this.#host, signal))
     this.#group.run('keep the volumes', signal => this.#keep(signal))
     this.#group.run('delete old copies of volumes', signal => this.#sweepTrees(signal))
     this.#group.run('renew the leases of volumes', signal => this.#renew(signal))

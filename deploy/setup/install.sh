@@ -39,7 +39,9 @@ declare -A why=(
   [mmdebstrap]='makes the disk of whole machines (deploy/lab/machine.sh)'
   [qemu-system-x86]='runs whole machines'
   [qemu-utils]='makes the disks of whole machines'
-  [openssh-client]='runs commands on whole machines'
+  [openssh-client]='reaches SFTP repositories of backups, and runs commands on whole machines'
+  [restic]='backs up and restores volumes'
+  [openssh-server]='is the SFTP server in tests of backups'
   [tcpdump]='shows what passes between whole machines'
   [iperf3]='measures the throughput of networks'
   [chromium]='is the browser in which the dashboard is tested'
@@ -56,7 +58,7 @@ declare -A why=(
 )
 packages=(
   crun runc libnftables1 nftables busybox-static iproute2 curl xz-utils zstd gcc libc6-dev make ca-certificates procps
-  haproxy rsync
+  haproxy rsync restic openssh-client
 )
 if [ "$level" = list ]; then echo "${packages[@]}"; exit; fi
 [ "$level" != machine ] || packages=(mmdebstrap qemu-system-x86 qemu-utils openssh-client iproute2 tcpdump)
@@ -66,6 +68,7 @@ if [ "$level" = list ]; then echo "${packages[@]}"; exit; fi
 if [ "$level" = peer ] || { [ "$level" = test ] && ! command -v docker >/dev/null; }; then packages+=(docker.io); fi
 
 [ "$level" != peer ] || packages+=(chromium docker-compose fonts-inter golang-go iperf3 postgresql-15 wrk xfsprogs)
+[ "$level" != peer ] || packages+=(openssh-server openssl)
 
 # An installed package has everything built.
 is_checkout=; [ ! -e tsconfig.json ] || is_checkout=1
@@ -90,6 +93,7 @@ if [ ${#missing[@]} -gt 0 ]; then
   rm -f "$log"
   # Debian enables it for the next boot; here it is only a program.
   case " ${missing[*]} " in *' etcd-server '*) systemctl --quiet disable etcd >/dev/null 2>&1 || true ;; esac
+  case " ${missing[*]} " in *' openssh-server '*) systemctl --quiet disable ssh >/dev/null 2>&1 || true ;; esac
   case " ${missing[*]} " in *' haproxy '*) systemctl --quiet disable haproxy >/dev/null 2>&1 || true ;; esac
 fi
 [ "$level" != machine ] && [ "$is_checkout" ] || exit 0

@@ -8,6 +8,7 @@ import { readReachesLabel } from '../../src/api/swarm/isolation.ts'
 import { orReason } from '../../src/api/swarm/label-values.ts'
 import { volumeLabelProblems } from '../../src/api/swarm/volume/check-volumes.ts'
 import { tryAutoscaleLabels } from '../autoscale/autoscale-labels.ts'
+import { backupScheduleProblems } from '../schedule/backup-schedules.ts'
 import { tryScheduleLabels } from '../schedule/schedule-labels.ts'
 
 /** Also Docker's limit. Each task has a copy, and Linux cannot start a program with 2 MiB of environment variables. */
@@ -45,7 +46,7 @@ function impossible(spec: ServiceSpec): readonly string[] {
         'leave them out, or publish them with mode=host',
     )
   }
-  reasons.push(...volumeLabelProblems(spec))
+  reasons.push(...volumeLabelProblems(spec), ...backupScheduleProblems(spec))
   const affinity = orReason(() => readAffinityLabel(spec))
   const dependsOn = orReason(() => readDependsOnLabel(spec.annotations?.labels ?? {}))
   const reaches = orReason(() => readReachesLabel(spec.annotations?.labels ?? {}))

@@ -10,12 +10,41 @@ import { hostOf } from './choose-target.ts'
  * @param from its node by name or id; '' if only one has it
  * @throws ShoalError `no-such-volume` (not-found), `ambiguous-reference` (invalid-argument), `volume-not-movable`
  */
-export function findVolume(
-  tx: StoreTx,
+export function findVolume(tx: StoreTx, name: string, from: string, lookup: VolumeLookup): Volume {
+  const volume = lookUpVolume(tx, name, from, lookup)
+  if (volume === undefined) {
+    const isForeign = lookup.inventories.isForeign(name)
+    const why = isForeign ? ': it has a driver or options, so its data is not kept by a node' : ''
+    throw new ShoalError(
+      'not-found',
+      'no-such-volume',
+      `${from === '' ? 'no node has a' : `node ${from} has no`} local volume ${name}${why}`,
+    )
+  }
+  if (tx.get('volume', volume.id) !== undefined) return volume
+  // The leader needs a record, which would stop an older manager.
+  if (!areVolumesKept(tx))
+    throw new ShoalError(
+      'failed-precondition',
+      'volume-not-movable',
+      'upgrade all managers first: some do not know volumes',
+    )
+  tx.create('volume', volume)
+  return tx.get('volume', volume.id) as Volume
+}
+
+interface VolumeLookup {
+  readonly inventories: VolumeInventories
+  readonly createId: () => string
+}
+
+/** As findVolume(), without a write: the record of a plain volume is not stored, and none is no error. */
+export function lookUpVolume(
+  tx: StoreView,
   name: string,
   from: string,
-  { inventories, createId }: { readonly inventories: VolumeInventories; readonly createId: () => string },
-): Volume {
+  { inventories, createId }: VolumeLookup,
+): Volume | undefined {
   const isOn = (nodeId: string, hostname: string): boolean =>
     from === '' || nodeId.startsWith(from) || hostname.toLowerCase() === from.toLowerCase()
   const hostnameOf = ({ nodeId, hostname }: Volume): string => tx.get('node', nodeId)?.description?.hostname ?? hostname
@@ -31,25 +60,7 @@ export function findVolume(
       'ambiguous-reference',
       `several nodes have a volume ${name} (${hosts.slice(0, 5).join(', ')}); name one with --from`,
     )
-  if (known[0] !== undefined) return known[0]
-  if (holders[0] === undefined) {
-    const why = inventories.isForeign(name) ? ': it has a driver or options, so its data is not kept by a node' : ''
-    throw new ShoalError(
-      'not-found',
-      'no-such-volume',
-      `${from === '' ? 'no node has a' : `node ${from} has no`} local volume ${name}${why}`,
-    )
-  }
-  // The leader needs a record, which would stop an older manager.
-  if (!areVolumesKept(tx))
-    throw new ShoalError(
-      'failed-precondition',
-      'volume-not-movable',
-      'upgrade all managers first: some do not know volumes',
-    )
-  const id = createId()
-  tx.create('volume', newVolume(id, name, holders[0], true))
-  return tx.get('volume', id) as Volume
+  return known[0] ?? (holders[0] && newVolume(createId(), name, holders[0], true))
 }
 
 /** @throws ShoalError `object-not-found` (not-found), `ambiguous-reference` (invalid-argument) */

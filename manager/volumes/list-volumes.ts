@@ -35,7 +35,9 @@ function problemOf(view: StoreView, volume: Volume, nowMs: number): string {
   const isOneOfSeveral = view.volumesNamed(volumeName(volume)).length > 1
   const unavailable = whyUnavailable(volume, view.get('node', volume.nodeId), isOneOfSeveral)
   if (unavailable !== undefined) return unavailable
-  const { copyFailure } = volume
+  const { copyFailure, backups } = volume
+  if (backups?.failure !== undefined && backups.schedule !== '')
+    return `the last backup failed: ${backups.failure.message}`
   if (copyFailure !== undefined) return `${copyFailure.count > 0 ? 'the last copy failed: ' : ''}${copyFailure.message}`
   const { copies, everyMs } = settingsOf(volume)
   const newest = newestCopy(volume)

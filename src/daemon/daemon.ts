@@ -61,6 +61,7 @@ import { createSystemBackend } from './api/system-backend.ts'
 import { warmUp } from './api/warm-up.ts'
 import { idMapping, readHostText } from './config/user-namespaces.ts'
 import { VERSION } from './version.ts'
+import { createBackupBackend } from './volumes/backup-backend.ts'
 import { createStickyVolumesBackend } from './volumes/sticky-volumes-backend.ts'
 
 export const MONITOR_PATH = fileURLToPath(new URL('../../../agent/monitor/shoal-monitor', import.meta.url))
@@ -296,6 +297,7 @@ export class Daemon implements AsyncDisposable {
           ),
           load: createLoadBackend(swarm, taskAccess, { sampler, control, clock }),
           audit,
+          backups: createBackupBackend(swarm),
           invitations: createInvitationsBackend({
             manager: () => swarm.manager(),
             untilManagerAnswers: () => swarm.untilManagerAnswers(),

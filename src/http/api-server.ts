@@ -38,6 +38,7 @@ import { swarmRecoveryRoutes } from './routes/swarm-recovery.ts'
 import { swarmRoutes } from './routes/swarm.ts'
 import { systemRoutes } from './routes/system.ts'
 import { taskRoutes } from './routes/tasks.ts'
+import { volumeBackupRoutes } from './routes/volume-backups.ts'
 import { volumeRoutes } from './routes/volumes.ts'
 import { API_VERSION_MAX, formatApiVersion } from './server/api-version.ts'
 import { HttpServer } from './server/http-server.ts'
@@ -122,6 +123,7 @@ function routesOf({ backends, clock, random }: ApiServerParts, swarmEvents: Swar
     ...(pushedImages === undefined ? [] : pushedImageRoutes(pushedImages)),
     ...networkRoutes(networks, control, clock),
     ...(doctor === undefined ? [] : networkDoctorRoutes(doctor)),
+    ...(backends.backups === undefined ? [] : volumeBackupRoutes(backends.backups)),
     ...(backends.load === undefined ? [] : loadRoutes(backends.load)),
     ...volumeRoutes(volumes, control),
     ...(backends.stickyVolumes === undefined ? [] : stickyVolumeRoutes(backends.stickyVolumes)),

@@ -21,6 +21,7 @@ import type { RecoveryBackend } from './routes/swarm-recovery.ts'
 import type { SwarmBackend } from './routes/swarm.ts'
 import type { SystemBackend } from './routes/system.ts'
 import type { VolumesBackend } from './routes/volumes.ts'
+import type { VolumeBackupsBackend } from './routes/volume-backups.ts'
 
 /**
  * Everything behind the API. The engine's parts implement theirs directly (containers, execs, images, networks,
@@ -40,6 +41,8 @@ export interface Backends {
   readonly taskAccess?: TaskAccessBackend
   /** Absent: nothing is recorded, and no such endpoint. */
   readonly audit?: AuditBackend
+  /** Backups of volumes; absent: no such endpoints. */
+  readonly backups?: VolumeBackupsBackend
   /** Invitations to the dashboard; absent: no such endpoints. */
   readonly invitations?: InvitationsBackend
   /** This node's membership in a swarm. */

@@ -51,7 +51,7 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
   ['manager/load', ['src/base', 'src/api', 'manager/store']],
   ['manager/logs', ['src/base', 'src/api', 'manager/store']],
   ['manager/pushed-images', ['src/base', 'src/api', 'manager/store']],
-  ['manager/volumes', ['src/base', 'src/api', 'manager/store', 'manager/scheduler']],
+  ['manager/volumes', ['src/base', 'src/api', 'manager/store', 'manager/scheduler', 'manager/schedule']],
   ['manager/task-access', ['src/base', 'src/api', 'manager/store']],
   ['manager', ['src/base', 'src/api', 'src/ca', 'manager']],
 

@@ -94,14 +94,15 @@ export class LinuxProcesses implements KernelProcesses {
     const [command = '', ...args] = argv
     const child = spawn(command, args, {
       stdio: ['pipe', 'pipe', 'pipe', ...(options.fd === undefined ? [] : [options.fd])],
-      env: { PATH: PATH.slice(5) },
+      env: { PATH: PATH.slice(5), ...options.env },
       cwd: options.cwd,
       signal: options.signal,
     }) as ChildProcessWithoutNullStreams
+    if (child.pid !== undefined) options.onSpawn?.(child.pid)
     const parts = [
       exitCode(child, command),
       collect(child.stdout, options.onStdout),
-      collect(child.stderr),
+      collect(child.stderr, options.onStderr),
       feed(options.input ?? Readable.from([]), child.stdin),
     ] as const
     // The caller may remove the tool's files: it has ended then, also after a failure.

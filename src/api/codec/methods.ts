@@ -13,6 +13,26 @@ import type {
   WatchVolumesResponse,
 } from '../swarm/volumes.ts'
 import type {
+  AnswerSearchRequest,
+  AnswerSearchResponse,
+  BackupSearch,
+  BackupStatusRequest,
+  BackupStatusResponse,
+  CancelBackupRequest,
+  CancelBackupResponse,
+  ClaimBackupRequest,
+  ClaimBackupResponse,
+  FindBackupsRequest,
+  FindBackupsResponse,
+  ReportBackupRequest,
+  ReportBackupResponse,
+  RestoreRequest,
+  RestoreResponse,
+  StartBackupRequest,
+  StartBackupResponse,
+  WatchSearchesRequest,
+} from '../swarm/backups.ts'
+import type {
   AssignmentsMessage,
   AssignmentsRequest,
   AttachNetworkRequest,
@@ -120,6 +140,66 @@ import type {
 } from '../swarm/recovery.ts'
 import type { ReadLoadRequest, ReadLoadResponse } from '../swarm/load.ts'
 import { rpcMethod } from './rpc-method.ts'
+
+export const BACKUP_NODE_RPC = {
+  claim: rpcMethod<ClaimBackupRequest, ClaimBackupResponse>(
+    'shoal.v1.BackupNode/Claim',
+    'unary',
+    'ClaimBackupRequest',
+    'ClaimBackupResponse',
+  ),
+  report: rpcMethod<ReportBackupRequest, ReportBackupResponse>(
+    'shoal.v1.BackupNode/Report',
+    'unary',
+    'ReportBackupRequest',
+    'ReportBackupResponse',
+  ),
+  watchSearches: rpcMethod<WatchSearchesRequest, BackupSearch>(
+    'shoal.v1.BackupNode/WatchSearches',
+    'server-stream',
+    'WatchSearchesRequest',
+    'BackupSearch',
+  ),
+  answerSearch: rpcMethod<AnswerSearchRequest, AnswerSearchResponse>(
+    'shoal.v1.BackupNode/AnswerSearch',
+    'unary',
+    'AnswerSearchRequest',
+    'AnswerSearchResponse',
+  ),
+}
+
+export const BACKUPS_RPC = {
+  start: rpcMethod<StartBackupRequest, StartBackupResponse>(
+    'shoal.v1.Backups/Start',
+    'unary',
+    'StartBackupRequest',
+    'StartBackupResponse',
+  ),
+  cancel: rpcMethod<CancelBackupRequest, CancelBackupResponse>(
+    'shoal.v1.Backups/Cancel',
+    'unary',
+    'CancelBackupRequest',
+    'CancelBackupResponse',
+  ),
+  find: rpcMethod<FindBackupsRequest, FindBackupsResponse>(
+    'shoal.v1.Backups/Find',
+    'server-stream',
+    'FindBackupsRequest',
+    'FindBackupsResponse',
+  ),
+  restore: rpcMethod<RestoreRequest, RestoreResponse>(
+    'shoal.v1.Backups/Restore',
+    'server-stream',
+    'RestoreRequest',
+    'RestoreResponse',
+  ),
+  status: rpcMethod<BackupStatusRequest, BackupStatusResponse>(
+    'shoal.v1.Backups/Status',
+    'unary',
+    'BackupStatusRequest',
+    'BackupStatusResponse',
+  ),
+}
 
 export const CA_RPC = {
   getRootCa: rpcMethod<GetRootCaRequest, GetRootCaResponse>(

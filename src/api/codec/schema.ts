@@ -6,6 +6,364 @@ export const SCHEMA = {
    "nested": {
     "v1": {
      "nested": {
+      "Backup": {
+       "fields": {
+        "id": {
+         "type": "string",
+         "id": 1
+        },
+        "atMs": {
+         "type": "int64",
+         "id": 2
+        },
+        "hostname": {
+         "type": "string",
+         "id": 3
+        },
+        "clusterId": {
+         "type": "string",
+         "id": 4
+        },
+        "series": {
+         "type": "string",
+         "id": 5
+        },
+        "volumes": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 6
+        },
+        "volumeIds": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 7
+        },
+        "services": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 8
+        },
+        "images": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 9
+        },
+        "bytes": {
+         "type": "uint64",
+         "id": 10
+        },
+        "hasHoles": {
+         "type": "bool",
+         "id": 11
+        }
+       }
+      },
+      "BackupError": {
+       "fields": {
+        "kind": {
+         "type": "string",
+         "id": 1
+        },
+        "code": {
+         "type": "string",
+         "id": 2
+        },
+        "message": {
+         "type": "string",
+         "id": 3
+        }
+       }
+      },
+      "ClaimBackupRequest": {
+       "fields": {
+        "jobId": {
+         "type": "string",
+         "id": 1
+        }
+       }
+      },
+      "ClaimBackupResponse": {
+       "fields": {
+        "isBusy": {
+         "type": "bool",
+         "id": 1
+        },
+        "error": {
+         "type": "string",
+         "id": 2
+        },
+        "settings": {
+         "type": "string",
+         "id": 3
+        },
+        "clusterId": {
+         "type": "string",
+         "id": 4
+        },
+        "services": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 5
+        },
+        "images": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 6
+        },
+        "expectsRepository": {
+         "type": "bool",
+         "id": 7
+        }
+       }
+      },
+      "ReportBackupRequest": {
+       "fields": {
+        "jobId": {
+         "type": "string",
+         "id": 1
+        },
+        "progress": {
+         "type": "TransferProgress",
+         "id": 2
+        },
+        "result": {
+         "type": "BackupResult",
+         "id": 3
+        },
+        "error": {
+         "type": "string",
+         "id": 4
+        }
+       }
+      },
+      "ReportBackupResponse": {
+       "fields": {}
+      },
+      "BackupSearch": {
+       "fields": {
+        "id": {
+         "type": "string",
+         "id": 1
+        },
+        "settings": {
+         "type": "string",
+         "id": 2
+        },
+        "volume": {
+         "type": "string",
+         "id": 3
+        },
+        "backupId": {
+         "type": "string",
+         "id": 4
+        }
+       }
+      },
+      "WatchSearchesRequest": {
+       "fields": {}
+      },
+      "AnswerSearchRequest": {
+       "fields": {
+        "id": {
+         "type": "string",
+         "id": 1
+        },
+        "backups": {
+         "rule": "repeated",
+         "type": "Backup",
+         "id": 2
+        },
+        "error": {
+         "type": "BackupError",
+         "id": 3
+        }
+       }
+      },
+      "AnswerSearchResponse": {
+       "fields": {}
+      },
+      "RepositoryRef": {
+       "fields": {
+        "secret": {
+         "type": "string",
+         "id": 1
+        },
+        "settings": {
+         "type": "string",
+         "id": 2
+        }
+       }
+      },
+      "StartBackupRequest": {
+       "fields": {
+        "name": {
+         "type": "string",
+         "id": 1
+        },
+        "from": {
+         "type": "string",
+         "id": 2
+        },
+        "repository": {
+         "type": "RepositoryRef",
+         "id": 3
+        },
+        "keep": {
+         "type": "string",
+         "id": 4
+        },
+        "mayInit": {
+         "type": "bool",
+         "id": 5
+        }
+       }
+      },
+      "StartBackupResponse": {
+       "fields": {
+        "jobId": {
+         "type": "string",
+         "id": 1
+        }
+       }
+      },
+      "CancelBackupRequest": {
+       "fields": {
+        "name": {
+         "type": "string",
+         "id": 1
+        },
+        "from": {
+         "type": "string",
+         "id": 2
+        }
+       }
+      },
+      "CancelBackupResponse": {
+       "fields": {}
+      },
+      "FindBackupsRequest": {
+       "fields": {
+        "name": {
+         "type": "string",
+         "id": 1
+        },
+        "from": {
+         "type": "string",
+         "id": 2
+        },
+        "node": {
+         "type": "string",
+         "id": 3
+        },
+        "repository": {
+         "type": "RepositoryRef",
+         "id": 4
+        }
+       }
+      },
+      "FindBackupsResponse": {
+       "fields": {
+        "backups": {
+         "rule": "repeated",
+         "type": "Backup",
+         "id": 1
+        }
+       }
+      },
+      "RestoreRequest": {
+       "fields": {
+        "name": {
+         "type": "string",
+         "id": 1
+        },
+        "from": {
+         "type": "string",
+         "id": 2
+        },
+        "node": {
+         "type": "string",
+         "id": 3
+        },
+        "repository": {
+         "type": "RepositoryRef",
+         "id": 4
+        },
+        "backupId": {
+         "type": "string",
+         "id": 5
+        },
+        "source": {
+         "type": "string",
+         "id": 6
+        },
+        "only": {
+         "type": "bool",
+         "id": 7
+        },
+        "force": {
+         "type": "bool",
+         "id": 8
+        },
+        "dryRun": {
+         "type": "bool",
+         "id": 9
+        }
+       }
+      },
+      "RestoreResponse": {
+       "fields": {
+        "jobId": {
+         "type": "string",
+         "id": 1
+        },
+        "backup": {
+         "type": "Backup",
+         "id": 2
+        },
+        "hostname": {
+         "type": "string",
+         "id": 3
+        },
+        "names": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 4
+        },
+        "replaced": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 5
+        }
+       }
+      },
+      "BackupStatusRequest": {
+       "fields": {}
+      },
+      "BackupStatus": {
+       "fields": {
+        "volume": {
+         "type": "Volume",
+         "id": 1
+        },
+        "progress": {
+         "type": "TransferProgress",
+         "id": 2
+        },
+        "problem": {
+         "type": "string",
+         "id": 3
+        }
+       }
+      },
+      "BackupStatusResponse": {
+       "fields": {
+        "volumes": {
+         "rule": "repeated",
+         "type": "BackupStatus",
+         "id": 1
+        }
+       }
+      },
       "ReadContentRequest": {
        "fields": {
         "digest": {
@@ -4524,6 +4882,10 @@ export const SCHEMA = {
          "options": {
           "proto3_optional": true
          }
+        },
+        "restore": {
+         "type": "RestoreOrder",
+         "id": 150
         }
        }
       },
@@ -4664,6 +5026,111 @@ export const SCHEMA = {
          "options": {
           "proto3_optional": true
          }
+        },
+        "backups": {
+         "type": "VolumeBackups",
+         "id": 150
+        }
+       }
+      },
+      "RestoreOrder": {
+       "fields": {
+        "secret": {
+         "type": "string",
+         "id": 1
+        },
+        "backupId": {
+         "type": "string",
+         "id": 2
+        },
+        "names": {
+         "keyType": "string",
+         "type": "string",
+         "id": 3
+        }
+       }
+      },
+      "BackupJob": {
+       "fields": {
+        "id": {
+         "type": "string",
+         "id": 1
+        },
+        "secret": {
+         "type": "string",
+         "id": 2
+        },
+        "keep": {
+         "type": "string",
+         "id": 3
+        },
+        "mayInit": {
+         "type": "bool",
+         "id": 4
+        },
+        "isScheduled": {
+         "type": "bool",
+         "id": 5
+        }
+       }
+      },
+      "BackupResult": {
+       "fields": {
+        "jobId": {
+         "type": "string",
+         "id": 1
+        },
+        "id": {
+         "type": "string",
+         "id": 2
+        },
+        "repository": {
+         "type": "string",
+         "id": 3
+        },
+        "nodeId": {
+         "type": "string",
+         "id": 4
+        },
+        "atMs": {
+         "type": "int64",
+         "id": 5
+        },
+        "bytes": {
+         "type": "uint64",
+         "id": 6
+        },
+        "addedBytes": {
+         "type": "uint64",
+         "id": 7
+        },
+        "warning": {
+         "type": "string",
+         "id": 8
+        }
+       }
+      },
+      "VolumeBackups": {
+       "fields": {
+        "job": {
+         "type": "BackupJob",
+         "id": 1
+        },
+        "last": {
+         "type": "BackupResult",
+         "id": 2
+        },
+        "failure": {
+         "type": "VolumeFailure",
+         "id": 3
+        },
+        "schedule": {
+         "type": "string",
+         "id": 4
+        },
+        "nextAtMs": {
+         "type": "int64",
+         "id": 5
         }
        }
       },

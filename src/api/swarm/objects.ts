@@ -460,6 +460,8 @@ export interface VolumeTransfer {
   readonly byDrain: boolean
   /** the target fills the tree from a backup, and no source takes part */
   readonly isRestore?: boolean
+  /** set with is_restore */
+  readonly restore?: RestoreOrder
 }
 
 /** The last failure of a transfer. count: failures in a row. */
@@ -505,6 +507,50 @@ export interface Volume {
   readonly stuck?: string
   /** its node kills the containers after this long without a renewal; absent: it does not */
   readonly leaseMs?: number
+  readonly backups?: VolumeBackups
+}
+
+/**
+ * secret: name of the secret with the repository's settings; empty: they came with the request, and only the leader's
+ * memory has them. names: by volume id, the volume's name in the backup.
+ */
+export interface RestoreOrder {
+  readonly secret: string
+  readonly backupId: string
+  readonly names: Readonly<Record<string, string>>
+}
+
+/**
+ * Volumes that are backed up together carry the same job. secret: as in RestoreOrder. keep: as its label.
+ * may_init: create the repository even if the last backup was stored at its place.
+ */
+export interface BackupJob {
+  readonly id: string
+  readonly secret: string
+  readonly keep: string
+  readonly mayInit: boolean
+  readonly isScheduled: boolean
+}
+
+/** A complete backup. id: of restic's snapshot. at_ms: the instant that it shows. warning: why retention failed. */
+export interface BackupResult {
+  readonly jobId: string
+  readonly id: string
+  readonly repository: string
+  readonly nodeId: string
+  readonly atMs: number
+  readonly bytes: number
+  readonly addedBytes: number
+  readonly warning: string
+}
+
+/** failure: of the last job, whose id is its transfer_id. next_at_ms: next time of `schedule`; 0: none. */
+export interface VolumeBackups {
+  readonly job?: BackupJob
+  readonly last?: BackupResult
+  readonly failure?: VolumeFailure
+  readonly schedule: string
+  readonly nextAtMs: number
 }
 
 export interface JoinTokens {

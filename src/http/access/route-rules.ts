@@ -100,6 +100,12 @@ export const ROUTE_RULES: Readonly<Record<string, RouteRule>> = {
   'PUT /swarm/blobs/{digest}': ADMIN,
   'GET /shoal/ingress': ADMIN,
 
+  'GET /shoal/backups': ADMIN,
+  'POST /shoal/backups/search': ADMIN,
+  'POST /shoal/volumes/{name}/backup': admin('volume backup'),
+  'DELETE /shoal/volumes/{name}/backup': admin('volume backup-cancel'),
+  'POST /shoal/volumes/{name}/restore': admin('volume restore'),
+
   'GET /containers/json': viewer(views.LISTED_CONTAINER),
   'GET /containers/{id}/json': viewer(views.CONTAINER),
   'GET /containers/{id}/logs': VIEWER,

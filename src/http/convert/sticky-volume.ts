@@ -29,6 +29,10 @@ export function volumeEvent(
     return event('move-failed', moveFailure.message)
   if (copyFailure !== undefined && copyFailure.transferId !== (old.copyFailure?.transferId ?? ''))
     return event('copy-failed', copyFailure.message)
+  const { last, failure } = volume.backups ?? {}
+  if (last !== undefined && last.jobId !== old.backups?.last?.jobId) return event('backup', last.warning)
+  if (failure !== undefined && failure.transferId !== old.backups?.failure?.transferId)
+    return event('backup-failed', failure.message)
   if (missing !== undefined && old.missing === undefined) return event('missing', missing)
   return undefined
 }

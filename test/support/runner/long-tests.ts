@@ -21,7 +21,10 @@ const row = (name: string, seconds: number, covers = ''): LongTest => ({
 const SECONDS_OFF = 30
 
 export const TURNS: readonly (readonly LongTest[])[] = [
-  [row('machines/crowded', 500, 'agent/network agent/engine agent/kernel src/daemon deploy')],
+  [
+    row('machines/crowded', 500, 'agent/network agent/engine agent/kernel src/daemon deploy'),
+    row('long/backup-repositories', 200, 'agent/volumes/backup src/api/swarm/volume'),
+  ],
   [row('machines/cluster', 600, 'src/node src/daemon manager/raft agent/network deploy')],
   [
     row('long/fuzz', 80, 'src/http src/base src/daemon/api agent/engine'),
@@ -90,6 +93,7 @@ export const TURNS: readonly (readonly LongTest[])[] = [
   [
     row('long/volume-moves', 130, 'agent/volumes manager/volumes manager/scheduler agent/engine/volume'),
     row('long/volume-failures', 300, 'agent/volumes manager/volumes manager/orchestrator'),
+    row('long/volume-backups', 150, 'agent/volumes manager/volumes src/cli/commands/volume src/daemon/volumes'),
   ],
 ]
 

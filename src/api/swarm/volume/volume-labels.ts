@@ -1,6 +1,7 @@
 import { badLabel, countLabel, durationLabelMs, type Labels } from '../label-values.ts'
 import type { Volume } from '../objects.ts'
 import { invalidSpec } from '../validate-annotations.ts'
+import { BACKUP_LABELS, readBackupPolicy, type BackupPolicy } from './backup-labels.ts'
 
 export const VOLUME_LABEL_PREFIX = 'shoal.volume.'
 export const FOLLOW_LABEL = 'shoal.volume.follow'
@@ -10,7 +11,7 @@ const FREEZE = 'shoal.volume.freeze'
 const FAILOVER = 'shoal.volume.failover'
 const BEFORE = 'shoal.volume.before'
 const AFTER = 'shoal.volume.after'
-const KNOWN_LABELS = [FOLLOW_LABEL, COPIES, EVERY, FREEZE, FAILOVER, BEFORE, AFTER]
+const KNOWN_LABELS = [FOLLOW_LABEL, COPIES, EVERY, FREEZE, FAILOVER, BEFORE, AFTER, ...BACKUP_LABELS]
 
 const COPIES_MAX = 5
 const EVERY_DEFAULT_MS = 10 * 60_000
@@ -32,6 +33,7 @@ export interface VolumeSettings {
   /** Shell commands that run in the container around a copy or backup; '' for none. */
   readonly before: string
   readonly after: string
+  readonly backup: BackupPolicy
 }
 
 /** The labels that are settings of volumes. */
@@ -58,6 +60,7 @@ export function readVolumeSettings(labels: Labels): VolumeSettings {
     failoverMs,
     before: labels[BEFORE]?.trim() ?? '',
     after: labels[AFTER]?.trim() ?? '',
+    backup: readBackupPolicy(labels),
   }
 }
 

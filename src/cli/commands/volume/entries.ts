@@ -42,6 +42,26 @@ export const VOLUME_ENTRIES: readonly Entry[] = [
     load: async () => (await import('./follow.ts')).VOLUME_FOLLOW,
   },
   {
+    names: ['volume backup'],
+    summary: 'Save a volume of the swarm in an encrypted repository',
+    load: async () => (await import('./backup.ts')).VOLUME_BACKUP,
+  },
+  {
+    names: ['volume backups'],
+    summary: 'List the backups in a repository',
+    load: async () => (await import('./backups.ts')).VOLUME_BACKUPS,
+  },
+  {
+    names: ['volume backup-status'],
+    summary: 'Show the last and the next backup of each volume',
+    load: async () => (await import('./backup-status.ts')).VOLUME_BACKUP_STATUS,
+  },
+  {
+    names: ['volume restore'],
+    summary: 'Restore a volume of the swarm from a backup',
+    load: async () => (await import('./restore.ts')).VOLUME_RESTORE,
+  },
+  {
     names: ['volume update'],
     summary: 'Not supported: only cluster volumes of CSI plugins can be updated',
     load: async () => (await import('./update.ts')).VOLUME_UPDATE,

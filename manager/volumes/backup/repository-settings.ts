@@ -1,0 +1,47 @@
+import type { RepositoryRef } from '../../../src/api/swarm/backups.ts'
+import type { Volume } from '../../../src/api/swarm/objects.ts'
+import { stackOf } from '../../../src/api/swarm/stack.ts'
+import { BACKUP_LABEL } from '../../../src/api/swarm/volume/backup-labels.ts'
+import { badSettings } from '../../../src/api/swarm/volume/backup-repository.ts'
+import { decodeSettings, parseBackupSettings } from '../../../src/api/swarm/volume/backup-settings.ts'
+import { settingsOf } from '../../../src/api/swarm/volume/volume-labels.ts'
+import type { StoreView } from '../../store/object-store.ts'
+
+/** The secret that the volume's label names; '' without the label. In a stack, the stack's own secret comes first. */
+export function secretOfLabel(view: StoreView, volume: Volume): string {
+  const { secret } = settingsOf(volume).backup
+  if (secret === '') return ''
+  const stacks = volume.users.flatMap(
+    ({ service }) => stackOf(view.findByName('service', service)?.spec?.annotations) || [],
+  )
+  return stacks.map(stack => `${stack}_${secret}`).find(name => view.findByName('secret', name)) ?? secret
+}
+
+/** @throws ShoalError `bad-backup-settings` */
+export function readSecret(view: StoreView, name: string): string {
+  const spec = view.findByName('secret', name)?.spec
+  if (spec === undefined) throw badSettings(`there is no secret ${name}; create it with \`shoal secret create\``)
+  if (spec.driver !== undefined || spec.templating !== undefined)
+    throw badSettings(`secret ${name} has a driver or a template; backups need a plain one`)
+  const text = decodeSettings(spec.data)
+  parseBackupSettings(text)
+  return text
+}
+
+/**
+ * The checked settings that a request means, with the name of their secret if they have one.
+ * @throws ShoalError `bad-backup-settings`
+ */
+export function resolveRepository(view: StoreView, ref: RepositoryRef | undefined, volume?: Volume): RepositoryRef {
+  if (ref !== undefined && ref.settings !== '') {
+    if (ref.secret !== '') throw badSettings('give either a secret or settings')
+    parseBackupSettings(ref.settings)
+    return ref
+  }
+  const secret = ref?.secret || (volume === undefined ? '' : secretOfLabel(view, volume))
+  if (secret === '')
+    throw badSettings(
+      `no repository is named; use --settings, --secret or --repository, or the service's label ${BACKUP_LABEL}`,
+    )
+  return { secret, settings: readSecret(view, secret) }
+}

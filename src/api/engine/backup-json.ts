@@ -1,0 +1,85 @@
+/** Shoal's extension of the Engine API for backups of volumes. Times are RFC 3339. */
+
+/** Neither `Secret` nor `Settings`: the repository in the volume's label. */
+export interface RepositoryJson {
+  readonly Secret?: string | undefined
+  /** The text of a settings file. */
+  readonly Settings?: string | undefined
+  /** The volume's node, if several have one of that name. */
+  readonly From?: string | undefined
+}
+
+export interface StartBackupJson extends RepositoryJson {
+  readonly Keep?: string | undefined
+  readonly Init?: boolean | undefined
+}
+
+export interface FindBackupsJson extends RepositoryJson {
+  readonly Volume?: string | undefined
+  readonly Node?: string | undefined
+}
+
+export interface RestoreJson extends RepositoryJson {
+  readonly Node?: string | undefined
+  readonly Backup?: string | undefined
+  readonly Source?: string | undefined
+  readonly Only?: boolean | undefined
+  readonly Force?: boolean | undefined
+  readonly DryRun?: boolean | undefined
+}
+
+export interface BackupJson {
+  readonly ID: string
+  readonly Time: string
+  readonly Node: string
+  readonly Cluster: string
+  readonly Volumes: readonly string[]
+  readonly Services: readonly string[]
+  readonly Images: readonly string[]
+  readonly Size: number
+}
+
+export interface RestorePlanJson {
+  /** Empty in a dry run. */
+  readonly JobID: string
+  readonly Backup: BackupJson
+  readonly Node: string
+  readonly Volumes: readonly string[]
+  /** Those of `Volumes` that have data now. */
+  readonly Replaced: readonly string[]
+}
+
+export interface JobFailureJson {
+  readonly JobID: string
+  readonly Time: string
+  readonly Message: string
+}
+
+export interface BackupStatusJson {
+  readonly Name: string
+  readonly Node: string
+  readonly Secret: string
+  readonly Schedule: string
+  /** Empty without a schedule. */
+  readonly Next: string
+  /** Why the next scheduled backup will fail, if that is known. */
+  readonly Problem: string
+  /** `Done` and `Size` are absent until it is the job's turn at the repository. */
+  readonly Running?: { readonly JobID: string; readonly Done?: number; readonly Size?: number }
+  readonly Last?: {
+    readonly JobID: string
+    readonly ID: string
+    readonly Time: string
+    readonly Repository: string
+    readonly Size: number
+    readonly Added: number
+    readonly Warning: string
+  }
+  readonly Failure?: JobFailureJson
+  /** Phase: copying while the backup is read, then stopping and finishing. */
+  readonly Restoring?: { readonly JobID: string; readonly Phase: string }
+  /** The job, a restore or a move, that brought the present data. */
+  readonly DataJobID: string
+  /** Of the last restore or move. */
+  readonly RestoreFailure?: JobFailureJson
+}

@@ -1,0 +1,133 @@
+import { decodeText } from '../../../base/decode-text.ts'
+import { badSettings, parseRepository, type RepositoryPlace } from './backup-repository.ts'
+
+export type Variables = Readonly<Record<string, string>>
+
+/** A repository and all that is needed to open it. */
+export interface BackupSettings {
+  readonly repository: string
+  readonly place: RepositoryPlace
+  readonly passphrase: string
+  readonly sshKey: string
+  readonly knownHosts: string
+  readonly caCertificate: string
+  /** Variables that restic gets as they are. */
+  readonly environment: Variables
+}
+
+const SETTINGS_BYTES_MAX = 64 * 1024
+export const S3_VARIABLES = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY', 'AWS_SESSION_TOKEN', 'AWS_DEFAULT_REGION']
+const PASSED_ON = [...S3_VARIABLES, 'RESTIC_COMPRESSION', 'RESTIC_PACK_SIZE', 'HTTPS_PROXY', 'HTTP_PROXY']
+const KNOWN = [
+  'RESTIC_REPOSITORY',
+  'RESTIC_PASSWORD',
+  'SSH_PRIVATE_KEY',
+  'SSH_KNOWN_HOSTS',
+  'CA_CERTIFICATE',
+  ...PASSED_ON,
+]
+/** restic's variables that name a file or a program, which another node would not have. */
+const REPLACED: ReadonlyMap<string, string> = new Map([
+  ['RESTIC_REPOSITORY_FILE', 'RESTIC_REPOSITORY'],
+  ['RESTIC_PASSWORD_FILE', 'RESTIC_PASSWORD'],
+  ['RESTIC_PASSWORD_COMMAND', 'RESTIC_PASSWORD'],
+  ['RESTIC_CACERT', 'CA_CERTIFICATE'],
+])
+
+/** @throws ShoalError `bad-backup-settings` */
+export function decodeSettings(bytes: Uint8Array): string {
+  const text = decodeText(bytes)
+  if (typeof text !== 'string') throw badSettings(`line ${text.line}: ${text.message}`)
+  return text
+}
+
+/**
+ * Reads lines of NAME=VALUE with a shell's quoting, so that a shell can load the same file for restic. Nothing is
+ * expanded. Errors never quote a value.
+ * @throws ShoalError `bad-backup-settings`
+ */
+export function parseVariables(source: string): Variables {
+  if (source.length > SETTINGS_BYTES_MAX) throw badSettings(`they are longer than ${SETTINGS_BYTES_MAX / 1024} KiB`)
+  const text = source.replace(/^\uFEFF/, '').replace(/\r\n?/g, '\n')
+  const blank = /(?:\s|#[^\n]*)*/y
+  const assignment = /(?:export[ \t]+)?([A-Z][A-Z\d]*_[A-Z\d_]+)[ \t]*=[ \t]*/y
+  const variables: Record<string, string> = {}
+  for (let at = 0; ;) {
+    at += matchAt(blank, text, at)?.[0].length ?? 0
+    if (at === text.length) return variables
+    const line = `line ${text.slice(0, at).split('\n').length}`
+    const [head, name = ''] = matchAt(assignment, text, at) ?? []
+    if (head === undefined) throw badSettings(`${line} is not NAME=VALUE; put a value of several lines in quotes`)
+    if (!KNOWN.includes(name)) throw badSettings(`${line}: ${unknownName(name)}`)
+    const value = readValue(text, at + head.length)
+    if (value === undefined) throw badSettings(`${line}: the quotes of ${name} are not closed, or text follows them`)
+    if (value.text.includes('\0')) throw badSettings(`${line}: ${name} contains a zero byte`)
+    variables[name] = value.text
+    at = value.end
+  }
+}
+
+/** The inverse of parseVariables(). */
+export function formatVariables(variables: Variables): string {
+  return Object.entries(variables)
+    .map(([name, value]) => `${name}='${value.replaceAll("'", "'\\''")}'\n`)
+    .join('')
+}
+
+/** @throws ShoalError `bad-backup-settings` */
+export function parseBackupSettings(text: string): BackupSettings {
+  const variables = parseVariables(text)
+  const required = (name: string, hint = ''): string => {
+    const value = variables[name]?.trim() ?? ''
+    if (value === '') throw badSettings(`${name} is missing${hint}`)
+    return value
+  }
+  const repository = required('RESTIC_REPOSITORY')
+  const place = parseRepository(repository)
+  const passphrase = required('RESTIC_PASSWORD')
+  // restic trims a password file but not the variable, so the same settings would open nothing without Shoal.
+  if (passphrase !== variables['RESTIC_PASSWORD']) throw badSettings('RESTIC_PASSWORD begins or ends with white space')
+  // Without keys restic would use those of the node: its files, or its cloud's instance role.
+  if (place.kind === 's3') for (const name of S3_VARIABLES.slice(0, 2)) required(name, ', which S3 needs')
+  const isSftp = place.kind === 'sftp'
+  const sshKey = isSftp ? required('SSH_PRIVATE_KEY', ', which SFTP needs') : ''
+  if (isSftp && !sshKey.includes('PRIVATE KEY-----'))
+    throw badSettings('SSH_PRIVATE_KEY must be the text of a private key, not a path or a public key')
+  return {
+    repository,
+    place,
+    passphrase,
+    sshKey,
+    knownHosts: isSftp ? required('SSH_KNOWN_HOSTS', ": SFTP needs the server's key, as ssh-keyscan prints it") : '',
+    caCertificate: variables['CA_CERTIFICATE']?.trim() ?? '',
+    environment: Object.fromEntries(Object.entries(variables).filter(([name]) => PASSED_ON.includes(name))),
+  }
+}
+
+function unknownName(name: string): string {
+  const replacement = REPLACED.get(name)
+  return replacement === undefined
+    ? `${name} is unknown; the names are ${KNOWN.join(', ')}`
+    : `${name} is not supported, because nodes get only these settings; put the value itself in ${replacement}`
+}
+
+function readValue(text: string, start: number): { readonly text: string; readonly end: number } | undefined {
+  if (text[start] !== "'" && text[start] !== '"') {
+    const rest = matchAt(/[^\n]*/y, text, start)?.[0] ?? ''
+    const comment = `${text[start - 1] ?? ''}${rest}`.search(/[ \t]#/)
+    return { text: (comment < 0 ? rest : rest.slice(0, comment)).trim(), end: start + rest.length }
+  }
+  const part = /'([^']*)'|"((?:[^"\\]|\\[^])*)"|\\(['"])/y
+  let value = ''
+  let end = start
+  for (let found = matchAt(part, text, end); found !== null; found = matchAt(part, text, end)) {
+    value += found[1] ?? found[3] ?? found[2]?.replace(/\\([$`"\\])|\\\n/g, '$1') ?? ''
+    end += found[0].length
+  }
+  return end > start && matchAt(/[ \t]+#|[ \t]*(?:\n|$)/y, text, end) !== null ? { text: value, end } : undefined
+}
+
+function matchAt(sticky: RegExp, text: string, at: number): RegExpExecArray | null {
+  sticky.lastIndex = at
+  return sticky.exec(text)
+}
