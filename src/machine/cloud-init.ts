@@ -22,7 +22,7 @@ export function cloudInit({ packageUrl, packageSha256, subnet, join }: CloudInit
   const script = [
     `curl -fsSL --retry 5 -o ${FILE} ${shellQuote(packageUrl)}`,
     ...(packageSha256 === undefined ? [] : [`echo ${shellQuote(`${packageSha256}  ${FILE}`)} | sha256sum -c -`]),
-    `DEBIAN_FRONTEND=noninteractive apt-get -y -o DPkg::Lock::Timeout=900 install ${FILE} haproxy`,
+    `DEBIAN_FRONTEND=noninteractive apt-get -y -o DPkg::Lock::Timeout=900 install ${FILE} haproxy rsync restic`,
     `rm ${FILE}; systemctl disable --now haproxy`,
     ...(subnet === undefined ? [] : openFirewallScript(ports.map(port => ({ from: subnet, port }))).split('\n')),
     ...(joins === undefined ? [] : [joins.join(' || ')]),

@@ -31,6 +31,7 @@ export class FakeControl implements ControlBackend {
     config: new Map(),
     cluster: new Map(),
     stack: new Map(),
+    volume: new Map(),
   }
   readonly #listeners = new Set<(event: StoreEvent) => void>()
   #version = 10

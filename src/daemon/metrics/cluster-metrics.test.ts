@@ -10,7 +10,7 @@ async function seriesOf(registry: Registry): Promise<readonly string[]> {
   return (await registry.metrics()).split('\n').filter(line => line.startsWith('shoal_'))
 }
 
-test('the leader reports services, nodes and networks, and nothing once it has stepped down', async () => {
+test('the leader reports services, nodes, networks and volumes, and nothing once it has stepped down', async () => {
   const task = (state: 'running' | 'failed', address: string) =>
     make('Task', {
       serviceId: 's',
@@ -24,6 +24,14 @@ test('the leader reports services, nodes and networks, and nothing once it has s
     task: [task('running', '10.0.0.2/29'), task('failed', '10.0.0.3/29'), task('failed', '10.0.0.4/29')],
     node: [make('Node', { id: 'n', description: { hostname: 'a' }, status: { state: 'down' } })],
     network: [make('Network', { id: 'w', spec: { annotations: { name: 'back' } }, state: { ipam } })],
+    volume: [
+      make('Volume', {
+        nodeId: 'n',
+        hostname: 'a',
+        spec: { annotations: { name: 'db', labels: { 'shoal.volume.copies': '2', 'shoal.volume.backup': 's3' } } },
+        copies: [{ atMs: 5_000 }, { atMs: 7_000 }],
+      }),
+    ],
   }
   const [registry, clock] = [new Registry(), new FakeClock()]
   let [isLeader, reads] = [true, 0]
@@ -45,6 +53,9 @@ test('the leader reports services, nodes and networks, and nothing once it has s
     'shoal_node_reserved_memory_bytes{node="a",node_id="n"} 100',
     'shoal_network_addresses_used{network="back",subnet="10.0.0.0/29"} 4',
     'shoal_network_addresses_free{network="back",subnet="10.0.0.0/29"} 4',
+    'shoal_volume_state{volume="db",node="a",state="away"} 1',
+    'shoal_volume_copy_timestamp_seconds{volume="db",node="a"} 7',
+    'shoal_volume_backup_timestamp_seconds{volume="db",node="a"} 0',
   ])
     assert.ok(series.includes(line), `${line} in\n${series.join('\n')}`)
   isLeader = false

@@ -1,8 +1,10 @@
 import type { Registry } from 'prom-client'
 import type { ServiceStatus } from '../../api/swarm/control.ts'
-import type { Network, Node, Service, Task } from '../../api/swarm/objects.ts'
+import type { Network, Node, Service, Task, Volume } from '../../api/swarm/objects.ts'
 import { stackOf } from '../../api/swarm/stack.ts'
 import { isTaskLive, stateOf } from '../../api/swarm/task-state.ts'
+import { settingsOf, volumeName } from '../../api/swarm/volume/volume-labels.ts'
+import { newestCopy, volumeState } from '../../api/swarm/volume/volume-state.ts'
 import type { Clock } from '../../base/clock.ts'
 import { networkToJson } from '../../http/convert/network.ts'
 import { clusterAddresses, networkStatus } from '../../http/convert/network-status.ts'
@@ -36,6 +38,9 @@ const GAUGES = {
   raft_peer_reachable: ['Whether the leader reaches a manager', ...NODE],
   network_addresses_used: ['Addresses of a subnet that are assigned or reserved', 'network', 'subnet'],
   network_addresses_free: ['Addresses of a subnet that can still be assigned', 'network', 'subnet'],
+  volume_state: ['1 for the state of a sticky volume', 'volume', 'node', 'state'],
+  volume_copy_timestamp_seconds: ['Time of the newest copy of a volume that asks for one; 0: none', 'volume', 'node'],
+  volume_backup_timestamp_seconds: ['Time of the last backup of a volume that asks for one; 0: none', 'volume', 'node'],
 } as const
 
 interface Objects {
@@ -44,9 +49,10 @@ interface Objects {
   readonly tasks: readonly Task[]
   readonly nodes: readonly Node[]
   readonly networks: readonly Network[]
+  readonly volumes: readonly Volume[]
 }
 
-/** Metrics of each service, node and network. Only the leader serves them, so each series exists once. */
+/** Metrics of each service, node, network and volume. Only the leader serves them, so each series exists once. */
 export class ClusterMetrics {
   readonly #gauges: GaugeSet<keyof typeof GAUGES>
   readonly #sources: ClusterSources
@@ -74,6 +80,7 @@ export class ClusterMetrics {
     this.#addServices(objects)
     this.#addNodes(objects)
     this.#addNetworks(objects)
+    this.#addVolumes(objects)
   }
 
   /** Undefined unless this host leads and answers in time. */
@@ -86,8 +93,9 @@ export class ClusterMetrics {
       control.list('task', {}, signal),
       control.list('node', {}, signal),
       control.list('network', {}, signal),
+      control.list('volume', {}, signal),
     ]).then(
-      ([services, tasks, nodes, networks]) => ({ ...services, tasks, nodes, networks }),
+      ([services, tasks, nodes, networks, volumes]) => ({ ...services, tasks, nodes, networks, volumes }),
       () => undefined,
     )
   }
@@ -124,6 +132,18 @@ export class ClusterMetrics {
       this.#gauges.add('node_reserved_memory_bytes', labels, reserved('memoryBytes'))
       if (managerStatus !== undefined)
         this.#gauges.add('raft_peer_reachable', labels, managerStatus.reachability === 'reachable')
+    }
+  }
+
+  #addVolumes({ volumes, nodes }: Objects): void {
+    const nodeOf = new Map(nodes.map(node => [node.id, node]))
+    for (const volume of volumes) {
+      const labels = { volume: volumeName(volume), node: volume.hostname }
+      const { copies, backup } = settingsOf(volume)
+      this.#gauges.add('volume_state', { ...labels, state: volumeState(volume, nodeOf.get(volume.nodeId)) }, 1)
+      if (copies > 0) this.#gauges.add('volume_copy_timestamp_seconds', labels, (newestCopy(volume)?.atMs ?? 0) / 1000)
+      if (backup.secret !== '')
+        this.#gauges.add('volume_backup_timestamp_seconds', labels, (volume.backups?.last?.atMs ?? 0) / 1000)
     }
   }
 

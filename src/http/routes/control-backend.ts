@@ -1,6 +1,6 @@
 import type { ExplainPlacementResponse, ServiceStatus, SigningCa, StoreEvent } from '../../api/swarm/control.ts'
 import type { SubscribeLogsRequest } from '../../api/swarm/logs.ts'
-import type { Cluster, Config, Network, Node, Secret, Service, Stack, Task } from '../../api/swarm/objects.ts'
+import type { Cluster, Config, Network, Node, Secret, Service, Stack, Task, Volume } from '../../api/swarm/objects.ts'
 import type { ClusterSpec, ConfigSpec, NetworkSpec, NodeSpec, SecretSpec, ServiceSpec } from '../../api/swarm/specs.ts'
 import type { ChangeStackRequest, ChangeStackResponse, StackChange } from '../../api/swarm/stacks.ts'
 import type { Filters } from '../../api/engine/filters.ts'
@@ -14,6 +14,7 @@ export interface ControlObjects {
   readonly config: Config
   readonly cluster: Cluster
   readonly stack: Stack
+  readonly volume: Volume
 }
 export interface ControlSpecs {
   readonly node: NodeSpec

@@ -25,6 +25,7 @@ const installScript = (bytes: number): string => String.raw`
     apt='apt-get -y -o DPkg::Lock::Timeout=${LOCK_SECONDS} -o Dpkg::Options::=--force-confold'
     install() { $apt install --allow-downgrades --reinstall ./shoal.deb $extras; }
     extras=; [ -n "$had_haproxy" ] || extras=haproxy; command -v ip >/dev/null || extras="$extras iproute2"
+    for tool in rsync restic; do command -v $tool >/dev/null || extras="$extras $tool"; done
     { install || { dpkg --configure -a; $apt update; install; }; } >log 2>&1 </dev/null 9>&- ||
       { echo 'apt-get cannot install the package:' >&2; tail -n 8 log >&2; exit 1; }
     [ -n "$had_haproxy" ] || systemctl -q disable --now haproxy 2>/dev/null || true
