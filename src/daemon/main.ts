@@ -8,6 +8,7 @@ import { ShoalError, messageOf } from '../base/errors.ts'
 import { SystemClock } from '../platform/clock/system-clock.ts'
 import { PinoLogger } from '../platform/log/pino-logger.ts'
 import { nameSourceLines } from '../platform/log/source-lines.ts'
+import { BufferCollector, V8Heap } from '../platform/processes/buffer-collector.ts'
 import { daemonConfig } from './config/daemon-config.ts'
 import { Daemon } from './daemon.ts'
 import { down } from './down.ts'
@@ -60,7 +61,9 @@ async function main(): Promise<void> {
     throw error
   })
   supervisor.ready()
+  const buffers = new BufferCollector(new V8Heap(), new SystemClock())
   const stop = async (signal: string): Promise<void> => {
+    buffers[Symbol.dispose]()
     supervisor.stopping()
     if (await isFullShutdown(live.current, logger)) {
       supervisor.endingContainers()

@@ -120,6 +120,7 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
   [/^node:crypto$/, ['src/ca', 'src/platform', 'agent', 'manager/stack', 'src/machine']],
   [/^node:(crypto|fs|fs\/promises|http|https|net|path|stream|zlib)$/, ['src/dashboard/gate']],
   [/^node:module$/, ['src/platform/log']],
+  [/^node:(v8|vm)$/, ['src/platform/processes']],
   [/^node:worker_threads$/, ['src/platform/storage', 'src/daemon']],
   [
     /^node:(fs|fs\/promises|path|os|stream|stream\/promises|zlib|url)$/,

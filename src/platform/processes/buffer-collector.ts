@@ -1,0 +1,89 @@
+import { getHeapStatistics, setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
+import type { Clock, Timer } from '../../base/clock.ts'
+
+/** V8 lets the heap grow by at least 8 MiB between full collections, and counts freed buffers for a while. */
+const GROWTH_BYTES_MAX = 2 * 2 ** 20
+/** A local stream brings about GROWTH_BYTES_MAX in this time. */
+const POLL_MS = 1
+/** Polling ends after this time without a collection. */
+const IDLE_MS = 250
+
+/** The calls to V8. */
+export interface Heap {
+  /** Memory of all buffers, also of unreachable ones that are not collected yet. */
+  bufferBytes(): number
+  collectYoung(): void
+  /** Calls back once, after the next full collection. */
+  afterFullCollection(callback: () => void): void
+}
+
+/**
+ * Frees the buffers of large streams by collections of the young generation, which take under a millisecond. V8 starts
+ * one only after 32 MiB of buffers, but counts them for a full collection, whose limit is as low as 8 MiB once the
+ * process was idle. Full collections then follow each other, and take three quarters of a stream's processor time.
+ * The first of them starts the polling, so a process without such streams has no timer.
+ */
+export class BufferCollector implements Disposable {
+  readonly #heap: Heap
+  readonly #clock: Clock
+  #timer: Timer | undefined
+  #isDisposed = false
+  #lowestBytes = 0
+  #activeAtMs = 0
+
+  constructor(heap: Heap, clock: Clock) {
+    this.#heap = heap
+    this.#clock = clock
+    heap.afterFullCollection(this.#start)
+  }
+
+  [Symbol.dispose](): void {
+    this.#isDisposed = true
+    this.#timer?.cancel()
+  }
+
+  readonly #start = (): void => {
+    if (this.#isDisposed) return
+    this.#lowestBytes = Infinity
+    this.#activeAtMs = this.#clock.monotonicMs()
+    this.#poll()
+  }
+
+  readonly #poll = (): void => {
+    const bytes = this.#heap.bufferBytes()
+    const nowMs = this.#clock.monotonicMs()
+    this.#lowestBytes = Math.min(this.#lowestBytes, bytes)
+    if (bytes - this.#lowestBytes >= GROWTH_BYTES_MAX) {
+      this.#heap.collectYoung()
+      this.#lowestBytes = this.#heap.bufferBytes()
+      this.#activeAtMs = nowMs
+    }
+    if (nowMs - this.#activeAtMs < IDLE_MS) this.#timer = this.#clock.after(POLL_MS, this.#poll)
+    else this.#heap.afterFullCollection(this.#start)
+  }
+}
+
+/** The heap of this thread. */
+export class V8Heap implements Heap {
+  /** Only full collections finalize objects. */
+  readonly #finalizers = new FinalizationRegistry<() => void>(callback => callback())
+  #collect: ((options: { readonly type: 'minor' }) => void) | undefined
+
+  bufferBytes(): number {
+    return getHeapStatistics().external_memory
+  }
+
+  collectYoung(): void {
+    if (this.#collect === undefined) {
+      // The flag gives `gc` to contexts that are created afterwards.
+      setFlagsFromString('--expose-gc')
+      this.#collect = runInNewContext('gc') as (options: object) => void
+    }
+    this.#collect({ type: 'minor' })
+  }
+
+  afterFullCollection(callback: () => void): void {
+    this.#finalizers.register({}, callback)
+  }
+}
