@@ -853,6 +853,34 @@ test('a watch without matching changes still gets newer versions to resume from'
   watch.stop()
 })
 
+test('a gathering watch sends a single change at once, and joins those that follow it closely', async () => {
+  const clock = new FakeClock()
+  const { control, store } = await setUp([], clock)
+  const create = (id: string): Promise<void> =>
+    store.update(tx => tx.create('config', make('Config', { id, spec: { annotations: { name: id } } })))
+  const idsOf = ({ events }: WatchMessage): string => events.map(({ object }) => object?.config?.id).join('')
+  const watch = watching(control, { gatherMs: 25 })
+  const { version } = await watch.next()
+  await create('a')
+  assert.equal(idsOf(await watch.next()), 'a')
+
+  const gathered = watch.next()
+  for (const id of 'bcd') await create(id)
+  await clock.advance(25)
+  assert.deepEqual([idsOf(await gathered), (await gathered).version], ['bcd', version + 4])
+
+  // A full message does not wait.
+  for (const id of 'efghijklm') await create(id)
+  assert.equal(idsOf(await watch.next()), 'efghijkl')
+
+  // What is held goes out before the error that ends the watch.
+  const last = watch.next()
+  await clock.advance(1)
+  watch.stop()
+  assert.equal(idsOf(await last), 'm')
+  await assert.rejects(watch.next(), { name: 'AbortError' })
+})
+
 function watching(control: ControlService, draft: Draft<WatchRequest>) {
   const stop = new AbortController()
   const request = make('WatchRequest', draft)

@@ -31,6 +31,7 @@ import { checkNewCertificate } from './check-own-certificates.ts'
 import { updateCluster, type ClusterSecrets } from './cluster-commands.ts'
 import { filterObjects } from './filter-objects.ts'
 import { findObject } from './find-object.ts'
+import { gatherMessages } from './gather-messages.ts'
 import { createNetwork, removeNetwork } from './network-commands.ts'
 import { removeNode, updateNode, type ManagerMembership } from './node-commands.ts'
 import { planRoot } from './plan-root.ts'
@@ -170,7 +171,8 @@ export class ControlService {
   }
 
   watch(request: WatchRequest, signal: AbortSignal): AsyncIterable<WatchMessage> {
-    return watchObjects(this.#deps.store, request, signal)
+    const messages = watchObjects(this.#deps.store, request, signal)
+    return request.gatherMs === undefined ? messages : gatherMessages(messages, request.gatherMs, this.#deps.clock)
   }
 
   #stored(kind: ObjectKind, id: string): StoreObject {

@@ -2029,6 +2029,11 @@ export const SCHEMA = {
          "oneof": [
           "resumeFrom"
          ]
+        },
+        "_gatherMs": {
+         "oneof": [
+          "gatherMs"
+         ]
         }
        },
        "fields": {
@@ -2056,6 +2061,13 @@ export const SCHEMA = {
         "clusterId": {
          "type": "string",
          "id": 5
+        },
+        "gatherMs": {
+         "type": "uint32",
+         "id": 140,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },

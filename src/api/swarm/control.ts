@@ -162,6 +162,8 @@ export interface WatchRequest {
   readonly resumeFrom?: number
   /** the cluster of resume_from */
   readonly clusterId: string
+  /** changes within this time after a message share the next one */
+  readonly gatherMs?: number
 }
 
 /**

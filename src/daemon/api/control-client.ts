@@ -36,6 +36,8 @@ const CALL_TIMEOUT_MS = 20_000
  * so the write takes effect once.
  */
 const WRITE_RETRY_MS = 100
+/** Longest delay of an event in a burst of changes: about the time that the docker CLI takes to start. */
+const EVENT_GATHER_MS = 25
 /** Error codes of a manager that ended or is about to: it does not answer, refused the call or dropped it. */
 const GONE: ReadonlySet<string> = new Set(['rpc-refused', 'rpc-not-connected', 'rpc-unavailable', 'cancelled'])
 /** Error codes of a write whose outcome is unknown, because leadership or connection were lost. */
@@ -194,6 +196,7 @@ function watchRequest(resume: WatchPosition | undefined): WatchRequest {
   return make('WatchRequest', {
     kinds: ['service', 'node', 'network', 'secret', 'config', 'volume'],
     includeOldObject: true,
+    gatherMs: EVENT_GATHER_MS,
     ...(resume === undefined ? {} : { resumeFrom: resume.version, clusterId: resume.clusterId }),
   })
 }
