@@ -20,6 +20,11 @@ export class LightAbort implements Cancellation {
     return this.#end?.reason
   }
 
+  /** Whether `signal` was read. */
+  get hasSignal(): boolean {
+    return this.#real !== undefined
+  }
+
   /** Created on first use. */
   get signal(): AbortSignal {
     if (this.#real === undefined) {

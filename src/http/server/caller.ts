@@ -1,4 +1,5 @@
 import type { Role } from '../../api/dashboard/access.ts'
+import type { Cancellation } from '../../base/abort.ts'
 import type { Query } from './query.ts'
 import type { Reply } from './reply.ts'
 
@@ -19,7 +20,7 @@ export interface Call {
   readonly route: string
   readonly params: Readonly<Record<string, string>>
   readonly query: Query
-  readonly signal: AbortSignal
+  readonly signal: Cancellation
   /** The field `Name` of a JSON body, after the handler has read it. */
   nameInBody(): string | undefined
 }

@@ -3,6 +3,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { createServer as createTlsServer } from 'node:https'
 import { connect, type Socket } from 'node:net'
 import type { Duplex, Readable } from 'node:stream'
+import { LightAbort } from '../../base/abort.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { Clock } from '../../base/clock.ts'
@@ -71,7 +72,10 @@ export interface HttpServerParts {
   readonly clock: Clock
   /** On every response. */
   readonly headers: Readonly<Record<string, string>>
-  /** Additional headers for one response, read when it is sent. The signal identifies the request. */
+  /**
+   * Additional headers for one response, read when it is sent. The signal identifies the request; not called if its
+   * handler has not used it.
+   */
   readonly requestHeaders?: (signal: AbortSignal) => Readonly<Record<string, string>>
   /** Absent: all calls are allowed. */
   readonly access?: AccessCheck
@@ -85,11 +89,15 @@ export class HttpServer implements AsyncDisposable {
   readonly #servers: Server[] = []
   readonly #sockets = new Set<Socket>()
   readonly #stop = new AbortController()
+  /** Of the requests in progress. */
+  readonly #aborts = new Set<LightAbort>()
+  readonly #headers: readonly (readonly [string, string])[]
   /** One for all requests: each ends so, and the stack of a new error would cost more than a short request. */
   readonly #clientGone = new ShoalError('cancelled', 'client-gone', 'the client closed the connection')
 
   constructor(parts: HttpServerParts) {
     this.#parts = parts
+    this.#headers = Object.entries(parts.headers)
   }
 
   /** Method and path of each route. */
@@ -152,6 +160,7 @@ export class HttpServer implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stop.abort(new ShoalError('unavailable', 'server-stopping', 'the daemon is stopping'))
+    for (const gone of this.#aborts) gone.abort(this.#stop.signal.reason)
     const closed = this.#servers.splice(0).map(server => new Promise<void>(resolve => server.close(() => resolve())))
     for (const socket of this.#sockets) socket.destroy()
     await Promise.all(closed)
@@ -210,30 +219,29 @@ export class HttpServer implements AsyncDisposable {
 
   /** Never rejects: handles the errors of all requests. */
   async #serve(incoming: IncomingMessage, response: ServerResponse, { guard, callerOf }: ListenOptions): Promise<void> {
-    const { headers, sender, logger, clock } = this.#parts
+    const { sender, logger, clock } = this.#parts
     const lendable = trackBody(incoming, response)
     drainRest(incoming, response, clock)
-    const gone = new AbortController()
-    const onStop = (): void => gone.abort(this.#stop.signal.reason)
-    this.#stop.signal.addEventListener('abort', onStop, { once: true })
+    const gone = new LightAbort()
+    this.#aborts.add(gone)
     response.on('error', () => response.destroy())
     incoming.on('error', () => response.destroy())
     response.on('close', () => {
-      this.#stop.signal.removeEventListener('abort', onStop)
+      this.#aborts.delete(gone)
       gone.abort(this.#clientGone)
     })
-    const exchange: Exchange = { incoming, response, signal: gone.signal, lendable }
+    const exchange: Exchange = { incoming, response, gone, lendable }
     // Omits the query, which may have build passwords.
     const asked = { method: incoming.method, url: splitUrl(incoming.url ?? '/')[0] }
     try {
-      for (const [name, value] of Object.entries(headers)) response.setHeader(name, value)
+      for (const [name, value] of this.#headers) response.setHeader(name, value)
       guard?.(incoming)
       await this.#ready
-      gone.signal.throwIfAborted()
+      gone.throwIfAborted()
       await this.#answer(exchange, callerOf?.(incoming) ?? UNKNOWN_ADMIN)
       logger.debug('a request was answered', { ...asked, status: response.statusCode })
     } catch (err) {
-      if (gone.signal.aborted) {
+      if (gone.aborted) {
         response.destroy()
       } else if (response.headersSent) {
         logger.warn('a response broke off', { ...asked, err })
@@ -249,7 +257,7 @@ export class HttpServer implements AsyncDisposable {
 
   async #answer(exchange: Exchange, caller: Caller): Promise<void> {
     const { router, sender, access } = this.#parts
-    const { incoming } = exchange
+    const { incoming, gone } = exchange
     const [pathname = '/', search = ''] = splitUrl(incoming.url ?? '/')
     const { version: inPath, path } = splitVersion(pathname)
     if (incoming.method === 'OPTIONS') return sender.send(exchange, { kind: 'empty', status: 200 })
@@ -261,11 +269,12 @@ export class HttpServer implements AsyncDisposable {
       ...clientVersion(inPath, incoming.headers),
       stopping: this.#stop.signal,
     })
-    const { params, query, signal } = request
-    const call = { caller, route: match.route, params, query, signal, nameInBody: () => request.nameInBody }
+    const { params, query } = request
+    const call = { caller, route: match.route, params, query, signal: gone, nameInBody: () => request.nameInBody }
     const reply = await (access === undefined ? match.handler(request) : access(call, () => match.handler(request)))
-    for (const [name, value] of Object.entries(this.#parts.requestHeaders?.(exchange.signal) ?? {}))
-      exchange.response.setHeader(name, value)
+    if (gone.hasSignal)
+      for (const [name, value] of Object.entries(this.#parts.requestHeaders?.(gone.signal) ?? {}))
+        exchange.response.setHeader(name, value)
     // A paused request does not tell when its client has gone, and a reply may go on for days.
     if (!request.isBodyUsed && !TAKES_CONNECTION.has(reply.kind)) incoming.resume()
     await sender.send(exchange, reply)
@@ -305,7 +314,7 @@ class IncomingRequest implements ApiRequest {
     return (this.#body ??= requestBody(this.#exchange.incoming, this.#exchange.lendable))
   }
   get signal(): AbortSignal {
-    return this.#exchange.signal
+    return this.#exchange.gone.signal
   }
 
   header(name: string): string | undefined {

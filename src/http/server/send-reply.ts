@@ -1,5 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { pipeline } from 'node:stream/promises'
+import type { LightAbort } from '../../base/abort.ts'
 import { assertNever, messageOf } from '../../base/errors.ts'
 import type { Clock } from '../../base/clock.ts'
 import { errorReply } from './http-status.ts'
@@ -15,7 +16,7 @@ export interface Exchange {
   readonly incoming: IncomingMessage
   readonly response: ServerResponse
   /** Aborted when the client disconnects. */
-  readonly signal: AbortSignal
+  readonly gone: LightAbort
   readonly lendable?: Lendable | undefined
 }
 
@@ -87,8 +88,9 @@ function sendText(
   text: string,
   headers: Readonly<Record<string, string>> = {},
 ): void {
-  const body = Buffer.from(text)
-  response.writeHead(status, { 'Content-Type': contentType, 'Content-Length': body.length, ...headers }).end(body)
+  // Node joins a string with the head into one write.
+  const length = Buffer.byteLength(text)
+  response.writeHead(status, { 'Content-Type': contentType, 'Content-Length': length, ...headers }).end(text)
 }
 
 async function sendLater(response: ServerResponse, body: Promise<unknown>): Promise<void> {
@@ -150,6 +152,6 @@ async function ignoreCut(exchange: Exchange, sent: Promise<void>): Promise<void>
   try {
     await sent
   } catch (error) {
-    if (!exchange.signal.aborted && !exchange.response.destroyed) throw error
+    if (!exchange.gone.aborted && !exchange.response.destroyed) throw error
   }
 }
