@@ -3,6 +3,7 @@ import { readdir, readlink } from 'node:fs/promises'
 /** Represents a byte that is not UTF-8 as a lone surrogate, which no UTF-8 name contains. */
 const ESCAPE = 0xdc00
 const ESCAPED = /[\udc80-\udcff]/u
+const BEYOND_ASCII = /[\x80-\xff]/
 
 /**
  * Decodes a file name. Bytes that are not UTF-8, such as Latin-1, become lone surrogates. pathOf() converts the name
@@ -20,6 +21,11 @@ export function nameOf(bytes: Buffer): string {
   return text
 }
 
+/** As nameOf(), for bytes that were read as Latin-1: many names are far cheaper as strings than as buffers. */
+export function nameOfLatin1(bytes: string): string {
+  return BEYOND_ASCII.test(bytes) ? nameOf(Buffer.from(bytes, 'latin1')) : bytes
+}
+
 /** Converts a decoded name to a path for node:fs. */
 export function pathOf(text: string): string | Buffer {
   return ESCAPED.test(text) ? bytesOfName(text) : text
@@ -34,7 +40,7 @@ export function bytesOfName(text: string): Buffer {
 
 /** Lists a directory in byte order. */
 export async function namesIn(directory: string): Promise<readonly string[]> {
-  return (await readdir(pathOf(directory), { encoding: 'buffer' })).sort((a, b) => Buffer.compare(a, b)).map(nameOf)
+  return (await readdir(pathOf(directory), { encoding: 'latin1' })).sort().map(nameOfLatin1)
 }
 
 export interface Entry {

@@ -8,7 +8,7 @@ import { removeSmall } from '../../disk/remove-small.ts'
 import { malformedImage } from '../image/malformed-image.ts'
 import { diskUsage, smallUsage } from '../snapshot/disk-usage.ts'
 import type { ConfinedRoot, PinnedFile } from './confined-root.ts'
-import { entriesIn, nameOf } from './file-name.ts'
+import { entriesIn, nameOfLatin1 } from './file-name.ts'
 import { layerSelection } from './layer-selection.ts'
 import { lookInto } from './look-into.ts'
 import {
@@ -222,10 +222,9 @@ const KINDS = { A: 'added', C: 'modified', D: 'deleted' } as const
 
 /** "A/path" and the like, each ended by a zero byte. */
 function readChanges(output: Buffer): readonly Change[] {
-  const changes: Change[] = []
-  for (let at = 0, end = output.indexOf(0); end >= 0; at = end + 1, end = output.indexOf(0, at)) {
-    const kind = KINDS[String.fromCharCode(output[at] ?? 0) as keyof typeof KINDS]
-    changes.push({ kind, path: nameOf(output.subarray(at + 1, end)) })
-  }
-  return changes
+  return output
+    .toString('latin1')
+    .split('\0')
+    .slice(0, -1)
+    .map(line => ({ kind: KINDS[line.charAt(0) as keyof typeof KINDS], path: nameOfLatin1(line.slice(1)) }))
 }

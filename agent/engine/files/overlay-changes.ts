@@ -80,8 +80,10 @@ async function changesIn(
   context: Context,
 ): Promise<readonly Change[]> {
   const changes: Change[] = []
-  for (const name of await namesIn(directory.path)) {
-    context.onEntry()
+  const names = await namesIn(directory.path)
+  // Counted first, so that a walk that is too large ends before it has looked at them.
+  names.forEach(context.onEntry)
+  for (const name of names) {
     await using file = await context.upper.listedChild(directory, name)
     if (file === undefined) continue
     const below = await lookDown(lower, name)
