@@ -14,14 +14,14 @@ const directory = (path: string): ClientFile => make('SentFile', { path, mode: g
 function update(
   before: FileList,
   files: readonly ClientFile[],
-): { readonly needed: readonly string[]; readonly after: FileList } {
+): { readonly needed: readonly string[]; readonly after: FileList; readonly hasSamePaths: boolean } {
   const comparing = new FileListUpdate(before)
   const needed = files.filter(stat => {
     const message = FILE_SYNC_RPC.diffCopy.encodeResponse(make('FilePacket', { stat }))
     return !comparing.isNext(message) && !comparing.has(stat, message)
   })
   for (const { path } of needed) comparing.setDigest(path, Buffer.alloc(32, path))
-  return { needed: needed.map(({ path }) => path), after: comparing.finish() }
+  return { needed: needed.map(({ path }) => path), after: comparing.finish(), hasSamePaths: comparing.hasSamePaths }
 }
 const pathsOf = (list: FileList): readonly string[] => [...list].map(({ stat }) => stat.path)
 
@@ -54,4 +54,17 @@ test('what was in a directory is not removed behind the link that replaces it', 
   const link = make('SentFile', { path: 'd', mode: goMode('symlink', 0o777), linkName: '/elsewhere' })
   assert.deepEqual([...removedFiles(before.after, update(before.after, [link]).after)], ['g'])
   assert.deepEqual([...removedFiles(before.after, update(before.after, [file('g')]).after)], ['d'])
+})
+
+test('an update knows that no file was removed when files were only edited', () => {
+  const { after: before } = update(new FileList(Buffer.alloc(0)), [file('a'), directory('d'), file('d/b'), file('e')])
+  const edited = update(before, [file('a', 2), directory('d'), file('d/b'), file('e', 2)])
+  assert.deepEqual([edited.needed, edited.hasSamePaths], [['a', 'e'], true])
+  assert.deepEqual(pathsOf(edited.after), pathsOf(before))
+  for (const files of [
+    [directory('d'), file('d/b'), file('e')],
+    [file('a'), file('d'), file('e')],
+    [file('a', 2), directory('d'), file('d/b')],
+  ])
+    assert.equal(update(before, files).hasSamePaths, false)
 })

@@ -21,6 +21,13 @@ export interface ListedFile extends IndexedFile {
   readonly stat: ClientFile
 }
 
+/** A file of a list, and the range of its bytes. */
+interface Entry {
+  readonly stat: ClientFile
+  readonly at: number
+  readonly end: number
+}
+
 /** A file that has changed, or is new. */
 interface ChangedFile {
   readonly message: Uint8Array
@@ -34,20 +41,31 @@ interface ChangedFile {
  */
 export class FileList {
   readonly bytes: Buffer
+  /** Decoded at the first use. */
+  #files: readonly (ListedFile & Entry)[] | undefined
 
   constructor(bytes: Buffer) {
     this.bytes = bytes
   }
 
-  *[Symbol.iterator](): Iterator<ListedFile & { readonly at: number; readonly end: number }> {
+  [Symbol.iterator](): Iterator<ListedFile & Entry> {
+    return (this.#files ??= [...this.#decode()]).values()
+  }
+
+  /** @param at where an entry begins */
+  entryAt(at: number): Omit<Entry, 'stat'> & { readonly stat: ClientFile | undefined } {
+    const digestAt = at + HEAD_BYTES + this.bytes.readUInt32LE(at)
+    const { stat } = FILE_SYNC_RPC.diffCopy.decodeResponse(this.bytes.subarray(at + HEAD_BYTES, digestAt))
+    return { stat, at, end: digestAt + DIGEST_BYTES }
+  }
+
+  *#decode(): Iterable<ListedFile & Entry> {
     const digests = new Map<string, string>()
     for (let at = 0; at < this.bytes.length;) {
-      const digestAt = at + HEAD_BYTES + this.bytes.readUInt32LE(at)
-      const { stat } = FILE_SYNC_RPC.diffCopy.decodeResponse(this.bytes.subarray(at + HEAD_BYTES, digestAt))
-      const end = digestAt + DIGEST_BYTES
+      const { stat, end } = this.entryAt(at)
       const type = stat === undefined ? undefined : typeOfMode(stat.mode)
       if (stat !== undefined && type !== undefined) {
-        const own = type === 'file' && stat.linkName === '' ? this.bytes.toString('hex', digestAt, end) : ''
+        const own = type === 'file' && stat.linkName === '' ? this.bytes.toString('hex', end - DIGEST_BYTES, end) : ''
         if (own !== '') digests.set(stat.path, own)
         const content =
           type === 'file'
@@ -92,7 +110,7 @@ export class FileListUpdate implements KnownList {
   /** Parts of the new list: ranges of the one before, and changed files. */
   readonly #parts: ({ readonly start: number; end: number } | ChangedFile)[] = []
   readonly #changed = new Map<string, ChangedFile>()
-  #byPath: ReadonlyMap<string, ListedFile & { readonly at: number; readonly end: number }> | undefined
+  #byPath: ReadonlyMap<string, Entry> | undefined
 
   constructor(before: FileList) {
     this.#before = before
@@ -112,8 +130,7 @@ export class FileListUpdate implements KnownList {
   }
 
   has(stat: ClientFile, message: Uint8Array): boolean {
-    this.#byPath ??= new Map([...this.#before].map(file => [file.stat.path, file]))
-    const known = this.#byPath.get(stat.path)
+    const known = this.#find(stat.path)
     if (known !== undefined && isSame(known.stat, stat) && !this.#changed.has(stat.linkName)) {
       this.#keep(known.at, known.end)
       return true
@@ -149,6 +166,21 @@ export class FileListUpdate implements KnownList {
         }),
       ),
     )
+  }
+
+  /** Whether the new list has the paths of the one before in their order, so that no file was removed. */
+  get hasSamePaths(): boolean {
+    return this.#byPath === undefined && this.#at === this.#before.bytes.length
+  }
+
+  /** An edited file is the next one; only for others the whole list is decoded. */
+  #find(path: string): Entry | undefined {
+    if (this.#byPath === undefined && this.#at < this.#before.bytes.length) {
+      const { stat, at, end } = this.#before.entryAt(this.#at)
+      if (stat?.path === path && typeOfMode(stat.mode) !== undefined) return { stat, at, end }
+    }
+    this.#byPath ??= new Map([...this.#before].map(file => [file.stat.path, file]))
+    return this.#byPath.get(path)
   }
 
   #keep(start: number, end: number): void {

@@ -140,7 +140,8 @@ export class KeptFolders implements ClientFolders {
     await rm(this.#factsPath(id), { force: true })
     await unpackContext(filesAsTar(hashed(changed, update)), root, this.#parts)
     const after = update.finish()
-    for (const path of removedFiles(before, after)) await rm(pathOf(join(root, path)), { recursive: true, force: true })
+    const removed = update.hasSamePaths ? [] : removedFiles(before, after)
+    for (const path of removed) await rm(pathOf(join(root, path)), { recursive: true, force: true })
     await writeDurably(this.#listPath(id), after.bytes, { sync: false })
     return after
   }

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { AUTH_RPC, FILE_SYNC_RPC } from '../../api/buildkit/methods.ts'
 import { make } from '../../api/codec/codec.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
-import { unaryHandler } from '../../base/rpc.ts'
+import { streamOf, unaryHandler } from '../../base/rpc.ts'
 import { MemoryLogger } from '../log/memory-logger.ts'
 import { fixedCredentials } from './credentials-source.ts'
 import { GrpcServer } from './grpc-server.ts'
@@ -22,6 +22,7 @@ async function reversed() {
   const [[socket]] = await Promise.all([accepted, once(opened, 'connect')])
   return {
     server,
+    socket,
     serve: () => server.accept(opened),
     client: new SocketClient(socket),
     [Symbol.asyncDispose]: async () => {
@@ -60,6 +61,30 @@ test('a connection can be called in the direction opposite to that in which it w
     sum += id
   }
   assert.equal(sum, 210)
+})
+
+test('a long series of small messages is read with pauses, a dialogue without', async t => {
+  await using peers = await reversed()
+  const pauses = t.mock.method((peers.socket as unknown as { _handle: { readStop(): void } })._handle, 'readStop').mock
+  const answers = 100
+  peers.server.handle(FILE_SYNC_RPC.diffCopy, async function* (packets) {
+    for await (const { id: count } of packets)
+      for (let id = 0; id < count; id++) {
+        yield make('FilePacket', { id })
+        await new Promise(resolve => setTimeout(resolve, 1))
+      }
+  })
+  peers.serve()
+  const ask = async (count: number): Promise<readonly number[]> => {
+    const ids: number[] = []
+    const requests = streamOf(make('FilePacket', { id: count }))
+    for await (const { id } of peers.client.stream(FILE_SYNC_RPC.diffCopy, requests)) ids.push(id)
+    return ids
+  }
+  for (let round = 0; round < answers; round++) assert.deepEqual(await ask(1), [0])
+  assert.equal(pauses.callCount(), 0)
+  assert.deepEqual(await ask(answers), [...Array(answers).keys()])
+  assert(pauses.callCount() > 0)
 })
 
 test('a connection ends with the caller, also when that never spoke HTTP/2', async () => {

@@ -8,6 +8,7 @@ import {
 import type { Duplex } from 'node:stream'
 import { ShoalError, type ErrorKind } from '../../base/errors.ts'
 import type { RpcMethod } from '../../base/rpc.ts'
+import { ReadPace } from './read-pace.ts'
 import { WINDOW_BYTES } from './rpc-limits.ts'
 
 const HEADER_BYTES = 5
@@ -36,8 +37,10 @@ export interface SocketCallOptions {
  */
 export class SocketClient implements Disposable {
   readonly #session: ClientHttp2Session
+  readonly #pace: ReadPace
 
   constructor(socket: Duplex) {
+    this.#pace = new ReadPace(socket)
     this.#session = connect('http://client', {
       createConnection: () => socket,
       settings: { initialWindowSize: WINDOW_BYTES, enablePush: false },
@@ -104,9 +107,9 @@ export class SocketClient implements Disposable {
     call.on('error', () => undefined)
     call.on('response', note)
     call.on('trailers', note)
-    send(call, method, requests).catch((error: unknown) => call.destroy(error as Error))
+    send(call, method, requests, this.#pace).catch((error: unknown) => call.destroy(error as Error))
     try {
-      yield* messagesOf(call)
+      yield* messagesOf(call, this.#pace)
     } catch (error) {
       signal?.throwIfAborted()
       throw failure(method.path, '14', (error as Error).message)
@@ -121,6 +124,7 @@ async function send<Req>(
   call: ClientHttp2Stream,
   method: RpcMethod<Req, unknown>,
   requests: AsyncIterable<Req>,
+  pace: ReadPace,
 ): Promise<void> {
   for await (const request of requests) {
     if (call.destroyed) return
@@ -129,6 +133,7 @@ async function send<Req>(
     frame.writeUInt8(0, 0)
     frame.writeUInt32BE(body.length, 1)
     frame.set(body, HEADER_BYTES)
+    pace.sent()
     if (!call.write(frame)) await drained(call)
   }
   if (!call.destroyed) call.end()
@@ -147,10 +152,11 @@ async function drained(call: ClientHttp2Stream): Promise<void> {
 }
 
 /** Messages stand behind a byte for compression, which is not used, and their length. */
-async function* messagesOf(call: ClientHttp2Stream): AsyncIterable<readonly Uint8Array[]> {
+async function* messagesOf(call: ClientHttp2Stream, pace: ReadPace): AsyncIterable<readonly Uint8Array[]> {
   let rest: Buffer = Buffer.alloc(0)
   for await (const chunks of arrivals(call)) {
     rest = Buffer.concat([rest, ...chunks])
+    pace.arrived(rest.length)
     const messages: Uint8Array[] = []
     let at = 0
     while (rest.length >= at + HEADER_BYTES) {
