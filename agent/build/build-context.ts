@@ -15,10 +15,13 @@ const BLOCK_BYTES = 512
 const DOCKERFILE_BYTES_MAX = 1024 * 1024
 
 /** The unpacked build context, in a directory of its own. Removed on dispose, or at the daemon's next start. */
-export type BuildContext = ContextFolder
+export interface BuildContext extends ContextFolder {
+  /** Lets the disposal leave a large folder to the background. */
+  removeLater?(): void
+}
 
 export interface ContextParts {
-  readonly layers: Pick<LayerStore, 'temporaryDirectory' | 'trees'>
+  readonly layers: Pick<LayerStore, 'temporaryDirectory' | 'discard' | 'trees'>
   readonly kernel: Pick<Kernel, 'mounts' | 'processes'>
 }
 
@@ -29,7 +32,12 @@ export interface ContextParts {
 export async function receiveContext(body: AsyncIterable<Uint8Array>, parts: ContextParts): Promise<BuildContext> {
   const { layers } = parts
   const root = await layers.temporaryDirectory()
-  const context: BuildContext = { root, [Symbol.asyncDispose]: () => layers.trees.remove(root) }
+  let isRemovedLater = false
+  const context: BuildContext = {
+    root,
+    removeLater: () => (isRemovedLater = true),
+    [Symbol.asyncDispose]: () => (isRemovedLater ? layers.discard(root) : layers.trees.remove(root)),
+  }
   try {
     await unpackContext(decompress(body, parts.kernel.processes), root, parts)
     return context

@@ -89,6 +89,8 @@ export class LocalBuilder implements EngineBuilder {
       try {
         for await (const message of this.#messages(request, { context, tags, token, signal: ending })) {
           if (isResult(message)) {
+            // Not after a failure: if the disk is full, the next command needs the room.
+            context.removeLater?.()
             if (request.quiet) yield { stream: message.result }
           } else if (!request.quiet) yield message
           else if ('error' in message) yield* [...quiet, message]

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { test } from 'node:test'
@@ -8,6 +8,7 @@ import { SeededRandom } from '../../../src/platform/clock/seeded-random.ts'
 import { bytesOf } from '../../../test/support/collect.ts'
 import { MONITOR_PATH } from '../../../test/support/monitor-path.ts'
 import { tarOf } from '../../../test/support/tar-of.ts'
+import { until } from '../../../test/support/until.ts'
 import { createLinuxKernel } from '../../kernel/linux/linux-kernel.ts'
 import { FileTrees } from '../files/file-trees.ts'
 import { TreePrograms } from '../files/tree-programs.ts'
@@ -64,4 +65,20 @@ test('a layer with a damaged file is named when its tar is read, and adding it a
     await layers.add(Readable.from([tar]))
     assert.equal(readFileSync(path, 'utf8'), 'right')
     assert.ok((await tarIn(layers, diffId)).equals(tar))
+  }))
+
+test('a small temporary directory is discarded at once, large ones in the background and one at a time', () =>
+  inStore(async (layers, root) => {
+    const filled = async (files: number): Promise<string> => {
+      const path = await layers.temporaryDirectory()
+      for (let at = 0; at < files; at++) writeFileSync(join(path, `${at}`), '')
+      return path
+    }
+    const [small, first, second] = [await filled(3), await filled(100), await filled(100)]
+    await layers.discard(small)
+    await layers.discard(first)
+    assert.deepEqual([existsSync(small), existsSync(first)], [false, true])
+    await layers.discard(second)
+    assert.deepEqual([existsSync(first), existsSync(second)], [false, true])
+    await until(() => readdirSync(join(root, 'tmp')).length === 0)
   }))

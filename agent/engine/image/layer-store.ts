@@ -7,6 +7,7 @@ import { createHexId } from '../../../src/base/ids.ts'
 import type { Random } from '../../../src/base/random.ts'
 import type { Kernel } from '../../kernel/kernel.ts'
 import { diskFull, makeDirectory, readJson, removeUnfinished, writeDurably } from '../../disk/durable-file.ts'
+import { removeSmall } from '../../disk/remove-small.ts'
 import { decompress, isCompressed, MAGIC_BYTES } from '../files/decompress.ts'
 import { FileTrees } from '../files/file-trees.ts'
 import { lookInto } from '../files/look-into.ts'
@@ -81,6 +82,7 @@ export class LayerStore {
   readonly #random: Random
   /** Serializes adding layers, since the same one may arrive twice at once. */
   readonly #keeping = new Mutex()
+  readonly #discarding = new Mutex()
 
   readonly #limits: LayerLimits
   /** For all that is done with the files of layers. */
@@ -132,6 +134,23 @@ export class LayerStore {
     const path = join(this.#temporary, createHexId(this.#random).slice(0, 16))
     await makeDirectory(path, 0o700)
     return path
+  }
+
+  /**
+   * Removes a temporary directory, a large one in the background. Waits for the removal of the one before, so that
+   * they do not pile up.
+   */
+  async discard(path: string): Promise<void> {
+    if (removeSmall(path)) return
+    await new Promise<void>(started => {
+      this.#discarding
+        .run(() => {
+          started()
+          return this.#removeTree(path)
+        })
+        // Leftovers are removed at the next start.
+        .catch(() => undefined)
+    })
   }
 
   directory(diffId: string): string {

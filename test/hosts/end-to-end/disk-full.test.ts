@@ -12,7 +12,7 @@ import {
   SEGMENT_BYTES,
 } from '../../support/full-disk.ts'
 import { Lab, type Output } from '../../support/lab.ts'
-import { eventually } from '../../support/until.ts'
+import { eventually, until } from '../../support/until.ts'
 import { canRunContainers } from './engine-fixture.ts'
 
 const skip = canRunContainers() ? false : 'needs root, busybox-static, crun or runc, and agent/monitor built'
@@ -140,6 +140,8 @@ test(
       await lab.ok(1, 'rmi', 'saved')
       await lab.ok(1, 'build', '-q', '-t', 'filled', join(folder, 'context'))
       await lab.ok(1, 'run', '-d', '--name', 'lives', '--network', 'none', 'busybox', 'sleep', '1000')
+      // The build's context is removed in the background.
+      await until(() => onHost('ls', join(data, 'layers/tmp')).trim() === '')
       const before = await inventory()
       const commands: readonly (readonly string[])[] = [
         ['import', tar, 'imported'],
