@@ -11,7 +11,7 @@ import { writersOf, type VolumeHost } from '../volume-host.ts'
 import { freezeWriters, type Freeze } from './freeze-writers.ts'
 import { Hooks } from './hooks.ts'
 import { serveRsync } from './rsync.ts'
-import { listChanges, measureTree } from './scan-tree.ts'
+import { changedSince, IS_LARGE, listFiles, measureTree } from './scan-tree.ts'
 import { transferFailed, type Source, type VolumeFacts } from './source.ts'
 
 /** File times have the resolution of a clock tick, on some file systems of a second or two. */
@@ -40,6 +40,7 @@ export class LocalSource implements Source, AsyncDisposable {
   readonly #clones: AsyncDisposable
   readonly #connections = new Set<Duplex>()
   #files = Infinity
+  #served = 0
   #isCloned = false
   #hold: { readonly atMs: number; readonly writers: readonly string[]; readonly freeze?: Freeze } | undefined
 
@@ -94,11 +95,16 @@ export class LocalSource implements Source, AsyncDisposable {
   }
 
   async changes(volumeId: string, sinceMs: number): Promise<AsyncIterable<Uint8Array>> {
-    return createReadStream(this.#isCloned ? this.#listOf(volumeId) : await this.#listChanges(volumeId, sinceMs))
+    return createReadStream(this.#isCloned ? this.#listOf(volumeId) : await this.#list(volumeId, changedSince(sinceMs)))
+  }
+
+  async largeFiles(volumeId: string): Promise<AsyncIterable<Uint8Array>> {
+    return createReadStream(await this.#list(volumeId, IS_LARGE, 'large'))
   }
 
   async rsync(volumeId: string, password: string): Promise<Duplex> {
-    const settings = { folder: this.folderOf(volumeId), password, configFolder: this.#folder, name: volumeId }
+    const name = String(this.#served++)
+    const settings = { folder: this.folderOf(volumeId), password, configFolder: this.#folder, name }
     const connection = serveRsync(this.#options.host.kernel.processes, settings)
     this.#connections.add(connection.once('close', () => this.#connections.delete(connection)))
     return connection
@@ -146,7 +152,7 @@ export class LocalSource implements Source, AsyncDisposable {
     const { host, trees, volumes, signal } = this.#options
     for (const { id } of volumes) {
       // Clones have new ctimes, so the list comes from the originals.
-      await this.#listChanges(id, sinceMs)
+      await this.#list(id, changedSince(sinceMs))
       const argv = [
         'cp',
         '-a',
@@ -189,16 +195,16 @@ export class LocalSource implements Source, AsyncDisposable {
     }
   }
 
-  async #listChanges(volumeId: string, sinceMs: number): Promise<string> {
+  async #list(volumeId: string, test: readonly string[], name?: string): Promise<string> {
     const { host, signal } = this.#options
-    const list = { folder: this.folderOf(volumeId), sinceMs, file: this.#listOf(volumeId) }
-    await listChanges(host.kernel.processes, list, signal)
+    const list = { folder: this.folderOf(volumeId), test, file: this.#listOf(volumeId, name) }
+    await listFiles(host.kernel.processes, list, signal)
     return list.file
   }
 
-  #listOf(volumeId: string): string {
+  #listOf(volumeId: string, name = 'changes'): string {
     this.folderOf(volumeId)
-    return join(this.#folder, `${volumeId}.list`)
+    return join(this.#folder, `${volumeId}.${name}`)
   }
 
   #writers(): ReturnType<typeof writersOf> {

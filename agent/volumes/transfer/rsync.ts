@@ -2,8 +2,10 @@ import { writeFileSync } from 'node:fs'
 import { createServer, type AddressInfo, type Socket } from 'node:net'
 import { join } from 'node:path'
 import type { Duplex } from 'node:stream'
+import type { Clock } from '../../../src/base/clock.ts'
 import { streamOf } from '../../../src/base/rpc.ts'
 import type { KernelProcesses } from '../../kernel/kernel.ts'
+import { splice } from './splice.ts'
 import { transferFailed } from './source.ts'
 
 const MODULE = 'volume'
@@ -45,6 +47,7 @@ export function serveRsync(
 
 export interface Pull {
   readonly connection: Duplex
+  readonly clock: Clock
   readonly password: string
   readonly options: readonly string[]
   readonly into: string
@@ -60,7 +63,7 @@ export interface Pull {
  */
 export async function pullWithRsync(
   processes: Pick<KernelProcesses, 'run'>,
-  { connection, password, options, into, isLive, onBytes }: Pull,
+  { connection, clock, password, options, into, isLive, onBytes }: Pull,
   signal: AbortSignal,
 ): Promise<void> {
   let client: Socket | undefined
@@ -68,7 +71,7 @@ export async function pullWithRsync(
     server.close()
     if (client !== undefined) return void socket.destroy()
     client = socket
-    splice(socket, connection)
+    splice(socket, connection, clock)
     connection.on('data', (chunk: Buffer) => onBytes(chunk.length))
   })
   try {
@@ -87,18 +90,6 @@ export async function pullWithRsync(
     server.close()
     client?.destroy()
     connection.destroy()
-  }
-}
-
-/** Joins two connections. When one closes, the other gets what is left and ends. */
-export function splice(a: Duplex, b: Duplex): void {
-  for (const [from, to] of [
-    [a, b],
-    [b, a],
-  ] as const) {
-    from.on('error', () => to.destroy()).once('close', () => to.end().resume())
-    if (from.destroyed) to.destroy()
-    else from.pipe(to)
   }
 }
 

@@ -1,12 +1,13 @@
 import type { Duplex } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
+import type { Clock } from '../../../src/base/clock.ts'
 import { messageOf } from '../../../src/base/errors.ts'
-import { splice } from './rsync.ts'
+import { splice } from './splice.ts'
 import { transferFailed, type Source, type VolumeFacts } from './source.ts'
 
 /**
- * A Source over connections, one for each call: a line of JSON each way, then for `changes` the list with a further NUL
- * as its end, and for `rsync` its protocol.
+ * A Source over connections, one for each call: a line of JSON each way, then a list with a further NUL
+ * as its end, or rsync's protocol.
  */
 
 const LINE_BYTES_MAX = 2 ** 20
@@ -15,6 +16,7 @@ type Call =
   | { readonly op: 'describe' | 'stamp' | 'before' | 'release' }
   | { readonly op: 'hold'; readonly sinceMs: number }
   | { readonly op: 'changes'; readonly volumeId: string; readonly sinceMs: number }
+  | { readonly op: 'largeFiles'; readonly volumeId: string }
   | { readonly op: 'rsync'; readonly volumeId: string; readonly password: string }
 
 interface Answer {
@@ -23,17 +25,19 @@ interface Answer {
 }
 
 /** Answers one call. */
-export async function serveCall(source: Source, connection: Duplex): Promise<void> {
+export async function serveCall(source: Source, connection: Duplex, clock: Clock): Promise<void> {
   const send = (answer: Answer): boolean => connection.write(`${JSON.stringify(answer)}\n`)
   try {
     const call = await readLine<Call>(connection)
     if (call.op === 'rsync') {
       const daemon = await source.rsync(call.volumeId, String(call.password))
       send({})
-      return splice(connection, daemon)
+      return splice(connection, daemon, clock)
     }
-    if (call.op === 'changes') {
-      const list = await source.changes(call.volumeId, Number(call.sinceMs))
+    if (call.op === 'changes' || call.op === 'largeFiles') {
+      const list = await (call.op === 'changes'
+        ? source.changes(call.volumeId, Number(call.sinceMs))
+        : source.largeFiles(call.volumeId))
       send({})
       return await pipeline(terminated(list), connection.resume()).catch(() => void connection.destroy())
     }
@@ -71,6 +75,10 @@ export class RemoteSource implements Source {
 
   async changes(volumeId: string, sinceMs: number): Promise<AsyncIterable<Uint8Array>> {
     return untilTerminator((await this.#open({ op: 'changes', volumeId, sinceMs })).connection)
+  }
+
+  async largeFiles(volumeId: string): Promise<AsyncIterable<Uint8Array>> {
+    return untilTerminator((await this.#open({ op: 'largeFiles', volumeId })).connection)
   }
 
   async rsync(volumeId: string, password: string): Promise<Duplex> {

@@ -2,10 +2,14 @@ import type { Duplex } from 'node:stream'
 import type { Labels } from '../../../src/api/swarm/label-values.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 
+/** Files from this size on are bound by bandwidth, smaller ones by system calls, so the two kinds travel side by side. */
+export const LARGE_FILE_BYTES = 16 * 2 ** 20
+
 export interface VolumeFacts {
   /** On disk, so holes do not count. */
   readonly bytes: number
   readonly files: number
+  readonly largeFiles: number
   /** Bytes that are holes of sparse files. */
   readonly holeBytes: number
   readonly labels: Labels
@@ -21,6 +25,8 @@ export interface Source {
   stamp(): Promise<number>
   /** The paths of the regular files whose ctime is `sinceMs` or later, each with a NUL after it. */
   changes(volumeId: string, sinceMs: number): Promise<AsyncIterable<Uint8Array>>
+  /** The paths of the large files, in the same form. */
+  largeFiles(volumeId: string): Promise<AsyncIterable<Uint8Array>>
   /** Connects to an rsync daemon that can only read this volume. */
   rsync(volumeId: string, password: string): Promise<Duplex>
   /** Runs the hook that precedes a copy. @returns whether there was one */

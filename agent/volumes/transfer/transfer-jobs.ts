@@ -94,7 +94,7 @@ async function send(work: Work, listener: TransferListener): Promise<void> {
   await using source = new LocalSource(work)
   await listener.offer(
     transfer,
-    connection => void serveCall(source, connection),
+    connection => void serveCall(source, connection, host.clock),
     endpoint => reportStep(host, { transferId: transfer.id, step: 'ready', endpoint }, signal),
     signal,
   )

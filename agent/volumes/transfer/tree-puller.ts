@@ -4,13 +4,13 @@ import { pipeline } from 'node:stream/promises'
 import { createId } from '../../../src/base/ids.ts'
 import type { VolumeHost } from '../volume-host.ts'
 import { pullWithRsync } from './rsync.ts'
-import type { Source, VolumeFacts } from './source.ts'
+import { LARGE_FILE_BYTES, transferFailed, type Source, type VolumeFacts } from './source.ts'
 
 /** Above this, holes are compressed on the wire: rsync sends them as zeros. */
 const COMPRESS_HOLE_BYTES = 256 * 2 ** 20
 
 export interface TreePullerOptions {
-  readonly host: Pick<VolumeHost, 'kernel' | 'random'>
+  readonly host: Pick<VolumeHost, 'kernel' | 'random' | 'clock'>
   readonly source: Source
   readonly volumeId: string
   readonly facts: VolumeFacts
@@ -22,6 +22,11 @@ export interface TreePullerOptions {
   readonly signal: AbortSignal
 }
 
+/** A file with paths, each ended by a NUL. Disposal deletes it. */
+interface PathList extends AsyncDisposable {
+  readonly file: string
+}
+
 /** Makes a folder equal to one volume of a source. */
 export class TreePuller {
   readonly #options: TreePullerOptions
@@ -30,12 +35,25 @@ export class TreePuller {
     this.#options = options
   }
 
-  /** Copies everything that the basis lacks. */
+  /** Copies everything that the basis lacks, large and small files side by side. */
   async first(): Promise<void> {
-    const { basis, facts } = this.#options
-    if (basis !== undefined) await this.changed(basis.sinceMs, true)
+    const { source, volumeId, basis, facts } = this.#options
     // Looking for holes costs time, so it is left out where the scan found none.
-    await this.#rsync(facts.holeBytes > 0 ? ['--sparse'] : [], true)
+    const sparse = facts.holeBytes > 0 ? ['--sparse'] : []
+    if (basis !== undefined) await this.#link(basis.folder)
+    await using changes = basis && (await this.#fetch(source.changes(volumeId, basis.sinceMs), 'changes'))
+    if (changes !== undefined) await unshare(this.#options.into, changes.file)
+    const small = async (sizes: readonly string[]): Promise<void> => {
+      await this.#listed(changes, [...this.#byContent, ...sizes], true)
+      await this.#rsync([...sparse, ...sizes, ...(basis ? ['--delete'] : [])], true)
+    }
+    const large = async (): Promise<void> => {
+      await this.#listed(changes, [...this.#byContent, `--min-size=${LARGE_FILE_BYTES}`], true)
+      await using list = await this.#fetch(source.largeFiles(volumeId), 'large')
+      await this.#listed(list, sparse, true)
+    }
+    const lanes = facts.largeFiles === 0 ? [small([])] : [small([`--max-size=${LARGE_FILE_BYTES - 1}`]), large()]
+    for (const result of await Promise.allSettled(lanes)) if (result.status === 'rejected') throw result.reason
   }
 
   /**
@@ -43,17 +61,10 @@ export class TreePuller {
    * blocks that differ.
    */
   async changed(sinceMs: number, isLive: boolean): Promise<void> {
-    const { source, volumeId, into, signal } = this.#options
-    const list = `${into}.list`
-    try {
-      await pipeline(await source.changes(volumeId, sinceMs), createWriteStream(list, { mode: 0o600 }), { signal })
-      if (statSync(list).size === 0) return
-      await unshare(into, list)
-      const options = ['--from0', '--ignore-missing-args', '--ignore-times', '--inplace', '--sparse', '--force']
-      await this.#rsync([`--files-from=${list}`, ...options], isLive)
-    } finally {
-      await rm(list, { force: true })
-    }
+    const { source, volumeId, into } = this.#options
+    await using changes = await this.#fetch(source.changes(volumeId, sinceMs), 'changes')
+    await unshare(into, changes.file)
+    await this.#listed(changes, this.#byContent, isLive)
   }
 
   /** Compares all entries by size and time: finds deletions, renamed folders, links and attributes. */
@@ -61,16 +72,37 @@ export class TreePuller {
     await this.#rsync(['--delete', '--sparse'], isLive)
   }
 
+  async #link(basis: string): Promise<void> {
+    const { host, into, signal } = this.#options
+    const { code, stderr } = await host.kernel.processes.run(['cp', '-al', '-T', basis, into], { signal })
+    if (code !== 0) throw transferFailed(`cannot link the previous copy: ${stderr.toString().split('\n')[0]}`)
+  }
+
+  /** A file that was unshared is rebuilt from its version in the basis. */
+  get #byContent(): readonly string[] {
+    const { basis } = this.#options
+    return ['--ignore-times', '--inplace', '--sparse', ...(basis ? [`--link-dest=${basis.folder}`] : [])]
+  }
+
+  async #fetch(paths: Promise<AsyncIterable<Uint8Array>>, name: string): Promise<PathList> {
+    const { into, signal } = this.#options
+    const file = `${into}.${name}`
+    await pipeline(await paths, createWriteStream(file, { mode: 0o600 }), { signal })
+    return { file, [Symbol.asyncDispose]: () => rm(file, { force: true }) }
+  }
+
+  async #listed(list: PathList | undefined, options: readonly string[], isLive: boolean): Promise<void> {
+    if (list === undefined || statSync(list.file).size === 0) return
+    await this.#rsync([`--files-from=${list.file}`, '--from0', '--ignore-missing-args', '--force', ...options], isLive)
+  }
+
   async #rsync(options: readonly string[], isLive: boolean): Promise<void> {
-    const { host, source, volumeId, facts, into, basis, onBytes, signal } = this.#options
+    const { host, source, volumeId, facts, into, onBytes, signal } = this.#options
     const password = createId(host.random)
-    const all = [
-      ...options,
-      ...(basis === undefined ? [] : [`--link-dest=${basis.folder}`]),
-      ...(facts.holeBytes > COMPRESS_HOLE_BYTES ? ['--compress', '--compress-level=1'] : []),
-    ]
+    const all = [...options, ...(facts.holeBytes > COMPRESS_HOLE_BYTES ? ['--compress', '--compress-level=1'] : [])]
     const connection = await source.rsync(volumeId, password)
-    await pullWithRsync(host.kernel.processes, { connection, password, options: all, into, isLive, onBytes }, signal)
+    const pull = { connection, clock: host.clock, password, options: all, into, isLive, onBytes }
+    await pullWithRsync(host.kernel.processes, pull, signal)
   }
 }
 

@@ -1,6 +1,6 @@
 /** Sticky volumes on real hosts: placement, moves, copies and their refusals. */
 import assert from 'node:assert/strict'
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, afterEach, before, test } from 'node:test'
 import { dispose } from '../../support/dispose.ts'
@@ -240,6 +240,36 @@ for (const [source, kind] of [
     )
   })
 }
+
+test('the next copy follows renames and changes of large and small files, and leaves the previous one as it was', async () => {
+  await cluster.create('twice', ['twice'], ...NOT_XFS)
+  const source = await cluster.hostOf('twice')
+  const data = cluster.dataOf(source, 'twice')
+  const random = 'mkdir old; for file in large still old/large; do head -c 17M /dev/urandom >$file; done'
+  await bash(`${MAKE_FILES}; rm sparse; ${random}; sleep 2.1`, data)
+  const label = (text: string) =>
+    cluster.docker('service', 'update', '-d', '--label-add', `shoal.volume.${text}`, 'twice')
+  await label('copies=1')
+  const { ID, Copies } = await cluster.until('twice', ({ Copies }) => Copies.length > 0)
+  const [first, kept] = [await describeFiles(data), join(cluster.volumesFolder(other(source)), '.trees/kept.test')]
+  assert.equal(await describeFiles(copyOf(other(source), ID)), first)
+  // Further names for the files of the first copy, which show a write to them after that copy is deleted.
+  await bash('cp -al "$1" "$2"', copyOf(other(source), ID), kept)
+  const change =
+    'echo x | dd of=large conv=notrunc status=none; echo two >sub/plain; chmod 600 setuid; mv old new; rm fifo'
+  await bash(`cd "$1"; ${change}`, data)
+  await label('every=5s')
+  await cluster.until('twice', volume => volume.Copies[0]?.Time !== Copies[0]?.Time)
+  await label('every=1h')
+  await cluster.until('twice', ({ Labels, Copying }) => Labels['shoal.volume.every'] === '1h' && !Copying)
+  const trees = join(cluster.volumesFolder(other(source)), '.trees', ID)
+  await eventually('earlier copies are deleted', WAIT_MS, async () => readdirSync(trees).length === 1 || undefined)
+  const withoutLinkCounts = (text: string): string => text.replace(/^(.* \w \d+ \d+ \d+) \d+ /gm, '$1 ')
+  assert.equal(withoutLinkCounts(await describeFiles(kept)), withoutLinkCounts(first))
+  assert.equal(statSync(join(kept, 'still')).nlink, 2)
+  await bash('rm -r "$1"', kept)
+  assert.equal(await describeFiles(copyOf(other(source), ID)), await describeFiles(data))
+})
 
 test('a hook that fails and a freeze that is too short are named, and count as no copy', async () => {
   const labels = ['copies=1', 'every=5s', 'before=echo no space; exit 3'].flatMap(each => [
