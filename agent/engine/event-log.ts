@@ -10,7 +10,7 @@ const SUBSCRIBER_QUEUE_MAX = 4096
 const STEP_NANOS = 1000n
 /** A larger difference means that the clock was set; bursts of events do not run ahead this far. */
 const CLOCK_SET_NANOS = 2_000_000_000n
-export type EventType = 'container' | 'image' | 'network' | 'volume' | 'daemon'
+export type EventType = 'container' | 'image' | 'network' | 'volume' | 'plugin' | 'daemon'
 
 /** Publishes events and keeps the latest. */
 export class EventLog implements EngineEvents {

@@ -44,6 +44,7 @@ import type { ImageUse } from './image/image-json.ts'
 import { LocalImages } from './image/local-images.ts'
 import type { ConnectableContainers, ContainerNetworks } from '../network/container-networks.ts'
 import { NoneNetworks } from '../network/none-networks.ts'
+import { LocalPlugins } from './plugin/local-plugins.ts'
 import { LayerDownloads } from './registry/layer-downloads.ts'
 import { NameLookup } from './registry/name-lookup.ts'
 import { Registries } from './registry/registries.ts'
@@ -148,6 +149,8 @@ export interface LocalEngine extends Engine {
   readonly volumeIndex: VolumeIndex
   /** The cgroup that a container has or will have, by its full id. */
   readonly cgroupOf: (containerId: string) => string | undefined
+  /** Managed plugins. `plugins.enabled` finds those of a capability. */
+  readonly plugins: LocalPlugins
   readonly eventLog: EventLog
   readonly imageStore: ImageStore
   readonly pullFrom: RegistryImages['pullFrom']
@@ -204,6 +207,23 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
       .all()
       .filter(container => container.record.mounts.some(mount => mount.Type === 'volume' && mount.Name === volume))
       .map(container => container.id)
+  const downloads = new LayerDownloads(join(dataRoot, 'downloads'), clock)
+  const registries = new Registries({
+    config: options.registries ?? (() => DEFAULT_REGISTRY_CONFIG),
+    lookup: options.names ?? new NameLookup(),
+    clock,
+  })
+  const plugins: LocalPlugins = new LocalPlugins({
+    ...options,
+    root: join(dataRoot, 'plugins'),
+    launcher,
+    trees,
+    registries,
+    downloads,
+    events,
+    platform: { os: 'linux', architecture },
+    isInUse: name => volumes.hasDriver(name),
+  })
   const volumes = new LocalVolumes({
     trees,
     root: join(dataRoot, 'volumes'),
@@ -213,12 +233,12 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
     clock,
     random,
     usersOf,
+    managedPlugins: plugins.enabled,
     pluginFolders: options.pluginFolders,
     pluginWaitMs: options.pluginWaitMs,
   })
   const binds = new BindSources(options)
   const subpaths = new SubpathMounts(join(options.execRoot, 'subpaths'), kernel.mounts)
-  const downloads = new LayerDownloads(join(dataRoot, 'downloads'), clock)
   await Promise.all([images.open(), downloads.open(), table.open(), volumes.open(), subpaths.open()])
   const idmapRoot = join(options.execRoot, 'idmap')
   await closeMappedFolders(idmapRoot, kernel.mounts)
@@ -231,11 +251,6 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
           mounts: kernel.mounts,
           folders: SEEN_FOLDERS,
         })
-  const registries = new Registries({
-    config: options.registries ?? (() => DEFAULT_REGISTRY_CONFIG),
-    lookup: options.names ?? new NameLookup(),
-    clock,
-  })
 
   const connectable = createConnectableContainers(table)
   const none = new NoneNetworks()
@@ -417,6 +432,7 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
     storageDriver: snapshotter.driver,
     idMapping: mapped?.ids,
     appArmor,
+    plugins,
     eventLog: events,
     taskUsages: () => {
       const running = table.all().filter(({ record, state }) => isUp(state) && isTask(record))
@@ -444,7 +460,9 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
     builder,
     buildParts,
     restore: async () => {
+      await plugins.restore()
       await restoreContainers({
+        pluginIds: plugins.ids(),
         table,
         logs,
         launcher,
@@ -465,13 +483,19 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
     },
     goDown: () => {
       lifecycle.goDown()
+      plugins.goDown()
       volumes.stopWaiting()
     },
-    endContainers: how => endContainers({ table, lifecycle, clock, logger, ...how }),
+    endContainers: async how => {
+      await endContainers({ table, lifecycle, clock, logger, ...how })
+      // Last, because containers unmount their volumes through them.
+      await plugins.end()
+    },
     [Symbol.asyncDispose]: async () => {
       lifecycle.stopWatching()
       volumes.stopWaiting()
       execs.stopWatching()
+      await plugins[Symbol.asyncDispose]()
       await tasks[Symbol.asyncDispose]()
       await networking.containers.departed?.()
       // The agent has stopped by now, so no new cluster networks appear.

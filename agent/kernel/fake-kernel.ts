@@ -74,6 +74,9 @@ export class FakeMounts implements KernelMounts {
   }
   /** Mount points with shared propagation; all others are private. */
   readonly shared = new Set<string>()
+  share(target: string): void {
+    this.shared.add(target)
+  }
   propagation(path: string): { readonly mountPoint: string; readonly isShared: boolean; readonly isSlave: boolean } {
     const mountPoint = [...this.shared].find(point => path === point || path.startsWith(`${point}/`)) ?? '/'
     return { mountPoint, isShared: this.shared.has(mountPoint), isSlave: false }

@@ -22,6 +22,8 @@ export interface KernelMounts {
   overlay(mount: OverlayMount): void
   /** @throws `mount-failed` */
   bind(source: string, target: string): void
+  /** Gives a mount and those below it shared propagation. @throws `mount-failed` */
+  share(target: string): void
   /**
    * Bind-mounts `source`, without its submounts, at `target` with mapped owners: id 0 on disk appears as the host id of
    * the namespace's root, and new files of that user are stored with id 0.

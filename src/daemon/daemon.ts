@@ -275,6 +275,7 @@ export class Daemon implements AsyncDisposable {
           builder: builds.backend,
           networks: metrics?.timedNetworks(engine.networks) ?? engine.networks,
           volumes: engine.volumes,
+          plugins: engine.plugins,
           events: engine.events,
           taskAccess,
           live: createLiveBackend({

@@ -27,6 +27,7 @@ import { invitationRoutes } from './routes/invitations.ts'
 import { networkDoctorRoutes } from './routes/network-doctor.ts'
 import { networkRoutes } from './routes/networks.ts'
 import { nodeRoutes } from './routes/nodes.ts'
+import { pluginRoutes } from './routes/plugins.ts'
 import { pushedImageRoutes } from './routes/pushed-images.ts'
 import { stickyVolumeRoutes } from './routes/sticky-volumes.ts'
 import { refusalRoutes } from './routes/refusals.ts'
@@ -127,6 +128,7 @@ function routesOf({ backends, clock, random }: ApiServerParts, swarmEvents: Swar
     ...(backends.load === undefined ? [] : loadRoutes(backends.load)),
     ...volumeRoutes(volumes, control),
     ...(backends.stickyVolumes === undefined ? [] : stickyVolumeRoutes(backends.stickyVolumes)),
+    ...(backends.plugins === undefined ? [] : pluginRoutes(backends.plugins)),
     ...swarmRoutes(swarm, control),
     ...(recovery === undefined ? [] : swarmRecoveryRoutes(recovery)),
     ...nodeRoutes(control),

@@ -14,6 +14,7 @@ import type { ImagesBackend } from './routes/images.ts'
 import type { InvitationsBackend } from './routes/invitations.ts'
 import type { NetworkDoctorBackend } from './routes/network-doctor.ts'
 import type { NetworksBackend } from './routes/networks.ts'
+import type { PluginsBackend } from './routes/plugins.ts'
 import type { PushedImagesBackend } from './routes/pushed-images.ts'
 import type { StickyVolumesBackend } from './routes/sticky-volumes.ts'
 import type { StackFilesBackend } from './routes/stacks.ts'
@@ -36,6 +37,8 @@ export interface Backends {
   readonly builder?: BuildBackend
   readonly networks: NetworksBackend
   readonly volumes: VolumesBackend
+  /** Managed plugins; absent: no such endpoints. */
+  readonly plugins?: PluginsBackend
   readonly events: EventsBackend
   /** Containers of tasks on other nodes; absent: only this host's containers are available. */
   readonly taskAccess?: TaskAccessBackend

@@ -10,6 +10,7 @@ export const MEDIA = {
   ociIndex: 'application/vnd.oci.image.index.v1+json',
   dockerConfig: 'application/vnd.docker.container.image.v1+json',
   ociConfig: 'application/vnd.oci.image.config.v1+json',
+  pluginConfig: 'application/vnd.docker.plugin.v1+json',
   dockerLayer: 'application/vnd.docker.image.rootfs.diff.tar.gzip',
   ociLayer: 'application/vnd.oci.image.layer.v1.tar+gzip',
 } as const
@@ -57,7 +58,7 @@ type Fields = Readonly<Record<string, unknown>>
  * Parses and validates a manifest. The document's own `mediaType` takes precedence over the header's.
  * @throws RegistryRefusal naming the error
  */
-export function parseManifest(bytes: Uint8Array, mediaType: string): Manifest {
+export function parseManifest(bytes: Uint8Array, mediaType: string, of: 'image' | 'plugin' = 'image'): Manifest {
   let document: unknown
   try {
     document = JSON.parse(Buffer.from(bytes).toString())
@@ -78,10 +79,7 @@ export function parseManifest(bytes: Uint8Array, mediaType: string): Manifest {
   if (Array.isArray(fields['manifests']))
     return { kind: 'index', mediaType: type, manifests: descriptors(fields['manifests'], PLATFORMS_MAX) }
   const config = descriptorOf(fields['config'])
-  if (config.mediaType.startsWith('application/vnd.docker.plugin'))
-    throw new RegistryRefusal(200, 'PLUGIN', `Encountered remote "${config.mediaType}"(plugin) when fetching`)
-  if (!CONFIG_TYPES.includes(config.mediaType))
-    throw new RegistryRefusal(200, 'NO_IMAGE', `Encountered remote "${config.mediaType}"(unknown) when fetching`)
+  checkConfigType(config.mediaType, of)
   const layers = descriptors(fields['layers'] ?? [], Infinity)
   if (layers.length > LAYERS_MAX)
     throw new RegistryRefusal(
@@ -90,6 +88,18 @@ export function parseManifest(bytes: Uint8Array, mediaType: string): Manifest {
       `max depth exceeded: it has ${layers.length} layers, and ${LAYERS_MAX} are possible`,
     )
   return { kind: 'image', mediaType: type, config, layers: layers.map(checkLayer) }
+}
+
+/** The docker CLI looks for "(plugin) when fetching" and "(image) when fetching" to suggest the other command. */
+function checkConfigType(type: string, wanted: 'image' | 'plugin'): void {
+  const isPlugin = type.startsWith('application/vnd.docker.plugin')
+  if (wanted === 'plugin' ? type === MEDIA.pluginConfig : CONFIG_TYPES.includes(type)) return
+  const found = isPlugin ? 'plugin' : CONFIG_TYPES.includes(type) ? 'image' : 'unknown'
+  throw new RegistryRefusal(
+    200,
+    isPlugin ? 'PLUGIN' : 'NO_IMAGE',
+    `Encountered remote "${type}"(${found}) when fetching`,
+  )
 }
 
 /** Rejects foreign layers, which only Windows images have. */

@@ -43,8 +43,11 @@ export class RepositoryClient {
   /** "library/busybox" */
   readonly path: string
   readonly #actions: 'pull' | 'pull,push'
+  readonly #resource: string
 
-  constructor(session: RegistrySession, path: string, actions: 'pull' | 'pull,push' = 'pull') {
+  /** @param resource the resource type in token scopes */
+  constructor(session: RegistrySession, path: string, actions: 'pull' | 'pull,push' = 'pull', resource = 'repository') {
+    this.#resource = resource
     this.#session = session
     this.path = path
     this.#actions = actions
@@ -206,7 +209,7 @@ export class RepositoryClient {
     return this.#session.call(method, path, {
       ...call,
       ...patience,
-      scopes: [`repository:${this.path}:${this.#actions}`, ...scopes],
+      scopes: [`${this.#resource}:${this.path}:${this.#actions}`, ...scopes],
     })
   }
 }

@@ -16,8 +16,8 @@ import { isMountedVolume } from './local-options.ts'
 import type { DriverVolume, VolumeDriver } from './volume-driver.ts'
 import { volumeFilter } from './volume-filters.ts'
 import { checkVolumeName } from './volume-name.ts'
-import { VolumePlugins, type PluginFolders } from './volume-plugins.ts'
 import { VolumeRecords, type VolumeIndex, type VolumeRecord } from './volume-records.ts'
+import { VolumePlugins, type ManagedPlugins, type PluginFolders } from './volume-plugins.ts'
 import type { Filters } from '../../../src/api/engine/filters.ts'
 
 export interface LocalVolumesOptions {
@@ -30,6 +30,7 @@ export interface LocalVolumesOptions {
   readonly random: Random
   /** Containers that reference this volume, running or not. */
   readonly usersOf: (name: string) => readonly string[]
+  readonly managedPlugins?: ManagedPlugins
   /** Folders of volume plugins. Default: Docker's. */
   readonly pluginFolders?: PluginFolders | undefined
   /** Time that a container's start waits for a missing plugin. */
@@ -63,6 +64,7 @@ export class LocalVolumes implements Volumes {
     this.#local = new LocalDriver(options.root, options.mounts)
     this.#plugins = new VolumePlugins({
       clock: options.clock,
+      managed: options.managedPlugins,
       folders: options.pluginFolders,
       waitMs: options.pluginWaitMs,
     })
@@ -81,6 +83,11 @@ export class LocalVolumes implements Volumes {
   /** Whether the volume belongs to a plugin, which may start after the daemon. */
   isOfPlugin(name: string): boolean {
     return this.#records.find(name)?.driver !== undefined
+  }
+
+  /** Whether any volume has this plugin as its driver. */
+  hasDriver(driver: string): boolean {
+    return this.#records.all().some(record => record.driver === driver)
   }
 
   /** Stops waiting for plugins, because the daemon ends. */

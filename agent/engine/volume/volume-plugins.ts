@@ -1,5 +1,6 @@
 import type { Clock } from '../../../src/base/clock.ts'
 import { hasCode, messageOf, ShoalError } from '../../../src/base/errors.ts'
+import type { EnabledPlugin, EnabledPlugins } from '../plugin/enabled-plugins.ts'
 import { PluginClient } from './plugin-client.ts'
 import { PluginDriver } from './plugin-driver.ts'
 import { DOCKER_PLUGIN_FOLDERS, pluginAddress, pluginNames, type PluginFolders } from './plugin-folders.ts'
@@ -17,8 +18,12 @@ export const PLUGIN_WAIT_MS = 15_000
 const RETRY_MS_MIN = 100
 const RETRY_MS_MAX = 1_000
 
+export type ManagedPlugins = Pick<EnabledPlugins, 'list' | 'find'>
+
 export interface VolumePluginsOptions {
   readonly clock: Clock
+  /** A managed plugin takes precedence over a socket of the same name, as in dockerd. */
+  readonly managed?: ManagedPlugins | undefined
   /** Default: Docker's own places. */
   readonly folders?: PluginFolders | undefined
   /** Default: PLUGIN_WAIT_MS. */
@@ -34,21 +39,24 @@ export interface FoundVolume {
 export class VolumePlugins {
   readonly #clock: Clock
   readonly #folders: PluginFolders
+  readonly #managed: ManagedPlugins | undefined
   readonly #waitMs: number
   readonly #stop = new AbortController()
   /** Activated plugins by name. */
   readonly #drivers = new Map<string, { readonly address: string; readonly driver: PluginDriver }>()
 
-  constructor({ clock, folders = DOCKER_PLUGIN_FOLDERS, waitMs = PLUGIN_WAIT_MS }: VolumePluginsOptions) {
+  constructor({ clock, managed, folders = DOCKER_PLUGIN_FOLDERS, waitMs = PLUGIN_WAIT_MS }: VolumePluginsOptions) {
     this.#clock = clock
+    this.#managed = managed
     this.#waitMs = waitMs
     this.#folders = folders
   }
 
-  /** Names of activated plugins that are still registered. */
+  /** Names of activated plugins that are still registered, and of enabled managed ones with and without ":latest". */
   names(): readonly string[] {
     const there = new Set(pluginNames(this.#folders))
-    return [...this.#drivers.keys()].filter(name => there.has(name))
+    const managed = this.#enabled().flatMap(({ name }) => [name, name.replace(/:latest$/, '')])
+    return [...new Set([...[...this.#drivers.keys()].filter(name => there.has(name)), ...managed])]
   }
 
   /** Activates new plugins. Those that do not answer or have no volume driver are tried again next time. */
@@ -67,6 +75,13 @@ export class VolumePlugins {
 
   /** @throws ShoalError `no-such-volume-driver` (not-found), `plugin-failed`, `bad-plugin-spec` */
   async driver(name: string, greetingMs?: number): Promise<PluginDriver> {
+    const managed = await this.#managed?.find(name, 'volumedriver').catch((cause: unknown) => {
+      if (!(cause instanceof ShoalError)) throw cause
+      throw new ShoalError(cause.kind, cause.code, `error looking up volume plugin ${name}: ${cause.message}`, {
+        cause,
+      })
+    })
+    if (managed !== undefined) return this.#managedDriver(managed)
     const address = pluginAddress(this.#folders, name)
     if (address === undefined)
       throw new ShoalError(
@@ -79,6 +94,27 @@ export class VolumePlugins {
     const driver = await PluginDriver.activate(name, new PluginClient(address, this.#clock), greetingMs)
     this.#drivers.set(name, { address: JSON.stringify(address), driver })
     return driver
+  }
+
+  async #managedDriver(plugin: EnabledPlugin): Promise<PluginDriver> {
+    const known = this.#drivers.get(plugin.name)
+    if (known?.address === plugin.version) return known.driver
+    const client = new PluginClient({ kind: 'unix', path: plugin.socketPath }, this.#clock)
+    const driver = await PluginDriver.managed(plugin, client)
+    this.#drivers.set(plugin.name, { address: plugin.version, driver })
+    return driver
+  }
+
+  #enabled(): readonly EnabledPlugin[] {
+    return this.#managed?.list('volumedriver') ?? []
+  }
+
+  /** All plugins that may have volumes. Lists do not wait for a managed plugin that is starting. */
+  #all(): readonly (readonly [name: string, driver: () => Promise<PluginDriver>])[] {
+    return [
+      ...this.#enabled().map(plugin => [plugin.name, () => this.#managedDriver(plugin)] as const),
+      ...pluginNames(this.#folders).map(name => [name, () => this.driver(name)] as const),
+    ]
   }
 
   /** Retries an operation while its plugin is missing: it may start after the daemon, or be restarting. */
@@ -109,9 +145,9 @@ export class VolumePlugins {
   /** Finds the plugin with a volume of this name. Skips plugins that do not answer. */
   async find(name: string): Promise<FoundVolume | undefined> {
     const found = await Promise.all(
-      pluginNames(this.#folders).map(async plugin => {
+      this.#all().map(async ([plugin, driver]) => {
         try {
-          const volume = await (await this.driver(plugin)).find(name)
+          const volume = await (await driver()).find(name)
           return volume === undefined ? undefined : { driver: plugin, volume }
         } catch {
           return undefined
@@ -125,9 +161,9 @@ export class VolumePlugins {
   async list(): Promise<{ readonly volumes: readonly FoundVolume[]; readonly warnings: readonly string[] }> {
     const warnings: string[] = []
     const lists = await Promise.all(
-      pluginNames(this.#folders).map(async plugin => {
+      this.#all().map(async ([plugin, driver]) => {
         try {
-          return (await (await this.driver(plugin)).list()).map(volume => ({ driver: plugin, volume }))
+          return (await (await driver()).list()).map(volume => ({ driver: plugin, volume }))
         } catch (error) {
           // Most plugins have no volume driver.
           if (!(error instanceof ShoalError && error.code === 'no-such-volume-driver'))

@@ -9,6 +9,7 @@ import type { UserNamespaces } from './user-namespaces.ts'
 
 const MS_BIND = 0x1000
 const MS_REC = 0x4000
+const MS_SHARED = 0x100000
 const MS_REMOUNT = 0x20
 const MNT_DETACH = 2
 const AT_FDCWD = -100
@@ -79,6 +80,10 @@ export class LinuxMounts implements KernelMounts {
 
   bind(source: string, target: string): void {
     this.#mount(source, target, null, MS_BIND | MS_REC, null)
+  }
+
+  share(target: string): void {
+    this.#mount('none', target, null, MS_SHARED | MS_REC, null)
   }
 
   async bindMapped(source: string, target: string, ids: IdMapping): Promise<void> {

@@ -176,18 +176,20 @@ export const ROUTE_RULES: Readonly<Record<string, RouteRule>> = {
   'PUT /volumes/{name}': admin('volume update'),
   'DELETE /volumes/{name}': admin('volume remove'),
 
-  // Not supported: they change nothing.
+  // A plugin is root on the host, and its settings may hold credentials.
   'GET /plugins': ADMIN,
   'GET /plugins/privileges': ADMIN,
   'GET /plugins/{name...}/json': ADMIN,
-  'POST /plugins/pull': ADMIN,
-  'POST /plugins/create': ADMIN,
-  'POST /plugins/{name...}/enable': ADMIN,
-  'POST /plugins/{name...}/disable': ADMIN,
-  'POST /plugins/{name...}/upgrade': ADMIN,
-  'POST /plugins/{name...}/push': ADMIN,
-  'POST /plugins/{name...}/set': ADMIN,
-  'DELETE /plugins/{name...}': ADMIN,
+  'POST /plugins/pull': admin('plugin install'),
+  'POST /plugins/create': admin('plugin create'),
+  'POST /plugins/{name...}/enable': admin('plugin enable'),
+  'POST /plugins/{name...}/disable': admin('plugin disable'),
+  'POST /plugins/{name...}/upgrade': admin('plugin upgrade'),
+  'POST /plugins/{name...}/push': admin('plugin push'),
+  'POST /plugins/{name...}/set': admin('plugin set'),
+  'DELETE /plugins/{name...}': admin('plugin remove'),
+
+  // Not supported: they change nothing.
   'GET /containers/{id}/checkpoints': ADMIN,
   'POST /containers/{id}/checkpoints': ADMIN,
   'DELETE /containers/{id}/checkpoints/{checkpoint}': ADMIN,

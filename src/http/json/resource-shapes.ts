@@ -1,4 +1,4 @@
-import { list, object, STRING_MAP } from './shape.ts'
+import { list, object, STRING_MAP, STRINGS } from './shape.ts'
 import { ENDPOINT_SETTINGS } from './container-shapes.ts'
 
 export const AUTH_CONFIG = object({
@@ -33,6 +33,9 @@ export const NETWORK_CREATE = object({
 })
 export const NETWORK_CONNECT = object({ Container: 'string', EndpointConfig: ENDPOINT_SETTINGS })
 export const NETWORK_DISCONNECT = object({ Container: 'string', Force: 'boolean' })
+
+/** Body of POST /plugins/pull and of an upgrade. */
+export const PLUGIN_PRIVILEGES = list(object({ Name: 'string', Description: 'string', Value: STRINGS }))
 
 /** Body of POST /volumes/create. */
 export const VOLUME_CREATE = object({

@@ -28,6 +28,7 @@ export type Reply =
       readonly progress: boolean
       /** Default: application/json. */
       readonly format?: LineFormat
+      readonly headers?: Headers
     }
   /** A WebSocket as a stream of text and binary messages (terminal-socket.ts). */
   | { readonly kind: 'terminal'; readonly take: (messages: Duplex) => void }

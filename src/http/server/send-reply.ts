@@ -130,7 +130,7 @@ async function* arrayParts(items: Iterable<unknown>, clock: Clock): AsyncIterabl
 
 async function sendLines(exchange: Exchange, reply: Reply & { readonly kind: 'lines' }): Promise<void> {
   const { response } = exchange
-  response.writeHead(200, { 'Content-Type': reply.format ?? 'application/json' })
+  response.writeHead(200, { 'Content-Type': reply.format ?? 'application/json', ...reply.headers })
   // Docker's clients take an early status for the end of a quiet load, so it is sent with the first line, as in
   // dockerd.
   if (!reply.progress) response.flushHeaders()

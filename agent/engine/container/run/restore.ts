@@ -23,6 +23,8 @@ export interface RestoreOptions extends StartWithDaemonOptions {
   readonly kernel: Kernel
   readonly logger: Logger
   readonly execRoot: string
+  /** Runtime containers of managed plugins, which have no container record. */
+  readonly pluginIds: readonly string[]
 }
 
 const LOST = { code: 255, oomKilled: false, atMs: 0, lost: true, unwatched: true }
@@ -128,9 +130,11 @@ async function matchKernel(kernel: Kernel, container: Container, runner: Contain
 }
 
 /** Removes run-time folders of containers that no longer exist. */
-async function removeStrays({ table, launcher, execRoot, lifecycle }: RestoreOptions): Promise<void> {
+async function removeStrays({ table, launcher, execRoot, lifecycle, pluginIds }: RestoreOptions): Promise<void> {
   const known = new Set(
-    [...table.all().map(container => container.id), ...table.damagedIds].map(id => launcher.directory(id)),
+    [...table.all().map(container => container.id), ...table.damagedIds, ...pluginIds].map(id =>
+      launcher.directory(id),
+    ),
   )
   const names = await readdir(join(execRoot, 'c')).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== 'ENOENT') throw error
