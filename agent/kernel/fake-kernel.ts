@@ -66,6 +66,7 @@ export class FakeMounts implements KernelMounts {
   async mount(source: string, target: string, type: string, options: string): Promise<void> {
     this.#add(target, `${type}:${source}:${options}`)
   }
+  async probe(_target: string): Promise<void> {}
   restrictions(): readonly [] {
     return []
   }

@@ -31,16 +31,19 @@ export interface KernelMounts {
    */
   bindMapped(source: string, target: string, ids: IdMapping): Promise<void>
   /**
-   * mount(2) for other file system types; `options` as for mount -o. Runs on another thread, because a remote server
-   * may not respond.
-   * @throws `mount-failed` in Docker's words
+   * mount(2) for other file system types; `options` as for mount -o. Runs on another thread.
+   * @param timeoutMs for file systems with a server: runs in a process, which ends after this time
+   * @throws `mount-failed` in Docker's words, without passwords; its cause's `code` is the errno's name, or TIMEOUT
    */
-  mount(source: string, target: string, type: string, options: string): Promise<void>
+  mount(source: string, target: string, type: string, options: string, timeoutMs?: number): Promise<void>
   /**
    * Detaches a mount; idempotent. Runs on another thread, because an overlay is synced first.
+   * @param timeoutMs as for mount()
    * @throws `unmount-failed`
    */
-  unmount(target: string): Promise<void>
+  unmount(target: string, timeoutMs?: number): Promise<void>
+  /** Checks in a process that the server of a mounted file system answers. @throws as mount() */
+  probe(target: string, timeoutMs: number): Promise<void>
   /** Propagation of the mount that holds `path`; undefined if the path does not exist. */
   propagation(path: string): MountPropagation | undefined
   /** Active flags among ro, nosuid, nodev and noexec of the mount that holds `path`; empty if it does not exist. */

@@ -27,7 +27,7 @@ enum frame {
 enum want { W_STDOUT = 1, W_STDERR = 2, W_STDIN = 4, W_FOLLOW = 8 };
 
 /* Protocol version: increase it with every new option or frame, together with agent/kernel/monitor-protocol.ts. */
-#define PROTOCOL 11
+#define PROTOCOL 12
 
 #define HEADER_SIZE 8
 #define READ_SIZE 32768             /* one read of container output, so also the longest log record and output frame */
@@ -143,6 +143,9 @@ int init_main(int argc, char **argv);
 
 /* namespaces.c: the same binary as a holder of namespaces */
 int namespaces_main(int argc, char **argv);
+
+/* mount.c: the same binary for calls that wait for a file server */
+int mount_main(int argc, char **argv);
 
 /* listen.c: the same binary as a keeper of a proxy and its listening sockets */
 int listen_main(int argc, char **argv);

@@ -1,6 +1,6 @@
 import { chmod, chown, readdir, rename, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { hasCode } from '../../../src/base/errors.ts'
+import { hasCode, messageOf, ShoalError } from '../../../src/base/errors.ts'
 import type { KernelMounts } from '../../kernel/kernel.ts'
 import { makeDirectory } from '../../disk/durable-file.ts'
 import { ConfinedRoot } from '../files/confined-root.ts'
@@ -12,6 +12,9 @@ export interface CopyUpParts {
   readonly mounts: Pick<KernelMounts, 'sync'>
   readonly trees: FileTrees
 }
+
+/** The unpacking program reports errors as text. */
+const REFUSED = /permission denied|not permitted|read-only/i
 
 /** Whether a copy is needed: the source is a directory and the target an empty one. */
 export async function wantsCopyUp(source: string, target: string): Promise<boolean> {
@@ -44,7 +47,15 @@ export async function copyUp(source: string, target: string, { mounts, trees }: 
     await mounts.sync(target)
   } catch (error) {
     await emptyDirectory(target)
-    throw error
+    if (!REFUSED.test(messageOf(error))) throw error
+    throw new ShoalError(
+      'permission-denied',
+      'volume-copy-refused',
+      `failed to populate volume: ${messageOf(error)} (the volume is empty, and its file system does not let root ` +
+        "copy the image's files into it, as with root_squash of NFS; mount it with nocopy, or export it with " +
+        'no_root_squash)',
+      { cause: error },
+    )
   }
 }
 

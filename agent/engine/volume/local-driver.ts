@@ -1,14 +1,28 @@
-import { promises as dns } from 'node:dns'
-import { isIP } from 'node:net'
 import { join } from 'node:path'
-import { messageOf, ShoalError } from '../../../src/base/errors.ts'
+import type { Clock } from '../../../src/base/clock.ts'
+import { hasCode, ShoalError } from '../../../src/base/errors.ts'
 import type { KernelMounts } from '../../kernel/kernel.ts'
 import { makeDirectory } from '../../disk/durable-file.ts'
-import { checkLocalOptions, isMountedVolume } from './local-options.ts'
+import { NameLookup } from '../registry/name-lookup.ts'
+import { fileShareOf, withAddress } from './file-share.ts'
+import { checkLocalOptions, isBindVolume, isMountedVolume } from './local-options.ts'
+import { mountAdvice } from './mount-advice.ts'
 import type { DriverVolume, VolumeDriver, VolumeOptions } from './volume-driver.ts'
 
-/** File systems whose options name a server, which the kernel needs as an address. */
-const NETWORK_TYPES: readonly string[] = ['nfs', 'cifs']
+export interface LocalDriverOptions {
+  readonly root: string
+  readonly mounts: KernelMounts
+  readonly clock: Clock
+  /** Default: the host's resolver. */
+  readonly names?: NameLookup
+}
+
+/** Time for a file server to answer. The kernel alone would wait for minutes, or forever. */
+const SERVER_MS = 20_000
+/** A mount is detached at once; this only limits the goodbye to its server. */
+const UNMOUNT_MS = 5_000
+/** Starts that queued behind a timeout fail with it, instead of waiting as long once more each. */
+const TIMEOUT_SHARED_MS = 1_000
 
 /** The volume driver `local`: directories in the data root, or file systems mounted while a container uses them. */
 export class LocalDriver implements VolumeDriver {
@@ -18,10 +32,16 @@ export class LocalDriver implements VolumeDriver {
   readonly #mounts: KernelMounts
   /** Users of mounted file systems. The last one unmounts. */
   readonly #users = new Map<string, Set<string>>()
+  readonly #clock: Clock
+  readonly #names: NameLookup
+  /** Volumes whose server has just timed out. */
+  readonly #timeouts = new Map<string, ShoalError>()
 
-  constructor(root: string, mounts: KernelMounts) {
+  constructor({ root, mounts, clock, names = new NameLookup() }: LocalDriverOptions) {
     this.#root = root
     this.#mounts = mounts
+    this.#clock = clock
+    this.#names = names
   }
 
   data(name: string): string {
@@ -48,21 +68,40 @@ export class LocalDriver implements VolumeDriver {
   async mount(name: string, options: VolumeOptions, user: string): Promise<string> {
     const target = this.data(name)
     if (!isMountedVolume(options)) return target
+    const timeout = this.#timeouts.get(name)
+    if (timeout !== undefined) throw timeout
     const users = this.#users.get(name) ?? new Set()
-    if (users.size === 0) {
-      const { device = '', type = '', o = '' } = options
-      const resolved = NETWORK_TYPES.includes(type) ? await withAddress(type === 'cifs' ? withServer(device, o) : o) : o
-      await this.#mounts.mount(device, target, type, resolved).catch((error: unknown) => {
-        // No cause, because its message would put the password into the log.
-        throw new ShoalError(
-          'internal',
-          'mount-failed',
-          `failed to mount local volume: ${withoutPasswords(messageOf(error), o)}`,
-        )
-      })
+    try {
+      if (users.size === 0) await this.#mountFirst(target, options)
+      // A start looks at the folder from the event loop, which a silent server would block.
+      else if (mayHaveServer(options)) await this.#mounts.probe(target, SERVER_MS)
+    } catch (error) {
+      throw hasCode(error, 'mount-failed') ? this.#explained(name, options, error as ShoalError) : error
     }
     this.#users.set(name, users.add(user))
     return target
+  }
+
+  async #mountFirst(target: string, options: VolumeOptions): Promise<void> {
+    const { device = '', type = '', o = '' } = options
+    if (!mayHaveServer(options)) return this.#mounts.mount(device, target, type, o)
+    const share = fileShareOf(options)
+    const resolved = share === undefined ? o : await withAddress(share, o, { names: this.#names, clock: this.#clock })
+    // An earlier mount may have succeeded at the moment of its timeout.
+    if (this.#mounts.under(target).includes(target)) await this.#mounts.unmount(target, UNMOUNT_MS)
+    await this.#mounts.mount(device, target, type, resolved, SERVER_MS)
+  }
+
+  #explained(name: string, options: VolumeOptions, { message, cause }: ShoalError): ShoalError {
+    const code = (cause as { readonly code?: string } | undefined)?.code ?? ''
+    const advice = mountAdvice(options, code)
+    const text = `failed to mount local volume: ${message}${advice === undefined ? '' : ` (${advice})`}`
+    const error = new ShoalError('internal', 'mount-failed', text)
+    if (code === 'TIMEOUT') {
+      this.#timeouts.set(name, error)
+      this.#clock.after(TIMEOUT_SHARED_MS, () => this.#timeouts.delete(name))
+    }
+    return error
   }
 
   /** Registers a container that already has the file system mounted. */
@@ -74,7 +113,7 @@ export class LocalDriver implements VolumeDriver {
     const users = this.#users.get(name)
     if (!isMountedVolume(options) || users === undefined || !users.delete(user) || users.size > 0) return
     this.#users.delete(name)
-    await this.#mounts.unmount(this.data(name))
+    await this.#mounts.unmount(this.data(name), mayHaveServer(options) ? UNMOUNT_MS : undefined)
   }
 
   /**
@@ -83,36 +122,11 @@ export class LocalDriver implements VolumeDriver {
    */
   async unmountUnused(names: readonly string[]): Promise<void> {
     for (const name of names.filter(each => !this.#users.has(each)))
-      for (const target of this.#mounts.under(this.data(name))) await this.#mounts.unmount(target)
+      for (const target of this.#mounts.under(this.data(name))) await this.#mounts.unmount(target, UNMOUNT_MS)
   }
 }
 
-/** Adds the server of `//server/share` as the option addr, unless it is set. */
-function withServer(device: string, options: string): string {
-  const server = /^(?:\/\/|\\\\)([^/\\]+)/.exec(device)?.[1]
-  return server === undefined || /(?:^|,)(?:addr|ip)=/.test(options)
-    ? options
-    : [options, `addr=${server}`].filter(part => part !== '').join(',')
-}
-
-/** Masks passwords in a text. A comma in a password is doubled. */
-function withoutPasswords(text: string, options: string): string {
-  return [...options.matchAll(/(?:^|,)(pass(?:word)?2?)=((?:[^,]|,,)+)/g)]
-    .flatMap(([, key = '', value = '']) => [`${key}=${value}`, `${key}=${value.replaceAll(',,', ',')}`])
-    .reduce((masked, secret) => masked.replaceAll(secret, `${secret.split('=', 1)[0]}=********`), text)
-}
-
-/** Resolves the server name: `addr=server` becomes `addr=10.0.0.1`. */
-async function withAddress(options: string): Promise<string> {
-  const name = /(?:^|,)addr=([^,]*)/.exec(options)?.[1] ?? ''
-  if (name === '' || isIP(name) !== 0) return options
-  const { address } = await dns.lookup(name).catch((cause: unknown) => {
-    throw new ShoalError(
-      'unavailable',
-      'volume-address',
-      `error resolving passed in network volume address: ${name}: ${messageOf(cause)}`,
-      { cause },
-    )
-  })
-  return options.replace(/(^|,)addr=[^,]*/, `$1addr=${address}`)
+/** A bound folder may be on a file server that the host has mounted. */
+function mayHaveServer(options: VolumeOptions): boolean {
+  return fileShareOf(options) !== undefined || isBindVolume(options)
 }

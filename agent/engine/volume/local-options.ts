@@ -28,6 +28,11 @@ export function isMountedVolume(options: VolumeOptions): boolean {
   return given(options, 'device')
 }
 
+/** Whether the volume shows a folder of the host. */
+export function isBindVolume({ o = '' }: VolumeOptions): boolean {
+  return /(^|,)r?bind(,|$)/.test(o)
+}
+
 function given(options: VolumeOptions, key: string): boolean {
   return (options[key] ?? '') !== ''
 }

@@ -61,7 +61,7 @@ export class LocalVolumes implements Volumes {
   constructor(options: LocalVolumesOptions) {
     this.#options = options
     this.#records = new VolumeRecords(options)
-    this.#local = new LocalDriver(options.root, options.mounts)
+    this.#local = new LocalDriver(options)
     this.#plugins = new VolumePlugins({
       clock: options.clock,
       managed: options.managedPlugins,
@@ -211,8 +211,9 @@ export class LocalVolumes implements Volumes {
     const found = [...records, ...foreigners].filter(matches)
     if (options.size !== true)
       return { Volumes: found.map(record => this.#json(record, mountpoints.get(record.name))), Warnings: warnings }
+    // As in dockerd, mounted file systems are not measured: their server may be slow or silent.
     const measured = found
-      .filter(record => record.driver === undefined)
+      .filter(record => record.driver === undefined && !isMountedVolume(record.options ?? {}))
       .map(async record => ({
         ...this.#json(record),
         UsageData: {

@@ -251,9 +251,20 @@ export function errnoName(errno: number): string {
   return Object.entries(koffi.os.errno).find(([, number]) => number === errno)?.[0] ?? `errno ${errno}`
 }
 
+/** Errors of network file systems for which libuv has other words than Go, or none. */
+const GO_TEXTS: Readonly<Record<number, string>> = {
+  95: 'operation not supported',
+  113: 'no route to host',
+  115: 'operation now in progress',
+  116: 'stale file handle',
+  126: 'required key not available',
+  127: 'key has expired',
+  128: 'key has been revoked',
+}
+
 /** Go's text for the errno: "no such file or directory" for 2. */
 export function errnoText(errno: number): string {
-  return getSystemErrorMap().get(-errno)?.[1] ?? errnoName(errno)
+  return GO_TEXTS[errno] ?? getSystemErrorMap().get(-errno)?.[1] ?? errnoName(errno)
 }
 
 export function errnoError(kind: ErrorKind, code: string, what: string, errno: number): ShoalError {

@@ -6,6 +6,7 @@ import { loadLibc } from './libc.ts'
 import { LinuxCgroups } from './linux-cgroups.ts'
 import { LinuxMounts } from './linux-mounts.ts'
 import { LinuxProcesses } from './linux-processes.ts'
+import { TimedMounts } from './timed-mounts.ts'
 import { UserNamespaces } from './user-namespaces.ts'
 
 /** USER_HZ, which is 100 on every architecture that Node runs on. */
@@ -18,7 +19,7 @@ export function createLinuxKernel(): Kernel {
   const libc = loadLibc()
   const processes = new LinuxProcesses(libc)
   return {
-    mounts: new LinuxMounts(libc, new UserNamespaces(processes)),
+    mounts: new LinuxMounts(libc, new UserNamespaces(processes), new TimedMounts(processes)),
     processes,
     cgroups: new LinuxCgroups(),
     host: createHost(),

@@ -3,8 +3,10 @@ import { open } from 'node:fs/promises'
 import { ShoalError } from '../../../src/base/errors.ts'
 import type { KernelMounts, MountPropagation, MountRestriction, OverlayMount } from '../kernel.ts'
 import type { IdMapping } from '../id-mapping.ts'
+import { splitMountOptions, withoutPasswords } from '../mount-options.ts'
 import { errnoError, errnoName, errnoText, type Libc } from './libc.ts'
 import { withOverlayOptions } from './overlay-options.ts'
+import type { CallResult, TimedMounts } from './timed-mounts.ts'
 import type { UserNamespaces } from './user-namespaces.ts'
 
 const MS_BIND = 0x1000
@@ -66,8 +68,10 @@ export class LinuxMounts implements KernelMounts {
   readonly #attribute = Buffer.alloc(ATTRIBUTE_MAX)
   readonly #libc: Libc
   readonly #userNamespaces: UserNamespaces
+  readonly #timed: TimedMounts
 
-  constructor(libc: Libc, userNamespaces: UserNamespaces) {
+  constructor(libc: Libc, userNamespaces: UserNamespaces, timed: TimedMounts) {
+    this.#timed = timed
     this.#libc = libc
     this.#userNamespaces = userNamespaces
   }
@@ -112,33 +116,42 @@ export class LinuxMounts implements KernelMounts {
     })
   }
 
-  async mount(source: string, target: string, type: string, options: string): Promise<void> {
-    const words = options.split(',').filter(word => word !== '')
+  async mount(source: string, target: string, type: string, options: string, timeoutMs?: number): Promise<void> {
+    const words = splitMountOptions(options)
     const flags = words.reduce((sum, word) => sum | (FLAGS[word] ?? 0), 0)
     const data = words.filter(word => !(word in FLAGS)).join(',')
     const fsType = type === 'none' || type === '' ? null : type
     const mount = async (withFlags: number): Promise<void> => {
-      const errno = await this.#libc.mountAsync(source, target, fsType, withFlags, data === '' ? null : data)
+      const errno = await (timeoutMs === undefined
+        ? this.#libc.mountAsync(source, target, fsType, withFlags, data === '' ? null : data)
+        : this.#timed.mount([source, fsType ?? '', data], target, withFlags, timeoutMs))
       if (errno === 0) return
       const details = [
         `mount ${source}:${target}`,
         ...(withFlags === 0 ? [] : [`flags: 0x${withFlags.toString(16)}`]),
-        ...(data === '' ? [] : [`data: ${data}`]),
+        ...(data === '' ? [] : [`data: ${withoutPasswords(data)}`]),
       ]
-      throw new ShoalError('internal', 'mount-failed', `${details.join(', ')}: ${errnoText(errno)}`)
+      throw callFailed(details.join(', '), errno, timeoutMs)
     }
     await mount(flags)
     const restrictions = flags & ~(MS_BIND | MS_REC)
     if ((flags & MS_BIND) === 0 || restrictions === 0) return
     // A bind mount applies other flags only when it is remounted.
     await mount(restrictions | MS_BIND | MS_REMOUNT).catch(async (error: unknown) => {
-      await this.unmount(target)
+      await this.unmount(target, timeoutMs)
       throw error
     })
   }
 
-  async unmount(target: string): Promise<void> {
-    if ((await this.#libc.umount2Async(target, MNT_DETACH)) === 0) return
+  async probe(target: string, timeoutMs: number): Promise<void> {
+    const errno = await this.#timed.statfs(target, timeoutMs)
+    if (errno !== 0) throw callFailed(`statfs ${target}`, errno, timeoutMs)
+  }
+
+  async unmount(target: string, timeoutMs?: number): Promise<void> {
+    const call =
+      timeoutMs === undefined ? this.#libc.umount2Async(target, MNT_DETACH) : this.#timed.unmount(target, timeoutMs)
+    if ((await call) === 0) return
     if (this.under(target).includes(target))
       throw new ShoalError('internal', 'unmount-failed', `cannot unmount ${target}`)
   }
@@ -227,6 +240,14 @@ export class LinuxMounts implements KernelMounts {
       `cannot mount ${type ?? source} at ${target}: ${errnoName(this.#libc.errno())}`,
     )
   }
+}
+
+function callFailed(call: string, result: CallResult, timeoutMs = 0): ShoalError {
+  const [code, text] =
+    result === 'timeout'
+      ? ['TIMEOUT', `no answer within ${timeoutMs / 1000} s`]
+      : [errnoName(result), errnoText(result)]
+  return new ShoalError('internal', 'mount-failed', `${call}: ${text}`, { cause: { code } })
 }
 
 /** Maps the host's root too, because the daemon creates files in the mount before it gives them to their owner. */

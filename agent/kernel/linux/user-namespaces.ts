@@ -6,7 +6,7 @@ import type { KernelProcesses } from '../kernel.ts'
 import type { UserNamespace } from '../netns.ts'
 
 /** The monitor's program, which can also hold namespaces open. */
-const HOLDER = fileURLToPath(new URL('../../../../agent/monitor/shoal-monitor', import.meta.url))
+export const HOLDER = fileURLToPath(new URL('../../../../agent/monitor/shoal-monitor', import.meta.url))
 
 /**
  * Creates user namespaces through a short-lived process: a process with several threads cannot create or enter them.

@@ -131,7 +131,8 @@ test(
       run(engine, request(['true'], { hostConfig: { Binds: ['gone:/x'] } })),
       new RegExp(
         "error while mounting volume '.*/gone/_data': failed to mount local volume: " +
-          'mount /nonexistent-sys:.*/gone/_data, flags: 0x1000: no such file or directory',
+          'mount /nonexistent-sys:.*/gone/_data, flags: 0x1000: no such file or directory ' +
+          '\\(the folder /nonexistent-sys does not exist on this host; create it',
       ),
     )
     const folder = join(fixture.root, 'mine')
@@ -146,6 +147,21 @@ test(
     assert.ok(existsSync(join(folder, 'precious')))
   },
 )
+
+test('a share that cannot be mounted is named in the error, and its password is not', { skip }, async () => {
+  await using fixture = await createEngineFixture()
+  const { engine } = fixture
+  // A kernel with cifs rejects the unknown option before it connects.
+  const o = 'username=u,password=top,,secret,no-such-option=1'
+  await engine.volumes.create({ Name: 'share', DriverOpts: { type: 'cifs', device: '//localhost/media', o } })
+  const failed = run(engine, request(['true'], { hostConfig: { Binds: ['share:/x'] } }))
+  await assert.rejects(failed, ({ message }: Error) => {
+    assert.match(message, /data: username=u,password=\*{8},no-such-option=1,addr=127\.0\.0\.1: /)
+    assert.match(message, /\(SMB share media on localhost: the kernel (of this host has no cifs|rejects an option)/)
+    assert.doesNotMatch(message, /secret/)
+    return true
+  })
+})
 
 test('a volume subpath is mounted, and its links do not lead out of the volume', { skip }, async () => {
   await using fixture = await createEngineFixture()
