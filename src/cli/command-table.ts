@@ -8,6 +8,7 @@ import { MACHINE_ENTRIES } from './commands/machine/entries.ts'
 import { MACHINE_IMAGE_ENTRIES } from './commands/machine/image-entries.ts'
 import { NETWORK_ENTRIES } from './commands/network/entries.ts'
 import { NODE_ENTRIES } from './commands/node/entries.ts'
+import { PLUGIN_ENTRIES } from './commands/plugin/entries.ts'
 import { REGISTRY_ENTRIES } from './commands/registry/entries.ts'
 import { SECRET_ENTRIES } from './commands/secret/entries.ts'
 import { SERVICE_ENTRIES } from './commands/service/entries.ts'
@@ -44,6 +45,7 @@ export const ENTRIES: readonly Entry[] = [
   ...MACHINE_IMAGE_ENTRIES,
   ...NETWORK_ENTRIES,
   ...NODE_ENTRIES,
+  ...PLUGIN_ENTRIES,
   ...REGISTRY_ENTRIES,
   ...SECRET_ENTRIES,
   ...SERVICE_ENTRIES,
@@ -67,6 +69,7 @@ export const GROUPS: Readonly<Record<string, string>> = {
   machine: 'Set up and manage the hosts of a cluster over SSH',
   network: 'Manage networks',
   node: 'Manage the nodes of the swarm',
+  plugin: 'Manage plugins: drivers for volumes',
   service: 'Manage services: replicated containers on a swarm',
   stack: 'Manage stacks: services deployed from a Compose file',
   volume: 'Manage volumes',
@@ -92,7 +95,10 @@ const TOPICS: Table['topics'] = [
     ],
   ],
   ['Images', ['image', 'builder', 'history', 'import', 'load', 'pull', 'push', 'rmi', 'save', 'search', 'tag']],
-  ['Others', ['network', 'ingress', 'volume', 'secret', 'config', 'task', 'context', 'system', 'login', 'logout']],
+  [
+    'Others',
+    ['network', 'ingress', 'volume', 'plugin', 'secret', 'config', 'task', 'context', 'system', 'login', 'logout'],
+  ],
 ]
 
 export const TABLE: Table = {

@@ -13,7 +13,7 @@ const ADVICE: Readonly<Record<FileShare['protocol'], Advice>> = {
     [SILENT, 'the server does not answer; check its address, that it is up, and that firewalls allow TCP port 2049'],
     [
       'ECONNREFUSED',
-      'no NFS server listens there; start it, or add nfsvers=4 to o if it offers only version 4, which needs no rpcbind',
+      'no NFS server listens there; start it, or add nfsvers=4 to o if it offers only version 4, without rpcbind',
     ],
     [
       'EACCES EPERM',

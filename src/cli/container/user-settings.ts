@@ -8,6 +8,7 @@ export interface UserSettings {
   readonly imagesFormat?: string
   readonly networksFormat?: string
   readonly volumesFormat?: string
+  readonly pluginsFormat?: string
   readonly secretFormat?: string
   readonly configFormat?: string
   readonly detachKeys?: string

@@ -253,14 +253,13 @@ test('docker stack deploy, services, ps and rm work', async () =>
     assert.match(await ok(docker(['stack', 'rm', 'demo'])), /Removing network demo_front/)
   }))
 
-test('docker images, load, import, tag, system df, events and plugin ls work', async () =>
+test('docker images, load, import, tag, system df and events work', async () =>
   withDocker(async (docker, backends) => {
     assert.match(await ok(docker(['images'])), /busybox +latest/)
     assert.match(await ok(docker(['load'], 'tar')), /Loaded image: busybox:latest/)
     assert.match(await ok(docker(['import', '-', 'x:y'], 'tar')), /sha256:3/)
     await ok(docker(['tag', 'busybox', 'b2']))
     assert.match(await ok(docker(['system', 'df'])), /Images +1/)
-    assert.match(await ok(docker(['plugin', 'ls'])), /^ID/)
     backends.recentEvents.push({
       Type: 'container',
       Action: 'start',
@@ -273,7 +272,6 @@ test('docker images, load, import, tag, system df, events and plugin ls work', a
       await ok(docker(['events', '--since', '2026-01-01T00:00:00Z', '--until', '2026-01-01T00:00:01Z'])),
       /container start abc \(image=busybox, name=web\)/,
     )
-    assert.match((await docker(['plugin', 'install', '--grant-all-permissions', 'x/y'])).err, /not supported by shoal/)
     assert.match((await docker(['search', 'x'])).err, /not supported by shoal/)
   }))
 

@@ -2,9 +2,11 @@ import assert from 'node:assert/strict'
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
+import { MEDIA } from '../../../agent/engine/registry/manifest.ts'
 import type { Plugin } from '../../../src/api/engine/plugin-json.ts'
 import { DebianRegistry } from '../../support/debian-registry.ts'
-import { Lab } from '../../support/lab.ts'
+import { dispose } from '../../support/dispose.ts'
+import { CURL, Lab } from '../../support/lab.ts'
 import { buildStorePlugin } from '../../support/store-plugin.ts'
 import { eventually } from '../../support/until.ts'
 
@@ -20,10 +22,7 @@ describe('managed plugins', () => {
     lab = await Lab.up('plugins', 2, { flags: FLAGS })
     registry = await DebianRegistry.start(lab, 1, { address: '10.99.0.1', port: 5000 })
   })
-  after(async () => {
-    await registry[Symbol.asyncDispose]()
-    await lab[Symbol.asyncDispose]()
-  })
+  after(() => dispose(registry, lab))
 
   const build = (name: string, config?: object): Promise<string> =>
     buildStorePlugin(join(lab.folder, name), name, config)
@@ -167,6 +166,51 @@ describe('managed plugins', () => {
     assert.equal(await lab.ok(1, 'info', '-f', '{{.Plugins.Volume}}'), '[local]')
     await lab.ok(1, 'plugin', 'create', 'logs', await build('logs', types('docker.logdriver/1.0')))
     await refused(1, 'plugin enable logs', /has the type docker.logdriver\/1.0, which is not supported/)
+  })
+
+  test("a plugin gets the host's /dev, all devices, its namespaces, and a folder for dockerd's state", async () => {
+    const mounts = [
+      { source: '/dev', destination: '/dev', type: 'bind', options: ['rbind'] },
+      { source: '/var/lib/docker/plugins/', destination: '/host', type: 'bind', options: ['rbind'] },
+    ]
+    const linux = { allowAllDevices: true, capabilities: ['CAP_SYS_ADMIN'] }
+    await lab.ok(1, 'plugin', 'create', 'wide', await build('wide', { mounts, linux, pidhost: true, ipchost: true }))
+    writeFileSync(join(lab.folder, 'h1/data/plugins/state/marker'), '')
+    await lab.ok(1, 'plugin', 'enable', 'wide')
+    await lab.ok(1, 'volume', 'create', '-d', 'wide', 'wide')
+    assert.equal(await lab.ok(1, 'volume', 'inspect', '-f', '{{.Status.hasMarker}}{{.Status.hasDevice}}', 'wide'), '11')
+  })
+
+  test('an image is refused as a plugin, and the layers of a plugin are applied in order', async () => {
+    const folder = await build('layers')
+    writeFileSync(join(folder, 'Dockerfile'), 'FROM busybox\nCOPY rootfs /\nRUN rm /bin/ls\n')
+    assert.equal((await lab.shoal(1, 'build', '--network', 'none', '-t', `${REMOTE}:image`, folder)).status, 0)
+    await lab.ok(1, 'push', `${REMOTE}:image`)
+    await refused(1, `plugin install --grant-all-permissions ${REMOTE}:image`, /\(image\) when fetching/)
+    const curl = async (tag: string, ...args: readonly string[]): Promise<string> => {
+      const url = `http://10.99.0.1:5000/v2/team/store/manifests/${tag}`
+      const headers = ['Accept', 'Content-Type'].flatMap(name => ['-H', `${name}: ${MEDIA.dockerManifest}`])
+      return (await lab.lab('client', ...CURL, ...headers, ...args, url)).stdout
+    }
+    const { layers } = JSON.parse(await curl('image')) as { readonly layers: readonly unknown[] }
+    assert.equal(layers.length, 3)
+    await curl('layers', '-X', 'PUT', '-d', JSON.stringify({ ...(JSON.parse(await curl('1')) as object), layers }))
+    await lab.ok(1, 'plugin', 'install', '--grant-all-permissions', '--alias', 'layers', `${REMOTE}:layers`)
+    const id = await lab.ok(1, 'plugin', 'inspect', '-f', '{{.ID}}', 'layers')
+    const pid = readFileSync(join(lab.folder, 'h1/exec/c', id.slice(0, 24), 'pid'), 'utf8').trim()
+    const programs = readdirSync(`/proc/${pid}/root/bin`)
+    assert.deepEqual([programs.includes('cat'), programs.includes('ls')], [true, false])
+  })
+
+  test('plugins stop with a daemon that ends its containers, and come back with the next', async () => {
+    await lab.lab('stop', '2')
+    await lab.start(2, ...FLAGS, '--live-restore=false')
+    const pid = await pluginPid()
+    await lab.lab('stop', '2')
+    assert.equal(existsSync(`/proc/${pid}`), false)
+    assert.equal(await mountsOf(2), '')
+    await lab.start(2, ...FLAGS)
+    assert.equal(await withData('cat /data/file'), 'kept')
   })
 
   test('a forced removal leaves no process, mount or file', async () => {

@@ -15,10 +15,10 @@ const errorCodes = new Set(
 )
 
 /** What the inventory of docker CLI 28.2.2 and API 1.56 has. */
-const INVENTORY = { flags: 405, operations: 78 }
+const INVENTORY = { flags: 422, operations: 78 }
 const WORKING_SHARE_MIN = 0.95
 /** Of these areas every operation works. */
-const WHOLE_AREAS = ['container', 'image', 'network', 'volume', 'exec', 'system']
+const WHOLE_AREAS = ['container', 'image', 'network', 'volume', 'exec', 'system', 'plugin']
 
 test('the tables name every flag and every operation of the inventory once', () => {
   assert.equal(new Set(flags.map(row => `${row.command} ${row.flag}`)).size, INVENTORY.flags)

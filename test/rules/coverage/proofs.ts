@@ -83,6 +83,16 @@ const ASKED_BY: Readonly<Record<string, string>> = {
   'GET /images/search': 'docker search',
   'POST /build': 'docker image build',
   'POST /build/prune': 'docker builder prune',
+  'GET /plugins/privileges': 'docker plugin install',
+  'POST /plugins/pull': 'docker plugin install',
+  'POST /plugins/create': 'docker plugin create',
+  'GET /plugins/{name}/json': 'docker plugin inspect',
+  'DELETE /plugins/{name}': 'docker plugin rm',
+  'POST /plugins/{name}/enable': 'docker plugin enable',
+  'POST /plugins/{name}/disable': 'docker plugin disable',
+  'POST /plugins/{name}/upgrade': 'docker plugin upgrade',
+  'POST /plugins/{name}/push': 'docker plugin push',
+  'POST /plugins/{name}/set': 'docker plugin set',
 }
 
 /** Which proofs ask for an operation: by a request, by a command that makes it, or by its path in a test's source. */

@@ -16,9 +16,9 @@ interface Fact {
   readonly type: string
 }
 
-const COUNTS = { commands: 107, flags: 687 }
+const COUNTS = { commands: 117, flags: 704 }
 /** What `shoal` has of them: this only goes up. */
-const THERE_MIN = { commands: 107, flags: 687 }
+const THERE_MIN = { commands: 117, flags: 704 }
 
 const facts = readFileSync('test/rules/coverage/docker-commands.tsv', 'utf8')
   .trimEnd()
@@ -53,7 +53,7 @@ function faultOf({ command, flag, short, type }: Fact): string | undefined {
 }
 const faults = flags.flatMap(fact => faultOf(fact) ?? [])
 
-test('the facts are all of those of core and swarm', () => {
+test('the facts are all of those of core, swarm and plugins', () => {
   assert.deepEqual({ commands: commands.length, flags: flags.length }, COUNTS)
 })
 

@@ -1,0 +1,24 @@
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { pipeline } from 'node:stream'
+import { createGzip } from 'node:zlib'
+import { print } from '../../cli-context.ts'
+import { command } from '../../command/command.ts'
+import { toggle } from '../../command/flag.ts'
+import { badUsage } from '../../command/parse.ts'
+import { packPath } from '../../copy/pack-path.ts'
+
+export const PLUGIN_CREATE = command({
+  usage: '[OPTIONS] PLUGIN PLUGIN-DATA-DIR',
+  words: [2, 2],
+  flags: { compress: toggle('Compress the folder with gzip for the upload') },
+  run: async (context, { words: [name = '', folder = ''], flags }) => {
+    const missing = ['config.json', 'rootfs'].find(part => !existsSync(join(folder, part)))
+    if (missing !== undefined) throw badUsage(`${join(folder, missing)} does not exist`)
+    const tar = packPath(folder, { name: '.', isFollowed: true })
+    // An error reaches the request through the last stream.
+    const body = flags.compress ? pipeline(tar, createGzip(), () => undefined) : tar
+    await context.api().post('/plugins/create', body, { name })
+    print(context, name)
+  },
+})
