@@ -2,7 +2,7 @@ import { isIP } from 'node:net'
 import { ShoalError } from '../../../src/base/errors.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import { splitMountOptions } from '../../kernel/mount-options.ts'
-import type { NameLookup } from '../registry/name-lookup.ts'
+import type { ServerNames } from './server-names.ts'
 import type { VolumeOptions } from './volume-driver.ts'
 
 /** A folder on a file server, as the options of a local volume name it. */
@@ -46,7 +46,7 @@ export function shareText({ protocol, server, folder }: FileShare): string {
 export async function withAddress(
   share: FileShare,
   options: string,
-  around: { readonly names: NameLookup; readonly clock: Clock },
+  around: { readonly names: ServerNames; readonly clock: Clock },
 ): Promise<string> {
   if (share.server === '') return options
   const address = isIP(share.server) === 0 ? await lookUp(share, around.names, around.clock) : share.server
@@ -56,7 +56,7 @@ export async function withAddress(
 }
 
 /** Prefers IPv4, as dockerd does. */
-async function lookUp(share: FileShare, names: NameLookup, clock: Clock): Promise<string> {
+async function lookUp(share: FileShare, names: ServerNames, clock: Clock): Promise<string> {
   const late = new AbortController()
   const timer = clock.after(LOOKUP_MS, () => late.abort(new Error('timeout')))
   const found = await names.all(share.server, late.signal).catch(() => [])
@@ -64,10 +64,13 @@ async function lookUp(share: FileShare, names: NameLookup, clock: Clock): Promis
   const address = (found.find(({ family }) => family === 4) ?? found[0])?.address
   if (address !== undefined) return address
   const reason = late.signal.aborted ? `no answer within ${LOOKUP_MS / 1000} s` : 'no such host'
+  const advice = late.signal.aborted
+    ? 'check the name servers of this host'
+    : 'the host resolves this name, so names of services do not work; check it'
   throw new ShoalError(
     'unavailable',
     'volume-address',
     `error resolving passed in network volume address: lookup ${share.server}: ${reason} (${shareText(share)}: ` +
-      "the host resolves this name, so names of services do not work; check it, or give the server's address)",
+      `${advice}, or give the server's address)`,
   )
 }

@@ -4,7 +4,7 @@ import { ShoalError } from '../../../src/base/errors.ts'
 import { FakeClock } from '../../../src/platform/clock/fake-clock.ts'
 import { FakeMounts } from '../../kernel/fake-kernel.ts'
 import { splitMountOptions, withoutPasswords } from '../../kernel/mount-options.ts'
-import { NameLookup } from '../registry/name-lookup.ts'
+import { ServerNames } from './server-names.ts'
 import { LOOKUP_MS } from './file-share.ts'
 import { LocalDriver } from './local-driver.ts'
 
@@ -17,7 +17,7 @@ function createDriver(): { driver: LocalDriver; mounts: FakeMounts; clock: FakeC
     { address: 'fd00::9', family: 6 },
     { address: '10.0.0.9', family: 4 },
   ]
-  const names = new NameLookup(name =>
+  const names = new ServerNames(name =>
     name === 'silent' ? new Promise(() => undefined) : Promise.resolve(name === 'nas' ? nas : []),
   )
   return { driver: new LocalDriver({ root: '/volumes', mounts, clock, names }), mounts, clock }
@@ -41,13 +41,14 @@ test("the kernel gets the server's address, from addr, ip or the device", async 
   }
 })
 
-test('an unknown server name and a silent name server are reported with the export', async () => {
+test('an unknown server name and a silent name server are reported, and delay no other server', async () => {
   const { driver, clock } = createDriver()
   await assert.rejects(
     driver.mount('v', { ...NFS, o: 'addr=typo' }, 'c'),
     /error resolving passed in network volume address: lookup typo: no such host \(NFS export \/srv\/data on typo/,
   )
   const refused = assert.rejects(driver.mount('v', { ...NFS, o: 'addr=silent' }, 'c'), /no answer within 10 s/)
+  await driver.mount('other', NFS, 'c')
   await clock.advance(LOOKUP_MS)
   await refused
 })

@@ -3,7 +3,7 @@ import type { Clock } from '../../../src/base/clock.ts'
 import { hasCode, ShoalError } from '../../../src/base/errors.ts'
 import type { KernelMounts } from '../../kernel/kernel.ts'
 import { makeDirectory } from '../../disk/durable-file.ts'
-import { NameLookup } from '../registry/name-lookup.ts'
+import { ServerNames } from './server-names.ts'
 import { fileShareOf, withAddress } from './file-share.ts'
 import { checkLocalOptions, isBindVolume, isMountedVolume } from './local-options.ts'
 import { mountAdvice } from './mount-advice.ts'
@@ -14,7 +14,7 @@ export interface LocalDriverOptions {
   readonly mounts: KernelMounts
   readonly clock: Clock
   /** Default: the host's resolver. */
-  readonly names?: NameLookup
+  readonly names?: ServerNames
 }
 
 /** Time for a file server to answer. The kernel alone would wait for minutes, or forever. */
@@ -33,11 +33,11 @@ export class LocalDriver implements VolumeDriver {
   /** Users of mounted file systems. The last one unmounts. */
   readonly #users = new Map<string, Set<string>>()
   readonly #clock: Clock
-  readonly #names: NameLookup
+  readonly #names: ServerNames
   /** Volumes whose server has just timed out. */
   readonly #timeouts = new Map<string, ShoalError>()
 
-  constructor({ root, mounts, clock, names = new NameLookup() }: LocalDriverOptions) {
+  constructor({ root, mounts, clock, names = new ServerNames() }: LocalDriverOptions) {
     this.#root = root
     this.#mounts = mounts
     this.#clock = clock

@@ -7,10 +7,12 @@ import { buildStorePlugin } from '../../support/store-plugin.ts'
 import { eventually } from '../../support/until.ts'
 import { installFileServers, PASSWORD, SERVER } from './file-servers.ts'
 import { Machines, TEST_MS, whyNoMachines } from './machines.ts'
+import type { SilentStarts } from './silent-starts-main.ts'
 
 const WAIT_MS = 300_000
 const LOGIN = `username=films,password=${PASSWORD.replace(',', ',,')}`
-/** More than the four threads of libuv. */
+/** libuv's thread pool, which must not limit the mounts. */
+const THREADS = 4
 const SILENT_VOLUMES = ['nfs', 'nfs', 'nfs', 'nfs', 'nfs', 'cifs']
 
 const STACK = `
@@ -98,18 +100,6 @@ describe('shared storage', { skip: await whyNoMachines(), timeout: TEST_MS }, ()
     assert.equal(await errorOf(name, '/www:nocopy'), 'it started')
   })
 
-  test('a stack mounts all three kinds, and service ps shows a wrong password without it', async () => {
-    await sh(`docker swarm init --advertise-addr ${machines.address(1)}
-      docker stack deploy --detach --resolve-image never -c - shares <<'END'${STACK}\nEND`)
-    const written = 'cat /srv/{nfs/open,media,private}/from-stack'
-    assert.equal(await eventually('the task has written', WAIT_MS, () => sh(written), 1000), 'stack\nstack\nstack')
-    const errors = "docker service ps --no-trunc --format '{{.Error}}' shares_refused | grep ."
-    const error = await eventually('the task has failed', WAIT_MS, () => sh(errors), 1000)
-    assert.match(error, /password=\*{8}.*permission denied \(SMB share media on nas: the server refuses the login/)
-    assert.doesNotMatch(error + (await sh('journalctl -u shoal')), /hunter2/)
-    await sh('docker stack rm shares')
-  })
-
   test("a managed plugin's mounts reach containers on a host with systemd", async () => {
     await machines.machine(['put', 1, await buildStorePlugin(join(machines.folder, 'store'), '1'), '/tmp'])
     await sh('docker plugin create store /tmp/store; docker plugin enable store; docker volume create -d store kept')
@@ -124,30 +114,41 @@ describe('shared storage', { skip: await whyNoMachines(), timeout: TEST_MS }, ()
     await sh(`docker run -d --name holder --network none -v ${mounted}:/data busybox sleep 1000`)
     const names = [mounted]
     for (const type of SILENT_VOLUMES)
-      names.push(await volume(type, type === 'nfs' ? `:/srv/${names.length}` : '//nas/media', 'addr=nas,vers=3'))
+      names.push(
+        await (type === 'nfs'
+          ? volume(type, `nas:/srv/${names.length}`, 'vers=3')
+          : volume(type, '//nas/media', LOGIN)),
+      )
     const other = await volume('none', '/srv/private', 'bind')
     await sh(`for name in ${names.join(' ')} ${other}; do
         docker create --name $name --network none -v $name:/data busybox true
       done
       nft 'add table ip silent; add chain ip silent in { type filter hook input priority 0; }'
       nft add rule ip silent in ip daddr ${SERVER.address} drop`)
-    const start = (name: string): string =>
-      `curl -s -X POST -w '%{http_code} %{time_total}\\n' --unix-socket /run/shoal.sock d/containers/${name}/start`
-    const waiting = sh(`${names.map(name => `${start(name)} >/tmp/${name}.out &`).join('\n')}\nwait`)
-    // A mount process for each volume; the one of SMB gives up sooner by itself.
-    const mounting = `test $(pgrep -fc 'shoal-monito[r] --mount') -ge ${names.length - 1}`
-    await eventually('the mounts wait', WAIT_MS, () => sh(mounting))
-    assert.match(await sh(`${start(other)}\n${mounting}`), /^204 /)
-    await waiting
-    for (const name of names) {
-      const answer = await sh(`cat /tmp/${name}.out`)
-      t.diagnostic(answer.replace('\n', ' '))
-      assert.match(answer, /on nas: the server does not answer; check its address/)
-      assert.ok(Number(answer.split(' ').at(-1)) < 60, answer)
-    }
+    const program = 'node /opt/shoal/dist/test/hosts/machines/silent-starts-main.js'
+    const { waiting, answers } = JSON.parse(
+      await sh(`${program} ${THREADS + 1} ${other} ${names.join(' ')}`),
+    ) as SilentStarts
+    t.diagnostic(answers.map(({ name, seconds }) => `${name}: ${seconds} s`).join(', '))
+    assert.ok(waiting > THREADS, `${waiting} mounts waited`)
+    assert.notEqual(answers.at(-1)?.name, other)
+    for (const { name, body } of answers)
+      assert.match(body, name === other ? /^$/ : /on nas: the server does not answer; check its address/)
     await sh('docker system df; docker rm -f holder')
     assert.doesNotMatch(await sh('cat /proc/mounts'), /volumes\/v\d+\/_data nfs/)
     await sh('nft delete table ip silent')
     assert.equal(await eventually('the server answers again', WAIT_MS, () => sh(`docker start -a ${mounted}`)), '')
+  })
+
+  test('a stack mounts all three kinds, and service ps shows a wrong password without it', async () => {
+    await sh(`docker swarm init --advertise-addr ${machines.address(1)}
+      docker stack deploy --detach --resolve-image never -c - shares <<'END'${STACK}\nEND`)
+    const written = 'cat /srv/{nfs/open,media,private}/from-stack'
+    assert.equal(await eventually('the task has written', WAIT_MS, () => sh(written), 1000), 'stack\nstack\nstack')
+    const errors = "docker service ps --no-trunc --format '{{.Error}}' shares_refused | grep ."
+    const error = await eventually('the task has failed', WAIT_MS, () => sh(errors), 1000)
+    assert.match(error, /password=\*{8}.*permission denied \(SMB share media on nas: the server refuses the login/)
+    assert.doesNotMatch(error + (await sh('journalctl -u shoal')), /hunter2/)
+    await sh('docker stack rm shares')
   })
 })
