@@ -54,6 +54,8 @@ export const TURNS: readonly (readonly LongTest[])[] = [
     row('long/damaged-log', 40, 'manager/raft src/platform/log src/platform/storage src/node'),
     row('long/restore-autolocked', 25, 'src/node src/daemon/recovery manager/raft'),
     row('long/dockerfiles', 100, 'agent/build agent/dockerfile'),
+    row('long/managed-plugins', 30, 'agent/engine src/http/routes/plugins.ts'),
+    row('long/plugin-commands', 25, 'agent/engine/plugin src/cli/commands/plugin src/http/routes/plugins.ts'),
     row('long/root-rotation', 40, 'src/ca src/node manager/root-rotation.ts manager/certificate-service.ts'),
   ],
   [
@@ -99,7 +101,7 @@ export const TURNS: readonly (readonly LongTest[])[] = [
 
 /**
  * Not run by continuous integration: comparisons with a real dockerd, tests that have not passed five times in a row as
- * they are (`npm run test:extended`), and the driver that boots machines of its own (`npm run test:hosts`).
+ * they are (`npm run test:extended`), and tests with machines for which no turn has time (`npm run test:hosts`).
  */
 export const EXTENDED: readonly string[] = [
   'chaos',
@@ -113,7 +115,7 @@ export const EXTENDED: readonly string[] = [
   'member-addresses',
 ]
   .map(name => `test/hosts/long/${name}.test.ts`)
-  .concat('test/hosts/machines/local-driver.test.ts')
+  .concat('test/hosts/machines/local-driver.test.ts', 'test/hosts/machines/shared-storage.test.ts')
 
 /** Rows whose seconds are far from what a run took. */
 export function findWrongSeconds(
