@@ -8,6 +8,8 @@ import type { AskSecretPlugin } from '../src/base/secret-plugin.ts'
 import type { QueryMetric } from '../src/base/query-metric.ts'
 import { Allocator } from './allocator/allocator.ts'
 import { Autoscaler } from './autoscale/autoscaler.ts'
+import { CsiController, type CsiAccess } from './csi/csi-controller.ts'
+import { PublicationReconciler } from './csi/publication-reconciler.ts'
 import { Dispatcher } from './dispatcher/dispatcher.ts'
 import { TaskOrphaner } from './dispatcher/orphan-tasks.ts'
 import { CertificateKeeper } from './http-ingress/certificate-keeper.ts'
@@ -45,6 +47,8 @@ export interface LeaderComponents {
   readonly joinToken: (rootCertPem: string) => string
   readonly queryMetric?: QueryMetric
   readonly askSecretPlugin?: AskSecretPlugin
+  /** Absent: cluster volumes are not created or published. */
+  readonly csi?: CsiAccess
   /** Absent: the HTTP ingress gets no certificates. */
   readonly certificateAuthority?: CertificateAuthority
 }
@@ -60,6 +64,7 @@ export class LeaderWork implements AsyncDisposable {
   readonly #loops: readonly ReconcileLoop[]
   readonly #scheduler: Scheduler
   readonly #roleManager: RoleManager
+  readonly #csi: CsiController | undefined
   readonly #rootRotation: RootRotation
   readonly #autoscaler: Autoscaler
   readonly #certificates: CertificateKeeper | undefined
@@ -74,6 +79,7 @@ export class LeaderWork implements AsyncDisposable {
       new TaskReaper(),
       new ConstraintEnforcer(),
       new TaskOrphaner(),
+      new PublicationReconciler(),
       new ScheduleReconciler(),
       new Rebalancer(),
       new VersionReaper(),
@@ -96,6 +102,7 @@ export class LeaderWork implements AsyncDisposable {
     const authority = components.certificateAuthority
     if (authority !== undefined)
       this.#certificates = new CertificateKeeper({ store, clock, logger, createId: () => createId(random), authority })
+    if (components.csi !== undefined) this.#csi = new CsiController({ ...components, csi: components.csi })
     this.loadBoard = new LoadBoard({ store, clock })
     this.dispatcher = new Dispatcher({
       store,
@@ -126,6 +133,7 @@ export class LeaderWork implements AsyncDisposable {
     for (const loop of this.#loops) loop.start()
     this.#scheduler.start()
     this.#roleManager.start()
+    this.#csi?.start()
     this.#rootRotation.start()
     this.#autoscaler.start()
     this.#certificates?.start()
@@ -139,6 +147,7 @@ export class LeaderWork implements AsyncDisposable {
       this.volumes,
       this.backups,
       this.#roleManager,
+      ...(this.#csi === undefined ? [] : [this.#csi]),
       this.#rootRotation,
       this.#autoscaler,
       this.#scheduler,

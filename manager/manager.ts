@@ -12,6 +12,7 @@ import type { Logger } from '../src/base/logger.ts'
 import type { MessageDialer, MessageServer } from '../src/base/message-channel.ts'
 import type { QueryMetric } from '../src/base/query-metric.ts'
 import type { Random } from '../src/base/random.ts'
+import type { CallCsi } from '../src/base/csi-call.ts'
 import type { AskSecretPlugin } from '../src/base/secret-plugin.ts'
 import { unreachablePost, type SecurePost } from '../src/base/secure-post.ts'
 import { unaryHandler, type RpcContext, type RpcServer } from '../src/base/rpc.ts'
@@ -40,6 +41,7 @@ import { RaftNode } from './raft/raft-node.ts'
 import type { RaftStop } from './raft/raft-stop.ts'
 import { RAFT_MESSAGES } from './raft/peer-stream.ts'
 import { messagesHandler, registerRaftService } from './raft/raft-service.ts'
+import { registerClusterVolumes } from './csi/node-service.ts'
 import { registerDashboardKey } from './dashboard-key.ts'
 import { registerServices, summonHandler } from './register-services.ts'
 import { TaskAccessRelay } from './task-access/task-access-relay.ts'
@@ -100,6 +102,8 @@ export interface ManagerOptions {
   readonly queryMetric?: QueryMetric
   /** Asks this host's plugins for secret values. */
   readonly askSecretPlugin?: AskSecretPlugin
+  /** Calls this host's CSI plugins. */
+  readonly callCsi?: CallCsi
   /** Orders certificates for the HTTP ingress. */
   readonly certificateAuthority?: CertificateAuthority
   /** Reads this host's blobs of pushed images; absent: it serves none. */
@@ -305,6 +309,7 @@ export class Manager implements AsyncDisposable {
         managerStatus: id => this.#managerStatus(id),
       },
     })
+    registerClusterVolumes(server, { store, clock })
     registerDashboardKey(server, { store, clock, random, logger })
     registerServices(server, {
       control,
@@ -413,7 +418,7 @@ export class Manager implements AsyncDisposable {
     const { store, raft, membership } = this.#parts
     const { clock, random, logger, nodeId, clusterId, bootstrap, advertiseAddress, forceNewCluster, restore } =
       this.#options
-    const { queryMetric, askSecretPlugin, certificateAuthority } = this.#options
+    const { queryMetric, askSecretPlugin, certificateAuthority, callCsi } = this.#options
     while (this.#work === undefined && raft.isLeader) {
       const work = new LeaderWork({
         store,
@@ -427,6 +432,7 @@ export class Manager implements AsyncDisposable {
         joinToken: rootPem => createJoinToken(rootPem, random),
         ...(queryMetric !== undefined && { queryMetric }),
         ...(askSecretPlugin !== undefined && { askSecretPlugin }),
+        ...(callCsi !== undefined && { csi: { call: callCsi, confirmRead: signal => raft.confirmRead(signal) } }),
         ...(certificateAuthority !== undefined && { certificateAuthority }),
       })
       try {

@@ -23,6 +23,9 @@ const POLICIES: Readonly<Record<string, RpcPolicy>> = {
   'Dispatcher/*': { callers: 'node', answeredBy: 'leader' },
   'LogBroker/*': { callers: 'node', answeredBy: 'leader' },
   'ResourceAllocator/*': { callers: 'node', answeredBy: 'leader' },
+  // Never stale: a node must not mount a volume again that it has given up.
+  'NodeClusterVolumes/Poll': { callers: 'node', answeredBy: 'leader', isRead: true },
+  'NodeClusterVolumes/Report': { callers: 'node', answeredBy: 'leader' },
   'Logs/*': { callers: 'manager', answeredBy: 'leader' },
   'Load/Read': { callers: 'manager', answeredBy: 'leader' },
   'Relay/Ask': { callers: 'local', answeredBy: 'here' },

@@ -3,7 +3,7 @@
 //   src/api/swarm/<file>.ts      readonly interfaces (camelCase) and string unions for enums ('on-failure')
 //   src/api/codec/schema.ts      the descriptor that src/api/codec/codec.ts encodes and decodes with
 //   src/api/codec/methods.ts     one RpcMethod per rpc
-// Those of proto/buildkit, whose paths are BuildKit's, go to src/api/buildkit with methods of their own.
+// The protocols of others (proto/buildkit, proto/csi) go to folders of the same name, with methods of their own.
 import { existsSync, readFileSync, readdirSync, writeFileSync } from 'node:fs'
 import { basename } from 'node:path'
 import { format, resolveConfig } from 'prettier'
@@ -14,7 +14,9 @@ const out = new URL('../src/api/', import.meta.url).pathname
 const files = readdirSync(here, { recursive: true })
   .filter(name => name.endsWith('.proto'))
   .sort()
-const isForeign = file => file.startsWith('buildkit/')
+const FOREIGN = ['buildkit', 'csi']
+const foreignFolderOf = file => FOREIGN.find(folder => file.startsWith(`${folder}/`))
+const isForeign = file => foreignFolderOf(file) !== undefined
 /** Where the TypeScript of a .proto file is, from src/api. */
 const moduleOf = file => (isForeign(file) ? file : `swarm/${file}`).replace('.proto', '.ts')
 const NUMERIC = new Set([
@@ -45,7 +47,11 @@ for (const file of files) {
   } = protobuf.parse(readFileSync(here + file, 'utf8'), { alternateCommentMode: true, keepCase: true })
   const namespace = root.lookup(pkg)
   parsed.set(file, { namespace, imports, pkg })
-  for (const nested of namespace.nestedArray) homeOf.set(nested.name, file)
+  for (const nested of namespace.nestedArray) {
+    if (nested instanceof protobuf.Service) continue
+    if (homeOf.has(nested.name)) throw new Error(`${file}: ${homeOf.get(nested.name)} has a ${nested.name} too`)
+    homeOf.set(nested.name, file)
+  }
 }
 
 const outputs = new Map()
@@ -81,7 +87,7 @@ for (const [file, { namespace, pkg }] of parsed) {
       }
       lines.push('}', '')
     } else if (nested instanceof protobuf.Service) {
-      methods.push(...methodsOf(nested, pkg).map(method => ({ ...method, isForeign: isForeign(file) })))
+      methods.push(...methodsOf(nested, pkg).map(method => ({ ...method, folder: foreignFolderOf(file) })))
     }
   }
   const imports = [...uses].map(
@@ -99,17 +105,18 @@ outputs.set(
 outputs.set(
   'codec/methods.ts',
   methodsFile(
-    methods.filter(method => !method.isForeign),
+    methods.filter(method => method.folder === undefined),
     './rpc-method.ts',
   ),
 )
-outputs.set(
-  'buildkit/methods.ts',
-  methodsFile(
-    methods.filter(method => method.isForeign),
-    '../codec/rpc-method.ts',
-  ),
-)
+for (const folder of FOREIGN)
+  outputs.set(
+    `${folder}/methods.ts`,
+    methodsFile(
+      methods.filter(method => method.folder === folder),
+      '../codec/rpc-method.ts',
+    ),
+  )
 outputs.set('codec/message-types.ts', messageTypesFile())
 
 const style = await resolveConfig(out)

@@ -28,6 +28,8 @@ export interface EngineExecutorOptions {
   readonly volumes?: VolumeGate
   /** Absent: no HTTP ingress. */
   readonly proxy?: IngressProxy
+  /** Adds steps to a container's controller, such as mounting cluster volumes. */
+  readonly wrapController?: (task: Task, controller: Controller) => Controller
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -65,7 +67,7 @@ export class EngineExecutor implements Executor {
     const { engine, files, images, attachments, clock, logger } = this.#options
     if (task.spec?.attachment !== undefined && attachments !== undefined)
       return new AttachmentController(task, { engine, attachments, networks: this.#networks })
-    return new ContainerController(task, {
+    const controller = new ContainerController(task, {
       engine,
       files,
       clock,
@@ -77,6 +79,7 @@ export class EngineExecutor implements Executor {
       secrets: { secret: id => this.#secrets.get(id), config: id => this.#configs.get(id) },
       ...(images === undefined ? {} : { images }),
     })
+    return this.#options.wrapController?.(task, controller) ?? controller
   }
 
   provide(dependency: Dependency): void {

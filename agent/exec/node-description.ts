@@ -43,6 +43,7 @@ export function nodeDescription(facts: HostFacts): NodeDescription {
     dataAddress: facts.dataAddress,
     followsRoot: true,
     keepsStacks: true,
+    keepsClusterVolumes: true,
     keepsVolumes: true,
     fetchesPushedImages: true,
     ...(facts.tlsInfo === undefined ? {} : { tlsInfo: facts.tlsInfo }),

@@ -7,6 +7,7 @@ import { validateConfigSpec, validateSecretSpec } from '../../src/api/swarm/vali
 import { ShoalError } from '../../src/base/errors.ts'
 import { blobIdsOf, blobNameOf, versionsOf, type BlobKind } from '../store/blob-versions.ts'
 import type { StoreTx } from '../store/object-store.ts'
+import { refuseSecretOfVolume } from './cluster-volume-commands.ts'
 import { findObject } from './find-object.ts'
 import { updateBlob } from './update-blob.ts'
 
@@ -44,6 +45,7 @@ export function removeBlob(tx: StoreTx, kind: BlobKind, ref: string): void {
   const name = blobNameOf(findObject(tx, kind, ref))
   const ids = versionsOf(tx, kind, name).map(blob => blob.id)
   refuseUsed(tx, kind, name, ids)
+  if (kind === 'secret') refuseSecretOfVolume(tx, name)
   for (const id of ids) tx.remove(kind, id)
 }
 

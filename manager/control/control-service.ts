@@ -29,6 +29,7 @@ import { refuseWaitingForItself } from '../start-order/dependencies.ts'
 import { createConfig, createSecret, removeBlob, updateConfig, updateSecret } from './blob-commands.ts'
 import { checkNewCertificate } from './check-own-certificates.ts'
 import { updateCluster, type ClusterSecrets } from './cluster-commands.ts'
+import { createClusterVolume, removeClusterVolume, updateClusterVolume } from './cluster-volume-commands.ts'
 import { filterObjects } from './filter-objects.ts'
 import { findObject } from './find-object.ts'
 import { gatherMessages } from './gather-messages.ts'
@@ -102,6 +103,7 @@ export class ControlService {
       } else if (spec.network !== undefined) createNetwork(tx, id, spec.network)
       else if (spec.secret !== undefined) createSecret(tx, id, spec.secret)
       else if (spec.config !== undefined) createConfig(tx, id, spec.config)
+      else if (spec.clustervolume !== undefined) createClusterVolume(tx, id, spec.clustervolume)
       else throw invalidSpec('the request has no spec of a service, network, secret or config')
       return { kind: kindOf(spec), id }
     }, signal)
@@ -147,6 +149,9 @@ export class ControlService {
         case 'cluster':
           updateCluster(tx, request, secrets, plan)
           return request.id
+        case 'clustervolume':
+          updateClusterVolume(tx, request)
+          return request.id
         default:
           throw new ShoalError('not-implemented', 'not-supported', `a ${request.kind} can not be updated`)
       }
@@ -160,7 +165,7 @@ export class ControlService {
     const nowMs = clock.nowMs()
     await store.update(tx => {
       if (tx.claim(request.requestId ?? '', 'removed') === undefined)
-        removeOne(tx, request.kind, () => removeNode(tx, { ref, force, nowMs }, membership), ref)
+        removeOne(tx, request, () => removeNode(tx, { ref, force, nowMs }, membership))
     }, signal)
     return {}
   }
@@ -190,10 +195,11 @@ export class ControlService {
 function kindOf(spec: NonNullable<CreateObjectRequest['spec']>): ObjectKind {
   if (spec.service !== undefined) return 'service'
   if (spec.network !== undefined) return 'network'
+  if (spec.clustervolume !== undefined) return 'clustervolume'
   return spec.secret !== undefined ? 'secret' : 'config'
 }
 
-function removeOne(tx: StoreTx, kind: ObjectKind, removeTheNode: () => void, ref: string): void {
+function removeOne(tx: StoreTx, { kind, ref, force }: RemoveObjectRequest, removeTheNode: () => void): void {
   switch (kind) {
     case 'service':
       return removeService(tx, ref)
@@ -206,6 +212,8 @@ function removeOne(tx: StoreTx, kind: ObjectKind, removeTheNode: () => void, ref
       return removeTheNode()
     case 'task':
       return tx.remove('task', findObject(tx, 'task', ref).id)
+    case 'clustervolume':
+      return removeClusterVolume(tx, ref, force)
     case 'stack':
       throw new ShoalError('not-implemented', 'not-supported', 'a stack is removed with all that is in it')
     case 'volume':

@@ -105,6 +105,7 @@ const FILTERS: { readonly [K in ObjectKind]: Filters<ObjectTypes[K]> } = {
   },
   cluster: { id: byId, name: byNameOf('cluster'), label: byLabel },
   stack: { id: byId, name: byNameOf('stack'), label: byLabel },
+  clustervolume: { id: byId, name: byNameOf('clustervolume'), label: byLabel },
   volume: { id: byId, name: byNameOf('volume'), label: byLabel },
 }
 

@@ -96,6 +96,7 @@ function eventsOfChange(change: StoreChange, atMs: number): readonly EventRow[] 
     case 'cluster':
     case 'stack':
     case 'volume':
+    case 'clustervolume':
       return []
   }
 }

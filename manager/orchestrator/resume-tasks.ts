@@ -15,6 +15,8 @@ export function resumeTasks(tx: StoreTx, node: Node): void {
     const service = tx.get('service', task.serviceId)
     if (service === undefined || !isGivenUp(task, node) || !isWanted(service, task, node)) continue
     if (volumeHold(tx, task) === 'stop') continue
+    // Its node was asked to unmount its cluster volumes, which cannot be taken back.
+    if (task.clusterVolumes !== undefined) continue
     const others = tx.tasksOfService(service.id).filter(other => isInPlaceOf(other, task))
     if (others.some(isTaskServing)) continue
     for (const other of others) tx.update('task', { ...other, desiredState: 'remove' })

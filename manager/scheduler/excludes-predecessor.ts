@@ -1,6 +1,8 @@
 import type { Task } from '../../src/api/swarm/objects.ts'
 import { isTaskDesired, isTerminal, stateOf } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
+import { CLUSTER_VOLUME_FILTER } from './cluster-volume-filter.ts'
+import type { ClusterVolumeUsage } from './cluster-volume-usage.ts'
 import type { Filter } from './filter.ts'
 import { isFit } from './filters.ts'
 import type { NodeLoad } from './node-load.ts'
@@ -10,6 +12,7 @@ const OWN_FILTERS: ReadonlySet<string> = new Set(['host-ports', 'max-replicas'])
 
 export interface Stage {
   readonly view: StoreView
+  readonly clusterVolumes: ClusterVolumeUsage
   /** The loads that the filters use. */
   readonly loads: ReadonlyMap<string, NodeLoad>
   /** Tasks placed by this plan, which the view does not have yet. */
@@ -29,12 +32,23 @@ export function createExclusionCheck(filters: readonly Filter[], stage: Stage): 
     const old = stage.view.get('task', restart.predecessorId)
     const load = stage.loads.get(old?.nodeId ?? '')
     if (old === undefined || load === undefined || !isTaskDesired(old)) return false
+    if (isKeptFromVolumes(old, filters, stage)) return true
     if (!filters.some(filter => OWN_FILTERS.has(filter.name) && !filter.isFit(load))) return false
     // A task that was created for one node fits only there.
     if (nodeId !== '') return nodeId === old.nodeId && isFitWithout([old], filters, stage.loads)
     waits ??= isFitWithout(leavingTasks(task.serviceId, stage), filters, stage.loads)
     return !waits && isFitWithout([old], filters, stage.loads)
   }
+}
+
+/** Whether the successor needs a cluster volume that only the end of `old` frees. */
+function isKeptFromVolumes(old: Task, filters: readonly Filter[], { loads, clusterVolumes }: Stage): boolean {
+  const volumes = filters.find(({ name }) => name === CLUSTER_VOLUME_FILTER)
+  if (volumes === undefined || old.clusterVolumes === undefined) return false
+  const barred = [...loads.values()].filter(load => !volumes.isFit(load))
+  return clusterVolumes.without(old, () =>
+    barred.some(load => isFit(filters, load) || (load.node.id === old.nodeId && isFitWithout([old], filters, loads))),
+  )
 }
 
 /** Tasks that are to stop, or will be once their successor runs. */

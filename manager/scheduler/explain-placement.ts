@@ -18,16 +18,14 @@ export function explainPlacement(
   const others = view.list('task').filter(other => other.id !== task.id && stateOf(other) !== 'pending')
   const loads = loadsOf(view, others, Infinity)
   const homes = new VolumeHomes(view)
-  const filters = [
-    ...createFilters(task, surroundingsOf(view, loads)),
-    homes.filterOf(homes.needsOf(task)) ?? [],
-  ].flat()
+  const surroundings = surroundingsOf(view, loads)
+  const filters = [...createFilters(task, surroundings), homes.filterOf(homes.needsOf(task)) ?? []].flat()
   const isPreassigned = task.slot === 0 && task.nodeId !== ''
   const asked = [...loads.values()].filter(({ node }) => !isPreassigned || node.id === task.nodeId)
   return {
     taskId: task.id,
     summary: `${summaryOf(task, view.get('node', task.nodeId))}${moveOf(task, view)}`,
-    nodes: asked.map(load => nodePlacement(filters, load)),
+    nodes: surroundings.clusterVolumes.without(task, () => asked.map(load => nodePlacement(filters, load))),
   }
 }
 

@@ -1,4 +1,5 @@
 import type { StoreView } from '../store/object-store.ts'
+import { ClusterVolumeUsage } from './cluster-volume-usage.ts'
 import type { Surroundings } from './filter.ts'
 import { Neighbours } from './neighbours.ts'
 import type { NodeLoad } from './node-load.ts'
@@ -6,5 +7,10 @@ import { ServiceConstraints } from './service-constraints.ts'
 
 /** Input of filters besides the node. @param loads loads of all nodes, with the tasks to be counted */
 export function surroundingsOf(view: StoreView, loads: ReadonlyMap<string, NodeLoad>): Surroundings {
-  return { view, services: new ServiceConstraints(view), neighbours: new Neighbours(loads) }
+  return {
+    view,
+    clusterVolumes: new ClusterVolumeUsage(view),
+    services: new ServiceConstraints(view),
+    neighbours: new Neighbours(loads),
+  }
 }

@@ -1,4 +1,5 @@
 import type { StoreView } from '../store/object-store.ts'
+import type { ClusterVolumeUsage } from './cluster-volume-usage.ts'
 import type { Lack } from './missing-resources.ts'
 import type { Neighbours } from './neighbours.ts'
 import type { NodeLoad } from './node-load.ts'
@@ -8,7 +9,8 @@ import type { ServiceConstraints } from './service-constraints.ts'
 export interface Filter {
   readonly name: string
   readonly isFit: (load: NodeLoad) => boolean
-  readonly explain: (nodes: number) => string
+  /** @param loads the nodes for which this is the first filter that fails */
+  readonly explain: (nodes: number, loads?: readonly NodeLoad[]) => string
   /** The missing resources and unmet conditions of a node that is not fit. */
   readonly lacks: (load: NodeLoad) => readonly Lack[]
 }
@@ -16,6 +18,7 @@ export interface Filter {
 /** Input of filters besides the node. */
 export interface Surroundings {
   readonly view: StoreView
+  readonly clusterVolumes: ClusterVolumeUsage
   readonly services: ServiceConstraints
   readonly neighbours: Neighbours
 }

@@ -4,6 +4,7 @@ import { ALLOWED_POWERS, askedPowers, powersOf, type AskedPower } from '../../sr
 import type { Task } from '../../src/api/swarm/objects.ts'
 import type { Platform } from '../../src/api/swarm/specs.ts'
 import type { StoreView } from '../store/object-store.ts'
+import { clusterVolumeFilter } from './cluster-volume-filter.ts'
 import { hostPortsOf } from './host-ports.ts'
 import type { NodeLoad } from './node-load.ts'
 import { encryptionFilter } from './encryption-filter.ts'
@@ -27,6 +28,7 @@ export function createFilters(task: Task, surroundings: Surroundings): readonly 
     powerFilter(task),
     hostPortFilter(task),
     replicasMaxFilter(task),
+    clusterVolumeFilter(task, surroundings.clusterVolumes),
     ...createServiceFilters(task, surroundings),
   ].filter(filter => filter !== undefined)
 }
@@ -37,15 +39,15 @@ export function isFit(filters: readonly Filter[], load: NodeLoad): boolean {
 
 /** Why none of `loads` is fit, most frequent reason first; "" without any node. */
 export function explain(filters: readonly Filter[], loads: readonly NodeLoad[]): string {
-  const counts = new Map<Filter, number>(filters.map(filter => [filter, 0]))
+  const unfit = new Map<Filter, NodeLoad[]>(filters.map(filter => [filter, []]))
   for (const load of loads) {
     const failing = filters.find(filter => !filter.isFit(load))
-    if (failing !== undefined) counts.set(failing, (counts.get(failing) ?? 0) + 1)
+    if (failing !== undefined) unfit.get(failing)?.push(load)
   }
-  return [...counts]
-    .filter(([, count]) => count > 0)
-    .sort((a, b) => b[1] - a[1])
-    .map(([filter, count]) => filter.explain(count))
+  return [...unfit]
+    .filter(([, nodes]) => nodes.length > 0)
+    .sort((a, b) => b[1].length - a[1].length)
+    .map(([filter, nodes]) => filter.explain(nodes.length, nodes))
     .join('; ')
 }
 

@@ -1,7 +1,9 @@
+import type { ClusterMounts } from '../../src/api/swarm/cluster-volumes.ts'
 import type { Node, Task } from '../../src/api/swarm/objects.ts'
 import type { GenericResource } from '../../src/api/swarm/specs.ts'
 import { isTaskDesired } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
+import { hasOwnClusterVolumes } from './cluster-volume-filter.ts'
 import { createExclusionCheck } from './excludes-predecessor.ts'
 import type { Filter, Surroundings } from './filter.ts'
 import { createFilters, explain, isFit } from './filters.ts'
@@ -22,6 +24,7 @@ export type Placement =
       readonly nodeId: string
       readonly generic: readonly GenericResource[]
       readonly isPreassigned: boolean
+      readonly clusterVolumes?: ClusterMounts
     }
   | {
       readonly kind: 'explain'
@@ -70,7 +73,7 @@ function groupsOf(pending: readonly Task[]): Task[][] {
   const groups = new Map<string, Task[]>()
   for (const task of pending) {
     if (task.nodeId !== '') continue
-    const key = groupKey(task)
+    const key = hasOwnClusterVolumes(task) ? task.id : groupKey(task)
     const group = groups.get(key)
     if (group === undefined) groups.set(key, [task])
     else group.push(task)
@@ -184,7 +187,15 @@ class Run implements Disposable {
     load.add(placed)
     this.#added.push([load, placed])
     this.#surroundings.neighbours.add(load, task.serviceId)
-    this.placements.push({ kind: 'assign', taskId: task.id, nodeId: load.node.id, generic, isPreassigned })
+    const clusterVolumes = this.#surroundings.clusterVolumes.take(task, load.node)
+    this.placements.push({
+      kind: 'assign',
+      taskId: task.id,
+      nodeId: load.node.id,
+      generic,
+      isPreassigned,
+      ...(clusterVolumes !== undefined && { clusterVolumes }),
+    })
   }
 
   #leaveAll(
@@ -194,8 +205,8 @@ class Run implements Disposable {
     reason = explain(filters, loads),
   ): void {
     const err = reason === '' ? 'no suitable node' : `no suitable node (${reason})`
-    const { view } = this.#surroundings
-    const isExcluding = createExclusionCheck(filters, { view, loads: this.#loads, placed: this.#added })
+    const { view, clusterVolumes } = this.#surroundings
+    const isExcluding = createExclusionCheck(filters, { view, clusterVolumes, loads: this.#loads, placed: this.#added })
     for (const task of tasks) {
       this.unplaced++
       this.awaitsNeighbours ||= wantsNeighbours([task])
@@ -239,6 +250,7 @@ export function placedTask(task: Task | undefined, placement: Placement, nowMs: 
         ...task,
         nodeId: placement.nodeId,
         genericResources: placement.generic,
+        ...(placement.clusterVolumes !== undefined && { clusterVolumes: placement.clusterVolumes }),
         status: { ...status, state: 'assigned', message, err: '' },
       }
     }

@@ -188,6 +188,7 @@ function asksForPlace(change: StoreChange): boolean {
 /** Whether the change may make room for a task that found no node before. */
 function mayMakeRoom(change: StoreChange): boolean {
   if (change.kind === 'node') return change.action === 'remove' || changesPlacement(change.object, change.old)
+  if (change.kind === 'clustervolume') return true
   // Other names, labels or constraints of services can end an anti-affinity.
   if (change.kind === 'service') return change.object.spec !== change.old?.spec
   if (change.kind !== 'task') return change.kind === 'volume'

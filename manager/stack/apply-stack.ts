@@ -8,6 +8,7 @@ import { checkNewCertificate } from '../control/check-own-certificates.ts'
 import type { Blob, BlobKind } from '../store/blob-versions.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { applyBlob } from './apply-blobs.ts'
+import { applyClusterVolume } from './apply-cluster-volumes.ts'
 import { applyNetwork } from './apply-networks.ts'
 import { applyServices } from './apply-services.ts'
 import { findRevision } from './revisions.ts'
@@ -56,6 +57,7 @@ export function applyStack(
   for (const spec of content.networks) changes.push(applyNetwork(tx, spec, nextId()))
   for (const spec of content.secrets) changes.push(applyBlob(tx, 'secret', spec, nextId()))
   for (const spec of content.configs) changes.push(applyBlob(tx, 'config', spec, nextId()))
+  for (const spec of content.clusterVolumes) changes.push(applyClusterVolume(tx, spec, nextId()))
   changes.push(...applyServices(tx, content.services, services, nextId, nowMs))
   // Only now, since a service and its certificate may get another host name together.
   for (const { kind, action, name } of changes)
@@ -70,11 +72,15 @@ export function applyStack(
 /** The maximum number of new ids that applyStack() needs. */
 export function idsNeeded(view: StoreView, { name, content }: ChangeStackRequest): number {
   const all = content === undefined ? (view.get('stack', name)?.revisions ?? []) : [content]
-  return Math.max(
-    0,
-    ...all.map(
-      ({ networks, secrets, configs, services }) => networks.length + secrets.length + configs.length + services.length,
-    ),
+  return (
+    (content?.clusterVolumes.length ?? 0) +
+    Math.max(
+      0,
+      ...all.map(
+        ({ networks, secrets, configs, services }) =>
+          networks.length + secrets.length + configs.length + services.length,
+      ),
+    )
   )
 }
 
@@ -93,6 +99,7 @@ function contentOf(view: StoreView, name: string, revision: StackRevision): Stac
   }
   return {
     networks,
+    clusterVolumes: [],
     services,
     file,
     secrets: revision.secrets.map(({ id, annotations }) => blob('secret', id, annotations) as SecretSpec),
@@ -111,6 +118,7 @@ function labelled(content: StackContent | undefined, stack: string): StackConten
     networks: networks.map(own),
     secrets: secrets.map(own),
     configs: configs.map(own),
+    clusterVolumes: (content?.clusterVolumes ?? []).map(own),
     services: services.map(own),
     file,
   }

@@ -1,5 +1,6 @@
 import type {
   Cluster,
+  ClusterVolume,
   Config,
   Network,
   Node,
@@ -26,6 +27,8 @@ export interface ObjectTypes {
   readonly stack: Stack
   /** Stored only while all managers know this kind (keepsVolumes). Its name is unique on its node. */
   readonly volume: Volume
+  /** Stored only while all managers know this kind (keepsClusterVolumes). */
+  readonly clustervolume: ClusterVolume
 }
 export type ObjectKind = keyof ObjectTypes
 

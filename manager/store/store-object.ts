@@ -13,6 +13,7 @@ export const OBJECT_KINDS: readonly ObjectKind[] = [
   'task',
   'stack',
   'volume',
+  'clustervolume',
 ]
 /** Kinds whose names are unique (compared in lower case). */
 export const NAMED_KINDS: ReadonlySet<ObjectKind> = new Set<ObjectKind>([
@@ -21,6 +22,7 @@ export const NAMED_KINDS: ReadonlySet<ObjectKind> = new Set<ObjectKind>([
   'secret',
   'config',
   'cluster',
+  'clustervolume',
 ])
 
 /** An object of any kind. */

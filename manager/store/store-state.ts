@@ -166,7 +166,7 @@ function tablesOf<V>(make: (kind: ObjectKind) => SortedMap<V>): TablesOf<V> {
 
 /** Written out kind by kind: much faster than a spread with a computed key, and every change of the state does it. */
 function withTable<V>(
-  { node, service, task, network, secret, config, cluster, stack, volume }: TablesOf<V>,
+  { node, service, task, network, secret, config, cluster, stack, volume, clustervolume }: TablesOf<V>,
   kind: ObjectKind,
   table: SortedMap<V>,
 ): TablesOf<V> {
@@ -180,6 +180,7 @@ function withTable<V>(
     cluster: kind === 'cluster' ? table : cluster,
     stack: kind === 'stack' ? table : stack,
     volume: kind === 'volume' ? table : volume,
+    clustervolume: kind === 'clustervolume' ? table : clustervolume,
   }
 }
 

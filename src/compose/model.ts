@@ -70,7 +70,7 @@ export interface VolumeModel extends ExternalModel {
   readonly driver_opts?: TextMap
   readonly 'x-cluster-spec'?: ClusterVolumeModel
 }
-/** Cluster volume settings of version 3 files, which `docker stack deploy` ignores. */
+/** Settings of a cluster volume. `docker stack deploy` ignores them, `shoal stack deploy` creates the volume. */
 export interface ClusterVolumeModel {
   readonly group?: string
   readonly availability?: string

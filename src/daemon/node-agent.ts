@@ -26,6 +26,7 @@ import type { NodeAgent, NodeAgentOptions } from '../node/swarm-node-parts.ts'
 import type { AuditLog } from './access/audit-log.ts'
 import type { SelfCheck } from './doctor/self-check.ts'
 import type { LoadSampler } from './load/load-sampler.ts'
+import { createNodeCsi } from './node-csi.ts'
 import type { ImageBlobs } from './pushed-images/image-blobs.ts'
 import { ImageReplicator } from './pushed-images/image-replicator.ts'
 import { PushedImagePuller } from './pushed-images/pushed-image-puller.ts'
@@ -37,7 +38,7 @@ const READY_POLL_MS = 20
 
 /** Dependencies of a node agent. */
 export interface NodeAgentParts {
-  readonly engine: Pick<LocalEngine, keyof Engine | 'idMapping' | 'findDrivers' | 'pullFrom'> &
+  readonly engine: Pick<LocalEngine, keyof Engine | 'idMapping' | 'findDrivers' | 'pullFrom' | 'plugins'> &
     VolumeKeeperParts['engine']
   readonly kernel: Kernel
   readonly monitorPath: string
@@ -82,7 +83,9 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
       ? undefined
       : new TaskImages({ images: engine.images, pullPushed, clock, logger })
   const volumes = createVolumeKeeper({ ...parts, ...options, nodeId, config: config(), agent: () => agent, images })
+  const csi = await createNodeCsi(parts, options.dialer, (): string => agent.state.managerAddress)
   const executor = new EngineExecutor({
+    wrapController: (task, controller) => csi.wrapController(task, controller),
     engine,
     proxy,
     attachments,
@@ -92,12 +95,14 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
     ...(images === undefined ? {} : { images }),
     files,
     describe: async () =>
-      describe(config(), await engine.findDrivers(), {
-        ...options,
-        encryption: engine.networks.encryption?.(),
-        httpProblem: proxy.problem,
-        httpFaults: proxy.faults,
-      }),
+      csi.describe(
+        describe(config(), await engine.findDrivers(), {
+          ...options,
+          encryption: engine.networks.encryption?.(),
+          httpProblem: proxy.problem,
+          httpFaults: proxy.faults,
+        }),
+      ),
   })
   let known = options.state.managers
   const api = createTaskApi({
@@ -156,9 +161,13 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
     },
     useManagers: async addresses => agent.useManagers(addresses),
     reportTlsInfo: () => agent.reportTlsInfo(),
-    removeTasks: async () => agent.removeTasks(),
+    removeTasks: async () => {
+      await agent.removeTasks()
+      await csi.leave()
+    },
     goDown: async () => {
       await agent.goDown()
+      await csi.goDown()
       await proxy.end()
     },
     async [Symbol.asyncDispose]() {
@@ -168,6 +177,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
       attachments.connect(undefined)
       parts.onAgent?.(undefined)
       await agent[Symbol.asyncDispose]()
+      await csi[Symbol.asyncDispose]()
       puller[Symbol.dispose]()
       await api[Symbol.asyncDispose]()
       await executor[Symbol.asyncDispose]()

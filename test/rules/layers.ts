@@ -47,6 +47,7 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
     ],
   ],
   ['manager/http-ingress', ['src/base', 'src/api', 'manager/store']],
+  ['manager/csi', ['src/base', 'src/api', 'manager/store']],
   ['manager/live', ['src/base', 'src/api', 'manager/store', 'manager/orchestrator']],
   ['manager/load', ['src/base', 'src/api', 'manager/store']],
   ['manager/logs', ['src/base', 'src/api', 'manager/store']],
@@ -77,6 +78,7 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
   ['agent/http-ingress', ['src/base', 'src/api', 'agent/kernel', 'agent/disk']],
   ['agent/volumes', ['src/base', 'src/api', 'agent/kernel', 'agent/disk', 'agent/engine']],
   ['agent/exec', ['src/base', 'src/api', 'agent/network', 'agent/engine']],
+  ['agent/csi', ['src/base', 'src/api', 'agent/kernel', 'agent/engine', 'agent/exec']],
   ['agent', ['src/base', 'src/api', 'agent/exec']],
 
   ['src/node', ['src/base', 'src/api', 'src/ca', 'src/platform']],
@@ -138,6 +140,7 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
       'agent/network',
       'agent/engine',
       'agent/build',
+      'agent/csi',
       'agent/http-ingress',
       'agent/volumes',
     ],

@@ -32,6 +32,7 @@ export class FakeControl implements ControlBackend {
     cluster: new Map(),
     stack: new Map(),
     volume: new Map(),
+    clustervolume: new Map(),
   }
   readonly #listeners = new Set<(event: StoreEvent) => void>()
   #version = 10

@@ -107,6 +107,25 @@ import type {
 } from '../swarm/ca.ts'
 import type { CallFailure, StreamedAnswer, StreamedAnswers, StreamedCall, StreamedCalls } from '../swarm/calls.ts'
 import type {
+  ClusterMount,
+  ClusterMounts,
+  ClusterVolumeFailure,
+  ClusterVolumeInfo,
+  ClusterVolumeSpec,
+  ControllerPluginInfo,
+  CsiPlugins,
+  NodePluginInfo,
+  PollAssignmentsRequest,
+  PollAssignmentsResponse,
+  Publication,
+  ReportVolumeRequest,
+  ReportVolumeResponse,
+  Topology,
+  VolumeAccess,
+  VolumeAssignment,
+  VolumeClaim,
+} from '../swarm/cluster-volumes.ts'
+import type {
   ContactAnswer,
   CountObjectsRequest,
   CountObjectsResponse,
@@ -148,6 +167,36 @@ import type {
   WatchRequest,
   WatchUnlockKeyRequest,
 } from '../swarm/control.ts'
+import type {
+  CsiAccessMode,
+  CsiCapacityRange,
+  CsiControllerCapabilities,
+  CsiControllerCapability,
+  CsiControllerPublishRequest,
+  CsiControllerPublishResponse,
+  CsiControllerRpcType,
+  CsiControllerUnpublishRequest,
+  CsiCreateVolumeRequest,
+  CsiCreateVolumeResponse,
+  CsiDeleteVolumeRequest,
+  CsiEmpty,
+  CsiMountVolume,
+  CsiNodeCapabilities,
+  CsiNodeCapability,
+  CsiNodeInfo,
+  CsiNodePublishRequest,
+  CsiNodeRpcType,
+  CsiNodeStageRequest,
+  CsiNodeUnpublishRequest,
+  CsiNodeUnstageRequest,
+  CsiPluginCapabilities,
+  CsiPluginCapability,
+  CsiPluginServiceType,
+  CsiTopology,
+  CsiTopologyRequirement,
+  CsiVolume,
+  CsiVolumeCapability,
+} from '../csi/csi.ts'
 import type {
   Assignment,
   AssignmentChange,
@@ -219,6 +268,7 @@ import type {
   BackupJob,
   BackupResult,
   Cluster,
+  ClusterVolume,
   Config,
   ContainerStatus,
   Endpoint,
@@ -444,7 +494,13 @@ export interface MessageTypes {
   readonly ClaimBackupResponse: ClaimBackupResponse
   readonly ClientRequest: ClientRequest
   readonly Cluster: Cluster
+  readonly ClusterMount: ClusterMount
+  readonly ClusterMounts: ClusterMounts
   readonly ClusterSpec: ClusterSpec
+  readonly ClusterVolume: ClusterVolume
+  readonly ClusterVolumeFailure: ClusterVolumeFailure
+  readonly ClusterVolumeInfo: ClusterVolumeInfo
+  readonly ClusterVolumeSpec: ClusterVolumeSpec
   readonly Config: Config
   readonly ConfigReference: ConfigReference
   readonly ConfigSpec: ConfigSpec
@@ -456,12 +512,42 @@ export interface MessageTypes {
   readonly ContainerStatus: ContainerStatus
   readonly ControlSolveRequest: ControlSolveRequest
   readonly ControlSolveResponse: ControlSolveResponse
+  readonly ControllerPluginInfo: ControllerPluginInfo
   readonly CountObjectsRequest: CountObjectsRequest
   readonly CountObjectsResponse: CountObjectsResponse
   readonly CreateObjectRequest: CreateObjectRequest
   readonly CreateObjectResponse: CreateObjectResponse
   readonly CredentialsRequest: CredentialsRequest
   readonly CredentialsResponse: CredentialsResponse
+  readonly CsiAccessMode: CsiAccessMode
+  readonly CsiCapacityRange: CsiCapacityRange
+  readonly CsiControllerCapabilities: CsiControllerCapabilities
+  readonly CsiControllerCapability: CsiControllerCapability
+  readonly CsiControllerPublishRequest: CsiControllerPublishRequest
+  readonly CsiControllerPublishResponse: CsiControllerPublishResponse
+  readonly CsiControllerRpcType: CsiControllerRpcType
+  readonly CsiControllerUnpublishRequest: CsiControllerUnpublishRequest
+  readonly CsiCreateVolumeRequest: CsiCreateVolumeRequest
+  readonly CsiCreateVolumeResponse: CsiCreateVolumeResponse
+  readonly CsiDeleteVolumeRequest: CsiDeleteVolumeRequest
+  readonly CsiEmpty: CsiEmpty
+  readonly CsiMountVolume: CsiMountVolume
+  readonly CsiNodeCapabilities: CsiNodeCapabilities
+  readonly CsiNodeCapability: CsiNodeCapability
+  readonly CsiNodeInfo: CsiNodeInfo
+  readonly CsiNodePublishRequest: CsiNodePublishRequest
+  readonly CsiNodeRpcType: CsiNodeRpcType
+  readonly CsiNodeStageRequest: CsiNodeStageRequest
+  readonly CsiNodeUnpublishRequest: CsiNodeUnpublishRequest
+  readonly CsiNodeUnstageRequest: CsiNodeUnstageRequest
+  readonly CsiPluginCapabilities: CsiPluginCapabilities
+  readonly CsiPluginCapability: CsiPluginCapability
+  readonly CsiPluginServiceType: CsiPluginServiceType
+  readonly CsiPlugins: CsiPlugins
+  readonly CsiTopology: CsiTopology
+  readonly CsiTopologyRequirement: CsiTopologyRequirement
+  readonly CsiVolume: CsiVolume
+  readonly CsiVolumeCapability: CsiVolumeCapability
   readonly DashboardKeyResponse: DashboardKeyResponse
   readonly DeviceMapping: DeviceMapping
   readonly DeviceRequest: DeviceRequest
@@ -576,6 +662,7 @@ export interface MessageTypes {
   readonly NodeKey: NodeKey
   readonly NodeLoad: NodeLoad
   readonly NodePlacement: NodePlacement
+  readonly NodePluginInfo: NodePluginInfo
   readonly NodeSpec: NodeSpec
   readonly NodeStatus: NodeStatus
   readonly ObjectCount: ObjectCount
@@ -586,10 +673,13 @@ export interface MessageTypes {
   readonly PlacementPreference: PlacementPreference
   readonly Platform: Platform
   readonly Plugin: Plugin
+  readonly PollAssignmentsRequest: PollAssignmentsRequest
+  readonly PollAssignmentsResponse: PollAssignmentsResponse
   readonly PortConfig: PortConfig
   readonly Privileges: Privileges
   readonly Proposal: Proposal
   readonly PruneBuildsRequest: PruneBuildsRequest
+  readonly Publication: Publication
   readonly PublishLogsMessage: PublishLogsMessage
   readonly PublishLogsResponse: PublishLogsResponse
   readonly PushedImage: PushedImage
@@ -627,6 +717,8 @@ export interface MessageTypes {
   readonly ReportImagesResponse: ReportImagesResponse
   readonly ReportTransferRequest: ReportTransferRequest
   readonly ReportTransferResponse: ReportTransferResponse
+  readonly ReportVolumeRequest: ReportVolumeRequest
+  readonly ReportVolumeResponse: ReportVolumeResponse
   readonly RepositoryRef: RepositoryRef
   readonly ResolveImageRequest: ResolveImageRequest
   readonly ResolveImageResponse: ResolveImageResponse
@@ -701,6 +793,7 @@ export interface MessageTypes {
   readonly ThrottleDevice: ThrottleDevice
   readonly TlsInfo: TlsInfo
   readonly TmpfsOptions: TmpfsOptions
+  readonly Topology: Topology
   readonly TransferProgress: TransferProgress
   readonly TunnelKey: TunnelKey
   readonly Ulimit: Ulimit
@@ -719,7 +812,10 @@ export interface MessageTypes {
   readonly VertexProgress: VertexProgress
   readonly VirtualIp: VirtualIp
   readonly Volume: Volume
+  readonly VolumeAccess: VolumeAccess
+  readonly VolumeAssignment: VolumeAssignment
   readonly VolumeBackups: VolumeBackups
+  readonly VolumeClaim: VolumeClaim
   readonly VolumeCopy: VolumeCopy
   readonly VolumeFailure: VolumeFailure
   readonly VolumeInventory: VolumeInventory

@@ -138,6 +138,12 @@ import type {
   SurveyRequest,
   SurveyResponse,
 } from '../swarm/recovery.ts'
+import type {
+  PollAssignmentsRequest,
+  PollAssignmentsResponse,
+  ReportVolumeRequest,
+  ReportVolumeResponse,
+} from '../swarm/cluster-volumes.ts'
 import type { ReadLoadRequest, ReadLoadResponse } from '../swarm/load.ts'
 import { rpcMethod } from './rpc-method.ts'
 
@@ -213,6 +219,21 @@ export const CA_RPC = {
     'unary',
     'IssueCertificateRequest',
     'IssueCertificateResponse',
+  ),
+}
+
+export const NODE_CLUSTER_VOLUMES_RPC = {
+  poll: rpcMethod<PollAssignmentsRequest, PollAssignmentsResponse>(
+    'shoal.v1.NodeClusterVolumes/Poll',
+    'unary',
+    'PollAssignmentsRequest',
+    'PollAssignmentsResponse',
+  ),
+  report: rpcMethod<ReportVolumeRequest, ReportVolumeResponse>(
+    'shoal.v1.NodeClusterVolumes/Report',
+    'unary',
+    'ReportVolumeRequest',
+    'ReportVolumeResponse',
   ),
 }
 

@@ -1615,6 +1615,359 @@ export const SCHEMA = {
         }
        }
       },
+      "VolumeScope": {
+       "values": {
+        "single": 0,
+        "multi": 1
+       }
+      },
+      "VolumeSharing": {
+       "values": {
+        "none": 0,
+        "readonly": 1,
+        "onewriter": 2,
+        "all": 3
+       }
+      },
+      "VolumeAccess": {
+       "fields": {
+        "scope": {
+         "type": "VolumeScope",
+         "id": 1
+        },
+        "sharing": {
+         "type": "VolumeSharing",
+         "id": 2
+        },
+        "fsType": {
+         "type": "string",
+         "id": 3
+        },
+        "mountFlags": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 4
+        }
+       }
+      },
+      "Topology": {
+       "fields": {
+        "segments": {
+         "keyType": "string",
+         "type": "string",
+         "id": 1
+        }
+       }
+      },
+      "ClusterVolumeSpec": {
+       "fields": {
+        "annotations": {
+         "type": "Annotations",
+         "id": 1
+        },
+        "driver": {
+         "type": "Driver",
+         "id": 2
+        },
+        "group": {
+         "type": "string",
+         "id": 3
+        },
+        "access": {
+         "type": "VolumeAccess",
+         "id": 4
+        },
+        "secrets": {
+         "keyType": "string",
+         "type": "string",
+         "id": 5
+        },
+        "requisite": {
+         "rule": "repeated",
+         "type": "Topology",
+         "id": 6
+        },
+        "preferred": {
+         "rule": "repeated",
+         "type": "Topology",
+         "id": 7
+        },
+        "requiredBytes": {
+         "type": "int64",
+         "id": 8
+        },
+        "limitBytes": {
+         "type": "int64",
+         "id": 9
+        },
+        "availability": {
+         "type": "NodeAvailability",
+         "id": 10
+        }
+       }
+      },
+      "ClusterVolumeInfo": {
+       "fields": {
+        "volumeId": {
+         "type": "string",
+         "id": 1
+        },
+        "capacityBytes": {
+         "type": "int64",
+         "id": 2
+        },
+        "context": {
+         "keyType": "string",
+         "type": "string",
+         "id": 3
+        },
+        "topology": {
+         "rule": "repeated",
+         "type": "Topology",
+         "id": 4
+        }
+       }
+      },
+      "PublishState": {
+       "values": {
+        "pending-publish": 0,
+        "published": 1,
+        "pending-node-unpublish": 2,
+        "pending-controller-unpublish": 3
+       }
+      },
+      "Publication": {
+       "fields": {
+        "number": {
+         "type": "uint64",
+         "id": 1
+        },
+        "nodeId": {
+         "type": "string",
+         "id": 2
+        },
+        "csiNodeId": {
+         "type": "string",
+         "id": 3
+        },
+        "state": {
+         "type": "PublishState",
+         "id": 4
+        },
+        "context": {
+         "keyType": "string",
+         "type": "string",
+         "id": 5
+        },
+        "error": {
+         "type": "string",
+         "id": 6
+        },
+        "idleSinceMs": {
+         "type": "int64",
+         "id": 7
+        }
+       }
+      },
+      "VolumeClaim": {
+       "fields": {
+        "taskId": {
+         "type": "string",
+         "id": 1
+        },
+        "nodeId": {
+         "type": "string",
+         "id": 2
+        },
+        "isRevoked": {
+         "type": "bool",
+         "id": 3
+        }
+       }
+      },
+      "ClusterVolumeFailure": {
+       "fields": {
+        "message": {
+         "type": "string",
+         "id": 1
+        },
+        "isUncertain": {
+         "type": "bool",
+         "id": 2
+        }
+       }
+      },
+      "ClusterMount": {
+       "fields": {
+        "volumeId": {
+         "type": "string",
+         "id": 1
+        },
+        "source": {
+         "type": "string",
+         "id": 2
+        },
+        "target": {
+         "type": "string",
+         "id": 3
+        },
+        "readOnly": {
+         "type": "bool",
+         "id": 4
+        }
+       }
+      },
+      "ClusterMounts": {
+       "fields": {
+        "mounts": {
+         "rule": "repeated",
+         "type": "ClusterMount",
+         "id": 1
+        }
+       }
+      },
+      "NodePluginInfo": {
+       "fields": {
+        "name": {
+         "type": "string",
+         "id": 1
+        },
+        "nodeId": {
+         "type": "string",
+         "id": 2
+        },
+        "volumesMax": {
+         "type": "int64",
+         "id": 3
+        },
+        "topology": {
+         "type": "Topology",
+         "id": 4
+        }
+       }
+      },
+      "ControllerPluginInfo": {
+       "fields": {
+        "name": {
+         "type": "string",
+         "id": 1
+        },
+        "socket": {
+         "type": "string",
+         "id": 2
+        }
+       }
+      },
+      "CsiPlugins": {
+       "fields": {
+        "nodes": {
+         "rule": "repeated",
+         "type": "NodePluginInfo",
+         "id": 1
+        },
+        "controllers": {
+         "rule": "repeated",
+         "type": "ControllerPluginInfo",
+         "id": 2
+        }
+       }
+      },
+      "VolumeAssignment": {
+       "fields": {
+        "id": {
+         "type": "string",
+         "id": 1
+        },
+        "driver": {
+         "type": "string",
+         "id": 2
+        },
+        "access": {
+         "type": "VolumeAccess",
+         "id": 3
+        },
+        "info": {
+         "type": "ClusterVolumeInfo",
+         "id": 4
+        },
+        "publication": {
+         "type": "Publication",
+         "id": 5
+        },
+        "claim": {
+         "type": "VolumeClaim",
+         "id": 6
+        },
+        "secrets": {
+         "keyType": "string",
+         "type": "string",
+         "id": 7
+        },
+        "taskIds": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 8
+        }
+       }
+      },
+      "PollAssignmentsRequest": {
+       "fields": {
+        "known": {
+         "type": "string",
+         "id": 1
+        }
+       }
+      },
+      "PollAssignmentsResponse": {
+       "fields": {
+        "revision": {
+         "type": "string",
+         "id": 1
+        },
+        "assignments": {
+         "rule": "repeated",
+         "type": "VolumeAssignment",
+         "id": 2
+        }
+       }
+      },
+      "ReportVolumeRequest": {
+       "oneofs": {
+        "_error": {
+         "oneof": [
+          "error"
+         ]
+        }
+       },
+       "fields": {
+        "id": {
+         "type": "string",
+         "id": 1
+        },
+        "publication": {
+         "type": "uint64",
+         "id": 2
+        },
+        "isUnmounted": {
+         "type": "bool",
+         "id": 3
+        },
+        "stoppedTaskId": {
+         "type": "string",
+         "id": 4
+        },
+        "error": {
+         "type": "string",
+         "id": 5,
+         "options": {
+          "proto3_optional": true
+         }
+        }
+       }
+      },
+      "ReportVolumeResponse": {
+       "fields": {}
+      },
       "ObjectKind": {
        "values": {
         "node": 0,
@@ -1625,7 +1978,8 @@ export const SCHEMA = {
         "config": 5,
         "cluster": 6,
         "stack": 80,
-        "volume": 120
+        "volume": 120,
+        "clustervolume": 170
        }
       },
       "ObjectSpec": {
@@ -1653,6 +2007,10 @@ export const SCHEMA = {
         "cluster": {
          "type": "ClusterSpec",
          "id": 6
+        },
+        "clustervolume": {
+         "type": "ClusterVolumeSpec",
+         "id": 170
         }
        }
       },
@@ -2300,6 +2658,423 @@ export const SCHEMA = {
         },
         "more": {
          "type": "bool",
+         "id": 2
+        }
+       }
+      },
+      "CsiEmpty": {
+       "fields": {}
+      },
+      "CsiPluginService": {
+       "values": {
+        "unknown": 0,
+        "controller": 1,
+        "topology": 2
+       }
+      },
+      "CsiPluginServiceType": {
+       "fields": {
+        "type": {
+         "type": "CsiPluginService",
+         "id": 1
+        }
+       }
+      },
+      "CsiPluginCapability": {
+       "fields": {
+        "service": {
+         "type": "CsiPluginServiceType",
+         "id": 1
+        }
+       }
+      },
+      "CsiPluginCapabilities": {
+       "fields": {
+        "capabilities": {
+         "rule": "repeated",
+         "type": "CsiPluginCapability",
+         "id": 1
+        }
+       }
+      },
+      "CsiMode": {
+       "values": {
+        "unknown": 0,
+        "single-node-writer": 1,
+        "single-node-reader-only": 2,
+        "multi-node-reader-only": 3,
+        "multi-node-single-writer": 4,
+        "multi-node-multi-writer": 5
+       }
+      },
+      "CsiAccessMode": {
+       "fields": {
+        "mode": {
+         "type": "CsiMode",
+         "id": 1
+        }
+       }
+      },
+      "CsiMountVolume": {
+       "fields": {
+        "fsType": {
+         "type": "string",
+         "id": 1
+        },
+        "mountFlags": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 2
+        }
+       }
+      },
+      "CsiVolumeCapability": {
+       "fields": {
+        "mount": {
+         "type": "CsiMountVolume",
+         "id": 2
+        },
+        "accessMode": {
+         "type": "CsiAccessMode",
+         "id": 3
+        }
+       }
+      },
+      "CsiCapacityRange": {
+       "fields": {
+        "requiredBytes": {
+         "type": "int64",
+         "id": 1
+        },
+        "limitBytes": {
+         "type": "int64",
+         "id": 2
+        }
+       }
+      },
+      "CsiTopology": {
+       "fields": {
+        "segments": {
+         "keyType": "string",
+         "type": "string",
+         "id": 1
+        }
+       }
+      },
+      "CsiTopologyRequirement": {
+       "fields": {
+        "requisite": {
+         "rule": "repeated",
+         "type": "CsiTopology",
+         "id": 1
+        },
+        "preferred": {
+         "rule": "repeated",
+         "type": "CsiTopology",
+         "id": 2
+        }
+       }
+      },
+      "CsiVolume": {
+       "fields": {
+        "capacityBytes": {
+         "type": "int64",
+         "id": 1
+        },
+        "volumeId": {
+         "type": "string",
+         "id": 2
+        },
+        "volumeContext": {
+         "keyType": "string",
+         "type": "string",
+         "id": 3
+        },
+        "accessibleTopology": {
+         "rule": "repeated",
+         "type": "CsiTopology",
+         "id": 5
+        }
+       }
+      },
+      "CsiControllerRpc": {
+       "values": {
+        "unknown": 0,
+        "create-delete-volume": 1,
+        "publish-unpublish-volume": 2,
+        "publish-readonly": 8
+       }
+      },
+      "CsiControllerRpcType": {
+       "fields": {
+        "type": {
+         "type": "CsiControllerRpc",
+         "id": 1
+        }
+       }
+      },
+      "CsiControllerCapability": {
+       "fields": {
+        "rpc": {
+         "type": "CsiControllerRpcType",
+         "id": 1
+        }
+       }
+      },
+      "CsiControllerCapabilities": {
+       "fields": {
+        "capabilities": {
+         "rule": "repeated",
+         "type": "CsiControllerCapability",
+         "id": 1
+        }
+       }
+      },
+      "CsiCreateVolumeRequest": {
+       "fields": {
+        "name": {
+         "type": "string",
+         "id": 1
+        },
+        "capacityRange": {
+         "type": "CsiCapacityRange",
+         "id": 2
+        },
+        "volumeCapabilities": {
+         "rule": "repeated",
+         "type": "CsiVolumeCapability",
+         "id": 3
+        },
+        "parameters": {
+         "keyType": "string",
+         "type": "string",
+         "id": 4
+        },
+        "secrets": {
+         "keyType": "string",
+         "type": "string",
+         "id": 5
+        },
+        "accessibilityRequirements": {
+         "type": "CsiTopologyRequirement",
+         "id": 7
+        }
+       }
+      },
+      "CsiCreateVolumeResponse": {
+       "fields": {
+        "volume": {
+         "type": "CsiVolume",
+         "id": 1
+        }
+       }
+      },
+      "CsiDeleteVolumeRequest": {
+       "fields": {
+        "volumeId": {
+         "type": "string",
+         "id": 1
+        },
+        "secrets": {
+         "keyType": "string",
+         "type": "string",
+         "id": 2
+        }
+       }
+      },
+      "CsiControllerPublishRequest": {
+       "fields": {
+        "volumeId": {
+         "type": "string",
+         "id": 1
+        },
+        "nodeId": {
+         "type": "string",
+         "id": 2
+        },
+        "volumeCapability": {
+         "type": "CsiVolumeCapability",
+         "id": 3
+        },
+        "readonly": {
+         "type": "bool",
+         "id": 4
+        },
+        "secrets": {
+         "keyType": "string",
+         "type": "string",
+         "id": 5
+        },
+        "volumeContext": {
+         "keyType": "string",
+         "type": "string",
+         "id": 6
+        }
+       }
+      },
+      "CsiControllerPublishResponse": {
+       "fields": {
+        "publishContext": {
+         "keyType": "string",
+         "type": "string",
+         "id": 1
+        }
+       }
+      },
+      "CsiControllerUnpublishRequest": {
+       "fields": {
+        "volumeId": {
+         "type": "string",
+         "id": 1
+        },
+        "nodeId": {
+         "type": "string",
+         "id": 2
+        },
+        "secrets": {
+         "keyType": "string",
+         "type": "string",
+         "id": 3
+        }
+       }
+      },
+      "CsiNodeRpc": {
+       "values": {
+        "unknown": 0,
+        "stage-unstage-volume": 1
+       }
+      },
+      "CsiNodeRpcType": {
+       "fields": {
+        "type": {
+         "type": "CsiNodeRpc",
+         "id": 1
+        }
+       }
+      },
+      "CsiNodeCapability": {
+       "fields": {
+        "rpc": {
+         "type": "CsiNodeRpcType",
+         "id": 1
+        }
+       }
+      },
+      "CsiNodeCapabilities": {
+       "fields": {
+        "capabilities": {
+         "rule": "repeated",
+         "type": "CsiNodeCapability",
+         "id": 1
+        }
+       }
+      },
+      "CsiNodeInfo": {
+       "fields": {
+        "nodeId": {
+         "type": "string",
+         "id": 1
+        },
+        "maxVolumesPerNode": {
+         "type": "int64",
+         "id": 2
+        },
+        "accessibleTopology": {
+         "type": "CsiTopology",
+         "id": 3
+        }
+       }
+      },
+      "CsiNodeStageRequest": {
+       "fields": {
+        "volumeId": {
+         "type": "string",
+         "id": 1
+        },
+        "publishContext": {
+         "keyType": "string",
+         "type": "string",
+         "id": 2
+        },
+        "stagingTargetPath": {
+         "type": "string",
+         "id": 3
+        },
+        "volumeCapability": {
+         "type": "CsiVolumeCapability",
+         "id": 4
+        },
+        "secrets": {
+         "keyType": "string",
+         "type": "string",
+         "id": 5
+        },
+        "volumeContext": {
+         "keyType": "string",
+         "type": "string",
+         "id": 6
+        }
+       }
+      },
+      "CsiNodeUnstageRequest": {
+       "fields": {
+        "volumeId": {
+         "type": "string",
+         "id": 1
+        },
+        "stagingTargetPath": {
+         "type": "string",
+         "id": 2
+        }
+       }
+      },
+      "CsiNodePublishRequest": {
+       "fields": {
+        "volumeId": {
+         "type": "string",
+         "id": 1
+        },
+        "publishContext": {
+         "keyType": "string",
+         "type": "string",
+         "id": 2
+        },
+        "stagingTargetPath": {
+         "type": "string",
+         "id": 3
+        },
+        "targetPath": {
+         "type": "string",
+         "id": 4
+        },
+        "volumeCapability": {
+         "type": "CsiVolumeCapability",
+         "id": 5
+        },
+        "readonly": {
+         "type": "bool",
+         "id": 6
+        },
+        "secrets": {
+         "keyType": "string",
+         "type": "string",
+         "id": 7
+        },
+        "volumeContext": {
+         "keyType": "string",
+         "type": "string",
+         "id": 8
+        }
+       }
+      },
+      "CsiNodeUnpublishRequest": {
+       "fields": {
+        "volumeId": {
+         "type": "string",
+         "id": 1
+        },
+        "targetPath": {
+         "type": "string",
          "id": 2
         }
        }
@@ -3759,6 +4534,11 @@ export const SCHEMA = {
          "oneof": [
           "httpProblem"
          ]
+        },
+        "_keepsClusterVolumes": {
+         "oneof": [
+          "keepsClusterVolumes"
+         ]
         }
        },
        "fields": {
@@ -3839,6 +4619,17 @@ export const SCHEMA = {
          "rule": "repeated",
          "type": "string",
          "id": 61
+        },
+        "keepsClusterVolumes": {
+         "type": "bool",
+         "id": 170,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "csi": {
+         "type": "CsiPlugins",
+         "id": 171
         }
        }
       },
@@ -4481,6 +5272,10 @@ export const SCHEMA = {
         "restart": {
          "type": "TaskRestart",
          "id": 17
+        },
+        "clusterVolumes": {
+         "type": "ClusterMounts",
+         "id": 170
         },
         "move": {
          "type": "TaskMove",
@@ -5146,6 +5941,47 @@ export const SCHEMA = {
         }
        }
       },
+      "ClusterVolume": {
+       "fields": {
+        "id": {
+         "type": "string",
+         "id": 1
+        },
+        "meta": {
+         "type": "Meta",
+         "id": 2
+        },
+        "spec": {
+         "type": "ClusterVolumeSpec",
+         "id": 3
+        },
+        "info": {
+         "type": "ClusterVolumeInfo",
+         "id": 4
+        },
+        "publications": {
+         "rule": "repeated",
+         "type": "Publication",
+         "id": 5
+        },
+        "lastPublication": {
+         "type": "uint64",
+         "id": 6
+        },
+        "claim": {
+         "type": "VolumeClaim",
+         "id": 7
+        },
+        "isRemoved": {
+         "type": "bool",
+         "id": 8
+        },
+        "failure": {
+         "type": "ClusterVolumeFailure",
+         "id": 9
+        }
+       }
+      },
       "JoinTokens": {
        "fields": {
         "worker": {
@@ -5373,6 +6209,10 @@ export const SCHEMA = {
         "volume": {
          "type": "Volume",
          "id": 120
+        },
+        "clustervolume": {
+         "type": "ClusterVolume",
+         "id": 170
         }
        }
       },
@@ -7310,6 +8150,11 @@ export const SCHEMA = {
         "file": {
          "type": "string",
          "id": 5
+        },
+        "clusterVolumes": {
+         "rule": "repeated",
+         "type": "ClusterVolumeSpec",
+         "id": 170
         }
        }
       },

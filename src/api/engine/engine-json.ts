@@ -377,7 +377,7 @@ export interface Volume {
   readonly Driver?: string
   readonly Mountpoint?: string
   readonly CreatedAt?: string
-  readonly Status?: Readonly<Record<string, Readonly<Record<string, unknown>>>> | null
+  readonly Status?: Readonly<Record<string, unknown>> | null
   readonly Labels?: Readonly<Record<string, string>> | null
   readonly Scope?: 'local' | 'global' | null
   readonly ClusterVolume?: ClusterVolume | null
@@ -1114,28 +1114,22 @@ export interface ClusterVolume {
     | null
 }
 
+/** As dockerd and its CLI have it; the API's description nests the fields after AccessMode inside it. */
 export interface ClusterVolumeSpec {
   readonly Group?: string
   readonly AccessMode?: {
     readonly Scope?: 'single' | 'multi' | null
     readonly Sharing?: 'none' | 'readonly' | 'onewriter' | 'all' | null
-    readonly MountVolume?: Readonly<Record<string, unknown>> | null
-    readonly Secrets?:
-      | readonly {
-          readonly Key?: string
-          readonly Secret?: string
-        }[]
-      | null
-    readonly AccessibilityRequirements?: {
-      readonly Requisite?: readonly Topology[] | null
-      readonly Preferred?: readonly Topology[] | null
-    }
-    readonly CapacityRange?: {
-      readonly RequiredBytes?: number
-      readonly LimitBytes?: number
-    }
-    readonly Availability?: 'active' | 'pause' | 'drain' | null
+    readonly MountVolume?: { readonly FsType?: string; readonly MountFlags?: readonly string[] | null } | null
+    readonly BlockVolume?: Readonly<Record<string, never>> | null
   }
+  readonly Secrets?: readonly { readonly Key?: string; readonly Secret?: string }[] | null
+  readonly AccessibilityRequirements?: {
+    readonly Requisite?: readonly Topology[] | null
+    readonly Preferred?: readonly Topology[] | null
+  }
+  readonly CapacityRange?: { readonly RequiredBytes?: number; readonly LimitBytes?: number }
+  readonly Availability?: 'active' | 'pause' | 'drain' | null
 }
 
 export interface Topology {

@@ -1,5 +1,5 @@
 /** Shoal extension: bodies of the routes under /shoal/stacks. */
-import type { NetworkCreateRequest } from './engine-json.ts'
+import type { NetworkCreateRequest, VolumeCreateOptions } from './engine-json.ts'
 import type { Config, ConfigSpec, Secret, SecretSpec, ServiceSpec } from './swarm-json.ts'
 
 /**
@@ -11,6 +11,8 @@ export interface StackRequest {
   readonly Networks?: readonly NetworkCreateRequest[] | null
   readonly Secrets?: readonly SecretSpec[] | null
   readonly Configs?: readonly ConfigSpec[] | null
+  /** Cluster volumes, which are created if they are missing, and never changed or removed. */
+  readonly Volumes?: readonly VolumeCreateOptions[] | null
   readonly Services?: readonly ServiceSpec[] | null
   /** The canonical stack file, stored in the revision. Must not contain secret data. */
   readonly File?: string
@@ -33,7 +35,7 @@ export interface StackRollbackRequest {
   readonly PlanID?: string
 }
 
-export type StackObjectKind = 'network' | 'secret' | 'config' | 'service'
+export type StackObjectKind = 'network' | 'secret' | 'config' | 'volume' | 'service'
 export type StackAction = 'create' | 'update' | 'remove' | 'none'
 
 /** Old and new value as JSON; absent: none. Secret data reads "(hidden)". */

@@ -46,6 +46,12 @@ export interface NodeDescription {
   readonly Platform?: Platform | null
   readonly Resources?: ResourceObject | null
   readonly Engine?: EngineDescription | null
+  readonly CSIInfo?: readonly {
+    readonly PluginName?: string
+    readonly NodeID?: string
+    readonly MaxVolumesPerNode?: number
+    readonly AccessibleTopology?: { readonly Segments?: Readonly<Record<string, string>> }
+  }[]
   readonly TLSInfo?: TLSInfo | null
 }
 
@@ -269,6 +275,8 @@ export interface Task {
   readonly DesiredState?: TaskState | null
   readonly JobIteration?: ObjectVersion | null
   readonly NetworksAttachments?: readonly NetworkAttachment[] | null
+  /** The cluster volumes chosen for its mounts. */
+  readonly Volumes?: readonly { readonly ID?: string; readonly Source?: string; readonly Target?: string }[]
 }
 
 export interface ServiceMode {

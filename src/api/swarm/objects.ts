@@ -18,6 +18,15 @@ import type {
   ServiceSpec,
   TaskSpec,
 } from './specs.ts'
+import type {
+  ClusterMounts,
+  ClusterVolumeFailure,
+  ClusterVolumeInfo,
+  ClusterVolumeSpec,
+  CsiPlugins,
+  Publication,
+  VolumeClaim,
+} from './cluster-volumes.ts'
 
 /**
  * version: raft index of the last write (0: not written yet). Times are those of the proposal, by the leader's clock.
@@ -71,6 +80,10 @@ export interface NodeDescription {
   readonly httpProblem?: string
   /** single routes that it does not serve, and why */
   readonly httpFaults: readonly string[]
+  /** the node's manager stores cluster volumes */
+  readonly keepsClusterVolumes?: boolean
+  /** absent: it has none */
+  readonly csi?: CsiPlugins
 }
 
 /** A node's public keys for encrypted networks. problem: why it has none; else empty. */
@@ -302,6 +315,8 @@ export interface Task {
   readonly jobIteration?: number
   readonly genericResources: readonly GenericResource[]
   readonly restart?: TaskRestart
+  /** set with its node; absent: it mounts no cluster volume */
+  readonly clusterVolumes?: ClusterMounts
   /** request to move the healthy task to another node; absent: it stays */
   readonly move?: TaskMove
   /** dependencies that must be met before it starts, as "shop_db to be healthy"; absent: none */
@@ -553,6 +568,23 @@ export interface VolumeBackups {
   readonly nextAtMs: number
 }
 
+/** A volume of a CSI plugin. */
+export interface ClusterVolume {
+  readonly id: string
+  readonly meta?: Meta
+  readonly spec?: ClusterVolumeSpec
+  /** absent: the plugin has not created it yet */
+  readonly info?: ClusterVolumeInfo
+  readonly publications: readonly Publication[]
+  /** the highest number given to one */
+  readonly lastPublication: number
+  readonly claim?: VolumeClaim
+  /** the object stays until the plugin has deleted the volume */
+  readonly isRemoved: boolean
+  /** of the last CreateVolume or DeleteVolume */
+  readonly failure?: ClusterVolumeFailure
+}
+
 export interface JoinTokens {
   readonly worker: string
   readonly manager: string
@@ -640,4 +672,5 @@ export interface StoreObject {
   readonly cluster?: Cluster
   readonly stack?: Stack
   readonly volume?: Volume
+  readonly clustervolume?: ClusterVolume
 }

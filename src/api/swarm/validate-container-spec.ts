@@ -1,6 +1,7 @@
 import { messageOf } from '../../base/errors.ts'
 import { expandTemplate, sampleContext, type TemplateContext } from './template.ts'
 import { invalidSpec } from './validate-annotations.ts'
+import { validateClusterMount } from './validate-cluster-volume.ts'
 import { validateHostSettings } from './host/validate-host-settings.ts'
 import type {
   Annotations,
@@ -43,7 +44,8 @@ function validateMounts(mounts: readonly Mount[]): void {
   for (const mount of mounts) {
     if (targets.has(mount.target)) throw invalidSpec(`ContainerSpec: duplicate mount point: ${mount.target}`)
     targets.add(mount.target)
-    if (mount.type === 'cluster' || mount.type === 'npipe')
+    if (mount.type === 'cluster') validateClusterMount(mount)
+    if (mount.type === 'npipe')
       throw invalidSpec(
         `ContainerSpec: mounts of type ${mount.type} are not supported: ${mount.target}; use a volume or a bind mount`,
       )

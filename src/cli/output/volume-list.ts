@@ -25,11 +25,31 @@ export function listVolumes(volumes: readonly Volume[]): Listing<VolumeRow> {
         // Only `system df` counts links.
         Links: volume.UsageData ? String(volume.UsageData.RefCount ?? 0) : 'N/A',
         Size: volume.UsageData ? humanSize(volume.UsageData.Size ?? 0, 4) : 'N/A',
-        // Only cluster volumes have a group.
-        Group: 'N/A',
-        Availability: 'N/A',
-        Status: 'N/A',
+        Group: volume.ClusterVolume ? (volume.ClusterVolume.Spec?.Group ?? '') : 'N/A',
+        Availability: volume.ClusterVolume?.Spec?.Availability ?? 'N/A',
+        Status: volume.ClusterVolume ? statusOf(volume) : 'N/A',
       }))
       .sort((a, b) => compareNatural(a.Name, b.Name)),
   }
+}
+
+export function listClusterVolumes(volumes: readonly Volume[]): Listing<VolumeRow> {
+  return {
+    ...listVolumes(volumes.filter(volume => volume.ClusterVolume)),
+    columns: [
+      ['VOLUME NAME', 'Name'],
+      ['GROUP', 'Group'],
+      ['DRIVER', 'Driver'],
+      ['AVAILABILITY', 'Availability'],
+      ['STATUS', 'Status'],
+    ],
+  }
+}
+
+/** The docker CLI's words, followed by the plugin's last error. */
+function statusOf({ ClusterVolume: volume, Status: status }: Volume): string {
+  const nodes = volume?.PublishStatus?.length ?? 0
+  const use = nodes === 0 ? 'created' : `in use (${nodes} ${nodes === 1 ? 'node' : 'nodes'})`
+  const state = status?.['Deleting'] === true ? 'pending deletion' : volume?.Info?.VolumeID ? use : 'pending creation'
+  return typeof status?.['Error'] === 'string' ? `${state}: ${status['Error']}` : state
 }

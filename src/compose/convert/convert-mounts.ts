@@ -1,4 +1,6 @@
 import type { Mount } from '../../api/engine/engine-json.ts'
+import { GROUP_PREFIX } from '../../api/swarm/validate-cluster-volume.ts'
+import type { VolumeModel } from '../model.ts'
 import type { MountModel, ServiceModel } from '../model-service.ts'
 import { faultAt, nameOf, withNamespace, type Scope } from './scope.ts'
 
@@ -49,11 +51,16 @@ function convertMount(scope: Scope, service: string, at: number, mount: MountMod
       }
     case 'image':
       return { ...common, ImageOptions: mount.image === undefined ? undefined : { Subpath: mount.image.subpath } }
+    case 'cluster': {
+      const { source = '' } = mount
+      if (source === '') throw fault('source', 'a cluster mount needs a volume, or group:NAME')
+      if (source.startsWith(GROUP_PREFIX)) return common
+      return { ...common, Source: nameOf(scope, source, definitionOf(scope, service, at, source)) }
+    }
     case 'npipe':
-    case 'cluster':
       return common
     default:
-      throw fault('type', `"${type}" is not known; it can be volume, bind, tmpfs or image`)
+      throw fault('type', `"${type}" is not known; it can be volume, bind, tmpfs, image or cluster`)
   }
 }
 
@@ -85,13 +92,7 @@ function namedVolume(
   at: number,
   { source = '', volume }: MountModel,
 ): Pick<Mount, 'Source' | 'VolumeOptions'> {
-  const definition = scope.model.volumes[source]
-  if (definition === undefined)
-    throw faultAt(
-      scope,
-      ['services', service, 'volumes', at],
-      `undefined volume "${source}"; name it under the top-level "volumes", or write "./${source}" for a folder`,
-    )
+  const definition = definitionOf(scope, service, at, source)
   const own = { NoCopy: volume?.nocopy, Subpath: volume?.subpath }
   const labels = scope.isShoal ? volume?.labels : undefined
   const isLocal = definition.driver === undefined && definition.driver_opts === undefined
@@ -106,4 +107,14 @@ function namedVolume(
             DriverConfig: isLocal ? undefined : { Name: definition.driver, Options: definition.driver_opts },
           },
   }
+}
+
+function definitionOf(scope: Scope, service: string, at: number, source: string): VolumeModel {
+  const definition = scope.model.volumes[source]
+  if (definition !== undefined) return definition
+  throw faultAt(
+    scope,
+    ['services', service, 'volumes', at],
+    `undefined volume "${source}"; name it under the top-level "volumes", or write "./${source}" for a folder`,
+  )
 }

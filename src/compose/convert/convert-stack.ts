@@ -1,5 +1,6 @@
 import type { StackRequest } from '../../api/engine/stack-json.ts'
 import type { StackModel } from '../model.ts'
+import { clusterVolumeWarnings, convertClusterVolumes } from './convert-cluster-volumes.ts'
 import { convertConfigs, convertSecrets } from './convert-files.ts'
 import { convertNetworks } from './convert-networks.ts'
 import { convertService } from './convert-service.ts'
@@ -24,15 +25,17 @@ export function convertStack(scope: Scope): ConvertedStack {
   for (const { rule, paths } of findKeys(model, rule => rule.verdict === 'refused'))
     throw faultAt(scope, paths[0] ?? [], `is not possible here: ${rule.note}`)
   const lost = findKeys(model, rule => rule.verdict === 'warned' || (rule.verdict === 'shoal' && !isShoal))
+  const volumes = convertClusterVolumes(scope)
   return {
     request: {
       Networks: convertNetworks(scope),
       Secrets: convertSecrets(scope),
       Configs: convertConfigs(scope),
+      ...(volumes !== undefined && { Volumes: volumes }),
       Services: Object.entries(model.services).map(([name, service]) => convertService(scope, name, service)),
     },
     resolveImage: isShoal ? resolveImage(scope) : {},
-    warnings: lost.flatMap(found => warningOf(model, found)),
+    warnings: [...lost.flatMap(found => warningOf(model, found)), ...clusterVolumeWarnings(scope)],
   }
 }
 

@@ -57,10 +57,10 @@ const OBJECTS: readonly Group[] = [
   ['effect', 'volumes.<name>.external volumes.<name>.external.name volumes.<name>.name', 'the name on each host'],
   ['effect', 'volumes.<name>.driver volumes.<name>.driver_opts volumes.<name>.labels', ''],
   [
-    'warned',
+    'shoal',
     'volumes.<name>.x-cluster-spec volumes.<name>.x-cluster-spec.group volumes.<name>.x-cluster-spec.availability ' +
       'volumes.<name>.x-cluster-spec.access_mode volumes.<name>.x-cluster-spec.access_mode.scope ' +
-      'volumes.<name>.x-cluster-spec.access_mode.sharing volumes.<name>.x-cluster-spec.access_mode.block_volume ' +
+      'volumes.<name>.x-cluster-spec.access_mode.sharing ' +
       'volumes.<name>.x-cluster-spec.access_mode.mount_volume ' +
       'volumes.<name>.x-cluster-spec.access_mode.mount_volume.fs_type ' +
       'volumes.<name>.x-cluster-spec.access_mode.mount_volume.mount_flags ' +
@@ -71,7 +71,12 @@ const OBJECTS: readonly Group[] = [
       'volumes.<name>.x-cluster-spec.accessibility_requirements.preferred[].segments ' +
       'volumes.<name>.x-cluster-spec.capacity_range volumes.<name>.x-cluster-spec.capacity_range.required_bytes ' +
       'volumes.<name>.x-cluster-spec.capacity_range.limit_bytes',
-    'there are no cluster volumes; use a volume driver that reaches shared storage, such as NFS',
+    'creates the cluster volume for mounts with `type: cluster`',
+  ],
+  [
+    'refused',
+    'volumes.<name>.x-cluster-spec.access_mode.block_volume',
+    'block access is not supported; use mount_volume',
   ],
 ]
 

@@ -1,6 +1,7 @@
 import type { Mount, NetworkCreateRequest } from '../../api/engine/engine-json.ts'
 import type { ServiceSpec } from '../../api/engine/swarm-json.ts'
 import { STACK_LABEL } from '../../api/swarm/stack.ts'
+import { GROUP_PREFIX } from '../../api/swarm/validate-cluster-volume.ts'
 import type { ConfigModel, IpamModel, IpamPoolModel, NetworkModel, SecretModel, VolumeModel } from '../model.ts'
 import type { Named } from '../model-parts.ts'
 import type { AttachmentModel, MountModel, PortModel } from '../model-service.ts'
@@ -82,7 +83,8 @@ export function exportPorts({ EndpointSpec, TaskTemplate }: ServiceSpec): readon
 /** The inverse of convert-mounts.ts. */
 export function exportMount(scope: ExportScope, mount: Mount): MountModel {
   const { Type: type = 'volume', Source = '', BindOptions: bind, VolumeOptions: volume, TmpfsOptions: tmpfs } = mount
-  const isNamed = type === 'volume' && Source !== ''
+  // A cluster volume has no labels in its mount, so it is written as external.
+  const isNamed = type === 'cluster' ? !Source.startsWith(GROUP_PREFIX) : type === 'volume' && Source !== ''
   const isOwn = isNamed && volume?.Labels?.[STACK_LABEL] === scope.stack
   const own = given<VolumeModel>({
     driver: volume?.DriverConfig?.Name,

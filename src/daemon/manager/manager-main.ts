@@ -18,6 +18,7 @@ import { SystemClock } from '../../platform/clock/system-clock.ts'
 import { PinoLogger } from '../../platform/log/pino-logger.ts'
 import { nameSourceLines } from '../../platform/log/source-lines.ts'
 import { queryPrometheus } from '../../platform/metrics/query-prometheus.ts'
+import { callCsi } from '../../platform/rpc/call-csi.ts'
 import { GrpcDialer } from '../../platform/rpc/grpc-dialer.ts'
 import { GrpcServer } from '../../platform/rpc/grpc-server.ts'
 import { createSecurePost } from '../../platform/rpc/secure-post.ts'
@@ -84,6 +85,7 @@ async function main(config: ManagerConfig, orders: ManagerOrders): Promise<void>
     later: inNextTurn,
     post: createSecurePost(credentials),
     queryMetric: queryPrometheus,
+    callCsi,
     certificateAuthority: new AcmeAuthority(() => systemRoots([process.env['SSL_CERT_FILE'] ?? '', ...ROOT_BUNDLES])),
     askSecretPlugin: (plugin, question) => secretPlugins.ask(plugin, question),
     ...(orders.bootstrap === undefined ? {} : { bootstrap: orders.bootstrap }),

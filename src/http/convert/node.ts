@@ -64,5 +64,13 @@ function descriptionToJson(description: NodeDescription | undefined): Descriptio
       Plugins: some(description.plugins.map(({ type, name }) => ({ Type: type, Name: name }))),
     },
     TLSInfo: tlsInfoToJson(description.tlsInfo),
+    CSIInfo: some(
+      description.csi?.nodes.map(({ name, nodeId, volumesMax, topology }) => ({
+        PluginName: name,
+        NodeID: nodeId,
+        MaxVolumesPerNode: some(volumesMax),
+        AccessibleTopology: topology === undefined ? undefined : { Segments: topology.segments },
+      })),
+    ),
   }
 }

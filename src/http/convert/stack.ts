@@ -14,6 +14,7 @@ import type { Stack, StackBlob, StackRevision } from '../../api/swarm/objects.ts
 import type { NetworkSpec, ServiceSpec } from '../../api/swarm/specs.ts'
 import type { ChangeStackResponse, StackChange, StackContent } from '../../api/swarm/stacks.ts'
 import { adjustForVersion } from './adjust-for-version.ts'
+import { clusterVolumeSpecFromJson, clusterVolumeSpecToJson } from './cluster-volume.ts'
 import { metaToJson } from './common.ts'
 import { fieldChanges } from './field-changes.ts'
 import { timeText } from './json-value.ts'
@@ -28,6 +29,7 @@ export function stackContentFromJson(json: StackDeployRequest, version: ApiVersi
     networks: (json.Networks ?? []).map(networkSpecFromJson),
     secrets: (json.Secrets ?? []).map(secretSpecFromJson),
     configs: (json.Configs ?? []).map(configSpecFromJson),
+    clusterVolumes: (json.Volumes ?? []).map(clusterVolumeSpecFromJson),
     services: (json.Services ?? []).map(service =>
       withAuth(serviceSpecFromJson(adjustForVersion(service, version)), json.RegistryAuth?.[service.Name ?? ''] ?? ''),
     ),
@@ -65,7 +67,7 @@ export function stackChangeToJson(change: StackChange): StackChangeJson {
   const isShown = kind === 'config' && (change.after?.config?.data.length ?? 0) > 0
   const hidden = isShown || !dataChanged ? [] : [{ Path: what, Before: '(hidden)', After: '(hidden, other)' }]
   return {
-    Kind: kind as StackObjectKind,
+    Kind: kind === 'clustervolume' ? 'volume' : (kind as StackObjectKind),
     Name: name,
     Action: action,
     Fields: [...fieldChanges(specToJson(change.before), specToJson(change.after)), ...hidden],
@@ -80,6 +82,7 @@ export function stackChangeToJson(change: StackChange): StackChangeJson {
 function specToJson(spec: ObjectSpec | undefined): unknown {
   if (spec?.service !== undefined) return { ...serviceSpecToJson(spec.service), Name: undefined }
   if (spec?.network !== undefined) return { ...networkRequestToJson(spec.network), Name: undefined }
+  if (spec?.clustervolume !== undefined) return { ...clusterVolumeSpecToJson(spec.clustervolume), Name: undefined }
   if (spec?.secret !== undefined)
     return { ...secretToJson(make('Secret', { spec: spec.secret })).Spec, Name: undefined }
   if (spec?.config === undefined) return undefined

@@ -26,6 +26,11 @@ export function taskToJson(task: Task, networks: ReadonlyMap<string, Network>): 
     Status: { ...statusToJson(task.status), Message: some(messageOf(task)), Err: some(errorOf(task)) },
     DesiredState: task.desiredState,
     NetworksAttachments: some(task.networks.map(attachment => attachmentToJson(attachment, networks))),
+    Volumes: task.clusterVolumes?.mounts.map(mount => ({
+      ID: mount.volumeId,
+      Source: mount.source,
+      Target: mount.target,
+    })),
     JobIteration: task.jobIteration === undefined ? undefined : { Index: task.jobIteration },
   }
 }

@@ -37,11 +37,29 @@ export const NETWORK_DISCONNECT = object({ Container: 'string', Force: 'boolean'
 /** Body of POST /plugins/pull and of an upgrade. */
 export const PLUGIN_PRIVILEGES = list(object({ Name: 'string', Description: 'string', Value: STRINGS }))
 
+const TOPOLOGIES = list(object({ Segments: STRING_MAP }))
+const CLUSTER_VOLUME_SPEC = object({
+  Group: 'string',
+  AccessMode: object({
+    Scope: 'string',
+    Sharing: 'string',
+    MountVolume: object({ FsType: 'string', MountFlags: list('string') }),
+    BlockVolume: object({}),
+  }),
+  AccessibilityRequirements: object({ Requisite: TOPOLOGIES, Preferred: TOPOLOGIES }),
+  CapacityRange: object({ RequiredBytes: 'integer', LimitBytes: 'integer' }),
+  Secrets: list(object({ Key: 'string', Secret: 'string' })),
+  Availability: 'string',
+})
+
+/** Body of PUT /volumes/{name}. */
+export const VOLUME_UPDATE = object({ Spec: CLUSTER_VOLUME_SPEC })
+
 /** Body of POST /volumes/create. */
 export const VOLUME_CREATE = object({
   Name: 'string',
   Driver: 'string',
   DriverOpts: STRING_MAP,
   Labels: STRING_MAP,
-  ClusterVolumeSpec: 'any',
+  ClusterVolumeSpec: CLUSTER_VOLUME_SPEC,
 })

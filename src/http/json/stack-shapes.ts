@@ -1,4 +1,4 @@
-import { NETWORK_CREATE } from './resource-shapes.ts'
+import { NETWORK_CREATE, VOLUME_CREATE } from './resource-shapes.ts'
 import { list, object, STRING_MAP } from './shape.ts'
 import { CONFIG_SPEC, SECRET_SPEC, SERVICE_SPEC } from './swarm-shapes.ts'
 
@@ -7,6 +7,7 @@ export const STACK_DEPLOY = object({
   Networks: list(NETWORK_CREATE),
   Secrets: list(SECRET_SPEC),
   Configs: list(CONFIG_SPEC),
+  Volumes: list(VOLUME_CREATE),
   Services: list(SERVICE_SPEC),
   File: 'string',
   Prune: 'boolean',

@@ -1,6 +1,18 @@
 import type { ExplainPlacementResponse, ServiceStatus, SigningCa, StoreEvent } from '../../api/swarm/control.ts'
 import type { SubscribeLogsRequest } from '../../api/swarm/logs.ts'
-import type { Cluster, Config, Network, Node, Secret, Service, Stack, Task, Volume } from '../../api/swarm/objects.ts'
+import type { ClusterVolumeSpec } from '../../api/swarm/cluster-volumes.ts'
+import type {
+  Cluster,
+  ClusterVolume,
+  Config,
+  Network,
+  Node,
+  Secret,
+  Service,
+  Stack,
+  Task,
+  Volume,
+} from '../../api/swarm/objects.ts'
 import type { ClusterSpec, ConfigSpec, NetworkSpec, NodeSpec, SecretSpec, ServiceSpec } from '../../api/swarm/specs.ts'
 import type { ChangeStackRequest, ChangeStackResponse, StackChange } from '../../api/swarm/stacks.ts'
 import type { Filters } from '../../api/engine/filters.ts'
@@ -15,6 +27,7 @@ export interface ControlObjects {
   readonly cluster: Cluster
   readonly stack: Stack
   readonly volume: Volume
+  readonly clustervolume: ClusterVolume
 }
 export interface ControlSpecs {
   readonly node: NodeSpec
@@ -23,6 +36,7 @@ export interface ControlSpecs {
   readonly secret: SecretSpec
   readonly config: ConfigSpec
   readonly cluster: ClusterSpec
+  readonly clustervolume: ClusterVolumeSpec
 }
 export type ControlKind = keyof ControlObjects
 export type CreatableKind = Exclude<keyof ControlSpecs, 'node' | 'cluster'>

@@ -1,14 +1,14 @@
 import type { Volume, VolumeCreateOptions } from '../../api/engine/engine-json.ts'
-import { ShoalError } from '../../base/errors.ts'
+import type { ClusterVolume } from '../../api/swarm/objects.ts'
+import { hasCode } from '../../base/errors.ts'
+import { clusterVolumeToJson } from '../convert/cluster-volume.ts'
 import { parseFilters } from '../convert/filters.ts'
-import { objectVersion } from '../convert/object-version.ts'
-import { isSwarmStateError } from '../../api/swarm/swarm-state-error.ts'
 import { VOLUME_CREATE } from '../json/resource-shapes.ts'
+import type { ApiRequest } from '../server/api-request.ts'
 import { isAtLeast } from '../server/api-version.ts'
-import { notSupported } from '../server/not-supported.ts'
 import { empty, json } from '../server/reply.ts'
 import { route, type Route } from '../server/route.ts'
-import type { ControlBackend } from './control-backend.ts'
+import { ClusterVolumes, type ClusterVolumesBackend } from './cluster-volumes.ts'
 import { pruneReply } from './prune-reply.ts'
 import type { Filters } from '../../api/engine/filters.ts'
 
@@ -25,18 +25,29 @@ export interface VolumesBackend {
   ): Promise<{ readonly VolumesDeleted: readonly string[]; readonly SpaceReclaimed: number }>
 }
 
-export function volumeRoutes(backend: VolumesBackend, control: Pick<ControlBackend, 'list'>): readonly Route[] {
+/** A volume of this host hides a cluster volume of the same name, as in dockerd. */
+export function volumeRoutes(backend: VolumesBackend, control: ClusterVolumesBackend): readonly Route[] {
+  const cluster = new ClusterVolumes(control)
+  /** The request's cluster volume, if `error` says that this host has none of that name. @throws error */
+  const orOfCluster = async (request: ApiRequest, error: unknown): Promise<ClusterVolume> => {
+    const volume = hasCode(error, 'no-such-volume') ? await cluster.find(request, request.params.name ?? '') : undefined
+    if (volume === undefined) throw error
+    return volume
+  }
   return [
-    route('GET', '/volumes', async ({ query }) => {
-      const { Volumes, Warnings } = await backend.list(
-        parseFilters(query.text('filters'), ['dangling', 'driver', 'label', 'name']),
-      )
-      return json({ Volumes, Warnings: Warnings.length === 0 ? null : Warnings })
+    route('GET', '/volumes', async request => {
+      const filters = parseFilters(request.query.text('filters'), ['dangling', 'driver', 'label', 'name'])
+      const lists = [await backend.list(filters), await cluster.list(request, filters)]
+      const warnings = lists.flatMap(({ Warnings }) => Warnings)
+      return json({
+        Volumes: lists.flatMap(({ Volumes }) => Volumes),
+        Warnings: warnings.length === 0 ? null : warnings,
+      })
     }),
     route('POST', '/volumes/create', async request => {
       const options = (await request.optionalJson<VolumeCreateOptions>(VOLUME_CREATE)) ?? {}
-      if (options.ClusterVolumeSpec !== undefined) throw notSupported('a cluster volume (CSI)')
-      return json(await backend.create(options), 201)
+      const isOfCluster = options.ClusterVolumeSpec !== undefined
+      return json(await (isOfCluster ? cluster.create(options, request.signal) : backend.create(options)), 201)
     }),
     route('POST', '/volumes/prune', request => {
       const given = parseFilters(request.query.text('filters'), ['all', 'label', 'label!'])
@@ -44,31 +55,29 @@ export function volumeRoutes(backend: VolumesBackend, control: Pick<ControlBacke
       const filters = isAtLeast(request.version, 42) ? given : { ...given, all: ['true'] }
       return pruneReply(request, onDeleted => backend.prune(filters, request.signal, onDeleted))
     }),
-    route('GET', '/volumes/{name}', async ({ params }) => json(await backend.inspect(params.name ?? ''))),
-    // Only cluster volumes can be updated, which Shoal does not support: answers as dockerd does for any other volume.
-    route('PUT', '/volumes/{name}', async ({ params, query, signal }) => {
-      await expectManager(control, signal)
-      objectVersion(query.text('version'), 'volume')
-      throw new ShoalError('not-found', 'no-such-volume', `volume ${params.name ?? ''} not found`)
+    route('GET', '/volumes/{name}', async request => {
+      const ofCluster = async (error: unknown): Promise<Volume> =>
+        clusterVolumeToJson(await orOfCluster(request, error))
+      return json(await backend.inspect(request.params.name ?? '').catch(ofCluster))
     }),
-    route('DELETE', '/volumes/{name}', async ({ params, query }) => {
-      await backend.remove(params.name ?? '', query.flag('force'))
+    route('PUT', '/volumes/{name}', async request => {
+      await cluster.update(request, request.params.name ?? '')
+      return empty(200)
+    }),
+    route('DELETE', '/volumes/{name}', async request => {
+      const [name, force] = [request.params.name ?? '', request.query.flag('force')]
+      // With force the engine does not report a missing volume, so the managers are asked first.
+      const forced = force ? await cluster.find(request, name) : undefined
+      if (forced !== undefined && !(await isLocal(backend, name))) await cluster.remove(forced, true, request.signal)
+      else
+        await backend
+          .remove(name, force)
+          .catch(async (error: unknown) => cluster.remove(await orOfCluster(request, error), false, request.signal))
       return empty(204)
     }),
   ]
 }
 
-/** @throws ShoalError `swarm-…` (unavailable) when this node is no manager */
-async function expectManager(control: Pick<ControlBackend, 'list'>, signal: AbortSignal): Promise<void> {
-  try {
-    await control.list('cluster', {}, signal)
-  } catch (cause) {
-    if (!(cause instanceof ShoalError) || !isSwarmStateError(cause)) throw cause
-    throw new ShoalError(
-      'unavailable',
-      cause.code,
-      'volume update only valid for cluster volumes, but swarm is unavailable',
-      { cause },
-    )
-  }
+async function isLocal(backend: VolumesBackend, name: string): Promise<boolean> {
+  return (await backend.list({})).Volumes.some(({ Name }) => Name === name)
 }

@@ -78,6 +78,12 @@ export function errorOfStatus(error: ServiceError, target: string): ShoalError {
   }
 }
 
+/** The kind for a status of a server that is not Shoal's. */
+export function kindOfStatus(code: status): ErrorKind {
+  if (code === status.OUT_OF_RANGE) return 'invalid-argument'
+  return (Object.keys(STATUS_OF_KIND) as ErrorKind[]).find(kind => STATUS_OF_KIND[kind] === code) ?? 'unknown'
+}
+
 /** Without a connection the call was never sent, so any call can be retried. */
 function unavailableCode(details: string): string {
   if (!NEVER_LEFT.test(details)) return 'rpc-unavailable'

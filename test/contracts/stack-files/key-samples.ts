@@ -252,7 +252,7 @@ services:
     configs: [outside]
     secrets: [outside]
     networks: [outside]
-    volumes: ["outside:/o", "shared:/s"]
+    volumes: ["outside:/o", { type: cluster, source: shared, target: /s }]
 configs: { outside: { external: { name: other } } }
 secrets: { outside: { external: { name: other } } }
 networks: { outside: { external: { name: other, x-a: 1 } } }
@@ -266,9 +266,12 @@ volumes:
         scope: single
         sharing: none
         mount_volume: { fs_type: ext4, mount_flags: [ro] }
-        block_volume: {}
       accessibility_requirements: { requisite: [{ segments: { a: b } }], preferred: [{ segments: { a: b } }] }
       capacity_range: { required_bytes: 1m, limit_bytes: 2m }
+`,
+  `
+services: { web: { image: example/web:1, volumes: [{ type: cluster, source: raw, target: /r }] } }
+volumes: { raw: { x-cluster-spec: { access_mode: { block_volume: {} } } } }
 `,
   `
 services:

@@ -598,10 +598,7 @@ test('service create and stack deploy refuse what no host can do', async () => {
       /"yes" is not stack or service/,
     ],
     [[...service, '--isolation', 'hyperv', 'busybox'], /invalid isolation 'hyperv' on linux/],
-    [
-      [...service, '--mount', 'type=cluster,source=group:x,target=/x', 'busybox'],
-      /mounts of type cluster are not supported/,
-    ],
+    [[...service, '--mount', 'type=cluster,target=/x', 'busybox'], /the cluster mount at \/x needs a source/],
     [
       stack(
         `services: { a: { image: busybox, configs: [c] } }\nconfigs: { c: { file: ${data}, template_driver: ` +

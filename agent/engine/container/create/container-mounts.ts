@@ -210,6 +210,7 @@ function fromMount(mount: Mount): MountRequest {
       return { kind: 'image', image: source, target, ...(subpath === '' ? {} : { subpath }) }
     }
     case 'cluster':
+      throw new ShoalError('invalid-argument', 'unsupported-mount', 'mount type cluster is only for services')
     case 'npipe':
       throw new ShoalError(
         'invalid-argument',

@@ -1,23 +1,9 @@
 import type { Volume } from '../../../api/engine/engine-json.ts'
-import { ShoalError } from '../../../base/errors.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { pairs } from '../../command/flag-lists.ts'
 import { text } from '../../command/flag.ts'
-
-/** Flags for cluster volumes of CSI plugins, which Shoal does not support. */
-const CLUSTER_FLAGS: Readonly<Record<string, string>> = {
-  availability: 'string',
-  group: 'string',
-  'limit-bytes': 'bytes',
-  'required-bytes': 'bytes',
-  scope: 'string',
-  secret: 'map',
-  sharing: 'string',
-  'topology-preferred': 'list',
-  'topology-required': 'list',
-  type: 'string',
-}
+import { awaitCreation, CLUSTER_FLAGS, clusterSpecOf } from './cluster-flags.ts'
 
 export const VOLUME_CREATE = command({
   usage: '[OPTIONS] [VOLUME]',
@@ -27,31 +13,18 @@ export const VOLUME_CREATE = command({
     label: pairs('Label: KEY=VALUE', { value: 'list' }),
     name: text('Alias of the VOLUME argument', { isHidden: true }),
     opt: pairs('Driver option, such as type=nfs', { short: 'o' }),
-    ...Object.fromEntries(
-      Object.entries(CLUSTER_FLAGS).map(([flag, value]) => [
-        flag,
-        text('For cluster volumes', { isHidden: true, value }),
-      ]),
-    ),
+    ...CLUSTER_FLAGS,
   },
   run: async (context, { words: [name], flags, given }) => {
-    const clusterFlag = Object.keys(CLUSTER_FLAGS).find(flag => given.has(flag))
-    if (clusterFlag !== undefined) throw noClusterVolumes(`--${clusterFlag}`)
-    const { Name = '' } = await context.api().post<Volume>('/volumes/create', {
+    const isOfCluster = Object.keys(CLUSTER_FLAGS).some(flag => given.has(flag))
+    const { Name = '', ClusterVolume } = await context.api().post<Volume>('/volumes/create', {
       Name: name ?? flags.name ?? '',
       Driver: flags.driver ?? 'local',
       DriverOpts: flags.opt,
       Labels: flags.label,
+      ...(isOfCluster && { ClusterVolumeSpec: clusterSpecOf(flags) }),
     })
     print(context, Name)
+    if (ClusterVolume?.ID !== undefined) await awaitCreation(context, ClusterVolume.ID)
   },
 })
-
-function noClusterVolumes(what: string): ShoalError {
-  const instead = 'use volumes of the driver local, or of a plugin on each host'
-  return new ShoalError(
-    'not-implemented',
-    'not-supported',
-    `${what} is for cluster volumes (CSI), which are not supported: ${instead}`,
-  )
-}

@@ -63,7 +63,7 @@ export const VOLUME_ENTRIES: readonly Entry[] = [
   },
   {
     names: ['volume update'],
-    summary: 'Not supported: only cluster volumes of CSI plugins can be updated',
+    summary: 'Change the availability of a cluster volume',
     load: async () => (await import('./update.ts')).VOLUME_UPDATE,
   },
 ]

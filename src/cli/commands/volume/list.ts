@@ -5,13 +5,13 @@ import { filterQuery, filters } from '../../command/flag-lists.ts'
 import { text, toggle } from '../../command/flag.ts'
 import { listFormat } from '../../container/user-settings.ts'
 import { FORMAT_HELP, renderListOf } from '../../output/list.ts'
-import { listVolumes } from '../../output/volume-list.ts'
+import { listClusterVolumes, listVolumes } from '../../output/volume-list.ts'
 
 export const VOLUME_LIST = command({
   usage: '[OPTIONS]',
   words: [0, 0],
   flags: {
-    cluster: toggle('Only show cluster volumes (Shoal has none)', { isHidden: true }),
+    cluster: toggle('Only show cluster volumes, with their availability and status'),
     filter: filters('Filter the list, such as dangling=true or name=data', { short: 'f' }),
     format: text(FORMAT_HELP),
     quiet: toggle('Only show names', { short: 'q' }),
@@ -23,7 +23,11 @@ export const VOLUME_LIST = command({
     const format = listFormat(context.environment, flags, 'volumesFormat')
     print(
       context,
-      renderListOf(listVolumes(flags.cluster ? [] : (Volumes ?? [])), { ...flags, format, idField: 'Name' }),
+      renderListOf((flags.cluster ? listClusterVolumes : listVolumes)(Volumes ?? []), {
+        ...flags,
+        format,
+        idField: 'Name',
+      }),
     )
   },
 })

@@ -1,19 +1,25 @@
 import type { Volume } from '../../../api/engine/engine-json.ts'
 import { ShoalError } from '../../../base/errors.ts'
+import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text } from '../../command/flag.ts'
 
-/** Always refused: only cluster volumes of CSI plugins can be updated, and Shoal has none. */
 export const VOLUME_UPDATE = command({
   usage: '[OPTIONS] VOLUME',
   words: [1, 1],
   flags: { availability: text('Availability of the cluster volume: active, pause or drain') },
-  run: async (context, { words: [name = ''] }) => {
-    const { Name } = await context.api().get<Volume>(`/volumes/${encodeURIComponent(name)}`)
-    throw new ShoalError(
-      'not-implemented',
-      'no-cluster-volume',
-      `volume ${Name ?? name} belongs to its host: only volumes that a CSI plugin made for the cluster can be updated`,
-    )
+  run: async (context, { words: [name = ''], flags }) => {
+    const { Name = name, ClusterVolume } = await context.api().get<Volume>(`/volumes/${encodeURIComponent(name)}`)
+    if (ClusterVolume?.ID === undefined)
+      throw new ShoalError(
+        'not-implemented',
+        'no-cluster-volume',
+        `volume ${Name} belongs to its host: only volumes that a CSI plugin made for the cluster can be updated`,
+      )
+    await context.api().json('PUT', `/volumes/${encodeURIComponent(ClusterVolume.ID)}`, {
+      query: { version: ClusterVolume.Version?.Index ?? 0 },
+      body: { Spec: { ...ClusterVolume.Spec, Availability: flags.availability ?? ClusterVolume.Spec?.Availability } },
+    })
+    print(context, Name)
   },
 })

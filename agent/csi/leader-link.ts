@@ -1,0 +1,53 @@
+import type { Draft } from '../../src/api/codec/codec.ts'
+import { make } from '../../src/api/codec/codec.ts'
+import { NODE_CLUSTER_VOLUMES_RPC } from '../../src/api/codec/methods.ts'
+import type { PollAssignmentsResponse, ReportVolumeRequest } from '../../src/api/swarm/cluster-volumes.ts'
+import { ShoalError } from '../../src/base/errors.ts'
+import type { RpcClient, RpcDialer } from '../../src/base/rpc.ts'
+
+/** A node's calls about its cluster volumes. */
+export interface VolumeLeader {
+  /** Waits a few seconds for assignments of another revision than `known`. */
+  poll(known: string, signal: AbortSignal): Promise<PollAssignmentsResponse>
+  report(report: Draft<ReportVolumeRequest>, signal: AbortSignal): Promise<void>
+}
+
+/**
+ * Calls the manager of the agent's last session over a connection of its own: at a shutdown the session ends before
+ * the volumes are given up.
+ */
+export class LeaderLink implements VolumeLeader, AsyncDisposable {
+  readonly #dialer: RpcDialer
+  readonly #address: () => string
+  #client: RpcClient | undefined
+
+  /** @param address empty before the first session */
+  constructor(dialer: RpcDialer, address: () => string) {
+    this.#dialer = dialer
+    this.#address = address
+  }
+
+  async poll(known: string, signal: AbortSignal): Promise<PollAssignmentsResponse> {
+    return (await this.#connect()).unary(NODE_CLUSTER_VOLUMES_RPC.poll, { known }, { signal })
+  }
+
+  async report(report: Draft<ReportVolumeRequest>, signal: AbortSignal): Promise<void> {
+    await (
+      await this.#connect()
+    ).unary(NODE_CLUSTER_VOLUMES_RPC.report, make('ReportVolumeRequest', report), { signal })
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#client?.[Symbol.asyncDispose]()
+  }
+
+  async #connect(): Promise<RpcClient> {
+    const [address, old] = [this.#address(), this.#client]
+    if (address === '')
+      throw new ShoalError('unavailable', 'no-session', 'this node has no connection to a manager yet')
+    if (old?.address === address) return old
+    const client = (this.#client = this.#dialer.dial(address))
+    await old?.[Symbol.asyncDispose]()
+    return client
+  }
+}

@@ -1,0 +1,230 @@
+import { needsClaim } from '../../src/api/csi/volume-access.ts'
+import type { VolumeAssignment } from '../../src/api/swarm/cluster-volumes.ts'
+import type { Task } from '../../src/api/swarm/objects.ts'
+import { abortable } from '../../src/base/abort.ts'
+import { Backoff } from '../../src/base/backoff.ts'
+import type { Clock } from '../../src/base/clock.ts'
+import { CSI_BACKOFF } from '../../src/base/csi-call.ts'
+import { messageOf } from '../../src/base/errors.ts'
+import { KeyedMutex } from '../../src/base/keyed-mutex.ts'
+import type { Logger } from '../../src/base/logger.ts'
+import type { Random } from '../../src/base/random.ts'
+import { TaskGroup } from '../../src/base/task-group.ts'
+import { Wakeup } from '../../src/base/wakeup.ts'
+import type { VolumeLeader } from './leader-link.ts'
+import type { Mounter } from './volume-mounter.ts'
+
+/** Interval of checks for stopped containers, and of calls while no manager answers. */
+const RETRY_MS = 250
+
+export interface NodeVolumesParts {
+  readonly leader: VolumeLeader
+  readonly mounter: Mounter
+  /** Task ids of the running containers that mount the volume; '' for a container without a task. */
+  readonly runningTasks: (volumeId: string) => Promise<readonly string[]>
+  readonly clock: Clock
+  readonly random: Random
+  readonly logger: Logger
+}
+
+/** A task that is being created or started with these volumes, so that it may not show as running yet. */
+interface Hold {
+  readonly taskId: string
+  readonly assignments: readonly VolumeAssignment[]
+}
+
+/**
+ * The cluster volumes of this node. Guarantees: a task starts only while the leader's latest answer allows it, and a
+ * volume or claim is reported as given up only when no container that used it runs or is starting.
+ */
+export class NodeVolumes implements AsyncDisposable {
+  readonly #parts: NodeVolumesParts
+  readonly #tasks: TaskGroup
+  readonly #changed: Wakeup
+  readonly #locks = new KeyedMutex()
+  readonly #holds = new Set<Hold>()
+  readonly #releasing = new Set<string>()
+  /** By volume id; undefined until the leader has answered. */
+  #assignments: ReadonlyMap<string, VolumeAssignment> | undefined
+  #isPolling = false
+
+  constructor(parts: NodeVolumesParts) {
+    this.#parts = parts
+    this.#tasks = new TaskGroup(parts.logger)
+    this.#changed = new Wakeup(parts.clock)
+  }
+
+  /** Starts to poll the leader; idempotent. Nodes without CSI never do. */
+  follow(): void {
+    if (this.#isPolling) return
+    this.#isPolling = true
+    this.#tasks.run('poll cluster volumes', signal => this.#poll(signal))
+  }
+
+  /**
+   * Waits until the task may use its volumes, mounts them, and runs `work` with their host paths by volume id. Mounts
+   * anew each time, since a reboot or a restart of the plugin may have undone it.
+   */
+  async use(
+    task: Task,
+    work: (paths: ReadonlyMap<string, string>) => Promise<void>,
+    signal: AbortSignal,
+  ): Promise<void> {
+    this.follow()
+    for (const backoff = new Backoff({ ...CSI_BACKOFF, random: this.#parts.random }); ;) {
+      signal.throwIfAborted()
+      const assignments = this.#granted(task)
+      if (assignments === undefined) {
+        await this.#changed.wait(signal)
+        continue
+      }
+      const hold = { taskId: task.id, assignments }
+      this.#holds.add(hold)
+      try {
+        const paths = await this.#mountAll(assignments, signal)
+        if (paths !== undefined) return await work(paths)
+      } finally {
+        this.#holds.delete(hold)
+      }
+      await this.#parts.clock.sleep(backoff.next(), signal)
+    }
+  }
+
+  /** Resolves when the leader has taken back all volumes, or after `timeoutMs`. */
+  async untilReleased(timeoutMs: number): Promise<void> {
+    const { clock } = this.#parts
+    const endMs = clock.monotonicMs() + timeoutMs
+    while ((this.#assignments?.size ?? 0) > 0 && clock.monotonicMs() < endMs)
+      await this.#changed.wait(this.#tasks.signal, endMs - clock.monotonicMs())
+  }
+
+  /** Tries once to unmount all volumes, after the tasks of a node that leaves the cluster were removed. */
+  async unmountAll(): Promise<void> {
+    const { mounter, logger } = this.#parts
+    const unmount = (id: string): Promise<void> =>
+      this.#locks
+        .run(id, () => mounter.unmount(id, this.#tasks.signal))
+        .catch((err: unknown) => logger.warn('a cluster volume stays mounted', { volumeId: id, err: messageOf(err) }))
+    await Promise.all(mounter.ids().map(unmount))
+  }
+
+  /** Volumes stay mounted, as containers keep running. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#tasks[Symbol.asyncDispose]()
+  }
+
+  #granted(task: Task): readonly VolumeAssignment[] | undefined {
+    const granted = new Set<VolumeAssignment>()
+    for (const { volumeId, readOnly } of task.clusterVolumes?.mounts ?? []) {
+      const assignment = this.#assignments?.get(volumeId)
+      if (assignment?.publication?.state !== 'published' || !assignment.taskIds.includes(task.id)) return undefined
+      const { claim, access } = assignment
+      if (needsClaim(access, readOnly) && (claim?.taskId !== task.id || claim.isRevoked)) return undefined
+      granted.add(assignment)
+    }
+    return [...granted]
+  }
+
+  /** @returns undefined after a failure, which the leader shows to users */
+  async #mountAll(
+    assignments: readonly VolumeAssignment[],
+    signal: AbortSignal,
+  ): Promise<Map<string, string> | undefined> {
+    const paths = new Map<string, string>()
+    for (const assignment of assignments) {
+      const { id } = assignment
+      // The task's end does not cancel the call: the plugin might finish it after the unmount that follows.
+      const mounted = this.#locks.run(id, async () => {
+        signal.throwIfAborted()
+        return this.#parts.mounter.mount(assignment, this.#tasks.signal)
+      })
+      mounted.catch(() => undefined)
+      try {
+        paths.set(id, await abortable(mounted, signal))
+      } catch (error) {
+        signal.throwIfAborted()
+        await this.#reportError(id, messageOf(error), signal)
+        return undefined
+      }
+      await this.#reportError(id, '', signal)
+    }
+    return paths
+  }
+
+  async #reportError(id: string, error: string, signal: AbortSignal): Promise<void> {
+    const { leader, logger } = this.#parts
+    const publication = this.#assignments?.get(id)?.publication
+    if (error !== '') logger.warn('a CSI node call failed, trying again', { volumeId: id, err: error })
+    if (publication === undefined || publication.error === error) return
+    await leader
+      .report({ id, publication: publication.number, error }, signal)
+      .catch((err: unknown) => logger.debug('no manager took the report of a cluster volume', { err }))
+  }
+
+  async #poll(signal: AbortSignal): Promise<void> {
+    const { leader, mounter, clock, logger } = this.#parts
+    for (let known = ''; ;) {
+      try {
+        const { revision, assignments } = await leader.poll(known, signal)
+        known = revision
+        this.#assignments = new Map(assignments.map(assignment => [assignment.id, assignment]))
+      } catch (err) {
+        signal.throwIfAborted()
+        logger.debug('no manager answered about cluster volumes', { err })
+        await clock.sleep(RETRY_MS, signal)
+        continue
+      }
+      this.#changed.wake()
+      for (const id of new Set([...this.#assignments.keys(), ...mounter.ids()])) {
+        if (this.#releasing.has(id) || this.#dueRelease(id) === undefined) continue
+        this.#releasing.add(id)
+        this.#tasks.run('release a cluster volume', signal => this.#release(id, signal))
+      }
+    }
+  }
+
+  /** A volume without an assignment was removed by force, or this node was. */
+  #dueRelease(id: string): 'volume' | 'claim' | undefined {
+    const assignment = this.#assignments?.get(id)
+    if (assignment === undefined) return this.#parts.mounter.ids().includes(id) ? 'volume' : undefined
+    if (assignment.publication?.state !== 'published') return 'volume'
+    return assignment.claim?.isRevoked === true ? 'claim' : undefined
+  }
+
+  /** Repeats its report until a poll shows that the leader has stored it. */
+  async #release(id: string, signal: AbortSignal): Promise<void> {
+    const { leader, clock, random, logger } = this.#parts
+    const backoff = new Backoff({ ...CSI_BACKOFF, random })
+    while (this.#dueRelease(id) !== undefined) {
+      let delayMs = RETRY_MS
+      try {
+        const report = await this.#locks.run(id, () => this.#giveUp(id, signal))
+        if (report !== undefined)
+          await leader
+            .report(report, signal)
+            .catch((err: unknown) => logger.debug('no manager took a release', { err }))
+      } catch (error) {
+        signal.throwIfAborted()
+        await this.#reportError(id, messageOf(error), signal)
+        delayMs = backoff.next()
+      }
+      await clock.sleep(delayMs, signal)
+    }
+    this.#releasing.delete(id)
+  }
+
+  /** @returns undefined while a container is in the way, or if there is nothing to report */
+  async #giveUp(id: string, signal: AbortSignal): Promise<Parameters<VolumeLeader['report']>[0] | undefined> {
+    const [due, assignment] = [this.#dueRelease(id), this.#assignments?.get(id)]
+    if (due === undefined) return undefined
+    // Holds first: one that ends during the listing may have started its container.
+    const starting = [...this.#holds].filter(hold => hold.assignments.some(one => one.id === id))
+    const users = [...starting.map(({ taskId }) => taskId), ...(await this.#parts.runningTasks(id))]
+    const publication = assignment?.publication?.number
+    const stoppedTaskId = assignment?.claim?.taskId ?? ''
+    if (due === 'claim') return users.includes(stoppedTaskId) ? undefined : { id, publication, stoppedTaskId }
+    if (users.length > 0) return undefined
+    await this.#parts.mounter.unmount(id, signal)
+    return assignment === undefined ? undefined : { id, publication, isUnmounted: true }
+  }
+}

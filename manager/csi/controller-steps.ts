@@ -1,0 +1,53 @@
+import type { ClusterVolumeFailure, ClusterVolumeInfo, Publication } from '../../src/api/swarm/cluster-volumes.ts'
+import type { ClusterVolume } from '../../src/api/swarm/objects.ts'
+import type { StoreTx } from '../store/object-store.ts'
+
+/** A call that the state of a volume asks of its controller plugin. `forget` removes the object without a call. */
+export type ControllerStep =
+  | { readonly kind: 'create' | 'delete' | 'forget' }
+  | { readonly kind: 'publish' | 'unpublish'; readonly publication: Publication }
+
+export interface StepResult {
+  readonly failure?: ClusterVolumeFailure
+  /** Of `create`. */
+  readonly info?: ClusterVolumeInfo
+  /** Of `publish`. */
+  readonly context?: Readonly<Record<string, string>>
+}
+
+/** The calls that are due. All are idempotent, so a new leader repeats those whose result was not stored. */
+export function dueSteps(volume: ClusterVolume): readonly ControllerStep[] {
+  // DeleteVolume needs the plugin's id, so a creation with an unknown outcome is completed first.
+  if (volume.info === undefined)
+    return [{ kind: volume.isRemoved && volume.failure?.isUncertain === false ? 'forget' : 'create' }]
+  if (volume.isRemoved && volume.publications.length === 0) return [{ kind: 'delete' }]
+  return volume.publications.flatMap((publication): ControllerStep[] => {
+    if (publication.state === 'pending-publish') return [{ kind: 'publish', publication }]
+    return publication.state === 'pending-controller-unpublish' ? [{ kind: 'unpublish', publication }] : []
+  })
+}
+
+/** Identifies a step within its volume. */
+export function keyOfStep(step: ControllerStep): string {
+  return 'publication' in step ? `${step.kind} ${step.publication.number}` : step.kind
+}
+
+/** Stores the result of a step, unless the volume has moved on while the call was under way. */
+export function storeResult(tx: StoreTx, volumeId: string, step: ControllerStep, result: StepResult): void {
+  const volume = tx.get('clustervolume', volumeId)
+  if (volume === undefined) return
+  const { failure, info, context = {} } = result
+  if ('publication' in step) {
+    const own = volume.publications.find(({ number }) => number === step.publication.number)
+    if (own === undefined || own.state !== step.publication.state || own.error === failure?.message) return
+    const done: Publication[] = step.kind === 'publish' ? [{ ...own, state: 'published', context, error: '' }] : []
+    const next = failure === undefined ? done : [{ ...own, error: failure.message }]
+    tx.update('clustervolume', {
+      ...volume,
+      publications: volume.publications.flatMap(one => (one === own ? next : one)),
+    })
+  } else if (failure !== undefined) {
+    if (failure.message !== volume.failure?.message) tx.update('clustervolume', { ...volume, failure })
+  } else if (step.kind === 'create') tx.update('clustervolume', { ...volume, info, failure: undefined })
+  else tx.remove('clustervolume', volumeId)
+}

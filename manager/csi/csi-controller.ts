@@ -1,0 +1,143 @@
+import { findPlugin } from '../../src/api/csi/volume-access.ts'
+import type { ClusterVolume } from '../../src/api/swarm/objects.ts'
+import type { Cancellation } from '../../src/base/abort.ts'
+import { Backoff } from '../../src/base/backoff.ts'
+import type { Clock } from '../../src/base/clock.ts'
+import { CSI_BACKOFF, CSI_TIMEOUT_MS, isUncertain, type CallCsi } from '../../src/base/csi-call.ts'
+import { messageOf } from '../../src/base/errors.ts'
+import { Limiter } from '../../src/base/limiter.ts'
+import type { Logger } from '../../src/base/logger.ts'
+import type { Random } from '../../src/base/random.ts'
+import { TaskGroup } from '../../src/base/task-group.ts'
+import { Wakeup } from '../../src/base/wakeup.ts'
+import { hostnameIn, volumeNameOf } from '../store/cluster-volume-users.ts'
+import { followStore } from '../store/follow-store.ts'
+import type { ObjectStore, StoreCommit } from '../store/object-store.ts'
+import { callController, type ControllerPlugin } from './controller-calls.ts'
+import { dueSteps, keyOfStep, storeResult, type ControllerStep, type StepResult } from './controller-steps.ts'
+import { secretValuesOf } from './volume-secrets.ts'
+
+const CALLS_AT_ONCE_MAX = 32
+
+/** What the leader needs to call controller plugins. */
+export interface CsiAccess {
+  readonly call: CallCsi
+  /** As RaftNode.confirmRead. */
+  readonly confirmRead: (signal: Cancellation) => Promise<void>
+}
+
+export interface CsiControllerParts {
+  readonly store: ObjectStore
+  readonly clock: Clock
+  readonly random: Random
+  readonly logger: Logger
+  readonly nodeId: string
+  readonly csi: CsiAccess
+}
+
+/** Calls this host's controller plugins while this manager leads: one call at a time for each volume, as CSI asks. */
+export class CsiController implements AsyncDisposable {
+  readonly #parts: CsiControllerParts
+  readonly #tasks: TaskGroup
+  readonly #calls = new Limiter(CALLS_AT_ONCE_MAX)
+  /** By id of the volumes that have due steps. */
+  readonly #workers = new Map<string, Wakeup>()
+
+  constructor(parts: CsiControllerParts) {
+    this.#parts = parts
+    this.#tasks = new TaskGroup(parts.logger)
+  }
+
+  start(): void {
+    this.#tasks.run('watch cluster volumes', signal =>
+      followStore(this.#parts, commit => this.#observe(commit), signal),
+    )
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#tasks[Symbol.asyncDispose]()
+  }
+
+  #observe({ view, changes }: StoreCommit): void {
+    const volumes =
+      changes === 'all'
+        ? view.list('clustervolume')
+        : changes.flatMap(change => (change.kind === 'clustervolume' ? change.object : []))
+    for (const volume of volumes) {
+      const working = this.#workers.get(volume.id)
+      working?.wake()
+      if (working !== undefined || dueSteps(volume).length === 0) continue
+      const wakeup = new Wakeup(this.#parts.clock)
+      this.#workers.set(volume.id, wakeup)
+      this.#tasks.run('call a CSI controller', signal => this.#work(volume.id, wakeup, signal))
+    }
+  }
+
+  /** Each step has a backoff of its own, so that a node that fails does not delay the others. */
+  async #work(id: string, wakeup: Wakeup, signal: AbortSignal): Promise<void> {
+    const { store, clock, random, logger } = this.#parts
+    const retries = new Map<string, { readonly backoff: Backoff; readonly atMs: number }>()
+    const dueMs = (step: ControllerStep): number => retries.get(keyOfStep(step))?.atMs ?? 0
+    while (!signal.aborted) {
+      const steps = this.#stepsOf(id)
+      const keys = new Set(steps.map(keyOfStep))
+      for (const key of retries.keys()) if (!keys.has(key)) retries.delete(key)
+      const [step] = steps.toSorted((a, b) => dueMs(a) - dueMs(b))
+      if (step === undefined) break
+      if (dueMs(step) > clock.monotonicMs()) {
+        await wakeup.wait(signal, Math.ceil(dueMs(step) - clock.monotonicMs()))
+        continue
+      }
+      try {
+        const result = await this.#calls.run(() => this.#attempt(id, step, signal))
+        if (result !== undefined) await store.update(tx => storeResult(tx, id, step, result), signal)
+      } catch (err) {
+        signal.throwIfAborted()
+        logger.debug('a step of a cluster volume was not committed, trying again', { volumeId: id, err })
+      }
+      const backoff = retries.get(keyOfStep(step))?.backoff ?? new Backoff({ ...CSI_BACKOFF, random })
+      retries.set(keyOfStep(step), { backoff, atMs: clock.monotonicMs() + backoff.next() })
+    }
+    this.#workers.delete(id)
+  }
+
+  #stepsOf(id: string): readonly ControllerStep[] {
+    const volume = this.#parts.store.view().get('clustervolume', id)
+    return volume === undefined ? [] : dueSteps(volume)
+  }
+
+  /** @returns undefined if the step is no longer due */
+  async #attempt(id: string, step: ControllerStep, signal: AbortSignal): Promise<StepResult | undefined> {
+    const { store, csi, logger } = this.#parts
+    // A deposed leader must not detach a volume that its successor has attached again.
+    await csi.confirmRead(signal)
+    const volume = store.view().get('clustervolume', id)
+    if (volume === undefined || !dueSteps(volume).some(due => keyOfStep(due) === keyOfStep(step))) return undefined
+    if (step.kind === 'forget') return {}
+    const plugin = this.#pluginOf(volume, signal)
+    if (typeof plugin === 'string')
+      return { failure: { message: plugin, isUncertain: volume.failure?.isUncertain ?? false } }
+    try {
+      return await callController(plugin, volume, step)
+    } catch (err) {
+      signal.throwIfAborted()
+      logger.warn('a CSI controller call failed, trying again', { volume: volumeNameOf(volume), err: messageOf(err) })
+      return { failure: { message: messageOf(err), isUncertain: isUncertain(err) } }
+    }
+  }
+
+  /** @returns the plugin, or why there is none */
+  #pluginOf(volume: ClusterVolume, signal: AbortSignal): ControllerPlugin | string {
+    const { store, csi, nodeId } = this.#parts
+    const view = store.view()
+    const driver = volume.spec?.driver?.name ?? ''
+    const plugin = findPlugin(view.get('node', nodeId)?.description?.csi?.controllers, driver)
+    const leader = hostnameIn(view, nodeId)
+    if (plugin === undefined)
+      return `the CSI controller plugin ${driver} is not enabled on the leader ${leader}: install it on all managers`
+    return {
+      call: (method, request) => csi.call(plugin.socket, method, request, { signal, timeoutMs: CSI_TIMEOUT_MS }),
+      secrets: secretValuesOf(view, volume),
+    }
+  }
+}

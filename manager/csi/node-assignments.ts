@@ -1,0 +1,71 @@
+import { make } from '../../src/api/codec/codec.ts'
+import type { PollAssignmentsResponse, Publication, ReportVolumeRequest } from '../../src/api/swarm/cluster-volumes.ts'
+import { isTaskDesired, occupiesNode } from '../../src/api/swarm/task-state.ts'
+import { clusterVolumeIdsOf } from '../store/cluster-volume-users.ts'
+import type { StoreTx, StoreView } from '../store/object-store.ts'
+import { secretsOf, secretValuesOf } from './volume-secrets.ts'
+
+const ERROR_LENGTH_MAX = 600
+
+/** The volumes that a node may mount or has to unmount. */
+export function assignmentsOf(view: StoreView, nodeId: string): PollAssignmentsResponse {
+  const own = view.list('clustervolume').flatMap(volume => {
+    const publication = volume.publications.find(one => one.nodeId === nodeId && isKnownToNode(one))
+    return publication === undefined ? [] : { volume, publication, taskIds: startableTasks(view, nodeId, volume.id) }
+  })
+  const versions = own.flatMap(({ volume, taskIds }) => [
+    `${volume.id}@${volume.meta?.version ?? 0}`,
+    ...secretsOf(view, volume).map(([, secret]) => secret.id),
+    ...taskIds,
+  ])
+  return {
+    revision: `${own.length} ${versions.join(' ')}`,
+    assignments: own.map(({ volume, publication, taskIds }) =>
+      make('VolumeAssignment', {
+        id: volume.id,
+        driver: volume.spec?.driver?.name,
+        access: volume.spec?.access,
+        info: volume.info,
+        publication,
+        taskIds,
+        claim: volume.claim?.nodeId === nodeId ? volume.claim : undefined,
+        secrets: publication.state === 'published' ? secretValuesOf(view, volume) : {},
+      }),
+    ),
+  }
+}
+
+/** Stores a node's report. One about an earlier publication or claim, or about another node's, has no effect. */
+export function storeReport(tx: StoreTx, nodeId: string, report: ReportVolumeRequest): void {
+  const volume = tx.get('clustervolume', report.id)
+  const own = volume?.publications.find(one => one.number === report.publication && one.nodeId === nodeId)
+  if (volume === undefined || own === undefined || !isKnownToNode(own)) return
+  const error = report.error?.slice(0, ERROR_LENGTH_MAX) ?? own.error
+  const isUnmounted = report.isUnmounted && own.state === 'pending-node-unpublish'
+  const { claim } = volume
+  const isStopped = claim?.isRevoked === true && claim.nodeId === nodeId && claim.taskId === report.stoppedTaskId
+  if (!isUnmounted && !isStopped && error === own.error) return
+  const next: Publication = isUnmounted
+    ? { ...own, state: 'pending-controller-unpublish', error: '' }
+    : { ...own, error }
+  tx.update('clustervolume', {
+    ...volume,
+    publications: volume.publications.map(one => (one === own ? next : one)),
+    claim: isStopped ? undefined : claim,
+  })
+}
+
+/**
+ * A task can reach its node before the news that a publication has ended. Started with the older answer, it would keep
+ * the node from ever unmounting.
+ */
+function startableTasks(view: StoreView, nodeId: string, volumeId: string): readonly string[] {
+  return view
+    .tasksOfNode(nodeId)
+    .filter(task => isTaskDesired(task) && occupiesNode(task) && clusterVolumeIdsOf(task).includes(volumeId))
+    .map(({ id }) => id)
+}
+
+function isKnownToNode({ state }: Publication): boolean {
+  return state === 'published' || state === 'pending-node-unpublish'
+}

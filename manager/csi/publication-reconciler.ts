@@ -1,0 +1,127 @@
+import { make } from '../../src/api/codec/codec.ts'
+import { isSingleNode, needsClaim } from '../../src/api/csi/volume-access.ts'
+import type { Publication, VolumeClaim } from '../../src/api/swarm/cluster-volumes.ts'
+import type { ClusterVolume, Task } from '../../src/api/swarm/objects.ts'
+import { isTaskDesired } from '../../src/api/swarm/task-state.ts'
+import { clusterVolumeIdsOf, nodePluginOf, usersOf } from '../store/cluster-volume-users.ts'
+import type { StoreChange, StoreView, StoreWrite } from '../store/object-store.ts'
+import type { Decision, Reconciler } from '../store/reconciler.ts'
+import { changedTasks } from './task-statuses.ts'
+
+/** An unused volume stays published this long, so that a restart or update on the same node does not detach it. */
+export const LINGER_MS = 2_000
+const TASK_WRITES_MAX = 200
+
+/**
+ * Decides to which nodes a cluster volume is published, and which task holds its claim. Guarantees, whatever the
+ * scheduler assigns: a single-node volume has at most one publication, and a publication or claim that a node may have
+ * seen ends only with the node's report or its removal from the cluster. Key: a volume's id.
+ */
+export class PublicationReconciler implements Reconciler {
+  readonly name = 'publications'
+
+  keys(view: StoreView): Iterable<string> {
+    return new Set([
+      ...view.list('clustervolume').map(({ id }) => id),
+      ...view.list('task').flatMap(clusterVolumeIdsOf),
+    ])
+  }
+
+  keysOf(change: StoreChange, view: StoreView): Iterable<string> {
+    if (change.kind === 'clustervolume') return [change.object.id]
+    if (change.kind === 'task') return clusterVolumeIdsOf(change.object)
+    if (change.kind !== 'node') return []
+    const volumes = view.list('clustervolume')
+    if (volumes.length === 0) return []
+    const nodeId = change.object.id
+    return [
+      ...volumes.filter(volume => volume.publications.some(one => one.nodeId === nodeId)).map(({ id }) => id),
+      ...view.tasksOfNode(nodeId).flatMap(clusterVolumeIdsOf),
+    ]
+  }
+
+  decide(view: StoreView, key: string, nowMs: number): Decision {
+    const before = view.get('clustervolume', key)
+    const users = usersOf(view, key)
+    const volume = before === undefined ? undefined : nextVolume(view, before, users, nowMs)
+    const tasks = changedTasks(view, volume, users, nowMs)
+    const writes = tasks
+      .slice(0, TASK_WRITES_MAX)
+      .map((object): StoreWrite => ({ action: 'update', kind: 'task', object }))
+    if (volume !== undefined && volume !== before)
+      writes.push({ action: 'update', kind: 'clustervolume', object: volume })
+    const idle = (volume?.publications ?? []).filter(one => one.state === 'published' && one.idleSinceMs > 0)
+    if (tasks.length > TASK_WRITES_MAX) return { writes, wakeAtMs: nowMs }
+    return idle.length === 0
+      ? { writes }
+      : { writes, wakeAtMs: Math.min(...idle.map(one => one.idleSinceMs)) + LINGER_MS }
+  }
+}
+
+/** @returns the same object if nothing changes */
+function nextVolume(view: StoreView, volume: ClusterVolume, users: readonly Task[], nowMs: number): ClusterVolume {
+  const usedOn = new Set(users.map(task => task.nodeId))
+  if (volume.claim !== undefined) usedOn.add(volume.claim.nodeId)
+  const isDown = (nodeId: string): boolean => view.get('node', nodeId)?.status?.state === 'down'
+  const publications = volume.publications.map(one => {
+    if (view.get('node', one.nodeId) === undefined) return moveTo(one, 'pending-controller-unpublish')
+    // A node that shuts down gets both requests at once: it has only seconds to answer.
+    if (isDown(one.nodeId) && !users.some(task => task.nodeId === one.nodeId)) return unused(one, nowMs, 0)
+    if (!usedOn.has(one.nodeId)) return unused(one, nowMs, LINGER_MS)
+    return one.idleSinceMs === 0 ? one : { ...one, idleSinceMs: 0 }
+  })
+  const isUsable = volume.info !== undefined && !volume.isRemoved && volume.spec?.availability !== 'drain'
+  const wanting = isUsable ? users.filter(isTaskDesired) : []
+  let { lastPublication } = volume
+  for (const nodeId of new Set(wanting.map(task => task.nodeId))) {
+    const plugin = nodePluginOf(view.get('node', nodeId), volume)
+    // A host that has joined again has a new node id, but the same one at the plugin.
+    const isDetaching = (one: Publication): boolean =>
+      one.csiNodeId === plugin?.nodeId && one.state === 'pending-controller-unpublish'
+    const isBlocked = publications.some(
+      one => one.nodeId === nodeId || isDetaching(one) || isSingleNode(volume.spec?.access),
+    )
+    if (!isBlocked && plugin !== undefined)
+      publications.push(make('Publication', { number: ++lastPublication, nodeId, csiNodeId: plugin.nodeId }))
+  }
+  const claim = keptClaim(volume.claim, publications, users) ?? newClaim(volume, publications, wanting)
+  if (claim === volume.claim && publications.every((one, at) => one === volume.publications[at])) return volume
+  return { ...volume, publications, lastPublication, claim }
+}
+
+function unused(publication: Publication, nowMs: number, lingerMs: number): Publication {
+  // The node has not seen it, but a ControllerPublishVolume may have taken effect.
+  if (publication.state === 'pending-publish') return moveTo(publication, 'pending-controller-unpublish')
+  if (publication.state !== 'published') return publication
+  const idleSinceMs = publication.idleSinceMs || nowMs
+  if (nowMs >= idleSinceMs + lingerMs) return moveTo(publication, 'pending-node-unpublish')
+  return publication.idleSinceMs === 0 ? { ...publication, idleSinceMs } : publication
+}
+
+function moveTo(publication: Publication, state: Publication['state']): Publication {
+  return publication.state === state ? publication : { ...publication, state, error: '' }
+}
+
+/** A task's state does not prove that its container has stopped: the managers reject, orphan and remove tasks too. */
+function keptClaim(
+  claim: VolumeClaim | undefined,
+  publications: readonly Publication[],
+  users: readonly Task[],
+): VolumeClaim | undefined {
+  if (claim === undefined || !publications.some(({ nodeId }) => nodeId === claim.nodeId)) return undefined
+  return claim.isRevoked || users.some(({ id }) => id === claim.taskId) ? claim : { ...claim, isRevoked: true }
+}
+
+function newClaim(
+  volume: ClusterVolume,
+  publications: readonly Publication[],
+  wanting: readonly Task[],
+): VolumeClaim | undefined {
+  const task = wanting.find(
+    ({ nodeId, clusterVolumes }) =>
+      clusterVolumes?.mounts.some(
+        one => one.volumeId === volume.id && needsClaim(volume.spec?.access, one.readOnly),
+      ) === true && publications.some(one => one.nodeId === nodeId && one.state === 'published'),
+  )
+  return task === undefined ? undefined : { taskId: task.id, nodeId: task.nodeId, isRevoked: false }
+}

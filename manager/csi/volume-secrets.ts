@@ -1,0 +1,17 @@
+import type { ClusterVolume, Secret } from '../../src/api/swarm/objects.ts'
+import type { StoreView } from '../store/object-store.ts'
+
+/** The newest versions of a volume's secrets, by the plugin's keys. */
+export function secretsOf(view: StoreView, { spec }: ClusterVolume): readonly (readonly [key: string, Secret])[] {
+  return Object.entries(spec?.secrets ?? {}).flatMap(([key, name]) => {
+    const secret = view.findByName('secret', name)
+    return secret === undefined ? [] : [[key, secret] as const]
+  })
+}
+
+/** As CSI's requests take them. */
+export function secretValuesOf(view: StoreView, volume: ClusterVolume): Readonly<Record<string, string>> {
+  return Object.fromEntries(
+    secretsOf(view, volume).map(([key, { spec }]) => [key, Buffer.from(spec?.data ?? []).toString('utf8')]),
+  )
+}

@@ -1,0 +1,63 @@
+import type { ClusterVolumeSpec, Topology, Volume } from '../../../api/engine/engine-json.ts'
+import type { CliContext } from '../../cli-context.ts'
+import { pairs } from '../../command/flag-lists.ts'
+import { size, text, type Flag, type FlagValues } from '../../command/flag.ts'
+
+const CREATION_WAIT_MS = 10_000
+const CREATION_POLL_MS = 200
+type AccessMode = NonNullable<ClusterVolumeSpec['AccessMode']>
+
+/** Any of these flags makes `volume create` create a cluster volume. */
+export const CLUSTER_FLAGS = {
+  availability: text('Availability of a cluster volume: active, pause or drain (default active)'),
+  group: text('Group of a cluster volume, for mounts with src=group:NAME'),
+  'limit-bytes': size('Maximum size of a cluster volume'),
+  'required-bytes': size('Minimum size of a cluster volume'),
+  scope: text('Nodes that may use a cluster volume at once: single or multi (default single)'),
+  secret: pairs('Secret for the plugin of a cluster volume: KEY=SECRET'),
+  sharing: text('Tasks that may share a cluster volume: none, readonly, onewriter or all (default none)'),
+  'topology-preferred': topologies('Preferred topology of a cluster volume, such as zone=a'),
+  'topology-required': topologies('Topology from which a cluster volume must be accessible, such as region=eu,zone=a'),
+  type: text('Access type of a cluster volume: mount'),
+}
+
+/** The daemon checks the words. */
+export function clusterSpecOf(flags: FlagValues<typeof CLUSTER_FLAGS>): ClusterVolumeSpec {
+  const { type = 'mount' } = flags
+  return {
+    Group: flags.group,
+    AccessMode: {
+      Scope: (flags.scope ?? 'single') as AccessMode['Scope'],
+      Sharing: (flags.sharing ?? 'none') as AccessMode['Sharing'],
+      ...(type === 'mount' && { MountVolume: {} }),
+      ...(type === 'block' && { BlockVolume: {} }),
+    },
+    AccessibilityRequirements: { Requisite: flags['topology-required'], Preferred: flags['topology-preferred'] },
+    CapacityRange: { RequiredBytes: flags['required-bytes'] ?? 0, LimitBytes: flags['limit-bytes'] ?? 0 },
+    Secrets: Object.entries(flags.secret).map(([Key, Secret]) => ({ Key, Secret })),
+    Availability: (flags.availability ?? 'active') as ClusterVolumeSpec['Availability'],
+  }
+}
+
+/** Waits a few seconds for the plugin, and warns if it has not created the volume. The leader keeps trying. */
+export async function awaitCreation(context: CliContext, id: string): Promise<void> {
+  const { clock, signal } = context
+  for (const endMs = clock.monotonicMs() + CREATION_WAIT_MS; ; await clock.sleep(CREATION_POLL_MS, signal)) {
+    const { ClusterVolume, Status } = await context.api().get<Volume>(`/volumes/${encodeURIComponent(id)}`)
+    if (ClusterVolume?.Info?.VolumeID !== undefined) return
+    const error = Status?.['Error']
+    if (typeof error !== 'string' && clock.monotonicMs() < endMs) continue
+    const reason = typeof error === 'string' ? error : 'its plugin has not answered'
+    context.stderr.write(`WARNING: the volume is not created yet, and the cluster keeps trying: ${reason}\n`)
+    return
+  }
+}
+
+function topologies(help: string): Flag<readonly Topology[]> {
+  const read = (given: string, before: readonly Topology[]): readonly Topology[] | undefined => {
+    const segments = given.split(',').map(segment => /^([^=]+)=(.+)$/.exec(segment))
+    if (segments.includes(null)) return undefined
+    return [...before, { Segments: Object.fromEntries(segments.map(match => [match?.[1] ?? '', match?.[2] ?? ''])) }]
+  }
+  return { value: 'list', help, initial: [], read, rule: 'KEY=VALUE, several separated by commas' }
+}

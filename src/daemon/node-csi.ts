@@ -1,0 +1,69 @@
+import { LeaderLink } from '../../agent/csi/leader-link.ts'
+import { NodePlugins } from '../../agent/csi/node-plugins.ts'
+import { NodeVolumes } from '../../agent/csi/node-volumes.ts'
+import { VolumeMounter } from '../../agent/csi/volume-mounter.ts'
+import { withClusterVolumes } from '../../agent/csi/with-cluster-volumes.ts'
+import type { LocalEngine } from '../../agent/engine/local-engine.ts'
+import type { Controller } from '../../agent/exec/controller.ts'
+import type { Kernel } from '../../agent/kernel/kernel.ts'
+import type { NodeDescription, Task } from '../api/swarm/objects.ts'
+import type { Clock } from '../base/clock.ts'
+import type { Logger } from '../base/logger.ts'
+import type { Random } from '../base/random.ts'
+import type { RpcDialer } from '../base/rpc.ts'
+import type { KvStore } from '../base/storage.ts'
+import { callCsi } from '../platform/rpc/call-csi.ts'
+
+/** Time at a shutdown for giving up the volumes, which otherwise wait for this node's return. */
+const RELEASE_WAIT_MS = 10_000
+
+export interface NodeCsiParts {
+  readonly engine: Pick<LocalEngine, 'plugins' | 'containers'>
+  readonly kernel: Pick<Kernel, 'mounts'>
+  readonly kv: KvStore
+  readonly clock: Clock
+  readonly random: Random
+  readonly logger: Logger
+}
+
+/** This node's side of cluster volumes. */
+export interface NodeCsi extends AsyncDisposable {
+  /** Adds the CSI plugins to the node's description. */
+  describe(description: NodeDescription): Promise<NodeDescription>
+  wrapController(task: Task, controller: Controller): Controller
+  /** After the tasks were removed, because the node leaves the cluster. */
+  leave(): Promise<void>
+  /** After the tasks have stopped, because the machine shuts down. */
+  goDown(): Promise<void>
+}
+
+/** @param managerAddress of the agent's last session */
+export async function createNodeCsi(
+  { engine, kernel, kv, clock, random, logger }: NodeCsiParts,
+  dialer: RpcDialer,
+  managerAddress: () => string,
+): Promise<NodeCsi> {
+  const plugins = engine.plugins.enabled
+  const nodePlugins = new NodePlugins({ plugins, callCsi, clock, logger })
+  const mounter = new VolumeMounter({ plugins, callCsi, mounts: kernel.mounts, kv })
+  await mounter.load()
+  const leader = new LeaderLink(dialer, managerAddress)
+  const runningTasks = async (volumeId: string): Promise<readonly string[]> =>
+    (await engine.containers.list({}))
+      .filter(({ Mounts }) => Mounts?.some(({ Source }) => Source?.endsWith(`/${volumeId}`)))
+      .map(({ Labels }) => Labels?.['com.docker.swarm.task.id'] ?? '')
+  const volumes = new NodeVolumes({ leader, mounter, runningTasks, clock, random, logger })
+  return {
+    describe: async description => {
+      if (mounter.ids().length > 0 || plugins.list('csinode').length > 0) volumes.follow()
+      const csi = await nodePlugins.describe()
+      return csi === undefined ? description : { ...description, csi }
+    },
+    wrapController: (task, controller) => withClusterVolumes(task, controller, volumes),
+    leave: () => volumes.unmountAll(),
+    goDown: () => volumes.untilReleased(RELEASE_WAIT_MS),
+    async [Symbol.asyncDispose]() {
+      for (const part of [volumes, nodePlugins, leader]) await part[Symbol.asyncDispose]()
+    },
+  }
+}
