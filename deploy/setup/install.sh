@@ -94,6 +94,7 @@ if [ ${#missing[@]} -gt 0 ]; then
   # Debian enables it for the next boot; here it is only a program.
   case " ${missing[*]} " in *' etcd-server '*) systemctl --quiet disable etcd >/dev/null 2>&1 || true ;; esac
   case " ${missing[*]} " in *' openssh-server '*) systemctl --quiet disable ssh >/dev/null 2>&1 || true ;; esac
+  case " ${missing[*]} " in *' postgresql-15 '*) systemctl --quiet disable postgresql >/dev/null 2>&1 || true ;; esac
   case " ${missing[*]} " in *' haproxy '*) systemctl --quiet disable haproxy >/dev/null 2>&1 || true ;; esac
 fi
 [ "$level" != machine ] && [ "$is_checkout" ] || exit 0
