@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { hasCode, ShoalError } from '../../src/base/errors.ts'
 import { syncDirectory } from '../disk/durable-file.ts'
 import type { OwnerMark } from './owner-marks.ts'
+import type { TreeNote } from './tree-store.ts'
 import type { VolumeHost } from './volume-host.ts'
 
 /** Label of a volume with data that was replaced: the time of its removal, or `never`. */
@@ -20,18 +21,32 @@ export function dataFolderOf({ volumesFolder }: Pick<VolumeHost, 'volumesFolder'
  * @param mark undefined: the data belongs to no sticky volume, and is never deleted
  */
 export async function setAside(host: VolumeHost, name: string, mark: OwnerMark | undefined): Promise<void> {
-  const { engine, clock, logger } = host
   const data = dataFolderOf(host, name)
-  if (await isEmpty(data)) return void mkdirSync(data, { recursive: true, mode: 0o755 })
-  refuseOwnDisk(host, name)
-  const base = `${name}.epoch-${mark?.epoch ?? 0}`
-  let aside = base
-  for (let count = 2; engine.volumeIndex.find(aside) !== undefined; count++) aside = `${base}-${count}`
-  const expires = mark === undefined ? 'never' : new Date(clock.nowMs() + KEPT_MS).toISOString()
+  if (!(await isEmpty(data))) {
+    refuseOwnDisk(host, name)
+    await keepAsVolume(host, { name, suffix: `epoch-${mark?.epoch ?? 0}`, data, isForGood: mark === undefined })
+  }
+  mkdirSync(data, { recursive: true, mode: 0o755 })
+  await syncDirectory(join(host.volumesFolder, name))
+}
+
+/** Keeps a copy from an earlier membership as `NAME.copy`: after the loss of a cluster it may be the last one. */
+export async function rescueCopy(host: VolumeHost, { copyOf }: TreeNote, data: string): Promise<void> {
+  if (copyOf !== undefined && copyOf.nodeId !== host.nodeId)
+    await keepAsVolume(host, { name: copyOf.name, suffix: 'copy', data, isForGood: false })
+}
+
+async function keepAsVolume(
+  host: VolumeHost,
+  { name, suffix, data, isForGood }: Readonly<{ name: string; suffix: string; data: string; isForGood: boolean }>,
+): Promise<void> {
+  const { engine, clock, logger } = host
+  let aside = `${name}.${suffix}`
+  for (let count = 2; engine.volumeIndex.find(aside) !== undefined; count++) aside = `${name}.${suffix}-${count}`
+  const expires = isForGood ? 'never' : new Date(clock.nowMs() + KEPT_MS).toISOString()
   await engine.volumes.create({ Name: aside, Labels: { [EXPIRES_LABEL]: expires } })
   renameSync(data, dataFolderOf(host, aside))
-  mkdirSync(data, { mode: 0o755 })
-  await Promise.all([aside, name].map(each => syncDirectory(join(host.volumesFolder, each))))
+  await syncDirectory(join(host.volumesFolder, aside))
   engine.eventLog.publish('volume', 'set-aside', name, { driver: 'local', as: aside, expires })
   logger.info('the old data of a volume is set aside', { volume: name, as: aside, expires })
 }

@@ -12,6 +12,8 @@ const ID = /^[\w-]+$/
 
 /** Written when a tree is complete. */
 export interface TreeNote {
+  /** The volume's name, and this host's id in the cluster that it was copied for. */
+  readonly copyOf?: { readonly name: string; readonly nodeId: string }
   /** Of the local volume that it was copied from. */
   readonly labels?: Labels
   /** The tree has every change from before `sinceMs`, by the clock of the node that owned this epoch. */
@@ -62,13 +64,22 @@ export class TreeStore implements TreeFolders {
     }
   }
 
-  /** Deletes all other trees. @param isWanted asked right before each deletion */
-  async retain(isWanted: (treeId: string) => boolean): Promise<void> {
-    for (const volumeId of await foldersIn(this.#root)) {
-      const unwanted = (treeId: string): boolean => !isWanted(treeId) && !this.#held.has(treeId)
-      for (const treeId of await foldersIn(join(this.#root, volumeId)))
-        if (unwanted(treeId)) await this.remove(volumeId, treeId)
-    }
+  /**
+   * Deletes all other trees.
+   * @param isWanted asked right before each deletion
+   * @param rescue may take the data of a complete tree away first
+   */
+  async retain(
+    isWanted: (treeId: string) => boolean,
+    rescue: (note: TreeNote, data: string) => Promise<void>,
+  ): Promise<void> {
+    for (const volumeId of await foldersIn(this.#root))
+      for (const treeId of await foldersIn(join(this.#root, volumeId))) {
+        const note = await this.noteOf(volumeId, treeId)
+        if (isWanted(treeId) || this.#held.has(treeId)) continue
+        if (note !== undefined) await rescue(note, this.dataOf(volumeId, treeId))
+        await this.remove(volumeId, treeId)
+      }
   }
 
   async remove(volumeId: string, treeId: string): Promise<void> {

@@ -14,7 +14,7 @@ import { JobRunner } from './job-runner.ts'
 import { Leases, RENEW_MS } from './leases.ts'
 import { LocalData, type DataState } from './local-data.ts'
 import { OwnerMarks } from './owner-marks.ts'
-import { removeExpired } from './set-aside.ts'
+import { removeExpired, rescueCopy } from './set-aside.ts'
 import { snapshotTaker } from './take-snapshot.ts'
 import { transferJobs } from './transfer/transfer-jobs.ts'
 import { TreeStore } from './tree-store.ts'
@@ -208,7 +208,7 @@ export class VolumeKeeper implements AsyncDisposable {
     for (;;) {
       await this.#sweep.wait(REVIEW_MS, signal)
       await this.#trees
-        .retain(isWanted)
+        .retain(isWanted, (note, data) => rescueCopy(this.#host, note, data))
         .then(() => removeExpired(this.#host))
         .catch((err: unknown) => this.#host.logger.warn('cannot delete old data of volumes', { err }))
     }

@@ -5,7 +5,7 @@ import { abortable } from '../../src/base/abort.ts'
 import { createLatch } from '../../src/base/latch.ts'
 import type { VolumeInventories } from '../scheduler/volume-homes.ts'
 import type { ObjectStore, StoreCommit, StoreView } from '../store/object-store.ts'
-import { nextTasksOf } from './volume-group.ts'
+import { nextTasksOf, nodesOf } from './volume-group.ts'
 
 /** Streams to each node the volumes that concern it, and keeps the inventories that the nodes report. */
 export class NodeWatches implements VolumeInventories {
@@ -74,10 +74,6 @@ export class NodeWatches implements VolumeInventories {
   #wake(nodeIds: Iterable<string>): void {
     for (const id of nodeIds) for (const wake of this.#watchers.get(id) ?? []) wake()
   }
-}
-
-function nodesOf({ nodeId, copies, move, copying }: Volume): readonly string[] {
-  return [nodeId, ...copies.map(copy => copy.nodeId), ...[move, copying].flatMap(each => each?.toNodeId ?? [])]
 }
 
 function volumesFor(view: StoreView, nodeId: string, { held }: WatchVolumesRequest): WatchVolumesResponse {

@@ -58,13 +58,14 @@ export function withSettings(view: StoreView, group: VolumeGroup): VolumeGroup {
 
 function withOwnSettings(view: StoreView, volume: Volume): Volume {
   const name = volumeName(volume)
-  const live = liveTasksOf(view, [volume])
+  // A task of an earlier spec may still mount it.
+  const live = new Map(liveTasksOf(view, [volume]).map(task => [`${task.serviceId}/${task.slot}`, task]))
   let labels: Labels | undefined
   let hookService = ''
   const users = volume.users.filter(user => {
     const service = view.findByName('service', user.service)
     if (service === undefined) return true
-    const tasks = [taskOfSlot(service, user.slot), ...live.filter(({ serviceId }) => serviceId === service.id)]
+    const tasks = [taskOfSlot(service, user.slot), live.get(`${service.id}/${user.slot}`) ?? []].flat()
     const mount = tasks.flatMap(task => stickyMounts(service, task)).find(each => each.name === name)
     labels = { ...mount?.labels, ...labels }
     const { before, after } = storedVolumeSettings(mount?.labels ?? {})

@@ -10,6 +10,11 @@ export function volumesOfNode(view: StoreView, nodeId: string): readonly Volume[
   return view.list('volume').filter(volume => volume.nodeId === nodeId)
 }
 
+/** The nodes that own the volume, have a copy of it, or receive it. */
+export function nodesOf({ nodeId, copies, move, copying }: Volume): readonly string[] {
+  return [nodeId, ...copies.map(copy => copy.nodeId), ...[move, copying].flatMap(each => each?.toNodeId ?? [])]
+}
+
 /** Splits a node's volumes into groups: connected components over the slots of existing services, and over moves. */
 export function groupsOf(view: StoreView, volumes: readonly Volume[]): readonly VolumeGroup[] {
   const linksOf = ({ users, move }: Volume): readonly string[] => [

@@ -1,4 +1,4 @@
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task, Volume } from '../../src/api/swarm/objects.ts'
 import { isTaskLive, stateOf } from '../../src/api/swarm/task-state.ts'
 import { plainVolumeMounts } from '../../src/api/swarm/volume/sticky-mounts.ts'
 import { changesPlacement } from '../scheduler/plan-placements.ts'
@@ -9,7 +9,7 @@ import { chooseCopy, fencedAtMs, takeOver } from './take-over.ts'
 import { tendCopies } from './tend-copies.ts'
 import { tendDrain, tendMove } from './tend-moves.ts'
 import { tendTasks, withSettings } from './tend-users.ts'
-import { groupsOf, liveTasksOf, nextTasksOf, volumesOfNode, type VolumeGroup } from './volume-group.ts'
+import { groupsOf, liveTasksOf, nextTasksOf, nodesOf, volumesOfNode, type VolumeGroup } from './volume-group.ts'
 import { VolumePlan } from './volume-plan.ts'
 
 export interface VolumeReconcilerOptions {
@@ -45,7 +45,7 @@ export class VolumeReconciler implements Reconciler {
         )
           return this.keys(view)
         return change.action === 'remove' || changesPlacement(change.object, change.old)
-          ? new Set(view.list('volume').map(({ nodeId }) => nodeId))
+          ? ownersFor(view, change.object.id)
           : []
       case 'service': {
         const { object: service, old } = change
@@ -95,6 +95,13 @@ export class VolumeReconciler implements Reconciler {
     plan.writes.push(...takeOver(plan.view, group, chosen, plan.nowMs))
     return true
   }
+}
+
+/** The nodes of the volumes that the node has a part in, or that wait for a suitable node. */
+function ownersFor(view: StoreView, nodeId: string): ReadonlySet<string> {
+  const isWaiting = ({ stuck, copyFailure }: Volume): boolean => stuck !== undefined || copyFailure !== undefined
+  const concerned = view.list('volume').filter(volume => isWaiting(volume) || nodesOf(volume).includes(nodeId))
+  return new Set(concerned.map(volume => volume.nodeId))
 }
 
 function isNews(task: Task, old: Task | undefined): boolean {

@@ -426,7 +426,7 @@ export class LocalVolumes implements Volumes {
       Options: record.options,
       Scope: driver?.scope ?? 'local',
       Mountpoint: record.driver === undefined ? this.#local.data(record.name) : (described?.mountpoint ?? ''),
-      ...(described?.status === undefined ? {} : { Status: described.status as Volume['Status'] }),
+      ...(described?.status === undefined ? {} : { Status: described.status }),
     }
   }
 

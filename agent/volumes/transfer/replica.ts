@@ -1,5 +1,6 @@
 import { statfs } from 'node:fs/promises'
 import type { Volume } from '../../../src/api/swarm/objects.ts'
+import { volumeName } from '../../../src/api/swarm/volume/volume-labels.ts'
 import type { TransferProgress } from '../../../src/api/swarm/volumes.ts'
 import { humanSize } from '../../../src/base/human-size.ts'
 import type { TreeStore } from '../tree-store.ts'
@@ -80,11 +81,13 @@ export class Replica {
 
   /** Flushes the trees and marks them as complete. */
   async complete(): Promise<void> {
-    const { trees, volumes, treeId } = this.#options
-    for (const { id, epoch } of volumes) {
-      const source = { epoch, sinceMs: this.#sinceMs }
-      await trees.complete(id, treeId, { labels: this.#facts[id]?.labels ?? {}, source })
-    }
+    const { host, trees, volumes, treeId } = this.#options
+    for (const volume of volumes)
+      await trees.complete(volume.id, treeId, {
+        copyOf: { name: volumeName(volume), nodeId: host.nodeId },
+        labels: this.#facts[volume.id]?.labels ?? {},
+        source: { epoch: volume.epoch, sinceMs: this.#sinceMs },
+      })
   }
 
   /** A freeze that was too short is the better explanation for files that changed in the last pass. */

@@ -2,7 +2,9 @@ import type { Duplex } from 'node:stream'
 import type { Labels } from '../../../src/api/swarm/label-values.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 
-/** Files from this size on are bound by bandwidth, smaller ones by system calls, so the two kinds travel side by side. */
+/**
+ * Files from this size on are bound by bandwidth, smaller ones by system calls, so the two kinds travel side by side.
+ */
 export const LARGE_FILE_BYTES = 16 * 2 ** 20
 
 export interface VolumeFacts {

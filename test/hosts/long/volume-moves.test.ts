@@ -241,7 +241,7 @@ for (const [source, kind] of [
   })
 }
 
-test('the next copy follows renames and changes of large and small files, and leaves the previous one as it was', async () => {
+test('the next copy follows renames and changes of all files, and leaves the previous one as it was', async () => {
   await cluster.create('twice', ['twice'], ...NOT_XFS)
   const source = await cluster.hostOf('twice')
   const data = cluster.dataOf(source, 'twice')
@@ -323,7 +323,10 @@ test('a service waits for a node that is down, until somebody chooses an empty v
   )
 })
 
-test('a host that leaves and joins again brings its volumes back', async () => {
+test('a host that leaves and joins again brings its volumes back, and offers its copies as volumes', async () => {
+  await lab.ok(2, 'run', '--rm', '-v', 'lent:/data', 'busybox', 'sh', '-c', 'echo copied >/data/file')
+  await cluster.create('lent', ['lent'], ...NOT_XFS, '-l', 'shoal.volume.copies=1')
+  await cluster.until('lent', ({ Copies }) => Copies[0]?.Node === 'h3')
   await cluster.create('back', ['back'], '--constraint', 'node.hostname==h3')
   await cluster.hostOf('back', 3)
   writeFileSync(join(cluster.dataOf(3, 'back'), 'file'), 'kept')
@@ -334,4 +337,5 @@ test('a host that leaves and joins again brings its volumes back', async () => {
   await lab.ok(3, 'swarm', 'join', '--token', token, '--advertise-addr', '10.99.0.3', '10.99.0.1:2377')
   await cluster.hostOf('back', 3)
   assert.equal(read(3, 'back', 'file'), 'kept')
+  assert.equal(await eventually('the copy is a volume', WAIT_MS, async () => read(3, 'lent.copy', 'file')), 'copied\n')
 })
