@@ -45,8 +45,9 @@ export interface VolumeHost {
 export interface VolumeWriter {
   readonly id: string
   readonly name: string
-  /** '' for a container that belongs to no task. */
+  /** Both '' for a container that belongs to no task. */
   readonly service: string
+  readonly taskId: string
 }
 
 /** The containers that have one of the volumes mounted now. */
@@ -58,6 +59,7 @@ export async function writersOf(
   return containers.map(({ Id = '', Names, Labels }) => ({
     id: Id,
     name: Names?.[0]?.replace(/^\//, '') ?? Id,
+    taskId: Labels?.[TASK_LABEL] ?? '',
     service: Labels?.[TASK_LABEL] === undefined ? '' : (Labels[SERVICE_LABEL] ?? ''),
   }))
 }

@@ -4,7 +4,7 @@ import { VOLUME_NODE_RPC } from '../../src/api/codec/methods.ts'
 import type { Labels } from '../../src/api/swarm/label-values.ts'
 import type { Task, Volume } from '../../src/api/swarm/objects.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
-import type { WatchVolumesRequest, WatchVolumesResponse } from '../../src/api/swarm/volumes.ts'
+import type { AcquireVolumesResponse, WatchVolumesRequest, WatchVolumesResponse } from '../../src/api/swarm/volumes.ts'
 import { hasCode, messageOf, ShoalError } from '../../src/base/errors.ts'
 import { Mutex } from '../../src/base/mutex.ts'
 import { TaskGroup } from '../../src/base/task-group.ts'
@@ -18,7 +18,7 @@ import { removeExpired, rescueCopy } from './set-aside.ts'
 import { snapshotTaker } from './take-snapshot.ts'
 import { transferJobs } from './transfer/transfer-jobs.ts'
 import { TreeStore } from './tree-store.ts'
-import type { VolumeHost } from './volume-host.ts'
+import { writersOf, type VolumeHost } from './volume-host.ts'
 
 const RECONNECT_MS = 250
 /** While the leader is of an older build. */
@@ -77,13 +77,18 @@ export class VolumeKeeper implements AsyncDisposable {
    * @throws ShoalError `dependency-missing` (unavailable): try again; `volume-missing` (failed-precondition)
    */
   async prepare(task: Task, labelsOf: (name: string) => Labels, signal: AbortSignal): Promise<void> {
-    for (const volume of await this.#acquire(task, false, signal))
+    for (const volume of (await this.#acquire(task, false, signal)).volumes)
       await this.#require(volume, labelsOf(volumeName(volume)))
   }
 
   /** Resolves if the container may start now. @throws as prepare() */
   async admit(task: Task, containerId: string, signal: AbortSignal): Promise<void> {
-    const volumes = await this.#acquire(task, true, signal)
+    const { volumes, wantedTaskIds } = await this.#acquire(task, true, signal)
+    // The managers do not wait for tasks of a node that was down, or of a removed service. Two databases on the same
+    // files would lose writes.
+    const writers = await writersOf(this.#host, volumes.map(volumeName))
+    const stopping = writers.find(({ taskId }) => taskId !== '' && !wantedTaskIds.includes(taskId))
+    if (stopping !== undefined) throw notYet(`container ${stopping.name} has not stopped yet`)
     for (const volume of volumes) {
       await this.#require(volume, {})
       await this.#lock.run(() => this.#data.markUsed(volume))
@@ -99,11 +104,11 @@ export class VolumeKeeper implements AsyncDisposable {
     this.#leases[Symbol.dispose]()
   }
 
-  async #acquire(task: Task, starts: boolean, signal: AbortSignal): Promise<readonly Volume[]> {
+  async #acquire(task: Task, starts: boolean, signal: AbortSignal): Promise<AcquireVolumesResponse> {
     try {
-      const { volumes } = await this.#host.leader.call(VOLUME_NODE_RPC.acquire, { taskId: task.id, starts }, { signal })
+      const answer = await this.#host.leader.call(VOLUME_NODE_RPC.acquire, { taskId: task.id, starts }, { signal })
       if (this.#latest === undefined) throw notYet('the leader has not sent the volumes of this node yet')
-      return volumes
+      return answer
     } catch (error) {
       signal.throwIfAborted()
       throw hasCode(error, 'volume-elsewhere') ? error : notYet(messageOf(error))

@@ -1,5 +1,6 @@
 import { STICKY_VOLUMES_RPC, VOLUME_NODE_RPC } from '../../src/api/codec/methods.ts'
 import type { RelayPart } from '../../src/api/swarm/relay.ts'
+import { isTaskDesired, isTaskLive } from '../../src/api/swarm/task-state.ts'
 import type {
   AcquireVolumesRequest,
   AcquireVolumesResponse,
@@ -97,7 +98,11 @@ export class VolumeService implements AsyncDisposable {
       tx => acquireVolumes(tx, nodeIdOf(caller), request, this.inventories),
       caller.signal,
     )
-    return { volumes }
+    const wanted = store
+      .view()
+      .tasksOfNode(nodeIdOf(caller))
+      .filter(task => isTaskDesired(task) && isTaskLive(task))
+    return { volumes, wantedTaskIds: wanted.map(({ id }) => id) }
   }
 
   async renewLease(request: RenewLeaseRequest, caller: Caller): Promise<RenewLeaseResponse> {

@@ -8372,6 +8372,11 @@ export const SCHEMA = {
          "rule": "repeated",
          "type": "Volume",
          "id": 1
+        },
+        "wantedTaskIds": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 2
         }
        }
       },

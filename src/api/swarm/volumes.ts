@@ -35,8 +35,10 @@ export interface AcquireVolumesRequest {
   readonly starts: boolean
 }
 
+/** wanted_task_ids: the tasks that are to run on the node. Containers of all others are about to stop. */
 export interface AcquireVolumesResponse {
   readonly volumes: readonly Volume[]
+  readonly wantedTaskIds: readonly string[]
 }
 
 /** leases: by volume id, the duration that the node enforces, in milliseconds. */

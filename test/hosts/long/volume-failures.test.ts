@@ -26,7 +26,12 @@ before(async () => {
   await cluster.docker('swarm', 'update', '--dispatcher-heartbeat', '2s')
   mkdirSync(join(lab.folder, 'witness'))
   const flags = [
-    ...['--mount', `type=bind,src=${join(lab.folder, 'witness')},dst=/witness`, '-e', 'NODE={{.Node.Hostname}}'],
+    ...[
+      '--mount',
+      `type=bind,src=${join(lab.folder, 'witness')},dst=/witness`,
+      '-e',
+      'NODE={{.Node.Hostname}} {{.Task.ID}}',
+    ],
     ...['--constraint', 'node.role==worker', '-p', `${PORT}:5432`],
   ]
   await cluster.create('db', ['db'], ...flags, 'postgres')
@@ -38,12 +43,14 @@ after(async () => dispose(writer, lab))
 const otherWorker = (host: number): number => 9 - host
 const ballast = (host: number): string => join(cluster.dataOf(host, 'db'), 'ballast')
 
-/** Each epoch has one host that writes, and they follow one another without an overlap. */
+/** Each epoch has one host that writes, and no two tasks overlap, not even on one host. */
 async function assertOneWriter(): Promise<void> {
-  const hosts = readFileSync(join(lab.folder, 'witness/writers'), 'utf8').trim().split('\n')
-  const turns = hosts.filter((host, at) => host !== hosts[at - 1])
+  const withoutRepeats = (lines: readonly string[]) => lines.filter((line, at) => line !== lines[at - 1])
+  const tasks = withoutRepeats(readFileSync(join(lab.folder, 'witness/writers'), 'utf8').trim().split('\n'))
+  assert.equal(tasks.length, new Set(tasks).size, `tasks overlap: ${[...new Set(tasks.slice(-4))].join(', ')}`)
+  const hosts = withoutRepeats(tasks.map(line => line.split(' ')[0] ?? ''))
   const { Epoch, Node } = await cluster.until('db')
-  assert.deepEqual([turns.length, turns.at(-1)], [Epoch, Node], turns.join(' '))
+  assert.deepEqual([hosts.length, hosts.at(-1)], [Epoch, Node], hosts.join(' '))
 }
 
 async function assertNothingLost(): Promise<void> {

@@ -117,6 +117,17 @@ test('a stack finds data that it did not make, also after it is removed, until t
   assert.deepEqual(readdirSync(cluster.dataOf(host, 'shop_db')), [])
 })
 
+test('the task of a new service waits until that of a removed one has let go of the volume', async () => {
+  const script = "echo start >>/data/log; trap 'sleep 3; echo stop >>/data/log; exit' TERM; while :; do sleep 0.1; done"
+  await cluster.create('slow', ['slow'], 'busybox', 'sh', '-c', script)
+  const host = await cluster.hostOf('slow')
+  await cluster.docker('service', 'rm', 'slow')
+  await cluster.create('slow', ['slow'], 'busybox', 'sh', '-c', script)
+  const lines = (): readonly string[] => read(host, 'slow', 'log').trim().split('\n')
+  await eventually('both have written', WAIT_MS, async () => lines().length === 3 || undefined)
+  assert.deepEqual(lines(), ['start', 'stop', 'start'])
+})
+
 test('a drain moves services that share volumes together, and stops one that is pinned', async () => {
   await cluster.create('one', ['left', 'right'], ...NOT_XFS, '--restart-condition', 'none')
   const from = await cluster.hostOf('one')
