@@ -1,5 +1,5 @@
 /**
- * The long tests that continuous integration runs, in seven turns: each landing runs one turn's whatever it changes
+ * The long tests that continuous integration runs, in eight turns: each landing runs one turn's whatever it changes
  * (choose-long-tests.ts). A new test goes into the turn with the fewest seconds; a test of this table says which it is.
  */
 export interface LongTest {
@@ -56,7 +56,6 @@ export const TURNS: readonly (readonly LongTest[])[] = [
     row('long/dockerfiles', 100, 'agent/build agent/dockerfile'),
     row('long/managed-plugins', 30, 'agent/engine src/http/routes/plugins.ts'),
     row('long/plugin-commands', 25, 'agent/engine/plugin src/cli/commands/plugin src/http/routes/plugins.ts'),
-    row('long/cluster-volume-faults', 110, 'manager/csi agent/csi agent/engine/plugin'),
     row('long/root-rotation', 40, 'src/ca src/node manager/root-rotation.ts manager/certificate-service.ts'),
   ],
   [
@@ -98,6 +97,19 @@ export const TURNS: readonly (readonly LongTest[])[] = [
     row('long/volume-moves', 130, 'agent/volumes manager/volumes manager/scheduler agent/engine/volume'),
     row('long/volume-failures', 300, 'agent/volumes manager/volumes manager/orchestrator'),
     row('long/volume-backups', 150, 'agent/volumes manager/volumes src/cli/commands/volume src/daemon/volumes'),
+  ],
+  [
+    row('long/cluster-volume-faults', 110, 'manager/csi agent/csi agent/engine/plugin'),
+    row('long/daemon-service', 70, 'src/daemon src/http/server src/client deploy'),
+    row('long/node-end', 75, 'src/daemon src/node agent/agent.ts agent/worker.ts agent/exec'),
+    row('long/hostile', 45, 'src/http src/platform src/node agent/engine'),
+    row('long/client-address', 40, 'agent/network manager/dispatcher'),
+    row('long/reboot', 45, 'agent/engine agent/network agent/exec src/daemon src/node'),
+    row('long/disk-full', 35, 'agent/engine agent/build agent/disk src/daemon'),
+    row('long/host-firewall', 35, 'agent/network'),
+    row('long/old-clients', 20, 'src/http src/daemon/api'),
+    row('long/public-registries', 15, 'agent/engine/registry'),
+    row('long/simulation-plants', 90, 'test/simulation manager'),
   ],
 ]
 

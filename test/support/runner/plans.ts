@@ -5,9 +5,12 @@ export type Step = SuiteName | 'checks' | 'chosen' | 'switched-off'
 
 /** What each command runs, in this order; the steps of one group run beside each other. */
 export const PLANS = {
-  test: [['checks'], ['unit'], ['simulation', 'end-to-end']],
-  ci: [['checks'], ['unit'], ['simulation', 'end-to-end'], ['chosen']],
-  unit: [['checks'], ['unit']],
+  test: [
+    ['checks', 'unit'],
+    ['simulation', 'end-to-end'],
+  ],
+  ci: [['checks', 'unit'], ['simulation', 'end-to-end'], ['chosen']],
+  unit: [['checks', 'unit']],
   simulation: [['simulation']],
   e2e: [['end-to-end']],
   long: [['long'], ['machines']],
@@ -15,8 +18,7 @@ export const PLANS = {
   extended: [['extended'], ['upgrade']],
   upgrade: [['upgrade']],
   all: [
-    ['checks'],
-    ['unit'],
+    ['checks', 'unit'],
     ['simulation', 'end-to-end'],
     ['long'],
     ['machines'],

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { findPlant, PLANT_SEEDS_MAX, PLANTS } from '../plant-table.ts'
+import { findPlant, PLANT_SEEDS_MAX, PLANTS } from '../../simulation/plant-table.ts'
 
 for (const plant of PLANTS.filter(({ rung }) => rung === 'cluster')) {
   test(`the simulation notices when ${plant.what}`, async () => {

@@ -13,7 +13,7 @@ import {
 } from '../../support/full-disk.ts'
 import { Lab, type Output } from '../../support/lab.ts'
 import { eventually, until } from '../../support/until.ts'
-import { canRunContainers } from './engine-fixture.ts'
+import { canRunContainers } from '../end-to-end/engine-fixture.ts'
 
 const skip = canRunContainers() ? false : 'needs root, busybox-static, crun or runc, and agent/monitor built'
 const DISK_MB = 96

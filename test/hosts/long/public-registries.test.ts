@@ -7,7 +7,7 @@ import { after, before, test } from 'node:test'
 import type { RegistryBehaviour } from '../../support/memory-registry.ts'
 import { Lab, type Output } from '../../support/lab.ts'
 import { eventually } from '../../support/until.ts'
-import { canRunContainers } from './engine-fixture.ts'
+import { canRunContainers } from '../end-to-end/engine-fixture.ts'
 
 const skip = canRunContainers() ? false : 'needs root, busybox-static and a runtime'
 const REGISTRIES: Readonly<Record<number, Partial<RegistryBehaviour>>> = {

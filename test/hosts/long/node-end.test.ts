@@ -9,7 +9,7 @@ import { EngineClient } from '../../support/engine-client.ts'
 import { hostLeaks } from '../../support/host-leaks.ts'
 import { Lab, type Output } from '../../support/lab.ts'
 import { eventually } from '../../support/until.ts'
-import { canRunContainers } from './engine-fixture.ts'
+import { canRunContainers } from '../end-to-end/engine-fixture.ts'
 
 const skip = canRunContainers() ? false : 'needs root, busybox-static, crun or runc, and agent/monitor built'
 const SOON_MS = 20_000
