@@ -60,7 +60,7 @@ export class TaskAccessListener implements AsyncDisposable {
     way.idle?.cancel()
     try {
       await this.#parts.serve(
-        parts => way.client.stream(RELAY_NODE_RPC.answer, begun(relayId, parts), { signal }),
+        parts => way.client.stream(RELAY_NODE_RPC.answer, withRelayId(relayId, parts), { signal }),
         signal,
       )
     } catch (err) {
@@ -88,7 +88,8 @@ export class TaskAccessListener implements AsyncDisposable {
   }
 }
 
-async function* begun(relayId: string, parts: AsyncIterable<RelayPart>): AsyncIterable<RelayPart> {
+/** The parts, after a first one that names their connection. */
+export async function* withRelayId(relayId: string, parts: AsyncIterable<RelayPart>): AsyncIterable<RelayPart> {
   yield make('RelayPart', { relayId })
   yield* parts
 }

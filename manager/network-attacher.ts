@@ -13,7 +13,7 @@ import { createId } from '../src/base/ids.ts'
 import type { Logger } from '../src/base/logger.ts'
 import type { Random } from '../src/base/random.ts'
 import type { RpcContext } from '../src/base/rpc.ts'
-import { findObject } from './control/find-object.ts'
+import { findObject } from './store/find-object.ts'
 import type { ObjectStore, StoreCommit, StoreTx, StoreView } from './store/object-store.ts'
 
 /** Limit for the allocator, which needs milliseconds unless the network is full. Below the callers' timeout of 20 s. */

@@ -1,26 +1,24 @@
 import type { Clock } from '../../src/base/clock.ts'
+import { Wakeup } from '../../src/base/wakeup.ts'
 
-/** Wakes a loop before its interval is over. A ring while the loop works ends its next wait at once. */
+/** A Wakeup for one loop that remembers: a ring while the loop works ends its next wait at once. */
 export class Alarm {
-  readonly #clock: Clock
-  #rung = new AbortController()
+  readonly #wakeup: Wakeup
+  #hasRung = false
 
   constructor(clock: Clock) {
-    this.#clock = clock
+    this.#wakeup = new Wakeup(clock)
   }
 
   ring(): void {
-    this.#rung.abort()
+    this.#hasRung = true
+    this.#wakeup.wake()
   }
 
   /** @throws signal.reason */
   async wait(limitMs: number, signal: AbortSignal): Promise<void> {
-    const ring = (): void => this.ring()
     signal.throwIfAborted()
-    signal.addEventListener('abort', ring, { once: true })
-    await this.#clock.sleep(limitMs, this.#rung.signal).catch(() => undefined)
-    signal.removeEventListener('abort', ring)
-    this.#rung = new AbortController()
-    signal.throwIfAborted()
+    if (!this.#hasRung) await this.#wakeup.wait(signal, limitMs)
+    this.#hasRung = false
   }
 }

@@ -8,7 +8,7 @@ import { ShoalError } from '../../src/base/errors.ts'
 import { blobIdsOf, blobNameOf, versionsOf, type BlobKind } from '../store/blob-versions.ts'
 import type { StoreTx } from '../store/object-store.ts'
 import { refuseSecretOfVolume } from './cluster-volume-commands.ts'
-import { findObject } from './find-object.ts'
+import { findObject } from '../store/find-object.ts'
 import { updateBlob } from './update-blob.ts'
 
 /** Creates a secret. Secrets and configs are names with versioned data; a service uses one version. */

@@ -6,7 +6,7 @@ import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { validateClusterSpec } from '../../src/api/swarm/validate-cluster-spec.ts'
 import type { StoreTx } from '../store/object-store.ts'
 import { checkIngressPorts } from './check-http-routes.ts'
-import { findObject } from './find-object.ts'
+import { findObject } from '../store/find-object.ts'
 import type { RootPlan } from './plan-root.ts'
 
 /** Creates random secrets. Transactions can run twice, and each call returns a new value. */

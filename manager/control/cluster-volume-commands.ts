@@ -8,7 +8,8 @@ import { ShoalError } from '../../src/base/errors.ts'
 import { blobNameOf } from '../store/blob-versions.ts'
 import { hostnameIn, usersOf, volumeNameOf } from '../store/cluster-volume-users.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
-import { findObject } from './find-object.ts'
+import { findObject } from '../store/find-object.ts'
+import { managersWithout } from '../store/outdated-managers.ts'
 
 /** Stores a cluster volume, which the leader then asks its plugin to create. */
 export function createClusterVolume(tx: StoreTx, id: string, spec: ClusterVolumeSpec): void {
@@ -78,11 +79,7 @@ function secretNameOf(view: StoreView, ref: string): string {
 
 /** A manager of an older build stops when it gets an object of an unknown kind (D-981). */
 function refuseOlderManagers(view: StoreView): void {
-  const older = view
-    .list('node')
-    .filter(({ role, spec }) => role === 'manager' || spec?.role === 'manager')
-    .filter(({ description }) => description?.keepsClusterVolumes !== true)
-    .map(({ id }) => hostnameIn(view, id))
+  const older = managersWithout(view, 'keepsClusterVolumes').map(({ id }) => hostnameIn(view, id))
   if (older.length === 0) return
   throw new ShoalError(
     'failed-precondition',

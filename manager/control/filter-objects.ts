@@ -5,7 +5,7 @@ import type { Annotations } from '../../src/api/swarm/specs.ts'
 import { serviceMode } from '../../src/api/swarm/task-state.ts'
 import { isEarlierVersion, type Blob } from '../store/blob-versions.ts'
 import type { ObjectKind, ObjectTypes, StoreView } from '../store/object-store.ts'
-import { nameOf } from './find-object.ts'
+import { nameOf } from '../store/find-object.ts'
 import { isUpToDate } from './is-up-to-date.ts'
 
 type Predicate<T> = (object: T, values: readonly string[], view: StoreView) => boolean

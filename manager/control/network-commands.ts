@@ -16,7 +16,7 @@ import {
 } from '../../src/base/ip-address.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { checkEncryption, withEncryption } from './encrypt-network.ts'
-import { findObject } from './find-object.ts'
+import { findObject } from '../store/find-object.ts'
 
 const PREDEFINED = /^(bridge|host|none|null|default)$/
 /** Drivers whose networks each host creates by itself, for the tasks that it runs (D-925). */

@@ -5,7 +5,7 @@ import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { isTaskLive } from '../../src/api/swarm/task-state.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { StoreTx } from '../store/object-store.ts'
-import { findObject } from './find-object.ts'
+import { findObject } from '../store/find-object.ts'
 
 const REMOVED_MARGIN_MS = 7 * 24 * 3_600_000
 

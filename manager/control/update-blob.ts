@@ -14,7 +14,7 @@ import {
   type BlobKind,
 } from '../store/blob-versions.ts'
 import type { StoreTx } from '../store/object-store.ts'
-import { findObject } from './find-object.ts'
+import { findObject } from '../store/find-object.ts'
 
 type BlobSpec = SecretSpec | ConfigSpec
 export interface BlobUpdate<S extends BlobSpec> {

@@ -6,6 +6,7 @@ import type { Blob } from '../store/blob-versions.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { isSameContent } from './same-content.ts'
 import { askedSpec, stackObjects } from './stack-objects.ts'
+import { managersWithout } from '../store/outdated-managers.ts'
 
 /** Revisions kept of each stack. Each may keep versions of secrets and configs alive. */
 export const REVISIONS_MAX = 10
@@ -22,10 +23,7 @@ export const NOTED = { message: 'noted by the managers', file: '' }
 
 /** Whether all managers know stacks: a manager with an older build stops when it gets one (D-981). */
 export function areStacksKept(view: StoreView): boolean {
-  return view
-    .list('node')
-    .filter(({ role, spec }) => role === 'manager' || spec?.role === 'manager')
-    .every(({ description }) => description?.keepsStacks === true)
+  return managersWithout(view, 'keepsStacks').length === 0
 }
 
 /** The stack's present content in the store. */

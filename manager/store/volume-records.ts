@@ -1,13 +1,11 @@
 import { make } from '../../src/api/codec/codec.ts'
 import type { Node, Task, Volume, VolumeUser } from '../../src/api/swarm/objects.ts'
 import type { StoreView } from './object-store.ts'
+import { managersWithout } from './outdated-managers.ts'
 
 /** Whether all managers know volumes: a manager with an older build stops when it gets one. */
 export function areVolumesKept(view: StoreView): boolean {
-  return view
-    .list('node')
-    .filter(({ role, spec }) => role === 'manager' || spec?.role === 'manager')
-    .every(({ description }) => description?.keepsVolumes === true)
+  return managersWithout(view, 'keepsVolumes').length === 0
 }
 
 /** The record of a volume that the node has not marked yet. */

@@ -1,4 +1,4 @@
-import type { Node, Volume } from '../../src/api/swarm/objects.ts'
+import type { Volume } from '../../src/api/swarm/objects.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { VolumeInventories } from '../scheduler/volume-homes.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
@@ -61,19 +61,4 @@ export function lookUpVolume(
       `several nodes have a volume ${name} (${hosts.slice(0, 5).join(', ')}); name one with --from`,
     )
   return known[0] ?? (holders[0] && newVolume(createId(), name, holders[0], true))
-}
-
-/** @throws ShoalError `object-not-found` (not-found), `ambiguous-reference` (invalid-argument) */
-export function findNode(view: StoreView, ref: string): Node {
-  const nodes = view.list('node')
-  const named = nodes.filter(node => node.id === ref || hostOf(node).toLowerCase() === ref.toLowerCase())
-  const found = named.length > 0 ? named : nodes.filter(({ id }) => id.startsWith(ref))
-  if (found.length > 1)
-    throw new ShoalError(
-      'invalid-argument',
-      'ambiguous-reference',
-      `node ${ref} is ambiguous (${found.length} matches found)`,
-    )
-  if (found[0] === undefined) throw new ShoalError('not-found', 'object-not-found', `node ${ref} not found`)
-  return found[0]
 }

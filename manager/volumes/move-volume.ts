@@ -5,10 +5,11 @@ import { whyUnavailable } from '../../src/api/swarm/volume/volume-state.ts'
 import type { MoveVolumeRequest } from '../../src/api/swarm/volumes.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { VolumeInventories } from '../scheduler/volume-homes.ts'
+import { findObject } from '../store/find-object.ts'
 import { applyWrites } from '../store/apply-writes.ts'
 import type { StoreTx } from '../store/object-store.ts'
 import { hostOf, Targets } from './choose-target.ts'
-import { findNode, findVolume } from './find-volume.ts'
+import { findVolume } from './find-volume.ts'
 import { chooseCopy, fencedAtMs, takeOver } from './take-over.ts'
 import { whyNoSource } from './tend-moves.ts'
 import { beginMove, failMove, newTransfer, type TransferStart } from './transfers.ts'
@@ -36,7 +37,7 @@ interface Asked extends MoveContext {
 export function moveVolume(tx: StoreTx, request: MoveVolumeRequest, context: MoveContext): readonly string[] {
   const volume = findVolume(tx, request.name, request.from, context)
   const group = groupOf(tx, volume)
-  const to = request.to === '' ? undefined : findNode(tx, request.to)
+  const to = request.to === '' ? undefined : findObject(tx, 'node', request.to)
   const asked = { ...context, tx, request, volume, group, to, node: tx.get('node', volume.nodeId) }
   if (request.action === 'cancel') cancel(asked)
   else if (group.some(({ move }) => move !== undefined)) throw refused(asked, 'it is being moved; --cancel ends that')

@@ -1,32 +1,22 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import type { Variables } from '../../src/api/swarm/volume/backup-settings.ts'
+import { missingPackages } from './conda-packages.ts'
 import { run } from './lab.ts'
 import { eventually } from './until.ts'
 
 /** rclone as an S3 server, and a restic that is newer than Debian's, from conda-forge. */
 export const BACKUP_TOOLS = join(homedir(), '.cache/shoal/backup-tools')
-const INSTALL_MS = 300_000
 /** A server ends by itself if its test is killed. */
 const SERVER_SECONDS = '900'
 
 /** Installs them if need be. @returns why there are none; false when they are there */
 export async function missingBackupTools(): Promise<string | false> {
-  if (existsSync(join(BACKUP_TOOLS, 'bin/rclone'))) return false
-  const own = `${BACKUP_TOOLS}-${process.pid}`
-  const args = ['create', '-y', '-p', own, '-c', 'conda-forge', 'rclone', 'restic']
-  const { status, stderr } = await run('micromamba', args, { timeoutMs: INSTALL_MS })
-  if (status !== 0) return `needs micromamba and conda-forge: ${stderr.trim().slice(-200)}`
-  try {
-    renameSync(own, BACKUP_TOOLS)
-  } catch {
-    rmSync(own, { recursive: true })
-  }
-  return false
+  return missingPackages(BACKUP_TOOLS, 'rclone', ['rclone', 'restic'])
 }
 
 export async function shell(script: string, ...args: readonly string[]): Promise<string> {

@@ -1,31 +1,16 @@
-import { cpSync, existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
+import { missingPackages } from './conda-packages.ts'
 import { Lab, run, type Output } from './lab.ts'
 
 /** The newest docker CLI, Compose and buildx that conda-forge has. */
 export const CLIENTS = join(homedir(), '.cache/shoal/clients')
 const PACKAGES = ['docker-cli', 'docker-compose', 'docker-buildx']
-/** Three packages of some 100 MiB, the first time. */
-const INSTALL_MS = 300_000
 
 /** Installs them if need be. @returns why there are none; false when they are there */
 export async function missingClients(): Promise<string | false> {
-  if (existsSync(join(CLIENTS, 'bin/docker-compose'))) return false
-  // Other test files may install them at the same time.
-  const own = `${CLIENTS}-${process.pid}`
-  const args = ['create', '-y', '-p', own, '-c', 'conda-forge', ...PACKAGES]
-  const { status, stderr } = await run('micromamba', args, { timeoutMs: INSTALL_MS }).catch((error: unknown) => ({
-    status: 1,
-    stderr: String(error),
-  }))
-  if (status !== 0) return `needs micromamba and conda-forge: ${stderr.trim().slice(-200)}`
-  try {
-    renameSync(own, CLIENTS)
-  } catch {
-    rmSync(own, { recursive: true })
-  }
-  return false
+  return missingPackages(CLIENTS, 'docker-compose', PACKAGES)
 }
 
 /** Makes the folder (DOCKER_CONFIG) of a user who has buildx and Compose as plugins of docker. */

@@ -15,10 +15,11 @@ import { withoutKeys } from '../../../src/api/swarm/volume/transfer-keys.ts'
 import { volumeName } from '../../../src/api/swarm/volume/volume-labels.ts'
 import type { RpcContext } from '../../../src/base/rpc.ts'
 import { TaskGroup } from '../../../src/base/task-group.ts'
+import { findObject } from '../../store/find-object.ts'
 import { followStore } from '../../store/follow-store.ts'
 import type { StoreView } from '../../store/object-store.ts'
 import { hostOf } from '../choose-target.ts'
-import { findNode, lookUpVolume } from '../find-volume.ts'
+import { lookUpVolume } from '../find-volume.ts'
 import type { MoveContext } from '../move-volume.ts'
 import { beginMove, newTransfer } from '../transfers.ts'
 import type { VolumeServiceParts } from '../volume-service.ts'
@@ -92,7 +93,7 @@ export class BackupService implements AsyncDisposable {
     const { settings } = resolveRepository(view, request.repository, volume)
     const own = view.get('node', volume?.nodeId ?? '')
     const isOwnUp = own !== undefined && own.status?.state !== 'down'
-    const node = findNode(view, request.node || (isOwnUp ? own.id : nodeIdOf(caller)))
+    const node = findObject(view, 'node', request.node || (isOwnUp ? own.id : nodeIdOf(caller)))
     const search = { id: context.createId(), settings, volume: request.name, backupId: '' }
     return { backups: await this.searches.ask(node, search, this.signalOf(caller)) }
   }

@@ -2,10 +2,11 @@ import type { Backup, RestoreRequest } from '../../../src/api/swarm/backups.ts'
 import type { Node, Volume } from '../../../src/api/swarm/objects.ts'
 import { volumeName } from '../../../src/api/swarm/volume/volume-labels.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
+import { findObject } from '../../store/find-object.ts'
 import type { StoreView } from '../../store/object-store.ts'
 import { areVolumesKept, newVolume } from '../../store/volume-records.ts'
 import { hostOf, Targets } from '../choose-target.ts'
-import { findNode, lookUpVolume } from '../find-volume.ts'
+import { lookUpVolume } from '../find-volume.ts'
 import type { MoveContext } from '../move-volume.ts'
 import { fencedAtMs } from '../take-over.ts'
 import { groupOf, liveTasksOf } from '../volume-group.ts'
@@ -29,11 +30,11 @@ export function findTarget(
   if (!VOLUME_NAME.test(name)) throw refused(name, 'that is not a valid name for a volume')
   if (!areVolumesKept(view)) throw refused(name, 'upgrade all managers first: some do not know volumes')
   const volume = lookUpVolume(view, name, request.from, context)
-  const asked = request.node === '' ? undefined : findNode(view, request.node)
+  const asked = request.node === '' ? undefined : findObject(view, 'node', request.node)
   if (volume === undefined) {
     if (request.from !== '') throw refused(name, `node ${request.from} has no such volume; --node creates one`)
     if (context.inventories.isForeign(name)) throw refused(name, 'it has a driver or options; choose another name')
-    return { volume, node: asked ?? findNode(view, callerId) }
+    return { volume, node: asked ?? findObject(view, 'node', callerId) }
   }
   const group = groupOf(view, volume)
   if (group.some(({ move }) => move !== undefined))

@@ -6,12 +6,12 @@ import type { Agent } from '../../../agent/agent.ts'
 import type { LocalEngine } from '../../../agent/engine/local-engine.ts'
 import { runHooks } from '../../../agent/exec/container-hooks.ts'
 import type { TaskImages } from '../../../agent/exec/pull-image.ts'
+import { withRelayId } from '../../../agent/task-access.ts'
 import type { VolumeHost } from '../../../agent/volumes/volume-host.ts'
 import { VolumeKeeper } from '../../../agent/volumes/volume-keeper.ts'
 import { make } from '../../api/codec/codec.ts'
 import { VOLUME_NODE_RPC } from '../../api/codec/methods.ts'
 import type { Task } from '../../api/swarm/objects.ts'
-import type { RelayPart } from '../../api/swarm/relay.ts'
 import { abortable } from '../../base/abort.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import type { RpcClient, RpcDialer } from '../../base/rpc.ts'
@@ -76,7 +76,7 @@ async function openTunnel(client: RpcClient, relayId: string, signal: AbortSigna
   const stream = new RelayStream({
     lingers: true,
     open: async function* (parts, life) {
-      for await (const part of client.stream(VOLUME_NODE_RPC.tunnel, begun(relayId, parts), { signal: life })) {
+      for await (const part of client.stream(VOLUME_NODE_RPC.tunnel, withRelayId(relayId, parts), { signal: life })) {
         onJoined()
         yield part
       }
@@ -92,9 +92,4 @@ async function openTunnel(client: RpcClient, relayId: string, signal: AbortSigna
     throw error
   })
   return stream
-}
-
-async function* begun(relayId: string, parts: AsyncIterable<RelayPart>): AsyncIterable<RelayPart> {
-  yield make('RelayPart', { relayId })
-  yield* parts
 }

@@ -1,5 +1,5 @@
 import { ShoalError } from '../../src/base/errors.ts'
-import type { ObjectKind, ObjectTypes, StoreView } from '../store/object-store.ts'
+import type { ObjectKind, ObjectTypes, StoreView } from './object-store.ts'
 
 /**
  * Finds an object by full id, else by exact name (nodes: hostname), else by id prefix.
