@@ -93,7 +93,11 @@ export class VolumeKeeper implements AsyncDisposable {
       await this.#require(volume, {})
       await this.#lock.run(() => this.#data.markUsed(volume))
     }
-    const isLeased = await this.#leases.begin(containerId, volumes, signal).catch(() => false)
+    const isLeased = await this.#leases.begin(containerId, volumes, signal).catch((err: unknown) => {
+      signal.throwIfAborted()
+      this.#host.logger.warn('a task waits, since its volumes get no lease', { task: task.id, err })
+      return false
+    })
     if (!isLeased) throw notYet('the leader has not granted the lease')
     this.#review.ring()
   }
@@ -111,7 +115,14 @@ export class VolumeKeeper implements AsyncDisposable {
       return answer
     } catch (error) {
       signal.throwIfAborted()
-      throw hasCode(error, 'volume-elsewhere') ? error : notYet(messageOf(error))
+      if (hasCode(error, 'volume-elsewhere')) throw error
+      // A move, or an election, passes by itself; an older leader or a refusal needs an operator.
+      if (!(error instanceof ShoalError) || error.kind !== 'unavailable')
+        this.#host.logger.warn('a task waits, since the leader does not confirm its volumes', {
+          task: task.id,
+          err: error,
+        })
+      throw notYet(messageOf(error))
     }
   }
 

@@ -45,9 +45,12 @@ export function lookUpVolume(
   from: string,
   { inventories, createId }: VolumeLookup,
 ): Volume | undefined {
-  const isOn = (nodeId: string, hostname: string): boolean =>
-    from === '' || nodeId.startsWith(from) || hostname.toLowerCase() === from.toLowerCase()
   const hostnameOf = ({ nodeId, hostname }: Volume): string => tx.get('node', nodeId)?.description?.hostname ?? hostname
+  // A host name counts before a prefix of an id: `--from a` must not find a node whose id begins with "a".
+  const isNamed = (hostname: string): boolean => hostname.toLowerCase() === from.toLowerCase()
+  const isHostname = tx.findByName('node', from) !== undefined || tx.volumesNamed(name).map(hostnameOf).some(isNamed)
+  const isOn = (nodeId: string, hostname: string): boolean =>
+    from === '' || (isHostname ? isNamed(hostname) : nodeId.startsWith(from))
   const known = tx.volumesNamed(name).filter(volume => isOn(volume.nodeId, hostnameOf(volume)))
   const holders = inventories
     .holdersOf(name)

@@ -139,3 +139,12 @@ test('tasks that a move stops are replaced also without restarts in their policy
   await world.run(5_000)
   assert.deepEqual(world.places(), [`db.1@${to}`])
 })
+
+test("a host name in --from is not taken for the beginning of another node's id", async () => {
+  await using world = await VolumeWorld.create(['abc', 'xyz'], [])
+  await world.change('node', 'xyz', ({ description }) => ({ description: { ...description, hostname: 'a' } }))
+  world.volumes.inventories.noteInventory('abc', { plain: ['data'], foreign: [] })
+  await assert.rejects(world.move({ name: 'data', from: 'a', action: 'empty' }), /node a has no local volume data/)
+  await world.move({ name: 'data', from: 'ab', to: 'abc' })
+  assert.deepEqual(records(world), ['data@abc'])
+})

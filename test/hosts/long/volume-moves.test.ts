@@ -202,6 +202,34 @@ test('a disk that fills up during a move leaves the service where it was, and no
   await eventually('the half copy is deleted', WAIT_MS, async () => !existsSync(tree) || undefined)
 })
 
+test('a move that is cancelled leaves the service where it was', async () => {
+  // Its task takes long to stop, so the move cannot end first.
+  const script = "trap 'sleep 3; exit' TERM; while :; do sleep 0.1; done"
+  await cluster.create('stays', ['stays'], ...NOT_XFS, 'busybox', 'sh', '-c', script)
+  const host = await cluster.hostOf('stays')
+  writeFileSync(join(cluster.dataOf(host, 'stays'), 'file'), 'kept')
+  assert.match(await cluster.refusal('volume', 'move', 'stays', '--cancel'), /it is not being moved/)
+  const waiting = cluster.refusal('volume', 'move', 'stays')
+  await cluster.until('stays', ({ Move }) => Move?.Phase === 'stopping')
+  await cluster.shoal('volume', 'move', 'stays', '--cancel')
+  assert.match(await waiting, /stays as it was on node h\d: cancelled on request/)
+  await cluster.hostOf('stays', host)
+  assert.equal(read(host, 'stays', 'file'), 'kept')
+})
+
+test('data that was put back by hand is refused, until the record is forgotten', async () => {
+  await cluster.create('manual', ['manual'], '--constraint', 'node.hostname==h2')
+  await cluster.hostOf('manual', 2)
+  await cluster.docker('service', 'scale', '-d', 'manual=0')
+  await untilIdle(2)
+  await bash('rm "$1/../owner.json"; echo mine >"$1/file"', cluster.dataOf(2, 'manual'))
+  await cluster.docker('service', 'scale', '-d', 'manual=1')
+  await cluster.errorOf('manual', /no suitable node.* has no mark of the cluster; `shoal volume move manual --forget`/)
+  await cluster.shoal('volume', 'move', 'manual', '--forget')
+  await cluster.hostOf('manual', 2)
+  assert.equal(read(2, 'manual', 'file'), 'mine\n')
+})
+
 test('nodes that cannot reach each other copy through the leader', async () => {
   await cluster.create('far', ['far'], ...NOT_XFS)
   const from = await cluster.hostOf('far')
