@@ -26,7 +26,7 @@ export interface ResticCommand {
 /**
  * Runs in a mount namespace of its own, so the credentials and the mounts are visible to restic alone and end with it.
  * Arguments: the stage, "ro" or "rw", pairs of name and folder, "--", the command. Input: lines of name and base64, an
- * empty line, the list of sparse files.
+ * empty line, the list of sparse files. Descriptor 3 is the standard error for ssh.
  */
 const PREPARE = `set -e
 umask 077
@@ -40,7 +40,7 @@ while read -r name content && [ -n "$name" ]; do printf %s "$content" | base64 -
 cat >${SPARSE_LIST}
 while [ "$1" != -- ]; do mkdir "$1"; mount -n -o "bind,$mode" "$2" "$1"; shift 2; done
 shift
-exec "$@"`
+exec "$@" 3>&2`
 
 /** Nothing of the node's own SSH setup is used. A dead connection ends after 20 s. */
 const SSH_OPTIONS = [
@@ -70,6 +70,8 @@ export function resticCommand(
     key: settings.sshKey,
     known_hosts: settings.knownHosts,
     ca: settings.caCertificate,
+    // restic may exit before it has passed on ssh's last line, which is the one that names the cause.
+    ssh: 'exec ssh "$@" 2>&3',
   }
   const lines = Object.entries(files).map(([name, text]) => `${name} ${Buffer.from(`${text}\n`).toString('base64')}\n`)
   return {
@@ -96,5 +98,5 @@ function connectionOptions({ place, caCertificate }: BackupSettings): readonly s
   if (place.kind !== 'sftp') return caCertificate === '' ? [] : ['--cacert', '.settings/ca']
   const { user, host, port } = place.server
   const options = SSH_OPTIONS.map(option => `-o ${option}`).join(' ')
-  return ['-o', `sftp.command=ssh -F /dev/null ${options} -l ${user} -p ${port} -s ${host} sftp`]
+  return ['-o', `sftp.command=sh .settings/ssh -F /dev/null ${options} -l ${user} -p ${port} -s ${host} sftp`]
 }

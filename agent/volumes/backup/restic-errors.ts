@@ -42,7 +42,7 @@ export function resticError(lines: readonly string[], settings: BackupSettings):
   if (find(/wrong password or no key found/) !== undefined)
     return new ShoalError('invalid-argument', 'wrong-backup-passphrase', `wrong passphrase for ${where}`)
   if (find(/exec: .*restic: not found/) !== undefined) return notInstalled('restic', 'restic')
-  if (find(/"ssh": executable file not found/) !== undefined) return notInstalled('ssh', 'openssh-client')
+  if (find(/exec: ssh: not found/) !== undefined) return notInstalled('ssh', 'openssh-client')
   if (find(/Host key verification failed/) !== undefined)
     return refused(`the host key of ${where} is not in SSH_KNOWN_HOSTS; compare it with what ssh-keyscan prints`)
   if (find(/Permission denied \(|Load key /) !== undefined)
@@ -98,7 +98,7 @@ function detailOf(line: string, { environment }: BackupSettings): string {
   return ['AWS_SECRET_ACCESS_KEY', 'AWS_SESSION_TOKEN', 'HTTPS_PROXY', 'HTTP_PROXY']
     .flatMap(name => environment[name] || [])
     .reduce((text, secret) => text.replaceAll(secret, '***'), line)
-    .replace(/^(?:Fatal: |subprocess ssh: |.* returned error, retrying after \S+ )+/, '')
+    .replace(/^(?:Fatal: |.* returned error, retrying after \S+ )+/, '')
     .trim()
     .slice(0, DETAIL_LENGTH_MAX)
 }

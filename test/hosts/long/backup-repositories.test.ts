@@ -1,5 +1,15 @@
 import assert from 'node:assert/strict'
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
@@ -141,6 +151,15 @@ test('a server that is not trusted, or does not trust, is an error that names th
   ] as const)
     await assert.rejects(save(resticFor(variables), odd), { code: 'backup-repository-refused', message })
   assert(!existsSync(join(root, 'refused')))
+})
+
+test("ssh's reason is named though restic exits without passing it on", { skip }, async () => {
+  const program = join(top, 'hasty-restic')
+  const script = 'for arg; do case $arg in sftp.command=*) ${arg#*=} </dev/null 2>/dev/null ;; esac; done'
+  writeFileSync(program, `#!/bin/sh\n${script}\necho 'Fatal: unable to start the sftp session' >&2; exit 1\n`)
+  chmodSync(program, 0o755)
+  const variables = { ...place('sftp', 'refused'), SSH_PRIVATE_KEY: readFileSync(join(top, 'host'), 'utf8') }
+  await assert.rejects(save(resticFor(variables, { program }), odd), /refused SSH_PRIVATE_KEY/)
 })
 
 test('a missing restic names its package, and a repository that has vanished is not made anew', { skip }, async () => {
