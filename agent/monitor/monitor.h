@@ -161,10 +161,11 @@ void sha256_start(struct sha256 *h);
 void sha256_add(struct sha256 *h, const void *data, size_t n);
 void sha256_text(struct sha256 *h, char text[65]); /* ends it */
 
-/* body.c, pack.c, parts.c, tree.c and unpack.c: the same binary as programs for trees of files (trees.h) */
+/* body.c, pack.c, parts.c, survey.c, tree.c and unpack.c: the same binary as programs for trees of files (trees.h) */
 int pack_main(int argc, char **argv);
 int usage_main(int argc, char **argv);
 int changes_main(int argc, char **argv);
+int survey_main(int argc, char **argv);
 int remove_main(int argc, char **argv);
 int unpack_main(int argc, char **argv);
 int unpack_body_main(int argc, char **argv);

@@ -1,4 +1,4 @@
-/* What the programs for trees of files share: pack.c, tree.c, unpack.c, join.c. */
+/* What the programs for trees of files share: pack.c, tree.c, survey.c, unpack.c, join.c. */
 #ifndef SHOAL_TREES_H
 #define SHOAL_TREES_H
 #include "monitor.h"

@@ -6,7 +6,7 @@ import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import type { VolumeInventory } from '../../src/api/swarm/volumes.ts'
 import { syncDirectory } from '../disk/durable-file.ts'
 import type { VolumeRecord } from '../engine/volume/volume-records.ts'
-import type { OwnerMark, OwnerMarks } from './owner-marks.ts'
+import { dataEpoch, type OwnerMark, type OwnerMarks } from './owner-marks.ts'
 import { dataFolderOf, EXPIRES_LABEL, isEmpty, removeUnused, setAside } from './set-aside.ts'
 import type { TreeStore } from './tree-store.ts'
 import { writersOf, type VolumeHost } from './volume-host.ts'
@@ -52,7 +52,7 @@ export class LocalData {
     const name = volumeName(volume)
     const record = this.#host.engine.volumeIndex.find(name)
     const mark = this.#marks.get(name)
-    const epoch = Math.max(volume.epoch, 1)
+    const epoch = dataEpoch(volume)
     if (this.#marks.removed.includes(volume.id)) return { kind: 'gone' }
     if (record !== undefined && !isPlain(record))
       return volume.epoch === 0

@@ -1,14 +1,17 @@
-import { existsSync } from 'node:fs'
+import { existsSync, renameSync } from 'node:fs'
 import { mkdir, readdir, rmdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Labels } from '../../src/api/swarm/label-values.ts'
 import { ShoalError } from '../../src/base/errors.ts'
-import { readJson, writeDurably } from '../disk/durable-file.ts'
+import { Mutex } from '../../src/base/mutex.ts'
+import { readJson, syncDirectory, writeDurably } from '../disk/durable-file.ts'
 import { TREES_FOLDER } from '../engine/volume/volume-records.ts'
 import type { VolumeHost } from './volume-host.ts'
 import type { TreeFolders } from './volume-job.ts'
 
 const ID = /^[\w-]+$/
+/** The copy before the current one. The next copy updates it, instead of linking and rewriting files anew. */
+const SPARE = 'spare'
 
 /** Written when a tree is complete. */
 export interface TreeNote {
@@ -20,11 +23,21 @@ export interface TreeNote {
   readonly source?: { readonly epoch: number; readonly sinceMs: number }
 }
 
+export interface Retention {
+  /** Asked right before each deletion. */
+  readonly isWanted: (treeId: string) => boolean
+  /** Whether this node will make further copies of the volume in that epoch. */
+  readonly wantsSpare: (volumeId: string, epoch: number) => boolean
+  /** May take the data of a complete tree away before its deletion. */
+  readonly rescue: (note: TreeNote, data: string) => Promise<void>
+}
+
 /** Copies of volumes that are not mounted anywhere: `.trees/VOLUME/TREE/data`, with `tree.json` once complete. */
 export class TreeStore implements TreeFolders {
   readonly #host: Pick<VolumeHost, 'kernel'>
   readonly #root: string
   readonly #held = new Set<string>()
+  readonly #spareLock = new Mutex()
 
   constructor(host: Pick<VolumeHost, 'kernel' | 'volumesFolder'>) {
     this.#host = host
@@ -65,28 +78,54 @@ export class TreeStore implements TreeFolders {
   }
 
   /**
-   * Deletes all other trees.
-   * @param isWanted asked right before each deletion
-   * @param rescue may take the data of a complete tree away first
+   * Makes the volume's spare the beginning of a new tree.
+   * @returns its `sinceMs`; undefined if there is none of this epoch
    */
-  async retain(
-    isWanted: (treeId: string) => boolean,
-    rescue: (note: TreeNote, data: string) => Promise<void>,
-  ): Promise<void> {
-    for (const volumeId of await foldersIn(this.#root))
+  async takeSpare(id: string, epoch: number, treeId: string): Promise<number | undefined> {
+    return this.#spareLock.run(async () => {
+      const source = (await this.#spareNote(id))?.source
+      if (source?.epoch !== epoch) return undefined
+      renameSync(this.#folderOf(id, SPARE), this.#folderOf(id, treeId))
+      // Else a power failure could leave a half-written spare.
+      await syncDirectory(join(this.#root, id))
+      return source.sinceMs
+    })
+  }
+
+  /** Deletes all trees that are not wanted, but for one spare of each volume. */
+  async retain({ isWanted, wantsSpare, rescue }: Retention): Promise<void> {
+    for (const volumeId of await foldersIn(this.#root)) {
+      const isSpare = (note: TreeNote | undefined): boolean =>
+        note?.source !== undefined && wantsSpare(volumeId, note.source.epoch)
+      const spare = this.#folderOf(volumeId, SPARE)
+      await this.#spareLock.run(async () => {
+        if (existsSync(spare) && !isSpare(await this.#spareNote(volumeId))) await this.remove(volumeId, SPARE)
+      })
       for (const treeId of await foldersIn(join(this.#root, volumeId))) {
         const note = await this.noteOf(volumeId, treeId)
-        if (isWanted(treeId) || this.#held.has(treeId)) continue
+        if (treeId === SPARE || isWanted(treeId) || this.#held.has(treeId)) continue
+        if (isSpare(note) && !existsSync(spare)) {
+          const folder = this.#folderOf(volumeId, treeId)
+          renameSync(join(folder, 'tree.json'), join(folder, 'spare.json'))
+          renameSync(folder, spare)
+          continue
+        }
         if (note !== undefined) await rescue(note, this.dataOf(volumeId, treeId))
         await this.remove(volumeId, treeId)
       }
+    }
   }
 
   async remove(volumeId: string, treeId: string): Promise<void> {
-    // The note first, so that a half-deleted tree is not complete. `rm` is several times faster than Node's.
+    // The notes first, so that a half-deleted tree is not complete. `rm` is several times faster than Node's.
     const folder = this.#folderOf(volumeId, treeId)
-    await this.#host.kernel.processes.run(['rm', '-rf', '--one-file-system', '--', join(folder, 'tree.json'), folder])
+    const notes = ['tree.json', 'spare.json'].map(name => join(folder, name))
+    await this.#host.kernel.processes.run(['rm', '-rf', '--one-file-system', '--', ...notes, folder])
     await rmdir(join(this.#root, volumeId)).catch(() => undefined)
+  }
+
+  #spareNote(volumeId: string): Promise<TreeNote | undefined> {
+    return readJson<TreeNote>(join(this.#folderOf(volumeId, SPARE), 'spare.json'))
   }
 
   #folderOf(volumeId: string, treeId: string): string {

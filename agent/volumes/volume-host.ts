@@ -30,6 +30,7 @@ export interface VolumeHost {
   readonly runFolder: string
   readonly engine: Pick<LocalEngine, 'containers' | 'volumes' | 'volumeIndex' | 'cgroupOf' | 'eventLog'>
   readonly kernel: Kernel
+  readonly monitorPath: string
   readonly leader: VolumeLeader
   /** The address that other nodes send data to. */
   readonly dataAddress: () => string

@@ -13,7 +13,7 @@ import { answerSearches, backupJobs } from './backup/node-backups.ts'
 import { JobRunner } from './job-runner.ts'
 import { Leases, RENEW_MS } from './leases.ts'
 import { LocalData, type DataState } from './local-data.ts'
-import { OwnerMarks } from './owner-marks.ts'
+import { dataEpoch, OwnerMarks } from './owner-marks.ts'
 import { removeExpired, rescueCopy } from './set-aside.ts'
 import { snapshotTaker } from './take-snapshot.ts'
 import { transferJobs } from './transfer/transfer-jobs.ts'
@@ -221,10 +221,15 @@ export class VolumeKeeper implements AsyncDisposable {
   async #sweepTrees(signal: AbortSignal): Promise<void> {
     const isWanted = (treeId: string): boolean =>
       this.#jobs.builds(treeId) || (this.#latest?.volumes.some(volume => this.#needs(volume, treeId)) ?? true)
+    const wantsSpare = (volumeId: string, epoch: number): boolean => {
+      const volume = this.#latest?.volumes.find(({ id }) => id === volumeId)
+      if (volume === undefined) return this.#latest === undefined
+      return dataEpoch(volume) === epoch && volume.copies.some(({ nodeId }) => nodeId === this.#host.nodeId)
+    }
     for (;;) {
       await this.#sweep.wait(REVIEW_MS, signal)
       await this.#trees
-        .retain(isWanted, (note, data) => rescueCopy(this.#host, note, data))
+        .retain({ isWanted, wantsSpare, rescue: (note, data) => rescueCopy(this.#host, note, data) })
         .then(() => removeExpired(this.#host))
         .catch((err: unknown) => this.#host.logger.warn('cannot delete old data of volumes', { err }))
     }

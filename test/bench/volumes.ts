@@ -23,8 +23,8 @@ export async function volumes(rounds: number): Promise<readonly (Row & { readonl
   await cluster.create('db', ['data'])
   let host = await cluster.hostOf('db')
   await fill(cluster.dataOf(host, 'data'))
-  const figures = { move: [], rsync: [], pause: [], memory: [], again: [], rsyncAgain: [] } as Record<string, number[]>
-  const note = (name: string, value: number): number | undefined => figures[name]?.push(value)
+  const figures: Record<string, number[]> = {}
+  const note = (name: string, value: number): number => (figures[name] ??= []).push(value)
   const idleMiB = memoryMiB(new RegExp(`${lab.folder}/h[12]/data`))
   const plain = join(lab.folder, 'plain')
   for (let round = 0; round < Math.min(rounds, ROUNDS_MAX); round++) {
@@ -55,17 +55,19 @@ export async function volumes(rounds: number): Promise<readonly (Row & { readonl
   await label('freeze=1m')
   await label('copies=1')
   let { Copies } = await cluster.until('data', ({ Copies }) => Copies.length > 0)
-  for (let round = 0; round < Math.min(rounds, ROUNDS_MAX); round++) {
+  // The first of these copies has no spare to update.
+  for (let round = 0; round <= Math.min(rounds, ROUNDS_MAX); round++) {
+    const kind = round === 0 ? 'second' : 'later'
     change(cluster.dataOf(host, 'data'), round)
     await bash('sync')
     await sleep(SETTLE_MS)
-    note('rsyncAgain', await rsyncAlone(lab, host, plain))
+    note(`${kind} rsync`, await rsyncAlone(lab, host, plain))
     await label('every=5s')
     const { Copying } = await cluster.until('data', ({ Copying }) => Copying !== undefined)
     await label('every=1h')
     const before = Copies[0]?.Time
     ;({ Copies } = await cluster.until('data', ({ Copies }) => Copies[0]?.Time !== before))
-    note('again', Date.now() - Date.parse(Copying?.StartedAt ?? ''))
+    note(kind, Date.now() - Date.parse(Copying?.StartedAt ?? ''))
     await sleep(SETTLE_MS)
   }
   const median = (name: string): number => quantile(figures[name] ?? [], 0.5)
@@ -73,7 +75,8 @@ export async function volumes(rounds: number): Promise<readonly (Row & { readonl
     { name: 'volume.move (peer: rsync)', value: median('move'), peer: median('rsync'), unit: 'ms' },
     { name: 'volume.move.pause', value: median('pause'), unit: 'ms' },
     { name: 'volume.move.memory.added', value: median('memory'), unit: 'MiB' },
-    { name: 'volume.copy.1% (peer: rsync)', value: median('again'), peer: median('rsyncAgain'), unit: 'ms' },
+    { name: 'volume.copy.1%.second (peer: rsync)', value: median('second'), peer: median('second rsync'), unit: 'ms' },
+    { name: 'volume.copy.1%.later (peer: rsync)', value: median('later'), peer: median('later rsync'), unit: 'ms' },
   ]
 }
 

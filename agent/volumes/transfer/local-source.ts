@@ -11,8 +11,8 @@ import { writersOf, type VolumeHost } from '../volume-host.ts'
 import { freezeWriters, type Freeze } from './freeze-writers.ts'
 import { Hooks } from './hooks.ts'
 import { serveRsync } from './rsync.ts'
-import { changedSince, IS_LARGE, listFiles, measureTree } from './scan-tree.ts'
-import { transferFailed, type Source, type VolumeFacts } from './source.ts'
+import { transferFailed, type Source, type SurveyQuery, type VolumeFacts } from './source.ts'
+import { changesSince, measureTree, saveSurvey, survey } from './survey.ts'
 
 /** File times have the resolution of a clock tick, on some file systems of a second or two. */
 const STAMP_MARGIN_MS = 2_000
@@ -80,7 +80,7 @@ export class LocalSource implements Source, AsyncDisposable {
     const facts: Record<string, VolumeFacts> = {}
     for (const volume of volumes) {
       const labels = host.engine.volumeIndex.find(volumeName(volume))?.labels ?? {}
-      facts[volume.id] = { ...(await measureTree(host.kernel.processes, this.folderOf(volume.id), signal)), labels }
+      facts[volume.id] = { ...(await measureTree(host, this.folderOf(volume.id), signal)), labels }
     }
     this.#files = Object.values(facts).reduce((sum, { files }) => sum + files, 0)
     return facts
@@ -94,12 +94,10 @@ export class LocalSource implements Source, AsyncDisposable {
     return stampMs
   }
 
-  async changes(volumeId: string, sinceMs: number): Promise<AsyncIterable<Uint8Array>> {
-    return createReadStream(this.#isCloned ? this.#listOf(volumeId) : await this.#list(volumeId, changedSince(sinceMs)))
-  }
-
-  async largeFiles(volumeId: string): Promise<AsyncIterable<Uint8Array>> {
-    return createReadStream(await this.#list(volumeId, IS_LARGE, 'large'))
+  async survey(volumeId: string, query: SurveyQuery): Promise<AsyncIterable<Uint8Array>> {
+    // By way of a file, so that a failed scan is the answer to the call, and no broken connection.
+    if (!this.#isCloned) await this.#scan(volumeId, query)
+    return createReadStream(this.#surveyOf(volumeId))
   }
 
   async rsync(volumeId: string, password: string): Promise<Duplex> {
@@ -151,8 +149,8 @@ export class LocalSource implements Source, AsyncDisposable {
   async #clone(sinceMs: number): Promise<void> {
     const { host, trees, volumes, signal } = this.#options
     for (const { id } of volumes) {
-      // Clones have new ctimes, so the list comes from the originals.
-      await this.#list(id, changedSince(sinceMs))
+      // Clones have new ctimes, so the survey is that of the originals.
+      await this.#scan(id, changesSince(sinceMs))
       const argv = [
         'cp',
         '-a',
@@ -195,16 +193,14 @@ export class LocalSource implements Source, AsyncDisposable {
     }
   }
 
-  async #list(volumeId: string, test: readonly string[], name?: string): Promise<string> {
+  async #scan(volumeId: string, query: SurveyQuery): Promise<void> {
     const { host, signal } = this.#options
-    const list = { folder: this.folderOf(volumeId), test, file: this.#listOf(volumeId, name) }
-    await listFiles(host.kernel.processes, list, signal)
-    return list.file
+    await saveSurvey(survey(host, this.folderOf(volumeId), query, signal), this.#surveyOf(volumeId))
   }
 
-  #listOf(volumeId: string, name = 'changes'): string {
+  #surveyOf(volumeId: string): string {
     this.folderOf(volumeId)
-    return join(this.#folder, `${volumeId}.${name}`)
+    return join(this.#folder, `${volumeId}.survey`)
   }
 
   #writers(): ReturnType<typeof writersOf> {

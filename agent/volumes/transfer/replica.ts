@@ -3,6 +3,7 @@ import type { Volume } from '../../../src/api/swarm/objects.ts'
 import { volumeName } from '../../../src/api/swarm/volume/volume-labels.ts'
 import type { TransferProgress } from '../../../src/api/swarm/volumes.ts'
 import { humanSize } from '../../../src/base/human-size.ts'
+import { dataEpoch } from '../owner-marks.ts'
 import type { TreeStore } from '../tree-store.ts'
 import type { VolumeHost } from '../volume-host.ts'
 import { transferFailed, type Source, type VolumeFacts } from './source.ts'
@@ -72,10 +73,8 @@ export class Replica {
     const { source } = this.#options
     await source.hold(this.#sinceMs)
     this.#begin()
-    for (const puller of this.#pullers) {
-      await puller.changed(this.#sinceMs, isLive).catch((error: unknown) => this.#fail(error))
-      await puller.all(isLive).catch((error: unknown) => this.#fail(error))
-    }
+    for (const puller of this.#pullers)
+      await puller.changes(this.#sinceMs, isLive).catch((error: unknown) => this.#fail(error))
     return source.release()
   }
 
@@ -86,7 +85,7 @@ export class Replica {
       await trees.complete(volume.id, treeId, {
         copyOf: { name: volumeName(volume), nodeId: host.nodeId },
         labels: this.#facts[volume.id]?.labels ?? {},
-        source: { epoch: volume.epoch, sinceMs: this.#sinceMs },
+        source: { epoch: dataEpoch(volume), sinceMs: this.#sinceMs },
       })
   }
 
@@ -108,10 +107,11 @@ export class Replica {
       const copy = volume.copies.find(({ nodeId }) => nodeId === host.nodeId)
       const note = copy === undefined ? undefined : await trees.noteOf(volume.id, copy.treeId)
       // The ctimes of another epoch are those of another node, so all files are compared.
-      const sinceMs = note?.source?.epoch === volume.epoch ? note.source.sinceMs : 0
-      const basis = copy && note && { folder: trees.dataOf(volume.id, copy.treeId), sinceMs }
-      neededBytes += facts.bytes - (copy !== undefined && basis !== undefined ? copy.bytes : 0)
+      const sinceMs = note?.source?.epoch === dataEpoch(volume) ? note.source.sinceMs : 0
+      neededBytes += facts.bytes - (copy !== undefined && note !== undefined ? copy.bytes : 0)
       await trees.remove(volume.id, treeId)
+      const spareSinceMs = sinceMs > 0 ? await trees.takeSpare(volume.id, dataEpoch(volume), treeId) : undefined
+      const basis = copy && note && { folder: trees.dataOf(volume.id, copy.treeId), sinceMs, spareSinceMs }
       const into = await trees.open(volume.id, treeId)
       const onBytes = (count: number): void => void (this.#pass.bytes += count)
       this.#pullers.push(new TreePuller({ host, source, volumeId: volume.id, facts, into, basis, onBytes, signal }))
@@ -125,7 +125,7 @@ export class Replica {
 
   async #livePass(): Promise<number> {
     const stampMs = await this.#options.source.stamp()
-    const tookMs = await this.#run(puller => puller.changed(this.#sinceMs, true))
+    const tookMs = await this.#run(puller => puller.changes(this.#sinceMs, true))
     this.#sinceMs = stampMs
     return tookMs
   }

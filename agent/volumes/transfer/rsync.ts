@@ -15,7 +15,8 @@ const EXACT = ['--archive', '--hard-links', '--acls', '--xattrs', '--numeric-ids
 /** Exit codes for "some files were not transferred" and "some files vanished". */
 const PARTIAL_CODES = [23, 24]
 /** Messages about files that a running service changed during the pass. The next pass has them. */
-const CHANGED = /vanished|No such file or dir|No data available|failed verification|a directory|skipping file deletion/
+const CHANGED =
+  /vanished|No such file or dir|No data available|failed verification|a directory|skipping file deletion|get_acl: /
 const SUMMARY = /^rsync (?:error|warning): /
 
 /** @throws ShoalError `volume-transfer-failed` if rsync is not installed */

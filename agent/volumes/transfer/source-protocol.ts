@@ -3,7 +3,7 @@ import { pipeline } from 'node:stream/promises'
 import type { Clock } from '../../../src/base/clock.ts'
 import { messageOf } from '../../../src/base/errors.ts'
 import { splice } from './splice.ts'
-import { transferFailed, type Source, type VolumeFacts } from './source.ts'
+import { transferFailed, type Source, type SurveyQuery, type VolumeFacts } from './source.ts'
 
 /**
  * A Source over connections, one for each call: a line of JSON each way, then a list with a further NUL
@@ -15,8 +15,7 @@ const LINE_BYTES_MAX = 2 ** 20
 type Call =
   | { readonly op: 'describe' | 'stamp' | 'before' | 'release' }
   | { readonly op: 'hold'; readonly sinceMs: number }
-  | { readonly op: 'changes'; readonly volumeId: string; readonly sinceMs: number }
-  | { readonly op: 'largeFiles'; readonly volumeId: string }
+  | { readonly op: 'survey'; readonly volumeId: string; readonly query: SurveyQuery }
   | { readonly op: 'rsync'; readonly volumeId: string; readonly password: string }
 
 interface Answer {
@@ -34,10 +33,8 @@ export async function serveCall(source: Source, connection: Duplex, clock: Clock
       send({})
       return splice(connection, daemon, clock)
     }
-    if (call.op === 'changes' || call.op === 'largeFiles') {
-      const list = await (call.op === 'changes'
-        ? source.changes(call.volumeId, Number(call.sinceMs))
-        : source.largeFiles(call.volumeId))
+    if (call.op === 'survey') {
+      const list = await source.survey(call.volumeId, call.query)
       send({})
       return await pipeline(terminated(list), connection.resume()).catch(() => void connection.destroy())
     }
@@ -73,12 +70,8 @@ export class RemoteSource implements Source {
     return this.#ask({ op: 'release' })
   }
 
-  async changes(volumeId: string, sinceMs: number): Promise<AsyncIterable<Uint8Array>> {
-    return untilTerminator((await this.#open({ op: 'changes', volumeId, sinceMs })).connection)
-  }
-
-  async largeFiles(volumeId: string): Promise<AsyncIterable<Uint8Array>> {
-    return untilTerminator((await this.#open({ op: 'largeFiles', volumeId })).connection)
+  async survey(volumeId: string, query: SurveyQuery): Promise<AsyncIterable<Uint8Array>> {
+    return untilTerminator((await this.#open({ op: 'survey', volumeId, query })).connection)
   }
 
   async rsync(volumeId: string, password: string): Promise<Duplex> {

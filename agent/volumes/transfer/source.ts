@@ -17,6 +17,13 @@ export interface VolumeFacts {
   readonly labels: Labels
 }
 
+/** The arguments of agent/monitor/survey.c. The times are by the source's clock. */
+export interface SurveyQuery {
+  readonly kinds: string
+  readonly earlierMs: number
+  readonly sinceMs: number
+}
+
 /** The volumes of one transfer on their node, as the receiver drives it. Twins: LocalSource, RemoteSource. */
 export interface Source {
   /** By volume id. */
@@ -25,10 +32,8 @@ export interface Source {
    * Flushes the data. Every file that changes from now on has a ctime of the result or later, by the source's clock.
    */
   stamp(): Promise<number>
-  /** The paths of the regular files whose ctime is `sinceMs` or later, each with a NUL after it. */
-  changes(volumeId: string, sinceMs: number): Promise<AsyncIterable<Uint8Array>>
-  /** The paths of the large files, in the same form. */
-  largeFiles(volumeId: string): Promise<AsyncIterable<Uint8Array>>
+  /** The records of a scan, each with a NUL after it. */
+  survey(volumeId: string, query: SurveyQuery): Promise<AsyncIterable<Uint8Array>>
   /** Connects to an rsync daemon that can only read this volume. */
   rsync(volumeId: string, password: string): Promise<Duplex>
   /** Runs the hook that precedes a copy. @returns whether there was one */

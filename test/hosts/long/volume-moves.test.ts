@@ -50,6 +50,13 @@ function copyOf(host: number, id: string): string {
   return join(folder, readdirSync(folder).find(tree => existsSync(join(folder, tree, 'tree.json'))) ?? '', 'data')
 }
 
+async function untilOneCopy(host: number, id: string): Promise<void> {
+  const trees = (): readonly string[] => readdirSync(join(cluster.volumesFolder(host), '.trees', id))
+  await eventually('only a copy and a spare are left', WAIT_MS, async () => {
+    return (trees().length === 2 && trees().includes('spare')) || undefined
+  })
+}
+
 test('a move keeps owners, modes, links, holes, attributes and ACLs, and sets the old data aside', async () => {
   await cluster.create('files', ['files,volume-label=team=a'], ...NOT_XFS)
   const from = await cluster.hostOf('files')
@@ -263,8 +270,7 @@ for (const [source, kind] of [
     const isQuiet = ({ Labels, Copying }: typeof first): boolean => Labels['shoal.volume.every'] === '1h' && !Copying
     const ids = [(await cluster.until(a, isQuiet)).ID, (await cluster.until(b, isQuiet)).ID]
     const holder = hostNumber(first.Copies[0]?.Node)
-    const trees = (id: string): number => readdirSync(join(cluster.volumesFolder(holder), '.trees', id)).length
-    await eventually('earlier copies are deleted', WAIT_MS, async () => ids.every(id => trees(id) === 1) || undefined)
+    for (const id of ids) await untilOneCopy(holder, id)
     const [ofA = '', ofB = ''] = ids.map(id => copyOf(holder, id))
     const ahead = Number(readFileSync(join(ofA, 'n'), 'utf8')) - Number(readFileSync(join(ofB, 'n'), 'utf8'))
     assert(ahead === 0 || ahead === 1, `the first volume is ${ahead} ahead`)
@@ -289,7 +295,7 @@ test('the next copy follows renames and changes of all files, and leaves the pre
   const label = (text: string) =>
     cluster.docker('service', 'update', '-d', '--label-add', `shoal.volume.${text}`, 'twice')
   await label('copies=1')
-  const { ID, Copies } = await cluster.until('twice', ({ Copies }) => Copies.length > 0)
+  const { ID } = await cluster.until('twice', ({ Copies }) => Copies.length > 0)
   const [first, kept] = [await describeFiles(data), join(cluster.volumesFolder(other(source)), '.trees/kept.test')]
   assert.equal(await describeFiles(copyOf(other(source), ID)), first)
   // Further names for the files of the first copy, which show a write to them after that copy is deleted.
@@ -297,17 +303,34 @@ test('the next copy follows renames and changes of all files, and leaves the pre
   const change =
     'echo x | dd of=large conv=notrunc status=none; echo two >sub/plain; chmod 600 setuid; mv old new; rm fifo'
   await bash(`cd "$1"; ${change}`, data)
-  await label('every=5s')
-  await cluster.until('twice', volume => volume.Copies[0]?.Time !== Copies[0]?.Time)
-  await label('every=1h')
-  await cluster.until('twice', ({ Labels, Copying }) => Labels['shoal.volume.every'] === '1h' && !Copying)
-  const trees = join(cluster.volumesFolder(other(source)), '.trees', ID)
-  await eventually('earlier copies are deleted', WAIT_MS, async () => readdirSync(trees).length === 1 || undefined)
+  const copyAgain = async (): Promise<void> => {
+    const [last] = (await cluster.until('twice')).Copies
+    await label('every=5s')
+    await cluster.until('twice', volume => volume.Copies[0]?.Time !== last?.Time)
+    await label('every=1h')
+    await cluster.until('twice', ({ Labels, Copying }) => Labels['shoal.volume.every'] === '1h' && !Copying)
+    await untilOneCopy(other(source), ID)
+  }
+  await copyAgain()
   const withoutLinkCounts = (text: string): string => text.replace(/^(.* \w \d+ \d+ \d+) \d+ /gm, '$1 ')
   assert.equal(withoutLinkCounts(await describeFiles(kept)), withoutLinkCounts(first))
-  assert.equal(statSync(join(kept, 'still')).nlink, 2)
+  assert.equal(statSync(join(kept, 'still')).nlink, 3)
   await bash('rm -r "$1"', kept)
-  assert.equal(await describeFiles(copyOf(other(source), ID)), await describeFiles(data))
+  const trees = join(cluster.volumesFolder(other(source)), '.trees', ID)
+  const spared = statSync(join(trees, 'spare/data')).ino
+  await bash(`cd "$1"; echo y | dd of=large seek=9 conv=notrunc status=none; mv new newer`, data)
+  await copyAgain()
+  assert([copyOf(other(source), ID), join(trees, 'spare/data')].some(tree => statSync(tree).ino === spared))
+  const copied = await describeFiles(copyOf(other(source), ID))
+  assert.equal(withoutLinkCounts(copied), withoutLinkCounts(await describeFiles(data)))
+  // The move updates the spare. Nothing that shares files with the data in use may stay.
+  await cluster.shoal('volume', 'move', 'twice')
+  await cluster.hostOf('twice', other(source))
+  await eventually('the copy and the spare are deleted', WAIT_MS, async () => !existsSync(trees) || undefined)
+  assert.equal(
+    await describeFiles(cluster.dataOf(other(source), 'twice')),
+    await describeFiles(cluster.dataOf(source, 'twice.epoch-1')),
+  )
 })
 
 test('a hook that fails and a freeze that is too short are named, and count as no copy', async () => {
