@@ -1,17 +1,19 @@
 import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
-import { lstat, mkdir } from 'node:fs/promises'
-import { join } from 'node:path'
+import { lstat, mkdir, utimes } from 'node:fs/promises'
+import { join, relative } from 'node:path'
 import { messageOf, ShoalError } from '../../src/base/errors.ts'
 import { ConfinedRoot } from '../engine/files/confined-root.ts'
+import { pathOf } from '../engine/files/file-name.ts'
 import type { FileTrees } from '../engine/files/file-trees.ts'
+import { canGraft, type Graft } from '../engine/files/pack-arguments.ts'
 import type { Layer } from '../engine/image/layer-store.ts'
 import { resolveInRoot } from '../engine/runtime/path-in-root.ts'
 import { openStep, type BuildSession } from './build-session.ts'
 import { TAKES_ALL } from './copy-filter.ts'
 import { ownerOf } from './copy-owner.ts'
 import { checksumOfAll, findSources, type CopySource } from './copy-sources.ts'
-import { copyTree, makeDirectories, type Owner } from './copy-tree.ts'
+import { copyTree, makeDirectories, ROOT, type Owner } from './copy-tree.ts'
 import { decompress } from '../engine/files/decompress.ts'
 import { expandDocument, expandWord } from '../dockerfile/expand-word.ts'
 import { parseFileMode, type FileMode } from './file-mode.ts'
@@ -132,15 +134,48 @@ export async function copyStep(
   // A later source could replace a file of an earlier one.
   const shared = from === undefined || plan.sources.length > 1 ? undefined : await shareFiles(from, layers, session)
   const owner = plan.chown === undefined ? undefined : await ownerOf(plan.chown, step.root, plan.isBuildkit)
+  let graft: Graft | undefined
   try {
-    for (const source of plan.sources) await copyOne(source, plan, { root: step.root, owner, shared }, session.parts)
+    graft = await graftOf(plan, step.root, owner, session.parts)
+    for (const source of graft === undefined ? plan.sources : [])
+      await copyOne(source, plan, { root: step.root, owner, shared }, session.parts)
   } catch (error) {
     const reason = messageOf(error)
       .replaceAll(step.root, '')
       .replace(/^ENOTDIR: (.*?), (\w+) '(.*)'$/, '$2 $3: $1')
     throw new ShoalError('invalid-argument', 'copy-failed', `failed to copy files: ${reason}`, { cause: error })
   }
-  return await step.keep(shared)
+  return await (graft === undefined ? step.keep(shared) : step.keepWith(graft))
+}
+
+/**
+ * Prepares a copy of one large directory, as in `COPY . .`, straight into its layer. Through the overlay each file
+ * costs more, and is read a second time for the layer's digest.
+ */
+async function graftOf(
+  plan: CopyPlan,
+  root: string,
+  owner: Owner | undefined,
+  { store, clock }: Pick<BuildSession['parts'], 'store' | 'clock'>,
+): Promise<Graft | undefined> {
+  const [source, ...others] = plan.sources
+  if (source === undefined || others.length > 0 || !(await isLargeTree(source, plan, store.layers.trees)))
+    return undefined
+  const target = await resolveInRoot(root, plan.destination)
+  const made = owner ?? ROOT
+  const destination = relative(root, target)
+  const graft = { destination, source: source.path, owner: plan.keepsOwners ? owner : made }
+  if (!canGraft(graft)) return undefined
+  await during('failed to copy directory', async () => {
+    await makeDirectories(target, made)
+    // Also brings a directory of the image into the step's changes.
+    await utimes(pathOf(target), clock.nowMs() / 1000, clock.nowMs() / 1000)
+  })
+  return graft
+}
+
+async function isLargeTree(source: CopySource, { mode }: CopyPlan, trees: FileTrees): Promise<boolean> {
+  return source.isDirectory && source.filter === TAKES_ALL && mode === undefined && trees.isLarge(source.path)
 }
 
 async function shareFiles(
@@ -167,7 +202,7 @@ async function copyOne(
 ): Promise<void> {
   const { destination, mode } = plan
   const target = await resolveInRoot(root, destination)
-  const made = owner ?? { uid: 0, gid: 0 }
+  const made = owner ?? ROOT
   const copying = {
     mounts: kernel.mounts,
     owner: plan.keepsOwners ? owner : made,
@@ -176,9 +211,8 @@ async function copyOne(
     shared,
   }
   if (source.isDirectory) {
-    const isWhole = source.filter === TAKES_ALL && mode === undefined
     await during('failed to copy directory', async () => {
-      if (isWhole && (await store.layers.trees.isLarge(source.path)))
+      if (await isLargeTree(source, plan, store.layers.trees))
         await copyLargeTree(source.path, destination, { root, owner: copying.owner, made }, store.layers.trees)
       else await copyTree(source.path, target, copying)
     })

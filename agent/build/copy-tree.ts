@@ -27,7 +27,7 @@ export interface CopyTreeOptions {
 }
 
 /** Owner of directories that a copy needs and the source does not have. */
-const ROOT: Owner = { uid: 0, gid: 0 }
+export const ROOT: Owner = { uid: 0, gid: 0 }
 
 /**
  * Copies a file, or the contents of a directory, into another tree. Neither tree may change meanwhile, and links in

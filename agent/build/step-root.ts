@@ -1,6 +1,7 @@
 import { readdir } from 'node:fs/promises'
 import { ConfinedRoot } from '../engine/files/confined-root.ts'
 import type { MappedFolders } from '../engine/files/mapped-folders.ts'
+import type { Graft } from '../engine/files/pack-arguments.ts'
 import type { Layer, LayerStore } from '../engine/image/layer-store.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { SharedFiles } from './shared-files.ts'
@@ -52,6 +53,12 @@ export class StepRoot implements AsyncDisposable {
     await shared?.place(upper, this.root)
     if ((await readdir(upper)).length === 0) return undefined
     return takeLayer(upper, this.#parts.layers)
+  }
+
+  /** As keep(), with further files in a directory that the step has made or touched. */
+  async keepWith(graft: Graft): Promise<Layer> {
+    await this.#borrowed[Symbol.asyncDispose]()
+    return this.#parts.layers.addGrafted(changesOf(this.#parts.snapshotter, this.#id), graft)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -27,7 +27,7 @@ enum frame {
 enum want { W_STDOUT = 1, W_STDERR = 2, W_STDIN = 4, W_FOLLOW = 8 };
 
 /* Protocol version: increase it with every new option or frame, together with agent/kernel/monitor-protocol.ts. */
-#define PROTOCOL 12
+#define PROTOCOL 13
 
 #define HEADER_SIZE 8
 #define READ_SIZE 32768             /* one read of container output, so also the longest log record and output frame */

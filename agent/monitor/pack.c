@@ -5,7 +5,8 @@
  *   SELECTION    all, layer or layer-without-mount-points (layer-selection.ts)
  *   UIDS, GIDS   ids of a user namespace, CONTAINER:HOST:SIZE,…; empty: none
  *   DESTINATION  a path below START where SOURCE is mounted. IDS: 1 when its owners are those of the namespace; the
- *                first such argument group, with an empty DESTINATION, is about START itself */
+ *                first such argument group, with an empty DESTINATION, is about START itself. IDS g or gUID:GID
+ *                grafts instead: the empty directory DESTINATION gets the entries of SOURCE, with that owner */
 #define _GNU_SOURCE
 #include "trees.h"
 #include <errno.h>
@@ -26,6 +27,8 @@ static bool is_layer, skips_mount_points;
 static const char *uid_map, *gid_map;
 static char **mounts;               /* groups of three */
 static int mount_count;
+static bool has_owner;              /* within a graft */
+static unsigned owner_uid, owner_gid;
 
 struct member {
     const char *name, *link;        /* link: "" for none */
@@ -189,7 +192,7 @@ static void put_entry(int directory, const char *entry, const char *prefix, cons
     char *name = joined(prefix, entry, ""), *below = joined(path, *path == 0 ? "" : "/", entry);
     int fd = -1;
     for (int i = 0; i < mount_count && fd < 0; i++)
-        if (strcmp(mounts[3 * i], below) == 0) {
+        if (*mounts[3 * i + 2] != 'g' && strcmp(mounts[3 * i], below) == 0) {
             fd = open(mounts[3 * i + 1], O_PATH | O_CLOEXEC);
             if (fd < 0) die(mounts[3 * i + 1]);
             is_mapped = *mounts[3 * i + 2] == '1';
@@ -207,15 +210,25 @@ static void put_entry(int directory, const char *entry, const char *prefix, cons
     free(below);
 }
 
+static char **graft_at(const char *path) {
+    for (int i = 0; i < mount_count; i++)
+        if (*mounts[3 * i + 2] == 'g' && strcmp(mounts[3 * i], path) == 0) return mounts + 3 * i;
+    return NULL;
+}
+
 static void put_directory(int pinned, struct member *m, const char *path, bool is_mapped) {
     char *prefix = joined(m->name, *m->name == 0 || m->name[strlen(m->name) - 1] == '/' ? "" : "/", "");
     m->name = prefix;
     if (*prefix != 0) put_header(m);
-    int fd = open_pinned(pinned, O_RDONLY | O_DIRECTORY);
+    char **graft = graft_at(path);
+    int flags = O_RDONLY | O_DIRECTORY | O_CLOEXEC;
+    int fd = graft == NULL ? open_pinned(pinned, flags) : open(graft[1], flags);
     if (fd < 0) die(path);
+    if (graft != NULL) has_owner = sscanf(graft[2], "g%u:%u", &owner_uid, &owner_gid) == 2;
     if (is_layer && is_opaque(fd)) put_empty(prefix, ".wh..wh..opq", "", m->mtime);
     struct names names = names_in(fd);
     for (size_t i = 0; i < names.count; i++) put_entry(fd, names.list[i], prefix, path, is_mapped, m->mtime);
+    if (graft != NULL) has_owner = false;
     names_free(names);
     close(fd);
     free(prefix);
@@ -227,8 +240,8 @@ static void put_tree(int pinned, const struct stat *s, char *name, const char *p
         .name = name,
         .link = "",
         .mode = s->st_mode,
-        .uid = is_mapped ? container_id(uid_map, s->st_uid) : s->st_uid,
-        .gid = is_mapped ? container_id(gid_map, s->st_gid) : s->st_gid,
+        .uid = has_owner ? owner_uid : is_mapped ? container_id(uid_map, s->st_uid) : s->st_uid,
+        .gid = has_owner ? owner_gid : is_mapped ? container_id(gid_map, s->st_gid) : s->st_gid,
         .mtime = s->st_mtim.tv_sec,
     };
     if (S_ISDIR(s->st_mode)) { m.type = '5'; put_directory(pinned, &m, path, is_mapped); return; }

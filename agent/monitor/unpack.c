@@ -3,6 +3,7 @@
  *   ROOT         no path and no link in the archive leads out of it (place.c explains FLAGS)
  *   BASE         the directory below it that names begin at, without links
  *   KIND         layer: an empty root gets a layer in overlayfs's format; layer-in-place: it has its files already;
+ *                layer-of-files: the same as layer, but names that begin with .wh. are no whiteouts;
  *                files; files-of-same-kind: replaces no directory by another file, or the reverse
  *   OWNER        of all files, UID:GID; empty: as in the archive
  *   UIDS, GIDS   ids of a user namespace, CONTAINER:HOST:SIZE,…
@@ -26,7 +27,7 @@
 #define PIPE_BYTES (1024 * 1024)
 #define WRITE_BEHIND (8 * 1024 * 1024) /* a layer's data starts to go to disk after so many bytes */
 
-static bool is_layer, is_in_place, keeps_kind, has_owner;
+static bool is_layer, has_whiteouts, is_in_place, keeps_kind, has_owner;
 static unsigned owner_uid, owner_gid;
 static const char *base, *uid_map, *gid_map;
 static long long file_bytes;
@@ -94,14 +95,22 @@ static void own(int fd, const char *name, long long uid, long long gid) {
         refuse_call(path_here(name));
 }
 
+static bool is_roots(const struct entry *e) {
+    return !here()->is_mapped && (has_owner ? owner_uid == 0 && owner_gid == 0 : e->uid == 0 && e->gid == 0);
+}
+
 static bool is_kept(const char *attribute) {
     return strcmp(attribute, CAPABILITY) == 0 || (is_layer && strncmp(attribute, "user.", 5) == 0);
 }
 
 /* After the owner, whose change would take away capabilities and the set-user-id bit. */
 static void finish(int fd, const char *name, const struct entry *e) {
-    own(fd, "", e->uid, e->gid);
-    if (fchmod(fd, e->mode) != 0) refuse_call(name);
+    /* Each change of an inode is a transaction in the file system's journal. Most files need neither. */
+    struct stat s;
+    bool is_right = is_roots(e) && fstat(fd, &s) == 0 && s.st_uid == 0 && s.st_gid == 0 && S_ISREG(s.st_mode) &&
+        (s.st_mode & 07777) == e->mode;
+    if (!is_right) own(fd, "", e->uid, e->gid);
+    if (!is_right && fchmod(fd, e->mode) != 0) refuse_call(name);
     for (size_t i = 0; i < e->attribute_count; i++) {
         const struct attribute *a = &e->attributes[i];
         if (!is_kept(a->name)) continue;
@@ -124,7 +133,7 @@ static bool make_missing(const char *name) {
     if (!here()->is_writable) refuse("read-only", "%s", path_here(name));
     if (mkdirat(here()->fd, name, 0755) != 0) refuse_call(path_here(name));
     if (has_owner || here()->is_mapped) own(here()->fd, name, 0, 0);
-    if (is_layer && strncmp(name, ".wh.", 4) == 0) add_later(&leftovers, path_here(name), (struct timespec){ 0 });
+    if (has_whiteouts && strncmp(name, ".wh.", 4) == 0) add_later(&leftovers, path_here(name), (struct timespec){ 0 });
     return true;
 }
 
@@ -151,8 +160,10 @@ static bool make_room(const char *name, const struct entry *e) {
     return false;
 }
 
-static int create(const char *name) {
-    return openat(here()->fd, name, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
+/* Until the file is finished nobody else may write to it, and only those may read it who may in the end. */
+static int create(const char *name, const struct entry *e) {
+    bool is_final = is_roots(e) && (e->mode & 07022) == 0 && (e->mode >> 3 & 7) == (e->mode & 7);
+    return openat(here()->fd, name, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, is_final ? e->mode : 0600);
 }
 
 static void write_segment(int fd, const char *name, const struct segment *segment) {
@@ -177,10 +188,10 @@ static void write_segment(int fd, const char *name, const struct segment *segmen
 
 static void put_file(const char *name, const struct entry *e) {
     if (mount_here(name) != NULL) make_room(name, e);
-    int fd = create(name);
+    int fd = create(name, e);
     if (fd < 0 && errno == EEXIST) {
         make_room(name, e);
-        fd = create(name);
+        fd = create(name, e);
     }
     if (fd < 0) refuse_call(path_here(name));
     for (size_t i = 0; i < e->segment_count; i++) write_segment(fd, name, &e->segments[i]);
@@ -274,7 +285,7 @@ static void put_entry(const struct entry *e) {
     }
     go_to(below(parent), make_missing);
     if (!here()->is_writable) refuse("read-only", "%s", path_here(name));
-    if (is_layer && strncmp(name, ".wh.", 4) == 0) {
+    if (has_whiteouts && strncmp(name, ".wh.", 4) == 0) {
         if (strncmp(name, ".wh..wh.", 8) != 0 || strcmp(name, ".wh..wh..opq") == 0) { hide(name); return; }
         add_later(&leftovers, path_here(name), e->mtime);
     }
@@ -341,7 +352,8 @@ int unpack_main(int argc, char **argv) {
     }
     umask(0);
     base = argv[4];
-    is_layer = strcmp(argv[5], "layer") == 0;
+    has_whiteouts = strcmp(argv[5], "layer") == 0;
+    is_layer = has_whiteouts || strcmp(argv[5], "layer-of-files") == 0;
     is_in_place = strcmp(argv[5], "layer-in-place") == 0;
     keeps_kind = strcmp(argv[5], "files-of-same-kind") == 0;
     has_owner = sscanf(argv[6], "%u:%u", &owner_uid, &owner_gid) == 2;

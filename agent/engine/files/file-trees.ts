@@ -12,11 +12,14 @@ import { entriesIn, nameOfLatin1 } from './file-name.ts'
 import { layerSelection } from './layer-selection.ts'
 import { lookInto } from './look-into.ts'
 import {
+  graftArguments,
   layerArguments,
   packArguments,
   pathOutside,
   unpackArguments,
+  type Graft,
   type KeptTar,
+  type LayerKind,
   type PackTreeOptions,
 } from './pack-arguments.ts'
 import { overlayChanges, type Change } from './overlay-changes.ts'
@@ -55,13 +58,14 @@ export class FileTrees {
     const argv = programs === undefined || !start.stat.isDirectory() ? undefined : packArguments(start, options)
     if (programs === undefined || argv === undefined)
       return packTree(start, { root, mounts: this.#mounts, name, ...layerSelection(selection, this.#mounts) })
-    const output = programs.output('--pack', ...argv)
-    const tar = output instanceof Readable ? output : Readable.from(output, { objectMode: false })
-    tar.once('close', () => {
+    return this.#packed(programs, argv).once('close', () => {
       start[Symbol.asyncDispose]().catch(() => undefined)
     })
-    this.#packing.set(tar, ['--pack', ...argv])
-    return tar
+  }
+
+  /** A tar of a directory with the entries of another one in it, which isLarge(). */
+  packGrafted(directory: string, graft: Graft): Readable {
+    return this.#packed(this.#requirePrograms(), graftArguments(directory, graft))
   }
 
   /** As unpackTar(). */
@@ -98,18 +102,13 @@ export class FileTrees {
     tar: AsyncIterable<Uint8Array>,
     contents: string,
     options: {
-      readonly kind?: 'layer' | 'layer-in-place'
+      readonly kind?: LayerKind
       readonly kept?: KeptTar | undefined
       readonly entriesMax: number
       readonly signal?: AbortSignal | undefined
     },
   ): Promise<UnpackReport> {
-    if (this.#programs === undefined)
-      throw new ShoalError(
-        'failed-precondition',
-        'spawn-failed',
-        'layers are unpacked by shoal-monitor, which is missing',
-      )
+    const programs = this.#requirePrograms()
     const argv = layerArguments(options.kind ?? 'layer', contents, options.kept, options.entriesMax)
     const more = {
       signal: options.signal,
@@ -118,12 +117,28 @@ export class FileTrees {
           ? diskFull(text)
           : malformedImage(kind === 'outside' ? `${text} leads out of the layer` : text),
     }
-    return this.isPacked(tar) ? this.#pipe(this.#programs, argv, tar, more) : this.#programs.unpack(argv, tar, more)
+    return this.isPacked(tar) ? this.#pipe(programs, argv, tar, more) : programs.unpack(argv, tar, more)
   }
 
   /** The tar of a layer that was kept as parts. */
   joinLayer(contents: string, parts: string): AsyncIterable<Uint8Array> {
     return this.#programs?.output('--join', contents, parts) ?? Readable.from([])
+  }
+
+  #requirePrograms(): TreePrograms {
+    if (this.#programs !== undefined) return this.#programs
+    throw new ShoalError(
+      'failed-precondition',
+      'spawn-failed',
+      'layers are unpacked by shoal-monitor, which is missing',
+    )
+  }
+
+  #packed(programs: TreePrograms, argv: readonly string[]): Readable {
+    const output = programs.output('--pack', ...argv)
+    const tar = output instanceof Readable ? output : Readable.from(output, { objectMode: false })
+    this.#packing.set(tar, ['--pack', ...argv])
+    return tar
   }
 
   async #pipe(

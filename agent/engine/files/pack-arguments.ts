@@ -32,6 +32,29 @@ export function packArguments(
   return argv.every(text => typeof pathOf(text) === 'string') ? argv : undefined
 }
 
+/** The entries of one directory in the place of those of another, which is empty. */
+export interface Graft {
+  /** Below the start, without links and without a slash at either end. */
+  readonly destination: string
+  readonly source: string
+  /** Of all these entries; undefined keeps theirs. */
+  readonly owner: { readonly uid: number; readonly gid: number } | undefined
+}
+
+/** Whether the paths can be arguments of a process. */
+export function canGraft({ destination, source }: Graft): boolean {
+  return [destination, source].every(path => typeof pathOf(path) === 'string')
+}
+
+/** Arguments of agent/monitor/pack.c for all that is in a directory of the daemon. */
+export function graftArguments(start: string, { destination, source, owner }: Graft): readonly string[] {
+  const ids = owner === undefined ? 'g' : `g${owner.uid}:${owner.gid}`
+  return [start, '', 'all', '', '', ...['', '', '0'], destination, source, ids]
+}
+
+/** See KIND in agent/monitor/unpack.c. */
+export type LayerKind = 'layer' | 'layer-in-place' | 'layer-of-files'
+
 /** The archive's tar is kept as parts, or whole where those do not suffice (parts.c). */
 export interface KeptTar {
   readonly parts: string
@@ -59,9 +82,9 @@ export function unpackArguments(
   return argv.every(text => typeof pathOf(text) === 'string') ? argv : undefined
 }
 
-/** The same for a layer. `kind` layer-in-place: its files are there already. */
+/** The same for a layer. */
 export function layerArguments(
-  kind: 'layer' | 'layer-in-place',
+  kind: LayerKind,
   contents: string,
   kept: KeptTar | undefined,
   entriesMax: number,

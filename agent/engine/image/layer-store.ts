@@ -10,6 +10,7 @@ import { diskFull, makeDirectory, readJson, removeUnfinished, writeDurably } fro
 import { removeSmall } from '../../disk/remove-small.ts'
 import { decompress, isCompressed, MAGIC_BYTES } from '../files/decompress.ts'
 import { FileTrees } from '../files/file-trees.ts'
+import type { Graft } from '../files/pack-arguments.ts'
 import { lookInto } from '../files/look-into.ts'
 import { TreePrograms } from '../files/tree-programs.ts'
 import { Mutex } from '../../../src/base/mutex.ts'
@@ -181,6 +182,12 @@ export class LayerStore {
     return await this.keep(unpacked)
   }
 
+  /** Adds a layer with the files of a directory and those of a graft. No name in them is a whiteout. */
+  async addGrafted(directory: string, graft: Graft): Promise<Layer> {
+    await using unpacked = await this.#unpack(() => this.trees.packGrafted(directory, graft), { isFiles: true })
+    return await this.keep(unpacked)
+  }
+
   /** The first half of add(), for a layer that may turn out not to be needed. */
   async unpack(tar: AsyncIterable<Uint8Array>, signal?: AbortSignal): Promise<UnpackedLayer> {
     if (this.trees.isPacked(tar)) return this.#unpack(() => tar, { signal })
@@ -349,7 +356,8 @@ export class LayerStore {
 
   /**
    * @param source gets the folder of this work
-   * @param options `isKept`: the source keeps the tar as it came. `contents`: files that are in place already
+   * @param options `isKept`: the source keeps the tar as it came. `contents`: files that are in place already.
+   * `isFiles`: it has no whiteouts
    */
   async #unpack(
     source: (work: string) => AsyncIterable<Uint8Array> | Promise<AsyncIterable<Uint8Array>>,
@@ -357,6 +365,7 @@ export class LayerStore {
       readonly signal?: AbortSignal | undefined
       readonly isKept?: boolean
       readonly contents?: string
+      readonly isFiles?: boolean
     },
   ): Promise<UnpackedLayer> {
     const work = await this.temporaryDirectory()
@@ -365,7 +374,7 @@ export class LayerStore {
       const contents = options.contents ?? join(work, 'contents')
       if (options.contents === undefined) await mkdir(contents, { mode: 0o755 })
       const { digest, ...sizes } = await this.trees.unpackLayer(await source(work), contents, {
-        kind: options.contents === undefined ? 'layer' : 'layer-in-place',
+        kind: options.contents !== undefined ? 'layer-in-place' : options.isFiles === true ? 'layer-of-files' : 'layer',
         kept: options.isKept === true ? undefined : { parts: join(work, 'parts'), whole: join(work, 'blob') },
         entriesMax: this.#limits.entriesMax,
         signal: options.signal,

@@ -186,24 +186,29 @@ test('a large directory is copied as a small one is, also over other files', { s
   const dockerfile = `FROM busybox AS source
     RUN mkdir -p /s/d/e /s/full; cd /s; for i in $(seq 40); do echo $i > d/f$i; done; \\
       chmod 4755 d/f1; chown 7:8 d/f2; chmod 700 d/e; ln d/f3 hard; ln -s d/f4 soft; ln -s /etc loop; mkfifo pipe; \\
-      echo f > becomes-file; mkdir becomes-dir; touch -d @1000000000 d/f5 d
+      echo f > becomes-file; echo kept > d/.wh.old; mkdir becomes-dir; \\
+      touch -d @1000000000 d/f5 d
     FROM busybox AS before
-    RUN for t in whole each; do mkdir -p /$t/d/old /$t/becomes-file/x; echo old > /$t/d/f1; echo > /$t/becomes-dir; \\
+    RUN for t in whole each two; do mkdir -p /$t/d/old /$t/becomes-file/x; echo old > /$t/d/f1; echo > /$t/becomes-dir; \\
       ln -s /etc/passwd /$t/d/f6; ln -s /root /$t/full; done
     FROM before
     COPY --from=source /s /whole
     COPY --from=source --exclude=none /s /each
     COPY --from=source --chown=3:4 /s /owned/whole
     COPY --from=source --chown=3:4 --exclude=none /s /owned/each
-    RUN for t in whole each owned/whole owned/each; do cd /$t; find . -mindepth 1 | sort | while read f; do \\
+    COPY --from=source /s /s/d/e /two/
+    COPY --from=source /s /
+    RUN for t in whole each owned/whole owned/each two; do cd /$t; find . -mindepth 1 | sort | while read f; do \\
       stat -c "%n %f %u %g %h %s %Y %N" "$f"; [ -f "$f" ] && [ ! -L "$f" ] && md5sum "$f"; done > /list; \\
-      echo "== $t"; cat /list; done; ls /root; cat /etc/passwd | head -1`
+      echo "== $t"; cat /list; done; echo == rest; ls /root; head -c 5 /etc/passwd; cat /d/f40`
   const { logs } = await build(dockerfile)
-  const [, whole = '', each, ownedWhole = '', ownedEach] = logs.split(/^== .*\n/m).map(text => text.trim())
-  assert.match(whole, /f40 /)
+  const [, whole = '', each, ownedWhole = '', ownedEach, two, rest] = logs.split(/^== .*\n/m).map(text => text.trim())
+  assert.match(whole, /d\/\.wh\.old [^]*f40 [^]*d\/old /)
   assert.equal(whole, each)
   assert.match(ownedWhole, / 3 4 /)
-  assert.equal(ownedWhole, ownedEach?.replace(/\nroot:[^]*$/, ''))
+  assert.equal(ownedWhole, ownedEach)
+  assert.equal(two, each)
+  assert.equal(rest, 'root:40')
 })
 
 test('images of the classic builder serve as cache', { skip }, async () => {
