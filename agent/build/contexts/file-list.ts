@@ -143,6 +143,11 @@ export class FileListUpdate implements KnownList {
     return false
   }
 
+  /** By path. */
+  get changed(): ReadonlyMap<string, { readonly stat: ClientFile }> {
+    return this.#changed
+  }
+
   setDigest(path: string, digest: Uint8Array): void {
     const changed = this.#changed.get(path)
     if (changed !== undefined) changed.digest = digest
@@ -191,7 +196,7 @@ export class FileListUpdate implements KnownList {
   }
 }
 
-function isHardLink({ mode, linkName }: ClientFile): boolean {
+export function isHardLink({ mode, linkName }: ClientFile): boolean {
   return isRegularMode(mode) && linkName !== ''
 }
 

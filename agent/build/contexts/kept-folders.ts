@@ -2,7 +2,12 @@ import { createHash } from 'node:crypto'
 import { mkdir, readdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { BuildCacheRecord, ContextFolder } from '../../../src/api/engine/build-request.ts'
-import type { ClientFileContents, ClientFolders, ReceiveFolder } from '../../../src/api/engine/client-folders.ts'
+import type {
+  ClientFileContents,
+  ClientFolders,
+  FolderReceiver,
+  Shards,
+} from '../../../src/api/engine/client-folders.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import { readJson, writeDurably } from '../../disk/durable-file.ts'
 import { readBootId } from '../boot-id.ts'
@@ -11,6 +16,7 @@ import { unpackContext, type ContextParts } from '../build-context.ts'
 import { filesAsTar } from '../buildkit/session/files-as-tar.ts'
 import { FileIndex } from './file-index.ts'
 import { FileList, FileListUpdate, removedFiles } from './file-list.ts'
+import { hasAllDirectories, inShardOrder, mayHideLinks, shardsOf } from './list-shards.ts'
 
 /** Length of the ids that clients see. */
 const ID_LENGTH = 25
@@ -23,6 +29,8 @@ interface FolderFacts {
   readonly createdMs: number
   readonly usedMs: number
   readonly uses: number
+  /** In which the next list is asked for. The kept one is in their order. */
+  readonly shards?: Shards
   /** Checksums that builds have asked for, by file and name. */
   readonly checksums?: readonly (readonly [file: string, checksum: string])[]
 }
@@ -55,12 +63,12 @@ export class KeptFolders implements ClientFolders {
     }
   }
 
-  async use(key: string, name: string, receive: ReceiveFolder): Promise<ContextFolder | undefined> {
+  async use(key: string, name: string, receiver: FolderReceiver): Promise<ContextFolder | undefined> {
     const id = createHash('sha256').update(`${key}\0${name}`).digest('hex').slice(0, ID_LENGTH)
     if (this.#inUse.has(id)) return undefined
     this.#inUse.add(id)
     try {
-      const { list, facts } = await this.#update(id, name, receive)
+      const { list, facts } = await this.#update(id, name, receiver)
       const root = this.#filesPath(id)
       const checksums = new Map(facts.checksums)
       return {
@@ -99,7 +107,7 @@ export class KeptFolders implements ClientFolders {
   async #update(
     id: string,
     name: string,
-    receive: ReceiveFolder,
+    receiver: FolderReceiver,
   ): Promise<{ readonly list: FileList; readonly facts: FolderFacts }> {
     const facts = this.#records.get(id)
     const bytes = facts === undefined ? undefined : await readFile(this.#listPath(id)).catch(() => undefined)
@@ -107,21 +115,27 @@ export class KeptFolders implements ClientFolders {
     if (bytes === undefined) await this.#delete(id)
     const before = new FileList(bytes ?? Buffer.alloc(0))
     const update = new FileListUpdate(before)
-    const changed = receive(update)[Symbol.asyncIterator]()
+    const shards = (receiver.canShard && bytes !== undefined ? facts?.shards : undefined) ?? []
+    const changed = receiver.receive(update, shards)[Symbol.asyncIterator]()
     const first = await changed.next()
     const nowMs = this.#clock.nowMs()
     const used = { name, bootId: this.#bootId, usedMs: nowMs, uses: (facts?.uses ?? 0) + 1 }
-    const list = first.done === true ? update.finish() : undefined
-    if (facts !== undefined && list === before) {
+    if (facts !== undefined && first.done === true && update.finish() === before) {
       const record = { ...facts, ...used }
       await this.#write(id, record)
-      return { list, facts: record }
+      return { list: before, facts: record }
     }
     try {
       const after = await this.#change(id, before, update, startingWith(first, changed))
-      const record = { ...used, bytes: after.fileBytes(), createdMs: facts?.createdMs ?? nowMs }
-      await this.#write(id, record)
-      return { list: after, facts: record }
+      const isTorn = shards.length > 0 && !hasAllDirectories(after)
+      const isInDoubt = isTorn || (shards.length > 0 && mayHideLinks(after, update.changed))
+      const next = receiver.canShard && !isInDoubt ? shardsOf(after) : []
+      const list = inShardOrder(after, next)
+      const record = { ...used, bytes: after.fileBytes(), createdMs: facts?.createdMs ?? nowMs, shards: next }
+      await writeDurably(this.#listPath(id), list.bytes, { sync: false })
+      await (isTorn ? this.#delete(id) : this.#write(id, record))
+      // The second list comes in one piece.
+      return isInDoubt ? await this.#update(id, name, receiver) : { list, facts: record }
     } catch (error) {
       await this.#delete(id)
       throw error
@@ -142,7 +156,6 @@ export class KeptFolders implements ClientFolders {
     const after = update.finish()
     const removed = update.hasSamePaths ? [] : removedFiles(before, after)
     for (const path of removed) await rm(pathOf(join(root, path)), { recursive: true, force: true })
-    await writeDurably(this.#listPath(id), after.bytes, { sync: false })
     return after
   }
 

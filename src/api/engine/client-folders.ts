@@ -17,8 +17,15 @@ export interface KnownList {
   has(file: ClientFile, message: Uint8Array): boolean
 }
 
-/** The files of a folder that are not known. */
-export type ReceiveFolder = (known: KnownList) => AsyncIterable<ClientFileContents>
+/** Groups of directories that a client lists side by side. Their lists follow that of all other files. */
+export type Shards = readonly (readonly string[])[]
+
+export interface FolderReceiver {
+  /** Whether `receive` takes shards. */
+  readonly canShard: boolean
+  /** The files of the folder that are not known. */
+  receive(known: KnownList, shards: Shards): AsyncIterable<ClientFileContents>
+}
 
 /** Folders of clients, kept from build to build. */
 export interface ClientFolders {
@@ -27,5 +34,5 @@ export interface ClientFolders {
    * @param key the client's name for its folder
    * @returns undefined when another build uses the folder
    */
-  use(key: string, name: string, receive: ReceiveFolder): Promise<ContextFolder | undefined>
+  use(key: string, name: string, receiver: FolderReceiver): Promise<ContextFolder | undefined>
 }

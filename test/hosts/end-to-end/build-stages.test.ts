@@ -189,8 +189,8 @@ test('a large directory is copied as a small one is, also over other files', { s
       echo f > becomes-file; echo kept > d/.wh.old; mkdir becomes-dir; \\
       touch -d @1000000000 d/f5 d
     FROM busybox AS before
-    RUN for t in whole each two; do mkdir -p /$t/d/old /$t/becomes-file/x; echo old > /$t/d/f1; echo > /$t/becomes-dir; \\
-      ln -s /etc/passwd /$t/d/f6; ln -s /root /$t/full; done
+    RUN for t in whole each two; do mkdir -p /$t/d/old /$t/becomes-file/x; echo old > /$t/d/f1; \\
+      echo > /$t/becomes-dir; ln -s /etc/passwd /$t/d/f6; ln -s /root /$t/full; done
     FROM before
     COPY --from=source /s /whole
     COPY --from=source --exclude=none /s /each

@@ -2,6 +2,7 @@ import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { UPLOAD_RPC } from '../../../../src/api/buildkit/methods.ts'
 import type { BuildRequest, ContextFolder } from '../../../../src/api/engine/build-request.ts'
+import type { FolderReceiver } from '../../../../src/api/engine/client-folders.ts'
 import type { BuilderParts } from '../../../engine/builder-parts.ts'
 import type { Builder } from '../../../engine/engine.ts'
 import { receiveContext, type ContextParts } from '../../build-context.ts'
@@ -9,7 +10,7 @@ import { download } from '../../download.ts'
 import { receiveRemote, receiveRepository } from '../../remote-context.ts'
 import type { BuildClient } from '../session/client-session.ts'
 import { filesAsTar } from '../session/files-as-tar.ts'
-import { receiveFiles, type FilesRequest } from '../session/receive-files.ts'
+import { canShard, receiveFiles, type FilesRequest } from '../session/receive-files.ts'
 import type { Source } from './definition.ts'
 import { notSupported } from './frontend-request.ts'
 
@@ -36,10 +37,11 @@ export async function openClientFolder(
 ): Promise<ContextFolder> {
   const client = await ownerOf(request.folder)
   const key = folderKeyOf(client)
-  const kept =
-    key === ''
-      ? undefined
-      : await builder.folders.use(key, request.folder, known => receiveFiles(client, request, signal, known))
+  const receiver: FolderReceiver = {
+    canShard: canShard(request),
+    receive: (known, shards) => receiveFiles(client, request, signal, known, shards),
+  }
+  const kept = key === '' ? undefined : await builder.folders.use(key, request.folder, receiver)
   return kept ?? receiveContext(filesAsTar(receiveFiles(client, request, signal)), contextParts(engine))
 }
 

@@ -1,6 +1,6 @@
 import type { FilePacket, SentFile } from '../../../../src/api/buildkit/filesync.ts'
 import { FILE_SYNC_RPC } from '../../../../src/api/buildkit/methods.ts'
-import type { KnownList } from '../../../../src/api/engine/client-folders.ts'
+import type { KnownList, Shards } from '../../../../src/api/engine/client-folders.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import type { BuildClient } from './client-session.ts'
@@ -27,31 +27,51 @@ export interface ReceivedFile {
 
 const NOTHING_KNOWN: KnownList = { isNext: () => false, has: () => false }
 
+/** Includes would add to those of a shard, and exceptions may make the client read excluded directories. */
+export function canShard({ includes = [], excludes = [] }: FilesRequest): boolean {
+  return includes.length === 0 && !excludes.some(pattern => pattern.trimStart().startsWith('!'))
+}
+
 /**
- * Files of a client's folder that are not known, in its order: a directory stands before what is in it. The client
- * lists all files at once and sends the contents of those that are asked for.
+ * Files of a client's folder that are not known: a directory stands before what is in it. The client lists all files
+ * at once and sends the contents of those that are asked for. Shards are listed side by side, and read in turn.
  */
 export async function* receiveFiles(
   client: BuildClient,
   { folder, includes = [], excludes = [] }: FilesRequest,
   signal: AbortSignal,
   known: KnownList = NOTHING_KNOWN,
+  shards: Shards = [],
 ): AsyncGenerator<ReceivedFile, void, undefined> {
-  const transfer = new Transfer(known)
-  const metadata = {
-    'dir-name': folder,
-    ...headers('include-patterns', includes),
-    ...headers('exclude-patterns', excludes),
+  const total = { listed: 0 }
+  const start = (included: readonly string[], excluded: readonly string[], repeated: ReadonlySet<string>) => {
+    const transfer = new Transfer(known, repeated, total)
+    const metadata = {
+      'dir-name': folder,
+      ...headers('include-patterns', included),
+      ...headers('exclude-patterns', excluded),
+    }
+    const reading = transfer.read(client.batches(FILE_SYNC_RPC.diffCopy, transfer.requests(), { metadata, signal }))
+    reading.catch(() => undefined)
+    return { transfer, reading }
   }
-  const reading = transfer.read(client.batches(FILE_SYNC_RPC.diffCopy, transfer.requests(), { metadata, signal }))
-  reading.catch(() => undefined)
+  const all = [
+    start(includes, [...excludes, ...shards.flat()], new Set()),
+    ...shards.map(paths => start(paths, excludes, directoriesAbove(paths))),
+  ]
   try {
-    yield* transfer.files()
-    transfer.finish()
-    await reading
+    for (const { transfer } of all) {
+      yield* transfer.files()
+      transfer.finish()
+    }
+    for (const { reading } of all) await reading
   } finally {
-    transfer.finish()
+    for (const { transfer } of all) transfer.finish()
   }
+}
+
+function directoriesAbove(paths: readonly string[]): ReadonlySet<string> {
+  return new Set(paths.flatMap(path => [...path.matchAll(/\//g)].map(({ index }) => path.slice(0, index))))
 }
 
 /** Headers are ASCII: other patterns are escaped, and marked as such. */
@@ -83,16 +103,25 @@ class Transfer {
   #heldBytes = 0
   #wake: (() => void)[] = []
 
-  readonly #known: KnownList
+  /** Set when the files are asked for. Lists of later shards wait in the connection until then. */
+  #hasTurn = false
 
-  constructor(known: KnownList) {
+  readonly #known: KnownList
+  readonly #repeated: ReadonlySet<string>
+  readonly #total: { listed: number }
+
+  /** @param repeated directories that an earlier shard has listed @param total counts the files of all shards */
+  constructor(known: KnownList, repeated: ReadonlySet<string>, total: { listed: number }) {
     this.#known = known
+    this.#repeated = repeated
+    this.#total = total
   }
 
   async read(batches: AsyncIterable<readonly Uint8Array[]>): Promise<void> {
     try {
       for await (const messages of batches) {
-        for (const message of messages) this.#take(message)
+        while (!this.#hasTurn && !this.#isOver) await this.#change()
+        if (this.#hasTurn) for (const message of messages) this.#take(message)
         this.#changed()
         // More than was asked for ahead is of the present file, whose reader is behind.
         while (this.#heldBytes > 2 * AHEAD_BYTES && !this.#isOver) await this.#change()
@@ -124,6 +153,8 @@ class Transfer {
   }
 
   async *files(): AsyncIterable<ReceivedFile> {
+    this.#hasTurn = true
+    this.#changed()
     for (let at = 0; ; at++) {
       while (this.#files[at] === undefined && !this.#isListed) await this.#change()
       const file = this.#files[at]
@@ -181,7 +212,7 @@ class Transfer {
       if (stat === undefined) this.#isListed = true
       else {
         const number = this.#count()
-        if (!this.#known.has(stat, message)) this.#files.push({ id: number, stat })
+        if (!this.#repeated.has(stat.path) && !this.#known.has(stat, message)) this.#files.push({ id: number, stat })
       }
     }
     if (type === PACKET.data) {
@@ -196,7 +227,7 @@ class Transfer {
 
   /** @returns the number of a listed file */
   #count(): number {
-    if (this.#listed === FILES_MAX)
+    if (this.#total.listed++ === FILES_MAX)
       throw new ShoalError(
         'invalid-argument',
         'context-too-large',
