@@ -7,7 +7,7 @@ import type { Shards } from '../../../src/api/engine/client-folders.ts'
 import { typeOfMode } from '../buildkit/session/go-file-mode.ts'
 import { FileList, isHardLink, type ListedFile } from './file-list.ts'
 
-const SHARDS = 4
+const SHARDS = 8
 const ENTRIES_MIN = 4_000
 /** The client compares each file with these patterns, which travel as headers. */
 const DIRECTORIES_MAX = 400

@@ -1,7 +1,7 @@
 import type { Duplex } from 'node:stream'
 
-/** A Unix socket holds some 250 small writes, which a client makes in about 8 ms. */
-const PAUSE_MS = 2
+/** A Unix socket holds some 250 small writes, and a client that finds it full stands still. */
+const PAUSE_MS = 1
 /** Arrivals in a row, without a message of ours, that show a list rather than a dialogue. */
 const ARRIVALS_MIN = 16
 /** Larger arrivals are bulk data, which a pause would slow down. */

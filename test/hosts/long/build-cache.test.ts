@@ -128,3 +128,30 @@ test('COPY --link keeps its layer when the base changes, and hides nothing of th
   assert.equal(status, 0, stderr)
   assert.equal(await lab.ok(1, ...look), '2\nlinked 5:6')
 })
+
+test('a large context, which is listed in shards, follows each kind of change', { skip }, async () => {
+  const describe = `find . -mindepth 1 | sort | xargs stat -c '%n %F %a %h'; find . -type f | sort | xargs md5sum`
+  const inFolder = async (script: string): Promise<string> => {
+    const { status, stdout, stderr } = await user.sh(`set -e; export LC_ALL=C; mkdir -p large; cd large; ${script}`)
+    assert.equal(status, 0, stderr)
+    return stdout
+  }
+  await inFolder(`for p in $(seq 45); do mkdir -p lib/p$p/x
+    for f in $(seq 100); do echo $p-$f >lib/p$p/x/$f; done; done
+    printf 'FROM busybox\\nCOPY . /src\\nWORKDIR /src\\nRUN true\\n' >Dockerfile; echo '**/*.log' >.dockerignore`)
+  for (const change of [
+    'true',
+    'echo new >lib/p7/x/7; rm lib/p8/x/1; chmod 700 lib/p9; mkdir lib/new top; echo 1 >lib/new/f; echo >lib/p3/a.log',
+    'rm -r lib/p1 lib/p2 lib/p3; echo file >lib/p2; ln -s p4 lib/p3; mv lib/p5 lib/p6/moved',
+    'ln lib/p10/x/1 lib/p11/link',
+    'rm lib/p11/link',
+    'mv lib old; ln -s old lib',
+  ]) {
+    await inFolder(change)
+    await user.ok('build', '-t', 'large', 'large')
+    const again = await user.ok('build', '-t', 'large', 'large')
+    assert.match(again, /^#(\d+) \[\S+\] COPY .*\n#\1 CACHED/m, change)
+    const expected = await inFolder(`find . -name '*.log' -delete; ${describe}`)
+    assert.equal(await user.ok('run', '--rm', 'large', 'sh', '-c', describe), expected, change)
+  }
+})

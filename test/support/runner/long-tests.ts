@@ -38,7 +38,7 @@ export const TURNS: readonly (readonly LongTest[])[] = [
     row('long/kill-chaos', 75, 'agent/engine agent/build agent/monitor agent/disk'),
     row('long/simulation', 100, 'manager agent/agent.ts agent/worker.ts agent/session.ts'),
     row('long/http-certificates', 100, 'manager/http-ingress src/platform/acme src/api/swarm/http'),
-    row('long/build-cache', 25, 'agent/build'),
+    row('long/build-cache', 40, 'agent/build'),
     row('long/build-platforms', 25, 'agent/build'),
     row('long/build-history', 20, 'agent/build/buildkit'),
   ],
