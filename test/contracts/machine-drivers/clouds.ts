@@ -19,7 +19,9 @@ export const CLOUDS = [
 /** Asserts that the machine accepts the key, and has the right ports open. */
 export function assertAccess(fake: FakeCloud, name: string): void {
   const { keys, ports } = fake.access(name)
-  const cluster = ports.includes('machines all') ? ['machines all'] : ['machines tcp/2377', 'machines udp/4787-4789']
+  const cluster = ports.includes('machines all')
+    ? ['machines all']
+    : ['machines tcp/2377', 'machines tcp/7946', 'machines udp/4787-4789']
   assert.deepEqual(keys, [PUBLIC_KEY])
   assert.deepEqual(ports, ['everybody tcp/22', 'everybody tcp/80', 'everybody tcp/443', ...cluster])
 }

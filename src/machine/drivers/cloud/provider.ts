@@ -8,9 +8,10 @@ export const TAG = 'shoal-machine'
 
 /** Open to everybody: SSH and the HTTP ingress. */
 export const PUBLIC_TCP_PORTS = ['22', '80', '443'] as const
-/** Open between machines: the control plane, WireGuard of encrypted overlays (4787, 4788), and VXLAN (4789). */
+/** Open between machines: control plane, volume transfers, WireGuard of overlays (4787, 4788), VXLAN (4789). */
 export const CLUSTER_PORTS = [
   { protocol: 'tcp', ports: '2377' },
+  { protocol: 'tcp', ports: '7946' },
   { protocol: 'udp', ports: '4787-4789' },
 ] as const
 /** For networks that a driver creates: outside the default pools of overlays (10/8) and bridges (from 172.17). */
