@@ -5,13 +5,15 @@ import { abortable } from '../src/base/abort.ts'
 import type { Clock } from '../src/base/clock.ts'
 import { messageOf } from '../src/base/errors.ts'
 import type { Logger } from '../src/base/logger.ts'
-import { isRetryable, type Controller, type TaskClients } from './exec/controller.ts'
+import { isRetryable, isVolumeWait, type Controller, type TaskClients } from './exec/controller.ts'
 import { nextOp, stateAfterFailure, type TaskOp } from './exec/next-op.ts'
 
 /** Retry interval for a step that may succeed later. */
 const RETRY_MS = 1_000
 /** First retry interval while an object from a manager is missing: it usually arrives soon. */
 const RETRY_SOON_MS = 50
+/** Retries, about 1.5 s, before the reason of a wait is reported. Shorter waits are normal. */
+const QUIET_MISSES = 5
 
 export interface TaskManagerOptions {
   readonly task: Task
@@ -142,6 +144,7 @@ export class TaskManager implements AsyncDisposable {
       if (!isStop && !isRetryable(err))
         return await this.#advance(stateAfterFailure(this.#status.state), this.#status.message, messageOf(err))
       this.#logger.debug('step failed, will try again', { action: op.action, err })
+      if (isVolumeWait(err) && this.#misses >= QUIET_MISSES) await this.#explain(messageOf(err))
       await this.#pause(isStop ? RETRY_MS : Math.min(RETRY_MS, RETRY_SOON_MS * 2 ** this.#misses++))
     } finally {
       this.#interrupt = () => {}
@@ -180,6 +183,12 @@ export class TaskManager implements AsyncDisposable {
 
   async #leave(): Promise<void> {
     this.#status = { ...this.#status, leaving: true }
+    await this.#onStatus(this.#task.id, this.#status)
+  }
+
+  async #explain(err: string): Promise<void> {
+    if (err === this.#status.err) return
+    this.#status = { ...this.#status, err }
     await this.#onStatus(this.#task.id, this.#status)
   }
 

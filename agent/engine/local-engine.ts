@@ -8,6 +8,7 @@ import { TaskGroup } from '../../src/base/task-group.ts'
 import { rootOf, type IdMapping } from '../kernel/id-mapping.ts'
 import type { Kernel } from '../kernel/kernel.ts'
 import { BindSources, type ApiSocket, type SocketOwner } from './container/create/bind-sources.ts'
+import { isActive } from './container/record/container-record.ts'
 import { createConnectableContainers, fixedAddressesOf } from './container/connectable-containers.ts'
 import { Container } from './container/record/container.ts'
 import { NO_DEFAULTS, type ContainerDefaults } from './container/create/container-defaults.ts'
@@ -222,7 +223,11 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
     downloads,
     events,
     platform: { os: 'linux', architecture },
-    isInUse: name => volumes.hasDriver(name),
+    isInUse: (name, folder) =>
+      volumes.hasDriver(name) ||
+      table
+        .all()
+        .some(each => isActive(each.state) && each.record.mounts.some(({ Source }) => Source.startsWith(`${folder}/`))),
   })
   const volumes = new LocalVolumes({
     trees,

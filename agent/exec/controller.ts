@@ -6,9 +6,9 @@ import type { ShoalError } from '../../src/base/errors.ts'
 /**
  * Runs one task, one step at a time. The task manager never calls two methods at once, except update() and logs().
  * Every step is idempotent: after a restart of the agent it continues from the existing state. After a ShoalError
- * `dependency-missing` the step is retried; any other error ends the task (rejected before its start, failed after it)
- * and becomes the task's error message. After an abort a step soon rejects with `signal.reason` and leaves nothing half
- * done.
+ * `dependency-missing` or `volume-not-ready` the step is retried; any other error ends the task (rejected before its
+ * start, failed after it) and becomes the task's error message. After an abort a step soon rejects with
+ * `signal.reason` and leaves nothing half done.
  */
 export interface Controller {
   /** Applies changes to the task: its desired state and network addresses. */
@@ -72,5 +72,10 @@ export interface TaskLogEntry {
  * succeed, perhaps on another node.
  */
 export function isRetryable(error: unknown): boolean {
-  return (error as Partial<ShoalError> | undefined)?.code === 'dependency-missing'
+  return (error as Partial<ShoalError> | undefined)?.code === 'dependency-missing' || isVolumeWait(error)
+}
+
+/** Only the node knows why a task waits for its sticky volumes, so the reason goes into the task's status. */
+export function isVolumeWait(error: unknown): boolean {
+  return (error as Partial<ShoalError> | undefined)?.code === 'volume-not-ready'
 }

@@ -74,7 +74,7 @@ export class VolumeKeeper implements AsyncDisposable {
   /**
    * Gives the task's volumes their data, before its container is created.
    * @param labelsOf labels for a volume that does not exist yet
-   * @throws ShoalError `dependency-missing` (unavailable): try again; `volume-missing` (failed-precondition)
+   * @throws ShoalError `volume-not-ready` (unavailable): try again; `volume-missing` (failed-precondition)
    */
   async prepare(task: Task, labelsOf: (name: string) => Labels, signal: AbortSignal): Promise<void> {
     for (const volume of (await this.#acquire(task, false, signal)).volumes)
@@ -255,5 +255,5 @@ export class VolumeKeeper implements AsyncDisposable {
 }
 
 function notYet(why: string): ShoalError {
-  return new ShoalError('unavailable', 'dependency-missing', `the volumes of the task are not ready: ${why}`)
+  return new ShoalError('unavailable', 'volume-not-ready', `the volumes of the task are not ready: ${why}`)
 }

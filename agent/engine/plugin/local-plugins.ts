@@ -25,8 +25,8 @@ export interface LocalPluginsOptions
   readonly events: EventLog
   readonly random: Random
   readonly logger: Logger
-  /** Whether a volume has the plugin of this name as its driver. */
-  readonly isInUse: (name: string) => boolean
+  /** Whether a volume has the plugin as its driver, or a running container a mount in its folder, as with CSI. */
+  readonly isInUse: (name: string, folder: string) => boolean
 }
 
 type Version = Pick<PluginRecord, 'reference' | 'config'>
@@ -216,8 +216,9 @@ export class LocalPlugins implements AsyncDisposable {
     throw new ShoalError('conflict', 'plugin-exists', `plugin ${name} already exists`)
   }
 
-  #checkUnused({ name }: PluginRecord): void {
-    if (this.#options.isInUse(name)) throw new ShoalError('conflict', 'plugin-in-use', `plugin ${name} is in use`)
+  #checkUnused({ id, name }: PluginRecord): void {
+    if (this.#options.isInUse(name, this.#store.folder(id)))
+      throw new ShoalError('conflict', 'plugin-in-use', `plugin ${name} is in use`)
   }
 
   #withProgress(signal: AbortSignal, work: Parameters<typeof withProgress>[2]): AsyncIterable<ProgressLine> {

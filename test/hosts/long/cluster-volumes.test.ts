@@ -75,6 +75,7 @@ describe('cluster volumes', () => {
     await csi.ok('volume update --availability active data')
     await csi.writersAre('data', ['h2'])
     await statusIs('data', /^active in use \(1 node\)$/)
+    assert.match((await lab.docker(2, 'plugin', 'disable', 'folders')).stderr, /plugin folders:latest is in use/)
     assert.match(await csi.ok('node inspect h2 -f', '{{json .Description.CSIInfo}}'), /"NodeID":"csi-h2".*"zone":"b"/)
   })
 

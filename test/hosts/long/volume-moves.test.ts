@@ -125,11 +125,17 @@ test('a stack finds data that it did not make, also after it is removed, until t
 })
 
 test('the task of a new service waits until that of a removed one has let go of the volume', async () => {
-  const script = "echo start >>/data/log; trap 'sleep 3; echo stop >>/data/log; exit' TERM; while :; do sleep 0.1; done"
-  await cluster.create('slow', ['slow'], 'busybox', 'sh', '-c', script)
+  const stop = 'until [ -e /data/go ]; do sleep 0.1; done; echo stop >>/data/log; exit'
+  const script = `echo start >>/data/log; trap '${stop}' TERM; while :; do sleep 0.1; done`
+  await cluster.create('slow', ['slow'], '--stop-grace-period', '2m', 'busybox', 'sh', '-c', script)
   const host = await cluster.hostOf('slow')
   await cluster.docker('service', 'rm', 'slow')
   await cluster.create('slow', ['slow'], 'busybox', 'sh', '-c', script)
+  const reason = (): Promise<string> => cluster.docker('service', 'ps', '--no-trunc', '--format', '{{.Error}}', 'slow')
+  const said = await eventually('the task says why it waits', WAIT_MS, async () => (await reason()) || undefined)
+  assert.match(said, /the volumes of the task are not ready: container slow\.1\.\w+ has not stopped yet/)
+  writeFileSync(join(cluster.dataOf(host, 'slow'), 'go'), '')
+  await eventually('the reason is gone', WAIT_MS, async () => (await reason()) === '' || undefined)
   const lines = (): readonly string[] => read(host, 'slow', 'log').trim().split('\n')
   await eventually('both have written', WAIT_MS, async () => lines().length === 3 || undefined)
   assert.deepEqual(lines(), ['start', 'stop', 'start'])
