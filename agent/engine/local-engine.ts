@@ -242,7 +242,7 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
     pluginFolders: options.pluginFolders,
     pluginWaitMs: options.pluginWaitMs,
   })
-  const binds = new BindSources(options)
+  const binds = new BindSources({ ...options, mounts: kernel.mounts })
   const subpaths = new SubpathMounts(join(options.execRoot, 'subpaths'), kernel.mounts)
   await Promise.all([images.open(), downloads.open(), table.open(), volumes.open(), subpaths.open()])
   const idmapRoot = join(options.execRoot, 'idmap')

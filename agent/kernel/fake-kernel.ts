@@ -67,6 +67,9 @@ export class FakeMounts implements KernelMounts {
     this.#add(target, `${type}:${source}:${options}`)
   }
   async probe(_target: string): Promise<void> {}
+  hasServers(): boolean {
+    return false
+  }
   restrictions(): readonly [] {
     return []
   }

@@ -44,6 +44,8 @@ export interface KernelMounts {
   unmount(target: string, timeoutMs?: number): Promise<void>
   /** Checks in a process that the server of a mounted file system answers. @throws as mount() */
   probe(target: string, timeoutMs: number): Promise<void>
+  /** Whether any file system is mounted whose calls wait for a server: NFS, SMB, FUSE and the like. */
+  hasServers(): boolean
   /** Propagation of the mount that holds `path`; undefined if the path does not exist. */
   propagation(path: string): MountPropagation | undefined
   /** Active flags among ro, nosuid, nodev and noexec of the mount that holds `path`; empty if it does not exist. */

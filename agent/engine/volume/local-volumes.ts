@@ -17,6 +17,7 @@ import type { DriverVolume, VolumeDriver } from './volume-driver.ts'
 import { volumeFilter } from './volume-filters.ts'
 import { checkVolumeName } from './volume-name.ts'
 import { VolumeRecords, type VolumeIndex, type VolumeRecord } from './volume-records.ts'
+import { requireAnswer } from './require-answer.ts'
 import { VolumePlugins, type ManagedPlugins, type PluginFolders } from './volume-plugins.ts'
 import type { Filters } from '../../../src/api/engine/filters.ts'
 
@@ -313,9 +314,16 @@ export class LocalVolumes implements Volumes {
   async #mount(record: VolumeRecord, user: string): Promise<string> {
     const name = record.driver ?? 'local'
     try {
-      return await this.#plugins.whenThere(name, async () =>
-        (await this.#driver(name, '')).mount(record.name, record.options ?? {}, user),
-      )
+      const { driver, path } = await this.#plugins.whenThere(name, async () => {
+        const driver = await this.#driver(name, '')
+        return { driver, path: await driver.mount(record.name, record.options ?? {}, user) }
+      })
+      if (name === 'local') return path
+      await requireAnswer(this.#options.mounts, path).catch(async (error: unknown) => {
+        await driver.unmount(record.name, record.options ?? {}, user).catch(() => undefined)
+        throw error
+      })
+      return path
     } catch (cause) {
       const kind = cause instanceof ShoalError ? cause.kind : 'internal'
       throw new ShoalError(

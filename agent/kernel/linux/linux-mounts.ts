@@ -24,6 +24,8 @@ const MOUNT_ATTRIBUTES_BYTES = 32
 const MOUNT_ATTR_IDMAP = 0x00100000n
 /** An owner on disk that no image has. */
 const OUR_ROOT_ON_DISK = 4_294_967_293
+/** A line of /proc/self/mounts. systemd has an automount below /proc on every host. */
+const WITH_SERVER = /^\S+ (?!\/proc\/)\S+ (?:nfs4?|cifs|smb3|ceph|9p|virtiofs|lustre|afs|autofs|fuse(?:blk)?)[. ]/m
 /** struct statvfs of 64-bit glibc, generously; f_flag stands behind nine longs. */
 const STATVFS_BYTES = 256
 const STATVFS_FLAG = 72
@@ -154,6 +156,10 @@ export class LinuxMounts implements KernelMounts {
     if ((await call) === 0) return
     if (this.under(target).includes(target))
       throw new ShoalError('internal', 'unmount-failed', `cannot unmount ${target}`)
+  }
+
+  hasServers(): boolean {
+    return WITH_SERVER.test(readFileSync('/proc/self/mounts', 'latin1'))
   }
 
   restrictions(path: string): readonly MountRestriction[] {

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import type { Duplex } from 'node:stream'
 import type { Agent } from '../../../agent/agent.ts'
 import type { LocalEngine } from '../../../agent/engine/local-engine.ts'
+import { requireAnswer } from '../../../agent/engine/volume/require-answer.ts'
 import { runHooks } from '../../../agent/exec/container-hooks.ts'
 import type { TaskImages } from '../../../agent/exec/pull-image.ts'
 import { withRelayId } from '../../../agent/task-access.ts'
@@ -51,7 +52,11 @@ export function createVolumeKeeper(parts: VolumeKeeperParts): VolumeKeeper {
   })
 }
 
-async function prepareFor(task: Task, { engine, images }: VolumeKeeperParts, signal: AbortSignal): Promise<void> {
+async function prepareFor(
+  task: Task,
+  { engine, images, kernel }: VolumeKeeperParts,
+  signal: AbortSignal,
+): Promise<void> {
   const { image = '', mounts = [] } = task.spec?.container ?? {}
   const refuse = (lack: string): Error =>
     new ShoalError(
@@ -59,6 +64,7 @@ async function prepareFor(task: Task, { engine, images }: VolumeKeeperParts, sig
       'volume-transfer-failed',
       `service ${task.serviceAnnotations?.name} could not start there: ${lack}`,
     )
+  for (const { type, source } of mounts) if (type === 'bind') await requireAnswer(kernel.mounts, source)
   const bind = mounts.find(
     ({ type, source, bind }) =>
       type === 'bind' && !bind?.createMountpoint && !source.includes('{{') && !existsSync(source),

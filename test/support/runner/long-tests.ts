@@ -97,6 +97,7 @@ export const TURNS: readonly (readonly LongTest[])[] = [
     row('long/volume-moves', 130, 'agent/volumes manager/volumes manager/scheduler agent/engine/volume'),
     row('long/volume-failures', 300, 'agent/volumes manager/volumes manager/orchestrator'),
     row('long/volume-backups', 150, 'agent/volumes manager/volumes src/cli/commands/volume src/daemon/volumes'),
+    row('long/hung-mounts', 15, 'agent/engine/volume agent/engine/container agent/kernel'),
   ],
   [
     row('long/cluster-volume-faults', 110, 'manager/csi agent/csi agent/engine/plugin'),

@@ -10,6 +10,7 @@ function actual(
   owner: SocketOwner = 'auto',
 ): string {
   return new BindSources({
+    mounts: { hasServers: () => false, probe: async () => undefined },
     dataRoot: '/data',
     apiSocket: () => ({ path: OURS }),
     socketOwner: () => owner,

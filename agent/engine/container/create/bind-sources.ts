@@ -1,5 +1,6 @@
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
+import { requireAnswer, type ProbedMounts } from '../../volume/require-answer.ts'
 import type { ContainerMount } from '../record/container-record.ts'
 
 /** Paths of Docker's API socket, in containers as on the host. */
@@ -21,6 +22,7 @@ export interface ApiSocket {
 
 export interface BindSourcesOptions {
   readonly dataRoot: string
+  readonly mounts: ProbedMounts
   readonly apiSocket?: (() => ApiSocket | undefined) | undefined
   readonly socketOwner?: (() => SocketOwner) | undefined
   /** The kind of file at a host path. */
@@ -48,6 +50,12 @@ export class BindSources {
       return source
     const own = join(dataRoot, source.slice(DOCKER_ROOT.length))
     return this.#look(own) === undefined ? source : own
+  }
+
+  /** As actual(), for a path that is about to be read. @throws ShoalError `mount-hung` */
+  async reachable(source: string): Promise<string> {
+    await requireAnswer(this.#options.mounts, source)
+    return this.actual(source)
   }
 
   #socket(source: string): string {

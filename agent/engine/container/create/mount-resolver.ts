@@ -65,7 +65,7 @@ export class MountResolver {
           tmpfsOptions: request.options,
         }
       case 'bind': {
-        const source = this.#options.binds.actual(request.source)
+        const source = await this.#options.binds.reachable(request.source)
         checkPropagation(source, this.#options.dataRoot, request.propagation)
         await prepareSource(source, request.createSource)
         return {
