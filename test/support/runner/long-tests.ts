@@ -110,6 +110,7 @@ export const TURNS: readonly (readonly LongTest[])[] = [
     row('long/host-firewall', 35, 'agent/network'),
     row('long/old-clients', 20, 'src/http src/daemon/api'),
     row('long/public-registries', 15, 'agent/engine/registry'),
+    row('long/registry', 75, 'agent/engine/registry agent/engine/image'),
     row('long/simulation-plants', 90, 'test/simulation manager'),
   ],
 ]

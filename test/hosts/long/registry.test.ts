@@ -18,7 +18,7 @@ import { EngineClient } from '../../support/engine-client.ts'
 import { Lab, run, type Output } from '../../support/lab.ts'
 import { Terminal } from '../../support/terminal.ts'
 import { eventually } from '../../support/until.ts'
-import { canRunContainers } from './engine-fixture.ts'
+import { canRunContainers } from '../end-to-end/engine-fixture.ts'
 
 const skip = !canRunContainers()
   ? 'needs root, busybox-static and a runtime'
