@@ -1,4 +1,5 @@
 import type { Volume } from '../../src/api/swarm/objects.ts'
+import { dataEpoch } from '../../src/api/swarm/volume/data-epoch.ts'
 import { isTaskDesired, isTaskLive } from '../../src/api/swarm/task-state.ts'
 import { settingsOf, volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { isClosed } from '../../src/api/swarm/volume/volume-state.ts'
@@ -35,7 +36,7 @@ export function acquireVolumes(
   for (const volume of volumesOfTask(tx, binding.task)) {
     if (volume.nodeId !== nodeId || isClosed(volume)) throw notReady(`volume ${volumeName(volume)} is being moved`)
     if (starts && (!volume.hasData || volume.epoch === 0))
-      tx.update('volume', { ...volume, hasData: true, epoch: Math.max(volume.epoch, 1) })
+      tx.update('volume', { ...volume, hasData: true, epoch: dataEpoch(volume) })
   }
   return volumesOfTask(tx, binding.task)
 }
@@ -66,8 +67,8 @@ export function noteFindings(tx: StoreTx, nodeId: string, { removed, missing, he
     const volume = tx.get('volume', id)
     if (volume === undefined || volume.move !== undefined) continue
     // The host has joined again under a new id, or the managers' state was restored from before a move.
-    const hasRejoined = epoch === Math.max(volume.epoch, 1) && tx.get('node', volume.nodeId) === undefined
-    const isNewer = epoch > Math.max(volume.epoch, 1)
+    const hasRejoined = epoch === dataEpoch(volume) && tx.get('node', volume.nodeId) === undefined
+    const isNewer = epoch > dataEpoch(volume)
     const isTaken = tx.volumesNamed(volumeName(volume)).some(other => other.id !== id && other.nodeId === nodeId)
     if (!(hasRejoined || isNewer) || isTaken) continue
     const { missing: _missing, leaseMs: _leaseMs, copying: _copying, ...rest } = volume

@@ -1,5 +1,6 @@
 import { make } from '../../src/api/codec/codec.ts'
 import type { Node, Volume, VolumeFailure, VolumeTransfer } from '../../src/api/swarm/objects.ts'
+import { dataEpoch } from '../../src/api/swarm/volume/data-epoch.ts'
 import { hostOf } from './choose-target.ts'
 
 /** The steps of moves and copies, as changes of one record. All records of a transfer take them in one transaction. */
@@ -57,7 +58,7 @@ export function beginEpoch(volume: Volume, { node, treeId, origin, keepsCopies, 
     nodeId: node.id,
     hostname: hostOf(node),
     // Unmarked data becomes epoch 1 on its node.
-    epoch: Math.max(volume.epoch, 1) + 1,
+    epoch: dataEpoch(volume) + 1,
     hasData: treeId !== '',
     treeId,
     origin,

@@ -320,7 +320,9 @@ export class LocalVolumes implements Volumes {
       })
       if (name === 'local') return path
       await requireAnswer(this.#options.mounts, path).catch(async (error: unknown) => {
-        await driver.unmount(record.name, record.options ?? {}, user).catch(() => undefined)
+        await driver.unmount(record.name, record.options ?? {}, user).catch((err: unknown) => {
+          this.#options.logger.warn('cannot unmount a hung volume', { volume: record.name, err })
+        })
         throw error
       })
       return path

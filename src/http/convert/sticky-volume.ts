@@ -1,5 +1,6 @@
 import type { StickyVolumeJson, StickyVolumeList, VolumeTransferJson } from '../../api/engine/sticky-volume-json.ts'
 import type { Volume, VolumeTransfer } from '../../api/swarm/objects.ts'
+import { dataEpoch } from '../../api/swarm/volume/data-epoch.ts'
 import { volumeName } from '../../api/swarm/volume/volume-labels.ts'
 import type { ListVolumesResponse, TransferProgress, VolumeStatus } from '../../api/swarm/volumes.ts'
 
@@ -52,7 +53,7 @@ function volumeToJson(volume: Volume, status: VolumeStatus, hostnames: Attribute
     Node: hostnames[volume.nodeId] ?? volume.hostname,
     NodeID: volume.nodeId,
     State: status.state,
-    Epoch: Math.max(volume.epoch, 1),
+    Epoch: dataEpoch(volume),
     Services: status.services,
     Labels: volume.spec?.annotations?.labels ?? {},
     Copies: volume.copies
