@@ -187,3 +187,23 @@ test("clients may send as much ahead as the server's window allows", async () =>
   session.destroy()
   rmSync(dirname(path), { recursive: true })
 })
+
+test('calls that send much in both directions at once do not block their connection', async t => {
+  const folder = mkdtempSync(join(tmpdir(), 'rpc-'))
+  t.after(() => rmSync(folder, { recursive: true }))
+  const credentials = fixedCredentials(HOME.node('m', 'manager'))
+  const { server, address } = await serve(credentials)
+  await using _ = server
+  const local = `unix:${join(folder, 's')}`
+  await server.listen(local)
+  const pieces = Array.from({ length: 16 }, () => 'x'.repeat(WINDOW_BYTES / 2))
+  for (const target of [local, address]) {
+    await using client = new GrpcDialer({ credentials }).dial(target)
+    const echoed = async (): Promise<number> => {
+      let count = 0
+      for await (const piece of client.stream(HOLD, streamOf(...pieces))) if (piece === pieces[0]) count++
+      return count
+    }
+    assert.deepEqual(await Promise.all([echoed(), echoed(), echoed()]), [16, 16, 16])
+  }
+})

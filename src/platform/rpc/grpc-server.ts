@@ -2,7 +2,6 @@ import {
   Metadata,
   Server,
   ServerCredentials,
-  type ConnectionInjector,
   type sendUnaryData,
   type ServerDuplexStream,
   type ServerUnaryCall,
@@ -18,6 +17,7 @@ import type { RpcContext, RpcHandler, RpcMethod } from '../../base/rpc.ts'
 import { readAll, writeAll } from './byte-stream.ts'
 import { TLS_CIPHERS } from '../../base/tls-ciphers.ts'
 import type { CredentialsSource, TlsCredentials } from './credentials-source.ts'
+import { keepReading } from './keep-reading.ts'
 import { LinkReceiver } from './link-receiver.ts'
 import { listen } from './listen.ts'
 import { MESSAGE_PROTOCOL } from './message-protocol.ts'
@@ -45,7 +45,7 @@ interface Listener {
 /** A grpc-js server for the connections of one kind of caller. */
 interface Door {
   readonly grpc: Server
-  readonly injector: ConnectionInjector
+  readonly enter: (socket: net.Socket) => void
 }
 /** From the certificate. Callers over a Unix socket count as managers. */
 type CallerKind = 'manager' | 'worker' | 'anonymous'
@@ -109,7 +109,7 @@ export class GrpcServer implements MessageServer, FrameLinkServer {
       socket.on('close', () => sockets.delete(socket))
       socket.on('error', err => this.#logger.debug('connection failed', { err }))
       if (socket instanceof tls.TLSSocket && socket.alpnProtocol === MESSAGE_PROTOCOL) this.#messages.receive(socket)
-      else this.#doorOf(doors, kindOf(socket)).injector.injectConnection(socket)
+      else this.#doorOf(doors, kindOf(socket)).enter(socket)
     }
     const server = isLocal ? net.createServer({ noDelay: true }, accept) : this.#createTlsServer(accept)
     if (target.kind === 'unix') await rm(target.path, { force: true })
@@ -131,7 +131,7 @@ export class GrpcServer implements MessageServer, FrameLinkServer {
     this.#upgraded.add(socket)
     socket.on('close', () => this.#upgraded.delete(socket))
     socket.on('error', err => this.#logger.debug('connection failed', { err }))
-    this.#doorOf(this.#upgradedDoors, { kind: 'manager', isLocal: true }).injector.injectConnection(socket)
+    this.#doorOf(this.#upgradedDoors, { kind: 'manager', isLocal: true }).enter(socket)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -203,7 +203,12 @@ export class GrpcServer implements MessageServer, FrameLinkServer {
     })
     for (const registration of this.#registrations.values())
       this.#register(grpc, registration, { isLocal, isReadFirst: kind === 'manager' })
-    const door = { grpc, injector: grpc.createConnectionInjector(ServerCredentials.createInsecure()) }
+    const injector = grpc.createConnectionInjector(ServerCredentials.createInsecure())
+    const enter = (socket: net.Socket): void => {
+      injector.injectConnection(socket)
+      if (kind !== 'anonymous') keepReading(socket)
+    }
+    const door = { grpc, enter }
     if (kind !== 'anonymous') widenWindow(grpc)
     doors.set(kind, door)
     return door

@@ -1,0 +1,41 @@
+import type { Socket } from 'node:net'
+import { WINDOW_BYTES } from './rpc-limits.ts'
+
+/** Intervals between checks of a quiet connection, and of one that sends much. */
+const QUIET_MS = 500
+const BUSY_MS = 5
+const BUSY_BYTES = 64 * 1024
+/** More than a peer that keeps to its window can send during one write. */
+const READ_AHEAD_MAX = 2 * WINDOW_BYTES
+
+interface Handle {
+  readonly writeQueueSize: number
+  readonly bytesRead: number
+  readonly bytesWritten: number
+  readStart(): void
+  readStop(): void
+}
+
+/**
+ * Node's HTTP/2 does not read while a write is unfinished. With windows that are larger than the kernel's buffers, two
+ * peers that both send much then wait for each other until the keepalive fails. This side therefore reads on.
+ */
+export function keepReading(socket: Socket): void {
+  let written = 0
+  let readBefore = 0
+  let intervalMs = BUSY_MS
+  const check = (): void => {
+    const handle = (socket as unknown as { readonly _handle?: Handle | null })._handle
+    if (socket.destroyed || !handle) return
+    const sent = handle.bytesWritten - written
+    if (sent > 0) [written, readBefore] = [handle.bytesWritten, handle.bytesRead]
+    const isStuck = handle.writeQueueSize > 0
+    if (isStuck && handle.bytesRead - readBefore < READ_AHEAD_MAX) handle.readStart()
+    else if (isStuck) handle.readStop()
+    // Falls back slowly: a busy connection has short pauses too.
+    intervalMs = isStuck || sent >= BUSY_BYTES ? BUSY_MS : Math.min(2 * intervalMs, QUIET_MS)
+    timer = setTimeout(check, intervalMs).unref()
+  }
+  let timer = setTimeout(check, intervalMs).unref()
+  socket.once('close', () => clearTimeout(timer))
+}
