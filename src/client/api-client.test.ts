@@ -1,5 +1,9 @@
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { createServer } from 'node:https'
+import type { AddressInfo } from 'node:net'
 import { test } from 'node:test'
+import { certificatePair } from '../../test/support/certificate-pair.ts'
 import { startApi } from '../../test/support/fake-api.ts'
 import { fakeBackends } from '../../test/support/fake-backends.ts'
 import { ApiClient } from './api-client.ts'
@@ -18,4 +22,16 @@ test('a client of another API version names that version, and its origin keeps i
   const client = new ApiClient({ kind: 'unix', path: api.socketPath })
   await assert.rejects(client.withVersion('1.99').get('/containers/json'), /client version 1\.99 is too new/)
   assert.deepEqual(await client.withVersion('').get('/containers/json'), await client.get('/containers/json'))
+})
+
+test("over TLS the daemon's certificate must name the host that the client connects to", async t => {
+  const pair = Buffer.from(certificatePair('localhost'))
+  const server = createServer({ cert: pair, key: pair }, (_, response) => response.end('{}')).listen(0, '127.0.0.1')
+  t.after(() => server.close().closeAllConnections())
+  await once(server, 'listening')
+  const { port } = server.address() as AddressInfo
+  const ask = (host: string): Promise<unknown> =>
+    new ApiClient({ kind: 'tcp', host, port, tls: { ca: pair, rejectUnauthorized: true } }).get('/info')
+  assert.deepEqual(await ask('localhost'), {})
+  await assert.rejects(ask('127.0.0.1'), /IP: 127\.0\.0\.1 is not in the cert's list/)
 })

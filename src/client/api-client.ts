@@ -196,7 +196,10 @@ function openRequest(
 
 function addressOf(to: Endpoint): http.RequestOptions & { readonly port?: number } {
   if (to.kind === 'unix') return { socketPath: to.path, ...NO_SERVER_NAME }
-  return to.kind === 'ssh' ? {} : { host: to.host, port: to.port, ...to.tls }
+  if (to.kind === 'ssh') return {}
+  // By default the certificate would be checked against the Host header.
+  const name = net.isIP(to.host) === 0 ? { servername: to.host } : NO_SERVER_NAME
+  return { host: to.host, port: to.port, ...name, ...to.tls }
 }
 
 function isStream(body: unknown): body is Readable {
