@@ -1,5 +1,6 @@
 /* Client connections, each with a bounded output queue. Output waits for clients that were connected from the start:
- * they asked for all of it (docker run, exec). A client that attached later can delay it by STUCK_MS at most. */
+ * they asked for all of it (docker run, exec). So did one that pipes input in. Any other can delay it by STUCK_MS at
+ * most. */
 #define _GNU_SOURCE
 #include "monitor.h"
 #include <errno.h>
@@ -146,10 +147,14 @@ void clients_broadcast(int type, const char *text) {
         if (clients[i] != NULL && clients[i]->owner == NULL) client_send(clients[i], type, text, strlen(text));
 }
 
+/* Whether output waits for the second frame of lend_output(). That frame may be stuck behind input which the process
+ * reads only after it has written: the output then stays with the daemon. */
+static bool awaits_hand_over(const struct client *c) { return c->output_fd > 0 && !c->input_off && !c->is_overtaken; }
+
 bool clients_stall(void) {
     for (int i = 0; i < CLIENTS_MAX; i++)
         if (clients[i] != NULL && !clients[i]->is_cut &&
-            (buffer_length(&clients[i]->out) > QUEUE_MAX || clients[i]->output_fd > 0)) return true;
+            (buffer_length(&clients[i]->out) > QUEUE_MAX || awaits_hand_over(clients[i]))) return true;
     return false;
 }
 
@@ -194,6 +199,8 @@ void clients_input(bool on) {
     for (int i = 0; i < CLIENTS_MAX; i++) {
         struct client *c = clients[i];
         if (c == NULL || c->closing || !(c->wants & W_STDIN) || c->input_off == !on) continue;
+        /* A lender sends no input here, but may send other frames. */
+        if (!on && is_lender(c)) continue;
         c->input_off = !on;
         rewatch(c);
     }
@@ -253,6 +260,7 @@ static bool take_bytes(struct client *c, const char *data, size_t n) {
             size_t take = n < c->stdin_left ? n : c->stdin_left;
             /* Pauses only clients that asked for standard input when it is full; input of others would accumulate. */
             if (c->wants & W_STDIN) on_stdin(data, take);
+            if ((c->wants & W_STDIN) && !has_terminal()) c->is_late = false;
             c->stdin_left -= (uint32_t)take;
             data += take;
             n -= take;

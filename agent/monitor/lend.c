@@ -40,6 +40,8 @@ void lent_end(const struct client *c) {
     lender = NULL;
 }
 
+bool is_lender(const struct client *c) { return c == lender; }
+
 void lent_input(bool on) {
     if (lent_fd < 0) return;
     if (on) watch(lent_fd, EPOLLIN, &lent_tag);

@@ -42,6 +42,7 @@ static char state[160] = "{}";
 const char *state_json(void) { return state; }
 bool stdin_is_full(void) { return buffer_length(&input) > 0; }
 bool is_launched(void) { return launched; }
+bool has_terminal(void) { return options.tty; }
 bool stdin_closes_with_client(void) { return options.stdin_once && !options.tty; }
 
 /* ---- standard input ---- */

@@ -81,7 +81,7 @@ struct client {
     uint32_t events;                /* what epoll watches it for */
     unsigned wants;
     bool attached, closing, ended, input_off, logged_pending;
-    bool is_late;                   /* attached later: must not block the output forever */
+    bool is_late;                   /* attached later, and pipes nothing in: must not block the output forever */
     bool is_cut;                    /* receives only its queued output, then F_CUT */
     int64_t progress_ms;
     struct buffer out;
@@ -110,6 +110,7 @@ void clients_input(bool on);        /* pause or resume standard input from clien
 /* lend.c: standard input from a client's own connection */
 void lent_begin(struct client *c, int fd);
 void lent_end(const struct client *c);
+bool is_lender(const struct client *c);
 void lent_input(bool on);
 void lent_event(void);
 
@@ -125,6 +126,7 @@ bool stdin_is_full(void);
 void on_stdin_full(void);
 int stdin_pipe(void);               /* -1: none that takes more */
 bool is_launched(void);
+bool has_terminal(void);
 const char *state_json(void);
 bool stdin_closes_with_client(void);
 

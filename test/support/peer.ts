@@ -1,12 +1,25 @@
 import { spawn } from 'node:child_process'
 import { existsSync, openSync, readFileSync } from 'node:fs'
 import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { homedir, tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { missingDebianPackages } from './debian-suite.ts'
 import { formCluster, run, type Output } from './lab.ts'
 import { eventually } from './until.ts'
 
 const START_MS = 60_000
+const CURRENT = join(homedir(), '.cache/shoal/dockerd-forky')
+
+/**
+ * Unpacks today's dockerd and containerd from Debian testing if need be. They run with the host's runc and iptables.
+ * @returns the folders with their programs, for `Peer.up`
+ * @throws Error when they cannot be had
+ */
+export async function currentDockerd(): Promise<readonly string[]> {
+  const missing = await missingDebianPackages(CURRENT, 'forky', ['docker.io', 'containerd'])
+  if (missing !== false) throw new Error(missing)
+  return [join(CURRENT, 'usr/sbin'), join(CURRENT, 'usr/bin')]
+}
 
 /**
  * Debian's real dockerd (package docker.io) on hosts of deploy/lab: the oracle for what Shoal should answer. Dispose
@@ -18,19 +31,22 @@ export class Peer implements AsyncDisposable {
   readonly hosts: readonly number[]
   readonly #configFolder = mkdtempSync(join(tmpdir(), 'docker-config-'))
   readonly script = join(process.cwd(), 'deploy/lab/lab.sh')
+  readonly #path: string
 
-  private constructor(name: string, hosts: number) {
+  private constructor(name: string, hosts: number, programs: readonly string[]) {
     this.name = name
+    this.#path = [...programs, process.env['PATH']].join(':')
     this.hosts = Array.from({ length: hosts }, (_, at) => at + 1)
     this.folder = `/var/lib/${name}-lab`
   }
 
   /**
    * Hosts with dockerd and the image busybox:latest.
+   * @param programs folders with another dockerd than the installed one
    * @throws when dockerd is not installed (deploy/setup/install.sh peer) or does not answer
    */
-  static async up(name: string, hosts = 1): Promise<Peer> {
-    const peer = new Peer(name, hosts)
+  static async up(name: string, hosts = 1, programs: readonly string[] = []): Promise<Peer> {
+    const peer = new Peer(name, hosts, programs)
     try {
       await peer.lab('down')
       await peer.#must(['up', String(hosts)])
@@ -102,7 +118,7 @@ export class Peer implements AsyncDisposable {
         '--cgroup-parent',
         `/${this.name}-lab/h${host}`,
       ],
-      { env: { ...process.env, LAB: this.name }, stdio: ['ignore', log, log], detached: true },
+      { env: { ...process.env, LAB: this.name, PATH: this.#path }, stdio: ['ignore', log, log], detached: true },
     ).unref()
     await eventually('dockerd answers', START_MS, async () =>
       (await run('curl', ['-sf', '--unix-socket', this.socket(host), 'http://d/_ping'])).status === 0

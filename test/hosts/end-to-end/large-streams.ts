@@ -9,6 +9,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import type { Lab } from '../../support/lab.ts'
+import { commandFilter, sendThrough, textOf } from '../../support/paced-streams.ts'
 import { eventually } from '../../support/until.ts'
 
 const SOON_MS = 20_000
@@ -50,6 +51,22 @@ export function largeStreamTests(labOf: () => Lab): void {
       fed(data, ['run', '--rm', '-i', '--network', 'none', 'busybox', ...late]),
     ])
     for (const answer of answers) assert.deepEqual(answer, { status: 0, stdout: `${hash}  -` })
+  })
+
+  test('a container as a filter delivers everything to a reader that is slower than the writer', async () => {
+    const text = textOf(BYTES)
+    const docker = ['docker', '-H', `unix://${labOf().socket(1)}`]
+    const run = ['run', '--rm', '-i', '--network', 'none']
+    // With detach keys, input goes through the daemon.
+    const commands = [
+      [...run, 'busybox'],
+      [...run, '--detach-keys', 'ctrl-x', 'busybox'],
+      ['exec', '-i', 'eater'],
+    ]
+    const answers = await Promise.all(
+      commands.map(words => sendThrough(commandFilter([...docker, ...words, 'cat']), text, { isReaderSlow: true })),
+    )
+    for (const answer of answers) assert.deepEqual(answer, { bytes: BYTES, end: 'status 0' })
   })
 
   test('a process may end, or close its input, before it has read much of it', async () => {
