@@ -38,6 +38,7 @@ void watch(int fd, uint32_t events, void *tag) {
 void unwatch(int fd) { epoll_ctl(epoll_fd, EPOLL_CTL_DEL, fd, NULL); }
 
 void buffer_append(struct buffer *b, const void *data, size_t n) {
+    if (n == 0) return;
     if (b->start > 0 && b->end + n > b->size) {
         memmove(b->data, b->data + b->start, b->end - b->start);
         b->end -= b->start;

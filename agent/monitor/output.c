@@ -34,6 +34,7 @@ void flush_out(void) {
 }
 
 void put(const void *data, size_t n) {
+    if (n == 0) return;
     if (n > sizeof out - filled) flush_out();
     if (n > sizeof out) { write_all(data, n); return; }
     memcpy(out + filled, data, n);

@@ -7,6 +7,7 @@
 #include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <linux/openat2.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -27,7 +28,7 @@ static void put_number(long long value) {
 
 static void put_part(const char *path, const struct segment *segment) {
     put_number((long long)buffer_length(&held));
-    put(held.data + held.start, buffer_length(&held));
+    if (buffer_length(&held) > 0) put(held.data + held.start, buffer_length(&held));
     buffer_drop(&held, buffer_length(&held));
     put_number((long long)strlen(path));
     put_number(segment->offset);
@@ -82,6 +83,19 @@ static int open_below(int directory, const char *path) {
     return fd < 0 && errno == ENOSYS ? openat(directory, path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC) : fd;
 }
 
+/* A link in the tar can put a file further down than one call reaches. */
+static int open_file(int directory, char *path) {
+    char *slash = strlen(path) < PATH_MAX ? NULL : memrchr(path, '/', PATH_MAX);
+    if (slash == NULL) return open_below(directory, path);
+    *slash = 0;
+    int above = open_below(directory, path);
+    *slash = '/';
+    if (above < 0) return -1;
+    int fd = open_file(above, slash + 1);
+    close(above);
+    return fd;
+}
+
 static void join(int directory, FILE *file) {
     static char piece[64 * 1024], path[8192];
     for (int next; (next = getc(file)) != EOF;) {
@@ -98,7 +112,7 @@ static void join(int directory, FILE *file) {
         read_all(file, path, length);
         path[length] = 0;
         if (length == 0) continue;
-        int fd = open_below(directory, path);
+        int fd = open_file(directory, path);
         if (fd < 0) refuse_call(path);
         put_contents(fd, offset, size);
         close(fd);

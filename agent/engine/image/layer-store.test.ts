@@ -9,6 +9,7 @@ import { bytesOf } from '../../../test/support/collect.ts'
 import { MONITOR_PATH } from '../../../test/support/monitor-path.ts'
 import { tarOf } from '../../../test/support/tar-of.ts'
 import { until } from '../../../test/support/until.ts'
+import { removeTree } from '../../disk/remove-tree.ts'
 import { createLinuxKernel } from '../../kernel/linux/linux-kernel.ts'
 import { FileTrees } from '../files/file-trees.ts'
 import { TreePrograms } from '../files/tree-programs.ts'
@@ -25,7 +26,7 @@ async function inStore(work: (layers: LayerStore, root: string) => Promise<void>
     await layers.open()
     await work(layers, root)
   } finally {
-    rmSync(root, { recursive: true, force: true })
+    await removeTree(root)
   }
 }
 
@@ -81,4 +82,26 @@ test('a small temporary directory is discarded at once, large ones in the backgr
     await layers.discard(second)
     assert.deepEqual([existsSync(first), existsSync(second)], [false, true])
     await until(() => readdirSync(join(root, 'tmp')).length === 0)
+  }))
+
+test('a layer gives back its tar also when a link has put a file beyond the longest path', async () => {
+  const deep = Array.from({ length: 16 }, () => 'd'.repeat(250)).join('/')
+  const tar = await tarOf([
+    [{ name: deep, type: 'directory', ...OWNER }],
+    [{ name: 'link', type: 'symlink', linkname: deep, ...OWNER }],
+    [{ name: `link/${'f'.repeat(250)}`, ...OWNER }, 'far down'],
+  ])
+  await inStore(async layers => {
+    const { diffId } = await layers.add(Readable.from([tar]))
+    assert.ok((await tarIn(layers, diffId)).equals(tar))
+    await layers.remove(diffId)
+  })
+})
+
+test('the refusal of a layer ends with its reason, however long the name of the file is', () =>
+  inStore(async layers => {
+    for (const length of [300, 4000]) {
+      const tar = await tarOf([[{ name: 'f'.repeat(length), ...OWNER }, 'x']])
+      await assert.rejects(layers.add(Readable.from([tar])), { message: /^.{1,400}: File name too long$/ })
+    }
   }))

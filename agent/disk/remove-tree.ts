@@ -1,0 +1,80 @@
+import { constants, fstatSync } from 'node:fs'
+import { open, readdir, rmdir, unlink, type FileHandle } from 'node:fs/promises'
+
+const FOLDER = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW
+/** Files that are deleted at the same time. */
+const BATCH = 16
+
+interface Level {
+  readonly identity: string
+  /** Folders in it that are left. The walk is in the last one. */
+  readonly folders: Buffer[]
+}
+
+/**
+ * Removes a file or a tree of any depth, which `fs.rm` cannot: it uses whole paths, and a container can make them
+ * longer than Linux takes. Follows no link, holds one folder open, and needs no room on the disk. None is fine.
+ */
+export async function removeTree(path: string | Buffer): Promise<void> {
+  if (await removeFile(path)) return
+  let here = await open(path, FOLDER)
+  const goTo = async (name: Buffer | string): Promise<void> => {
+    const before = here
+    here = await open(inside(here, name), FOLDER)
+    await before.close()
+  }
+  try {
+    const levels = [await removeFiles(here)]
+    for (;;) {
+      const next = levels.at(-1)?.folders.at(-1)
+      if (next !== undefined) {
+        await goTo(next)
+        levels.push(await removeFiles(here))
+        continue
+      }
+      levels.pop()
+      const parent = levels.at(-1)
+      if (parent === undefined) break
+      await goTo('..')
+      if (identityOf(here) !== parent.identity) throw new Error(`a folder in ${String(path)} was moved meanwhile`)
+      await rmdir(inside(here, parent.folders.pop() ?? ''))
+    }
+  } finally {
+    await here.close()
+  }
+  await rmdir(path)
+}
+
+async function removeFiles(folder: FileHandle): Promise<Level> {
+  const names = await readdir(inside(folder, ''), 'buffer')
+  const folders: Buffer[] = []
+  for (let at = 0; at < names.length; at += BATCH) {
+    // All end before the folder is closed: its descriptor's number may then stand for another one.
+    const results = await Promise.allSettled(
+      names.slice(at, at + BATCH).map(async name => (await removeFile(inside(folder, name))) || folders.push(name)),
+    )
+    for (const result of results) if (result.status === 'rejected') throw result.reason
+  }
+  return { identity: identityOf(folder), folders }
+}
+
+/** @returns false for a folder */
+async function removeFile(path: string | Buffer): Promise<boolean> {
+  try {
+    await unlink(path)
+    return true
+  } catch (error) {
+    const { code } = error as NodeJS.ErrnoException
+    if (code !== 'EISDIR' && code !== 'ENOENT') throw error
+    return code === 'ENOENT'
+  }
+}
+
+function inside({ fd }: FileHandle, name: Buffer | string): Buffer {
+  return Buffer.concat([Buffer.from(`/proc/self/fd/${fd}/`), Buffer.from(name)])
+}
+
+function identityOf({ fd }: FileHandle): string {
+  const { dev, ino } = fstatSync(fd, { bigint: true })
+  return `${dev}:${ino}`
+}
