@@ -1,10 +1,11 @@
 import { createHash } from 'node:crypto'
-import { chmod, chown, mkdir, readdir, rename, rm, stat } from 'node:fs/promises'
+import { chmod, chown, mkdir, readdir, rename, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { BuildCacheRecord } from '../../src/api/engine/build-request.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { readJson, writeDurably } from '../disk/durable-file.ts'
+import { removeTree } from '../disk/remove-tree.ts'
 import { Mutex } from '../../src/base/mutex.ts'
 import { diskUsage } from '../engine/snapshot/disk-usage.ts'
 
@@ -51,7 +52,7 @@ export class CacheMounts {
     await mkdir(this.#root, { recursive: true, mode: 0o711 })
     for (const id of await readdir(this.#root)) {
       const facts = await readJson<CacheFacts>(join(this.#root, id, 'facts.json')).catch(() => undefined)
-      if (facts === undefined) await rm(join(this.#root, id), { recursive: true, force: true })
+      if (facts === undefined) await removeTree(join(this.#root, id))
       else this.#folders.set(id, { facts, users: 0, exclusive: new Mutex(), writing: new Mutex() })
     }
   }
@@ -130,7 +131,7 @@ export class CacheMounts {
       )
         continue
       this.#folders.delete(ID)
-      await rm(join(this.#root, ID), { recursive: true, force: true })
+      await removeTree(join(this.#root, ID))
       ids.push(ID)
       bytes += Size
       left -= Size
@@ -173,7 +174,7 @@ async function makeData(
 ): Promise<void> {
   if ((await stat(path).catch(() => undefined)) !== undefined) return
   const unfinished = `${path}.new`
-  await rm(unfinished, { recursive: true, force: true })
+  await removeTree(unfinished)
   await mkdir(unfinished, { recursive: true, mode: 0o711 })
   await fill(unfinished)
   await chown(unfinished, owner.uid, owner.gid)

@@ -3,6 +3,7 @@ import { chmod, copyFile, lchown, link, lstat, lutimes, mkdir, rm, symlink } fro
 import { dirname, join } from 'node:path'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { KernelMounts } from '../kernel/kernel.ts'
+import { removeTree } from '../disk/remove-tree.ts'
 import { linkTextOf, namesIn, pathOf } from '../engine/files/file-name.ts'
 import { KEPT_ATTRIBUTE } from '../engine/files/pack-tree.ts'
 import { readAhead } from '../engine/files/read-ahead.ts'
@@ -100,7 +101,7 @@ async function copyOne(source: string, target: string, path: string, above: Fold
   const owner = copying.owner ?? stat
   const mode = copying.mode?.(stat.mode & 0o7777, false) ?? stat.mode & 0o7777
   const clear = async (): Promise<void> => {
-    await rm(pathOf(target), { recursive: true, force: true })
+    await removeTree(pathOf(target))
   }
   // Tries the copy first, because the target rarely exists and its directory usually does.
   if (!stat.isFile() || stat.nlink > 1) await clear()

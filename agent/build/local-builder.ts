@@ -7,6 +7,7 @@ import { createHexId } from '../../src/base/ids.ts'
 import { familiarKey, parseReference, referenceKey } from '../../src/api/engine/image-reference.ts'
 import { parsePlatform } from '../engine/image/platform.ts'
 import type { BuildSteps } from '../../src/api/engine/build-steps.ts'
+import { removeTree } from '../disk/remove-tree.ts'
 import { Build } from './classic/build.ts'
 import { BuildCaches, type PruneOptions } from './build-caches.ts'
 import { BuildArguments } from '../dockerfile/build-arguments.ts'
@@ -251,7 +252,7 @@ export class LocalBuilder implements EngineBuilder {
         next: () => ++steps,
       },
       [Symbol.asyncDispose]: async () => {
-        await rm(scratch, { recursive: true, force: true })
+        await removeTree(scratch)
         await rm(marker, { force: true })
       },
     }

@@ -3,6 +3,7 @@ import { copyFile, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { BuildRequest } from '../../src/api/engine/build-request.ts'
 import { ShoalError } from '../../src/base/errors.ts'
+import { removeTree } from '../disk/remove-tree.ts'
 import { parseGitAddress, type GitAddress } from '../dockerfile/git-address.ts'
 import { resolveInRoot } from '../engine/runtime/path-in-root.ts'
 import { receiveContext, type BuildContext, type ContextParts } from './build-context.ts'
@@ -40,7 +41,7 @@ export async function receiveRemote(
   if (!/^https?:\/\//.test(remote))
     throw new ShoalError('invalid-argument', 'unsupported-context', `${remote} is no address of a context`)
   const root = await parts.layers.temporaryDirectory()
-  const context: BuildContext = { root, [Symbol.asyncDispose]: () => rm(root, { recursive: true, force: true }) }
+  const context: BuildContext = { root, [Symbol.asyncDispose]: () => removeTree(root) }
   const path = join(root, 'download')
   try {
     const { contentType } = await download(remote, path, signal)
@@ -77,7 +78,7 @@ export async function receiveRepository(
       `invalid repository ${address.remote}#${address.ref}`,
     )
   const folder = await layers.temporaryDirectory()
-  const dispose = (): Promise<void> => rm(folder, { recursive: true, force: true })
+  const dispose = (): Promise<void> => removeTree(folder)
   try {
     await using agent = /^(https?|git):/.test(address.remote) ? undefined : await openAgent?.('default')
     await checkOut(address, folder, {

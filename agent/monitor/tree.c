@@ -1,7 +1,7 @@
 /* `shoal-monitor --usage DIRECTORY...`: bytes of the files below each directory, a line each; hard links count once.
  * `shoal-monitor --changes UPPER LOWER...`: what an overlay's upper directory changes in the lower ones (topmost
  * first), as overlay-changes.ts does: A, C or D and a path for each, ended by a zero byte.
- * `shoal-monitor --remove PATH`: removes a tree without following a link. Also what pack.c shares. */
+ * `shoal-monitor --remove PATH`: removes a tree of any depth without following a link. Also what pack.c shares. */
 #define _GNU_SOURCE
 #include "trees.h"
 #include <dirent.h>
@@ -191,21 +191,66 @@ int changes_main(int argc, char **argv) {
         if (fd >= 0) lower.list[lower.count++] = fd;
     }
     compare(upper, lower, "");
+    if (buffer_length(&changes) == 0) return 0;
     return fwrite(changes.data + changes.start, 1, buffer_length(&changes), stdout) != buffer_length(&changes);
 }
 
 /* ---- remove ---- */
 
+/* A directory on the way down. Its names before `next` are removed. */
+struct level { struct names names; size_t next; dev_t dev; ino_t ino; struct level *up; };
+
+/* Returns false for a directory. */
+static bool remove_file(int directory, const char *name) {
+    if (unlinkat(directory, name, 0) == 0 || errno == ENOENT) return true;
+    if (errno != EISDIR) die(name);
+    return false;
+}
+
+static void remove_empty(int directory, const char *name) {
+    if (unlinkat(directory, name, AT_REMOVEDIR) != 0 && errno != ENOENT) die(name);
+}
+
+/* Replaces the open directory by one in it. */
+static struct stat change_to(int *directory, const char *name) {
+    struct stat s;
+    int fd = openat(*directory, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd < 0 || fstat(fd, &s) != 0) die(name);
+    if (*directory >= 0) close(*directory);
+    *directory = fd;
+    return s;
+}
+
+static struct level *descend(int *directory, const char *name, struct level *up) {
+    struct stat s = change_to(directory, name);
+    struct level *level = malloc(sizeof *level);
+    if (level == NULL) die("out of memory");
+    *level = (struct level){ names_in(*directory), 0, s.st_dev, s.st_ino, up };
+    return level;
+}
+
+/* Holds one directory open, whatever the depth. The way back is "..", which must still be where it came from: a
+ * running container may move directories. */
 void remove_tree(int parent, const char *name) {
-    if (unlinkat(parent, name, 0) == 0 || errno == ENOENT) return;
-    /* Linux says EISDIR of a directory. */
-    int fd = errno == EISDIR ? openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC) : -1;
-    if (fd < 0) die(name);
-    struct names names = names_in(fd);
-    for (size_t i = 0; i < names.count; i++) remove_tree(fd, names.list[i]);
-    names_free(names);
+    if (remove_file(parent, name)) return;
+    int fd = parent == AT_FDCWD ? parent : fcntl(parent, F_DUPFD_CLOEXEC, 0);
+    for (struct level *level = descend(&fd, name, NULL); level != NULL;) {
+        if (level->next < level->names.count) {
+            const char *entry = level->names.list[level->next];
+            if (remove_file(fd, entry)) level->next++;
+            else level = descend(&fd, entry, level);
+            continue;
+        }
+        struct level *up = level->up;
+        names_free(level->names);
+        free(level);
+        if ((level = up) == NULL) break;
+        struct stat s = change_to(&fd, "..");
+        if (s.st_dev != level->dev || s.st_ino != level->ino) { errno = ESTALE; die(name); }
+        remove_empty(fd, level->names.list[level->next++]);
+    }
     close(fd);
-    if (unlinkat(parent, name, AT_REMOVEDIR) != 0 && errno != ENOENT) die(name);
+    remove_empty(parent, name);
 }
 
 int remove_main(int argc, char **argv) {

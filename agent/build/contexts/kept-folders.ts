@@ -10,6 +10,7 @@ import type {
 } from '../../../src/api/engine/client-folders.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import { readJson, writeDurably } from '../../disk/durable-file.ts'
+import { removeTree } from '../../disk/remove-tree.ts'
 import { readBootId } from '../boot-id.ts'
 import { pathOf } from '../../engine/files/file-name.ts'
 import { unpackContext, type ContextParts } from '../build-context.ts'
@@ -155,7 +156,7 @@ export class KeptFolders implements ClientFolders {
     await unpackContext(filesAsTar(hashed(changed, update)), root, this.#parts)
     const after = update.finish()
     const removed = update.hasSamePaths ? [] : removedFiles(before, after)
-    for (const path of removed) await rm(pathOf(join(root, path)), { recursive: true, force: true })
+    for (const path of removed) await removeTree(pathOf(join(root, path)))
     return after
   }
 

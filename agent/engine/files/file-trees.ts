@@ -1,10 +1,10 @@
-import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { ShoalError } from '../../../src/base/errors.ts'
 import type { KernelMounts } from '../../kernel/kernel.ts'
 import { diskFull } from '../../disk/durable-file.ts'
 import { removeSmall } from '../../disk/remove-small.ts'
+import { removeTree } from '../../disk/remove-tree.ts'
 import { malformedImage } from '../image/malformed-image.ts'
 import { diskUsage, smallUsage } from '../snapshot/disk-usage.ts'
 import type { ConfinedRoot, PinnedFile } from './confined-root.ts'
@@ -182,7 +182,7 @@ export class FileTrees {
       ['--remove', path],
       () => false,
     )
-    if (isSmall) await rm(path, { recursive: true, force: true })
+    if (isSmall) await removeTree(path)
   }
 
   /** Whether a directory has so many entries that pack() and unpack() copy it faster than calls for each file. */

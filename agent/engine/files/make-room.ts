@@ -1,7 +1,7 @@
-import { rmdir, unlink } from 'node:fs/promises'
 import { ShoalError } from '../../../src/base/errors.ts'
+import { removeTree } from '../../disk/remove-tree.ts'
 import type { ConfinedRoot, PinnedFile } from './confined-root.ts'
-import { namesIn, pathOf } from './file-name.ts'
+import { pathOf } from './file-name.ts'
 import type { ReadHeader } from './read-header.ts'
 
 /**
@@ -32,28 +32,16 @@ export async function makeRoom(
       throw inTheWay(`cannot overwrite directory "${existing.name}" with non-directory "${header.name}"`)
     if (keepsKind && header.type === 'directory')
       throw inTheWay(`cannot overwrite non-directory "${existing.name}" with directory "${header.name}"`)
-    if (existing.isMountPoint)
-      throw inTheWay(`unlinkat ${existing.name}: device or resource busy: something is mounted there`)
-    await removeTree(root, parent, existing, name)
+    const mounted = root.place.mounts
+      .map(([path]) => `/${path}`)
+      .find(path => `${path}/`.startsWith(`${existing.name}/`))
+    if (mounted !== undefined)
+      throw inTheWay(`unlinkat ${mounted}: device or resource busy: something is mounted there`)
+    await removeTree(pathOf(`${parent.path}/${name}`))
     return isDirectory || existing.stat.isSymbolicLink() ? 'changed' : 'free'
   } finally {
     await existing[Symbol.asyncDispose]()
   }
-}
-
-/** Deletes a directory's entries by descriptor. A link that replaces an entry meanwhile is deleted, not followed. */
-async function removeTree(root: ConfinedRoot, parent: PinnedFile, file: PinnedFile, name: string): Promise<void> {
-  if (!file.stat.isDirectory()) {
-    await unlink(pathOf(`${parent.path}/${name}`))
-    return
-  }
-  for (const entry of await namesIn(file.path)) {
-    await using child = await root.child(file, entry)
-    if (child.isMountPoint)
-      throw inTheWay(`unlinkat ${child.name}: device or resource busy: something is mounted there`)
-    await removeTree(root, file, child, entry)
-  }
-  await rmdir(pathOf(`${parent.path}/${name}`))
 }
 
 function inTheWay(message: string): ShoalError {

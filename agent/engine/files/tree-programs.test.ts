@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
 import { existsSync, linkSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync, chmodSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { SeededRandom } from '../../../src/platform/clock/seeded-random.ts'
+import { DEEP_TREES, makeDeepTree } from '../../../test/support/deep-tree.ts'
 import { createLinuxKernel } from '../../kernel/linux/linux-kernel.ts'
 import { diskUsage } from '../snapshot/disk-usage.ts'
 import { ConfinedRoot } from './confined-root.ts'
@@ -61,10 +61,15 @@ test(
   },
 )
 
-test('a tree that is deeper than the longest path is removed', { skip }, async () => {
-  const folder = mkdtempSync('/tmp/shoal-deep-')
-  const script = 'i=0; while [ $i -lt 300 ]; do mkdir "$1" && cd -P "$1" || exit 1; i=$((i + 1)); done'
-  execFileSync('sh', ['-c', script, 'sh', 'd'.repeat(30)], { cwd: folder })
-  await new FileTrees(kernel.mounts, programs).remove(folder)
-  assert.equal(existsSync(folder), false)
+test('a tree of any depth and path length is removed, with few descriptors', { skip }, async () => {
+  const limited = new TreePrograms(MONITOR, {
+    run: kernel.processes.run.bind(kernel.processes),
+    filter: argv => kernel.processes.filter(['prlimit', '--nofile=16', ...argv]),
+  })
+  for (const shape of DEEP_TREES) {
+    const folder = mkdtempSync('/tmp/shoal-deep-')
+    makeDeepTree(folder, shape)
+    await new FileTrees(kernel.mounts, limited).remove(folder)
+    assert.equal(existsSync(folder), false)
+  }
 })

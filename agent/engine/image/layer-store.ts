@@ -109,7 +109,7 @@ export class LayerStore {
   async open(): Promise<void> {
     await mkdir(this.#root, { recursive: true, mode: 0o700 })
     await mkdir(join(this.#root, 'blobs'), { recursive: true, mode: 0o700 })
-    await rm(this.#temporary, { recursive: true, force: true })
+    await this.#removeTree(this.#temporary)
     await mkdir(this.#temporary, { recursive: true, mode: 0o700 })
     await removeUnfinished(this.#root)
     for (const folder of [this.#root, join(this.#root, 'blobs')]) {

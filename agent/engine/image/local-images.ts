@@ -1,4 +1,3 @@
-import { rm } from 'node:fs/promises'
 import { Readable } from 'node:stream'
 import type { ImageInspect, ImageSummary } from '../../../src/api/engine/engine-json.ts'
 import type { Clock } from '../../../src/base/clock.ts'
@@ -30,6 +29,7 @@ import { withUnreadProgress } from './progress.ts'
 import { saveArchive, type SavedImage } from './save-archive.ts'
 import { checkFilters } from '../filters.ts'
 import type { Filters } from '../../../src/api/engine/filters.ts'
+import { removeTree } from '../../disk/remove-tree.ts'
 
 export interface LocalImagesOptions {
   readonly store: ImageStore
@@ -283,7 +283,7 @@ export class LocalImages implements Images {
     for (const { image } of images) this.#publish('save', image.id, image.id)
     // If the removal fails, the daemon's next start removes the folder.
     stream.once('close', () => {
-      rm(scratch, { recursive: true, force: true }).catch(() => undefined)
+      removeTree(scratch).catch(() => undefined)
     })
     return stream
   }

@@ -1,7 +1,8 @@
-import { mkdir, readFile, rm, stat } from 'node:fs/promises'
+import { mkdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Clock } from '../../../src/base/clock.ts'
 import type { Kernel } from '../../kernel/kernel.ts'
+import { removeTree } from '../../disk/remove-tree.ts'
 import { RuntimeFailed, type Launched, type Launcher } from '../runtime/launcher.ts'
 import type { ExitStatus } from '../runtime/monitor-process.ts'
 import { PluginContent } from './plugin-content.ts'
@@ -94,7 +95,7 @@ export class PluginProcesses {
     }
     await launcher.cleanUp(record.id, cgroupPath)
     launcher.forget(record.id)
-    await rm(sockets, { recursive: true, force: true })
+    await removeTree(sockets)
   }
 
   async #launch(record: PluginRecord): Promise<Launched> {

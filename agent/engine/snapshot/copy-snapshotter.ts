@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
-import { cp, mkdir, readdir, rename, rm } from 'node:fs/promises'
+import { cp, mkdir, readdir, rename } from 'node:fs/promises'
 import { join } from 'node:path'
+import { removeTree } from '../../disk/remove-tree.ts'
 import type { FileTrees } from '../files/file-trees.ts'
 import { diskUsage } from './disk-usage.ts'
 import type { BorrowedSnapshot, Snapshotter } from './snapshotter.ts'
@@ -23,7 +24,7 @@ export class CopySnapshotter implements Snapshotter {
     const target = join(this.#root, id)
     if (existsSync(target)) return
     const unfinished = `${target}.new`
-    await rm(unfinished, { recursive: true, force: true })
+    await removeTree(unfinished)
     await mkdir(unfinished, { recursive: true })
     for (const layer of layers)
       await cp(layer, unfinished, { recursive: true, verbatimSymlinks: true, preserveTimestamps: true })
@@ -48,7 +49,7 @@ export class CopySnapshotter implements Snapshotter {
     return undefined
   }
   async remove(id: string): Promise<void> {
-    await rm(join(this.#root, id), { recursive: true, force: true })
+    await removeTree(join(this.#root, id))
   }
 
   async retain(ids: ReadonlySet<string>): Promise<void> {

@@ -1,8 +1,9 @@
-import { chmod, chown, readdir, rename, rm, stat } from 'node:fs/promises'
+import { chmod, chown, readdir, rename, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { hasCode, messageOf, ShoalError } from '../../../src/base/errors.ts'
 import type { KernelMounts } from '../../kernel/kernel.ts'
 import { makeDirectory } from '../../disk/durable-file.ts'
+import { removeTree } from '../../disk/remove-tree.ts'
 import { ConfinedRoot } from '../files/confined-root.ts'
 import type { FileTrees } from '../files/file-trees.ts'
 import { openSubpath } from './volume-subpath.ts'
@@ -62,7 +63,7 @@ export async function copyUp(source: string, target: string, { mounts, trees }: 
 /** As copyUp, for an unused volume: the copy appears atomically. */
 export async function fillAtOnce(source: string, target: string, parts: CopyUpParts): Promise<void> {
   const filling = join(dirname(target), FILLING)
-  await rm(filling, { recursive: true, force: true })
+  await removeTree(filling)
   await makeDirectory(filling, 0o755)
   await copyUp(source, filling, parts)
   // rename(2) can replace an empty directory.
@@ -86,5 +87,5 @@ export async function fillSubpath(
 }
 
 async function emptyDirectory(path: string): Promise<void> {
-  for (const name of await readdir(path)) await rm(join(path, name), { recursive: true, force: true })
+  for (const name of await readdir(path)) await removeTree(join(path, name))
 }

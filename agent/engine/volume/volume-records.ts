@@ -1,7 +1,7 @@
 import { renameSync, rmdirSync, statSync, unlinkSync } from 'node:fs'
-import { mkdir, readdir, rm, rmdir } from 'node:fs/promises'
+import { mkdir, readdir, rmdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import { messageOf, ShoalError } from '../../../src/base/errors.ts'
+import { isDiskFull, messageOf, ShoalError } from '../../../src/base/errors.ts'
 import { createHexId } from '../../../src/base/ids.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import type { Random } from '../../../src/base/random.ts'
@@ -15,6 +15,7 @@ import {
   syncDirectory,
   writeDurably,
 } from '../../disk/durable-file.ts'
+import type { FileTrees } from '../files/file-trees.ts'
 
 /** Record of a volume, in a folder of its name. Volumes of the driver `local` have their data beside it. */
 export interface VolumeRecord {
@@ -38,6 +39,7 @@ export interface VolumeRecordsOptions {
   readonly logger: Logger
   readonly random: Random
   readonly mounts: Pick<KernelMounts, 'under' | 'unmount'>
+  readonly trees: Pick<FileTrees, 'remove'>
 }
 
 /** Prefix of folders being deleted; volume names cannot begin with a dot. */
@@ -68,13 +70,15 @@ export class VolumeRecords {
     await mkdir(root, { recursive: true, mode: 0o700 })
     for (const name of await readdir(root)) {
       if (name === TREES_FOLDER) continue
+      if (name.startsWith(REMOVED_PREFIX)) {
+        await this.#deleteFolder(join(root, name)).catch((err: unknown) =>
+          logger.error('the data of a removed volume could not be deleted', { folder: join(root, name), err }),
+        )
+        continue
+      }
       try {
-        if (name.startsWith(REMOVED_PREFIX)) {
-          await this.#deleteFolder(join(root, name))
-          continue
-        }
         await removeUnfinished(join(root, name))
-        await rm(join(root, name, FILLING), { recursive: true, force: true })
+        await this.#options.trees.remove(join(root, name, FILLING))
         // What createDurably() leaves when the power fails before the client has its answer.
         if (statSync(this.#path(name), { throwIfNoEntry: false })?.size === 0) {
           logger.warn(
@@ -129,7 +133,14 @@ export class VolumeRecords {
     const { root, random } = this.#options
     const removed = join(root, `${REMOVED_PREFIX}${createHexId(random).slice(0, 16)}`)
     await this.#unmountBelow(join(root, name))
-    renameSync(join(root, name), removed)
+    try {
+      renameSync(join(root, name), removed)
+    } catch (error) {
+      if (!isDiskFull(error)) throw error
+      // The new name may need a block. The record goes last, so that a crash leaves a volume to remove again.
+      await this.#options.trees.remove(join(root, name, '_data'))
+      await this.#options.trees.remove(join(root, name))
+    }
     this.#records.delete(name)
     for (const watcher of this.#watchers) watcher()
     const isGone = removeEmptyVolume(removed)
@@ -156,7 +167,7 @@ export class VolumeRecords {
 
   async #deleteFolder(path: string): Promise<void> {
     await this.#unmountBelow(path)
-    await rm(path, { recursive: true, force: true })
+    await this.#options.trees.remove(path)
   }
 
   /** Mounts below the folder contain foreign data, which must not be deleted with it. */

@@ -14,6 +14,7 @@ import {
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { createLinuxKernel } from '../../../agent/kernel/linux/linux-kernel.ts'
+import { DEEP_TREES, makeDeepTree } from '../../support/deep-tree.ts'
 import { FakeVolumePlugin } from '../../support/fake-volume-plugin.ts'
 import { eventually } from '../../support/until.ts'
 import {
@@ -306,5 +307,15 @@ test('containers wait for their volume plugin at create, start and boot', { skip
   } finally {
     await plugin?.[Symbol.asyncDispose]()
     rmSync(folder, { recursive: true, force: true })
+  }
+})
+
+test('a volume with paths of any length is removed with its data', { skip }, async () => {
+  await using fixture = await createEngineFixture()
+  for (const shape of DEEP_TREES) {
+    const { Mountpoint = '' } = await fixture.engine.volumes.create({ Name: 'deep' })
+    makeDeepTree(Mountpoint, shape)
+    await fixture.engine.volumes.remove('deep', false)
+    assert.deepEqual(readdirSync(join(Mountpoint, '../..')), [])
   }
 })

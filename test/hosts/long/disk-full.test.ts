@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
+import { linkSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
+import { DEEP_TREES, makeDeepTree } from '../../support/deep-tree.ts'
 import {
   createLargeService,
   fillDisk,
@@ -123,6 +124,34 @@ test(
     assert.equal(await lab.ok(1, 'run', '--rm', '--network', 'none', 'busybox', 'echo', 'again'), 'again')
   },
 )
+
+test('volumes and containers with paths of any length are removed from a full disk', { skip }, async () => {
+  await lab.ok(1, 'create', '--name', 'deep', '--network', 'none', '-v', 'v0:/v', 'busybox', 'true')
+  const upper = join(data, 'snapshots', await lab.ok(1, 'inspect', '-f', '{{.Id}}', 'deep'), 'upper')
+  const volumes = onHostDisk(lab, join(data, 'volumes'))
+  for (const folder of [onHostDisk(lab, upper), join(volumes, 'v0/_data')])
+    for (const shape of DEEP_TREES.slice(0, 1)) makeDeepTree(folder, shape)
+  fillDisk(lab, data)
+  await lab.ok(1, 'rm', 'deep')
+  makeRoom(data)
+  fillDisk(lab, data)
+  // Leaves no room for another name in the folder of the volumes.
+  const links: string[] = []
+  assert.throws(() => {
+    for (;;) {
+      linkSync(join(onHostDisk(lab, data), 'ballast'), join(volumes, String(links.length)))
+      links.push(String(links.length))
+    }
+  }, NO_SPACE)
+  await lab.ok(1, 'volume', 'rm', 'v0')
+  for (const name of links) rmSync(join(volumes, name))
+  makeRoom(data)
+  assert.deepEqual(
+    readdirSync(volumes).filter(name => name !== '.trees'),
+    [],
+  )
+  assert.throws(() => readdirSync(onHostDisk(lab, upper)), { code: 'ENOENT' })
+})
 
 test(
   'imports, builds, copies and commits on a full disk fail with the reason and leave nothing behind',

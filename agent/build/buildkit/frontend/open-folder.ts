@@ -1,8 +1,8 @@
-import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { UPLOAD_RPC } from '../../../../src/api/buildkit/methods.ts'
 import type { BuildRequest, ContextFolder } from '../../../../src/api/engine/build-request.ts'
 import type { FolderReceiver } from '../../../../src/api/engine/client-folders.ts'
+import { removeTree } from '../../../disk/remove-tree.ts'
 import type { BuilderParts } from '../../../engine/builder-parts.ts'
 import type { Builder } from '../../../engine/engine.ts'
 import { receiveContext, type ContextParts } from '../../build-context.ts'
@@ -88,7 +88,7 @@ export async function openSource(
   if (isUnpacked) return receiveRemote(identifier, '', context, signal)
   if (scheme === 'http' || scheme === 'https') {
     const root = await context.layers.temporaryDirectory()
-    const folder = { root, [Symbol.asyncDispose]: () => rm(root, { recursive: true, force: true }) }
+    const folder = { root, [Symbol.asyncDispose]: () => removeTree(root) }
     try {
       const name = attrs['http.filename'] ?? 'index'
       await download(identifier, join(root, name.replaceAll('/', '_')), signal)
