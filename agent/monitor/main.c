@@ -69,6 +69,12 @@ static void flush_input(void) {
     clients_input(true);
 }
 
+/* Nobody will read what waits. A terminal does not refuse it as a pipe does, but stays full. */
+static void discard_input(void) {
+    buffer_drop(&input, buffer_length(&input));
+    flush_input();
+}
+
 void on_stdin(const char *data, size_t n) {
     bool none = launched && in_fd < 0 && console_listen < 0;
     if (none || stdin_ending || exited) return;
@@ -483,6 +489,7 @@ static void dispatch(void *tag, uint32_t events) {
     else if (tag == &console_tag) accept_console();
     else if (tag == &out_tag) pump(options.tty ? &console_fd : &out_fd, F_STDOUT);
     else if (tag == &err_tag) pump(&err_fd, F_STDERR);
+    else if (tag == &in_tag && (events & EPOLLHUP)) discard_input();
     else if (tag == &in_tag) flush_input();
     else if (tag == &lent_tag) lent_event();
     else client_event(tag, events);
@@ -544,7 +551,7 @@ int main(int argc, char **argv) {
     finish();
     compress_last(&options);
     unlink("s");
-    clients_input(true);
+    discard_input();
     serve_rest();
     return 0;
 }

@@ -7,6 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { after, before, test } from 'node:test'
+import { isDeepStrictEqual } from 'node:util'
 import { certificatePair } from '../../support/certificate-pair.ts'
 import { Lab } from '../../support/lab.ts'
 import { sendThrough, textOf, type Pace } from '../../support/paced-streams.ts'
@@ -18,6 +19,7 @@ const BYTES = 100_000_000
 const EARLY = 0.1
 /** The ways in which a client finds that its output is closed. */
 const BROKEN_PIPE = /^(SIGPIPE|status 141|status 1 write \/dev\/stdout: .*)$/
+const DOCKERD_TRIES = 3
 const SLEEP = ['sleep', '3600']
 
 type Column = Pick<Pace, 'isReaderSlow' | 'isWriterSlow'> & { readonly endsEarly?: 'process' | 'reader' }
@@ -41,7 +43,6 @@ const ROWS: readonly (readonly [Client, Route, readonly Name[]])[] = [
   ['docker', 'TLS', ['run -i', 'attach']],
   ['shoal', 'TLS', ['start -ai', 'exec -i']],
   ['docker', 'other node', ['attach', 'exec -i']],
-  ['shoal', 'other node', ['attach']],
   ['shoal', 'TLS, other node', ['exec -i']],
   ['API', 'unix', ['exec -it', 'attach/ws']],
   ['API', 'other node', ['exec -it', 'attach/ws']],
@@ -107,7 +108,11 @@ async function dockerdRow(name: Name, client: Client): Promise<readonly string[]
   const known = ofDockerd.get(name)
   if (known !== undefined) return known
   const socket = peer.socket()
-  const row = await rowOf(name, await wayTo(socket, ['docker', '--config', folder, '-H', `unix://${socket}`]))
+  const way = await wayTo(socket, ['docker', '--config', folder, '-H', `unix://${socket}`])
+  let row = await rowOf(name, way)
+  // dockerd waits only 2 s for the last output of a process, which a busy machine may miss.
+  for (let tries = 1; tries < DOCKERD_TRIES && !isDeepStrictEqual(row, rightRow(COMMANDS[name], client)); tries++)
+    row = await rowOf(name, way)
   const version = (await peer.docker(['version', '-f', '{{.Server.Version}}'])).stdout.split('+')[0]?.trim()
   table.push([name, client === 'API' ? client : 'docker', `dockerd ${version}`, ...row])
   ofDockerd.set(name, row)

@@ -1,7 +1,7 @@
 /** The ways to use a container as a filter. */
 import { once } from 'node:events'
 import { request } from 'node:http'
-import { Readable, type Duplex } from 'node:stream'
+import { Readable, Writable, type Duplex } from 'node:stream'
 import { createWebSocketStream, WebSocket } from 'ws'
 import { FrameParser } from '../../../../agent/engine/runtime/monitor-frames.ts'
 import { EngineClient } from '../../../support/engine-client.ts'
@@ -9,6 +9,8 @@ import { commandFilter, type Filter } from '../../../support/paced-streams.ts'
 import { eventually } from '../../../support/until.ts'
 
 const SOON_MS = 60_000
+/** Terminals and WebSockets handle input byte by byte. */
+const SMALL_BYTES = 10_000_000
 
 /** Where a client connects to, and where its container runs. */
 export interface Way {
@@ -94,7 +96,9 @@ async function attachByWebSocket(way: Way, script: string): Promise<Filter> {
   const connection = createWebSocketStream(client)
   connection.on('error', () => undefined)
   await once(client, 'open')
-  const filter = connectionFilter(connection)
+  // A write that fails after the process's end must not discard unread output.
+  const input = new Writable({ write: (chunk: Buffer, _, done) => client.send(chunk, done) })
+  const filter = { ...connectionFilter(connection), input }
   return way.isDockerd ? filter : { ...filter, output: Readable.from(withoutHeaders(connection)) }
 }
 
@@ -123,7 +127,6 @@ export const COMMANDS = {
   'exec -i': {
     open: async ({ client, idle }, script) => commandFilter([...client, 'exec', '-i', idle, 'sh', '-c', script]),
   },
-  // The kernel passes a terminal's input byte by byte.
-  'exec -it': { keepsInputOpen: true, bytes: 10_000_000, open: execOnTerminal },
-  'attach/ws': { keepsInputOpen: true, open: attachByWebSocket },
+  'exec -it': { keepsInputOpen: true, bytes: SMALL_BYTES, open: execOnTerminal },
+  'attach/ws': { keepsInputOpen: true, bytes: SMALL_BYTES, open: attachByWebSocket },
 } satisfies Record<string, Command>
