@@ -96,11 +96,9 @@ function deviceRequest(device: DeviceRequestModel, more: readonly string[]): Dev
 /** Network aliases: the container name, and the names that other services link to this one by. */
 export function aliasesOf({ model, isShoal }: Scope, name: string, service: ServiceModel): readonly string[] {
   if (!isShoal) return []
+  const prefix = `${name}:`
   const links = Object.values(model.services).flatMap(({ links: all = [] }) =>
-    all.flatMap(link => {
-      const [target, alias] = link.split(':')
-      return target === name && alias !== undefined ? [alias] : []
-    }),
+    all.filter(link => link.startsWith(prefix)).map(link => link.split(':')[1] ?? ''),
   )
   const own = service.container_name === undefined ? [] : [service.container_name]
   return [...new Set([...own, ...links])].filter(alias => alias !== name)

@@ -1,3 +1,4 @@
+import type { Size } from './budget.ts'
 import { VariableFault, fillIn, type Lookup } from './variables.ts'
 
 /** A line of an environment file. Without a value, the variable comes from the client's environment. */
@@ -7,6 +8,11 @@ export interface EnvLine {
   readonly line: number
 }
 export type ReportLine = (line: number, message: string) => void
+
+/** Lines of comments do not count as values: examples that projects ship consist mostly of them. */
+export function sizeOfEnvText(text: string): Size {
+  return { values: 1 + (text.match(/^[^\S\n]*[^\s#]/gm)?.length ?? 0), bytes: text.length }
+}
 
 /** Parses `env_file` as `docker stack deploy` does: quotes and trailing comments are part of the value. */
 export function rawEnvText(text: string, report: ReportLine): readonly EnvLine[] {

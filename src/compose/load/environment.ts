@@ -1,5 +1,6 @@
 import type { Named } from '../model-parts.ts'
-import { dotEnvText, rawEnvText, type EnvLine } from './env-text.ts'
+import type { Budget } from './budget.ts'
+import { dotEnvText, rawEnvText, sizeOfEnvText, type EnvLine } from './env-text.ts'
 import type { Faults } from './faults.ts'
 import type { EnvFileSource, ServiceSource } from './keys/service-keys.ts'
 import type { TextFiles } from './text-files.ts'
@@ -7,19 +8,27 @@ import type { Lookup } from './variables.ts'
 
 export type Environment = Readonly<Record<string, string | undefined>>
 
+export interface EnvSources {
+  readonly files: TextFiles
+  readonly faults: Faults
+  readonly budget: Budget
+}
+
 /** Adds variables from files in Compose's syntax, without overriding existing ones. */
 export function withEnvFiles(
   environment: Environment,
   paths: readonly string[],
-  files: TextFiles,
-  faults: Faults,
+  { files, faults, budget }: EnvSources,
 ): Environment {
   let result = environment
   for (const path of paths) {
     const added: Record<string, string> = {}
     const text = files.text(path, faults)
     if (text === undefined) continue
-    const lookup = (name: string, above: Lookup): string | undefined => environment[name] ?? above(name) ?? result[name]
+    const start = { file: files.shown(path), line: 1, column: 1 }
+    budget.spend({ values: 1, bytes: text.length }, 'environment files', start)
+    const lookup = (name: string, above: Lookup): string | undefined =>
+      budget.variable(environment[name] ?? above(name) ?? result[name], start)
     for (const { name, value } of dotEnvText(text, lookup, reportIn(files.shown(path), faults))) {
       const found = value ?? environment[name]
       if (found !== undefined) added[name] = found
@@ -38,22 +47,22 @@ export function serviceEnvironment(
   service: ServiceSource,
   host: Environment,
   dialect: 'stack' | 'compose',
-  files: TextFiles,
-  faults: Faults,
+  sources: EnvSources,
 ): Named<string | null> | undefined {
   if (service.env_file === undefined && service.environment === undefined) return undefined
-  const members: [string, string | null][] = []
+  const members = new Map<string, string | null>()
   for (const file of service.env_file ?? []) {
-    const above = new Map(members)
-    for (const { name, value } of envFileLines(file, host, above, dialect, files, faults)) {
-      const found = value ?? host[name]
-      if (found !== undefined) members.push([name, found])
-      else if (dialect === 'stack') members.push([name, null])
+    for (const { name, value } of envFileLines(file, host, members, dialect, sources)) {
+      const found = value ?? sources.budget.variable(host[name])
+      if (found !== undefined) members.set(name, found)
+      else if (dialect === 'stack') members.set(name, null)
     }
   }
-  for (const [name, value] of Object.entries(service.environment ?? {})) members.push([name, value])
+  for (const [name, value] of Object.entries(service.environment ?? {})) members.set(name, value)
   const isOpen = (value: string | null): boolean => value === null || (dialect === 'stack' && value === '')
-  return Object.fromEntries(members.map(([name, value]) => [name, isOpen(value) ? (host[name] ?? value) : value]))
+  return Object.fromEntries(
+    [...members].map(([name, value]) => [name, isOpen(value) ? (sources.budget.variable(host[name]) ?? value) : value]),
+  )
 }
 
 function envFileLines(
@@ -61,15 +70,20 @@ function envFileLines(
   host: Environment,
   above: ReadonlyMap<string, string | null>,
   dialect: 'stack' | 'compose',
-  files: TextFiles,
-  faults: Faults,
+  { files, faults, budget }: EnvSources,
 ): readonly EnvLine[] {
   const text = files.text(file.path, faults, { isOptional: file.required === false })
   if (text === undefined) return []
-  const report = reportIn(files.shown(file.path), faults)
+  const start = { file: files.shown(file.path), line: 1, column: 1 }
+  budget.spend(sizeOfEnvText(text), 'environment files', start)
+  const report = reportIn(start.file, faults)
   if (dialect === 'stack') return reportKept(rawEnvText(text, report), files.shown(file.path), faults)
   if (file.format === 'raw') return rawEnvText(text, report)
-  return dotEnvText(text, (name, inFile) => inFile(name) ?? above.get(name) ?? host[name], report)
+  return dotEnvText(
+    text,
+    (name, inFile) => budget.variable(inFile(name) ?? above.get(name) ?? host[name], start),
+    report,
+  )
 }
 
 /** Warns of quotes, trailing comments and variables, which are usually not meant as they stand. */

@@ -1,5 +1,6 @@
 import { dirname, resolve } from 'node:path'
 import type { Named } from '../model-parts.ts'
+import { tooLarge } from './budget.ts'
 import { documentsOf, readFile, type FileContext, type LoadScope } from './read-file.ts'
 import type { FileSource } from './keys/file-keys.ts'
 import { service as serviceShape, type ServiceSource } from './keys/service-keys.ts'
@@ -8,6 +9,13 @@ interface ExtendContext extends FileContext {
   /** The current file. */
   readonly path: string
 }
+interface OtherFile {
+  readonly read: FileSource
+  readonly context: ExtendContext
+}
+
+/** Longest chain of services that extend each other. */
+const CHAIN_MAX = 100
 
 /** Resolves `extends`: a service's own keys override those of the extended one. */
 export function extendServices(
@@ -17,9 +25,8 @@ export function extendServices(
   context: ExtendContext,
 ): FileSource {
   if (scope.dialect === 'stack' || read.services === undefined) return read
-  const services = Object.keys(read.services).map(
-    name => [name, new Extension(scope, context).extended(name, read, earlier, [])] as const,
-  )
+  const extension = new Extension(scope, context, new Map())
+  const services = Object.keys(read.services).map(name => [name, extension.extended(name, read, earlier, [])] as const)
   const named: Named<ServiceSource> = scope.places.keep(
     Object.fromEntries(services.filter((entry): entry is [string, ServiceSource] => entry[1] !== undefined)),
     scope.places.of(read.services),
@@ -30,7 +37,10 @@ export function extendServices(
 class Extension {
   readonly #scope: LoadScope
   readonly #context: ExtendContext
-  constructor(scope: LoadScope, context: ExtendContext) {
+  /** By path: many services extend one file. */
+  readonly #others: Map<string, OtherFile | undefined>
+  constructor(scope: LoadScope, context: ExtendContext, others: Map<string, OtherFile | undefined>) {
+    this.#others = others
     this.#scope = scope
     this.#context = context
   }
@@ -49,13 +59,15 @@ class Extension {
       faults.add(place, path, 'the service extends itself')
       return mine
     }
+    if (trail.length >= CHAIN_MAX) throw tooLarge(`more than ${CHAIN_MAX} services extend each other in a chain`, place)
     const target = base.service ?? ''
     const other = base.file === undefined ? undefined : this.#otherFile(base.file, place, path)
     if (base.file !== undefined && other === undefined) return mine
     const from =
       other === undefined
         ? this.extended(target, read, earlier, [...trail, here])
-        : new Extension(this.#scope, other.context).extended(target, other.read, {}, [...trail, here])
+        : new Extension(this.#scope, other.context, this.#others).extended(target, other.read, {}, [...trail, here])
+    this.#scope.budget.spendOn(from, 'extended services', place)
     if (from !== undefined) return serviceShape.merge?.(from, mine, places) ?? mine
     const where = other === undefined ? 'this file' : files.shown(other.context.path)
     faults.add(place, path, `there is no service "${target}" in ${where}`)
@@ -66,13 +78,16 @@ class Extension {
     file: string,
     place: ReturnType<LoadScope['places']['find']>,
     keyPath: readonly string[],
-  ): { readonly read: FileSource; readonly context: ExtendContext } | undefined {
+  ): OtherFile | undefined {
     const path = resolve(this.#context.folder, file)
     const { files, faults } = this.#scope
     const at = { path: keyPath, ...(place === undefined ? {} : { place }) }
     if (files.bytes(path, faults, at) === undefined) return undefined
+    if (this.#others.has(path)) return this.#others.get(path)
     const context = { ...this.#context, folder: dirname(path), path }
     const [tree] = documentsOf(this.#scope, path)
-    return tree === undefined ? undefined : { read: readFile(this.#scope, tree, context, true), context }
+    const other = tree === undefined ? undefined : { read: readFile(this.#scope, tree, context, true), context }
+    this.#others.set(path, other)
+    return other
   }
 }

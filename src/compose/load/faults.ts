@@ -4,48 +4,53 @@ import { pathText } from './yaml/tree.ts'
 
 /** Limit for reported errors. */
 const TOLD_MAX = 20
+/** Further errors and warnings are only counted. */
+const KEPT_MAX = 1_000
+/** A key stands in the message of each value below it. */
+const KEY_SHOWN_MAX = 200
 
 /** Collects the errors of all files, so that they are reported together before anything is changed. */
 export class Faults {
-  readonly #faults: string[] = []
-  readonly #warnings: string[] = []
+  /** Sets, because an alias has the same error at each use. */
+  readonly #faults = new Set<string>()
+  readonly #warnings = new Set<string>()
+  readonly #dropped = { faults: 0, warnings: 0 }
 
   add(place: Place | undefined, path: KeyPath, message: string): void {
-    addOnce(this.#faults, lineOf(place, path, message))
+    if (this.#faults.size < KEPT_MAX) this.#faults.add(lineOf(place, path, message))
+    else this.#dropped.faults++
   }
   warn(place: Place | undefined, path: KeyPath, message: string): void {
-    addOnce(this.#warnings, lineOf(place, path, message))
+    if (this.#warnings.size < KEPT_MAX) this.#warnings.add(lineOf(place, path, message))
+    else this.#dropped.warnings++
   }
   get count(): number {
-    return this.#faults.length
+    return this.#faults.size + this.#dropped.faults
   }
   get warnings(): readonly string[] {
-    return this.#warnings
+    const { warnings: rest } = this.#dropped
+    return [...this.#warnings, ...(rest > 0 ? [`and ${rest} more warnings`] : [])]
   }
   /** @throws ShoalError `bad-stack-file` with the first errors, one per line */
   throwAny(): void {
     const [first, ...others] = this.#faults
     if (first === undefined) return
-    const rest = this.#faults.length - TOLD_MAX
+    const rest = this.count - TOLD_MAX
     const message =
       others.length === 0
         ? first
         : [
-            `${this.#faults.length} faults in the stack files:`,
-            ...this.#faults.slice(0, TOLD_MAX),
+            `${this.count} faults in the stack files:`,
+            ...[...this.#faults].slice(0, TOLD_MAX),
             ...(rest > 0 ? [`and ${rest} more`] : []),
           ].join('\n')
     throw new ShoalError('invalid-argument', 'bad-stack-file', message)
   }
 }
 
-/** An alias has the same error at each use. */
-function addOnce(lines: string[], line: string): void {
-  if (!lines.includes(line)) lines.push(line)
-}
-
 /** "stack.yaml:4:7: services.web.ports[0]: …" */
 function lineOf(place: Place | undefined, path: KeyPath, message: string): string {
   const at = place === undefined ? '' : `${place.file}:${place.line}:${place.column}: `
-  return `${at}${path.length === 0 ? '' : `${pathText(path)}: `}${message}`
+  const shown = path.map(key => (typeof key === 'string' ? key.slice(0, KEY_SHOWN_MAX) : key))
+  return `${at}${path.length === 0 ? '' : `${pathText(shown)}: `}${message}`
 }

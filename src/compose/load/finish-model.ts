@@ -2,13 +2,17 @@ import { HTTP_KEY, httpLabels } from '../http-labels.ts'
 import type { Named } from '../model-parts.ts'
 import type { ServiceModel } from '../model-service.ts'
 import type { ConfigModel, KeyPath, SecretModel } from '../model.ts'
+import { tooLarge } from './budget.ts'
 import { serviceEnvironment, type Environment } from './environment.ts'
 import { findCycle } from './find-cycle.ts'
 import { impliedDependencies } from './implied-dependencies.ts'
 import type { FileSource } from './keys/file-keys.ts'
 import type { ServiceSource } from './keys/service-keys.ts'
 import type { LoadScope } from './read-file.ts'
-import { dotEnvText } from './env-text.ts'
+import { dotEnvText, sizeOfEnvText } from './env-text.ts'
+
+/** Converting a service looks at all the others, for their links and dependencies. */
+const SERVICES_MAX = 1_000
 
 /** Removes services of inactive profiles, and reads environment files of the others. */
 export function finishServices(
@@ -24,9 +28,12 @@ export function finishServices(
     profiles.has('*') ||
     service.profiles.some(profile => profiles.has(profile))
   const active = Object.entries(services).filter(([, service]) => isActive(service))
+  if (active.length > SERVICES_MAX)
+    throw tooLarge(`the stack has more than ${SERVICES_MAX} services`, scope.places.find(source, ['services']))
   const finished = active.map(([name, service]) => [name, finishService(scope, name, service, host)] as const)
   const result = scope.places.keep(Object.fromEntries(finished), scope.places.of(services))
   for (const name of Object.keys(result)) checkReferences(scope, source, result, name)
+  for (const name of Object.keys(result)) spendOnReferences(scope, source, result, name)
   for (const name of Object.keys(result)) checkHttpLabels(scope, result, name)
   checkOrder(scope, result)
   return result
@@ -36,8 +43,9 @@ export function finishServices(
 function checkHttpLabels({ places, faults }: LoadScope, services: Named<ServiceModel>, name: string): void {
   const service = services[name] ?? {}
   const fullName = (label: string): string => (label === 'shoal.http' ? 'shoal.http.host' : label.toLowerCase())
+  const given = new Map(Object.keys(service.deploy?.labels ?? {}).map(label => [fullName(label), label]))
   for (const label of httpLabels(service[HTTP_KEY])) {
-    const same = Object.keys(service.deploy?.labels ?? {}).find(other => fullName(other) === fullName(label.name))
+    const same = given.get(fullName(label.name))
     if (same === undefined) continue
     const other = places.find(service, ['deploy', 'labels', same])
     const where = other === undefined ? '' : ` (${other.file}:${other.line})`
@@ -66,15 +74,17 @@ function checkOrder(scope: LoadScope, services: Named<ServiceModel>): void {
 
 function finishService(scope: LoadScope, name: string, service: ServiceSource, host: Environment): ServiceModel {
   const { env_file: _, profiles: __, extends: ___, label_file, ...rest } = service
-  const { places, files, faults } = scope
+  const { places, files, faults, budget } = scope
   const notes = places.of(service)
-  const environment = serviceEnvironment(service, host, scope.dialect, files, faults)
+  const environment = serviceEnvironment(service, host, scope.dialect, scope)
   const fileLabels = (label_file ?? []).flatMap(path => {
     const report = (line: number, message: string): void => {
       faults.add({ file: files.shown(path), line, column: 1 }, [], message)
     }
     const text = files.text(path, faults, { path: ['services', name, 'label_file'] }) ?? ''
-    return dotEnvText(text, (label, above) => above(label), report).map(
+    const start = { file: files.shown(path), line: 1, column: 1 }
+    budget.spend(sizeOfEnvText(text), 'label files', start)
+    return dotEnvText(text, (label, above) => budget.variable(above(label), start), report).map(
       ({ name: label, value }) => [label, value ?? ''] as const,
     )
   })
@@ -122,6 +132,18 @@ function checkReferences(scope: LoadScope, source: FileSource, services: Named<S
   }
 }
 
+/** A service's spec repeats the whole definition of each volume, and the names of networks, secrets and configs. */
+function spendOnReferences(scope: LoadScope, source: FileSource, services: Named<ServiceModel>, name: string): void {
+  const { volumes = [], networks = { default: {} }, secrets = [], configs = [] } = services[name] ?? {}
+  const repeated = [
+    ...volumes.map(mount => source.volumes?.[mount.source ?? '']),
+    ...Object.keys(networks).flatMap(network => [name, source.networks?.[network]?.name]),
+    ...secrets.map(use => source.secrets?.[use.source ?? '']?.name),
+    ...configs.map(use => source.configs?.[use.source ?? '']?.name),
+  ]
+  scope.budget.spendOn(repeated, 'volumes, networks, secrets and configs', scope.places.find(services, [name]))
+}
+
 /** Loads the data of secrets or configs. */
 export function finishContents<T extends SecretModel | ConfigModel>(
   scope: LoadScope,
@@ -132,6 +154,7 @@ export function finishContents<T extends SecretModel | ConfigModel>(
   const objects = (source[kind] ?? {}) as Named<T>
   const finished = Object.entries(objects).map(([name, object]) => {
     const data = contentOf(scope, source, [kind, name], object, host)
+    if (!('content' in object)) scope.budget.spendOn(data, kind, scope.places.find(objects, [name]))
     return [
       name,
       data === undefined ? object : scope.places.keep({ ...object, data }, scope.places.of(object)),

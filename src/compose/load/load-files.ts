@@ -9,7 +9,9 @@ export function loadFiles(scope: LoadScope, paths: readonly string[], context: F
   let merged: FileSource = scope.places.keep({}, new Map())
   for (const path of paths) {
     const hasEarlier = scope.dialect === 'compose' || paths.length > 1
-    for (const tree of documentsOf(scope, path)) {
+    for (const [index, tree] of documentsOf(scope, path).entries()) {
+      // Merging copies what stands before.
+      if (index > 0) scope.budget.spendOn(merged, 'documents', tree.place)
       const read = readFile(scope, tree, context, hasEarlier)
       const included = includedIn(scope, read, path, context)
       const extended = extendServices(scope, read, merged, { ...context, path })
@@ -53,7 +55,7 @@ function includedContext(
     include.env_file?.map(other => resolve(context.folder, other)) ?? (scope.files.exists(beside) ? [beside] : [])
   return {
     folder,
-    environment: withEnvFiles(context.environment, envFiles, scope.files, scope.faults),
+    environment: withEnvFiles(context.environment, envFiles, scope),
     trail: [...context.trail, resolve(context.folder, path)],
   }
 }

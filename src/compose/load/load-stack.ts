@@ -1,7 +1,8 @@
 import { basename, dirname, resolve } from 'node:path'
 import { ShoalError } from '../../base/errors.ts'
 import type { ConfigModel, KeyPath, Place, SecretModel, StackModel } from '../model.ts'
-import { withEnvFiles, type Environment } from './environment.ts'
+import { Budget } from './budget.ts'
+import { withEnvFiles, type Environment, type EnvSources } from './environment.ts'
 import { Faults } from './faults.ts'
 import { finishContents, finishServices } from './finish-model.ts'
 import { Places } from './keys/places.ts'
@@ -10,6 +11,8 @@ import type { LoadScope } from './read-file.ts'
 import { TextFiles } from './text-files.ts'
 
 const TEXT_BYTES_MAX = 2 ** 20
+/** A daemon answers nothing else meanwhile. More values do not fit the file that a revision keeps. */
+const TEXT_VALUES_MAX = 50_000
 
 export interface LoadOptions {
   /** Stack files in the order in which they are merged; "-" is standard input. */
@@ -66,6 +69,7 @@ async function loadFrom(files: TextFiles, options: LoadOptions): Promise<StackMo
 class Attempt {
   readonly faults = new Faults()
   isBeyondVersion3 = false
+  readonly #budget: Budget
   readonly #options: LoadOptions
   readonly #files: TextFiles
   readonly #dialect: 'stack' | 'compose'
@@ -73,6 +77,7 @@ class Attempt {
   constructor(options: LoadOptions, files: TextFiles, dialect: 'stack' | 'compose') {
     this.#options = options
     this.#files = files
+    this.#budget = new Budget(files.isSealed ? TEXT_VALUES_MAX : undefined)
     this.#dialect = dialect
   }
 
@@ -81,7 +86,7 @@ class Attempt {
     const folder = first === '-' ? this.#options.folder : dirname(resolve(this.#options.folder, first))
     const dotEnv = this.#dotEnv(folder)
     const environment = this.#environment(dotEnv)
-    const beside = dotEnv === undefined ? {} : withEnvFiles({}, [dotEnv], this.#files, new Faults())
+    const beside = dotEnv === undefined ? {} : withEnvFiles({}, [dotEnv], this.#sources(new Faults()))
     const scope = this.#scope(environment, beside)
     const source = loadFiles(scope, this.#options.files, { folder, environment, trail: [] })
     if (source.version !== undefined && !/^3(\.([0-9]|1[0-3]))?$/.test(source.version)) this.isBeyondVersion3 = true
@@ -112,14 +117,17 @@ class Attempt {
   /** `docker stack deploy` reads no `.env`: here it only fills in variables that would be empty. */
   #environment(dotEnv: string | undefined): Environment {
     const own = dotEnv === undefined || this.#dialect === 'stack' ? [] : [dotEnv]
-    return withEnvFiles(this.#options.environment, this.#options.envFiles ?? own, this.#files, this.faults)
+    return withEnvFiles(this.#options.environment, this.#options.envFiles ?? own, this.#sources(this.faults))
+  }
+
+  #sources(faults: Faults): EnvSources {
+    return { files: this.#files, faults, budget: this.#budget }
   }
 
   #scope(environment: Environment, beside: Environment): LoadScope {
     return {
       dialect: this.#dialect,
-      files: this.#files,
-      faults: this.faults,
+      ...this.#sources(this.faults),
       places: new Places(),
       home: environment['HOME'],
       beside,

@@ -1,4 +1,5 @@
 import type { KeyPath, Place } from '../model.ts'
+import type { Budget } from './budget.ts'
 import type { Environment } from './environment.ts'
 import type { Faults } from './faults.ts'
 import { file as fileShape, type FileSource } from './keys/file-keys.ts'
@@ -16,6 +17,7 @@ export interface LoadScope {
   readonly dialect: 'stack' | 'compose'
   readonly files: TextFiles
   readonly faults: Faults
+  readonly budget: Budget
   readonly places: Places
   readonly home: string | undefined
   readonly keepsVariables: boolean
@@ -40,9 +42,14 @@ export function documentsOf(scope: LoadScope, path: string): readonly Tree[] {
   const text = scope.files.text(path, scope.faults)
   if (text === undefined) return []
   const shown = scope.files.shown(path)
-  const documents = readYaml(shown, text, (place, message) => {
-    scope.faults.add(place, [], message)
-  })
+  const documents = readYaml(
+    shown,
+    text,
+    (place, message) => {
+      scope.faults.add(place, [], message)
+    },
+    scope.budget,
+  )
   const [first, second] = documents
   if (scope.dialect === 'compose' || first === undefined || second === undefined) return documents
   scope.faults.warn(second.place, [], 'only the first document of the file counts')
@@ -50,7 +57,7 @@ export function documentsOf(scope: LoadScope, path: string): readonly Tree[] {
 }
 
 export function readFile(scope: LoadScope, tree: Tree, context: FileContext, hasEarlier: boolean): FileSource {
-  const { faults, dialect, places, home } = scope
+  const { faults, dialect, places, home, budget } = scope
   /** Unset variables by the position of their value, to explain errors in it. */
   const unset = new Map<string, string>()
   const fault = (place: Place, path: KeyPath, message: string): void => {
@@ -65,6 +72,7 @@ export function readFile(scope: LoadScope, tree: Tree, context: FileContext, has
     folder: context.folder,
     home,
     places,
+    budget,
     hasEarlier,
     fault,
     warn,
@@ -73,13 +81,13 @@ export function readFile(scope: LoadScope, tree: Tree, context: FileContext, has
   }
   const fill = (text: string, place: Place, path: KeyPath): string =>
     (dialect === 'stack' ? fillInAsStock : fillIn)(text, {
-      lookup: name => (scope.files.isSealed ? undefined : context.environment[name]),
+      lookup: name => (scope.files.isSealed ? undefined : budget.variable(context.environment[name], place)),
       missing: (name, hasDefault) => {
         if (!hasDefault) unset.set(placeKey(place), name)
         scope.missing(place, path, name, hasDefault)
       },
       otherwise: name => {
-        const value = scope.files.isSealed ? undefined : scope.beside[name]
+        const value = scope.files.isSealed ? undefined : budget.variable(scope.beside[name], place)
         if (value !== undefined)
           warn(place, path, `${name} is not set, and is taken from .env, which docker stack deploy does not read`)
         return value

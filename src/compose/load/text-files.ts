@@ -1,7 +1,8 @@
-import { readFileSync, statSync } from 'node:fs'
+import { closeSync, openSync, readSync, statSync } from 'node:fs'
 import { relative, resolve } from 'node:path'
 import { decodeText } from '../../base/decode-text.ts'
 import type { Place } from '../model.ts'
+import { BYTES_MAX } from './budget.ts'
 import type { Faults } from './faults.ts'
 
 /** Reads each file of a load once. Paths are relative to the command's folder; "-" is standard input. */
@@ -60,9 +61,27 @@ export class TextFiles {
     if (path === '-') return this.#stdin
     if (this.isSealed) return new Error('a file that is sent as text cannot refer to other files')
     try {
-      return readFileSync(resolve(this.#folder, path))
+      return readBounded(resolve(this.#folder, path))
     } catch (error) {
       return error as Error
     }
+  }
+}
+
+/** Pipes and devices have no size that could be checked first. */
+function readBounded(path: string): Uint8Array {
+  const descriptor = openSync(path, 'r')
+  try {
+    const chunks: Buffer[] = []
+    const buffer = Buffer.allocUnsafe(64 * 1024)
+    for (let total = 0; total <= BYTES_MAX;) {
+      const count = readSync(descriptor, buffer)
+      if (count === 0) return Buffer.concat(chunks)
+      chunks.push(Buffer.from(buffer.subarray(0, count)))
+      total += count
+    }
+    throw new Error(`it is larger than ${BYTES_MAX / 2 ** 20} MiB`)
+  } finally {
+    closeSync(descriptor)
   }
 }

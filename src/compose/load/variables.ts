@@ -16,6 +16,8 @@ export interface VariableRules {
 /** An invalid use of a variable. */
 export class VariableFault extends Error {}
 
+/** Defaults with variables in them are read recursively. */
+const NESTING_MAX = 20
 const NAME = /[a-z_]\w*/iy
 const OPERATOR = /:?[-?+]/y
 
@@ -81,6 +83,7 @@ function closingBrace(text: string, from: number): number {
     if (text[at] === '$' && text[at + 1] === '$') at++
     else if (text[at] === '$' && text[at + 1] === '{') depth++
     else if (text[at] === '}' && --depth === 0) return at
+    if (depth > NESTING_MAX) throw new VariableFault(`the variables are nested more than ${NESTING_MAX} levels deep`)
   }
   return -1
 }

@@ -8,6 +8,9 @@ import { eachOnce, joinLists, keepList, object, reportRepeated } from './collect
 import { choice, text, whole } from './scalars.ts'
 import { refuse, since, type Reader, type Shape } from './shape.ts'
 
+/** What each port of a range counts as. One range over all ports stays within the limit. */
+const SHORT_FORM_VALUES = 3
+
 const longPort = object<PortModel>({
   target: whole({ to: PORT_MAX }),
   published: {
@@ -41,10 +44,15 @@ export const ports: Shape<readonly PortModel[]> = {
     )
     return eachOnce(keepList(read, reader.places), reader, portKey)
   },
-  merge: (earlier, later, places) =>
-    joinLists(earlier, later, places, port =>
-      portKey(later.includes(port) ? port : (later.find(other => takesPlaceOf(other, port)) ?? port)),
-    ),
+  merge(earlier, later, places) {
+    const own = new Set(later)
+    const byNumber = new Map<number | undefined, PortModel[]>()
+    for (const port of later)
+      if (byNumber.get(port.published)?.push(port) === undefined) byNumber.set(port.published, [port])
+    const successor = (port: PortModel): PortModel | undefined =>
+      port.published === undefined ? undefined : byNumber.get(port.published)?.find(other => takesPlaceOf(other, port))
+    return joinLists(earlier, later, places, port => portKey(own.has(port) ? port : (successor(port) ?? port)))
+  },
   write: value => value.map(port => withAddress(port) ?? longPort.write?.(port)),
 }
 
@@ -75,6 +83,7 @@ function spreadOut(tree: MapTree, reader: Reader): readonly MapTree[] {
   const range = text.includes('-') ? portRange(text) : undefined
   if (range === undefined) return [tree]
   reader.exceedsVersion3()
+  spendOnRange(range.to - range.from, tree.entries.length, tree, reader)
   return Array.from({ length: range.to - range.from + 1 }, (_, index) => ({
     ...tree,
     entries: tree.entries.map(entry =>
@@ -101,5 +110,13 @@ function portsOf(tree: Tree, path: KeyPath, reader: Reader): readonly PortModel[
     reader.fault(tree.place, path, `"${source}" is no port: ${read}`)
     return []
   }
+  spendOnRange(read.length - 1, SHORT_FORM_VALUES, tree, reader)
   return read
+}
+
+function spendOnRange(copies: number, values: number, tree: Tree, reader: Reader): void {
+  const texts =
+    tree.kind === 'map' ? tree.entries.map(({ key, value }) => key + (value.kind === 'scalar' ? value.source : '')) : []
+  const size = { values: copies * Math.max(values, SHORT_FORM_VALUES), bytes: copies * texts.join('').length }
+  reader.budget.spend(size, 'port ranges', tree.place)
 }

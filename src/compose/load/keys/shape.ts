@@ -1,4 +1,5 @@
 import type { KeyPath, Place } from '../../model.ts'
+import type { Budget } from '../budget.ts'
 import type { Tree } from '../yaml/tree.ts'
 import type { Places } from './places.ts'
 
@@ -10,6 +11,7 @@ export interface Reader {
   /** Replaces "~" at the start of a path. */
   readonly home: string | undefined
   readonly places: Places
+  readonly budget: Budget
   /** Whether earlier files exist, which `!reset` and `!override` apply to. */
   readonly hasEarlier: boolean
   /** Reports an error in the file. */

@@ -9,6 +9,7 @@ export const command: Shape<Texts> = replaced({
   read(tree, path, reader) {
     if (!isText(tree)) return list(text).read(tree, path, reader)
     const words = tree.isBroken === true ? undefined : shellWords(tree.value)
+    if (Array.isArray(words)) reader.budget.spend({ values: words.length }, 'commands', tree.place)
     if (typeof words !== 'string')
       return words === undefined
         ? undefined

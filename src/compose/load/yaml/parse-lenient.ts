@@ -1,7 +1,10 @@
-import { LineCounter, isScalar, parseAllDocuments, visit, type Document, type YAMLParseError } from 'yaml'
+import { LineCounter, isScalar, visit, type Document, type YAMLParseError } from 'yaml'
+import { parseDocuments, type ParseGuard } from './parse-documents.ts'
 
 /** Limit for repairs, each of which parses the file again. */
 const MENDED_MAX = 100
+/** Limit for the text that repairs parse in all. */
+const REPARSED_BYTES_MAX = 2 * 2 ** 20
 /** More than the indentation of any surrounding line. */
 const INDENT = ' '.repeat(200)
 
@@ -15,31 +18,25 @@ export interface Parsed {
  * Parses YAML as Docker does, which allows any indentation inside brackets and quotes. The library requires more, so
  * lines that it refuses are indented and parsed again.
  */
-export function parseLenient(text: string): Parsed {
-  const first = parse(text, new Map())
+export function parseLenient(text: string, guard: ParseGuard): Parsed {
+  const first = parse(text, new Map(), guard)
   let parsed = first
   const lines = text.split('\n')
   const mended = new Map<number, number>()
-  while (mended.size < MENDED_MAX) {
+  while (mended.size < MENDED_MAX && (mended.size + 1) * text.length <= REPARSED_BYTES_MAX) {
     const line = lineToIndent(parsed)
     if (line === undefined || mended.has(line) || lines[line - 1] === undefined) break
     lines[line - 1] = INDENT + (lines[line - 1] ?? '')
     mended.set(line, INDENT.length)
-    parsed = parse(lines.join('\n'), mended)
+    parsed = parse(lines.join('\n'), mended, { ...guard, value: () => undefined, document: () => undefined })
   }
   return parsed.documents.every(document => document.errors.length === 0) ? parsed : first
 }
 
-function parse(text: string, indented: ReadonlyMap<number, number>): Parsed {
+function parse(text: string, indented: ReadonlyMap<number, number>, guard: ParseGuard): Parsed {
   const lineCounter = new LineCounter()
-  const parsed = parseAllDocuments(text, {
-    schema: 'failsafe',
-    uniqueKeys: false,
-    prettyErrors: false,
-    lineCounter,
-  })
   return {
-    documents: 'empty' in parsed ? [] : parsed,
+    documents: parseDocuments(text, lineCounter, guard),
     placeAt: offset => {
       const { line, col } = lineCounter.linePos(offset)
       return { line: Math.max(1, line), column: Math.max(1, col - (indented.get(line) ?? 0)) }

@@ -61,7 +61,7 @@ test('an anchor may be used a thousand times, but no file may expand to a millio
     const alias = index === 0 ? 'x' : `*a${index - 1}`
     return `a${index}: &a${index} [${Array.from({ length: 10 }, () => alias).join(', ')}]`
   })
-  assert.match(read(bomb.join('\n')).faults.join('\n'), /more than 1000000 values/)
+  assert.throws(() => read(bomb.join('\n')), /more than 200000 values/)
 })
 
 test('YAML errors have their line, and name look-alike characters', () => {
@@ -76,7 +76,7 @@ test('YAML errors have their line, and name look-alike characters', () => {
   assert.match(faults('80: a\n'), /^1:1 the key 80 is no text; put it in quotes/)
   assert.match(faults('a: *b\n'), /^1:4 \*b stands for &b/)
   assert.match(faults('a: {<<: 1}\n'), /<< takes a mapping/)
-  assert.match(faults(`a: ${'['.repeat(20_000)}`), /^1:\d+ /)
+  assert.throws(() => faults(`a: ${'['.repeat(20_000)}`), /a\.yaml:1:1: .* nested more than 100 levels/)
 })
 
 test('inside brackets and quotes, YAML lines may have any indentation', () => {

@@ -1,17 +1,26 @@
 import { isAlias, isMap, isScalar, isSeq } from 'yaml'
 import type { Place } from '../../model.ts'
-import { parseLenient, type Parsed } from './parse-lenient.ts'
+import { Budget, tooLarge, type Size } from '../budget.ts'
+import { parseLenient } from './parse-lenient.ts'
 import { plainScalar } from './plain-scalar.ts'
 import { describeSyntax } from './syntax-fault.ts'
 import { isFloat, type MapEntry, type Scalar, type Tree } from './tree.ts'
 
-/** Limit for values after expanding aliases: a hundred times the largest real stack. */
-const VALUES_MAX = 1_000_000
+/** Readers of a tree are recursive. */
+const DEPTH_MAX = 100
+
+/** What a tree expands to. */
+interface Extent extends Size {
+  readonly depth: number
+}
 
 export type Report = (place: Place, message: string) => void
 
-/** Parses the documents of a file. Errors are reported with their position, and invalid values omitted. */
-export function readYaml(file: string, text: string, report: Report): readonly Tree[] {
+/**
+ * Parses the documents of a file. Errors are reported with their position, and invalid values omitted.
+ * @throws ShoalError `bad-stack-file` if the file expands beyond the limits
+ */
+export function readYaml(file: string, text: string, report: Report, budget = new Budget()): readonly Tree[] {
   const control = /[\0-\x08\v\f\x0e-\x1f\x7f]/.exec(text)
   if (control !== null) {
     const before = text.slice(0, control.index).split('\n')
@@ -19,20 +28,21 @@ export function readYaml(file: string, text: string, report: Report): readonly T
     report(place, 'there is a control character here: the file is no text, or damaged')
     return []
   }
-  let parsed: Parsed
-  try {
-    parsed = parseLenient(text)
-  } catch (error) {
-    if (!(error instanceof RangeError)) throw error
-    report({ file, line: 1, column: 1 }, 'the values are nested too deeply')
-    return []
-  }
+  const start = { file, line: 1, column: 1 }
+  budget.spend({ bytes: text.length }, 'files', start)
+  const parsed = parseLenient(text, {
+    value: () => budget.spend({ values: 1 }, 'files', start),
+    document: () => budget.countDocument(start),
+    nest: levels => {
+      if (levels > DEPTH_MAX) throw tooDeep(start)
+    },
+  })
   const placeAt = (offset: number): Place => ({ file, ...parsed.placeAt(offset) })
   if (parsed.documents.length === 0) report(placeAt(0), 'the file is empty')
   const broken = parsed.documents.find(document => document.errors.length > 0)
   const [fault] = broken?.errors ?? []
   if (broken === undefined || fault === undefined)
-    return parsed.documents.map(document => new TreeBuilder(placeAt, report).read(document.contents))
+    return parsed.documents.map(document => new TreeBuilder(placeAt, report, budget).read(document.contents))
   const { place, message } = describeSyntax(broken, fault, text, placeAt)
   report(place, message)
   return []
@@ -41,30 +51,37 @@ export function readYaml(file: string, text: string, report: Report): readonly T
 /** Converts the nodes of a document to a tree. Aliases share their subtree. */
 class TreeBuilder {
   readonly #anchors = new Map<string, Tree>()
-  readonly #sizes = new WeakMap<Tree, number>()
+  readonly #extents = new Map<Tree, Extent>()
   readonly #placeAt: (offset: number) => Place
   readonly #report: Report
-  constructor(placeAt: (offset: number) => Place, report: Report) {
+  readonly #budget: Budget
+  #depth = 0
+  constructor(placeAt: (offset: number) => Place, report: Report, budget: Budget) {
+    this.#budget = budget
     this.#placeAt = placeAt
     this.#report = report
   }
 
   read(node: unknown): Tree {
-    const tree = this.#node(node, this.#placeAt(0))
-    if ((this.#sizes.get(tree) ?? 1) <= VALUES_MAX) return tree
-    this.#report(tree.place, `the aliases unfold to more than ${VALUES_MAX} values`)
-    return { kind: 'scalar', value: null, source: '', place: tree.place }
+    return this.#node(node, this.#placeAt(0))
   }
 
   #node(node: unknown, absentAt: Place): Tree {
     if (isAlias(node)) {
       const place = this.#placeOf(node, absentAt)
       const target = this.#anchors.get(node.source)
-      if (target !== undefined) return target
+      if (target !== undefined) {
+        const extent = this.#extentOf(target)
+        if (this.#depth + extent.depth > DEPTH_MAX) throw tooDeep(place)
+        this.#budget.spend(extent, 'aliases', place)
+        return target
+      }
       this.#report(place, `*${node.source} stands for &${node.source}, which does not stand before it`)
       return nothing(place)
     }
+    if (++this.#depth > DEPTH_MAX) throw tooDeep(this.#placeOf(node, absentAt))
     const tree = this.#value(node, absentAt)
+    this.#depth--
     const anchor = (node as { anchor?: string } | null)?.anchor
     if (anchor !== undefined) this.#anchors.set(anchor, tree)
     return tree
@@ -74,17 +91,8 @@ class TreeBuilder {
     const place = this.#placeOf(node, absentAt)
     const name = (node as { tag?: string } | null)?.tag
     const located = { place, ...tagOf(name) }
-    if (isMap(node)) {
-      const entries = this.#entries(node.items, place)
-      return this.#sized(
-        { kind: 'map', entries, ...located } as const,
-        entries.map(entry => entry.value),
-      )
-    }
-    if (isSeq(node)) {
-      const items = node.items.map(item => this.#node(item, place))
-      return this.#sized({ kind: 'list', items, ...located } as const, items)
-    }
+    if (isMap(node)) return { kind: 'map', entries: this.#entries(node.items, place), ...located }
+    if (isSeq(node)) return { kind: 'list', items: node.items.map(item => this.#node(item, place)), ...located }
     if (!isScalar(node)) return { kind: 'scalar', value: null, source: '', ...located }
     const source = typeof node.value === 'string' ? node.value : ''
     return { kind: 'scalar', value: this.#scalar(source, node.type === 'PLAIN', name, place), source, ...located }
@@ -126,7 +134,7 @@ class TreeBuilder {
         this.#report(entry.place, `the key "${entry.key}" stands in line ${before.place.line} already`)
       own.set(entry.key, entry)
       if (entry.key !== '<<' || !isScalar(key) || key.type !== 'PLAIN') continue
-      merged.push(...this.#merged(entry.value))
+      for (const each of this.#merged(entry.value)) merged.push(each)
       hasMerge = true
     }
     if (hasMerge) own.delete('<<')
@@ -144,12 +152,19 @@ class TreeBuilder {
     })
   }
 
-  #sized<T extends Tree>(tree: T, children: readonly Tree[]): T {
-    this.#sizes.set(
-      tree,
-      children.reduce((sum, child) => sum + (this.#sizes.get(child) ?? 1), 1),
-    )
-    return tree
+  #extentOf(tree: Tree): Extent {
+    if (tree.kind === 'scalar') return { values: 1, bytes: tree.source.length, depth: 1 }
+    const known = this.#extents.get(tree)
+    if (known !== undefined) return known
+    const extent = { values: 1, bytes: 0, depth: 1 }
+    for (const { key, value } of tree.kind === 'map' ? tree.entries : tree.items.map(value => ({ key: '', value }))) {
+      const { values, bytes, depth } = this.#extentOf(value)
+      extent.values += values
+      extent.bytes += key.length + bytes
+      extent.depth = Math.max(extent.depth, depth + 1)
+    }
+    this.#extents.set(tree, extent)
+    return extent
   }
 
   #placeOf(node: unknown, absentAt: Place): Place {
@@ -160,6 +175,9 @@ class TreeBuilder {
 
 function tagOf(name: string | undefined): Pick<Tree, 'tag'> {
   return name === '!reset' ? { tag: 'reset' } : name === '!override' ? { tag: 'override' } : {}
+}
+function tooDeep(place: Place): Error {
+  return tooLarge(`the values are nested more than ${DEPTH_MAX} levels deep`, place)
 }
 function nothing(place: Place): Tree {
   return { kind: 'scalar', value: null, source: '', place }

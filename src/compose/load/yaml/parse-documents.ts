@@ -1,0 +1,47 @@
+import { Composer, CST, Lexer, Parser, type Document, type LineCounter } from 'yaml'
+
+/** Told of the file's growth while it is read, so that it can throw before the memory is spent. */
+export interface ParseGuard {
+  value(): void
+  document(): void
+  /** @param levels open lists and mappings */
+  nest(levels: number): void
+}
+
+const INDICATORS = new Set(['comma', 'seq-item-ind', 'map-value-ind', 'explicit-key-ind'])
+const BLANKS = new Set([null, 'space', 'newline', 'comment'])
+/** The parser's stack also has the document and the current scalar. */
+const OTHER_FRAMES = 2
+
+/**
+ * Like the library's parseAllDocuments(), in steps. That takes a kilobyte for each value, and its recursion over deep
+ * nesting can abort the process.
+ */
+export function parseDocuments(text: string, lines: LineCounter, guard: ParseGuard): readonly Document.Parsed[] {
+  const composer = new Composer({ schema: 'failsafe', uniqueKeys: false })
+  return [...composer.compose(tokensOf(text, lines, guard))]
+}
+
+function* tokensOf(text: string, lines: LineCounter, guard: ParseGuard): Generator<CST.Token> {
+  const parser = new Parser(lines.addNewLine)
+  lines.addNewLine(0)
+  let isScalarText = false
+  let [indicators, nodes, values] = [0, 0, 0]
+  for (const lexeme of new Lexer().lex(text)) {
+    const type: ReturnType<typeof CST.tokenType> = isScalarText ? null : CST.tokenType(lexeme)
+    isScalarText = type === 'scalar'
+    if (INDICATORS.has(type ?? '')) indicators++
+    else if (!BLANKS.has(type)) nodes++
+    // Nodes without indicators between them are errors, which cost as much as values.
+    for (; values < Math.max(indicators, nodes / 2); values++) guard.value()
+    for (const token of parser.next(lexeme)) {
+      if (token.type === 'document') guard.document()
+      yield token
+    }
+    guard.nest(parser.stack.length - OTHER_FRAMES)
+  }
+  for (const token of parser.end()) {
+    if (token.type === 'document') guard.document()
+    yield token
+  }
+}
