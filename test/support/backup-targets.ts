@@ -6,17 +6,25 @@ import { homedir } from 'node:os'
 import { join } from 'node:path'
 import type { Variables } from '../../src/api/swarm/volume/backup-settings.ts'
 import { missingPackages } from './conda-packages.ts'
+import { missingDebianPackages } from './debian-suite.ts'
 import { run } from './lab.ts'
 import { eventually } from './until.ts'
 
-/** rclone as an S3 server, and a restic that is newer than Debian's, from conda-forge. */
-export const BACKUP_TOOLS = join(homedir(), '.cache/shoal/backup-tools')
+/** rclone as an S3 server, from conda-forge. */
+const BACKUP_TOOLS = join(homedir(), '.cache/shoal/backup-tools')
+const TRIXIE_RESTIC = join(homedir(), '.cache/shoal/restic-trixie')
+/** Debian 13's restic, whose errors, retries and locks differ from those of Debian 12's. */
+export const NEWER_RESTIC = join(TRIXIE_RESTIC, 'usr/bin/restic')
 /** A server ends by itself if its test is killed. */
 const SERVER_SECONDS = '900'
 
 /** Installs them if need be. @returns why there are none; false when they are there */
 export async function missingBackupTools(): Promise<string | false> {
-  return missingPackages(BACKUP_TOOLS, 'rclone', ['rclone', 'restic'])
+  return (await missingPackages(BACKUP_TOOLS, 'rclone', ['rclone'])) || missingNewerRestic()
+}
+
+export async function missingNewerRestic(): Promise<string | false> {
+  return missingDebianPackages(TRIXIE_RESTIC, 'trixie', ['restic'])
 }
 
 export async function shell(script: string, ...args: readonly string[]): Promise<string> {

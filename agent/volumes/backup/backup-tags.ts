@@ -7,6 +7,8 @@ import type { Restic } from './restic.ts'
  */
 export const COMPLETE = 'complete'
 export const INCOMPLETE = 'incomplete'
+/** Tag of a receipt: an empty snapshot that says that another one is complete, until that can be tagged (D-1352). */
+export const CONFIRMS = 'confirms='
 /** Names in tags become paths and patterns. */
 const VOLUME_NAME = /^[a-zA-Z0-9][\w.-]*$/
 
@@ -64,13 +66,38 @@ export async function findSnapshots(
   return snapshots.sort((a, b) => Date.parse(a.time) - Date.parse(b.time))
 }
 
+/** Snapshots that are complete by a receipt, and not yet by their tag. */
+export function confirmedSnapshots(snapshots: readonly Snapshot[]): readonly Snapshot[] {
+  const ids = snapshots.flatMap(each => confirmedBy(each) ?? [])
+  return snapshots.filter(({ id, tags }) => tags?.includes(INCOMPLETE) && ids.some(short => id.startsWith(short)))
+}
+
+/** Snapshots of failed backups, and receipts that are no longer needed. */
+export function leftoverSnapshots(snapshots: readonly Snapshot[]): readonly Snapshot[] {
+  const confirmed = confirmedSnapshots(snapshots)
+  return snapshots.filter(each => {
+    const target = confirmedBy(each)
+    if (target !== undefined) return !confirmed.some(({ id }) => id.startsWith(target))
+    return each.tags?.includes(INCOMPLETE) && !confirmed.includes(each)
+  })
+}
+
+function confirmedBy({ tags = [] }: Snapshot): string | undefined {
+  return tags.find(tag => tag.startsWith(CONFIRMS))?.slice(CONFIRMS.length) || undefined
+}
+
 /** Complete backups, oldest first. An empty `volume` or `backupId` matches all. */
 export async function findBackups(
   restic: Restic,
   { volume, backupId }: { readonly volume: string; readonly backupId: string },
   signal: AbortSignal,
 ): Promise<readonly Backup[]> {
-  return (await findSnapshots(restic, [COMPLETE], signal))
+  const snapshots = await findSnapshots(restic, [], signal)
+  const confirmed = confirmedSnapshots(snapshots)
+  // Somebody may have noted the id that a confirmed snapshot had before it was tagged.
+  return snapshots
+    .filter(each => each.tags?.includes(COMPLETE) || confirmed.includes(each))
+    .filter(({ id, original }) => id.startsWith(backupId) || original?.startsWith(backupId))
     .map(backupOf)
-    .filter(({ id, volumes }) => id.startsWith(backupId) && (volume === '' || volumes.includes(volume)))
+    .filter(({ volumes }) => volume === '' || volumes.includes(volume))
 }

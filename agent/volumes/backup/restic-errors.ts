@@ -18,12 +18,15 @@ const UNREACHABLE = anyOf(
 )
 /** Not any "does not exist": AWS says that of an unknown access key id too. */
 const NO_CONFIG = /unable to open config file.*(?:no such file or directory|(?:file|key|bucket) does not exist)/i
+/** restic 0.17 and newer retry this for 15 minutes, and only then say that they cannot open the config file. */
+const NO_BUCKET = /^Stat\(<config\/.*(?:bucket does not exist|NoSuchBucket)/i
 /** Lines that explain nothing: Go's stack traces, and restic's answer to a signal. */
 const NOISE = /^\s|^(?:github\.com|golang\.org|main\.|runtime\.)|signal \w+ received|context canceled|^$/
 
 /** Whether restic retries an operation that has no chance. */
-export function isHopeless(line: string): boolean {
-  return FULL.test(line) || REFUSED.test(line)
+export function isHopeless(line: string, command: string): boolean {
+  // A bucket that `init` has just made may take a moment to appear.
+  return FULL.test(line) || REFUSED.test(line) || (command !== 'init' && NO_BUCKET.test(line))
 }
 
 /** The operation, such as "Save(<data/1a2b>)", if the line says that restic retries it. */
@@ -33,7 +36,7 @@ export function retriedOperation(line: string): string | undefined {
 
 /** The error for what restic has printed to its standard error. */
 export function resticError(lines: readonly string[], settings: BackupSettings): ShoalError {
-  const telling = lines.filter(line => !NOISE.test(line))
+  const telling = lines.flatMap(plainLines).filter(line => !NOISE.test(line))
   const find = (pattern: RegExp): string | undefined => {
     const line = telling.find(each => pattern.test(each.replaceAll(settings.repository, '')))
     return line === undefined ? undefined : detailOf(line, settings)
@@ -65,7 +68,7 @@ export function resticError(lines: readonly string[], settings: BackupSettings):
       `another restic uses ${where} (${find(/repository is already locked/)}); if it has died, its lock expires ` +
         'after 30 minutes, or with `restic unlock --remove-all`',
     )
-  if (find(NO_CONFIG) !== undefined)
+  if ((find(NO_CONFIG) ?? find(NO_BUCKET)) !== undefined)
     return new ShoalError('not-found', 'no-backup-repository', `there is no repository at ${settings.repository}`)
   if (find(REFUSED) !== undefined) return refused(`${where} refused access: ${find(REFUSED)}`)
   if (settings.place.kind !== 'folder' && find(UNREACHABLE) !== undefined)
@@ -91,6 +94,18 @@ function refused(message: string): ShoalError {
 
 function notInstalled(program: string, debianPackage: string): ShoalError {
   return resticFailed(`backups need ${program}, which the node lacks: apt install ${debianPackage}`)
+}
+
+/** With `--json`, restic 0.18 prints its errors as JSON too. */
+function plainLines(line: string): readonly string[] {
+  if (!line.startsWith('{')) return [line]
+  try {
+    const { message, error } = JSON.parse(line) as { message?: unknown; error?: { message?: unknown } | null }
+    const text = message ?? error?.message
+    return typeof text === 'string' ? text.split('\n') : [line]
+  } catch {
+    return [line]
+  }
 }
 
 /** The line without restic's prefixes, and without credentials that a server may have echoed. */

@@ -78,7 +78,7 @@ export class Restic {
       if (firstFailures.size > ERROR_LINES_MAX) firstFailures.clear()
       const sinceMs = firstFailures.get(operation) ?? clock.monotonicMs()
       firstFailures.set(operation, sinceMs)
-      if (isHopeless(line) || clock.monotonicMs() - sinceMs >= limits.retryMs)
+      if (isHopeless(line, args[0] ?? '') || clock.monotonicMs() - sinceMs >= limits.retryMs)
         watch.stop(resticError([line], this.settings))
     }
     const keepOutput = (chunk: Uint8Array): void => {

@@ -1,7 +1,15 @@
 import type { Backup } from '../../../src/api/swarm/backups.ts'
 import { keepOptions } from '../../../src/api/swarm/volume/backup-labels.ts'
 import { hasCode, messageOf, ShoalError } from '../../../src/base/errors.ts'
-import { COMPLETE, findSnapshots, INCOMPLETE, tagsOf } from './backup-tags.ts'
+import {
+  COMPLETE,
+  confirmedSnapshots,
+  CONFIRMS,
+  findSnapshots,
+  INCOMPLETE,
+  leftoverSnapshots,
+  tagsOf,
+} from './backup-tags.ts'
 import { SPARSE_LIST } from './restic-command.ts'
 import { resticFailed } from './restic-errors.ts'
 import type { Restic } from './restic.ts'
@@ -53,13 +61,19 @@ export async function saveBackup(restic: Restic, order: BackupOrder, signal: Abo
     await cleanUpAfter(error, restic, series, signal)
     throw error
   })
-  await markComplete(restic, saved.id, signal)
-  const snapshots = await findSnapshots(restic, [series], signal)
+  const isTagged = await tagComplete(restic, [saved.id], signal)
+  if (!isTagged) await saveReceipt(restic, order.labels, saved.id, signal)
+  let snapshots = await findSnapshots(restic, [series], signal)
+  const confirmed = confirmedSnapshots(snapshots).map(each => each.id)
   // Tagging gives the snapshot a new id, and its failure is only a warning to restic.
-  const id = snapshots.find(each => each.original?.startsWith(saved.id) && each.tags?.includes(COMPLETE))?.id
+  const id = isTagged
+    ? snapshots.find(each => each.original?.startsWith(saved.id) && each.tags?.includes(COMPLETE))?.id
+    : confirmed.find(each => each.startsWith(saved.id))
   if (id === undefined) throw resticFailed(`restic could not mark snapshot ${saved.id} as complete`)
   try {
-    const leftovers = snapshots.filter(each => each.tags?.includes(INCOMPLETE)).map(each => each.id)
+    if (isTagged && confirmed.length > 0 && (await tagComplete(restic, confirmed, signal)))
+      snapshots = await findSnapshots(restic, [series], signal)
+    const leftovers = leftoverSnapshots(snapshots).map(each => each.id)
     if (leftovers.length > 0) await withLock(restic, () => restic.run(['forget', '-q', ...leftovers], signal), signal)
     const rules = keepOptions(order.keep) ?? []
     const forget = ['forget', '-q', '--prune', '--tag', `${series},${COMPLETE}`, '--group-by', '', ...rules]
@@ -121,17 +135,35 @@ async function saveSnapshot(
 
 /**
  * `restic tag` wants an exclusive lock, which somebody's long backup or restore would deny. Their shared lock keeps
- * prune away just as well.
+ * prune away just as well, but restic 0.17 and newer ignore `--no-lock` here.
+ * @returns false if a shared lock prevents it
  */
-async function markComplete(restic: Restic, id: string, signal: AbortSignal): Promise<void> {
-  const args = ['tag', '-q', '--remove', INCOMPLETE, '--add', COMPLETE, id]
-  // The first attempt may have met the lock of a dead process, which keeps nothing away.
-  const tag = (attempt: number): Promise<unknown> =>
-    restic.run(args, signal).catch(async (error: unknown) => {
-      if (attempt === 0 || !hasCode(error, LOCKED) || messageOf(error).includes('locked exclusively')) throw error
-      return restic.run([...args, '--no-lock'], signal)
-    })
-  await withLock(restic, tag, signal)
+async function tagComplete(restic: Restic, ids: readonly string[], signal: AbortSignal): Promise<boolean> {
+  const args = ['tag', '-q', '--remove', INCOMPLETE, '--add', COMPLETE, ...ids]
+  const tag = async (attempt: number): Promise<boolean> => {
+    for (const options of [[], ['--no-lock']]) {
+      try {
+        await restic.run([...args, ...options], signal)
+        return true
+      } catch (error) {
+        // The first attempt may have met the lock of a dead process, which keeps nothing away.
+        if (attempt === 0 || !hasCode(error, LOCKED) || messageOf(error).includes('locked exclusively')) throw error
+      }
+    }
+    return false
+  }
+  return withLock(restic, tag, signal)
+}
+
+/** A backup needs only a shared lock. restic wants a file to save, and the list of sparse files is empty here. */
+async function saveReceipt(
+  restic: Restic,
+  { hostname, series }: BackupOrder['labels'],
+  id: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const args = ['backup', '-q', '--host', hostname, '--tag', `shoal,series=${series},${CONFIRMS}${id}`, SPARSE_LIST]
+  await withLock(restic, () => restic.run(args, signal), signal)
 }
 
 /** Removes what the failed backup has left, if the repository still answers. Its own errors are dropped. */
@@ -141,7 +173,7 @@ async function cleanUpAfter(error: unknown, restic: Restic, series: string, sign
       await restic.run(['unlock', '-q'], signal)
       await restic.run(['prune', '-q', '--max-repack-size', '0'], signal)
     } else if (hasCode(error, 'backup-incomplete')) {
-      const ids = (await findSnapshots(restic, [series, INCOMPLETE], signal)).map(({ id }) => id)
+      const ids = leftoverSnapshots(await findSnapshots(restic, [series], signal)).map(({ id }) => id)
       if (ids.length > 0) await restic.run(['forget', '-q', ...ids], signal)
     }
   } catch {

@@ -2,12 +2,13 @@
 import assert from 'node:assert/strict'
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { after, afterEach, before, test } from 'node:test'
 import type { BackupStatusJson } from '../../../src/api/engine/backup-json.ts'
 import { ApiClient } from '../../../src/client/api-client.ts'
+import { missingNewerRestic, NEWER_RESTIC } from '../../support/backup-targets.ts'
 import { dispose } from '../../support/dispose.ts'
-import { Lab } from '../../support/lab.ts'
+import { Lab, run } from '../../support/lab.ts'
 import { importPostgres, PostgresWriter } from '../../support/postgres.ts'
 import { Terminal } from '../../support/terminal.ts'
 import { eventually } from '../../support/until.ts'
@@ -16,12 +17,18 @@ import { bash, describeFiles, MAKE_FILES, VolumeLab, WAIT_MS } from '../../suppo
 const PASSPHRASE = 'correct $horse staple'
 const ON_WORKER = ['--constraint', 'node.role==worker']
 const top = mkdtempSync(join(tmpdir(), 'volume-backups-'))
-/** Host 1 manages, 2 and 3 work. Host 4 is in no swarm, and becomes the fresh cluster. */
+/** Host 1 manages, 2 and 3 work. Host 4 is alone, and becomes the fresh cluster. 2 and 4 have Debian 13's restic. */
 let lab: Lab
 let cluster: VolumeLab
 
 before(async () => {
   lab = await Lab.up('shoalbackups', 4)
+  assert.equal(await missingNewerRestic(), false)
+  for (const host of ['2', '4']) {
+    await lab.lab('stop', host)
+    const env = { LAB: lab.name, PATH: `${dirname(NEWER_RESTIC)}:${process.env['PATH'] ?? ''}` }
+    assert.equal((await run('bash', [lab.script, 'start', host], { env })).status, 0)
+  }
   await lab.form(3, 1)
   cluster = new VolumeLab(lab)
 })
