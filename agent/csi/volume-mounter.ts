@@ -1,10 +1,10 @@
-import { mkdir, rmdir } from 'node:fs/promises'
+import { mkdir, rmdir, stat } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { decode, encode } from '../../src/api/codec/codec.ts'
 import { NODE_RPC } from '../../src/api/csi/methods.ts'
 import { capabilityOf, findPlugin } from '../../src/api/csi/volume-access.ts'
 import type { VolumeAssignment } from '../../src/api/swarm/cluster-volumes.ts'
-import { CSI_TIMEOUT_MS, type CallCsi } from '../../src/base/csi-call.ts'
+import { CSI_TIMEOUT_MS, CsiRefusals, type CallCsi } from '../../src/base/csi-call.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { RpcMethod } from '../../src/base/rpc.ts'
 import type { KvStore } from '../../src/base/storage.ts'
@@ -49,6 +49,8 @@ interface OpenPlugin {
 export class VolumeMounter implements Mounter {
   readonly #parts: VolumeMounterParts
   readonly #records = new Map<string, VolumeAssignment>()
+  /** By volume id. They last while the plugin has the socket that it made at that time. */
+  readonly #refusals = new Map<string, { readonly socketMs: number; readonly refusals: CsiRefusals }>()
 
   constructor(parts: VolumeMounterParts) {
     this.#parts = parts
@@ -96,7 +98,7 @@ export class VolumeMounter implements Mounter {
   /** @throws ShoalError `csi-call-failed`, `csi-plugin-unfit` */
   async unmount(id: string, signal: AbortSignal): Promise<void> {
     const record = this.#records.get(id)
-    if (record === undefined) return
+    if (record === undefined) return void this.#refusals.delete(id)
     const { call, hostPath, stagingTargetPath, targetPath } = await this.#open(record, signal)
     const volumeId = record.info?.volumeId ?? ''
     const paths = [targetPath, stagingTargetPath].filter(path => path !== '').map(hostPath)
@@ -113,6 +115,7 @@ export class VolumeMounter implements Mounter {
     await Promise.allSettled(paths.map(path => rmdir(path)))
     await this.#parts.kv.batch([{ kind: 'delete', key: KEY_PREFIX + id }])
     this.#records.delete(id)
+    this.#refusals.delete(id)
   }
 
   async #open({ id, driver }: VolumeAssignment, signal: AbortSignal): Promise<OpenPlugin> {
@@ -121,8 +124,17 @@ export class VolumeMounter implements Mounter {
     const propagated = plugin.propagatedMount?.pluginPath
     if (propagated === undefined || !`${PUBLISHED}/`.startsWith(`${propagated}/`))
       throw unfit(`the plugin ${driver} needs "propagatedMount": "${PUBLISHED}" in its config.json`)
+    const socketMs = await stat(plugin.socketPath).then(
+      ({ ctimeMs }) => ctimeMs,
+      () => 0,
+    )
+    const known = this.#refusals.get(id)
+    const refusals = known?.socketMs === socketMs ? known.refusals : new CsiRefusals()
+    this.#refusals.set(id, { socketMs, refusals })
     const call: OpenPlugin['call'] = (method, request) =>
-      this.#parts.callCsi(plugin.socketPath, method, request, { signal, timeoutMs: CSI_TIMEOUT_MS })
+      refusals.unlessRefused(method, request, () =>
+        this.#parts.callCsi(plugin.socketPath, method, request, { signal, timeoutMs: CSI_TIMEOUT_MS }),
+      )
     const { capabilities } = await call(NODE_RPC.nodeGetCapabilities, {})
     return {
       call,

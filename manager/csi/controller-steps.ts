@@ -47,7 +47,9 @@ export function storeResult(tx: StoreTx, volumeId: string, step: ControllerStep,
       publications: volume.publications.flatMap(one => (one === own ? next : one)),
     })
   } else if (failure !== undefined) {
-    if (failure.message !== volume.failure?.message) tx.update('clustervolume', { ...volume, failure })
+    const { message, isUncertain } = volume.failure ?? {}
+    if (failure.message !== message || failure.isUncertain !== isUncertain)
+      tx.update('clustervolume', { ...volume, failure })
   } else if (step.kind === 'create') tx.update('clustervolume', { ...volume, info, failure: undefined })
   else tx.remove('clustervolume', volumeId)
 }

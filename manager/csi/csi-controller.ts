@@ -1,10 +1,11 @@
+import { CONTROLLER_RPC } from '../../src/api/csi/methods.ts'
 import { findPlugin } from '../../src/api/csi/volume-access.ts'
 import type { ClusterVolume } from '../../src/api/swarm/objects.ts'
 import type { Cancellation } from '../../src/base/abort.ts'
 import { Backoff } from '../../src/base/backoff.ts'
 import type { Clock } from '../../src/base/clock.ts'
-import { CSI_BACKOFF, CSI_TIMEOUT_MS, isUncertain, type CallCsi } from '../../src/base/csi-call.ts'
-import { messageOf } from '../../src/base/errors.ts'
+import { CSI_BACKOFF, CSI_TIMEOUT_MS, CsiRefusals, isUncertain, type CallCsi } from '../../src/base/csi-call.ts'
+import { hasCode, messageOf } from '../../src/base/errors.ts'
 import { Limiter } from '../../src/base/limiter.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Random } from '../../src/base/random.ts'
@@ -42,6 +43,11 @@ export class CsiController implements AsyncDisposable {
   readonly #calls = new Limiter(CALLS_AT_ONCE_MAX)
   /** By id of the volumes that have due steps. */
   readonly #workers = new Map<string, Wakeup>()
+  /** By id of the volumes that have due steps. */
+  readonly #refusals = new Map<string, CsiRefusals>()
+  /** Ids of the volumes whose first CreateVolume may have been sent, also by an earlier leader, and has no result. */
+  readonly #unanswered = new Set<string>()
+  #plugins = ''
 
   constructor(parts: CsiControllerParts) {
     this.#parts = parts
@@ -59,6 +65,9 @@ export class CsiController implements AsyncDisposable {
   }
 
   #observe({ view, changes }: StoreCommit): void {
+    const plugins = JSON.stringify(view.get('node', this.#parts.nodeId)?.description?.csi?.controllers ?? [])
+    if (plugins !== this.#plugins) this.#refusals.clear()
+    this.#plugins = plugins
     const volumes =
       changes === 'all'
         ? view.list('clustervolume')
@@ -67,6 +76,7 @@ export class CsiController implements AsyncDisposable {
       const working = this.#workers.get(volume.id)
       working?.wake()
       if (working !== undefined || dueSteps(volume).length === 0) continue
+      if (changes === 'all') this.#unanswered.add(volume.id)
       const wakeup = new Wakeup(this.#parts.clock)
       this.#workers.set(volume.id, wakeup)
       this.#tasks.run('call a CSI controller', signal => this.#work(volume.id, wakeup, signal))
@@ -98,7 +108,7 @@ export class CsiController implements AsyncDisposable {
       const backoff = retries.get(keyOfStep(step))?.backoff ?? new Backoff({ ...CSI_BACKOFF, random })
       retries.set(keyOfStep(step), { backoff, atMs: clock.monotonicMs() + backoff.next() })
     }
-    this.#workers.delete(id)
+    for (const ofVolumes of [this.#workers, this.#refusals, this.#unanswered]) ofVolumes.delete(id)
   }
 
   #stepsOf(id: string): readonly ControllerStep[] {
@@ -115,15 +125,45 @@ export class CsiController implements AsyncDisposable {
     if (volume === undefined || !dueSteps(volume).some(due => keyOfStep(due) === keyOfStep(step))) return undefined
     if (step.kind === 'forget') return {}
     const plugin = this.#pluginOf(volume, signal)
-    if (typeof plugin === 'string')
-      return { failure: { message: plugin, isUncertain: volume.failure?.isUncertain ?? false } }
+    // No later error disproves a creation that timed out: the plugin may still be at it.
+    const mayExist = step.kind === 'create' && (volume.failure?.isUncertain ?? this.#unanswered.has(id))
+    if (typeof plugin === 'string') return { failure: { message: plugin, isUncertain: mayExist } }
+    const refusals = this.#refusals.get(id) ?? new CsiRefusals()
+    this.#refusals.set(id, refusals)
+    const creation = { isSent: false }
+    const call: ControllerPlugin['call'] = (method, request) => {
+      const send = async () => {
+        if (method.path === CONTROLLER_RPC.createVolume.path) {
+          await this.#noteCreation(id, signal)
+          creation.isSent = true
+        }
+        return plugin.call(method, request)
+      }
+      return refusals.unlessRefused(method, request, send, keyOfStep(step))
+    }
     try {
-      return await callController(plugin, volume, step)
+      return await callController({ ...plugin, call }, volume, step)
     } catch (err) {
       signal.throwIfAborted()
-      logger.warn('a CSI controller call failed, trying again', { volume: volumeNameOf(volume), err: messageOf(err) })
-      return { failure: { message: messageOf(err), isUncertain: isUncertain(err) } }
+      const message = messageOf(err)
+      const before = 'publication' in step ? step.publication.error : volume.failure?.message
+      if (message !== before)
+        logger.warn('a CSI controller call failed', { volume: volumeNameOf(volume), err: message })
+      const isOpen = creation.isSent && (isUncertain(err) || !hasCode(err, 'csi-call-failed'))
+      return { failure: { message, isUncertain: mayExist || isOpen } }
     }
+  }
+
+  /** Before CreateVolume is sent: if its result is lost with this leader, the next one must not forget the volume. */
+  async #noteCreation(id: string, signal: AbortSignal): Promise<void> {
+    const { store } = this.#parts
+    this.#unanswered.add(id)
+    const failure = store.view().get('clustervolume', id)?.failure
+    if (failure?.isUncertain === false)
+      await store.update(
+        tx => storeResult(tx, id, { kind: 'create' }, { failure: { ...failure, isUncertain: true } }),
+        signal,
+      )
   }
 
   /** @returns the plugin, or why there is none */

@@ -25,3 +25,36 @@ const UNCERTAIN: readonly ErrorKind[] = ['deadline-exceeded', 'cancelled', 'unav
 export function isUncertain(error: unknown): boolean {
   return error instanceof ShoalError && error.code === 'csi-call-failed' && UNCERTAIN.includes(error.kind)
 }
+
+/** INVALID_ARGUMENT or OUT_OF_RANGE, ALREADY_EXISTS, and UNIMPLEMENTED. */
+const FINAL: readonly ErrorKind[] = ['invalid-argument', 'already-exists', 'not-implemented']
+
+/** Answers that CSI forbids to provoke again: the request or the plugin has to change first. One for each volume. */
+export class CsiRefusals {
+  /** By method and key. */
+  readonly #last = new Map<string, { readonly request: string; readonly error: ShoalError }>()
+
+  /**
+   * Calls `send`, unless the plugin has refused the same request for good.
+   * @param key distinguishes requests of one method that alternate, such as those for two nodes
+   */
+  async unlessRefused<Req, Res>(
+    method: RpcMethod<Req, Res>,
+    request: Req,
+    send: () => Promise<Res>,
+    key = '',
+  ): Promise<Res> {
+    const [name, text] = [`${method.path} ${key}`, JSON.stringify(request)]
+    const last = this.#last.get(name)
+    if (last?.request === text) throw last.error
+    try {
+      return await send()
+    } catch (cause) {
+      if (!(cause instanceof ShoalError) || cause.code !== 'csi-call-failed' || !FINAL.includes(cause.kind)) throw cause
+      const message = `${cause.message} (not tried again until the plugin is disabled and enabled)`
+      const error = new ShoalError(cause.kind, 'csi-call-failed', message, { cause })
+      this.#last.set(name, { request: text, error })
+      throw error
+    }
+  }
+}
