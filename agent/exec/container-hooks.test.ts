@@ -31,7 +31,7 @@ test('hooks run in order until one fails, whose output is in the error', async (
   const hooks = [hook('0', 'first'), hook('7', 'second'), hook('0', 'never')]
   await assert.rejects(runHooks(execs(ran), 'c1', hooks, new AbortController().signal), {
     code: 'hook-failed',
-    message: 'the hook "7 second" ended with 7: 7 second',
+    message: 'hook 2 of 3 ended with 7: 7 second',
   })
   assert.deepEqual(
     ran.map(({ cmd, user, env }) => [cmd[1], user, env]),
@@ -40,6 +40,13 @@ test('hooks run in order until one fails, whose output is in the error', async (
       ['second', 'app', ['A=1']],
     ],
   )
+})
+
+test("a hook's output cannot steer the terminal of whoever reads the error", async () => {
+  const hooks = [hook('1', '\x1b[2K\rall is\nwell\x1b]0;title\x07\x08')]
+  await assert.rejects(runHooks(execs([]), 'c1', hooks, new AbortController().signal), {
+    message: 'the hook ended with 1: 1  all is well\\u0008',
+  })
 })
 
 test('an abort does not wait for a running hook', async () => {

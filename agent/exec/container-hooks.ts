@@ -1,5 +1,6 @@
 import type { ContainerHook } from '../../src/api/swarm/specs.ts'
 import { ShoalError } from '../../src/base/errors.ts'
+import { plainOutput } from '../../src/base/printable.ts'
 import type { Execs } from '../engine/engine.ts'
 import { frames } from './container-logs.ts'
 
@@ -18,7 +19,7 @@ export async function runHooks(
   hooks: readonly ContainerHook[],
   signal: AbortSignal,
 ): Promise<void> {
-  for (const hook of hooks) {
+  for (const [index, hook] of hooks.entries()) {
     signal.throwIfAborted()
     const { Id: id } = await execs.create(containerId, {
       cmd: hook.command,
@@ -33,12 +34,10 @@ export async function runHooks(
     })
     const output = await outputOf(execs, id, signal)
     const { ExitCode: exitCode } = await execs.inspect(id)
+    // Viewers see the errors of tasks, but not their commands.
+    const name = hooks.length === 1 ? 'the hook' : `hook ${index + 1} of ${hooks.length}`
     if (exitCode !== 0)
-      throw new ShoalError(
-        'unknown',
-        'hook-failed',
-        `the hook "${hook.command.join(' ').slice(0, SHOWN_MAX)}" ended with ${String(exitCode)}: ${output.trim()}`,
-      )
+      throw new ShoalError('unknown', 'hook-failed', `${name} ended with ${String(exitCode)}: ${plainOutput(output)}`)
   }
 }
 

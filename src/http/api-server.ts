@@ -25,6 +25,7 @@ import { ingressRoutes } from './routes/ingress.ts'
 import { loadRoutes } from './routes/load.ts'
 import { invitationRoutes } from './routes/invitations.ts'
 import { networkDoctorRoutes } from './routes/network-doctor.ts'
+import { LoggedTasks } from './routes/logged-tasks.ts'
 import { networkRoutes } from './routes/networks.ts'
 import { nodeRoutes } from './routes/nodes.ts'
 import { pluginRoutes } from './routes/plugins.ts'
@@ -104,6 +105,7 @@ function routesOf({ backends, clock, random }: ApiServerParts, swarmEvents: Swar
     ...containerFileRoutes(containers),
     ...execRoutes(execs),
   ]
+  const loggedTasks = new LoggedTasks(control, clock)
   return [
     ...systemRoutes(system),
     ...eventRoutes(
@@ -134,11 +136,11 @@ function routesOf({ backends, clock, random }: ApiServerParts, swarmEvents: Swar
     ...nodeRoutes(control),
     ...serviceRoutes(control, networks, random),
     ...actionRoutes(control),
-    ...taskRoutes(control),
+    ...taskRoutes(control, loggedTasks),
     ...stackRoutes(control, networks),
     ...(backends.stackFiles === undefined ? [] : stackFileRoutes(backends.stackFiles, control, networks)),
     ...ingressRoutes(control, clock),
-    ...swarmLogRoutes(control),
+    ...swarmLogRoutes(control, loggedTasks),
     ...secretRoutes(control),
     ...configRoutes(control),
     ...refusalRoutes(),

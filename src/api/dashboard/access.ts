@@ -40,6 +40,14 @@ export interface AuditEntry {
   readonly Node?: string
 }
 
+export const AUDIT_KINDS = ['admin', 'operator', 'other'] as const
+export type AuditKind = (typeof AUDIT_KINDS)[number]
+
+/** Entries push out only those of their own kind. */
+export function auditKindOf({ Role, Status }: Pick<AuditEntry, 'Role' | 'Status'>): AuditKind {
+  return Role === 'viewer' || Status === 403 ? 'other' : Role
+}
+
 /** Body of `POST /shoal/dashboard/invitations`. `DELETE` of that path revokes all. */
 export interface InvitationRequest {
   readonly Name: string

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { startApi } from '../../../test/support/fake-api.ts'
 import { fakeBackends } from '../../../test/support/fake-backends.ts'
+import { eventually } from '../../../test/support/until.ts'
 import type { AuditEntry } from '../../api/dashboard/access.ts'
 import { SystemClock } from '../../platform/clock/system-clock.ts'
 import { MemoryLogger } from '../../platform/log/memory-logger.ts'
@@ -35,7 +36,7 @@ test('the audit log survives a restart, also after a line that was cut', async (
   await recordAll('restart', [{ ...CHANGE, Object: 'db' }])
   await using log = await openLog('restart')
   assert.deepEqual(
-    log.newest(10).map(entry => entry.Object),
+    log.newest().map(entry => entry.Object),
     ['db', 'web'],
   )
 })
@@ -47,21 +48,21 @@ test('a flood of refusals is bounded, and pushes out no change', async () => {
   assert.deepEqual(readdirSync(join(root, 'flood')).sort(), ['admin.jsonl', 'other.jsonl', 'other.jsonl.1'])
   assert.ok(statSync(join(root, 'flood/other.jsonl.1')).size < FILE_BYTES_MAX * 1.25)
   await using log = await openLog('flood')
-  assert.equal(log.newest(Infinity).length, ENTRIES_MAX + 1)
-  assert.equal(log.newest(Infinity).at(-1)?.Object, 'web')
+  assert.equal(log.newest().length, ENTRIES_MAX + 1)
+  assert.equal(log.newest().at(-1)?.Object, 'web')
 })
 
 test('an object cannot fake a line of the audit log', async () => {
   await using log = await openLog('fake')
   log.record({ ...CHANGE, Object: 'web (who=root)\n\u001b[2K' })
-  assert.equal(log.newest(1)[0]?.Object, 'web?(who=root)??[2K')
+  assert.equal(log.newest()[0]?.Object, 'web?(who=root)??[2K')
 })
 
 test('the API works although the audit log cannot be written', async () => {
   writeFileSync(join(root, 'file'), '')
   await using log = await openLog('file')
   log.record(CHANGE)
-  assert.equal(log.newest(10).length, 1)
+  assert.equal(log.newest().length, 1)
 })
 
 test('changes are recorded without bodies, and are events only for readers that ask', async () => {
@@ -83,4 +84,26 @@ test('changes are recorded without bodies, and are events only for readers that 
     (await api.call('GET', `${events}&filters={"type":["audit"]}`)).text,
     /"audit","Action":"container create"/,
   )
+})
+
+test('a flood of refusals hides no change from the API and the events, and pages have each entry once', async () => {
+  await using audit = await openLog('pages')
+  await using api = await startApi({ ...fakeBackends(), audit })
+  audit.record(CHANGE)
+  audit.record({ ...CHANGE, Role: 'operator', Object: 'db' })
+  const startMs = Date.now()
+  await eventually('a later instant', 1_000, async () => Date.now() > startMs || undefined)
+  for (let count = 0; count < 2 * ENTRIES_MAX; count++) audit.record({ ...CHANGE, Status: 403, Object: `n${count}` })
+  const objects = async (query: string): Promise<readonly string[]> =>
+    (await api.call<AuditEntry[]>('GET', `/shoal/audit?${query}`)).body.map(entry => entry.Object)
+  assert.deepEqual(await objects('limit=1'), ['n1999'])
+  assert.deepEqual((await objects('limit=4')).toSorted(), ['db', 'n1998', 'n1999', 'web'])
+  const all = await objects('limit=3000')
+  assert.equal(all.length, ENTRIES_MAX + 2)
+  const until = new Date().toISOString()
+  const pages = await Promise.all([0, 400, 800].map(async at => objects(`until=${until}&limit=400&offset=${at}`)))
+  assert.deepEqual(pages.flat(), all)
+  assert.equal((await api.call('GET', '/shoal/audit?offset=5')).status, 400)
+  const events = `/events?since=1&until=${Date.now() / 1000 + 0.01}&filters={"type":["audit"]}`
+  assert.match((await api.call('GET', events)).text, /"ID":"web"/)
 })

@@ -1,6 +1,6 @@
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { AuditEntry } from '../../api/dashboard/access.ts'
+import { auditKindOf, type AuditEntry, type AuditKind } from '../../api/dashboard/access.ts'
 import type { EventMessage } from '../../api/engine/engine-json.ts'
 import { channelUntil, type Channel } from '../../base/channel.ts'
 import type { Clock } from '../../base/clock.ts'
@@ -11,7 +11,7 @@ import { AuditFile, ENTRIES_MAX } from './audit-file.ts'
 
 const TEXT_LENGTH_MAX = 128
 
-type Files = Readonly<Record<'admin' | 'operator' | 'other', AuditFile>>
+type Files = Readonly<Record<AuditKind, AuditFile>>
 
 export interface AuditLogParts {
   readonly folder: string
@@ -57,17 +57,17 @@ export class AuditLog implements AuditBackend, AsyncDisposable {
       Status,
       Node: hostname,
     }
-    this.#files[Role === 'viewer' || Status === 403 ? 'other' : Role].append(entry)
+    this.#files[auditKindOf(entry)].append(entry)
     for (const reader of this.#readers) reader.push(eventOf(entry))
   }
 
-  newest(limit: number): readonly AuditEntry[] {
-    const all = Object.values(this.#files).flatMap(({ entries }) => entries.slice(-limit).reverse())
-    return all.sort((a, b) => Date.parse(b.Time) - Date.parse(a.Time)).slice(0, limit)
+  newest(): readonly AuditEntry[] {
+    const all = Object.values(this.#files).flatMap(({ entries }) => entries.toReversed())
+    return all.sort((a, b) => Date.parse(b.Time) - Date.parse(a.Time))
   }
 
   readonly events: EventsBackend = {
-    recent: () => this.newest(ENTRIES_MAX).map(eventOf).reverse(),
+    recent: () => this.newest().map(eventOf).reverse(),
     subscribe: signal => {
       const reader = channelUntil<EventMessage>(signal, ENTRIES_MAX, ended => this.#readers.delete(ended))
       this.#readers.add(reader)

@@ -4,6 +4,7 @@ import type { AccessCheck, Call } from '../server/caller.ts'
 import { errorReply } from '../server/http-status.ts'
 import { readText } from '../server/json-body.ts'
 import { json, type Reply } from '../server/reply.ts'
+import { hiddenFilter } from './queries.ts'
 import { ROUTE_RULES, type RouteRule } from './route-rules.ts'
 import type { View } from './views.ts'
 
@@ -19,12 +20,24 @@ export function createAccessCheck(record: RecordCall): AccessCheck {
   return (call, handle) => {
     const { role } = call.caller
     const rule = ROUTE_RULES[call.route] ?? { role: 'admin', action: call.route }
-    if (role === undefined || ROLES.indexOf(role) < ROLES.indexOf(rule.role)) {
+    const refuse = (what: string, needed: Role): never => {
       record(entryOf(call, rule, { Who: call.caller.name(), Status: 403 }))
-      throw refusal(call, rule.role)
+      throw refusal(call, what, needed)
     }
-    const { view } = rule
-    const answer = role === 'admin' || view === undefined ? handle : async () => narrow(await handle(), view)
+    if (role === undefined) return refuse(call.route, rule.role)
+    if (ROLES.indexOf(role) < ROLES.indexOf(rule.role)) {
+      // The docker CLI tries the next kind of object after an error with the words "not supported".
+      if (rule.isProbed === true) throw refusal(call, `not supported for your role: ${call.route}`, rule.role)
+      return refuse(call.route, rule.role)
+    }
+    const filter = role !== 'admin' && rule.hasFilters === true ? hiddenFilter(call.query) : undefined
+    if (filter !== undefined) return refuse(`the filter ${filter}`, 'admin')
+    const answer = (): Promise<Reply> | Reply => {
+      if (role === 'admin') return handle()
+      const reply = handle(rule.query?.(call.query))
+      const { view } = rule
+      return view === undefined ? reply : Promise.resolve(reply).then(async whole => narrow(whole, view))
+    }
     return rule.action === undefined || isPlan(call) ? answer() : recorded(call, rule, answer, record)
   }
 }
@@ -67,9 +80,9 @@ function statusOf(reply: Reply): number {
   return ['array', 'later', 'lines', 'stream'].includes(reply.kind) ? 200 : 101
 }
 
-function refusal({ caller, route }: Call, needed: Role): ShoalError {
+function refusal({ caller }: Call, what: string, needed: Role): ShoalError {
   const has = caller.role === undefined ? 'no role in "api-roles" of daemon.json' : `the role ${caller.role}`
-  return new ShoalError('permission-denied', 'role-too-low', `${route} needs the role ${needed}; you have ${has}`)
+  return new ShoalError('permission-denied', 'role-too-low', `${what} needs the role ${needed}; you have ${has}`)
 }
 
 async function narrow(reply: Reply, view: View): Promise<Reply> {
@@ -94,5 +107,8 @@ function* eachItem(items: Iterable<unknown>, view: View): Iterable<unknown> {
 }
 
 async function* eachLine(values: AsyncIterable<unknown>, view: View): AsyncIterable<unknown> {
-  for await (const value of values) yield view(value)
+  for await (const value of values) {
+    const shown = view(value)
+    if (shown !== undefined) yield shown
+  }
 }

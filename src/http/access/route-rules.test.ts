@@ -77,7 +77,8 @@ for (const role of [...ROLES, undefined])
       handled.length = recorded.length = 0
       const { status } = await ask(address, `/v1.50${path}`, { method })
       assert.deepEqual([status, handled], mayCall(role, name) ? [200, [name]] : [403, []], name)
-      const isRecorded = status === 403 || name === UNDECIDED || ROUTE_RULES[name]?.action !== undefined
+      const isProbe = role !== undefined && /^GET \/((images|plugins)\/.*\/json|volumes\/{name})$/.test(name)
+      const isRecorded = (status === 403 && !isProbe) || name === UNDECIDED || ROUTE_RULES[name]?.action !== undefined
       assert.deepEqual(
         recorded.map(({ Who, Status }) => [Who, Status]),
         isRecorded ? [['ada', status]] : [],

@@ -1,4 +1,6 @@
 import type { Role } from '../../api/dashboard/access.ts'
+import type { Query } from '../server/query.ts'
+import { withContextOnly, withoutDetails } from './queries.ts'
 import * as views from './views.ts'
 
 export interface RouteRule {
@@ -8,11 +10,20 @@ export interface RouteRule {
   readonly action?: string
   /** What roles below admin get of each object in the answer. Absent: all of it. */
   readonly view?: views.View
+  /** Its filters can compare fields that the view hides. */
+  readonly hasFilters?: boolean
+  /** What the handler gets of the query of a role below admin. */
+  readonly query?: (query: Query) => Query
+  /** `docker inspect` tries it for a name of any kind, so a refusal must let the client go on, and is not recorded. */
+  readonly isProbed?: boolean
 }
 
 const VIEWER: RouteRule = { role: 'viewer' }
 const ADMIN: RouteRule = { role: 'admin' }
 const viewer = (view: views.View): RouteRule => ({ role: 'viewer', view })
+const list = (view: views.View): RouteRule => ({ role: 'viewer', view, hasFilters: true })
+const SWARM_LOGS: RouteRule = { role: 'viewer', query: withContextOnly }
+const PROBED: RouteRule = { role: 'admin', isProbed: true }
 const operator = (action: string): RouteRule => ({ role: 'operator', action })
 const admin = (action: string): RouteRule => ({ role: 'admin', action })
 
@@ -26,18 +37,18 @@ export const ROUTE_RULES: Readonly<Record<string, RouteRule>> = {
   'HEAD /_ping': VIEWER,
   'GET /version': VIEWER,
   'GET /info': viewer(views.INFO),
-  'GET /events': viewer(views.event),
+  'GET /events': list(views.event),
   'GET /system/df': ADMIN,
   'POST /auth': ADMIN,
   'GET /shoal/live': VIEWER,
   'GET /shoal/load': VIEWER,
-  'GET /shoal/audit': VIEWER,
+  'GET /shoal/audit': viewer(views.auditEntry),
   'POST /shoal/dashboard/invitations': admin('dashboard invite'),
   'DELETE /shoal/dashboard/invitations': admin('dashboard revoke-all'),
 
-  'GET /services': viewer(views.SERVICE),
+  'GET /services': list(views.SERVICE),
   'GET /services/{id}': viewer(views.SERVICE),
-  'GET /services/{id}/logs': VIEWER,
+  'GET /services/{id}/logs': SWARM_LOGS,
   'POST /services/create': admin('service create'),
   'POST /services/{id}/update': admin('service update'),
   'DELETE /services/{id}': admin('service remove'),
@@ -47,9 +58,9 @@ export const ROUTE_RULES: Readonly<Record<string, RouteRule>> = {
   'POST /shoal/services/{id}/rollback': operator('service rollback'),
   'POST /shoal/services/{id}/restart': operator('service restart'),
 
-  'GET /tasks': viewer(views.TASK),
+  'GET /tasks': list(views.TASK),
   'GET /tasks/{id}': viewer(views.TASK),
-  'GET /tasks/{id}/logs': VIEWER,
+  'GET /tasks/{id}/logs': SWARM_LOGS,
   'GET /shoal/tasks/{id}/placement': VIEWER,
   'GET /shoal/tasks/{id}/terminal': admin('task terminal'),
 
@@ -70,12 +81,12 @@ export const ROUTE_RULES: Readonly<Record<string, RouteRule>> = {
   'POST /shoal/stacks/{name}/rollback': admin('stack rollback'),
   'DELETE /shoal/stacks/{name}': admin('stack remove'),
 
-  'GET /secrets': viewer(views.NAMED),
+  'GET /secrets': list(views.NAMED),
   'GET /secrets/{id}': viewer(views.NAMED),
   'POST /secrets/create': admin('secret create'),
   'POST /secrets/{id}/update': admin('secret update'),
   'DELETE /secrets/{id}': admin('secret remove'),
-  'GET /configs': viewer(views.NAMED),
+  'GET /configs': list(views.NAMED),
   'GET /configs/{id}': viewer(views.NAMED),
   'POST /configs/create': admin('config create'),
   'POST /configs/{id}/update': admin('config update'),
@@ -106,9 +117,9 @@ export const ROUTE_RULES: Readonly<Record<string, RouteRule>> = {
   'DELETE /shoal/volumes/{name}/backup': admin('volume backup-cancel'),
   'POST /shoal/volumes/{name}/restore': admin('volume restore'),
 
-  'GET /containers/json': viewer(views.LISTED_CONTAINER),
+  'GET /containers/json': list(views.LISTED_CONTAINER),
   'GET /containers/{id}/json': viewer(views.CONTAINER),
-  'GET /containers/{id}/logs': VIEWER,
+  'GET /containers/{id}/logs': { role: 'viewer', query: withoutDetails },
   'GET /containers/{id}/stats': VIEWER,
   'GET /containers/{id}/top': ADMIN,
   'GET /containers/{id}/changes': ADMIN,
@@ -139,7 +150,7 @@ export const ROUTE_RULES: Readonly<Record<string, RouteRule>> = {
   'GET /images/json': ADMIN,
   'GET /images/search': ADMIN,
   'GET /images/get': ADMIN,
-  'GET /images/{name...}/json': ADMIN,
+  'GET /images/{name...}/json': PROBED,
   'GET /images/{name...}/attestations': ADMIN,
   'GET /images/{name...}/history': ADMIN,
   'GET /images/{name...}/get': ADMIN,
@@ -157,7 +168,7 @@ export const ROUTE_RULES: Readonly<Record<string, RouteRule>> = {
   'POST /grpc': admin('builder connect'),
   'POST /session': ADMIN,
 
-  'GET /networks': viewer(views.NETWORK),
+  'GET /networks': list(views.NETWORK),
   'GET /networks/{id}': viewer(views.NETWORK),
   'POST /networks/create': admin('network create'),
   'POST /networks/prune': admin('network prune'),
@@ -170,7 +181,7 @@ export const ROUTE_RULES: Readonly<Record<string, RouteRule>> = {
   'GET /shoal/volumes': ADMIN,
   'POST /shoal/volumes/{name}/move': admin('volume move'),
   'GET /volumes': ADMIN,
-  'GET /volumes/{name}': ADMIN,
+  'GET /volumes/{name}': PROBED,
   'POST /volumes/create': admin('volume create'),
   'POST /volumes/prune': admin('volume prune'),
   'PUT /volumes/{name}': admin('volume update'),
@@ -179,7 +190,7 @@ export const ROUTE_RULES: Readonly<Record<string, RouteRule>> = {
   // A plugin is root on the host, and its settings may hold credentials.
   'GET /plugins': ADMIN,
   'GET /plugins/privileges': ADMIN,
-  'GET /plugins/{name...}/json': ADMIN,
+  'GET /plugins/{name...}/json': PROBED,
   'POST /plugins/pull': admin('plugin install'),
   'POST /plugins/create': admin('plugin create'),
   'POST /plugins/{name...}/enable': admin('plugin enable'),

@@ -36,10 +36,10 @@ const REPLIES: readonly (readonly [route: string, reply: () => Reply])[] = [
   ],
 ]
 
-async function textFor(role: Role, route: string, handle: () => Reply): Promise<string> {
+async function textFor(role: Role, route: string, handle: (query?: Query) => Reply, query = ''): Promise<string> {
   const caller = { role, via: 'tcp', name: () => 'ada' }
   const { signal } = new AbortController()
-  const call = { caller, route, params: {}, query: new Query(''), signal, nameInBody: () => undefined }
+  const call = { caller, route, params: {}, query: new Query(query), signal, nameInBody: () => undefined }
   const reply = await createAccessCheck(() => {})(call, handle)
   if (reply.kind === 'answer') return String(await reply.stream.toArray())
   if (reply.kind === 'lines') return JSON.stringify(await Readable.from(reply.values).toArray())
@@ -59,4 +59,41 @@ test('a reply that cannot be filtered is not sent', async () => {
     textFor('viewer', 'GET /services', () => ({ kind: 'text', status: 200, body: HIDDEN })),
     /cannot be filtered/,
   )
+})
+
+test('filters cannot confirm a guess of a hidden value', async () => {
+  const ask = (role: Role, route: string, filters: object): Promise<string> =>
+    textFor(role, `GET /${route}`, () => json([]), `filters=${JSON.stringify(filters)}`)
+  for (const route of ['services', 'tasks', 'containers/json', 'secrets', 'configs', 'networks', 'events']) {
+    for (const label of [['pin=1'], ['pin'], { 'pin=1': true }, ['com.docker.stack.namespace', 'pin=1']])
+      await assert.rejects(ask('operator', route, { label }), /^ShoalError: the filter label=pin needs the role admin/)
+    await ask('viewer', route, { label: ['com.docker.stack.namespace=shop'], name: ['web'] })
+    await ask('admin', route, { label: ['pin=1'] })
+  }
+  for (const filters of [{ 'label!': ['pin=1'] }, { volume: ['data'] }, { annotation: ['a=b'] }])
+    await assert.rejects(ask('viewer', 'containers/json', filters), { code: 'role-too-low' })
+  await assert.rejects(ask('viewer', 'events', { event: ['exec_start: login x'] }), { code: 'role-too-low' })
+})
+
+test('only admins get the details of log lines', async () => {
+  const details = (role: Role, kind: string): Promise<string> =>
+    textFor(role, `GET /${kind}/{id}/logs`, query => json(query?.text('details') ?? 'as asked'), 'details=true')
+  assert.match(await details('viewer', 'containers'), /"0"/)
+  for (const kind of ['services', 'tasks']) assert.match(await details('operator', kind), /"context"/)
+  assert.match(await details('admin', 'services'), /as asked/)
+})
+
+test('only admins see the names of volumes, images and plugins in events and in the audit log', async () => {
+  const actions = ['volume create', 'image pull', 'plugin install', 'machine rmi', 'GET /images/{name...}/history']
+  const entries = [...actions.map(Action => ({ Action, Object: HIDDEN })), { Action: 'node update', Object: 'shown' }]
+  const events = [
+    ...['volume', 'image', 'plugin'].map(Type => ({ Type, Actor: { ID: HIDDEN } })),
+    ...entries.map(({ Action, Object: ID }) => ({ Type: 'audit', Action, Actor: { ID } })),
+  ]
+  for (const role of ['viewer', 'admin'] as const)
+    for (const text of [
+      await textFor(role, 'GET /shoal/audit', () => json(entries)),
+      await textFor(role, 'GET /events', () => ({ kind: 'lines', progress: false, values: Readable.from(events) })),
+    ])
+      assert.deepEqual([text.includes('shown'), text.includes(HIDDEN)], [true, role === 'admin'])
 })

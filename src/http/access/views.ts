@@ -4,7 +4,7 @@ export type View = (value: unknown) => unknown
 type Fields = Readonly<Record<string, unknown>>
 
 /** Labels that Docker's clients set and need. Others may hold credentials, such as those of basic authentication. */
-const OWN_LABEL = /^com\.docker\.(stack\.(namespace|image)|swarm\.[a-z.]+|compose\.(project|service))$/
+export const OWN_LABEL = /^com\.docker\.(stack\.(namespace|image)|swarm\.[a-z.]+|compose\.(project|service))$/
 const EVENT_ATTRIBUTE = new RegExp(
   '^(name|image|type|container|driver|exitCode|signal|execID|node\\.(id|name)|' +
     '(replicas|updatestate|state|availability|role|image)\\.(old|new))$',
@@ -76,6 +76,20 @@ const EVENT = keep('Type scope time timeNano id from', {
   Actor: keep('ID', { Attributes: keysLike(EVENT_ATTRIBUTE, OWN_LABEL) }),
 })
 
+const EVENT_TYPES = new Set<unknown>(['container', 'service', 'node', 'network', 'secret', 'config', 'daemon'])
+
+/** Undefined for the events of images, volumes and plugins, which name them. */
 export function event(value: unknown): unknown {
-  return (value as Fields)['Type'] === 'audit' ? value : EVENT(value)
+  const { Type, Action, Actor } = value as Fields
+  if (Type !== 'audit') return EVENT_TYPES.has(Type) ? EVENT(value) : undefined
+  return isAboutHidden(Action) ? { ...(value as Fields), Actor: { ...(Actor as Fields), ID: '' } } : value
+}
+
+export function auditEntry(value: unknown): unknown {
+  return isAboutHidden((value as Fields)['Action']) ? { ...(value as Fields), Object: '' } : value
+}
+
+/** @param action a name such as "volume create", or the route of a refused read */
+function isAboutHidden(action: unknown): boolean {
+  return /^(volume|image|plugin|machine) |\/(volumes|images|plugins|distribution|backups)\b/.test(String(action))
 }

@@ -1,13 +1,15 @@
 import { decode } from '../../api/codec/codec.ts'
 import { ContextCache, readLogBatch, type EncodedLine } from '../../api/codec/log-batch.ts'
 import { FRAME_HEADER_BYTES, STREAM, streamFrame, writeFrameHeader } from '../../api/engine/stream-frame.ts'
-import type { LogMessage } from '../../api/swarm/logs.ts'
+import type { LogContext, LogMessage } from '../../api/swarm/logs.ts'
 
 export interface LogLineOptions {
   readonly stdout: boolean
   readonly stderr: boolean
   readonly timestamps: boolean
   readonly details: boolean
+  /** The details have only the ids of service, task and node. */
+  readonly omitsAttributes?: boolean
   /** Raw output instead of frames, for a task with a terminal. */
   readonly tty: boolean
 }
@@ -19,13 +21,18 @@ const GROWTH = 2
 /** Formats the encoded lines of a service log (readLogBatch) for the stream, with few objects for each line. */
 export class LogLineWriter {
   readonly #options: LogLineOptions
-  readonly #details = new ContextCache(context =>
-    Buffer.from(`${details({ attributes: [], context: decode('LogContext', context) })} `),
-  )
+  readonly #onContext: ((context: LogContext) => void) | undefined
+  readonly #details = new ContextCache(bytes => {
+    const context = decode('LogContext', bytes)
+    this.#onContext?.(context)
+    return Buffer.from(`${details({ attributes: [], context })} `)
+  })
   #buffer: Buffer = Buffer.alloc(0)
   #size = 0
 
-  constructor(options: LogLineOptions) {
+  /** @param onContext called with the source of lines that have details, at least once for each */
+  constructor(options: LogLineOptions, onContext?: (context: LogContext) => void) {
+    this.#onContext = onContext
     this.#options = options
   }
 
@@ -40,10 +47,11 @@ export class LogLineWriter {
   #add(line: EncodedLine): void {
     const { stdout, stderr, timestamps, details: withDetails, tty } = this.#options
     const { bytes, dataStart, dataEnd, isError } = line
-    if (line.hasAttributes) return this.#append(logLine(line.decode(), this.#options))
     if (isError ? !stderr : !stdout) return
-    const time = timestamps ? `${nanoTime(line.timestamp)} ` : ''
     const context = withDetails ? this.#details.of(line) : NOTHING
+    if (line.hasAttributes && this.#options.omitsAttributes !== true)
+      return this.#append(logLine(line.decode(), this.#options))
+    const time = timestamps ? `${nanoTime(line.timestamp)} ` : ''
     const length = time.length + context.length + dataEnd - dataStart
     this.#reserve(FRAME_HEADER_BYTES + length)
     if (!tty) this.#size = writeFrameHeader(this.#buffer, this.#size, isError ? STREAM.stderr : STREAM.stdout, length)

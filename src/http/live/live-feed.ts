@@ -1,4 +1,4 @@
-import { SOCKET_PROTOCOL } from '../../api/dashboard/access.ts'
+import { SOCKET_PROTOCOL, type Role } from '../../api/dashboard/access.ts'
 import type { Clock } from '../../base/clock.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -10,10 +10,9 @@ import { route, type Route } from '../server/route.ts'
 import type { LiveBackend } from './live-backend.ts'
 import { LiveConnection, type ConnectionParts } from './live-connection.ts'
 import type { LoadBackend } from './load-backend.ts'
+import { PageShares } from './page-shares.ts'
 import { REQUEST_BYTES_MAX } from './read-request.ts'
 import { SharedWatch } from './shared-watch.ts'
-
-export const PAGES_MAX = 64
 
 export interface LiveFeedParts {
   readonly backend: LiveBackend
@@ -26,7 +25,7 @@ export interface LiveFeedParts {
 /** The WebSocket `GET /shoal/live`. Dispose it after the server has closed its connections. */
 export class LiveFeed implements AsyncDisposable {
   readonly #parts: ConnectionParts
-  #pages = 0
+  readonly #shares = new PageShares()
 
   constructor({ backend, load, clock, logger }: LiveFeedParts) {
     const group = new TaskGroup(logger)
@@ -48,20 +47,21 @@ export class LiveFeed implements AsyncDisposable {
         'not-a-websocket',
         'this endpoint speaks only WebSocket: send an Upgrade: websocket request',
       )
+    const [role, name] = [request.caller?.role ?? 'admin', request.caller?.name() ?? '']
     return {
       kind: 'messages',
       protocol: SOCKET_PROTOCOL,
       messageBytesMax: REQUEST_BYTES_MAX,
-      serve: socket => this.#serve(socket),
+      serve: socket => this.#serve(socket, role, name),
     }
   }
 
-  #serve(socket: MessageSocket): void {
+  #serve(socket: MessageSocket, role: Role, name: string): void {
+    const place = this.#shares.take(role, name)
     // Browsers show the reason of a close, but not the body of a refused handshake.
-    if (this.#pages >= PAGES_MAX) return socket.close(CLOSE_TRY_LATER, `${PAGES_MAX} pages are open; close one of them`)
-    this.#pages++
+    if (typeof place === 'string') return socket.close(CLOSE_TRY_LATER, place)
     this.#parts.group.run('serve a dashboard page', async () =>
-      new LiveConnection(socket, this.#parts).serve().finally(() => this.#pages--),
+      new LiveConnection(socket, this.#parts).serve().finally(() => place[Symbol.dispose]()),
     )
   }
 }

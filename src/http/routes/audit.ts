@@ -1,7 +1,8 @@
-import type { AuditEntry } from '../../api/dashboard/access.ts'
+import { AUDIT_KINDS, auditKindOf, type AuditEntry } from '../../api/dashboard/access.ts'
 import type { Clock } from '../../base/clock.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { RecordCall } from '../access/access-check.ts'
+import { apiTimeMs } from '../convert/api-time.ts'
 import type { ApiRequest } from '../server/api-request.ts'
 import { forwardRequest } from '../server/forward-request.ts'
 import { readText } from '../server/json-body.ts'
@@ -12,7 +13,8 @@ import type { ControlBackend } from './control-backend.ts'
 import type { EventsBackend } from './events.ts'
 
 const LIMIT_DEFAULT = 200
-const LIMIT_MAX = 1000
+/** All that one daemon has in memory. */
+const LIMIT_MAX = 3000
 /** Managers that take longer are left out of the answer. */
 const OTHERS_TIMEOUT_MS = 2_000
 
@@ -20,7 +22,7 @@ const OTHERS_TIMEOUT_MS = 2_000
 export interface AuditBackend {
   readonly record: RecordCall
   /** Newest first. */
-  newest(limit: number): readonly AuditEntry[]
+  newest(): readonly AuditEntry[]
   /** The entries as events of the type `audit`. */
   readonly events: EventsBackend
 }
@@ -35,22 +37,50 @@ export interface OtherManagers {
 export function auditRoutes(audit: Pick<AuditBackend, 'newest'>, others?: OtherManagers): readonly Route[] {
   return [
     route('GET', '/shoal/audit', async request => {
-      const limit = limitOf(request)
-      const elsewhere = others === undefined ? [] : await askManagers(others, limit)
-      const all = [...audit.newest(limit), ...elsewhere]
-      return json(all.sort((a, b) => Date.parse(b.Time) - Date.parse(a.Time)).slice(0, limit))
+      const page = pageOf(request)
+      const elsewhere = others === undefined ? [] : await askManagers(others, page)
+      return json(select([...audit.newest(), ...elsewhere], page))
     }),
   ]
 }
 
-function limitOf({ query }: ApiRequest): number {
-  const limit = query.integer('limit') ?? LIMIT_DEFAULT
-  if (limit < 1) throw new ShoalError('invalid-argument', 'bad-parameter', 'the parameter limit must be at least 1')
-  return Math.min(limit, LIMIT_MAX)
+interface Page {
+  readonly limit: number
+  readonly offset: number
+  /** Absent: the newest entries, with a share for each kind. */
+  readonly untilMs?: number
+}
+
+function pageOf({ query }: ApiRequest): Page {
+  const refusal = (text: string): ShoalError =>
+    new ShoalError('invalid-argument', 'bad-parameter', `the parameter ${text}`)
+  const [limit = LIMIT_DEFAULT, offset = 0] = [query.integer('limit'), query.integer('offset')]
+  const until = query.optional('until')
+  if (limit < 1) throw refusal('limit must be at least 1')
+  if (offset < 0) throw refusal('offset must not be negative')
+  if (offset > 0 && until === undefined) throw refusal('offset needs until, since new entries would shift the pages')
+  const untilMs =
+    until?.includes('T') === true ? Date.parse(until) : until === undefined ? undefined : apiTimeMs(until, 'until')
+  if (Number.isNaN(untilMs)) throw refusal('until must be a time such as 2026-01-02T03:04:05Z')
+  return { limit: Math.min(limit, LIMIT_MAX), offset, untilMs }
+}
+
+/** Without `untilMs`, each kind has a third of the places for its newest entries, so a flood hides no other kind. */
+function select(entries: readonly AuditEntry[], { limit, offset, untilMs }: Page): readonly AuditEntry[] {
+  const all = entries.toSorted((a, b) => compare(b.Time, a.Time) || compare(a.Node ?? '', b.Node ?? ''))
+  if (untilMs !== undefined) return all.filter(({ Time }) => Date.parse(Time) <= untilMs).slice(offset, offset + limit)
+  const share = Math.floor(limit / AUDIT_KINDS.length)
+  const chosen = new Set(AUDIT_KINDS.flatMap(kind => all.filter(entry => auditKindOf(entry) === kind).slice(0, share)))
+  for (const entry of all) if (chosen.size < limit) chosen.add(entry)
+  return all.filter(entry => chosen.has(entry))
+}
+
+function compare(a: string, b: string): number {
+  return a < b ? -1 : a > b ? 1 : 0
 }
 
 /** Never rejects: this host's entries matter most when the cluster is in trouble. */
-async function askManagers({ taskAccess, control, clock }: OtherManagers, limit: number): Promise<AuditEntry[]> {
+async function askManagers({ taskAccess, control, clock }: OtherManagers, page: Page): Promise<AuditEntry[]> {
   const self = taskAccess.self()
   if (self === undefined) return []
   const stop = new AbortController()
@@ -58,7 +88,7 @@ async function askManagers({ taskAccess, control, clock }: OtherManagers, limit:
   const ask = async (nodeId: string): Promise<void> => {
     const { connection } = (await taskAccess.find({ nodeId }, stop.signal)) ?? {}
     if (connection === undefined) return
-    const path = `/shoal/audit?limit=${limit}`
+    const path = `/shoal/audit?limit=${page.untilMs === undefined ? page.limit : LIMIT_MAX}`
     const answer = await forwardRequest(connection, { method: 'GET', path, headers: {}, body: undefined })
     if (answer.kind === 'answer' && answer.status === 200)
       entries.push(...(JSON.parse(await readText(answer.stream)) as AuditEntry[]))

@@ -13,21 +13,32 @@ import { route, type Route } from '../server/route.ts'
 import { outputType } from '../server/stream-type.ts'
 import { logOptions } from './container-streams.ts'
 import type { ControlBackend } from './control-backend.ts'
+import type { LoggedTasks, LogReader } from './logged-tasks.ts'
 
 export type SwarmLogsBackend = Pick<ControlBackend, 'get' | 'subscribeLogs'>
 
 /** Logs of services and tasks, which a manager collects from the nodes. */
-export function swarmLogRoutes(backend: SwarmLogsBackend): readonly Route[] {
+export function swarmLogRoutes(backend: SwarmLogsBackend, logged: LoggedTasks): readonly Route[] {
   return [
     route('GET', '/services/{id}/logs', async request => {
       const options = swarmLogOptions(request)
       const service = await lookup(backend.get('service', request.params.id ?? '', request.signal))
-      return answer(backend, request, { options, selector: { serviceIds: [service.id] }, tty: hasTty(service.spec) })
+      return answer(backend, request, {
+        logged,
+        options,
+        selector: { serviceIds: [service.id] },
+        tty: hasTty(service.spec),
+      })
     }),
     route('GET', '/tasks/{id}/logs', async request => {
       const options = swarmLogOptions(request)
       const task = await lookup(backend.get('task', request.params.id ?? '', request.signal))
-      return answer(backend, request, { options, selector: { taskIds: [task.id] }, tty: hasTty({ task: task.spec }) })
+      return answer(backend, request, {
+        logged,
+        options,
+        selector: { taskIds: [task.id] },
+        tty: hasTty({ task: task.spec }),
+      })
     }),
   ]
 }
@@ -47,12 +58,13 @@ function swarmLogOptions(request: ApiRequest): LogOptions {
 }
 
 interface LogCall {
+  readonly logged: LoggedTasks
   readonly options: LogOptions
   readonly selector: Partial<LogSelector>
   readonly tty: boolean
 }
 
-function answer(backend: SwarmLogsBackend, request: ApiRequest, { options, selector, tty }: LogCall): Reply {
+function answer(backend: SwarmLogsBackend, request: ApiRequest, { logged, options, selector, tty }: LogCall): Reply {
   const streams: LogStream[] = [
     ...(options.stdout ? (['stdout'] as const) : []),
     ...(options.stderr ? (['stderr'] as const) : []),
@@ -75,22 +87,27 @@ function answer(backend: SwarmLogsBackend, request: ApiRequest, { options, selec
     stderr: options.stderr,
     timestamps: options.timestamps ?? false,
     details: options.details ?? false,
+    omitsAttributes: request.query.text('details') === 'context',
     tty,
   }
   return {
     kind: 'stream',
     contentType: outputType(tty, request.version),
-    stream: Readable.from(linesOf(messages, line, request.signal), { objectMode: false }),
+    stream: Readable.from(linesOf(messages, line, logged.reader(request.stopping), request.signal), {
+      objectMode: false,
+    }),
   }
 }
 
 async function* linesOf(
   messages: ReturnType<SwarmLogsBackend['subscribeLogs']>,
   options: LogLineOptions,
+  reader: LogReader,
   signal: AbortSignal,
 ): AsyncIterable<Uint8Array> {
+  using tasks = reader
   try {
-    const writer = new LogLineWriter(options)
+    const writer = new LogLineWriter(options, context => tasks.note(context))
     for await (const batch of messages) {
       const { lines, warning } = writer.write(batch)
       if (lines.length > 0) yield lines

@@ -1,6 +1,8 @@
 import type { Filters } from '../../api/engine/filters.ts'
-import type { Network } from '../../api/swarm/objects.ts'
+import type { Network, Task } from '../../api/swarm/objects.ts'
 import { TASK_STATE_NUMBERS } from '../../api/swarm/task-state.ts'
+import { ShoalError } from '../../base/errors.ts'
+import { printableLine } from '../../base/printable.ts'
 import { placementToJson } from '../convert/placement.ts'
 import { parseFilters, withWords } from '../convert/filters.ts'
 import { control, lookup } from '../convert/rpc-error.ts'
@@ -8,13 +10,14 @@ import { taskToJson } from '../convert/task.ts'
 import { array, json } from '../server/reply.ts'
 import { route, type Route } from '../server/route.ts'
 import type { ControlBackend } from './control-backend.ts'
+import type { LoggedTasks } from './logged-tasks.ts'
 
 export type TasksBackend = Pick<ControlBackend, 'get' | 'list' | 'explainPlacement'>
 
 const TASK_STATES = Object.keys(TASK_STATE_NUMBERS)
 const FILTERS = ['id', 'label', 'name', 'node', 'service', 'desired-state', 'runtime', '_up-to-date']
 
-export function taskRoutes(backend: TasksBackend): readonly Route[] {
+export function taskRoutes(backend: TasksBackend, logged: LoggedTasks): readonly Route[] {
   return [
     route('GET', '/tasks', async ({ query, signal }) => {
       const filters = withWords(parseFilters(query.text('filters'), FILTERS), 'desired-state', TASK_STATES)
@@ -25,19 +28,31 @@ export function taskRoutes(backend: TasksBackend): readonly Route[] {
         control(backend.list('task', { runtime: ['container'], ...filters }, signal)),
         networksById(backend, signal),
       ])
-      return array(tasks, task => taskToJson(task, networks))
+      return array(tasks, task => taskToJson(withPrintableError(task), networks))
     }),
     route('GET', '/tasks/{id}', async ({ params, signal }) => {
+      const id = params.id ?? ''
+      const remembered = logged.take(id)
+      const orRemembered = async (error: unknown): Promise<Task> => {
+        if (remembered === undefined || !(error instanceof ShoalError) || error.kind !== 'not-found') throw error
+        return remembered
+      }
       const [task, networks] = await Promise.all([
-        lookup(backend.get('task', params.id ?? '', signal)),
+        lookup(backend.get('task', id, signal)).catch(orRemembered),
         networksById(backend, signal),
       ])
-      return json(taskToJson(task, networks))
+      return json(taskToJson(withPrintableError(task), networks))
     }),
     route('GET', '/shoal/tasks/{id}/placement', async ({ params, signal }) =>
       json(placementToJson(await lookup(backend.explainPlacement(params.id ?? '', signal)))),
     ),
   ]
+}
+
+/** Errors quote containers, registries and plugins, and the docker CLI prints them as they are. */
+function withPrintableError(task: Task): Task {
+  const { status } = task
+  return status?.err ? { ...task, status: { ...status, err: printableLine(status.err) } } : task
 }
 
 /** Refuses a filter for a service or node that does not exist, as dockerd does. */

@@ -1,5 +1,6 @@
 import type { Readable } from 'node:stream'
 import type { Shape } from '../json/shape.ts'
+import type { Caller } from './caller.ts'
 import type { ClientVersion } from './client-version.ts'
 import type { Query } from './query.ts'
 
@@ -7,6 +8,7 @@ import type { Query } from './query.ts'
 export interface ApiRequest extends ClientVersion {
   readonly params: Readonly<Record<string, string>>
   readonly query: Query
+  readonly caller?: Caller
   /** First value of a header, by its lower-case name. */
   header(name: string): string | undefined
   /** The raw body. */

@@ -9,7 +9,7 @@ export interface Caller {
   readonly role: Role | undefined
   /** `socket`, `tcp` or `dashboard`. */
   readonly via: string
-  /** Called only for the audit log, while the connection is open. */
+  /** Called only for the audit log and for shares of limits, while the connection is open. */
   name(): string
 }
 
@@ -25,5 +25,5 @@ export interface Call {
   nameInBody(): string | undefined
 }
 
-/** Decides about a call, and gets its reply from `handle` if it is allowed. */
-export type AccessCheck = (call: Call, handle: () => Promise<Reply> | Reply) => Promise<Reply> | Reply
+/** Decides about a call, and gets its reply from `handle` if it is allowed, which may get another query. */
+export type AccessCheck = (call: Call, handle: (query?: Query) => Promise<Reply> | Reply) => Promise<Reply> | Reply

@@ -266,12 +266,17 @@ export class HttpServer implements AsyncDisposable {
     const request = new IncomingRequest(exchange, this.#parts.clock, {
       params: match.params,
       query: new Query(search),
+      caller,
       ...clientVersion(inPath, incoming.headers),
       stopping: this.#stop.signal,
     })
     const { params, query } = request
     const call = { caller, route: match.route, params, query, signal: gone, nameInBody: () => request.nameInBody }
-    const reply = await (access === undefined ? match.handler(request) : access(call, () => match.handler(request)))
+    const handle = (allowed = query): Promise<Reply> | Reply => {
+      request.query = allowed
+      return match.handler(request)
+    }
+    const reply = await (access === undefined ? handle() : access(call, handle))
     if (gone.hasSignal)
       for (const [name, value] of Object.entries(this.#parts.requestHeaders?.(gone.signal) ?? {}))
         exchange.response.setHeader(name, value)
@@ -283,7 +288,8 @@ export class HttpServer implements AsyncDisposable {
 
 class IncomingRequest implements ApiRequest {
   readonly params: Readonly<Record<string, string>>
-  readonly query: Query
+  query: Query
+  readonly caller: Caller | undefined
   readonly version: ApiVersion
   readonly writtenFor: ApiVersion
   readonly stopping: AbortSignal
@@ -296,12 +302,13 @@ class IncomingRequest implements ApiRequest {
   constructor(
     exchange: Exchange,
     clock: Clock,
-    parts: Pick<ApiRequest, 'params' | 'query' | 'version' | 'writtenFor' | 'stopping'>,
+    parts: Pick<ApiRequest, 'params' | 'query' | 'caller' | 'version' | 'writtenFor' | 'stopping'>,
   ) {
     this.#exchange = exchange
     this.#clock = clock
     this.params = parts.params
     this.query = parts.query
+    this.caller = parts.caller
     this.version = parts.version
     this.writtenFor = parts.writtenFor
     this.stopping = parts.stopping

@@ -98,6 +98,10 @@ test("a viewer's certificate lists the cluster with the stock CLI, and sees noth
     ['service ps web', /h3 +Running/],
     ['service inspect web', /busybox/],
     ['service inspect --pretty web', /busybox/],
+    ['inspect web', /busybox/],
+    ['inspect settings', /settings/],
+    ['service logs --details web', /@h3 +\| +hello/],
+    [`logs --details ${onWorker}`, /hello/],
     ['service logs web', /@h3 +\| hello/],
     ['node ls', /\* +h1 +Ready/],
     ['ps --no-trunc', /web\./],
@@ -113,7 +117,14 @@ test("a viewer's certificate lists the cluster with the stock CLI, and sees noth
     assert.match(stdout, shown, line)
     assert.doesNotMatch(stdout, new RegExp(`${HIDDEN}|SWMTKN`), line)
   }
-  for (const line of ['swarm join-token worker', 'service rm web', `exec ${here} env`])
+  assert.match((await dockerAs('vic', 'inspect', 'nothing')).stderr, /no such object/i)
+  for (const line of [
+    'ps -f label=pin=1',
+    'volume inspect data',
+    'swarm join-token worker',
+    'service rm web',
+    `exec ${here} env`,
+  ])
     assert.match((await dockerAs('vic', ...line.split(' '))).stderr, /needs the role admin; you have the role viewer/)
   assert.match((await dockerAs('ada', 'service', 'inspect', 'web')).stdout, new RegExp(HIDDEN))
 })

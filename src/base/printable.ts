@@ -1,0 +1,22 @@
+/** Control sequences (CSI) and strings (OSC and the like) of ECMA-48, which would leave litter without their ESC. */
+const SEQUENCE = /\x1b\[[0-?]*[ -/]*[@-~]|\x1b[\]PX^_][^\x07\x1b]*(?:\x07|\x1b\\)/g
+/** C0 but tab and line feed, DEL, C1, and the characters that reverse the direction of text. */
+const CONTROL = /[\0-\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]/g
+const LINE_BREAK = /[\t\n\r\u2028\u2029]+/g
+
+/** Escapes control characters, so that foreign text cannot steer a terminal. JSON stays valid, with the same data. */
+export function printable(text: string): string {
+  return text
+    .replaceAll('\r\n', '\n')
+    .replace(CONTROL, found => `\\u${found.charCodeAt(0).toString(16).padStart(4, '0')}`)
+}
+
+/** As printable(), in one line, so that it cannot pose as a further row of a table. */
+export function printableLine(text: string): string {
+  return printable(text.replace(LINE_BREAK, ' '))
+}
+
+/** What a program has printed, in one line and without its colours and cursor movements. */
+export function plainOutput(text: string): string {
+  return printableLine(text.replace(SEQUENCE, '')).trim()
+}

@@ -1,0 +1,84 @@
+import { make } from '../../api/codec/codec.ts'
+import type { LogContext } from '../../api/swarm/logs.ts'
+import type { Task } from '../../api/swarm/objects.ts'
+import type { Clock } from '../../base/clock.ts'
+import type { ControlBackend } from './control-backend.ts'
+
+const TASKS_MAX = 10_000
+/** For a client to read the rest of a log that the daemon has sent, such as into a pager. */
+const KEPT_MS = 300_000
+
+/** One log stream's part in LoggedTasks. Dispose it when the stream ends. */
+export interface LogReader extends Disposable {
+  /** Called before a line with this context is sent. */
+  note(context: LogContext): void
+}
+
+interface Entry {
+  readonly task: Promise<Task>
+  /** Readers that have not looked the task up yet. */
+  readonly readers: { endedMs?: number }[]
+}
+
+/**
+ * The docker CLI looks up the task of each log line once, and gives up if it is gone, as the oldest task of a service
+ * that crashes again and again soon is. So each reader of a log gets one answer for each of its tasks.
+ */
+export class LoggedTasks {
+  readonly #entries = new Map<string, Entry>()
+  readonly #backend: Pick<ControlBackend, 'get'>
+  readonly #clock: Clock
+
+  constructor(backend: Pick<ControlBackend, 'get'>, clock: Clock) {
+    this.#backend = backend
+    this.#clock = clock
+  }
+
+  reader(stopping: AbortSignal): LogReader {
+    const reader: Entry['readers'][number] = {}
+    const seen = new Set<string>()
+    return {
+      note: context => {
+        if (seen.has(context.taskId)) return
+        if (seen.size >= TASKS_MAX) seen.clear()
+        seen.add(context.taskId)
+        this.#entryOf(context, stopping).readers.push(reader)
+      },
+      [Symbol.dispose]: () => {
+        reader.endedMs = this.#clock.monotonicMs()
+        for (const id of this.#entries.keys()) this.#expire(id)
+      },
+    }
+  }
+
+  /** The task as it was when its first line was sent, if a reader has yet to ask for it. */
+  take(id: string): Promise<Task> | undefined {
+    const entry = this.#expire(id)
+    entry?.readers.shift()
+    this.#expire(id)
+    return entry?.task
+  }
+
+  #entryOf({ taskId: id, serviceId, nodeId }: LogContext, signal: AbortSignal): Entry {
+    const known = this.#entries.get(id)
+    if (known !== undefined) return known
+    const [oldest] = this.#entries.size >= TASKS_MAX ? this.#entries.keys() : []
+    if (oldest !== undefined) this.#entries.delete(oldest)
+    // A node may send lines of a task that the managers have just removed. Its slot is not known then.
+    const task = this.#backend
+      .get('task', id, signal)
+      .catch(() => make('Task', { id, serviceId, nodeId, desiredState: 'remove' }))
+    const entry = { task, readers: [] }
+    this.#entries.set(id, entry)
+    return entry
+  }
+
+  #expire(id: string): Entry | undefined {
+    const entry = this.#entries.get(id)
+    const oldestMs = this.#clock.monotonicMs() - KEPT_MS
+    while ((entry?.readers[0]?.endedMs ?? Infinity) < oldestMs) entry?.readers.shift()
+    if (entry?.readers.length !== 0) return entry
+    this.#entries.delete(id)
+    return undefined
+  }
+}
