@@ -1,5 +1,6 @@
 import type { Readable, Writable } from 'node:stream'
 import type { Clock } from '../base/clock.ts'
+import { printable } from '../base/printable.ts'
 import type { ApiClient } from '../client/api-client.ts'
 import type { ConnectionOptions } from '../client/resolve-endpoint.ts'
 
@@ -14,13 +15,20 @@ export interface CliContext {
   readonly environment: Readonly<Record<string, string | undefined>>
   /** The global flags that select the daemon. */
   readonly connection?: ConnectionOptions
+  /** The user's template makes the output, which may be data for a script, or have colours. */
+  readonly isVerbatim?: boolean
   /** Aborted by ctrl-C. */
   readonly signal: AbortSignal
   /** Sets the exit status of the process. */
   setExitCode(code: number): void
 }
 
-/** Prints a line (nothing for an empty text). */
+/** Prints a line (nothing for an empty text). Control characters in it are escaped. */
 export function print(context: CliContext, text: string): void {
-  if (text !== '') context.stdout.write(`${text}\n`)
+  if (text !== '') context.stdout.write(`${context.isVerbatim === true ? text : printable(text)}\n`)
+}
+
+/** Prints a line to standard error, for a text that comes from a daemon, a registry or a file. */
+export function printError({ stderr }: Pick<CliContext, 'stderr'>, text: string): void {
+  stderr.write(`${printable(text)}\n`)
 }

@@ -1,16 +1,43 @@
-import { createWriteStream, type ReadStream } from 'node:fs'
-import { open, rename, rm, stat } from 'node:fs/promises'
+import { createWriteStream, readFileSync, type ReadStream } from 'node:fs'
+import { access, constants, open, rename, rm, stat } from 'node:fs/promises'
+import { dirname } from 'node:path'
 import type { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
+import { withPath } from './file-error.ts'
+
+/** Reads a file that the user has named. Every error names it. */
+export function readNamedFile(path: string): Buffer {
+  try {
+    return readFileSync(path)
+  } catch (error) {
+    throw withPath(error, path)
+  }
+}
 
 /** Opens a file for an upload. An unreadable file fails here, before the request starts. */
 export async function openFile(path: string): Promise<ReadStream> {
-  const file = await open(path)
+  const file = await open(path).catch((error: unknown) => {
+    throw withPath(error, path)
+  })
   if ((await file.stat()).isDirectory()) {
     await file.close()
-    throw new Error(`${path} is a folder; name a file`)
+    throw isFolder(path)
   }
   return file.createReadStream()
+}
+
+/** Fails now for a path that could not be written after a long download. */
+export async function checkTarget(path: string): Promise<void> {
+  const found = await stat(path).catch(() => undefined)
+  if (found?.isDirectory() === true) throw isFolder(path)
+  if (found !== undefined) return
+  await access(dirname(path), constants.W_OK).catch((error: unknown) => {
+    throw withPath(Object.assign(error as Error, { syscall: 'open' }), path)
+  })
+}
+
+function isFolder(path: string): Error {
+  return new Error(`${path} is a folder; name a file`)
 }
 
 /** Writes a file atomically: after an error, the old one is unchanged. Only the owner may read it. */
@@ -25,7 +52,7 @@ export async function writeWhole(source: Readable, path: string, signal: AbortSi
     await pipeline(source, createWriteStream(target, { mode: 0o600 }), { signal })
     if (isFile) await rename(target, path)
   } catch (error) {
-    if (isFile) await rm(target, { force: true })
-    throw error
+    if (isFile) await rm(target, { force: true }).catch(() => undefined)
+    throw withPath(error, path)
   }
 }

@@ -4,7 +4,7 @@ import { VERSION } from '../base/version.ts'
 import { SystemClock } from '../platform/clock/system-clock.ts'
 import { nameSourceLines } from '../platform/log/source-lines.ts'
 import { ApiClient } from '../client/api-client.ts'
-import { print, type CliContext } from './cli-context.ts'
+import { print, printError, type CliContext } from './cli-context.ts'
 import type { Input } from './command/command.ts'
 import type { Flags } from './command/flag.ts'
 import { parseInput } from './command/parse.ts'
@@ -13,6 +13,7 @@ import { GLOBAL_FLAGS, PROGRAM, TABLE } from './command-table.ts'
 import { EXIT_USAGE, reportUsage } from './command/report-usage.ts'
 import { givenConnection } from './context/connection-flags.ts'
 import { resolveEndpoint } from '../client/resolve-endpoint.ts'
+import { explainFileError } from './file-error.ts'
 
 const EXIT_INTERRUPTED = 130
 /** The exit status of a process that SIGPIPE ended, as the docker CLI; scripts with `pipefail` check for it. */
@@ -42,7 +43,7 @@ async function main(): Promise<void> {
       return
     }
     const details = input.flags['debug'] === true && error instanceof Error ? `\n${error.stack ?? ''}` : ''
-    process.stderr.write(`${messageOf(error)}${details}\n`)
+    printError(process, `${explainFileError(error)}${details}`)
     setExitCode(isUsage(error) ? EXIT_USAGE : 1)
   }
 }

@@ -7,7 +7,9 @@ const SYSTEMD_UNIT = '/usr/lib/systemd/system/shoal.service'
 
 /** Adds a hint to the error of a daemon that was not reached; other errors stay as they are. */
 export function connectError(error: Error, endpoint: Endpoint): Error {
-  const { code = '' } = error as NodeJS.ErrnoException
+  const { code = '', path } = error as NodeJS.ErrnoException
+  // A file that was being sent.
+  if (path !== undefined) return error
   const where = describeEndpoint(endpoint)
   const withHint = (message: string, kind: 'unavailable' | 'permission-denied' = 'unavailable'): Error =>
     new ShoalError(kind, 'cannot-connect', message, { cause: error })

@@ -1,5 +1,5 @@
 import { writeFile } from 'node:fs/promises'
-import type { CliContext } from '../cli-context.ts'
+import { printError, type CliContext } from '../cli-context.ts'
 import { credentialStore } from '../registry/pull-image.ts'
 import { buildQuery, type BuildFlags } from './build-flags.ts'
 import { secretsHeader } from './build-secrets.ts'
@@ -47,7 +47,7 @@ async function show(context: CliContext, stream: AsyncIterable<unknown>, flags: 
   let id = ''
   for await (const { stream: text, status, id: layer, error, errorDetail, aux } of messages(stream)) {
     if (error !== undefined) {
-      context.stderr.write(`${error}\n`)
+      printError(context, error)
       context.setExitCode(errorDetail?.code ?? 1)
       return false
     }

@@ -1,6 +1,6 @@
-import { readFile } from 'node:fs/promises'
 import { ShoalError } from '../../base/errors.ts'
 import { badValue, splitFields, splitPair } from '../container/values.ts'
+import { readNamedFile } from '../files.ts'
 
 /** Size limit of all secrets of a build, encoded: they travel in a header. */
 export const SECRETS_BYTES_MAX = 8 * 1024
@@ -20,7 +20,7 @@ export async function secretsHeader(
     const id = fields.get('id') ?? source
     const name = fields.get('env') ?? (source === undefined && fields.get('type') !== 'file' ? id : undefined)
     if (id === undefined || id === '') throw badValue('secret', text, 'id is missing, as in id=token,src=./token')
-    const value = source !== undefined ? await readFile(source) : environment[name ?? '']
+    const value = source !== undefined ? readNamedFile(source) : environment[name ?? '']
     if (value === undefined)
       throw badValue('secret', text, `the environment has no ${name ?? ''}; use src=FILE or env=NAME`)
     found[id] = Buffer.from(value).toString('base64')

@@ -1,8 +1,9 @@
-import { readFile, realpath, stat } from 'node:fs/promises'
+import { realpath, stat } from 'node:fs/promises'
 import { relative, resolve } from 'node:path'
 import { Readable } from 'node:stream'
 import { pack } from 'tar-stream'
 import { ShoalError } from '../../base/errors.ts'
+import { readNamedFile } from '../files.ts'
 import { readIgnoreFile } from './ignore-file.ts'
 import { packContext } from './pack-context.ts'
 
@@ -55,7 +56,7 @@ export async function buildSource(
     return { body: packContext(root, await readIgnoreFile(root, within), []), remote: undefined, dockerfile: within }
   return {
     body: packContext(root, await readIgnoreFile(root, undefined), [
-      { name: OUTSIDE_NAME, data: await readFile(dockerfile) },
+      { name: OUTSIDE_NAME, data: readNamedFile(dockerfile) },
     ]),
     remote: undefined,
     dockerfile: OUTSIDE_NAME,

@@ -55,5 +55,18 @@ export function command<F extends Flags>(
   definition: Definition<F> & { readonly run: (context: CliContext, input: Input<F>) => Promise<void> },
 ): Command {
   // The parser creates the values from the same flags.
-  return definition as unknown as Command
+  const { run } = definition as unknown as Command
+  return {
+    ...(definition as unknown as Command),
+    run: async (context, input) => run(isTemplate(input.flags['format']) ? verbatim(context) : context, input),
+  }
+}
+
+function isTemplate(format: unknown): boolean {
+  return typeof format === 'string' && format.includes('{{')
+}
+
+/** Copies the getter of standard input without calling it. */
+function verbatim(context: CliContext): CliContext {
+  return Object.defineProperties({ isVerbatim: true }, Object.getOwnPropertyDescriptors(context)) as CliContext
 }

@@ -1,7 +1,7 @@
-import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { decodeText } from '../../base/decode-text.ts'
 import { badUsage } from '../command/parse.ts'
+import { readNamedFile } from '../files.ts'
 import { splitPair } from './values.ts'
 
 /** The working directory and environment of a command line. */
@@ -41,7 +41,7 @@ export function labelsOf(files: readonly string[], flags: readonly string[], fol
 
 /** Lines `NAME=VALUE` or `NAME`, without comments and empty ones. */
 function readPairs(file: string, folder: string): readonly string[] {
-  const text = decodeText(readFileSync(resolve(folder, file)))
+  const text = decodeText(readNamedFile(resolve(folder, file)))
   if (typeof text !== 'string') throw badUsage(`${file}:${text.line}:${text.column}: ${text.message}`)
   return text.split('\n').flatMap((full, at) => {
     const line = full.trimStart()

@@ -1,7 +1,7 @@
 import { closeSync, openSync, rmSync, writeSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { ShoalError } from '../../base/errors.ts'
-import type { CliContext } from '../cli-context.ts'
+import { printError, type CliContext } from '../cli-context.ts'
 import type { FlagValues } from '../command/flag.ts'
 import { badUsage } from '../command/parse.ts'
 import { pullImage } from '../registry/pull-image.ts'
@@ -49,7 +49,7 @@ export async function makeContainer(context: CliContext, body: CreateBody, flags
   })
   file?.write(made.Id)
   if (passwords !== undefined) await socket?.copyPasswords(context, `/containers/${made.Id}`, passwords)
-  for (const warning of made.Warnings ?? []) context.stderr.write(`WARNING: ${warning}\n`)
+  for (const warning of made.Warnings ?? []) printError(context, `WARNING: ${warning}`)
   return made.Id
 }
 

@@ -1,10 +1,10 @@
-import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import type { HostConfig } from '../../api/engine/engine-json.ts'
 import { decodeText } from '../../base/decode-text.ts'
 import { text, texts, toggle, type FlagValues } from '../command/flag.ts'
 import { badUsage } from '../command/parse.ts'
 import { capabilityName } from '../../compose/capability-name.ts'
+import { readNamedFile } from '../files.ts'
 import { ulimitOf } from './ulimit.ts'
 import { anyOf, badValue, objectOf, splitPair } from './values.ts'
 
@@ -65,7 +65,7 @@ function securityOption(option: string, folder: string): string {
   if (value === undefined && !option.includes(':') && option !== 'no-new-privileges')
     throw badValue('security-opt', option, 'it is KEY=VALUE or no-new-privileges')
   if (key !== 'seccomp' || value === undefined || value === 'unconfined' || value === 'builtin') return option
-  const profile = decodeText(readFileSync(resolve(folder, value)))
+  const profile = decodeText(readNamedFile(resolve(folder, value)))
   if (typeof profile !== 'string') throw badUsage(`${value}:${profile.line}:${profile.column}: ${profile.message}`)
   try {
     return `seccomp=${JSON.stringify(JSON.parse(profile))}`

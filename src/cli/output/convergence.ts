@@ -1,5 +1,6 @@
 import type { Service, Task } from '../../api/engine/swarm-json.ts'
 import { ShoalError } from '../../base/errors.ts'
+import { printable, printableLine } from '../../base/printable.ts'
 import type { CliContext } from '../cli-context.ts'
 import { FailureWatch, withCause } from '../service/failure-watch.ts'
 import { endedBefore, progressOf } from '../service/service-progress.ts'
@@ -82,7 +83,8 @@ class ProgressLine {
     this.#quiet = quiet
   }
 
-  show(text: string): void {
+  show(given: string): void {
+    const text = printableLine(given)
     if (this.#quiet || text === this.#last) return
     if (this.#context.stdout.isTTY === true) this.#context.stdout.write(`\r\x1b[K${text}`)
     else if (text.replace(/\d+ seconds/, '') !== this.#last.replace(/\d+ seconds/, ''))
@@ -90,8 +92,9 @@ class ProgressLine {
     this.#last = text
   }
 
-  end(text: string): void {
+  end(given: string): void {
     if (this.#quiet) return
+    const text = printable(given)
     this.#context.stdout.write(this.#context.stdout.isTTY === true ? `\r\x1b[K${text}\n` : `${text}\n`)
   }
 }

@@ -13,7 +13,11 @@ export function renderUsageDetails(usage: DiskUsage, nowMs: number, format: stri
   const isTable = format === undefined || format === 'table'
   const { images, containers, volumes, builds } = listAll(usage, nowMs, !isTable)
   if (!isTable) {
-    const list = <Row extends ListRow>({ rows }: Listing<Row>): GoList => new GoList(rows.map(valueOfRow), 'row')
+    const list = <Row extends ListRow>({ rows }: Listing<Row>): GoList =>
+      new GoList(
+        rows.map(row => valueOfRow(row)),
+        'row',
+      )
     const all = { Images: list(images), Containers: list(containers), Volumes: list(volumes), BuildCache: list(builds) }
     return new Format(format === 'json' ? '{{json .}}' : format).render(new GoStruct('usage', all))
   }

@@ -1,4 +1,5 @@
 import type { EventMessage } from '../../api/engine/engine-json.ts'
+import { printableLine } from '../../base/printable.ts'
 import { isoTime } from './time-text.ts'
 
 /** `2026-03-01T18:30:00.123456789+01:00 container start 3f2a… (image=busybox, name=web)` */
@@ -14,7 +15,7 @@ export function eventText({ time, timeNano, Type, Action = '', Actor }: EventMes
     Actor?.ID ?? '',
     attributes === '' ? '' : `(${attributes})`,
   ]
-  return words.filter(word => word !== '').join(' ')
+  return printableLine(words.filter(word => word !== '').join(' '))
 }
 
 /** Nanoseconds since 1970 exceed the precision of a number, so their digits are taken from the text. */

@@ -1,13 +1,16 @@
 import { GoMap, GoStruct, type Methods } from '../../base/go-template/value.ts'
+import { printableLine } from '../../base/printable.ts'
 import { Format } from './format.ts'
 import { Labels } from './labels.ts'
-import { renderTable } from './table.ts'
+import { layOutTable, renderTable } from './table.ts'
 
 /** The help text of --format for lists. */
 export const FORMAT_HELP = "Output format: table, json, a Go template, or 'table TEMPLATE'"
 
 /** A row of a list; templates refer to its field names. */
 export type ListRow = Readonly<Record<string, string | boolean | Labels>>
+
+type Show = (text: string) => string
 
 /** A list: its columns in order, and rows as objects with Docker's field names. */
 export interface Listing<Row> {
@@ -48,32 +51,32 @@ export function renderListOf<Row extends ListRow>(listing: Listing<Row>, options
   return renderList(listing, { ...options, quiet: options.quiet === true && (options.format ?? 'table') === 'table' })
 }
 
-function renderRows<Row extends ListRow>({ rows }: Listing<Row>, format: Format): readonly string[] {
+function renderRows<Row extends ListRow>({ rows }: Listing<Row>, format: Format, show?: Show): readonly string[] {
   return rows.map(row => {
     const fields = Object.keys(row).map(name => `.${name}`)
-    return format.render(valueOfRow(row), `; the fields are ${fields.join(' ')}`)
+    return format.render(valueOfRow(row, show), `; the fields are ${fields.join(' ')}`)
   })
 }
 
 /** A row as data for a template. */
-export function valueOfRow(row: ListRow): GoStruct {
+export function valueOfRow(row: ListRow, show: Show = text => text): GoStruct {
   const fields = Object.entries(row).sort(([one], [other]) => (one < other ? -1 : 1))
   const labels = fields.map(([, value]) => value).find(value => value instanceof Labels)
-  const methods: Methods = labels === undefined ? {} : { Label: name => labels.get(name) }
-  const shown = fields.map(([name, value]) => [name, value instanceof Labels ? String(value) : value] as const)
+  const methods: Methods = labels === undefined ? {} : { Label: name => show(labels.get(name)) }
+  const shown = fields.map(([name, value]) => [name, typeof value === 'boolean' ? value : show(String(value))] as const)
   return new GoStruct('row', Object.fromEntries(shown), methods)
 }
 
 /** Tabs separate the columns. The headings are the template's output for the field names. */
 function renderColumns<Row extends ListRow>(listing: Listing<Row>, template: string): string {
   const format = new Format(template)
-  const rows = renderRows(listing, format)
+  const rows = renderRows(listing, format, printableLine)
   const headings: Record<string, string> = {}
   for (const [, field = ''] of template.matchAll(/\.([A-Z]\w*)/g)) headings[field] = headingOf(field)
   Object.assign(headings, listing.headings)
   for (const [heading, cell] of listing.columns) if (typeof cell === 'string') headings[cell] = heading
   const heading = format.renderHeading(new GoMap(Object.entries(headings), 'string', { Label: headingOfLabel }))
-  return renderTable(
+  return layOutTable(
     heading.split('\t'),
     rows.map(row => row.split('\t')),
   )

@@ -1,3 +1,4 @@
+import { printableLine } from '../../base/printable.ts'
 import type { CliContext } from '../cli-context.ts'
 
 /** Progress lines: rewritten in place on a terminal, elsewhere printed at each change. */
@@ -11,8 +12,9 @@ export class LiveLines {
     this.#quiet = quiet
   }
 
-  show(lines: readonly string[]): void {
+  show(given: readonly string[]): void {
     if (this.#quiet) return
+    const lines = given.map(printableLine)
     const { stdout } = this.#context
     if (stdout.isTTY === true) {
       const up = this.#shown.length === 0 ? '' : `\u001b[${this.#shown.length}A`

@@ -1,5 +1,6 @@
 import type { Readable } from 'node:stream'
 import { ShoalError } from '../../base/errors.ts'
+import { printable, printableLine } from '../../base/printable.ts'
 import type { CliContext } from '../cli-context.ts'
 import { jsonLines } from './json-lines.ts'
 
@@ -33,7 +34,7 @@ export async function printProgress(
     if (message.stream !== undefined) out.write(message.stream)
     else if (out.isTTY === true && message.id !== undefined) drawRow(context, rows, message.id, message)
     else if (message.progress === undefined || message.progress === '')
-      out.write(`${message.id === undefined ? '' : `${message.id}: `}${message.status ?? ''}\n`)
+      out.write(printable(`${message.id === undefined ? '' : `${message.id}: `}${message.status ?? ''}\n`))
   }
 }
 
@@ -50,6 +51,8 @@ function drawRow(
     stdout.write('\n')
   }
   const up = rows.size - (rows.get(id) ?? 0)
-  const text = `${id}: ${status} ${progress}`.trimEnd().slice(0, Math.max(20, (stdout.columns ?? 80) - 1))
+  const text = printableLine(`${id}: ${status} ${progress}`)
+    .trimEnd()
+    .slice(0, Math.max(20, (stdout.columns ?? 80) - 1))
   stdout.write(`\u001b[${up}A\r\u001b[2K${text}\r\u001b[${up}B`)
 }

@@ -75,21 +75,31 @@ class LogPrefix {
       (timestamps ? /^(\S+ )(\S+) ([\s\S]*)$/ : /^()(\S+) ([\s\S]*)$/).exec(line) ?? []
     if (!given.includes(`${CONTEXT}task.id=`)) return line
     const pairs = new Map(given.split(',').map(pair => pair.split('=').map(decodeURIComponent) as [string, string]))
-    const name = await this.#nameOf(pairs.get(`${CONTEXT}task.id`) ?? '', pairs.get(`${CONTEXT}node.id`) ?? '')
+    const idOf = (kind: string): string => pairs.get(`${CONTEXT}${kind}.id`) ?? ''
+    const name = await this.#nameOf(idOf('task'), idOf('node'), idOf('service'))
     const others = [...pairs].filter(([key]) => !key.startsWith(CONTEXT)).map(pair => pair.join('='))
     return `${time}${name}    | ${details ? `${others.sort().join(',')} ` : ''}${text}`
   }
 
-  async #nameOf(taskId: string, nodeId: string): Promise<string> {
+  async #nameOf(taskId: string, nodeId: string, serviceId: string): Promise<string> {
     const known = this.#names.get(taskId)
     if (known !== undefined) return known
     const api = this.#context.api()
-    const [task, node] = await Promise.all([api.get<Task>(`/tasks/${taskId}`), api.get<Node>(`/nodes/${nodeId}`)])
-    const service = await api.get<Service>(`/services/${task.ServiceID ?? ''}`)
+    // Lines may outlive their task, node and service.
+    const find = async <T>(path: string): Promise<T | undefined> =>
+      api.get<T>(path).catch((error: unknown) => {
+        if (error instanceof ShoalError && error.kind === 'not-found') return undefined
+        throw error
+      })
+    const [task = { NodeID: nodeId }, node, service] = await Promise.all([
+      find<Task>(`/tasks/${taskId}`),
+      find<Node>(`/nodes/${nodeId}`),
+      find<Service>(`/services/${serviceId}`),
+    ])
     const isNamed = this.#options['no-resolve'] !== true
     const id = this.#options['no-trunc'] === true ? taskId : shortId(taskId)
-    const serviceName = (isNamed ? service.Spec?.Name : task.ServiceID) ?? ''
-    const place = (isNamed ? node.Description?.Hostname : undefined) ?? nodeId
+    const serviceName = (isNamed ? service?.Spec?.Name : undefined) ?? serviceId
+    const place = (isNamed ? node?.Description?.Hostname : undefined) ?? nodeId
     const name = `${serviceName}.${slotOf(task)}` + `${this.#options['no-task-ids'] === true ? '' : `.${id}`}@${place}`
     this.#names.set(taskId, name)
     return name

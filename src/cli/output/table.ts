@@ -1,4 +1,5 @@
 import stringWidth from 'string-width'
+import { printableLine } from '../../base/printable.ts'
 
 /** Texts with one column per character, whose width need not be computed. */
 const ONE_WIDE = /^[ -~…]*$/
@@ -6,8 +7,21 @@ const ONE_WIDE = /^[ -~…]*$/
 const COLUMN_MIN = 10
 const GAP = 3
 
-/** A table in Docker's layout: padded columns, without trailing blanks. */
+/** A table in Docker's layout: padded columns, without trailing blanks. Control characters in cells are escaped. */
 export function renderTable(
+  headings: readonly string[],
+  rows: readonly (readonly string[])[],
+  columnMin = COLUMN_MIN,
+): string {
+  return layOutTable(
+    headings,
+    rows.map(row => row.map(printableLine)),
+    columnMin,
+  )
+}
+
+/** As renderTable(), with the cells as they are. */
+export function layOutTable(
   headings: readonly string[],
   rows: readonly (readonly string[])[],
   columnMin = COLUMN_MIN,

@@ -2,7 +2,7 @@ import type { Service } from '../../api/engine/swarm-json.ts'
 import type { Config, Secret } from '../../api/engine/swarm-json.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { ApiRequest } from '../../client/api-client.ts'
-import type { CliContext } from '../cli-context.ts'
+import { printError, type CliContext } from '../cli-context.ts'
 import { waitForConvergence } from '../output/convergence.ts'
 import type { FlagSource } from './apply-service-flags.ts'
 import type { JsonObject } from './json-path.ts'
@@ -75,5 +75,5 @@ async function networkId(context: CliContext, name: string): Promise<string> {
 }
 
 function tellWarnings({ stderr }: CliContext, answer: Answer | undefined): void {
-  for (const warning of answer?.Warnings ?? []) stderr.write(`${warning}\n`)
+  for (const warning of answer?.Warnings ?? []) printError({ stderr }, warning)
 }

@@ -1,5 +1,5 @@
 import { ShoalError } from '../../base/errors.ts'
-import type { CliContext } from '../cli-context.ts'
+import { printError, type CliContext } from '../cli-context.ts'
 import { texts, type FlagValues } from '../command/flag.ts'
 import { loadStack, type LoadOptions } from '../../compose/load/load-stack.ts'
 import type { StackModel } from '../../compose/model.ts'
@@ -35,7 +35,7 @@ export async function loadForCommand(
     ...(flags['env-file'].length === 0 ? {} : { envFiles: flags['env-file'] }),
     ...(flags.profile.length === 0 ? {} : { profiles: flags.profile }),
   })
-  for (const warning of model.warnings) context.stderr.write(`${warning}\n`)
+  for (const warning of model.warnings) printError(context, warning)
   return model
 }
 

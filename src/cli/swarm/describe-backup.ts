@@ -1,5 +1,5 @@
-import { createReadStream } from 'node:fs'
 import type { StateSummary } from '../../api/swarm/state-summary.ts'
+import { openFile } from '../files.ts'
 
 /** Maximum number of listed names; the others are counted. */
 const NAMES_MAX = 20
@@ -12,8 +12,8 @@ export async function describeBackup(path: string, passphrase: string): Promise<
     import('../../platform/backup/sealed-stream.ts'),
     import('../../api/swarm/state-summary.ts'),
   ])
-  const { summary } = await readState(openBackup(createReadStream(path), passphrase))
-  const label = await readLabel(createReadStream(path))
+  const { summary } = await readState(openBackup(await openFile(path), passphrase))
+  const label = await readLabel(await openFile(path))
   return (
     `Saved:    ${new Date(label.createdAtMs).toISOString()} by shoal ` +
     `${label.productVersion}\n${describeState(summary)}`

@@ -1,7 +1,7 @@
-import { readFile } from 'node:fs/promises'
 import type { CliContext } from '../cli-context.ts'
 import { text } from '../command/flag.ts'
 import { badUsage } from '../command/parse.ts'
+import { readNamedFile } from '../files.ts'
 
 const VARIABLE = 'SHOAL_BACKUP_PASSPHRASE'
 
@@ -19,7 +19,7 @@ export async function readPassphrase({ environment, stdin }: CliContext, file: s
     if (passphrase === '') throw badUsage(`a passphrase is required: use --passphrase-file or set ${VARIABLE}`)
     return passphrase
   }
-  if (file !== '-') return withoutLineEnd(await readFile(file, 'utf8'))
+  if (file !== '-') return withoutLineEnd(readNamedFile(file).toString())
   let text = ''
   for await (const chunk of stdin) text += String(chunk)
   return withoutLineEnd(text)

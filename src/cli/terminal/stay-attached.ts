@@ -1,7 +1,7 @@
 import type { Readable } from 'node:stream'
 import type { ContainerWaitResponse } from '../../api/engine/engine-json.ts'
 import { createLatch } from '../../base/latch.ts'
-import type { CliContext } from '../cli-context.ts'
+import { printError, type CliContext } from '../cli-context.ts'
 import { readUserSettings } from '../container/user-settings.ts'
 import { forwardSignals } from './signals.ts'
 import { detachKeysOf, talk, type TalkOptions } from './talk.ts'
@@ -55,7 +55,7 @@ export async function stayAttached(context: CliContext, path: string, options: S
       return
     }
     const { StatusCode: status = 0, Error: error } = await readJson<ContainerWaitResponse>(waiting)
-    if ((error?.Message ?? '') !== '') context.stderr.write(`${error?.Message ?? ''}\n`)
+    if ((error?.Message ?? '') !== '') printError(context, error?.Message ?? '')
     context.setExitCode(status)
   } finally {
     context.signal.removeEventListener('abort', leave)

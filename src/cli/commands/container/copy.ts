@@ -3,7 +3,7 @@ import { lstat, stat } from 'node:fs/promises'
 import { basename, join, posix, resolve } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { ShoalError } from '../../../base/errors.ts'
-import type { CliContext } from '../../cli-context.ts'
+import { printError, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { toggle } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
@@ -67,7 +67,7 @@ async function copyOut(context: CliContext, from: Place, target: string, flags: 
     // The target of a followed link gets the name of the link.
     const source = { name: nameOf(from.path), kind: kindOf(statFrom(archive)) }
     const { folder, name } = await copyTarget(resolve(target) + slashOf(target), source, kindHere)
-    const warn = (text: string): void => void context.stderr.write(`${text}\n`)
+    const warn = (text: string): void => printError(context, text)
     await unpackPath(archive, join(folder, name), { keepsOwners: flags.archive, warn })
   } finally {
     archive.destroy()

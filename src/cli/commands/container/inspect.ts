@@ -53,7 +53,7 @@ async function findAny(context: CliContext, name: string, size: boolean): Promis
     try {
       return await context.api().get(path(name), type === 'container' ? { size } : {})
     } catch (error) {
-      // Only managers answer for the types of the cluster.
+      // Only managers answer for the types of the cluster, and only admins see images, volumes and plugins.
       const isElsewhere = error instanceof ShoalError && (error.kind === 'not-found' || error.kind === 'unknown')
       if (!isElsewhere || error.code !== 'api-error') throw error
     }

@@ -1,5 +1,5 @@
 import { messageOf, ShoalError } from '../../../base/errors.ts'
-import { print, type CliContext } from '../../cli-context.ts'
+import { print, printError, type CliContext } from '../../cli-context.ts'
 import { command, type Input } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
@@ -28,7 +28,7 @@ export const CONTAINER_RUN = command({
       await runContainer(context, input)
     } catch (error) {
       context.signal.throwIfAborted()
-      context.stderr.write(`${messageOf(error)}\n`)
+      printError(context, messageOf(error))
       // Errors of the client, unlike those of the daemon, happen before there is a container.
       const isDaemons = error instanceof ShoalError && error.code === 'api-error'
       context.setExitCode(isDaemons ? runExitCode(error) : 125)

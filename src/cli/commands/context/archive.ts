@@ -1,4 +1,3 @@
-import { createReadStream } from 'node:fs'
 import { open } from 'node:fs/promises'
 import type { Readable } from 'node:stream'
 import { messageOf, ShoalError } from '../../../base/errors.ts'
@@ -8,6 +7,7 @@ import { badUsage } from '../../command/parse.ts'
 import { configFolder } from '../../../client/config-folder.ts'
 import { checkContextName, ContextStore, DEFAULT_CONTEXT, type StoredContext } from '../../../client/context-store.ts'
 import { defaultHost } from '../../../client/resolve-endpoint.ts'
+import { openFile } from '../../files.ts'
 
 export const CONTEXT_EXPORT = command({
   usage: 'CONTEXT [FILE|-]',
@@ -45,7 +45,7 @@ export const CONTEXT_IMPORT = command({
     const store = new ContextStore(configFolder(context.environment))
     if ((await store.find(name)) !== undefined)
       throw new ShoalError('already-exists', 'context-exists', `context "${name}" already exists; remove it first`)
-    const source: Readable = file === '-' ? context.stdin : createReadStream(file)
+    const source: Readable = file === '-' ? context.stdin : await openFile(file)
     const { stored, tls } = await readArchive(source)
     await store.save({ ...stored, Name: name }, tls)
     print(context, name)

@@ -1,4 +1,5 @@
 import { messageOf, ShoalError } from '../../../base/errors.ts'
+import { printError } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { commaTexts } from '../../command/flag-lists.ts'
 import { toggle } from '../../command/flag.ts'
@@ -37,7 +38,7 @@ export const IMAGE_REMOVE = command({
           .join('\n')
       } catch (error) {
         if (!flags.force || !(error instanceof ShoalError) || error.kind !== 'not-found') throw error
-        context.stderr.write(`${messageOf(error)}\n`)
+        printError(context, messageOf(error))
         return undefined
       }
     })

@@ -1,3 +1,4 @@
+import { printable } from '../../../base/printable.ts'
 import { KnownMachines, type KnownMachine } from '../../../machine/known-machines.ts'
 import type { MachineParts } from '../../../machine/machine-parts.ts'
 import type { CliContext } from '../../cli-context.ts'
@@ -18,7 +19,7 @@ export function machineParts({ environment, clock, signal, stdout }: CliContext)
     clock,
     signal,
     report: (machine, step, text) =>
-      stdout.write(`${machine.padEnd(NAME_COLUMNS)} ${step.padEnd(STEP_COLUMNS)} ${text}\n`),
+      stdout.write(`${machine.padEnd(NAME_COLUMNS)} ${step.padEnd(STEP_COLUMNS)} ${printable(text)}\n`),
   }
 }
 

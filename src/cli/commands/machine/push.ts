@@ -4,7 +4,7 @@ import { ApiClient } from '../../../client/api-client.ts'
 import { chooseTarget } from '../../../machine/push/choose-target.ts'
 import { pushImage } from '../../../machine/push/push-image.ts'
 import { askSwarm, listImages, waitForCopies } from '../../../machine/push/swarm-images.ts'
-import { print, type CliContext } from '../../cli-context.ts'
+import { print, printError, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
 import { humanDuration } from '../../output/human.ts'
@@ -32,7 +32,7 @@ export const MACHINE_PUSH = command({
     for (const word of words) {
       const pushed = await pushImage(word, { source: context.api(), target, signal, onLayer })
       print(context, `${pushed.name}: sent ${pushed.sentLayers} of ${pushed.layers} layers, ${size(pushed.sentBytes)}`)
-      for (const warning of pushed.Warnings) stderr.write(`Warning: ${warning}\n`)
+      for (const warning of pushed.Warnings) printError({ stderr }, `Warning: ${warning}`)
       const managers = await waitForCopies(pushed.Digest, { target, clock, signal })
       print(context, `${pushed.name}@${pushed.Digest} is stored on ${storedOn(managers)}`)
       for (const { Hostname, Ready } of managers.filter(({ Stored }) => !Stored))

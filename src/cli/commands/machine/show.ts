@@ -4,7 +4,7 @@ import { resolveEndpoint } from '../../../client/resolve-endpoint.ts'
 import { KnownMachines, urlOf } from '../../../machine/known-machines.ts'
 import { machineStatus } from '../../../machine/machine-status.ts'
 import { parseSshTarget } from '../../../machine/ssh/ssh-target.ts'
-import { print, type CliContext } from '../../cli-context.ts'
+import { print, printError, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text } from '../../command/flag.ts'
 import { forEach } from '../../command/for-each.ts'
@@ -71,6 +71,6 @@ export const MACHINE_STATUS = command({
       machineParts(context),
     )
     print(context, State)
-    if (Error !== '') context.stderr.write(`${Error}\n`)
+    if (Error !== '') printError(context, Error)
   },
 })

@@ -1,5 +1,5 @@
 import type { NetworkCreateRequest, NetworkCreateResponse } from '../../../api/engine/engine-json.ts'
-import { print } from '../../cli-context.ts'
+import { print, printError } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { commaTexts, pairs } from '../../command/flag-lists.ts'
 import { text, toggle } from '../../command/flag.ts'
@@ -44,7 +44,7 @@ export const NETWORK_CREATE = command({
       Labels: flags.label,
     }
     const { Id = '', Warning = '' } = await context.api().post<NetworkCreateResponse>('/networks/create', request)
-    if (Warning !== '') context.stderr.write(`WARNING: ${Warning}\n`)
+    if (Warning !== '') printError(context, `WARNING: ${Warning}`)
     print(context, Id)
   },
 })

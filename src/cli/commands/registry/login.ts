@@ -1,7 +1,7 @@
 import { decodeText } from '../../../base/decode-text.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { ask, askHidden } from '../../ask.ts'
-import { print, type CliContext } from '../../cli-context.ts'
+import { print, printError, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
@@ -47,7 +47,7 @@ async function loginAgain(context: CliContext, address: string): Promise<boolean
     return true
   } catch (error) {
     context.signal.throwIfAborted()
-    context.stderr.write(`${messageOf(error)}\n`)
+    printError(context, messageOf(error))
     return false
   }
 }

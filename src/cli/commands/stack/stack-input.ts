@@ -1,6 +1,6 @@
 import type { StackPlan, StackRequest } from '../../../api/engine/stack-json.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import { print, type CliContext } from '../../cli-context.ts'
+import { print, printError, type CliContext } from '../../cli-context.ts'
 import { text, toggle, type FlagValues } from '../../command/flag.ts'
 import { convertStack, type ConvertedStack } from '../../../compose/convert/convert-stack.ts'
 import type { ResolveImage } from '../../../compose/convert/pin-images.ts'
@@ -35,7 +35,7 @@ export async function readStack(
   const isShoal = await keepsStacks(context)
   const scope = { stack, model, isShoal }
   const converted = convertStack(scope)
-  for (const warning of converted.warnings) context.stderr.write(`${warning}\n`)
+  for (const warning of converted.warnings) printError(context, warning)
   return {
     ...converted,
     isShoal,

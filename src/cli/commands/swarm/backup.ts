@@ -1,5 +1,7 @@
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
+import { withPath } from '../../file-error.ts'
+import { checkTarget } from '../../files.ts'
 import { describeBackup } from '../../swarm/describe-backup.ts'
 import { PASSPHRASE_FLAGS, passphraseHeader, readPassphrase } from '../../swarm/passphrase.ts'
 
@@ -9,12 +11,15 @@ export const SWARM_BACKUP = command({
   flags: PASSPHRASE_FLAGS,
   run: async (context, { words: [file = ''], flags }) => {
     const passphrase = await readPassphrase(context, flags['passphrase-file'])
+    await checkTarget(file)
     const { writeDurably } = await import('../../../platform/backup/write-durably.ts')
     const stream = await context
       .api()
       .stream('POST', '/shoal/swarm/backup', { headers: passphraseHeader(passphrase), signal: context.signal })
     await writeDurably(file, stream, async path => {
       print(context, await describeBackup(path, passphrase))
+    }).catch((error: unknown) => {
+      throw withPath(error, file)
     })
   },
 })

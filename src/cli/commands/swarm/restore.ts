@@ -1,8 +1,8 @@
-import { createReadStream } from 'node:fs'
 import type { StateSummary } from '../../../api/swarm/state-summary.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { duration } from '../../command/flag.ts'
+import { openFile } from '../../files.ts'
 import { describeState } from '../../swarm/describe-backup.ts'
 import { PASSPHRASE_FLAGS, passphraseHeader, readPassphrase } from '../../swarm/passphrase.ts'
 import { joinCommand } from '../../swarm/read-swarm.ts'
@@ -21,11 +21,12 @@ export const SWARM_RESTORE = command({
   run: async (context, { words: [file = ''], flags }) => {
     const grace = flags['worker-grace']
     const graceSeconds = grace === undefined ? WORKER_GRACE_SECONDS : Math.ceil(grace / 1e9)
+    const body = await openFile(file)
     const headers = passphraseHeader(await readPassphrase(context, flags['passphrase-file']))
     const { NodeID, Summary } = await context
       .api()
       .json<{ readonly NodeID: string; readonly Summary: StateSummary }>('POST', '/shoal/swarm/restore', {
-        body: createReadStream(file),
+        body,
         signal: context.signal,
         headers: { 'content-type': 'application/octet-stream', ...headers },
         query: {

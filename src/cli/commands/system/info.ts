@@ -1,5 +1,5 @@
 import type { SystemInfo } from '../../../api/engine/engine-json.ts'
-import { print } from '../../cli-context.ts'
+import { print, printError } from '../../cli-context.ts'
 import { clientVersion } from '../../client-version.ts'
 import { command } from '../../command/command.ts'
 import { text } from '../../command/flag.ts'
@@ -16,6 +16,6 @@ export const INFO = command({
     const info = await context.api().get<SystemInfo>('/info')
     if (format !== '') return print(context, renderObject({ ...info, ClientInfo: { ...client, Plugins: [] } }, format))
     print(context, `${infoText(info)}\n`)
-    for (const warning of info.Warnings ?? []) context.stderr.write(`${warning}\n`)
+    for (const warning of info.Warnings ?? []) printError(context, warning)
   },
 })

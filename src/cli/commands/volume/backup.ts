@@ -1,6 +1,6 @@
 import type { BackupStatusJson, StartBackupJson } from '../../../api/engine/backup-json.ts'
 import { humanSize } from '../../../base/human-size.ts'
-import { print, type CliContext } from '../../cli-context.ts'
+import { print, printError, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
@@ -38,7 +38,7 @@ export const VOLUME_BACKUP = command({
     const sizes = `${humanSize(Size, 3)}, ${humanSize(Added, 3)} new`
     const line = `Saved ${names} from node ${done[0]?.Node} to ${Repository} as backup ${shortBackupId(ID)} (${sizes})`
     print(context, flags.quiet ? shortBackupId(ID) : line)
-    if (Warning !== '') context.stderr.write(`WARNING: ${Warning}\n`)
+    if (Warning !== '') printError(context, `WARNING: ${Warning}`)
   },
 })
 

@@ -1,5 +1,5 @@
 import type { ClusterVolumeSpec, Topology, Volume } from '../../../api/engine/engine-json.ts'
-import type { CliContext } from '../../cli-context.ts'
+import { printError, type CliContext } from '../../cli-context.ts'
 import { pairs } from '../../command/flag-lists.ts'
 import { size, text, type Flag, type FlagValues } from '../../command/flag.ts'
 
@@ -39,7 +39,7 @@ export function clusterSpecOf(flags: FlagValues<typeof CLUSTER_FLAGS>): ClusterV
   }
 }
 
-/** Waits a few seconds for the plugin, and warns if it has not created the volume. The leader keeps trying. */
+/** Waits a few seconds for the plugin, and warns if it has not created the volume. */
 export async function awaitCreation(context: CliContext, id: string): Promise<void> {
   const { clock, signal } = context
   for (const endMs = clock.monotonicMs() + CREATION_WAIT_MS; ; await clock.sleep(CREATION_POLL_MS, signal)) {
@@ -48,7 +48,7 @@ export async function awaitCreation(context: CliContext, id: string): Promise<vo
     const error = Status?.['Error']
     if (typeof error !== 'string' && clock.monotonicMs() < endMs) continue
     const reason = typeof error === 'string' ? error : 'its plugin has not answered'
-    context.stderr.write(`WARNING: the volume is not created yet, and the cluster keeps trying: ${reason}\n`)
+    printError(context, `WARNING: the volume is not created yet: ${reason}`)
     return
   }
 }

@@ -5,7 +5,7 @@ import type {
   StackPlan,
   StackRequest,
 } from '../../../api/engine/stack-json.ts'
-import { print, type CliContext } from '../../cli-context.ts'
+import { print, printError, type CliContext } from '../../cli-context.ts'
 import { encodeCredentials } from '../../registry/credential-store.ts'
 import { storedCredentials } from '../../registry/pull-image.ts'
 import { pathOf, stackServices } from './stack-services.ts'
@@ -92,7 +92,7 @@ function tellChanges(context: CliContext, { Changes }: Pick<StackDeployed, 'Chan
   for (const { Kind, Name, Action, Problems = [] } of Changes) {
     if (Action !== 'none') print(context, `${VERBS[Action]} ${Kind} ${Name}`)
     else if (Kind === 'service') print(context, `Unchanged service ${Name}`)
-    for (const problem of Problems) context.stderr.write(`${Kind} ${Name}: ${problem}\n`)
+    for (const problem of Problems) printError(context, `${Kind} ${Name}: ${problem}`)
   }
 }
 
@@ -116,7 +116,7 @@ function wayBack({ Name, Revision }: StackDeployed): string {
 
 /** Rolls back to the previous revision; removes the stack if there was none. */
 async function goBack(context: CliContext, { Name, Revision }: StackDeployed, options: DeployOptions): Promise<void> {
-  const say = (text: string): boolean => context.stderr.write(`${text}\n`)
+  const say = (text: string): void => printError(context, text)
   if (Revision === 0) {
     say('Cannot roll back: some managers are too old to keep revisions of stacks; update them')
   } else if (Revision === 1) {

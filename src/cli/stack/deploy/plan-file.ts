@@ -1,6 +1,7 @@
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, writeFileSync } from 'node:fs'
 import type { StackRequest } from '../../../api/engine/stack-json.ts'
 import { ShoalError } from '../../../base/errors.ts'
+import { readNamedFile } from '../../files.ts'
 
 /** The file of `stack plan --out`: everything that the deployment needs, with the data of secrets. */
 export interface SavedPlan {
@@ -31,7 +32,7 @@ export function readPlan(text: string, stack: string): SavedPlan | { readonly Pl
 
 function parsed(path: string): SavedPlan {
   try {
-    const plan = JSON.parse(readFileSync(path, 'utf8')) as Partial<SavedPlan> | null
+    const plan = JSON.parse(readNamedFile(path).toString()) as Partial<SavedPlan> | null
     if (typeof plan?.PlanID === 'string' && typeof plan.Stack === 'string' && plan.Request !== undefined)
       return { Stack: plan.Stack, PlanID: plan.PlanID, Prune: plan.Prune === true, Request: plan.Request }
   } catch (error) {

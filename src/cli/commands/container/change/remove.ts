@@ -1,4 +1,5 @@
 import { ShoalError } from '../../../../base/errors.ts'
+import { printError } from '../../../cli-context.ts'
 import { command } from '../../../command/command.ts'
 import { toggle } from '../../../command/flag.ts'
 import { forEach } from '../../../command/for-each.ts'
@@ -20,7 +21,7 @@ export const CONTAINER_REMOVE = command({
       } catch (error) {
         // Scripts clean up with --force, whether there is something or not.
         if (!force || !(error instanceof ShoalError) || error.kind !== 'not-found') throw error
-        context.stderr.write(`${error.message}\n`)
+        printError(context, error.message)
         return undefined
       }
     }),

@@ -1,4 +1,5 @@
 import type { ContainerUpdateResponse } from '../../../../api/engine/engine-json.ts'
+import { printError } from '../../../cli-context.ts'
 import { command } from '../../../command/command.ts'
 import { size, text } from '../../../command/flag.ts'
 import { forEach } from '../../../command/for-each.ts'
@@ -23,7 +24,7 @@ export const CONTAINER_UPDATE = command({
     }
     await forEach(context, words, async name => {
       const { Warnings: warnings } = await context.api().post<ContainerUpdateResponse>(`${pathOf(name)}/update`, body)
-      for (const warning of warnings ?? []) context.stderr.write(`WARNING: ${warning}\n`)
+      for (const warning of warnings ?? []) printError(context, `WARNING: ${warning}`)
       return name
     })
   },

@@ -1,0 +1,23 @@
+import { getSystemErrorMap } from 'node:util'
+import { messageOf } from '../base/errors.ts'
+
+const FILE_CALLS = new Set(['open', 'read', 'write', 'close', 'fsync', 'rename'])
+/** Of the connection that the data comes from. */
+const NETWORK_CODES = new Set(['ECONNRESET', 'ETIMEDOUT', 'EHOSTUNREACH'])
+
+/** The message of an error. Those of the file system read as in the docker CLI: "open a.tar: permission denied". */
+export function explainFileError(error: unknown): string {
+  const { errno = 0, syscall, path } = (error ?? {}) as NodeJS.ErrnoException
+  const reason = getSystemErrorMap().get(errno)
+  if (syscall === undefined || path === undefined || reason === undefined) return messageOf(error)
+  return `${syscall} ${path}: ${reason[0] === 'EISDIR' ? 'is a directory' : reason[1]}`
+}
+
+/** Gives an error of the file system the path that the user named: reads and writes have none, or a temporary one. */
+export function withPath(error: unknown, path: string): unknown {
+  const { syscall = '', code = '' } = (error ?? {}) as NodeJS.ErrnoException
+  if (!FILE_CALLS.has(syscall) || NETWORK_CODES.has(code)) return error
+  const named = Object.assign(error as Error, { path })
+  named.message = explainFileError(named)
+  return named
+}
