@@ -3,8 +3,8 @@ import { parseDocuments, type ParseGuard } from './parse-documents.ts'
 
 /** Limit for repairs, each of which parses the file again. */
 const MENDED_MAX = 100
-/** Limit for the text that repairs parse in all. */
-const REPARSED_BYTES_MAX = 2 * 2 ** 20
+/** Limit for what repairs parse in all. */
+const REPARSED_MAX = { bytes: 4 * 2 ** 20, values: 100_000 }
 /** More than the indentation of any surrounding line. */
 const INDENT = ' '.repeat(200)
 
@@ -23,12 +23,15 @@ export function parseLenient(text: string, guard: ParseGuard): Parsed {
   let parsed = first
   const lines = text.split('\n')
   const mended = new Map<number, number>()
-  while (mended.size < MENDED_MAX && (mended.size + 1) * text.length <= REPARSED_BYTES_MAX) {
+  const again = { bytes: 0, values: 0 }
+  const counting = { ...guard, value: () => void again.values++, document: () => undefined }
+  while (mended.size < MENDED_MAX && again.bytes < REPARSED_MAX.bytes && again.values < REPARSED_MAX.values) {
     const line = lineToIndent(parsed)
     if (line === undefined || mended.has(line) || lines[line - 1] === undefined) break
     lines[line - 1] = INDENT + (lines[line - 1] ?? '')
     mended.set(line, INDENT.length)
-    parsed = parse(lines.join('\n'), mended, { ...guard, value: () => undefined, document: () => undefined })
+    again.bytes += text.length
+    parsed = parse(lines.join('\n'), mended, counting)
   }
   return parsed.documents.every(document => document.errors.length === 0) ? parsed : first
 }
