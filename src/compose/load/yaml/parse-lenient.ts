@@ -4,7 +4,7 @@ import { parseDocuments, type ParseGuard } from './parse-documents.ts'
 /** Limit for repairs, each of which parses the file again. */
 const MENDED_MAX = 100
 /** Limit for what repairs parse in all. */
-const REPARSED_MAX = { bytes: 4 * 2 ** 20, values: 100_000 }
+const REPARSED_MAX = { bytes: 4 * 2 ** 20, values: 250_000 }
 /** More than the indentation of any surrounding line. */
 const INDENT = ' '.repeat(200)
 
