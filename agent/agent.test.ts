@@ -11,6 +11,7 @@ import { MemoryStore } from '../src/platform/storage/memory-store.ts'
 import { FakeManager } from '../test/support/fake-manager.ts'
 import { Agent, type AgentEvents } from './agent.ts'
 import { ScriptedExecutor, ScriptedWorld, type TaskScript } from './exec/scripted-executor.ts'
+import { TaskDb } from './task-db.ts'
 
 class World {
   readonly clock = new FakeClock()
@@ -373,4 +374,28 @@ test('heartbeats carry load only while the manager wants it, and each sample onc
   world.manager.wantsLoad = false
   await world.clock.advance(60_000)
   assert.deepEqual(sent(), [7, 8, 9])
+})
+
+test('with a full disk the agent removes tasks, rejects new ones, keeps its session, and stores all later', async t => {
+  const world = new World()
+  await using agent = await started(world)
+  await world.complete(task('old'), task('kept'))
+  const full = t.mock.method(world.kv, 'batch', async () => Promise.reject(new Error('no space left on device')))
+  await world.incremental(1, task('new'), task('kept', 'shutdown'), { ...task('old'), action: 'remove' })
+  await world.clock.advance(60_000)
+  assert.deepEqual(world.processes.running(), [])
+  const { state, err } = world.manager.reports.findLast(({ taskId }) => taskId === 'new')?.status ?? {}
+  assert.deepEqual([state, err], ['rejected', 'no space left on device'])
+  assert.equal(agent.storeProblem, 'no space left on device')
+  const complaints = world.logger.lines.filter(({ level, message }) => level === 'error' || message === 'session ended')
+  assert.equal(complaints.length, 1)
+
+  full.mock.restore()
+  await world.clock.advance(5_000)
+  assert.equal(agent.storeProblem, undefined)
+  const stored = await new TaskDb(world.kv, world.logger).load()
+  assert.deepEqual(
+    stored.map(({ task, status }) => `${task.id} ${status?.state}`),
+    ['kept shutdown', 'new rejected'],
+  )
 })

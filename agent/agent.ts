@@ -25,6 +25,8 @@ import { Worker } from './worker.ts'
  * the managers return.
  */
 const BACKOFF = { baseMs: 100, maxMs: 600 }
+/** Interval for repeating writes that failed. */
+const FLUSH_MS = 5_000
 /** Interval between checks for a session, and between attempts of a call. */
 const CALL_RETRY_MS = 100
 const CALL_TIMEOUT_MS = 10_000
@@ -107,7 +109,7 @@ export class Agent implements AsyncDisposable {
   constructor(options: AgentOptions) {
     const { clock, random, logger, executor, nodeId, dialer, serve } = options
     this.#options = options
-    this.#db = new TaskDb(options.kv)
+    this.#db = new TaskDb(options.kv, logger)
     this.#managers = new ManagerList({ random, addresses: options.managers })
     this.#reporter = new Reporter({ clock, logger })
     this.#worker = new Worker({
@@ -128,6 +130,11 @@ export class Agent implements AsyncDisposable {
     return this.#state
   }
 
+  /** Why this node cannot store tasks; undefined if it can. */
+  get storeProblem(): string | undefined {
+    return this.#db.problem
+  }
+
   /** Resumes tasks from before the restart and starts connecting to managers. */
   async start(): Promise<void> {
     const remembered = await this.#db.loadManagers()
@@ -136,6 +143,12 @@ export class Agent implements AsyncDisposable {
     this.#state = { ...this.#state, managers: remembered }
     await this.#worker.start()
     this.#group.run('agent', signal => this.#run(signal))
+    this.#group.run('store tasks', async signal => {
+      for (;;) {
+        await this.#options.clock.sleep(FLUSH_MS, signal)
+        await this.#db.flush()
+      }
+    })
   }
 
   /** Replaces the known managers, after they moved while this node was disconnected. */
@@ -230,6 +243,7 @@ export class Agent implements AsyncDisposable {
     await this.#group[Symbol.asyncDispose]()
     await this.#taskAccess?.[Symbol.asyncDispose]()
     await this.#worker[Symbol.asyncDispose]()
+    await this.#db.flush()
   }
 
   /**

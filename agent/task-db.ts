@@ -2,7 +2,9 @@ import { decode, encode } from '../src/api/codec/codec.ts'
 import type { WeightedPeer } from '../src/api/swarm/dispatcher.ts'
 import type { Task, TaskStatus } from '../src/api/swarm/objects.ts'
 import { isTerminal } from '../src/api/swarm/task-state.ts'
+import type { Logger } from '../src/base/logger.ts'
 import type { KvStore } from '../src/base/storage.ts'
+import { WriteBehind } from './write-behind.ts'
 
 const TASKS = 'agent/task/'
 const STATUSES = 'agent/status/'
@@ -15,13 +17,28 @@ export interface StoredTask {
   readonly status: TaskStatus | undefined
 }
 
-/** State that an agent keeps over a restart: tasks, their statuses and the managers' addresses. */
+/**
+ * State that an agent keeps over a restart: tasks, their statuses and the managers' addresses. Writes never throw,
+ * because a node must obey also with a full disk.
+ */
 export class TaskDb {
   readonly #kv: KvStore
+  readonly #writes: WriteBehind
 
   /** @param kv not closed by the agent; keys under "agent/" */
-  constructor(kv: KvStore) {
+  constructor(kv: KvStore, logger: Logger) {
     this.#kv = kv
+    this.#writes = new WriteBehind(kv, logger)
+  }
+
+  /** Why some changes are only in memory; undefined if none is. */
+  get problem(): string | undefined {
+    return this.#writes.problem
+  }
+
+  /** Repeats the writes that failed, if any. */
+  async flush(): Promise<void> {
+    await this.#writes.write([])
   }
 
   async load(): Promise<readonly StoredTask[]> {
@@ -36,21 +53,19 @@ export class TaskDb {
     return stored
   }
 
-  /** Writes all tasks with one flush. */
-  async putTasks(tasks: readonly Task[]): Promise<void> {
-    if (tasks.length > 0)
-      await this.#kv.batch(tasks.map(task => ({ kind: 'put', key: TASKS + task.id, value: encode('Task', task) })))
+  /** Writes all tasks with one flush. @returns false if they are only in memory */
+  async putTasks(tasks: readonly Task[]): Promise<boolean> {
+    return this.#writes.write(tasks.map(task => ({ kind: 'put', key: TASKS + task.id, value: encode('Task', task) })))
   }
 
   /** Flushes final states only: any other state can be read from the container. */
   async putStatus(taskId: string, status: TaskStatus): Promise<void> {
-    await this.#kv.batch([{ kind: 'put', key: STATUSES + taskId, value: encode('TaskStatus', status) }], {
-      durable: isTerminal(status.state),
-    })
+    const value = encode('TaskStatus', status)
+    await this.#writes.write([{ kind: 'put', key: STATUSES + taskId, value }], isTerminal(status.state))
   }
 
   async removeTask(taskId: string): Promise<void> {
-    await this.#kv.batch([
+    await this.#writes.write([
       { kind: 'delete', key: TASKS + taskId },
       { kind: 'delete', key: STATUSES + taskId },
     ])
@@ -62,6 +77,6 @@ export class TaskDb {
   }
 
   async putManagers(managers: readonly WeightedPeer[]): Promise<void> {
-    await this.#kv.batch([{ kind: 'put', key: MANAGERS, value: encode('SessionMessage', { managers }) }])
+    await this.#writes.write([{ kind: 'put', key: MANAGERS, value: encode('SessionMessage', { managers }) }])
   }
 }

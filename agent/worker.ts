@@ -1,7 +1,7 @@
 import { make } from '../src/api/codec/codec.ts'
 import type { Assignment, AssignmentChange, AssignmentsMessage } from '../src/api/swarm/dispatcher.ts'
 import type { Task, TaskStatus } from '../src/api/swarm/objects.ts'
-import { compareTaskStates } from '../src/api/swarm/task-state.ts'
+import { compareTaskStates, isAtLeast } from '../src/api/swarm/task-state.ts'
 import type { Clock } from '../src/base/clock.ts'
 import type { Logger } from '../src/base/logger.ts'
 import { TaskGroup } from '../src/base/task-group.ts'
@@ -120,12 +120,21 @@ export class Worker implements AsyncDisposable {
   }
 
   async #put(tasks: readonly Task[]): Promise<void> {
-    await this.#db.putTasks(tasks)
+    if (tasks.length === 0) return
+    const problem = (await this.#db.putTasks(tasks)) ? undefined : this.#db.problem
     for (const task of tasks) {
       const manager = this.#managers.get(task.id)
-      if (manager === undefined) this.#manage(task, undefined)
-      else manager.update(task)
+      if (manager !== undefined) manager.update(task)
+      else if (problem !== undefined && isToBegin(task)) await this.#reject(task, problem)
+      else this.#manage(task, undefined)
     }
+  }
+
+  /** A task that is not stored gets no container: after a restart nothing would remove it. */
+  async #reject(task: Task, err: string): Promise<void> {
+    const status = make('TaskStatus', { state: 'rejected', timestampMs: this.#clock.nowMs(), message: 'assigned', err })
+    this.#manage(task, status)
+    await this.#onStatus(task.id, status)
   }
 
   #manage(task: Task, stored: TaskStatus | undefined): void {
@@ -146,12 +155,7 @@ export class Worker implements AsyncDisposable {
   }
 
   async #onStatus(taskId: string, status: TaskStatus): Promise<void> {
-    try {
-      await this.#db.putStatus(taskId, status)
-    } catch (err) {
-      // The task keeps running: after a restart its state is read from its container.
-      this.#logger.error('cannot store task status', { taskId, err })
-    }
+    await this.#db.putStatus(taskId, status)
     this.#reporter.report(taskId, status)
     const manager = this.#managers.get(taskId)
     if (manager !== undefined) for (const watcher of this.#watchers) watcher(manager)
@@ -183,6 +187,10 @@ export class Worker implements AsyncDisposable {
       dependencies: this.#executor.provided().filter(ref => !listed.has(keyOf(ref))),
     }
   }
+}
+
+function isToBegin({ status, desiredState }: Task): boolean {
+  return !isAtLeast(status?.state ?? 'assigned', 'accepted') && !isAtLeast(desiredState, 'shutdown')
 }
 
 function removalsOf(changes: readonly AssignmentChange[]): {

@@ -90,6 +90,8 @@ export interface Containers {
     readonly all?: boolean
     readonly limit?: number
     readonly size?: boolean
+    /** Sizes include the log files. */
+    readonly withLogs?: boolean
     readonly filters?: Filters
   }): Promise<readonly ContainerSummary[]>
   /**

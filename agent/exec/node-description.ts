@@ -24,7 +24,9 @@ export interface HostFacts {
   readonly encryption?: NodeEncryption | undefined
   /** Why the HTTP ingress does not serve its newest routes. */
   readonly httpProblem?: string | undefined
-  /** Single routes that it does not serve. */
+  /** Why the host cannot store new tasks. */
+  readonly diskProblem?: string | undefined
+  /** Single routes that the HTTP ingress does not serve. */
   readonly httpFaults?: readonly string[]
 }
 
@@ -50,6 +52,7 @@ export function nodeDescription(facts: HostFacts): NodeDescription {
     ...(facts.encryption === undefined ? {} : { encryption: facts.encryption }),
     httpFaults: (facts.httpFaults ?? []).slice(0, FAULTS_MAX).map(fault => fault.slice(0, FAULT_LENGTH_MAX)),
     ...(facts.httpProblem === undefined ? {} : { httpProblem: facts.httpProblem }),
+    ...(facts.diskProblem === undefined ? {} : { diskProblem: facts.diskProblem.slice(0, FAULT_LENGTH_MAX) }),
   })
 }
 

@@ -365,7 +365,8 @@ export class NetworkRegistry {
   }
 
   #add(record: NetworkRecord): void {
-    this.#files.write(record.id, record)
+    // Each start adds the predefined networks again, and must succeed on a full disk.
+    if (JSON.stringify(record) !== JSON.stringify(this.#records.get(record.id))) this.#files.write(record.id, record)
     this.#records.set(record.id, record)
   }
 

@@ -20,6 +20,7 @@ import { createServiceFilters } from './service-filters.ts'
 export function createFilters(task: Task, surroundings: Surroundings): readonly Filter[] {
   return [
     readyFilter(),
+    diskFilter(),
     resourceFilter(task),
     pluginFilter(task, surroundings.view),
     encryptionFilter(task, surroundings.view),
@@ -61,6 +62,15 @@ function readyFilter(): Filter {
       const state = node.status?.state ?? 'unknown'
       return [{ reason: state === 'ready' ? `availability ${node.spec?.availability}` : `state ${state}` }]
     },
+  }
+}
+
+function diskFilter(): Filter {
+  return {
+    name: 'disk',
+    isFit: ({ node }) => node.description?.diskProblem === undefined,
+    explain: onNodes('no space left on the disk of'),
+    lacks: ({ node }) => [{ reason: node.description?.diskProblem ?? '' }],
   }
 }
 

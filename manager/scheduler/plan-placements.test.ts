@@ -87,6 +87,12 @@ test('nodes that are not ready or not active get no tasks, and the explanation c
   assert.deepEqual(await outcome(...many(1)), { err: 'no suitable node' })
 })
 
+test('a node with a full disk gets no tasks', async () => {
+  const full = node('full', { description: { diskProblem: 'no space left on the disk of /var/lib/shoal' } })
+  assert.deepEqual(await outcome(full, node('a'), ...many(2)), { a: 2 })
+  assert.deepEqual(await outcome(full, ...many(1)), { err: 'no suitable node (no space left on the disk of 1 node)' })
+})
+
 test('reservations fill a node, also those of stopping tasks; only its first failing filter counts', async () => {
   const spec = {
     resources: { reservations: { nanoCpus: 1e9, memoryBytes: 10 } },

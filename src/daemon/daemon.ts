@@ -35,6 +35,7 @@ import { createLiveBackend, type OwnAgent } from './api/live-backend.ts'
 import type { DaemonConfig } from './config/daemon-config.ts'
 import { deviceFolders } from './config/device-folders.ts'
 import { checkDataFormat } from './data-format.ts'
+import { DiskWatch } from './disk-watch.ts'
 import { DockerSocketLink } from './docker-socket.ts'
 import { listenOnHosts } from './listen.ts'
 import type { LiveConfig } from './config/live-config.ts'
@@ -108,7 +109,7 @@ export class Daemon implements AsyncDisposable {
     // The engine restricts the permissions later, once it is sure that no other daemon uses the folder.
     mkdirSync(config.dataRoot, { recursive: true, mode: 0o711 })
     mkdirSync(config.execRoot, { recursive: true, mode: 0o711 })
-    const kv = this.#own(await claimDataRoot(config.dataRoot))
+    const kv = this.#own(await claimDataRoot(config.dataRoot, config.execRoot))
     const kernel = createLinuxKernel()
     // A read passes through the daemon and two managers, and would wait for a turn in each beside busy containers.
     kernel.processes.preferShortTurns(process.pid)
@@ -137,6 +138,8 @@ export class Daemon implements AsyncDisposable {
     )
     const selfCheck = new SelfCheck({ networks: engine.networks, hostname: hostname(), clock, logger })
     const work = this.#own(new TaskGroup(logger))
+    const disks = new DiskWatch({ folders: [config.dataRoot, config.execRoot], clock, logger })
+    work.run('watch the disks', signal => disks.run(signal))
     const sampler = createLoadSampler(engine, config.dataRoot, { kernel, clock, logger })
     const imageBlobs = new ImageBlobs(new BlobFolder(join(config.dataRoot, 'swarm', BLOB_FOLDER)), clock)
     let ownAgent: OwnAgent | undefined
@@ -169,6 +172,7 @@ export class Daemon implements AsyncDisposable {
               ownManager: () => swarm.ownManager?.client,
               onAgent: agent => (ownAgent = agent),
               config: () => live.current,
+              diskProblem: () => disks.problem,
               kv,
               clock,
               random,
@@ -211,6 +215,7 @@ export class Daemon implements AsyncDisposable {
       runtime: engine.runtime.name,
       runtimes: engine.runtimeNames,
       backupFailure: () => backups.failure,
+      diskProblem: () => disks.problem,
       networkWarnings: () => [...(engine.networks.warnings?.() ?? []), ...selfCheck.warnings()],
       hasUserNamespaces: engine.idMapping !== undefined,
       appArmorProblem: () => engine.appArmor.problem,
@@ -335,10 +340,10 @@ export class Daemon implements AsyncDisposable {
 }
 
 /** Opens the agent's store. Only one process can open it, so this locks everything below the data root. */
-export async function claimDataRoot(dataRoot: string): Promise<LevelStore> {
+export async function claimDataRoot(dataRoot: string, execRoot: string): Promise<LevelStore> {
   checkDataFormat(dataRoot)
   try {
-    return await LevelStore.open(join(dataRoot, 'agent'))
+    return await LevelStore.open(join(dataRoot, 'agent'), { spareFolder: join(execRoot, 'agent-copy') })
   } catch (cause) {
     if (!/lock/i.test(messageOf(cause))) throw cause
     throw new ShoalError(

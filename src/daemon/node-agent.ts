@@ -52,6 +52,8 @@ export interface NodeAgentParts {
   /** Called with the agent once it exists, and without one when it ends. */
   readonly onAgent?: (agent: Agent | undefined) => void
   readonly config: () => DaemonConfig
+  /** Why this host has no room for containers; undefined if it has. */
+  readonly diskProblem: () => string | undefined
   /** Tasks and their statuses; owned by the caller. */
   readonly kv: KvStore
   readonly clock: Clock
@@ -101,6 +103,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
           encryption: engine.networks.encryption?.(),
           httpProblem: proxy.problem,
           httpFaults: proxy.faults,
+          diskProblem: parts.diskProblem() ?? agent.storeProblem,
         }),
       ),
   })
@@ -208,6 +211,7 @@ function describe(
     readonly encryption: NodeEncryption | undefined
     readonly httpProblem: string | undefined
     readonly httpFaults: readonly string[]
+    readonly diskProblem: string | undefined
   },
 ): NodeDescription {
   return nodeDescription({
@@ -226,6 +230,7 @@ function describe(
     encryption: options.encryption,
     httpProblem: options.httpProblem,
     httpFaults: options.httpFaults,
+    diskProblem: options.diskProblem,
   })
 }
 

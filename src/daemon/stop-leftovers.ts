@@ -15,7 +15,7 @@ import { endManager } from '../node/manager-process.ts'
  */
 export async function stopLeftovers(live: LiveConfig, logger: Logger): Promise<void> {
   const [clock, random, kernel] = [new SystemClock(), new CryptoRandom(), createLinuxKernel()]
-  await using _claim = await claimDataRoot(live.current.dataRoot)
+  await using _claim = await claimDataRoot(live.current.dataRoot, live.current.execRoot)
   const attachments: PlainAttachments = new PlainAttachments({ clock, logger, containers: () => engine.containers })
   await using engine = await createEngine(live, logger, {
     kernel,

@@ -68,6 +68,7 @@ export class NodeCertificates implements AsyncDisposable {
   #tlsInfo: { readonly of: TlsCredentials; readonly value: TlsInfo } | undefined
   /** Key digest of the required issuer; empty: any. */
   #wantedIssuer: Uint8Array = new Uint8Array()
+  #wantedRoot = ''
   #isFollowing = false
   #problem = ''
 
@@ -143,10 +144,10 @@ export class NodeCertificates implements AsyncDisposable {
 
   /** Replaces the trusted roots in the background. Does nothing if they are unchanged. */
   trust(rootPem: string): void {
-    if (rootPem === '' || rootPem === this.rootPem) return
-    this.#group.run('store the new root certificate', async () =>
-      this.#change(async () => this.#replace({ ...this.#current(), rootCertPem: rootPem })),
-    )
+    if (rootPem === '') return
+    this.#wantedRoot = rootPem
+    if (rootPem === this.rootPem) return
+    this.#group.run('store the new root certificate', async signal => this.#untilTrusted(rootPem, signal))
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -180,6 +181,20 @@ export class NodeCertificates implements AsyncDisposable {
       }
     }
     throw failure
+  }
+
+  /** The managers send a root only once, and the disk may be full then. */
+  async #untilTrusted(rootCertPem: string, signal: AbortSignal): Promise<void> {
+    const { clock, random, logger } = this.#parts
+    const backoff = new Backoff({ ...FOLLOW_BACKOFF, random })
+    while (rootCertPem === this.#wantedRoot) {
+      try {
+        return await this.#change(async () => this.#replace({ ...this.#current(), rootCertPem }))
+      } catch (err) {
+        logger.warn('cannot store the new root certificate; trying again', { err })
+        await clock.sleep(backoff.next(), signal)
+      }
+    }
   }
 
   async #untilOfWantedIssuer(signal: AbortSignal): Promise<void> {

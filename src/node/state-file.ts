@@ -7,7 +7,7 @@ import {
   readFileSync,
   renameSync,
   rmSync,
-  writeSync,
+  writeFileSync,
 } from 'node:fs'
 import { basename, dirname } from 'node:path'
 import { ShoalError, messageOf } from '../base/errors.ts'
@@ -50,7 +50,8 @@ export class StateFile<T> {
     const temporary = `${this.path}.new`
     const file = openSync(temporary, 'w', 0o600)
     try {
-      writeSync(file, this.#ring.seal(JSON.stringify(value, null, 1), basename(this.path)))
+      // Unlike writeSync(), it fails when a full disk takes only a part.
+      writeFileSync(file, this.#ring.seal(JSON.stringify(value, null, 1), basename(this.path)))
       fsyncSync(file)
     } finally {
       closeSync(file)

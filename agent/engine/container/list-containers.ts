@@ -14,6 +14,8 @@ export interface ListOptions {
   readonly all?: boolean
   readonly limit?: number
   readonly size?: boolean
+  /** Sizes include the log files. */
+  readonly withLogs?: boolean
   readonly filters?: Filters
 }
 

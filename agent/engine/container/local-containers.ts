@@ -21,6 +21,7 @@ import type { Launcher } from '../runtime/launcher.ts'
 import type { Snapshotter } from '../snapshot/snapshotter.ts'
 import { refuseRemoved, type Container, type ExitNotice } from './record/container.ts'
 import type { ContainerFiles } from './container-files.ts'
+import { logBytes } from '../log/log-bytes.ts'
 import { listContainers, type ListOptions } from './list-containers.ts'
 import type { ContainerLogs } from './run/container-logs.ts'
 import { checkName, detachKeysOf } from './create/container-create.ts'
@@ -180,7 +181,7 @@ export class LocalContainers implements Containers {
   }
 
   async list(options: ListOptions): Promise<readonly ContainerSummary[]> {
-    return listContainers(this.#options, options, container => this.#sizes(container))
+    return listContainers(this.#options, options, container => this.#sizes(container, options.withLogs))
   }
 
   async wait(
@@ -371,8 +372,12 @@ export class LocalContainers implements Containers {
     }
   }
 
-  async #sizes(container: Container): Promise<{ readonly SizeRw: number; readonly SizeRootFs: number }> {
-    const written = await this.#writtenBytes(container)
+  async #sizes(
+    container: Container,
+    withLogs = false,
+  ): Promise<{ readonly SizeRw: number; readonly SizeRootFs: number }> {
+    const logged = withLogs ? await logBytes(this.#options.logs.path(container)) : 0
+    const written = logged + (await this.#writtenBytes(container))
     return {
       SizeRw: written,
       SizeRootFs: written + (this.#options.images.find(container.record.imageId)?.sizeBytes ?? 0),

@@ -5,6 +5,7 @@ import {
   type ChangedTable,
 } from '../../../src/api/engine/overlay-changes.ts'
 import type { OverlayTable } from '../../../src/api/engine/overlay.ts'
+import { hasCode } from '../../../src/base/errors.ts'
 import type { OverlayRecord } from '../network-records.ts'
 import type { RecordFiles } from '../../disk/record-files.ts'
 
@@ -16,6 +17,8 @@ export class OverlayRecords {
   readonly #files: RecordFiles<OverlayRecord>
   /** Bytes that may still be appended; absent: the next write is complete. */
   readonly #room = new Map<string, number>()
+  /** Networks whose newest table is not on disk. */
+  readonly #behind = new Set<string>()
 
   constructor(files: RecordFiles<OverlayRecord>) {
     this.#files = files
@@ -27,8 +30,21 @@ export class OverlayRecords {
     return records
   }
 
-  /** @param previous the previous table, whose entries the kernel has until the new one is programmed */
+  /**
+   * On a full disk the older record stays: the kernel must get the table all the same.
+   * @param previous the previous table, whose entries the kernel has until the new one is programmed
+   */
   write(table: OverlayTable, previous: OverlayTable | undefined): void {
+    try {
+      this.#write(table, previous)
+      this.#behind.delete(table.networkId)
+    } catch (error) {
+      if (!hasCode(error, 'disk-full')) throw error
+      this.#behind.add(table.networkId)
+    }
+  }
+
+  #write(table: OverlayTable, previous: OverlayTable | undefined): void {
     const id = table.networkId
     const room = this.#room.get(id)
     // If this write fails, the next one is complete.
@@ -47,12 +63,14 @@ export class OverlayRecords {
   /** Merges each table into one file, which earlier versions can read. */
   join(tables: Iterable<OverlayTable>): void {
     for (const table of tables)
-      if (this.#files.appended(table.networkId).length > 0) this.#files.write(table.networkId, { table })
+      if (this.#behind.has(table.networkId) || this.#files.appended(table.networkId).length > 0)
+        this.write(table, undefined)
     this.#room.clear()
   }
 
   remove(id: string): void {
     this.#room.delete(id)
+    this.#behind.delete(id)
     this.#files.remove(id)
   }
 

@@ -4539,6 +4539,11 @@ export const SCHEMA = {
          "oneof": [
           "keepsClusterVolumes"
          ]
+        },
+        "_diskProblem": {
+         "oneof": [
+          "diskProblem"
+         ]
         }
        },
        "fields": {
@@ -4630,6 +4635,13 @@ export const SCHEMA = {
         "csi": {
          "type": "CsiPlugins",
          "id": 171
+        },
+        "diskProblem": {
+         "type": "string",
+         "id": 62,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },

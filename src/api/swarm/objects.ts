@@ -84,6 +84,8 @@ export interface NodeDescription {
   readonly keepsClusterVolumes?: boolean
   /** absent: it has none */
   readonly csi?: CsiPlugins
+  /** why the node cannot store new tasks; absent: it can */
+  readonly diskProblem?: string
 }
 
 /** A node's public keys for encrypted networks. problem: why it has none; else empty. */

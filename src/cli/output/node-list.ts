@@ -1,3 +1,4 @@
+import { DISK_FULL } from '../../api/engine/node-status.ts'
 import type { Node } from '../../api/engine/swarm-json.ts'
 import { compareNatural } from './human.ts'
 import type { Listing } from './list.ts'
@@ -13,11 +14,12 @@ export type NodeRow = Readonly<
  * @param rootPem the root certificate of the swarm, if known
  */
 export function listNodes(nodes: readonly Node[], selfId: string, rootPem = ''): Listing<NodeRow> {
+  const full = new Set(nodes.filter(({ Status }) => Status?.Message?.startsWith(DISK_FULL)).map(({ ID }) => ID))
   return {
     columns: [
       ['ID', row => `${row.ID}${row.Self ? ' *' : ''}`],
       ['HOSTNAME', 'Hostname'],
-      ['STATUS', 'Status'],
+      ['STATUS', row => (full.has(row.ID) ? `${row.Status} (${DISK_FULL})` : row.Status)],
       ['AVAILABILITY', 'Availability'],
       ['MANAGER STATUS', 'ManagerStatus'],
       ['ENGINE VERSION', 'EngineVersion'],

@@ -78,7 +78,7 @@ async function withCluster(
       known,
       networks.flatMap(({ network }) => (network === undefined ? [] : [network])),
     )
-    return { info, warnings: [...warnings, ...httpWarnings(known)] }
+    return { info, warnings: [...warnings, ...httpWarnings(known), ...diskWarnings(known)] }
   } catch (error) {
     // There is neither a leader nor a local state.
     if (error instanceof ShoalError) return { info: local, warnings: [] }
@@ -110,6 +110,14 @@ export function httpWarnings(nodes: readonly Pick<Node, 'description' | 'status'
     httpProblem === undefined || status?.state !== 'ready'
       ? []
       : [`WARNING: Node ${hostname} does not serve the newest routes of the HTTP ingress: ${httpProblem}`],
+  )
+}
+
+function diskWarnings(nodes: readonly Pick<Node, 'description' | 'status'>[]): readonly string[] {
+  return nodes.flatMap(({ description: { hostname, diskProblem } = {}, status }) =>
+    diskProblem === undefined || status?.state !== 'ready'
+      ? []
+      : [`WARNING: Node ${hostname} gets no new tasks: ${diskProblem}`],
   )
 }
 

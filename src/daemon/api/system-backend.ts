@@ -32,6 +32,8 @@ export interface SystemBackendParts {
   readonly swarm: SwarmNode
   /** Why the last scheduled backup failed; empty when it succeeded, or none is configured. */
   readonly backupFailure: () => string
+  /** Why this host has no room for containers; undefined if it has. */
+  readonly diskProblem: () => string | undefined
   /** Problems that prevent container networking. */
   readonly networkWarnings: () => readonly string[]
   readonly containers: { list(options: { readonly all: boolean }): Promise<readonly ContainerSummary[]> }

@@ -46,6 +46,7 @@ test('info has every field of the API, with the configured values', async t => {
     clock: new SystemClock(),
     kernel: new FakeKernel(),
     backupFailure: () => '',
+    diskProblem: () => undefined,
     networkWarnings: () => [],
     engineId: 'id',
     runtime: 'crun',

@@ -85,6 +85,7 @@ export async function systemInfo(parts: SystemBackendParts, runtimeVersion: Runt
       ...(parts.appArmorProblem() === ''
         ? []
         : [`WARNING: Containers run without an AppArmor profile: ${parts.appArmorProblem()}`]),
+      ...ownDiskWarnings(parts.diskProblem()),
       ...parts.networkWarnings(),
       ...swarmPart.warnings,
       ...backupWarnings(parts.backupFailure(), config.swarmBackupFolder),
@@ -174,4 +175,10 @@ function genericResource(text: string): GenericResource {
   return /^\d+$/.test(value)
     ? { DiscreteResourceSpec: { Kind, Value: Number(value) } }
     : { NamedResourceSpec: { Kind, Value: value } }
+}
+
+function ownDiskWarnings(problem: string | undefined): readonly string[] {
+  return problem === undefined
+    ? []
+    : [`WARNING: This host cannot start containers: ${problem}. docker system df shows what uses the disk.`]
 }

@@ -4,6 +4,7 @@ import type {
   NodeDescription as DescriptionJson,
   NodeSpec as NodeSpecJson,
 } from '../../api/engine/swarm-json.ts'
+import { DISK_FULL } from '../../api/engine/node-status.ts'
 import type { TLSInfo } from '../../api/engine/engine-json.ts'
 import type { Node, NodeDescription, TlsInfo } from '../../api/swarm/objects.ts'
 import type { NodeSpec } from '../../api/swarm/specs.ts'
@@ -21,7 +22,7 @@ export function nodeToJson(node: Node): NodeJson {
       Availability: spec?.availability ?? 'active',
     },
     Description: descriptionToJson(node.description),
-    Status: { State: status?.state ?? 'unknown', Message: some(status?.message), Addr: some(status?.addr) },
+    Status: { State: status?.state ?? 'unknown', Message: some(statusMessage(node)), Addr: some(status?.addr) },
     ManagerStatus:
       managerStatus === undefined
         ? undefined
@@ -31,6 +32,11 @@ export function nodeToJson(node: Node): NodeJson {
             Addr: some(managerStatus.addr),
           },
   }
+}
+
+function statusMessage({ status, description }: Node): string | undefined {
+  const problem = description?.diskProblem
+  return status?.state === 'ready' && problem !== undefined ? `${DISK_FULL}: ${problem}` : status?.message
 }
 
 /** @throws ShoalError `bad-parameter`: role and availability must be given, as in Docker */

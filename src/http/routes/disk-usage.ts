@@ -9,7 +9,11 @@ import type { Filters } from '../../api/engine/filters.ts'
 
 export interface DiskUsageBackend {
   readonly containers: {
-    list(options: { readonly all: boolean; readonly size: boolean }): Promise<readonly ContainerSummary[]>
+    list(options: {
+      readonly all: boolean
+      readonly size: boolean
+      readonly withLogs: boolean
+    }): Promise<readonly ContainerSummary[]>
   }
   readonly images: {
     list(options: { readonly all: boolean; readonly sharedSize: boolean }): Promise<readonly ImageSummary[]>
@@ -41,7 +45,8 @@ export function diskUsageRoutes({ containers, images, volumes, builder }: DiskUs
             ? 0
             : ((await images.layersBytes?.()) ?? imageList.reduce((sum, { Size = 0 }) => sum + Size, 0)),
         Images: imageList,
-        Containers: wants('container') ? await containers.list({ all: true, size: true }) : undefined,
+        // Unlike in Docker, logs count: they are what fills most disks, and clients only add up SizeRw.
+        Containers: wants('container') ? await containers.list({ all: true, size: true, withLogs: true }) : undefined,
         Volumes: wants('volume')
           ? (await volumes.list({}, { size: true })).Volumes.map(volume => ({
               ...volume,

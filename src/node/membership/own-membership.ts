@@ -39,6 +39,8 @@ export class OwnMembership {
   readonly #onNode: (node: Node) => void
   #current: (Omit<Membership, 'state'> & { state: SwarmState }) | undefined
   #isChanging = false
+  /** The file has an older list of managers. */
+  #isFileBehind = false
 
   /** @param onNode called with the managers' record of this node, at each change */
   constructor(parts: SwarmNodeParts, onNode: (node: Node) => void) {
@@ -125,7 +127,7 @@ export class OwnMembership {
           this.#onNode(node)
         },
         onManagers: managers => {
-          if (this.#current !== undefined && managers.length > 0) this.remember({ ...this.#current.state, managers })
+          this.#rememberManagers(managers)
         },
         onRootCa: rootPem => {
           certificates.trust(rootPem)
@@ -173,8 +175,10 @@ export class OwnMembership {
 
   /** Durable when it returns. If the state cannot be written, it is not used either. */
   remember(state: SwarmState): void {
-    if (this.#current === undefined || JSON.stringify(state) === JSON.stringify(this.#current.state)) return
+    if (this.#current === undefined) return
+    if (!this.#isFileBehind && JSON.stringify(state) === JSON.stringify(this.#current.state)) return
     this.stateFile.write(state)
+    this.#isFileBehind = false
     this.#current.state = state
   }
 
@@ -183,6 +187,19 @@ export class OwnMembership {
     this.failure = ''
     rmSync(this.folder, { recursive: true, force: true })
     this.lock.load()
+  }
+
+  /** A full disk must not end the session that brought the list. */
+  #rememberManagers(managers: SwarmState['managers']): void {
+    if (this.#current === undefined || managers.length === 0) return
+    const state = { ...this.#current.state, managers }
+    try {
+      this.remember(state)
+    } catch (err) {
+      this.parts.logger.warn('cannot store the list of managers', { err })
+      this.#current.state = state
+      this.#isFileBehind = true
+    }
   }
 }
 

@@ -1,63 +1,136 @@
-import { chmod, mkdir } from 'node:fs/promises'
+import { chmod, cp, mkdir, readdir, rm, stat, statfs } from 'node:fs/promises'
+import { join } from 'node:path'
 import { Level } from 'level'
-import { messageOf, ShoalError } from '../../base/errors.ts'
+import { diskFullMessage, hasCode, isDiskFull, messageOf, ShoalError } from '../../base/errors.ts'
 import type { KvStore, KvWrite } from '../../base/storage.ts'
+
+type Database = Level<string, Uint8Array>
+
+const NO_ROOM = /no space left on device|quota exceeded/i
+/** Opening writes the log as a table, and a few small files. */
+const OPEN_MARGIN_BYTES = 256 * 1024
+const OPEN_INODES = 8
 
 /**
  * A KvStore on LevelDB: a directory that one process can open at a time. The directory is private, because LevelDB
  * creates world-readable files.
  */
 export class LevelStore implements KvStore {
-  readonly #db: Level<string, Uint8Array>
+  readonly #path: string
+  #db: Database
+  /** After a failed write LevelDB refuses further ones, or loses them at its next start: it must be opened anew. */
+  #isBroken = false
+  #reopening: Promise<void> | undefined
+  /** The folder of a copy that serves reads until the disk has room. */
+  #copy: string | undefined
 
-  private constructor(db: Level<string, Uint8Array>) {
+  private constructor(path: string, db: Database) {
+    this.#path = path
     this.#db = db
   }
 
   /**
    * Opens the directory, and creates it if missing.
-   * @throws ShoalError `store-open-failed` (failed-precondition), also when another process has it open
+   * @param options.spareFolder LevelDB cannot open without writing. On a full disk, reads use a copy in this folder.
+   * @throws ShoalError `store-open-failed` (failed-precondition), also when another process has it open; `disk-full`
    */
-  static async open(path: string): Promise<LevelStore> {
-    const db = new Level<string, Uint8Array>(path, { keyEncoding: 'utf8', valueEncoding: 'view' })
+  static async open(path: string, { spareFolder }: { readonly spareFolder?: string } = {}): Promise<LevelStore> {
     try {
-      await mkdir(path, { recursive: true, mode: 0o700 })
-      await chmod(path, 0o700)
-      await db.open()
+      return new LevelStore(path, await openDatabase(path))
     } catch (error) {
-      const cause = error instanceof Error && error.cause !== undefined ? error.cause : error
-      throw new ShoalError(
-        'failed-precondition',
-        'store-open-failed',
-        `the store ${path} can not be opened: ${messageOf(cause)}; ${adviceOn(messageOf(cause))}`,
-        { cause },
-      )
+      if (spareFolder === undefined || !hasCode(error, 'disk-full')) throw error
+      await rm(spareFolder, { recursive: true, force: true })
+      await cp(path, spareFolder, { recursive: true }).catch((cause: unknown) => {
+        throw isDiskFull(cause) ? error : cause
+      })
+      const store = new LevelStore(path, await openDatabase(spareFolder))
+      store.#isBroken = true
+      store.#copy = spareFolder
+      return store
     }
-    return new LevelStore(db)
   }
 
   async get(key: string): Promise<Uint8Array | undefined> {
+    if (this.#reopening !== undefined) await Promise.allSettled([this.#reopening])
     // The types of `level` omit that a key may be missing.
     const value = (await this.#db.get(key)) as Uint8Array | undefined
     return value === undefined ? undefined : plain(value)
   }
 
+  /** @throws ShoalError `disk-full` (resource-exhausted); writes succeed again when there is room */
   async batch(writes: readonly KvWrite[], options: { readonly durable?: boolean } = {}): Promise<void> {
     const operations = writes.map(write =>
       write.kind === 'put'
         ? ({ type: 'put', key: write.key, value: write.value } as const)
         : ({ type: 'del', key: write.key } as const),
     )
-    await this.#db.batch(operations, { sync: options.durable ?? true } as object)
+    if (this.#isBroken) await (this.#reopening ??= this.#reopen().finally(() => (this.#reopening = undefined)))
+    try {
+      await this.#db.batch(operations, { sync: options.durable ?? true } as object)
+    } catch (cause) {
+      if (!NO_ROOM.test(messageOf(cause))) throw cause
+      this.#isBroken = true
+      throw diskFull(this.#path, cause)
+    }
   }
 
   async *range(from: string, to: string): AsyncGenerator<readonly [key: string, value: Uint8Array], void, undefined> {
+    if (this.#reopening !== undefined) await Promise.allSettled([this.#reopening])
     for await (const [key, value] of this.#db.iterator({ gte: from, lt: to })) yield [key, plain(value)]
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await this.#db.close()
+    await Promise.allSettled([this.#reopening])
+    this.#isBroken = false
+    await this.#close()
   }
+
+  /** Checks for room first: a store that is closed neither serves reads nor holds its lock. */
+  async #reopen(): Promise<void> {
+    if (!(await hasRoomToOpen(this.#path))) throw diskFull(this.#path)
+    if (this.#copy === undefined) await this.#close()
+    const db = await openDatabase(this.#path)
+    await this.#close()
+    this.#db = db
+    this.#isBroken = false
+  }
+
+  async #close(): Promise<void> {
+    await this.#db.close()
+    if (this.#copy !== undefined) await rm(this.#copy, { recursive: true, force: true })
+    this.#copy = undefined
+  }
+}
+
+async function openDatabase(path: string): Promise<Database> {
+  try {
+    await mkdir(path, { recursive: true, mode: 0o700 })
+    await chmod(path, 0o700)
+    const db = new Level<string, Uint8Array>(path, { keyEncoding: 'utf8', valueEncoding: 'view' })
+    await db.open()
+    return db
+  } catch (error) {
+    const cause = error instanceof Error && error.cause !== undefined ? error.cause : error
+    if (NO_ROOM.test(messageOf(cause))) throw diskFull(path, cause)
+    throw new ShoalError(
+      'failed-precondition',
+      'store-open-failed',
+      `the store ${path} can not be opened: ${messageOf(cause)}; ${adviceOn(messageOf(cause))}`,
+      { cause },
+    )
+  }
+}
+
+async function hasRoomToOpen(path: string): Promise<boolean> {
+  const logs = (await readdir(path)).filter(name => name.endsWith('.log'))
+  const sizes = await Promise.all(logs.map(async name => (await stat(join(path, name))).size))
+  const { bavail, bsize, files, ffree } = await statfs(path)
+  const neededBytes = sizes.reduce((sum, size) => sum + size, OPEN_MARGIN_BYTES)
+  return bavail * bsize >= neededBytes && (files === 0 || ffree >= OPEN_INODES)
+}
+
+function diskFull(path: string, cause?: unknown): ShoalError {
+  return new ShoalError('resource-exhausted', 'disk-full', diskFullMessage(path), { cause })
 }
 
 /** LevelDB returns Buffers, which do not compare equal to Uint8Array. */
