@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { make, type Draft } from '../src/api/codec/codec.ts'
 import type { AssignmentChange } from '../src/api/swarm/dispatcher.ts'
 import type { Task, TaskState } from '../src/api/swarm/objects.ts'
+import { ShoalError } from '../src/base/errors.ts'
 import { FakeClock } from '../src/platform/clock/fake-clock.ts'
 import { SeededRandom } from '../src/platform/clock/seeded-random.ts'
 import { MemoryLogger } from '../src/platform/log/memory-logger.ts'
@@ -398,4 +399,20 @@ test('with a full disk the agent removes tasks, rejects new ones, keeps its sess
     stored.map(({ task, status }) => `${task.id} ${status?.state}`),
     ['kept shutdown', 'new rejected'],
   )
+})
+
+test('a node that was removed asks a few times a minute, and at once with a new certificate', async () => {
+  const world = new World()
+  world.manager.greeting = () => {
+    throw new ShoalError('permission-denied', 'node-removed', 'node n1 was removed from the swarm')
+  }
+  await using agent = await started(world)
+  await world.clock.advance(60_000)
+  const before = world.manager.registrations.length
+  await world.clock.advance(60_000)
+  assert.ok(world.manager.registrations.length - before <= 8)
+  world.manager.greeting = () => ({})
+  agent.reportTlsInfo()
+  await world.clock.advance(0)
+  assert.equal(agent.state.isConnected, true)
 })

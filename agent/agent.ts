@@ -8,6 +8,7 @@ import type { Clock } from '../src/base/clock.ts'
 import { hasCode, messageOf, ShoalError } from '../src/base/errors.ts'
 import type { Logger } from '../src/base/logger.ts'
 import type { Random } from '../src/base/random.ts'
+import { isRejection, REJECTED_BACKOFF } from '../src/base/rejection.ts'
 import { streamOf, type RpcCallOptions, type RpcClient, type RpcDialer, type RpcMethod } from '../src/base/rpc.ts'
 import type { KvStore } from '../src/base/storage.ts'
 import { TaskGroup } from '../src/base/task-group.ts'
@@ -96,6 +97,9 @@ export class Agent implements AsyncDisposable {
   readonly #taskAccess: TaskAccessListener | undefined
   readonly #group: TaskGroup
   readonly #backoff: Backoff
+  /** While the managers reject this node, because it was removed or they are of another cluster. */
+  readonly #rejectedBackoff: Backoff
+  #isRejected = false
   #sessionId = ''
   /** Client of the current session. */
   #client: RpcClient | undefined
@@ -124,6 +128,7 @@ export class Agent implements AsyncDisposable {
     this.#taskAccess = serve === undefined ? undefined : new TaskAccessListener({ dialer, serve, clock, logger })
     this.#group = new TaskGroup(logger)
     this.#backoff = new Backoff({ ...BACKOFF, random })
+    this.#rejectedBackoff = new Backoff({ ...REJECTED_BACKOFF, random })
   }
 
   get state(): AgentState {
@@ -157,6 +162,7 @@ export class Agent implements AsyncDisposable {
     this.#managers.replace(managers)
     await this.#db.putManagers(managers)
     this.#backoff.reset()
+    this.#rejectedBackoff.reset()
     this.reconnect()
   }
 
@@ -196,7 +202,9 @@ export class Agent implements AsyncDisposable {
 
   /** Reports this node's trust root and issuer at once, without waiting for the next heartbeat. */
   reportTlsInfo(): void {
-    this.#session?.beatNow()
+    // The certificate that was rejected has been replaced.
+    if (this.#session === undefined) this.reconnect()
+    else this.#session.beatNow()
   }
 
   /** Stops and removes all tasks, before the node leaves the swarm. */
@@ -266,7 +274,27 @@ export class Agent implements AsyncDisposable {
     while (!signal.aborted && !this.#isGoingDown) {
       const address = this.#managers.pick()
       if (address !== undefined) await this.#attend(address, signal)
-      await this.#options.clock.sleep(this.#backoff.next(), signal)
+      await this.#pause(signal)
+    }
+  }
+
+  /** reconnect() ends the long pause after a rejection. */
+  async #pause(signal: AbortSignal): Promise<void> {
+    const { clock } = this.#options
+    if (!this.#isRejected) {
+      this.#rejectedBackoff.reset()
+      return clock.sleep(this.#backoff.next(), signal)
+    }
+    const woken = (this.#reconnect = new AbortController()).signal
+    const onAbort = (): void => this.reconnect()
+    signal.addEventListener('abort', onAbort, { once: true })
+    try {
+      signal.throwIfAborted()
+      await clock.sleep(this.#rejectedBackoff.next(), woken)
+    } catch (error) {
+      if (!woken.aborted) throw error
+    } finally {
+      signal.removeEventListener('abort', onAbort)
     }
   }
 
@@ -302,6 +330,7 @@ export class Agent implements AsyncDisposable {
       if (signal.aborted) return
       if (hasCode(err, 'session-invalid')) this.#sessionId = ''
       this.#managers.observe(address, 'bad')
+      this.#isRejected = !this.#state.isConnected && isRejection(err)
       this.#state = {
         ...this.#state,
         isConnected: false,

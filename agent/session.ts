@@ -7,6 +7,7 @@ import type { NodeLoad } from '../src/api/swarm/load.ts'
 import type { Clock } from '../src/base/clock.ts'
 import { hasCode, ShoalError } from '../src/base/errors.ts'
 import type { Logger } from '../src/base/logger.ts'
+import { afterRunning } from '../src/base/patient-timer.ts'
 import type { RpcClient } from '../src/base/rpc.ts'
 import { streamOf } from '../src/base/rpc.ts'
 import { WorkQueue } from '../src/base/work-queue.ts'
@@ -81,7 +82,7 @@ export class Session {
     const life = new AbortController()
     const onAbort = (): void => life.abort(signal.reason)
     signal.addEventListener('abort', onAbort, { once: true })
-    const timer = this.#options.clock.after(REGISTER_TIMEOUT_MS, () =>
+    const timer = afterRunning(this.#options.clock, REGISTER_TIMEOUT_MS, () =>
       life.abort(
         new ShoalError(
           'deadline-exceeded',

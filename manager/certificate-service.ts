@@ -1,5 +1,10 @@
 import { make } from '../src/api/codec/codec.ts'
-import type { GetRootCaResponse, IssueCertificateRequest, IssueCertificateResponse } from '../src/api/swarm/ca.ts'
+import type {
+  GetRootCaResponse,
+  IssueCertificateRequest,
+  IssueCertificateResponse,
+  WithdrawResponse,
+} from '../src/api/swarm/ca.ts'
 import type { Cluster, IssuedCertificate, Node, RootCa } from '../src/api/swarm/objects.ts'
 import type { NodeRole } from '../src/api/swarm/specs.ts'
 import { ShoalError } from '../src/base/errors.ts'
@@ -10,6 +15,7 @@ import { readRequestKey } from '../src/ca/certificate-request.ts'
 import { verifyKeyPossession } from '../src/ca/key-possession.ts'
 import { roleOfToken } from '../src/ca/join-token.ts'
 import { isIssuedBy } from '../src/ca/node-certificate.ts'
+import { removeNode } from './control/node-commands.ts'
 import { noLeader } from './raft/not-leader.ts'
 import { signCertificate, type SigningParts } from '../src/ca/sign-certificate.ts'
 import { staleMsOf } from './stale-answer.ts'
@@ -86,6 +92,22 @@ export class CertificateService {
       return true
     }, context.signal)
     return isCurrent ? response : this.issue(request, context)
+  }
+
+  /**
+   * Removes the caller's node, whose join has failed. Only a node that never had a session may remove itself.
+   * @throws ShoalError `not-allowed` (permission-denied), `node-removed`
+   */
+  async withdraw(context: RpcContext): Promise<WithdrawResponse> {
+    const { id } = this.#node(context.identity?.nodeId ?? '')
+    await this.#deps.store.update(tx => {
+      const node = tx.get('node', id)
+      if (node === undefined) return
+      if (node.description !== undefined || node.role !== 'worker')
+        throw new ShoalError('permission-denied', 'not-allowed', `node ${id} has joined: only a manager may remove it`)
+      removeNode(tx, { ref: id, force: true, nowMs: this.#deps.clock.nowMs() }, { isMember: () => false })
+    }, context.signal)
+    return {}
   }
 
   async #renew(

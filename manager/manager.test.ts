@@ -77,6 +77,26 @@ test('a node gets its role from the join token, and its present role at each ren
   )
 })
 
+test('a worker may withdraw its own node until its first session, and a manager may not', async () => {
+  await using world = await World.found()
+  const stranger = world.network.createDialer().dial(`m1:${PORT}`)
+  const admit = async (role: 'worker' | 'manager'): Promise<RpcClient> => {
+    const csrPem = new TextEncoder().encode(createCertificateRequest().csrPem)
+    const request = { csrPem, token: world.tokens[role], availability: 'active' as const }
+    const { nodeId } = await stranger.unary(CA_RPC.issueCertificate, request)
+    return world.dial('m1', { nodeId, role, clusterId: CLUSTER_ID })
+  }
+  const [failed, joined, manager] = [await admit('worker'), await admit('worker'), await admit('manager')]
+  const description = make('NodeDescription', { hostname: 'joined' })
+  for await (const _ of joined.stream(DISPATCHER_RPC.session, streamOf({ description, sessionId: '' }))) break
+  await rejects(stranger.unary(CA_RPC.withdraw, {}), 'no-certificate')
+  await rejects(joined.unary(CA_RPC.withdraw, {}), 'not-allowed')
+  await rejects(manager.unary(CA_RPC.withdraw, {}), 'not-allowed')
+  await failed.unary(CA_RPC.withdraw, {})
+  await rejects(failed.unary(CA_RPC.withdraw, {}), 'node-removed')
+  assert.equal((await world.local('m1').unary(CONTROL_RPC.list, { kind: 'node', filters: {} })).objects.length, 3)
+})
+
 test("a removed node's calls are refused", async () => {
   await using world = await World.found()
   const stranger = world.network.createDialer().dial(`m1:${PORT}`)

@@ -5,8 +5,9 @@ import type { ManagerStatusResponse, NodeKey, RowsMessage } from '../src/api/swa
 import type { WeightedPeer } from '../src/api/swarm/dispatcher.ts'
 import type { Cluster, ManagerStatus } from '../src/api/swarm/objects.ts'
 import type { CertificateAuthority } from '../src/base/certificate-authority.ts'
+import { Backoff } from '../src/base/backoff.ts'
 import type { Clock } from '../src/base/clock.ts'
-import { hasCode, messageOf } from '../src/base/errors.ts'
+import { hasCode, messageOf, ShoalError } from '../src/base/errors.ts'
 import type { FrameLinkServer } from '../src/base/frame-link.ts'
 import type { Logger } from '../src/base/logger.ts'
 import type { MessageDialer, MessageServer } from '../src/base/message-channel.ts'
@@ -51,6 +52,9 @@ import { watchUnlockKey } from './watch-unlock-key.ts'
 
 /** Interval between checks for a changed list of managers. */
 const MANAGERS_REVIEW_MS = 1_000
+const JOIN_BACKOFF = { baseMs: 1_000, maxMs: 10_000 }
+/** Time after which managers that do not answer a join count as an error. */
+const JOIN_PATIENCE_MS = 90_000
 /** Delay before a failed join, or a failed start of the leader's work, is retried. */
 const RETRY_DELAY_MS = 1_000
 const PEER_WEIGHT = 10
@@ -368,6 +372,8 @@ export class Manager implements AsyncDisposable {
     const client = new MembershipClient({ dialer, clock, random })
     // The manager at joinAddress may disappear even after it added this one. Any other one gives the same answer.
     const managers = [...new Set([joinAddress, ...contacts])].filter(addr => addr !== advertiseAddress)
+    const backoff = new Backoff({ ...JOIN_BACKOFF, random })
+    const beganMs = clock.monotonicMs()
     for (let tries = 0; ; tries++) {
       const via = managers[tries % managers.length] ?? joinAddress
       try {
@@ -376,12 +382,14 @@ export class Manager implements AsyncDisposable {
         return
       } catch (err) {
         signal.throwIfAborted()
-        this.#error = messageOf(err)
+        // An error ends `swarm join`. Slow managers and elections must not.
+        const mayPass = err instanceof ShoalError && (err.kind === 'unavailable' || err.kind === 'deadline-exceeded')
+        if (!mayPass || clock.monotonicMs() - beganMs > JOIN_PATIENCE_MS) this.#error = messageOf(err)
         // `stopped` has the reason.
         if (this.#parts.raft.signal.aborted) return
         logger.warn('could not join the managers; trying again', { via, err })
       }
-      await clock.sleep(RETRY_DELAY_MS, signal)
+      await clock.sleep(backoff.next(), signal)
     }
   }
 

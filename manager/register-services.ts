@@ -129,6 +129,10 @@ export function registerServices(server: Pick<RpcServer, 'handle'>, services: Ma
     CA_RPC.issueCertificate,
     unaryHandler((request, context) => certificates.issue(request, context)),
   )
+  server.handle(
+    CA_RPC.withdraw,
+    unaryHandler((_, context) => certificates.withdraw(context)),
+  )
 
   server.handle(
     DISPATCHER_RPC.session,

@@ -20,6 +20,7 @@ const POLICIES: Readonly<Record<string, RpcPolicy>> = {
   'Ca/GetRootCa': { callers: 'anyone', answeredBy: 'here' },
   // Without a leader, answered only for the manager's own host.
   'Ca/IssueCertificate': { callers: 'anyone', answeredBy: 'leader', withoutLeader: 'stale' },
+  'Ca/Withdraw': { callers: 'node', answeredBy: 'leader' },
   'Dispatcher/*': { callers: 'node', answeredBy: 'leader' },
   'LogBroker/*': { callers: 'node', answeredBy: 'leader' },
   'ResourceAllocator/*': { callers: 'node', answeredBy: 'leader' },

@@ -9,6 +9,7 @@
 #   lab.sh kill I            kill -9 its daemon and its manager (its containers go on)
 #   lab.sh reboot I          as a power failure and a boot: every process of host I and all it has in the kernel and in
 #                            exec go, its data stays; no daemon runs yet
+#   lab.sh slow I PERCENT    limit host I to that share of one core, from the next start of its daemon on
 #   lab.sh exec I CMD…       run a command on host I
 #   lab.sh client CMD…       run a command beside the hosts (on the bridge)
 #   lab.sh cut I | mend I    pull host I's cable, plug it in again
@@ -81,7 +82,8 @@ reboot() {
   local i=$1 dir; dir=$(host_dir "$i")
   end_processes "$dir" "$LAB-lab/h$i"
   ip netns del "$LAB-h$i"
-  # Its end of the cable goes with the last process that was in the namespace, which may take a moment.
+  # The cable goes with the namespace, but sockets that are still closing can keep that for minutes.
+  ip -n "$lan" link del "p$i" 2>/dev/null || true
   for _ in $(seq 100); do ip -n "$lan" link show "p$i" >/dev/null 2>&1 || break; sleep 0.05; done
   remove_cgroups "$LAB-lab/h$i"
   rm -rf "$dir/exec" "$dir/ready" "$dir/host.pid" "$dir/shoal.pid" "$dir/shoal.sock"
@@ -89,11 +91,31 @@ reboot() {
   await_host "$i"
 }
 
+# Moves this shell into a cgroup beside the containers of a slow host, so that all its processes share one quota.
+enter_quota() {
+  local group=$LAB-lab/h$1 root=/sys/fs/cgroup period=100000 quota parent
+  quota=$(($2 * period / 100))
+  if [ -e $root/cgroup.controllers ]; then
+    mkdir -p "$root/$group/host"
+    for parent in $root "$root/$LAB-lab"; do echo +cpu >"$parent/cgroup.subtree_control"; done
+    echo "$quota $period" >"$root/$group/cpu.max"
+  else
+    root=$root/cpu
+    mkdir -p "$root/$group/host"
+    echo $period >"$root/$group/cpu.cfs_period_us"
+    echo $quota >"$root/$group/cpu.cfs_quota_us"
+  fi
+  echo $BASHPID >"$root/$group/host/cgroup.procs"
+}
+
 start() {
   local i=$1 dir; dir=$(host_dir "$i"); shift
-  setsid nsenter -t "$(host_pid "$i")" --mount --uts --net -- "$shoal" daemon \
-    --data-root "$dir/data" --exec-root "$dir/exec" --pidfile "$dir/shoal.pid" -H "unix://$dir/shoal.sock" \
-    --cgroup-parent "/$LAB-lab/h$i" "$@" </dev/null >>"$dir/shoal.log" 2>&1 &
+  (
+    if [ -e "$dir/cpu-percent" ]; then enter_quota "$i" "$(cat "$dir/cpu-percent")"; fi
+    exec setsid nsenter -t "$(host_pid "$i")" --mount --uts --net -- "$shoal" daemon \
+      --data-root "$dir/data" --exec-root "$dir/exec" --pidfile "$dir/shoal.pid" -H "unix://$dir/shoal.sock" \
+      --cgroup-parent "/$LAB-lab/h$i" "$@"
+  ) </dev/null >>"$dir/shoal.log" 2>&1 &
   local daemon=$!
   for _ in $(seq 1200); do
     alive "$daemon" || break # before asking: another daemon could answer for it
@@ -199,12 +221,13 @@ down() {
   rm -rf "$LAB_DIR"
 }
 
-command=${1:?up|start|stop|kill|reboot|exec|client|cut|mend|dashboard|down}; shift
+command=${1:?up|start|stop|kill|reboot|slow|exec|client|cut|mend|dashboard|down}; shift
 case $command in
   up) up "${1:?number of hosts}" ;;
   make-host) make_host "$@" ;;
   start) start "$@" ;;
   reboot) reboot "${1:?host}" ;;
+  slow) echo "${2:?percent of a core}" >"$(host_dir "$1")/cpu-percent" ;;
   stop) stop "${1:?host}" ;;
   kill) kill_host "${1:?host}" ;;
   exec) enter "$@" ;;

@@ -36,7 +36,7 @@ export function updateNode(tx: StoreTx, request: UpdateObjectRequest, membership
 export function removeNode(
   tx: StoreTx,
   options: { readonly ref: string; readonly force: boolean; readonly nowMs: number },
-  membership: ManagerMembership,
+  membership: Pick<ManagerMembership, 'isMember'>,
 ): void {
   const node = findObject(tx, 'node', options.ref)
   if (membership.isMember(node.id)) {

@@ -20,6 +20,7 @@ import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { createId } from '../../src/base/ids.ts'
 import type { Logger } from '../../src/base/logger.ts'
+import { afterRunning } from '../../src/base/patient-timer.ts'
 import type { Random } from '../../src/base/random.ts'
 import { addressOf, cancellationOf, type RpcContext } from '../../src/base/rpc.ts'
 import { hasHttpIngress } from '../../src/api/swarm/http/ingress-settings.ts'
@@ -45,6 +46,8 @@ import { UnknownNodes } from './unknown-nodes.ts'
 
 /** A node is down after this many heartbeat periods without a heartbeat. */
 const GRACE_PERIODS = 3
+/** A heartbeat usually arrives within this many periods. */
+const USUAL_PERIODS = 1.25
 /** Random part of the heartbeat period, so that the heartbeats of many agents spread. */
 const HEARTBEAT_JITTER_MS = 500
 const GOING_DOWN = 'the machine is going down'
@@ -279,12 +282,12 @@ export class Dispatcher implements AsyncDisposable {
   }
 
   #expectBeat(session: NodeSession, periodMs: number): void {
-    session.expectBy(
-      this.#deps.clock.after(GRACE_PERIODS * periodMs, () => {
-        this.#endSession(session)
-        this.#declareDown(session.nodeId, 'heartbeat failure')
-      }),
-    )
+    const expire = (): void => {
+      this.#endSession(session)
+      this.#declareDown(session.nodeId, 'heartbeat failure')
+    }
+    // Nodes are not to blame for the time in which this process stood still.
+    session.expectBy(afterRunning(this.#deps.clock, GRACE_PERIODS * periodMs, expire, USUAL_PERIODS * periodMs))
   }
 
   #endSession(session: NodeSession): void {

@@ -1,5 +1,6 @@
 import { heartbeatPeriodMsOf } from '../../src/api/swarm/defaults.ts'
 import type { Clock, Timer } from '../../src/base/clock.ts'
+import { afterRunning } from '../../src/base/patient-timer.ts'
 import type { ObjectStore } from '../store/object-store.ts'
 import { withState } from './node-registration.ts'
 
@@ -62,7 +63,7 @@ export class UnknownNodes implements Disposable {
     )
     this.#timers.set(
       nodeId,
-      clock.after(delayMs, () => {
+      afterRunning(clock, delayMs, () => {
         this.#timers.delete(nodeId)
         const state = store.view().get('node', nodeId)?.status?.state ?? 'unknown'
         declareDown(nodeId, `heartbeat failure for node in "${state}" state`)

@@ -1,9 +1,10 @@
-import { ShoalError } from '../../src/base/errors.ts'
+import { hasCode, ShoalError } from '../../src/base/errors.ts'
 import { RAFT_MEMBERSHIP_RPC } from '../../src/api/codec/methods.ts'
 import type { JoinRaftResponse, RaftMember } from '../../src/api/swarm/raft.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import { randomInt, type Random } from '../../src/base/random.ts'
+import { isRejection } from '../../src/base/rejection.ts'
 import type { RpcDialer } from '../../src/base/rpc.ts'
 import { TaskGroup } from '../../src/base/task-group.ts'
 import { isDialable } from './member-address.ts'
@@ -14,8 +15,8 @@ import { noLeader, notLeader } from './not-leader.ts'
 import type { RaftNode } from './raft-node.ts'
 import { createRaftId } from './start-state.ts'
 
-/** Time for a joining node to answer at its address. */
-const DIAL_BACK_TIMEOUT_MS = 5000
+/** Time for a joining node to answer at its address. It has only just loaded, and may be slow. */
+const DIAL_BACK_TIMEOUT_MS = 15_000
 /** Interval between checks for learners that can be promoted. */
 const REVIEW_MS = 500
 /** Entries that a learner may miss when it becomes a voter: it then does not delay commits. */
@@ -208,17 +209,25 @@ export class Membership implements AsyncDisposable {
   }
 
   async #dialBack(addr: string): Promise<void> {
-    await using client = this.#options.dialer.dial(addr)
-    try {
-      await client.unary(RAFT_MEMBERSHIP_RPC.members, {}, { timeoutMs: DIAL_BACK_TIMEOUT_MS })
-    } catch (cause) {
-      throw new ShoalError(
-        'failed-precondition',
-        'member-unreachable',
-        `the joining manager can not be reached at ${addr}: check its advertise address and that the port is open`,
-        { cause },
-      )
-    }
+    const { dialer, clock } = this.#options
+    await using client = dialer.dial(addr)
+    const endMs = clock.monotonicMs() + DIAL_BACK_TIMEOUT_MS
+    for (;;)
+      try {
+        await client.unary(RAFT_MEMBERSHIP_RPC.members, {}, { timeoutMs: endMs - clock.monotonicMs() })
+        return
+      } catch (cause) {
+        // Connecting has a shorter limit of its own.
+        const isSilent = hasCode(cause, 'rpc-not-connected') && !isRejection(cause)
+        if (isSilent && clock.monotonicMs() + REVIEW_MS < endMs) await clock.sleep(REVIEW_MS, this.#raft.signal)
+        else
+          throw new ShoalError(
+            'failed-precondition',
+            'member-unreachable',
+            `the joining manager can not be reached at ${addr}: check its advertise address and that the port is open`,
+            { cause },
+          )
+      }
   }
 
   async #change(

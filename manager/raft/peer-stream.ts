@@ -6,6 +6,7 @@ import { hasCode } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { MessageChannel, MessageDialer } from '../../src/base/message-channel.ts'
 import type { Random } from '../../src/base/random.ts'
+import { isRejection, REJECTED_BACKOFF } from '../../src/base/rejection.ts'
 
 /**
  * The route of raft messages. The first message of a channel is a RaftEnvelope with sender and receiver; each further
@@ -45,6 +46,8 @@ export interface PeerStreamContext {
 export class PeerStream {
   readonly #context: PeerStreamContext
   readonly #backoff: Backoff
+  /** While another node answers at the address, such as a host that was installed anew. */
+  readonly #rejectedBackoff: Backoff
   #queue: Uint8Array[] = []
   #queueBytes = 0
   /** Set while the channel accepts messages. */
@@ -54,6 +57,7 @@ export class PeerStream {
   constructor(context: PeerStreamContext) {
     this.#context = context
     this.#backoff = new Backoff({ baseMs: RECONNECT_BASE_MS, maxMs: RECONNECT_MAX_MS, random: context.random })
+    this.#rejectedBackoff = new Backoff({ ...REJECTED_BACKOFF, random: context.random })
   }
 
   /** Sends or queues a message. If the queue is full it drops the message and reports the peer as unreachable. */
@@ -90,7 +94,8 @@ export class PeerStream {
       this.#queue = []
       this.#queueBytes = 0
       onUnreachable()
-      await this.#pause(signal)
+      if (!isRejection(err)) this.#rejectedBackoff.reset()
+      await this.#pause(isRejection(err), signal)
     }
   }
 
@@ -125,15 +130,16 @@ export class PeerStream {
   }
 
   /** Waits before reconnecting. The full delay applies only while the peer is silent. */
-  async #pause(signal: AbortSignal): Promise<void> {
+  async #pause(isRejected: boolean, signal: AbortSignal): Promise<void> {
     const { clock } = this.#context
-    const delayMs = this.#backoff.next()
+    const delayMs = (isRejected ? this.#rejectedBackoff : this.#backoff).next()
+    // A peer that rejects this node may still send to it.
+    const leastMs = Math.min(delayMs, isRejected ? RECONNECT_MAX_MS : RECONNECT_BASE_MS)
     const heard = new AbortController()
     this.#endPause = () => heard.abort()
     try {
-      await clock.sleep(Math.min(delayMs, RECONNECT_BASE_MS), signal)
-      if (delayMs > RECONNECT_BASE_MS)
-        await clock.sleep(delayMs - RECONNECT_BASE_MS, AbortSignal.any([signal, heard.signal]))
+      await clock.sleep(leastMs, signal)
+      if (delayMs > leastMs) await clock.sleep(delayMs - leastMs, AbortSignal.any([signal, heard.signal]))
     } catch (error) {
       if (!heard.signal.aborted || signal.aborted) throw error
       this.#backoff.reset()

@@ -108,6 +108,8 @@ export class RaftNode implements AsyncDisposable {
   /** The term in which #isLeaderReady became true. */
   #leaderReadyTerm = 0
   #refusal = ''
+  /** The last refusal at each member's address, which has been logged. */
+  readonly #refusals = new Map<number, string>()
   #timer: Timer | undefined
   #resolveStopped: (stop: RaftStop) => void = () => {}
   /** Resolves when this node has stopped taking part. */
@@ -420,7 +422,9 @@ export class RaftNode implements AsyncDisposable {
     else if (hasCode(error, 'raft-other-fork')) this.#stop({ kind: 'other-fork' })
     else if (REFUSALS.some(code => hasCode(error, code))) {
       this.#refusal = messageOf(error)
-      this.#options.logger.warn('a manager refuses this one', { to, reason: this.#refusal })
+      if (this.#refusals.get(to) !== this.#refusal)
+        this.#options.logger.warn('a manager refuses this one', { to, reason: this.#refusal })
+      this.#refusals.set(to, this.#refusal)
     }
   }
 

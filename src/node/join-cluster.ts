@@ -1,6 +1,7 @@
 import type { NodeAvailability } from '../api/swarm/specs.ts'
 import type { Clock } from '../base/clock.ts'
 import { ShoalError } from '../base/errors.ts'
+import { afterRunning } from '../base/patient-timer.ts'
 import { fetchRootCa, requestCertificate } from '../ca/ca-client.ts'
 import type { KeyAndRequest } from '../ca/certificate-request.ts'
 import { parseJoinToken } from '../ca/join-token.ts'
@@ -61,17 +62,26 @@ export async function placeOf(request: JoinRequest): Promise<JoinPlace> {
   return { through, listenAddress: listenFor(advertiseAddress, listenAddress), advertiseAddress, dataAddress }
 }
 
+export interface JoinOptions {
+  /** The key and request, the same for each retry. */
+  readonly asked: KeyAndRequest
+  readonly clock: Clock
+  readonly signal: AbortSignal
+  /** Called when the manager has answered for the first time. */
+  readonly onReached: () => void
+}
+
 /**
  * Requests a node id and certificate with a join token.
- * @param options.asked the key and request, the same for each retry
  * @throws ShoalError `join-token-needed`, `remote-ca-mismatch`, `manager-unreachable` (unavailable)
  */
 export async function joinCluster(
   { token, availability }: JoinRequest,
   { through, ...addresses }: JoinPlace,
-  { asked, clock, signal }: { readonly asked: KeyAndRequest; readonly clock: Clock; readonly signal: AbortSignal },
+  { asked, clock, signal, onReached }: JoinOptions,
 ): Promise<JoinedNode> {
   const rootPem = await fetchRoot(through, token, clock, signal)
+  onReached()
   const {
     identity: { nodeId, clusterId, role },
     certPem,
@@ -102,7 +112,7 @@ export async function joinCluster(
  */
 export async function fetchRoot(address: string, token: string, clock: Clock, signal?: AbortSignal): Promise<string> {
   const timeout = new AbortController()
-  const timer = clock.after(ROOT_TIMEOUT_MS, () =>
+  const timer = afterRunning(clock, ROOT_TIMEOUT_MS, () =>
     timeout.abort(new ShoalError('unavailable', 'manager-unreachable', 'it does not answer')),
   )
   const either = signal === undefined ? timeout.signal : AbortSignal.any([timeout.signal, signal])

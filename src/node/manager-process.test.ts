@@ -101,7 +101,7 @@ test('a manager whose restart fails is retried', async () => {
   await rm(folder, { recursive: true })
 })
 
-test('a manager may take a minute to start, but not forever', async () => {
+test('a manager may take minutes to start, but not forever', async () => {
   const { folder, clock, old, createManager } = await earlierManager()
   const program = join(folder, 'manager-main.js')
   await writeFile(program, 'setTimeout(() => undefined, 60_000)')
@@ -111,9 +111,9 @@ test('a manager may take a minute to start, but not forever', async () => {
   const ready = manager.untilReady().catch((error: unknown) => {
     said = messageOf(error)
   })
-  await clock.advance(60_000)
+  await clock.advance(300_000)
   assert.equal(said, '')
-  await clock.advance(180_000)
+  await clock.advance(310_000)
   assert.match(said, /did not start/)
   await ready
   old.kill('SIGKILL')

@@ -24,10 +24,17 @@ const WATCH_MS = 250
 /** Delay before a restart. A process that runs for the longest delay counts as healthy. */
 const RESTART_BASE_MS = 100
 const RESTART_MAX_MS = 10_000
-/** Enough to read a large state and hold an election. Docker's swarm requests have the same timeout. */
-const START_TIMEOUT_MS = 20_000
-/** For a process that is still loading, which takes half a minute on small or busy machines. */
-const SLOW_START_TIMEOUT_MS = 180_000
+/** How long a start may stay in one phase. Only a process that hangs takes that long, however slow its host is. */
+const PHASE_LIMITS_MS = {
+  /** Loading the program and reading the state: 25 s on a tenth of a core. */
+  loading: 600_000,
+  /** Without a new log entry or member, as while a large snapshot arrives. */
+  waiting: 180_000,
+  /** Restarts of a process that ends with an error, which may pass: a port that is still in use. */
+  failing: 20_000,
+}
+/** Status requests cost the manager time that it needs for its start. */
+const READY_POLL_MAX_MS = 500
 /** Enough to transfer leadership and flush. A crash loses no data either. */
 const STOP_TIMEOUT_MS = 5000
 /** The kernel frees the memory of a killed process first, then closes its files. Longer only if a disk hangs. */
@@ -132,18 +139,27 @@ export class ManagerProcess implements AsyncDisposable {
     return this.#isRunning()
   }
 
-  /** Waits until the manager has a leader. @throws ShoalError `manager-not-started` with the last failure */
+  /**
+   * Waits until the manager has a leader, for as long as it makes progress.
+   * @throws ShoalError `manager-not-started` with the last failure
+   */
   async untilReady(signal?: AbortSignal): Promise<void> {
-    const beganMs = this.#parts.clock.monotonicMs()
-    let [lastSaid, limitMs] = ['', SLOW_START_TIMEOUT_MS]
-    while (this.#parts.clock.monotonicMs() - beganMs < limitMs) {
+    const { clock } = this.#parts
+    const beganMs = clock.monotonicMs()
+    const deadlines = new Map<string, number>()
+    let lastSaid: string
+    for (let progress = ''; ;) {
       const status = await this.status()
       if (status?.hasLeader === true) return
-      // The process has loaded, or has already ended.
-      if (status !== undefined || this.failure !== '') limitMs = START_TIMEOUT_MS
       lastSaid = status?.error ?? (this.failure || this.#lastError)
       if (status !== undefined && status.error !== '') break
-      await this.#parts.clock.sleep(START_POLL_MS, signal)
+      if (status !== undefined) progress = `${status.peers} ${status.commitIndex} ${status.appliedIndex}`
+      const phase = this.failure !== '' ? 'failing' : progress === '' ? 'loading' : 'waiting'
+      const step = `${phase} ${progress}`
+      const nowMs = clock.monotonicMs()
+      if (!deadlines.has(step)) deadlines.set(step, nowMs + PHASE_LIMITS_MS[phase])
+      if (nowMs >= (deadlines.get(step) ?? 0)) break
+      await clock.sleep(Math.min(READY_POLL_MAX_MS, Math.max(START_POLL_MS, (nowMs - beganMs) / 50)), signal)
     }
     throw new ShoalError(
       'unavailable',
@@ -176,7 +192,8 @@ export class ManagerProcess implements AsyncDisposable {
     const backoff = new Backoff({ baseMs: RESTART_BASE_MS, maxMs: RESTART_MAX_MS, random })
     for (let healthySinceMs = clock.monotonicMs(); !signal.aborted; await clock.sleep(WATCH_MS, signal)) {
       if (this.#isRunning()) {
-        if (clock.monotonicMs() - healthySinceMs > RESTART_MAX_MS) backoff.reset()
+        // On a slow host a start that fails takes longer than that.
+        if (clock.monotonicMs() - healthySinceMs > RESTART_MAX_MS && this.failure === '') backoff.reset()
         continue
       }
       const delayMs = backoff.next()

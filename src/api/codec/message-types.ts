@@ -104,6 +104,8 @@ import type {
   HeldCertificate,
   IssueCertificateRequest,
   IssueCertificateResponse,
+  WithdrawRequest,
+  WithdrawResponse,
 } from '../swarm/ca.ts'
 import type { CallFailure, StreamedAnswer, StreamedAnswers, StreamedCall, StreamedCalls } from '../swarm/calls.ts'
 import type {
@@ -834,6 +836,8 @@ export interface MessageTypes {
   readonly WatchVolumesResponse: WatchVolumesResponse
   readonly WeightDevice: WeightDevice
   readonly WeightedPeer: WeightedPeer
+  readonly WithdrawRequest: WithdrawRequest
+  readonly WithdrawResponse: WithdrawResponse
   readonly WriteContentRequest: WriteContentRequest
   readonly WriteContentResponse: WriteContentResponse
 }

@@ -110,6 +110,8 @@ import type {
   GetRootCaResponse,
   IssueCertificateRequest,
   IssueCertificateResponse,
+  WithdrawRequest,
+  WithdrawResponse,
 } from '../swarm/ca.ts'
 import type {
   JoinRaftRequest,
@@ -219,6 +221,12 @@ export const CA_RPC = {
     'unary',
     'IssueCertificateRequest',
     'IssueCertificateResponse',
+  ),
+  withdraw: rpcMethod<WithdrawRequest, WithdrawResponse>(
+    'shoal.v1.Ca/Withdraw',
+    'unary',
+    'WithdrawRequest',
+    'WithdrawResponse',
   ),
 }
 

@@ -1544,6 +1544,12 @@ export const SCHEMA = {
         }
        }
       },
+      "WithdrawRequest": {
+       "fields": {}
+      },
+      "WithdrawResponse": {
+       "fields": {}
+      },
       "StreamedCall": {
        "fields": {
         "id": {

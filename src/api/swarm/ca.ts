@@ -33,3 +33,7 @@ export interface IssueCertificateResponse {
   readonly clusterId: string
   readonly unlockKey: string
 }
+
+export interface WithdrawRequest {}
+
+export interface WithdrawResponse {}

@@ -2,13 +2,13 @@
  * The manager process: consensus, the replicated store, control loops. The daemon starts it with the path of its
  * configuration. It outlives the daemon.
  */
-import { createReadStream, mkdirSync, readFileSync } from 'node:fs'
+import { createReadStream, existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { ROOT_BUNDLES, systemRoots } from '../../../agent/engine/registry/system-roots.ts'
 import { Manager } from '../../../manager/manager.ts'
 import type { RestoredState } from '../../../manager/restored-cluster.ts'
 import { warmCodecs } from '../../api/codec/warm-codecs.ts'
-import { messageOf } from '../../base/errors.ts'
+import { hasCode, messageOf } from '../../base/errors.ts'
 import { AcmeAuthority } from '../../platform/acme/acme-authority.ts'
 import { BLOB_FOLDER, BlobFolder } from '../../platform/files/blob-folder.ts'
 import { openBackup } from '../../platform/backup/open-backup.ts'
@@ -53,6 +53,7 @@ async function main(config: ManagerConfig, orders: ManagerOrders): Promise<void>
   const certificates = await WatchedCertificates.open(config.certificateFolder, ring, logger)
   const credentials = certificates.source
   removeRetiredState(config.stateFolder)
+  const isFirstStart = !existsSync(config.stateFolder)
   mkdirSync(config.stateFolder, { recursive: true, mode: 0o700 })
   const secrets = await ManagerSecrets.open({
     keyPath: join(config.stateFolder, 'keys.json'),
@@ -107,6 +108,11 @@ async function main(config: ManagerConfig, orders: ManagerOrders): Promise<void>
         (err: unknown) => logger.error('the raft log could not go on under a new key', { err }),
       )
     },
+  }).catch((error: unknown) => {
+    // This manager never took part, so a demotion need not keep its folder.
+    if (isFirstStart && (hasCode(error, 'address-in-use') || hasCode(error, 'cannot-listen')))
+      markRetired(config.stateFolder, 'removed')
+    throw error
   })
   failureNote().clear()
   clock.after(WARM_UP_AFTER_MS, warmCodecs)

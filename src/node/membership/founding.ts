@@ -101,11 +101,17 @@ export class Founding {
     unlockKey: string,
   ): Promise<void> {
     const own = this.#own
-    own.lock.begin(unlockKey)
-    await own.managers.withOrders(orders, async () => {
-      await own.enter(state, credentials)
-      await own.untilManagerLeads()
-    })
+    try {
+      own.lock.begin(unlockKey)
+      await own.managers.withOrders(orders, async () => {
+        await own.enter(state, credentials)
+        await own.current?.manager?.process.untilReady()
+      })
+    } catch (error) {
+      // So that the user can try again.
+      await own.end()
+      throw error
+    }
     const { isFounding: _done, ...rest } = own.current?.state ?? state
     own.remember(rest)
     await own.untilJoined()

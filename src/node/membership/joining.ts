@@ -1,14 +1,33 @@
+import { Backoff } from '../../base/backoff.ts'
 import type { Timer } from '../../base/clock.ts'
 import { hasCode, messageOf, ShoalError } from '../../base/errors.ts'
+import { afterRunning } from '../../base/patient-timer.ts'
 import { swarmStateError } from '../../api/swarm/swarm-state-error.ts'
 import { createCertificateRequest } from '../../ca/certificate-request.ts'
-import { joinCluster, managerUnreachable, placeOf, type JoinPlace, type JoinRequest } from '../join-cluster.ts'
+import { fixedCredentials } from '../../platform/rpc/credentials-source.ts'
+import { GrpcDialer } from '../../platform/rpc/grpc-dialer.ts'
+import {
+  joinCluster,
+  managerUnreachable,
+  placeOf,
+  type JoinedNode,
+  type JoinPlace,
+  type JoinRequest,
+} from '../join-cluster.ts'
+import { tlsCredentials } from '../node-certificates.ts'
 import type { OwnMembership } from './own-membership.ts'
+import { mayPass, Withdrawal } from './withdrawal.ts'
 
 /** Docker's client timeout for a join. */
 const ANSWER_MS = 20_000
-/** Delay between attempts of a join in the background. */
-const AGAIN_MS = 5_000
+/** Further time for a manager that has answered, and is merely busy: many hosts may join at once. */
+const BUSY_MS = 100_000
+/** Errors of a manager that is overloaded, or has just lost its leadership. */
+const BUSY_CODES = ['rpc-not-connected', 'rpc-unavailable', 'deadline-exceeded', 'not-leader', 'proposal-lost']
+/** Attempts while the cluster has no leader: enough for a slow election. */
+const LEADERLESS_TRIES = 4
+/** Between attempts. */
+const BACKOFF = { baseMs: 1_000, maxMs: 10_000 }
 
 /** A join that continues in the background. */
 export interface Search {
@@ -27,6 +46,9 @@ export class Joining implements AsyncDisposable {
   readonly #own: OwnMembership
   #place: JoinPlace | undefined
   #problem = ''
+  /** The manager has sent its root certificate. */
+  #isReached = false
+  #isAdmitted = false
   #search: Search | undefined
   #stop = new AbortController()
   #over: Promise<void> = Promise.resolve()
@@ -46,9 +68,10 @@ export class Joining implements AsyncDisposable {
   async join(request: JoinRequest): Promise<void> {
     if (this.#search !== undefined) throw swarmStateError('member')
     const joined = this.#own.change(() => this.#untilMember(request))
-    if (!(await this.#isLate(joined))) return
+    if (!(await this.#isLate(joined, ANSWER_MS))) return
+    if (this.#isReached && !(await this.#isLate(joined, BUSY_MS))) return
     // A host that was admitted waits for its session, and reports that itself.
-    if (this.#own.current !== undefined || this.#place === undefined) return joined
+    if (this.#isAdmitted || this.#place === undefined) return joined
     const problem = this.#problem || managerUnreachable(this.#place.through).message
     this.#search = { place: this.#place, problem, hasFailed: false }
     this.#over = this.#end(joined)
@@ -61,11 +84,11 @@ export class Joining implements AsyncDisposable {
     await this.#over
   }
 
-  /** Whether the join exceeds the clients' timeout. @throws the error of a join that fails earlier */
-  async #isLate(joined: Promise<void>): Promise<boolean> {
+  /** Whether the join takes longer than `limitMs`. @throws the error of a join that fails earlier */
+  async #isLate(joined: Promise<void>, limitMs: number): Promise<boolean> {
     let timer: Timer | undefined
     const late = new Promise<boolean>(resolve => {
-      timer = this.#own.parts.clock.after(ANSWER_MS, () => resolve(true))
+      timer = afterRunning(this.#own.parts.clock, limitMs, () => resolve(true))
     })
     try {
       return await Promise.race([joined.then(() => false), late])
@@ -92,29 +115,75 @@ export class Joining implements AsyncDisposable {
     const own = this.#own
     this.#place = undefined
     this.#problem = ''
+    this.#isReached = this.#isAdmitted = false
     this.#stop = new AbortController()
     const place = await placeOf(request)
     this.#place = place
-    const { state, credentials, unlockKey, through } = await this.#untilLetIn(request, place, this.#stop.signal)
-    own.lock.begin(unlockKey)
-    await own.enter(state, credentials, through)
-    await own.untilManagerLeads()
+    const { signal } = this.#stop
+    const node = await this.#untilLetIn(request, place, signal)
+    this.#isAdmitted = true
+    try {
+      own.lock.begin(node.unlockKey)
+      await own.enter(node.state, node.credentials, node.through)
+      await own.current?.manager?.process.untilReady(signal)
+    } catch (error) {
+      // The daemon stops, and the next one goes on; or the host leaves.
+      if (signal.aborted) throw error
+      throw await this.#undo(node, error)
+    }
     if (this.#search === undefined) await own.untilJoined()
   }
 
+  /** Removes this node from the cluster, and the cluster from this host. @returns the error for the user */
+  async #undo({ state, credentials }: JoinedNode, cause: unknown): Promise<unknown> {
+    const own = this.#own
+    const dialer = new GrpcDialer({ credentials: fixedCredentials(tlsCredentials(credentials)) })
+    const withdrawal = new Withdrawal(own.current?.state ?? state, dialer, own.parts)
+    const withRemark = (remark: string): ShoalError =>
+      new ShoalError('unavailable', 'join-not-undone', `${messageOf(cause)}. ${remark}`, { cause })
+    try {
+      // While this host's manager still runs: the others may need its vote.
+      if (own.current?.manager !== undefined) await withdrawal.leaveRaft()
+    } catch (err) {
+      return withRemark(
+        `The join cannot be taken back either (${messageOf(err)}), so this host stays in the swarm and keeps trying; ` +
+          'docker swarm leave --force ends that',
+      )
+    }
+    try {
+      await own.current?.agent.removeTasks()
+      await own.end()
+    } catch (err) {
+      own.parts.logger.error('cannot remove all that the failed join has left on this host', { err })
+    }
+    try {
+      await withdrawal.removeNode()
+      return cause
+    } catch (err) {
+      return withRemark(
+        `Remove what is left on a manager with docker node rm --force ${state.nodeId} (${messageOf(err)})`,
+      )
+    }
+  }
+
   async #untilLetIn(request: JoinRequest, place: JoinPlace, signal: AbortSignal): ReturnType<typeof joinCluster> {
-    const { clock } = this.#own.parts
+    const { clock, random } = this.#own.parts
     const asked = createCertificateRequest()
-    for (;;) {
+    const backoff = new Backoff({ ...BACKOFF, random })
+    const onReached = (): void => {
+      this.#isReached = true
+    }
+    for (let tries = 1; ; tries++) {
       try {
-        return await joinCluster(request, place, { asked, clock, signal })
+        return await joinCluster(request, place, { asked, clock, signal, onReached })
       } catch (error) {
         signal.throwIfAborted()
-        if (this.#search === undefined ? !isSilence(error) : !mayPass(error)) throw error
+        const isBusy = this.#isReached && isOfBusyManager(error, tries)
+        if (this.#search === undefined ? !isSilence(error) && !isBusy : !mayPass(error)) throw error
         this.#problem = messageOf(error)
         if (this.#search !== undefined) this.#search = { place, problem: this.#problem, hasFailed: true }
       }
-      await clock.sleep(AGAIN_MS, signal)
+      await clock.sleep(backoff.next(), signal)
     }
   }
 }
@@ -124,6 +193,6 @@ function isSilence(error: unknown): boolean {
   return error instanceof ShoalError && error.code === 'manager-unreachable' && !hasCode(error.cause, 'rpc-refused')
 }
 
-function mayPass(error: unknown): boolean {
-  return error instanceof ShoalError && (error.kind === 'unavailable' || error.kind === 'deadline-exceeded')
+function isOfBusyManager(error: unknown, tries: number): boolean {
+  return hasCode(error, 'no-leader') ? tries < LEADERLESS_TRIES : BUSY_CODES.some(code => hasCode(error, code))
 }

@@ -1,7 +1,7 @@
-import { rmSync } from 'node:fs'
+import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Node } from '../../api/swarm/objects.ts'
-import { ShoalError } from '../../base/errors.ts'
+import { isDiskFull, ShoalError } from '../../base/errors.ts'
 import { swarmStateError } from '../../api/swarm/swarm-state-error.ts'
 import { CertificateFiles } from '../../platform/certificates/certificate-files.ts'
 import { memberDialer } from '../member-dialer.ts'
@@ -12,7 +12,8 @@ import { StateFile } from '../state-file.ts'
 import type { NodeAgent, SwarmNodeParts } from '../swarm-node-parts.ts'
 import type { SwarmState } from '../swarm-state.ts'
 
-const JOIN_TIMEOUT_MS = 20_000
+/** A manager has just answered, so a session that takes this long is not merely slow. */
+const JOIN_TIMEOUT_MS = 120_000
 
 /** This host's running components as a member of a cluster. */
 export interface Membership {
@@ -39,7 +40,7 @@ export class OwnMembership {
   readonly #onNode: (node: Node) => void
   #current: (Omit<Membership, 'state'> & { state: SwarmState }) | undefined
   #isChanging = false
-  /** The file has an older list of managers. */
+  /** A write of the state has failed, so the file may be older. */
   #isFileBehind = false
 
   /** @param onNode called with the managers' record of this node, at each change */
@@ -113,11 +114,20 @@ export class OwnMembership {
       },
       credentials,
     )
-    await certificates.save()
-    this.stateFile.write(state)
-    const manager = state.role === 'manager' ? this.managers.start(state, certificates, joinAddress) : undefined
+    const wasStored = existsSync(this.stateFile.path)
+    try {
+      await certificates.save()
+      this.stateFile.write(state)
+    } catch (err) {
+      // After a restart the files are there, and the node must obey also with a full disk.
+      if (!wasStored || !isDiskFull(err)) throw err
+      logger.warn('cannot store the membership of this host again', { err })
+      this.#isFileBehind = true
+    }
+    let manager: OwnManager | undefined
     let agent: NodeAgent | undefined
     try {
+      if (state.role === 'manager') manager = this.managers.start(state, certificates, joinAddress)
       agent = await this.parts.createAgent({
         state,
         dialer: memberDialer(stateOfNow, certificates.source),
@@ -142,16 +152,6 @@ export class OwnMembership {
       throw error
     }
     certificates.start()
-  }
-
-  /** Undoes a failed first start, so that the user can retry. */
-  async untilManagerLeads(): Promise<void> {
-    try {
-      await this.#current?.manager?.process.untilReady()
-    } catch (error) {
-      await this.end()
-      throw error
-    }
   }
 
   /** Waits for the session. @throws ShoalError `swarm-pending` (unavailable); attempts continue */

@@ -131,7 +131,13 @@ export class RoleChanges implements AsyncDisposable {
 
   #becomeManager(membership: Membership): void {
     this.#own.remember({ ...membership.state, role: 'manager' })
-    membership.manager = this.#own.managers.start(membership.state, membership.certificates)
+    try {
+      membership.manager = this.#own.managers.start(membership.state, membership.certificates)
+    } catch (error) {
+      // Otherwise the promotion would count as done, and never be tried again.
+      this.#own.remember({ ...membership.state, role: 'worker' })
+      throw error
+    }
   }
 
   async #becomeWorker(membership: Membership, signal: AbortSignal): Promise<void> {

@@ -10,6 +10,7 @@ import {
 import { ShoalError } from '../../base/errors.ts'
 import { onlyAnswer, type RpcCallOptions, type RpcClient, type RpcMethod } from '../../base/rpc.ts'
 import { readAll, writeAll } from './byte-stream.ts'
+import { connectTimer } from './connect-timer.ts'
 import { clientContext, SERVER_NAME, type CredentialsSource, type TlsCredentials } from './credentials-source.ts'
 import { parseAddress } from './rpc-address.ts'
 import {
@@ -97,7 +98,7 @@ export class GrpcClient implements RpcClient {
     }
     const onAbort = (): void => fail(options.signal?.reason)
     options.signal?.addEventListener('abort', onAbort, { once: true })
-    const connectTimer = setTimeout(() => {
+    const connecting = connectTimer(CONNECT_TIMEOUT_MS, () => {
       if (isConnected(connection.client)) return
       this.#giveUp(connection)
       fail(
@@ -107,7 +108,7 @@ export class GrpcClient implements RpcClient {
           `${this.address}: no connection within ${CONNECT_TIMEOUT_MS / 1000} s`,
         ),
       )
-    }, CONNECT_TIMEOUT_MS)
+    })
     call.on('error', () => {
       /* Reported below. Without a listener, the error would crash the process. */
     })
@@ -125,7 +126,7 @@ export class GrpcClient implements RpcClient {
       throw reason
     } finally {
       isOver = true
-      clearTimeout(connectTimer)
+      connecting.cancel()
       options.signal?.removeEventListener('abort', onAbort)
       call.cancel()
       // Does not wait for the producer, which may wait for its own source. It notices the end at its next value.

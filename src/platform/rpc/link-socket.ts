@@ -1,6 +1,8 @@
 import net from 'node:net'
+import type { Timer } from '../../base/clock.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { FrameLink, FrameLinkEvents } from '../../base/frame-link.ts'
+import { connectTimer } from './connect-timer.ts'
 import { linkPathOf, parseAddress } from './rpc-address.ts'
 import { ALIVE_NOTE_MS, CONNECT_TIMEOUT_MS, KEEPALIVE_TIME_MS, KEEPALIVE_TIMEOUT_MS, STALL_MS } from './rpc-limits.ts'
 import { SocketLink } from './socket-link.ts'
@@ -46,7 +48,7 @@ export class LinkSocket implements FrameLink {
   readonly #events: FrameLinkEvents
   readonly #times: LinkTimes
   readonly #link: SocketLink
-  readonly #connectTimer: NodeJS.Timeout
+  readonly #connectTimer: Timer
   #noteTimer: NodeJS.Timeout | undefined
   #isReady = false
   /** Why the link closed, as far as known. */
@@ -68,9 +70,8 @@ export class LinkSocket implements FrameLink {
       socket.destroy()
     }
     this.#link = new SocketLink(socket)
-    this.#connectTimer = setTimeout(
-      () => end(this.#notConnected(`there was no answer within ${times.connectMs / 1000} s`)),
-      times.connectMs,
+    this.#connectTimer = connectTimer(times.connectMs, () =>
+      end(this.#notConnected(`there was no answer within ${times.connectMs / 1000} s`)),
     )
     this.#link.read({
       frameBytesMax: events.frameBytesMax,
@@ -100,7 +101,7 @@ export class LinkSocket implements FrameLink {
   }
 
   [Symbol.dispose](): void {
-    clearTimeout(this.#connectTimer)
+    this.#connectTimer.cancel()
     clearInterval(this.#noteTimer)
     this.#link[Symbol.dispose]()
   }
@@ -108,7 +109,7 @@ export class LinkSocket implements FrameLink {
   #heard(end: (reason: Error) => void): void {
     if (this.#isReady) return
     this.#isReady = true
-    clearTimeout(this.#connectTimer)
+    this.#connectTimer.cancel()
     this.#notedAtMs = performance.now()
     this.#noteTimer = setInterval(() => this.#note(end), this.#times.noteMs)
     this.#events.onReady()

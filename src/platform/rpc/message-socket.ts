@@ -1,6 +1,8 @@
 import tls from 'node:tls'
+import type { Timer } from '../../base/clock.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { MessageChannel, MessageChannelEvents } from '../../base/message-channel.ts'
+import { connectTimer } from './connect-timer.ts'
 import { SERVER_NAME } from './credentials-source.ts'
 import { EMPTY_FRAME, FrameReader, frameOf } from './frames.ts'
 import { ANSWER_BYTES_MAX, decodeAnswer, MESSAGE_PROTOCOL } from './message-protocol.ts'
@@ -46,7 +48,7 @@ export class MessageSocket implements MessageChannel {
   readonly #events: MessageChannelEvents
   readonly #times: MessageTimes
   readonly #socket: tls.TLSSocket
-  readonly #connectTimer: NodeJS.Timeout
+  readonly #connectTimer: Timer
   #noteTimer: NodeJS.Timeout | undefined
   #isConnected = false
   #isAccepted = false
@@ -74,16 +76,14 @@ export class MessageSocket implements MessageChannel {
     })
     this.#socket = socket
     socket.setNoDelay(true)
-    this.#connectTimer = setTimeout(
-      () =>
-        this.#end(
-          new ShoalError(
-            'unavailable',
-            'rpc-not-connected',
-            `${address}: no connection within ${times.connectMs / 1000} s`,
-          ),
+    this.#connectTimer = connectTimer(times.connectMs, () =>
+      this.#end(
+        new ShoalError(
+          'unavailable',
+          'rpc-not-connected',
+          `${address}: no connection within ${times.connectMs / 1000} s`,
         ),
-      times.connectMs,
+      ),
     )
     const reader = new FrameReader(ANSWER_BYTES_MAX, frame => this.#answered(frame))
     socket.once('secureConnect', () => this.#connected(path))
@@ -117,14 +117,14 @@ export class MessageSocket implements MessageChannel {
 
   [Symbol.dispose](): void {
     this.#isOver = true
-    clearTimeout(this.#connectTimer)
+    this.#connectTimer.cancel()
     clearInterval(this.#noteTimer)
     this.#socket.destroy()
   }
 
   #connected(path: string): void {
     if (this.#isOver) return
-    clearTimeout(this.#connectTimer)
+    this.#connectTimer.cancel()
     this.#isConnected = true
     this.#heardAtMs = this.#notedAtMs = performance.now()
     this.#noteTimer = setInterval(() => this.#note(), this.#times.noteMs)

@@ -109,17 +109,17 @@ test('the node scales down, serves logs, new ports and new host names, and keeps
   await untilContainers('quiet', 2)
   const logs = await lab.docker(1, 'service', 'logs', '--tail', '1', 'flood')
   assert.match(logs.stdout + logs.stderr, /^flood\.1\.\w+@h2 +\| .*\d/)
-  await create('web', '-p', '8080:80', '--label', 'shoal.http=web.example:80', ...SERVE)
+  await create('web', '-p', '8080:80', '--label', 'shoal.http=web.example', '--label', 'shoal.http.port=80', ...SERVE)
   await untilWorkerServes(8080)
   await untilWorkerServes(80, '-H', 'Host: web.example')
   assert.equal(sessions(), before)
 })
 
-test('network tables are applied also when the run-time folder is full', async () => {
+test('network tables are applied also when the run-time folder is full', async t => {
+  t.after(async () => onWorker('rm exec/ballast'))
   await onWorker('cat /dev/zero >exec/ballast || true')
   await lab.ok(1, 'service', 'update', '-d', '--publish-add', '8081:80', 'web')
   await untilWorkerServes(8081)
-  await onWorker('rm exec/ballast')
 })
 
 test('the daemon starts on the full disk, and removes a service that was removed meanwhile', async () => {
