@@ -620,6 +620,23 @@ test('macvlan and ipvlan networks take a link of the host, or one of its VLANs, 
   )
 })
 
+test('the default bridge stays as it is while containers are on it, whatever the configuration says', async () => {
+  const first = await start()
+  await first.attach(container('web'))
+  const { IPAM, Options } = await first.inspect('bridge')
+  await first[Symbol.asyncDispose]()
+  for (const changed of [
+    { defaultBridge: { bridge: 'none' } },
+    { defaultBridge: { bridge: 'docker0' } },
+    { defaultBridge: { bip: '10.9.0.1/16' } },
+    { addressPools: [{ base: '10.201.0.0/16', size: 24 }] },
+  ]) {
+    await using next = await start(changed)
+    const network = await next.inspect('bridge')
+    assert.deepEqual([network.IPAM, network.Options], [IPAM, Options])
+  }
+})
+
 test('the daemon can have no default bridge, or one with a range, a gateway and IPv6 of its own', async () => {
   const without = await start({ defaultBridge: { bridge: 'none' } })
   assert.deepEqual((await without.list()).map(network => network.Name).sort(), ['host', 'none'])

@@ -10,6 +10,7 @@ import type { NetworkKernel } from '../kernel/network-kernel.ts'
 import { needBridgeFilter } from './bridge/bridge-filter.ts'
 import { BridgeNetwork } from './bridge/bridge-network.ts'
 import { bridgeSettings } from './bridge/bridge-settings.ts'
+import { defaultBridgeLink, hasContainers } from './bridge/default-bridge-link.ts'
 import { defaultBridgeSettings, type DefaultBridgeOptions } from './bridge/default-bridge.ts'
 import type { HostFirewall } from './bridge/host-firewall.ts'
 import { hostSubnets, type HostSubnets } from './addresses/host-subnets.ts'
@@ -294,6 +295,7 @@ export class NetworkRegistry {
         driver: name === 'none' ? 'null' : 'host',
         ipam: { Driver: 'default', Options: null, Config: [] },
       }
+    if (this.#staysForContainers()) return this.byName(name)
     if (this.#defaults.defaultBridge === undefined) return undefined
     const bridge = this.#defaultBridge(this.#defaults.defaultBridge)
     return {
@@ -319,6 +321,19 @@ export class NetworkRegistry {
         'com.docker.network.driver.mtu': String(bridge.mtu),
       },
     }
+  }
+
+  /** Whether the configuration names another default bridge, or none, while containers are on the present one. */
+  #staysForContainers(): boolean {
+    const known = this.byName('bridge')?.bridge
+    const links = this.#kernel.links.list(undefined)
+    if (known === undefined || !hasContainers(known.name, links)) return false
+    const options = this.#defaults.defaultBridge
+    if (options !== undefined && defaultBridgeLink(options.bridge, { known, links }).name === known.name) return false
+    this.#logger.warn(
+      `the default bridge stays ${known.name}, as containers are on it; stop them and start the daemon again`,
+    )
+    return true
   }
 
   #defaultBridge(options: DefaultBridgeOptions): BridgeSettings {

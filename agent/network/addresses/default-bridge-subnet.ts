@@ -28,6 +28,8 @@ export interface SubnetSurroundings {
   readonly known: BridgeSettings | undefined
   readonly addresses: readonly { readonly link: string; readonly cidr: string }[]
   readonly pools: readonly AddressPoolOption[]
+  /** A subnet that the bridge still has need not be in the pools. */
+  readonly outlivesPools?: boolean
   /** Subnets of the host's other Docker networks. */
   readonly taken: readonly string[]
   readonly host: HostSubnets
@@ -143,7 +145,9 @@ function present(
   if (isForeign) return addressOn(name, fixed, around)
   const { known, taken, host, pools } = around
   if (known?.name !== name) return undefined
-  const isWanted = fixed === '' ? pools.some(pool => isWithin(known.subnet, pool.base)) : isWithin(fixed, known.subnet)
+  const isKept = around.outlivesPools === true && addressOn(name, known.subnet, around) !== undefined
+  const isWanted =
+    fixed === '' ? isKept || pools.some(pool => isWithin(known.subnet, pool.base)) : isWithin(fixed, known.subnet)
   // The host's name server may be the bridge's own address.
   const others = [...taken, ...host.near.filter(each => each !== `${known.gateway}/32`)]
   const isFree = others.every(other => !subnetsOverlap(parseIpSubnet(known.subnet), parseIpSubnet(other)))

@@ -34,6 +34,12 @@ export function defaultBridgeLink(
   return docker0 !== undefined && (docker0.isInUse || !docker0.isForeign) ? docker0 : describe(OWN_BRIDGE, around)
 }
 
+/** Whether containers of this engine are on a bridge. */
+export function hasContainers(name: string, links: readonly LinkInfo[]): boolean {
+  const link = links.find(each => each.name === name)
+  return link !== undefined && links.some(port => port.master === link.index && port.name.startsWith(LINK_PREFIX))
+}
+
 function describe(
   name: string,
   { known, links }: { readonly known: BridgeSettings | undefined; readonly links: readonly LinkInfo[] },
@@ -53,5 +59,5 @@ function describe(
     link === undefined ||
     name === OWN_BRIDGE ||
     (isMadeByUs && known?.name === name && link.mac === macOf(known.gateway) && own.length === ports.length)
-  return { name, isForeign: !isOurs, isInUse: known?.name === name && own.length > 0 }
+  return { name, isForeign: !isOurs, isInUse: known?.name === name && hasContainers(name, links) }
 }

@@ -28,6 +28,8 @@ export interface DefaultBridgeOptions {
   readonly icc: boolean
   readonly ipMasq: boolean
   readonly mtu: number
+  /** An existing bridge keeps its subnet when the address pools change, as with dockerd's live-restore. */
+  readonly outlivesPools: boolean
   /** The `default-network-opts` of the bridge driver. */
   readonly options: Readonly<Record<string, string>>
 }
@@ -46,6 +48,7 @@ export const DEFAULT_BRIDGE: DefaultBridgeOptions = {
   icc: true,
   ipMasq: true,
   mtu: 1500,
+  outlivesPools: false,
   options: {},
 }
 
@@ -67,7 +70,11 @@ export function defaultBridgeSettings(
   const wanted = { address: options.bip, fixed: options.fixedCidr, gateway: options.defaultGateway }
   return {
     name: link.name,
-    ...defaultBridgeSubnet(link, wanted, { ...around, host: around.host(link.name) }),
+    ...defaultBridgeSubnet(link, wanted, {
+      ...around,
+      host: around.host(link.name),
+      outlivesPools: options.outlivesPools,
+    }),
     ...(options.ipv6 ? { ipv6: ipv6Of(options, link.name, around) } : {}),
     icc: options.icc && own.flag('com.docker.network.bridge.enable_icc', true),
     masquerade: options.ipMasq,

@@ -14,6 +14,7 @@ import type { Settings } from './settings/settings.ts'
  */
 export interface DaemonConfig extends Settings {
   readonly logLevel: (typeof LOG_LEVELS)[number]
+  readonly liveRestore: boolean
   readonly tls: TlsConfig | undefined
   readonly cpuCount: number
 }
@@ -62,6 +63,7 @@ export function completeConfig(settings: Settings): DaemonConfig {
     ...settings,
     hosts: settings.hosts.map(host => withPort(host, tls)),
     logLevel: settings.debug ? 'debug' : settings.level,
+    liveRestore: settings.givenLiveRestore ?? true,
     tls,
     cpuCount: cpus().length,
   }

@@ -48,6 +48,8 @@ export function networkOptions(config: DaemonConfig): NetworkOptions {
       icc,
       ipMasq,
       mtu,
+      // Not by default: whoever sets pools after the installation expects the bridge to move, as with dockerd.
+      outlivesPools: config.givenLiveRestore === true,
     },
     networkOptions: config.defaultNetworkOptions,
     hostGateways,

@@ -151,11 +151,11 @@ export const SERVICE_SETTINGS = {
     help: 'TLS key file (default ~/.docker/key.pem)',
   }),
 
-  liveRestore: working({
+  givenLiveRestore: working({
     flag: '--live-restore',
     key: 'live-restore',
-    type: SWITCH,
-    fallback: true,
+    type: GIVEN_SWITCH,
+    fallback: undefined,
     reloadable: true,
     help: 'Keep containers running when the daemon stops (default true)',
   }),
