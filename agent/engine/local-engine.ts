@@ -161,8 +161,9 @@ export interface LocalEngine extends Engine {
   /**
    * Takes over running containers, completes interrupted operations, and applies restart policies. Called once, before
    * the first request.
+   * @param options.stopsRunning stops running containers before the restart policies apply
    */
-  restore(): Promise<void>
+  restore(options?: { readonly stopsRunning: boolean }): Promise<void>
   /** Prevents all further starts, also by restore(), because containers end with the daemon. */
   goDown(): void
   /** Stops all containers at once, each with its own signal and timeout. Networks follow at dispose. */
@@ -464,10 +465,11 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
     images: localImages,
     builder,
     buildParts,
-    restore: async () => {
+    restore: async ({ stopsRunning } = { stopsRunning: false }) => {
       await plugins.restore()
       await restoreContainers({
         pluginIds: plugins.ids(),
+        stopsRunning,
         table,
         logs,
         launcher,

@@ -329,7 +329,7 @@ export class Daemon implements AsyncDisposable {
       const parts = { live, server, manager: () => swarm.ownManager?.client, record: audit.record, clock, logger }
       team = this.#own(await openTeamAccess(config.dashboard, parts))
     }
-    await engine.restore()
+    await engine.restore({ stopsRunning: !config.liveRestore })
     work.run('sample the load', signal => sampler.run(signal))
     await swarm.restore()
     backups.start()

@@ -131,6 +131,19 @@ test(
   },
 )
 
+test('live-restore false stops what a killed daemon left, at the next start', { skip, timeout: 240_000 }, async () => {
+  const told = join(folder(), 'told-4')
+  const pids = (await runSome(told)).slice(0, -1)
+  await lab.lab('kill', '1')
+  await lab.start(1, '--live-restore=false')
+  assert.deepEqual(pids.filter(isAlive), [], 'processes that still run')
+  const signals = readFileSync(join(told, 'signals'), 'utf8').trim().split('\n')
+  assert.deepEqual(signals.sort(), ['back INT', 'plain TERM', 'task TERM'])
+  await expectBack()
+  await lab.lab('stop', '1')
+  await lab.start(1)
+})
+
 test('shoal down ends everything on a host, the daemon too', { skip, timeout: 240_000 }, async () => {
   const told = join(folder(), 'told-2')
   const pids = await runSome(told)

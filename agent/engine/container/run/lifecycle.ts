@@ -48,6 +48,8 @@ export class Lifecycle {
   readonly #endings: Turns
   #stopping = false
   #isGoingDown = false
+  /** Containers that endWithMachine() is stopping. */
+  readonly #endingWithMachine = new Set<Container>()
 
   constructor(options: LifecycleOptions) {
     this.runner = options.runner
@@ -142,6 +144,7 @@ export class Lifecycle {
     // Waits for a start in progress.
     await container.lock.run(async () => undefined)
     if (!isUp(container.state)) return
+    this.#endingWithMachine.add(container)
     await this.#end(container, parseSignal(stopSignal(container)), timeoutSeconds)
     this.publish(container, 'stop')
     // Waits for the removal of a --rm container.
@@ -232,10 +235,13 @@ export class Lifecycle {
     await container.lock.run(async () => {
       const removes = container.record.hostConfig.AutoRemove === true && container.userRestarts === 0
       const ranMs = this.#options.clock.monotonicMs() - container.startedAtMs
+      const withMachine = this.#endingWithMachine.delete(container) || this.#isGoingDown
       const delayMs =
-        removes || options.isLeft === true ? undefined : this.#restartDelay(container, { exitCode: exit.code, ranMs })
+        removes || withMachine || options.isLeft === true
+          ? undefined
+          : this.#restartDelay(container, { exitCode: exit.code, ranMs })
       // A single write records the exit and the restart, so that a crash cannot lose one of them.
-      await this.runner.finish(container, exit, { comesBack: delayMs !== undefined, withMachine: this.#isGoingDown })
+      await this.runner.finish(container, exit, { comesBack: delayMs !== undefined, withMachine })
       if (delayMs !== undefined) this.#restartIn(container, delayMs)
       container.notifyExit()
       if (removes) await this.#removeLocked(container, true)

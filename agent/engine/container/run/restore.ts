@@ -25,6 +25,8 @@ export interface RestoreOptions extends StartWithDaemonOptions {
   readonly execRoot: string
   /** Runtime containers of managed plugins, which have no container record. */
   readonly pluginIds: readonly string[]
+  /** Stops the containers that still run, as the last daemon would have at an orderly end. */
+  readonly stopsRunning: boolean
 }
 
 const LOST = { code: 255, oomKilled: false, atMs: 0, lost: true, unwatched: true }
@@ -70,7 +72,20 @@ export async function restoreContainers(options: RestoreOptions): Promise<void> 
   await removeStrays(options)
   for (const container of table.all()) if (!isUp(container.state)) options.logs.catchUp(container)
   if (lifecycle.isGoingDown) return
+  if (options.stopsRunning) await stopAll(options, running)
   await startContainersWithDaemon(options, lost)
+}
+
+async function stopAll({ lifecycle, logger }: RestoreOptions, running: readonly Container[]): Promise<void> {
+  if (running.length === 0) return
+  logger.info('containers of the last daemon are stopped, since live-restore is false', { containers: running.length })
+  await Promise.all(
+    running.map(container =>
+      lifecycle
+        .endWithMachine(container)
+        .catch((err: unknown) => logger.error('a container could not be stopped', { container: container.id, err })),
+    ),
+  )
 }
 
 function sandboxed(container: Container): {
