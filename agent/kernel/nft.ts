@@ -4,12 +4,12 @@ import type { NetnsPath } from './netns.ts'
 export interface Nft {
   /**
    * Runs commands as one transaction, after those of earlier calls. Returns the output of `list` commands.
-   * @throws `nft-failed` (internal)
+   * @throws `nft-failed` (internal), `nft-incompatible` (failed-precondition)
    */
   run(netns: NetnsPath, commands: string): Promise<string>
   /**
    * Output of a `list` command as in libnftables-json(5), without elements of sets.
-   * @throws `nft-failed` (internal)
+   * @throws `nft-failed` (internal), `nft-incompatible` (failed-precondition)
    */
   list(netns: NetnsPath, command: string): Promise<readonly NftObject[]>
   /**

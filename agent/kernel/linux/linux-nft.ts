@@ -4,6 +4,7 @@ import type { NetnsPath } from '../netns.ts'
 import type { Nft, NftObject } from '../nft.ts'
 import type { NetworkLibc } from './network-libc.ts'
 import { watchRules } from './nft-events.ts'
+import { ForeignSets } from './nft-foreign-sets.ts'
 
 /** nftables/libnftables.h: NFT_CTX_OUTPUT_JSON, _TERSE */
 const AS_JSON = (1 << 4) | (1 << 11)
@@ -15,6 +16,7 @@ const AS_JSON = (1 << 4) | (1 << 11)
  */
 export class LinuxNft implements Nft {
   readonly #libc: NetworkLibc
+  readonly #foreignSets: ForeignSets
   readonly #new: (flags: number) => unknown
   readonly #free: { async(context: unknown, done: (error: Error | null) => void): void }
   readonly #run: { async(context: unknown, commands: string, done: (error: Error | null, code: number) => void): void }
@@ -27,6 +29,7 @@ export class LinuxNft implements Nft {
 
   constructor(libc: NetworkLibc) {
     this.#libc = libc
+    this.#foreignSets = new ForeignSets(libc)
     const library = koffi.load('libnftables.so.1')
     this.#new = library.func('void *nft_ctx_new(uint32_t)')
     this.#free = library.func('void nft_ctx_free(void *)')
@@ -52,7 +55,7 @@ export class LinuxNft implements Nft {
   }
 
   #inTurn(netns: NetnsPath, commands: string, flags: number): Promise<string> {
-    const opened = this.#last.then(() => this.#open(netns, flags))
+    const opened = this.#last.then(() => this.#foreignSets.check(netns)).then(() => this.#open(netns, flags))
     const result = opened.then(async context => this.#runIn(context, commands))
     // Freeing the context blocks until the kernel has freed the old rules. The caller does not wait for that: the new
     // rules already apply.

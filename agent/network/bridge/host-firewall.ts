@@ -1,4 +1,5 @@
 import type { Clock, Timer } from '../../../src/base/clock.ts'
+import { hasCode, messageOf } from '../../../src/base/errors.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import type { NetworkKernel } from '../../kernel/network-kernel.ts'
 import type { NftObject } from '../../kernel/nft.ts'
@@ -48,6 +49,8 @@ export class HostFirewall implements Disposable {
    * the restart apply.
    */
   #isReady = false
+  /** Why the kernel's rules cannot be changed for now. They are written anew when that is over. */
+  #blockedBy: string | undefined
   #watch: Disposable | undefined
   #due: Timer | undefined
   #checkedMs = -Infinity
@@ -79,6 +82,7 @@ export class HostFirewall implements Disposable {
   warnings(): readonly string[] {
     const bridges = this.#rules.bridgeNames()
     return [
+      ...(this.#blockedBy === undefined ? [] : [`WARNING: ${this.#blockedBy}`]),
       ...this.#others.warnings(bridges),
       ...legacyWarnings(this.#kernel.legacyTables, { 4: this.#bridgesOf(4), 6: this.#bridgesOf(6) }),
     ]
@@ -90,20 +94,17 @@ export class HostFirewall implements Disposable {
    */
   async replace(rules: HostRules): Promise<void> {
     this.#rules.replace(rules)
-    const forwarded = ([4, 6] as const).filter(
-      family => family === 4 || rules.bridges.some(bridge => bridge.ipv6 !== undefined),
-    )
-    for (const family of forwarded) this.#forwarding.prepare(family, this.#rules.bridgeNames())
+    for (const family of this.#forwarded()) this.#forwarding.prepare(family, this.#rules.bridgeNames())
     await this.#removeTables(([4, 6] as const).filter(family => !this.#families.includes(family)))
     try {
-      await this.#write()
+      await this.#writeAndForward()
     } catch (error) {
-      throw await explainRefusal(this.#kernel, error)
+      if (!this.#noteBlock(error)) throw await explainRefusal(this.#kernel, error)
     }
-    for (const family of forwarded) this.#forwarding.turnOn(family)
     this.#isReady = true
     this.#startWatch()
-    await this.#openOthers({ isNew: true })
+    if (this.#blockedBy === undefined) await this.#openOthers({ isNew: true })
+    else this.#checkIn(RETRY_MS)
   }
 
   /** Removes all rules. Later changes are ignored. */
@@ -137,7 +138,7 @@ export class HostFirewall implements Disposable {
   }
 
   async removeBridge(bridge: BridgeSettings): Promise<void> {
-    await this.#change(this.#rules.withoutBridge(bridge), () => [removeBridge(bridge, this.#families)])
+    await this.#change(this.#rules.withoutBridge(bridge), () => [removeBridge(bridge, this.#families)], true)
     const left = this.#rules.bridgeNames()
     if (this.#isReady && (left.length === 0 || !(await this.#others.keep(left))))
       await this.#openOthers({ isNew: true })
@@ -147,10 +148,14 @@ export class HostFirewall implements Disposable {
     readonly add: readonly PublishedPort[]
     readonly remove: readonly PublishedPort[]
   }): Promise<void> {
-    await this.#change(this.#rules.withPorts(change), () => [
-      ...change.remove.map(port => removePort(port, this.#families)),
-      ...change.add.map(port => addPort(port, this.#families)),
-    ])
+    await this.#change(
+      this.#rules.withPorts(change),
+      () => [
+        ...change.remove.map(port => removePort(port, this.#families)),
+        ...change.add.map(port => addPort(port, this.#families)),
+      ],
+      change.add.length === 0,
+    )
     await this.#forgetUdp(
       [...change.remove, ...change.add].filter(port => port.protocol === 'udp').map(port => port.hostPort),
     )
@@ -160,10 +165,14 @@ export class HostFirewall implements Disposable {
     readonly add: readonly IngressPort[]
     readonly remove: readonly IngressPort[]
   }): Promise<void> {
-    await this.#change(this.#rules.withIngress(change), () => [
-      ...change.remove.map(port => removeIngressPort(port, this.#families)),
-      ...change.add.map(port => addIngressPort(port, this.#families)),
-    ])
+    await this.#change(
+      this.#rules.withIngress(change),
+      () => [
+        ...change.remove.map(port => removeIngressPort(port, this.#families)),
+        ...change.add.map(port => addIngressPort(port, this.#families)),
+      ],
+      change.add.length === 0,
+    )
     await this.#forgetUdp(
       [...change.remove, ...change.add].filter(port => port.protocol === 'udp').map(port => port.port),
     )
@@ -175,8 +184,11 @@ export class HostFirewall implements Disposable {
     this.#watch = undefined
   }
 
-  /** @param undo reverts the in-memory state after a failure */
-  async #change(undo: () => void, commands: () => readonly string[]): Promise<void> {
+  /**
+   * @param undo reverts the in-memory state after a failure
+   * @param isRemoval succeeds also while changes are blocked, and reaches the kernel afterwards
+   */
+  async #change(undo: () => void, commands: () => readonly string[], isRemoval = false): Promise<void> {
     const text = commands().join('')
     if (!this.#isReady || text === '') return
     try {
@@ -185,7 +197,8 @@ export class HostFirewall implements Disposable {
       try {
         // Another program deleted our tables or a part of them: write them all again.
         await this.#write()
-      } catch {
+      } catch (error) {
+        if (this.#noteBlock(error) && isRemoval) return
         undo()
         throw err
       }
@@ -196,6 +209,26 @@ export class HostFirewall implements Disposable {
   async #write(): Promise<void> {
     const text = this.rules()
     if (text !== '') await this.#kernel.nft.run(undefined, text)
+  }
+
+  /** Forwarding begins only when the rules that limit it are in place. */
+  async #writeAndForward(): Promise<void> {
+    await this.#write()
+    for (const family of this.#forwarded()) this.#forwarding.turnOn(family)
+  }
+
+  #forwarded(): readonly Family[] {
+    return this.#rules.all().bridges.some(bridge => bridge.ipv6 !== undefined) ? [4, 6] : [4]
+  }
+
+  /** @returns whether the error says that no rule can be changed for now */
+  #noteBlock(error: unknown): boolean {
+    if (!hasCode(error, 'nft-incompatible')) return false
+    if (this.#blockedBy === undefined) this.#logger.error(messageOf(error))
+    this.#blockedBy = messageOf(error)
+    // No event tells when a table ends with the process that owns it.
+    if (this.#watch !== undefined) this.#checkIn(RETRY_MS)
+    return true
   }
 
   /** Bridges that have this address family. */
@@ -243,12 +276,20 @@ export class HostFirewall implements Disposable {
     this.#due ??= this.#clock.after(delayMs, () => {
       this.#due = undefined
       this.#checkedMs = this.#clock.monotonicMs()
-      this.#check().catch((err: unknown) => this.#logger.error('the rules of the networks are incomplete', { err }))
+      this.#check().catch((err: unknown) => {
+        if (!this.#noteBlock(err)) this.#logger.error('the rules of the networks are incomplete', { err })
+      })
     })
   }
 
   /** Runs after another program changed rules. */
   async #check(): Promise<void> {
+    if (this.#blockedBy !== undefined) {
+      await this.#writeAndForward()
+      this.#blockedBy = undefined
+      this.#logger.info('firewall rules can be changed again, and are written anew')
+      return this.#openOthers({ isNew: true })
+    }
     for (const family of this.#families) {
       if (await this.#isThere(family)) continue
       this.#logger.warn('another program has removed the rules of the networks; they are written anew')
@@ -263,7 +304,8 @@ export class HostFirewall implements Disposable {
       const table = await this.#kernel.nft.list(undefined, `list table ${family === 4 ? 'ip' : 'ip6'} shoal\n`)
       const filled = new Set(table.flatMap(({ rule }) => rule?.chain ?? []))
       return table.flatMap(({ chain }) => chain ?? []).every(({ name }) => filled.has(name))
-    } catch {
+    } catch (error) {
+      if (hasCode(error, 'nft-incompatible')) throw error
       return false
     }
   }

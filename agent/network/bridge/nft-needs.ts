@@ -1,8 +1,8 @@
 import { ShoalError } from '../../../src/base/errors.ts'
-import type { NetworkKernel } from '../../kernel/network-kernel.ts'
+import type { Nft } from '../../kernel/nft.ts'
 
 const TABLE = 'ip shoal_probe'
-const chain = (hook: string, rule = ''): string => `chain probe { ${hook}; ${rule}; }`
+const chain = (hook: string, rule = ''): string => `chain probe {\n${hook};\n${rule}\n}`
 
 /** Kernel modules that the rules need, each with the smallest ruleset that fails without it. */
 const NEEDS: readonly (readonly [module: string, content: string])[] = [
@@ -15,10 +15,10 @@ const NEEDS: readonly (readonly [module: string, content: string])[] = [
 ]
 
 /** Replaces an nftables error by one that names the missing kernel module, if that is the cause. */
-export async function explainRefusal(kernel: NetworkKernel, failure: unknown): Promise<unknown> {
+export async function explainRefusal(kernel: { readonly nft: Pick<Nft, 'run'> }, failure: unknown): Promise<unknown> {
   for (const [module, content] of NEEDS) {
     try {
-      await kernel.nft.run(undefined, `table ${TABLE} { ${content} }\ndelete table ${TABLE}\n`)
+      await kernel.nft.run(undefined, `table ${TABLE} {\n${content}\n}\ndelete table ${TABLE}\n`)
     } catch {
       return new ShoalError(
         'failed-precondition',

@@ -1,0 +1,124 @@
+import { execFile } from 'node:child_process'
+import { ShoalError } from '../../../src/base/errors.ts'
+import type { NetnsPath } from '../netns.ts'
+import { parseAttributes, readText } from './netlink-message.ts'
+import { NetlinkSocket } from './netlink-socket.ts'
+import type { NetworkLibc } from './network-libc.ts'
+
+/** linux/netfilter/nfnetlink.h, nf_tables.h */
+const NETLINK_NETFILTER = 12
+const GET_SETS = (10 << 8) | 10
+const NFGENMSG_BYTES = 4
+const SET = { table: 1, name: 2, userData: 13 }
+const FAMILIES: Readonly<Record<number, string>> = { 1: 'inet', 2: 'ip', 3: 'arp', 5: 'netdev', 7: 'bridge', 10: 'ip6' }
+/** libnftnl/udata.h: the expressions of a set's keys and values, and in each of them its kind. */
+const TYPEOF = [3, 4]
+const TYPEOF_KIND = 0
+/** The kind that the engine's own sets have, and every library reads. */
+const CONCATENATION = 13
+
+const CRASHES = ['SIGSEGV', 'SIGBUS', 'SIGABRT', 'SIGILL']
+const PROBE_MS = 120_000
+const NAMED_MAX = 3
+/** NFT_CTX_OUTPUT_TERSE: without the elements of sets. */
+const TERSE = 1 << 11
+/** Reads all sets as the daemon would. Its argument is the URL of koffi. */
+const PROBE = `
+const library = (await import(process.argv[1])).default.load('libnftables.so.1')
+const context = library.func('void *nft_ctx_new(uint32_t)')(0)
+library.func('int nft_ctx_buffer_output(void *)')(context)
+library.func('void nft_ctx_output_set_flags(void *, unsigned int)')(context, ${TERSE})
+library.func('int nft_run_cmd_from_buffer(void *, const char *)')(context, 'list sets')
+`
+
+interface DescribedSet {
+  readonly name: string
+  readonly kind: number
+}
+
+/**
+ * Keeps libnftables from sets that would crash it, and the daemon with it. nft stores with each set how its type was
+ * written. Libraries up to 1.1.1 crash on what 1.1.2 and later store, in any table, at almost any command. So each kind
+ * of description is first read by a process of its own.
+ */
+export class ForeignSets {
+  readonly #libc: NetworkLibc
+  readonly #readable = new Set([CONCATENATION])
+  /** Combinations of kinds on which the probe has crashed. */
+  readonly #fatal = new Set<string>()
+
+  constructor(libc: NetworkLibc) {
+    this.#libc = libc
+  }
+
+  /** @throws `nft-incompatible` (failed-precondition), `nft-failed` (internal) */
+  async check(netns: NetnsPath): Promise<void> {
+    const untried = this.#untried(netns)
+    if (untried.length === 0) return
+    const kinds = [...new Set(untried.map(({ kind }) => kind))].sort().join()
+    if (this.#fatal.has(kinds) || (await this.#crashes(netns))) {
+      this.#fatal.add(kinds)
+      throw incompatible([...new Set(untried.map(({ name }) => name))])
+    }
+    // Only sets that were there before and after the probe have been read by it.
+    const left = new Set(this.#untried(netns).map(({ kind }) => kind))
+    for (const { kind } of untried) if (left.has(kind)) this.#readable.add(kind)
+    await this.check(netns)
+  }
+
+  #untried(netns: NetnsPath): readonly DescribedSet[] {
+    let socket: NetlinkSocket | undefined
+    try {
+      socket = this.#libc.inside(netns, () => new NetlinkSocket(this.#libc, NETLINK_NETFILTER))
+      const sets = socket.dump(GET_SETS, Buffer.alloc(NFGENMSG_BYTES))
+      return sets.flatMap(describe).filter(({ kind }) => !this.#readable.has(kind))
+    } catch {
+      // No nftables, or no such namespace: the call itself reports that.
+      return []
+    } finally {
+      socket?.closeLater()
+    }
+  }
+
+  #crashes(netns: NetnsPath): Promise<boolean> {
+    const args = ['--input-type=module', '--eval', PROBE, import.meta.resolve('koffi')]
+    return new Promise((resolve, reject) => {
+      this.#libc.inside(netns, () =>
+        execFile(process.execPath, args, { timeout: PROBE_MS }, error => {
+          if (error === null || CRASHES.includes(error.signal ?? '')) resolve(error !== null)
+          else reject(new ShoalError('internal', 'nft-failed', `libnftables could not be tried: ${error.message}`))
+        }),
+      )
+    })
+  }
+}
+
+function describe(body: Buffer): readonly DescribedSet[] {
+  const attributes = parseAttributes(body.subarray(NFGENMSG_BYTES))
+  const [table, set] = [SET.table, SET.name].map(type => readText(attributes.get(type) ?? Buffer.alloc(0)))
+  const name = `set ${set} of table ${FAMILIES[body.readUInt8(0)] ?? ''} ${table}`
+  const userData = parseUserData(attributes.get(SET.userData))
+  return TYPEOF.flatMap(type => {
+    const kind = parseUserData(userData.get(type)).get(TYPEOF_KIND)
+    return kind?.length === 4 ? [{ name, kind: kind.readUInt32LE(0) }] : []
+  })
+}
+
+/** Entries of a byte each for type and length, and the value. */
+function parseUserData(bytes: Buffer = Buffer.alloc(0)): ReadonlyMap<number, Buffer> {
+  const entries = new Map<number, Buffer>()
+  for (let at = 0; at + 2 <= bytes.length; at += 2 + bytes.readUInt8(at + 1))
+    entries.set(bytes.readUInt8(at), bytes.subarray(at + 2, at + 2 + bytes.readUInt8(at + 1)))
+  return entries
+}
+
+function incompatible(sets: readonly string[]): ShoalError {
+  const more = sets.length > NAMED_MAX ? ` and ${sets.length - NAMED_MAX} more` : ''
+  return new ShoalError(
+    'failed-precondition',
+    'nft-incompatible',
+    `firewall rules cannot be changed: this host's libnftables crashes on sets that a newer nft has made, perhaps ` +
+      `in a container (${sets.slice(0, NAMED_MAX).join(', ')}${more}); delete them with the nft that made them, or ` +
+      'install libnftables 1.1.2 or later and restart the daemon',
+  )
+}
