@@ -1,6 +1,7 @@
 import { DISPATCHER_RPC } from '../src/api/codec/methods.ts'
 import type { TaskStatus } from '../src/api/swarm/objects.ts'
 import { compareTaskStates } from '../src/api/swarm/task-state.ts'
+import { delayAfter } from '../src/base/backoff.ts'
 import type { Clock } from '../src/base/clock.ts'
 import type { Logger } from '../src/base/logger.ts'
 import type { RpcClient } from '../src/base/rpc.ts'
@@ -8,9 +9,10 @@ import { WorkQueue } from '../src/base/work-queue.ts'
 
 /** Limit of updates in one message; the manager batches them again. */
 const UPDATES_MAX = 1_000
-const RPC_TIMEOUT_MS = 5_000
+/** A slow leader needs time for a large report, and each repetition adds to its work. */
+const RPC_TIMEOUT_MS = 20_000
 /** Pause after a failed report; the session usually ends first. */
-const RETRY_MS = 500
+const BACKOFF = { baseMs: 500, maxMs: 4_000 }
 
 /** Reports task statuses until the newest of each task is acknowledged. The rest waits for the next session. */
 export class Reporter {
@@ -47,8 +49,9 @@ export class Reporter {
     for (;;) {
       await this.#dirty.ready(signal)
       this.#dirty.take()
-      while (this.#pending.size > 0) {
-        if (!(await this.#send(client, sessionId, signal))) await this.#clock.sleep(RETRY_MS, signal)
+      for (let failures = 0; this.#pending.size > 0;) {
+        if (await this.#send(client, sessionId, signal)) failures = 0
+        else await this.#clock.sleep(delayAfter(++failures, BACKOFF), signal)
       }
     }
   }

@@ -3,6 +3,7 @@ import { encode } from '../src/api/codec/codec.ts'
 import type { NetworkRevision, SessionMessage } from '../src/api/swarm/dispatcher.ts'
 import type { NodeDescription, TlsInfo } from '../src/api/swarm/objects.ts'
 import { abortable } from '../src/base/abort.ts'
+import { delayAfter } from '../src/base/backoff.ts'
 import type { NodeLoad } from '../src/api/swarm/load.ts'
 import type { Clock } from '../src/base/clock.ts'
 import { hasCode, ShoalError } from '../src/base/errors.ts'
@@ -25,7 +26,7 @@ const REGISTER_TIMEOUT_MS = 15_000
 const BEAT_TIMEOUT_MS = 5_000
 /** Short, because other nodes wait up to five seconds for the confirmation. */
 const CONFIRM_TIMEOUT_MS = 2_000
-const CONFIRM_RETRY_MS = 100
+const CONFIRM_BACKOFF = { baseMs: 100, maxMs: 2_000 }
 /** Heartbeat interval until the manager has sent its own. */
 const FIRST_PERIOD_MS = 1_000
 /** Interval for checking the node's description: tasks may be waiting for a new plugin. */
@@ -192,17 +193,18 @@ export class Session {
     const stop = executor.watchNetworks(() => changes.add('networks'))
     changes.add('networks')
     try {
-      for (let isAsked = true; isAsked;) {
+      for (let isAsked = true, failures = 0; isAsked;) {
         await changes.ready(signal)
         changes.take()
         const request = { sessionId: this.#sessionId, appliedNetworks: revisionsOf(executor) }
         try {
           await client.unary(DISPATCHER_RPC.confirmNetworks, request, { signal, timeoutMs: CONFIRM_TIMEOUT_MS })
+          failures = 0
         } catch (error) {
           signal.throwIfAborted()
           isAsked = !hasCode(error, 'no-such-method')
           changes.add('networks')
-          await clock.sleep(CONFIRM_RETRY_MS, signal)
+          await clock.sleep(delayAfter(++failures, CONFIRM_BACKOFF), signal)
         }
       }
     } finally {

@@ -2,6 +2,7 @@ import { make } from '../src/api/codec/codec.ts'
 import type { Task, TaskState, TaskStatus } from '../src/api/swarm/objects.ts'
 import { compareTaskStates, isAtLeast } from '../src/api/swarm/task-state.ts'
 import { abortable } from '../src/base/abort.ts'
+import { delayAfter } from '../src/base/backoff.ts'
 import type { Clock } from '../src/base/clock.ts'
 import { messageOf } from '../src/base/errors.ts'
 import type { Logger } from '../src/base/logger.ts'
@@ -10,6 +11,8 @@ import { nextOp, stateAfterFailure, type TaskOp } from './exec/next-op.ts'
 
 /** Retry interval for a step that may succeed later. */
 const RETRY_MS = 1_000
+/** For a stop or a removal that fails. */
+const FAILURE_BACKOFF = { baseMs: 1_000, maxMs: 15_000 }
 /** First retry interval while an object from a manager is missing: it usually arrives soon. */
 const RETRY_SOON_MS = 50
 /** Retries, about 1.5 s, before the reason of a wait is reported. Shorter waits are normal. */
@@ -48,6 +51,8 @@ export class TaskManager implements AsyncDisposable {
   #isEnding = false
   /** Failed attempts of the current step because of a missing object. */
   #misses = 0
+  /** Failed attempts to stop or to remove the task. */
+  #failures = 0
   /** Aborted and replaced when the desired state changes. */
   #desire = new AbortController()
   /** Interrupts the running step if it must not continue. */
@@ -145,7 +150,11 @@ export class TaskManager implements AsyncDisposable {
         return await this.#advance(stateAfterFailure(this.#status.state), this.#status.message, messageOf(err))
       this.#logger.debug('step failed, will try again', { action: op.action, err })
       if (isVolumeWait(err) && this.#misses >= QUIET_MISSES) await this.#explain(messageOf(err))
-      await this.#pause(isStop ? RETRY_MS : Math.min(RETRY_MS, RETRY_SOON_MS * 2 ** this.#misses++))
+      await this.#pause(
+        isStop
+          ? delayAfter(++this.#failures, FAILURE_BACKOFF)
+          : Math.min(RETRY_MS, RETRY_SOON_MS * 2 ** this.#misses++),
+      )
     } finally {
       this.#interrupt = () => {}
     }
@@ -157,13 +166,13 @@ export class TaskManager implements AsyncDisposable {
       return true
     } catch (err) {
       if (!this.#life.signal.aborted) this.#logger.warn('cannot remove task, will try again', { err })
-      await this.#pause()
+      await this.#pause(delayAfter(++this.#failures, FAILURE_BACKOFF))
       return false
     }
   }
 
   /** Ends early when the agent stops or the desired state changes. */
-  async #pause(ms = RETRY_MS): Promise<void> {
+  async #pause(ms: number): Promise<void> {
     if (this.#life.signal.aborted) return
     const { signal } = this.#desire
     try {
@@ -193,7 +202,7 @@ export class TaskManager implements AsyncDisposable {
   }
 
   async #advance(state: TaskState, message: string, err: string): Promise<void> {
-    this.#misses = 0
+    this.#misses = this.#failures = 0
     const seen = await this.#observe(state)
     this.#status = make('TaskStatus', { state, timestampMs: this.#clock.nowMs(), message, err, ...seen })
     await this.#onStatus(this.#task.id, this.#status)

@@ -83,7 +83,7 @@ test('the loop works a key again at the time that its decision asks for', async 
   assert.deepEqual(versions(store), { later: 7 })
 })
 
-test('a key that fails delays no other key, and is retried after a pause', async () => {
+test('a key that fails delays no other key, and is retried after growing pauses', async () => {
   const { clock, store, seven, loop } = await setUp('a', 'broken', 'c')
   await using _ = loop
   loop.start()
@@ -94,6 +94,8 @@ test('a key that fails delays no other key, and is retried after a pause', async
   assert.equal(seven.decided.filter(key => key === 'broken').length, tries)
   await clock.advance(1)
   assert.equal(seven.decided.filter(key => key === 'broken').length, tries + 1)
+  await clock.advance(60_000)
+  assert.equal(seven.decided.filter(key => key === 'broken').length, tries + 6)
 })
 
 test('a disposed loop leaves no timer behind', async () => {

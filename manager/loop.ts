@@ -1,3 +1,4 @@
+import { delayAfter } from '../src/base/backoff.ts'
 import type { Clock, Timer } from '../src/base/clock.ts'
 import { ShoalError } from '../src/base/errors.ts'
 import type { Logger } from '../src/base/logger.ts'
@@ -16,7 +17,7 @@ const KEYS_PER_UPDATE_MAX = 64
  */
 const WRITES_PER_UPDATE_MAX = 500
 /** Delay before a failed key is retried. */
-const RETRY_DELAY_MS = 1_000
+const BACKOFF = { baseMs: 1_000, maxMs: 30_000 }
 /** Longest timer, so that none overflows; a wake-up that is too early does no harm. */
 const WAKE_DELAY_MAX_MS = 3_600_000
 
@@ -39,6 +40,8 @@ export class ReconcileLoop implements AsyncDisposable {
   readonly #queue = new WorkQueue<string>()
   /** At most one per key: the latest decision replaces the timer of the earlier one. */
   readonly #timers = new Map<string, Timer>()
+  /** Failures in a row of the keys whose last decision failed. */
+  readonly #failures = new Map<string, number>()
 
   constructor(options: {
     readonly store: ObjectStore
@@ -133,7 +136,10 @@ export class ReconcileLoop implements AsyncDisposable {
 
   #settle(keys: readonly string[], outcomes: readonly Outcome[]): void {
     for (const key of keys.slice(outcomes.length)) this.#queue.add(key)
-    for (const { key, wakeAtMs } of outcomes) this.#wakeAt(key, wakeAtMs)
+    for (const { key, wakeAtMs } of outcomes) {
+      this.#failures.delete(key)
+      this.#wakeAt(key, wakeAtMs)
+    }
   }
 
   #failed(key: string, error: unknown): void {
@@ -141,7 +147,9 @@ export class ReconcileLoop implements AsyncDisposable {
     const isUnavailable = error instanceof ShoalError && error.kind === 'unavailable'
     if (isUnavailable) this.#logger.debug('decision was not committed, trying again', { key, err: error })
     else this.#logger.warn('decision failed, trying again', { key, err: error })
-    this.#wakeAt(key, this.#clock.nowMs() + RETRY_DELAY_MS)
+    const failures = isUnavailable ? 1 : (this.#failures.get(key) ?? 0) + 1
+    this.#failures.set(key, failures)
+    this.#wakeAt(key, this.#clock.nowMs() + delayAfter(failures, BACKOFF))
   }
 
   #wakeAt(key: string, atMs: number | undefined): void {

@@ -1,4 +1,5 @@
 import type { Node } from '../src/api/swarm/objects.ts'
+import { delayAfter } from '../src/base/backoff.ts'
 import type { Clock, Timer } from '../src/base/clock.ts'
 import type { Logger } from '../src/base/logger.ts'
 import { TaskGroup } from '../src/base/task-group.ts'
@@ -12,7 +13,7 @@ import type { ObjectStore, StoreCommit, StoreTx, StoreView } from './store/objec
 export const RENEWALS_AT_ONCE = 30
 /** Delay before the next batch, also if some nodes of the last one have not renewed yet. */
 const NEXT_BATCH_MS = 3_000
-const RETRY_MS = 1_000
+const BACKOFF = { baseMs: 1_000, maxMs: 15_000 }
 
 /** Dependencies of RootRotation. */
 export interface RootRotationParts {
@@ -67,15 +68,16 @@ export class RootRotation implements AsyncDisposable {
 
   async #work(signal: AbortSignal): Promise<void> {
     const { clock, logger } = this.#parts
-    for (;;) {
+    for (let failures = 0; ;) {
       await this.#changed.ready(signal)
       this.#changed.take()
       try {
         await this.#advance(signal)
+        failures = 0
       } catch (err) {
         signal.throwIfAborted()
         logger.warn('the rotation of the root certificate could not go on; trying again', { err })
-        await clock.sleep(RETRY_MS, signal)
+        await clock.sleep(delayAfter(++failures, BACKOFF), signal)
         this.#changed.add('changed')
       }
     }

@@ -2,7 +2,7 @@ import { needsClaim } from '../../src/api/csi/volume-access.ts'
 import type { VolumeAssignment } from '../../src/api/swarm/cluster-volumes.ts'
 import type { Task } from '../../src/api/swarm/objects.ts'
 import { abortable } from '../../src/base/abort.ts'
-import { Backoff } from '../../src/base/backoff.ts'
+import { Backoff, delayAfter } from '../../src/base/backoff.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { CSI_BACKOFF } from '../../src/base/csi-call.ts'
 import { messageOf } from '../../src/base/errors.ts'
@@ -14,8 +14,10 @@ import { Wakeup } from '../../src/base/wakeup.ts'
 import type { VolumeLeader } from './leader-link.ts'
 import type { Mounter } from './volume-mounter.ts'
 
-/** Interval of checks for stopped containers, and of calls while no manager answers. */
+/** Interval of checks for stopped containers. */
 const RETRY_MS = 250
+/** While no manager answers. */
+const POLL_BACKOFF = { baseMs: 250, maxMs: 2_000 }
 
 export interface NodeVolumesParts {
   readonly leader: VolumeLeader
@@ -163,15 +165,16 @@ export class NodeVolumes implements AsyncDisposable {
 
   async #poll(signal: AbortSignal): Promise<void> {
     const { leader, mounter, clock, logger } = this.#parts
-    for (let known = ''; ;) {
+    for (let known = '', failures = 0; ;) {
       try {
         const { revision, assignments } = await leader.poll(known, signal)
         known = revision
+        failures = 0
         this.#assignments = new Map(assignments.map(assignment => [assignment.id, assignment]))
       } catch (err) {
         signal.throwIfAborted()
         logger.debug('no manager answered about cluster volumes', { err })
-        await clock.sleep(RETRY_MS, signal)
+        await clock.sleep(delayAfter(++failures, POLL_BACKOFF), signal)
         continue
       }
       this.#changed.wake()

@@ -39,3 +39,24 @@ test('the ingress network is confirmed when the proxy serves it, and other netwo
     await programmer[Symbol.asyncDispose]()
   }
 })
+
+test('a network that keeps failing is tried at growing intervals, however many tables came', async () => {
+  const clock = new FakeClock()
+  let attempts = 0
+  await using programmer = new NetworkProgrammer({
+    engine: {
+      applyOverlay: async () => Promise.reject(new Error(`attempt ${++attempts}`)),
+      removeOverlay: async () => {},
+      overlayRevisions: () => new Map(),
+    },
+    clock,
+    logger: new MemoryLogger(),
+  })
+  for (let revision = 1; revision <= 10; revision++) {
+    programmer.put(make('NetworkTable', { networkId: 'n', revision }))
+    await clock.advance(10)
+  }
+  assert.equal(attempts, 10)
+  await clock.advance(60_000)
+  assert.equal(attempts, 14)
+})

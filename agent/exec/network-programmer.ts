@@ -1,6 +1,7 @@
 import type { NetworkTable } from '../../src/api/swarm/dispatcher.ts'
 import { withChanges, type ChangedTable } from '../../src/api/engine/overlay-changes.ts'
-import type { Clock } from '../../src/base/clock.ts'
+import { delayAfter } from '../../src/base/backoff.ts'
+import type { Clock, Timer } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import { TaskGroup } from '../../src/base/task-group.ts'
@@ -12,8 +13,10 @@ import type { IngressProxy } from './ingress-proxy.ts'
 /** The part of the engine that programs overlay networks. */
 export type OverlayNetworks = Pick<Networks, 'applyOverlay' | 'removeOverlay' | 'overlayRevisions'>
 
-/** Retry interval for a network that failed, or that containers still use. */
-const RETRY_MS = 1_000
+/** Retry interval for the removal of a network that containers still use. */
+const IN_USE_MS = 1_000
+/** For a table that failed. A newer one is tried at once. */
+const BACKOFF = { baseMs: 1_000, maxMs: 15_000 }
 
 /** Programs the managers' network tables into the kernel: one network at a time, always its newest table. */
 export class NetworkProgrammer implements AsyncDisposable {
@@ -24,6 +27,8 @@ export class NetworkProgrammer implements AsyncDisposable {
   readonly #wanted = new Map<string, NetworkTable>()
   readonly #dirty = new WorkQueue<string>()
   readonly #failures = new Map<string, unknown>()
+  /** At most one for each network, with its failures in a row. */
+  readonly #retries = new Map<string, { readonly timer: Timer; readonly failures: number }>()
   /** Networks to remove that the kernel may still have. */
   readonly #removed = new Set<string>()
   readonly #watchers = new Set<() => void>()
@@ -106,6 +111,7 @@ export class NetworkProgrammer implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#group[Symbol.asyncDispose]()
+    for (const { timer } of this.#retries.values()) timer.cancel()
   }
 
   #whole(changed: ChangedTable<NetworkTable>): NetworkTable {
@@ -139,6 +145,7 @@ export class NetworkProgrammer implements AsyncDisposable {
       this.#failures.delete(networkId)
       if (table === undefined || this.#wanted.has(networkId)) this.#removed.delete(networkId)
       if (table?.ingress === true) this.#unserved.add(networkId)
+      else this.#succeeded(networkId)
       for (const watcher of this.#watchers) watcher()
     } catch (err) {
       if (table !== undefined) {
@@ -163,6 +170,9 @@ export class NetworkProgrammer implements AsyncDisposable {
     try {
       if (table.httpIngress === undefined) await this.#proxy?.stop()
       else await this.#proxy?.apply(table, this.#secrets)
+      // Unless a newer table has failed meanwhile, or the network is to be removed.
+      if (this.#wanted.get(table.networkId) === table && !this.#failures.has(table.networkId))
+        this.#succeeded(table.networkId)
     } catch (err) {
       this.#logger.warn('the HTTP ingress does not serve its newest routes, will try again', { err })
       this.#retry(table.networkId)
@@ -172,10 +182,16 @@ export class NetworkProgrammer implements AsyncDisposable {
   }
 
   #retry(networkId: string): void {
-    this.#group.run('network retry', async signal => {
-      await this.#clock.sleep(RETRY_MS, signal)
-      this.#dirty.add(networkId)
-    })
+    const last = this.#retries.get(networkId)
+    last?.timer.cancel()
+    const failures = this.#wanted.has(networkId) ? (last?.failures ?? 0) + 1 : 0
+    const delayMs = failures === 0 ? IN_USE_MS : delayAfter(failures, BACKOFF)
+    this.#retries.set(networkId, { failures, timer: this.#clock.after(delayMs, () => this.#dirty.add(networkId)) })
+  }
+
+  #succeeded(networkId: string): void {
+    this.#retries.get(networkId)?.timer.cancel()
+    this.#retries.delete(networkId)
   }
 }
 

@@ -23,3 +23,11 @@ export class Backoff {
     this.#lastMs = 0
   }
 }
+
+/** The delay after that many failures in a row, from 1. Without jitter: for retries that no other host shares. */
+export function delayAfter(
+  failures: number,
+  { baseMs, maxMs }: { readonly baseMs: number; readonly maxMs: number },
+): number {
+  return Math.min(maxMs, baseMs * 2 ** (failures - 1))
+}

@@ -33,6 +33,8 @@ const PHASE_LIMITS_MS = {
   /** Restarts of a process that ends with an error, which may pass: a port that is still in use. */
   failing: 20_000,
 }
+/** Requests wait this long for a process that is loading. */
+const USUAL_LOADING_MS = 90_000
 /** Status requests cost the manager time that it needs for its start. */
 const READY_POLL_MAX_MS = 500
 /** Enough to transfer leadership and flush. A crash loses no data either. */
@@ -78,6 +80,8 @@ export class ManagerProcess implements AsyncDisposable {
   readonly client: RpcClient
   #isStopping = false
   #lastError = ''
+  /** When the process was started, until it has answered. */
+  #loadingSinceMs: number | undefined
   #isReplaced: Promise<boolean> = Promise.resolve(false)
 
   constructor(config: ManagerConfig, parts: ManagerProcessParts) {
@@ -112,7 +116,9 @@ export class ManagerProcess implements AsyncDisposable {
   /** The manager's status; undefined while it does not respond. */
   async status(): Promise<ManagerStatusResponse | undefined> {
     try {
-      return await this.client.unary(MANAGER_ADMIN_RPC.status, {}, { timeoutMs: CALL_TIMEOUT_MS })
+      const status = await this.client.unary(MANAGER_ADMIN_RPC.status, {}, { timeoutMs: CALL_TIMEOUT_MS })
+      this.#loadingSinceMs = undefined
+      return status
     } catch (error) {
       this.#lastError = messageOf(error)
       return undefined
@@ -132,6 +138,12 @@ export class ManagerProcess implements AsyncDisposable {
   /** Why the last process ended, until the next one has started; else empty. */
   get failure(): string {
     return this.#failureNote.read()
+  }
+
+  /** Whether the process was started a short while ago, and has neither answered nor failed yet. */
+  get isLoading(): boolean {
+    const sinceMs = this.#loadingSinceMs ?? -Infinity
+    return this.#parts.clock.monotonicMs() - sinceMs < USUAL_LOADING_MS && this.#isRunning() && this.failure === ''
   }
 
   /** Whether a process runs, started by this daemon or an earlier one. */
@@ -254,6 +266,7 @@ export class ManagerProcess implements AsyncDisposable {
     // daemon.
     if (child.pid !== undefined) {
       writeFileSync(this.#pidFile, String(child.pid))
+      this.#loadingSinceMs = this.#parts.clock.monotonicMs()
       this.#parts.onStarted?.(child.pid)
     }
     child.stdin?.end(JSON.stringify(this.#parts.orders()))

@@ -11,7 +11,8 @@ import type { SwarmNodeParts } from './swarm-node-parts.ts'
 import type { SwarmState } from './swarm-state.ts'
 import { unlockByManager } from './unlock-by-manager.ts'
 
-const LEAVE_TIMEOUT_MS = 2000
+/** Without a leader the calls fail sooner. With a slow one, giving up would leave a member that never votes again. */
+const LEAVE_TIMEOUT_MS = 15_000
 
 /** Orders for a manager process, besides its keys. */
 export type StartOrders = Pick<ManagerOrders, 'bootstrap' | 'restore' | 'forceNewCluster'>

@@ -119,7 +119,8 @@ export class SwarmNode implements AsyncDisposable {
   }
 
   /**
-   * Waits until this host's manager responds, for a few seconds at most. Returns at once if it has reported a failure.
+   * Waits until this host's manager responds: while it loads, and a few seconds more. Returns at once if it has
+   * reported a failure.
    */
   async untilManagerAnswers(): Promise<void> {
     await this.#untilManager(status => status !== undefined || this.error !== '')
@@ -311,8 +312,12 @@ export class SwarmNode implements AsyncDisposable {
     timeoutMs = MANAGER_RESTART_MS,
   ): Promise<void> {
     const { clock } = this.#parts
-    const endMs = clock.monotonicMs() + timeoutMs
-    while (clock.monotonicMs() < endMs && !isSo(await this.managerStatus())) await clock.sleep(MANAGER_POLL_MS)
+    let endMs = clock.monotonicMs() + timeoutMs
+    while (clock.monotonicMs() < endMs && !isSo(await this.managerStatus())) {
+      // The time counts from when the process has loaded, which takes long on a slow host.
+      if (this.#own.current?.manager?.process.isLoading === true) endMs = clock.monotonicMs() + timeoutMs
+      await clock.sleep(MANAGER_POLL_MS)
+    }
   }
 
   /**

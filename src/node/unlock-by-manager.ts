@@ -1,6 +1,7 @@
 import { MANAGER_ADMIN_RPC } from '../api/codec/methods.ts'
 import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/logger.ts'
+import { afterRunning } from '../base/patient-timer.ts'
 import { streamOf } from '../base/rpc.ts'
 import type { ManagerProcess } from './manager-process.ts'
 import type { NodeLock } from './node-lock.ts'
@@ -18,7 +19,9 @@ export async function unlockByManager(
 ): Promise<boolean> {
   if (!manager.isRunning) return false
   const timeout = new AbortController()
-  const timer = clock.after(ANSWER_TIMEOUT_MS, () => timeout.abort(new Error('the manager did not answer in time')))
+  const timer = afterRunning(clock, ANSWER_TIMEOUT_MS, () =>
+    timeout.abort(new Error('the manager did not answer in time')),
+  )
   try {
     for await (const { unlockKey } of manager.client.stream(MANAGER_ADMIN_RPC.watchUnlockKey, streamOf({}), {
       signal: timeout.signal,

@@ -3,7 +3,9 @@ import type { Duplex } from 'node:stream'
 import { connect as connectTls, createServer as createTlsServer, type TLSSocket } from 'node:tls'
 import type { VolumeTransfer } from '../../../src/api/swarm/objects.ts'
 import { abortable } from '../../../src/base/abort.ts'
+import { delayAfter } from '../../../src/base/backoff.ts'
 import { messageOf } from '../../../src/base/errors.ts'
+import { afterRunning } from '../../../src/base/patient-timer.ts'
 import type { VolumeHost } from '../volume-host.ts'
 import { transferFailed } from './source.ts'
 
@@ -11,7 +13,7 @@ import { transferFailed } from './source.ts'
 const PORT = 7946
 const DIRECT_TIMEOUT_MS = 3_000
 const TUNNEL_TIMEOUT_MS = 30_000
-const TUNNEL_RETRY_MS = 500
+const TUNNEL_BACKOFF = { baseMs: 500, maxMs: 4_000 }
 /** Keepalive delay: the receiver must notice a source that has vanished. */
 const KEEPALIVE_MS = 5_000
 const CONNECTIONS_MAX = 256
@@ -71,15 +73,15 @@ export class TransferListener {
     const port = (this.#port ??= this.#listen())
     try {
       await onReady((await port).endpoint)
-      for (;;) {
-        await leader.tunnel(id, signal).then(
-          tunnel => void this.#tls.emit('connection', track(tunnel)),
-          async (err: unknown) => {
-            signal.throwIfAborted()
-            logger.debug('no tunnel for a transfer', { err })
-            await clock.sleep(TUNNEL_RETRY_MS, signal)
-          },
-        )
+      for (let failures = 0; ;) {
+        try {
+          this.#tls.emit('connection', track(await leader.tunnel(id, signal)))
+          failures = 0
+        } catch (err) {
+          signal.throwIfAborted()
+          logger.debug('no tunnel for a transfer', { err })
+          await clock.sleep(delayAfter(++failures, TUNNEL_BACKOFF), signal)
+        }
       }
     } finally {
       this.#offers.delete(id)
@@ -114,7 +116,7 @@ export function sourceDialer(host: LinkHost, transfer: VolumeTransfer, signal: A
   const endpoint = transfer.endpoint ?? ''
   const within = async (limitMs: number, open: (signal: AbortSignal) => Promise<Duplex>): Promise<Duplex> => {
     const limit = new AbortController()
-    const timer = clock.after(limitMs, () => limit.abort(new Error(`no answer within ${limitMs / 1000} s`)))
+    const timer = afterRunning(clock, limitMs, () => limit.abort(new Error(`no answer within ${limitMs / 1000} s`)))
     const ends = AbortSignal.any([signal, limit.signal])
     try {
       return await secure(await open(ends), transfer, ends, signal)

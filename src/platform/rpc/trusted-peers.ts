@@ -9,8 +9,8 @@ const REVIEW_MS = 1_000
 
 interface Peer {
   readonly socket: tls.TLSSocket
-  /** The certificate, then its intermediates. */
-  readonly certificates: readonly X509Certificate[]
+  /** The certificate, then its issuers; DER. */
+  readonly certificates: readonly Buffer[]
 }
 
 /**
@@ -32,9 +32,7 @@ export class TrustedPeers implements Disposable {
 
   /** Adds a verified connection. */
   add(socket: tls.TLSSocket): void {
-    const certificates: X509Certificate[] = []
-    for (let next = socket.getPeerX509Certificate(); next !== undefined; next = next.issuerCertificate)
-      certificates.push(next)
+    const certificates = chainOf(socket)
     if (certificates.length === 0) return
     const name = `${socket.remoteAddress}:${socket.remotePort}`
     this.#peers.set(name, { socket, certificates })
@@ -72,11 +70,20 @@ export class TrustedPeers implements Disposable {
     )
     this.#outdated.clear()
     for (const [name, { socket, certificates }] of this.#peers) {
-      if (certificates.some(certificate => roots.some(root => isIssued(certificate, root)))) continue
+      if (certificates.some(der => roots.some(root => isIssued(new X509Certificate(der), root)))) continue
       this.#outdated.add(name)
       if (socket.alpnProtocol === MESSAGE_PROTOCOL) socket.destroy()
     }
   }
+}
+
+/** Not by getPeerX509Certificate(), with which Node never frees the issuers that the peer has sent. */
+function chainOf(socket: tls.TLSSocket): readonly Buffer[] {
+  const chain = new Set<Buffer>()
+  // A root is its own issuer.
+  let next = socket.getPeerCertificate(true) as Partial<tls.DetailedPeerCertificate> | null | undefined
+  for (; next?.raw !== undefined && !chain.has(next.raw); next = next.issuerCertificate) chain.add(next.raw)
+  return [...chain]
 }
 
 function isIssued(certificate: X509Certificate, issuer: X509Certificate): boolean {

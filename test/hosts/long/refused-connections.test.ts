@@ -44,7 +44,8 @@ let lab: Lab
 function keepCertificate(host: number, path: string): void {
   const read = (name: string): string =>
     readFileSync(join(lab.folder, `h${host}/data/swarm/certificates`, name), 'utf8')
-  writeFileSync(path, read('swarm-node.crt') + read('swarm-node.key'))
+  // Nodes send the root with their certificate.
+  writeFileSync(path, read('swarm-node.crt') + read('swarm-root-ca.crt') + read('swarm-node.key'))
 }
 
 async function listeningPorts(): Promise<readonly number[]> {

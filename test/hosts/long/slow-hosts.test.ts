@@ -134,6 +134,8 @@ test('a volume moves with its data', async () => {
 test('after a power failure of all hosts, the cluster and the stack return', async () => {
   await Promise.all(HOSTS.map(async host => assert.equal((await lab.lab('reboot', String(host))).stderr, '')))
   await Promise.all(HOSTS.map(async host => lab.start(host)))
+  // The first request waits for the manager that is still loading.
+  await docker(1, 'node', 'ls')
   await untilAllManage()
   await untilShows(/^1\/1\n3\/3$/, 'service', 'ls', '--format', '{{.Replicas}}')
   await untilAllServe('two')
