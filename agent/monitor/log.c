@@ -9,13 +9,19 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 /* The time and the frame header of a record. */
 #define RECORD_HEAD 16
+/* Logs leave this much of the disk, or 1.5 % of a small one: a manager needs room to take the removal of the service
+ * that fills it. It is less than where the node counts as full (src/daemon/disk-watch.ts). */
+#define RESERVE_BYTES (24ULL << 20)
+/* The free space is read again after this much output. */
+#define MEASURE_BYTES (256 << 10)
 
 static int log_fd = -1;
-static long long log_size, lost_bytes;
+static long long log_size, lost_bytes, unmeasured_bytes;
 static int64_t tried_ms;
 /* For a log of JSON lines: lines ready to be written, and the unfinished line of each stream. */
 static struct buffer lines, unfinished[2];
@@ -65,7 +71,18 @@ static void rotate(void) {
     compress_rotated(options);
 }
 
+static bool has_room(size_t n) {
+    struct statfs disk;
+    unmeasured_bytes += (long long)n;
+    if (unmeasured_bytes < MEASURE_BYTES || fstatfs(log_fd, &disk) != 0) return true;
+    unsigned long long block = (unsigned long long)disk.f_bsize, share = disk.f_blocks * block / 200 * 3;
+    if (disk.f_bavail * block < (share < RESERVE_BYTES ? share : RESERVE_BYTES)) return false;
+    unmeasured_bytes = 0;
+    return true;
+}
+
 static bool put(struct iovec *parts, int count, size_t n) {
+    if (!has_room(n)) { errno = ENOSPC; return false; }
     ssize_t wrote = writev(log_fd, parts, count);
     if (wrote == (ssize_t)n) { log_size += wrote; return true; }
     if (wrote >= 0) errno = ENOSPC;

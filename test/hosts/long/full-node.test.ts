@@ -10,7 +10,7 @@ const WAIT_MS = 90_000
 const ON_FULL = ['--constraint', 'node.hostname==h2']
 const SLEEP = ['busybox', 'sleep', '900']
 const SERVE = ['busybox', 'sh', '-c', 'echo served >/tmp/index.html; exec httpd -f -p 80 -h /tmp']
-/** Writes long lines until the disk is full, then short ones that take what is left. */
+/** Writes more than the disk holds, and goes on writing. */
 const FLOOD = 'echo first; yes "$(printf %04000d 0)" | head -c 220000000; while :; do seq 2000; sleep 0.2; done'
 let lab: Lab
 
@@ -90,7 +90,7 @@ test('the node reports its full disk, and system df names the log', async () => 
   assert.match((await lab.docker(1, 'info')).stderr, /WARNING: Node h2 gets no new tasks: no space left/)
   assert.match((await lab.docker(2, 'info')).stderr, /WARNING: This host cannot start containers: no space left/)
   await untilShows(/^Containers 1\d\d(\.\d+)?MB$/m, 2, 'system', 'df', '--format', '{{.Type}} {{.Size}}')
-  // The last blocks, which a log's writes do not fit into.
+  // What logs leave free.
   await onWorker('cat /dev/zero >data/ballast || true')
 })
 
@@ -144,4 +144,29 @@ test('the task that started after the recovery was stored', async () => {
   await lab.ok(1, 'service', 'rm', 'bound')
   await lab.start(2)
   await untilShows(/^$/, 2, 'ps', '-aq')
+})
+
+test('the only manager of a cluster can remove the service whose log has filled its disk', async () => {
+  await lab.ok(2, 'swarm', 'leave')
+  await onWorker('rm data/ballast')
+  await lab.ok(2, 'swarm', 'init', '--advertise-addr', '10.99.0.2')
+  await lab.ok(
+    2,
+    'service',
+    'create',
+    '-d',
+    '--init',
+    '--no-resolve-image',
+    '--name',
+    'flood',
+    'busybox',
+    'yes',
+    'x'.repeat(4000),
+  )
+  const status = ['node', 'inspect', '-f', '{{.Status.State}} {{.Status.Message}}', 'self']
+  await untilShows(/^ready disk full/, 2, ...status)
+  await lab.ok(2, 'service', 'update', '-d', '--label-add', `pad=${'x'.repeat(100_000)}`, 'flood')
+  await lab.ok(2, 'service', 'rm', 'flood')
+  await untilShows(/^ready$/, 2, ...status)
+  assert.doesNotMatch(lab.log(2), /the manager process ended/)
 })

@@ -4,6 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { certificatePair } from '../../support/certificate-pair.ts'
 import { dispose } from '../../support/dispose.ts'
@@ -16,6 +17,7 @@ const COUNT = 20_000
 const GROWTH_MAX_MIB = 10
 /** V8 returns free memory when a process has been idle for a while. */
 const SETTLE_MS = 180_000
+const QUIET_MS = 40_000
 const CLIENT = fileURLToPath(new URL('../../support/refused-connections-main.js', import.meta.url))
 const folder = mkdtempSync(join(tmpdir(), 'shoal-refused-'))
 const file = (name: string): string => join(folder, name)
@@ -55,15 +57,22 @@ async function listeningPorts(): Promise<readonly number[]> {
 
 /** Resident memory in MiB of the daemon, the manager and the proxy of host 1. */
 async function memory(): Promise<Readonly<Record<string, number>>> {
-  const { stdout } = await lab.lab('exec', '1', 'ss', '-Hltnp', 'sport = :80')
-  const proxies = new Set([...stdout.matchAll(/pid=(\d+)/g)].map(([, pid]) => Number(pid)))
+  const { stdout } = await run('pgrep', ['-f', `^haproxy .*${lab.folder}/h1/`])
+  const proxies = stdout.trim().split('\n').map(Number)
   const of = (pid: number): number =>
     Number(/^VmRSS:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) / 1024
   return {
     daemon: of(lab.pid(1, 'daemon')),
     manager: of(lab.pid(1, 'manager')),
-    proxy: [...proxies].reduce((sum, pid) => sum + of(pid), 0),
+    proxy: proxies.reduce((sum, pid) => sum + of(pid), 0),
   }
+}
+
+/** The garbage of the start would hide a growth. */
+async function untilMemoryStopsFalling(): Promise<void> {
+  const total = async (): Promise<number> => Object.values(await memory()).reduce((sum, mib) => sum + mib, 0)
+  for (let [last, now] = [Infinity, await total()]; now < last - 1; [last, now] = [now, await total()])
+    await sleep(QUIET_MS)
 }
 
 before(async () => {
@@ -103,6 +112,7 @@ before(async () => {
     )
     return true
   })
+  await untilMemoryStopsFalling()
 })
 after(async () => {
   await dispose(lab)
