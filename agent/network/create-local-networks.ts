@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import type { EventMessage } from '../../src/api/engine/engine-json.ts'
 import type { Clock } from '../../src/base/clock.ts'
@@ -68,7 +69,12 @@ export interface LocalNetworksOptions extends ResolverOverrides {
 export async function createLocalNetworks(options: LocalNetworksOptions): Promise<LocalNetworks> {
   const { kernel, clock, random, logger } = options
   const netnsFolder = join(options.execRoot, 'netns')
-  const bridge: DefaultBridgeOptions = { ...DEFAULT_BRIDGE, ...options.defaultBridge }
+  const bridge: DefaultBridgeOptions = {
+    ...DEFAULT_BRIDGE,
+    ...options.defaultBridge,
+    // A boot empties the exec root.
+    outlivesPools: options.defaultBridge?.outlivesPools === true && existsSync(join(options.execRoot, 'sandboxes')),
+  }
   const families = ([4, 6] as const).filter(family =>
     family === 4 ? options.hasRules?.ipv4 !== false : options.hasRules?.ipv6 !== false && kernel.hasIpv6,
   )

@@ -637,6 +637,17 @@ test('the default bridge stays as it is while containers are on it, whatever the
   }
 })
 
+test('with live-restore given, other pools move the default bridge only after a boot', async () => {
+  const subnetWith = async (more: Partial<LocalNetworksOptions>): Promise<string | undefined> => {
+    await using networks = await start({ defaultBridge: { outlivesPools: true }, ...more })
+    return (await networks.inspect('bridge')).IPAM?.Config?.[0]?.Subnet
+  }
+  const addressPools = [{ base: '10.201.0.0/16', size: 24 }]
+  assert.deepEqual([await subnetWith({}), await subnetWith({ addressPools })], ['172.17.0.0/16', '172.17.0.0/16'])
+  rmSync(join(folder, 'run'), { recursive: true })
+  assert.equal(await subnetWith({ addressPools }), '10.201.0.0/24')
+})
+
 test('the daemon can have no default bridge, or one with a range, a gateway and IPv6 of its own', async () => {
   const without = await start({ defaultBridge: { bridge: 'none' } })
   assert.deepEqual((await without.list()).map(network => network.Name).sort(), ['host', 'none'])

@@ -28,7 +28,7 @@ export interface SubnetSurroundings {
   readonly known: BridgeSettings | undefined
   readonly addresses: readonly { readonly link: string; readonly cidr: string }[]
   readonly pools: readonly AddressPoolOption[]
-  /** A subnet that the bridge still has need not be in the pools. */
+  /** The previous subnet need not be in the pools. */
   readonly outlivesPools?: boolean
   /** Subnets of the host's other Docker networks. */
   readonly taken: readonly string[]
@@ -145,7 +145,7 @@ function present(
   if (isForeign) return addressOn(name, fixed, around)
   const { known, taken, host, pools } = around
   if (known?.name !== name) return undefined
-  const isKept = around.outlivesPools === true && addressOn(name, known.subnet, around) !== undefined
+  const isKept = around.outlivesPools === true
   const isWanted =
     fixed === '' ? isKept || pools.some(pool => isWithin(known.subnet, pool.base)) : isWithin(fixed, known.subnet)
   // The host's name server may be the bridge's own address.

@@ -116,17 +116,6 @@ test('the default bridge keeps its subnet while it has containers, or while it i
   assert.equal(plan({}, { known, pools: [{ base: '10.201.0.0/16', size: 24 }] }).subnet, '10.201.0.0/24')
 })
 
-test('with live-restore given, other pools move the default bridge only once it is gone from the kernel', () => {
-  const moved = { known: plan({}), pools: [{ base: '10.201.0.0/16', size: 24 }] }
-  const present = { ...moved, links: [link('shoal0')], addresses: [{ link: 'shoal0', cidr: '172.17.0.1/16' }] }
-  assert.deepEqual(
-    [plan({ outlivesPools: true }, present), plan({ outlivesPools: true }, moved), plan({}, present)].map(
-      ({ subnet }) => subnet,
-    ),
-    ['172.17.0.0/16', '10.201.0.0/24', '10.201.0.0/24'],
-  )
-})
-
 test('the default bridge follows bip and fixed-cidr as in dockerd', () => {
   assert.deepEqual(place(plan({ bip: '10.1.0.1/24', fixedCidr: '10.1.0.128/25' })), [
     'shoal0',

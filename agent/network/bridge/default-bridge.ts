@@ -28,7 +28,7 @@ export interface DefaultBridgeOptions {
   readonly icc: boolean
   readonly ipMasq: boolean
   readonly mtu: number
-  /** An existing bridge keeps its subnet when the address pools change, as with dockerd's live-restore. */
+  /** Until the next boot, the bridge keeps its subnet when the address pools change, as with dockerd's live-restore. */
   readonly outlivesPools: boolean
   /** The `default-network-opts` of the bridge driver. */
   readonly options: Readonly<Record<string, string>>
