@@ -215,8 +215,8 @@ export class TaskManager implements AsyncDisposable {
     }
     if (compareTaskStates(state, 'ready') < 0) return last
     try {
-      const { container, hostPorts } = await this.controller.observe()
-      return container === undefined ? last : { container, hostPorts }
+      const seen = await this.controller.observe()
+      return seen.container === undefined ? last : seen
     } catch (error) {
       this.#logger.warn('cannot observe container', { err: error })
       return last

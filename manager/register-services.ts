@@ -61,6 +61,7 @@ export interface ManagerServices {
  */
 export function registerServices(server: Pick<RpcServer, 'handle'>, services: ManagerServices): void {
   const { control, certificates, attacher, gate } = services
+  const inventories = () => (gate.current?.kind === 'self' ? gate.current.work.volumes.inventories : undefined)
   const turn = createTurnQueue(services.later ?? (work => work()))
   server.handle(
     CONTROL_RPC.get,
@@ -97,7 +98,7 @@ export function registerServices(server: Pick<RpcServer, 'handle'>, services: Ma
     unaryHandler(async ({ ref }, context) => {
       await turn()
       const { object } = control.get({ kind: 'task', ref })
-      return { ...explainPlacement(services.survey.view(), object?.task), staleMs: staleMsOf(context) }
+      return { ...explainPlacement(services.survey.view(), object?.task, inventories()), staleMs: staleMsOf(context) }
     }),
   )
   server.handle(
@@ -109,7 +110,7 @@ export function registerServices(server: Pick<RpcServer, 'handle'>, services: Ma
     STACKS_RPC.plan,
     unaryHandler(async request => {
       await turn()
-      return services.stacks.plan(request)
+      return services.stacks.plan(request, inventories())
     }),
   )
   server.handle(

@@ -23,7 +23,9 @@ export async function adoptRestoredState(
   const { nodeId, nowMs, availability, workerGraceMs } = options
   await store.update(tx => {
     if (tx.get('node', nodeId) !== undefined) return
-    for (const node of tx.list('node')) {
+    for (const known of tx.list('node')) {
+      // Its volumes may be newer than the backup.
+      const node = { ...known, hasUnknownVolumes: true }
       const isWorker = node.role === 'worker' && node.spec?.role !== 'manager'
       if (!isWorker)
         tx.update('node', {
@@ -32,6 +34,7 @@ export async function adoptRestoredState(
           ...(node.spec === undefined ? {} : { spec: { ...node.spec, role: 'worker' } }),
         })
       else if (node.status?.state !== 'down') tx.update('node', { ...node, expectedUntilMs: nowMs + workerGraceMs })
+      else tx.update('node', node)
     }
     tx.create(
       'node',

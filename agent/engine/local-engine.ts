@@ -59,6 +59,7 @@ import { chooseRuntimes, type OciRuntime } from './runtime/oci-runtime.ts'
 import { CopySnapshotter } from './snapshot/copy-snapshotter.ts'
 import { OverlaySnapshotter } from './snapshot/overlay-snapshotter.ts'
 import { Turns } from './start-limiter.ts'
+import type { KeptVolumes } from './volume/kept-volumes.ts'
 import type { VolumeIndex } from './volume/volume-records.ts'
 import { LocalVolumes } from './volume/local-volumes.ts'
 import { SubpathMounts } from './volume/subpath-mounts.ts'
@@ -148,6 +149,7 @@ export interface LocalEngine extends Engine {
   /** Counters and labels of the running containers of tasks. */
   readonly taskUsages: () => readonly (CgroupUsage & { readonly labels: Readonly<Record<string, string>> })[]
   readonly volumeIndex: VolumeIndex
+  readonly keptVolumes: KeptVolumes
   /** The cgroup that a container has or will have, by its full id. */
   readonly cgroupOf: (containerId: string) => string | undefined
   /** Managed plugins. `plugins.enabled` finds those of a capability. */
@@ -449,6 +451,7 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
         )
     },
     volumeIndex: volumes.index,
+    keptVolumes: volumes.kept,
     cgroupOf: id => {
       const container = table.all().find(({ record }) => record.id === id)
       return container === undefined ? undefined : runner.cgroupPath(container)

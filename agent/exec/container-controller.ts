@@ -6,6 +6,7 @@ import { hasCode, messageOf, ShoalError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import { hasHealthCheck } from '../engine/container/run/health.ts'
 import type { Engine } from '../engine/engine.ts'
+import { anonymousVolumeWarning } from './anonymous-volumes.ts'
 import { checkNetworks } from './check-networks.ts'
 import { verdictOf, waitForVerdict } from './container-health.ts'
 import { runHooks } from './container-hooks.ts'
@@ -122,7 +123,9 @@ export class ContainerController implements Controller {
     const container = await this.#find()
     if (container === undefined) return { hostPorts: [] }
     const { State: state, NetworkSettings: network } = container
+    const warning = state?.Running === true ? anonymousVolumeWarning(this.#task, container) : undefined
     return {
+      ...(warning !== undefined && { warning }),
       container: { containerId: container.Id ?? '', pid: state?.Pid ?? 0, exitCode: state?.ExitCode ?? 0 },
       // The host network has no published ports.
       hostPorts:

@@ -48,6 +48,8 @@ export interface TaskClients {
 export interface Observation {
   readonly container?: ContainerStatus
   readonly hostPorts: readonly PortConfig[]
+  /** The task runs, but probably not as intended. */
+  readonly warning?: string
 }
 
 export interface TaskLogOptions {

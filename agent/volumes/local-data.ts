@@ -1,19 +1,17 @@
-import { existsSync, renameSync } from 'node:fs'
+import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Labels } from '../../src/api/swarm/label-values.ts'
 import type { Volume } from '../../src/api/swarm/objects.ts'
 import { dataEpoch } from '../../src/api/swarm/volume/data-epoch.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
-import type { VolumeInventory } from '../../src/api/swarm/volumes.ts'
 import { syncDirectory } from '../disk/durable-file.ts'
+import { EXPIRES_LABEL, isEmpty, MARK_FILE } from '../engine/volume/kept-volumes.ts'
 import type { VolumeRecord } from '../engine/volume/volume-records.ts'
+import { isPlain } from './inventory.ts'
 import type { OwnerMark, OwnerMarks } from './owner-marks.ts'
-import { dataFolderOf, EXPIRES_LABEL, isEmpty, removeUnused, setAside } from './set-aside.ts'
+import { dataFolderOf, refuseOwnDisk, removeUnused, setAside } from './set-aside.ts'
 import type { TreeStore } from './tree-store.ts'
 import { writersOf, type VolumeHost } from './volume-host.ts'
-
-/** Bounds the report to the leader. Further volumes are still sticky once a task has used them. */
-const INVENTORY_MAX = 5_000
 
 /**
  * ready: the local volume holds the record's data. unused: it has none yet. gone: the record should be dropped, since a
@@ -34,17 +32,6 @@ export class LocalData {
     this.#trees = trees
   }
 
-  inventory(): VolumeInventory {
-    const named = this.#host.engine.volumeIndex
-      .all()
-      .filter(({ anonymous, labels }) => !anonymous && labels?.[EXPIRES_LABEL] === undefined)
-      .slice(0, INVENTORY_MAX)
-    return {
-      plain: named.flatMap(record => (isPlain(record) && !this.#marks.get(record.name)?.isBlank ? record.name : [])),
-      foreign: named.flatMap(record => (isPlain(record) ? [] : record.name)),
-    }
-  }
-
   /**
    * Gives a volume that this node owns the data of its epoch.
    * @param labels a task is about to mount it: a volume without data is created, with these labels
@@ -59,8 +46,10 @@ export class LocalData {
       return volume.epoch === 0
         ? { kind: 'gone' }
         : missing(`a volume ${name} with a driver or options is in its place`)
-    if (mark?.id === volume.id && mark.epoch > epoch) return { kind: 'waits', why: 'its record is outdated' }
-    if (mark?.id === volume.id && mark.epoch === epoch) return this.#finish(volume, mark)
+    const isOwn = mark?.id === volume.id && mark.isRetired !== true
+    if (isOwn && mark.epoch > epoch) return { kind: 'waits', why: 'its record is outdated' }
+    if (isOwn && mark.epoch === epoch) return this.#finish(volume, mark)
+    if (volume.source !== undefined) return this.#take(volume, volume.source)
     if (!volume.hasData && labels === undefined) return { kind: 'unused' }
     if (volume.epoch === 0) {
       if (volume.hasData && record === undefined) return { kind: 'gone' }
@@ -73,11 +62,30 @@ export class LocalData {
     if (volume.hasData && note === undefined) return missing(this.#whyMissing(name, record, mark))
     const [writer] = await writersOf(this.#host, [name])
     if (writer !== undefined) return { kind: 'waits', why: `container ${writer.name} uses other data of that name` }
-    if (record !== undefined) await setAside(this.#host, name, mark)
+    if (record !== undefined) await setAside(this.#host, volume, mark)
     await this.#host.engine.volumes.create({ Name: name, Labels: { ...(note?.labels ?? labels) } })
     const next = { id: volume.id, epoch, ...(note === undefined ? { isBlank: true } : { installing: volume.treeId }) }
     await this.#marks.set(name, next)
     return this.#finish(volume, next)
+  }
+
+  /** Makes the volume that a user has chosen the data of this epoch. */
+  async #take(volume: Volume, source: string): Promise<DataState> {
+    const { engine } = this.#host
+    const name = volumeName(volume)
+    const chosen = engine.volumeIndex.find(source)
+    if (chosen === undefined || !isPlain(chosen)) return missing(`the chosen volume ${source} is gone`)
+    const mark = { id: volume.id, epoch: dataEpoch(volume), ...(source !== name && { taking: source }) }
+    if (source !== name) {
+      const [writer] = await writersOf(this.#host, [name, source])
+      if (writer !== undefined) return { kind: 'waits', why: `container ${writer.name} uses ${name} or ${source}` }
+      for (const each of [name, source]) refuseOwnDisk(this.#host, each)
+      if (engine.volumeIndex.find(name) !== undefined) await setAside(this.#host, volume, this.#marks.get(name))
+      const { [EXPIRES_LABEL]: _expires, ...labels } = chosen.labels ?? {}
+      await engine.volumes.create({ Name: name, Labels: labels })
+    }
+    await this.#marks.set(name, mark)
+    return this.#finish(volume, mark)
   }
 
   /** Notes that a task is about to write to the volume. */
@@ -95,13 +103,14 @@ export class LocalData {
     const name = volumeName(volume)
     const mark = this.#marks.get(name)
     if (mark?.id !== volume.id || mark.epoch >= volume.epoch) return true
+    if (volume.source === name && volume.nodeId === this.#host.nodeId) return true
     const writers = await writersOf(this.#host, [name])
     // No grace period: whatever they acknowledge from now on is lost.
     for (const { id, service } of writers) if (service !== '') await engine.containers.kill(id).catch(() => undefined)
     if (writers.length > 0) return false
-    if (mark.isBlank !== true) {
-      await setAside(this.#host, name, mark)
-      await this.#marks.set(name, { id: mark.id, epoch: mark.epoch, isBlank: true })
+    if (mark.isRetired !== true) {
+      await setAside(this.#host, volume, mark)
+      await this.#marks.set(name, { id: mark.id, epoch: mark.epoch, isBlank: true, isRetired: true })
     }
     if (volume.nodeId === this.#host.nodeId || !(await isEmpty(dataFolderOf(this.#host, name)))) return true
     await removeUnused(this.#host, name)
@@ -113,26 +122,35 @@ export class LocalData {
   async #finish(volume: Volume, mark: OwnerMark): Promise<DataState> {
     const name = volumeName(volume)
     const data = dataFolderOf(this.#host, name)
-    if (mark.installing !== undefined) {
-      const tree = this.#trees.dataOf(volume.id, mark.installing)
+    const { installing, taking } = mark
+    if (installing !== undefined || taking !== undefined) {
+      const tree =
+        taking === undefined ? this.#trees.dataOf(volume.id, installing ?? '') : dataFolderOf(this.#host, taking)
       if (existsSync(tree)) renameSync(tree, data)
       await syncDirectory(join(this.#host.volumesFolder, name))
       await this.#marks.set(name, { id: mark.id, epoch: mark.epoch })
       this.#host.engine.eventLog.publish('volume', 'install', name, { driver: 'local', origin: volume.origin })
+      if (taking !== undefined) await this.#dropEmptied(taking)
     }
     return existsSync(data) ? { kind: 'ready' } : missing(`the folder ${data} is gone`)
+  }
+
+  /** Containers that refer to it keep it as an empty volume, which must not pass for a service's data. */
+  async #dropEmptied(name: string): Promise<void> {
+    if (this.#host.engine.volumeIndex.find(name) === undefined) return
+    rmSync(join(this.#host.volumesFolder, name, MARK_FILE), { force: true })
+    mkdirSync(dataFolderOf(this.#host, name), { recursive: true, mode: 0o755 })
+    await removeUnused(this.#host, name)
   }
 
   #whyMissing(name: string, record: VolumeRecord | undefined, mark: OwnerMark | undefined): string {
     if (record === undefined || !existsSync(dataFolderOf(this.#host, name)))
       return `${this.#host.volumesFolder} has no such volume (is its disk mounted?)`
+    if (mark?.isRetired === true) return 'it was set aside when the volume went on without this node'
     const whose = mark === undefined ? 'has no mark of the cluster' : 'holds other data'
-    return `the volume of that name ${whose}; \`shoal volume move ${name} --forget\` accepts it as it is`
+    const command = `shoal volume use ${name} --node ${this.#host.hostname}`
+    return `the volume of that name ${whose}; \`${command}\` accepts it as it is`
   }
-}
-
-export function isPlain({ driver, options }: VolumeRecord): boolean {
-  return driver === undefined && Object.keys(options ?? {}).length === 0
 }
 
 function missing(why: string): DataState {

@@ -1,10 +1,9 @@
 import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { makeDirectory, readJson, writeDurably } from '../disk/durable-file.ts'
+import { MARK_FILE } from '../engine/volume/kept-volumes.ts'
 import { TREES_FOLDER, type VolumeRecord } from '../engine/volume/volume-records.ts'
 import type { VolumeHost } from './volume-host.ts'
-
-const MARK_FILE = 'owner.json'
 
 /** Says whose data a local volume holds. It lies beside the data, where containers do not see it. */
 export interface OwnerMark {
@@ -13,8 +12,12 @@ export interface OwnerMark {
   readonly epoch: number
   /** The volume holds nothing of value: no task has started with it yet, or its data was set aside. */
   readonly isBlank?: boolean
+  /** Its data was set aside, since the volume went on without it. */
+  readonly isRetired?: boolean
   /** A tree that is being renamed into place. */
   readonly installing?: string
+  /** Another volume whose data is being renamed into place. */
+  readonly taking?: string
 }
 
 /** The marks of this node's volumes, and the ids of marked volumes that users have removed. */
@@ -70,8 +73,8 @@ export class OwnerMarks {
   async noteRemovals(): Promise<void> {
     const gone = [...this.#marks].filter(([name, { record }]) => this.#host.engine.volumeIndex.find(name) !== record)
     if (gone.length === 0) return
-    await this.#saveRemoved([...this.#removed, ...gone.map(([, { mark }]) => mark.id)])
     for (const [name] of gone) this.#marks.delete(name)
+    await this.#saveRemoved([...this.#removed, ...gone.flatMap(([, { mark }]) => (mark.isRetired ? [] : mark.id))])
   }
 
   /** Keeps only the removals that the leader has not applied yet. */
@@ -81,9 +84,10 @@ export class OwnerMarks {
   }
 
   async #saveRemoved(ids: readonly string[]): Promise<void> {
+    // First, so that the leader hears of a removal also while the disk is full.
+    this.#removed = ids
     await makeDirectory(dirname(this.#removedPath), 0o700)
     await writeDurably(this.#removedPath, JSON.stringify(ids), { sync: true })
-    this.#removed = ids
   }
 
   get #removedPath(): string {

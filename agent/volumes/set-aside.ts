@@ -1,15 +1,17 @@
-import { mkdirSync, renameSync } from 'node:fs'
-import { opendir } from 'node:fs/promises'
+import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { VOLUME_NODE_RPC } from '../../src/api/codec/methods.ts'
+import type { Volume } from '../../src/api/swarm/objects.ts'
+import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { hasCode, ShoalError } from '../../src/base/errors.ts'
 import { syncDirectory } from '../disk/durable-file.ts'
+import { expiryOf, isEmpty } from '../engine/volume/kept-volumes.ts'
 import type { OwnerMark } from './owner-marks.ts'
 import type { TreeNote } from './tree-store.ts'
 import type { VolumeHost } from './volume-host.ts'
 
-/** Label of a volume with data that was replaced: the time of its removal, or `never`. */
-export const EXPIRES_LABEL = 'shoal.set-aside.expires'
-const KEPT_MS = 7 * 24 * 3_600_000
+/** A prune waits this long for the leader, which covers an election. */
+const ASK_LIMIT_MS = 10_000
 
 export function dataFolderOf({ volumesFolder }: Pick<VolumeHost, 'volumesFolder'>, name: string): string {
   return join(volumesFolder, name, '_data')
@@ -18,37 +20,49 @@ export function dataFolderOf({ volumesFolder }: Pick<VolumeHost, 'volumesFolder'
 /**
  * Renames a volume's data into an ordinary volume `NAME.epoch-N`, and leaves it empty. The volume itself stays, since
  * stopped containers may refer to it.
- * @param mark undefined: the data belongs to no sticky volume, and is never deleted
+ * @param mark data without the mark of this record is another's, and is kept for good
  */
-export async function setAside(host: VolumeHost, name: string, mark: OwnerMark | undefined): Promise<void> {
+export async function setAside(host: VolumeHost, volume: Volume, mark: OwnerMark | undefined): Promise<void> {
+  const name = volumeName(volume)
   const data = dataFolderOf(host, name)
   if (!(await isEmpty(data))) {
     refuseOwnDisk(host, name)
-    await keepAsVolume(host, { name, suffix: `epoch-${mark?.epoch ?? 0}`, data, isForGood: mark === undefined })
+    const suffix = `epoch-${mark?.epoch ?? 0}`
+    await host.engine.keptVolumes.setAside({ name, suffix, data, isForGood: mark?.id !== volume.id })
   }
   mkdirSync(data, { recursive: true, mode: 0o755 })
   await syncDirectory(join(host.volumesFolder, name))
 }
 
-/** Keeps a copy from an earlier membership as `NAME.copy`: after the loss of a cluster it may be the last one. */
-export async function rescueCopy(host: VolumeHost, { copyOf }: TreeNote, data: string): Promise<void> {
-  if (copyOf !== undefined && copyOf.nodeId !== host.nodeId)
-    await keepAsVolume(host, { name: copyOf.name, suffix: 'copy', data, isForGood: false })
+/**
+ * Asks the leader about a complete copy that no record names, and makes it the volume `NAME.copy` unless newer data is
+ * safe. @returns false if the tree must stay for now
+ */
+export async function releaseCopy(
+  host: VolumeHost,
+  { volumeId, note, data }: Readonly<{ volumeId: string; note: TreeNote; data: string }>,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { copyOf, source } = note
+  // The tree of a restore, which its repository has too.
+  if (copyOf === undefined) return true
+  const { fate } = await host.leader
+    .call(VOLUME_NODE_RPC.judgeCopy, { volumeId, epoch: source?.epoch ?? 0 }, { signal, timeoutMs: ASK_LIMIT_MS })
+    .catch(() => ({ fate: 'undecided' }))
+  if (fate === 'undecided') return false
+  if (fate !== 'superseded' || copyOf.nodeId !== host.nodeId)
+    await host.engine.keptVolumes.setAside({ name: copyOf.name, suffix: 'copy', data, isForGood: fate === 'last' })
+  return true
 }
 
-async function keepAsVolume(
-  host: VolumeHost,
-  { name, suffix, data, isForGood }: Readonly<{ name: string; suffix: string; data: string; isForGood: boolean }>,
-): Promise<void> {
-  const { engine, clock, logger } = host
-  let aside = `${name}.${suffix}`
-  for (let count = 2; engine.volumeIndex.find(aside) !== undefined; count++) aside = `${name}.${suffix}-${count}`
-  const expires = isForGood ? 'never' : new Date(clock.nowMs() + KEPT_MS).toISOString()
-  await engine.volumes.create({ Name: aside, Labels: { [EXPIRES_LABEL]: expires } })
-  renameSync(data, dataFolderOf(host, aside))
-  await syncDirectory(join(host.volumesFolder, aside))
-  engine.eventLog.publish('volume', 'set-aside', name, { driver: 'local', as: aside, expires })
-  logger.info('the old data of a volume is set aside', { volume: name, as: aside, expires })
+/** Those of the volumes that the cluster needs; all, if the leader does not say. */
+export async function findNeeded({ leader, logger }: VolumeHost, names: readonly string[]): Promise<readonly string[]> {
+  try {
+    return (await leader.call(VOLUME_NODE_RPC.findNeeded, { names }, { timeoutMs: ASK_LIMIT_MS })).names
+  } catch (err) {
+    logger.warn('named volumes are kept, since the leader does not say which ones services need', { err })
+    return names
+  }
 }
 
 /**
@@ -64,27 +78,15 @@ export function refuseOwnDisk({ kernel, volumesFolder }: VolumeHost, name: strin
     )
 }
 
-/** Removes the volumes with replaced data whose time is over, unless a container refers to them. */
+/** Deletes the data that was set aside and whose time is over, unless a container or the cluster needs it. */
 export async function removeExpired({ engine, clock }: VolumeHost): Promise<void> {
-  for (const { name, labels } of engine.volumeIndex.all())
-    if (Date.parse(labels?.[EXPIRES_LABEL] ?? '') <= clock.nowMs()) await removeUnused({ engine }, name)
+  const expired = engine.volumeIndex.all().filter(record => (expiryOf(record) ?? Infinity) <= clock.nowMs())
+  const kept = await engine.keptVolumes.among(expired)
+  for (const { name } of expired) if (!kept.has(name)) await removeUnused({ engine }, name)
 }
 
 export async function removeUnused({ engine }: Pick<VolumeHost, 'engine'>, name: string): Promise<void> {
   await engine.volumes.remove(name, true).catch((error: unknown) => {
     if (!hasCode(error, 'volume-in-use')) throw error
   })
-}
-
-/** True also if the folder is missing. */
-export async function isEmpty(folder: string): Promise<boolean> {
-  const entries = await opendir(folder).catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== 'ENOENT') throw error
-  })
-  if (entries === undefined) return true
-  try {
-    return (await entries.read()) === null
-  } finally {
-    await entries.close()
-  }
 }

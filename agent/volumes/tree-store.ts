@@ -28,8 +28,10 @@ export interface Retention {
   readonly isWanted: (treeId: string) => boolean
   /** Whether this node will make further copies of the volume in that epoch. */
   readonly wantsSpare: (volumeId: string, epoch: number) => boolean
-  /** May take the data of a complete tree away before its deletion. */
-  readonly rescue: (note: TreeNote, data: string) => Promise<void>
+  /** Whether the volume's present data descends from that epoch, so that a newer copy replaces one of it. */
+  readonly descendsFrom: (volumeId: string, epoch: number) => boolean
+  /** Asked about the last complete tree of a volume, whose data it may take away. @returns whether to delete it */
+  readonly release: (tree: Readonly<{ volumeId: string; note: TreeNote; data: string }>) => Promise<boolean>
 }
 
 /** Copies of volumes that are not mounted anywhere: `.trees/VOLUME/TREE/data`, with `tree.json` once complete. */
@@ -92,8 +94,9 @@ export class TreeStore implements TreeFolders {
     })
   }
 
-  /** Deletes all trees that are not wanted, but for one spare of each volume. */
-  async retain({ isWanted, wantsSpare, rescue }: Retention): Promise<void> {
+  /** Deletes all trees that are not wanted, but for one spare of each volume. @returns false if one had to stay */
+  async retain({ isWanted, wantsSpare, descendsFrom, release }: Retention): Promise<boolean> {
+    let isDone = true
     for (const volumeId of await foldersIn(this.#root)) {
       const isSpare = (note: TreeNote | undefined): boolean =>
         note?.source !== undefined && wantsSpare(volumeId, note.source.epoch)
@@ -101,19 +104,42 @@ export class TreeStore implements TreeFolders {
       await this.#spareLock.run(async () => {
         if (existsSync(spare) && !isSpare(await this.#spareNote(volumeId))) await this.remove(volumeId, SPARE)
       })
-      for (const treeId of await foldersIn(join(this.#root, volumeId))) {
-        const note = await this.noteOf(volumeId, treeId)
-        if (treeId === SPARE || isWanted(treeId) || this.#held.has(treeId)) continue
-        if (isSpare(note) && !existsSync(spare)) {
+      const trees = await this.#treesOf(volumeId)
+      for (const [at, { treeId, note }] of trees.entries()) {
+        if (isWanted(treeId) || this.#held.has(treeId)) continue
+        const isReplaced =
+          trees.slice(at + 1).some(later => later.note?.copyOf !== undefined) &&
+          descendsFrom(volumeId, note?.source?.epoch ?? 0)
+        if (isReplaced && isSpare(note) && !existsSync(spare)) {
           const folder = this.#folderOf(volumeId, treeId)
           renameSync(join(folder, 'tree.json'), join(folder, 'spare.json'))
           renameSync(folder, spare)
           continue
         }
-        if (note !== undefined) await rescue(note, this.dataOf(volumeId, treeId))
-        await this.remove(volumeId, treeId)
+        if (
+          note === undefined ||
+          isReplaced ||
+          (await release({ volumeId, note, data: this.dataOf(volumeId, treeId) }))
+        )
+          await this.remove(volumeId, treeId)
+        else isDone = false
       }
     }
+    return isDone
+  }
+
+  /** Without the spare, and the oldest data first. */
+  async #treesOf(volumeId: string): Promise<readonly { readonly treeId: string; readonly note?: TreeNote }[]> {
+    const trees: { treeId: string; note?: TreeNote }[] = []
+    for (const treeId of await foldersIn(join(this.#root, volumeId))) {
+      const note = await this.noteOf(volumeId, treeId)
+      if (treeId !== SPARE) trees.push({ treeId, ...(note && { note }) })
+    }
+    const none = { epoch: 0, sinceMs: 0 }
+    return trees.sort((...pair) => {
+      const [a = none, b = none] = pair.map(({ note }) => note?.source)
+      return a.epoch - b.epoch || a.sinceMs - b.sinceMs
+    })
   }
 
   async remove(volumeId: string, treeId: string): Promise<void> {

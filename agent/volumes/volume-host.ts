@@ -1,4 +1,5 @@
 import type { Duplex } from 'node:stream'
+import type { ContainerInspectResponse } from '../../src/api/engine/engine-json.ts'
 import type { Task } from '../../src/api/swarm/objects.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -28,7 +29,7 @@ export interface VolumeHost {
   readonly volumesFolder: string
   /** A folder of its own below the exec root, for state that a reboot ends. */
   readonly runFolder: string
-  readonly engine: Pick<LocalEngine, 'containers' | 'volumes' | 'volumeIndex' | 'cgroupOf' | 'eventLog'>
+  readonly engine: Pick<LocalEngine, 'containers' | 'volumes' | 'volumeIndex' | 'keptVolumes' | 'cgroupOf' | 'eventLog'>
   readonly kernel: Kernel
   readonly monitorPath: string
   readonly leader: VolumeLeader
@@ -49,6 +50,8 @@ export interface VolumeWriter {
   /** Both '' for a container that belongs to no task. */
   readonly service: string
   readonly taskId: string
+  /** Those of the volumes that it may write. */
+  readonly writes: readonly string[]
 }
 
 /** The containers that have one of the volumes mounted now. */
@@ -57,10 +60,24 @@ export async function writersOf(
   names: readonly string[],
 ): Promise<readonly VolumeWriter[]> {
   const containers = names.length === 0 ? [] : await engine.containers.list({ filters: { volume: [...names] } })
-  return containers.map(({ Id = '', Names, Labels }) => ({
+  return containers.map(({ Id = '', Names, Labels, Mounts }) => ({
     id: Id,
     name: Names?.[0]?.replace(/^\//, '') ?? Id,
+    writes: writable(names, Mounts),
     taskId: Labels?.[TASK_LABEL] ?? '',
     service: Labels?.[TASK_LABEL] === undefined ? '' : (Labels[SERVICE_LABEL] ?? ''),
   }))
+}
+
+/** Those of the volumes that a container, running or not, has mounted for writing. */
+export async function writtenBy(
+  { engine }: Pick<VolumeHost, 'engine'>,
+  containerId: string,
+  names: readonly string[],
+): Promise<readonly string[]> {
+  return names.length === 0 ? [] : writable(names, (await engine.containers.inspect(containerId)).Mounts)
+}
+
+function writable(names: readonly string[], mounts: ContainerInspectResponse['Mounts']): readonly string[] {
+  return names.filter(name => mounts?.some(({ Name, RW }) => Name === name && RW !== false))
 }

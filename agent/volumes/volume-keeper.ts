@@ -1,32 +1,43 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { make } from '../../src/api/codec/codec.ts'
 import { VOLUME_NODE_RPC } from '../../src/api/codec/methods.ts'
 import type { Labels } from '../../src/api/swarm/label-values.ts'
 import type { Task, Volume } from '../../src/api/swarm/objects.ts'
 import { dataEpoch } from '../../src/api/swarm/volume/data-epoch.ts'
-import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
-import type { AcquireVolumesResponse, WatchVolumesRequest, WatchVolumesResponse } from '../../src/api/swarm/volumes.ts'
+import { settingsOf, SINGLE_WRITER_LABEL, volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
+import type {
+  AcquireVolumesResponse,
+  VolumeInventory,
+  WatchVolumesRequest,
+  WatchVolumesResponse,
+} from '../../src/api/swarm/volumes.ts'
+import { Backoff } from '../../src/base/backoff.ts'
 import { hasCode, messageOf, ShoalError } from '../../src/base/errors.ts'
 import { Mutex } from '../../src/base/mutex.ts'
 import { TaskGroup } from '../../src/base/task-group.ts'
 import { Alarm } from './alarm.ts'
 import { answerSearches, backupJobs } from './backup/node-backups.ts'
+import { hasFilled, takeInventory } from './inventory.ts'
 import { JobRunner } from './job-runner.ts'
 import { Leases, RENEW_MS } from './leases.ts'
 import { LocalData, type DataState } from './local-data.ts'
 import { OwnerMarks } from './owner-marks.ts'
-import { removeExpired, rescueCopy } from './set-aside.ts'
+import { findNeeded, releaseCopy, removeExpired } from './set-aside.ts'
 import { snapshotTaker } from './take-snapshot.ts'
 import { transferJobs } from './transfer/transfer-jobs.ts'
-import { TreeStore } from './tree-store.ts'
-import { writersOf, type VolumeHost } from './volume-host.ts'
+import { TreeStore, type Retention } from './tree-store.ts'
+import { writersOf, writtenBy, type VolumeHost } from './volume-host.ts'
 
 const RECONNECT_MS = 250
-/** While the leader is of an older build. */
-const RECONNECT_OLD_MS = 5_000
+const RECONNECT_MAX_MS = 5_000
 /** Interval between checks while containers keep old data in use, and otherwise. */
 const RECHECK_MS = 500
 const REVIEW_MS = 60_000
+/** While the leader cannot say yet what becomes of a copy. */
+const ASK_AGAIN_MS = 5_000
+/** Interval between checks of empty volumes, which may be filled by hand for a service that is about to be created. */
+const EMPTY_CHECK_MS = 500
 /** Gathers the creation of many volumes into one report. */
 const GATHER_MS = 50
 
@@ -45,6 +56,7 @@ export class VolumeKeeper implements AsyncDisposable {
   readonly #states = new Map<string, DataState>()
   /** Undefined until the leader has answered. */
   #latest: WatchVolumesResponse | undefined
+  #inventory: VolumeInventory = make('VolumeInventory', {})
   #watch: { readonly findings: string; readonly end: AbortController } | undefined
 
   constructor(host: VolumeHost) {
@@ -64,10 +76,12 @@ export class VolumeKeeper implements AsyncDisposable {
 
   async start(): Promise<void> {
     await this.#marks.open()
+    this.#inventory = await takeInventory(this.#host, this.#marks)
     await rm(join(this.#host.runFolder, 'transfers'), { recursive: true, force: true })
     this.#group.run('watch the volumes', signal => this.#follow(signal))
     this.#group.run('list backups', signal => answerSearches(this.#host, signal))
     this.#group.run('keep the volumes', signal => this.#keep(signal))
+    this.#group.run('watch empty volumes', signal => this.#watchEmpty(signal))
     this.#group.run('delete old copies of volumes', signal => this.#sweepTrees(signal))
     this.#group.run('renew the leases of volumes', signal => this.#renew(signal))
   }
@@ -90,6 +104,10 @@ export class VolumeKeeper implements AsyncDisposable {
     const writers = await writersOf(this.#host, volumes.map(volumeName))
     const stopping = writers.find(({ taskId }) => taskId !== '' && !wantedTaskIds.includes(taskId))
     if (stopping !== undefined) throw notYet(`container ${stopping.name} has not stopped yet`)
+    const guarded = volumes.filter(volume => settingsOf(volume).hasSingleWriter === true).map(volumeName)
+    const written = await writtenBy(this.#host, containerId, guarded)
+    const rival = writers.find(({ id, writes }) => id !== containerId && writes.some(name => written.includes(name)))
+    if (rival !== undefined) throw notYet(`container ${rival.name} writes a volume with ${SINGLE_WRITER_LABEL}`)
     for (const volume of volumes) {
       await this.#require(volume, {})
       await this.#lock.run(() => this.#data.markUsed(volume))
@@ -153,7 +171,8 @@ export class VolumeKeeper implements AsyncDisposable {
   }
 
   async #follow(signal: AbortSignal): Promise<void> {
-    const { leader, clock, logger } = this.#host
+    const { leader, clock, random, logger } = this.#host
+    const backoff = new Backoff({ baseMs: RECONNECT_MS, maxMs: RECONNECT_MAX_MS, random })
     for (;;) {
       const request = this.#findings()
       const end = new AbortController()
@@ -163,13 +182,17 @@ export class VolumeKeeper implements AsyncDisposable {
       let pauseMs = RECONNECT_MS
       try {
         for await (const latest of leader.stream(VOLUME_NODE_RPC.watch, request, end.signal)) {
+          backoff.reset()
           this.#latest = latest
           this.#jobs.update(latest.volumes)
           this.#review.ring()
         }
       } catch (err) {
-        if (hasCode(err, 'no-such-method')) pauseMs = RECONNECT_OLD_MS
-        if (!end.signal.aborted && !hasCode(err, 'no-session')) logger.debug('the watch of volumes ended', { err })
+        // Without a session nothing is sent, and tasks wait for the report that follows the next one.
+        if (!end.signal.aborted && !hasCode(err, 'no-session')) {
+          pauseMs = backoff.next()
+          logger.debug('the watch of volumes ended', { err })
+        }
       } finally {
         signal.removeEventListener('abort', stop)
       }
@@ -179,12 +202,22 @@ export class VolumeKeeper implements AsyncDisposable {
 
   async #keep(signal: AbortSignal): Promise<void> {
     using _watch = this.#host.engine.volumeIndex.watch(() => this.#review.ring())
+    using _kept = this.#host.engine.keptVolumes.ask(names => findNeeded(this.#host, names))
     for (;;) {
       const isSettled = await this.#lock.run(() => this.#settle())
+      this.#inventory = await takeInventory(this.#host, this.#marks)
       if (this.#watch?.findings !== JSON.stringify(this.#findings())) this.#watch?.end.abort(new Error('new findings'))
       this.#sweep.ring()
       await this.#host.clock.sleep(GATHER_MS, signal)
       await this.#review.wait(isSettled ? REVIEW_MS : RECHECK_MS, signal)
+    }
+  }
+
+  async #watchEmpty(signal: AbortSignal): Promise<void> {
+    for (;;) {
+      // A host with thousands of empty volumes checks less often.
+      await this.#host.clock.sleep(Math.max(EMPTY_CHECK_MS, 10 * this.#inventory.empty.length), signal)
+      if (await hasFilled(this.#host, this.#inventory)) this.#review.ring()
     }
   }
 
@@ -211,10 +244,12 @@ export class VolumeKeeper implements AsyncDisposable {
     const states = [...this.#states]
     const gone = states.flatMap(([id, { kind }]) => (kind === 'gone' ? id : []))
     return {
-      inventory: this.#data.inventory(),
+      inventory: this.#inventory,
       removed: [...new Set([...this.#marks.removed, ...gone])],
       missing: Object.fromEntries(states.flatMap(([id, state]) => (state.kind === 'missing' ? [[id, state.why]] : []))),
-      held: Object.fromEntries(this.#marks.entries().map(([, { id, epoch }]) => [id, epoch])),
+      held: Object.fromEntries(
+        this.#marks.entries().map(([, { id, epoch, isRetired }]) => [id, isRetired ? 0 : epoch]),
+      ),
     }
   }
 
@@ -227,12 +262,18 @@ export class VolumeKeeper implements AsyncDisposable {
       if (volume === undefined) return this.#latest === undefined
       return dataEpoch(volume) === epoch && volume.copies.some(({ nodeId }) => nodeId === this.#host.nodeId)
     }
-    for (;;) {
-      await this.#sweep.wait(REVIEW_MS, signal)
-      await this.#trees
-        .retain({ isWanted, wantsSpare, rescue: (note, data) => rescueCopy(this.#host, note, data) })
-        .then(() => removeExpired(this.#host))
-        .catch((err: unknown) => this.#host.logger.warn('cannot delete old data of volumes', { err }))
+    const descendsFrom = (volumeId: string, epoch: number): boolean =>
+      epoch >= (this.#latest?.volumes.find(({ id }) => id === volumeId)?.firstEpoch ?? 0)
+    const release: Retention['release'] = tree => releaseCopy(this.#host, tree, signal)
+    for (let isDone = true; ;) {
+      await this.#sweep.wait(isDone ? REVIEW_MS : ASK_AGAIN_MS, signal)
+      try {
+        isDone = await this.#trees.retain({ isWanted, wantsSpare, descendsFrom, release })
+        await removeExpired(this.#host)
+      } catch (err) {
+        signal.throwIfAborted()
+        this.#host.logger.warn('cannot delete old data of volumes', { err })
+      }
     }
   }
 

@@ -19,7 +19,6 @@ import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import type { Cancellation } from '../../src/base/abort.ts'
 import type { Clock } from '../../src/base/clock.ts'
-import { newVolumeWarnings, volumeWarnings } from '../../src/api/swarm/volume/check-volumes.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { createId } from '../../src/base/ids.ts'
 import type { Random } from '../../src/base/random.ts'
@@ -27,6 +26,8 @@ import type { SecurePost } from '../../src/base/secure-post.ts'
 import type { ObjectKind, ObjectStore, StoreTx } from '../store/object-store.ts'
 import { refuseWaitingForItself } from '../start-order/dependencies.ts'
 import { createConfig, createSecret, removeBlob, updateConfig, updateSecret } from './blob-commands.ts'
+import { serviceWarnings } from './service-warnings.ts'
+import { refuseBadSharing, sharingProblems } from './volume-sharing.ts'
 import { checkNewCertificate } from './check-own-certificates.ts'
 import { updateCluster, type ClusterSecrets } from './cluster-commands.ts'
 import { createClusterVolume, removeClusterVolume, updateClusterVolume } from './cluster-volume-commands.ts'
@@ -100,6 +101,7 @@ export class ControlService {
       if (spec.service !== undefined) {
         createService(tx, id, spec.service, nowMs, this.#routes)
         refuseWaitingForItself(tx, findObject(tx, 'service', id))
+        refuseBadSharing(tx, id)
       } else if (spec.network !== undefined) createNetwork(tx, id, spec.network)
       else if (spec.secret !== undefined) createSecret(tx, id, spec.secret)
       else if (spec.config !== undefined) createConfig(tx, id, spec.config)
@@ -108,7 +110,7 @@ export class ControlService {
       return { kind: kindOf(spec), id }
     }, signal)
     const object = this.#stored(kind, id)
-    return { object, warnings: object.service === undefined ? [] : volumeWarnings(object.service) }
+    return { object, warnings: object.service === undefined ? [] : serviceWarnings(store.view(), object.service) }
   }
 
   async update(request: UpdateObjectRequest, signal: Cancellation): Promise<UpdateObjectResponse> {
@@ -116,7 +118,8 @@ export class ControlService {
     // Without a write, nothing else shows that this manager still led when it compared the specs.
     if (!isWritten) await this.#deps.confirmRead(signal)
     const object = this.#stored(request.kind, id)
-    return { object, warnings: object.service === undefined || !isWritten ? [] : newVolumeWarnings(object.service) }
+    const changed = isWritten ? object.service : undefined
+    return { object, warnings: changed === undefined ? [] : serviceWarnings(this.#deps.store.view(), changed) }
   }
 
   async #update(
@@ -132,10 +135,14 @@ export class ControlService {
       isWritten = true
       if (tx.claim(request.requestId ?? '', request.id) !== undefined) return request.id
       switch (request.kind) {
-        case 'service':
+        case 'service': {
+          const { id } = findObject(tx, 'service', request.id)
+          const known = sharingProblems(tx, id)
           isWritten = updateService(tx, request, nowMs, this.#routes)
-          if (!request.rollback) refuseWaitingForItself(tx, findObject(tx, 'service', request.id))
+          if (!request.rollback) refuseWaitingForItself(tx, findObject(tx, 'service', id))
+          refuseBadSharing(tx, id, known)
           return request.id
+        }
         case 'node':
           updateNode(tx, request, membership)
           return request.id

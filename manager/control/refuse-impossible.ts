@@ -28,13 +28,13 @@ export function refuseImpossible(spec: ServiceSpec, before?: ServiceSpec): void 
 
 function impossible(spec: ServiceSpec): readonly string[] {
   const { task, networks, endpoint } = spec
-  const reasons: string[] = []
-  if (encode('ServiceSpec', spec).length > SPEC_BYTES_MAX) {
-    reasons.push(
+  // Before anything of it is parsed.
+  if (encode('ServiceSpec', spec).length > SPEC_BYTES_MAX)
+    return [
       `the service's variables, labels and other settings are larger than ${SPEC_BYTES_MAX} bytes together; put ` +
         'large data into configs, or into files on a volume',
-    )
-  }
+    ]
+  const reasons: string[] = []
   const isolation = task?.container?.isolation ?? ''
   if (isolation !== '') reasons.push(`invalid isolation '${isolation}' on linux; leave it out`)
   const missing = missingLogDriver(task?.logDriver?.name ?? '')

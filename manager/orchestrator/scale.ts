@@ -1,8 +1,10 @@
 import type { Task } from '../../src/api/swarm/objects.ts'
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
+import { compareClaims } from '../store/volume-records.ts'
 import { newTask } from './new-task.ts'
 import type { ServicePlan } from './service-plan.ts'
+import { freeSlots, type SlotData } from './slot-data.ts'
 import { clearSlot } from './slot-restarts.ts'
 import type { Slot } from './slots.ts'
 
@@ -13,10 +15,10 @@ import type { Slot } from './slots.ts'
 export function scaleSlots(plan: ServicePlan, occupied: readonly Slot[]): readonly Slot[] {
   const replicas = replicasOf(plan.service.spec)
   if (occupied.length <= replicas) {
-    fillSlots(plan, occupied, replicas - occupied.length)
+    if (occupied.length < replicas) fillSlots(plan, occupied, replicas - occupied.length)
     return occupied
   }
-  const ranked = rankSlots(occupied)
+  const ranked = rankSlots(occupied, plan.slotData())
   for (const slot of ranked.slice(replicas)) {
     if (plan.isFull) break
     clearSlot(plan, slot.tasks)
@@ -24,12 +26,10 @@ export function scaleSlots(plan: ServicePlan, occupied: readonly Slot[]): readon
   return ranked.slice(0, replicas).sort((a, b) => a.number - b.number)
 }
 
-/** New slots get the lowest free numbers, from 1. */
 function fillSlots(plan: ServicePlan, occupied: readonly Slot[], missing: number): void {
   const taken = new Set(occupied.map(slot => slot.number))
-  for (let number = 1, left = missing; left > 0 && !plan.isFull; number++) {
-    if (taken.has(number)) continue
-    left--
+  for (const number of freeSlots(taken, missing, plan.slotData())) {
+    if (plan.isFull) return
     plan.create(
       newTask({
         id: plan.createId(),
@@ -47,18 +47,26 @@ function fillSlots(plan: ServicePlan, occupied: readonly Slot[], missing: number
 /**
  * Slots in the order in which scaling down keeps them: the nth task on a node ranks behind every (n-1)th, and running
  * ones come first. Slots without a node or with two tasks are removed first.
+ * @param data with sticky volumes the oldest data counts before all that, whether its task runs or not
  */
-export function rankSlots(slots: readonly Slot[]): Slot[] {
+export function rankSlots(slots: readonly Slot[], data?: SlotData): Slot[] {
+  if (data?.isPerSlot === true) return slots.toSorted((a, b) => a.number - b.number)
+  const byData = (...pair: readonly Slot[]): number => {
+    const [a, b] = pair.map(({ number }) => data?.volumes.get(number))
+    return a && b ? compareClaims(a, b) : Number(a === undefined) - Number(b === undefined)
+  }
   const copies = new Map<string, number>()
-  const runningFirst = [...slots].sort((a, b) => Number(isRunning(b)) - Number(isRunning(a)) || a.number - b.number)
-  const ranked = runningFirst.map(slot => {
-    const nodeId = onlyTask(slot)?.nodeId ?? ''
+  const sorted = slots.toSorted(
+    (a, b) => byData(a, b) || Number(isRunning(b)) - Number(isRunning(a)) || a.number - b.number,
+  )
+  const ranked = sorted.map(slot => {
+    const nodeId = data?.volumes.get(slot.number)?.nodeId ?? onlyTask(slot)?.nodeId ?? ''
     if (nodeId === '') return { slot, copy: Infinity }
     const copy = (copies.get(nodeId) ?? 0) + 1
     copies.set(nodeId, copy)
     return { slot, copy }
   })
-  // Array.sort is stable, so running tasks stay first among nth tasks.
+  // Array.sort is stable, so that order holds among nth tasks.
   return ranked.sort((a, b) => (a.copy === b.copy ? 0 : a.copy - b.copy)).map(({ slot }) => slot)
 }
 

@@ -3,6 +3,7 @@ import { compareTaskStates } from '../../src/api/swarm/task-state.ts'
 import type { StoreView, StoreWrite } from '../store/object-store.ts'
 import type { Decision } from '../store/reconciler.ts'
 import { StartOrder } from '../start-order/start-order.ts'
+import { slotData, type SlotData } from './slot-data.ts'
 import { groupSlots, type Slot } from './slots.ts'
 import { isTaskDirty } from './task-dirty.ts'
 import { volumeHold } from './volume-hold.ts'
@@ -74,6 +75,10 @@ export class ServicePlan {
 
   volumeHold(task: Task): ReturnType<typeof volumeHold> {
     return volumeHold(this.#view, task)
+  }
+
+  slotData(): SlotData | undefined {
+    return slotData(this.#view, this.#service)
   }
 
   has(kind: 'secret' | 'config', id: string): boolean {

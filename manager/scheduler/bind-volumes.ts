@@ -1,7 +1,8 @@
-import type { Task, Volume } from '../../src/api/swarm/objects.ts'
+import type { Task, Volume, VolumeUser } from '../../src/api/swarm/objects.ts'
 import type { StoreView, StoreWrite } from '../store/object-store.ts'
+import type { VolumeInventories } from '../store/volume-inventories.ts'
 import { isSameUser, newVolume, userOf } from '../store/volume-records.ts'
-import { VolumeHomes, type VolumeInventories } from './volume-homes.ts'
+import { VolumeHomes } from './volume-homes.ts'
 
 /** A task with its volumes, and the writes of their records. */
 export interface Binding {
@@ -12,7 +13,7 @@ export interface Binding {
 /**
  * Binds a task's slot to its sticky volumes on the task's node, and makes the records that are missing.
  * @param isRunning the task has written there already, so the slot leaves its earlier volumes
- * @returns undefined if the slot's data is on another node
+ * @returns undefined if the slot's data is on another node, or a user has to choose it
  */
 export function bindVolumes(
   view: StoreView,
@@ -26,27 +27,32 @@ export function bindVolumes(
   const user = userOf(task)
   const writes: StoreWrite[] = []
   const ids: string[] = []
-  for (const [index, { name, homes }] of needs.entries()) {
-    const isElsewhere = homes.some(({ volume }) => volume !== undefined) && !homes.some(home => home.nodeId === node.id)
-    if (isElsewhere && !isRunning) return undefined
+  for (const [index, { name, homes, doubt }] of needs.entries()) {
+    const isElsewhere = homes.length > 0 && !homes.some(home => home.nodeId === node.id)
+    if ((isElsewhere || doubt !== undefined) && !isRunning) return undefined
     const all = view.volumesNamed(name)
-    for (const other of all) {
-      const users = other.users.filter(each => !isSameUser(each, user))
-      if (other.nodeId !== node.id && users.length < other.users.length) writes.push(update({ ...other, users }))
-    }
     const known = all.find(({ nodeId }) => nodeId === node.id)
+    const isJoining = known?.users.some(each => isSameUser(each, user)) !== true
+    // Removed services lose their claims on all nodes at once, or one that returns would find only its leftovers.
+    const stays = (each: VolumeUser): boolean =>
+      !isSameUser(each, user) && (!isJoining || view.findByName('service', each.service) !== undefined)
+    for (const other of all)
+      if (other !== known && !other.users.every(stays))
+        writes.push(update({ ...other, users: other.users.filter(stays) }))
     if (known === undefined) {
       const hasData = isRunning || inventories.holdersOf(name).includes(node.id)
       // The version makes the id new when a task outlives its volume.
       const volume = newVolume(`${task.id}-${view.version}-${index}`, name, node, hasData)
-      writes.push({ action: 'create', kind: 'volume', object: { ...volume, users: [user] } })
+      writes.push({
+        action: 'create',
+        kind: 'volume',
+        object: { ...volume, users: [user], ...(all.length > 0 && { isSecondary: true }) },
+      })
       ids.push(volume.id)
       continue
     }
     ids.push(known.id)
-    if (known.users.some(each => isSameUser(each, user))) continue
-    const users = known.users.filter(({ service }) => view.findByName('service', service) !== undefined)
-    writes.push(update({ ...known, users: [...users, user] }))
+    if (isJoining) writes.push(update({ ...known, users: [...known.users.filter(stays), user] }))
   }
   return { task: { ...task, volumes: { note: '', ...task.volumes, ids } }, writes }
 }

@@ -2,6 +2,7 @@ import type { ExplainPlacementResponse, NodePlacement } from '../../src/api/swar
 import type { Node, Task } from '../../src/api/swarm/objects.ts'
 import { isTaskDesired, isTerminal, stateOf } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
+import type { VolumeInventories } from '../store/volume-inventories.ts'
 import type { Filter } from './filter.ts'
 import { createFilters } from './filters.ts'
 import { loadsOf } from './loads.ts'
@@ -13,11 +14,12 @@ import { VolumeHomes } from './volume-homes.ts'
 export function explainPlacement(
   view: StoreView,
   task: Task | undefined,
+  inventories?: VolumeInventories,
 ): Pick<ExplainPlacementResponse, 'taskId' | 'summary' | 'nodes'> {
   if (task === undefined) return { taskId: '', summary: '', nodes: [] }
   const others = view.list('task').filter(other => other.id !== task.id && stateOf(other) !== 'pending')
   const loads = loadsOf(view, others, Infinity)
-  const homes = new VolumeHomes(view)
+  const homes = new VolumeHomes(view, inventories)
   const surroundings = surroundingsOf(view, loads)
   const filters = [...createFilters(task, surroundings), homes.filterOf(homes.needsOf(task)) ?? []].flat()
   const isPreassigned = task.slot === 0 && task.nodeId !== ''
@@ -55,7 +57,8 @@ function summaryOf(task: Task, node: Node | undefined): string {
   if (task.waitsFor !== undefined) return `waits for ${task.waitsFor}`
   if (state === 'new') return `waits for addresses and ports${err === '' ? '' : `: ${err}`}`
   if (state === 'pending') return `waits for a node: ${err === '' ? 'it is about to be placed' : err}`
-  if (state === 'running') return `runs on ${on}`
+  if (state === 'running')
+    return `runs on ${on}${task.status?.warning === undefined ? '' : `; warning: ${task.status.warning}`}`
   if (node !== undefined && node.status?.state !== 'ready') return `waits for ${on}, which is ${node.status?.state}`
   if (state === 'assigned') return `waits until ${on} has taken it`
   if (state === 'preparing') return `waits for ${on} to have its image, networks and volumes`

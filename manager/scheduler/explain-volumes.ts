@@ -1,6 +1,6 @@
 import type { Filter } from './filter.ts'
 import type { NodeLoad } from './node-load.ts'
-import type { VolumeHomes, VolumeNeed } from './volume-homes.ts'
+import { whereIs, type VolumeHomes, type VolumeNeed } from './volume-homes.ts'
 
 /** Why a task that is bound to its data finds no node: the data is unavailable, or its node fails another filter. */
 export function explainVolumes(
@@ -9,20 +9,21 @@ export function explainVolumes(
   filters: readonly Filter[],
   loads: ReadonlyMap<string, NodeLoad>,
 ): string {
+  const doubt = needs.find(need => need.doubt !== undefined)?.doubt
+  if (doubt !== undefined) return doubt
   const bound = needs.filter(need => need.homes.length > 0)
-  for (const { name, homes: own } of bound) {
-    const reasons = own.map(home => homes.whyClosed(name, home))
+  for (const { homes: own } of bound) {
+    const reasons = own.map(home => homes.whyClosed(home))
     if (reasons[0] !== undefined && !reasons.includes(undefined)) return reasons[0]
   }
   const [first] = bound
   if (first === undefined) return ''
   const common = first.homes.find(({ nodeId }) => bound.every(need => need.homes.some(home => home.nodeId === nodeId)))
-  if (common === undefined)
-    return `${bound.map(need => homes.whereIs(need)).join(', ')}; \`shoal volume move\` brings them together`
+  if (common === undefined) return `${bound.map(whereIs).join(', ')}; \`shoal volume move\` brings them together`
   const load = loads.get(common.nodeId)
   const lacks = load === undefined ? [] : (filters.find(filter => !filter.isFit(load))?.lacks(load) ?? [])
   return (
-    `${homes.whereIs({ ...first, homes: [common] })}, which cannot take the task: ` +
+    `${whereIs({ ...first, homes: [common] })}, which cannot take the task: ` +
     `${lacks.map(({ reason }) => reason).join(', ')}; \`shoal volume move ${first.name}\` moves the data`
   )
 }

@@ -3,6 +3,7 @@ import type { Node, Task } from '../../src/api/swarm/objects.ts'
 import type { GenericResource } from '../../src/api/swarm/specs.ts'
 import { isTaskDesired } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
+import type { VolumeInventories } from '../store/volume-inventories.ts'
 import { hasOwnClusterVolumes } from './cluster-volume-filter.ts'
 import { createExclusionCheck } from './excludes-predecessor.ts'
 import type { Filter, Surroundings } from './filter.ts'
@@ -14,7 +15,7 @@ import { treeLevels } from './preferences.ts'
 import { constraintsAboutServices, isNear } from './service-constraints.ts'
 import { surroundingsOf } from './filter-input.ts'
 import { explainVolumes } from './explain-volumes.ts'
-import { VolumeHomes, type VolumeInventories, type VolumeNeed } from './volume-homes.ts'
+import { VolumeHomes, type VolumeNeed } from './volume-homes.ts'
 
 /** The plan for one pending task. */
 export type Placement =
@@ -144,6 +145,8 @@ class Run implements Disposable {
     const all = volumes === undefined ? filters : [...filters, volumes]
     const tree = this.#treeOf(first, [...this.#loads.values()], all)
     for (const [index, task] of free.entries()) {
+      // The task before it may have made the volume that this one shares.
+      if (isSticky && index > 0 && this.#placeAtData(task, filters)) continue
       if (this.#placeIn(tree, task, all, isSticky ? this.#homes.needsOf(task) : [])) continue
       this.#leaveAll(free.slice(index), all, [...this.#loads.values()])
       return
@@ -155,13 +158,11 @@ class Run implements Disposable {
     const needs = this.#homes.needsOf(task)
     const homes = needs.find(need => need.homes.length > 0)?.homes ?? []
     const volumes = this.#homes.filterOf(needs)
-    if (homes[0] === undefined || volumes === undefined) return false
+    if (volumes === undefined || (homes.length === 0 && needs.every(({ doubt }) => doubt === undefined))) return false
     const all = [...filters, volumes]
     const loads = homes.flatMap(({ nodeId }) => this.#loads.get(nodeId) ?? [])
     if (this.#placeIn(this.#treeOf(task, loads, all), task, all, needs)) return true
     this.#leaveAll([task], all, loads, explainVolumes(this.#homes, needs, all, this.#loads))
-    // One slot waits for the data, not every new one.
-    this.#homes.add(task, needs, homes[0].nodeId)
     return true
   }
 

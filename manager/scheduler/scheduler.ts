@@ -1,23 +1,24 @@
 import { isTaskDesired, isTerminal, stateOf } from '../../src/api/swarm/task-state.ts'
 import { abortable } from '../../src/base/abort.ts'
+import { delayAfter } from '../../src/base/backoff.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import { TaskGroup } from '../../src/base/task-group.ts'
 import { applyWrites } from '../store/apply-writes.ts'
 import { followStore } from '../store/follow-store.ts'
 import type { ObjectStore, StoreChange, StoreCommit } from '../store/object-store.ts'
+import { NO_INVENTORIES, type VolumeInventories } from '../store/volume-inventories.ts'
 import { bindVolumes } from './bind-volumes.ts'
 import { LoadTable } from './load-table.ts'
 import { changesPlacement, placedTask, planPlacements, type Placement } from './plan-placements.ts'
-import { NO_INVENTORIES, type VolumeInventories } from './volume-homes.ts'
 
 /** Quiet time after a change before planning, so that a service's tasks are placed together; and the longest delay. */
 const DEBOUNCE_MS = 50
 const DEBOUNCE_MAX_MS = 1_000
 /** Tasks written in one store update, which bounds the log entry. */
 const WRITES_PER_UPDATE_MAX = 500
-/** Delay after a failed update. */
-const RETRY_DELAY_MS = 100
+/** Delays after failed updates. */
+const RETRY = { baseMs: 100, maxMs: 5_000 }
 
 /**
  * Places pending tasks on nodes while this manager leads. Keeps the loads of nodes, and skips planning when no change
@@ -89,15 +90,17 @@ export class Scheduler implements AsyncDisposable {
   }
 
   async #work(signal: AbortSignal): Promise<void> {
-    for (;;) {
+    using _reports = this.#inventories.watch(() => this.#unplaced > 0 && this.#changed())
+    for (let failures = 0; ;) {
       await this.#quiet(signal)
       try {
         await this.#place(signal)
+        failures = 0
       } catch (err) {
         signal.throwIfAborted()
         this.#logger.warn('placing failed, trying again', { err })
         this.#changed()
-        await this.#clock.sleep(RETRY_DELAY_MS, signal)
+        await this.#clock.sleep(delayAfter(++failures, RETRY), signal)
       }
     }
   }

@@ -1,34 +1,23 @@
 import { nodeMeetsConstraints } from '../../src/api/swarm/constraint.ts'
-import type { Task, Volume, VolumeUser } from '../../src/api/swarm/objects.ts'
-import { stickyMounts } from '../../src/api/swarm/volume/sticky-mounts.ts'
-import { whyUnavailable } from '../../src/api/swarm/volume/volume-state.ts'
+import { jobSizeOf, replicasOf } from '../../src/api/swarm/defaults.ts'
+import type { Service, Task } from '../../src/api/swarm/objects.ts'
+import { isFormerCopy } from '../../src/api/swarm/volume/set-aside-names.ts'
+import {
+  isSticky,
+  plainVolumeMounts,
+  stickyMounts,
+  type StickyMount,
+} from '../../src/api/swarm/volume/sticky-mounts.ts'
 import type { StoreView } from '../store/object-store.ts'
-import { areVolumesKept, isSameUser, userOf } from '../store/volume-records.ts'
+import { NO_INVENTORIES, type VolumeInventories } from '../store/volume-inventories.ts'
+import { activeSlots, areVolumesKept, hostOfVolume, userOf } from '../store/volume-records.ts'
+import { chooseData, type DataChoice, type DataFacts, type Home } from './choose-data.ts'
 import type { Filter } from './filter.ts'
-
-/** The volumes that nodes have reported to this leader, with or without a record. */
-export interface VolumeInventories {
-  /** Ids of the nodes that have a plain volume of this name. */
-  holdersOf(name: string): readonly string[]
-  /** Whether some node has it with a driver or options. */
-  isForeign(name: string): boolean
-}
-
-export const NO_INVENTORIES: VolumeInventories = { holdersOf: () => [], isForeign: () => false }
-
-/** A node with data of a volume. */
-export interface Home {
-  readonly nodeId: string
-  readonly users: VolumeUser[]
-  /** Absent: it has no record yet. */
-  readonly volume?: Volume
-}
+import { hostOf, unheardNodes, whyClosed } from './found-data.ts'
 
 /** One sticky volume of a task. */
-export interface VolumeNeed {
+export interface VolumeNeed extends DataChoice {
   readonly name: string
-  /** The task must run on one of these. Empty: any node will do, and it gets a volume of its own there. */
-  readonly homes: readonly Home[]
 }
 
 /** Where the data of volumes lies, including the placements of one plan (D-1300). */
@@ -36,6 +25,10 @@ export class VolumeHomes {
   readonly #view: StoreView
   readonly #inventories: VolumeInventories
   readonly #homes = new Map<string, Home[]>()
+  readonly #activeSlots = new Map<string, ReadonlySet<number>>()
+  /** By volume name: the ids of the services that mount it. */
+  #services: ReadonlyMap<string, ReadonlySet<string>> | undefined
+  #unheard: ReturnType<DataFacts['unheard']> | undefined
   #areKept: boolean | undefined
 
   constructor(view: StoreView, inventories: VolumeInventories = NO_INVENTORIES) {
@@ -44,10 +37,13 @@ export class VolumeHomes {
   }
 
   needsOf(task: Task): readonly VolumeNeed[] {
-    return stickyMounts(this.#view.get('service', task.serviceId), task).flatMap(({ name }) => {
+    const service = this.#view.get('service', task.serviceId)
+    if (service === undefined) return []
+    return stickyMounts(service, task).flatMap(mount => {
+      const { name } = mount
       const isNew = this.#view.volumesNamed(name).length === 0
       if (isNew && (this.#inventories.isForeign(name) || !(this.#areKept ??= areVolumesKept(this.#view)))) return []
-      return { name, homes: this.#homesFor(task, name) }
+      return { name, ...chooseData(this.#factsOf(service, task, mount)) }
     })
   }
 
@@ -56,15 +52,14 @@ export class VolumeHomes {
     for (const { name } of needs) {
       const all = this.#all(name)
       const home = all.find(each => each.nodeId === nodeId)
-      if (home === undefined) all.push({ nodeId, users: [userOf(task)] })
-      else home.users.push(userOf(task))
+      if (home !== undefined) home.users.push(userOf(task))
+      else all.push({ ...this.#homeOn(nodeId), isSecondary: all.length > 0, users: [userOf(task)] })
     }
   }
 
   /** Why the home's volume cannot be used now; undefined if it can. */
-  whyClosed(name: string, { nodeId, volume }: Home): string | undefined {
-    const node = this.#view.get('node', nodeId)
-    return volume === undefined ? undefined : whyUnavailable(volume, node, this.#all(name).length > 1)
+  whyClosed({ volume }: Home): string | undefined {
+    return volume === undefined ? undefined : whyClosed(this.#view, this.#inventories, volume)
   }
 
   /** Admits the nodes where the task finds all its data; undefined without sticky volumes. */
@@ -72,9 +67,10 @@ export class VolumeHomes {
     if (needs.length === 0) return undefined
     const lacks = (nodeId: string): readonly string[] =>
       needs.flatMap(need => {
+        if (need.doubt !== undefined) return need.doubt
         const home = (need.homes.length > 0 ? need.homes : this.#all(need.name)).find(each => each.nodeId === nodeId)
-        if (home !== undefined) return this.whyClosed(need.name, home) ?? []
-        return need.homes.length > 0 ? this.whereIs(need) : []
+        if (home !== undefined) return this.whyClosed(home) ?? []
+        return need.homes.length > 0 ? whereIs(need) : []
       })
     return {
       name: 'volumes',
@@ -84,31 +80,60 @@ export class VolumeHomes {
     }
   }
 
-  whereIs({ name, homes }: VolumeNeed): string {
-    const hosts = homes.map(
-      ({ nodeId, volume }) => this.#view.get('node', nodeId)?.description?.hostname ?? volume?.hostname ?? nodeId,
-    )
-    return `data of volume ${name} is on node ${hosts.slice(0, 3).join(' or ')}`
+  #factsOf(service: Service, task: Task, { name, isReadOnly }: StickyMount): DataFacts {
+    const [view, inventories] = [this.#view, this.#inventories]
+    const recorded = this.#all(name)
+    const job = service.spec?.replicatedJob
+    return {
+      name,
+      recorded,
+      user: userOf(task),
+      replicas: job === undefined ? replicasOf(service.spec) : jobSizeOf(job).maxConcurrent,
+      found: () =>
+        inventories.holdersOf(name).flatMap(id => {
+          const node = view.get('node', id)
+          if (node === undefined || recorded.some(({ nodeId }) => nodeId === id)) return []
+          const isReady = node.status?.state === 'ready' && node.spec?.availability === 'active'
+          return { ...this.#homeOn(id), isEmpty: inventories.isEmpty(name, id), isReady }
+        }),
+      orphanedCopies: () =>
+        inventories
+          .setAsideFrom(name)
+          .filter(aside => aside.expiresAtMs === 0 && isFormerCopy(aside.name))
+          .map(aside => ({ ...this.#homeOn(aside.nodeId), name: aside.name })),
+      unheard: () =>
+        (this.#unheard ??= unheardNodes(view, inventories).map(node => ({
+          hostname: hostOf(node),
+          isRestored: node.hasUnknownVolumes === true,
+        }))),
+      isShared: () => isReadOnly || [...this.#servicesOf(name)].some(id => id !== service.id),
+      isActive: user => this.#slotsOf(user.service).has(user.slot),
+      meetsConstraints: ({ nodeId }) => {
+        const node = view.get('node', nodeId)
+        return node !== undefined && nodeMeetsConstraints(task.spec?.placement?.constraints ?? [], node)
+      },
+    }
   }
 
-  /**
-   * The slot's own data; else data that no other slot of its service has, from an earlier or another service; else what
-   * nodes have under that name without a record.
-   */
-  #homesFor(task: Task, name: string): readonly Home[] {
-    const user = userOf(task)
-    const all = this.#all(name)
-    const own = all.filter(({ users }) => users.some(each => isSameUser(each, user)))
-    if (own.length > 0) return own
-    const unused = all.filter(({ users }) => !users.some(({ service }) => service === user.service))
-    if (unused.length > 0) return unused
-    // Nothing was promised about these, so a constraint that excludes them is no contradiction.
-    const constraints = task.spec?.placement?.constraints ?? []
-    return this.#inventories.holdersOf(name).flatMap(nodeId => {
-      const node = this.#view.get('node', nodeId)
-      const isOpen = node !== undefined && nodeMeetsConstraints(constraints, node)
-      return isOpen && all.length === 0 ? { nodeId, users: [] } : []
-    })
+  #homeOn(nodeId: string): Home {
+    return { nodeId, hostname: hostOfVolume(this.#view, { nodeId, hostname: nodeId }), users: [] }
+  }
+
+  #slotsOf(serviceName: string): ReadonlySet<number> {
+    const slots = this.#activeSlots.get(serviceName) ?? activeSlots(this.#view, serviceName)
+    this.#activeSlots.set(serviceName, slots)
+    return slots
+  }
+
+  #servicesOf(name: string): ReadonlySet<string> {
+    if (this.#services === undefined) {
+      const services = new Map<string, Set<string>>()
+      for (const service of this.#view.list('service'))
+        for (const { source } of plainVolumeMounts(service, service.spec?.task).filter(each => isSticky(service, each)))
+          services.set(source, (services.get(source) ?? new Set<string>()).add(service.id))
+      this.#services = services
+    }
+    return this.#services.get(name) ?? new Set()
   }
 
   #all(name: string): Home[] {
@@ -116,8 +141,13 @@ export class VolumeHomes {
     if (known !== undefined) return known
     const homes = this.#view
       .volumesNamed(name)
-      .map(volume => ({ nodeId: volume.nodeId, users: [...volume.users], volume }))
+      .map(volume => ({ ...volume, hostname: hostOfVolume(this.#view, volume), users: [...volume.users], volume }))
     this.#homes.set(name, homes)
     return homes
   }
+}
+
+export function whereIs({ name, homes }: VolumeNeed): string {
+  const hosts = homes.slice(0, 3).map(({ hostname }) => hostname)
+  return `data of volume ${name} is on node ${hosts.join(' or ')}`
 }

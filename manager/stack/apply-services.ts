@@ -7,6 +7,8 @@ import { plainServiceSpec } from '../../src/api/swarm/plain-task-spec.ts'
 import { isJobMode, serviceMode } from '../../src/api/swarm/task-state.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { createService, updateService } from '../control/service-commands.ts'
+import { serviceWarnings } from '../control/service-warnings.ts'
+import { refuseBadSharing, sharingProblems } from '../control/volume-sharing.ts'
 import { refuseWaitingForItself } from '../start-order/dependencies.ts'
 import { blobIdsOf } from '../store/blob-versions.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
@@ -31,6 +33,8 @@ export function applyServices(
     const service = ofSpec(spec)
     if (service !== undefined) giveUpPorts(tx, service, spec, wanted)
   }
+  const leftBehind = existing.filter(service => !wanted.some(spec => ofSpec(spec) === service)).map(({ id }) => id)
+  const known = existing.flatMap(({ id }) => sharingProblems(tx, id, leftBehind))
   const routes = new ServiceRoutes()
   const changes = wanted.map(spec => {
     const service = ofSpec(spec)
@@ -41,11 +45,16 @@ export function applyServices(
         : updateOne(tx, service, withForces(resolved, service), { nowMs, routes }),
     )
   })
-  for (const { id, name, action } of changes) {
-    const service = action === 'none' ? undefined : tx.get('service', id)
-    if (service !== undefined) about(`service ${name}`, () => refuseWaitingForItself(tx, service))
-  }
-  return changes
+  // Only now, since dependencies and volumes may pass from one service to another.
+  return changes.map(change => {
+    const service = change.action === 'none' ? undefined : tx.get('service', change.id)
+    if (service === undefined) return change
+    about(`service ${change.name}`, () => {
+      refuseWaitingForItself(tx, service)
+      refuseBadSharing(tx, service.id, known, leftBehind)
+    })
+    return { ...change, problems: [...change.problems, ...serviceWarnings(tx, service)] }
+  })
 }
 
 interface Moment {

@@ -5,52 +5,87 @@ import { jobSizeOf, replicasOf } from '../../src/api/swarm/defaults.ts'
 import { isTaskDesired, isTaskLive, serviceMode } from '../../src/api/swarm/task-state.ts'
 import { newTask } from '../orchestrator/new-task.ts'
 import { isNodeLost } from '../orchestrator/node-fitness.ts'
+import { rankSlots } from '../orchestrator/scale.ts'
+import { freeSlots, slotData } from '../orchestrator/slot-data.ts'
+import { groupSlots } from '../orchestrator/slots.ts'
 import { isTaskDirty } from '../orchestrator/task-dirty.ts'
 import { planPlacements } from '../scheduler/plan-placements.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
+import type { VolumeInventories } from '../store/volume-inventories.ts'
+import { forecastVolumes, type TaskForecast } from './forecast-volumes.ts'
 
 /**
- * Adds to service changes how many tasks will end, and where new ones would be placed if all started at once.
+ * Adds to service changes how many tasks will end, where new ones would be placed if all started at once, and what
+ * happens to their data.
  * @param tx a rehearsal with the changes applied, which cannot be used for anything else afterwards
  */
-export function withForecast(tx: StoreTx, changes: readonly StackChange[], nowMs: number): readonly StackChange[] {
-  const restarts = new Map<string, number>()
-  for (const { kind, id } of changes) if (kind === 'service') restarts.set(id, replaceTasks(tx, id, nowMs))
-  const serviceOf = new Map([...tx.waitingTasks('pending')].map(task => [task.id, task.serviceId]))
+export function withForecast(
+  tx: StoreTx,
+  changes: readonly StackChange[],
+  nowMs: number,
+  inventories: VolumeInventories,
+): readonly StackChange[] {
+  const replaced = new Map<string, Omit<TaskForecast, 'starting'>>()
+  for (const { kind, id } of changes) if (kind === 'service') replaced.set(id, replaceTasks(tx, id, nowMs))
+  const pending = [...tx.waitingTasks('pending')]
+  const serviceOf = new Map(pending.map(task => [task.id, task.serviceId]))
+  const nodeOf = new Map<string, string>()
   const nodes = new Map<string, Map<string, number>>()
   const problems = new Map<string, Map<string, number>>()
-  for (const placement of planPlacements(tx, nowMs).placements) {
+  for (const placement of planPlacements(tx, nowMs, undefined, inventories).placements) {
     const serviceId = serviceOf.get(placement.taskId) ?? ''
+    if (placement.kind === 'assign') nodeOf.set(placement.taskId, placement.nodeId)
     if (placement.kind === 'assign') count(nodes, serviceId, hostnameOf(tx, placement.nodeId))
     if (placement.kind === 'explain') count(problems, serviceId, placement.err)
   }
-  return changes.map(change =>
-    change.kind !== 'service'
-      ? change
-      : {
-          ...change,
-          restarts: restarts.get(change.id) ?? 0,
-          placements: [...(nodes.get(change.id) ?? [])].map(([hostname, tasks]) => ({ hostname, tasks })),
-          problems: [
-            ...change.problems,
-            ...[...(problems.get(change.id) ?? [])].map(
-              ([reason, tasks]) => `${tasks} ${tasks === 1 ? 'task has' : 'tasks have'} no place now: ${reason}`,
-            ),
-          ],
-        },
-  )
+  return changes.map(change => {
+    const tasks = replaced.get(change.id)
+    if (change.kind !== 'service' || tasks === undefined) return change
+    const starting = pending
+      .filter(task => task.serviceId === change.id)
+      .map(task => ({ ...task, nodeId: nodeOf.get(task.id) ?? '' }))
+    return {
+      ...change,
+      restarts: tasks.ending.length,
+      placements: [...(nodes.get(change.id) ?? [])].map(([hostname, tasks]) => ({ hostname, tasks })),
+      volumes: forecastVolumes(tx, inventories, change, { ...tasks, starting }),
+      problems: [
+        ...change.problems,
+        ...[...(problems.get(change.id) ?? [])].map(
+          ([reason, tasks]) => `${tasks} ${tasks === 1 ? 'task has' : 'tasks have'} no place now: ${reason}`,
+        ),
+      ],
+    }
+  })
 }
 
-/** Replaces the tasks that the service's new spec ends. @returns their number */
-function replaceTasks(tx: StoreTx, serviceId: string, nowMs: number): number {
+/** Replaces the tasks that the service's new spec ends. */
+function replaceTasks(tx: StoreTx, serviceId: string, nowMs: number): Omit<TaskForecast, 'starting'> {
   const service = tx.get('service', serviceId)
   const live = tx.tasksOfService(serviceId).filter(task => isTaskDesired(task) && isTaskLive(task))
-  const kept =
-    service === undefined ? [] : live.filter(task => !isTaskDirty(service, task, tx.get('node', task.nodeId)))
-  const staying = kept.slice(0, service === undefined ? 0 : sizeOf(tx, service))
-  for (const task of live) if (!staying.includes(task)) tx.remove('task', task.id)
-  if (service !== undefined) for (const task of missingTasks(tx, service, staying, nowMs)) tx.create('task', task)
-  return live.length - staying.length
+  const size = service === undefined ? 0 : sizeOf(tx, service)
+  const slots = service?.spec?.replicated === undefined ? undefined : slotsAfter(tx, service, live, size)
+  const staying = live
+    .filter(task => service !== undefined && !isTaskDirty(service, task, tx.get('node', task.nodeId)))
+    .filter(task => slots?.has(task.slot) ?? true)
+    .slice(0, size)
+  const ending = live.filter(task => !staying.includes(task))
+  for (const task of ending) tx.remove('task', task.id)
+  for (const task of staying) slots?.delete(task.slot)
+  if (service !== undefined)
+    for (const task of missingTasks(tx, service, staying, [...(slots ?? [])], nowMs)) tx.create('task', task)
+  return { ending, staying }
+}
+
+/** The numbers that scaling keeps or adds. They decide which volumes the tasks get. */
+function slotsAfter(view: StoreView, service: Service, live: readonly Task[], size: number): Set<number> {
+  const data = slotData(view, service)
+  const kept = new Set(
+    rankSlots(groupSlots(live, 'number'), data)
+      .slice(0, size)
+      .map(({ number }) => number),
+  )
+  return new Set([...kept, ...freeSlots(kept, size - kept.size, data)])
 }
 
 function sizeOf(view: StoreView, service: Service): number {
@@ -61,7 +96,13 @@ function sizeOf(view: StoreView, service: Service): number {
     : openNodes(view, service).length
 }
 
-function missingTasks(view: StoreView, service: Service, staying: readonly Task[], nowMs: number): readonly Task[] {
+function missingTasks(
+  view: StoreView,
+  service: Service,
+  staying: readonly Task[],
+  slots: readonly number[],
+  nowMs: number,
+): readonly Task[] {
   const isByNode = service.spec?.global !== undefined || service.spec?.globalJob !== undefined
   const taken = new Set(staying.map(task => task.nodeId))
   const places = isByNode
@@ -74,7 +115,7 @@ function missingTasks(view: StoreView, service: Service, staying: readonly Task[
       id: `forecast-${service.id}-${index}`,
       service,
       cluster: view.cluster(),
-      slot: isByNode ? 0 : staying.length + index + 1,
+      slot: isByNode ? 0 : (slots[index] ?? staying.length + index),
       nodeId,
       desiredState: 'running',
       nowMs,

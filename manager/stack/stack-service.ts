@@ -11,6 +11,7 @@ import { ShoalError } from '../../src/base/errors.ts'
 import { createId } from '../../src/base/ids.ts'
 import type { Random } from '../../src/base/random.ts'
 import type { ObjectStore, StoreTx } from '../store/object-store.ts'
+import { NO_INVENTORIES } from '../store/volume-inventories.ts'
 import { applyStack, idsNeeded } from './apply-stack.ts'
 import { withForecast } from './forecast.ts'
 import { planIdOf } from './plan-id.ts'
@@ -31,7 +32,7 @@ export class StackService {
   }
 
   /** The changes that deploy() would make now. @throws the errors of deploy() */
-  plan(request: ChangeStackRequest): ChangeStackResponse {
+  plan(request: ChangeStackRequest, inventories = NO_INVENTORIES): ChangeStackResponse {
     const nowMs = this.#clock.nowMs()
     const ids = this.#newIds(request)
     return this.#store.rehearse(tx => {
@@ -39,7 +40,7 @@ export class StackService {
       const revision = newestRevision(tx, request.name)
       const { changes } = applyStack(tx, request, eachOnce(ids), nowMs)
       const planId = planIdOf(tx, request, changes)
-      return { planId, revision, changes: withForecast(tx, changes, nowMs) }
+      return { planId, revision, changes: withForecast(tx, changes, nowMs, inventories) }
     })
   }
 

@@ -1,5 +1,6 @@
 import { make } from '../../src/api/codec/codec.ts'
 import type { Node, Task, Volume, VolumeUser } from '../../src/api/swarm/objects.ts'
+import { isTaskDesired, isTaskLive } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from './object-store.ts'
 import { managersWithout } from './outdated-managers.ts'
 
@@ -30,4 +31,33 @@ export function userOf(task: Task): VolumeUser {
 
 export function isSameUser(a: VolumeUser, b: VolumeUser): boolean {
   return a.service === b.service && a.slot === b.slot
+}
+
+export function isPrimary(volume: Pick<Volume, 'isSecondary'>): boolean {
+  return volume.isSecondary !== true
+}
+
+/** Orders volumes by their claim to be the real data: the primary one, then the oldest. */
+export function compareClaims(
+  a: Pick<Volume, 'isSecondary' | 'meta'>,
+  b: Pick<Volume, 'isSecondary' | 'meta'>,
+): number {
+  // A record that is not committed yet has no time.
+  const [aMs = 0, bMs = 0] = [a, b].map(({ meta }) => meta?.createdAtMs || Number.MAX_SAFE_INTEGER)
+  return Number(isPrimary(b)) - Number(isPrimary(a)) || aMs - bMs
+}
+
+/** The slots of a service that have a task, or are waiting for one to start. */
+export function activeSlots(view: StoreView, serviceName: string): ReadonlySet<number> {
+  const tasks = view.tasksOfService(view.findByName('service', serviceName)?.id ?? '')
+  return new Set(tasks.filter(task => isTaskDesired(task) && isTaskLive(task)).map(({ slot }) => slot))
+}
+
+export function hostOfVolume(view: Pick<StoreView, 'get'>, volume: Pick<Volume, 'nodeId' | 'hostname'>): string {
+  return view.get('node', volume.nodeId)?.description?.hostname ?? volume.hostname
+}
+
+/** The secret that a backup label means: that of the service's stack comes first. */
+export function backupSecretName(view: StoreView, label: string, stack: string | undefined): string {
+  return label !== '' && stack && view.findByName('secret', `${stack}_${label}`) ? `${stack}_${label}` : label
 }

@@ -3,10 +3,12 @@ import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { surroundingsOf } from '../scheduler/filter-input.ts'
 import type { Surroundings } from '../scheduler/filter.ts'
 import { createFilters } from '../scheduler/filters.ts'
+import { hostOf } from '../scheduler/found-data.ts'
 import { loadsOf } from '../scheduler/loads.ts'
 import type { NodeLoad } from '../scheduler/node-load.ts'
 import type { StoreView } from '../store/object-store.ts'
-import { nextTasksOf, type VolumeGroup } from './volume-group.ts'
+import { isPrimary } from '../store/volume-records.ts'
+import { isLeftover, namesakeOn, nextTasksOf, type VolumeGroup } from './volume-group.ts'
 
 /** Filters about room, which may be free by the time a copy takes over. */
 const ROOM_FILTERS: ReadonlySet<string> = new Set(['resources', 'host-ports', 'max-replicas'])
@@ -14,10 +16,6 @@ const ZONE_LABELS = ['zone', 'topology.kubernetes.io/zone', 'datacenter']
 const REASONS_SHOWN = 3
 
 export type Purpose = 'move' | 'copy'
-
-export function hostOf(node: Node): string {
-  return node.description?.hostname ?? node.id
-}
 
 /** Chooses the nodes for the data of volumes, in one view. */
 export class Targets {
@@ -44,6 +42,7 @@ export class Targets {
     const held = this.#heldCounts()
     const rank = (node: Node): readonly number[] => [
       Number(node.id === failedAt),
+      Number(namesakeOn(this.#view, first, node.id) !== undefined),
       Number(purpose === 'move' ? !first.copies.some(({ nodeId }) => nodeId === node.id) : zoneOf(node) === home),
       held.get(node.id) ?? 0,
       this.#look().loads.get(node.id)?.tasksTotal ?? 0,
@@ -68,7 +67,8 @@ export class Targets {
     const taken = group.find(volume =>
       this.#view
         .volumesNamed(volumeName(volume))
-        .some(other => other.id !== volume.id && (other.nodeId === node.id || other.move?.toNodeId === node.id)),
+        .filter(other => other.id !== volume.id && (other.nodeId === node.id || other.move?.toNodeId === node.id))
+        .some(other => !isPrimary(volume) || !isLeftover(this.#view, other)),
     )
     if (taken !== undefined) return `it has a volume ${volumeName(taken)} of its own`
     return this.#whyUnfit(tasks, node, purpose)

@@ -1,13 +1,15 @@
-import type { Volume } from '../../src/api/swarm/objects.ts'
+import type { Node, Volume } from '../../src/api/swarm/objects.ts'
 import { ShoalError } from '../../src/base/errors.ts'
-import type { VolumeInventories } from '../scheduler/volume-homes.ts'
+import type { VolumeInventories } from '../store/volume-inventories.ts'
+import { findObject } from '../store/find-object.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { areVolumesKept, newVolume } from '../store/volume-records.ts'
-import { hostOf } from './choose-target.ts'
+import { isLeftover } from './volume-group.ts'
+import { hostOf } from '../scheduler/found-data.ts'
 
 /**
  * Finds a volume's record. A plain volume that only a node knows gets one.
- * @param from its node by name or id; '' if only one has it
+ * @param from its node by name or id; '' if only one has it, not counting what former replicas left
  * @throws ShoalError `no-such-volume` (not-found), `ambiguous-reference` (invalid-argument), `volume-not-movable`
  */
 export function findVolume(tx: StoreTx, name: string, from: string, lookup: VolumeLookup): Volume {
@@ -51,7 +53,9 @@ export function lookUpVolume(
   const isHostname = tx.findByName('node', from) !== undefined || tx.volumesNamed(name).map(hostnameOf).some(isNamed)
   const isOn = (nodeId: string, hostname: string): boolean =>
     from === '' || (isHostname ? isNamed(hostname) : nodeId.startsWith(from))
-  const known = tx.volumesNamed(name).filter(volume => isOn(volume.nodeId, hostnameOf(volume)))
+  const named = tx.volumesNamed(name).filter(volume => isOn(volume.nodeId, hostnameOf(volume)))
+  const current = named.filter(volume => !isLeftover(tx, volume))
+  const known = current.length > 0 ? current : named
   const holders = inventories
     .holdersOf(name)
     .flatMap(id => tx.get('node', id) ?? [])
@@ -64,4 +68,10 @@ export function lookUpVolume(
       `several nodes have a volume ${name} (${hosts.slice(0, 5).join(', ')}); name one with --from`,
     )
   return known[0] ?? (holders[0] && newVolume(createId(), name, holders[0], true))
+}
+
+/** A node by id or name. A host that has joined anew shares its name with its former entry, which is not meant. */
+export function findNode(view: StoreView, ref: string): Node {
+  const [ready, other] = view.list('node').filter(node => hostOf(node) === ref && node.status?.state === 'ready')
+  return ready !== undefined && other === undefined ? ready : findObject(view, 'node', ref)
 }

@@ -1,17 +1,27 @@
 import type { Volume } from '../../src/api/swarm/objects.ts'
 import { isSticky, mountSettings, plainVolumeMounts } from '../../src/api/swarm/volume/sticky-mounts.ts'
+import { isTaskDesired } from '../../src/api/swarm/task-state.ts'
+import { originOf } from '../../src/api/swarm/volume/set-aside-names.ts'
 import { withoutKeys } from '../../src/api/swarm/volume/transfer-keys.ts'
 import { FOLLOW_LABEL, settingsOf, volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
-import { isClosed, newestCopy, timeText, volumeState, whyUnavailable } from '../../src/api/swarm/volume/volume-state.ts'
-import type { ListVolumesResponse, LooseVolume, TransferProgress } from '../../src/api/swarm/volumes.ts'
-import type { VolumeInventories } from '../scheduler/volume-homes.ts'
+import { isClosed, newestCopy, timeText, volumeState } from '../../src/api/swarm/volume/volume-state.ts'
+import type {
+  ListVolumesResponse,
+  LooseVolume,
+  TransferProgress,
+  UndecidedVolume,
+  UnusedVolume,
+} from '../../src/api/swarm/volumes.ts'
 import type { StoreView } from '../store/object-store.ts'
-import { hostOf } from './choose-target.ts'
+import { hostOf, whyClosed } from '../scheduler/found-data.ts'
+import { VolumeHomes } from '../scheduler/volume-homes.ts'
+import { useCommand } from '../scheduler/choose-data.ts'
+import type { NodeInventories } from './node-inventories.ts'
 import { nextTasksOf } from './volume-group.ts'
 
 export interface ListContext {
   readonly nowMs: number
-  readonly inventories: VolumeInventories
+  readonly inventories: NodeInventories
   readonly progressOf: (transferId: string) => TransferProgress | undefined
 }
 
@@ -22,18 +32,23 @@ export function listVolumes(view: StoreView, { nowMs, inventories, progressOf }:
       volume: withoutKeys(volume),
       state: volumeState(volume, view.get('node', volume.nodeId)),
       services: [...new Set(volume.users.map(user => user.service))].filter(name => view.findByName('service', name)),
-      problem: problemOf(view, volume, nowMs),
+      problem: problemOf(view, volume, nowMs, inventories),
       ...(progress !== undefined && { progress }),
     }
   })
   const hostnames = Object.fromEntries(view.list('node').map(node => [node.id, hostOf(node)]))
-  return { volumes, hostnames, loose: looseVolumes(view).filter(({ name }) => !inventories.isForeign(name)) }
+  return {
+    volumes,
+    hostnames,
+    loose: looseVolumes(view).filter(({ name }) => !inventories.isForeign(name)),
+    unused: unusedVolumes(view, inventories),
+    undecided: undecidedVolumes(view, inventories),
+  }
 }
 
-function problemOf(view: StoreView, volume: Volume, nowMs: number): string {
+function problemOf(view: StoreView, volume: Volume, nowMs: number, inventories: NodeInventories): string {
   if (volume.move !== undefined || isClosed(volume)) return ''
-  const isOneOfSeveral = view.volumesNamed(volumeName(volume)).length > 1
-  const unavailable = whyUnavailable(volume, view.get('node', volume.nodeId), isOneOfSeveral)
+  const unavailable = whyClosed(view, inventories, volume) ?? rivalOf(view, volume, inventories)
   if (unavailable !== undefined) return unavailable
   const { copyFailure, backups } = volume
   if (backups?.failure !== undefined && backups.schedule !== '')
@@ -45,6 +60,50 @@ function problemOf(view: StoreView, volume: Volume, nowMs: number): string {
   return isLate && nextTasksOf(view, [volume]).length > 0
     ? `the newest copy is of ${timeText(newest.atMs)}: copying takes longer than shoal.volume.every allows`
     : ''
+}
+
+/** Data of the same name that a service has used, and that turned up after this volume was made. */
+function rivalOf(view: StoreView, volume: Volume, inventories: NodeInventories): string | undefined {
+  const name = volumeName(volume)
+  for (const nodeId of volume.isSecondary === true ? [] : inventories.holdersOf(name)) {
+    const [node, id] = [view.get('node', nodeId), inventories.of(nodeId)?.marks[name]]
+    if (node === undefined || typeof id !== 'string' || view.get('volume', id) !== undefined) continue
+    if (nodeId === volume.nodeId || inventories.isEmpty(name, nodeId)) continue
+    return (
+      `node ${hostOf(node)} has other data of that name, which a service has used; ` +
+      `\`${useCommand(name, hostOf(node))}\` switches to it, and \`docker volume rm ${name}\` on that node discards it`
+    )
+  }
+  return undefined
+}
+
+/** Data without a record that a prune keeps: set aside, once used by a service, or with the name of a service's. */
+function unusedVolumes(view: StoreView, inventories: NodeInventories): readonly UnusedVolume[] {
+  const sticky = stickyNames(view)
+  return view.list('node').flatMap(({ id: nodeId }) => {
+    const { plain = [], marks = {}, setAside = {} } = inventories.of(nodeId) ?? {}
+    return plain.flatMap(name => {
+      const records = view.volumesNamed(name)
+      if (records.some(volume => volume.nodeId === nodeId)) return []
+      if (Object.hasOwn(setAside, name)) return { name, of: originOf(name), nodeId, expiresAtMs: setAside[name] ?? 0 }
+      const isKnown = records.length > 0 || Object.hasOwn(marks, name) || sticky.has(name)
+      return isKnown && !inventories.isEmpty(name, nodeId) ? { name, of: name, nodeId } : []
+    })
+  })
+}
+
+function stickyNames(view: StoreView): ReadonlySet<string> {
+  const mounts = view
+    .list('service')
+    .flatMap(service => plainVolumeMounts(service, service.spec?.task).filter(mount => isSticky(service, mount)))
+  return new Set(mounts.map(({ source }) => source))
+}
+
+function undecidedVolumes(view: StoreView, inventories: NodeInventories): readonly UndecidedVolume[] {
+  const homes = new VolumeHomes(view, inventories)
+  const needs = [...view.waitingTasks('pending')].filter(isTaskDesired).flatMap(task => homes.needsOf(task))
+  const doubts = new Map(needs.flatMap(({ name, doubt }) => (doubt === undefined ? [] : [[name, doubt] as const])))
+  return [...doubts].map(([name, problem]) => ({ name, problem }))
 }
 
 /** Volumes that services of an older build write to, unless a constraint keeps them on one node. */

@@ -1,19 +1,18 @@
 import type { Node, Volume } from '../../src/api/swarm/objects.ts'
-import { isAtLeast, stateOf } from '../../src/api/swarm/task-state.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { whyUnavailable } from '../../src/api/swarm/volume/volume-state.ts'
 import type { MoveVolumeRequest } from '../../src/api/swarm/volumes.ts'
 import { ShoalError } from '../../src/base/errors.ts'
-import type { VolumeInventories } from '../scheduler/volume-homes.ts'
-import { findObject } from '../store/find-object.ts'
+import type { VolumeInventories } from '../store/volume-inventories.ts'
 import { applyWrites } from '../store/apply-writes.ts'
 import type { StoreTx } from '../store/object-store.ts'
-import { hostOf, Targets } from './choose-target.ts'
-import { findVolume } from './find-volume.ts'
-import { chooseCopy, fencedAtMs, takeOver } from './take-over.ts'
+import { hostOf } from '../scheduler/found-data.ts'
+import { Targets } from './choose-target.ts'
+import { findNode, findVolume } from './find-volume.ts'
+import { chooseCopy, takeOver, whyStillWritten } from './take-over.ts'
 import { whyNoSource } from './tend-moves.ts'
 import { beginMove, failMove, newTransfer, type TransferStart } from './transfers.ts'
-import { groupOf, liveTasksOf, type VolumeGroup } from './volume-group.ts'
+import { groupOf, isLeftover, type VolumeGroup } from './volume-group.ts'
 
 export interface MoveContext extends TransferStart {
   readonly inventories: VolumeInventories
@@ -37,7 +36,7 @@ interface Asked extends MoveContext {
 export function moveVolume(tx: StoreTx, request: MoveVolumeRequest, context: MoveContext): readonly string[] {
   const volume = findVolume(tx, request.name, request.from, context)
   const group = groupOf(tx, volume)
-  const to = request.to === '' ? undefined : findObject(tx, 'node', request.to)
+  const to = request.to === '' ? undefined : findNode(tx, request.to)
   const asked = { ...context, tx, request, volume, group, to, node: tx.get('node', volume.nodeId) }
   if (request.action === 'cancel') cancel(asked)
   else if (group.some(({ move }) => move !== undefined)) throw refused(asked, 'it is being moved; --cancel ends that')
@@ -84,27 +83,17 @@ function replaceData(asked: Asked): void {
   checkNoWriter(asked, isInPlace ? [volume] : group)
   if (isInPlace) return applyWrites(tx, takeOver(tx, [volume], { node }, nowMs))
   // Where all other nodes have replicas with such a volume, the slot joins one of them.
-  const isOneOfSeveral = group.every(each => tx.volumesNamed(volumeName(each)).length > 1)
+  const isOneOfSeveral = group.every(each =>
+    tx.volumesNamed(volumeName(each)).some(other => other.id !== each.id && !isLeftover(tx, other)),
+  )
   if (to === undefined && isOneOfSeveral) for (const { id } of group) tx.remove('volume', id)
   else applyWrites(tx, takeOver(tx, group, { node: targetOf(asked) }, nowMs))
 }
 
 /** Refuses while the old node may still write. */
-function checkNoWriter(asked: Asked, volumes: readonly Volume[]): void {
-  const { tx, request, group, node, nowMs, leadsSinceMs } = asked
-  const [writer] = liveTasksOf(tx, volumes).filter(task => isAtLeast(stateOf(task), 'assigned'))
-  if (node === undefined || writer === undefined) return
-  const host = hostOf(node)
-  if (node.status?.state !== 'down')
-    throw refused(
-      asked,
-      `service ${writer.serviceAnnotations?.name ?? ''} uses it on node ${host}; scale it to 0 first`,
-    )
-  if (!request.force && (fencedAtMs(group, node, leadsSinceMs) ?? Infinity) > nowMs)
-    throw refused(
-      asked,
-      `node ${host} may only be cut off, and still write to it; make sure that it is off, then add --force`,
-    )
+function checkNoWriter(asked: Asked, volumes: VolumeGroup): void {
+  const why = whyStillWritten(asked.tx, volumes, { ...asked, force: asked.request.force })
+  if (why !== undefined) throw refused(asked, why)
 }
 
 function targetOf(asked: Asked): Node {

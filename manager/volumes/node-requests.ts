@@ -6,11 +6,11 @@ import { isClosed } from '../../src/api/swarm/volume/volume-state.ts'
 import type { AcquireVolumesRequest, WatchVolumesRequest, RenewLeaseRequest } from '../../src/api/swarm/volumes.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { bindVolumes } from '../scheduler/bind-volumes.ts'
-import type { VolumeInventories } from '../scheduler/volume-homes.ts'
+import type { VolumeInventories } from '../store/volume-inventories.ts'
 import { applyWrites } from '../store/apply-writes.ts'
 import type { StoreTx } from '../store/object-store.ts'
 import { volumesOfTask } from '../store/volume-records.ts'
-import { hostOf } from './choose-target.ts'
+import { reclaimData } from './reclaim-data.ts'
 import { volumesOfNode } from './volume-group.ts'
 
 /**
@@ -54,26 +54,24 @@ export function renewLeases(tx: StoreTx, nodeId: string, { leases }: RenewLeaseR
 }
 
 /** Applies what a node found on its disk. */
-export function noteFindings(tx: StoreTx, nodeId: string, { removed, missing, held }: WatchVolumesRequest): void {
+export function noteFindings(tx: StoreTx, nodeId: string, findings: WatchVolumesRequest, nowMs: number): void {
+  const { removed, missing, held } = findings
   const node = tx.get('node', nodeId)
   if (node === undefined) return
-  for (const { missing: was, ...volume } of volumesOfNode(tx, nodeId)) {
+  const { hasUnknownVolumes, ...heard } = node
+  if (hasUnknownVolumes === true) tx.update('node', heard)
+  for (const volume of volumesOfNode(tx, nodeId)) {
+    const { missing: was, source, ...sound } = volume
     const why = missing[volume.id]
+    const isHeld = why === undefined && held[volume.id] === dataEpoch(volume)
     if (removed.includes(volume.id)) tx.remove('volume', volume.id)
     else if (why !== undefined && why !== was) tx.update('volume', { ...volume, missing: why })
-    else if (was !== undefined && why === undefined && held[volume.id] !== undefined) tx.update('volume', volume)
+    else if (isHeld && (was ?? source) !== undefined) tx.update('volume', sound)
   }
   for (const [id, epoch] of Object.entries(held)) {
     const volume = tx.get('volume', id)
-    if (volume === undefined || volume.move !== undefined) continue
-    // The host has joined again under a new id, or the managers' state was restored from before a move.
-    const hasRejoined = epoch === dataEpoch(volume) && tx.get('node', volume.nodeId) === undefined
-    const isNewer = epoch > dataEpoch(volume)
-    const isTaken = tx.volumesNamed(volumeName(volume)).some(other => other.id !== id && other.nodeId === nodeId)
-    if (!(hasRejoined || isNewer) || isTaken) continue
-    const { missing: _missing, leaseMs: _leaseMs, copying: _copying, ...rest } = volume
-    const copies = volume.copies.filter(copy => copy.nodeId !== nodeId)
-    tx.update('volume', { ...rest, nodeId, hostname: hostOf(node), epoch, hasData: true, copies })
+    const reclaimed = volume && reclaimData(tx, volume, { nodeId, epoch }, nowMs)
+    if (reclaimed !== undefined) tx.update('volume', reclaimed)
   }
 }
 

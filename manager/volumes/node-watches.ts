@@ -1,44 +1,18 @@
 import type { Volume } from '../../src/api/swarm/objects.ts'
 import { withoutKeys } from '../../src/api/swarm/volume/transfer-keys.ts'
-import type { WatchVolumesRequest, WatchVolumesResponse, VolumeInventory } from '../../src/api/swarm/volumes.ts'
+import type { WatchVolumesRequest, WatchVolumesResponse } from '../../src/api/swarm/volumes.ts'
 import { abortable } from '../../src/base/abort.ts'
 import { createLatch } from '../../src/base/latch.ts'
-import type { VolumeInventories } from '../scheduler/volume-homes.ts'
 import type { ObjectStore, StoreCommit, StoreView } from '../store/object-store.ts'
 import { nextTasksOf, nodesOf } from './volume-group.ts'
 
-/** Streams to each node the volumes that concern it, and keeps the inventories that the nodes report. */
-export class NodeWatches implements VolumeInventories {
+/** Streams to each node the volumes that concern it. */
+export class NodeWatches {
   readonly #store: ObjectStore
   readonly #watchers = new Map<string, Set<() => void>>()
-  readonly #inventories = new Map<string, VolumeInventory>()
-  /** Node ids by volume name. */
-  readonly #holders = { plain: new Map<string, Set<string>>(), foreign: new Map<string, Set<string>>() }
 
   constructor(store: ObjectStore) {
     this.#store = store
-  }
-
-  holdersOf(name: string): readonly string[] {
-    return [...(this.#holders.plain.get(name) ?? [])].sort()
-  }
-
-  isForeign(name: string): boolean {
-    return this.#holders.foreign.has(name)
-  }
-
-  /** @param inventory undefined: the node was removed */
-  noteInventory(nodeId: string, inventory: VolumeInventory | undefined): void {
-    for (const kind of ['plain', 'foreign'] as const) {
-      const holders = this.#holders[kind]
-      for (const name of this.#inventories.get(nodeId)?.[kind] ?? []) {
-        holders.get(name)?.delete(nodeId)
-        if (holders.get(name)?.size === 0) holders.delete(name)
-      }
-      for (const name of inventory?.[kind] ?? []) holders.set(name, (holders.get(name) ?? new Set()).add(nodeId))
-    }
-    if (inventory === undefined) this.#inventories.delete(nodeId)
-    else this.#inventories.set(nodeId, inventory)
   }
 
   /** Yields the node's volumes, now and after changes. A slow reader gets one message for several. */
@@ -65,10 +39,8 @@ export class NodeWatches implements VolumeInventories {
 
   observe({ changes }: Pick<StoreCommit, 'changes'>): void {
     if (changes === 'all') return this.#wake(this.#watchers.keys())
-    for (const change of changes) {
-      if (change.kind === 'node' && change.action === 'remove') this.noteInventory(change.object.id, undefined)
+    for (const change of changes)
       if (change.kind === 'volume') this.#wake([change.object, change.old ?? change.object].flatMap(nodesOf))
-    }
   }
 
   #wake(nodeIds: Iterable<string>): void {

@@ -53,7 +53,7 @@ test('a replica whose volume is given up joins the volume of another node', asyn
 
 test('global services, names of a node or task, foreign volumes and follow=never get no record', async () => {
   await using world = await VolumeWorld.create(NODES, [])
-  world.volumes.inventories.noteInventory('n3', { plain: [], foreign: ['nfs'] })
+  world.report('n3', { plain: [], foreign: ['nfs'] })
   const services = [
     stickyService('global', ['a'], { replicated: undefined, global: {} }),
     stickyService('names', ['b-{{.Node.ID}}', 'c-{{.Task.Name}}', 'nfs']),
@@ -111,7 +111,7 @@ test('copies prefer another zone, stay within their age, and are made anew when 
     ['n3', 'b'],
   ] as const)
     await world.change('node', id, ({ spec }) => ({ spec: { ...spec, annotations: { name: '', labels: { zone } } } }))
-  world.volumes.inventories.noteInventory('n1', { plain: ['data'], foreign: [] })
+  world.report('n1', { plain: ['data'], foreign: [] })
   await world.store.update(tx =>
     tx.create('service', make('Service', stickyService('db', ['data'], { annotations: { labels } }))),
   )
@@ -143,7 +143,7 @@ test('tasks that a move stops are replaced also without restarts in their policy
 test("a host name in --from is not taken for the beginning of another node's id", async () => {
   await using world = await VolumeWorld.create(['abc', 'xyz'], [])
   await world.change('node', 'xyz', ({ description }) => ({ description: { ...description, hostname: 'a' } }))
-  world.volumes.inventories.noteInventory('abc', { plain: ['data'], foreign: [] })
+  world.report('abc', { plain: ['data'], foreign: [] })
   await assert.rejects(world.move({ name: 'data', from: 'a', action: 'empty' }), /node a has no local volume data/)
   await world.move({ name: 'data', from: 'ab', to: 'abc' })
   assert.deepEqual(records(world), ['data@abc'])

@@ -1,8 +1,10 @@
 import type { Volume, VolumeTransfer } from '../../src/api/swarm/objects.ts'
+import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import type { ReportTransferRequest } from '../../src/api/swarm/volumes.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { beginEpoch, failCopy, failMove } from './transfers.ts'
+import { isLeftover, namesakeOn } from './volume-group.ts'
 
 const MESSAGE_LENGTH_MAX = 1_000
 
@@ -29,9 +31,23 @@ export function findTransfer(view: StoreView, id: string, nodeId: string): Found
 /** Applies what a node reports of a transfer. A repeated report changes nothing. */
 export function reportTransfer(tx: StoreTx, nodeId: string, report: ReportTransferRequest, nowMs: number): void {
   const found = findTransfer(tx, report.transferId, nodeId)
+  const namesakes = found.isMove
+    ? found.volumes.flatMap(each => namesakeOn(tx, each, found.transfer.toNodeId) ?? [])
+    : []
+  const taken = namesakes.find(other => !isLeftover(tx, other))
+  const error = taken && `its target has a volume ${volumeName(taken)} in use now`
+  const heard = error === undefined ? report : { ...report, step: 'failed' as const, error }
   for (const volume of found.volumes) {
-    const next = (found.isMove ? afterMoveReport : afterCopyReport)(volume, { ...found, report, nowMs, view: tx })
-    if (next !== undefined) tx.update('volume', next)
+    const next = (found.isMove ? afterMoveReport : afterCopyReport)(volume, {
+      ...found,
+      report: heard,
+      nowMs,
+      view: tx,
+    })
+    if (next === undefined) continue
+    tx.update('volume', next)
+    const leftover = namesakeOn(tx, next, next.nodeId)
+    if (leftover !== undefined) tx.remove('volume', leftover.id)
   }
 }
 

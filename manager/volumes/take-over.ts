@@ -1,11 +1,13 @@
 import type { Node, Task, Volume, VolumeCopy } from '../../src/api/swarm/objects.ts'
+import { isAtLeast, stateOf } from '../../src/api/swarm/task-state.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { timeText } from '../../src/api/swarm/volume/volume-state.ts'
 import type { StoreView, StoreWrite } from '../store/object-store.ts'
 import { isSameUser, userOf } from '../store/volume-records.ts'
-import { hostOf, type Targets } from './choose-target.ts'
+import { hostOf } from '../scheduler/found-data.ts'
+import { type Targets } from './choose-target.ts'
 import { beginEpoch } from './transfers.ts'
-import { liveTasksOf, type VolumeGroup } from './volume-group.ts'
+import { groupOf, liveTasksOf, namesakeOn, type VolumeGroup } from './volume-group.ts'
 
 /** Covers the watchdog's interval, and the time between the last renewal's check and the mark as down. */
 const LEASE_MARGIN_MS = 5_000
@@ -18,6 +20,24 @@ export function fencedAtMs(group: VolumeGroup, node: Node | undefined, leadsSinc
   if (node?.status?.state !== 'down' || group.some(({ leaseMs }) => leaseMs === undefined)) return undefined
   const leaseMs = Math.max(...group.map(volume => volume.leaseMs ?? 0))
   return Math.max(node.downSinceMs, leadsSinceMs) + leaseMs + LEASE_MARGIN_MS
+}
+
+/**
+ * Why the volumes' node may still write to them; undefined if it cannot.
+ * @param force the node, if it is down, is known to be off
+ */
+export function whyStillWritten(
+  view: StoreView,
+  volumes: VolumeGroup,
+  { force, nowMs, leadsSinceMs }: Readonly<{ force: boolean; nowMs: number; leadsSinceMs: number }>,
+): string | undefined {
+  const node = view.get('node', volumes[0].nodeId)
+  const [writer] = liveTasksOf(view, volumes).filter(task => isAtLeast(stateOf(task), 'assigned'))
+  if (node === undefined || writer === undefined) return undefined
+  if (node.status?.state !== 'down')
+    return `service ${writer.serviceAnnotations?.name ?? ''} uses it on node ${hostOf(node)}; scale it to 0 first`
+  if (force || (fencedAtMs(groupOf(view, volumes[0]), node, leadsSinceMs) ?? Infinity) <= nowMs) return undefined
+  return `node ${hostOf(node)} may only be cut off, and still write to it; make sure that it is off, then add --force`
 }
 
 /** The copies that have all volumes of the group from one instant, newest first. */
@@ -64,7 +84,9 @@ export function takeOver(
   const users = volumes.flatMap(volume => volume.users)
   const waiting = [...view.waitingTasks('pending')].filter(task => users.some(user => isSameUser(user, userOf(task))))
   const noted = [...liveTasksOf(view, volumes), ...waiting]
+  const leftovers = volumes.flatMap(volume => namesakeOn(view, volume, node.id) ?? [])
   return [
+    ...leftovers.map(({ id }) => ({ action: 'remove', kind: 'volume', id }) as const),
     ...volumes.map(volume => ({ action: 'update', kind: 'volume', object: beginEpoch(volume, epoch) }) as const),
     ...noted.map(task => withNote(task, note)),
   ]

@@ -1,5 +1,8 @@
 import type { Node, Volume, VolumeCopy } from '../../src/api/swarm/objects.ts'
 import { settingsOf } from '../../src/api/swarm/volume/volume-labels.ts'
+import { unheardCopyHolder } from '../scheduler/found-data.ts'
+import type { VolumeInventories } from '../store/volume-inventories.ts'
+import { isUnavailable } from './needed-data.ts'
 import { wholeCopies } from './take-over.ts'
 import { failCopy, newTransfer, retryAtMs } from './transfers.ts'
 import type { VolumeGroup } from './volume-group.ts'
@@ -10,7 +13,7 @@ const RETRY_LIMIT_MS = 5 * 60_000
 const LOOK_AGAIN_MS = 30_000
 
 /** Starts the group's next copy when it is due, ends one that cannot finish, and drops those that are not needed. */
-export function tendCopies(plan: VolumePlan, group: VolumeGroup): void {
+export function tendCopies(plan: VolumePlan, group: VolumeGroup, inventories: VolumeInventories): void {
   const { view, nowMs } = plan
   const [first] = group
   const { copies: wanted, everyMs } = settingsOf(first)
@@ -20,6 +23,8 @@ export function tendCopies(plan: VolumePlan, group: VolumeGroup): void {
     if (why !== undefined) plan.update(group, volume => failCopy(volume, why, nowMs))
     return
   }
+  // While the data is out of reach, each copy may be the last one, and a silent holder may have newer data.
+  if (group.some(volume => isUnavailable(view, volume) || unheardCopyHolder(view, inventories, volume))) return
   const usable = wholeCopies(group).filter(({ nodeId }) => isUsable(view.get('node', nodeId)))
   const kept = new Set(usable.slice(0, wanted).map(({ treeId }) => treeId))
   // A copy on a node that is down stays until another one replaces it.

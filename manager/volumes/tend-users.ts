@@ -1,17 +1,22 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Labels } from '../../src/api/swarm/label-values.ts'
-import type { Volume } from '../../src/api/swarm/objects.ts'
+import type { Service, Volume, VolumeSpec } from '../../src/api/swarm/objects.ts'
+import { stackOf } from '../../src/api/swarm/stack.ts'
 import { isTaskDesired, occupiesNode, stateOf } from '../../src/api/swarm/task-state.ts'
+import { BACKUP_LABELS } from '../../src/api/swarm/volume/backup-labels.ts'
 import { stickyMounts } from '../../src/api/swarm/volume/sticky-mounts.ts'
-import { storedVolumeSettings, volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
+import {
+  COPY_LABELS,
+  HOOK_LABELS,
+  SINGLE_WRITER_LABEL,
+  storedVolumeSettings,
+  volumeName,
+} from '../../src/api/swarm/volume/volume-labels.ts'
 import { bindVolumes } from '../scheduler/bind-volumes.ts'
-import type { VolumeInventories } from '../scheduler/volume-homes.ts'
+import type { VolumeInventories } from '../store/volume-inventories.ts'
 import type { StoreView, StoreWrite } from '../store/object-store.ts'
 import { volumesOfTask } from '../store/volume-records.ts'
 import { liveTasksOf, taskOfSlot, type VolumeGroup } from './volume-group.ts'
-
-/** Settings that hold for a whole group, because its copies are of one instant. */
-const GROUP_LABELS = /^shoal\.volume\.(?:copies|every|freeze|failover)$/
 
 /**
  * Follows changed labels for tasks that are on the node already: binds one whose volumes became sticky, and releases
@@ -39,14 +44,14 @@ export function tendTasks(view: StoreView, nodeId: string, inventories: VolumeIn
 export function withSettings(view: StoreView, group: VolumeGroup): VolumeGroup {
   const [first, ...others] = group.map(volume => withOwnSettings(view, volume)) as [Volume, ...Volume[]]
   const shared = Object.fromEntries(
-    [first, ...others].flatMap(volume => Object.entries(labelsOf(volume))).filter(([key]) => GROUP_LABELS.test(key)),
+    [first, ...others].flatMap(volume => Object.entries(labelsOf(volume))).filter(([key]) => COPY_LABELS.includes(key)),
   )
   const finish = (volume: Volume, at: number): Volume => {
     const labels = { ...labelsOf(volume), ...shared }
     const { leaseMs, ...rest } = volume
     const next = {
       ...rest,
-      spec: { hookService: '', ...volume.spec, annotations: { name: volumeName(volume), labels } },
+      spec: { hookService: '', otherHooks: [], ...volume.spec, annotations: { name: volumeName(volume), labels } },
       // The node must confirm a lease of another length before a failover counts on it.
       ...(leaseMs !== undefined && leaseMs === storedVolumeSettings(labels).failoverMs && { leaseMs }),
     }
@@ -60,19 +65,41 @@ function withOwnSettings(view: StoreView, volume: Volume): Volume {
   const name = volumeName(volume)
   // A task of an earlier spec may still mount it.
   const live = new Map(liveTasksOf(view, [volume]).map(task => [`${task.serviceId}/${task.slot}`, task]))
-  let labels: Labels | undefined
-  let hookService = ''
+  const asked = new Map<Service, Labels>()
   const users = volume.users.filter(user => {
     const service = view.findByName('service', user.service)
     if (service === undefined) return true
     const tasks = [taskOfSlot(service, user.slot), live.get(`${service.id}/${user.slot}`) ?? []].flat()
     const mount = tasks.flatMap(task => stickyMounts(service, task)).find(each => each.name === name)
-    labels = { ...mount?.labels, ...labels }
-    const { before, after } = storedVolumeSettings(mount?.labels ?? {})
-    if (hookService === '' && before + after !== '') hookService = user.service
+    asked.set(service, { ...mount?.labels, ...asked.get(service) })
     return mount !== undefined
   })
-  return labels === undefined ? volume : { ...volume, users, spec: { hookService, annotations: { name, labels } } }
+  return asked.size === 0 ? volume : { ...volume, users, spec: mergeSettings(name, [...asked]) }
+}
+
+/** Hooks and backups stay with the service that has their labels: they use its container, and its stack's secrets. */
+function mergeSettings(name: string, asked: readonly (readonly [Service, Labels])[]): VolumeSpec {
+  const all = asked.map(([{ spec }, labels]) => ({
+    ...storedVolumeSettings(labels),
+    labels,
+    service: spec?.annotations?.name ?? '',
+    stack: stackOf(spec?.annotations),
+  }))
+  const [hooked, ...otherHooks] = all.filter(({ before, after }) => before + after !== '')
+  const backedUp = all.find(({ backup }) => backup.secret !== '')
+  const ownerOf = (key: string) => {
+    if (HOOK_LABELS.includes(key)) return hooked
+    if (BACKUP_LABELS.includes(key)) return backedUp
+    const isStrict = key === SINGLE_WRITER_LABEL && all.find(({ hasSingleWriter }) => hasSingleWriter === true)
+    return isStrict || all.find(({ labels }) => key in labels)
+  }
+  const labels = all.flatMap(each => Object.entries(each.labels).filter(([key]) => ownerOf(key) === each))
+  return {
+    annotations: { name, labels: Object.fromEntries(labels) },
+    hookService: hooked?.service ?? '',
+    otherHooks: otherHooks.map(({ service, before, after }) => ({ service, before, after })),
+    ...(backedUp?.stack && { backupStack: backedUp.stack }),
+  }
 }
 
 function labelsOf(volume: Volume): Labels {

@@ -1,7 +1,7 @@
 import { make } from '../../src/api/codec/codec.ts'
 import type { Node, Volume, VolumeFailure, VolumeTransfer } from '../../src/api/swarm/objects.ts'
 import { dataEpoch } from '../../src/api/swarm/volume/data-epoch.ts'
-import { hostOf } from './choose-target.ts'
+import { hostOf } from '../scheduler/found-data.ts'
 
 /** The steps of moves and copies, as changes of one record. All records of a transfer take them in one transaction. */
 
@@ -51,6 +51,7 @@ export function beginEpoch(volume: Volume, { node, treeId, origin, keepsCopies, 
     missing: _missing,
     stuck: _stuck,
     leaseMs: _leaseMs,
+    source: _source,
     ...rest
   } = volume
   return {
@@ -59,6 +60,7 @@ export function beginEpoch(volume: Volume, { node, treeId, origin, keepsCopies, 
     hostname: hostOf(node),
     // Unmarked data becomes epoch 1 on its node.
     epoch: dataEpoch(volume) + 1,
+    ...(!keepsCopies && { firstEpoch: dataEpoch(volume) + 1 }),
     hasData: treeId !== '',
     treeId,
     origin,

@@ -1,7 +1,9 @@
 import { make } from '../../src/api/codec/codec.ts'
 import type { Service, Task, Volume } from '../../src/api/swarm/objects.ts'
 import { isTaskLive } from '../../src/api/swarm/task-state.ts'
+import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import type { StoreView } from '../store/object-store.ts'
+import { activeSlots, isPrimary } from '../store/volume-records.ts'
 
 /** Volumes of one node that move and are copied together, because slots use several of them. Never empty. */
 export type VolumeGroup = readonly [Volume, ...Volume[]]
@@ -67,4 +69,19 @@ export function taskOfSlot({ id, spec, specVersion, endpoint }: Service, slot: n
     ...(spec?.annotations !== undefined && { serviceAnnotations: spec.annotations }),
     ...(endpoint !== undefined && { endpoint }),
   }
+}
+
+/** Another record of the volume's name on that node. */
+export function namesakeOn(view: StoreView, volume: Volume, nodeId: string): Volume | undefined {
+  return view.volumesNamed(volumeName(volume)).find(other => other.id !== volume.id && other.nodeId === nodeId)
+}
+
+/** The volume of a replica that is gone gives way to the primary one; its node then sets the data aside. */
+export function isLeftover(view: StoreView, volume: Volume): boolean {
+  return (
+    !isPrimary(volume) &&
+    volume.move === undefined &&
+    liveTasksOf(view, [volume]).length === 0 &&
+    volume.users.every(({ service, slot }) => !activeSlots(view, service).has(slot))
+  )
 }

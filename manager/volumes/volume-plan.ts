@@ -1,7 +1,8 @@
 import type { Node, Volume, VolumeTransfer } from '../../src/api/swarm/objects.ts'
 import type { StoreView, StoreWrite } from '../store/object-store.ts'
 import type { Decision } from '../store/reconciler.ts'
-import { hostOf, Targets } from './choose-target.ts'
+import { hostOf } from '../scheduler/found-data.ts'
+import { Targets } from './choose-target.ts'
 
 /** The writes of one decision about the volumes of a node. Each group takes at most one step in it. */
 export class VolumePlan {

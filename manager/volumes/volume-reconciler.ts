@@ -1,20 +1,23 @@
 import type { Task, Volume } from '../../src/api/swarm/objects.ts'
 import { isTaskLive, stateOf } from '../../src/api/swarm/task-state.ts'
 import { plainVolumeMounts } from '../../src/api/swarm/volume/sticky-mounts.ts'
+import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { changesPlacement } from '../scheduler/plan-placements.ts'
-import type { VolumeInventories } from '../scheduler/volume-homes.ts'
 import type { StoreChange, StoreView } from '../store/object-store.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'
+import type { NodeInventories } from './node-inventories.ts'
+import { reclaimData } from './reclaim-data.ts'
 import { chooseCopy, fencedAtMs, takeOver } from './take-over.ts'
 import { tendCopies } from './tend-copies.ts'
 import { tendDrain, tendMove } from './tend-moves.ts'
+import { tendPrimary } from './tend-primary.ts'
 import { tendTasks, withSettings } from './tend-users.ts'
 import { groupsOf, liveTasksOf, nextTasksOf, nodesOf, volumesOfNode, type VolumeGroup } from './volume-group.ts'
 import { VolumePlan } from './volume-plan.ts'
 
 export interface VolumeReconcilerOptions {
   readonly createId: () => string
-  readonly inventories: VolumeInventories
+  readonly inventories: NodeInventories
   readonly leadsSinceMs: number
 }
 
@@ -34,7 +37,10 @@ export class VolumeReconciler implements Reconciler {
   keysOf(change: StoreChange, view: StoreView): Iterable<string> {
     switch (change.kind) {
       case 'volume':
-        return [change.object.nodeId]
+        // Another volume of the name may succeed one that was removed.
+        return [change.object, ...(change.action === 'remove' ? view.volumesNamed(volumeName(change.object)) : [])].map(
+          ({ nodeId }) => nodeId,
+        )
       case 'task':
         return change.action === 'remove' || isNews(change.object, change.old) ? nodeOfSticky(change.object) : []
       case 'node':
@@ -44,7 +50,9 @@ export class VolumeReconciler implements Reconciler {
           change.object.description?.keepsVolumes !== change.old.description?.keepsVolumes
         )
           return this.keys(view)
-        return change.action === 'remove' || changesPlacement(change.object, change.old)
+        return change.action === 'remove' ||
+          changesPlacement(change.object, change.old) ||
+          change.object.hasUnknownVolumes !== change.old?.hasUnknownVolumes
           ? ownersFor(view, change.object.id)
           : []
       case 'service': {
@@ -72,6 +80,8 @@ export class VolumeReconciler implements Reconciler {
     const { view } = plan
     const current = withSettings(view, group).filter(volume => !group.includes(volume))
     if (current.length > 0) return plan.update(current, volume => volume)
+    const corrected = group.flatMap(volume => this.#correct(plan, volume))
+    if (corrected.length > 0) return plan.update(corrected, volume => volume)
     const move = group.find(volume => volume.move !== undefined)?.move
     if (move !== undefined) return tendMove(plan, group, move)
     // A volume that no task ever started with binds nothing, so that a node that rejects the task is not its only one.
@@ -83,7 +93,14 @@ export class VolumeReconciler implements Reconciler {
     if (unused.length > 0) return
     const isUsed = nextTasksOf(view, group).length > 0
     if (isUsed && (this.#failOver(plan, group) || tendDrain(plan, group))) return
-    if (isUsed || group.some(({ copying }) => copying !== undefined)) tendCopies(plan, group)
+    if (isUsed || group.some(({ copying }) => copying !== undefined)) tendCopies(plan, group, this.#options.inventories)
+  }
+
+  /** The records that are wrong about where the volume's data is, or about which volume of its name is primary. */
+  #correct({ view, nowMs }: VolumePlan, volume: Volume): readonly Volume[] {
+    const held = this.#options.inventories.dataOf(volume.id)
+    const [reclaimed] = held.flatMap(data => reclaimData(view, volume, data, nowMs) ?? [])
+    return reclaimed === undefined ? tendPrimary(view, volume) : [reclaimed]
   }
 
   /** Continues from a copy once the lease of a node that is down has certainly ended. */

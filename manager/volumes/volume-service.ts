@@ -1,9 +1,12 @@
+import { make } from '../../src/api/codec/codec.ts'
 import { STICKY_VOLUMES_RPC, VOLUME_NODE_RPC } from '../../src/api/codec/methods.ts'
 import type { RelayPart } from '../../src/api/swarm/relay.ts'
 import { isTaskDesired, isTaskLive } from '../../src/api/swarm/task-state.ts'
 import type {
   AcquireVolumesRequest,
   AcquireVolumesResponse,
+  JudgeCopyRequest,
+  JudgeCopyResponse,
   ListVolumesResponse,
   MoveVolumeRequest,
   WatchVolumesRequest,
@@ -12,6 +15,7 @@ import type {
   RenewLeaseResponse,
   ReportTransferRequest,
   TransferProgress,
+  UseVolumeRequest,
 } from '../../src/api/swarm/volumes.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { createId } from '../../src/base/ids.ts'
@@ -23,10 +27,13 @@ import { followStore } from '../store/follow-store.ts'
 import type { ObjectStore, StoreCommit } from '../store/object-store.ts'
 import { listVolumes } from './list-volumes.ts'
 import { moveVolume, type MoveContext } from './move-volume.ts'
+import { findNeeded, judgeCopy } from './needed-data.ts'
+import { NodeInventories } from './node-inventories.ts'
 import { NodeWatches } from './node-watches.ts'
 import { acquireVolumes, noteFindings, renewLeases } from './node-requests.ts'
 import { findTransfer, reportTransfer } from './report-transfer.ts'
 import { TransferTunnels } from './transfer-tunnels.ts'
+import { useVolume } from './use-volume.ts'
 import { VolumeReconciler } from './volume-reconciler.ts'
 
 export interface VolumeServiceParts {
@@ -36,14 +43,19 @@ export interface VolumeServiceParts {
   readonly logger: Logger
 }
 
+/** Of older removals the copies are kept for good, as after a change of the leader. */
+const REMOVED_IDS_MAX = 10_000
+
 type Caller = Pick<RpcContext, 'identity' | 'signal'>
 
 /** Answers nodes and users about sticky volumes, for one leadership. */
 export class VolumeService implements AsyncDisposable {
-  readonly inventories: NodeWatches
+  readonly inventories = new NodeInventories()
   readonly reconciler: VolumeReconciler
   readonly #parts: VolumeServiceParts
   readonly #group: TaskGroup
+  readonly #watches: NodeWatches
+  readonly #removedIds = new Set<string>()
   readonly #leadsSinceMs: number
   readonly #tunnels = new TransferTunnels()
   /** By transfer id. Not stored, since it changes every second. */
@@ -53,7 +65,7 @@ export class VolumeService implements AsyncDisposable {
     this.#parts = parts
     this.#group = new TaskGroup(parts.logger)
     this.#leadsSinceMs = parts.clock.nowMs()
-    this.inventories = new NodeWatches(parts.store)
+    this.#watches = new NodeWatches(parts.store)
     this.reconciler = new VolumeReconciler(this.context())
   }
 
@@ -66,7 +78,7 @@ export class VolumeService implements AsyncDisposable {
   }
 
   /** What a change that a user asks for needs besides the store. */
-  context(): MoveContext {
+  context(): MoveContext & { readonly inventories: NodeInventories } {
     const { clock, random } = this.#parts
     const { inventories } = this
     return { createId: () => createId(random), nowMs: clock.nowMs(), inventories, leadsSinceMs: this.#leadsSinceMs }
@@ -78,18 +90,36 @@ export class VolumeService implements AsyncDisposable {
 
   async move(request: MoveVolumeRequest, signal: AbortSignal): Promise<ListVolumesResponse> {
     const context = this.context()
-    const ids = await this.#parts.store.update(tx => moveVolume(tx, request, context), signal)
-    const { volumes, hostnames } = this.list()
-    return { volumes: volumes.filter(({ volume }) => ids.includes(volume?.id ?? '')), hostnames, loose: [] }
+    return this.#listOf(await this.#parts.store.update(tx => moveVolume(tx, request, context), signal))
+  }
+
+  async use(request: UseVolumeRequest, signal: AbortSignal): Promise<ListVolumesResponse> {
+    const context = this.context()
+    return this.#listOf([await this.#parts.store.update(tx => useVolume(tx, request, context), signal)])
+  }
+
+  findNeeded(names: readonly string[]): readonly string[] {
+    return findNeeded(this.#parts.store.view(), names)
+  }
+
+  judgeCopy(request: JudgeCopyRequest, caller: Caller): JudgeCopyResponse {
+    const memory = { inventories: this.inventories, removedIds: this.#removedIds }
+    return { fate: judgeCopy(this.#parts.store.view(), nodeIdOf(caller), request, memory) }
   }
 
   async *watch(requests: AsyncIterable<WatchVolumesRequest>, caller: Caller): AsyncIterable<WatchVolumesResponse> {
     const { first: request } = await splitFirst(requests)
     const nodeId = nodeIdOf(caller)
-    this.inventories.noteInventory(nodeId, request.inventory)
+    const { store, clock } = this.#parts
     const hasFindings = request.removed.length + Object.keys({ ...request.held, ...request.missing }).length > 0
-    if (hasFindings) await this.#parts.store.update(tx => noteFindings(tx, nodeId, request), caller.signal)
-    yield* this.inventories.follow(nodeId, request, AbortSignal.any([caller.signal, this.#group.signal]))
+    const nowMs = clock.nowMs()
+    // A first report ends the wait for the node, so the records must agree with it by then. A later one comes first,
+    // so that no task is sent to a volume whose record it removes.
+    if (this.inventories.hasReported(nodeId)) this.inventories.note(nodeId, request)
+    if (hasFindings || store.view().get('node', nodeId)?.hasUnknownVolumes === true)
+      await store.update(tx => noteFindings(tx, nodeId, request, nowMs), caller.signal)
+    if (!this.inventories.hasReported(nodeId)) this.inventories.note(nodeId, request)
+    yield* this.#watches.follow(nodeId, request, AbortSignal.any([caller.signal, this.#group.signal]))
   }
 
   async acquire(request: AcquireVolumesRequest, caller: Caller): Promise<AcquireVolumesResponse> {
@@ -125,11 +155,22 @@ export class VolumeService implements AsyncDisposable {
     yield* this.#tunnels.join(first.relayId, isSource, rest, AbortSignal.any([caller.signal, this.#group.signal]))
   }
 
+  #listOf(ids: readonly string[]): ListVolumesResponse {
+    const { volumes, hostnames } = this.list()
+    return make('ListVolumesResponse', {
+      volumes: volumes.filter(({ volume }) => ids.includes(volume?.id ?? '')),
+      hostnames,
+    })
+  }
+
   #observe(commit: StoreCommit): void {
-    this.inventories.observe(commit)
+    this.#watches.observe(commit)
     if (commit.changes === 'all') return this.#progress.clear()
-    for (const { kind, object, old } of commit.changes) {
+    for (const { kind, action, object, old } of commit.changes) {
+      if (kind === 'node' && action === 'remove') this.inventories.note(object.id, undefined)
       if (kind !== 'volume') continue
+      if (action === 'remove') this.#removedIds.add(object.id)
+      if (this.#removedIds.size > REMOVED_IDS_MAX) this.#removedIds.clear()
       const before = (old?.move ?? old?.copying)?.id
       if (before !== undefined && before !== (object.move ?? object.copying)?.id) this.#progress.delete(before)
     }
@@ -145,6 +186,18 @@ export function registerVolumeService(server: Pick<RpcServer, 'handle'>, service
   server.handle(
     STICKY_VOLUMES_RPC.move,
     unaryHandler((request, { signal }) => service().move(request, signal)),
+  )
+  server.handle(
+    STICKY_VOLUMES_RPC.use,
+    unaryHandler((request, { signal }) => service().use(request, signal)),
+  )
+  server.handle(
+    VOLUME_NODE_RPC.findNeeded,
+    unaryHandler(async ({ names }) => ({ names: service().findNeeded(names) })),
+  )
+  server.handle(
+    VOLUME_NODE_RPC.judgeCopy,
+    unaryHandler(async (request, caller) => service().judgeCopy(request, caller)),
   )
   server.handle(VOLUME_NODE_RPC.watch, (requests, caller) => service().watch(requests, caller))
   server.handle(

@@ -29,6 +29,9 @@ export async function prune(context: CliContext, kind: PruneKind, query: Query):
   const answer = await context.api().post<Readonly<Record<string, unknown>>>(path, undefined, query)
   const removed = (answer[field] ?? []) as readonly Removed[]
   if (removed.length > 0) print(context, `${heading}\n${removed.map(lineOf).join('\n')}\n`)
+  const kept = (answer['VolumesKept'] ?? []) as readonly string[]
+  if (kept.length > 0)
+    print(context, `Kept, since services may need them (volume rm removes them):\n${kept.join('\n')}\n`)
   return Number(answer['SpaceReclaimed'] ?? 0)
 }
 

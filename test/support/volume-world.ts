@@ -7,12 +7,18 @@ import { TaskReaper } from '../../manager/orchestrator/task-reaper.ts'
 import { Scheduler } from '../../manager/scheduler/scheduler.ts'
 import type { ReplicatedStore } from '../../manager/store/replicated-store.ts'
 import { createTestStore } from '../../manager/store/test-store.ts'
+import type { NodeReport } from '../../manager/volumes/node-inventories.ts'
 import { VolumeService } from '../../manager/volumes/volume-service.ts'
 import { make, type Draft } from '../../src/api/codec/codec.ts'
 import type { Node, Service, Task, TaskState, Volume } from '../../src/api/swarm/objects.ts'
 import { isTaskDesired, occupiesNode, stateOf } from '../../src/api/swarm/task-state.ts'
 import { settingsOf } from '../../src/api/swarm/volume/volume-labels.ts'
-import type { MoveVolumeRequest, ReportTransferRequest } from '../../src/api/swarm/volumes.ts'
+import type {
+  MoveVolumeRequest,
+  ReportTransferRequest,
+  UseVolumeRequest,
+  VolumeInventory,
+} from '../../src/api/swarm/volumes.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { createId } from '../../src/base/ids.ts'
 import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
@@ -25,6 +31,8 @@ const DOWN_AFTER_MS = 3_000
 /** A node's own knowledge, which is old while it is cut off. */
 export class ModelNode {
   cutAtMs: number | undefined
+  /** Names of the volumes without a record that it reports. */
+  plain: readonly string[] = []
   /** Running containers by task id: the volumes that each writes, and the end of its lease. */
   readonly containers = new Map<string, { readonly volumeIds: readonly string[]; untilMs: number }>()
   /** By volume id: the epoch on disk, and the number of writes that the data has. */
@@ -63,15 +71,15 @@ export class VolumeWorld implements AsyncDisposable {
       description: { hostname: id, keepsVolumes: true },
     }))
     const objects = [...nodes.map(node => ({ node })), ...services.map(service => ({ service }))]
-    const world = new VolumeWorld((await createTestStore({ objects, nowMs: () => clock.nowMs() })).store, clock, seed)
-    for (const id of nodeIds) world.nodes.set(id, new ModelNode())
-    return world
+    const { store } = await createTestStore({ objects, nowMs: () => clock.nowMs() })
+    return new VolumeWorld(store, clock, seed)
   }
 
   private constructor(store: ReplicatedStore, clock: FakeClock, seed: number) {
     this.store = store
     this.clock = clock
     this.random = new SeededRandom(seed)
+    for (const { id } of store.view().list('node')) this.nodes.set(id, new ModelNode())
     this.#leader = this.#lead()
   }
 
@@ -94,6 +102,27 @@ export class VolumeWorld implements AsyncDisposable {
 
   async move(request: Draft<MoveVolumeRequest>): Promise<void> {
     await this.volumes.move(make('MoveVolumeRequest', request), new AbortController().signal)
+  }
+
+  async use(request: Draft<UseVolumeRequest>): Promise<void> {
+    await this.volumes.use(make('UseVolumeRequest', request), new AbortController().signal)
+  }
+
+  /** The node tells the leader which volumes it has. */
+  report(id: string, inventory: Draft<VolumeInventory>): void {
+    const node = this.nodes.get(id)
+    if (node !== undefined) node.plain = inventory.plain ?? []
+    this.volumes.inventories.note(id, reportOf(inventory))
+  }
+
+  async scale(id: string, replicas: number): Promise<void> {
+    await this.change('service', id, ({ spec }) => ({ spec: { ...spec, replicated: { replicas } } }))
+    await this.run(3_000)
+  }
+
+  async add(...services: readonly Draft<Service>[]): Promise<void> {
+    await this.store.update(tx => services.forEach(service => tx.create('service', make('Service', service))))
+    await this.run(3_000)
   }
 
   async change<K extends 'node' | 'service'>(
@@ -119,6 +148,7 @@ export class VolumeWorld implements AsyncDisposable {
   async mend(id: string): Promise<void> {
     const model = this.nodes.get(id)
     if (model !== undefined) model.cutAtMs = undefined
+    this.report(id, { plain: model?.plain ?? [] })
     await this.store.update(tx => {
       const node = tx.get('node', id)
       if (node?.status?.state !== 'down') return
@@ -152,6 +182,8 @@ export class VolumeWorld implements AsyncDisposable {
       volumes,
     ]
     for (const part of parts) part.start()
+    for (const [id, { cutAtMs, plain }] of this.nodes)
+      if (cutAtMs === undefined) volumes.inventories.note(id, reportOf({ plain }))
     return { volumes, parts }
   }
 
@@ -233,6 +265,10 @@ export class VolumeWorld implements AsyncDisposable {
       this.volumes.report(make('ReportTransferRequest', { transferId: transfer.id, step }), callerOf(id)),
     )
   }
+}
+
+function reportOf(inventory: Draft<VolumeInventory>): NodeReport {
+  return { inventory: make('VolumeInventory', inventory), held: {} }
 }
 
 function callerOf(nodeId: string) {

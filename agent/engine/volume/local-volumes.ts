@@ -1,6 +1,7 @@
+import { join } from 'node:path'
 import type { Volume, VolumeCreateOptions } from '../../../src/api/engine/engine-json.ts'
 import type { Clock } from '../../../src/base/clock.ts'
-import { messageOf, ShoalError } from '../../../src/base/errors.ts'
+import { isDiskFull, messageOf, ShoalError } from '../../../src/base/errors.ts'
 import { createHexId } from '../../../src/base/ids.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import type { Random } from '../../../src/base/random.ts'
@@ -11,6 +12,7 @@ import { booleanFilter, checkFilters, matchesPruneLabels } from '../filters.ts'
 import { KeyedMutex } from '../../../src/base/keyed-mutex.ts'
 import type { FileTrees } from '../files/file-trees.ts'
 import { copyUp, fillAtOnce, fillSubpath, wantsCopyUp } from './copy-up.ts'
+import { isEmpty, KeptVolumes } from './kept-volumes.ts'
 import { LocalDriver } from './local-driver.ts'
 import { isMountedVolume } from './local-options.ts'
 import type { DriverVolume, VolumeDriver } from './volume-driver.ts'
@@ -44,11 +46,19 @@ export interface MountPlace {
   readonly writable: boolean
 }
 
+export interface VolumePruneReport {
+  readonly VolumesDeleted: readonly string[]
+  readonly SpaceReclaimed: number
+  /** Shoal extension: volumes without a container that hold data of services. */
+  readonly VolumesKept?: readonly string[]
+}
+
 /** Label by which clients mark volumes that they created without a name. */
 const ANONYMOUS_LABEL = 'com.docker.volume.anonymous'
 
 /** The volumes API of the engine: volumes of the driver `local` and of plugins. */
 export class LocalVolumes implements Volumes {
+  readonly kept: KeptVolumes
   readonly #options: LocalVolumesOptions
   readonly #records: VolumeRecords
   readonly #local: LocalDriver
@@ -63,6 +73,8 @@ export class LocalVolumes implements Volumes {
     this.#options = options
     this.#records = new VolumeRecords(options)
     this.#local = new LocalDriver(options)
+    const create = (Name: string, Labels: VolumeRecord['labels']) => this.create({ Name, Labels: { ...Labels } })
+    this.kept = new KeptVolumes({ ...options, index: this.#records, create })
     this.#plugins = new VolumePlugins({
       clock: options.clock,
       managed: options.managedPlugins,
@@ -202,7 +214,9 @@ export class LocalVolumes implements Volumes {
     filters: Filters = {},
     options: { readonly size?: boolean } = {},
   ): Promise<{ readonly Volumes: readonly Volume[]; readonly Warnings: readonly string[] }> {
-    const matches = volumeFilter(filters, name => this.#usersOf(name).length > 0)
+    // Scripts remove what is dangling, so that filter leaves out what a prune keeps.
+    const kept = filters['dangling'] === undefined ? undefined : await this.kept.among(this.#unused())
+    const matches = volumeFilter(filters, name => this.#usersOf(name).length > 0 || kept?.has(name) === true)
     const { volumes, warnings } = options.size === true ? { volumes: [], warnings: [] } : await this.#plugins.list()
     const records = this.#records.all()
     const foreigners = volumes
@@ -233,8 +247,24 @@ export class LocalVolumes implements Volumes {
       const users = this.#usersOf(name)
       if (users.length > 0)
         throw new ShoalError('conflict', 'volume-in-use', `remove ${name}: volume is in use - [${users.join(', ')}]`)
+      if (this.kept.isMarked(name)) await this.#setAside(name)
       await this.#removeNow(record, force)
     })
+  }
+
+  async #setAside(name: string): Promise<void> {
+    const { root, mounts, logger } = this.#options
+    const data = this.#local.data(name)
+    // A disk that is mounted there keeps its data anyway.
+    if (mounts.under(join(root, name)).length > 0 || (await isEmpty(data))) return
+    await this.kept.setAside({ name, suffix: 'removed', data, isForGood: false }).catch((error: unknown) => {
+      if (!isDiskFull(error)) throw error
+      logger.warn('a volume is deleted at once, since the disk has no room to set it aside', { volume: name })
+    })
+  }
+
+  #unused(): readonly VolumeRecord[] {
+    return this.#records.all().filter(({ name }) => this.#usersOf(name).length === 0)
   }
 
   async #foreignRecord(name: string, force: boolean): Promise<VolumeRecord | undefined> {
@@ -260,25 +290,22 @@ export class LocalVolumes implements Volumes {
     this.#options.events.publish('volume', 'destroy', record.name, { driver: name })
   }
 
-  async prune(
-    filters: Filters,
-    signal?: AbortSignal,
-    onDeleted?: (name: string) => void,
-  ): Promise<{ readonly VolumesDeleted: readonly string[]; readonly SpaceReclaimed: number }> {
+  async prune(filters: Filters, signal?: AbortSignal, onDeleted?: (name: string) => void): Promise<VolumePruneReport> {
     checkFilters(filters, ['all', 'label', 'label!'])
     const all = booleanFilter(filters, 'all') === true
     const deleted: string[] = []
     let bytes = 0
-    for (const record of this.#records.all()) {
+    const wanted = this.#unused().filter(
+      ({ driver, labels }) =>
+        driver === undefined && (all || ANONYMOUS_LABEL in (labels ?? {})) && matchesPruneLabels(filters, labels),
+    )
+    const kept = await this.kept.among(wanted)
+    for (const record of wanted.filter(({ name }) => !kept.has(name))) {
       if (signal?.aborted === true) break
-      const isWanted =
-        record.driver === undefined &&
-        (all || ANONYMOUS_LABEL in (record.labels ?? {})) &&
-        matchesPruneLabels(filters, record.labels)
-      if (!isWanted) continue
       await this.#locks.run(record.name, async () => {
         // Checked again under the lock, because a new container may use the volume by now.
         if (this.#records.find(record.name) === undefined || this.#usersOf(record.name).length > 0) return
+        if (this.kept.isMarked(record.name)) return
         bytes += await this.#options.trees.usage(this.#local.data(record.name))
         await this.#removeNow(record, true)
         deleted.push(record.name)
@@ -286,7 +313,7 @@ export class LocalVolumes implements Volumes {
       })
     }
     this.#options.events.publish('volume', 'prune', '', { reclaimed: String(bytes) })
-    return { VolumesDeleted: deleted, SpaceReclaimed: bytes }
+    return { VolumesDeleted: deleted, SpaceReclaimed: bytes, ...(kept.size > 0 && { VolumesKept: [...kept] }) }
   }
 
   /**

@@ -1,6 +1,7 @@
-import { readdir, rm, statfs } from 'node:fs/promises'
+import { readdir, statfs } from 'node:fs/promises'
 import type { Backup } from '../../../src/api/swarm/backups.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
+import { removeTree } from '../../disk/remove-tree.ts'
 import { SPARSE_LIST } from './restic-command.ts'
 import type { Restic } from './restic.ts'
 import { punchHoles, type HoleKernel } from './sparse-files.ts'
@@ -33,7 +34,7 @@ export async function restoreBackup(
 /** An interrupted restore has left files. */
 async function emptyFolder(folder: string): Promise<void> {
   const prefix = Buffer.from(`${folder}/`)
-  for (const name of await readdir(folder, 'buffer')) await rm(Buffer.concat([prefix, name]), { recursive: true })
+  for (const name of await readdir(folder, 'buffer')) await removeTree(Buffer.concat([prefix, name]))
 }
 
 /** A restore that fills the disk would also stop the services that run on it. */

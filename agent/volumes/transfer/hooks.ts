@@ -28,10 +28,12 @@ export class Hooks {
   async before(signal: AbortSignal): Promise<boolean> {
     const hooks = new Map<string, Hook>()
     for (const volume of this.#volumes) {
-      const { before, after } = settingsOf(volume)
       const writers = await writersOf(this.#host, [volumeName(volume)])
-      const containerId = writers.find(({ service }) => service !== '' && service === volume.spec?.hookService)?.id
-      if (containerId !== undefined) hooks.set(`${containerId}\0${before}\0${after}`, { containerId, before, after })
+      const first = { ...settingsOf(volume), service: volume.spec?.hookService ?? '' }
+      for (const { service, before, after } of [first, ...(volume.spec?.otherHooks ?? [])]) {
+        const containerId = writers.find(writer => service !== '' && writer.service === service)?.id
+        if (containerId !== undefined) hooks.set(`${containerId}\0${before}\0${after}`, { containerId, before, after })
+      }
     }
     for (const hook of hooks.values()) {
       this.#begun.push(hook)

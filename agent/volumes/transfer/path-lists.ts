@@ -2,6 +2,7 @@
 import { createReadStream, lstatSync, realpathSync, unlinkSync } from 'node:fs'
 import { appendFile, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import { removeTree } from '../../disk/remove-tree.ts'
 import { itemsOf } from './survey.ts'
 
 /** Few items at a time: their handling blocks the event loop. */
@@ -50,7 +51,7 @@ export async function clearWay(tree: string, files: PathList, linksMin: number):
       const path = `${root}/${name.replace(/^\.\//, '')}`
       const stats = lstatQuietly(bytesOf(path))
       if (stats?.isDirectory() === true) {
-        if (isDirect(path)) await rm(bytesOf(path), { recursive: true })
+        if (isDirect(path)) await removeTree(bytesOf(path))
       } else if (stats !== undefined && stats.nlink >= linksMin && isDirect(dirname(path))) unlinkSync(bytesOf(path))
     }
 }

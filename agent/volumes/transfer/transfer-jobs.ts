@@ -5,7 +5,7 @@ import { settingsOf, volumeName } from '../../../src/api/swarm/volume/volume-lab
 import type { ReportTransferRequest } from '../../../src/api/swarm/volumes.ts'
 import { hasCode, messageOf, ShoalError } from '../../../src/base/errors.ts'
 import { TaskGroup } from '../../../src/base/task-group.ts'
-import { isPlain } from '../local-data.ts'
+import { isPlain } from '../inventory.ts'
 import { refuseOwnDisk } from '../set-aside.ts'
 import type { TreeStore } from '../tree-store.ts'
 import { writersOf, type VolumeHost } from '../volume-host.ts'

@@ -13,10 +13,10 @@ export function backupsOf(volume: Volume): VolumeBackups {
   return volume.backups ?? make('VolumeBackups', {})
 }
 
-/** The volumes of a group that go into one backup with `volume`: those that have data, and the same backup labels. */
+/** The volumes of a group that go into one backup with `volume`: those that have data, and the same repository. */
 export function peersOf(group: readonly Volume[], volume: Volume): readonly Volume[] {
-  const { backup } = settingsOf(volume)
-  return group.filter(each => each.hasData && isDeepStrictEqual(settingsOf(each).backup, backup))
+  const policyOf = (each: Volume) => [settingsOf(each).backup, each.spec?.backupStack]
+  return group.filter(each => each.hasData && isDeepStrictEqual(policyOf(each), policyOf(volume)))
 }
 
 /** Why the node cannot back the volumes up now; undefined if it can. */

@@ -4,7 +4,7 @@ import { abortable } from '../../../src/base/abort.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import { ERROR_KINDS, ShoalError } from '../../../src/base/errors.ts'
 import { createLatch } from '../../../src/base/latch.ts'
-import { hostOf } from '../choose-target.ts'
+import { hostOf } from '../../scheduler/found-data.ts'
 
 const SEARCHES_MAX = 16
 /** Longer than a node waits for a silent repository. */

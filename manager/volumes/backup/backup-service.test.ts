@@ -8,6 +8,7 @@ import { SeededRandom } from '../../../src/platform/clock/seeded-random.ts'
 import { MemoryLogger } from '../../../src/platform/log/memory-logger.ts'
 import { serviceDraft, TaskWorld } from '../../../test/support/task-world.ts'
 import { BackupReconciler } from './backup-reconciler.ts'
+import { NO_INVENTORIES } from '../../store/volume-inventories.ts'
 import { BackupService } from './backup-service.ts'
 
 const MINUTE_MS = 60_000
@@ -45,7 +46,7 @@ async function cluster(): Promise<{ world: TaskWorld; service: BackupService; of
     [new BackupReconciler(createId)],
   )
   await world.settle()
-  const inventories = { holdersOf: () => [], isForeign: () => false }
+  const inventories = NO_INVENTORIES
   const service = new BackupService(
     { store: world.store, clock: new FakeClock(world.nowMs), random: new SeededRandom(1), logger: new MemoryLogger() },
     () => ({ createId, nowMs: world.nowMs, inventories, leadsSinceMs: 0 }),

@@ -18,7 +18,7 @@ import { TaskGroup } from '../../../src/base/task-group.ts'
 import { findObject } from '../../store/find-object.ts'
 import { followStore } from '../../store/follow-store.ts'
 import type { StoreView } from '../../store/object-store.ts'
-import { hostOf } from '../choose-target.ts'
+import { hostOf } from '../../scheduler/found-data.ts'
 import { lookUpVolume } from '../find-volume.ts'
 import type { MoveContext } from '../move-volume.ts'
 import { beginMove, newTransfer } from '../transfers.ts'
@@ -27,7 +27,7 @@ import { BackupClaims, volumesOfJob } from './backup-claims.ts'
 import { BackupReconciler } from './backup-reconciler.ts'
 import { completeBackup, failBackup } from './backup-records.ts'
 import { BackupSearches } from './backup-searches.ts'
-import { chooseBackup, findTarget, volumesToRestore } from './plan-restore.ts'
+import { chooseBackup, findTarget, restoreWarnings, volumesToRestore } from './plan-restore.ts'
 import { readSecret, resolveRepository, secretOfLabel } from './repository-settings.ts'
 import { cancelBackup, startBackup } from './start-backup.ts'
 
@@ -105,17 +105,18 @@ export class BackupService implements AsyncDisposable {
     const { secret, settings } = resolveRepository(store.view(), request.repository, first.volume)
     const source = request.source || request.name
     const search = { id: this.#context().createId(), settings, volume: source, backupId: request.backupId }
-    const backup = chooseBackup(
-      await this.searches.ask(first.node, search, this.signalOf(caller)),
-      request,
-      first.volume,
-    )
+    const found = await this.searches.ask(first.node, search, this.signalOf(caller))
+    const backup = chooseBackup(found, request, first.volume)
+    const warnings = restoreWarnings(store.view(), found, backup)
     const context = this.#context()
     const plan = (view: StoreView) => {
       const target = findTarget(view, { ...request, node: first.node.id }, '', context)
       const volumes = volumesToRestore(view, request, target, backup, context)
       const replaced = volumes.filter(({ hasData }) => hasData).map(volumeName)
-      return { volumes, answer: { backup, hostname: hostOf(target.node), names: volumes.map(volumeName), replaced } }
+      return {
+        volumes,
+        answer: { backup, hostname: hostOf(target.node), names: volumes.map(volumeName), replaced, warnings },
+      }
     }
     if (request.dryRun) return { ...plan(store.view()).answer, jobId: '' }
     const transfer = newTransfer(context, first.node.id)

@@ -1,17 +1,17 @@
 import type { Backup, RestoreRequest } from '../../../src/api/swarm/backups.ts'
 import type { Node, Volume } from '../../../src/api/swarm/objects.ts'
-import { volumeName } from '../../../src/api/swarm/volume/volume-labels.ts'
+import { isVolumeName, volumeName } from '../../../src/api/swarm/volume/volume-labels.ts'
+import { timeText } from '../../../src/api/swarm/volume/volume-state.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 import { findObject } from '../../store/find-object.ts'
 import type { StoreView } from '../../store/object-store.ts'
 import { areVolumesKept, newVolume } from '../../store/volume-records.ts'
-import { hostOf, Targets } from '../choose-target.ts'
-import { lookUpVolume } from '../find-volume.ts'
+import { hostOf } from '../../scheduler/found-data.ts'
+import { Targets } from '../choose-target.ts'
+import { findNode, lookUpVolume } from '../find-volume.ts'
 import type { MoveContext } from '../move-volume.ts'
 import { fencedAtMs } from '../take-over.ts'
 import { groupOf, liveTasksOf } from '../volume-group.ts'
-
-const VOLUME_NAME = /^[a-zA-Z0-9][\w.-]{1,254}$/
 
 export interface RestoreTarget {
   /** Undefined: it does not exist. A plain volume has a record that is not stored yet. */
@@ -27,10 +27,10 @@ export function findTarget(
   context: MoveContext,
 ): RestoreTarget {
   const { name } = request
-  if (!VOLUME_NAME.test(name)) throw refused(name, 'that is not a valid name for a volume')
+  if (!isVolumeName(name)) throw refused(name, 'that is not a valid name for a volume')
   if (!areVolumesKept(view)) throw refused(name, 'upgrade all managers first: some do not know volumes')
   const volume = lookUpVolume(view, name, request.from, context)
-  const asked = request.node === '' ? undefined : findObject(view, 'node', request.node)
+  const asked = request.node === '' ? undefined : findNode(view, request.node)
   if (volume === undefined) {
     if (request.from !== '') throw refused(name, `node ${request.from} has no such volume; --node creates one`)
     if (context.inventories.isForeign(name)) throw refused(name, 'it has a driver or options; choose another name')
@@ -86,6 +86,18 @@ export function chooseBackup(found: readonly Backup[], request: RestoreRequest, 
   if (own.length === 0 && found.some(({ series }) => series !== newest.series))
     throw ambiguous(`the backups of ${name} are from different clusters, nodes or services`)
   return newest
+}
+
+/** Names the backups of an earlier volume of that name: the present one may have started empty by mistake. */
+export function restoreWarnings(view: StoreView, found: readonly Backup[], chosen: Backup): readonly string[] {
+  const earlier = found.findLast(
+    ({ series, volumeIds }) => series !== chosen.series && !volumeIds.some(id => view.get('volume', id)),
+  )
+  if (earlier === undefined) return []
+  return [
+    `the repository also has backups of another volume of this name, which no longer exists; ` +
+      `--backup ${earlier.id.slice(0, 8)} restores the newest of them, of ${timeText(earlier.atMs)}`,
+  ]
 }
 
 /**

@@ -1,20 +1,15 @@
 import type { RepositoryRef } from '../../../src/api/swarm/backups.ts'
 import type { Volume } from '../../../src/api/swarm/objects.ts'
-import { stackOf } from '../../../src/api/swarm/stack.ts'
 import { BACKUP_LABEL } from '../../../src/api/swarm/volume/backup-labels.ts'
 import { badSettings } from '../../../src/api/swarm/volume/backup-repository.ts'
 import { decodeSettings, parseBackupSettings } from '../../../src/api/swarm/volume/backup-settings.ts'
 import { settingsOf } from '../../../src/api/swarm/volume/volume-labels.ts'
 import type { StoreView } from '../../store/object-store.ts'
+import { backupSecretName } from '../../store/volume-records.ts'
 
-/** The secret that the volume's label names; '' without the label. In a stack, the stack's own secret comes first. */
+/** The secret that the volume's label names; '' without the label. */
 export function secretOfLabel(view: StoreView, volume: Volume): string {
-  const { secret } = settingsOf(volume).backup
-  if (secret === '') return ''
-  const stacks = volume.users.flatMap(
-    ({ service }) => stackOf(view.findByName('service', service)?.spec?.annotations) || [],
-  )
-  return stacks.map(stack => `${stack}_${secret}`).find(name => view.findByName('secret', name)) ?? secret
+  return backupSecretName(view, settingsOf(volume).backup.secret, volume.spec?.backupStack)
 }
 
 /** @throws ShoalError `bad-backup-settings` */

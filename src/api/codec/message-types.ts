@@ -315,6 +315,7 @@ import type {
   VolumeBackups,
   VolumeCopy,
   VolumeFailure,
+  VolumeHook,
   VolumeSpec,
   VolumeTransfer,
   VolumeUser,
@@ -414,6 +415,10 @@ import type {
   AcquireVolumesRequest,
   AcquireVolumesResponse,
   Arrival,
+  FindNeededRequest,
+  FindNeededResponse,
+  JudgeCopyRequest,
+  JudgeCopyResponse,
   ListVolumesRequest,
   ListVolumesResponse,
   LooseVolume,
@@ -423,6 +428,9 @@ import type {
   ReportTransferRequest,
   ReportTransferResponse,
   TransferProgress,
+  UndecidedVolume,
+  UnusedVolume,
+  UseVolumeRequest,
   VolumeInventory,
   VolumeStatus,
   WatchVolumesRequest,
@@ -568,6 +576,8 @@ export interface MessageTypes {
   readonly FileTarget: FileTarget
   readonly FindBackupsRequest: FindBackupsRequest
   readonly FindBackupsResponse: FindBackupsResponse
+  readonly FindNeededRequest: FindNeededRequest
+  readonly FindNeededResponse: FindNeededResponse
   readonly FindNetworkRequest: FindNetworkRequest
   readonly FindNetworkResponse: FindNetworkResponse
   readonly FollowRowsRequest: FollowRowsRequest
@@ -606,6 +616,8 @@ export interface MessageTypes {
   readonly JoinRaftRequest: JoinRaftRequest
   readonly JoinRaftResponse: JoinRaftResponse
   readonly JoinTokens: JoinTokens
+  readonly JudgeCopyRequest: JudgeCopyRequest
+  readonly JudgeCopyResponse: JudgeCopyResponse
   readonly KeyLoad: KeyLoad
   readonly LeaveRaftRequest: LeaveRaftRequest
   readonly LeaveRaftResponse: LeaveRaftResponse
@@ -799,7 +811,9 @@ export interface MessageTypes {
   readonly TransferProgress: TransferProgress
   readonly TunnelKey: TunnelKey
   readonly Ulimit: Ulimit
+  readonly UndecidedVolume: UndecidedVolume
   readonly UnlockKeyState: UnlockKeyState
+  readonly UnusedVolume: UnusedVolume
   readonly UpdateBuildHistoryRequest: UpdateBuildHistoryRequest
   readonly UpdateBuildHistoryResponse: UpdateBuildHistoryResponse
   readonly UpdateConfig: UpdateConfig
@@ -810,6 +824,7 @@ export interface MessageTypes {
   readonly UpdateTaskStatusResponse: UpdateTaskStatusResponse
   readonly UseNodeKeysRequest: UseNodeKeysRequest
   readonly UseNodeKeysResponse: UseNodeKeysResponse
+  readonly UseVolumeRequest: UseVolumeRequest
   readonly VertexLog: VertexLog
   readonly VertexProgress: VertexProgress
   readonly VirtualIp: VirtualIp
@@ -820,6 +835,7 @@ export interface MessageTypes {
   readonly VolumeClaim: VolumeClaim
   readonly VolumeCopy: VolumeCopy
   readonly VolumeFailure: VolumeFailure
+  readonly VolumeHook: VolumeHook
   readonly VolumeInventory: VolumeInventory
   readonly VolumeOptions: VolumeOptions
   readonly VolumeSpec: VolumeSpec

@@ -2,6 +2,10 @@
 import type {
   AcquireVolumesRequest,
   AcquireVolumesResponse,
+  FindNeededRequest,
+  FindNeededResponse,
+  JudgeCopyRequest,
+  JudgeCopyResponse,
   ListVolumesRequest,
   ListVolumesResponse,
   MoveVolumeRequest,
@@ -9,6 +13,7 @@ import type {
   RenewLeaseResponse,
   ReportTransferRequest,
   ReportTransferResponse,
+  UseVolumeRequest,
   WatchVolumesRequest,
   WatchVolumesResponse,
 } from '../swarm/volumes.ts'
@@ -600,6 +605,18 @@ export const VOLUME_NODE_RPC = {
     'ReportTransferRequest',
     'ReportTransferResponse',
   ),
+  findNeeded: rpcMethod<FindNeededRequest, FindNeededResponse>(
+    'shoal.v1.VolumeNode/FindNeeded',
+    'unary',
+    'FindNeededRequest',
+    'FindNeededResponse',
+  ),
+  judgeCopy: rpcMethod<JudgeCopyRequest, JudgeCopyResponse>(
+    'shoal.v1.VolumeNode/JudgeCopy',
+    'unary',
+    'JudgeCopyRequest',
+    'JudgeCopyResponse',
+  ),
   tunnel: rpcMethod<RelayPart, RelayPart>('shoal.v1.VolumeNode/Tunnel', 'bidi', 'RelayPart', 'RelayPart'),
 }
 
@@ -614,6 +631,12 @@ export const STICKY_VOLUMES_RPC = {
     'shoal.v1.StickyVolumes/Move',
     'unary',
     'MoveVolumeRequest',
+    'ListVolumesResponse',
+  ),
+  use: rpcMethod<UseVolumeRequest, ListVolumesResponse>(
+    'shoal.v1.StickyVolumes/Use',
+    'unary',
+    'UseVolumeRequest',
     'ListVolumesResponse',
   ),
 }

@@ -333,6 +333,11 @@ export const SCHEMA = {
          "rule": "repeated",
          "type": "string",
          "id": 5
+        },
+        "warnings": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 6
         }
        }
       },
@@ -4726,6 +4731,11 @@ export const SCHEMA = {
          "oneof": [
           "readySinceMs"
          ]
+        },
+        "_hasUnknownVolumes": {
+         "oneof": [
+          "hasUnknownVolumes"
+         ]
         }
        },
        "fields": {
@@ -4784,6 +4794,13 @@ export const SCHEMA = {
         "certificate": {
          "type": "IssuedCertificate",
          "id": 13
+        },
+        "hasUnknownVolumes": {
+         "type": "bool",
+         "id": 120,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },
@@ -5061,6 +5078,13 @@ export const SCHEMA = {
        }
       },
       "TaskStatus": {
+       "oneofs": {
+        "_warning": {
+         "oneof": [
+          "warning"
+         ]
+        }
+       },
        "fields": {
         "state": {
          "type": "TaskState",
@@ -5098,6 +5122,13 @@ export const SCHEMA = {
         "leaving": {
          "type": "bool",
          "id": 9
+        },
+        "warning": {
+         "type": "string",
+         "id": 120,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },
@@ -5602,6 +5633,13 @@ export const SCHEMA = {
        }
       },
       "VolumeSpec": {
+       "oneofs": {
+        "_backupStack": {
+         "oneof": [
+          "backupStack"
+         ]
+        }
+       },
        "fields": {
         "annotations": {
          "type": "Annotations",
@@ -5610,6 +5648,34 @@ export const SCHEMA = {
         "hookService": {
          "type": "string",
          "id": 2
+        },
+        "otherHooks": {
+         "rule": "repeated",
+         "type": "VolumeHook",
+         "id": 3
+        },
+        "backupStack": {
+         "type": "string",
+         "id": 4,
+         "options": {
+          "proto3_optional": true
+         }
+        }
+       }
+      },
+      "VolumeHook": {
+       "fields": {
+        "service": {
+         "type": "string",
+         "id": 1
+        },
+        "before": {
+         "type": "string",
+         "id": 2
+        },
+        "after": {
+         "type": "string",
+         "id": 3
         }
        }
       },
@@ -5754,6 +5820,21 @@ export const SCHEMA = {
          "oneof": [
           "leaseMs"
          ]
+        },
+        "_isSecondary": {
+         "oneof": [
+          "isSecondary"
+         ]
+        },
+        "_source": {
+         "oneof": [
+          "source"
+         ]
+        },
+        "_firstEpoch": {
+         "oneof": [
+          "firstEpoch"
+         ]
         }
        },
        "fields": {
@@ -5848,6 +5929,27 @@ export const SCHEMA = {
         "leaseMs": {
          "type": "int64",
          "id": 21,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "isSecondary": {
+         "type": "bool",
+         "id": 22,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "source": {
+         "type": "string",
+         "id": 23,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "firstEpoch": {
+         "type": "uint64",
+         "id": 24,
          "options": {
           "proto3_optional": true
          }
@@ -8271,6 +8373,11 @@ export const SCHEMA = {
          "rule": "repeated",
          "type": "string",
          "id": 10
+        },
+        "volumes": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 11
         }
        }
       },
@@ -8323,6 +8430,21 @@ export const SCHEMA = {
          "rule": "repeated",
          "type": "string",
          "id": 2
+        },
+        "empty": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 3
+        },
+        "marks": {
+         "keyType": "string",
+         "type": "string",
+         "id": 4
+        },
+        "setAside": {
+         "keyType": "string",
+         "type": "int64",
+         "id": 5
         }
        }
       },
@@ -8481,6 +8603,52 @@ export const SCHEMA = {
       "ReportTransferResponse": {
        "fields": {}
       },
+      "FindNeededRequest": {
+       "fields": {
+        "names": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 1
+        }
+       }
+      },
+      "FindNeededResponse": {
+       "fields": {
+        "names": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 1
+        }
+       }
+      },
+      "JudgeCopyRequest": {
+       "fields": {
+        "volumeId": {
+         "type": "string",
+         "id": 1
+        },
+        "epoch": {
+         "type": "uint64",
+         "id": 2
+        }
+       }
+      },
+      "CopyFate": {
+       "values": {
+        "undecided": 0,
+        "superseded": 1,
+        "given-up": 2,
+        "last": 3
+       }
+      },
+      "JudgeCopyResponse": {
+       "fields": {
+        "fate": {
+         "type": "CopyFate",
+         "id": 1
+        }
+       }
+      },
       "VolumeState": {
        "values": {
         "here": 0,
@@ -8526,6 +8694,48 @@ export const SCHEMA = {
         }
        }
       },
+      "UnusedVolume": {
+       "oneofs": {
+        "_expiresAtMs": {
+         "oneof": [
+          "expiresAtMs"
+         ]
+        }
+       },
+       "fields": {
+        "name": {
+         "type": "string",
+         "id": 1
+        },
+        "of": {
+         "type": "string",
+         "id": 2
+        },
+        "nodeId": {
+         "type": "string",
+         "id": 3
+        },
+        "expiresAtMs": {
+         "type": "int64",
+         "id": 4,
+         "options": {
+          "proto3_optional": true
+         }
+        }
+       }
+      },
+      "UndecidedVolume": {
+       "fields": {
+        "name": {
+         "type": "string",
+         "id": 1
+        },
+        "problem": {
+         "type": "string",
+         "id": 2
+        }
+       }
+      },
       "ListVolumesRequest": {
        "fields": {}
       },
@@ -8545,6 +8755,16 @@ export const SCHEMA = {
          "rule": "repeated",
          "type": "LooseVolume",
          "id": 3
+        },
+        "unused": {
+         "rule": "repeated",
+         "type": "UnusedVolume",
+         "id": 4
+        },
+        "undecided": {
+         "rule": "repeated",
+         "type": "UndecidedVolume",
+         "id": 5
         }
        }
       },
@@ -8573,6 +8793,30 @@ export const SCHEMA = {
         },
         "action": {
          "type": "MoveAction",
+         "id": 4
+        },
+        "force": {
+         "type": "bool",
+         "id": 5
+        }
+       }
+      },
+      "UseVolumeRequest": {
+       "fields": {
+        "name": {
+         "type": "string",
+         "id": 1
+        },
+        "node": {
+         "type": "string",
+         "id": 2
+        },
+        "source": {
+         "type": "string",
+         "id": 3
+        },
+        "isEmpty": {
+         "type": "bool",
          "id": 4
         },
         "force": {

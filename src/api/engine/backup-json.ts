@@ -47,6 +47,7 @@ export interface RestorePlanJson {
   readonly Volumes: readonly string[]
   /** Those of `Volumes` that have data now. */
   readonly Replaced: readonly string[]
+  readonly Warnings?: readonly string[]
 }
 
 export interface JobFailureJson {

@@ -56,7 +56,9 @@ export interface StackChange {
   readonly Restarts?: number
   /** Only for services: nodes for the new tasks. */
   readonly Nodes?: readonly { readonly Hostname: string; readonly Tasks: number }[]
-  /** Why some new tasks cannot be placed now, or why the change would be refused. */
+  /** Only for services, in plans: what happens to the data of their sticky volumes. */
+  readonly Volumes?: readonly string[]
+  /** Warnings, and why some new tasks cannot be placed now. */
   readonly Problems?: readonly string[]
 }
 

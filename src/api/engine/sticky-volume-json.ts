@@ -30,6 +30,8 @@ export interface StickyVolumeJson {
   /** here: on its node. away: that node is down. lost: the node was removed, or lacks the data. */
   readonly State: 'here' | 'moving' | 'away' | 'lost'
   readonly Epoch: number
+  /** Made for a further replica; scaling down and new services prefer the primary volume of its name. */
+  readonly Secondary?: boolean
   /** Those that exist. */
   readonly Services: readonly string[]
   readonly Labels: Readonly<Record<string, string>>
@@ -42,6 +44,8 @@ export interface StickyVolumeJson {
   readonly Origin?: { readonly Message: string; readonly Time: string; readonly PauseMs: number }
   /** Its node is drained: why the data cannot leave it. */
   readonly Stuck?: string
+  /** The volume that a user has chosen as its data, until its node has taken that over. */
+  readonly Source?: string
   /** What a user should know or do. */
   readonly Problem?: string
 }
@@ -50,6 +54,10 @@ export interface StickyVolumeList {
   readonly Volumes: readonly StickyVolumeJson[]
   /** Volumes of services from an older version, which would start empty on another node. */
   readonly Loose: readonly { readonly Service: string; readonly Name: string }[]
+  /** Data that no service uses. Of: the volume that it is from. Expires: a time or `never`, if it was set aside. */
+  readonly Unused?: readonly Readonly<{ Name: string; Of: string; Node: string; Expires?: string }>[]
+  /** Volumes that tasks wait for until a user decides. */
+  readonly Undecided?: readonly { readonly Name: string; readonly Problem: string }[]
 }
 
 export const MOVE_ACTIONS = ['live', 'from-copy', 'empty', 'cancel', 'forget'] as const
@@ -62,5 +70,15 @@ export interface MoveVolumeJson {
   /** Default: live. */
   readonly Action?: (typeof MOVE_ACTIONS)[number]
   /** The volume's node, which is down, is known to be off. */
+  readonly Force?: boolean
+}
+
+export interface UseVolumeJson {
+  readonly Node: string
+  /** The volume on that node that has the data. Default: the one of the same name. */
+  readonly Source?: string | undefined
+  /** Start without data. */
+  readonly Empty?: boolean
+  /** The node that has the volume now, which is down, is known to be off. */
   readonly Force?: boolean
 }

@@ -139,6 +139,7 @@ export interface RestoreResponse {
   readonly hostname: string
   readonly names: readonly string[]
   readonly replaced: readonly string[]
+  readonly warnings: readonly string[]
 }
 
 export interface BackupStatusRequest {}

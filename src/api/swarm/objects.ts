@@ -143,6 +143,8 @@ export interface Node {
   readonly readySinceMs?: number
   /** absent: issued by an older build */
   readonly certificate?: IssuedCertificate
+  /** it has not reported its volumes since the cluster was restored */
+  readonly hasUnknownVolumes?: boolean
 }
 
 export type UpdateState =
@@ -262,6 +264,8 @@ export interface TaskStatus {
   readonly hostPorts: readonly PortConfig[]
   /** running, but excluded from load balancing, because its node is about to stop it */
   readonly leaving: boolean
+  /** the task runs, but probably not as intended */
+  readonly warning?: string
 }
 
 export interface NetworkAttachment {
@@ -436,11 +440,21 @@ export interface Stack {
 
 /**
  * annotations.name: the local volume's name. annotations.labels: the settings (shoal.volume.*) of its services.
- * hook_service: name of the service in whose container the hooks run.
+ * hook_service: the service whose hooks the labels have. other_hooks: those of further services.
+ * backup_stack: the stack of the service that asks for backups, in which their secret is looked up first.
  */
 export interface VolumeSpec {
   readonly annotations?: Annotations
   readonly hookService: string
+  readonly otherHooks: readonly VolumeHook[]
+  readonly backupStack?: string
+}
+
+/** Shell commands that run in a container of the service around a copy or backup. */
+export interface VolumeHook {
+  readonly service: string
+  readonly before: string
+  readonly after: string
 }
 
 /**
@@ -524,6 +538,12 @@ export interface Volume {
   readonly stuck?: string
   /** its node kills the containers after this long without a renewal; absent: it does not */
   readonly leaseMs?: number
+  /** made for a further replica, beside the primary volume of that name */
+  readonly isSecondary?: boolean
+  /** the volume on its node that a user chose as this epoch's data, until the node has it */
+  readonly source?: string
+  /** the data descends from this epoch; copies of earlier ones show other data */
+  readonly firstEpoch?: number
   readonly backups?: VolumeBackups
 }
 

@@ -39,7 +39,7 @@ export interface StackPlacement {
 /**
  * before, after: without secret data and credentials; networks by name. data_changed: for secrets and configs.
  * restarts: running tasks that are replaced or stopped. placements: nodes for the new tasks.
- * problems: why tasks cannot be placed, or what stays unchanged.
+ * problems: why tasks cannot be placed, or what stays unchanged. volumes: what happens to a service's data.
  */
 export interface StackChange {
   readonly kind: ObjectKind
@@ -52,6 +52,7 @@ export interface StackChange {
   readonly restarts: number
   readonly placements: readonly StackPlacement[]
   readonly problems: readonly string[]
+  readonly volumes: readonly string[]
 }
 
 /** revision: the newest one; 0 while revisions are not stored, because some manager runs an older build. */

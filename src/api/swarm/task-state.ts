@@ -109,3 +109,6 @@ export function serviceMode(service: Pick<Service, 'spec'>): ServiceMode {
 export function isJobMode(mode: ServiceMode): boolean {
   return mode === 'replicated-job' || mode === 'global-job'
 }
+
+/** Begins the error of a task that runs, but probably not as intended. */
+export const WARNING_PREFIX = 'warning: '

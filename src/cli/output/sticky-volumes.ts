@@ -32,13 +32,29 @@ export function listStickyVolumes(volumes: readonly StickyVolumeJson[], nowMs: n
 }
 
 /** What needs attention, a line each. */
-export function volumeProblems({ Volumes, Loose }: StickyVolumeList): readonly string[] {
+export function volumeProblems({ Volumes, Loose, Undecided = [] }: StickyVolumeList): readonly string[] {
   return [
-    ...Volumes.flatMap(({ Name, Problem }) => (Problem === undefined ? [] : `${Name}: ${Problem}`)),
+    ...[...Volumes, ...Undecided].flatMap(({ Name, Problem }) => (Problem === undefined ? [] : `${Name}: ${Problem}`)),
     ...Loose.map(
       ({ Name, Service }) =>
         `${Name}: service ${Service} would start with an empty volume on another node; ` +
         `\`shoal volume follow ${Service}\` keeps it with its data`,
+    ),
+  ]
+}
+
+/** Data beside that of the services, a line each. */
+export function unusedData({ Volumes, Unused = [] }: StickyVolumeList): readonly string[] {
+  const kept = (expires: string): string =>
+    expires === 'never' ? 'until you remove it' : `until ${timeText(Date.parse(expires))}`
+  return [
+    ...Volumes.filter(({ Secondary }) => Secondary).map(
+      ({ Name, Node }) => `${Name}: the volume on node ${Node} was made for a further replica, and has its own data`,
+    ),
+    ...Unused.map(({ Name, Of, Node, Expires }) =>
+      Expires === undefined
+        ? `${Of}: node ${Node} has a volume of this name that no service uses`
+        : `${Of}: node ${Node} keeps earlier data as volume ${Name} ${kept(Expires)}`,
     ),
   ]
 }

@@ -5,10 +5,11 @@ import type { SwarmNode } from '../../node/swarm-node.ts'
 import { managerCaller } from '../api/call-manager.ts'
 
 export function createStickyVolumesBackend(swarm: SwarmNode): StickyVolumesBackend {
-  const message = 'the leading manager runs a version of Shoal without sticky volumes: upgrade all managers'
+  const message = 'the leading manager runs a version of Shoal without this command: upgrade all managers'
   const call = managerCaller(swarm, () => new ShoalError('not-implemented', 'managers-outdated', message))
   return {
     list: signal => call(STICKY_VOLUMES_RPC.list, {}, signal),
     move: (request, signal) => call(STICKY_VOLUMES_RPC.move, request, signal),
+    use: (request, signal) => call(STICKY_VOLUMES_RPC.use, request, signal),
   }
 }

@@ -180,6 +180,7 @@ export const ROUTE_RULES: Readonly<Record<string, RouteRule>> = {
   // The options of a volume may hold the password of a file server.
   'GET /shoal/volumes': ADMIN,
   'POST /shoal/volumes/{name}/move': admin('volume move'),
+  'POST /shoal/volumes/{name}/use': admin('volume use'),
   'GET /volumes': ADMIN,
   'GET /volumes/{name}': PROBED,
   'POST /volumes/create': admin('volume create'),

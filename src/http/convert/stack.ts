@@ -61,7 +61,7 @@ function changesToJson(changes: readonly StackChange[]): Pick<StackPlan, 'HasCha
 }
 
 export function stackChangeToJson(change: StackChange): StackChangeJson {
-  const { kind, action, name, restarts, placements, problems, dataChanged } = change
+  const { kind, action, name, restarts, placements, problems, volumes, dataChanged } = change
   const what = kind === 'service' ? 'Secrets and configs' : 'Data'
   // Config data is shown here, but not in revisions.
   const isShown = kind === 'config' && (change.after?.config?.data.length ?? 0) > 0
@@ -75,6 +75,7 @@ export function stackChangeToJson(change: StackChange): StackChangeJson {
     ...(placements.length === 0
       ? {}
       : { Nodes: placements.map(({ hostname, tasks }) => ({ Hostname: hostname, Tasks: tasks })) }),
+    ...(volumes.length === 0 ? {} : { Volumes: volumes }),
     ...(problems.length === 0 ? {} : { Problems: problems }),
   }
 }

@@ -6,12 +6,22 @@ import type { ListVolumesResponse, TransferProgress, VolumeStatus } from '../../
 
 type Attributes = Readonly<Record<string, string>>
 
-export function stickyVolumesToJson({ volumes, hostnames, loose }: ListVolumesResponse): StickyVolumeList {
+export function stickyVolumesToJson(list: ListVolumesResponse): StickyVolumeList {
+  const { volumes, hostnames, loose, unused, undecided } = list
   return {
     Volumes: volumes
       .flatMap(status => (status.volume === undefined ? [] : volumeToJson(status.volume, status, hostnames)))
       .sort((a, b) => a.Name.localeCompare(b.Name) || a.Node.localeCompare(b.Node)),
     Loose: loose.map(({ service, name }) => ({ Service: service, Name: name })),
+    Unused: unused
+      .map(({ name, of, nodeId, expiresAtMs }) => ({
+        Name: name,
+        Of: of,
+        Node: hostnames[nodeId] ?? nodeId,
+        ...(expiresAtMs !== undefined && { Expires: expiresAtMs === 0 ? 'never' : time(expiresAtMs) }),
+      }))
+      .sort((a, b) => a.Name.localeCompare(b.Name) || a.Node.localeCompare(b.Node)),
+    Undecided: undecided.map(({ name, problem }) => ({ Name: name, Problem: problem })),
   }
 }
 
@@ -54,6 +64,8 @@ function volumeToJson(volume: Volume, status: VolumeStatus, hostnames: Attribute
     NodeID: volume.nodeId,
     State: status.state,
     Epoch: dataEpoch(volume),
+    ...(volume.isSecondary === true && { Secondary: true }),
+    ...(volume.source !== undefined && { Source: volume.source }),
     Services: status.services,
     Labels: volume.spec?.annotations?.labels ?? {},
     Copies: volume.copies

@@ -5,7 +5,7 @@ import type {
   TaskStatus as StatusJson,
 } from '../../api/engine/swarm-json.ts'
 import type { Network, NetworkAttachment, Task, TaskStatus } from '../../api/swarm/objects.ts'
-import { isTaskDesired } from '../../api/swarm/task-state.ts'
+import { isTaskDesired, WARNING_PREFIX } from '../../api/swarm/task-state.ts'
 import { annotationsToJson, genericToJson, metaToJson } from './common.ts'
 import { some, timeText } from './json-value.ts'
 import { ipamOfSpec, ipamOfState, networkOptions } from './network.ts'
@@ -40,9 +40,11 @@ function messageOf({ status, move, restart, volumes }: Task): string {
   return [status?.message, move?.reason ?? restart?.moveReason, volumes?.note].filter(text => text).join('; ')
 }
 
-/** `docker service ps` shows errors only, so a loss of data stands there, on the task whose writes were lost. */
+/** `docker service ps` shows errors only, so a warning stands there, and a loss of data on the task that had it. */
 function errorOf(task: Task): string {
-  return [isTaskDesired(task) ? '' : task.volumes?.note, task.status?.err].filter(text => text).join('; ')
+  const { err, warning } = task.status ?? {}
+  const note = isTaskDesired(task) ? warning && `${WARNING_PREFIX}${warning}` : task.volumes?.note
+  return [note, err].filter(text => text).join('; ')
 }
 
 function statusToJson(status: TaskStatus | undefined): StatusJson {

@@ -1,5 +1,5 @@
-import { MOVE_ACTIONS, type MoveVolumeJson } from '../../api/engine/sticky-volume-json.ts'
-import type { ListVolumesResponse, MoveVolumeRequest } from '../../api/swarm/volumes.ts'
+import { MOVE_ACTIONS, type MoveVolumeJson, type UseVolumeJson } from '../../api/engine/sticky-volume-json.ts'
+import type { ListVolumesResponse, MoveVolumeRequest, UseVolumeRequest } from '../../api/swarm/volumes.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { stickyVolumesToJson } from '../convert/sticky-volume.ts'
 import { object } from '../json/shape.ts'
@@ -7,12 +7,14 @@ import { json } from '../server/reply.ts'
 import { route, type Route } from '../server/route.ts'
 
 const MOVE = object({ From: 'string', To: 'string', Action: 'string', Force: 'boolean' })
+const USE = object({ Node: 'string', Source: 'string', Empty: 'boolean', Force: 'boolean' })
 
 /** Shoal extension: the sticky volumes of a swarm. Created in src/daemon. */
 export interface StickyVolumesBackend {
   list(signal: AbortSignal): Promise<ListVolumesResponse>
   /** Returns when the move has begun. */
   move(request: MoveVolumeRequest, signal: AbortSignal): Promise<ListVolumesResponse>
+  use(request: UseVolumeRequest, signal: AbortSignal): Promise<ListVolumesResponse>
 }
 
 export function stickyVolumeRoutes(backend: StickyVolumesBackend): readonly Route[] {
@@ -24,6 +26,12 @@ export function stickyVolumeRoutes(backend: StickyVolumesBackend): readonly Rout
         throw new ShoalError('invalid-argument', 'bad-parameter', `Action must be one of ${MOVE_ACTIONS.join(', ')}`)
       const asked = { name: request.params.name ?? '', from: From, to: To, action: Action, force: Force }
       return json(stickyVolumesToJson(await backend.move(asked, request.signal)))
+    }),
+    route('POST', '/shoal/volumes/{name}/use', async request => {
+      const { Node = '', Source = '', Empty = false, Force = false } = await request.json<Partial<UseVolumeJson>>(USE)
+      if (Node === '') throw new ShoalError('invalid-argument', 'bad-parameter', 'Node must name a node')
+      const asked = { name: request.params.name ?? '', node: Node, source: Source, isEmpty: Empty, force: Force }
+      return json(stickyVolumesToJson(await backend.use(asked, request.signal)))
     }),
   ]
 }

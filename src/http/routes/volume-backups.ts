@@ -77,6 +77,7 @@ export function volumeBackupRoutes(backend: VolumeBackupsBackend): readonly Rout
         Node: plan.hostname,
         Volumes: plan.names,
         Replaced: plan.replaced,
+        ...(plan.warnings.length > 0 && { Warnings: plan.warnings }),
       }
       return json(answer, dryRun ? 200 : 202)
     }),

@@ -6,6 +6,8 @@ import { titleOf } from './plan/describe-plan.ts'
 import { pins } from './plan/placement.ts'
 import type { Move } from './plan/plan-moves.ts'
 import { forShoal, withConstraints } from './plan/service-specs.ts'
+import { FOLLOW_LABEL } from '../../api/swarm/volume/volume-labels.ts'
+import { usesVolumePerNode } from './plan/service-needs.ts'
 import { copyVolumesToShoal, keepAnonymousVolumes } from './steps/copy-volumes.ts'
 import { parkInDocker, waitForPorts, waitUntilRunning, waitUntilStopped } from './steps/switch-services.ts'
 import { readCluster, type ClusterState } from './survey.ts'
@@ -59,7 +61,10 @@ async function claim({ docker }: Clusters, { record, stacks, services, volumes }
 async function createServices(clusters: Clusters, move: PreparedMove, parts: AdoptParts): Promise<void> {
   const shoal = await readCluster(clusters.shoal)
   const shoalSocket = clusters.hosts[0]?.sockets.shoal ?? ''
-  for (const { name, spec, nodes } of move.services) {
+  for (const service of move.services) {
+    const { name, nodes } = service
+    const Labels = { ...service.spec.Labels, [FOLLOW_LABEL]: 'never' }
+    const spec = usesVolumePerNode(service, move.services) ? { ...service.spec, Labels } : service.spec
     if (shoal.services.some(({ Spec }) => Spec?.Name === name)) continue
     const image = move.images.get(name) ?? ''
     const pinned = withConstraints(spec, pins(spec, move.docker.nodes, nodes))

@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { Lab } from '../../support/lab.ts'
 import { VolumeLab } from '../../support/volume-lab.ts'
 
-test('a drain takes the data along, onto a disk that is mounted for volumes', async () => {
+test('a prune keeps the data, and a drain takes it along, onto a disk that is mounted for volumes', async () => {
   await using lab = await Lab.up('shoalsticky', 1, { idleHosts: 1 })
   const mount = 'mkdir -p "$0" && mount -t tmpfs -o size=8m disk "$0"'
   await lab.lab('exec', '2', 'sh', '-c', mount, join(lab.folder, 'h2/data/volumes'))
@@ -17,6 +17,7 @@ test('a drain takes the data along, onto a disk that is mounted for volumes', as
   await lab.ok(1, 'volume', 'create', 'data')
   writeFileSync(join(cluster.dataOf(1, 'data'), 'file'), 'kept')
   await cluster.create('db', ['data'], '--replicas', '0')
+  assert.match(await lab.ok(1, 'volume', 'prune', '-af'), /^Total reclaimed space: 0B/)
   await cluster.shoal('volume', 'follow', 'db')
   await cluster.docker('service', 'scale', '-d', 'db=1')
   await cluster.hostOf('db', 1)

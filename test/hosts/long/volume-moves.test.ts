@@ -237,7 +237,7 @@ test('data that was put back by hand is refused, until the record is forgotten',
   await untilIdle(2)
   await bash('rm "$1/../owner.json"; echo mine >"$1/file"', cluster.dataOf(2, 'manual'))
   await cluster.docker('service', 'scale', '-d', 'manual=1')
-  await cluster.errorOf('manual', /no suitable node.* has no mark of the cluster; `shoal volume move manual --forget`/)
+  await cluster.errorOf('manual', /no suitable node.* has no mark of the cluster; `shoal volume use manual --node h2`/)
   await cluster.shoal('volume', 'move', 'manual', '--forget')
   await cluster.hostOf('manual', 2)
   assert.equal(read(2, 'manual', 'file'), 'mine\n')

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make, type Draft } from '../../codec/codec.ts'
 import type { Mount, ServiceSpec } from '../specs.ts'
-import { newVolumeWarnings, volumeLabelProblems } from './check-volumes.ts'
+import { volumeLabelProblems } from './check-volumes.ts'
 import { readVolumeSettings } from './volume-labels.ts'
 
 const PLAIN: Draft<Mount> = { type: 'volume', source: 'db', target: '/db' }
@@ -35,10 +35,9 @@ test('labels that are wrong, misspelt or without effect are refused by name', ()
   assert.deepEqual(volumeLabelProblems(specOf({ copies: '1', failover: '1m' }, [PLAIN, NFS])), [])
 })
 
-test('an update warns of a second replica once', () => {
-  const [one, two, three] = [1, 2, 3].map(replicas => specOf({}, [PLAIN], { replicated: { replicas } }))
-  const warnings = (spec?: ServiceSpec, previousSpec?: ServiceSpec): string =>
-    newVolumeWarnings(make('Service', { hasStickyVolumes: true, spec, previousSpec })).join()
-  assert.match(warnings(two, one), /each node has its own volume db/)
-  assert.deepEqual([warnings(one), warnings(three, two)], ['', ''])
+test('settings among the labels of containers are refused, unless the service has them too', () => {
+  const labels = { 'shoal.volume.copies': '1' }
+  const task = { container: { mounts: [PLAIN], labels } }
+  assert.match(volumeLabelProblems(specOf({}, [], { task })).join(), /copies has no effect .*deploy\.labels/)
+  assert.deepEqual(volumeLabelProblems(specOf({ copies: '1' }, [], { task })), [])
 })

@@ -13,6 +13,7 @@ export interface StickyMount {
   readonly name: string
   /** Its settings, from the service's labels and its own. */
   readonly labels: Labels
+  readonly isReadOnly: boolean
 }
 
 /**
@@ -29,6 +30,22 @@ export function plainVolumeMounts(service: Pick<Service, 'spec'>, spec: TaskSpec
       ['', 'local'].includes(volume?.driver?.name ?? '') &&
       Object.keys(volume?.driver?.options ?? {}).length === 0,
   )
+}
+
+export function isPerSlot({ source }: Mount): boolean {
+  return /\.Task\.Slot\b/.test(source)
+}
+
+/** Whether later tasks of a service look for a volume of this name, whatever the service's mode and labels. */
+export function isNamedBy({ type, source }: Mount, name: string): boolean {
+  if (type !== 'volume' || /\.Task\.(?:ID|Name)\b/.test(source)) return false
+  // Each template stands for any text.
+  const [head = '', ...rest] = source.split(/\{\{.*?\}\}/)
+  const tail = rest.pop()
+  if (tail === undefined) return source === name
+  let at = name.startsWith(head) ? head.length : Infinity
+  for (const part of rest) at = name.includes(part, at) ? name.indexOf(part, at) + part.length : Infinity
+  return at <= name.length - tail.length && name.endsWith(tail)
 }
 
 export function mountSettings(service: Pick<Service, 'spec'>, mount: Mount): Labels {
@@ -56,7 +73,8 @@ export function stickyMounts(service: Service | undefined, task: Task): readonly
       : { name: mount.source }
     if (typeof expanded === 'string' || expanded.name === '') continue
     const labels = { ...found.get(expanded.name)?.labels, ...mountSettings(service, mount) }
-    found.set(expanded.name, { name: expanded.name, labels })
+    const isReadOnly = mount.readOnly && (found.get(expanded.name)?.isReadOnly ?? true)
+    found.set(expanded.name, { name: expanded.name, labels, isReadOnly })
   }
   return [...found.values()]
 }

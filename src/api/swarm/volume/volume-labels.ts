@@ -1,17 +1,21 @@
-import { badLabel, countLabel, durationLabelMs, type Labels } from '../label-values.ts'
+import { badLabel, countLabel, durationLabelMs, flagLabel, type Labels } from '../label-values.ts'
 import type { Volume } from '../objects.ts'
 import { invalidSpec } from '../validate-annotations.ts'
 import { BACKUP_LABELS, readBackupPolicy, type BackupPolicy } from './backup-labels.ts'
 
 export const VOLUME_LABEL_PREFIX = 'shoal.volume.'
 export const FOLLOW_LABEL = 'shoal.volume.follow'
+export const SINGLE_WRITER_LABEL = 'shoal.volume.single-writer'
 const COPIES = 'shoal.volume.copies'
 const EVERY = 'shoal.volume.every'
 const FREEZE = 'shoal.volume.freeze'
 const FAILOVER = 'shoal.volume.failover'
 const BEFORE = 'shoal.volume.before'
 const AFTER = 'shoal.volume.after'
-const KNOWN_LABELS = [FOLLOW_LABEL, COPIES, EVERY, FREEZE, FAILOVER, BEFORE, AFTER, ...BACKUP_LABELS]
+/** Settings that hold for all volumes that are copied together, because their copies are of one instant. */
+export const COPY_LABELS = [COPIES, EVERY, FREEZE, FAILOVER]
+export const HOOK_LABELS = [BEFORE, AFTER]
+const KNOWN_LABELS = [FOLLOW_LABEL, SINGLE_WRITER_LABEL, ...COPY_LABELS, ...HOOK_LABELS, ...BACKUP_LABELS]
 
 const COPIES_MAX = 5
 const EVERY_DEFAULT_MS = 10 * 60_000
@@ -24,6 +28,8 @@ const FAILOVER_MIN_MS = 15_000
 export interface VolumeSettings {
   /** Undefined: the service's default. */
   readonly follows: boolean | undefined
+  /** true: one container at a time writes it. false: several are meant to. Undefined: not said. */
+  readonly hasSingleWriter: boolean | undefined
   readonly copies: number
   readonly everyMs: number
   /** Longest freeze of the containers for a copy or backup; 0: they are not frozen. */
@@ -54,6 +60,7 @@ export function readVolumeSettings(labels: Labels): VolumeSettings {
     throw invalidSpec(`label ${FAILOVER} needs a copy to fail over to: add ${COPIES}=1`)
   return {
     follows: readFollows(labels),
+    hasSingleWriter: SINGLE_WRITER_LABEL in labels ? flagLabel(labels, SINGLE_WRITER_LABEL, false) : undefined,
     copies,
     everyMs: atLeast(labels, EVERY, EVERY_MIN_MS) ?? EVERY_DEFAULT_MS,
     freezeMs: durationLabelMs(labels, FREEZE) ?? FREEZE_DEFAULT_MS,
@@ -81,6 +88,10 @@ export function settingsOf(volume: Volume): VolumeSettings {
 
 export function volumeName(volume: Volume): string {
   return volume.spec?.annotations?.name ?? ''
+}
+
+export function isVolumeName(name: string): boolean {
+  return /^[a-zA-Z0-9][\w.-]{1,254}$/.test(name)
 }
 
 function readFollows(labels: Labels): boolean | undefined {

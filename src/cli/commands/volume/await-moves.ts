@@ -56,6 +56,19 @@ export async function awaitMove(context: CliContext, begun: readonly StickyVolum
   throw failure(`volume ${stayed.Name} stays as it was on node ${stayed.Node}: ${why}`)
 }
 
+/** Waits until the node has taken over the data that was chosen. @throws ShoalError `volume-transfer-failed` */
+export async function awaitUse(context: CliContext, chosen: readonly StickyVolumeJson[]): Promise<void> {
+  const isOver = ({ Source, State }: StickyVolumeJson): boolean => Source === undefined || State !== 'here'
+  const ended = await follow(
+    context,
+    chosen.map(({ ID }) => ID),
+    volumes => volumes.every(isOver),
+  )
+  const failed = ended.find(({ Source }) => Source !== undefined)
+  if (failed !== undefined) throw failure(failed.Problem ?? `volume ${failed.Name} is ${failed.State}`)
+  print(context, ended.map(arrivalText).join('\n'))
+}
+
 /**
  * Waits until the volumes of services have left a drained node.
  * @throws ShoalError `volume-transfer-failed` if some cannot

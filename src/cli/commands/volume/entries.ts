@@ -37,6 +37,11 @@ export const VOLUME_ENTRIES: readonly Entry[] = [
     load: async () => (await import('./move.ts')).VOLUME_MOVE,
   },
   {
+    names: ['volume use'],
+    summary: 'Choose the data that services get for a volume, or bring back a removed one',
+    load: async () => (await import('./use.ts')).VOLUME_USE,
+  },
+  {
     names: ['volume follow'],
     summary: 'Make the volumes of existing services sticky, without a restart',
     load: async () => (await import('./follow.ts')).VOLUME_FOLLOW,

@@ -24,8 +24,11 @@ export const VOLUME_RESTORE = command({
   run: async (context, { words: [name = ''], flags }) => {
     const { backup: Backup, node: Node, source: Source, only: Only, force: Force } = flags
     let body: RestoreJson = { ...(await readRepository(context, flags)), Backup, Node, Source, Only, Force }
-    const post = (sent: RestoreJson): Promise<RestorePlanJson> =>
-      context.api().post(`/shoal/volumes/${encodeURIComponent(name)}/restore`, sent)
+    const post = async (sent: RestoreJson): Promise<RestorePlanJson> => {
+      const plan = await context.api().post<RestorePlanJson>(`/shoal/volumes/${encodeURIComponent(name)}/restore`, sent)
+      for (const warning of plan.Warnings ?? []) context.stderr.write(`Warning: ${warning}\n`)
+      return plan
+    }
     if (!flags.yes) {
       const plan = await post({ ...body, DryRun: true })
       const question = `Replace the data of ${plan.Replaced.join(', ')} with ${describe(plan)}?`

@@ -4,7 +4,7 @@ import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
 import { FORMAT_HELP, renderListOf } from '../../output/list.ts'
-import { listStickyVolumes, volumeHistory, volumeProblems } from '../../output/sticky-volumes.ts'
+import { listStickyVolumes, unusedData, volumeHistory, volumeProblems } from '../../output/sticky-volumes.ts'
 
 /** Exit status when something needs attention, as of `network doctor`. */
 const EXIT_PROBLEMS = 2
@@ -16,13 +16,24 @@ export const VOLUME_STATUS = command({
   run: async (context, { words, flags }) => {
     const all = await context.api().get<StickyVolumeList>('/shoal/volumes')
     const isAsked = ({ Name }: { readonly Name: string }): boolean => words.length === 0 || words.includes(Name)
-    const list = { Volumes: all.Volumes.filter(isAsked), Loose: all.Loose.filter(isAsked) }
-    const unknown = words.find(word => ![...list.Volumes, ...list.Loose].some(({ Name }) => Name === word))
+    const list = {
+      Volumes: all.Volumes.filter(isAsked),
+      Loose: all.Loose.filter(isAsked),
+      Undecided: (all.Undecided ?? []).filter(isAsked),
+      Unused: (all.Unused ?? []).filter(unused => isAsked(unused) || isAsked({ Name: unused.Of })),
+    }
+    const known = [
+      ...Object.values(list)
+        .flat()
+        .map(({ Name }) => Name),
+      ...list.Unused.map(({ Of }) => Of),
+    ]
+    const unknown = words.find(word => !known.includes(word))
     if (unknown !== undefined)
       throw new ShoalError('not-found', 'no-such-volume', `${unknown} is no sticky volume of a service`)
     print(context, renderListOf(listStickyVolumes(list.Volumes, context.clock.nowMs()), { ...flags, idField: 'Name' }))
     const problems = volumeProblems(list)
-    const notes = [...volumeHistory(list.Volumes), ...problems]
+    const notes = [...volumeHistory(list.Volumes), ...unusedData(list), ...problems]
     if (notes.length > 0 && flags.format === undefined && !flags.quiet) print(context, `\n${notes.join('\n')}`)
     if (problems.length > 0) context.setExitCode(EXIT_PROBLEMS)
   },

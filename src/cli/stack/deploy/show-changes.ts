@@ -18,7 +18,7 @@ export function countChanges(changes: readonly StackChange[]): string {
 }
 
 function linesOf(change: StackChange): readonly string[] {
-  const { Kind, Name, Action, Fields, Problems = [] } = change
+  const { Kind, Name, Action, Fields, Volumes = [], Problems = [] } = change
   const tasks = tasksText(change)
   if (Action === 'none' && tasks === '' && Problems.length === 0) return []
   const fields =
@@ -26,6 +26,7 @@ function linesOf(change: StackChange): readonly string[] {
   return [
     `${SIGNS[Action]} ${Kind} ${Name}${tasks === '' ? '' : `: ${tasks}`}`,
     ...fields.flatMap(field => fieldLines(field)),
+    ...Volumes.map(line => `    ${line}`),
     ...Problems.map(problem => `    ! ${problem}`),
   ]
 }

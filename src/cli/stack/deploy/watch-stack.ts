@@ -1,5 +1,6 @@
 import type { Service, Task } from '../../../api/engine/swarm-json.ts'
 import { STACK_LABEL } from '../../../api/swarm/stack.ts'
+import { WARNING_PREFIX } from '../../../api/swarm/task-state.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import type { CliContext } from '../../cli-context.ts'
 import { LiveLines } from '../../output/live-lines.ts'
@@ -51,7 +52,7 @@ export async function watchStack(
       const service = services.find(({ Spec }) => Spec?.Name === progress.name)
       if (failure !== undefined) throw await failed(context, progress.name, await withCause(context, service, failure))
     }
-    if (leftMs <= 0) return
+    if (leftMs <= 0) return tellWarnings(context, services, tasks)
     const state = JSON.stringify(tasks.map(task => [task.ID, task.Status?.State]))
     if (state !== seen) movedMs = nowMs
     seen = state
@@ -61,6 +62,13 @@ export async function watchStack(
         reason: `nothing has changed for ${STALL_MS / 60_000} minutes; ${late.note}`,
       })
     await clock.sleep(POLL_MS, context.signal)
+  }
+}
+
+function tellWarnings({ stderr }: CliContext, services: readonly Service[], tasks: readonly Task[]): void {
+  for (const { ID, Spec } of services) {
+    const warned = tasks.find(({ ServiceID, Status }) => ServiceID === ID && Status?.Err?.startsWith(WARNING_PREFIX))
+    if (warned !== undefined) stderr.write(`service ${Spec?.Name}: ${warned.Status?.Err}\n`)
   }
 }
 

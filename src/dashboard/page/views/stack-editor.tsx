@@ -114,7 +114,7 @@ export function StackEditor({ stack }: { readonly stack: string }): VNode {
 }
 
 function PlannedChange({
-  change: { Kind, Name, Action, Fields, Restarts = 0, Problems = [] },
+  change: { Kind, Name, Action, Fields, Restarts = 0, Volumes = [], Problems = [] },
 }: {
   readonly change: StackChange
 }): VNode {
@@ -126,6 +126,9 @@ function PlannedChange({
       {Action === 'update' && (
         <Diff changes={Fields.flatMap(({ Path, Before, After }) => specChanges(Before, After, Path))} />
       )}
+      {Volumes.map(line => (
+        <p>{line}</p>
+      ))}
       {Problems.map(problem => (
         <p class="warning">{problem}</p>
       ))}

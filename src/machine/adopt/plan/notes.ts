@@ -1,14 +1,21 @@
 /** What the user should know before a move, although it does not prevent one. Pure. */
+import { FOLLOW_LABEL } from '../../../api/swarm/volume/volume-labels.ts'
 import type { Survey } from '../survey.ts'
 import { pins } from './placement.ts'
-import { anonymousVolumes, SERVICE_ID_LABEL, type PlannedService } from './service-needs.ts'
+import { anonymousVolumes, SERVICE_ID_LABEL, usesVolumePerNode, type PlannedService } from './service-needs.ts'
 import { isDockerSocket, isJob, mountsOf } from './service-specs.ts'
 
-export function* serviceNotes(service: PlannedService, { docker, hosts }: Survey): Iterable<string> {
+export function* serviceNotes(
+  service: PlannedService,
+  all: readonly PlannedService[],
+  { docker, hosts }: Survey,
+): Iterable<string> {
   const { id, name, spec, replicas, running } = service
   const constraints = pins(spec, docker.nodes, service.nodes)
   if (constraints.length > 0)
     yield `${name} gets the constraint ${constraints.join(', ')} to stay with its data: add it to the stack file`
+  if (usesVolumePerNode(service, all))
+    yield `${name} gets the label ${FOLLOW_LABEL}=never to use the volume of each node: add it to the stack file`
   if (running === 0 && replicas !== 0) yield `${name} has no running task: it is started again, but not waited for`
   if (mountsOf(spec).some(isDockerSocket)) yield `${name} mounts Docker's socket and gets Shoal's in its place`
   for (const { hostname, docker: engine } of hosts) {

@@ -90,7 +90,7 @@ function newMove(group: ServiceGroup, survey: Survey): Move {
     ...group,
     volumes: [...new Set(group.services.flatMap(({ volumes }) => volumes))],
     obstacles: findObstacles(group.services, survey),
-    notes: [...new Set(group.services.flatMap(service => [...serviceNotes(service, survey)]))],
+    notes: [...new Set(group.services.flatMap(service => [...serviceNotes(service, group.services, survey)]))],
   }
 }
 

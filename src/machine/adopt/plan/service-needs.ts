@@ -1,4 +1,5 @@
 /** What one Docker service uses. Pure. */
+import { VOLUME_LABEL_PREFIX } from '../../../api/swarm/volume/volume-labels.ts'
 import type { ContainerSummary, Mount, Network } from '../../../api/engine/engine-json.ts'
 import type { Service, ServiceSpec } from '../../../api/engine/swarm-json.ts'
 import type { SavedService } from '../move-record.ts'
@@ -121,4 +122,17 @@ function nodesWithData(
 /** Whether the options of a local volume mount a network file system, which is the same on all nodes. */
 function isOnServer({ type = '' }: Readonly<Record<string, string>>): boolean {
   return /^(nfs4?|cifs|smb3|ceph|glusterfs)$/.test(type)
+}
+
+/**
+ * Whether the service reads or shares a volume of which several nodes have their own. Sticky volumes would send all
+ * its tasks to one of them, so it keeps Docker's behaviour, within its constraint.
+ */
+export function usesVolumePerNode(service: PlannedService, all: readonly PlannedService[]): boolean {
+  if (Object.keys(service.spec.Labels ?? {}).some(label => label.startsWith(VOLUME_LABEL_PREFIX))) return false
+  return mountsOf(service.spec).some(({ Type, Source = '', ReadOnly }) => {
+    const users = Type === 'volume' ? all.filter(({ volumes }) => volumes.includes(Source)) : []
+    const isSpread = new Set(users.flatMap(({ nodes = [] }) => nodes)).size > 1
+    return isSpread && service.nodes !== undefined && (ReadOnly === true || users.length > 1)
+  })
 }

@@ -1,0 +1,92 @@
+import { existsSync, renameSync } from 'node:fs'
+import { opendir } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { Clock } from '../../../src/base/clock.ts'
+import type { Logger } from '../../../src/base/logger.ts'
+import { syncDirectory } from '../../disk/durable-file.ts'
+import type { EventLog } from '../event-log.ts'
+import type { VolumeIndex, VolumeRecord } from './volume-records.ts'
+
+/** Beside the data of a volume that a service of a cluster has used. It stays when the host leaves the cluster. */
+export const MARK_FILE = 'owner.json'
+/** Label of a volume with data that was replaced or removed: the time of its deletion, or `never`. */
+export const EXPIRES_LABEL = 'shoal.set-aside.expires'
+const KEPT_MS = 7 * 24 * 3_600_000
+/** Leaves room for a suffix in a file name. */
+const BASE_LENGTH_MAX = 230
+
+/** Answers with those of the names that a cluster still needs; with all, if it cannot be asked. */
+export type FindNeeded = (names: readonly string[]) => Promise<readonly string[]>
+
+export interface KeptVolumesOptions {
+  readonly root: string
+  readonly index: VolumeIndex
+  readonly create: (name: string, labels: Readonly<Record<string, string>>) => Promise<unknown>
+  readonly events: EventLog
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+/** The volumes that hold data of services: no prune takes them, and what a removal takes is set aside. */
+export class KeptVolumes {
+  readonly #options: KeptVolumesOptions
+  #findNeeded: FindNeeded | undefined
+
+  constructor(options: KeptVolumesOptions) {
+    this.#options = options
+  }
+
+  /** Lets the host's cluster keep further volumes, until the result is disposed. */
+  ask(findNeeded: FindNeeded): Disposable {
+    this.#findNeeded = findNeeded
+    return { [Symbol.dispose]: () => void (this.#findNeeded === findNeeded && (this.#findNeeded = undefined)) }
+  }
+
+  isMarked(name: string): boolean {
+    return existsSync(join(this.#options.root, name, MARK_FILE))
+  }
+
+  /** The names of those that only a removal by name may take. */
+  async among(records: readonly VolumeRecord[]): Promise<ReadonlySet<string>> {
+    const nowMs = this.#options.clock.nowMs()
+    const named = records.filter(({ anonymous }) => !anonymous)
+    const kept = new Set(
+      named.filter(record => this.isMarked(record.name) || (expiryOf(record) ?? 0) > nowMs).map(({ name }) => name),
+    )
+    const open = named.map(({ name }) => name).filter(name => !kept.has(name))
+    return new Set([...kept, ...((open.length > 0 && (await this.#findNeeded?.(open))) || [])])
+  }
+
+  /** Renames a folder into the new volume `NAME.SUFFIX`, which is deleted after a week unless it is kept for good. */
+  async setAside(aside: Readonly<{ name: string; suffix: string; data: string; isForGood: boolean }>): Promise<void> {
+    const { root, index, create, events, clock, logger } = this.#options
+    const first = `${aside.name.slice(0, BASE_LENGTH_MAX)}.${aside.suffix}`
+    let name = first
+    for (let count = 2; index.find(name) !== undefined; count++) name = `${first}-${count}`
+    const expires = aside.isForGood ? 'never' : new Date(clock.nowMs() + KEPT_MS).toISOString()
+    await create(name, { [EXPIRES_LABEL]: expires })
+    renameSync(aside.data, join(root, name, '_data'))
+    await syncDirectory(join(root, name))
+    events.publish('volume', 'set-aside', aside.name, { driver: 'local', as: name, expires })
+    logger.info('data of a volume is set aside', { volume: aside.name, as: name, expires })
+  }
+}
+
+/** When data that was set aside is deleted: Infinity for never, undefined for other volumes. */
+export function expiryOf({ labels }: VolumeRecord): number | undefined {
+  const text = labels?.[EXPIRES_LABEL]
+  return text === undefined ? undefined : Date.parse(text) || Infinity
+}
+
+/** True also if the folder is missing. */
+export async function isEmpty(folder: string): Promise<boolean> {
+  const entries = await opendir(folder).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOENT') throw error
+  })
+  if (entries === undefined) return true
+  try {
+    return (await entries.read()) === null
+  } finally {
+    await entries.close()
+  }
+}

@@ -1,0 +1,34 @@
+import type { ContainerInspectResponse } from '../../src/api/engine/engine-json.ts'
+import type { Task } from '../../src/api/swarm/objects.ts'
+
+/**
+ * Warns of a mount that misses the image's own VOLUME by a level. The program then writes into an anonymous volume,
+ * which goes with the task: `postgres:17` declares /var/lib/postgresql/data, and `postgres:18` the folder above.
+ */
+export function anonymousVolumeWarning(task: Task, { Mounts }: ContainerInspectResponse): string | undefined {
+  const asked = (task.spec?.container?.mounts ?? []).map(mount => ({ ...mount, target: clean(mount.target) }))
+  const kept = asked.filter(({ type, source, readOnly }) => type !== 'tmpfs' && source !== '' && !readOnly)
+  if (asked.some(({ target }) => target.includes('{{'))) return undefined
+  for (const { Type, Destination = '' } of Mounts ?? []) {
+    const path = clean(Destination)
+    if (Type !== 'volume' || asked.some(({ target }) => target === path)) continue
+    // A bind mount inside a volume is mostly a file of settings.
+    const near = kept.find(({ type, target }) => isBelow(path, target) || (type !== 'bind' && isBelow(target, path)))
+    if (near === undefined) continue
+    const lost = isBelow(path, near.target) ? 'there' : `there, outside ${near.target},`
+    return (
+      `the image declares an anonymous volume at ${path}: what is written ${lost} does not reach ${near.source}, ` +
+      `and is deleted with the task; mount a named volume at ${path}`
+    )
+  }
+  return undefined
+}
+
+function clean(path: string): string {
+  const parts = path.split('/').filter(part => part !== '' && part !== '.')
+  return `/${parts.join('/')}`
+}
+
+function isBelow(path: string, folder: string): boolean {
+  return path.startsWith(`${folder}/`)
+}

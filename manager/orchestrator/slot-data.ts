@@ -1,0 +1,45 @@
+import type { Service, Volume } from '../../src/api/swarm/objects.ts'
+import { isPerSlot, isSticky, plainVolumeMounts } from '../../src/api/swarm/volume/sticky-mounts.ts'
+import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
+import type { StoreView } from '../store/object-store.ts'
+import { compareClaims } from '../store/volume-records.ts'
+
+/** What scaling must know about the sticky volumes of a service. */
+export interface SlotData {
+  /** Each slot has a volume of its own name, so the lowest numbers count, as in a StatefulSet. */
+  readonly isPerSlot: boolean
+  /** By slot number: its volume; of several, the one with the weakest claim. */
+  readonly volumes: ReadonlyMap<number, Volume>
+}
+
+/** Undefined without sticky volumes. */
+export function slotData(view: StoreView, service: Service): SlotData | undefined {
+  const mounts = plainVolumeMounts(service, service.spec?.task).filter(mount => isSticky(service, mount))
+  if (mounts.length === 0) return undefined
+  const name = service.spec?.annotations?.name
+  const used = view
+    .list('volume')
+    .filter(volume => mounts.some(({ source }) => source === volumeName(volume) || source.includes('{{')))
+    .sort(compareClaims)
+    .flatMap(volume => volume.users.filter(user => user.service === name).map(({ slot }) => [slot, volume] as const))
+  return { isPerSlot: mounts.some(isPerSlot), volumes: new Map(used) }
+}
+
+/** The numbers of `count` new slots: that of the primary volume if it has no task, then the lowest free ones. */
+export function* freeSlots(taken: ReadonlySet<number>, count: number, data: SlotData | undefined): Iterable<number> {
+  const ranked = [...(data?.isPerSlot === false ? data.volumes : [])].sort(
+    ([a, aVolume], [b, bVolume]) =>
+      compareClaims(aVolume, bVolume) || Number(taken.has(b)) - Number(taken.has(a)) || a - b,
+  )
+  const first = ranked[0]?.[0] ?? 1
+  let left = count
+  if (left > 0 && !taken.has(first)) {
+    left--
+    yield first
+  }
+  for (let number = 1; left > 0; number++) {
+    if (number === first || taken.has(number)) continue
+    left--
+    yield number
+  }
+}

@@ -1,0 +1,150 @@
+/**
+ * The rule of sticky volumes: a task does not start on a volume that is empty, older or another's, unless a user has
+ * named that volume. Where the facts do not decide, it waits and says what was found (D-1303).
+ */
+import type { Volume, VolumeUser } from '../../src/api/swarm/objects.ts'
+import { FOLLOW_LABEL } from '../../src/api/swarm/volume/volume-labels.ts'
+import { compareClaims, isPrimary, isSameUser } from '../store/volume-records.ts'
+
+const HOSTS_SHOWN = 5
+
+/** A node with a volume of some name. */
+export interface Home extends Pick<Volume, 'nodeId' | 'hostname' | 'isSecondary' | 'meta'> {
+  readonly users: VolumeUser[]
+  /** Absent: it has no record yet. */
+  readonly volume?: Volume
+}
+
+/** What the cluster knows about one volume of a task. Functions are asked only when their answer matters. */
+export interface DataFacts {
+  readonly name: string
+  readonly user: VolumeUser
+  /** Number of the service's tasks that run at the same time. */
+  readonly replicas: number
+  /** Those with a record, or with a task of the present plan. */
+  readonly recorded: readonly Home[]
+  /** Those that nodes have without a record. */
+  readonly found: () => readonly (Home & { readonly isEmpty: boolean; readonly isReady: boolean })[]
+  /** Copies that have outlived their volume's record. */
+  readonly orphanedCopies: () => readonly { readonly name: string; readonly hostname: string }[]
+  /** Host names of the nodes whose volumes are not known; `isRestored`: not since the cluster was restored. */
+  readonly unheard: () => readonly { readonly hostname: string; readonly isRestored: boolean }[]
+  /** Whether the task only reads the volume, or shares it with another service: one of its own would be useless. */
+  readonly isShared: () => boolean
+  readonly isActive: (user: VolumeUser) => boolean
+  readonly meetsConstraints: (home: Home) => boolean
+}
+
+export interface DataChoice {
+  /** The task must run on one of these. Empty: any node will do, and it gets a new volume there. */
+  readonly homes: readonly Home[]
+  /** The task waits: what was found, and the command that decides. */
+  readonly doubt?: string
+}
+
+export function chooseData(facts: DataFacts): DataChoice {
+  const { recorded, user, replicas } = facts
+  if (recorded.length === 0) return chooseFound(facts)
+  const own = recorded.filter(({ users }) => users.some(each => isSameUser(each, user)))
+  if (own.length === 0) return chooseRecorded(facts)
+  return replicas > 1 || recorded.some(isPrimary) ? { homes: own } : leftovers(facts, recorded)
+}
+
+/** For a slot that has not used a volume of this name: it joins the data of other slots or services. */
+function chooseRecorded(facts: DataFacts): DataChoice {
+  const { recorded, user, replicas, isActive } = facts
+  const isOfSibling = ({ users }: Home): boolean => users.some(each => each.service === user.service && isActive(each))
+  const isInUse = ({ users }: Home): boolean => users.some(isActive)
+  if (!facts.isShared() && recorded.some(isOfSibling)) {
+    // A further replica. Each node has a volume of its own, which the service's creation warns of.
+    const free = [
+      ...recorded.filter(home => !isOfSibling(home)).sort(compareClaims),
+      ...facts.found().filter(({ isEmpty, isReady }) => isReady && !isEmpty),
+    ]
+    return { homes: free.filter(facts.meetsConstraints).slice(0, 1) }
+  }
+  const current = allowed(
+    facts,
+    recorded.filter(home => isPrimary(home) || isInUse(home)),
+  )
+  if (current.some(isInUse)) return best(current.filter(isInUse))
+  if (current.length === 0) return replicas > 1 ? best(allowed(facts, recorded)) : leftovers(facts, recorded)
+  return eachGetsReplica(facts, current) ? best(current) : several(facts, current)
+}
+
+/** For a name without a record: data from before the service, from another cluster, or newer than a restored state. */
+function chooseFound(facts: DataFacts): DataChoice {
+  const { name } = facts
+  const unheard = facts.unheard()
+  if (unheard.length > 0) return doubt(whyUnheard(name, unheard))
+  const found = facts.found()
+  const filled = found.filter(({ isEmpty }) => !isEmpty)
+  const open = filled.filter(facts.meetsConstraints)
+  if (open.length > 0) return eachGetsReplica(facts, open) ? { homes: open } : several(facts, open)
+  if (filled.length > 0)
+    return doubt(
+      `data of volume ${name} is on ${nodes(filled)}, which the service's constraints exclude; ` +
+        `\`shoal volume move ${name}${filled.length > 1 ? ' --from NODE' : ''} --to NODE\` moves the data, ` +
+        `and ${startsEmpty(name)}`,
+    )
+  const [copy] = facts.orphanedCopies()
+  if (copy === undefined) return { homes: found.filter(facts.meetsConstraints) }
+  return doubt(
+    `no node has volume ${name}, but node ${copy.hostname} has a copy of it; ` +
+      `\`${useCommand(name, copy.hostname, copy.name)}\` continues from the copy, and ${startsEmpty(name)}`,
+  )
+}
+
+/** Whether nothing has to be chosen: there is one candidate, or none is left unused. */
+function eachGetsReplica({ replicas, isShared }: DataFacts, candidates: readonly Home[]): boolean {
+  return candidates.length === 1 || (candidates.length <= replicas && !isShared())
+}
+
+/** Those that the constraints admit. If there are none, the task waits at the others and names the contradiction. */
+function allowed({ meetsConstraints }: DataFacts, homes: readonly Home[]): readonly Home[] {
+  return homes.some(meetsConstraints) ? homes.filter(meetsConstraints) : homes
+}
+
+function best(homes: readonly Home[]): DataChoice {
+  return { homes: homes.toSorted(compareClaims).slice(0, 1) }
+}
+
+function several({ name, replicas }: DataFacts, homes: readonly Home[]): DataChoice {
+  const any = replicas > 1 ? `, or let each replica use its node's with the label ${FOLLOW_LABEL}=never` : ''
+  return doubt(`${nodes(homes)} each have a volume ${name}; choose one with \`${useCommand(name, 'NODE')}\`${any}`)
+}
+
+function leftovers({ name }: DataFacts, homes: readonly Home[]): DataChoice {
+  const node = homes.length === 1 ? (homes[0]?.hostname ?? '') : 'NODE'
+  return doubt(
+    `volume ${name} was removed, but other replicas left their own on ${nodes(homes)}; ` +
+      `\`${useCommand(name, node)}\` continues with that data, and ${startsEmpty(name)}`,
+  )
+}
+
+function whyUnheard(name: string, unheard: ReturnType<DataFacts['unheard']>): string {
+  const restored = unheard.filter(({ isRestored }) => isRestored)
+  if (restored.length === 0) return `volume ${name} may be on ${nodes(unheard)}, whose volumes are not known yet`
+  return (
+    `volume ${name} may be on ${nodes(restored)}, not seen since the cluster was restored; ` +
+    `bring each back or remove it with \`docker node rm\`, or decide with \`${useCommand(name, 'NODE')} [--empty]\``
+  )
+}
+
+export function useCommand(name: string, hostname: string, source = name): string {
+  return `shoal volume use ${name} --node ${hostname}${source === name ? '' : ` --source ${source}`}`
+}
+
+function startsEmpty(name: string): string {
+  return `\`${useCommand(name, 'NODE')} --empty\` starts without data`
+}
+
+function nodes(homes: readonly { readonly hostname: string }[]): string {
+  const names = homes.map(({ hostname }) => hostname).sort()
+  const more = names.length > HOSTS_SHOWN ? ` and ${names.length - HOSTS_SHOWN} more` : ''
+  return `${names.length === 1 ? 'node' : 'nodes'} ${names.slice(0, HOSTS_SHOWN).join(', ')}${more}`
+}
+
+function doubt(text: string): DataChoice {
+  return { homes: [], doubt: text }
+}

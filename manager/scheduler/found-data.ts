@@ -1,0 +1,71 @@
+/** What nodes have reported about a volume's name, beyond the records. */
+import type { Node, Volume } from '../../src/api/swarm/objects.ts'
+import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
+import { volumeState, whyUnavailable } from '../../src/api/swarm/volume/volume-state.ts'
+import type { StoreView } from '../store/object-store.ts'
+import type { VolumeInventories } from '../store/volume-inventories.ts'
+import { hostOfVolume } from '../store/volume-records.ts'
+import { useCommand } from './choose-data.ts'
+
+const OFFERS_MAX = 2
+
+export function hostOf(node: Node): string {
+  return node.description?.hostname ?? node.id
+}
+
+/** The nodes that may have volumes which this leader does not know of. Those that are simply down do not count. */
+export function unheardNodes(view: StoreView, inventories: VolumeInventories): readonly Node[] {
+  const nodes = view.list('node').filter(({ description }) => description?.keepsVolumes === true)
+  // A host that has joined anew speaks for its former entry.
+  const heard = new Set(nodes.filter(({ id }) => inventories.hasReported(id)).map(hostOf))
+  return nodes.filter(
+    node =>
+      !inventories.hasReported(node.id) &&
+      (node.status?.state === 'ready' ||
+        (!heard.has(hostOf(node)) && (node.hasUnknownVolumes === true || node.status?.state !== 'down'))),
+  )
+}
+
+/** After a restore of the cluster: a node whose copy may have taken over since the backup was made. */
+export function unheardCopyHolder(view: StoreView, inventories: VolumeInventories, volume: Volume): Node | undefined {
+  const holders = volume.copies.flatMap(({ nodeId }) => view.get('node', nodeId) ?? [])
+  const suspects = holders.filter(({ hasUnknownVolumes }) => hasUnknownVolumes === true)
+  return suspects.length === 0 ? undefined : unheardNodes(view, inventories).find(node => suspects.includes(node))
+}
+
+/** Why no task may have the volume now, with what a user can do; undefined if one may. */
+export function whyClosed(view: StoreView, inventories: VolumeInventories, volume: Volume): string | undefined {
+  const name = volumeName(volume)
+  const node = view.get('node', volume.nodeId)
+  const why = whyUnavailable(volume, node, view.volumesNamed(name).length > 1)
+  if (why !== undefined)
+    return ['away', 'lost'].includes(volumeState(volume, node))
+      ? [why, ...offers(view, inventories, volume)].join('; ')
+      : why
+  const holder = unheardCopyHolder(view, inventories, volume)
+  if (holder === undefined) return undefined
+  return (
+    `node ${hostOf(holder)}, not seen since the cluster was restored, may have newer data of volume ${name}; ` +
+    `bring it back, or confirm the data with \`${useCommand(name, hostOfVolume(view, volume))}\``
+  )
+}
+
+/** Other data that could stand in for a volume that is not available. */
+function offers(view: StoreView, inventories: VolumeInventories, volume: Volume): readonly string[] {
+  const name = volumeName(volume)
+  const recorded = new Set(view.volumesNamed(name).map(({ nodeId }) => nodeId))
+  const same = inventories.holdersOf(name).filter(id => !recorded.has(id) && !inventories.isEmpty(name, id))
+  // The newest first. A copy is newer than all that was replaced; what is kept for good may be a copy.
+  const earlier = inventories
+    .setAsideFrom(name)
+    .filter(({ expiresAtMs }) => expiresAtMs === 0 || volume.copies.length === 0)
+    .toSorted((a, b) => (b.expiresAtMs || Number.MAX_SAFE_INTEGER) - (a.expiresAtMs || Number.MAX_SAFE_INTEGER))
+  return [...same.map(nodeId => ({ nodeId, name })), ...earlier]
+    .flatMap(found => {
+      const node = view.get('node', found.nodeId)
+      if (node?.status?.state !== 'ready') return []
+      const what = found.name === name ? 'a volume of that name' : 'earlier data'
+      return `node ${hostOf(node)} has ${what}, which \`${useCommand(name, hostOf(node), found.name)}\` takes instead`
+    })
+    .slice(0, OFFERS_MAX)
+}
