@@ -5,6 +5,9 @@ import { Lab, run } from '../../support/lab.ts'
 export const RELEASED = 'b26646b'
 /** The last one with a classic builder only. */
 export const CLASSIC_BUILDER = '0811581'
+/** The first one with sticky volumes, the HTTP ingress and pushed images. */
+export const STICKY_VOLUMES = '4bd95a0d'
+export const RELEASES = [RELEASED, CLASSIC_BUILDER, STICKY_VOLUMES]
 /** With npm's packages and a compiler on a busy machine. */
 const BUILD_TIMEOUT_MS = 900_000
 

@@ -1,46 +1,41 @@
-/** Three managers of the released build become the present one, one after the other, while a client writes. */
+/** Three managers of each released build become the present one, one after the other, while a client writes. */
 import assert from 'node:assert/strict'
-import { after, before, test } from 'node:test'
-import { dispose } from '../../support/dispose.ts'
+import { test, type TestContext } from 'node:test'
 import { Lab } from '../../support/lab.ts'
 import { eventually } from '../../support/until.ts'
-import { releasedBuild, startBuild } from './released-build.ts'
+import { releasedBuild, RELEASES, startBuild } from './released-build.ts'
 import { SteadyWriter } from './steady-writer.ts'
 
 const HOSTS = [1, 2, 3]
 const WRITES_PER_SECOND = 20
 const WAIT_MAX_MS = 3000
 const READY_MS = 60_000
-let lab: Lab
-let released: string
-
-before(async () => {
-  released = await releasedBuild()
-  lab = await Lab.up('shoalrolling', 0, { idleHosts: HOSTS.length, images: false })
-  await Promise.all(HOSTS.map(async host => startBuild(lab, released, host)))
-  await lab.importBusybox(HOSTS)
-  await lab.form(HOSTS.length, HOSTS.length)
-})
-after(async () => {
-  await dispose(lab)
-})
 
 /** The state of `docker node ls` that docs/guide/upgrade.md asks for before the next host. */
-async function untilReady(asked: number): Promise<void> {
+async function untilReady(lab: Lab, asked: number): Promise<void> {
   await eventually('all managers are there', READY_MS, async () => {
     const nodes = await lab.ok(asked, 'node', 'ls', '--format', '{{.Status}} {{.ManagerStatus}}')
     return nodes.split('\n').sort().join() === 'Ready Leader,Ready Reachable,Ready Reachable' ? true : undefined
   })
 }
-const leader = async (): Promise<number> =>
+const leader = async (lab: Lab): Promise<number> =>
   Number(/^h(\d) Leader/m.exec(await lab.ok(1, 'node', 'ls', '--format', '{{.Hostname}} {{.ManagerStatus}}'))?.[1])
 
 test('a rolling upgrade of three managers loses none of 20 writes a second, and delays none by 3 s', async t => {
+  for (const commit of RELEASES) await t.test(`from ${commit}`, each => upgrade(commit, each))
+})
+
+async function upgrade(commit: string, t: TestContext): Promise<void> {
+  const released = await releasedBuild(commit)
+  await using lab = await Lab.up('shoalrolling', 0, { idleHosts: HOSTS.length, images: false })
+  await Promise.all(HOSTS.map(async host => startBuild(lab, released, host)))
+  await lab.importBusybox(HOSTS)
+  await lab.form(HOSTS.length, HOSTS.length)
   await lab.ok(1, 'service', 'create', '--name', 'web', '--replicas', '6', 'busybox', 'sleep', '10000')
-  await untilReady(1)
+  await untilReady(lab, 1)
   const tasks = async (): Promise<string> => lab.ok(1, 'service', 'ps', '-q', '--no-trunc', 'web')
   const before = await tasks()
-  const first = await leader()
+  const first = await leader(lab)
   const writer = new SteadyWriter(
     HOSTS.map(host => lab.socket(host)),
     WRITES_PER_SECOND,
@@ -49,7 +44,7 @@ test('a rolling upgrade of three managers loses none of 20 writes a second, and 
   for (const host of [...HOSTS.filter(host => host !== first), first]) {
     await lab.lab('stop', String(host))
     await lab.start(host)
-    await untilReady(host)
+    await untilReady(lab, host)
   }
   const written = await writer.end()
   for (const host of HOSTS) {
@@ -67,4 +62,4 @@ test('a rolling upgrade of three managers loses none of 20 writes a second, and 
   const slow = written.filter(({ tookMs }) => tookMs >= WAIT_MAX_MS)
   assert.deepEqual(slow, [])
   assert.equal(await tasks(), before)
-})
+}
