@@ -1,5 +1,5 @@
 /**
- * The long tests that continuous integration runs, in eight turns: each landing runs one turn's whatever it changes
+ * The long tests that continuous integration runs, in ten turns: each landing runs one turn's whatever it changes
  * (choose-long-tests.ts). A new test goes into the turn with the fewest seconds; a test of this table says which it is.
  */
 export interface LongTest {
@@ -25,7 +25,10 @@ export const TURNS: readonly (readonly LongTest[])[] = [
     row('machines/crowded', 500, 'agent/network agent/engine agent/kernel src/daemon deploy'),
     row('long/backup-repositories', 200, 'agent/volumes/backup src/api/swarm/volume'),
   ],
-  [row('machines/cluster', 600, 'src/node src/daemon manager/raft agent/network deploy')],
+  [
+    row('machines/cluster', 600, 'src/node src/daemon manager/raft agent/network deploy'),
+    row('long/failed-joins', 80, 'src/node manager/raft manager/dispatcher'),
+  ],
   [
     row('long/fuzz', 80, 'src/http src/base src/daemon/api agent/engine'),
     row('long/apps', 40, 'src/compose src/cli/stack manager/stack'),
@@ -97,6 +100,9 @@ export const TURNS: readonly (readonly LongTest[])[] = [
     row('long/volume-moves', 130, 'agent/volumes manager/volumes manager/scheduler agent/engine/volume'),
     row('long/volume-failures', 300, 'agent/volumes manager/volumes manager/orchestrator'),
     row('long/volume-backups', 150, 'agent/volumes manager/volumes src/cli/commands/volume src/daemon/volumes'),
+    row('long/full-node', 40, 'agent src/daemon src/platform/storage src/node'),
+    row('long/sanitized-monitor', 10, 'agent/monitor'),
+    row('long/newer-nft', 20, 'agent/kernel agent/network/bridge'),
     row('long/hung-mounts', 15, 'agent/engine/volume agent/engine/container agent/kernel'),
   ],
   [
@@ -112,6 +118,24 @@ export const TURNS: readonly (readonly LongTest[])[] = [
     row('long/public-registries', 15, 'agent/engine/registry'),
     row('long/registry', 75, 'agent/engine/registry agent/engine/image'),
     row('long/simulation-plants', 90, 'test/simulation manager'),
+  ],
+  [
+    row('long/volume-history', 220, 'agent/volumes agent/engine/volume manager/volumes manager/scheduler'),
+    row('long/volume-orders', 220, 'agent/volumes agent/engine/volume manager/volumes manager/scheduler manager/stack'),
+    row(
+      'long/volume-guards',
+      60,
+      'agent/volumes agent/engine/volume manager/volumes manager/scheduler manager/control',
+    ),
+    row(
+      'long/stream-table',
+      150,
+      'agent/monitor agent/engine/runtime src/http/server src/daemon/task-access src/client',
+    ),
+  ],
+  [
+    row('long/slow-hosts', 270, 'src/node src/platform/rpc manager/raft manager/dispatcher agent/volumes/transfer'),
+    row('long/refused-connections', 400, 'src/platform/rpc src/http/server src/dashboard/gate src/daemon/metrics'),
   ],
 ]
 
