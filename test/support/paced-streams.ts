@@ -24,6 +24,8 @@ export interface Filter {
 export interface Pace {
   readonly isReaderSlow?: boolean
   readonly isWriterSlow?: boolean
+  /** How long a slow reader stops, if not for a moment. */
+  readonly stopMs?: number
   /** The reader closes its end after so many bytes. */
   readonly readerLeavesAt?: number
   /** For attachments whose output ends with their input. */
@@ -59,7 +61,7 @@ export async function sendThrough(
   }, HANG_MS)
   const writing = new AbortController()
   const written = write(filter.input, data, pace, writing.signal)
-  const wait = pauses(pace.isReaderSlow)
+  const wait = pauses(pace.isReaderSlow, pace.stopMs)
   try {
     for await (const chunk of filter.output as AsyncIterable<Buffer>) {
       if (!chunk.equals(data.subarray(bytes, bytes + chunk.length))) fault ??= `other bytes from ${bytes} on`
@@ -97,13 +99,13 @@ async function write(input: Writable, data: Buffer, pace: Pace, signal: AbortSig
 }
 
 /** @returns what waits as a side of this speed does once it has passed so many bytes */
-function pauses(isSlow = false): (bytes: number) => Promise<void> {
+function pauses(isSlow = false, stopMs = STOP_MS): (bytes: number) => Promise<void> {
   let [nextPiece, nextStop] = [0, 0]
   return async bytes => {
     if (!isSlow || bytes < nextPiece) return
     nextPiece += PIECE_BYTES
     const stops = bytes >= nextStop
     if (stops) nextStop += STOP_BYTES
-    await sleep(stops ? STOP_MS : PIECE_MS)
+    await sleep(stops ? stopMs : PIECE_MS)
   }
 }

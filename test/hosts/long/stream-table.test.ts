@@ -19,6 +19,8 @@ const BYTES = 100_000_000
 const EARLY = 0.1
 /** The ways in which a client finds that its output is closed. */
 const BROKEN_PIPE = /^(SIGPIPE|status 141|status 1 write \/dev\/stdout: .*)$/
+/** Longer than the monitor waits for an attachment that only watches. */
+const LONG_STOP_MS = 12_000
 const DOCKERD_TRIES = 3
 const SLEEP = ['sleep', '3600']
 
@@ -42,8 +44,8 @@ const ROWS: readonly (readonly [Client, Route, readonly Name[]])[] = [
   ['shoal', 'TCP', ['run -i']],
   ['docker', 'TLS', ['run -i', 'attach']],
   ['shoal', 'TLS', ['start -ai', 'exec -i']],
-  ['docker', 'other node', ['attach', 'exec -i']],
-  ['shoal', 'TLS, other node', ['exec -i']],
+  ['docker', 'other node', ['exec -i']],
+  ['shoal', 'TLS, other node', ['attach']],
   ['API', 'unix', ['exec -it', 'attach/ws']],
   ['API', 'other node', ['exec -it', 'attach/ws']],
 ]
@@ -55,13 +57,16 @@ const data = textOf(BYTES)
 const table = [['command', 'client', 'way', ...Object.keys(COLUMNS)]]
 const ofDockerd = new Map<Name, readonly string[]>()
 const idle = new Map<string, string>()
+const started: AsyncDisposable[] = []
 let lab: Lab
 let peer: Peer
 
 before(async () => {
   writeFileSync(PEM, certificatePair('localhost'))
   peer = await Peer.up('shoaltablepeer', 1, await currentDockerd())
+  started.push(peer)
   lab = await Lab.up('shoaltable', 0, { idleHosts: 2, images: false })
+  started.push(lab)
   await Promise.all([lab.start(1, '-H', 'tcp://127.0.0.1:2376', ...TLS), lab.start(2, '-H', 'tcp://127.0.0.1:2375')])
   await lab.importBusybox([1, 2])
   await lab.form(2, 1)
@@ -69,7 +74,7 @@ before(async () => {
 after(async () => {
   const widths = table[0]?.map((_, at) => Math.max(...table.map(row => row[at]?.length ?? 0))) ?? []
   for (const row of table) console.log(`| ${row.map((cell, at) => cell.padEnd(widths[at] ?? 0)).join(' | ')} |`)
-  await Promise.all([lab?.[Symbol.asyncDispose](), peer?.[Symbol.asyncDispose]()])
+  await Promise.all(started.map(async hosts => hosts[Symbol.asyncDispose]()))
   rmSync(folder, { recursive: true })
 })
 
@@ -90,11 +95,15 @@ function wayToShoal(client: Client, route: Route): Promise<Way> {
   return wayTo(lab.socket(host), words, route.endsWith('other node') ? startOnWorker : startLocally)
 }
 
+/** A script that passes so many bytes on and ends. */
+function passOn(bytes: number): string {
+  return `dd bs=100000 count=${bytes / 100_000} iflag=fullblock 2>/dev/null`
+}
+
 async function cellOf(command: Command, way: Way, { endsEarly, ...speeds }: Column): Promise<string> {
   const { keepsInputOpen = false, bytes: all = BYTES } = command
   const limit = endsEarly === 'process' ? all * EARLY : keepsInputOpen ? all : undefined
-  // dd, because the head of BusyBox copies byte by byte and holds back what it has.
-  const script = limit === undefined ? 'cat' : `dd bs=100000 count=${limit / 100_000} iflag=fullblock 2>/dev/null`
+  const script = limit === undefined ? 'cat' : passOn(limit)
   const pace = { ...speeds, keepsInputOpen, readerLeavesAt: endsEarly === 'reader' ? all * EARLY : Infinity }
   const { bytes, end } = await sendThrough(await command.open(way, script), data.subarray(0, all), pace)
   return `${bytes / 1e6} MB, ${end.replace(BROKEN_PIPE, 'broken pipe')}`
@@ -132,5 +141,15 @@ for (const name of Object.keys(COMMANDS) as Name[])
       const ours = await rowOf(name, await wayToShoal(client, route))
       table.push([name, client, route, ...ours])
       assert.deepEqual(ours, rightRow(COMMANDS[name], client))
-      assert.deepEqual(ours, theirs)
+      // dockerd resets a connection with unread input, and a client in Node then loses the last output at times.
+      const isCompared = (_: string, at: number): boolean =>
+        client !== 'API' || Object.values(COLUMNS)[at]?.endsEarly !== 'process'
+      assert.deepEqual(ours.filter(isCompared), theirs.filter(isCompared))
     })
+
+test('an attachment that pipes input in gets all output, however long its reader stops', async () => {
+  const filter = await COMMANDS.attach.open(await wayToShoal('docker', 'unix'), passOn(BYTES * EARLY))
+  const pace = { isReaderSlow: true, stopMs: LONG_STOP_MS, keepsInputOpen: true }
+  const part = data.subarray(0, BYTES * EARLY)
+  assert.deepEqual(await sendThrough(filter, part, pace), { bytes: part.length, end: 'status 0' })
+})
