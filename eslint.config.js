@@ -34,6 +34,10 @@ export default tseslint.config(
       ],
       '@typescript-eslint/no-unnecessary-condition': ['error', { allowConstantLoopConditions: true }],
       'no-unreachable': 'error',
+      'no-restricted-properties': [
+        'error',
+        { property: 'getPeerX509Certificate', message: 'It leaks the issuers; use getPeerCertificate(true).' },
+      ],
       // What `try`, `using` and `await using` end must not still be needed.
       '@typescript-eslint/return-await': ['error', 'error-handling-correctness-only'],
     },

@@ -2,9 +2,7 @@ import type { Timer } from '../../base/clock.ts'
 import { afterRunning } from '../../base/patient-timer.ts'
 import { SystemClock } from '../clock/system-clock.ts'
 
-const clock = new SystemClock()
-
 /** The deadline of a connection attempt. Time in which this process is too busy to complete it does not count. */
 export function connectTimer(delayMs: number, giveUp: () => void): Timer {
-  return afterRunning(clock, delayMs, giveUp)
+  return afterRunning(new SystemClock(), delayMs, giveUp)
 }

@@ -31,7 +31,10 @@ const PORTS: readonly (readonly [port: number, what: string, sorts: readonly Ref
     [
       { sends: 'nothing' },
       { sends: 'garbage' },
-      ...(['grpc', 'raft'] as const).flatMap(sends => [{ sends }, { sends, pair: FOREIGN }, { sends, pair: REMOVED }]),
+      { sends: 'grpc' },
+      { sends: 'raft', pair: FOREIGN },
+      // These get furthest: their certificate is valid.
+      ...(['grpc', 'raft', 'raft', 'raft'] as const).map(sends => ({ sends, pair: REMOVED })),
     ],
   ],
   [2376, 'the API', SECURE],

@@ -9,6 +9,8 @@ import { eventually } from '../../support/until.ts'
 import { VolumeLab } from '../../support/volume-lab.ts'
 
 const HOSTS = [1, 2, 3]
+/** Not held back. */
+const WORKERS = Array.from({ length: 12 }, (_, at) => HOSTS.length + 1 + at)
 const CPU_PERCENT = 10
 const STEP_MS = 400_000
 const POLL_MS = 2_000
@@ -16,7 +18,7 @@ let lab: Lab
 let volumes: VolumeLab
 
 before(async () => {
-  lab = await Lab.up('shoalslow', 0, { idleHosts: HOSTS.length, images: false })
+  lab = await Lab.up('shoalslow', 0, { idleHosts: HOSTS.length + WORKERS.length, images: false })
   for (const host of HOSTS) assert.equal((await lab.lab('slow', String(host), String(CPU_PERCENT))).stderr, '')
   await Promise.all(HOSTS.map(async host => lab.start(host)))
   await lab.importBusybox(HOSTS)
@@ -79,10 +81,13 @@ async function untilAllServe(version: string): Promise<void> {
     )
 }
 
-function assertNobodyWasDown(exceptNodeId?: string): void {
+/** The node that was switched off while the others ran. */
+let rebootedId: string | undefined
+
+function assertNobodyWasDown(): void {
   const lines = HOSTS.flatMap(host => lab.log(host).match(/.*node is down.*/g) ?? [])
   assert.deepEqual(
-    lines.filter(line => exceptNodeId === undefined || !line.includes(exceptNodeId)),
+    lines.filter(line => rebootedId === undefined || !line.includes(rebootedId)),
     [],
   )
 }
@@ -145,10 +150,23 @@ test('after a power failure of all hosts, the cluster and the stack return', asy
 test('while the leader reboots, no other node is marked down', async () => {
   const nodes = await docker(1, 'node', 'ls', '--format', '{{.ManagerStatus}} {{.Hostname}} {{.ID}}')
   const [, host = '', nodeId = ''] = /^Leader h(\d) (\w+)$/m.exec(nodes) ?? []
+  rebootedId = nodeId
   assert.equal((await lab.lab('reboot', host)).stderr, '')
   await lab.start(Number(host))
   await untilAllManage()
   await untilShows(/^1\/1\n3\/3$/, 'service', 'ls', '--format', '{{.Replicas}}')
   await untilAllServe('two')
-  assertNobodyWasDown(nodeId)
+  assertNobodyWasDown()
+})
+
+test('many workers join a slow manager at once', async () => {
+  await Promise.all(WORKERS.map(async host => lab.start(host)))
+  const token = await docker(1, 'swarm', 'join-token', '-q', 'worker')
+  await Promise.all(WORKERS.map(async host => docker(host, 'swarm', 'join', '--token', token, '10.99.0.1:2377')))
+  const states = await docker(1, 'node', 'ls', '-f', 'role=worker', '--format', '{{.Status}}')
+  assert.deepEqual(
+    states.split('\n'),
+    WORKERS.map(() => 'Ready'),
+  )
+  assertNobodyWasDown()
 })
