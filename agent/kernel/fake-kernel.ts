@@ -173,6 +173,7 @@ export class FakeProcesses implements KernelProcesses {
   }
 
   preferShortTurns(): void {}
+  returnFreeMemory(): void {}
 
   sealProgram(name: string): string {
     return name

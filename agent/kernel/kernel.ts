@@ -149,6 +149,8 @@ export interface KernelProcesses {
    * later; earlier ones ignore it. Not for threads and children that it starts later.
    */
   preferShortTurns(pid: number): void
+  /** Returns the memory that this process has freed to the kernel (malloc_trim(3)). */
+  returnFreeMemory(): void
   /** Runs a tool and waits for its exit. For rare use only: forking a large process is slow. */
   run(argv: readonly string[], options?: RunOptions): Promise<RunResult>
   /** Pipes `input` through a tool and yields its standard output. Fails with `tool-failed` if the tool does. */

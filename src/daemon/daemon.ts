@@ -21,6 +21,8 @@ import { clusterInfoToJson } from '../http/convert/cluster.ts'
 import { CryptoRandom } from '../platform/clock/crypto-random.ts'
 import { SystemClock } from '../platform/clock/system-clock.ts'
 import { BLOB_FOLDER, BlobFolder } from '../platform/files/blob-folder.ts'
+import { V8Heap } from '../platform/processes/buffer-collector.ts'
+import { HeapTrimmer } from '../platform/processes/heap-trimmer.ts'
 import { LevelStore } from '../platform/storage/level-store.ts'
 import { TaskGroup } from '../base/task-group.ts'
 import { createClusterTlsReader } from '../ca/tls-info.ts'
@@ -113,6 +115,7 @@ export class Daemon implements AsyncDisposable {
     const kernel = createLinuxKernel()
     // A read passes through the daemon and two managers, and would wait for a turn in each beside busy containers.
     kernel.processes.preferShortTurns(process.pid)
+    this.#own(new HeapTrimmer(new V8Heap(), clock, () => kernel.processes.returnFreeMemory()))
     const id = engineId(config.dataRoot, random)
     const attachments: PlainAttachments = new PlainAttachments({ clock, logger, containers: () => engine.containers })
     let metrics: DaemonMetrics | undefined

@@ -58,6 +58,10 @@ export class LinuxProcesses implements KernelProcesses {
     preferShortTurns(this.#libc, pid)
   }
 
+  returnFreeMemory(): void {
+    this.#libc.mallocTrim(0)
+  }
+
   spawnMonitor(argv: readonly string[], options: Parameters<KernelProcesses['spawnMonitor']>[1]): SpawnedMonitor {
     const pairs: (readonly [number, number])[] = []
     let pid: number

@@ -17,7 +17,7 @@ const COUNT = 20_000
 const GROWTH_MAX_MIB = 10
 /** V8 returns free memory when a process has been idle for a while. */
 const SETTLE_MS = 180_000
-const QUIET_MS = 40_000
+const QUIET_MS = 70_000
 const CLIENT = fileURLToPath(new URL('../../support/refused-connections-main.js', import.meta.url))
 const folder = mkdtempSync(join(tmpdir(), 'shoal-refused-'))
 const file = (name: string): string => join(folder, name)
