@@ -45,6 +45,7 @@ export interface ContainerSurroundings {
 export class ContainerController implements Controller {
   readonly #around: ContainerSurroundings
   #task: Task
+  #volumeWarning: string | undefined
 
   constructor(task: Task, around: ContainerSurroundings) {
     this.#task = task
@@ -73,7 +74,7 @@ export class ContainerController implements Controller {
     const id = container.Id ?? this.#name
     // A container that has run before is not started again; wait() returns its exit status.
     if (NEVER_STARTED.test(container.State?.StartedAt ?? '')) {
-      await this.#gate?.admit(this.#task, id, signal)
+      this.#volumeWarning = await this.#gate?.admit(this.#task, id, signal)
       await this.#around.turns.run(() => this.#startContainer(id), signal)
       await this.#runPostStart(id, signal)
     }
@@ -123,7 +124,8 @@ export class ContainerController implements Controller {
     const container = await this.#find()
     if (container === undefined) return { hostPorts: [] }
     const { State: state, NetworkSettings: network } = container
-    const warning = state?.Running === true ? anonymousVolumeWarning(this.#task, container) : undefined
+    const warning =
+      state?.Running === true ? (anonymousVolumeWarning(this.#task, container) ?? this.#volumeWarning) : undefined
     return {
       ...(warning !== undefined && { warning }),
       container: { containerId: container.Id ?? '', pid: state?.Pid ?? 0, exitCode: state?.ExitCode ?? 0 },

@@ -8,6 +8,6 @@ import type { Task } from '../../src/api/swarm/objects.ts'
 export interface VolumeGate {
   /** Gives the volumes their data. @param labelsOf labels for a volume that does not exist yet */
   prepare(task: Task, labelsOf: (name: string) => Labels, signal: AbortSignal): Promise<void>
-  /** Resolves if the container may start now. */
-  admit(task: Task, containerId: string, signal: AbortSignal): Promise<void>
+  /** Resolves if the container may start now, with a warning if there is one. */
+  admit(task: Task, containerId: string, signal: AbortSignal): Promise<string | undefined>
 }

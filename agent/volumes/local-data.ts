@@ -9,7 +9,7 @@ import { EXPIRES_LABEL, isEmpty, MARK_FILE } from '../engine/volume/kept-volumes
 import type { VolumeRecord } from '../engine/volume/volume-records.ts'
 import { isPlain } from './inventory.ts'
 import type { OwnerMark, OwnerMarks } from './owner-marks.ts'
-import { dataFolderOf, refuseOwnDisk, removeUnused, setAside } from './set-aside.ts'
+import { dataFolderOf, ownDiskOf, refuseOwnDisk, removeUnused, setAside } from './set-aside.ts'
 import type { TreeStore } from './tree-store.ts'
 import { writersOf, type VolumeHost } from './volume-host.ts'
 
@@ -90,8 +90,11 @@ export class LocalData {
 
   /** Notes that a task is about to write to the volume. */
   async markUsed(volume: Volume): Promise<void> {
-    const mark = this.#marks.get(volumeName(volume))
-    if (mark?.isBlank === true) await this.#marks.set(volumeName(volume), { id: mark.id, epoch: mark.epoch })
+    const name = volumeName(volume)
+    const mark = this.#marks.get(name)
+    const hasOwnDisk = ownDiskOf(this.#host, name) !== undefined
+    if (mark !== undefined && (mark.isBlank === true || hasOwnDisk !== (mark.hasOwnDisk ?? false)))
+      await this.#marks.set(name, { id: mark.id, epoch: mark.epoch, ...(hasOwnDisk && { hasOwnDisk }) })
   }
 
   /**
@@ -132,6 +135,8 @@ export class LocalData {
       this.#host.engine.eventLog.publish('volume', 'install', name, { driver: 'local', origin: volume.origin })
       if (taking !== undefined) await this.#dropEmptied(taking)
     }
+    if (mark.hasOwnDisk === true && ownDiskOf(this.#host, name) === undefined && (await isEmpty(data)))
+      return missing(`the disk that was mounted at ${data} is not there`)
     return existsSync(data) ? { kind: 'ready' } : missing(`the folder ${data} is gone`)
   }
 

@@ -12,6 +12,8 @@ export interface OwnerMark {
   readonly epoch: number
   /** The volume holds nothing of value: no task has started with it yet, or its data was set aside. */
   readonly isBlank?: boolean
+  /** A disk was mounted at its data when a task last started. */
+  readonly hasOwnDisk?: boolean
   /** Its data was set aside, since the volume went on without it. */
   readonly isRetired?: boolean
   /** A tree that is being renamed into place. */

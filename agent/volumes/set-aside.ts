@@ -65,11 +65,16 @@ export async function findNeeded({ leader, logger }: VolumeHost, names: readonly
   }
 }
 
+/** Where a disk is mounted at this one volume. */
+export function ownDiskOf({ kernel, volumesFolder }: VolumeHost, name: string): string | undefined {
+  return kernel.mounts.under(join(volumesFolder, name))[0]
+}
+
 /**
  * @throws ShoalError `volume-transfer-failed` if a disk is mounted at the volume, so that its data cannot be renamed
  */
-export function refuseOwnDisk({ kernel, volumesFolder }: VolumeHost, name: string): void {
-  const [mount] = kernel.mounts.under(join(volumesFolder, name))
+export function refuseOwnDisk(host: VolumeHost, name: string): void {
+  const mount = ownDiskOf(host, name)
   if (mount !== undefined)
     throw new ShoalError(
       'failed-precondition',

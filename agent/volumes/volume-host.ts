@@ -47,6 +47,7 @@ export interface VolumeHost {
 export interface VolumeWriter {
   readonly id: string
   readonly name: string
+  readonly imageId: string
   /** Both '' for a container that belongs to no task. */
   readonly service: string
   readonly taskId: string
@@ -60,24 +61,17 @@ export async function writersOf(
   names: readonly string[],
 ): Promise<readonly VolumeWriter[]> {
   const containers = names.length === 0 ? [] : await engine.containers.list({ filters: { volume: [...names] } })
-  return containers.map(({ Id = '', Names, Labels, Mounts }) => ({
+  return containers.map(({ Id = '', Names, ImageID = '', Labels, Mounts }) => ({
     id: Id,
     name: Names?.[0]?.replace(/^\//, '') ?? Id,
+    imageId: ImageID,
     writes: writable(names, Mounts),
     taskId: Labels?.[TASK_LABEL] ?? '',
     service: Labels?.[TASK_LABEL] === undefined ? '' : (Labels[SERVICE_LABEL] ?? ''),
   }))
 }
 
-/** Those of the volumes that a container, running or not, has mounted for writing. */
-export async function writtenBy(
-  { engine }: Pick<VolumeHost, 'engine'>,
-  containerId: string,
-  names: readonly string[],
-): Promise<readonly string[]> {
-  return names.length === 0 ? [] : writable(names, (await engine.containers.inspect(containerId)).Mounts)
-}
-
-function writable(names: readonly string[], mounts: ContainerInspectResponse['Mounts']): readonly string[] {
+/** Those of the volumes that are mounted for writing. */
+export function writable(names: readonly string[], mounts: ContainerInspectResponse['Mounts']): readonly string[] {
   return names.filter(name => mounts?.some(({ Name, RW }) => Name === name && RW !== false))
 }

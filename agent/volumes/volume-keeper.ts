@@ -5,7 +5,7 @@ import { VOLUME_NODE_RPC } from '../../src/api/codec/methods.ts'
 import type { Labels } from '../../src/api/swarm/label-values.ts'
 import type { Task, Volume } from '../../src/api/swarm/objects.ts'
 import { dataEpoch } from '../../src/api/swarm/volume/data-epoch.ts'
-import { settingsOf, SINGLE_WRITER_LABEL, volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
+import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import type {
   AcquireVolumesResponse,
   VolumeInventory,
@@ -22,19 +22,20 @@ import { hasFilled, takeInventory } from './inventory.ts'
 import { JobRunner } from './job-runner.ts'
 import { Leases, RENEW_MS } from './leases.ts'
 import { LocalData, type DataState } from './local-data.ts'
+import { checkOtherWriters } from './other-writers.ts'
 import { OwnerMarks } from './owner-marks.ts'
 import { findNeeded, releaseCopy, removeExpired } from './set-aside.ts'
 import { snapshotTaker } from './take-snapshot.ts'
 import { transferJobs } from './transfer/transfer-jobs.ts'
 import { TreeStore, type Retention } from './tree-store.ts'
-import { writersOf, writtenBy, type VolumeHost } from './volume-host.ts'
+import type { VolumeHost } from './volume-host.ts'
 
 const RECONNECT_MS = 250
 const RECONNECT_MAX_MS = 5_000
 /** Interval between checks while containers keep old data in use, and otherwise. */
 const RECHECK_MS = 500
 const REVIEW_MS = 60_000
-/** While the leader cannot say yet what becomes of a copy. */
+/** While data is missing, or the leader cannot say yet what becomes of a copy. */
 const ASK_AGAIN_MS = 5_000
 /** Interval between checks of empty volumes, which may be filled by hand for a service that is about to be created. */
 const EMPTY_CHECK_MS = 500
@@ -96,18 +97,12 @@ export class VolumeKeeper implements AsyncDisposable {
       await this.#require(volume, labelsOf(volumeName(volume)))
   }
 
-  /** Resolves if the container may start now. @throws as prepare() */
-  async admit(task: Task, containerId: string, signal: AbortSignal): Promise<void> {
-    const { volumes, wantedTaskIds } = await this.#acquire(task, true, signal)
-    // The managers do not wait for tasks of a node that was down, or of a removed service. Two databases on the same
-    // files would lose writes.
-    const writers = await writersOf(this.#host, volumes.map(volumeName))
-    const stopping = writers.find(({ taskId }) => taskId !== '' && !wantedTaskIds.includes(taskId))
-    if (stopping !== undefined) throw notYet(`container ${stopping.name} has not stopped yet`)
-    const guarded = volumes.filter(volume => settingsOf(volume).hasSingleWriter === true).map(volumeName)
-    const written = await writtenBy(this.#host, containerId, guarded)
-    const rival = writers.find(({ id, writes }) => id !== containerId && writes.some(name => written.includes(name)))
-    if (rival !== undefined) throw notYet(`container ${rival.name} writes a volume with ${SINGLE_WRITER_LABEL}`)
+  /** Resolves if the container may start now, with a warning if there is one. @throws as prepare() */
+  async admit(task: Task, containerId: string, signal: AbortSignal): Promise<string | undefined> {
+    const acquired = await this.#acquire(task, true, signal)
+    const { volumes } = acquired
+    const { obstacle, warning } = await checkOtherWriters(this.#host, { task, containerId }, acquired)
+    if (obstacle !== undefined) throw notYet(obstacle)
     for (const volume of volumes) {
       await this.#require(volume, {})
       await this.#lock.run(() => this.#data.markUsed(volume))
@@ -119,6 +114,7 @@ export class VolumeKeeper implements AsyncDisposable {
     })
     if (!isLeased) throw notYet('the leader has not granted the lease')
     this.#review.ring()
+    return warning
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -209,7 +205,8 @@ export class VolumeKeeper implements AsyncDisposable {
       if (this.#watch?.findings !== JSON.stringify(this.#findings())) this.#watch?.end.abort(new Error('new findings'))
       this.#sweep.ring()
       await this.#host.clock.sleep(GATHER_MS, signal)
-      await this.#review.wait(isSettled ? REVIEW_MS : RECHECK_MS, signal)
+      const isMissing = [...this.#states.values()].some(({ kind }) => kind === 'missing')
+      await this.#review.wait(!isSettled ? RECHECK_MS : isMissing ? ASK_AGAIN_MS : REVIEW_MS, signal)
     }
   }
 

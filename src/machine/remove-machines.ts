@@ -1,4 +1,4 @@
-import type { StickyVolumeList } from '../api/engine/sticky-volume-json.ts'
+import type { StickyVolumeJson, StickyVolumeList } from '../api/engine/sticky-volume-json.ts'
 import type { Node, Task } from '../api/engine/swarm-json.ts'
 import { messageOf, ShoalError } from '../base/errors.ts'
 import type { ApiClient } from '../client/api-client.ts'
@@ -64,7 +64,12 @@ export async function removeMachines(
     if (problem !== undefined) throw machineProblem(problem)
     const isEnding = nodes.length > 0 && nodes.every(({ ID }) => ids.includes(ID))
     const end = isEnding ? [`The cluster ${cluster ?? ''} ends, with its services, secrets and configs.`] : []
-    if (!(await confirm([...going.map(describeRemoval), ...end]))) continue
+    const lost = manager === undefined ? [] : volumesLost(going, await listVolumes(manager.api()), isEnding)
+    if (lost.length > 0 && !isEnding && !isForced)
+      throw machineProblem(
+        `${lost.join('\n')}\nMove each with \`shoal volume move\`, remove it with \`docker volume rm\`, or add --force`,
+      )
+    if (!(await confirm([...going.map(describeRemoval), ...lost, ...end]))) continue
     // No tasks may move from one of them to the next.
     const members = isEnding ? [] : nodes.filter(({ ID }) => ids.includes(ID))
     for (const { ID = '' } of members)
@@ -94,6 +99,29 @@ function describeRemoval({ Name, Driver, Cluster }: KnownMachine): string {
   return `${Name} leaves the cluster ${Cluster}; volumes that follow no service stay on it.`
 }
 
+/** The data of services that goes with machines of a driver, a sentence each. A drain moves only what is in use. */
+export function volumesLost(
+  going: readonly Pick<KnownMachine, 'Name' | 'NodeID' | 'Driver'>[],
+  volumes: readonly Pick<StickyVolumeJson, 'Name' | 'NodeID' | 'Services'>[],
+  isEnding: boolean,
+): readonly string[] {
+  return going
+    .filter(({ Driver }) => Driver !== SSH_DRIVER)
+    .flatMap(machine =>
+      volumes
+        .filter(({ NodeID, Services }) => NodeID === machine.NodeID && (isEnding || Services.length === 0))
+        .map(({ Name }) => `The volume ${Name}, which a service has used, would be deleted with ${machine.Name}.`),
+    )
+}
+
+async function listVolumes(manager: ApiClient): Promise<readonly StickyVolumeJson[]> {
+  const list = await manager.get<StickyVolumeList>('/shoal/volumes').catch((error: unknown) => {
+    // Managers of an older version have no sticky volumes.
+    if (!(error instanceof ShoalError) || !['not-found', 'not-implemented'].includes(error.kind)) throw error
+  })
+  return list?.Volumes ?? []
+}
+
 /** Waits until the drain has moved the volumes of services. @throws if one cannot leave the node */
 async function awaitVolumes(
   { Name }: KnownMachine,
@@ -102,11 +130,9 @@ async function awaitVolumes(
   parts: MachineParts,
 ): Promise<void> {
   for (let reported = ''; ; await parts.clock.sleep(VOLUME_POLL_MS, parts.signal)) {
-    const list = await manager.get<StickyVolumeList>('/shoal/volumes').catch((error: unknown) => {
-      // Managers of an older version have no sticky volumes.
-      if (!(error instanceof ShoalError) || !['not-found', 'not-implemented'].includes(error.kind)) throw error
-    })
-    const left = (list?.Volumes ?? []).filter(({ NodeID, Services }) => NodeID === node.ID && Services.length > 0)
+    const left = (await listVolumes(manager)).filter(
+      ({ NodeID, Services }) => NodeID === node.ID && Services.length > 0,
+    )
     if (left.length === 0) return
     const blocked = left.find(({ Stuck, State }) => Stuck !== undefined || State === 'away' || State === 'lost')
     if (blocked !== undefined) throw machineProblem(blocked.Problem ?? `volume ${blocked.Name} cannot leave ${Name}`)

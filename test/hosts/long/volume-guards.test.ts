@@ -127,9 +127,33 @@ test('a single writer refuses a second replica, and waits for a container that w
   const change = ['--label-add', 'shoal.volume.single-writer=true', '--replicas', '1']
   await cluster.docker('service', 'update', '-d', ...change, 'one')
   assert.match((await lab.docker(1, 'service', 'scale', '-d', 'one=2')).stderr, /has one writer .* several tasks/)
-  await cluster.errorOf('one', /container guest writes a volume with shoal.volume.single-writer/)
+  await cluster.errorOf('one', /container guest writes volume single, which has shoal.volume.single-writer/)
   await lab.ok(2, 'rm', '-f', 'guest')
   await cluster.hostOf('one', 2)
+})
+
+test('after a rename by docker stack deploy, which prints no warnings, docker service ps names the other writer', async () => {
+  for (const name of ['old', 'new']) {
+    const service = '{ image: busybox, init: true, command: sleep 900, volumes: ["data:/d"] }'
+    const input = `version: "3.8"\nservices: { ${name}: ${service} }\nvolumes: { data: {} }`
+    await lab.dockerWith({ input }, 1, 'stack', 'deploy', '-d', '--resolve-image', 'never', '-c', '-', 'stock')
+    await cluster.hostOf(`stock_${name}`)
+  }
+  await cluster.errorOf('stock_new', /warning: service stock_old was writing volume stock_data with the same image/)
+})
+
+test('a task does not start while the disk that was mounted at its volume is away', async () => {
+  await lab.ok(3, 'volume', 'create', 'disk')
+  const [data, disk] = [join(lab.folder, 'h3/data/volumes/disk/_data'), join(lab.folder, 'disk')]
+  await lab.lab('exec', '3', 'sh', '-c', 'mkdir "$1"; printf kept >"$1/file"; mount --bind "$1" "$0"', data, disk)
+  await cluster.create('disk', ['disk'])
+  await cluster.hostOf('disk', 3)
+  await stop('disk', 3)
+  await lab.lab('exec', '3', 'umount', data)
+  await cluster.docker('service', 'scale', '-d', 'disk=1')
+  await cluster.errorOf('disk', /no suitable node .*the disk that was mounted at \S+ is not there/)
+  await lab.lab('exec', '3', 'mount', '--bind', disk, data)
+  await cluster.hostOf('disk', 3)
 })
 
 test("a mount that misses the image's volume is warned of, by the deployment and by docker service ps", async () => {
