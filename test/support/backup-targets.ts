@@ -62,6 +62,11 @@ export class Cable implements Disposable {
     this.#fault = { kind, bytesLeft: afterBytes }
   }
 
+  /** Whether the bytes before the fault have passed. */
+  get hasFailed(): boolean {
+    return (this.#fault?.bytesLeft ?? 1) <= 0
+  }
+
   mend(): void {
     this.#fault = undefined
     for (const socket of this.#sockets) socket.destroy()

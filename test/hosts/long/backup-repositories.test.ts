@@ -20,6 +20,7 @@ import { restoreBackup } from '../../../agent/volumes/backup/restore-backup.ts'
 import { saveBackup, type BackupOrder, type SavedBackup } from '../../../agent/volumes/backup/save-backup.ts'
 import { createLinuxKernel } from '../../../agent/kernel/linux/linux-kernel.ts'
 import { formatVariables, parseBackupSettings, type Variables } from '../../../src/api/swarm/volume/backup-settings.ts'
+import type { Timer } from '../../../src/base/clock.ts'
 import { SystemClock } from '../../../src/platform/clock/system-clock.ts'
 import {
   missingBackupTools,
@@ -28,6 +29,7 @@ import {
   startS3Server,
   startSftpServer,
   type BackupServer,
+  type Cable,
 } from '../../support/backup-targets.ts'
 import { dispose } from '../../support/dispose.ts'
 import { eventually } from '../../support/until.ts'
@@ -52,6 +54,21 @@ const DESCRIBE = String.raw`cd "$1"
 find . -printf '%p %y %m %U:%G %n %l %T@\n' | sort
 find . -type f -print0 | sort -z | xargs -0 md5sum --
 find . ! -type l -print0 | sort -z | xargs -0 getfattr -d -m - -e hex --`
+
+/** Its timers fire only once the cable has failed, so that a restic on a busy machine is not taken for stalled. */
+class WaitingClock extends SystemClock {
+  readonly #cable: Cable
+  constructor(cable: Cable) {
+    super()
+    this.#cable = cable
+  }
+
+  override after(delayMs: number, callback: () => void): Timer {
+    const arm = (): Timer => super.after(delayMs, () => (this.#cable.hasFailed ? callback() : void (timer = arm())))
+    let timer = arm()
+    return { cancel: () => timer.cancel() }
+  }
+}
 
 // Each restic has folders and servers of its own, and mostly waits or derives its key on one core.
 describe('repositories', { concurrency: true }, () => {
@@ -201,10 +218,13 @@ function testRepositories(program: string): void {
     test(`a lost connection is an error, and the next backup succeeds: ${kind}, ${fault}`, { skip }, async t => {
       const variables = place(kind, `lost-${kind}-${fault}`)
       const limits = { retryMs: 2_000, stallMs: fault === 'silent' ? 6_000 : 60_000, lockMs: 0 }
+      const clock = new WaitingClock(servers[kind].cable)
       t.after(() => servers[kind].cable.mend())
       servers[kind].cable.fail(fault, 4 * 2 ** 20)
       const startMs = performance.now()
-      await assert.rejects(save(resticFor(variables, { limits }), bulk), { code: 'backup-repository-unreachable' })
+      await assert.rejects(save(resticFor(variables, { limits, clock }), bulk), {
+        code: 'backup-repository-unreachable',
+      })
       t.diagnostic(`failed after ${Math.round(performance.now() - startMs)} ms`)
       servers[kind].cable.mend()
       const restic = resticFor(variables)

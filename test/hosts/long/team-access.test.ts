@@ -79,6 +79,7 @@ before(async () => {
     `KEY=${HIDDEN}`,
     '-l',
     `auth=${HIDDEN}`,
+    ...['--log-driver', 'json-file', '--log-opt', 'env=KEY'],
     '--no-resolve-image',
   ]
   const command = ['sh', '-c', `echo hello; exec sleep 999 # ${HIDDEN}`]
