@@ -97,6 +97,8 @@ export interface BackupServer extends AsyncDisposable {
   readonly cable: Cable
   /** Settings, but for the passphrase, of a repository in this folder below the server's root. */
   variables(folder: string): Variables
+  /** After uploads that broke off, rclone keeps a core busy and hardly answers. */
+  restart(): Promise<void>
 }
 
 /** OpenSSH's server, with keys of its own in `home`. */
@@ -150,6 +152,24 @@ async function serve(
   argv: readonly string[],
   variables: (cablePort: number, folder: string) => Variables,
 ): Promise<BackupServer> {
+  let stop = await startServer(port, argv)
+  const cable = await Cable.to(port)
+  return {
+    cable,
+    variables: folder => variables(cable.port, folder),
+    async restart() {
+      await stop()
+      stop = await startServer(port, argv)
+    },
+    async [Symbol.asyncDispose]() {
+      cable[Symbol.dispose]()
+      await stop()
+    },
+  }
+}
+
+/** @returns a function that stops it */
+async function startServer(port: number, argv: readonly string[]): Promise<() => Promise<void>> {
   const child = spawn('timeout', [SERVER_SECONDS, ...argv], { stdio: 'ignore' })
   const ended = new Promise(resolve => child.once('exit', resolve))
   await eventually(`${argv[0]} listens`, 30_000, async () => {
@@ -157,15 +177,9 @@ async function serve(
     await new Promise((resolve, reject) => socket.once('connect', resolve).once('error', reject))
     return socket.destroy()
   })
-  const cable = await Cable.to(port)
-  return {
-    cable,
-    variables: folder => variables(cable.port, folder),
-    async [Symbol.asyncDispose]() {
-      cable[Symbol.dispose]()
-      child.kill()
-      await ended
-    },
+  return async () => {
+    child.kill()
+    await ended
   }
 }
 

@@ -207,6 +207,7 @@ function testRepositories(program: string): void {
           : { code: 'backup-repository-full', message: /is full; make room/ }
       await assert.rejects(save(restic, bulk), expected)
       t.diagnostic(`failed after ${Math.round(performance.now() - startMs)} ms`)
+      if (kind === 's3') await servers.s3.restart()
       assert.deepEqual(await backupIds(restic), [first.id])
     })
 
@@ -227,6 +228,7 @@ function testRepositories(program: string): void {
       })
       t.diagnostic(`failed after ${Math.round(performance.now() - startMs)} ms`)
       servers[kind].cable.mend()
+      await servers[kind].restart()
       const restic = resticFor(variables)
       assert.deepEqual(await backupIds(restic), [])
       assert.notDeepEqual(readdirSync(join(root, `lost-${kind}-${fault}`, 'locks')), [], 'a stale lock is left')
