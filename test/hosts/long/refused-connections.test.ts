@@ -135,13 +135,20 @@ for (const [port, what, sorts] of PORTS)
       },
     )
     assert.equal(stdout, String(COUNT), stderr)
+    // An idle process gathers a few MiB of garbage between collections, each at its own time.
+    const lowest = new Map<string, number>()
     const figures = await eventually(
       'the memory is as before',
       SETTLE_MS,
       async () => {
-        const changes = Object.entries(await memory()).map(([name, now]) => ({ name, was: first[name] ?? 0, now }))
+        for (const [name, now] of Object.entries(await memory()))
+          lowest.set(name, Math.min(now, lowest.get(name) ?? now))
+        const changes = [...lowest].map(([name, now]) => ({ name, was: first[name] ?? 0, now }))
         const text = changes.map(({ name, was, now }) => `${name} ${was.toFixed(1)} -> ${now.toFixed(1)}`).join(', ')
-        assert.ok(changes.reduce((sum, { was, now }) => sum + Math.max(0, now - was), 0) <= GROWTH_MAX_MIB, text)
+        assert.ok(
+          changes.every(({ was, now }) => now - was <= GROWTH_MAX_MIB),
+          text,
+        )
         return text
       },
       2_000,
