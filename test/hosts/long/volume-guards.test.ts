@@ -132,7 +132,7 @@ test('a single writer refuses a second replica, and waits for a container that w
   await cluster.hostOf('one', 2)
 })
 
-test('after a rename by docker stack deploy, which prints no warnings, docker service ps names the other writer', async () => {
+test('after a rename by docker stack deploy, docker service ps names the other writer', async () => {
   for (const name of ['old', 'new']) {
     const service = '{ image: busybox, init: true, command: sleep 900, volumes: ["data:/d"] }'
     const input = `version: "3.8"\nservices: { ${name}: ${service} }\nvolumes: { data: {} }`

@@ -7,7 +7,7 @@ import { playHistory } from '../long/volume-history/steps.ts'
 import { Violation } from '../long/volume-history/team.ts'
 import { releasedBuild, STICKY_VOLUMES } from './released-build.ts'
 
-for (const seed of [1, 2])
+for (const seed of [1, 3, 4])
   test(`history SEED=${seed} finds that ${STICKY_VOLUMES} breaks the rule of volumes`, async t => {
     await using hosts = await Hosts.up('shoaloldhistory', await releasedBuild(STICKY_VOLUMES))
     await hosts.lab.importBusybox(WORKERS)

@@ -150,6 +150,7 @@ export class Team {
         assert(this.mayAsk || this.hosts.off !== undefined, tasks.waits)
         return performance.now() - waits.sinceMs > SETTLED_MS ? tasks.waits : undefined
       }
+      waits = { text: '', sinceMs: 0 }
       const filters = JSON.stringify({ volume: [this.volume], label: [`com.docker.stack.namespace=${this.stack}`] })
       const lists = this.hosts.running.map(host =>
         this.hosts.api(host).get<readonly { Id: string }[]>('/containers/json', { filters }),
@@ -157,6 +158,8 @@ export class Team {
       const ids = (await Promise.all(lists)).flat().map(({ Id }) => Id)
       assert.deepEqual(ids.sort(), tasks.map(({ container }) => container).sort())
       return tasks
+    }).catch((error: unknown) => {
+      throw waits.text === '' ? error : new Violation(`the service waits, though its data is there: ${waits.text}`)
     })
   }
 
