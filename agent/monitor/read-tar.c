@@ -155,8 +155,10 @@ static void apply_record(struct entry *e, const char *key, const char *value, si
     else if (strcmp(key, "size") == 0) stored = strtoll(value, NULL, 10);
     else if (strcmp(key, "mtime") == 0) e->mtime = time_of(value);
     else if (strncmp(key, "GNU.sparse.", 11) == 0) apply_sparse(key + 11, value, sparse);
-    else if (strncmp(key, "SCHILY.xattr.", 13) == 0 && e->attribute_count < ATTRIBUTES_MAX)
+    else if (strncmp(key, "SCHILY.xattr.", 13) == 0) {
+        if (e->attribute_count == ATTRIBUTES_MAX) refuse("malformed", "an entry has more than 256 extended attributes");
         attributes[e->attribute_count++] = (struct attribute){ key + 13, value, length };
+    }
 }
 
 /* Changes the text: keys and values end with a zero byte then, in place of "=" and the newline. */

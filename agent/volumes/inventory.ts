@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs'
 import type { VolumeInventory } from '../../src/api/swarm/volumes.ts'
 import { expiryOf, isEmpty } from '../engine/volume/kept-volumes.ts'
 import type { VolumeRecord } from '../engine/volume/volume-records.ts'
@@ -17,7 +18,9 @@ export async function takeInventory(host: VolumeHost, marks: OwnerMarks): Promis
   const named = host.engine.volumeIndex.all().filter(({ anonymous }) => !anonymous)
   const ids = new Map(marks.entries().map(([name, mark]) => [name, mark.isBlank === true ? undefined : mark.id]))
   const listed = named.toSorted((a, b) => Number(ids.has(b.name)) - Number(ids.has(a.name))).slice(0, INVENTORY_MAX)
-  const plain = listed.filter(record => isPlain(record) && (!ids.has(record.name) || ids.get(record.name)))
+  const hasData = (name: string): boolean =>
+    (!ids.has(name) || ids.get(name) !== undefined) && existsSync(dataFolderOf(host, name))
+  const plain = listed.filter(record => isPlain(record) && hasData(record.name))
   const unmarked = plain.filter(({ name }) => !ids.has(name))
   const empty: string[] = []
   for (const { name } of unmarked) if (await isVolumeEmpty(host, name)) empty.push(name)

@@ -4,6 +4,7 @@ import type { Labels } from '../../src/api/swarm/label-values.ts'
 import type { Volume } from '../../src/api/swarm/objects.ts'
 import { dataEpoch } from '../../src/api/swarm/volume/data-epoch.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
+import { messageOf } from '../../src/base/errors.ts'
 import { syncDirectory } from '../disk/durable-file.ts'
 import { EXPIRES_LABEL, isEmpty, MARK_FILE } from '../engine/volume/kept-volumes.ts'
 import type { VolumeRecord } from '../engine/volume/volume-records.ts'
@@ -49,7 +50,9 @@ export class LocalData {
     const isOwn = mark?.id === volume.id && mark.isRetired !== true
     if (isOwn && mark.epoch > epoch) return { kind: 'waits', why: 'its record is outdated' }
     if (isOwn && mark.epoch === epoch) return this.#finish(volume, mark)
-    if (volume.source !== undefined) return this.#take(volume, volume.source)
+    // A user waits for this, and must hear of every obstacle.
+    if (volume.source !== undefined)
+      return this.#take(volume, volume.source).catch((error: unknown) => missing(messageOf(error)))
     if (!volume.hasData && labels === undefined) return { kind: 'unused' }
     if (volume.epoch === 0) {
       if (volume.hasData && record === undefined) return { kind: 'gone' }
@@ -74,11 +77,12 @@ export class LocalData {
     const { engine } = this.#host
     const name = volumeName(volume)
     const chosen = engine.volumeIndex.find(source)
-    if (chosen === undefined || !isPlain(chosen)) return missing(`the chosen volume ${source} is gone`)
+    if (chosen === undefined || !isPlain(chosen) || !existsSync(dataFolderOf(this.#host, source)))
+      return missing(`the chosen volume ${source} is gone`)
     const mark = { id: volume.id, epoch: dataEpoch(volume), ...(source !== name && { taking: source }) }
     if (source !== name) {
       const [writer] = await writersOf(this.#host, [name, source])
-      if (writer !== undefined) return { kind: 'waits', why: `container ${writer.name} uses ${name} or ${source}` }
+      if (writer !== undefined) return missing(`the chosen data is taken when container ${writer.name} has stopped`)
       for (const each of [name, source]) refuseOwnDisk(this.#host, each)
       if (engine.volumeIndex.find(name) !== undefined) await setAside(this.#host, volume, this.#marks.get(name))
       const { [EXPIRES_LABEL]: _expires, ...labels } = chosen.labels ?? {}

@@ -32,6 +32,7 @@ export async function setAside(host: VolumeHost, volume: Volume, mark: OwnerMark
   }
   mkdirSync(data, { recursive: true, mode: 0o755 })
   await syncDirectory(join(host.volumesFolder, name))
+  await host.engine.keptVolumes.rewrite(name)
 }
 
 /**

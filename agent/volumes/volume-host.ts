@@ -2,6 +2,7 @@ import type { Duplex } from 'node:stream'
 import type { ContainerInspectResponse } from '../../src/api/engine/engine-json.ts'
 import type { Task } from '../../src/api/swarm/objects.ts'
 import type { Clock } from '../../src/base/clock.ts'
+import type { KeyedMutex } from '../../src/base/keyed-mutex.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Random } from '../../src/base/random.ts'
 import type { RpcCallOptions, RpcMethod } from '../../src/base/rpc.ts'
@@ -39,6 +40,8 @@ export interface VolumeHost {
   readonly runHook: (containerId: string, command: string, signal: AbortSignal) => Promise<void>
   /** Pulls the task's image. @throws if this node could not start it */
   readonly prepareFor: (task: Task, signal: AbortSignal) => Promise<void>
+  /** By container id. */
+  readonly freezeTurns: KeyedMutex
   readonly clock: Clock
   readonly random: Random
   readonly logger: Logger

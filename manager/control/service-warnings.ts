@@ -1,6 +1,11 @@
+import { make } from '../../src/api/codec/codec.ts'
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
+import { orReason } from '../../src/api/swarm/label-values.ts'
 import { misplacedLabels, misplacedText } from '../../src/api/swarm/misplaced-labels.ts'
-import type { Service } from '../../src/api/swarm/objects.ts'
+import type { Service, Volume } from '../../src/api/swarm/objects.ts'
+import { taskContext } from '../../src/api/swarm/task-context.ts'
+import { expandTemplate } from '../../src/api/swarm/template.ts'
+import { isPerSlot } from '../../src/api/swarm/volume/sticky-mounts.ts'
 import { FOLLOW_LABEL, SINGLE_WRITER_LABEL } from '../../src/api/swarm/volume/volume-labels.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { compareClaims, hostOfVolume } from '../store/volume-records.ts'
@@ -12,12 +17,13 @@ export function serviceWarnings(view: StoreView, service: Service): readonly str
   const before = previousSpec === undefined ? undefined : { ...service, spec: previousSpec }
   const known = before === undefined ? [] : warningsOf(view, before)
   const warnings = warningsOf(view, service).filter(warning => !known.includes(warning))
-  return [...new Set([...warnings, ...(before === undefined ? [] : replacedVolumes(view, before, service))])]
+  return [...new Set([...warnings, ...(before === undefined ? [] : changedMounts(view, before, service))])]
 }
 
 function warningsOf(view: StoreView, service: Service): readonly string[] {
   const { spec } = service
-  const uses = volumeUses(view, service).filter(([use]) => use.isSticky)
+  const all = volumeUses(view, service)
+  const uses = all.filter(([use]) => use.isSticky)
   const written = uses.find(([{ mount }]) => !mount.readOnly)?.[0].mount
   return [
     ...(spec?.replicated !== undefined && replicasOf(spec) > 1 ? replicaWarning(uses) : []),
@@ -36,6 +42,7 @@ function warningsOf(view: StoreView, service: Service): readonly string[] {
             `renamed, remove it. The label ${SINGLE_WRITER_LABEL}=false says that several writers are meant`,
         ),
     ),
+    ...all.flatMap(([use]) => looseWarning(view, use)),
     ...misplacedLabels(spec).map(misplacedText),
   ]
 }
@@ -52,20 +59,56 @@ function replicaWarning(uses: readonly (readonly [VolumeUse, readonly VolumeUse[
   return [`${what}; the label ${FOLLOW_LABEL}=never lets replicas start anywhere, with an empty volume`]
 }
 
-/** A volume that gives its place to one that no service has used: often a rename, which takes no data along. */
-function replacedVolumes(view: StoreView, before: Service, service: Service): readonly string[] {
-  const [old = [], mounts = []] = [before, service].map(({ spec }) =>
-    (spec?.task?.container?.mounts ?? []).filter(({ type }) => type === 'volume'),
+/** A mount that looks like one of the sticky volume of its name, and gets other data. */
+function looseWarning(view: StoreView, { service, mount, isSticky, labels }: VolumeUse): readonly string[] {
+  const { source } = mount
+  if (service.spec?.replicatedJob !== undefined && isPerSlot(mount))
+    return [`the first task of a job has its node's id as {{.Task.Slot}}, so ${source} is not the volume of a replica`]
+  const data = dataOf(view, source)
+  if (isSticky || data === undefined || FOLLOW_LABEL in labels) return []
+  const where = `volume ${source} has its data on node ${hostOfVolume(view, data)}`
+  if (Object.keys(mount.volume?.driver?.options ?? {}).length > 0)
+    return [`${where}, where the new driver options have no effect; give the volume another name for them`]
+  return [`${where}, but is not sticky in this service: tasks on other nodes get an empty volume of their own`]
+}
+
+/** Changes of mounts after which the program no longer finds its files. Templates count as those of the first slot. */
+function changedMounts(view: StoreView, before: Service, service: Service): readonly string[] {
+  const [old = [], mounts = []] = [before, service].map(each =>
+    (each.spec?.task?.container?.mounts ?? [])
+      .filter(({ type }) => type === 'volume')
+      .map(({ source, target }) => ({ target, source: firstName(each, source) })),
   )
   return old.flatMap(({ source, target }) => {
-    const [data] = view.volumesNamed(source).toSorted(compareClaims)
+    const data = dataOf(view, source)
+    if (data === undefined || mounts.some(mount => mount.source === source && mount.target === target)) return []
+    const moved = mounts.find(mount => mount.source === source)
+    if (moved !== undefined)
+      return (
+        `volume ${source} moves from ${target} to ${moved.target}; ` +
+        `a program that still uses ${target} starts without its data, and loses what it writes there`
+      )
     const name = mounts.find(mount => mount.target === target)?.source ?? ''
-    if (data === undefined || name === '' || view.volumesNamed(name).some(({ hasData }) => hasData)) return []
-    if (name.includes('{{') || mounts.some(mount => mount.source === source)) return []
+    if (name === '' || dataOf(view, name) !== undefined) return []
     const host = hostOfVolume(view, data)
     return (
       `volume ${name} replaces ${source} at ${target}, without its data, which stays on node ${host}; to take it ` +
       `along, scale the service to 0 and run \`shoal volume use ${name} --node ${host} --source ${source}\``
     )
   })
+}
+
+function firstName({ id, spec }: Service, source: string): string {
+  if (!source.includes('{{')) return source
+  if (/\.Node\b/.test(source)) return ''
+  const task = make('Task', { serviceId: id, slot: 1, serviceAnnotations: spec?.annotations })
+  const expanded = orReason(() => ({ name: expandTemplate(source, taskContext(task, undefined)) }))
+  return typeof expanded === 'string' ? '' : expanded.name
+}
+
+function dataOf(view: StoreView, name: string): Volume | undefined {
+  return view
+    .volumesNamed(name)
+    .toSorted(compareClaims)
+    .find(({ hasData }) => hasData)
 }

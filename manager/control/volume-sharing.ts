@@ -75,7 +75,10 @@ export function refuseBadSharing(
 /** Whether both write the same files, and neither says that this is meant. */
 export function mayCollide(a: VolumeUse, b: VolumeUse): boolean {
   const isOpen = (use: VolumeUse): boolean =>
-    use.isSticky && tasksAtOnce(use.service) > 0 && storedVolumeSettings(use.labels).hasSingleWriter !== false
+    use.isSticky &&
+    !(isPerSlot(use.mount) && use.service.spec?.replicatedJob) &&
+    tasksAtOnce(use.service) > 0 &&
+    storedVolumeSettings(use.labels).hasSingleWriter !== false
   return writeSameFiles(a, b) && isOpen(a) && isOpen(b)
 }
 

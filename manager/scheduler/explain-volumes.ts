@@ -19,7 +19,13 @@ export function explainVolumes(
   const [first] = bound
   if (first === undefined) return ''
   const common = first.homes.find(({ nodeId }) => bound.every(need => need.homes.some(home => home.nodeId === nodeId)))
-  if (common === undefined) return `${bound.map(whereIs).join(', ')}; \`shoal volume move\` brings them together`
+  if (common === undefined) {
+    const to = first.homes[0]?.hostname
+    const moves = bound
+      .filter(need => !need.homes.some(({ hostname }) => hostname === to))
+      .map(({ name }) => `\`shoal volume move ${name} --to ${to}\``)
+    return `${bound.map(whereIs).join(', ')}; ${moves.join(' and ') || '`shoal volume move`'} brings them together`
+  }
   const load = loads.get(common.nodeId)
   const lacks = load === undefined ? [] : (filters.find(filter => !filter.isFit(load))?.lacks(load) ?? [])
   return (

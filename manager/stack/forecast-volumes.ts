@@ -1,6 +1,6 @@
 import type { Task } from '../../src/api/swarm/objects.ts'
 import type { StackChange } from '../../src/api/swarm/stacks.ts'
-import { isNamedBy } from '../../src/api/swarm/volume/sticky-mounts.ts'
+import { isNamedBy, plainVolumeMounts } from '../../src/api/swarm/volume/sticky-mounts.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { VolumeHomes } from '../scheduler/volume-homes.ts'
 import type { StoreView } from '../store/object-store.ts'
@@ -36,11 +36,17 @@ export function forecastVolumes(
       return `volume ${name} starts ${isFound ? 'with the data found' : 'empty'} on node ${host}`
     }),
   )
-  const mounts = view.get('service', id)?.spec?.task?.container?.mounts ?? []
+  const service = view.get('service', id)
+  const mounts = service?.spec?.task?.container?.mounts ?? []
+  const plain = service === undefined ? [] : plainVolumeMounts(service, service.spec?.task)
   const ended = new Set(ending.flatMap(task => task.volumes?.ids ?? []))
   const left = (action === 'update' || action === 'remove' ? view.list('volume') : [])
     .filter(volume => volume.hasData && !used.has(volume.id) && volume.users.some(user => user.service === serviceName))
-    .filter(volume => ended.has(volume.id) || !mounts.some(mount => isNamedBy(mount, volumeName(volume))))
+    .filter(volume => {
+      const mount = mounts.find(each => isNamedBy(each, volumeName(volume)))
+      // A mount that is no longer sticky has a warning of its own.
+      return mount === undefined || (ended.has(volume.id) && plain.includes(mount))
+    })
     .map(
       volume => `volume ${volumeName(volume)} on node ${hostOfVolume(view, volume)} is left behind; its data is kept`,
     )

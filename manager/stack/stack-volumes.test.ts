@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make, type Draft } from '../../src/api/codec/codec.ts'
-import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
+import type { Mount, ServiceSpec } from '../../src/api/swarm/specs.ts'
 import { VolumeWorld } from '../../test/support/volume-world.ts'
 import { StackService } from './stack-service.ts'
 
@@ -82,6 +82,28 @@ test('warnings are given once: of replicas, start-first, and a volume that repla
   assert.equal(await stacks.deploy(scaled(3)), '')
   assert.match(await stacks.deploy(scaled(1, { update: { order: 'start-first' } })), /^with start-first/)
   assert.match(await stacks.deploy(scaled(1, { source: 'pgdata' })), /pgdata replaces data at \/data, without its data/)
+})
+
+test('changes of a mount that part a program from its data are warned of', async () => {
+  const withMount = (mount: Draft<Mount>, more: Options = {}) => ({
+    ...service('db', more),
+    task: {
+      container: { image: 'app', mounts: [{ type: 'volume' as const, source: 'data', target: '/data', ...mount }] },
+    },
+  })
+  const other = (more: Options) => ({ ...service('other', { image: 'tool', ...more }), replicated: undefined })
+  const cases: readonly (readonly [Draft<ServiceSpec>, RegExp])[] = [
+    [withMount({ source: 'data-{{.Task.Slot}}' }), /`shoal volume use data-1 --node n1 --source data`/],
+    [withMount({ target: '/db' }), /volume data moves from \/data to \/db/],
+    [withMount({ volume: { driver: { options: { type: 'tmpfs' } } } }), /the new driver options have no effect/],
+    [other({ global: {} }), /is not sticky in this service/],
+    [other({ replicatedJob: {}, source: 'data-{{.Task.Slot}}' }), /^the first task of a job has its node's id/],
+  ]
+  for (const [spec, warning] of cases) {
+    await using stacks = await createStacks()
+    await stacks.deploy([service('db')])
+    assert.match(await stacks.deploy([spec]), warning)
+  }
 })
 
 test('a plan says what happens to data', async () => {

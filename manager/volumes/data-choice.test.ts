@@ -213,3 +213,14 @@ test('the volume that a replica left behind does not keep copies and moves from 
   await world.run(5_000)
   assert.deepEqual([world.places(), world.store.view().list('volume').length], [['db.1@n2'], 1])
 })
+
+test('the commands that a waiting task names bring its volumes together', async () => {
+  await using world = await VolumeWorld.create(NODES, [])
+  world.report('n2', { plain: ['left', 'right'], empty: ['right'] })
+  world.report('n3', { plain: ['right'] })
+  await world.add(stickyService('db', ['left', 'right']))
+  assert.match(world.places().join(), /`shoal volume move right --to n2` brings them together/)
+  await world.move({ name: 'right', to: 'n2' })
+  await world.run(5_000)
+  assert.deepEqual(world.places(), ['db.1@n2'])
+})

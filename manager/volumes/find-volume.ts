@@ -56,10 +56,12 @@ export function lookUpVolume(
   const named = tx.volumesNamed(name).filter(volume => isOn(volume.nodeId, hostnameOf(volume)))
   const current = named.filter(volume => !isLeftover(tx, volume))
   const known = current.length > 0 ? current : named
-  const holders = inventories
+  const found = inventories
     .holdersOf(name)
     .flatMap(id => tx.get('node', id) ?? [])
     .filter(node => isOn(node.id, hostOf(node)))
+  const filled = found.filter(({ id }) => !inventories.isEmpty(name, id))
+  const holders = filled.length > 0 ? filled : found
   const hosts = known.length > 0 ? known.map(hostnameOf) : holders.map(hostOf)
   if (hosts.length > 1)
     throw new ShoalError(

@@ -17,7 +17,7 @@ import { hostOf, whyClosed } from '../scheduler/found-data.ts'
 import { VolumeHomes } from '../scheduler/volume-homes.ts'
 import { useCommand } from '../scheduler/choose-data.ts'
 import type { NodeInventories } from './node-inventories.ts'
-import { nextTasksOf } from './volume-group.ts'
+import { looseTaskOn, nextTasksOf } from './volume-group.ts'
 
 export interface ListContext {
   readonly nowMs: number
@@ -87,7 +87,9 @@ function unusedVolumes(view: StoreView, inventories: NodeInventories): readonly 
       if (records.some(volume => volume.nodeId === nodeId)) return []
       if (Object.hasOwn(setAside, name)) return { name, of: originOf(name), nodeId, expiresAtMs: setAside[name] ?? 0 }
       const isKnown = records.length > 0 || Object.hasOwn(marks, name) || sticky.has(name)
-      return isKnown && !inventories.isEmpty(name, nodeId) ? { name, of: name, nodeId } : []
+      return isKnown && !inventories.isEmpty(name, nodeId) && !looseTaskOn(view, nodeId, name)
+        ? { name, of: name, nodeId }
+        : []
     })
   })
 }

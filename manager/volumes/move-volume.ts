@@ -1,4 +1,5 @@
 import type { Node, Volume } from '../../src/api/swarm/objects.ts'
+import { stickyMounts } from '../../src/api/swarm/volume/sticky-mounts.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { whyUnavailable } from '../../src/api/swarm/volume/volume-state.ts'
 import type { MoveVolumeRequest } from '../../src/api/swarm/volumes.ts'
@@ -12,7 +13,7 @@ import { findNode, findVolume } from './find-volume.ts'
 import { chooseCopy, takeOver, whyStillWritten } from './take-over.ts'
 import { whyNoSource } from './tend-moves.ts'
 import { beginMove, failMove, newTransfer, type TransferStart } from './transfers.ts'
-import { groupOf, isLeftover, type VolumeGroup } from './volume-group.ts'
+import { groupOf, isLeftover, looseTaskOn, type VolumeGroup } from './volume-group.ts'
 
 export interface MoveContext extends TransferStart {
   readonly inventories: VolumeInventories
@@ -61,6 +62,10 @@ function moveLive(asked: Asked): void {
     throw refused(asked, whyUnavailable(volume, node, false) ?? `node ${volume.hostname} is not ready`)
   const why = whyNoSource(asked, group)
   if (why !== undefined) throw refused(asked, why)
+  const [loose] = group.flatMap(each => looseTaskOn(tx, each.nodeId, volumeName(each)) ?? [])
+  // A task that is not bound yet gets its record in a moment.
+  if (loose !== undefined && stickyMounts(tx.get('service', loose.serviceId), loose).length === 0)
+    throw refused(asked, `service ${loose.serviceAnnotations?.name} uses it there, and would not follow; stop it first`)
   const move = newTransfer(asked, targetOf(asked).id)
   for (const each of group) tx.update('volume', beginMove(each, move))
 }

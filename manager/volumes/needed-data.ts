@@ -15,7 +15,7 @@ export function findNeeded(view: StoreView, names: readonly string[]): readonly 
   return names.filter(name => isMounted(name) || standsIn(name))
 }
 
-export function mountedByServices(view: StoreView): (name: string) => boolean {
+function mountedByServices(view: StoreView): (name: string) => boolean {
   const mounts = view.list('service').flatMap(({ spec }) => spec?.task?.container?.mounts ?? [])
   const plain = new Set(mounts.filter(({ type }) => type === 'volume').map(({ source }) => source))
   const templates = mounts.filter(({ source }) => source.includes('{{'))

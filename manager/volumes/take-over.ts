@@ -1,5 +1,5 @@
 import type { Node, Task, Volume, VolumeCopy } from '../../src/api/swarm/objects.ts'
-import { isAtLeast, stateOf } from '../../src/api/swarm/task-state.ts'
+import { isAtLeast, isTaskDesired, stateOf } from '../../src/api/swarm/task-state.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { timeText } from '../../src/api/swarm/volume/volume-state.ts'
 import type { StoreView, StoreWrite } from '../store/object-store.ts'
@@ -32,10 +32,13 @@ export function whyStillWritten(
   { force, nowMs, leadsSinceMs }: Readonly<{ force: boolean; nowMs: number; leadsSinceMs: number }>,
 ): string | undefined {
   const node = view.get('node', volumes[0].nodeId)
-  const [writer] = liveTasksOf(view, volumes).filter(task => isAtLeast(stateOf(task), 'assigned'))
+  const writers = liveTasksOf(view, volumes).filter(task => isAtLeast(stateOf(task), 'assigned'))
+  const writer = writers.find(isTaskDesired) ?? writers[0]
   if (node === undefined || writer === undefined) return undefined
-  if (node.status?.state !== 'down')
-    return `service ${writer.serviceAnnotations?.name ?? ''} uses it on node ${hostOf(node)}; scale it to 0 first`
+  if (node.status?.state !== 'down') {
+    const remedy = isTaskDesired(writer) ? 'scale it to 0 first' : 'its task is stopping, so try again in a moment'
+    return `service ${writer.serviceAnnotations?.name ?? ''} uses it on node ${hostOf(node)}; ${remedy}`
+  }
   if (force || (fencedAtMs(groupOf(view, volumes[0]), node, leadsSinceMs) ?? Infinity) <= nowMs) return undefined
   return `node ${hostOf(node)} may only be cut off, and still write to it; make sure that it is off, then add --force`
 }

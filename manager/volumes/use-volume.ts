@@ -1,4 +1,5 @@
-import type { Node, Volume } from '../../src/api/swarm/objects.ts'
+import type { Node, Service, Volume } from '../../src/api/swarm/objects.ts'
+import { isNamedBy } from '../../src/api/swarm/volume/sticky-mounts.ts'
 import { isVolumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import type { UseVolumeRequest } from '../../src/api/swarm/volumes.ts'
 import { ShoalError } from '../../src/base/errors.ts'
@@ -7,7 +8,6 @@ import type { StoreTx } from '../store/object-store.ts'
 import { areVolumesKept, compareClaims, isPrimary, newVolume } from '../store/volume-records.ts'
 import { findNode } from './find-volume.ts'
 import type { MoveContext } from './move-volume.ts'
-import { mountedByServices } from './needed-data.ts'
 import { whyStillWritten } from './take-over.ts'
 import { beginEpoch } from './transfers.ts'
 import { liveTasksOf } from './volume-group.ts'
@@ -66,7 +66,12 @@ function whyRefused(
   if (isEmpty) return source === '' ? undefined : 'give either a source or --empty'
   if (!inventories.holdersOf(from).includes(node.id))
     return `node ${host} has no volume ${from}; \`shoal volume status ${name}\` lists what there is`
-  return from !== name && mountedByServices(tx)(from) ? `a service still mounts volume ${from}` : undefined
+  const mounts = ({ spec }: Service): boolean =>
+    spec?.task?.container?.mounts.some(each => isNamedBy(each, from)) === true
+  const user = from === name ? undefined : tx.list('service').find(mounts)?.spec?.annotations?.name
+  return user === undefined
+    ? undefined
+    : `service ${user} still mounts volume ${from}; first change that mount, with 0 replicas in the same update`
 }
 
 function withData(volume: Volume, node: Node, source: string | undefined, nowMs: number): Volume {

@@ -1,9 +1,9 @@
 import { make } from '../../src/api/codec/codec.ts'
 import type { Service, Task, Volume } from '../../src/api/swarm/objects.ts'
-import { isTaskLive } from '../../src/api/swarm/task-state.ts'
+import { isTaskDesired, isTaskLive } from '../../src/api/swarm/task-state.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import type { StoreView } from '../store/object-store.ts'
-import { activeSlots, isPrimary } from '../store/volume-records.ts'
+import { activeSlots, isPrimary, volumesOfTask } from '../store/volume-records.ts'
 
 /** Volumes of one node that move and are copied together, because slots use several of them. Never empty. */
 export type VolumeGroup = readonly [Volume, ...Volume[]]
@@ -84,4 +84,13 @@ export function isLeftover(view: StoreView, volume: Volume): boolean {
     liveTasksOf(view, [volume]).length === 0 &&
     volume.users.every(({ service, slot }) => !activeSlots(view, service).has(slot))
   )
+}
+
+/** A live task on the node that mounts a volume of this name without being bound to it, as those of global services. */
+export function looseTaskOn(view: StoreView, nodeId: string, name: string): Task | undefined {
+  const isBound = (task: Task): boolean => volumesOfTask(view, task).some(volume => volumeName(volume) === name)
+  const mounts = ({ spec }: Task): boolean => spec?.container?.mounts.some(each => each.source === name) === true
+  return view
+    .tasksOfNode(nodeId)
+    .find(task => isTaskDesired(task) && isTaskLive(task) && mounts(task) && !isBound(task))
 }

@@ -245,3 +245,12 @@ test("a layer's whiteouts become those of overlayfs, and lead nowhere else", { s
     assert.ok(keptTar(folder).equals(tar))
   }),
 )
+
+test('an entry with more extended attributes than can be kept is refused', { skip }, () =>
+  inFolder(folder => {
+    const records = Array.from({ length: 257 }, (_, at) => `SCHILY.xattr.user.a${at}:=x`)
+    writeFileSync(join(folder, 'file'), '')
+    const tar = execFileSync('tar', ['-c', '--format=posix', `--pax-option=${records.join()}`, '-C', folder, 'file'])
+    assert.match(unpackLayer(folder, tar).stderr, /more than 256 extended attributes/)
+  }),
+)

@@ -5,7 +5,7 @@ import type { Clock } from '../../../src/base/clock.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import { syncDirectory } from '../../disk/durable-file.ts'
 import type { EventLog } from '../event-log.ts'
-import type { VolumeIndex, VolumeRecord } from './volume-records.ts'
+import type { VolumeRecord, VolumeRecords } from './volume-records.ts'
 
 /** Beside the data of a volume that a service of a cluster has used. It stays when the host leaves the cluster. */
 export const MARK_FILE = 'owner.json'
@@ -20,7 +20,7 @@ export type FindNeeded = (names: readonly string[]) => Promise<readonly string[]
 
 export interface KeptVolumesOptions {
   readonly root: string
-  readonly index: VolumeIndex
+  readonly index: VolumeRecords
   readonly create: (name: string, labels: Readonly<Record<string, string>>) => Promise<unknown>
   readonly events: EventLog
   readonly clock: Clock
@@ -55,6 +55,12 @@ export class KeptVolumes {
     )
     const open = named.map(({ name }) => name).filter(name => !kept.has(name))
     return new Set([...kept, ...((open.length > 0 && (await this.#findNeeded?.(open))) || [])])
+  }
+
+  /** Stores the volume's record again, whose folder somebody may have deleted. */
+  async rewrite(name: string): Promise<void> {
+    const record = this.#options.index.find(name)
+    if (record !== undefined) await this.#options.index.save(record)
   }
 
   /** Renames a folder into the new volume `NAME.SUFFIX`, which is deleted after a week unless it is kept for good. */

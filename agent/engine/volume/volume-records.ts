@@ -1,4 +1,4 @@
-import { renameSync, rmdirSync, statSync, unlinkSync } from 'node:fs'
+import { existsSync, renameSync, rmdirSync, statSync, unlinkSync } from 'node:fs'
 import { mkdir, readdir, rmdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isDiskFull, messageOf, ShoalError } from '../../../src/base/errors.ts'
@@ -136,8 +136,9 @@ export class VolumeRecords {
     try {
       renameSync(join(root, name), removed)
     } catch (error) {
-      if (!isDiskFull(error)) throw error
-      // The new name may need a block. The record goes last, so that a crash leaves a volume to remove again.
+      if (!isDiskFull(error) && existsSync(join(root, name))) throw error
+      // The new name may need a block, or the folder was deleted by hand.
+      // The record goes last, so that a crash leaves a volume to remove again.
       await this.#options.trees.remove(join(root, name, '_data'))
       await this.#options.trees.remove(join(root, name))
     }

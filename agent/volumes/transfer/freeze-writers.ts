@@ -1,3 +1,4 @@
+import { createLatch } from '../../../src/base/latch.ts'
 import { isFrozen, freeze, thaw } from '../../engine/container/run/freezer.ts'
 import type { VolumeHost } from '../volume-host.ts'
 
@@ -21,6 +22,30 @@ export async function freezeWriters(
   containerIds: readonly string[],
   limitMs: number,
 ): Promise<Freeze> {
+  // A copy and a backup take turns: the first to end would thaw the containers under the other.
+  const over = createLatch()
+  for (const id of containerIds.toSorted())
+    await new Promise<void>(
+      onTurn =>
+        void host.freezeTurns.run(id, () => {
+          onTurn()
+          return over.opened
+        }),
+    )
+  try {
+    return await freezeNow(host, containerIds, limitMs, () => over.open())
+  } catch (error) {
+    over.open()
+    throw error
+  }
+}
+
+async function freezeNow(
+  host: VolumeHost,
+  containerIds: readonly string[],
+  limitMs: number,
+  onEnd: () => void,
+): Promise<Freeze> {
   const { kernel, clock, engine } = host
   const all = containerIds.flatMap(id => engine.cgroupOf(id) ?? [])
   const cgroups = all.filter(cgroup => !isFrozen(kernel, cgroup))
@@ -38,6 +63,7 @@ export async function freezeWriters(
     const wasFrozen = all.every(cgroup => isFrozen(kernel, cgroup))
     for (const cgroup of cgroups) thawQuietly(host, cgroup)
     watchdog.end('x')
+    onEnd()
     return wasFrozen && !isExpired
   }
   const timer = clock.after(limitMs, () => {

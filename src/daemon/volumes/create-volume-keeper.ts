@@ -15,6 +15,7 @@ import { VOLUME_NODE_RPC } from '../../api/codec/methods.ts'
 import type { Task } from '../../api/swarm/objects.ts'
 import { abortable } from '../../base/abort.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
+import { KeyedMutex } from '../../base/keyed-mutex.ts'
 import type { RpcClient, RpcDialer } from '../../base/rpc.ts'
 import type { DaemonConfig } from '../config/daemon-config.ts'
 import { RelayStream } from '../task-access/relay-stream.ts'
@@ -38,6 +39,7 @@ export function createVolumeKeeper(parts: VolumeKeeperParts): VolumeKeeper {
   return new VolumeKeeper({
     ...parts,
     hostname: hostname(),
+    freezeTurns: new KeyedMutex(),
     volumesFolder: join(config.dataRoot, 'volumes'),
     runFolder: join(config.execRoot, 'sticky-volumes'),
     leader: {

@@ -1,7 +1,7 @@
 /** What keeps the data of services from careless commands, on real hosts. volume-history has their orders. */
 import assert from 'node:assert/strict'
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { after, afterEach, before, test } from 'node:test'
 import { dispose } from '../../support/dispose.ts'
 import { Lab } from '../../support/lab.ts'
@@ -154,6 +154,23 @@ test('a task does not start while the disk that was mounted at its volume is awa
   await cluster.errorOf('disk', /no suitable node .*the disk that was mounted at \S+ is not there/)
   await lab.lab('exec', '3', 'mount', '--bind', disk, data)
   await cluster.hostOf('disk', 3)
+})
+
+test('a volume whose folder was deleted by hand cannot be chosen, but can start empty or be removed', async () => {
+  await Promise.all([fill(2, 'vanished', 'x'), fill(2, 'unlisted', 'x')])
+  await cluster.create('vanished', ['vanished'])
+  await cluster.hostOf('vanished', 2)
+  await stop('vanished', 2)
+  for (const name of ['vanished', 'unlisted']) rmSync(dirname(cluster.dataOf(2, name)), { recursive: true })
+  await lab.ok(2, 'volume', 'rm', 'unlisted')
+  await cluster.docker('service', 'scale', '-d', 'vanished=1')
+  await cluster.errorOf('vanished', /no suitable node .*is missing on node h2/)
+  assert.match(await cluster.refusal('volume', 'use', 'vanished', '--node', 'h2'), /h2 has no volume vanished|is gone/)
+  await eventually('it is accepted', WAIT_MS, () =>
+    cluster.shoal('volume', 'use', 'vanished', '--node', 'h2', '--empty'),
+  )
+  await cluster.hostOf('vanished', 2)
+  assert(existsSync(join(cluster.volumesFolder(2), 'vanished/volume.json')))
 })
 
 test("a mount that misses the image's volume is warned of, by the deployment and by docker service ps", async () => {

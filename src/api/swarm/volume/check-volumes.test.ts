@@ -25,6 +25,7 @@ test('labels that are wrong, misspelt or without effect are refused by name', ()
     [specOf({ copies: '6' }), /a number from 0 to 5/],
     [specOf({ every: '10' }), /every: "10" is not a duration/],
     [specOf({ copys: '1' }), /shoal.volume.copys is unknown/],
+    [specOf({}, [PLAIN], { annotations: { labels: { 'shoal.volumes.copies': '1' } } }), /begin with shoal.volume\./],
     [specOf({ failover: '1m' }), /needs a copy to fail over to/],
     [specOf({ copies: '1', failover: '5s' }), /15s or more/],
     [specOf({ copies: '1' }, [NFS]), /copies needs a sticky volume/],

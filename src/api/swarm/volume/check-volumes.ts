@@ -4,6 +4,8 @@ import type { Mount, ServiceSpec } from '../specs.ts'
 import { isSticky, mountSettings, plainVolumeMounts } from './sticky-mounts.ts'
 import { FOLLOW_LABEL, readVolumeSettings, VOLUME_LABEL_PREFIX, volumeLabels } from './volume-labels.ts'
 
+const NEAR_PREFIX = /^\s*shoal[._-]volumes?[._-]/i
+
 /** Labels of volumes that are invalid, or ask for copies that would never be made. */
 export function volumeLabelProblems(spec: ServiceSpec): readonly string[] {
   const service = { spec }
@@ -21,6 +23,9 @@ export function volumeLabelProblems(spec: ServiceSpec): readonly string[] {
   ].flatMap(labels => asksForMore(labels) ?? [])
   return [
     ...problems,
+    ...Object.keys(spec.annotations?.labels ?? {})
+      .filter(label => NEAR_PREFIX.test(label) && !label.startsWith(VOLUME_LABEL_PREFIX))
+      .map(label => `label ${label} is unknown; those of volumes begin with ${VOLUME_LABEL_PREFIX}`),
     // Others only get a warning: their absence shows at once, that of backups when it is too late.
     ...misplacedLabels(spec)
       .filter(label => label.startsWith(VOLUME_LABEL_PREFIX))

@@ -42,13 +42,18 @@ export function whyUnavailable(volume: Volume, node: Node | undefined, isOneOfSe
     copy === undefined
       ? `it has no copy: restore a backup, or start without the data by \`${command} --empty\``
       : `\`${command} --from-copy\` starts it from the copy of ${timeText(copy.atMs)}`
+  const instead = remedy.replace('it has no copy: ', '')
   const where = `data of volume ${name} is on node ${host}`
-  if (node === undefined) return `data of volume ${name} was on node ${host}, which was removed; ${remedy}`
+  if (node === undefined)
+    return (
+      `data of volume ${name} was on node ${host}, which was removed; ` +
+      `join that host again if its disk is intact, or ${instead}`
+    )
   if (volume.missing !== undefined)
     return `data of volume ${name} is missing on node ${host}: ${volume.missing}; ${remedy}`
   if (node.status?.state === 'down') {
     const since = node.downSinceMs === 0 ? '' : ` since ${timeText(node.downSinceMs)}`
-    return `${where}, which has been down${since}; it waits for the node, or ${remedy.replace('it has no copy: ', '')}`
+    return `${where}, which has been down${since}; it waits for the node, or ${instead}`
   }
   if (node.spec?.availability !== 'drain') return undefined
   if (volume.move !== undefined) return `volume ${name} is being moved`

@@ -86,6 +86,11 @@ export async function awaitDrain(context: CliContext, nodeId: string): Promise<v
       .map(arrivalText)
       .join('\n'),
   )
+  const idle = Volumes.filter(({ NodeID, Services }) => NodeID === nodeId && Services.length === 0).map(
+    each => each.Name,
+  )
+  if (idle.length > 0)
+    print(context, `These volumes have no service, and stay on the node unless you move them: ${idle.join(', ')}`)
   const left = ended.flatMap(({ NodeID, Problem }) => (NodeID === nodeId ? (Problem ?? []) : []))
   if (left.length > 0) throw failure(`the node is drained, but not empty: ${left.join('; ')}`)
 }
