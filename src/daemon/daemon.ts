@@ -23,6 +23,7 @@ import { SystemClock } from '../platform/clock/system-clock.ts'
 import { BLOB_FOLDER, BlobFolder } from '../platform/files/blob-folder.ts'
 import { V8Heap } from '../platform/processes/buffer-collector.ts'
 import { HeapTrimmer } from '../platform/processes/heap-trimmer.ts'
+import { IdleCollector } from '../platform/processes/idle-collector.ts'
 import { LevelStore } from '../platform/storage/level-store.ts'
 import { TaskGroup } from '../base/task-group.ts'
 import { createClusterTlsReader } from '../ca/tls-info.ts'
@@ -115,6 +116,7 @@ export class Daemon implements AsyncDisposable {
     const kernel = createLinuxKernel()
     // A read passes through the daemon and two managers, and would wait for a turn in each beside busy containers.
     kernel.processes.preferShortTurns(process.pid)
+    this.#own(new IdleCollector(clock))
     this.#own(new HeapTrimmer(new V8Heap(), clock, () => kernel.processes.returnFreeMemory()))
     const id = engineId(config.dataRoot, random)
     const attachments: PlainAttachments = new PlainAttachments({ clock, logger, containers: () => engine.containers })

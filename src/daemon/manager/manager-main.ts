@@ -22,6 +22,7 @@ import { callCsi } from '../../platform/rpc/call-csi.ts'
 import { GrpcDialer } from '../../platform/rpc/grpc-dialer.ts'
 import { GrpcServer } from '../../platform/rpc/grpc-server.ts'
 import { createSecurePost } from '../../platform/rpc/secure-post.ts'
+import { IdleCollector } from '../../platform/processes/idle-collector.ts'
 import { KeyRing } from '../../platform/storage/key-ring.ts'
 import { LevelStore } from '../../platform/storage/level-store.ts'
 import { ThreadedLog } from '../../platform/storage/threaded-log.ts'
@@ -116,6 +117,7 @@ async function main(config: ManagerConfig, orders: ManagerOrders): Promise<void>
   })
   failureNote().clear()
   clock.after(WARM_UP_AFTER_MS, warmCodecs)
+  const collector = new IdleCollector(clock)
   const guard = new FolderWatcher(
     [config.stateFolder, join(config.stateFolder, 'raft'), join(config.stateFolder, 'state')],
     clock,
@@ -131,6 +133,7 @@ async function main(config: ManagerConfig, orders: ManagerOrders): Promise<void>
   )
   const end = (exitCode: number): void => {
     guard[Symbol.dispose]()
+    void collector[Symbol.asyncDispose]()
     certificates[Symbol.dispose]()
     manager[Symbol.asyncDispose]()
       .then(() => log[Symbol.asyncDispose]())

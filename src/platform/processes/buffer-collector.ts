@@ -75,15 +75,18 @@ export class V8Heap implements Heap {
   }
 
   collectYoung(): void {
-    if (this.#collect === undefined) {
-      // The flag gives `gc` to contexts that are created afterwards.
-      setFlagsFromString('--expose-gc')
-      this.#collect = runInNewContext('gc') as (options: object) => void
-    }
+    this.#collect ??= garbageCollector()
     this.#collect({ type: 'minor' })
   }
 
   afterFullCollection(callback: () => void): void {
     this.#finalizers.register({}, callback)
   }
+}
+
+/** V8's `gc`. Each call makes a context, so keep the result. */
+export function garbageCollector(): (options?: { readonly type: 'minor' }) => void {
+  // The flag gives `gc` to contexts that are created afterwards.
+  setFlagsFromString('--expose-gc')
+  return runInNewContext('gc') as () => void
 }

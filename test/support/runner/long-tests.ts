@@ -127,21 +127,21 @@ export const TURNS: readonly (readonly LongTest[])[] = [
       60,
       'agent/volumes agent/engine/volume manager/volumes manager/scheduler manager/control',
     ),
-    row(
-      'long/stream-table',
-      150,
-      'agent/monitor agent/engine/runtime src/http/server src/daemon/task-access src/client',
-    ),
   ],
   [
-    row('long/slow-hosts', 270, 'src/node src/platform/rpc manager/raft manager/dispatcher agent/volumes/transfer'),
-    row('long/refused-connections', 400, 'src/platform/rpc src/http/server src/dashboard/gate src/daemon/metrics'),
+    row('long/slow-hosts', 400, 'src/node src/platform/rpc manager/raft manager/dispatcher agent/volumes/transfer'),
+    row(
+      'long/stream-table',
+      200,
+      'agent/monitor agent/engine/runtime src/http/server src/daemon/task-access src/client',
+    ),
   ],
 ]
 
 /**
  * Not run by continuous integration: comparisons with a real dockerd, tests that have not passed five times in a row as
- * they are (`npm run test:extended`), and tests with machines for which no turn has time (`npm run test:hosts`).
+ * they are (`npm run test:extended`), a flood that takes 14 minutes, and tests with machines for which no turn has time
+ * (`npm run test:hosts`).
  */
 export const EXTENDED: readonly string[] = [
   'chaos',
@@ -153,6 +153,7 @@ export const EXTENDED: readonly string[] = [
   'managers',
   'managers-updates',
   'member-addresses',
+  'refused-connections',
 ]
   .map(name => `test/hosts/long/${name}.test.ts`)
   .concat('test/hosts/machines/local-driver.test.ts', 'test/hosts/machines/shared-storage.test.ts')

@@ -1,0 +1,72 @@
+import { getHeapStatistics } from 'node:v8'
+import type { Clock, Timer } from '../../base/clock.ts'
+import { garbageCollector } from './buffer-collector.ts'
+
+const LOOK_MS = 15_000
+/** Share of the time in which an idle process works. On a slow host it works more, and is left alone. */
+const BUSY_SHARE_MAX = 0.05
+const GROWTH_BYTES_MIN = 5 * 2 ** 20
+/** A collection stops the process for about a millisecond for each MiB, and a manager must not miss an election. */
+const HEAP_BYTES_MAX = 64 * 2 ** 20
+
+/** The calls to Node and V8. */
+export interface ProcessMemory {
+  residentBytes(): number
+  heapBytes(): number
+  /** Share of the time since the last call in which the event loop has worked. */
+  busyShare(): number
+  collectAll(): void
+}
+
+/**
+ * Collects all garbage when the process has grown and is idle again. V8's own collections of an idle process leave
+ * the heap of a burst, such as a flood of connections, 6 MiB larger.
+ */
+export class IdleCollector implements AsyncDisposable {
+  readonly #memory: ProcessMemory
+  readonly #clock: Clock
+  #timer: Timer
+  /** The least memory since the last collection. */
+  #lowestBytes = Infinity
+  /** V8 takes a few collections to give back what it has grown. */
+  #isShrinking = false
+
+  constructor(clock: Clock, memory: ProcessMemory = ownMemory()) {
+    this.#memory = memory
+    this.#clock = clock
+    this.#timer = clock.after(LOOK_MS, this.#look)
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#timer.cancel()
+  }
+
+  readonly #look = (): void => {
+    this.#timer = this.#clock.after(LOOK_MS, this.#look)
+    const memory = this.#memory
+    const bytes = memory.residentBytes()
+    const isIdle = memory.busyShare() <= BUSY_SHARE_MAX
+    this.#isShrinking &&= bytes < this.#lowestBytes - 2 ** 20
+    this.#lowestBytes = Math.min(this.#lowestBytes, bytes)
+    const isDue = this.#isShrinking || bytes - this.#lowestBytes >= GROWTH_BYTES_MIN
+    if (!isIdle || !isDue || memory.heapBytes() > HEAP_BYTES_MAX) return
+    memory.collectAll()
+    this.#lowestBytes = bytes
+    this.#isShrinking = true
+  }
+}
+
+function ownMemory(): ProcessMemory {
+  let collect: (() => void) | undefined
+  let last = performance.eventLoopUtilization()
+  return {
+    residentBytes: () => process.memoryUsage.rss(),
+    heapBytes: () => getHeapStatistics().used_heap_size,
+    busyShare: () => {
+      const before = last
+      last = performance.eventLoopUtilization()
+      return performance.eventLoopUtilization(last, before).utilization
+    },
+    collectAll: () => (collect ??= garbageCollector())(),
+  }
+}
