@@ -6,9 +6,12 @@ import type {
   SecretReference,
   ServiceSpec,
 } from '../../src/api/swarm/specs.ts'
+import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { blobNameOf } from '../store/blob-versions.ts'
 import type { StoreView } from '../store/object-store.ts'
 
+/** Every node holds two sockets for each, and rewrites its rules with each change. */
+const MESH_PORTS_MAX = 2_000
 /** Node-local networks every host has; see D-130. */
 const PREDEFINED_NETWORKS = new Set(['host', 'bridge', 'none'])
 
@@ -42,6 +45,7 @@ function checkPorts(view: StoreView, spec: ServiceSpec, serviceId: string): void
       'service needs ingress network, but no ingress network is present',
     )
   }
+  checkPortCount(view, spec, serviceId)
   if (wanted.length === 0) return
   for (const other of view.list('service')) {
     if (other.id === serviceId) continue
@@ -58,6 +62,18 @@ function checkPorts(view: StoreView, spec: ServiceSpec, serviceId: string): void
       )
     }
   }
+}
+
+function checkPortCount(view: StoreView, spec: ServiceSpec, serviceId: string): void {
+  const countOf = (each: ServiceSpec | undefined): number =>
+    each?.endpoint?.ports.filter(port => port.publishMode === 'ingress').length ?? 0
+  const added = countOf(spec) - countOf(view.get('service', serviceId)?.spec)
+  const total = added <= 0 ? 0 : view.list('service').reduce((sum, service) => sum + countOf(service.spec), added)
+  if (total > MESH_PORTS_MAX)
+    throw invalidSpec(
+      `the routing mesh would have ${total} published ports, and takes ${MESH_PORTS_MAX}; ` +
+        'a service with a large range of ports belongs on the host network',
+    )
 }
 
 /** Two services may publish the same host-mode port: the scheduler keeps them on different nodes. */

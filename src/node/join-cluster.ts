@@ -57,6 +57,12 @@ export async function placeOf(request: JoinRequest): Promise<JoinPlace> {
     request.advertiseAddress === ''
       ? await localAddressTowards(through, portOf(listenAddress))
       : resolveAddress(request.advertiseAddress, portOf(listenAddress))
+  if (request.advertiseAddress !== '' && advertiseAddress === through)
+    throw new ShoalError(
+      'invalid-argument',
+      'bad-address',
+      `--advertise-addr is the address of the manager, ${through}; give an address of this host`,
+    )
   const dataAddress =
     request.dataPathAddress === '' ? hostOf(advertiseAddress) : hostOf(resolveAddress(request.dataPathAddress))
   return { through, listenAddress: listenFor(advertiseAddress, listenAddress), advertiseAddress, dataAddress }

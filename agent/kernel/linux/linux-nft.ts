@@ -2,6 +2,7 @@ import koffi from 'koffi'
 import { ShoalError } from '../../../src/base/errors.ts'
 import type { NetnsPath } from '../netns.ts'
 import type { Nft, NftObject } from '../nft.ts'
+import { LowDescriptors } from './low-descriptors.ts'
 import type { NetworkLibc } from './network-libc.ts'
 import { watchRules } from './nft-events.ts'
 import { ForeignSets } from './nft-foreign-sets.ts'
@@ -18,7 +19,9 @@ export class LinuxNft implements Nft {
   readonly #libc: NetworkLibc
   readonly #foreignSets: ForeignSets
   readonly #new: (flags: number) => unknown
-  readonly #free: { async(context: unknown, done: (error: Error | null) => void): void }
+  /** The library waits for its socket with select(2). */
+  readonly #descriptors = new LowDescriptors()
+  readonly #free: { (context: unknown): void; async(context: unknown, done: (error: Error | null) => void): void }
   readonly #run: { async(context: unknown, commands: string, done: (error: Error | null, code: number) => void): void }
   readonly #setOutput: (context: unknown, flags: number) => void
   readonly #bufferOutput: (context: unknown) => number
@@ -55,25 +58,39 @@ export class LinuxNft implements Nft {
   }
 
   #inTurn(netns: NetnsPath, commands: string, flags: number): Promise<string> {
-    const opened = this.#last.then(() => this.#foreignSets.check(netns)).then(() => this.#open(netns, flags))
+    let isScarce = false
+    const opened = this.#last
+      .then(() => this.#foreignSets.check(netns))
+      .then(() => this.#open(netns, flags, (isScarce = this.#descriptors.areScarce)))
     const result = opened.then(async context => this.#runIn(context, commands))
     // Freeing the context blocks until the kernel has freed the old rules. The caller does not wait for that: the new
     // rules already apply.
     this.#last = Promise.allSettled([opened, result]).then(async ([context]) => {
       if (context.status !== 'fulfilled') return
-      await new Promise<void>(resolve => this.#free.async(context.value, () => resolve()))
+      if (!isScarce) return new Promise<void>(resolve => this.#free.async(context.value, () => resolve()))
+      // On this thread, so that no connection takes the low descriptor meanwhile.
+      this.#free(context.value)
+      this.#descriptors.refill()
     })
     return result
   }
 
-  #open(netns: NetnsPath, flags: number): unknown {
-    const context = this.#libc.inside(netns, () => this.#new(0))
+  #open(netns: NetnsPath, flags: number, isScarce: boolean): unknown {
+    const context = this.#libc.inside(netns, () => (isScarce ? this.#newWithSpare() : this.#new(0)))
     if (context === null)
       throw new ShoalError('internal', 'nft-failed', 'libnftables gave no context: is CAP_NET_ADMIN there?')
     this.#setOutput(context, flags)
     this.#bufferOutput(context)
     this.#bufferError(context)
     return context
+  }
+
+  #newWithSpare(): unknown {
+    this.#descriptors.release()
+    const context = this.#new(0)
+    if (this.#descriptors.refill() || context === null) return context
+    this.#free(context)
+    throw new ShoalError('internal', 'nft-failed', 'libnftables needs a file descriptor below 1024, and none is free')
   }
 
   async #runIn(context: unknown, commands: string): Promise<string> {

@@ -180,5 +180,5 @@ function genericResource(text: string): GenericResource {
 function ownDiskWarnings(problem: string | undefined): readonly string[] {
   return problem === undefined
     ? []
-    : [`WARNING: This host cannot start containers: ${problem}. docker system df shows what uses the disk.`]
+    : [`WARNING: This host gets no new tasks: ${problem}. docker system df -v shows what uses the disk.`]
 }

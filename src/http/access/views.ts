@@ -57,6 +57,7 @@ export const CONTAINER = keep('Id Name Created Image RestartCount Platform', {
     Health: keep('Status FailingStreak'),
   }),
   Config: keep('Hostname Image Tty', { Labels }),
+  NetworkSettings: keep('Ports'),
 })
 export const INFO = keep(
   'ID Name ServerVersion NCPU MemTotal KernelVersion OperatingSystem OSType Architecture SystemTime ' +

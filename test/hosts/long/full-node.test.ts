@@ -88,7 +88,7 @@ test('the node reports its full disk, and system df names the log', async () => 
   await untilStatus(/^ready disk full: no space left on the disk of .*h2\/data$/)
   assert.match(await shoal('node', 'ls'), /h2 +Ready \(disk full\) +Active/)
   assert.match((await lab.docker(1, 'info')).stderr, /WARNING: Node h2 gets no new tasks: no space left/)
-  assert.match((await lab.docker(2, 'info')).stderr, /WARNING: This host cannot start containers: no space left/)
+  assert.match((await lab.docker(2, 'info')).stderr, /WARNING: This host gets no new tasks: no space left/)
   await untilShows(/^Containers 1\d\d(\.\d+)?MB$/m, 2, 'system', 'df', '--format', '{{.Type}} {{.Size}}')
   // What logs leave free.
   await onWorker('cat /dev/zero >data/ballast || true')

@@ -120,6 +120,7 @@ export const TURNS: readonly (readonly LongTest[])[] = [
     row('long/simulation-plants', 90, 'test/simulation manager'),
   ],
   [
+    row('long/many-ports', 30, 'agent/kernel agent/network deploy/bin'),
     row('long/volume-history', 220, 'agent/volumes agent/engine/volume manager/volumes manager/scheduler'),
     row('long/volume-orders', 220, 'agent/volumes agent/engine/volume manager/volumes manager/scheduler manager/stack'),
     row(
