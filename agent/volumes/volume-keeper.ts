@@ -54,6 +54,7 @@ export class VolumeKeeper implements AsyncDisposable {
   readonly #lock = new Mutex()
   readonly #review: Alarm
   readonly #sweep: Alarm
+  readonly #foundEmpty: Alarm
   readonly #states = new Map<string, DataState>()
   /** Undefined until the leader has answered. */
   #latest: WatchVolumesResponse | undefined
@@ -69,6 +70,7 @@ export class VolumeKeeper implements AsyncDisposable {
     this.#group = new TaskGroup(host.logger)
     this.#review = new Alarm(host.clock)
     this.#sweep = new Alarm(host.clock)
+    this.#foundEmpty = new Alarm(host.clock)
     const parts = { host, trees: this.#trees, check: (volume: Volume) => this.#require(volume) }
     const transfers = transferJobs({ ...parts, arrivalsOf: id => this.#latest?.arrivals[id]?.tasks ?? [] })
     const backups = backupJobs(host, this.#trees, snapshotTaker(parts))
@@ -204,6 +206,7 @@ export class VolumeKeeper implements AsyncDisposable {
       this.#inventory = await takeInventory(this.#host, this.#marks)
       if (this.#watch?.findings !== JSON.stringify(this.#findings())) this.#watch?.end.abort(new Error('new findings'))
       this.#sweep.ring()
+      if (this.#inventory.empty.length > 0) this.#foundEmpty.ring()
       await this.#host.clock.sleep(GATHER_MS, signal)
       const isMissing = [...this.#states.values()].some(({ kind }) => kind === 'missing')
       await this.#review.wait(!isSettled ? RECHECK_MS : isMissing ? ASK_AGAIN_MS : REVIEW_MS, signal)
@@ -212,6 +215,7 @@ export class VolumeKeeper implements AsyncDisposable {
 
   async #watchEmpty(signal: AbortSignal): Promise<void> {
     for (;;) {
+      if (this.#inventory.empty.length === 0) await this.#foundEmpty.wait(REVIEW_MS, signal)
       // A host with thousands of empty volumes checks less often.
       await this.#host.clock.sleep(Math.max(EMPTY_CHECK_MS, 10 * this.#inventory.empty.length), signal)
       if (await hasFilled(this.#host, this.#inventory)) this.#review.ring()

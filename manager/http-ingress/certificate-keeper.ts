@@ -4,6 +4,7 @@ import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { HttpCertificate, Secret } from '../../src/api/swarm/objects.ts'
 import { abortable } from '../../src/base/abort.ts'
 import type { AcmeAccount, CertificateAuthority, IssuedCertificate } from '../../src/base/certificate-authority.ts'
+import { delayAfter } from '../../src/base/backoff.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { messageOf } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -15,7 +16,7 @@ const LOOK_MS = 1_000
 const IDLE_LOOK_MS = 5_000
 /** Time for all nodes to get what they answer challenges with: the account's thumbprint, a validation certificate. */
 const SETTLE_MS = 2_000
-const STORE_RETRY_MS = 1_000
+const STORE_RETRY = { baseMs: 1_000, maxMs: 30_000 }
 const SIDE_BY_SIDE_MAX = 4
 const ACCOUNT_NAME = 'shoal.acme-account'
 
@@ -119,7 +120,7 @@ export class CertificateKeeper implements AsyncDisposable {
   async #keep(status: HttpCertificate, pem: string | undefined, signal: AbortSignal): Promise<void> {
     const { store, clock, logger, createId } = this.#options
     const id = createId()
-    for (;;)
+    for (let failures = 1; ; failures++)
       try {
         await store.update(tx => {
           const present = tx.list('secret').find(({ certificate }) => certificate?.host === status.host)
@@ -138,7 +139,7 @@ export class CertificateKeeper implements AsyncDisposable {
       } catch (err) {
         signal.throwIfAborted()
         logger.warn('cannot store a certificate, will try again', { host: status.host, err })
-        await clock.sleep(STORE_RETRY_MS, signal)
+        await clock.sleep(delayAfter(failures, STORE_RETRY), signal)
       }
   }
 

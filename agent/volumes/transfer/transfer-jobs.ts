@@ -3,6 +3,7 @@ import { VOLUME_NODE_RPC } from '../../../src/api/codec/methods.ts'
 import type { Task, Volume, VolumeTransfer } from '../../../src/api/swarm/objects.ts'
 import { settingsOf, volumeName } from '../../../src/api/swarm/volume/volume-labels.ts'
 import type { ReportTransferRequest } from '../../../src/api/swarm/volumes.ts'
+import { delayAfter } from '../../../src/base/backoff.ts'
 import { hasCode, messageOf, ShoalError } from '../../../src/base/errors.ts'
 import { TaskGroup } from '../../../src/base/task-group.ts'
 import { isPlain } from '../inventory.ts'
@@ -18,7 +19,7 @@ import { transferFailed } from './source.ts'
 import { sourceDialer, TransferListener } from './transfer-links.ts'
 
 const PROGRESS_MS = 1_000
-const REPORT_RETRY_MS = 500
+const REPORT_RETRY = { baseMs: 250, maxMs: 4_000 }
 
 export interface TransferParts {
   readonly host: VolumeHost
@@ -72,7 +73,7 @@ export async function reportStep(
   signal: AbortSignal,
 ): Promise<void> {
   const firstMs = clock.monotonicMs()
-  for (; ; await clock.sleep(REPORT_RETRY_MS, signal)) {
+  for (let failures = 0; ; await clock.sleep(delayAfter(++failures, REPORT_RETRY), signal)) {
     const ageMs = Math.round((report.ageMs ?? 0) + clock.monotonicMs() - firstMs)
     try {
       await leader.call(VOLUME_NODE_RPC.report, make('ReportTransferRequest', { ...report, ageMs }), {
