@@ -163,7 +163,7 @@ test('a downgraded manager opens the state of the present build', async () => {
   const newer = await settled()
   process.kill(lab.pid(1, 'manager'))
   await eventually('the released manager leads', SOON_MS, async () =>
-    manager().includes(released) && (await lab.ok(1, 'node', 'ls')).includes('Leader') ? true : undefined,
+    manager().includes(released) && /Ready.*Leader/.test(await lab.ok(1, 'node', 'ls')) ? true : undefined,
   )
   assert.deepEqual(differences(newer, await inspectAll(lab, 1)), [])
   await lab.ok(1, 'service', 'update', '--detach=false', '--env-add', 'ROUND=4', 'web')
