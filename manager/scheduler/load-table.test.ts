@@ -68,7 +68,7 @@ function newTask(id: string, random: Random, nowMs: number): Task {
     serviceId: `s${randomInt(random, 2)}`,
     nodeId: random.next() < 0.7 ? `n${randomInt(random, NODES)}` : '',
     desiredState: random.next() < 0.7 ? 'running' : 'shutdown',
-    status: { state: STATES[randomInt(random, STATES.length)] as TaskState, appliedAtMs: nowMs },
+    status: { state: STATES[randomInt(random, STATES.length)], appliedAtMs: nowMs },
     genericResources: random.next() < 0.2 ? [{ kind: 'gpu', discrete: 1 }] : [],
     endpoint: { ports: random.next() < 0.2 ? [{ publishMode: 'host', publishedPort: 80, protocol: 'tcp' }] : [] },
     spec: { resources: { reservations: { nanoCpus: 1e8 * randomInt(random, 5), memoryBytes: 1024 } } },

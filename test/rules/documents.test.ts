@@ -94,7 +94,7 @@ test('the README is short enough to read', () => {
 })
 
 test('the top level holds what the layout says and nothing else', () => {
-  const allowed = ['package.json', 'package-lock.json', 'tsconfig.json', 'eslint.config.js', 'LICENSE']
+  const allowed = ['package.json', 'package-lock.json', 'tsconfig.json', 'LICENSE']
     .concat('README.md', 'CONTRIBUTING.md', 'CHANGELOG.md')
     .concat('proto', 'src', 'agent', 'manager', 'test', 'deploy', 'docs', 'node_modules', 'dist', 'bundle')
   assert.deepEqual(

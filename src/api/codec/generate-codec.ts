@@ -96,7 +96,7 @@ export function generateCodec(type: protobuf.Type, codecOf: CodecOf): MessageCod
     const source = `${Object.keys(HELPERS)
       .map(name => `const ${name} = helpers.${name}`)
       .join('\n')}\nreturn function ${type.name}(${parameters}) {\n${lines.join('\n')}\n}`
-    // eslint-disable-next-line @typescript-eslint/no-implied-eval -- the source is made of the schema alone
+    // oxlint-disable-next-line typescript/no-implied-eval -- the source is made of the schema alone
     const create = new Function('helpers', 'codecs', 'enums', source) as (
       helpers: Helpers,
       codecs: MessageCodec[],

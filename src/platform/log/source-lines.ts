@@ -17,7 +17,7 @@ export function nameSourceLines(): void {
     return maps.get(url)
   }
   Error.prepareStackTrace = (error, frames) =>
-    // eslint-disable-next-line @typescript-eslint/no-base-to-string -- the type of frames leaves out their toString
+    // oxlint-disable-next-line typescript/no-base-to-string -- the type of frames leaves out their toString
     [headOf(error), ...frames.map(frame => `    at ${inSource(String(frame), mapOf)}`)].join('\n')
 }
 
