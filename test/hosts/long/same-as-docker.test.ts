@@ -214,8 +214,11 @@ test('shoal prints what docker prints of images, networks, volumes, nodes and se
   for (const line of OTHER_LINES) {
     const wordsOf = (prefix: string): readonly string[] =>
       splitWords(line.replace('self-node', 'h1')).map(word => word.replaceAll('~', prefix))
+    const docker = lab.docker(1, ...wordsOf('one-'))
+    // Both change the same node, and of two updates at once the second is refused.
+    if (line.includes('self-node')) await docker
     const [theirs, ours] = await Promise.all([
-      lab.docker(1, ...wordsOf('one-')),
+      docker,
       runLine(wordsOf('two-'), { socketPath: lab.socket(1), environment: { DOCKER_CONFIG: lab.folder } }),
     ])
     const [right, found] = [normalised(theirs.stdout, 'one-'), normalised(ours.stdout, 'two-')]

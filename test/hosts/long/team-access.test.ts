@@ -1,14 +1,14 @@
 /** Invitations, roles by certificate and the audit log, on two managers and a worker. */
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import type { AuditEntry, Session } from '../../../src/api/dashboard/access.ts'
 import { ask, signIn } from '../../support/gate-client.ts'
 import { Lab, run, type Output } from '../../support/lab.ts'
-import { eventually } from '../../support/until.ts'
+import { eventually, until } from '../../support/until.ts'
 
 const HIDDEN = 'hunter2'
 const WAIT_MS = 60_000
@@ -197,6 +197,8 @@ test("each manager shows all managers' audit logs, also after a kill, and no hea
     return true
   }
   await isComplete(2)
+  // A killed daemon loses what it has not written yet.
+  await until(() => readFileSync(join(lab.folder, 'h1/data/audit/other.jsonl'), 'utf8').includes('"node remove"'))
   await lab.lab('kill', '1')
   await lab.start(1, ...FLAGS)
   for (const host of [1, 2]) await eventually('all entries', WAIT_MS, () => isComplete(host))
