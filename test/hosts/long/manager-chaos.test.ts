@@ -80,15 +80,12 @@ for (const fault of minutes > 0 ? [] : shortPlan())
   test(`managers accept writes again after a fault: ${describeFault(fault)}`, async t =>
     suffer(fault, line => t.diagnostic(line)))
 
-test(
-  `managers survive ${minutes} minutes of random faults`,
-  { skip: minutes > 0 ? false : 'CHAOS_MINUTES says how many' },
-  async t => {
+if (minutes > 0)
+  test(`managers survive ${minutes} minutes of random faults`, async t => {
     const endMs = performance.now() + minutes * 60_000
     while (performance.now() < endMs) await suffer(nextFault(), line => t.diagnostic(line))
     await suffer({ kind: 'force-new-cluster', forMs: FAULT_MS_MAX / 2 }, line => t.diagnostic(line))
-  },
-)
+  })
 
 test('the history of reads and writes is linearizable after all faults', async t => {
   stop.abort()

@@ -1,67 +1,58 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { chooseLongTests, describeLater } from './choose-long-tests.ts'
-import { findLanding, readLanding } from './landing.ts'
+import { chooseLongTests, describeChoice, nameOf } from './choose-long-tests.ts'
 import type { LongTest } from './long-tests.ts'
 
-const row = (name: string, covers: readonly string[] = ['none'], seconds = 10): LongTest => ({
+const row = (name: string, covers: string, seconds = 10): LongTest => ({
   file: `test/hosts/long/${name}.test.ts`,
   seconds,
-  covers,
+  covers: covers.split(' '),
 })
-const names = (tests: readonly LongTest[]): string => tests.map(({ file }) => file.charAt(16)).join('')
-const TURNS = [[row('a')], [row('b')], [row('c', ['agent/network'])], [row('d', [])], [row('e')]]
+const TESTS = [
+  row('a', 'agent manager/raft'),
+  row('b', 'manager/raft', 30),
+  row('c', 'manager/raft', 20),
+  row('d', 'agent/network'),
+  row('e', 'src docs/guide/tutorial.md'),
+]
 
-test('the tests whose turn it is come first, then those that the changes touch, then others', () => {
-  const order = (turn: number, ...changed: readonly string[]): string =>
-    names(chooseLongTests(TURNS, { turn, changed }, 100))
-  assert.equal(order(0, 'docs/README.md'), 'aedcb')
-  assert.equal(order(1, 'agent/network/dns.ts', 'agent/network/routes.ts'), 'bacde')
-  assert.equal(order(5, 'test/hosts/long/b.test.ts'), 'aebdc')
-})
+/** The names of the covering tests, of those left out, and of the rotation. */
+function choose(changed: readonly string[], { seconds = 100, rotationSeconds = 100, rotation = 0 } = {}): string {
+  const choice = chooseLongTests(TESTS, { source: '', changed, rotation }, { seconds, rotationSeconds })
+  return [choice.covering, choice.leftOut, choice.rotating]
+    .map(tests => tests.map(({ file }) => nameOf(file)).join(''))
+    .join('|')
+}
 
-test('no more tests are chosen than there is time for', () => {
-  assert.equal(names(chooseLongTests(TURNS, { turn: 0, changed: undefined }, 25)), 'ae')
-})
-
-test('each test runs within five landings, though the work rests within some of them', () => {
-  for (const steps of [
-    [1, 1, 1, 1, 1],
-    [2, 1, 2, 1, 2],
-    [2, 2, 2, 2, 2],
-  ]) {
-    let turn = 3
-    const ran = steps.map(step => names(chooseLongTests(TURNS, { turn: (turn += step), changed: [] }, 20)))
-    assert.deepEqual([...new Set(ran.join(''))].sort(), ['a', 'b', 'c', 'd', 'e'])
-  }
+test('tests whose main subject has changed come first, then others that cover it, then the rotation', () => {
+  assert.equal(choose(['manager/raft/vote.ts']), 'cba||de')
+  assert.equal(choose(['agent/network/dns.ts']), 'da||bce')
 })
 
-test('tests that did not run are listed with the landing that runs them at the latest', () => {
-  assert.deepEqual(describeLater(TURNS, 1, ['test/hosts/long/b.test.ts', 'test/hosts/long/a.test.ts']), [
-    'not run, but in the next landing: c',
-    'not run, but within 2 landings: d',
-    'not run, but within 3 landings: e',
+test('each changed file gets a test before any gets a second', () => {
+  assert.equal(choose(['manager/raft/vote.ts', 'src/a.ts'], { seconds: 40, rotationSeconds: 0 }), 'cea|b|')
+})
+
+test('a changed long test runs, and unit tests and pages choose none unless a row names them', () => {
+  const covering = (path: string): string | undefined => choose([path]).split('|')[0]
+  assert.equal(covering('test/hosts/long/b.test.ts'), 'b')
+  assert.equal(covering('test/hosts/long/b/cases.ts'), 'b')
+  assert.equal(covering('manager/raft/vote.test.ts'), '')
+  assert.equal(covering('manager/raft/README.md'), '')
+  assert.equal(covering('docs/guide/tutorial.md'), 'e')
+})
+
+test('the rotation has the time that covering tests leave, and reaches every test', () => {
+  assert.equal(choose(['src/a.ts'], { rotationSeconds: 20, rotation: 3 }), 'e||d')
+  const ran = [5, 6, 7, 8, 9].map(rotation => choose([], { rotationSeconds: 30, rotation }).charAt(2))
+  assert.deepEqual(ran, ['a', 'b', 'c', 'd', 'e'])
+})
+
+test('the log names covering tests that did not fit', () => {
+  const landing = { source: 'since main', changed: ['manager/raft/vote.ts'], rotation: 0 }
+  assert.deepEqual(describeChoice(landing, chooseLongTests(TESTS, landing, { seconds: 30, rotationSeconds: 0 })), [
+    'changed files: 1, since main',
+    'tests that cover them (30 s): c a',
+    'tests that cover them too, but do not fit (30 s): b',
   ])
-})
-
-const HOUR = 3600
-
-test('each rest of main is a turn, and the changes are those since the last but one', () => {
-  const commits = [9 * HOUR, 8.9 * HOUR, 7 * HOUR, 6.9 * HOUR, 3 * HOUR, 0].map((seconds, at) => ({
-    id: `${at}`,
-    seconds,
-  }))
-  assert.deepEqual(findLanding(commits), { turn: 3, base: '4' })
-  assert.deepEqual(findLanding(commits.slice(0, 2)), { turn: 0, base: undefined })
-})
-
-test('without a history the turn comes from the clock', () => {
-  const git = (): string => {
-    throw new Error('not a git repository')
-  }
-  assert.deepEqual(readLanding(git, 7 * HOUR + 5), { turn: 7, changed: undefined })
-  assert.deepEqual(
-    readLanding(() => 'true\n', 7 * HOUR),
-    { turn: 7, changed: undefined },
-  )
 })

@@ -1,60 +1,73 @@
 import type { Landing } from './landing.ts'
 import type { LongTest } from './long-tests.ts'
 
-/**
- * The long tests of one landing, as many as take `seconds`: first those whose turn it is or was just before, because a
- * rest within the work moves the turn on too; then those that the changes touch, the most touched first; then others.
- */
-export function chooseLongTests(
-  turns: readonly (readonly LongTest[])[],
-  { turn, changed }: Landing,
-  seconds: number,
-): readonly LongTest[] {
-  const ranked = turns
-    .flatMap((tests, at) =>
-      tests.map(test => ({ test, age: ageOf(turns, turn, at), touched: countTouched(test, changed) })),
-    )
-    .sort((a, b) => Number(b.age <= 1) - Number(a.age <= 1) || b.touched - a.touched || a.age - b.age)
-  const chosen: LongTest[] = []
-  let left = seconds
-  for (const { test } of ranked) {
-    if (test.seconds > left) continue
-    chosen.push(test)
-    left -= test.seconds
+export interface Choice {
+  /** Tests of the change that there is time for, the most telling first. */
+  readonly covering: readonly LongTest[]
+  /** Tests of the change that there is no time for. */
+  readonly leftOut: readonly LongTest[]
+  readonly rotating: readonly LongTest[]
+}
+
+export interface Budget {
+  readonly seconds: number
+  /** Of these, how many the rotation may fill up to. */
+  readonly rotationSeconds: number
+}
+
+/** The long tests of one landing: first those that cover the change, then the others in rotation. */
+export function chooseLongTests(tests: readonly LongTest[], { changed, rotation }: Landing, budget: Budget): Choice {
+  const touched = rankCovering(tests, changed)
+  const covering = fit(touched, budget.seconds)
+  const start = rotation % tests.length
+  const others = [...tests.slice(start), ...tests.slice(0, start)].filter(test => !touched.includes(test))
+  return {
+    covering,
+    leftOut: touched.filter(test => !covering.includes(test)),
+    rotating: fit(others, budget.rotationSeconds - secondsOf(covering)),
   }
-  return chosen
 }
 
-/** How many landings ago it was the turn of the tests at `at`; 0 is now. */
-const ageOf = (turns: readonly unknown[], turn: number, at: number): number =>
-  (((turn - at) % turns.length) + turns.length) % turns.length
-
-/** Says of each test that did not run when it runs next, whatever is changed until then. */
-export function describeLater(
-  turns: readonly (readonly LongTest[])[],
-  turn: number,
-  ran: readonly string[],
-): readonly string[] {
-  return turns
-    .map((tests, at) => ({
-      landings: turns.length - ageOf(turns, turn, at),
-      names: tests.filter(({ file }) => !ran.includes(file)).map(({ file }) => nameOf(file)),
-    }))
-    .filter(({ names }) => names.length > 0)
-    .sort((a, b) => a.landings - b.landings)
-    .map(({ landings, names }) => {
-      const when = landings === 1 ? 'in the next landing' : `within ${landings} landings`
-      return `not run, but ${when}: ${names.join(' ')}`
-    })
+/** Each changed file gets its closest test before any gets a second, so that a large change leaves no part out. */
+function rankCovering(tests: readonly LongTest[], changed: readonly string[]): readonly LongTest[] {
+  const lists = changed.map(path => testsOfPath(tests, path))
+  const rounds = tests.map((_, round) => lists.flatMap(list => list[round] ?? []))
+  return [...new Set(rounds.flat())]
 }
 
-const nameOf = (file: string): string => file.replace(/^test\/hosts\/(long\/)?|\.test\.ts$/g, '')
-
-/** How many of the changed files a test covers. A change of the test itself counts for more than all others. */
-function countTouched({ file, covers }: LongTest, changed: readonly string[] = []): number {
-  const own = file.replace(/\.test\.ts$/, '')
-  if (changed.some(path => path.startsWith(`${own}.`) || path.startsWith(`${own}/`))) return Number.MAX_SAFE_INTEGER
-  const product = changed.filter(path => !/^(docs|test)\/|\.test\.ts$|\.md$/.test(path))
-  if (covers.length === 0) return Math.min(product.length, 1)
-  return product.filter(path => covers.some(beginning => path.startsWith(beginning))).length
+/** The tests that cover a path: those whose main subject it is first, then by the narrower subject, then the shorter. */
+export function testsOfPath(tests: readonly LongTest[], path: string): readonly LongTest[] {
+  const own = tests.filter(({ file }) => path === file || path.startsWith(file.replace(/\.test\.ts$/, '/')))
+  // A unit test or a page changes nothing that runs on hosts, unless a row names it.
+  const isCode = !/\.test\.ts$|\.md$/.test(path)
+  const covering = tests.flatMap(test => {
+    const place = test.covers.findIndex(prefix => (isCode ? path.startsWith(prefix) : path === prefix))
+    return place < 0 ? [] : [{ test, isMain: place === 0, depth: test.covers[place]?.split('/').length ?? 0 }]
+  })
+  covering.sort((a, b) => Number(b.isMain) - Number(a.isMain) || b.depth - a.depth || a.test.seconds - b.test.seconds)
+  return [...new Set([...own, ...covering.map(({ test }) => test)])]
 }
+
+function fit(tests: readonly LongTest[], seconds: number): readonly LongTest[] {
+  let left = seconds
+  return tests.filter(test => {
+    if (test.seconds > left) return false
+    left -= test.seconds
+    return true
+  })
+}
+
+const secondsOf = (tests: readonly LongTest[]): number => tests.reduce((sum, { seconds }) => sum + seconds, 0)
+
+export function describeChoice({ source, changed }: Landing, choice: Choice): readonly string[] {
+  const line = (title: string, tests: readonly LongTest[]): readonly string[] =>
+    tests.length === 0 ? [] : [`${title} (${secondsOf(tests)} s): ${tests.map(({ file }) => nameOf(file)).join(' ')}`]
+  return [
+    `changed files: ${changed.length}, ${source}`,
+    ...line('tests that cover them', choice.covering),
+    ...line('tests that cover them too, but do not fit', choice.leftOut),
+    ...line('tests in rotation', choice.rotating),
+  ]
+}
+
+export const nameOf = (file: string): string => file.replace(/^test\/hosts\/(long\/)?|\.test\.ts$/g, '')

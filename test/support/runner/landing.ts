@@ -1,48 +1,58 @@
-/**
- * Which landing this is, and what it changes, from the history of main alone (D-1030). Each rest of main counts as a
- * landing. `changed` looks back two rests, because work rests too. Without a history the hour is the turn.
- */
+/** The change that a run of continuous integration has to prove. */
 export interface Landing {
-  /** Grows with each landing: by one, or by more when the work rested. */
-  readonly turn: number
-  /** Paths from the repository's root. */
-  readonly changed: readonly string[] | undefined
+  /** How the change was found, for the log. */
+  readonly source: string
+  /** Paths from the repository's root, the most recently changed first. */
+  readonly changed: readonly string[]
+  /** Where the rotation starts. The same for each run of one commit, so that a red run can be repeated. */
+  readonly rotation: number
 }
 
-interface Commit {
-  readonly id: string
-  readonly seconds: number
-}
+/** Returns what a git command prints, and throws when it fails. */
+export type Git = (...args: readonly string[]) => string
 
-const REST_SECONDS = 40 * 60
-const RESTS_BACK = 2
+/** How far back a change reaches when no base is known: a day's work on one thing. */
+const RECENT_HOURS = 6
+const MAIN_BRANCHES = ['origin/main', 'main']
 
-/** @param git returns what a git command prints, and throws when it fails */
-export function readLanding(git: (...args: readonly string[]) => string, nowSeconds: number): Landing {
-  try {
-    if (git('rev-parse', '--is-shallow-repository').trim() === 'false') {
-      const { turn, base } = findLanding(readLog(git('log', '--first-parent', '--format=%H %ct')))
-      const changed = base === undefined ? undefined : git('diff', '--name-only', base).split('\n').filter(Boolean)
-      return { turn, changed }
-    }
-  } catch {
-    // No repository, or no git: a tarball of the sources.
+/**
+ * @param base the last commit that has landed, if the CI service knows it
+ * @throws Error when `base` is given and git does not know it
+ */
+export function readLanding(git: Git, base: string | undefined, nowSeconds: number): Landing {
+  const head = attempt(() => git('rev-parse', 'HEAD').trim())
+  if (head === undefined && base === undefined)
+    return { source: 'there is no git history', changed: [], rotation: Math.floor(nowSeconds / 3600) }
+  const { source, commits } = findCommits(git, base, head)
+  const names = ['--name-only', '--no-renames', '-z']
+  const paths = git('diff', ...names, 'HEAD') + git('log', ...names, '--format=', ...commits, '--')
+  return {
+    source,
+    changed: [...new Set(paths.split('\0').filter(path => path !== ''))],
+    rotation: Number.parseInt((head ?? '').slice(0, 8), 16),
   }
-  return { turn: Math.floor(nowSeconds / 3600), changed: undefined }
 }
 
-const readLog = (log: string): readonly Commit[] =>
-  log
-    .trim()
-    .split('\n')
-    .map(line => line.split(' '))
-    .map(([id = '', seconds]) => ({ id, seconds: Number(seconds) }))
+function findCommits(
+  git: Git,
+  base: string | undefined,
+  head: string | undefined,
+): { readonly source: string; readonly commits: readonly string[] } {
+  if (base !== undefined) {
+    if (attempt(() => git('rev-parse', '--verify', `${base}^{commit}`)) === undefined)
+      throw new Error(`CI_BASE is "${base}", which is no commit of this clone; fetch the whole history, or unset it`)
+    return { source: `since ${base} (CI_BASE)`, commits: [`${base}..HEAD`] }
+  }
+  const main = MAIN_BRANCHES.find(name => (attempt(() => git('merge-base', name, 'HEAD').trim()) ?? head) !== head)
+  if (main !== undefined) return { source: `since ${main}`, commits: [`${main}..HEAD`] }
+  const since = Number(git('log', '-1', '--format=%ct')) - RECENT_HOURS * 3600
+  return { source: `in the ${RECENT_HOURS} hours up to the last commit`, commits: [`--max-age=${since}`] }
+}
 
-/** @param commits the newest first */
-export function findLanding(commits: readonly Commit[]): { readonly turn: number; readonly base: string | undefined } {
-  const beforeRests = commits.filter((commit, at) => {
-    const next = commits[at - 1]
-    return next !== undefined && next.seconds - commit.seconds >= REST_SECONDS
-  })
-  return { turn: beforeRests.length, base: beforeRests[RESTS_BACK - 1]?.id }
+function attempt<T>(action: () => T): T | undefined {
+  try {
+    return action()
+  } catch {
+    return undefined
+  }
 }

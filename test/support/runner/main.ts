@@ -1,19 +1,26 @@
 /**
  * Runs the tests; start.sh installs and builds before. `main.js WHAT [--concurrency N] [WORD…]`: with words, only files
- * with one of them in their names. The last line is "N passed, N failed".
+ * with one of them in their names. The last line is "N passed, N failed". `--list` only prints the long tests that a
+ * landing would run.
  */
 import { randomUUID } from 'node:crypto'
 import { parseArgs } from 'node:util'
+import { CI_MINUTES_MAX, planLanding } from './ci.ts'
 import { isPlan, PLANS } from './plans.ts'
 import { TestRun } from './test-run.ts'
 
-const CI_MINUTES_MAX = 55
-
-const { values, positionals } = parseArgs({ options: { concurrency: { type: 'string' } }, allowPositionals: true })
+const { values, positionals } = parseArgs({
+  options: { concurrency: { type: 'string' }, list: { type: 'boolean' } },
+  allowPositionals: true,
+})
 const [what = '', ...words] = positionals
 if (!isPlan(what)) {
   console.error(`main.js ${Object.keys(PLANS).join(' | ')} [--concurrency N] [WORD…]`)
   process.exit(2)
+}
+if (values.list === true) {
+  console.log(planLanding().lines.join('\n'))
+  process.exit(0)
 }
 const run = new TestRun({
   id: randomUUID(),
@@ -22,7 +29,6 @@ const run = new TestRun({
   concurrency: values.concurrency === undefined ? undefined : Number(values.concurrency),
 })
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => run.stop(signal))
-// Continuous integration ends within an hour, also when a test hangs.
 if (what === 'ci') setTimeout(() => run.stop(`the limit of ${CI_MINUTES_MAX} minutes`), CI_MINUTES_MAX * 60_000).unref()
 try {
   process.exit((await run.complete(PLANS[what])) ? 0 : 1)

@@ -29,12 +29,13 @@ async function* report(events: AsyncIterable<TestEvent>): AsyncGenerator<string>
 
 export function readEvent({ type, data }: TestEvent): TestResult | undefined {
   const test = data.name ?? ''
+  if (type !== 'test:pass' && type !== 'test:fail') return undefined
+  // The failure of a test marked "todo" is ignored, so it proves as little as a skipped one.
+  if (isSet(data.todo)) return { test, kind: 'skipped', reason: 'marked as todo' }
   if (type === 'test:pass') {
-    if (data.details?.type === 'suite' || isSet(data.todo)) return undefined
-    if (!isSet(data.skip)) return { test, kind: 'passed' }
-    return { test, kind: 'skipped', reason: typeof data.skip === 'string' ? data.skip : '' }
+    if (isSet(data.skip)) return { test, kind: 'skipped', reason: typeof data.skip === 'string' ? data.skip : '' }
+    return data.details?.type === 'suite' ? undefined : { test, kind: 'passed' }
   }
-  if (type !== 'test:fail' || isSet(data.todo)) return undefined
   const failure = data.details?.error as { readonly failureType?: string; readonly cause?: unknown } | undefined
   // The test above one that failed.
   if (failure?.failureType === 'subtestsFailed') return undefined

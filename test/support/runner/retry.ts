@@ -6,19 +6,15 @@ export interface Flaky {
   readonly first: FileResult
 }
 
-const FILES_MAX = 4
-
-/** Runs files that failed once more, one at a time. Only what fails twice counts as failed. */
-export async function retryFailed(
+/** Runs the failed files that are known to be flaky once more, one at a time. */
+export async function retryKnownFlaky(
   results: readonly FileResult[],
+  known: readonly string[],
   run: (file: string) => Promise<FileResult>,
 ): Promise<{ readonly files: readonly FileResult[]; readonly flaky: readonly Flaky[] }> {
-  const failed = results.filter(({ failures }) => failures.length > 0)
-  // When much fails, the change is at fault and not the machine.
-  if (failed.length > FILES_MAX) return { files: results, flaky: [] }
   const files = [...results]
   const flaky: Flaky[] = []
-  for (const first of failed) {
+  for (const first of results.filter(({ file, failures }) => failures.length > 0 && known.includes(file))) {
     const second = await run(first.file)
     files[files.indexOf(first)] = second
     if (second.failures.length === 0) flaky.push({ file: first.file, first })

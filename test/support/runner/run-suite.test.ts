@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
 import { test } from 'node:test'
 import { runSuite, type RunFile, type Suite } from './run-suite.ts'
 import { outcomeOfSuite } from './summary.ts'
@@ -18,14 +19,14 @@ function failing(times: Readonly<Record<string, number>>): { readonly run: RunFi
   return { run, ran }
 }
 
-test('a file on real hosts that fails once is flaky, and one that fails twice has failed', async () => {
-  const { run, ran } = failing({ a: 1, c: 2 })
-  const { passed, failures, flaky } = outcomeOfSuite(await runSuite(suite({ onHosts: true }), run, signal))
+test('only a file that is known to be flaky gets a second try', async () => {
+  const { run, ran } = failing({ a: 1, b: 1, c: 2 })
+  const { passed, failures, flaky } = outcomeOfSuite(await runSuite(suite({}), run, { signal, knownFlaky: ['a', 'c'] }))
   assert.deepEqual([...ran].sort(), ['a', 'a', 'b', 'c', 'c'])
-  assert.equal(passed, 2)
+  assert.equal(passed, 1)
   assert.deepEqual(
     failures.map(({ test }) => test),
-    ['c works'],
+    ['b works', 'c works'],
   )
   assert.deepEqual(
     flaky.map(({ file }) => file),
@@ -33,18 +34,24 @@ test('a file on real hosts that fails once is flaky, and one that fails twice ha
   )
 })
 
-test('nothing is run once more without hosts, or when more than four files fail', async () => {
-  const unit = failing({ a: 1 })
-  assert.equal(outcomeOfSuite(await runSuite(suite({}), unit.run, signal)).failures.length, 1)
-  const files = ['a', 'b', 'c', 'd', 'e']
-  const much = failing(Object.fromEntries(files.map(file => [file, 1])))
-  const result = await runSuite(suite({ files, onHosts: true }), much.run, signal)
-  assert.equal(outcomeOfSuite(result).failures.length, 5)
-  assert.equal(much.ran.length, 5)
+test('a file that hangs fails at its time limit, and the others run', async () => {
+  const good = failing({})
+  const run: RunFile = async (file, options) => {
+    if (file !== 'a') return good.run(file, options)
+    await once(options.signal, 'abort')
+    return { file, seconds: 1, fault: `was stopped: ${options.signal.reason}`, results: '', output: '' }
+  }
+  const result = await runSuite(suite({ concurrency: 1 }), run, { signal, secondsMaxOf: () => 0.01 })
+  const { passed, failures } = outcomeOfSuite(result)
+  assert.equal(passed, 2)
+  assert.deepEqual(
+    failures.map(({ test }) => test),
+    ['a was stopped: the limit of 0.01 s for this file'],
+  )
 })
 
 test('a suite starts only the files that may start', async () => {
   const { run, ran } = failing({})
-  await runSuite(suite({ concurrency: 1 }), run, signal, file => file !== 'b')
+  await runSuite(suite({ concurrency: 1 }), run, { signal, mayStart: file => file !== 'b' })
   assert.deepEqual(ran, ['a', 'c'])
 })

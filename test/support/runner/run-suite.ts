@@ -1,4 +1,6 @@
-import { retryFailed, type Flaky } from './retry.ts'
+import { KNOWN_FLAKY } from './exceptions.ts'
+import { longTestOf } from './long-tests.ts'
+import { retryKnownFlaky, type Flaky } from './retry.ts'
 import { readFileRun, type Failure, type FileResult } from './test-result.ts'
 import type { RunFileOptions } from './run-file.ts'
 import type { FileRun } from './test-result.ts'
@@ -9,7 +11,7 @@ export interface Suite {
   readonly files: readonly string[]
   /** How many files run at a time. */
   readonly concurrency: number
-  /** Its tests use real hosts, and a busy machine may disturb them: files that fail are run once more. */
+  /** Its tests use real hosts. They take long, so each file is reported when it ends. */
   readonly onHosts?: boolean
   readonly lowPriority?: boolean
   readonly env?: Readonly<Record<string, string>>
@@ -24,32 +26,42 @@ export interface SuiteResult {
 
 export type RunFile = (file: string, options: RunFileOptions) => Promise<FileRun>
 
-/** Against what hangs. */
-const SUITE_SECONDS_MAX = 3000
+export interface SuiteOptions {
+  readonly signal: AbortSignal
+  /** Is asked before each file; those refused are left out of the result. */
+  readonly mayStart?: (file: string) => boolean
+  readonly knownFlaky?: readonly string[]
+  readonly secondsMaxOf?: (file: string) => number
+}
 
-/** @param mayStart is asked before each file; those refused are left out of the result. */
-export async function runSuite(
-  suite: Suite,
-  runFile: RunFile,
-  signal: AbortSignal,
-  mayStart: (file: string) => boolean = () => true,
-): Promise<SuiteResult> {
+/** Room for a slow machine, and for what a first run has to build or download. */
+const FILE_SECONDS_MIN = 420
+const LONG_FILE_FACTOR = 2
+
+/** Against a file that hangs. */
+const fileSecondsMax = (file: string): number => FILE_SECONDS_MIN + LONG_FILE_FACTOR * (longTestOf(file)?.seconds ?? 0)
+
+export async function runSuite(suite: Suite, runFile: RunFile, options: SuiteOptions): Promise<SuiteResult> {
+  const {
+    signal,
+    mayStart = () => true,
+    knownFlaky = Object.keys(KNOWN_FLAKY),
+    secondsMaxOf = fileSecondsMax,
+  } = options
   const beganMs = performance.now()
-  const limit = new AbortController()
-  const timer = setTimeout(
-    () => limit.abort(`the limit of ${SUITE_SECONDS_MAX} s for a suite`),
-    SUITE_SECONDS_MAX * 1000,
-  )
-  const options = { ...suite, signal: AbortSignal.any([signal, limit.signal]) }
-  try {
-    const run = async (file: string): Promise<FileResult> => readFileRun(await runFile(file, options))
-    const first = await runAll(suite, run, mayStart)
-    const isRetried = suite.onHosts === true && !options.signal.aborted
-    const { files, flaky } = isRetried ? await retryFailed(first, run) : { files: first, flaky: [] }
-    return { name: suite.name, seconds: (performance.now() - beganMs) / 1000, files, flaky }
-  } finally {
-    clearTimeout(timer)
+  const run = async (file: string): Promise<FileResult> => {
+    const seconds = secondsMaxOf(file)
+    const limit = new AbortController()
+    const timer = setTimeout(() => limit.abort(`the limit of ${seconds} s for this file`), seconds * 1000)
+    try {
+      return readFileRun(await runFile(file, { ...suite, signal: AbortSignal.any([signal, limit.signal]) }))
+    } finally {
+      clearTimeout(timer)
+    }
   }
+  const first = await runAll(suite, run, file => !signal.aborted && mayStart(file))
+  const { files, flaky } = await retryKnownFlaky(first, signal.aborted ? [] : knownFlaky, run)
+  return { name: suite.name, seconds: (performance.now() - beganMs) / 1000, files, flaky }
 }
 
 async function runAll(

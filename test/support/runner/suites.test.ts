@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { EXTENDED } from './long-tests.ts'
 import { narrow, suitesOf, type SuiteName } from './suites.ts'
 import { builtFile, listTestFiles } from './test-files.ts'
 import { newTraces, readMounts } from './traces.ts'
@@ -23,7 +22,6 @@ test('a test file belongs to the suite of its folder', () => {
     'test/hosts/long/stacks.test.ts': 'long',
     'test/hosts/machines/cluster.test.ts': 'machines',
     'test/hosts/upgrade/rolling.test.ts': 'upgrade',
-    [EXTENDED[0] ?? '']: 'extended',
   }
   for (const [file, suite] of Object.entries(expected)) assert.equal(suiteOf(file), suite, file)
 })

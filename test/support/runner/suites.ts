@@ -1,7 +1,6 @@
-import { EXTENDED } from './long-tests.ts'
 import type { Suite } from './run-suite.ts'
 
-export type SuiteName = 'unit' | 'simulation' | 'end-to-end' | 'long' | 'machines' | 'extended' | 'upgrade'
+export type SuiteName = 'unit' | 'simulation' | 'end-to-end' | 'long' | 'machines' | 'upgrade'
 
 const SIMULATION = /^test\/simulation\/(cluster|core|cycles)\//
 /** Repeatable, so that a red run is about the change. */
@@ -28,14 +27,13 @@ export function suitesOf(files: readonly string[], fuzzSeed = FUZZ_SEED): Readon
     'end-to-end': { name: 'end to end', files: below('end-to-end'), concurrency: 3, onHosts: true },
     long: {
       name: 'long',
-      files: below('long').filter(file => !EXTENDED.includes(file)),
+      files: below('long'),
       concurrency: 1,
       onHosts: true,
       env,
     },
     machines: { name: 'whole machines', files: below('machines'), concurrency: 1, onHosts: true },
-    extended: { name: 'extended', files: below('long').filter(file => EXTENDED.includes(file)), concurrency: 1 },
-    upgrade: { name: 'upgrade', files: below('upgrade'), concurrency: 1 },
+    upgrade: { name: 'upgrade', files: below('upgrade'), concurrency: 1, onHosts: true },
   }
 }
 

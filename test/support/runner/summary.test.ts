@@ -44,7 +44,7 @@ test('the end of a run names what failed twice before what failed once, and repe
     '    1 !== 2',
     '- it subtracts (src/a.test.ts:3)',
     '    the same',
-    'FLAKY b: passed when it was run once more; at first:',
+    'FLAKY b: known to be so, and passed at the second try; at first:',
     '- it waits (src/a.test.ts:3)',
     '    1 !== 2',
     'failed: it adds; it subtracts',

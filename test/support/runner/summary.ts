@@ -38,9 +38,7 @@ export function describeSuite(result: SuiteResult): readonly string[] {
     `${failures.length === 0 ? 'ok  ' : 'FAIL'} ${result.name}: ${passed} passed, ${failures.length} failed in ` +
       `${Math.round(result.seconds)} s`,
     ...slowest.map(({ file, seconds }) => `  slow ${seconds.toFixed(1)} s ${file}`),
-    ...result.files.flatMap(({ skipped }) =>
-      skipped.filter(({ reason }) => reason !== '').map(({ test, reason }) => `skipped: ${test}: ${reason}`),
-    ),
+    ...result.files.flatMap(({ skipped }) => skipped.map(({ test, reason }) => `skipped: ${test}: ${reason}`)),
     ...[...failures.flatMap(failure => describeFailure(failure, 40)), ...flaky.flatMap(describeFlaky)].slice(
       0,
       REPORT_LINES_MAX,
@@ -94,7 +92,7 @@ function describeFailure({ test, place, error }: Failure, linesMax: number): rea
 
 function describeFlaky({ file, first }: Flaky): readonly string[] {
   return [
-    `FLAKY ${file}: passed when it was run once more; at first:`,
+    `FLAKY ${file}: known to be so, and passed at the second try; at first:`,
     ...first.failures.flatMap(failure => describeFailure(failure, 7)),
   ]
 }

@@ -1,3 +1,5 @@
+import { isExpectedSkip } from './exceptions.ts'
+
 /** One line of what reporter.ts writes: a test that ended. */
 export interface TestResult {
   readonly test: string
@@ -55,11 +57,16 @@ export function readFileRun(run: FileRun): FileResult {
         .filter(line => line.trim() !== '')
         .slice(-OUTPUT_LINES_MAX),
     })
+  const skips = results.filter(({ kind }) => kind === 'skipped').map(({ test, reason = '' }) => ({ test, reason }))
+  for (const { test, reason } of skips.filter(({ reason }) => !isExpectedSkip(reason)))
+    failures.push({ test, place: run.file, error: [`unexpected skip: ${reason === '' ? 'no reason given' : reason}`] })
+  if (results.length === 0 && failures.length === 0)
+    failures.push({ test: `${run.file} has a test`, place: run.file, error: ['the file ended without running one'] })
   return {
     file: run.file,
     seconds: run.seconds,
     passed: results.filter(({ kind }) => kind === 'passed').length,
-    skipped: results.filter(({ kind }) => kind === 'skipped').map(({ test, reason = '' }) => ({ test, reason })),
+    skipped: skips.filter(({ reason }) => isExpectedSkip(reason)),
     failures,
   }
 }

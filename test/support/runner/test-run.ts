@@ -1,10 +1,8 @@
-import { execFileSync } from 'node:child_process'
-import { existsSync } from 'node:fs'
 import { check, outcomeOfCheck, type CheckOptions } from './check.ts'
-import { chooseLongTests, describeLater } from './choose-long-tests.ts'
-import { readLanding } from './landing.ts'
+import { nameOf } from './choose-long-tests.ts'
+import { LONG_TESTS_END_SECONDS, planLanding } from './ci.ts'
 import { MARK, markedProcesses, takeDownLeftovers, type MarkedProcess } from './leftovers.ts'
-import { findWrongSeconds, TURNS } from './long-tests.ts'
+import { findWrongSeconds, longTestOf } from './long-tests.ts'
 import type { Step } from './plans.ts'
 import { runFile } from './run-file.ts'
 import { runSuite, type Suite } from './run-suite.ts'
@@ -22,8 +20,13 @@ interface TestRunOptions {
   readonly concurrency: number | undefined
 }
 
-/** Long tests of continuous integration begin before this. The installation has taken up to three minutes already. */
-const CI_SECONDS = 37 * 60
+const CHECKS = [
+  ['generated code is what proto/ says', 'node', 'proto/generate.mjs', '--check'],
+  ['house rules (layers, cycles, ambient effects)', 'node', 'dist/test/rules/main.js'],
+  ['mistakes that the linter knows (npm run lint)', 'npm', 'run', '--silent', 'lint'],
+  ['layout (npm run format)', 'npm', 'run', '--silent', 'format:check'],
+] as const
+
 /** What was just killed takes a moment to go. */
 const TRACES_TRIES = 20
 const TRACES_PAUSE_MS = 500
@@ -39,7 +42,6 @@ export class TestRun {
   #marked: readonly MarkedProcess[] = []
   /** Test files. */
   #ran = 0
-  #later: readonly string[] = []
 
   constructor(options: TestRunOptions) {
     this.#options = options
@@ -60,7 +62,7 @@ export class TestRun {
     await this.#takeDownLeftovers()
     if (this.#ran === 0 && !this.#stopped.signal.aborted)
       this.#reportCheck(outcomeOfCheck('there is a test to run', ['no test file has such a name']))
-    this.#options.print([...this.#later, ...describeRun(this.#outcomes)])
+    this.#options.print(describeRun(this.#outcomes))
     return this.#outcomes.every(({ failures }) => failures.length === 0)
   }
 
@@ -83,25 +85,10 @@ export class TestRun {
   }
 
   async #completeChecks(): Promise<void> {
-    // The linter works on one core for longer than all the others.
-    const lint = check(
-      'mistakes that the linter knows (npm run lint)',
-      this.#checkOptions,
-      'npm',
-      'run',
-      '--silent',
-      'lint',
-    )
-    const others = [
-      ['generated code is what proto/ says', 'node', 'proto/generate.mjs', '--check'],
-      ['layout (npm run format)', 'npm', 'run', '--silent', 'format:check'],
-      ['house rules (layers, cycles, ambient effects)', 'node', 'dist/test/rules/main.js'],
-    ] as const
-    for (const [title, ...command] of others) {
+    for (const [title, ...command] of CHECKS) {
       if (this.#stopped.signal.aborted) break
       this.#reportCheck(await check(title, this.#checkOptions, ...command))
     }
-    this.#reportCheck(await lint)
   }
 
   async #completeSwitchedOff(): Promise<void> {
@@ -115,15 +102,14 @@ export class TestRun {
     const suite = narrow(whole, words)
     if (suite.files.length === 0) return []
     const result = await runSuite(
-      { ...suite, concurrency: this.#concurrencyOf(suite), env: { ...suite.env, [MARK]: id } },
+      { ...suite, concurrency: this.#options.concurrency ?? suite.concurrency, env: { ...suite.env, [MARK]: id } },
       async (file, options) => {
         const run = await runFile(file, { ...options, onStart: pid => this.#pids.push(pid) })
         // Minutes pass between them.
         if (suite.onHosts === true) print([describeFileRun(run)])
         return run
       },
-      this.#stopped.signal,
-      mayStart,
+      { signal: this.#stopped.signal, mayStart },
     )
     this.#ran += result.files.length
     this.#outcomes.push(outcomeOfSuite(result))
@@ -133,22 +119,15 @@ export class TestRun {
 
   /** The long tests of this landing, as many as there is time for. */
   async #completeChosen(): Promise<void> {
-    const landing = readLanding((...args) => execFileSync('git', args, { encoding: 'utf8' }), Date.now() / 1000)
-    const { long } = this.#suites
-    const turns = TURNS.map(tests => tests.filter(({ file }) => existsSync(file)))
-    const chosen = chooseLongTests(turns, landing, this.#secondsLeft() * this.#concurrencyOf(long))
-    const seconds = new Map(chosen.map(test => [test.file, test.seconds]))
-    const suite = { ...long, name: 'long tests of this landing', files: chosen.map(({ file }) => file) }
-    const ran = await this.#completeSuite(suite, file => (seconds.get(file) ?? 0) <= this.#secondsLeft())
-    this.#later = describeLater(turns, landing.turn, ran)
-  }
-
-  #concurrencyOf(suite: Suite): number {
-    return this.#options.concurrency ?? suite.concurrency
-  }
-
-  #secondsLeft(): number {
-    return CI_SECONDS - (performance.now() - this.#beganMs) / 1000
+    const { print, words } = this.#options
+    const { tests, lines } = planLanding()
+    print(lines)
+    const suite = { ...this.#suites.long, name: 'long tests of this landing', files: tests.map(({ file }) => file) }
+    const hasTime = (file: string): boolean =>
+      (performance.now() - this.#beganMs) / 1000 + (longTestOf(file)?.seconds ?? 0) <= LONG_TESTS_END_SECONDS
+    const ran = await this.#completeSuite(suite, hasTime)
+    const late = narrow(suite, words).files.filter(file => !ran.includes(file))
+    if (late.length > 0) print([`chosen, but out of time on this machine: ${late.map(nameOf).join(' ')}`])
   }
 
   async #tracesSince(before: readonly string[]): Promise<readonly string[]> {

@@ -1,0 +1,24 @@
+/** What a run tolerates. Any other second try or skip fails it. */
+import { existsSync } from 'node:fs'
+
+/** Files that are run once more when they fail, each with the fault that is still to be mended. Keep it short. */
+export const KNOWN_FLAKY: Readonly<Record<string, string>> = {}
+
+export interface ExpectedSkip {
+  readonly reason: RegExp
+  /** Whether this machine is one that cannot run the test. */
+  readonly applies: () => boolean
+}
+
+const hasCgroupsV2 = (): boolean => existsSync('/sys/fs/cgroup/cgroup.controllers')
+
+/** Only for what no installation can give a machine. */
+export const EXPECTED_SKIPS: readonly ExpectedSkip[] = [
+  { reason: /^needs root/, applies: () => process.getuid?.() !== 0 },
+  { reason: /x86/, applies: () => process.arch !== 'x64' },
+  { reason: /cgroup version 1|version 1 of cgroups/, applies: hasCgroupsV2 },
+  { reason: /^this kernel has WireGuard/, applies: () => true },
+]
+
+export const isExpectedSkip = (reason: string, expected = EXPECTED_SKIPS): boolean =>
+  expected.some(skip => skip.reason.test(reason) && skip.applies())

@@ -1,0 +1,52 @@
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test, type TestContext } from 'node:test'
+import { readLanding, type Git } from './landing.ts'
+
+const HOUR = 3600
+
+function repository(t: TestContext): { git: Git; commit: (file: string, hour: number) => void; folder: string } {
+  const folder = mkdtempSync(join(tmpdir(), 'shoal-landing-'))
+  t.after(() => rmSync(folder, { recursive: true }))
+  const env = { PATH: process.env['PATH'], GIT_COMMITTER_DATE: '' }
+  const git: Git = (...args) =>
+    execFileSync('git', ['-c', 'user.name=a', '-c', 'user.email=a@example.com', ...args], {
+      cwd: folder,
+      env,
+      encoding: 'utf8',
+      stdio: 'pipe',
+    })
+  const commit = (file: string, hour: number): void => {
+    env.GIT_COMMITTER_DATE = `${1_700_000_000 + hour * HOUR} +0000`
+    writeFileSync(join(folder, file), `${hour}`)
+    git('add', '.')
+    git('commit', '-m', file)
+  }
+  return { git, commit, folder }
+}
+
+test('the change is what CI_BASE lacks, else what main lacks, else the last hours; the newest first', t => {
+  const { git, commit, folder } = repository(t)
+  git('init', '-b', 'main')
+  commit('old', 0)
+  commit('noon', 10)
+  commit('café menu', 12)
+  const changed = (base?: string): readonly string[] => readLanding(git, base, 0).changed
+  assert.deepEqual(changed(), ['café menu', 'noon'])
+  assert.deepEqual(changed('HEAD~1'), ['café menu'])
+  git('checkout', '-b', 'work')
+  commit('first', 13)
+  commit('second', 99)
+  assert.deepEqual(changed(), ['second', 'first'])
+  writeFileSync(join(folder, 'old'), 'not committed')
+  assert.deepEqual(changed(), ['old', 'second', 'first'])
+  assert.throws(() => changed('nothing'), /CI_BASE is "nothing", which is no commit/)
+})
+
+test('without a history nothing counts as changed, and the clock turns the rotation', t => {
+  const { changed, rotation } = readLanding(repository(t).git, undefined, 7 * HOUR + 5)
+  assert.deepEqual({ changed, rotation }, { changed: [], rotation: 7 })
+})
