@@ -20,6 +20,7 @@ import { noLeader } from './raft/not-leader.ts'
 import { signCertificate, type SigningParts } from '../src/ca/sign-certificate.ts'
 import { staleMsOf } from './stale-answer.ts'
 import type { ObjectStore } from './store/object-store.ts'
+import { refuseOldManager } from './store/outdated-managers.ts'
 
 /** Dependencies of CertificateService. */
 export interface CertificateComponents extends SigningParts {
@@ -49,7 +50,7 @@ export class CertificateService {
    * Issues a certificate: for a known node in its present role, else for a new node if the request has a join token. A
    * node is known by its connection's certificate, or by the key of its last one, which may have expired (D-853).
    * @throws ShoalError `join-token-needed` (invalid-argument), `node-removed` (permission-denied),
-   * `bad-certificate-request`, `certificate-not-held`, `certificate-outdated` (unauthenticated)
+   * `bad-certificate-request`, `certificate-not-held`, `certificate-outdated` (unauthenticated), `manager-too-old`
    */
   async issue(request: IssueCertificateRequest, context: RpcContext): Promise<IssueCertificateResponse> {
     const csrPem = new TextDecoder().decode(request.csrPem)
@@ -67,6 +68,7 @@ export class CertificateService {
         'join-token-needed',
         'A valid join token is necessary to join this cluster',
       )
+    if (role === 'manager') refuseOldManager(this.#deps.store.view(), 'this node', request.capability)
     const key = keyDigest(readRequestKey(csrPem))
     const isAskedFor = (node: Node): boolean =>
       node.role === role && node.certificate !== undefined && isSame(node.certificate.keyDigests[0], key)

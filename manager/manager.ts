@@ -45,6 +45,7 @@ import { messagesHandler, registerRaftService } from './raft/raft-service.ts'
 import { registerClusterVolumes } from './csi/node-service.ts'
 import { registerDashboardKey } from './dashboard-key.ts'
 import { registerServices, summonHandler } from './register-services.ts'
+import { refuseOldManager } from './store/outdated-managers.ts'
 import { TaskAccessRelay } from './task-access/task-access-relay.ts'
 import { StackService } from './stack/stack-service.ts'
 import { ReplicatedStore } from './store/replicated-store.ts'
@@ -206,6 +207,7 @@ export class Manager implements AsyncDisposable {
         random,
         logger,
         isWanted: id => store.view().get('node', id)?.spec?.role !== 'worker',
+        checkCapability: capability => refuseOldManager(store.view(), 'this node', capability),
         handOver: {
           begin: async () => manager.#work?.dispatcher.markDisconnected(),
           failed: async () => manager.#work?.dispatcher.markReconnected(),

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { make } from '../src/api/codec/codec.ts'
+import { CAPABILITY } from '../src/api/swarm/capability.ts'
 import { defaultClusterSpec } from '../src/api/swarm/default-cluster-spec.ts'
 import type { Cluster, RootCa } from '../src/api/swarm/objects.ts'
 import { hasCode } from '../src/base/errors.ts'
@@ -141,7 +142,11 @@ class World implements AsyncDisposable {
       if (node !== undefined)
         tx.update('node', {
           ...node,
-          description: make('NodeDescription', { hostname: host.id, followsRoot, tlsInfo }),
+          description: make('NodeDescription', {
+            hostname: host.id,
+            capability: followsRoot ? CAPABILITY : 1,
+            tlsInfo,
+          }),
         })
     })
   }

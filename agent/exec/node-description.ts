@@ -1,4 +1,5 @@
 import { make } from '../../src/api/codec/codec.ts'
+import { OWN_CAPABILITY } from '../../src/api/swarm/capability.ts'
 import type { NodeDescription, NodeEncryption, TlsInfo } from '../../src/api/swarm/objects.ts'
 import type { GenericResource } from '../../src/api/swarm/specs.ts'
 import type { Drivers } from '../engine/drivers.ts'
@@ -43,11 +44,7 @@ export function nodeDescription(facts: HostFacts): NodeDescription {
     engineLabels: facts.engineLabels,
     plugins: pluginsOf(facts.drivers),
     dataAddress: facts.dataAddress,
-    followsRoot: true,
-    keepsStacks: true,
-    keepsClusterVolumes: true,
-    keepsVolumes: true,
-    fetchesPushedImages: true,
+    ...OWN_CAPABILITY,
     ...(facts.tlsInfo === undefined ? {} : { tlsInfo: facts.tlsInfo }),
     ...(facts.encryption === undefined ? {} : { encryption: facts.encryption }),
     httpFaults: (facts.httpFaults ?? []).slice(0, FAULTS_MAX).map(fault => fault.slice(0, FAULT_LENGTH_MAX)),

@@ -1,21 +1,32 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make } from '../../src/api/codec/codec.ts'
+import { CAPABILITY } from '../../src/api/swarm/capability.ts'
 import { createTestStore } from '../store/test-store.ts'
 import { createClusterVolume, removeClusterVolume, updateClusterVolume } from './cluster-volume-commands.ts'
 
 const SPEC = make('ClusterVolumeSpec', { annotations: { name: 'data' }, driver: { name: 'disks' } })
 
-test('no cluster volume is stored while a manager, or a node about to become one, has an older build', async () => {
+test('no cluster volume is stored while a manager, or a node about to become one, runs a pre-release', async () => {
   const { store } = await createTestStore({
     objects: [
-      { node: { id: 'new', role: 'manager', description: { keepsClusterVolumes: true } } },
-      { node: { id: 'old', role: 'worker', spec: { role: 'manager' }, description: { hostname: 'beta' } } },
+      { node: { id: 'new', role: 'manager', description: { capability: CAPABILITY } } },
+      {
+        node: {
+          id: 'old',
+          role: 'worker',
+          spec: { role: 'manager' },
+          description: { hostname: 'beta', engineVersion: '0.1.0' },
+        },
+      },
       { node: { id: 'worker', role: 'worker' } },
     ],
   })
   const create = (): Promise<void> => store.update(tx => createClusterVolume(tx, 'v', SPEC))
-  await assert.rejects(create, { code: 'no-cluster-volumes-yet', message: /upgrade beta$/ })
+  await assert.rejects(create, {
+    code: 'no-cluster-volumes-yet',
+    message: /need Shoal 0\.1\.0 or later on all managers: upgrade beta \(0\.1\.0-pre\.1\)$/,
+  })
   await store.update(tx => tx.remove('node', 'old'))
   await create()
   assert.equal(store.view().findByName('clustervolume', 'data')?.id, 'v')

@@ -1,4 +1,5 @@
 import { make } from '../../src/api/codec/codec.ts'
+import { versionNeeded, withVersions } from '../../src/api/swarm/capability.ts'
 import type { ClusterVolumeSpec } from '../../src/api/swarm/cluster-volumes.ts'
 import type { UpdateObjectRequest } from '../../src/api/swarm/control.ts'
 import { isTaskDesired } from '../../src/api/swarm/task-state.ts'
@@ -6,7 +7,7 @@ import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { validateClusterVolumeSpec } from '../../src/api/swarm/validate-cluster-volume.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { blobNameOf } from '../store/blob-versions.ts'
-import { hostnameIn, usersOf, volumeNameOf } from '../store/cluster-volume-users.ts'
+import { usersOf, volumeNameOf } from '../store/cluster-volume-users.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { findObject } from '../store/find-object.ts'
 import { managersWithout } from '../store/outdated-managers.ts'
@@ -77,13 +78,12 @@ function secretNameOf(view: StoreView, ref: string): string {
   return blobNameOf(secret)
 }
 
-/** A manager of an older build stops when it gets an object of an unknown kind (D-981). */
 function refuseOlderManagers(view: StoreView): void {
-  const older = managersWithout(view, 'keepsClusterVolumes').map(({ id }) => hostnameIn(view, id))
+  const older = managersWithout(view, 'cluster-volumes')
   if (older.length === 0) return
   throw new ShoalError(
     'failed-precondition',
     'no-cluster-volumes-yet',
-    `cluster volumes need a newer build on all managers: upgrade ${older.join(', ')}`,
+    `cluster volumes need ${versionNeeded('cluster-volumes')} on all managers: upgrade ${withVersions(older)}`,
   )
 }

@@ -1,3 +1,4 @@
+import { versionNeeded } from '../../src/api/swarm/capability.ts'
 import { ENCRYPTED_NETWORKS } from '../../src/api/swarm/defaults.ts'
 import type { NetworkSpec } from '../../src/api/swarm/specs.ts'
 import { ShoalError } from '../../src/base/errors.ts'
@@ -19,7 +20,7 @@ export function checkEncryption(view: StoreView, spec: NetworkSpec): void {
   if (!(OPTION in (spec.driver?.options ?? {})) || !['', 'overlay'].includes(spec.driver?.name ?? '')) return
   const nodes = view.list('node').filter(node => node.status?.state === 'ready')
   const problems = nodes.map(({ description }) => {
-    const { keys = [], problem = 'its Shoal is older' } = description?.encryption ?? {}
+    const { keys = [], problem = `it needs ${versionNeeded('encrypted-networks')}` } = description?.encryption ?? {}
     return keys.length > 0 ? undefined : `${description?.hostname ?? ''}: ${problem}`
   })
   if (nodes.length === 0 || problems.includes(undefined)) return

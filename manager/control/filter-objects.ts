@@ -1,10 +1,10 @@
 import { ShoalError } from '../../src/base/errors.ts'
-import type { StringList } from '../../src/api/swarm/control.ts'
+import type { ObjectKind, StringList } from '../../src/api/swarm/control.ts'
 import type { Node, Service, Task } from '../../src/api/swarm/objects.ts'
 import type { Annotations } from '../../src/api/swarm/specs.ts'
 import { serviceMode } from '../../src/api/swarm/task-state.ts'
 import { isEarlierVersion, type Blob } from '../store/blob-versions.ts'
-import type { ObjectKind, ObjectTypes, StoreView } from '../store/object-store.ts'
+import type { ObjectTypes, StoreView } from '../store/object-store.ts'
 import { nameOf } from '../store/find-object.ts'
 import { isUpToDate } from './is-up-to-date.ts'
 

@@ -1,3 +1,4 @@
+import { capabilityOf, withVersions } from '../../src/api/swarm/capability.ts'
 import type { UpdateObjectRequest } from '../../src/api/swarm/control.ts'
 import { DEFAULT_NODE_CERT_EXPIRY_MS, nodeCertExpiryMsOf } from '../../src/api/swarm/defaults.ts'
 import type { Cluster, Node, Task, TaskStatus } from '../../src/api/swarm/objects.ts'
@@ -6,6 +7,7 @@ import { isTaskLive } from '../../src/api/swarm/task-state.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { StoreTx } from '../store/object-store.ts'
 import { findObject } from '../store/find-object.ts'
+import { refuseOldManager } from '../store/outdated-managers.ts'
 
 const REMOVED_MARGIN_MS = 7 * 24 * 3_600_000
 
@@ -19,13 +21,16 @@ export interface ManagerMembership {
 
 /**
  * Changes labels, availability and the desired role, which the role manager then applies.
- * @throws ShoalError `last-manager`, `quorum-loss` (failed-precondition), `out-of-sequence`
+ * @throws ShoalError `last-manager`, `quorum-loss`, `manager-too-old` (failed-precondition), `out-of-sequence`
  */
 export function updateNode(tx: StoreTx, request: UpdateObjectRequest, membership: ManagerMembership): void {
   const node = findObject(tx, 'node', request.id)
   const spec = request.spec?.node
   if (spec === undefined) throw invalidSpec('the update has no node spec')
   if (node.spec?.role === 'manager' && spec.role === 'worker') refuseBadDemotion(tx, node, membership)
+  // A node that has never connected is checked when it joins the managers.
+  if (node.spec?.role !== 'manager' && spec.role === 'manager' && node.description !== undefined)
+    refuseOldManager(tx, withVersions([node]), capabilityOf(node))
   tx.update('node', { ...node, spec, meta: { createdAtMs: 0, updatedAtMs: 0, ...node.meta, version: request.version } })
 }
 

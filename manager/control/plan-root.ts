@@ -1,3 +1,4 @@
+import { supports, versionNeeded, withVersions } from '../../src/api/swarm/capability.ts'
 import type { SigningCa, UpdateObjectRequest } from '../../src/api/swarm/control.ts'
 import type { Cluster, RootCa, RootRotation } from '../../src/api/swarm/objects.ts'
 import type { ExternalCa } from '../../src/api/swarm/specs.ts'
@@ -130,18 +131,15 @@ async function checkSigner(
     throw refused('nobody could sign certificates: there must be an external CA for the root certificate, or its key')
 }
 
-/**
- * Refuses a rotation while nodes run older builds: they do not renew certificates on request, so it would never end.
- */
+/** Refuses a rotation while nodes do not renew their certificates on request: it would never end. */
 function refuseOldNodes(view: StoreView): void {
-  const old = view.list('node').filter(({ description }) => description !== undefined && !description.followsRoot)
-  const names = old.map(node => node.description?.hostname ?? node.id)
+  const old = view.list('node').filter(node => node.description !== undefined && !supports(node, 'root-rotation'))
   if (old.length > 0)
     throw new ShoalError(
       'failed-precondition',
       'rotation-needs-upgrade',
-      `the root certificate cannot be rotated yet: ${names.join(', ')} ` +
-        'cannot follow, because an older version of Shoal runs there; upgrade it, or remove the node',
+      `the root certificate cannot be rotated yet: all nodes need ${versionNeeded('root-rotation')}; ` +
+        `upgrade or remove ${withVersions(old)}`,
     )
 }
 

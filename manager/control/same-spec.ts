@@ -43,6 +43,6 @@ function sameSpecVersion(store: ObjectStore, { kind, id, version }: UpdateObject
   return changes?.every(change => change.object.id !== object.id || isSpecKept(change)) === true ? newest : version
 }
 
-function isSpecKept({ action, object, old }: StoreChange): boolean {
-  return action === 'update' && old !== undefined && isDeepStrictEqual(object.spec, old.spec)
+function isSpecKept({ kind, action, object, old }: StoreChange): boolean {
+  return kind !== 'resource' && action === 'update' && old !== undefined && isDeepStrictEqual(object.spec, old.spec)
 }

@@ -46,6 +46,8 @@ export async function* watchObjects(
 }
 
 function isWanted({ kind, action }: StoreChange, { kinds, actions }: WatchRequest): boolean {
+  // Only its feature knows what is confidential in a payload.
+  if (kind === 'resource') return false
   return (kinds.length === 0 || kinds.includes(kind)) && (actions.length === 0 || actions.includes(action))
 }
 

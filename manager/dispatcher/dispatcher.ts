@@ -1,3 +1,4 @@
+import { refuseUnsupported } from '../../src/api/swarm/capability.ts'
 import { heartbeatPeriodMsOf } from '../../src/api/swarm/defaults.ts'
 import type {
   AssignmentsMessage,
@@ -242,6 +243,7 @@ export class Dispatcher implements AsyncDisposable {
     this.#checkLeads()
     const { store, clock, random } = this.#deps
     const nodeId = callerOf(context)
+    refuseUnsupported(request)
     const known = this.#sessions.get(nodeId)
     const isResumed = known !== undefined && known.id === request.sessionId
     if (!isResumed) this.#limiter.admit(nodeId, clock.monotonicMs())

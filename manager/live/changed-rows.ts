@@ -97,6 +97,7 @@ function eventsOfChange(change: StoreChange, atMs: number): readonly EventRow[] 
     case 'stack':
     case 'volume':
     case 'clustervolume':
+    case 'resource':
       return []
   }
 }

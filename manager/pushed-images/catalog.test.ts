@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make } from '../../src/api/codec/codec.ts'
+import { CAPABILITY } from '../../src/api/swarm/capability.ts'
 import { hasCode } from '../../src/base/errors.ts'
 import { createTestStore } from '../store/test-store.ts'
 import { imagesOf, recordImage, removeImage, reportImages, resolveImage, SUPERSEDED_MAX } from './catalog.ts'
@@ -17,7 +18,7 @@ async function cluster() {
   const { store } = await createTestStore({
     objects: [
       { cluster: { id: 'c' } },
-      { node: { id: 'm1', role: 'manager', description: { hostname: 'new', fetchesPushedImages: true } } },
+      { node: { id: 'm1', role: 'manager', description: { hostname: 'new', capability: CAPABILITY } } },
       { node: { id: 'm2', role: 'manager', description: { hostname: 'old-manager' } } },
       { node: { id: 'w1', role: 'worker', description: { hostname: 'old-worker' } } },
       { service: { id: 's', spec: spec(2), previousSpec: spec(1) } },

@@ -1,4 +1,5 @@
 import { PUSHED_IMAGES_RPC } from '../../src/api/codec/methods.ts'
+import { supports } from '../../src/api/swarm/capability.ts'
 import type { WeightedPeer } from '../../src/api/swarm/dispatcher.ts'
 import type { ImageHolder, ImagesChanged, ListImagesResponse } from '../../src/api/swarm/images.ts'
 import type { Node } from '../../src/api/swarm/objects.ts'
@@ -68,7 +69,7 @@ export function registerImageService(server: Pick<RpcServer, 'handle'>, parts: I
 
 export function listImages(view: StoreView, managers: readonly WeightedPeer[]): ListImagesResponse {
   const nodes = view.list('node').filter(({ description }) => description !== undefined)
-  const outdated = nodes.filter(({ description }) => description?.fetchesPushedImages !== true)
+  const outdated = nodes.filter(node => !supports(node, 'pushed-images'))
   const isManager = ({ role, spec }: Node): boolean => role === 'manager' || spec?.role === 'manager'
   const hostnameOf = ({ id, description }: Node): string => description?.hostname ?? id
   return {

@@ -1,4 +1,5 @@
 import { RAFT_MEMBERSHIP_RPC } from '../../src/api/codec/methods.ts'
+import { CAPABILITY } from '../../src/api/swarm/capability.ts'
 import type { JoinRaftResponse, MembersResponse } from '../../src/api/swarm/raft.ts'
 import { Backoff } from '../../src/base/backoff.ts'
 import type { Clock } from '../../src/base/clock.ts'
@@ -39,9 +40,10 @@ export class MembershipClient {
     request: { readonly addr: string; readonly raftId: number },
     signal?: AbortSignal,
   ): Promise<JoinRaftResponse> {
+    const asked = { ...request, capability: CAPABILITY }
     return this.#atLeader(
       via,
-      client => client.unary(RAFT_MEMBERSHIP_RPC.join, request, { signal, timeoutMs: CALL_TIMEOUT_MS }),
+      client => client.unary(RAFT_MEMBERSHIP_RPC.join, asked, { signal, timeoutMs: CALL_TIMEOUT_MS }),
       signal,
     )
   }

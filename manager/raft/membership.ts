@@ -39,6 +39,8 @@ export interface MembershipOptions {
   readonly logger: Logger
   /** Whether the node may be a manager: a late join of a demoted node has to be refused. Absent: every node may. */
   readonly isWanted?: (nodeId: string) => boolean
+  /** Throws if a new member with this capability number could not read the log. */
+  readonly checkCapability?: (capability: number | undefined) => void
   /** Called before the leadership is transferred, and after a transfer that failed. */
   readonly handOver?: { begin(): Promise<void>; failed(): Promise<void> }
 }
@@ -86,14 +88,16 @@ export class Membership implements AsyncDisposable {
    * Adds a manager as a learner, which becomes a voter once it has caught up. An existing member that has its log only
    * gets its new address. A voter without its log is replaced under a new id, because it no longer has its old votes.
    * @throws ShoalError `member-unreachable` (failed-precondition) if it does not answer at `addr`, `quorum-loss`,
-   * `manager-not-wanted` (permission-denied)
+   * `manager-not-wanted` (permission-denied), the errors of checkCapability
    */
   async join(request: {
     readonly nodeId: string
     readonly addr: string
     readonly raftId: number
+    readonly capability?: number | undefined
   }): Promise<JoinRaftResponse> {
     this.#checkLeads()
+    if (request.raftId === 0) this.#options.checkCapability?.(request.capability)
     await this.#dialBack(request.addr)
     return this.#oneAtATime(async () => {
       const raftId = await this.#admit(request)

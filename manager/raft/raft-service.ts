@@ -19,9 +19,9 @@ export function registerRaftService(server: Pick<RpcServer, 'handle'>, raft: Raf
   server.handle(RAFT_RPC.snapshot, (requests, context) => receiveSnapshot({ raft, membership }, requests, context))
   server.handle(
     RAFT_MEMBERSHIP_RPC.join,
-    unaryHandler(async ({ addr, raftId }, context) => {
+    unaryHandler(async ({ addr, raftId, capability }, context) => {
       const nodeId = managerOf(raft, context)
-      return membership.join({ nodeId, addr: dialableAddress(addr, context.remoteAddress), raftId })
+      return membership.join({ nodeId, addr: dialableAddress(addr, context.remoteAddress), raftId, capability })
     }),
   )
   server.handle(

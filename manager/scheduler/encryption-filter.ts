@@ -1,3 +1,4 @@
+import { versionNeeded } from '../../src/api/swarm/capability.ts'
 import type { Node, Task } from '../../src/api/swarm/objects.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { onNodes, type Filter } from './filter.ts'
@@ -21,5 +22,5 @@ function canEncrypt({ description }: Node): boolean {
   return (description?.encryption?.keys.length ?? 0) > 0
 }
 function whyNot({ description }: Node): string {
-  return description?.encryption?.problem || 'its Shoal is older'
+  return description?.encryption?.problem || `it needs ${versionNeeded('encrypted-networks')}`
 }

@@ -1,4 +1,5 @@
 /** What nodes have reported about a volume's name, beyond the records. */
+import { supports } from '../../src/api/swarm/capability.ts'
 import type { Node, Volume } from '../../src/api/swarm/objects.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { volumeState, whyUnavailable } from '../../src/api/swarm/volume/volume-state.ts'
@@ -15,7 +16,7 @@ export function hostOf(node: Node): string {
 
 /** The nodes that may have volumes which this leader does not know of. Those that are simply down do not count. */
 export function unheardNodes(view: StoreView, inventories: VolumeInventories): readonly Node[] {
-  const nodes = view.list('node').filter(({ description }) => description?.keepsVolumes === true)
+  const nodes = view.list('node').filter(node => supports(node, 'sticky-volumes'))
   // A host that has joined anew speaks for its former entry.
   const heard = new Set(nodes.filter(({ id }) => inventories.hasReported(id)).map(hostOf))
   return nodes.filter(

@@ -13,7 +13,7 @@ export function removeStack(tx: StoreTx, name: string): readonly StackChange[] {
   const { services, networks, secrets, configs } = stackObjects(tx, name)
   const removed: StackChange[] = []
   const removeAll = (
-    kind: Exclude<ObjectKind, 'stack'>,
+    kind: Exclude<ObjectKind, 'stack' | 'resource'>,
     objects: readonly ({ readonly id: string } & Parameters<typeof nameOf>[0])[],
     remove: (id: string) => void,
   ): void => {

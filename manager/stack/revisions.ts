@@ -21,9 +21,9 @@ export interface RevisionNote {
 /** The note of revisions that other clients deployed. */
 export const NOTED = { message: 'noted by the managers', file: '' }
 
-/** Whether all managers know stacks: a manager with an older build stops when it gets one (D-981). */
+/** Whether all managers know stacks: one that does not stops when it gets one (D-981). */
 export function areStacksKept(view: StoreView): boolean {
-  return managersWithout(view, 'keepsStacks').length === 0
+  return managersWithout(view, 'stacks').length === 0
 }
 
 /** The stack's present content in the store. */

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import type { Draft } from '../../src/api/codec/codec.ts'
+import { CAPABILITY } from '../../src/api/swarm/capability.ts'
 import type { Service, StoreObject, UpdateState } from '../../src/api/swarm/objects.ts'
 import { createTestStore } from '../store/test-store.ts'
 import type { StoreView } from '../store/object-store.ts'
@@ -8,7 +9,7 @@ import { StackNoter } from './stack-noter.ts'
 
 const START_MS = 1_000_000
 const LABELS = { 'com.docker.stack.namespace': 'shop' }
-const MANAGER: Draft<StoreObject> = { node: { id: 'n', role: 'manager', description: { keepsStacks: true } } }
+const MANAGER: Draft<StoreObject> = { node: { id: 'n', role: 'manager', description: { capability: CAPABILITY } } }
 
 async function viewOf(...objects: readonly Draft<StoreObject>[]): Promise<StoreView> {
   const { store } = await createTestStore({ objects: [MANAGER, ...objects], nowMs: () => START_MS })

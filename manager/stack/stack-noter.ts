@@ -38,7 +38,7 @@ export class StackNoter implements Reconciler {
   }
 
   *keysOf(change: StoreChange): Iterable<string> {
-    if (change.kind === 'volume' || change.kind === 'clustervolume') return
+    if (change.kind === 'volume' || change.kind === 'clustervolume' || change.kind === 'resource') return
     if (change.kind === 'node' || change.kind === 'task' || change.kind === 'cluster' || change.kind === 'stack') return
     if (change.kind === 'service' && change.old !== undefined && !isNews(change.object, change.old)) return
     const names = [change.object, change.old].map(object => stackOf(object?.spec?.annotations))

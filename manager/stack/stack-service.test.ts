@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make, type Draft } from '../../src/api/codec/codec.ts'
+import { CAPABILITY } from '../../src/api/swarm/capability.ts'
 import type { StoreObject } from '../../src/api/swarm/objects.ts'
 import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
 import type { ChangeStackRequest, ChangeStackResponse, StackContent } from '../../src/api/swarm/stacks.ts'
@@ -18,7 +19,7 @@ const MANAGER: Draft<StoreObject> = {
     role: 'manager',
     spec: { role: 'manager', availability: 'active' },
     status: { state: 'ready' },
-    description: { hostname: 'alpha', keepsStacks: true, resources: { nanoCpus: 2e9, memoryBytes: 1e9 } },
+    description: { hostname: 'alpha', capability: CAPABILITY, resources: { nanoCpus: 2e9, memoryBytes: 1e9 } },
   },
 }
 const INGRESS: Draft<StoreObject> = { network: { id: 'in', spec: { annotations: { name: 'ingress' }, ingress: true } } }

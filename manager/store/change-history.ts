@@ -100,6 +100,7 @@ function weightOf({ changes }: StoreChanges): number {
 
 /** Size of the user's data in the object; the other fields are small. */
 export function dataBytesOf({ kind, object }: StoreChange): number {
+  if (kind === 'resource') return object.payload.length
   return kind === 'secret' || kind === 'config' ? (object.spec?.data.length ?? 0) : 0
 }
 

@@ -4,6 +4,7 @@ import type {
   Config,
   Network,
   Node,
+  Resource,
   Secret,
   Service,
   Stack,
@@ -23,12 +24,14 @@ export interface ObjectTypes {
   readonly secret: Secret
   readonly config: Config
   readonly cluster: Cluster
-  /** Stored only while all managers know this kind (keepsStacks). Its id is its name. */
+  /** Stored only while all managers know this kind. Its id is its name. */
   readonly stack: Stack
-  /** Stored only while all managers know this kind (keepsVolumes). Its name is unique on its node. */
+  /** Stored only while all managers know this kind. Its name is unique on its node. */
   readonly volume: Volume
-  /** Stored only while all managers know this kind (keepsClusterVolumes). */
+  /** Stored only while all managers know this kind. */
   readonly clustervolume: ClusterVolume
+  /** Objects of features, which use them through a ResourceKind. The Control service does not show them. */
+  readonly resource: Resource
 }
 export type ObjectKind = keyof ObjectTypes
 
@@ -46,6 +49,8 @@ export interface StoreView {
   findByName<K extends ObjectKind>(kind: K, name: string): ObjectTypes[K] | undefined
   /** The volumes with exactly this name, one for each node that has it. */
   volumesNamed(name: string): readonly Volume[]
+  /** In order of name. */
+  resourcesOfType(type: string): readonly Resource[]
   tasksOfService(serviceId: string): readonly Task[]
   tasksOfNode(nodeId: string): readonly Task[]
   /** Waiting tasks in this state, service by service. Lazy, because a million may wait. */
@@ -66,7 +71,10 @@ export type StoreWrite = {
 
 /** A view that is being changed. Reads see the transaction's own writes. */
 export interface StoreTx extends StoreView {
-  /** @throws ShoalError `exists` (already-exists) on a taken id, `name-conflict` (already-exists) on a taken name */
+  /**
+   * @throws ShoalError `exists` (already-exists) on a taken id, `name-conflict` (already-exists) on a taken name,
+   * `managers-outdated` (failed-precondition) for a resource
+   */
   create<K extends ObjectKind>(kind: K, object: ObjectTypes[K]): void
   /**
    * @throws ShoalError `out-of-sequence` (unknown: "update out of sequence") when meta.version is not the stored one;

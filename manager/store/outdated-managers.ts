@@ -1,16 +1,63 @@
+/** A manager stops when it gets a kind of object that its version does not know. These checks keep the two apart. */
+import {
+  capabilityFor,
+  supports,
+  UNNUMBERED_MAX,
+  versionNeeded,
+  withVersions,
+  type Ability,
+} from '../../src/api/swarm/capability.ts'
 import type { Node } from '../../src/api/swarm/objects.ts'
-import type { StoreView } from './object-store.ts'
+import { ShoalError } from '../../src/base/errors.ts'
+import type { ObjectKind, StoreTx, StoreView } from './object-store.ts'
 
-/**
- * The managers, present or designated, whose build lacks a kind of object. Such a manager stops when it gets one
- * (D-981).
- */
-export function managersWithout(
-  view: StoreView,
-  support: 'keepsStacks' | 'keepsVolumes' | 'keepsClusterVolumes',
-): readonly Node[] {
+/** Kinds that were stored before the cluster object noted what managers need. */
+const UNNOTED_KINDS: readonly (readonly [ObjectKind, Ability])[] = [
+  ['stack', 'stacks'],
+  ['volume', 'sticky-volumes'],
+  ['clustervolume', 'cluster-volumes'],
+]
+
+/** The managers, present or designated, that lack an ability. */
+export function managersWithout(view: StoreView, ability: Ability): readonly Node[] {
   return view
     .list('node')
-    .filter(({ role, spec }) => role === 'manager' || spec?.role === 'manager')
-    .filter(({ description }) => description?.[support] !== true)
+    .filter(node => (node.role === 'manager' || node.spec?.role === 'manager') && !supports(node, ability))
+}
+
+/**
+ * Notes that all managers need an ability from now on. It is for good, because the log holds removed objects too.
+ * @param what the subject of the message: "objects of the type alert"
+ * @throws ShoalError `managers-outdated` (failed-precondition) while a manager lacks it
+ */
+export function requireOfManagers(tx: StoreTx, ability: Ability, what: string): void {
+  const [cluster, managerCapability] = [tx.cluster(), capabilityFor(ability)]
+  if ((cluster?.managerCapability ?? 0) >= managerCapability) return
+  const outdated = managersWithout(tx, ability)
+  if (outdated.length > 0)
+    throw new ShoalError(
+      'failed-precondition',
+      'managers-outdated',
+      `${what} need ${versionNeeded(ability)} on all managers: upgrade ${withVersions(outdated)}`,
+    )
+  if (cluster !== undefined) tx.update('cluster', { ...cluster, managerCapability })
+}
+
+/**
+ * Refuses a new manager that could not read the cluster's state.
+ * @param who the subject of the message
+ * @param capability absent: it reports none, and gets the benefit of the doubt
+ * @throws ShoalError `manager-too-old` (failed-precondition)
+ */
+export function refuseOldManager(view: StoreView, who: string, capability = UNNUMBERED_MAX): void {
+  const needed = Math.max(
+    view.cluster()?.managerCapability ?? 0,
+    ...UNNOTED_KINDS.map(([kind, ability]) => (view.list(kind).length > 0 ? capabilityFor(ability) : 0)),
+  )
+  if (capability >= needed) return
+  throw new ShoalError(
+    'failed-precondition',
+    'manager-too-old',
+    `${who} cannot be a manager: the state of this cluster needs ${versionNeeded(needed)}. Upgrade the node first`,
+  )
 }

@@ -378,6 +378,7 @@ function currentWrite(current: Current): KvWrite {
 }
 
 function dataBytesOf(object: AnyObject): number {
+  if ('payload' in object) return object.payload.length
   return (object as { readonly spec?: { readonly data?: Uint8Array } }).spec?.data?.length ?? 0
 }
 function encodeObject({ kind, object }: KindedObject): Uint8Array {

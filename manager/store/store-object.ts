@@ -1,4 +1,4 @@
-import type { Meta, Node, StoreObject, Task } from '../../src/api/swarm/objects.ts'
+import type { Meta, Node, Resource, StoreObject, Task } from '../../src/api/swarm/objects.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { ObjectKind, ObjectTypes } from './object-store.ts'
 
@@ -14,6 +14,7 @@ export const OBJECT_KINDS: readonly ObjectKind[] = [
   'stack',
   'volume',
   'clustervolume',
+  'resource',
 ]
 /** Kinds whose names are unique (compared in lower case). */
 export const NAMED_KINDS: ReadonlySet<ObjectKind> = new Set<ObjectKind>([
@@ -53,7 +54,8 @@ export function toStoreObject(kind: ObjectKind, object: AnyObject): StoreObject 
 export function nameOf(kind: ObjectKind, object: AnyObject): string {
   if (kind === 'node') return (object as Node).description?.hostname ?? ''
   if (kind === 'task') return (object as Task).annotations?.name ?? ''
-  return (object as Exclude<AnyObject, Node | Task>).spec?.annotations?.name ?? ''
+  if (kind === 'resource') return ''
+  return (object as Exclude<AnyObject, Node | Task | Resource>).spec?.annotations?.name ?? ''
 }
 
 /** The version at which an object was read or written; 0 if it was never stored. */

@@ -1,4 +1,4 @@
-import type { Cluster, Task, Volume } from '../../src/api/swarm/objects.ts'
+import type { Cluster, Resource, Task, Volume } from '../../src/api/swarm/objects.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import type { ObjectKind, ObjectTypes, StoreView, WaitingState } from './object-store.ts'
 import { SortedMap, type Edit } from './sorted-map.ts'
@@ -98,6 +98,16 @@ export class StoreState implements StoreView {
       .filter(volume => nameOf('volume', volume) === name)
   }
 
+  resourcesOfType(type: string): readonly Resource[] {
+    const prefix = `${type}/`
+    const found: Resource[] = []
+    for (const [id, resource] of this.#objects.resource.entriesFrom(prefix)) {
+      if (!id.startsWith(prefix)) break
+      found.push(resource as Resource)
+    }
+    return found
+  }
+
   tasksOfService(serviceId: string): readonly Task[] {
     return this.#byService.get(serviceId)?.values() ?? []
   }
@@ -166,7 +176,7 @@ function tablesOf<V>(make: (kind: ObjectKind) => SortedMap<V>): TablesOf<V> {
 
 /** Written out kind by kind: much faster than a spread with a computed key, and every change of the state does it. */
 function withTable<V>(
-  { node, service, task, network, secret, config, cluster, stack, volume, clustervolume }: TablesOf<V>,
+  { node, service, task, network, secret, config, cluster, stack, volume, clustervolume, resource }: TablesOf<V>,
   kind: ObjectKind,
   table: SortedMap<V>,
 ): TablesOf<V> {
@@ -181,6 +191,7 @@ function withTable<V>(
     stack: kind === 'stack' ? table : stack,
     volume: kind === 'volume' ? table : volume,
     clustervolume: kind === 'clustervolume' ? table : clustervolume,
+    resource: kind === 'resource' ? table : resource,
   }
 }
 

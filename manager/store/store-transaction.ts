@@ -1,7 +1,8 @@
-import type { Cluster, Task, Volume } from '../../src/api/swarm/objects.ts'
+import type { Cluster, Resource, Task, Volume } from '../../src/api/swarm/objects.ts'
 import type { StoreAction } from '../../src/api/swarm/raft.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { ObjectKind, ObjectTypes, StoreTx, WaitingState } from './object-store.ts'
+import { requireOfManagers } from './outdated-managers.ts'
 import { NAMED_KINDS, nameOf, toStoreObject, versionOf, withMeta, type AnyObject } from './store-object.ts'
 import type { StoreState } from './store-state.ts'
 
@@ -67,6 +68,9 @@ export class StoreTransaction implements StoreTx {
   volumesNamed(name: string): readonly Volume[] {
     return this.#state.volumesNamed(name)
   }
+  resourcesOfType(type: string): readonly Resource[] {
+    return this.#state.resourcesOfType(type)
+  }
   tasksOfService(serviceId: string): readonly Task[] {
     return this.#state.tasksOfService(serviceId)
   }
@@ -86,6 +90,7 @@ export class StoreTransaction implements StoreTx {
     if (this.#state.get(kind, object.id) !== undefined)
       throw new ShoalError('already-exists', 'exists', `${kind} ${object.id} already exists`)
     this.#checkName(kind, object)
+    if (kind === 'resource') requireOfManagers(this, 'resources', `objects of the type ${(object as Resource).type}`)
     this.#write({ action: 'create', kind, object, baseVersion: 0 })
   }
 

@@ -1,12 +1,13 @@
 import { make } from '../../src/api/codec/codec.ts'
+import { supports } from '../../src/api/swarm/capability.ts'
 import type { Node, Task, Volume, VolumeUser } from '../../src/api/swarm/objects.ts'
 import { isTaskDesired, isTaskLive } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from './object-store.ts'
 import { managersWithout } from './outdated-managers.ts'
 
-/** Whether all managers know volumes: a manager with an older build stops when it gets one. */
+/** Whether all managers know volumes: one that does not stops when it gets one. */
 export function areVolumesKept(view: StoreView): boolean {
-  return managersWithout(view, 'keepsVolumes').length === 0
+  return managersWithout(view, 'sticky-volumes').length === 0
 }
 
 /** The record of a volume that the node has not marked yet. */
@@ -17,7 +18,7 @@ export function newVolume(id: string, name: string, node: Node, hasData: boolean
     nodeId: node.id,
     hostname: node.description?.hostname ?? node.id,
     // An older agent does not report the start of a task.
-    hasData: hasData || node.description?.keepsVolumes !== true,
+    hasData: hasData || !supports(node, 'sticky-volumes'),
   })
 }
 

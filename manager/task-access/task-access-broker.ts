@@ -76,7 +76,7 @@ function unreachable(hostname: string, why: string): ShoalError {
 function whyDeaf(node: Node | undefined): string {
   if (node === undefined) return 'it is no node of this swarm any more'
   if (node.status?.state !== 'ready') return `it is ${node.status?.state ?? 'unknown'}`
-  return 'it has no connection to the managers at the moment, or runs an older version of Shoal that must be upgraded'
+  return 'it has no connection to the managers at the moment, or runs a version before Shoal 0.1.0'
 }
 
 function callerOf({ identity }: RpcContext): string {

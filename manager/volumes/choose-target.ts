@@ -1,3 +1,4 @@
+import { supports, versionNeeded } from '../../src/api/swarm/capability.ts'
 import type { Node, Task } from '../../src/api/swarm/objects.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { surroundingsOf } from '../scheduler/filter-input.ts'
@@ -63,7 +64,7 @@ export class Targets {
   /** Why the node cannot take the volumes and their tasks; undefined if it can. */
   whyNot(group: VolumeGroup, node: Node, purpose: Purpose, tasks = nextTasksOf(this.#view, group)): string | undefined {
     if (node.status?.state !== 'ready') return `state ${node.status?.state ?? 'unknown'}`
-    if (node.description?.keepsVolumes !== true) return 'its version of Shoal cannot receive volumes'
+    if (!supports(node, 'sticky-volumes')) return `it needs ${versionNeeded('sticky-volumes')} to receive volumes`
     const taken = group.find(volume =>
       this.#view
         .volumesNamed(volumeName(volume))

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make } from '../../src/api/codec/codec.ts'
+import { CAPABILITY } from '../../src/api/swarm/capability.ts'
 import { stickyService, VolumeWorld } from '../../test/support/volume-world.ts'
 import { findNeeded, judgeCopy } from './needed-data.ts'
 import { noteFindings } from './node-requests.ts'
@@ -149,7 +150,7 @@ test('a host that joins anew gets its volume back when its old entry is down; a 
     ['clone', 'other'],
     ['anew', hostname],
   ] as const) {
-    const description = { hostname: name, keepsVolumes: true }
+    const description = { hostname: name, capability: CAPABILITY }
     await world.store.update(tx =>
       tx.create('node', make('Node', { id: nodeId, description, status: { state: 'ready' } })),
     )

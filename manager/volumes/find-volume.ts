@@ -1,3 +1,4 @@
+import { versionNeeded } from '../../src/api/swarm/capability.ts'
 import type { Node, Volume } from '../../src/api/swarm/objects.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { VolumeInventories } from '../store/volume-inventories.ts'
@@ -29,7 +30,7 @@ export function findVolume(tx: StoreTx, name: string, from: string, lookup: Volu
     throw new ShoalError(
       'failed-precondition',
       'volume-not-movable',
-      'upgrade all managers first: some do not know volumes',
+      `upgrade all managers first: volumes need ${versionNeeded('sticky-volumes')}`,
     )
   tx.create('volume', volume)
   return tx.get('volume', volume.id) as Volume

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make } from '../../src/api/codec/codec.ts'
+import { CAPABILITY } from '../../src/api/swarm/capability.ts'
 import { stickyService, VolumeWorld } from '../../test/support/volume-world.ts'
 
 const NODES = ['n1', 'n2', 'n3']
@@ -83,12 +84,12 @@ test('no record is stored while a manager runs an older build', async () => {
   await using world = await VolumeWorld.create(NODES, [])
   await world.change('node', 'n1', ({ description }) => ({
     role: 'manager',
-    description: { ...description, keepsVolumes: false },
+    description: { ...description, capability: 2 },
   }))
   await world.store.update(tx => tx.create('service', make('Service', stickyService('db', ['data']))))
   await world.run(3_000)
   assert.deepEqual([world.places().filter(nodeOf).length, records(world)], [1, []])
-  await world.change('node', 'n1', ({ description }) => ({ description: { ...description, keepsVolumes: true } }))
+  await world.change('node', 'n1', ({ description }) => ({ description: { ...description, capability: CAPABILITY } }))
   await world.run(1_000)
   assert.deepEqual(records(world), [`data@${nodeOf(world.places()[0])}`])
 })

@@ -1,3 +1,4 @@
+import { supports } from '../../src/api/swarm/capability.ts'
 import type { Node, Volume, VolumeCopy } from '../../src/api/swarm/objects.ts'
 import { settingsOf } from '../../src/api/swarm/volume/volume-labels.ts'
 import { unheardCopyHolder } from '../scheduler/found-data.ts'
@@ -71,7 +72,7 @@ function isUsable(node: Node | undefined): boolean {
 function canSend(node: Node | undefined, group: VolumeGroup): boolean {
   return (
     node?.status?.state === 'ready' &&
-    node.description?.keepsVolumes === true &&
+    supports(node, 'sticky-volumes') &&
     group.every(({ hasData, missing }) => hasData && missing === undefined)
   )
 }

@@ -1,3 +1,4 @@
+import { supports, versionNeeded } from '../../src/api/swarm/capability.ts'
 import type { Volume, VolumeTransfer } from '../../src/api/swarm/objects.ts'
 import { beginMove, failMove, newTransfer, retryAtMs } from './transfers.ts'
 import { liveTasksOf, type VolumeGroup } from './volume-group.ts'
@@ -59,7 +60,8 @@ export function tendDrain(plan: VolumePlan, group: VolumeGroup): boolean {
 
 /** Why the node cannot send the volumes; undefined if it can. */
 export function whyNoSource({ node }: Pick<VolumePlan, 'node'>, group: VolumeGroup): string | undefined {
-  if (node?.description?.keepsVolumes !== true) return 'its node runs a version of Shoal that cannot send volumes'
+  if (node === undefined || !supports(node, 'sticky-volumes'))
+    return `its node needs ${versionNeeded('sticky-volumes')} to send volumes`
   if (group.some(({ missing }) => missing !== undefined)) return 'its data is missing'
   return group.every(({ hasData }) => hasData) ? undefined : 'no task has used it yet'
 }

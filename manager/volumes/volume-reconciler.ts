@@ -1,3 +1,4 @@
+import { supports } from '../../src/api/swarm/capability.ts'
 import type { Task, Volume } from '../../src/api/swarm/objects.ts'
 import { isTaskLive, stateOf } from '../../src/api/swarm/task-state.ts'
 import { plainVolumeMounts } from '../../src/api/swarm/volume/sticky-mounts.ts'
@@ -47,7 +48,7 @@ export class VolumeReconciler implements Reconciler {
         // With the upgrade of the last manager, tasks that run already get their records.
         if (
           change.old !== undefined &&
-          change.object.description?.keepsVolumes !== change.old.description?.keepsVolumes
+          supports(change.object, 'sticky-volumes') !== supports(change.old, 'sticky-volumes')
         )
           return this.keys(view)
         return change.action === 'remove' ||

@@ -1,4 +1,5 @@
 import { CA_RPC } from '../api/codec/methods.ts'
+import { CAPABILITY } from '../api/swarm/capability.ts'
 import type { NodeAvailability } from '../api/swarm/specs.ts'
 import type { Clock } from '../base/clock.ts'
 import { ShoalError } from '../base/errors.ts'
@@ -77,6 +78,7 @@ export async function requestCertificate(options: {
   const request = {
     csrPem: new TextEncoder().encode(csrPem),
     token: options.token ?? '',
+    capability: CAPABILITY,
     availability: options.availability ?? ('active' as const),
     ...(options.held === undefined ? {} : { held: proveKeyPossession(options.held, csrPem) }),
   }

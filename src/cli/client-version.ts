@@ -1,4 +1,5 @@
 import { arch, platform } from 'node:os'
+import { BUILD_ID } from '../base/build-id.ts'
 import { VERSION } from '../base/version.ts'
 import { API_VERSION } from '../client/api-client.ts'
 import type { CliContext } from './cli-context.ts'
@@ -12,6 +13,7 @@ export function clientVersion(context: CliContext) {
   return {
     Platform: { Name: 'Shoal' },
     Version: VERSION,
+    GitCommit: BUILD_ID,
     ApiVersion: API_VERSION,
     DefaultAPIVersion: API_VERSION,
     Os: platform(),

@@ -1,6 +1,6 @@
 /** The `shoal` command: reads the command line, runs one command, sets the exit status. */
 import { messageOf, ShoalError } from '../base/errors.ts'
-import { VERSION } from '../base/version.ts'
+import { VERSION_LINE } from '../base/version.ts'
 import { SystemClock } from '../platform/clock/system-clock.ts'
 import { nameSourceLines } from '../platform/log/source-lines.ts'
 import { ApiClient } from '../client/api-client.ts'
@@ -51,7 +51,7 @@ async function main(): Promise<void> {
 async function run(context: CliContext, { flags, words: given }: Input<Flags>): Promise<void> {
   // The docker CLI runs its plugin with all words: `docker shoal ps` is `shoal ps` here.
   const words = given[0] === PROGRAM ? given.slice(1) : given
-  if (flags['version'] === true) return print(context, `Shoal version ${VERSION}`)
+  if (flags['version'] === true) return print(context, VERSION_LINE)
   await runCommandLine(context, TABLE, flags['help'] === true ? [...words, '--help'] : words)
 }
 

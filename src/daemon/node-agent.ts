@@ -20,6 +20,7 @@ import type { KvStore } from '../base/storage.ts'
 import type { Kernel } from '../../agent/kernel/kernel.ts'
 import { SANDBOX_PREFIX } from '../../agent/network/overlay/overlays.ts'
 import { toHost } from '../../agent/kernel/id-mapping.ts'
+import { FULL_VERSION } from '../base/version.ts'
 import { MemoryFiles } from '../platform/files/memory-files.ts'
 import type { DaemonConfig } from './config/daemon-config.ts'
 import type { NodeAgent, NodeAgentOptions } from '../node/swarm-node-parts.ts'
@@ -31,7 +32,6 @@ import type { ImageBlobs } from './pushed-images/image-blobs.ts'
 import { ImageReplicator } from './pushed-images/image-replicator.ts'
 import { PushedImagePuller } from './pushed-images/pushed-image-puller.ts'
 import { createTaskApi } from './task-access/task-api.ts'
-import { VERSION } from './version.ts'
 import { createVolumeKeeper, type VolumeKeeperParts } from './volumes/create-volume-keeper.ts'
 
 const READY_POLL_MS = 20
@@ -219,7 +219,7 @@ function describe(
     architecture: machine(),
     cpus: cpus().length,
     memoryBytes: totalmem(),
-    engineVersion: VERSION,
+    engineVersion: FULL_VERSION,
     drivers,
     dataAddress: options.dataAddress(),
     engineLabels: Object.fromEntries(

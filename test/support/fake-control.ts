@@ -57,6 +57,7 @@ export class FakeControl implements ControlBackend {
           platform: { architecture: 'x86_64', os: 'linux' },
           resources: { nanoCpus: 2e9, memoryBytes: 2 ** 30 },
           engineVersion: '0.1.0',
+          capability: 3,
           tlsInfo: { trustRootPem: 'PEM' },
         },
         managerStatus: { leader: true, reachability: 'reachable', addr: '10.0.0.1:2377' },

@@ -10,6 +10,7 @@ import { createTestStore } from '../../manager/store/test-store.ts'
 import type { NodeReport } from '../../manager/volumes/node-inventories.ts'
 import { VolumeService } from '../../manager/volumes/volume-service.ts'
 import { make, type Draft } from '../../src/api/codec/codec.ts'
+import { CAPABILITY } from '../../src/api/swarm/capability.ts'
 import type { Node, Service, Task, TaskState, Volume } from '../../src/api/swarm/objects.ts'
 import { isTaskDesired, occupiesNode, stateOf } from '../../src/api/swarm/task-state.ts'
 import { settingsOf } from '../../src/api/swarm/volume/volume-labels.ts'
@@ -68,7 +69,7 @@ export class VolumeWorld implements AsyncDisposable {
       id,
       status: { state: 'ready' },
       spec: { availability: 'active' },
-      description: { hostname: id, keepsVolumes: true },
+      description: { hostname: id, capability: CAPABILITY },
     }))
     const objects = [...nodes.map(node => ({ node })), ...services.map(service => ({ service }))]
     const { store } = await createTestStore({ objects, nowMs: () => clock.nowMs() })

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { make } from '../../../src/api/codec/codec.ts'
+import { supports, versionNeeded } from '../../../src/api/swarm/capability.ts'
 import type { BackupJob, BackupResult, Node, Volume, VolumeBackups } from '../../../src/api/swarm/objects.ts'
 import { settingsOf } from '../../../src/api/swarm/volume/volume-labels.ts'
 
@@ -24,7 +25,7 @@ export function whyNoBackup(volumes: readonly Volume[], node: Node | undefined):
   const host = volumes[0]?.hostname ?? ''
   if (node === undefined) return `its node ${host} was removed`
   if (node.status?.state === 'down') return `its node ${host} is down`
-  if (node.description?.keepsVolumes !== true) return `its node ${host} runs a version of Shoal without backups`
+  if (!supports(node, 'sticky-volumes')) return `its node ${host} needs ${versionNeeded('sticky-volumes')} for backups`
   if (volumes.some(({ move }) => move !== undefined)) return 'it is being moved or restored'
   if (volumes.some(({ missing }) => missing !== undefined)) return 'its data is missing'
   return undefined

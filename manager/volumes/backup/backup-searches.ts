@@ -1,4 +1,5 @@
 import type { AnswerSearchRequest, Backup, BackupSearch } from '../../../src/api/swarm/backups.ts'
+import { supports, versionNeeded } from '../../../src/api/swarm/capability.ts'
 import type { Node } from '../../../src/api/swarm/objects.ts'
 import { abortable } from '../../../src/base/abort.ts'
 import type { Clock } from '../../../src/base/clock.ts'
@@ -31,7 +32,7 @@ export class BackupSearches {
     const refused = (why: string): ShoalError =>
       new ShoalError('failed-precondition', 'backup-refused', `node ${hostOf(node)} cannot read the repository: ${why}`)
     if (node.status?.state === 'down') throw refused('it is down; name another one with --node')
-    if (node.description?.keepsVolumes !== true) throw refused('it runs a version of Shoal without backups')
+    if (!supports(node, 'sticky-volumes')) throw refused(`it needs ${versionNeeded('sticky-volumes')} for backups`)
     if (this.#pending.size >= SEARCHES_MAX) throw refused('too many listings are under way; try again')
     let settle = (_: AnswerSearchRequest | undefined): void => {}
     const settled = new Promise<AnswerSearchRequest | undefined>(resolve => {

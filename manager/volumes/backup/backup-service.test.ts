@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make, type Draft } from '../../../src/api/codec/codec.ts'
 import type { Backup, RestoreRequest, RestoreResponse } from '../../../src/api/swarm/backups.ts'
+import { CAPABILITY } from '../../../src/api/swarm/capability.ts'
 import type { StoreObject, VolumeBackups } from '../../../src/api/swarm/objects.ts'
 import { FakeClock } from '../../../src/platform/clock/fake-clock.ts'
 import { SeededRandom } from '../../../src/platform/clock/seeded-random.ts'
@@ -35,7 +36,7 @@ async function cluster(): Promise<{ world: TaskWorld; service: BackupService; of
           id,
           status: { state: 'ready' as const },
           spec: { availability: 'active' as const },
-          description: { hostname: id, keepsVolumes: true },
+          description: { hostname: id, capability: CAPABILITY },
         },
       })),
       { secret: { id: 'x', spec: { annotations: { name: 'backups' }, data: Buffer.from(SETTINGS) } } },

@@ -291,6 +291,7 @@ import type {
   Plugin,
   PushedImage,
   RemovedNode,
+  Resource,
   RestoreOrder,
   RootCa,
   RootRotation,
@@ -736,6 +737,7 @@ export interface MessageTypes {
   readonly RepositoryRef: RepositoryRef
   readonly ResolveImageRequest: ResolveImageRequest
   readonly ResolveImageResponse: ResolveImageResponse
+  readonly Resource: Resource
   readonly ResourceRequirements: ResourceRequirements
   readonly Resources: Resources
   readonly RestartPolicy: RestartPolicy

@@ -1502,6 +1502,13 @@ export const SCHEMA = {
        }
       },
       "IssueCertificateRequest": {
+       "oneofs": {
+        "_capability": {
+         "oneof": [
+          "capability"
+         ]
+        }
+       },
        "fields": {
         "csrPem": {
          "type": "bytes",
@@ -1518,6 +1525,13 @@ export const SCHEMA = {
         "held": {
          "type": "HeldCertificate",
          "id": 4
+        },
+        "capability": {
+         "type": "uint32",
+         "id": 5,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },
@@ -4521,6 +4535,11 @@ export const SCHEMA = {
       },
       "NodeDescription": {
        "oneofs": {
+        "_capability": {
+         "oneof": [
+          "capability"
+         ]
+        },
         "_encryption": {
          "oneof": [
           "encryption"
@@ -4591,6 +4610,13 @@ export const SCHEMA = {
         "dataAddress": {
          "type": "string",
          "id": 8
+        },
+        "capability": {
+         "type": "uint32",
+         "id": 10,
+         "options": {
+          "proto3_optional": true
+         }
         },
         "followsRoot": {
          "type": "bool",
@@ -6227,6 +6253,11 @@ export const SCHEMA = {
          "oneof": [
           "dashboardKey"
          ]
+        },
+        "_managerCapability": {
+         "oneof": [
+          "managerCapability"
+         ]
         }
        },
        "fields": {
@@ -6289,6 +6320,37 @@ export const SCHEMA = {
          "options": {
           "proto3_optional": true
          }
+        },
+        "managerCapability": {
+         "type": "uint32",
+         "id": 11,
+         "options": {
+          "proto3_optional": true
+         }
+        }
+       }
+      },
+      "Resource": {
+       "fields": {
+        "id": {
+         "type": "string",
+         "id": 1
+        },
+        "meta": {
+         "type": "Meta",
+         "id": 2
+        },
+        "type": {
+         "type": "string",
+         "id": 3
+        },
+        "name": {
+         "type": "string",
+         "id": 4
+        },
+        "payload": {
+         "type": "bytes",
+         "id": 5
         }
        }
       },
@@ -6333,6 +6395,10 @@ export const SCHEMA = {
         "clustervolume": {
          "type": "ClusterVolume",
          "id": 170
+        },
+        "resource": {
+         "type": "Resource",
+         "id": 8
         }
        }
       },
@@ -6492,6 +6558,13 @@ export const SCHEMA = {
        }
       },
       "JoinRaftRequest": {
+       "oneofs": {
+        "_capability": {
+         "oneof": [
+          "capability"
+         ]
+        }
+       },
        "fields": {
         "addr": {
          "type": "string",
@@ -6500,6 +6573,13 @@ export const SCHEMA = {
         "raftId": {
          "type": "uint64",
          "id": 2
+        },
+        "capability": {
+         "type": "uint32",
+         "id": 3,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },

@@ -1,3 +1,4 @@
+import { shownVersion } from '../swarm/capability.ts'
 import { replicasOf, updateConfigOf } from '../swarm/defaults.ts'
 import type { ManagerStatus, Node, Service, Task, UpdateState } from '../swarm/objects.ts'
 import type { PortConfig, ServiceSpec } from '../swarm/specs.ts'
@@ -41,7 +42,7 @@ export function nodeRow(node: Node, manager: ManagerStatus | undefined): NodeRow
     ...(manager !== undefined && { manager: managerState(manager) }),
     ...resourcesOf(description?.resources),
     platform: platform === undefined ? '' : `${platform.os}/${platform.architecture}`,
-    engineVersion: description?.engineVersion ?? '',
+    engineVersion: description === undefined ? '' : shownVersion(description),
     labels: spec?.annotations?.labels ?? {},
   }
 }

@@ -22,6 +22,8 @@ export interface IssueCertificateRequest {
   readonly token: string
   readonly availability: NodeAvailability
   readonly held?: HeldCertificate
+  /** the caller's; absent: version 0.1.0 */
+  readonly capability?: number
 }
 
 /** unlock_key: only for managers of a cluster with autolock, so that they never store a secret in plain text. */

@@ -109,7 +109,8 @@ export function nodeReader(key: string): ((node: Node) => string | undefined) | 
     case 'node.platform.arch':
       return node => node.description?.platform?.architecture
     case 'engine.version':
-      return node => node.description?.engineVersion
+      // Without the build: engine.version==0.2.0 means every build of that version.
+      return node => node.description?.engineVersion.replace(/\+(src\.)?[0-9a-f]{8}(\.dirty)?$/, '')
     default:
       return undefined
   }

@@ -66,21 +66,19 @@ export interface NodeDescription {
   readonly tlsInfo?: TlsInfo
   /** IP of this node's VXLAN endpoint */
   readonly dataAddress: string
-  /** the node renews its certificate during a root rotation */
+  /** read it with capabilityOf(), since version 0.1.0 neither sends nor keeps it */
+  readonly capability?: number
+  /** this and the four booleans below: for version 0.1.0, in place of capability */
   readonly followsRoot: boolean
-  /** absent: the node's build cannot encrypt networks */
+  /** absent: the node's version cannot encrypt networks */
   readonly encryption?: NodeEncryption
-  /** the node's manager supports stacks */
   readonly keepsStacks?: boolean
-  /** the node fetches pushed images, and stores them as a manager */
   readonly fetchesPushedImages?: boolean
-  /** the node's manager stores volumes, and its agent checks and transfers them */
   readonly keepsVolumes?: boolean
   /** why the node does not serve the HTTP ingress; absent: it does, or it is off */
   readonly httpProblem?: string
   /** single routes that it does not serve, and why */
   readonly httpFaults: readonly string[]
-  /** the node's manager stores cluster volumes */
   readonly keepsClusterVolumes?: boolean
   /** absent: it has none */
   readonly csi?: CsiPlugins
@@ -141,7 +139,7 @@ export interface Node {
   readonly expectedUntilMs: number
   /** absent: ready since before this field existed */
   readonly readySinceMs?: number
-  /** absent: issued by an older build */
+  /** absent: issued by a pre-release of 0.1.0 */
   readonly certificate?: IssuedCertificate
   /** it has not reported its volumes since the cluster was restored */
   readonly hasUnknownVolumes?: boolean
@@ -222,7 +220,7 @@ export interface Service {
   readonly autoscale?: AutoscaleStatus
   /** the service was restarted for updates of its dependencies up to this time; absent: never */
   readonly followedUntilMs?: number
-  /** default of shoal.volume.follow; absent: created by an older build */
+  /** default of shoal.volume.follow; absent: created before version 0.1.0 */
   readonly hasStickyVolumes?: boolean
 }
 
@@ -681,6 +679,17 @@ export interface Cluster {
   readonly imageCatalog?: ImageCatalog
   /** signs invitations to the dashboard; absent: none was made yet */
   readonly dashboardKey?: Uint8Array
+  /** what a manager needs to read the log; absent: the stored kinds tell */
+  readonly managerCapability?: number
+}
+
+/** An object of a feature, which managers keep without reading its payload. id: "TYPE/NAME". */
+export interface Resource {
+  readonly id: string
+  readonly meta?: Meta
+  readonly type: string
+  readonly name: string
+  readonly payload: Uint8Array
 }
 
 /** An object of any kind: exactly one field is set. */
@@ -695,4 +704,5 @@ export interface StoreObject {
   readonly stack?: Stack
   readonly volume?: Volume
   readonly clustervolume?: ClusterVolume
+  readonly resource?: Resource
 }

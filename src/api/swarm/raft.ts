@@ -69,10 +69,14 @@ export interface RaftMember {
   readonly learner: boolean
 }
 
-/** raft_id: the caller's id if it has a log, in which case only its address is updated; 0 for a new member. */
+/**
+ * raft_id: the caller's id if it has a log, in which case only its address is updated; 0 for a new member.
+ * capability: the caller's; absent: version 0.1.0.
+ */
 export interface JoinRaftRequest {
   readonly addr: string
   readonly raftId: number
+  readonly capability?: number
 }
 
 export interface JoinRaftResponse {

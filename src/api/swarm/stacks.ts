@@ -55,7 +55,7 @@ export interface StackChange {
   readonly volumes: readonly string[]
 }
 
-/** revision: the newest one; 0 while revisions are not stored, because some manager runs an older build. */
+/** revision: the newest one; 0 while revisions are not stored, because a manager runs 0.1.0-pre.1. */
 export interface ChangeStackResponse {
   readonly planId: string
   readonly revision: number

@@ -8,6 +8,7 @@ type Details = Readonly<Record<string, string | undefined>>
 export function clientVersionText(client: {
   readonly Version: string
   readonly ApiVersion: string
+  readonly GitCommit: string
   readonly Os: string
   readonly Arch: string
   readonly Context: string
@@ -16,6 +17,7 @@ export function clientVersionText(client: {
     'Client: Shoal',
     ...row(' Version', client.Version),
     ...row(' API version', client.ApiVersion),
+    ...row(' Git commit', client.GitCommit),
     ...row(' OS/Arch', `${client.Os}/${client.Arch}`),
     ...row(' Context', client.Context),
   ].join('\n')

@@ -3,6 +3,7 @@ import type { Drivers } from '../../../agent/engine/drivers.ts'
 import type { Kernel } from '../../../agent/kernel/kernel.ts'
 import type { ContainerSummary, ImageSummary, SystemInfo, SystemVersion } from '../../api/engine/engine-json.ts'
 import type { StoreObject } from '../../api/swarm/objects.ts'
+import { BUILD_ID } from '../../base/build-id.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { SystemBackend } from '../../http/routes/system.ts'
 import type { DaemonConfig } from '../config/daemon-config.ts'
@@ -71,6 +72,7 @@ export interface RuntimeVersion {
 function systemVersion({ config, runtime }: SystemBackendParts, { version, commit }: RuntimeVersion): SystemVersion {
   return {
     Version: VERSION,
+    GitCommit: BUILD_ID,
     Os: 'linux',
     Arch: goArch(),
     KernelVersion: release(),
@@ -78,7 +80,7 @@ function systemVersion({ config, runtime }: SystemBackendParts, { version, commi
     Experimental: config().experimental,
     Components: [
       { Name: runtime, Version: version, Details: { GitCommit: commit } },
-      { Name: 'shoal-monitor', Version: VERSION, Details: { GitCommit: '' } },
+      { Name: 'shoal-monitor', Version: VERSION, Details: { GitCommit: BUILD_ID } },
     ],
   }
 }

@@ -86,7 +86,7 @@ export class NetworkDoctor implements NetworkDoctorBackend {
     return {
       Findings: worstFirst(findings),
       Notes: [
-        ...older.map(name => `${name} runs an older version of Shoal, which cannot be examined`),
+        ...older.map(name => `${name} runs a version before Shoal 0.1.0, which cannot be examined`),
         ...(ready.length > TOGETHER_MAX
           ? [`paths were tried within groups of ${TOGETHER_MAX} nodes; name a network or a service to look closer`]
           : []),

@@ -6,6 +6,7 @@ import type { DistributionInspect } from '../../api/engine/engine-json.ts'
 import { familiarRepository, parseReference } from '../../api/engine/image-reference.ts'
 import type { PushedImageJson } from '../../api/engine/pushed-image-json.ts'
 import { normalizeArchitecture } from '../../api/swarm/architecture.ts'
+import { versionNeeded } from '../../api/swarm/capability.ts'
 import type { ImageHolder, ListImagesResponse } from '../../api/swarm/images.ts'
 import type { PushedImage } from '../../api/swarm/objects.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
@@ -106,7 +107,7 @@ function outdated(managers: readonly string[]): ShoalError {
   return new ShoalError(
     'failed-precondition',
     'managers-outdated',
-    `pushed images need a newer version of Shoal on all managers; upgrade ${managers.join(', ')} first`,
+    `pushed images need ${versionNeeded('pushed-images')} on all managers; upgrade ${managers.join(', ')} first`,
   )
 }
 

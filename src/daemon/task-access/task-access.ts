@@ -96,7 +96,7 @@ function isUnasked(error: unknown): boolean {
 /** Not found, as without a swarm, so that clients which only use local containers work without managers. */
 function notFoundLocally(ref: string, cause: unknown): ShoalError {
   const why = hasCode(cause, 'no-such-method')
-    ? 'the leading manager runs an older version of Shoal, which has to be upgraded first'
+    ? 'the leading manager runs a version before Shoal 0.1.0: upgrade it first'
     : messageOf(cause)
   return new ShoalError(
     'not-found',

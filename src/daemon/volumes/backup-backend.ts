@@ -1,4 +1,5 @@
 import { BACKUPS_RPC } from '../../api/codec/methods.ts'
+import { versionNeeded } from '../../api/swarm/capability.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { onlyAnswer, type RpcMethod } from '../../base/rpc.ts'
 import type { VolumeBackupsBackend } from '../../http/routes/volume-backups.ts'
@@ -9,7 +10,7 @@ import { managerCaller } from '../api/call-manager.ts'
 const SEARCH_TIMEOUT_MS = 180_000
 
 export function createBackupBackend(swarm: SwarmNode): VolumeBackupsBackend {
-  const message = 'the leading manager runs a version of Shoal without backups of volumes: upgrade all managers'
+  const message = `backups of volumes need ${versionNeeded('sticky-volumes')} on the leader: upgrade all managers`
   const outdated = (): Error => new ShoalError('not-implemented', 'managers-outdated', message)
   const call = managerCaller(swarm, outdated)
   const search = async <Req, Res>(method: RpcMethod<Req, Res>, request: Req, signal: AbortSignal): Promise<Res> => {

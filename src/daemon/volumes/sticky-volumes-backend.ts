@@ -1,11 +1,12 @@
 import { STICKY_VOLUMES_RPC } from '../../api/codec/methods.ts'
+import { versionNeeded } from '../../api/swarm/capability.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { StickyVolumesBackend } from '../../http/routes/sticky-volumes.ts'
 import type { SwarmNode } from '../../node/swarm-node.ts'
 import { managerCaller } from '../api/call-manager.ts'
 
 export function createStickyVolumesBackend(swarm: SwarmNode): StickyVolumesBackend {
-  const message = 'the leading manager runs a version of Shoal without this command: upgrade all managers'
+  const message = `this command needs ${versionNeeded('sticky-volumes')} on the leader: upgrade all managers`
   const call = managerCaller(swarm, () => new ShoalError('not-implemented', 'managers-outdated', message))
   return {
     list: signal => call(STICKY_VOLUMES_RPC.list, {}, signal),

@@ -6,6 +6,7 @@ import type {
 } from '../../api/engine/swarm-json.ts'
 import { DISK_FULL } from '../../api/engine/node-status.ts'
 import type { TLSInfo } from '../../api/engine/engine-json.ts'
+import { shownVersion } from '../../api/swarm/capability.ts'
 import type { Node, NodeDescription, TlsInfo } from '../../api/swarm/objects.ts'
 import type { NodeSpec } from '../../api/swarm/specs.ts'
 import { annotationsFromJson, annotationsToJson, metaToJson, resourcesToJson } from './common.ts'
@@ -65,7 +66,7 @@ function descriptionToJson(description: NodeDescription | undefined): Descriptio
     Platform: { Architecture: some(description.platform?.architecture), OS: some(description.platform?.os) },
     Resources: description.resources === undefined ? {} : resourcesToJson(description.resources),
     Engine: {
-      EngineVersion: some(description.engineVersion),
+      EngineVersion: some(shownVersion(description)),
       Labels: some(description.engineLabels),
       Plugins: some(description.plugins.map(({ type, name }) => ({ Type: type, Name: name }))),
     },

@@ -14,7 +14,7 @@ export async function askSwarm<T>(target: ApiClient, method: string, path: strin
     return await target.json<T>(method, path, { ...request, isUnversioned: true })
   } catch (cause) {
     if (!hasCode(cause, 'api-error') || !messageOf(cause).endsWith('page not found')) throw cause
-    const message = 'the target cannot store images: it runs dockerd or an older version of Shoal; upgrade it'
+    const message = 'the target cannot store images: it runs dockerd or a version before Shoal 0.1.0; upgrade it'
     throw new ShoalError('failed-precondition', 'managers-outdated', message, { cause })
   }
 }

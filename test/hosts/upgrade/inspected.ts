@@ -30,7 +30,7 @@ const EXPECTED = [
   // The released build omitted an image's empty fields, which API 1.50 and 1.51 have.
   /^image\.[\w:]+\.Config\.\w+: (undefined → (null|"")|(null|"") → undefined)$/,
   /^container\.\w+\.(State\.Health\.Log|ExecIDs)/,
-  /^node\.\w+\.(Version|UpdatedAt|Description\.Engine\.Plugins)/,
+  /^node\.\w+\.(Version|UpdatedAt|Description\.Engine\.(Plugins|EngineVersion))/,
 ]
 
 /**

@@ -1,8 +1,8 @@
 import { messageOf } from '../../../base/errors.ts'
+import { VERSION_LINE } from '../../../base/version.ts'
 import { text, toggle, type Flag, type Flags } from '../../../cli/command/flag.ts'
 import { commandHelp } from '../../../cli/command/help.ts'
 import { parseInput } from '../../../cli/command/parse.ts'
-import { VERSION } from '../../version.ts'
 import { badConfig } from './setting-types.ts'
 import type { Setting } from './setting.ts'
 import { SETTING_ROWS } from './settings.ts'
@@ -58,7 +58,7 @@ export function parseFlags(argv: readonly string[], name: Program = 'daemon'): P
   const { flags, given, words } = parseArguments(argv, name)
   const own = flags as { readonly [Name in keyof typeof OWN_FLAGS]: (typeof OWN_FLAGS)[Name]['initial'] }
   if (words.length > 0) throw badUsage(`'shoal ${name}' accepts no arguments`, name)
-  const answer = own.help ? helpOf(name) : own.version ? `Shoal version ${VERSION}` : undefined
+  const answer = own.help ? helpOf(name) : own.version ? VERSION_LINE : undefined
   return {
     words: new Map(
       SETTING_ROWS.flatMap(([, { key, flag = '' }]) => {

@@ -1,0 +1,87 @@
+import { ShoalError } from '../../base/errors.ts'
+import type { NodeDescription } from './objects.ts'
+
+/**
+ * What a node can do is one number, which only grows. A change that other nodes must know of before they rely on it
+ * adds a row. `version` is the first one with that number.
+ */
+const CAPABILITIES = [
+  { number: 1, version: '0.1.0-pre.1', adds: ['services'] },
+  { number: 2, version: '0.1.0-pre.2', adds: ['root-rotation', 'stacks', 'encrypted-networks'] },
+  { number: 3, version: '0.1.0', adds: ['sticky-volumes', 'cluster-volumes', 'pushed-images'] },
+  { number: 4, version: '0.2.0', adds: ['resources'] },
+] as const
+
+export type Ability = (typeof CAPABILITIES)[number]['adds'][number]
+
+/** The number of this version. */
+export const CAPABILITY: number = Math.max(...CAPABILITIES.map(({ number }) => number))
+/** The oldest one that managers admit. Raising it retires the code for the numbers below. */
+export const CAPABILITY_MIN = 1
+/** The highest number of the nodes that report none. */
+export const UNNUMBERED_MAX = 3
+/** What all of those call themselves. */
+const UNNUMBERED_VERSION = '0.1.0'
+
+/** How a node describes this version. Managers of 0.1.0 read the booleans instead of the number. */
+export const OWN_CAPABILITY = {
+  capability: CAPABILITY,
+  followsRoot: true,
+  keepsStacks: true,
+  keepsClusterVolumes: true,
+  keepsVolumes: true,
+  fetchesPushedImages: true,
+} as const satisfies Partial<NodeDescription>
+
+type Described = { readonly description?: NodeDescription | undefined }
+
+/** A node's number; 0 if it has never connected. The only reader of the booleans of 0.1.0. */
+export function capabilityOf({ description }: Described): number {
+  if (description === undefined) return 0
+  if (description.capability !== undefined) return description.capability
+  const { followsRoot, keepsStacks, keepsVolumes, keepsClusterVolumes, fetchesPushedImages } = description
+  if (!followsRoot || keepsStacks !== true) return 1
+  if (keepsVolumes !== true || keepsClusterVolumes !== true || fetchesPushedImages !== true) return 2
+  // A leader of 0.1.0 drops the number of a later version.
+  return description.engineVersion === UNNUMBERED_VERSION ? UNNUMBERED_MAX : UNNUMBERED_MAX + 1
+}
+
+export function capabilityFor(ability: Ability): number {
+  return CAPABILITIES.find(({ adds }) => (adds as readonly Ability[]).includes(ability))?.number ?? Infinity
+}
+
+export function supports(node: Described | undefined, ability: Ability): boolean {
+  return node !== undefined && capabilityOf(node) >= capabilityFor(ability)
+}
+
+/** @throws ShoalError `node-too-old` (failed-precondition) for a node below the oldest supported number */
+export function refuseUnsupported(node: Described): void {
+  if (node.description === undefined || capabilityOf(node) >= CAPABILITY_MIN) return
+  const message = `the managers admit nodes with ${versionNeeded(CAPABILITY_MIN)}: upgrade this node`
+  throw new ShoalError('failed-precondition', 'node-too-old', message)
+}
+
+/** For messages: "Shoal 0.2.0 or later". */
+export function versionNeeded(need: Ability | number): string {
+  const version = firstVersionOf(typeof need === 'number' ? need : capabilityFor(need))
+  return version === undefined ? 'a later version of Shoal' : `Shoal ${version} or later`
+}
+
+/** The version that users see. The pre-releases of 0.1.0 call themselves 0.1.0, too. */
+export function shownVersion(description: NodeDescription): string {
+  if (description.engineVersion !== UNNUMBERED_VERSION) return description.engineVersion
+  return firstVersionOf(Math.min(capabilityOf({ description }), UNNUMBERED_MAX)) ?? UNNUMBERED_VERSION
+}
+
+/** For messages: "h2 (0.1.0), h3 (0.1.0-pre.2)". */
+export function withVersions(nodes: readonly (Described & { readonly id: string })[]): string {
+  const text = ({ id, description }: (typeof nodes)[number]): string =>
+    description === undefined
+      ? `${id} (has not reported its version)`
+      : `${description.hostname || id} (${shownVersion(description)})`
+  return nodes.map(text).join(', ')
+}
+
+function firstVersionOf(capability: number): string | undefined {
+  return CAPABILITIES.find(({ number }) => number === capability)?.version
+}
