@@ -1,4 +1,5 @@
 import type { HealthConfig } from '../../src/api/engine/engine-json.ts'
+import { parseDurationNs } from '../../src/base/duration.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { dockerfileError } from './dockerfile-error.ts'
 import type { CommandLine, Instruction } from './instruction.ts'
@@ -243,19 +244,13 @@ function healthcheck(node: DockerfileNode): HealthConfig {
   }
 }
 
-const UNIT_NANOS: Readonly<Record<string, number>> = { h: 3.6e12, m: 6e10, s: 1e9, ms: 1e6, us: 1e3, µs: 1e3, ns: 1 }
-
 /** Parses a Go duration to nanoseconds. */
 function nanos(text: string | undefined, line: number): number | undefined {
   if (text === undefined) return undefined
-  if (text === '0') return 0
-  if (/^[\d.]+$/.test(text)) throw dockerfileError(`time: missing unit in duration ${JSON.stringify(text)}`, line)
-  if (!/^(?:\d+(?:\.\d*)?(?:h|ms|m|s|us|µs|ns))+$/.test(text))
-    throw dockerfileError(`time: invalid duration ${JSON.stringify(text)}`, line)
-  return [...text.matchAll(/([\d.]+)(h|ms|m|s|us|µs|ns)/g)].reduce(
-    (sum, [, number, unit]) => sum + Number(number) * (UNIT_NANOS[unit ?? ''] ?? 0),
-    0,
-  )
+  const ns = parseDurationNs(text)
+  if (ns !== undefined && ns >= 0) return ns
+  const problem = /^[\d.]+$/.test(text) ? 'missing unit in' : 'invalid'
+  throw dockerfileError(`time: ${problem} duration ${JSON.stringify(text)}`, line)
 }
 
 /** The error for an instruction or flag that is deliberately unsupported. */

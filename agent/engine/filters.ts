@@ -30,26 +30,6 @@ export function matchesPruneLabels(
   )
 }
 
-/**
- * Parses the filter `until`: seconds since the epoch, RFC 3339, or a duration before now ("10m").
- * @returns milliseconds
- * @throws `invalid-filter`
- */
-export function untilMs(text: string, nowMs: number): number {
-  if (/^\d+(\.\d+)?$/.test(text)) return Number(text) * 1000
-  const duration = /^(?:(\d+)h)?(?:(\d+)m)?(?:(\d+(?:\.\d+)?)s)?$/.exec(text)
-  if (duration !== null && text !== '')
-    return nowMs - ((Number(duration[1] ?? 0) * 60 + Number(duration[2] ?? 0)) * 60 + Number(duration[3] ?? 0)) * 1000
-  const at = Date.parse(text)
-  if (Number.isNaN(at))
-    throw new ShoalError(
-      'invalid-argument',
-      'invalid-filter',
-      `failed to parse value as time or duration: ${JSON.stringify(text)}`,
-    )
-  return at
-}
-
 /** Parses a boolean filter: "true", "1", "t" and their opposites. @throws `invalid-filter` */
 export function booleanFilter(filters: Filters, key: string): boolean | undefined {
   const value = filters[key]?.[0]

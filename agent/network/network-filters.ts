@@ -1,5 +1,5 @@
 import type { Network } from '../../src/api/engine/engine-json.ts'
-import type { Filters } from '../../src/api/engine/filters.ts'
+import { untilMs, type Filters } from '../../src/api/engine/filters.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { namePatterns } from '../../src/base/name-patterns.ts'
 import { isPredefined } from './network-request.ts'
@@ -39,7 +39,7 @@ export function matchesPrune(network: Network, filters: Filters, nowMs: number):
   return (
     (filters['label'] ?? []).every(value => hasLabel(network, value)) &&
     !(filters['label!'] ?? []).some(value => hasLabel(network, value)) &&
-    (filters['until'] ?? []).every(value => Date.parse(network.Created ?? '') < parseUntil(value, nowMs))
+    (filters['until'] ?? []).every(value => Date.parse(network.Created ?? '') < untilMs(value, nowMs))
   )
 }
 
@@ -47,23 +47,6 @@ function hasLabel(network: Network, wanted: string): boolean {
   const at = wanted.indexOf('=')
   const actual = network.Labels?.[at < 0 ? wanted : wanted.slice(0, at)]
   return actual !== undefined && (at < 0 || actual === wanted.slice(at + 1))
-}
-
-function parseUntil(text: string, nowMs: number): number {
-  const units: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000 }
-  if (/^(\d+(\.\d+)?(ms|s|m|h))+$/.test(text)) {
-    return (
-      nowMs -
-      [...text.matchAll(/(\d+(?:\.\d+)?)(ms|s|m|h)/g)].reduce(
-        (sum, [, count, unit]) => sum + Number(count) * (units[unit ?? ''] ?? 0),
-        0,
-      )
-    )
-  }
-  const atMs = /^\d+(\.\d+)?$/.test(text) ? Number(text) * 1000 : Date.parse(text)
-  if (Number.isNaN(atMs))
-    throw new ShoalError('invalid-argument', 'invalid-filter', `failed to parse value as time or duration: "${text}"`)
-  return atMs
 }
 
 function isTrue(text: string): boolean {

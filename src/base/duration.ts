@@ -1,12 +1,30 @@
-/** "1h30m", "500ms", "10s" (Go's durations) -> nanoseconds. Undefined for anything else. */
+const UNITS_NS: Readonly<Record<string, number>> = {
+  ns: 1,
+  us: 1e3,
+  '\u00b5s': 1e3, // The micro sign.
+  '\u03bcs': 1e3, // The Greek letter.
+  ms: 1e6,
+  s: 1e9,
+  m: 60e9,
+  h: 3600e9,
+  d: 86_400e9,
+}
+const PART = /(\d+(?:\.\d*)?|\.\d+)([nu\u00b5\u03bcm]s|[smhd])/gy
+
+/** Parses "1h30m", "1.5h" or "-500ms" to nanoseconds, as Go's `time.ParseDuration`. Undefined for anything else. */
 export function parseDurationNs(text: string): number | undefined {
-  if (/^[+-]?0$/.test(text)) return 0
-  const sign = text.startsWith('-') ? -1 : 1
+  return text.includes('d') ? undefined : parseDurationWithDaysNs(text)
+}
+
+/** As `parseDurationNs`, with the unit "d" for 24 hours, which Go lacks. */
+export function parseDurationWithDaysNs(text: string): number | undefined {
   const body = text.replace(/^[+-]/, '')
-  if (!/^((\d+\.?\d*|\.\d+)(ns|us|µs|ms|s|m|h))+$/.test(body)) return undefined
-  const unitNs: Readonly<Record<string, number>> = { ns: 1, us: 1e3, µs: 1e3, ms: 1e6, s: 1e9, m: 60e9, h: 3600e9 }
-  let sum = 0
-  for (const [, number, unit] of body.matchAll(/(\d+\.?\d*|\.\d+)(ns|us|µs|ms|s|m|h)/g))
-    sum += Number(number) * (unitNs[unit ?? ''] ?? 0)
-  return sign * Math.round(sum)
+  if (body === '0') return 0
+  let [sum, length] = [0, 0]
+  for (const [part, number, unit = ''] of body.matchAll(PART)) {
+    sum += Number(number) * (UNITS_NS[unit] ?? 0)
+    length += part.length
+  }
+  if (length === 0 || length < body.length) return undefined
+  return text.startsWith('-') ? 0 - Math.round(sum) : Math.round(sum)
 }

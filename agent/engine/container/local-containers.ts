@@ -13,7 +13,7 @@ import type { TaskGroup } from '../../../src/base/task-group.ts'
 import type { AttachOptions, LogOptions, WaitCondition } from '../../../src/api/engine/engine-calls.ts'
 import type { Kernel } from '../../kernel/kernel.ts'
 import type { Attachment, Containers, CreateContainerRequest, PathStat } from '../engine.ts'
-import { checkFilters, matchesPruneLabels, untilMs } from '../filters.ts'
+import { checkFilters, matchesPruneLabels } from '../filters.ts'
 import type { ImageStore } from '../image/image-store.ts'
 import type { ContainerNetworks } from '../../network/container-networks.ts'
 import { AttachStream } from '../runtime/attach-stream.ts'
@@ -39,7 +39,7 @@ import { parseSignal } from '../../kernel/signals.ts'
 import { standardFilesBytes } from './run/standard-files.ts'
 import { containerStats } from './stats.ts'
 import { topProcesses } from './top.ts'
-import type { Filters } from '../../../src/api/engine/filters.ts'
+import { untilMs, type Filters } from '../../../src/api/engine/filters.ts'
 
 export interface LocalContainersOptions {
   readonly table: ContainerTable

@@ -1,8 +1,8 @@
 import type { ImageInspect, ImageSummary } from '../../../src/api/engine/engine-json.ts'
-import { booleanFilter, matchesLabels, untilMs } from '../filters.ts'
+import { booleanFilter, matchesLabels } from '../filters.ts'
 import { familiarKey } from '../../../src/api/engine/image-reference.ts'
 import type { StoredImage } from './image-store.ts'
-import type { Filters } from '../../../src/api/engine/filters.ts'
+import { untilMs, type Filters } from '../../../src/api/engine/filters.ts'
 
 /** Containers that use an image: a running and a stopped one, if any, and their number. */
 export interface ImageUse {

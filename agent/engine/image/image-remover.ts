@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto'
 import { hasCode, ShoalError } from '../../../src/base/errors.ts'
-import { booleanFilter, checkFilters, matchesPruneLabels, untilMs } from '../filters.ts'
+import { booleanFilter, checkFilters, matchesPruneLabels } from '../filters.ts'
 import type { ImageUse } from './image-json.ts'
 import { familiarKey, parseReference, referenceKey } from '../../../src/api/engine/image-reference.ts'
 import type { ImageStore, StoredImage } from './image-store.ts'
-import type { Filters } from '../../../src/api/engine/filters.ts'
+import { untilMs, type Filters } from '../../../src/api/engine/filters.ts'
 
 export type Deleted = { readonly Untagged?: string; readonly Deleted?: string }
 

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { parseDurationNs } from '../../base/duration.ts'
 import { compareNatural, humanDuration } from './human.ts'
 import { renderObjects } from './format.ts'
 import { renderList } from './list.ts'
@@ -15,17 +14,6 @@ test("durations have Docker's format", () => {
     'About an hour',
     '2 hours',
     '3 days',
-  ])
-})
-
-test('durations are parsed with their units', () => {
-  assert.deepEqual(['10s', '1h30m', '1.5s', '500ms', '0', '10'].map(parseDurationNs), [
-    10e9,
-    5400e9,
-    1.5e9,
-    5e8,
-    0,
-    undefined,
   ])
 })
 

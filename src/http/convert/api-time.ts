@@ -15,23 +15,3 @@ export function apiTimeMs(text: string, name: string): number {
     )
   return atMs
 }
-
-const UNIT_MS: Readonly<Record<string, number>> = {
-  ns: 1e-6,
-  us: 1e-3,
-  µs: 1e-3,
-  ms: 1,
-  s: 1000,
-  m: 60_000,
-  h: 3_600_000,
-}
-
-/**
- * Parses the filter `until`: a timestamp, or a Go duration before now ("1h30m").
- * @throws ShoalError `bad-parameter`
- */
-export function untilMs(text: string, nowMs: number): number {
-  const parts = [...text.matchAll(/(\d+(?:\.\d+)?)(ns|us|µs|ms|s|m|h)/g)]
-  if (parts.length === 0 || parts.map(([part]) => part).join('') !== text) return apiTimeMs(text, 'until')
-  return nowMs - parts.reduce((sum, [, count, unit]) => sum + Number(count) * (UNIT_MS[unit ?? ''] ?? 0), 0)
-}

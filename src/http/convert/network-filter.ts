@@ -2,9 +2,8 @@ import type { Network } from '../../api/engine/engine-json.ts'
 import type { Network as SwarmNetwork } from '../../api/swarm/objects.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { namePatterns } from '../../base/name-patterns.ts'
-import { untilMs } from './api-time.ts'
 import { isPredefined } from './predefined-network.ts'
-import type { Filters } from '../../api/engine/filters.ts'
+import { untilMs, type Filters } from '../../api/engine/filters.ts'
 
 /**
  * Applies the filters of GET /networks: ANDed, with the values of one filter ORed, except labels, which are ANDed.

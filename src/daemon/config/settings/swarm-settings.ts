@@ -1,15 +1,12 @@
+import { parseDurationWithDaysNs } from '../../../base/duration.ts'
 import { working } from './setting.ts'
 import { badConfig, integerType, LIST, SWITCH, TEXT, textType, type SettingType } from './setting-types.ts'
-
-const UNITS_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 }
 
 /** "90s", "30m", "24h", "7d", "1h30m". */
 const DURATION_MS: SettingType<number> = (() => {
   const parse = (text: string, name: string): number => {
-    const parts = [...text.matchAll(/(\d+)([smhd])/g)]
-    const ms = parts.reduce((sum, [, count, unit]) => sum + Number(count) * (UNITS_MS[unit ?? ''] ?? 0), 0)
-    if (parts.map(([part]) => part).join('') !== text || ms < 1000)
-      throw badConfig(`${name}: invalid duration: '${text}'; give 30m, 24h or 7d`)
+    const ms = Math.round((parseDurationWithDaysNs(text) ?? 0) / 1e6)
+    if (ms < 1000) throw badConfig(`${name}: invalid duration: '${text}'; give 30m, 24h or 7d`)
     return ms
   }
   const text = textType(value => value)
