@@ -1,4 +1,5 @@
 import type { HealthConfig, ImageConfig } from '../../src/api/engine/engine-json.ts'
+import { goDuration } from '../../src/base/duration.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { parseSignal } from '../kernel/signals.ts'
 import type { BuildArguments } from './build-arguments.ts'
@@ -198,16 +199,6 @@ function healthFields(health: HealthConfig): string {
     name => `${name}:${goDuration(health[name] ?? 0)}`,
   )
   return `{Test:[${(health.Test ?? []).join(' ')}] ${times.join(' ')} Retries:${health.Retries ?? 0}}`
-}
-
-/** Formats a duration as Go does, such as "1m30s". */
-function goDuration(nanos: number): string {
-  if (nanos < 1e9)
-    return nanos === 0 ? '0s' : nanos >= 1e6 ? `${nanos / 1e6}ms` : nanos >= 1e3 ? `${nanos / 1e3}µs` : `${nanos}ns`
-  const hours = Math.floor(nanos / 3.6e12)
-  const minutes = Math.floor((nanos % 3.6e12) / 6e10)
-  const seconds = (nanos % 6e10) / 1e9
-  return `${hours > 0 ? `${hours}h` : ''}${hours > 0 || minutes > 0 ? `${minutes}m` : ''}${seconds}s`
 }
 
 /** The container ports of an EXPOSE word such as "80", "80-82/udp" or "8080:80/tcp". */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { parseDurationNs, parseDurationWithDaysNs } from './duration.ts'
+import { goDuration, humanDuration, parseDurationNs, parseDurationWithDaysNs } from './duration.ts'
 
 /** Text, nanoseconds and printed form, from Go's `time.ParseDuration` and `Duration.String`. */
 const GO: readonly (readonly [string, number, string])[] = [
@@ -34,4 +34,28 @@ test('durations are parsed as Go parses them', () => {
 
 test('days are a unit only where they are asked for', () => {
   assert.deepEqual(['7d', '1d12h', '1.5h', 'd'].map(parseDurationWithDaysNs), [604_800e9, 129_600e9, 5400e9, undefined])
+})
+
+test('durations are printed as Go prints them', () => {
+  for (const [, ns, printed] of GO) assert.equal(goDuration(ns), printed)
+})
+
+test('ages are printed as Docker prints them, by the rounded hour', () => {
+  const HOUR_MS = 3_600_000
+  for (const [ms, printed] of [
+    [-5000, 'Less than a second'],
+    [500, 'Less than a second'],
+    [1000, '1 second'],
+    [59_000, '59 seconds'],
+    [60_000, 'About a minute'],
+    [45 * 60_000, '45 minutes'],
+    [1.4 * HOUR_MS, 'About an hour'],
+    [1.5 * HOUR_MS, '2 hours'],
+    [47.5 * HOUR_MS, '2 days'],
+    [71.5 * HOUR_MS, '3 days'],
+    [14 * 24 * HOUR_MS, '2 weeks'],
+    [60 * 24 * HOUR_MS, '2 months'],
+    [730 * 24 * HOUR_MS, '2 years'],
+  ] as const)
+    assert.equal(humanDuration(ms), printed)
 })

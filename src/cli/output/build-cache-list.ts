@@ -1,6 +1,7 @@
 import type { BuildCacheRecord } from '../../api/engine/build-request.ts'
+import { humanDuration } from '../../base/duration.ts'
 import { humanSize } from '../../base/human-size.ts'
-import { humanDuration, shortId } from './human.ts'
+import { shortId } from './human.ts'
 import type { Listing } from './list.ts'
 import { apiTimeText } from './time-text.ts'
 

@@ -1,6 +1,7 @@
 import type { ContainerSummary } from '../../api/engine/engine-json.ts'
+import { humanDuration } from '../../base/duration.ts'
 import { humanSize } from '../../base/human-size.ts'
-import { humanDuration, shortId, truncate } from './human.ts'
+import { shortId, truncate } from './human.ts'
 import { Labels } from './labels.ts'
 import type { Listing } from './list.ts'
 import { portsText } from './port-text.ts'

@@ -1,21 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { compareNatural, humanDuration } from './human.ts'
+import { compareNatural } from './human.ts'
 import { renderObjects } from './format.ts'
 import { renderList } from './list.ts'
-
-test("durations have Docker's format", () => {
-  assert.deepEqual([500, 1000, 59_000, 60_000, 45 * 60_000, 3_700_000, 7_200_000, 3 * 86_400_000].map(humanDuration), [
-    'Less than a second',
-    '1 second',
-    '59 seconds',
-    'About a minute',
-    '45 minutes',
-    'About an hour',
-    '2 hours',
-    '3 days',
-  ])
-})
 
 test('names sort with numbers in numeric order', () => {
   assert.deepEqual(['web.10', 'web.2', 'db.1'].sort(compareNatural), ['db.1', 'web.2', 'web.10'])

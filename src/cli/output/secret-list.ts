@@ -1,5 +1,6 @@
 import type { Config, Secret } from '../../api/engine/swarm-json.ts'
-import { compareNatural, humanDuration } from './human.ts'
+import { humanDuration } from '../../base/duration.ts'
+import { compareNatural } from './human.ts'
 import { Labels } from './labels.ts'
 import type { Listing } from './list.ts'
 import { apiTimeText } from './time-text.ts'

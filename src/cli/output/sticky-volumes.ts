@@ -1,7 +1,7 @@
 import type { StickyVolumeJson, StickyVolumeList, VolumeTransferJson } from '../../api/engine/sticky-volume-json.ts'
 import { timeText } from '../../api/swarm/volume/volume-state.ts'
+import { humanDuration } from '../../base/duration.ts'
 import { humanSize } from '../../base/human-size.ts'
-import { humanDuration } from './human.ts'
 import type { Listing } from './list.ts'
 
 type StickyRow = Readonly<

@@ -1,6 +1,6 @@
 import type { ClusterInfo, SwarmInfo } from '../../api/engine/engine-json.ts'
+import { humanDuration } from '../../base/duration.ts'
 import { below, fact, facts } from './facts.ts'
-import { humanDuration } from './human.ts'
 
 const NS_PER_MS = 1e6
 

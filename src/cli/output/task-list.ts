@@ -1,7 +1,8 @@
 import type { Node, Service, Task } from '../../api/engine/swarm-json.ts'
+import { humanDuration } from '../../base/duration.ts'
 import type { CliContext } from '../cli-context.ts'
 import { text, texts, toggle, type FlagValues } from '../command/flag.ts'
-import { compareNatural, humanDuration, shortId, truncate } from './human.ts'
+import { compareNatural, shortId, truncate } from './human.ts'
 import { FORMAT_HELP, type Listing } from './list.ts'
 
 const ERROR_LENGTH = 30

@@ -6,6 +6,7 @@ import type {
   NetworkSettings,
   Port,
 } from '../../../../src/api/engine/engine-json.ts'
+import { humanDuration } from '../../../../src/base/duration.ts'
 import type { ContainerMount, ContainerRecord } from './container-record.ts'
 import { bridgeLinks } from './bridge-links.ts'
 import { endpointsByNetwork } from './main-endpoint.ts'
@@ -227,27 +228,4 @@ export function describeStatus(record: ContainerRecord, nowMs: number): string {
 function health(record: ContainerRecord): string {
   const status = record.state.health?.Status ?? 'none'
   return status === 'none' ? '' : status === 'starting' ? ' (health: starting)' : ` (${status})`
-}
-
-const STEPS: readonly (readonly [belowSeconds: number, unitSeconds: number, unit: string])[] = [
-  [60, 1, 'seconds'],
-  [120, 60, 'About a minute'],
-  [3600, 60, 'minutes'],
-  [5400, 3600, 'About an hour'],
-  [172_800, 3600, 'hours'],
-  [1_209_600, 86_400, 'days'],
-  [5_184_000, 604_800, 'weeks'],
-  [63_072_000, 2_592_000, 'months'],
-  [Infinity, 31_536_000, 'years'],
-]
-
-/** Formats a duration as Docker does: "Less than a second", "5 minutes", "About an hour". */
-export function humanDuration(durationMs: number): string {
-  const seconds = Math.floor(durationMs / 1000)
-  if (seconds < 1) return 'Less than a second'
-  if (seconds === 1) return '1 second'
-  const [, unitSeconds, unit] = STEPS.find(([below]) => seconds < below) ?? [0, 1, 'seconds']
-  if (unit.startsWith('About')) return unit
-  const count = unit === 'hours' ? Math.round(seconds / unitSeconds) : Math.floor(seconds / unitSeconds)
-  return `${count} ${unit}`
 }

@@ -1,4 +1,5 @@
 import type { PushedImageJson } from '../../../api/engine/pushed-image-json.ts'
+import { humanDuration } from '../../../base/duration.ts'
 import { humanSize } from '../../../base/human-size.ts'
 import { ApiClient } from '../../../client/api-client.ts'
 import { chooseTarget } from '../../../machine/push/choose-target.ts'
@@ -7,7 +8,6 @@ import { askSwarm, listImages, waitForCopies } from '../../../machine/push/swarm
 import { print, printError, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
-import { humanDuration } from '../../output/human.ts'
 import { FORMAT_HELP, renderList } from '../../output/list.ts'
 
 const TO = text("Context or address of one of the cluster's managers (default: the only context of a cluster)")

@@ -1,8 +1,8 @@
 import type { StackRevision } from '../../../api/engine/stack-json.ts'
+import { humanDuration } from '../../../base/duration.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text } from '../../command/flag.ts'
-import { humanDuration } from '../../output/human.ts'
 import { FORMAT_HELP, renderList } from '../../output/list.ts'
 import { needStacks, pathOf } from '../../stack/deploy/stack-services.ts'
 

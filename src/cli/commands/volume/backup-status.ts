@@ -1,9 +1,10 @@
 import type { BackupStatusJson } from '../../../api/engine/backup-json.ts'
+import { humanDuration } from '../../../base/duration.ts'
 import { messageOf, ShoalError } from '../../../base/errors.ts'
 import { print, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text } from '../../command/flag.ts'
-import { compareNatural, humanDuration } from '../../output/human.ts'
+import { compareNatural } from '../../output/human.ts'
 import { FORMAT_HELP, renderList } from '../../output/list.ts'
 
 const POLL_MS = 500

@@ -1,5 +1,6 @@
 import type { ContainerSpec, Limit, ResourceObject, TaskSpec } from '../../../api/engine/swarm-json.ts'
-import { binarySize, goDuration, line, section } from './units.ts'
+import { goDuration } from '../../../base/duration.ts'
+import { binarySize, line, section } from './units.ts'
 
 /** The task template in `service inspect --pretty`. */
 export function describeTask(

@@ -1,20 +1,9 @@
 const BINARY = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB']
-const SECOND = 1e9
 
 /** Bytes in docker's format, which scripts match: `7.451GiB`. */
 export function binarySize(bytes: number): string {
   const power = bytes < 1 ? 0 : Math.min(BINARY.length - 1, Math.floor(Math.log2(bytes) / 10))
   return `${Number((bytes / 1024 ** power).toPrecision(4))}${BINARY[power] ?? ''}`
-}
-
-/** Nanoseconds as Go prints them: `1m30s`, `1.5s`, `200ms`. */
-export function goDuration(nanoseconds: number): string {
-  if (nanoseconds === 0) return '0s'
-  if (nanoseconds < SECOND) return `${nanoseconds / 1e6}ms`
-  const hours = Math.floor(nanoseconds / SECOND / 3600)
-  const minutes = Math.floor(nanoseconds / SECOND / 60) % 60
-  const seconds = (nanoseconds % (60 * SECOND)) / SECOND
-  return `${hours > 0 ? `${hours}h` : ''}${hours > 0 || minutes > 0 ? `${minutes}m` : ''}${seconds}s`
 }
 
 /** `key=value` lines sorted by key, after a prefix. */

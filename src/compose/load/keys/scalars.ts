@@ -1,4 +1,4 @@
-import { parseDurationNs } from '../../../base/duration.ts'
+import { goDuration, parseDurationNs } from '../../../base/duration.ts'
 import type { Duration, Size } from '../../model-parts.ts'
 import { foreignCharacter } from '../yaml/foreign-character.ts'
 import { scalarText } from '../yaml/plain-scalar.ts'
@@ -110,20 +110,7 @@ export const duration: Shape<Duration> = {
     const hint = tree.kind === 'scalar' && /^\d+$/.test(tree.source) ? `; for seconds write ${tree.source}s` : ''
     return refuse(tree, path, reader, withCause(tree, `a duration such as 30s or 1m30s${hint}`))
   },
-  write: durationText,
-}
-
-/** Go's duration format: 1h0m0s, 1m30s, 1.5s, 20ms. */
-export function durationText(ns: Duration): string {
-  if (ns < 0) return `-${durationText(-ns)}`
-  if (ns === 0) return '0s'
-  if (ns < 1e3) return `${ns}ns`
-  if (ns < 1e6) return `${ns / 1e3}µs`
-  if (ns < 1e9) return `${ns / 1e6}ms`
-  const hours = Math.floor(ns / 3600e9)
-  const minutes = Math.floor((ns % 3600e9) / 60e9)
-  const seconds = `${(ns % 60e9) / 1e9}s`
-  return hours > 0 ? `${hours}h${minutes}m${seconds}` : minutes > 0 ? `${minutes}m${seconds}` : seconds
+  write: goDuration,
 }
 
 /** Parses "64M", "1.5 GB" or "64MiB", all in units of 1024, as Docker does. */
