@@ -1,4 +1,5 @@
 import { ShoalError } from '../../src/base/errors.ts'
+import { parseBinarySize } from '../../src/base/human-size.ts'
 import type { CacheSharing } from './cache-mounts.ts'
 
 /** A parsed RUN --mount. Targets are absolute. */
@@ -61,7 +62,6 @@ const ALLOWED: Readonly<Record<string, readonly string[]>> = {
   secret: ['target', 'id', 'required', 'uid', 'gid', 'mode', 'env', 'source'],
   ssh: ['target', 'id', 'required', 'uid', 'gid', 'mode'],
 }
-const UNIT_BYTES: Readonly<Record<string, number>> = { '': 1, b: 1, k: 1024, m: 1024 ** 2, g: 1024 ** 3 }
 
 /**
  * Parses the value of RUN --mount, such as "type=cache,target=/x".
@@ -157,9 +157,9 @@ function number(text: string | undefined, fallback: number, radix: 8 | 10): numb
 
 function bytes(text: string | undefined): number {
   if (text === undefined) return 0
-  const [, digits = '', unit = ''] = /^(\d+)\s*([bkmg]?)b?$/i.exec(text) ?? []
-  if (digits === '') throw bad(`invalid size ${JSON.stringify(text)}`)
-  return Number(digits) * (UNIT_BYTES[unit.toLowerCase()] ?? 1)
+  const size = parseBinarySize(text)
+  if (size === undefined) throw bad(`invalid size ${JSON.stringify(text)}`)
+  return size
 }
 
 function clean(path: string): string {

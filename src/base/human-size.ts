@@ -1,5 +1,7 @@
 const UNITS = ['B', 'kB', 'MB', 'GB', 'TB', 'PB'] as const
 const BINARY_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'] as const
+const PREFIXES = ['', 'k', 'm', 'g', 't', 'p']
+const SIZE = /^(-?(?:\d+(?:\.\d*)?|\.\d+))\s*([kmgtp]?)i?b?$/i
 
 /**
  * Formats bytes in decimal units with `digits` significant digits: 4_210_000, 3 -> "4.21MB". Docker's clients print
@@ -14,12 +16,29 @@ export function binarySize(bytes: number, digits: number): string {
   return inUnits(bytes, digits, 1024, BINARY_UNITS)
 }
 
-/** "64M", "1.5g", "100" -> bytes (binary units, as Docker reads them). Undefined for anything else. */
-export function parseBytes(text: string): number | undefined {
-  const match = /^(\d+(?:\.\d+)?)\s*([kmgtp]?)i?b?$/i.exec(text.trim())
-  if (match?.[1] === undefined) return undefined
-  const power = ['', 'k', 'm', 'g', 't', 'p'].indexOf((match[2] ?? '').toLowerCase())
-  return Math.floor(Number(match[1]) * 1024 ** power)
+/** Parses "64M", "1.5 GiB" or "100" to bytes in units of 1024, as `RAMInBytes` of docker/go-units. */
+export function parseBinarySize(text: string): number | undefined {
+  return wholeBytes(text, 1024)
+}
+
+/** Parses "64M", "1.5 GB" or "100" to bytes in units of 1000, as `FromHumanSize` of docker/go-units. */
+export function parseDecimalSize(text: string): number | undefined {
+  return wholeBytes(text, 1000)
+}
+
+/** As `parseBinarySize`, for numbers that need not be bytes: it keeps a sign and a fraction. */
+export function parseBinaryQuantity(text: string): number | undefined {
+  return quantityOf(text, 1024)
+}
+
+function wholeBytes(text: string, step: number): number | undefined {
+  const bytes = text.includes('-') ? undefined : quantityOf(text, step)
+  return bytes === undefined ? undefined : Math.floor(bytes)
+}
+
+function quantityOf(text: string, step: number): number | undefined {
+  const [, number, prefix = ''] = SIZE.exec(text.trim()) ?? []
+  return number === undefined ? undefined : Number(number) * step ** PREFIXES.indexOf(prefix.toLowerCase())
 }
 
 function inUnits(bytes: number, digits: number, step: number, units: readonly string[]): string {

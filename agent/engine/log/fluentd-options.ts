@@ -1,6 +1,6 @@
+import { parseBinarySize } from '../../../src/base/human-size.ts'
 import { invalidLogOption } from './invalid-log-option.ts'
 import type { LogOptionValues } from './log-option-values.ts'
-import { parseLogSize } from './log-size.ts'
 import { boolean, duration, integer, within } from './read-option.ts'
 import type { RetryPace } from './retry-pace.ts'
 
@@ -100,7 +100,7 @@ export function parseFluentdAddress(text: string): FluentdAddress {
 
 /** Only validates the option: the log file on disk is the buffer. */
 function checkBufferLimit(text: string): void {
-  if (text !== '' && parseLogSize(text, { binary: true }) === undefined)
+  if (text !== '' && parseBinarySize(text) === undefined)
     throw invalidLogOption(`invalid value for fluentd-buffer-limit: invalid size: '${text}'`)
 }
 

@@ -1,10 +1,10 @@
 import { missingLogDriver } from '../../../src/api/engine/log-drivers.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
+import { parseBinarySize } from '../../../src/base/human-size.ts'
 import { FLUENTD_OPTIONS, planFluentd } from './fluentd-options.ts'
 import { GELF_OPTIONS, planGelf } from './gelf-options.ts'
 import { invalidLogOption } from './invalid-log-option.ts'
 import type { LogOptionValues } from './log-option-values.ts'
-import { parseLogSize } from './log-size.ts'
 import { checkSyslogOptions } from './syslog-options.ts'
 
 /** Options of every driver: buffering, and the local copy for `docker logs` when the driver cannot be read. */
@@ -51,7 +51,7 @@ export function checkLogOptions(driver: string, options: LogOptionValues): void 
   if (buffer !== undefined) {
     if (mode !== 'non-blocking')
       throw invalidLogOption("logger: max-buffer-size option is only supported with 'mode=non-blocking'")
-    if (parseLogSize(buffer, { binary: true }) === undefined)
+    if (parseBinarySize(buffer) === undefined)
       throw invalidLogOption(`error parsing option max-buffer-size: invalid size: '${buffer}'`)
   }
   const known = OPTIONS[driver] ?? []

@@ -3,7 +3,6 @@ import { test } from 'node:test'
 import { formatAttributes } from './log-attributes.ts'
 import { checkLogOptions } from './log-options.ts'
 import { planLog, planLogAtStart } from './log-plan.ts'
-import { parseLogSize } from './log-size.ts'
 import { renderTag, type LoggedContainer } from './log-tag.ts'
 
 const WEB: LoggedContainer = {
@@ -150,7 +149,6 @@ test('max-size uses decimal units for json-file and binary units for local', () 
     compress: true,
   })
   assert.equal(planLog('syslog', { 'cache-disabled': 'true' }, WEB).isReadable, false)
-  assert.equal(parseLogSize('1.5 kB', { binary: true }), 1536)
 })
 
 test('labels, variables and the tag become URL-encoded attributes', () => {

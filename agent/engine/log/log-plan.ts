@@ -1,10 +1,10 @@
 import { ShoalError } from '../../../src/base/errors.ts'
+import { parseBinarySize, parseDecimalSize } from '../../../src/base/human-size.ts'
 import { planFluentd, type FluentdPlan } from './fluentd-options.ts'
 import { gelfFields, planGelf, type GelfPlan } from './gelf-options.ts'
 import { logAttributes } from './log-attributes.ts'
 import { invalidLogOption } from './invalid-log-option.ts'
 import type { LogOptionValues } from './log-option-values.ts'
-import { parseLogSize } from './log-size.ts'
 import { renderTag, type LoggedContainer } from './log-tag.ts'
 import { boolean, integer, isTrue, within } from './read-option.ts'
 import { planSyslog, type SyslogPlan } from './syslog-options.ts'
@@ -109,7 +109,7 @@ export function loggingFailed(error: unknown): unknown {
 
 function jsonFileRotation(options: LogOptionValues): LogRotation {
   const { 'max-size': size, 'max-file': files } = options
-  const bytesMax = size === undefined ? 0 : parseLogSize(size, { binary: false })
+  const bytesMax = size === undefined ? 0 : parseDecimalSize(size)
   if (bytesMax === undefined) throw invalidLogOption(`invalid size: '${size}'`)
   if (size !== undefined && bytesMax <= 0) throw invalidLogOption('max-size must be a positive number')
   const filesMax = files === undefined ? 1 : integer(files)
@@ -122,7 +122,7 @@ function jsonFileRotation(options: LogOptionValues): LogRotation {
 
 function localRotation(options: LogOptionValues): LogRotation {
   const { 'max-size': size, 'max-file': files } = options
-  const bytesMax = size === undefined ? LOCAL_DEFAULT.bytesMax : parseLogSize(size, { binary: true })
+  const bytesMax = size === undefined ? LOCAL_DEFAULT.bytesMax : parseBinarySize(size)
   if (bytesMax === undefined) throw invalidLogOption(`invalid value for max-size: ${size}: invalid size: '${size}'`)
   const filesMax =
     files === undefined ? LOCAL_DEFAULT.filesMax : within(`invalid value for max-file: ${files}`, () => integer(files))
@@ -137,7 +137,7 @@ function localRotation(options: LogOptionValues): LogRotation {
 
 /** Rotation of the copy that `docker logs` reads. As in dockerd, invalid values fall back to the default. */
 function cacheOf(options: LogOptionValues): LogRotation {
-  const bytes = parseLogSize(options['cache-max-size'] ?? '', { binary: true })
+  const bytes = parseBinarySize(options['cache-max-size'] ?? '')
   const files = Number(options['cache-max-file'] ?? LOCAL_DEFAULT.filesMax)
   return {
     bytesMax: bytes === undefined || bytes === 0 ? LOCAL_DEFAULT.bytesMax : bytes,

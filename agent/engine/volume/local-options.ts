@@ -1,4 +1,5 @@
 import { ShoalError } from '../../../src/base/errors.ts'
+import { parseBinarySize } from '../../../src/base/human-size.ts'
 import type { VolumeOptions } from './volume-driver.ts'
 
 const KNOWN: readonly string[] = ['type', 'device', 'o', 'size']
@@ -8,7 +9,6 @@ const NEEDS: readonly (readonly [option: string, needed: readonly string[]])[] =
   ['type', ['device']],
   ['o', ['device', 'type']],
 ]
-const SIZE = /^\d+(\.\d+)? ?([kmgtp]?i?b?)$/i
 
 /** @throws `invalid-volume-option` (invalid-argument) in Docker's words */
 export function checkLocalOptions(name: string, options: VolumeOptions): void {
@@ -16,7 +16,10 @@ export function checkLocalOptions(name: string, options: VolumeOptions): void {
   if (unknown !== undefined) throw invalid(name, `invalid option: "${unknown}"`)
   const { size } = options
   if (size !== undefined)
-    throw invalid(name, SIZE.test(size) ? 'quota size requested but no quota support' : `invalid size: '${size}'`)
+    throw invalid(
+      name,
+      parseBinarySize(size) !== undefined ? 'quota size requested but no quota support' : `invalid size: '${size}'`,
+    )
   for (const [option, needed] of NEEDS) {
     const missing = given(options, option) ? needed.find(key => !given(options, key)) : undefined
     if (missing !== undefined) throw invalid(name, `missing required option: "${missing}"`)

@@ -1,7 +1,7 @@
 /** Comparisons of constraint values other than equality: patterns, numbers, sizes, versions. */
 
-const SIZE = /^(-?\d+(?:\.\d+)?)\s*([kmgtp]?)(?:i?b)?$/i
-const UNITS = ['', 'k', 'm', 'g', 't', 'p']
+import { parseBinaryQuantity } from '../../base/human-size.ts'
+
 const VERSION = /^v?(\d+(?:\.\d+)*)/i
 
 /** Returns a matcher for glob patterns, ignoring case: `*` matches any text, `?` any character. */
@@ -56,8 +56,8 @@ export function comparerWith(
 }
 
 function sizeOf(text: string): readonly number[] | undefined {
-  const [, digits = '', unit = ''] = SIZE.exec(text.trim()) ?? []
-  return digits === '' ? undefined : [Number(digits) * 1024 ** UNITS.indexOf(unit.toLowerCase())]
+  const size = parseBinaryQuantity(text)
+  return size === undefined ? undefined : [size]
 }
 
 /** Ignores suffixes such as -rc1 or +dfsg1. */

@@ -1,5 +1,5 @@
 import { parseDurationNs } from '../../base/duration.ts'
-import { parseBytes } from '../../base/human-size.ts'
+import { parseBinarySize } from '../../base/human-size.ts'
 
 /** A flag: its spelling, help text, and the conversion of its value. */
 export interface Flag<Value = unknown> {
@@ -81,7 +81,7 @@ export function duration(help: string, more: More = {}): Flag<number | undefined
 
 /** In bytes. */
 export function size(help: string, more: More = {}): Flag<number | undefined> {
-  return { value: 'bytes', help, initial: undefined, read: parseBytes, rule: 'a size such as 64m or 2g', ...more }
+  return { value: 'bytes', help, initial: undefined, read: parseBinarySize, rule: 'a size such as 64m or 2g', ...more }
 }
 
 /** The texts that Go accepts as booleans, since scripts for docker use them. */

@@ -1,5 +1,5 @@
 import type { DeviceMapping, DeviceRequest, Resources, ThrottleDevice } from '../../api/engine/engine-json.ts'
-import { parseBytes } from '../../base/human-size.ts'
+import { parseBinarySize } from '../../base/human-size.ts'
 import { texts, type FlagValues } from '../command/flag.ts'
 import { anyOf, badValue, objectOf, splitFields, splitPair } from './values.ts'
 
@@ -31,8 +31,8 @@ export function devicesOf(flags: FlagValues<typeof DEVICE_FLAGS>): Resources {
       const { Path, Rate } = throttle('blkio-weight-device', text, count)
       return { Path: Path ?? '', Weight: Rate ?? 0 }
     }),
-    BlkioDeviceReadBps: flags['device-read-bps'].map(text => throttle('device-read-bps', text, parseBytes)),
-    BlkioDeviceWriteBps: flags['device-write-bps'].map(text => throttle('device-write-bps', text, parseBytes)),
+    BlkioDeviceReadBps: flags['device-read-bps'].map(text => throttle('device-read-bps', text, parseBinarySize)),
+    BlkioDeviceWriteBps: flags['device-write-bps'].map(text => throttle('device-write-bps', text, parseBinarySize)),
     BlkioDeviceReadIOps: flags['device-read-iops'].map(text => throttle('device-read-iops', text, count)),
     BlkioDeviceWriteIOps: flags['device-write-iops'].map(text => throttle('device-write-iops', text, count)),
   }

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path'
 import type { Mount, MountType } from '../../api/engine/engine-json.ts'
-import { parseBytes } from '../../base/human-size.ts'
+import { parseBinarySize } from '../../base/human-size.ts'
 import { badValue, isYes, objectOf, pairsOf } from './values.ts'
 
 /** Options of the API for `bind-recursive`. */
@@ -56,7 +56,7 @@ const FIELDS: Readonly<Record<string, Change>> = {
   })),
   'image-subpath': (mount, value) => ({ ...mount, ImageOptions: { Subpath: value } }),
   'tmpfs-size': (mount, value, given) => {
-    const SizeBytes = parseBytes(value)
+    const SizeBytes = parseBinarySize(value)
     if (SizeBytes === undefined) throw badValue('mount', given, 'tmpfs-size is a size such as 64m')
     return { ...mount, TmpfsOptions: { ...mount.TmpfsOptions, SizeBytes } }
   },

@@ -1,12 +1,12 @@
 import type { Resources } from '../../api/engine/engine-json.ts'
-import { parseBytes } from '../../base/human-size.ts'
+import { parseBinarySize } from '../../base/human-size.ts'
 import { decimal, integer, size, text, toggle, type Flag, type FlagValues } from '../command/flag.ts'
 import { badUsage } from '../command/parse.ts'
 
 /** Bytes, or -1 for unlimited. */
 const swap: Flag<number | undefined> = {
   ...size('Limit for memory and swap together; -1 for unlimited swap'),
-  read: given => (given === '-1' ? -1 : parseBytes(given)),
+  read: given => (given === '-1' ? -1 : parseBinarySize(given)),
 }
 
 /** Limits that `update` can change on a running container. */

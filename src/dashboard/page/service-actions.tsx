@@ -1,7 +1,7 @@
 import type { VNode } from 'preact'
 import type { ServiceRow } from '../../api/dashboard/live.ts'
 import type { Service } from '../../api/engine/swarm-json.ts'
-import { parseBytes } from '../../base/human-size.ts'
+import { parseBinarySize } from '../../base/human-size.ts'
 import { isUpdating } from '../model/overview.ts'
 import { size } from '../model/words.ts'
 import { useDashboard, useMay, type Dashboard } from './dashboard.ts'
@@ -183,7 +183,7 @@ function EditDialog({ service, whole: { Spec, Version } }: OfService & { readonl
 }
 
 function readBytes(text: string): number {
-  const bytes = parseBytes(text.replace(/,(?=\d{1,2}\D*$)/, '.'))
+  const bytes = parseBinarySize(text.replace(/,(?=\d{1,2}\D*$)/, '.'))
   if (bytes === undefined) throw new Error(`"${text}" is not a size such as 512 MiB or 2g.`)
   return bytes
 }

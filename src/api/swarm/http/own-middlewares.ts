@@ -1,5 +1,5 @@
 import { parseDurationNs } from '../../../base/duration.ts'
-import { parseBytes } from '../../../base/human-size.ts'
+import { parseBinarySize } from '../../../base/human-size.ts'
 import { NS_PER_MS } from '../defaults.ts'
 import type { Labels } from '../label-values.ts'
 import { invalidSpec } from '../validate-annotations.ts'
@@ -110,7 +110,7 @@ function readRate(label: Label): HttpMiddlewares['rate'] {
 }
 
 function readSize(label: Label): number {
-  const size = label.value.length > SIZE_LENGTH_MAX ? undefined : parseBytes(label.value)
+  const size = label.value.length > SIZE_LENGTH_MAX ? undefined : parseBinarySize(label.value)
   if (size === undefined || size < 1) throw badValue(label, 'a size such as 10m')
   return size
 }

@@ -1,6 +1,7 @@
 import type { Node } from '../../../api/engine/swarm-json.ts'
+import { binarySize } from '../../../base/human-size.ts'
 import { apiTimeText } from '../time-text.ts'
-import { binarySize, capital, line, pairLines, section } from './units.ts'
+import { capital, line, pairLines, section } from './units.ts'
 
 /** The output of `node inspect --pretty`, with the lines of the docker CLI. */
 export function describeNode(node: Node): string {
@@ -29,7 +30,7 @@ export function describeNode(node: Node): string {
     ` Architecture:\t\t${description?.Platform?.Architecture ?? ''}`,
     'Resources:',
     ` CPUs:\t\t\t${Math.floor((resources?.NanoCPUs ?? 0) / 1e9)}`,
-    ` Memory:\t\t${binarySize(resources?.MemoryBytes ?? 0)}`,
+    ` Memory:\t\t${binarySize(resources?.MemoryBytes ?? 0, 4)}`,
     ...section('Plugins:', pluginLines(engine?.Plugins ?? [])),
     `Engine Version:\t\t${engine?.EngineVersion ?? ''}`,
     ...section('Engine Labels:', pairLines(' - ', engine?.Labels)),

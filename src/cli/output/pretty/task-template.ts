@@ -1,6 +1,7 @@
 import type { ContainerSpec, Limit, ResourceObject, TaskSpec } from '../../../api/engine/swarm-json.ts'
 import { goDuration } from '../../../base/duration.ts'
-import { binarySize, line, section } from './units.ts'
+import { binarySize } from '../../../base/human-size.ts'
+import { line, section } from './units.ts'
 
 /** The task template in `service inspect --pretty`. */
 export function describeTask(
@@ -90,7 +91,7 @@ function limitLines(limits: (Limit & ResourceObject) | null | undefined): readon
   const { NanoCPUs: cpus = 0, MemoryBytes: memory = 0, Pids: pids = 0 } = limits ?? {}
   return [
     ...line('  CPU:\t\t', cpus / 1e9),
-    ...(memory === 0 ? [] : [`  Memory:\t${binarySize(memory)}`]),
+    ...(memory === 0 ? [] : [`  Memory:\t${binarySize(memory, 4)}`]),
     ...line('  PIDs:\t\t', pids),
   ]
 }

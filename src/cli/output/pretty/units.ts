@@ -1,11 +1,3 @@
-const BINARY = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB']
-
-/** Bytes in docker's format, which scripts match: `7.451GiB`. */
-export function binarySize(bytes: number): string {
-  const power = bytes < 1 ? 0 : Math.min(BINARY.length - 1, Math.floor(Math.log2(bytes) / 10))
-  return `${Number((bytes / 1024 ** power).toPrecision(4))}${BINARY[power] ?? ''}`
-}
-
 /** `key=value` lines sorted by key, after a prefix. */
 export function pairLines(
   before: string,

@@ -1,4 +1,5 @@
 import { goDuration, parseDurationNs } from '../../../base/duration.ts'
+import { parseBinarySize } from '../../../base/human-size.ts'
 import type { Duration, Size } from '../../model-parts.ts'
 import { foreignCharacter } from '../yaml/foreign-character.ts'
 import { scalarText } from '../yaml/plain-scalar.ts'
@@ -113,14 +114,6 @@ export const duration: Shape<Duration> = {
   write: goDuration,
 }
 
-/** Parses "64M", "1.5 GB" or "64MiB", all in units of 1024, as Docker does. */
-export function parseSize(value: string): Size | undefined {
-  const match = /^(\d+\.?\d*|\.\d+) ?(?:([kmgtp])(?:i?b)?|b)?$/i.exec(value)
-  if (match === null) return undefined
-  const power = ['', 'k', 'm', 'g', 't', 'p'].indexOf((match[2] ?? '').toLowerCase())
-  return Math.floor(Number(match[1]) * 1024 ** power)
-}
-
 /** A size in bytes. `deploy` accepts only text, with `isPlain` also numbers. With `canLack`, -1 means no limit. */
 export function size({ isPlain = false, canLack = false } = {}): Shape<Size> {
   const wanted = 'a size such as 64M or 1.5g'
@@ -129,7 +122,7 @@ export function size({ isPlain = false, canLack = false } = {}): Shape<Size> {
       const value = tree.kind === 'scalar' ? tree.value : undefined
       if (typeof value === 'number' && isPlain && (value >= 0 || (canLack && value === -1))) return value
       if (typeof value === 'string' && canLack && value === '-1') return -1
-      const parsed = typeof value === 'string' ? parseSize(value) : undefined
+      const parsed = typeof value === 'string' ? parseBinarySize(value) : undefined
       if (parsed !== undefined) return parsed
       const hint = typeof value === 'number' ? `; put it in quotes: "${value}"` : ''
       return refuse(tree, path, reader, withCause(tree, wanted + hint))

@@ -1,3 +1,4 @@
+import { parseBinarySize } from '../../../base/human-size.ts'
 import type { Duration, Texts } from '../../model-parts.ts'
 import type { BlockIoModel, DeviceRateModel, HealthcheckModel, ServiceModel } from '../../model-service.ts'
 import { build, develop, hook, initContainer } from './build-keys.ts'
@@ -8,7 +9,7 @@ import * as forms from './forms.ts'
 import { http, withoutHttp } from './http-keys.ts'
 import { localPath, mounts } from './mounts.ts'
 import { ports } from './ports.ts'
-import { choice, duration, isText, parseSize, processors, ratio, size, text, whole, yesNo } from './scalars.ts'
+import { choice, duration, isText, processors, ratio, size, text, whole, yesNo } from './scalars.ts'
 import { orNothing, since, type Shape } from './shape.ts'
 import { command, healthTest } from './words.ts'
 
@@ -45,7 +46,9 @@ const rates = list(
     path: text,
     rate: {
       read: (tree, path, reader) =>
-        isText(tree) ? (parseSize(tree.value) ?? whole().read(tree, path, reader)) : whole().read(tree, path, reader),
+        isText(tree)
+          ? (parseBinarySize(tree.value) ?? whole().read(tree, path, reader))
+          : whole().read(tree, path, reader),
     },
   }),
 )

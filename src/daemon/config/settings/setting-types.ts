@@ -1,4 +1,5 @@
 import { ShoalError } from '../../../base/errors.ts'
+import { parseBinarySize } from '../../../base/human-size.ts'
 
 /** Parses the value of a setting from the command line and from daemon.json. Both throw `bad-daemon-config`. */
 export interface SettingType<T> {
@@ -54,22 +55,20 @@ export function integerType(min: number): SettingType<number> {
   }
 }
 
-const UNITS: Readonly<Record<string, number>> = { '': 1, b: 1, k: 2 ** 10, m: 2 ** 20, g: 2 ** 30, t: 2 ** 40 }
-
 /** "64M", "1GiB", "1024". */
 export const BYTES: SettingType<number> = {
   flagForm: 'word',
-  fromFlag: (words, name) => parseBytes(words.at(-1) ?? '', name),
+  fromFlag: (words, name) => expectSize(words.at(-1) ?? '', name),
   fromJson: (value, name) =>
     typeof value === 'number' && Number.isSafeInteger(value) && value >= 0
       ? value
-      : parseBytes(expectText(value, name), name),
+      : expectSize(expectText(value, name), name),
 }
 
-function parseBytes(text: string, name: string): number {
-  const match = /^(\d+(?:\.\d+)?) ?([bkmgt]?)(?:i?b)?$/i.exec(text)
-  if (match === null) throw badConfig(`${name}: invalid size: '${text}'`)
-  return Math.floor(Number(match[1]) * (UNITS[(match[2] ?? '').toLowerCase()] ?? 1))
+function expectSize(text: string, name: string): number {
+  const bytes = parseBinarySize(text)
+  if (bytes === undefined) throw badConfig(`${name}: invalid size: '${text}'`)
+  return bytes
 }
 
 /** key=value words, or an object of strings (booleans and numbers are read as such words). */
