@@ -153,7 +153,7 @@ export class TaskManager implements AsyncDisposable {
       await this.#pause(
         isStop
           ? delayAfter(++this.#failures, FAILURE_BACKOFF)
-          : Math.min(RETRY_MS, RETRY_SOON_MS * 2 ** this.#misses++),
+          : delayAfter(++this.#misses, { baseMs: RETRY_SOON_MS, maxMs: RETRY_MS }),
       )
     } finally {
       this.#interrupt = () => {}

@@ -2,6 +2,7 @@ import type { Secret, Task } from '../../src/api/swarm/objects.ts'
 import { compareTaskStates, isTaskDesired, stateOf } from '../../src/api/swarm/task-state.ts'
 import { checkSecretSize } from '../../src/api/swarm/validate-blob-spec.ts'
 import { abortable } from '../../src/base/abort.ts'
+import { delayAfter } from '../../src/base/backoff.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { messageOf, ShoalError } from '../../src/base/errors.ts'
 import { Limiter } from '../../src/base/limiter.ts'
@@ -83,7 +84,7 @@ export class PluginSecrets implements AsyncDisposable {
     const plugin = secret.spec?.driver?.name ?? ''
     const isWanted = (): boolean => this.#wanted.get(task.id)?.get(secret.id) === wanted
     let logged = ''
-    for (let delayMs = RETRY_MS; isWanted(); delayMs = Math.min(2 * delayMs, RETRY_MS_MAX)) {
+    for (let attempt = 1; isWanted(); attempt++) {
       try {
         wanted.answer = await this.#limiterOf(plugin).run(async () => {
           signal.throwIfAborted()
@@ -99,7 +100,7 @@ export class PluginSecrets implements AsyncDisposable {
         logged = reason
         await this.#showReason(task.id, reason, signal)
       }
-      await clock.sleep(delayMs, signal)
+      await clock.sleep(delayAfter(attempt, { baseMs: RETRY_MS, maxMs: RETRY_MS_MAX }), signal)
     }
   }
 

@@ -1,5 +1,6 @@
 import type { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { HttpCertificate, Secret } from '../../src/api/swarm/objects.ts'
+import { delayAfter } from '../../src/base/backoff.ts'
 import type { StoreView } from '../store/object-store.ts'
 
 const SECOND_MS = 1_000
@@ -120,8 +121,8 @@ export function afterFailure(
 function pauseAfter(failures: number): number {
   const first = FIRST_PAUSES_MS[failures - 1]
   if (first !== undefined) return first
-  const doubled = NEXT_PAUSE_MS * 2 ** (failures - 1 - FIRST_PAUSES_MS.length)
-  return failures > FAILURES_OF_A_WEEK ? LATE_PAUSE_MS : Math.min(doubled, PAUSE_MAX_MS)
+  if (failures > FAILURES_OF_A_WEEK) return LATE_PAUSE_MS
+  return delayAfter(failures - FIRST_PAUSES_MS.length, { baseMs: NEXT_PAUSE_MS, maxMs: PAUSE_MAX_MS })
 }
 
 /** Let's Encrypt names the time in its message: "retry after 2026-12-24 20:00:00 UTC". */

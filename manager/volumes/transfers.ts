@@ -1,6 +1,7 @@
 import { make } from '../../src/api/codec/codec.ts'
 import type { Node, Volume, VolumeFailure, VolumeTransfer } from '../../src/api/swarm/objects.ts'
 import { dataEpoch } from '../../src/api/swarm/volume/data-epoch.ts'
+import { delayAfter } from '../../src/base/backoff.ts'
 import { hostOf } from '../scheduler/found-data.ts'
 
 /** The steps of moves and copies, as changes of one record. All records of a transfer take them in one transaction. */
@@ -73,7 +74,7 @@ export function beginEpoch(volume: Volume, { node, treeId, origin, keepsCopies, 
 
 /** When a transfer is tried again: after 2 s, doubling up to `limitMs`. */
 export function retryAtMs(last: VolumeFailure | undefined, limitMs: number): number {
-  return last === undefined ? 0 : last.atMs + Math.min(limitMs, 1000 * 2 ** Math.min(last.count, 20))
+  return last === undefined ? 0 : last.atMs + delayAfter(last.count, { baseMs: 2000, maxMs: limitMs })
 }
 
 function failure(

@@ -1,3 +1,4 @@
+import { delayAfter } from '../../../src/base/backoff.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import { hasCode, messageOf, ShoalError } from '../../../src/base/errors.ts'
 import type { EnabledPlugin, EnabledPlugins } from '../plugin/enabled-plugins.ts'
@@ -120,7 +121,8 @@ export class VolumePlugins {
   /** Retries an operation while its plugin is missing: it may start after the daemon, or be restarting. */
   async whenThere<T>(name: string, work: () => Promise<T>): Promise<T> {
     const endMs = this.#clock.monotonicMs() + this.#waitMs
-    for (let delayMs = RETRY_MS_MIN; ; delayMs = Math.min(2 * delayMs, RETRY_MS_MAX)) {
+    for (let attempt = 1; ; attempt++) {
+      const delayMs = delayAfter(attempt, { baseMs: RETRY_MS_MIN, maxMs: RETRY_MS_MAX })
       try {
         return await work()
       } catch (error) {

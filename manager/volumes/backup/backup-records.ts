@@ -3,6 +3,7 @@ import { make } from '../../../src/api/codec/codec.ts'
 import { supports, versionNeeded } from '../../../src/api/swarm/capability.ts'
 import type { BackupJob, BackupResult, Node, Volume, VolumeBackups } from '../../../src/api/swarm/objects.ts'
 import { settingsOf } from '../../../src/api/swarm/volume/volume-labels.ts'
+import { delayAfter } from '../../../src/base/backoff.ts'
 
 /** The steps of a backup, as changes of one record. All records of a job take them in one transaction. */
 
@@ -45,7 +46,7 @@ export function failBackup(volume: Volume, message: string, nowMs: number): Volu
   const { job, ...backups } = backupsOf(volume)
   if (job === undefined) return volume
   const count = (backups.failure?.count ?? 0) + 1
-  const retryAtMs = nowMs + Math.min(RETRY_LIMIT_MS, RETRY_FIRST_MS * 2 ** Math.min(count - 1, 10))
+  const retryAtMs = nowMs + delayAfter(count, { baseMs: RETRY_FIRST_MS, maxMs: RETRY_LIMIT_MS })
   const failure = {
     message: message.slice(0, MESSAGE_LENGTH_MAX),
     atMs: nowMs,

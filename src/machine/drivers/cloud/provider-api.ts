@@ -1,3 +1,4 @@
+import { delayAfter } from '../../../base/backoff.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { hasCode, messageOf, type ShoalError } from '../../../base/errors.ts'
 import { providerError, reasonOfStatus, type Refusal } from './provider-errors.ts'
@@ -141,7 +142,7 @@ export class ProviderApi {
   }
 
   #pause(attempt: number, askedMs: number): Promise<void> {
-    const delayMs = Math.max(FIRST_DELAY_MS * 2 ** (attempt - 1), askedMs || 0)
+    const delayMs = Math.max(delayAfter(attempt, { baseMs: FIRST_DELAY_MS, maxMs: DELAY_MAX_MS }), askedMs || 0)
     return this.#settings.clock.sleep(Math.min(delayMs, DELAY_MAX_MS), this.#settings.signal)
   }
 
