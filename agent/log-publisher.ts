@@ -4,6 +4,7 @@ import { LOG_BROKER_RPC } from '../src/api/codec/methods.ts'
 import type { LogSelector, SubscribeLogsRequest, SubscriptionMessage } from '../src/api/swarm/logs.ts'
 import type { Task } from '../src/api/swarm/objects.ts'
 import { isAtLeast } from '../src/api/swarm/task-state.ts'
+import { untilAborted } from '../src/base/abort.ts'
 import { messageOf } from '../src/base/errors.ts'
 import type { Logger } from '../src/base/logger.ts'
 import { Pipe } from '../src/base/pipe.ts'
@@ -149,11 +150,4 @@ function optionsOf({ options }: SubscriptionMessage): TaskLogOptions {
     sinceMs: options?.sinceMs ?? 0,
     ...(options?.tail === undefined ? {} : { tail: options.tail }),
   }
-}
-
-async function untilAborted(signal: AbortSignal): Promise<void> {
-  if (signal.aborted) return
-  await new Promise<void>(resolve => {
-    signal.addEventListener('abort', () => resolve(), { once: true })
-  })
 }

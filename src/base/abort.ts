@@ -76,3 +76,9 @@ export function abortable<T>(promise: Promise<T>, signal: Cancellation | undefin
     promise.then(settled(resolve), settled<unknown>(reject))
   })
 }
+
+/** Resolves when the signal is or becomes aborted. */
+export async function untilAborted(signal: Cancellation): Promise<void> {
+  if (signal.aborted) return
+  await new Promise<void>(resolve => signal.addEventListener('abort', () => resolve(), { once: true }))
+}

@@ -1,5 +1,6 @@
 import { availableParallelism } from 'node:os'
 import type { BuildMessage } from '../../../src/api/engine/build-request.ts'
+import { abortable } from '../../../src/base/abort.ts'
 import { Limiter } from '../../../src/base/limiter.ts'
 import type { Layer } from '../../engine/image/layer-store.ts'
 import type { StepRecord, StepRecords } from './step-records.ts'
@@ -148,11 +149,8 @@ export class Solver {
     }
     for (const message of running.messages) follow(message)
     running.followers.add(follow)
-    const cancelled = new Promise<never>((_, reject) =>
-      signal.addEventListener('abort', () => reject(signal.reason as Error), { once: true }),
-    )
     try {
-      return await Promise.race([running.result, cancelled])
+      return await abortable(running.result, signal)
     } catch (error) {
       if (running.owner.aborted && !signal.aborted) return undefined
       throw error

@@ -1,4 +1,5 @@
 import { encode } from '../../../../src/api/codec/codec.ts'
+import { abortable } from '../../../../src/base/abort.ts'
 import type { Clock } from '../../../../src/base/clock.ts'
 import { DetailedError } from '../../../../src/base/detailed-error.ts'
 import type { BuilderParts } from '../../../engine/builder-parts.ts'
@@ -13,7 +14,6 @@ import { provenanceOf, readProvenance } from '../../export/provenance.ts'
 import { imagesOf } from '../frontend/build-platforms.ts'
 import type { ClientSessions } from '../session/client-session.ts'
 import type { ClientBuild, ClientBuilds } from './client-builds.ts'
-import { orAborted } from './or-aborted.ts'
 
 export interface FinishParts {
   readonly engine: BuilderParts
@@ -33,7 +33,7 @@ export async function finishBuild(
 ): Promise<ExportAnswer> {
   const kept = new Set<string>()
   try {
-    const { error, result } = await orAborted(build.returned.promise, signal)
+    const { error, result } = await abortable(build.returned.promise, signal)
     if (error !== undefined)
       throw new DetailedError('unknown', 'build-step-failed', error.message, {
         code: error.code,

@@ -5,6 +5,7 @@ import type { FrontendSolveRequest, FrontendSolveResponse } from '../../../../sr
 import { LLBBRIDGE_RPC } from '../../../../src/api/buildkit/methods.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import type { ContextFolder } from '../../../../src/api/engine/build-request.ts'
+import { abortable } from '../../../../src/base/abort.ts'
 import { hasCode, ShoalError } from '../../../../src/base/errors.ts'
 import { unaryHandler, type RpcContext, type RpcServer } from '../../../../src/base/rpc.ts'
 import { checkSyntax } from '../../../dockerfile/syntax.ts'
@@ -20,7 +21,6 @@ import { openSource } from '../frontend/open-folder.ts'
 import type { BuildClient, ClientSessions } from '../session/client-session.ts'
 import { goMode } from '../session/go-file-mode.ts'
 import type { ClientBuild, ClientBuilds } from './client-builds.ts'
-import { orAborted } from './or-aborted.ts'
 
 /** Header of calls about a build with the id that its client chose. */
 const BUILD_HEADER = 'buildkit-controlapi-buildid'
@@ -134,7 +134,7 @@ export class LlbBridge {
     const { builder, engine, sessions } = this.#parts
     const build = this.#buildOf(context)
     const signal = AbortSignal.any([context.signal, build.stop.signal])
-    await orAborted(build.opened.promise, signal)
+    await abortable(build.opened.promise, signal)
     const client = await sessions.find(build.session, signal)
     client.onClose(() =>
       build.stop.abort(new ShoalError('unavailable', 'build-client-left', 'the client of the build has left')),

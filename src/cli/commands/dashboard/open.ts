@@ -1,4 +1,5 @@
 import { hostname, userInfo } from 'node:os'
+import { untilAborted } from '../../../base/abort.ts'
 import { hasCode } from '../../../base/errors.ts'
 import { openLocalGate, type LocalGate } from '../../../dashboard/gate/local-gate.ts'
 import { findPageFolder } from '../../../dashboard/gate/page-files.ts'
@@ -60,11 +61,8 @@ async function openGate(context: CliContext, port: number | undefined): Promise<
 }
 
 async function untilEnded(signal: AbortSignal): Promise<void> {
-  await new Promise<void>(resolve => {
-    if (signal.aborted) resolve()
-    signal.addEventListener('abort', () => resolve(), { once: true })
-    for (const name of END_SIGNALS) process.once(name, () => resolve())
-  })
+  const signalled = END_SIGNALS.map(name => new Promise<void>(resolve => process.once(name, () => resolve())))
+  await Promise.race([untilAborted(signal), ...signalled])
 }
 
 function userName(): string {
