@@ -1,4 +1,5 @@
 import { supports, versionNeeded } from '../../src/api/swarm/capability.ts'
+import { zoneOf } from '../../src/api/swarm/node-zone.ts'
 import type { Node, Task } from '../../src/api/swarm/objects.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { surroundingsOf } from '../scheduler/filter-input.ts'
@@ -13,7 +14,6 @@ import { isLeftover, namesakeOn, nextTasksOf, type VolumeGroup } from './volume-
 
 /** Filters about room, which may be free by the time a copy takes over. */
 const ROOM_FILTERS: ReadonlySet<string> = new Set(['resources', 'host-ports', 'max-replicas'])
-const ZONE_LABELS = ['zone', 'topology.kubernetes.io/zone', 'datacenter']
 const REASONS_SHOWN = 3
 
 export type Purpose = 'move' | 'copy'
@@ -39,12 +39,12 @@ export class Targets {
     const tasks = nextTasksOf(this.#view, group)
     const verdicts = others.map(node => ({ node, why: this.whyNot(group, node, purpose, tasks) }))
     const failedAt = (purpose === 'move' ? first.moveFailure : first.copyFailure)?.nodeId
-    const home = zoneOf(this.#view.get('node', first.nodeId))
+    const home = zoneNameOf(this.#view.get('node', first.nodeId))
     const held = this.#heldCounts()
     const rank = (node: Node): readonly number[] => [
       Number(node.id === failedAt),
       Number(namesakeOn(this.#view, first, node.id) !== undefined),
-      Number(purpose === 'move' ? !first.copies.some(({ nodeId }) => nodeId === node.id) : zoneOf(node) === home),
+      Number(purpose === 'move' ? !first.copies.some(({ nodeId }) => nodeId === node.id) : zoneNameOf(node) === home),
       held.get(node.id) ?? 0,
       this.#look().loads.get(node.id)?.tasksTotal ?? 0,
     ]
@@ -116,7 +116,7 @@ export class Targets {
   }
 }
 
-function zoneOf(node: Node | undefined): string | undefined {
+function zoneNameOf(node: Node | undefined): string | undefined {
   const labels = { ...node?.description?.engineLabels, ...node?.spec?.annotations?.labels }
-  return ZONE_LABELS.map(name => labels[name]).find(zone => zone !== undefined)
+  return zoneOf(labels)?.name
 }

@@ -1,6 +1,7 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import type { NodeRow } from '../../../api/dashboard/live.ts'
+import { zoneOf } from '../../../api/swarm/node-zone.ts'
 import { isUpdating, shortName, type NodeSummary } from '../../model/overview.ts'
 import { counted, percent, size } from '../../model/words.ts'
 import { linkTo, useDashboard } from '../dashboard.ts'
@@ -12,24 +13,27 @@ const DOTTED_MAX = 150
 const TASKS_SHOWN_MAX = 40
 const HURT_MAX = 40
 const SHADES = ['reserved', 'memory', 'CPU'] as const
-const ZONE_LABELS = ['zone', 'topology.kubernetes.io/zone', 'region', 'datacenter', 'rack']
 
 const isHurt = ({ node, slots }: NodeSummary): boolean =>
   node.state !== 'ready' || node.manager === 'unreachable' || slots.some(({ phase }) => phase === 'failed')
+
+function zoneText({ labels }: NodeRow): string {
+  const zone = zoneOf(labels)
+  return zone === undefined ? '' : `${zone.label} ${zone.name}`
+}
 
 /** One map at three scales. What is in trouble keeps its name at each of them. */
 export function NodeMap(): VNode {
   const { overview, state } = useDashboard()
   const [shade, setShade] = useState<(typeof SHADES)[number]>('reserved')
   const nodes = [...overview.nodes.values()]
-  const zoneLabel = ZONE_LABELS.find(label => nodes.some(({ node }) => label in node.labels)) ?? ''
-  const zoneOf = ({ labels }: NodeRow): string => (zoneLabel in labels ? `${zoneLabel} ${labels[zoneLabel] ?? ''}` : '')
+  const zoneLabel = nodes.map(({ node }) => zoneOf(node.labels)?.label).find(label => label !== undefined) ?? ''
   if (nodes.length <= NAMED_MAX)
     return (
       <Panel title="Nodes">
         <div class="node-cards">
           {nodes.map(summary => (
-            <NodeCard key={summary.node.id} summary={summary} zone={zoneOf(summary.node)} />
+            <NodeCard key={summary.node.id} summary={summary} zone={zoneText(summary.node)} />
           ))}
         </div>
       </Panel>
@@ -44,9 +48,9 @@ export function NodeMap(): VNode {
   }
   const zones = new Map<string, NodeSummary[]>()
   for (const each of nodes) {
-    const members = zones.get(zoneOf(each.node)) ?? []
+    const members = zones.get(zoneText(each.node)) ?? []
     members.push(each)
-    zones.set(zoneOf(each.node), members)
+    zones.set(zoneText(each.node), members)
   }
   const meaning = shade === 'reserved' ? 'memory is reserved' : `${shade} is in use`
   const hurt = nodes.filter(isHurt)

@@ -1,0 +1,16 @@
+/** Labels that say which nodes may fail together. The first that a node has counts. */
+const ZONE_LABELS = ['zone', 'topology.kubernetes.io/zone', 'datacenter', 'region', 'rack']
+
+export interface Zone {
+  readonly label: string
+  readonly name: string
+}
+
+/** The zone of a node with these labels. Copies of volumes prefer another one, and the dashboard groups nodes by it. */
+export function zoneOf(labels: Readonly<Record<string, string>>): Zone | undefined {
+  for (const label of ZONE_LABELS) {
+    const name = labels[label]
+    if (name !== undefined) return { label, name }
+  }
+  return undefined
+}
