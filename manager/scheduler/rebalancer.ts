@@ -89,12 +89,12 @@ class Run {
     const restMs = Math.max(...live.map(changedAtMs)) + REST_MS
     // A task made for a move that ended before it replaced the old one: the move failed.
     const failedMs = Math.max(0, ...tasks.filter(hasFailedToMove).map(changedAtMs)) + coolDownMs
-    if (this.#isAhead(Math.max(restMs, failedMs))) return undefined
+    if (this.#waitsUntil(Math.max(restMs, failedMs))) return undefined
     const { loads, surroundings } = (this.#known ??= this.#look())
     if (surroundings.services.isFollowed(service)) return undefined
     return chooseMove(live, loads.values(), surroundings, ({ node }) => {
       const isReady = node.status?.state === 'ready'
-      return isReady && !this.#isAhead((node.readySinceMs ?? 0) + coolDownMs)
+      return isReady && !this.#waitsUntil((node.readySinceMs ?? 0) + coolDownMs)
     })
   }
 
@@ -103,8 +103,8 @@ class Run {
     return { loads, surroundings: surroundingsOf(this.#view, loads) }
   }
 
-  /** Whether the time is still to come; schedules another check then. */
-  #isAhead(atMs: number): boolean {
+  /** Schedules another check for that time, if it is still to come. @returns whether it is */
+  #waitsUntil(atMs: number): boolean {
     if (atMs <= this.#nowMs) return false
     this.wakeAtMs = Math.min(this.wakeAtMs, atMs)
     return true

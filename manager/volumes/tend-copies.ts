@@ -35,9 +35,9 @@ export function tendCopies(plan: VolumePlan, group: VolumeGroup, inventories: Vo
     return plan.update(group, volume => ({ ...volume, copies: volume.copies.filter(isKept) }))
   if (wanted === 0 && first.copyFailure !== undefined) return plan.update(group, withoutFailure)
   if (wanted === 0 || !canSend(plan.node, group)) return
-  if (plan.isAhead(retryAtMs(first.copyFailure, Math.min(everyMs / 2, RETRY_LIMIT_MS)))) return
+  if (plan.waitsUntil(retryAtMs(first.copyFailure, Math.min(everyMs / 2, RETRY_LIMIT_MS)))) return
   const oldest = usable.at(-1)
-  const isOldestDue = oldest !== undefined && !plan.isAhead(dueMs(oldest, everyMs))
+  const isOldestDue = oldest !== undefined && !plan.waitsUntil(dueMs(oldest, everyMs))
   // A holder that keeps failing, perhaps with a full disk, is replaced if another node will do.
   const isFailing = isOldestDue && first.copyFailure?.nodeId === oldest.nodeId && first.copyFailure.count > 2
   const other = (usable.length < wanted && !isOldestDue) || isFailing ? newHolder(plan, group, usable) : undefined
@@ -51,7 +51,7 @@ function newHolder(plan: VolumePlan, group: VolumeGroup, usable: readonly Volume
   const free = plan.view.list('node').filter(({ id }) => !usable.some(({ nodeId }) => nodeId === id))
   const target = plan.targets.choose(group, 'copy', free)
   if (typeof target !== 'string') return target
-  plan.isAhead(plan.nowMs + LOOK_AGAIN_MS)
+  plan.wakeAfter(LOOK_AGAIN_MS)
   const message = `${usable.length} of ${settingsOf(group[0]).copies} copies exist: ${target}`
   if (usable.length < settingsOf(group[0]).copies && group[0].copyFailure?.message !== message) {
     const copyFailure = { message, atMs: 0, count: 0, transferId: '', nodeId: '' }

@@ -27,7 +27,7 @@ function whyGivenUp(plan: VolumePlan, group: VolumeGroup, move: VolumeTransfer):
   if (broken !== undefined) return broken
   if (move.phase !== 'copying') {
     const stoppedAtMs = Math.max(...group.map(volume => volume.stoppedAtMs))
-    return plan.isAhead(stoppedAtMs + PAUSE_LIMIT_MS) ? undefined : 'its tasks were stopped for 15 minutes'
+    return plan.waitsUntil(stoppedAtMs + PAUSE_LIMIT_MS) ? undefined : 'its tasks were stopped for 15 minutes'
   }
   if (move.isRestore === true) return undefined
   if (move.byDrain && plan.node?.spec?.availability !== 'drain') return 'its node is no longer drained'
@@ -45,14 +45,14 @@ export function tendDrain(plan: VolumePlan, group: VolumeGroup): boolean {
     plan.update(group, ({ stuck: _stuck, ...volume }): Volume => volume)
     return true
   }
-  if (node.status?.state !== 'ready' || plan.isAhead(retryAtMs(first.moveFailure, RETRY_LIMIT_MS))) return false
+  if (node.status?.state !== 'ready' || plan.waitsUntil(retryAtMs(first.moveFailure, RETRY_LIMIT_MS))) return false
   const target = whyNoSource(plan, group) ?? plan.targets.choose(group, 'move')
   if (typeof target !== 'string') {
     const move = { ...newTransfer(plan, target.id), byDrain: true }
     plan.update(group, volume => beginMove(volume, move))
     return true
   }
-  plan.isAhead(plan.nowMs + LOOK_AGAIN_MS)
+  plan.wakeAfter(LOOK_AGAIN_MS)
   if (group.every(({ stuck }) => stuck === target)) return false
   plan.update(group, volume => ({ ...volume, stuck: target }))
   return true

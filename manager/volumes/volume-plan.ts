@@ -27,11 +27,16 @@ export class VolumePlan {
     for (const volume of volumes) this.writes.push({ action: 'update', kind: 'volume', object: change(volume) })
   }
 
-  /** Whether the time is still to come; schedules another decision then. */
-  isAhead(atMs: number): boolean {
+  /** Schedules another decision for that time, if it is still to come. @returns whether it is */
+  waitsUntil(atMs: number): boolean {
     if (atMs <= this.nowMs) return false
     this.#wakeAtMs = Math.min(this.#wakeAtMs, atMs)
     return true
+  }
+
+  /** Schedules another decision. */
+  wakeAfter(delayMs: number): void {
+    this.waitsUntil(this.nowMs + delayMs)
   }
 
   /** Why the transfer cannot finish; undefined while its nodes are there. */

@@ -107,7 +107,7 @@ export class VolumeReconciler implements Reconciler {
   /** Continues from a copy once the lease of a node that is down has certainly ended. */
   #failOver(plan: VolumePlan, group: VolumeGroup): boolean {
     const atMs = fencedAtMs(group, plan.node, this.#options.leadsSinceMs)
-    if (atMs === undefined || plan.isAhead(atMs)) return false
+    if (atMs === undefined || plan.waitsUntil(atMs)) return false
     const chosen = chooseCopy(plan.view, plan.targets, group)
     if (typeof chosen === 'string') return false
     plan.writes.push(...takeOver(plan.view, group, chosen, plan.nowMs))

@@ -47,7 +47,7 @@ function tendGroup(plan: VolumePlan, group: VolumeGroup): void {
     return
   }
   // A time that was missed is made up for once, however late: an old backup is worse than one at a busy hour.
-  const due = group.find(({ hasData, backups }) => hasData && backups?.nextAtMs && !plan.isAhead(backups.nextAtMs))
+  const due = group.find(({ hasData, backups }) => hasData && backups?.nextAtMs && !plan.waitsUntil(backups.nextAtMs))
   if (due === undefined || group.some(({ move }) => move !== undefined)) return
   const peers = peersOf(group, due)
   // The data of a removed service no longer changes, and its retention would drop the backups that differ.
