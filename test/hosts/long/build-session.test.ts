@@ -9,7 +9,7 @@ import { BuildxUser, CLIENTS, missingClients } from '../../support/current-clien
 import { DebianRegistry, hasRegistry } from '../../support/debian-registry.ts'
 import { Lab, run } from '../../support/lab.ts'
 import { eventually } from '../../support/until.ts'
-import { canRunContainers } from './engine-fixture.ts'
+import { canRunContainers } from '../end-to-end/engine-fixture.ts'
 
 const skip =
   canRunContainers() && hasRegistry() && existsSync('/usr/bin/ssh-agent')

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { execFileSync, spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import type { Lab } from '../../support/lab.ts'
-import { Terminal } from '../../support/terminal.ts'
+import type { Lab } from '../../../support/lab.ts'
+import { Terminal } from '../../../support/terminal.ts'
 
 const SHOAL = 'deploy/bin/shoal'
 const [CTRL_C, CTRL_P, CTRL_Q] = ['\u0003', '\u0010', '\u0011']

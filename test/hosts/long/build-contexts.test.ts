@@ -8,7 +8,7 @@ import { after, before, test } from 'node:test'
 import { BuildxUser, missingClients } from '../../support/current-clients.ts'
 import { Lab } from '../../support/lab.ts'
 import { eventually } from '../../support/until.ts'
-import { canRunContainers } from './engine-fixture.ts'
+import { canRunContainers } from '../end-to-end/engine-fixture.ts'
 
 const skip = canRunContainers() && existsSync('/usr/bin/git') ? await missingClients() : 'needs root, a runtime and git'
 const REPOSITORY = 'git://127.0.0.1/site.git'

@@ -15,8 +15,8 @@ import { setTimeout } from 'node:timers/promises'
 import { WebSocket } from 'ws'
 import { Lab, type Output } from '../../support/lab.ts'
 import { eventually } from '../../support/until.ts'
-import { largeStreamTests } from './large-streams.ts'
-import { terminalTests } from './shoal-terminals.ts'
+import { largeStreamTests } from './streams/large-streams.ts'
+import { terminalTests } from './streams/shoal-terminals.ts'
 
 const SOON_MS = 20_000
 const MILLION = 1_000_000

@@ -8,9 +8,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
-import type { Lab } from '../../support/lab.ts'
-import { commandFilter, sendThrough, textOf } from '../../support/paced-streams.ts'
-import { eventually } from '../../support/until.ts'
+import type { Lab } from '../../../support/lab.ts'
+import { commandFilter, sendThrough, textOf } from '../../../support/paced-streams.ts'
+import { eventually } from '../../../support/until.ts'
 
 const SOON_MS = 20_000
 const BYTES = 20_000_000
