@@ -28,7 +28,7 @@ declare -A why=(
   [make]='builds the container monitor'
   [ca-certificates]='trust for registries'
   [procps]='process list inside containers (docker top)'
-  [docker.io]='the stock docker CLI that the tests drive, and a real dockerd to compare with'
+  [docker.io]='Docker 20.10: the old CLI that tests drive, and the dockerd whose hosts they adopt'
   [docker-compose]='Compose 1.29 and docker-py, which the long tests drive'
   [golang-go]="compiles the program with Docker's Go SDK, which the long tests run"
   [dnsutils]='asks the name server in tests'
@@ -54,6 +54,12 @@ declare -A why=(
   [acl]='gives files of tests access control lists'
   [attr]='gives files of tests extended attributes'
   [xfsprogs]='makes a file system with reflinks for tests'
+  [apparmor]='checks the profile of containers in tests'
+  [shellcheck]='lints shell scripts'
+  [lua-check]='lints the Lua of the HTTP ingress'
+  [clang]='builds the C with sanitizers and libFuzzer'
+  [libclang-rt-dev]='has the sanitizers and libFuzzer'
+  [llvm]='names the lines in reports of sanitizers, and measures coverage'
   [skopeo]='reads our images in tests, as one who knows only the specifications'
 )
 packages=(
@@ -63,12 +69,14 @@ packages=(
 if [ "$level" = list ]; then echo "${packages[@]}"; exit; fi
 [ "$level" != machine ] || packages=(mmdebstrap qemu-system-x86 qemu-utils openssh-client iproute2 tcpdump)
 [ "$level" = bench ] && packages+=(etcd-server openssl)
-[[ $level = run || $level = bench || $level = machine ]] ||
-  packages+=(acl attr dnsutils docker-registry git iptables pebble skopeo wireguard-go)
+if [[ $level = test || $level = peer ]]; then
+  packages+=(acl apparmor attr dnsutils docker-registry git iptables lua-check openssh-server pebble shellcheck skopeo)
+  packages+=(wireguard-go)
+fi
 if [ "$level" = peer ] || { [ "$level" = test ] && ! command -v docker >/dev/null; }; then packages+=(docker.io); fi
 
 [ "$level" != peer ] || packages+=(chromium docker-compose fonts-inter golang-go iperf3 postgresql-15 wrk xfsprogs)
-[ "$level" != peer ] || packages+=(openssh-server openssl)
+[ "$level" != peer ] || packages+=(clang libclang-rt-dev llvm openssl)
 
 # An installed package has everything built.
 is_checkout=; [ ! -e tsconfig.json ] || is_checkout=1
