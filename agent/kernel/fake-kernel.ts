@@ -221,10 +221,10 @@ export class FakeProcesses implements KernelProcesses {
   }
 }
 
-/** Argument of agent/monitor/unpack.c. */
+/** Argument of agent/trees/unpack.c. */
 const WHOLE_TAR = 10
 
-/** Unpacks nothing, but keeps a layer's tar and reports on it as agent/monitor/unpack.c does. */
+/** Unpacks nothing, but keeps a layer's tar and reports on it as agent/trees/unpack.c does. */
 async function keepTar(path: string, input: AsyncIterable<Uint8Array> | undefined): Promise<RunResult> {
   const chunks: Uint8Array[] = []
   for await (const chunk of input ?? []) chunks.push(chunk)

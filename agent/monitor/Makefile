@@ -1,11 +1,20 @@
-# The container monitor. Static, so that it can also be a container's init and shares nothing that an upgrade replaces.
+# The container monitor, with the programs of ../trees. Static, so that it can also be a container's init and shares
+# nothing that an upgrade replaces.
 CC ?= cc
 CFLAGS = -O2 -Wall -Wextra -Wconversion -Wshadow -std=gnu11
-SOURCES = main.c clients.c lend.c log.c loop.c init.c json.c namespaces.c join.c compress.c \
-	body.c pack.c tree.c survey.c unpack.c place.c read-tar.c parts.c output.c refuse.c sha256.c listen.c mount.c
+HARDENING = -fPIE -fstack-protector-strong -fstack-clash-protection -U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2 \
+	-frecord-gcc-switches -Wformat -Werror=format-security -Wl,-z,relro,-z,now,-z,noexecstack
+SANITIZERS = -O1 -g -std=gnu11 -DSANITIZED -fsanitize=address,undefined -fno-sanitize-recover=all
+SOURCES = $(sort $(wildcard *.c ../trees/*.c))
+INPUTS = $(SOURCES) $(wildcard *.h ../trees/*.h) Makefile
 
-shoal-monitor: $(SOURCES) monitor.h trees.h place.h Makefile
-	$(CC) $(CFLAGS) -static -s -o $@ $(SOURCES) || $(CC) $(CFLAGS) -s -o $@ $(SOURCES)
+shoal-monitor: $(INPUTS)
+	$(CC) $(CFLAGS) $(HARDENING) -static-pie -s -o $@ $(SOURCES) || $(CC) $(CFLAGS) $(HARDENING) -pie -s -o $@ $(SOURCES)
+
+# For tests: make /any/folder/sanitized/shoal-monitor [MORE=FILE.c]
+%/sanitized/shoal-monitor: $(INPUTS)
+	mkdir -p $(@D)
+	clang $(SANITIZERS) -o $@ $(SOURCES) $(MORE)
 
 clean:
 	rm -f shoal-monitor

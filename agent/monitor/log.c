@@ -105,8 +105,9 @@ static bool append(int stream, const char *data, size_t n) {
 }
 
 static bool put_lines(size_t n) {
+    if (n == 0) return true;
     struct iovec part = { lines.data + lines.start, n };
-    bool done = n == 0 || put(&part, 1, n);
+    bool done = put(&part, 1, n);
     buffer_drop(&lines, n);
     return done;
 }
@@ -191,6 +192,7 @@ void log_finish(void) {
         struct buffer *open = &unfinished[i];
         if (buffer_length(open) == 0) continue;
         add_line(i == 0 ? F_STDOUT : F_STDERR, open->data + open->start, buffer_length(open));
+        buffer_drop(open, buffer_length(open));
     }
     put_lines(buffer_length(&lines));
 }

@@ -2,6 +2,7 @@
  * docs/architecture/container-lifecycle.md has the protocol. */
 #define _GNU_SOURCE
 #include "monitor.h"
+#include "../trees/programs.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <sched.h>

@@ -1,10 +1,7 @@
 /* Shared declarations. One process serves one container or one exec, so its state is global. */
 #ifndef SHOAL_MONITOR_H
 #define SHOAL_MONITOR_H
-#include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <sys/types.h>
+#include "base.h"
 
 /* Frame types; the 8-byte header is {type, 0, 0, 0, big-endian length}. docs/architecture/container-lifecycle.md
  * describes each. */
@@ -43,11 +40,6 @@ enum want { W_STDOUT = 1, W_STDERR = 2, W_STDIN = 4, W_FOLLOW = 8 };
 #define LOG_RETRY_MS 1000           /* minimum interval between attempts to reopen a log */
 #define CONTROL_FD 3                /* the daemon's connection, passed at the start */
 #define CLIENT_FD 4                 /* with -a: the first client's connection, passed at the start */
-
-struct buffer { char *data; size_t start, end, size; };
-void buffer_append(struct buffer *b, const void *data, size_t n);
-void buffer_drop(struct buffer *b, size_t n);
-static inline size_t buffer_length(const struct buffer *b) { return b->end - b->start; }
 
 struct options {
     const char *json_attributes;    /* the log is lines of JSON with these, or none (""); NULL: records */
@@ -130,12 +122,11 @@ bool has_terminal(void);
 const char *state_json(void);
 bool stdin_closes_with_client(void);
 
-/* loop.c: epoll and buffers */
+/* loop.c: clocks and epoll */
 int64_t now_ms(void);
 uint64_t wall_ns(void);
 void watch(int fd, uint32_t events, void *tag);
 void unwatch(int fd);
-void die(const char *what);
 
 /* join.c: starts a process in a running container; 0 on failure: use the runtime */
 pid_t join_container(const char *path, int in, int out, int err, void (*reset_signals)(void));
@@ -151,26 +142,4 @@ int mount_main(int argc, char **argv);
 
 /* listen.c: the same binary as a keeper of a proxy and its listening sockets */
 int listen_main(int argc, char **argv);
-
-/* sha256.c */
-struct sha256 {
-    uint32_t state[8];
-    uint64_t bytes;
-    unsigned char block[64];
-    void (*add)(uint32_t state[8], const unsigned char *data, size_t blocks);
-};
-void sha256_start(struct sha256 *h);
-void sha256_add(struct sha256 *h, const void *data, size_t n);
-void sha256_text(struct sha256 *h, char text[65]); /* ends it */
-
-/* body.c, pack.c, parts.c, survey.c, tree.c and unpack.c: the same binary as programs for trees of files (trees.h) */
-int pack_main(int argc, char **argv);
-int usage_main(int argc, char **argv);
-int changes_main(int argc, char **argv);
-int survey_main(int argc, char **argv);
-int remove_main(int argc, char **argv);
-int unpack_main(int argc, char **argv);
-int unpack_body_main(int argc, char **argv);
-int pipe_main(int argc, char **argv);
-int join_main(int argc, char **argv);
 #endif

@@ -85,7 +85,7 @@ package() {
   # As of now: by their age a daemon tells builds apart, and npm gives all files one date.
   tar -xzmf "$work"/shoal-*.tgz -C "$lib" --strip-components=1
   make -s -C "$lib/agent/monitor" clean shoal-monitor CC="${compiler[$arch]}-gcc"
-  rm -r "$lib"/agent/monitor/{*.c,*.h,Makefile} "$lib"/{LICENSE,README.md,bundle/LICENSES,deploy/systemd}
+  rm -r "$lib"/agent/{monitor/{*.c,*.h,Makefile},trees} "$lib"/{LICENSE,README.md,bundle/LICENSES,deploy/systemd}
   install -m 755 "$node/node" "$lib/bin/node"
   install_modules "$arch" "$lib"
   # Without a look for where it is: that would be a process more for each command.

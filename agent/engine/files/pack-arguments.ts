@@ -11,7 +11,7 @@ export interface PackTreeOptions {
   readonly selection?: Selection
 }
 
-/** Arguments of agent/monitor/pack.c. Undefined when a path is no UTF-8, which arguments of a process have to be. */
+/** Arguments of agent/trees/pack.c. Undefined when a path is no UTF-8, which arguments of a process have to be. */
 export function packArguments(
   start: PinnedFile,
   { root, name, selection = 'all' }: PackTreeOptions,
@@ -27,7 +27,11 @@ export function packArguments(
     mapText(mapping, 'uids'),
     mapText(mapping, 'gids'),
     ...['', '', flagOf(start.ids)],
-    ...below.flatMap(([destination, mount]) => [destination.slice(above.length), mount.source, flagOf(mount.ids)]),
+    ...below.flatMap(([destination, mount]) => [
+      destination.slice(above.length),
+      pathOutside(mount.source),
+      flagOf(mount.ids),
+    ]),
   ]
   return argv.every(text => typeof pathOf(text) === 'string') ? argv : undefined
 }
@@ -46,13 +50,13 @@ export function canGraft({ destination, source }: Graft): boolean {
   return [destination, source].every(path => typeof pathOf(path) === 'string')
 }
 
-/** Arguments of agent/monitor/pack.c for all that is in a directory of the daemon. */
+/** Arguments of agent/trees/pack.c for all that is in a directory of the daemon. */
 export function graftArguments(start: string, { destination, source, owner }: Graft): readonly string[] {
   const ids = owner === undefined ? 'g' : `g${owner.uid}:${owner.gid}`
   return [start, '', 'all', '', '', ...['', '', '0'], destination, source, ids]
 }
 
-/** See KIND in agent/monitor/unpack.c. */
+/** See KIND in agent/trees/unpack.c. */
 export type LayerKind = 'layer' | 'layer-in-place' | 'layer-of-files'
 
 /** The archive's tar is kept as parts, or whole where those do not suffice (parts.c). */
@@ -61,7 +65,7 @@ export interface KeptTar {
   readonly whole: string
 }
 
-/** Arguments of agent/monitor/unpack.c for a copy into a directory. Undefined as above. */
+/** Arguments of agent/trees/unpack.c for a copy into a directory. Undefined as above. */
 export function unpackArguments(
   directory: PinnedFile,
   { root, noOverwriteDirNonDir, owner }: Omit<UnpackOptions, 'mounts'>,
@@ -77,7 +81,7 @@ export function unpackArguments(
     mapText(mapping, 'uids'),
     mapText(mapping, 'gids'),
     ...['', '', '0'],
-    ...mounts.flatMap(([destination, mount]) => [destination, mount.source, flagsOf(mount)]),
+    ...mounts.flatMap(([destination, mount]) => [destination, pathOutside(mount.source), flagsOf(mount)]),
   ]
   return argv.every(text => typeof pathOf(text) === 'string') ? argv : undefined
 }
@@ -94,7 +98,7 @@ export function layerArguments(
 
 /** A pinned file as another process finds it. */
 export function pathOutside(path: string): string {
-  return path.replace('/proc/self/', `/proc/${process.pid}/`)
+  return path.replace(/^\/proc\/self\//, `/proc/${process.pid}/`)
 }
 
 function flagOf(ids: IdMapping | undefined): string {

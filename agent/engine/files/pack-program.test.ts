@@ -5,13 +5,13 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { createLinuxKernel } from '../../kernel/linux/linux-kernel.ts'
 import { SeededRandom } from '../../../src/platform/clock/seeded-random.ts'
+import { MONITOR_PATH } from '../../../test/support/monitor-path.ts'
 import { ConfinedRoot } from './confined-root.ts'
 import { bytesOfName, isText, nameOf } from './file-name.ts'
 import { layerSelection, type Selection } from './layer-selection.ts'
 import { packArguments } from './pack-arguments.ts'
 import { packTree } from './pack-tree.ts'
 
-const MONITOR = join(import.meta.dirname, '../../../../agent/monitor/shoal-monitor')
 const SEEDS = 20
 const skip = process.getuid?.() === 0 ? false : 'needs root to make devices'
 const LATIN1 = nameOf(Buffer.from([0x66, 0xfc, 0x72]))
@@ -74,7 +74,7 @@ test('the program that packs directories writes the same bytes as packTree', { s
           const start = await root.find('/', { follow: true })
           const argv = packArguments(start, { root, name, selection })
           assert.ok(argv)
-          const packed = execFileSync(MONITOR, ['--pack', ...argv], { maxBuffer: 1 << 28 })
+          const packed = execFileSync(MONITOR_PATH, ['--pack', ...argv], { maxBuffer: 1 << 28 })
           const expected = await packTree(start, { root, mounts, name, ...layerSelection(selection, mounts) }).toArray()
           const same = packed.equals(Buffer.concat(expected as Buffer[]))
           assert.ok(same, `seed ${seed}, ${selection}, "${name}"`)

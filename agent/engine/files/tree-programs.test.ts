@@ -6,16 +6,16 @@ import { SeededRandom } from '../../../src/platform/clock/seeded-random.ts'
 import { DEEP_TREES, makeDeepTree } from '../../../test/support/deep-tree.ts'
 import { createLinuxKernel } from '../../kernel/linux/linux-kernel.ts'
 import { diskUsage } from '../snapshot/disk-usage.ts'
+import { MONITOR_PATH } from '../../../test/support/monitor-path.ts'
 import { ConfinedRoot } from './confined-root.ts'
 import { FileTrees } from './file-trees.ts'
 import { overlayChanges } from './overlay-changes.ts'
 import { TreePrograms } from './tree-programs.ts'
 
-const MONITOR = join(import.meta.dirname, '../../../../agent/monitor/shoal-monitor')
 const SEEDS = 40
 const skip = process.getuid?.() === 0 ? false : 'needs root to make devices'
 const kernel = createLinuxKernel()
-const programs = new TreePrograms(MONITOR, kernel.processes)
+const programs = new TreePrograms(MONITOR_PATH, kernel.processes)
 const NAMES = ['a', 'b', 'dev', 'etc', 'hosts', 'proc', 'größe']
 
 function fill(folder: string, random: SeededRandom, level = 0): void {
@@ -62,7 +62,7 @@ test(
 )
 
 test('a tree of any depth and path length is removed, with few descriptors', { skip }, async () => {
-  const limited = new TreePrograms(MONITOR, {
+  const limited = new TreePrograms(MONITOR_PATH, {
     run: kernel.processes.run.bind(kernel.processes),
     filter: argv => kernel.processes.filter(['prlimit', '--nofile=16', ...argv]),
   })

@@ -11,7 +11,7 @@ export interface UnpackReport {
   readonly fileBytes: number
 }
 
-/** The monitor's programs for trees of files: agent/monitor/{pack,parts,tree,unpack}.c. */
+/** The monitor's programs for trees of files: agent/trees/{pack,parts,tree,unpack}.c. */
 export class TreePrograms {
   readonly #monitorPath: string
   readonly #processes: Pick<KernelProcesses, 'run' | 'filter'>

@@ -18,7 +18,7 @@ import { malformedImage } from './malformed-image.ts'
 
 /**
  * An unpacked layer. A save or push must have the tar that came, byte by byte: it is kept as received if it was
- * compressed, else without the contents of files, which the directory has (agent/monitor/parts.c).
+ * compressed, else without the contents of files, which the directory has (agent/trees/parts.c).
  */
 export interface Layer {
   readonly diffId: string

@@ -17,7 +17,7 @@ export interface VolumeFacts {
   readonly labels: Labels
 }
 
-/** The arguments of agent/monitor/survey.c. The times are by the source's clock. */
+/** The arguments of agent/trees/survey.c. The times are by the source's clock. */
 export interface SurveyQuery {
   readonly kinds: string
   readonly earlierMs: number

@@ -1,4 +1,4 @@
-/** Scans of a volume by `shoal-monitor --survey`; agent/monitor/survey.c has the format of the records. */
+/** Scans of a volume by `shoal-monitor --survey`; agent/trees/survey.c has the format of the records. */
 import { createWriteStream } from 'node:fs'
 import { pipeline } from 'node:stream/promises'
 import { messageOf } from '../../../src/base/errors.ts'

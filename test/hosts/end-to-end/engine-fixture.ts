@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { createLinuxKernel } from '../../../agent/kernel/linux/linux-kernel.ts'
 import type { CreateContainerRequest } from '../../../agent/engine/engine.ts'
@@ -10,9 +10,9 @@ import { createLocalEngine, type LocalEngine, type LocalEngineOptions } from '..
 import { CryptoRandom } from '../../../src/platform/clock/crypto-random.ts'
 import { SystemClock } from '../../../src/platform/clock/system-clock.ts'
 import { MemoryLogger } from '../../../src/platform/log/memory-logger.ts'
+import { MONITOR_PATH } from '../../support/monitor-path.ts'
 
-const REPOSITORY = resolve(import.meta.dirname, '../../../..')
-export const MONITOR = join(REPOSITORY, 'agent/monitor/shoal-monitor')
+export const MONITOR = MONITOR_PATH
 const APPLETS = [
   'sh',
   'cat',

@@ -20,7 +20,7 @@ static ssize_t read_raw(char *to, size_t n) {
         if (got == 0 && is_chunked && from == 0) { from = CONNECTION; continue; }
         if (got >= 0 || (errno != EAGAIN && errno != EINTR)) return got;
         struct pollfd ready = { .fd = from, .events = POLLIN };
-        if (errno == EAGAIN) poll(&ready, 1, -1);
+        if (errno == EAGAIN) ppoll(&ready, 1, NULL, NULL);
     }
 }
 
@@ -54,6 +54,8 @@ static size_t decode(char *data, size_t n) {
         if (!is_inside) { take_size(data[at++]); continue; }
         size_t piece = n - at < left ? n - at : (size_t)left;
         size_t contents = left <= 2 ? 0 : piece < left - 2 ? piece : (size_t)left - 2;
+        for (size_t i = contents; i < piece; i++)
+            if (data[at + i] != (left - i == 2 ? '\r' : '\n')) refuse("malformed", "invalid chunk");
         if (kept != at) memmove(data + kept, data + at, contents);
         kept += contents;
         at += piece;

@@ -13,7 +13,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-/* Opens again what a descriptor with O_PATH stands for. */
+/* Opens again what a descriptor with O_PATH stands for. Needs /proc. */
 int open_pinned(int fd, int flags) {
     char path[32];
     snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
@@ -93,9 +93,10 @@ long long usage(int directory) {
         struct stat s;
         if (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0) continue;
         if (fstatat(dirfd(entries), e->d_name, &s, AT_SYMLINK_NOFOLLOW) != 0) continue;
-        if (S_ISDIR(s.st_mode))
-            bytes += usage(openat(dirfd(entries), e->d_name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC));
-        else if (s.st_nlink == 1 || is_new(&s)) bytes += s.st_size;
+        if (S_ISDIR(s.st_mode)) {
+            int below = openat(dirfd(entries), e->d_name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+            bytes = size_sum(bytes, usage(below));
+        } else if (s.st_nlink == 1 || is_new(&s)) bytes = size_sum(bytes, s.st_size);
     }
     closedir(entries);
     return bytes;

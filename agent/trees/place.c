@@ -3,6 +3,7 @@
  * already. As confined-root.ts does. */
 #define _GNU_SOURCE
 #include "place.h"
+#include "confine.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -16,22 +17,29 @@
 static struct place levels[LEVELS_MAX + 1]; /* the directory that was used last, and those above it */
 static int top;
 static char where[PLACE_MAX];       /* its path, without links */
-static char **mounts;               /* groups of three: destination, source, flags */
+static struct mount *mounts;
 static int mount_count;
 
-static struct place place_of(int fd, const char *flags) {
+static struct place place_of(const char *path, const char *flags) {
     bool is_mapped = strchr(flags, 'm') != NULL, is_writable = strchr(flags, 'w') != NULL;
-    return (struct place){ .fd = fd, .is_mapped = is_mapped, .is_writable = is_writable };
+    return (struct place){ .fd = open_fenced(path, is_writable), .is_mapped = is_mapped, .is_writable = is_writable };
 }
 
-void places_begin(const char *root, const char *flags, char **mount_groups, int count) {
-    mounts = mount_groups;
-    mount_count = count;
-    levels[0] = place_of(open(root, O_PATH | O_DIRECTORY | O_CLOEXEC), flags);
+/* Opens all sources now: confine() hides their paths. */
+void places_begin(const char *root, const char *flags, char **groups, int count) {
+    levels[0] = place_of(root, flags);
     if (levels[0].fd < 0) refuse_call(root);
+    mounts = calloc((size_t)count + 1, sizeof *mounts);
+    if (mounts == NULL) die("out of memory");
+    for (; mount_count < count; mount_count++, groups += 3) {
+        struct place place = place_of(groups[1], groups[2]);
+        mounts[mount_count] = (struct mount){ groups[0], place, place.fd < 0 ? errno : 0 };
+    }
 }
 
 const struct place *here(void) { return &levels[top]; }
+
+int open_here(void) { return openat(levels[top].fd, ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC); }
 
 const char *path_here(const char *name) {
     static char path[PLACE_MAX + 256];
@@ -42,18 +50,20 @@ const char *path_here(const char *name) {
     return path;
 }
 
-char **mount_here(const char *name) {
+const struct mount *mount_here(const char *name) {
     if (mount_count == 0) return NULL;
     const char *path = path_here(name);
-    for (int i = 0; i < mount_count; i++) if (strcmp(mounts[3 * i], path) == 0) return mounts + 3 * i;
+    for (int i = 0; i < mount_count; i++) if (strcmp(mounts[i].destination, path) == 0) return &mounts[i];
     return NULL;
 }
 
 bool has_mount_below(const char *name) {
     const char *path = path_here(name);
     size_t n = strlen(path);
-    for (int i = 0; i < mount_count; i++)
-        if (strncmp(mounts[3 * i], path, n) == 0 && (mounts[3 * i][n] == '/' || mounts[3 * i][n] == 0)) return true;
+    for (int i = 0; i < mount_count; i++) {
+        const char *destination = mounts[i].destination;
+        if (strncmp(destination, path, n) == 0 && (destination[n] == '/' || destination[n] == 0)) return true;
+    }
     return false;
 }
 
@@ -75,11 +85,11 @@ static int skip_open(const char **path) {
 }
 
 static int open_child(const char *name, struct place *found) {
-    char **mount = mount_here(name);
-    if (mount == NULL) {
-        *found = levels[top];
-        found->fd = openat(levels[top].fd, name, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    } else *found = place_of(open(mount[1], O_PATH | O_DIRECTORY | O_CLOEXEC), mount[2]);
+    const struct mount *mount = mount_here(name);
+    *found = mount == NULL ? levels[top] : mount->place;
+    if (mount == NULL) found->fd = openat(found->fd, name, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    else if (mount->error == 0) found->fd = fcntl(found->fd, F_DUPFD_CLOEXEC, 0);
+    else errno = mount->error;
     return found->fd;
 }
 

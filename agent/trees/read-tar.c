@@ -11,6 +11,7 @@
 #define EXTENSION_MAX (1024 * 1024) /* long names and attributes are held in memory */
 #define SEGMENTS_MAX (1024 * 1024)
 #define ATTRIBUTES_MAX 256
+#define BYTES_MAX (1LL << 60)       /* of a size or an offset, so that no sum of two overflows */
 
 static char in[256 * 1024];
 static size_t at, end;
@@ -24,6 +25,8 @@ static struct buffer global, local, long_name, long_link;
 static struct segment *segments;
 static size_t segment_count, segment_room;
 static struct attribute attributes[ATTRIBUTES_MAX];
+
+static bool is_size(long long value) { return value >= 0 && value <= BYTES_MAX; }
 
 /* Reads until n bytes are there. Fewer: the input has ended. */
 static size_t look(size_t n) {
@@ -67,7 +70,7 @@ static void pass(long long wanted, long long fill, struct buffer *kept) {
 }
 
 static void skip(long long size) {
-    if (size < 0) refuse("malformed", "invalid tar header");
+    if (!is_size(size)) refuse("malformed", "invalid tar header");
     pass(size, padding(size), NULL);
 }
 
@@ -103,7 +106,8 @@ static void check_sum(const char *block) {
 }
 
 static void add_segment(long long offset, long long length) {
-    if (offset < 0 || length < 0 || segment_count >= SEGMENTS_MAX) refuse("malformed", "invalid sparse file");
+    if (!is_size(offset) || !is_size(length) || segment_count >= SEGMENTS_MAX)
+        refuse("malformed", "invalid sparse file");
     if (segment_count == segment_room) {
         segment_room = segment_room * 2 + 16;
         segments = realloc(segments, segment_room * sizeof *segments);
@@ -127,6 +131,7 @@ static struct timespec time_of(const char *text) {
     if (*point == '.')
         for (long i = 100000000, digit = 1; i > 0 && point[digit] >= '0' && point[digit] <= '9'; i /= 10, digit++)
             t.tv_nsec += i * (point[digit] - '0');
+    if (t.tv_sec == LLONG_MIN) refuse("malformed", "a number in a header is too large");
     if (*text == '-' && t.tv_nsec > 0) { t.tv_sec--; t.tv_nsec = 1000000000 - t.tv_nsec; }
     return t;
 }
@@ -161,13 +166,12 @@ static void apply_record(struct entry *e, const char *key, const char *value, si
     }
 }
 
-/* Changes the text: keys and values end with a zero byte then, in place of "=" and the newline. */
+/* The text ends with a zero byte, which stops strtoll(). Keys and values get one in place of "=" and the newline. */
 static void apply_records(struct entry *e, struct buffer *text, struct sparse *sparse) {
-    char *record = text->data + text->start, *last = record + buffer_length(text);
+    char *record = text->data + text->start, *last = record + buffer_length(text) - 1;
     while (record < last) {
         char *key;
         long long length = strtoll(record, &key, 10);
-        /* A global record is read again for each entry: its zero bytes are back in place by then. */
         if (length < 5 || length > last - record || *key != ' ' || key + 1 >= record + length ||
             record[length - 1] != '\n')
             refuse("malformed", "invalid tar header");
@@ -261,16 +265,13 @@ static void read_entry(struct entry *e, char *block, bool has_name, bool has_lin
     segment_count = 0;
     if (e->type >= '3' && e->type <= '4')
         e->device = makedev((unsigned)number(block + 329, 8), (unsigned)number(block + 337, 8));
-    if (buffer_length(&global) > 0) {
+    if (buffer_length(&global) > 0) { /* a copy: they are read again for each entry */
         buffer_drop(&records, buffer_length(&records));
         buffer_append(&records, global.data + global.start, buffer_length(&global));
         apply_records(e, &records, &sparse);
     }
-    if (buffer_length(&local) > 0) {
-        local.end--;                /* without its zero byte */
-        apply_records(e, &local, &sparse);
-    }
-    if (stored < 0) refuse("malformed", "invalid tar header");
+    if (buffer_length(&local) > 0) apply_records(e, &local, &sparse);
+    if (!is_size(stored)) refuse("malformed", "invalid tar header");
     /* Before POSIX, a directory was a file whose name ends with a slash. */
     size_t length = strlen(e->name);
     if ((e->type == 0 || e->type == '0') && length > 0 && e->name[length - 1] == '/') e->type = '5';
@@ -283,6 +284,7 @@ static void read_entry(struct entry *e, char *block, bool has_name, bool has_lin
         if (sparse.name != NULL) e->name = sparse.name;
         if (sparse.major == 1) read_map();
     } else if (stored > 0) add_segment(0, stored);
+    if (!is_size(e->size) || stored < 0) refuse("malformed", "invalid sparse file");
     if (e->type != '5') check_segments(e);
     if (e->type < '0' || e->type > '6') e->type = '0';
     e->segments = segments;
@@ -312,7 +314,7 @@ bool tar_next(struct entry *e) {
         check_sum(block);
         char type = block[156];
         if (type == 'x' || type == 'X') extend(number(block + 124, 12), &local);
-        else if (type == 'g') { extend(number(block + 124, 12), &global); global.end--; }
+        else if (type == 'g') extend(number(block + 124, 12), &global);
         else if (type == 'L') { extend(number(block + 124, 12), &long_name); has_name = true; }
         else if (type == 'K') { extend(number(block + 124, 12), &long_link); has_link = true; }
         else if (type == 'V' || type == 'M' || type == 'N') skip(number(block + 124, 12));

@@ -1,5 +1,5 @@
 /* SHA-256 (FIPS 180-4), by the processor's own instructions where it has them. */
-#include "monitor.h"
+#include "trees.h"
 #include <string.h>
 #if defined(__x86_64__)
 #include <immintrin.h>

@@ -56,7 +56,7 @@ static void survey_file(int directory, const char *name, const struct stat *s, s
     long long stored = s->st_blocks * 512LL;
     files++;
     bytes += stored / (s->st_nlink > 1 ? (long long)s->st_nlink : 1);
-    if (s->st_size - stored >= HOLE_MIN) hole_bytes += s->st_size - stored;
+    if (s->st_size - stored >= HOLE_MIN) hole_bytes = size_sum(hole_bytes, s->st_size - stored);
     if (s->st_size < LARGE_FILE) return;
     large_files++;
     put_record('l', NULL);

@@ -13,12 +13,16 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #define HELD_MAX (64 * 1024)
 
 static int root, parts = -1, whole = -1;
-static const char *parts_path, *whole_path;
+static int whole_file;              /* becomes `whole` when parts do not suffice */
+static const char *parts_path;
+static pid_t remover;
+static int remover_pipe;
 static struct buffer held;          /* bytes of the tar since the last file */
 
 static void put_number(long long value) {
@@ -42,12 +46,30 @@ static int create(const char *path) {
     return fd;
 }
 
-void parts_begin(int directory, const char *path, const char *path_of_whole) {
-    root = directory;
-    parts_path = path;
-    whole_path = path_of_whole;
-    if (*path != 0) put_to(parts = create(path));
+/* The confined process must not reach the directory of the two files. So both are made now, and a process that reads
+ * nothing of the archive removes the unused one when the pipe closes. */
+static void start_remover(const char *whole_path) {
+    int ends[2];
+    if (pipe2(ends, O_CLOEXEC) != 0 || (remover = fork()) < 0) die("fork");
+    remover_pipe = ends[1];
+    close(ends[remover == 0 ? 1 : 0]);
+    if (remover > 0) return;
+    char byte;
+    struct stat s;
+    close(0);
+    bool has_ended = read(ends[0], &byte, 1) == 0 && fstat(whole_file, &s) == 0;
+    _exit(has_ended && unlink(s.st_size > 0 ? parts_path : whole_path) == 0 ? 0 : 1);
 }
+
+void parts_begin(const char *path, const char *whole_path) {
+    if (*path == 0) return;
+    parts_path = path;
+    put_to(parts = create(path));
+    whole_file = create(whole_path);
+    start_remover(whole_path);
+}
+
+void parts_read_from(int directory) { root = directory; }
 
 void parts_add(const void *data, size_t n) {
     if (whole >= 0) put(data, n);
@@ -137,14 +159,17 @@ void parts_keep_whole(void) {
     FILE *file = fdopen(parts, "r");
     if (file == NULL || fseek(file, 0, SEEK_SET) != 0) refuse_call(parts_path);
     parts = -1;
-    put_to(whole = create(whole_path));
+    put_to(whole = whole_file);
     join(root, file);
     fclose(file);
-    unlink(parts_path);
 }
 
 void parts_end(void) {
     if (parts >= 0) put_part("", &(struct segment){ 0, 0 });
     flush_out();
     put_to(1);
+    if (remover == 0) return;
+    int status;
+    close(remover_pipe);
+    if (waitpid(remover, &status, 0) != remover || status != 0) refuse("failed", "the kept tar is incomplete");
 }

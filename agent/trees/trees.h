@@ -1,7 +1,9 @@
-/* What the programs for trees of files share: pack.c, tree.c, survey.c, unpack.c, join.c. */
+/* What the programs for trees of files share. */
 #ifndef SHOAL_TREES_H
 #define SHOAL_TREES_H
-#include "monitor.h"
+#include "../monitor/base.h"
+#include "programs.h"
+#include <limits.h>
 #include <sys/stat.h>
 #include <time.h>
 
@@ -16,6 +18,20 @@ void put_contents(int fd, long long offset, long long size);
 void flush_out(void);
 static inline long long padding(long long size) { return (BLOCK - size % BLOCK) % BLOCK; }
 
+/* Sparse files can have any size, so sums of sizes stop at the largest number. */
+static inline long long size_sum(long long a, long long b) { return a > LLONG_MAX - b ? LLONG_MAX : a + b; }
+
+/* sha256.c */
+struct sha256 {
+    uint32_t state[8];
+    uint64_t bytes;
+    unsigned char block[64];
+    void (*add)(uint32_t state[8], const unsigned char *data, size_t blocks);
+};
+void sha256_start(struct sha256 *h);
+void sha256_add(struct sha256 *h, const void *data, size_t n);
+void sha256_text(struct sha256 *h, char text[65]); /* ends it */
+
 /* tree.c */
 struct names { char **list; size_t count; };
 struct names names_in(int directory);
@@ -26,7 +42,7 @@ bool is_mount_point(const char *path, const struct stat *s);
 long long usage(int directory);
 void remove_tree(int parent, const char *name);
 
-/* refuse.c: the first word tells the daemon which error it is (agent/engine/files/refusal.ts) */
+/* refuse.c: the first word tells the daemon which error it is (agent/engine/files/unpack-errors.ts) */
 __attribute__((noreturn, format(printf, 2, 3))) void refuse(const char *kind, const char *text, ...);
 __attribute__((noreturn)) void refuse_call(const char *path);
 
@@ -55,7 +71,8 @@ void tar_digest(char text[65]);
 long long tar_bytes(void);
 
 /* parts.c: a tar without the contents of its files, which are in a directory */
-void parts_begin(int root, const char *parts, const char *whole);
+void parts_begin(const char *parts, const char *whole); /* before confine() */
+void parts_read_from(int root);
 void parts_add(const void *data, size_t n);
 void parts_add_file(const char *path, const struct segment *segment);
 void parts_pass(const void *data, size_t n);

@@ -9,8 +9,10 @@
  *   UIDS, GIDS   ids of a user namespace, CONTAINER:HOST:SIZE,…
  *   PARTS, WHOLE where the tar is kept (parts.c), usually as parts; empty: it is not
  *   ENTRIES      the most that it may have; 0: any
- *   DESTINATION  a path below ROOT where SOURCE is mounted */
+ *   DESTINATION  a path below ROOT where SOURCE is mounted
+ * It is confined (confine.c) before it reads the first byte. */
 #define _GNU_SOURCE
+#include "confine.h"
 #include "place.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -80,7 +82,7 @@ static const char *below(const char *path) { return path + (*path == '/'); }
 static unsigned host_id(const char *map, long long id) {
     unsigned long container, host, size;
     for (; map != NULL && sscanf(map, "%lu:%lu:%lu", &container, &host, &size) == 3; map = strchr(map, ',')) {
-        long long at = id - (long long)container;
+        long long at = id < 0 ? -1 : id - (long long)container;
         if (at >= 0 && at < (long long)size) return (unsigned)(host + (unsigned long)at);
         map++;
     }
@@ -137,11 +139,19 @@ static bool make_missing(const char *name) {
     return true;
 }
 
+/* Of a mount, only whether it is a directory. */
+static bool stat_here(const char *name, struct stat *s) {
+    const struct mount *mount = mount_here(name);
+    if (mount == NULL) return fstatat(here()->fd, name, s, AT_SYMLINK_NOFOLLOW) == 0;
+    *s = (struct stat){ .st_mode = mount->error == 0 ? S_IFDIR : S_IFREG };
+    errno = mount->error;
+    return errno == 0 || errno == ENOTDIR;
+}
+
 /* Removes what has the name, but keeps a directory for a directory. Returns whether it did. */
 static bool make_room(const char *name, const struct entry *e) {
     struct stat s;
-    char **mount = mount_here(name);
-    if ((mount == NULL ? fstatat(here()->fd, name, &s, AT_SYMLINK_NOFOLLOW) : stat(mount[1], &s)) != 0) {
+    if (!stat_here(name, &s)) {
         if (errno == ENOENT) return false;
         refuse_call(path_here(name));
     }
@@ -201,7 +211,7 @@ static void put_file(const char *name, const struct entry *e) {
     struct timespec times[2] = { e->mtime, e->mtime };
     futimens(fd, times);
     if (close(fd) != 0) refuse_call(path_here(name));
-    file_bytes += e->size;
+    file_bytes = size_sum(file_bytes, e->size);
 }
 
 static void put_directory(const char *name, const struct entry *e) {
@@ -243,7 +253,7 @@ static void put_special(const char *name, const struct entry *e) {
 
 static void hide(const char *name) {
     if (strcmp(name, ".wh..wh..opq") == 0) {
-        int fd = open_pinned(here()->fd, O_RDONLY | O_DIRECTORY);
+        int fd = open_here();
         if (fd < 0 || fsetxattr(fd, "trusted.overlay.opaque", "y", 1, 0) != 0) refuse_call(path_here(name));
         close(fd);
         return;
@@ -262,7 +272,7 @@ static void pass_entry(const char *parent, const char *name, const struct entry 
         parts_add_file(path, &e->segments[i]);
         for (long long left = e->segments[i].length; left > 0;) left -= (long long)tar_contents(&data, left);
     }
-    file_bytes += e->size;
+    file_bytes = size_sum(file_bytes, e->size);
 }
 
 static void put_entry(const struct entry *e) {
@@ -276,7 +286,7 @@ static void put_entry(const struct entry *e) {
         /* A layer's root directory is that of its containers. */
         if (!is_layer || e->type != '5') return;
         go_to("", NULL);
-        int fd = open_pinned(here()->fd, O_RDONLY | O_DIRECTORY);
+        int fd = open_here();
         if (fd < 0) refuse_call(e->name);
         finish(fd, e->name, e);
         close(fd);
@@ -359,8 +369,11 @@ int unpack_main(int argc, char **argv) {
     has_owner = sscanf(argv[6], "%u:%u", &owner_uid, &owner_gid) == 2;
     uid_map = argv[7];
     gid_map = argv[8];
+    parts_begin(argv[9], argv[10]);
     places_begin(argv[2], argv[3], argv + 12, (argc - 12) / 3);
-    parts_begin(open_pinned(here()->fd, O_RDONLY | O_DIRECTORY), argv[9], argv[10]);
+    parts_read_from(here()->fd);
+    unsigned needs = NEEDS_FILES | (has_whiteouts ? NEEDS_OPAQUE : 0) | (*argv[9] != 0 ? NEEDS_READING : 0);
+    confine(here()->fd, is_in_place ? 0 : needs);
     if (is_layer || is_in_place) tar_hash();
     long long entries = 0, entries_max = atoll(argv[11]);
     for (struct entry e; tar_next(&e);) {
@@ -374,7 +387,6 @@ int unpack_main(int argc, char **argv) {
     char digest[65] = "-";
     if (is_layer || is_in_place) tar_digest(digest);
     go_to("", NULL);
-    printf("%s %lld %lld\n", digest, tar_bytes(),
-           has_removed && is_layer ? usage(open_pinned(here()->fd, O_RDONLY | O_DIRECTORY)) : file_bytes);
+    printf("%s %lld %lld\n", digest, tar_bytes(), has_removed && is_layer ? usage(open_here()) : file_bytes);
     return 0;
 }
