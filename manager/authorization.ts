@@ -1,8 +1,8 @@
 import { CallerContext } from '../src/base/caller-context.ts'
 import { ShoalError } from '../src/base/errors.ts'
 import { addressOf, cancellationOf, type RpcContext, type RpcIdentity } from '../src/base/rpc.ts'
+import type { RpcPolicy } from './feature/rpc.ts'
 import { managerNotWanted } from './raft/manager-not-wanted.ts'
-import type { RpcPolicy } from './rpc-policy.ts'
 
 const FORWARDED = 'x-shoal-forwarded'
 const NODE_ID = 'x-shoal-forwarded-node-id'

@@ -22,9 +22,10 @@ import {
   isForwarded,
   type LocalIdentity,
 } from './authorization.ts'
+import type { RpcPolicy } from './feature/rpc.ts'
 import type { Leader, LeaderGate } from './leader-gate.ts'
 import { notLeader } from './raft/not-leader.ts'
-import { policyOf, type RpcPolicy } from './rpc-policy.ts'
+import { policyOf } from './rpc-policy.ts'
 import { staleCaller } from './stale-answer.ts'
 
 /** Longest wait for the leader's answer to a unary call; Docker's timeout for swarm requests. */
@@ -51,6 +52,11 @@ export interface LeaderProxyOptions {
   readonly confirmRead: (signal: Cancellation) => Promise<void>
 }
 
+export interface GuardedServer {
+  /** @param policy default: the method's row in rpc-policy.ts */
+  handle<Req, Res>(method: RpcMethod<Req, Res>, handler: RpcHandler<Req, Res>, policy?: RpcPolicy): void
+}
+
 type OtherLeader = Extract<Leader, { kind: 'other' }>
 
 interface UnaryCall<Req, Res> {
@@ -75,10 +81,10 @@ export class LeaderProxy implements AsyncDisposable {
    * Registers guarded handlers on a server; listening and disposal stay with `server`.
    * @param calls also gets the guarded handlers
    */
-  guard(server: RpcServer, calls?: CallTable): Pick<RpcServer, 'handle'> {
+  guard(server: RpcServer, calls?: CallTable): GuardedServer {
     return {
-      handle: (method, handler) => {
-        const guarded = this.wrap(method, handler)
+      handle: (method, handler, policy) => {
+        const guarded = this.wrap(method, handler, policy)
         calls?.add(method, guarded)
         server.handle(method, guarded)
       },
@@ -91,8 +97,11 @@ export class LeaderProxy implements AsyncDisposable {
     return context => handler(this.#admitted(context, policy))
   }
 
-  wrap<Req, Res>(method: RpcMethod<Req, Res>, handler: RpcHandler<Req, Res>): RpcHandler<Req, Res> {
-    const policy = policyOf(method.path)
+  wrap<Req, Res>(
+    method: RpcMethod<Req, Res>,
+    handler: RpcHandler<Req, Res>,
+    policy = policyOf(method.path),
+  ): RpcHandler<Req, Res> {
     const admitted = (context: RpcContext): RpcContext => this.#admitted(context, policy)
     const { unary } = handler
     if (unary !== undefined) {

@@ -1,9 +1,5 @@
-import type { WeightedPeer } from '../src/api/swarm/dispatcher.ts'
-import type { CertificateAuthority } from '../src/base/certificate-authority.ts'
-import type { Clock } from '../src/base/clock.ts'
+import { ShoalError } from '../src/base/errors.ts'
 import { createId } from '../src/base/ids.ts'
-import type { Logger } from '../src/base/logger.ts'
-import type { Random } from '../src/base/random.ts'
 import type { AskSecretPlugin } from '../src/base/secret-plugin.ts'
 import type { QueryMetric } from '../src/base/query-metric.ts'
 import { Allocator } from './allocator/allocator.ts'
@@ -12,7 +8,8 @@ import { CsiController, type CsiAccess } from './csi/csi-controller.ts'
 import { PublicationReconciler } from './csi/publication-reconciler.ts'
 import { Dispatcher } from './dispatcher/dispatcher.ts'
 import { TaskOrphaner } from './dispatcher/orphan-tasks.ts'
-import { CertificateKeeper } from './http-ingress/certificate-keeper.ts'
+import type { FeatureParts, FeatureWork, LeaderService, ManagerFeature } from './feature/feature.ts'
+import { FEATURES } from './features.ts'
 import { LoadBoard } from './load/load-board.ts'
 import { LogBroker } from './logs/log-broker.ts'
 import { ReconcileLoop } from './loop.ts'
@@ -20,6 +17,7 @@ import { ConstraintEnforcer } from './orchestrator/constraint-enforcer.ts'
 import { resumeTasks } from './orchestrator/resume-tasks.ts'
 import { ServiceReconciler } from './orchestrator/service-reconciler.ts'
 import { TaskReaper } from './orchestrator/task-reaper.ts'
+import type { Reconciler } from './store/reconciler.ts'
 import { TaskAccessBroker } from './task-access/task-access-broker.ts'
 import { VersionReaper } from './orchestrator/version-reaper.ts'
 import { RoleManager, type RoleMembership } from './role-manager.ts'
@@ -28,20 +26,14 @@ import { Rebalancer } from './scheduler/rebalancer.ts'
 import { RootRotation } from './root-rotation.ts'
 import { Scheduler } from './scheduler/scheduler.ts'
 import { StackNoter } from './stack/stack-noter.ts'
-import type { ObjectStore } from './store/object-store.ts'
-import { BackupService } from './volumes/backup/backup-service.ts'
-import { VolumeService } from './volumes/volume-service.ts'
+import { VOLUMES } from './volumes/feature.ts'
+import type { NodeInventories } from './volumes/node-inventories.ts'
 
 /** Dependencies of the leader's loops and services. */
-export interface LeaderComponents {
-  readonly store: ObjectStore
-  readonly clock: Clock
-  readonly random: Random
-  readonly logger: Logger
+export interface LeaderComponents extends FeatureParts {
   readonly nodeId: string
   /** Host part of this manager's address. */
   readonly localAddress: string
-  readonly managers: () => readonly WeightedPeer[]
   readonly membership: RoleMembership
   /** Creates a join token for this root certificate; each call returns a new one. */
   readonly joinToken: (rootCertPem: string) => string
@@ -49,8 +41,8 @@ export interface LeaderComponents {
   readonly askSecretPlugin?: AskSecretPlugin
   /** Absent: cluster volumes are not created or published. */
   readonly csi?: CsiAccess
-  /** Absent: the HTTP ingress gets no certificates. */
-  readonly certificateAuthority?: CertificateAuthority
+  /** Default FEATURES. */
+  readonly features?: readonly ManagerFeature[]
 }
 
 /** The control loops and services that run on the leader only, for one leadership. */
@@ -59,101 +51,99 @@ export class LeaderWork implements AsyncDisposable {
   readonly loadBoard: LoadBoard
   readonly logBroker: LogBroker
   readonly taskAccessBroker: TaskAccessBroker
-  readonly volumes: VolumeService
-  readonly backups: BackupService
-  readonly #loops: readonly ReconcileLoop[]
-  readonly #scheduler: Scheduler
-  readonly #roleManager: RoleManager
-  readonly #csi: CsiController | undefined
-  readonly #rootRotation: RootRotation
-  readonly #autoscaler: Autoscaler
-  readonly #certificates: CertificateKeeper | undefined
+  readonly #ofFeatures: ReadonlyMap<ManagerFeature, FeatureWork | undefined>
+  /** All but the dispatcher, in the order of their start. */
+  readonly #services: readonly LeaderService[]
 
   constructor(components: LeaderComponents) {
-    const { store, clock, random, logger, nodeId } = components
-    this.volumes = new VolumeService(components)
-    this.backups = new BackupService(components, () => this.volumes.context())
-    const reconcilers = [
-      new ServiceReconciler({ createId: () => createId(random) }),
-      new Allocator(),
-      new TaskReaper(),
-      new ConstraintEnforcer(),
-      new TaskOrphaner(),
-      new PublicationReconciler(),
-      new ScheduleReconciler(),
-      new Rebalancer(),
-      new VersionReaper(),
-      new StackNoter(),
-      this.volumes.reconciler,
-      this.backups.reconciler,
-    ]
-    this.#loops = reconcilers.map(reconciler => new ReconcileLoop({ store, reconciler, clock, logger }))
-    this.#scheduler = new Scheduler({ store, clock, logger, inventories: this.volumes.inventories })
-    this.#roleManager = new RoleManager({ store, clock, logger, membership: components.membership })
-    this.#rootRotation = new RootRotation({
+    const { store, clock, random, logger, joinToken, csi, features = FEATURES } = components
+    this.#ofFeatures = new Map(features.map(feature => [feature, feature.lead?.(components)]))
+    const works = [...this.#ofFeatures.values()]
+    const reconcilers = [...coreReconcilers(components), ...works.flatMap(work => work?.reconcilers ?? [])]
+    const rootRotation = new RootRotation({
       store,
       clock,
       logger,
-      joinToken: components.joinToken,
+      joinToken,
       refreshSessions: nodeIds => this.dispatcher.refreshSessions(nodeIds),
     })
     const autoscaler = new Autoscaler(components)
-    this.#autoscaler = autoscaler
-    const authority = components.certificateAuthority
-    if (authority !== undefined)
-      this.#certificates = new CertificateKeeper({ store, clock, logger, createId: () => createId(random), authority })
-    if (components.csi !== undefined) this.#csi = new CsiController({ ...components, csi: components.csi })
     this.loadBoard = new LoadBoard({ store, clock })
-    this.dispatcher = new Dispatcher({
-      store,
-      clock,
-      random,
-      logger,
-      managerId: nodeId,
-      localAddress: components.localAddress,
-      managers: components.managers,
-      onReturn: resumeTasks,
-      ...(components.askSecretPlugin !== undefined && { askSecretPlugin: components.askSecretPlugin }),
-      issuerFor: nodeId => this.#rootRotation.issuerFor(nodeId),
-      load: this.loadBoard,
-      usages: {
-        wanted: id => autoscaler.measuredTasks(id),
-        record: usages => autoscaler.usages.record(usages, clock.monotonicMs()),
-      },
-    })
+    this.dispatcher = createDispatcher(components, { rootRotation, autoscaler, load: this.loadBoard })
     this.logBroker = new LogBroker({ store, clock, random, logger })
     this.taskAccessBroker = new TaskAccessBroker({ store, managers: components.managers })
+    this.#services = [
+      this.logBroker,
+      ...works.flatMap(work => work?.services ?? []),
+      ...reconcilers.map(reconciler => new ReconcileLoop({ store, reconciler, clock, logger })),
+      new Scheduler({ store, clock, logger, inventories: this.inventories }),
+      new RoleManager({ store, clock, logger, membership: components.membership }),
+      ...(csi === undefined ? [] : [new CsiController({ ...components, csi })]),
+      rootRotation,
+      autoscaler,
+    ]
+  }
+
+  /** The volumes that nodes have reported, which decide about placements. */
+  get inventories(): NodeInventories {
+    return this.of(VOLUMES).volumes.inventories
+  }
+
+  /** What the feature's lead() returned. */
+  of<Work extends FeatureWork>(feature: ManagerFeature<Work>): Work {
+    const work = this.#ofFeatures.get(feature)
+    if (work === undefined)
+      throw new ShoalError('internal', 'unexpected-value', 'the feature has no work on the leader')
+    return work as Work
   }
 
   async start(): Promise<void> {
     await this.dispatcher.start()
-    this.logBroker.start()
-    this.volumes.start()
-    this.backups.start()
-    for (const loop of this.#loops) loop.start()
-    this.#scheduler.start()
-    this.#roleManager.start()
-    this.#csi?.start()
-    this.#rootRotation.start()
-    this.#autoscaler.start()
-    this.#certificates?.start()
+    for (const service of this.#services) service.start()
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.taskAccessBroker[Symbol.dispose]()
-    const parts: readonly AsyncDisposable[] = [
-      this.dispatcher,
-      this.logBroker,
-      this.volumes,
-      this.backups,
-      this.#roleManager,
-      ...(this.#csi === undefined ? [] : [this.#csi]),
-      this.#rootRotation,
-      this.#autoscaler,
-      this.#scheduler,
-      ...this.#loops,
-      ...(this.#certificates === undefined ? [] : [this.#certificates]),
-    ]
+    const parts: readonly AsyncDisposable[] = [this.dispatcher, ...this.#services]
     await Promise.all(parts.map(part => part[Symbol.asyncDispose]()))
   }
+}
+
+function coreReconcilers({ random }: LeaderComponents): readonly Reconciler[] {
+  return [
+    new ServiceReconciler({ createId: () => createId(random) }),
+    new Allocator(),
+    new TaskReaper(),
+    new ConstraintEnforcer(),
+    new TaskOrphaner(),
+    new PublicationReconciler(),
+    new ScheduleReconciler(),
+    new Rebalancer(),
+    new VersionReaper(),
+    new StackNoter(),
+  ]
+}
+
+function createDispatcher(
+  { store, clock, random, logger, nodeId, localAddress, managers, askSecretPlugin }: LeaderComponents,
+  parts: { readonly rootRotation: RootRotation; readonly autoscaler: Autoscaler; readonly load: LoadBoard },
+): Dispatcher {
+  const { rootRotation, autoscaler, load } = parts
+  return new Dispatcher({
+    store,
+    clock,
+    random,
+    logger,
+    managerId: nodeId,
+    localAddress,
+    managers,
+    onReturn: resumeTasks,
+    ...(askSecretPlugin !== undefined && { askSecretPlugin }),
+    issuerFor: id => rootRotation.issuerFor(id),
+    load,
+    usages: {
+      wanted: id => autoscaler.measuredTasks(id),
+      record: usages => autoscaler.usages.record(usages, clock.monotonicMs()),
+    },
+  })
 }

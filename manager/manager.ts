@@ -16,7 +16,7 @@ import type { Random } from '../src/base/random.ts'
 import type { CallCsi } from '../src/base/csi-call.ts'
 import type { AskSecretPlugin } from '../src/base/secret-plugin.ts'
 import { unreachablePost, type SecurePost } from '../src/base/secure-post.ts'
-import { unaryHandler, type RpcContext, type RpcServer } from '../src/base/rpc.ts'
+import { unaryHandler, type RpcContext } from '../src/base/rpc.ts'
 import type { AppendLog, KvStore } from '../src/base/storage.ts'
 import { TaskGroup } from '../src/base/task-group.ts'
 import { createJoinToken } from '../src/ca/join-token.ts'
@@ -24,9 +24,12 @@ import { createUnlockKey } from '../src/ca/unlock-key.ts'
 import { bootstrapCluster, demoteOtherManagers, type ManagerBootstrap } from './bootstrap-cluster.ts'
 import { CertificateService } from './certificate-service.ts'
 import { ControlService } from './control/control-service.ts'
+import type { FeatureParts, ManagerFeature, ReadBlob } from './feature/feature.ts'
+import type { Rpc } from './feature/rpc.ts'
+import { checkKinds, FEATURES } from './features.ts'
 import { adoptRestoredState, type RestoredState } from './restored-cluster.ts'
 import { LeaderGate } from './leader-gate.ts'
-import { LeaderProxy } from './leader-proxy.ts'
+import { LeaderProxy, type GuardedServer } from './leader-proxy.ts'
 import { LeaderWork } from './leader-work.ts'
 import { leaderlessReason } from './leaderless.ts'
 import { followRows, type RowSource } from './live/follow-rows.ts'
@@ -36,15 +39,12 @@ import { Membership } from './raft/membership.ts'
 import { MembershipClient } from './raft/membership-client.ts'
 import { NetworkAttacher } from './network-attacher.ts'
 import { noLeader } from './raft/not-leader.ts'
-import { BlobServer, type ReadBlob } from './pushed-images/blob-server.ts'
-import { registerImageService } from './pushed-images/image-service.ts'
 import { RaftNode } from './raft/raft-node.ts'
 import type { RaftStop } from './raft/raft-stop.ts'
 import { RAFT_MESSAGES } from './raft/peer-stream.ts'
 import { messagesHandler, registerRaftService } from './raft/raft-service.ts'
 import { registerClusterVolumes } from './csi/node-service.ts'
-import { registerDashboardKey } from './dashboard-key.ts'
-import { registerServices, summonHandler } from './register-services.ts'
+import { registerServices, summonHandler, workOf } from './register-services.ts'
 import { refuseOldManager } from './store/outdated-managers.ts'
 import { TaskAccessRelay } from './task-access/task-access-relay.ts'
 import { StackService } from './stack/stack-service.ts'
@@ -113,6 +113,8 @@ export interface ManagerOptions {
   readonly certificateAuthority?: CertificateAuthority
   /** Reads this host's blobs of pushed images; absent: it serves none. */
   readonly readBlob?: ReadBlob
+  /** Default FEATURES. */
+  readonly features?: readonly ManagerFeature[]
   /** This process's id, for ManagerAdmin.Status. */
   readonly pid: number
   /** Called when ManagerAdmin.Stop asks this process to exit. */
@@ -143,7 +145,8 @@ export class Manager implements AsyncDisposable {
   readonly #proxy: LeaderProxy
   readonly #group: TaskGroup
   readonly #relays: TaskAccessRelay
-  readonly #blobs: BlobServer
+  readonly #featureParts: FeatureParts
+  readonly #featureRpcs: readonly Rpc[]
   #work: LeaderWork | undefined
   /** The other managers were made workers after the forced new cluster. Only once, because they may join again. */
   #isForced = false
@@ -168,10 +171,14 @@ export class Manager implements AsyncDisposable {
           .cluster()
           ?.removedNodes.some(removed => removed.nodeId === nodeId) ?? false,
     })
-    const { clock, random } = options
+    const { clock, random, logger, certificateAuthority, readBlob, features = FEATURES } = options
     const summon = this.#proxy.wrap(RELAY_RPC.summon, summonHandler(this.#gate))
     this.#relays = new TaskAccessRelay({ clock, random, summon })
-    this.#blobs = new BlobServer({ clock, read: options.readBlob })
+    const managers = (): readonly WeightedPeer[] => this.#peers()
+    this.#featureParts = { store: parts.store, clock, random, logger, managers, certificateAuthority, readBlob }
+    this.#featureRpcs = features.flatMap(
+      feature => feature.rpcs?.(this.#featureParts, () => workOf(this.#gate).of(feature)) ?? [],
+    )
   }
 
   /**
@@ -179,6 +186,7 @@ export class Manager implements AsyncDisposable {
    * @throws the errors of ReplicatedStore.open, RaftNode.open and listen()
    */
   static async start(options: ManagerOptions): Promise<Manager> {
+    checkKinds(options.features ?? FEATURES)
     const store = await ReplicatedStore.open(options.kv, { pause: () => options.clock.sleep(0), later: options.later })
     const { clusterId, nodeId, log, dialer, clock, random, logger, forceNewCluster } = options
     const raft = await RaftNode.open({
@@ -296,12 +304,11 @@ export class Manager implements AsyncDisposable {
     await localServer.listen(localAddress)
   }
 
-  #register(server: Pick<RpcServer, 'handle'>): void {
+  #register(server: GuardedServer): void {
     const { store, raft, membership } = this.#parts
     const { clock, random, post = unreachablePost, onStop } = this.#options
     registerRaftService(server, raft, membership)
-    const { logger } = this.#options
-    registerImageService(server, { store, clock, logger, blobs: this.#blobs, managers: () => this.#peers() })
+    for (const { method, handler, policy } of this.#featureRpcs) server.handle(method, handler, policy)
     const control = new ControlService({
       store,
       clock,
@@ -316,7 +323,6 @@ export class Manager implements AsyncDisposable {
       },
     })
     registerClusterVolumes(server, { store, clock })
-    registerDashboardKey(server, { store, clock, random, logger })
     registerServices(server, {
       control,
       rows: context => this.#followRows(control, context),
@@ -428,22 +434,18 @@ export class Manager implements AsyncDisposable {
     const { store, raft, membership } = this.#parts
     const { clock, random, logger, nodeId, clusterId, bootstrap, advertiseAddress, forceNewCluster, restore } =
       this.#options
-    const { queryMetric, askSecretPlugin, certificateAuthority, callCsi } = this.#options
+    const { queryMetric, askSecretPlugin, callCsi, features } = this.#options
     while (this.#work === undefined && raft.isLeader) {
       const work = new LeaderWork({
-        store,
-        clock,
-        random,
-        logger,
+        ...this.#featureParts,
+        features,
         nodeId,
         localAddress: hostOf(advertiseAddress),
-        managers: () => this.#peers(),
         membership: { isMember: id => this.#isMember(id), remove: id => membership.remove(id) },
         joinToken: rootPem => createJoinToken(rootPem, random),
         ...(queryMetric !== undefined && { queryMetric }),
         ...(askSecretPlugin !== undefined && { askSecretPlugin }),
         ...(callCsi !== undefined && { csi: { call: callCsi, confirmRead: signal => raft.confirmRead(signal) } }),
-        ...(certificateAuthority !== undefined && { certificateAuthority }),
       })
       try {
         if (bootstrap !== undefined) await bootstrapCluster(store, random, { clusterId, nodeId, bootstrap })

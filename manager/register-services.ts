@@ -19,6 +19,7 @@ import { cancellationOf, unaryHandler, type RpcContext, type RpcHandler, type Rp
 import type { CertificateService } from './certificate-service.ts'
 import type { ControlService } from './control/control-service.ts'
 import { countObjects } from './count-objects.ts'
+import { streamHandler } from './feature/rpc.ts'
 import type { LeaderGate } from './leader-gate.ts'
 import type { LeaderWork } from './leader-work.ts'
 import { logEndOf, surveyLogs, type LogSurvey } from './log-survey.ts'
@@ -29,8 +30,9 @@ import { saveState } from './save-state.ts'
 import { explainPlacement } from './scheduler/explain-placement.ts'
 import type { StackService } from './stack/stack-service.ts'
 import { staleMsOf } from './stale-answer.ts'
-import { registerBackupService } from './volumes/backup/register-backups.ts'
-import { registerVolumeService } from './volumes/volume-service.ts'
+
+type Server = Pick<RpcServer, 'handle'>
+type Turn = ReturnType<typeof createTurnQueue>
 
 /** Dependencies of the handlers. */
 export interface ManagerServices {
@@ -56,13 +58,24 @@ export interface ManagerServices {
 }
 
 /**
- * Registers all services of a manager except raft.
+ * Registers the services of a manager, except those of Raft and of features.
  * @param server guarded (see LeaderProxy): handlers get only authorized callers, and run on the leader if they need it
  */
-export function registerServices(server: Pick<RpcServer, 'handle'>, services: ManagerServices): void {
-  const { control, certificates, attacher, gate } = services
-  const inventories = () => (gate.current?.kind === 'self' ? gate.current.work.volumes.inventories : undefined)
+export function registerServices(server: Server, services: ManagerServices): void {
   const turn = createTurnQueue(services.later ?? (work => work()))
+  registerControl(server, services, turn)
+  registerStacks(server, services, turn)
+  registerCa(server, services)
+  registerDispatcher(server, services)
+  registerLogsAndLoad(server, services)
+  registerRelays(server, services)
+  registerRecovery(server, services)
+  registerAdmin(server, services)
+}
+
+/** @param turn awaited before a long answer, so that each takes a turn of the event loop */
+function registerControl(server: Server, services: ManagerServices, turn: Turn): void {
+  const { control, gate } = services
   server.handle(
     CONTROL_RPC.get,
     unaryHandler(async (request, context) => ({ ...control.get(request), staleMs: staleMsOf(context) })),
@@ -98,19 +111,24 @@ export function registerServices(server: Pick<RpcServer, 'handle'>, services: Ma
     unaryHandler(async ({ ref }, context) => {
       await turn()
       const { object } = control.get({ kind: 'task', ref })
-      return { ...explainPlacement(services.survey.view(), object?.task, inventories()), staleMs: staleMsOf(context) }
+      return {
+        ...explainPlacement(services.survey.view(), object?.task, inventoriesOf(gate)),
+        staleMs: staleMsOf(context),
+      }
     }),
   )
   server.handle(
     CONTROL_RPC.watch,
     streamHandler((request, { signal }) => control.watch(request, signal)),
   )
+}
 
+function registerStacks(server: Server, services: ManagerServices, turn: Turn): void {
   server.handle(
     STACKS_RPC.plan,
     unaryHandler(async request => {
       await turn()
-      return services.stacks.plan(request, inventories())
+      return services.stacks.plan(request, inventoriesOf(services.gate))
     }),
   )
   server.handle(
@@ -121,7 +139,9 @@ export function registerServices(server: Pick<RpcServer, 'handle'>, services: Ma
     STACKS_RPC.remove,
     unaryHandler((request, context) => services.stacks.remove(request, cancellationOf(context))),
   )
+}
 
+function registerCa(server: Server, { certificates }: ManagerServices): void {
   server.handle(
     CA_RPC.getRootCa,
     unaryHandler(async () => certificates.getRootCa()),
@@ -134,30 +154,32 @@ export function registerServices(server: Pick<RpcServer, 'handle'>, services: Ma
     CA_RPC.withdraw,
     unaryHandler((_, context) => certificates.withdraw(context)),
   )
+}
 
+function registerDispatcher(server: Server, { gate, attacher }: ManagerServices): void {
   server.handle(
     DISPATCHER_RPC.session,
-    streamHandler((request, context) => work(gate).dispatcher.session(request, context)),
+    streamHandler((request, context) => workOf(gate).dispatcher.session(request, context)),
   )
   server.handle(
     DISPATCHER_RPC.assignments,
-    streamHandler((request, context) => work(gate).dispatcher.assignments(request, context)),
+    streamHandler((request, context) => workOf(gate).dispatcher.assignments(request, context)),
   )
   server.handle(
     DISPATCHER_RPC.heartbeat,
-    unaryHandler((request, context) => work(gate).dispatcher.heartbeat(request, context)),
+    unaryHandler((request, context) => workOf(gate).dispatcher.heartbeat(request, context)),
   )
   server.handle(
     DISPATCHER_RPC.updateTaskStatus,
-    unaryHandler((request, context) => work(gate).dispatcher.updateTaskStatus(request, context)),
+    unaryHandler((request, context) => workOf(gate).dispatcher.updateTaskStatus(request, context)),
   )
   server.handle(
     DISPATCHER_RPC.confirmNetworks,
-    unaryHandler((request, context) => work(gate).dispatcher.confirmNetworks(request, context)),
+    unaryHandler((request, context) => workOf(gate).dispatcher.confirmNetworks(request, context)),
   )
   server.handle(
     DISPATCHER_RPC.awaitBalancers,
-    unaryHandler((request, context) => work(gate).dispatcher.awaitBalancers(request, context)),
+    unaryHandler((request, context) => workOf(gate).dispatcher.awaitBalancers(request, context)),
   )
 
   server.handle(
@@ -168,35 +190,38 @@ export function registerServices(server: Pick<RpcServer, 'handle'>, services: Ma
     RESOURCE_ALLOCATOR_RPC.attachNetwork,
     unaryHandler((request, context) => attacher.attach(request, context)),
   )
+}
 
+function registerLogsAndLoad(server: Server, { gate }: ManagerServices): void {
   server.handle(
     SUBSCRIBE_LOGS_UNREAD,
-    streamHandler((request, context) => work(gate).logBroker.subscribe(request, context)),
+    streamHandler((request, context) => workOf(gate).logBroker.subscribe(request, context)),
   )
   server.handle(
     LOG_BROKER_RPC.listenSubscriptions,
-    streamHandler((_, context) => work(gate).logBroker.listen(context)),
+    streamHandler((_, context) => workOf(gate).logBroker.listen(context)),
   )
   server.handle(PUBLISH_LOGS_UNREAD, async function* (requests, context) {
-    yield await work(gate).logBroker.publish(requests, context)
+    yield await workOf(gate).logBroker.publish(requests, context)
   })
 
   server.handle(
     LOAD_RPC.read,
-    unaryHandler(async request => work(gate).loadBoard.read(request)),
+    unaryHandler(async request => workOf(gate).loadBoard.read(request)),
   )
+}
 
-  registerVolumeService(server, () => work(gate).volumes)
-  registerBackupService(server, () => work(gate).backups)
-
+function registerRelays(server: Server, { gate, relays }: ManagerServices): void {
   server.handle(RELAY_RPC.summon, summonHandler(gate))
-  server.handle(RELAY_RPC.ask, (requests, context) => services.relays.ask(requests, context))
-  server.handle(RELAY_NODE_RPC.answer, (requests, context) => services.relays.answer(requests, context))
+  server.handle(RELAY_RPC.ask, (requests, context) => relays.ask(requests, context))
+  server.handle(RELAY_NODE_RPC.answer, (requests, context) => relays.answer(requests, context))
   server.handle(
     RELAY_NODE_RPC.listenSummons,
-    streamHandler((_, context) => work(gate).taskAccessBroker.listen(context)),
+    streamHandler((_, context) => workOf(gate).taskAccessBroker.listen(context)),
   )
+}
 
+function registerRecovery(server: Server, services: ManagerServices): void {
   server.handle(
     RECOVERY_RPC.logEnd,
     unaryHandler(async () => logEndOf(services.survey)),
@@ -206,7 +231,9 @@ export function registerServices(server: Pick<RpcServer, 'handle'>, services: Ma
     unaryHandler((_, { signal }) => surveyLogs(services.survey, signal)),
   )
   server.handle(RECOVERY_RPC.saveState, () => saveState(services.snapshot()))
+}
 
+function registerAdmin(server: Server, services: ManagerServices): void {
   server.handle(
     MANAGER_ADMIN_RPC.status,
     unaryHandler(async () => services.status()),
@@ -244,22 +271,15 @@ export function registerServices(server: Pick<RpcServer, 'handle'>, services: Ma
 
 /** Runs on the leader, and also serves this manager itself. */
 export function summonHandler(gate: LeaderGate): RpcHandler<SummonRequest, SummonResponse> {
-  return unaryHandler(async (request, context) => work(gate).taskAccessBroker.summon(request, context))
+  return unaryHandler(async (request, context) => workOf(gate).taskAccessBroker.summon(request, context))
 }
 
-/** Adapts a function that answers one request with a stream. */
-function streamHandler<Req, Res>(
-  answer: (request: Req, context: RpcContext) => AsyncIterable<Res>,
-): RpcHandler<Req, Res> {
-  return async function* (requests, context) {
-    for await (const request of requests) {
-      yield* answer(request, context)
-      return
-    }
-  }
+function inventoriesOf({ current }: LeaderGate): LeaderWork['inventories'] | undefined {
+  return current?.kind === 'self' ? current.work.inventories : undefined
 }
 
-function work(gate: LeaderGate): LeaderWork {
+/** For handlers whose policy names the leader. */
+export function workOf(gate: LeaderGate): LeaderWork {
   const leader = gate.current
   if (leader?.kind === 'self') return leader.work
   // The leadership was lost after LeaderProxy had checked it.

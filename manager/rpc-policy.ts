@@ -1,21 +1,6 @@
-/** The callers that an RPC admits, and the manager that answers it. */
-export interface RpcPolicy {
-  /**
-   * 'anyone': no certificate needed; 'node': workers and managers; 'manager': managers and this host's own daemon;
-   * 'local': only this host's daemon.
-   */
-  readonly callers: 'anyone' | 'node' | 'manager' | 'local'
-  /** 'leader': forwarded to the leader; 'here': answered by each manager itself. */
-  readonly answeredBy: 'leader' | 'here'
-  /**
-   * Behaviour of leader calls without a leader: by default they fail; 'stale' answers from this manager's own state,
-   * and marks the answer (see stale-answer.ts).
-   */
-  readonly withoutLeader?: 'stale'
-  /** Reads cluster state: the leader confirms its leadership before it answers (D-600), or before a stream begins. */
-  readonly isRead?: true
-}
+import { OWN_HOST, type RpcPolicy } from './feature/rpc.ts'
 
+/** Of the services in register-services.ts and of Raft. A feature declares its policies with its handlers. */
 const POLICIES: Readonly<Record<string, RpcPolicy>> = {
   'Ca/GetRootCa': { callers: 'anyone', answeredBy: 'here' },
   // Without a leader, answered only for the manager's own host.
@@ -33,23 +18,6 @@ const POLICIES: Readonly<Record<string, RpcPolicy>> = {
   'Relay/Summon': { callers: 'manager', answeredBy: 'leader', isRead: true },
   'RelayNode/ListenSummons': { callers: 'node', answeredBy: 'leader' },
   'RelayNode/Answer': { callers: 'node', answeredBy: 'here' },
-  'PushedImages/Resolve': { callers: 'node', answeredBy: 'leader', withoutLeader: 'stale', isRead: true },
-  'PushedImages/ReadBlob': { callers: 'node', answeredBy: 'here' },
-  'PushedImages/Watch': { callers: 'local', answeredBy: 'here' },
-  // Never stale: managers delete the blobs of images that the list lacks.
-  'PushedImages/List': { callers: 'manager', answeredBy: 'leader', isRead: true },
-  'PushedImages/*': { callers: 'manager', answeredBy: 'leader' },
-  // A deposed leader must neither let a task start nor renew a lease, and nodes delete trees that it does not name.
-  'VolumeNode/Report': { callers: 'node', answeredBy: 'leader' },
-  'VolumeNode/*': { callers: 'node', answeredBy: 'leader', isRead: true },
-  'StickyVolumes/List': { callers: 'manager', answeredBy: 'leader', isRead: true },
-  'StickyVolumes/*': { callers: 'manager', answeredBy: 'leader' },
-  'BackupNode/Claim': { callers: 'node', answeredBy: 'leader', isRead: true },
-  'BackupNode/*': { callers: 'node', answeredBy: 'leader' },
-  'Backups/Status': { callers: 'manager', answeredBy: 'leader', isRead: true },
-  'Backups/*': { callers: 'manager', answeredBy: 'leader' },
-  'DashboardKey/Get': { callers: 'manager', answeredBy: 'leader', isRead: true },
-  'DashboardKey/Watch': { callers: 'local', answeredBy: 'here' },
   'Control/Get': { callers: 'manager', answeredBy: 'leader', withoutLeader: 'stale', isRead: true },
   'Control/List': { callers: 'manager', answeredBy: 'leader', withoutLeader: 'stale', isRead: true },
   'Control/ListServiceStatuses': { callers: 'manager', answeredBy: 'leader', withoutLeader: 'stale', isRead: true },
@@ -68,10 +36,9 @@ const POLICIES: Readonly<Record<string, RpcPolicy>> = {
   'Calls/*': { callers: 'local', answeredBy: 'here' },
   'ManagerAdmin/*': { callers: 'local', answeredBy: 'here' },
 }
-const NOBODY: RpcPolicy = { callers: 'local', answeredBy: 'here' }
 
 /** @param path "package.Service/Method". Methods that are not listed are for this host alone. */
 export function policyOf(path: string): RpcPolicy {
   const name = path.slice(path.lastIndexOf('.') + 1)
-  return POLICIES[name] ?? POLICIES[`${name.slice(0, name.indexOf('/'))}/*`] ?? NOBODY
+  return POLICIES[name] ?? POLICIES[`${name.slice(0, name.indexOf('/'))}/*`] ?? OWN_HOST
 }

@@ -3,6 +3,7 @@ import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { createLatch } from '../../src/base/latch.ts'
 import { Limiter } from '../../src/base/limiter.ts'
+import type { ReadBlob } from '../feature/feature.ts'
 
 /** Limit on concurrent transfers, each of which buffers about 2 MiB. Further ones wait. */
 const TRANSFERS_MAX = 16
@@ -10,9 +11,6 @@ const TRANSFERS_MAX = 16
 export const BYTES_PER_SECOND_MAX = 80 * 1024 * 1024
 /** How far transfers may run ahead of the rate: timers are too coarse for a pause after each chunk. */
 const BURST_MS = 10
-
-/** Reads a blob from an offset on. @throws ShoalError `no-such-blob` (not-found) */
-export type ReadBlob = (digest: string, offset: number) => AsyncIterable<Uint8Array>
 
 /** Sends blobs of pushed images to nodes. */
 export class BlobServer {

@@ -1,5 +1,4 @@
 import { make } from '../../src/api/codec/codec.ts'
-import { STICKY_VOLUMES_RPC, VOLUME_NODE_RPC } from '../../src/api/codec/methods.ts'
 import type { RelayPart } from '../../src/api/swarm/relay.ts'
 import { isTaskDesired, isTaskLive } from '../../src/api/swarm/task-state.ts'
 import type {
@@ -21,7 +20,7 @@ import type { Clock } from '../../src/base/clock.ts'
 import { createId } from '../../src/base/ids.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Random } from '../../src/base/random.ts'
-import { splitFirst, unaryHandler, type RpcContext, type RpcServer } from '../../src/base/rpc.ts'
+import { splitFirst, type RpcContext } from '../../src/base/rpc.ts'
 import { TaskGroup } from '../../src/base/task-group.ts'
 import { followStore } from '../store/follow-store.ts'
 import type { ObjectStore, StoreCommit } from '../store/object-store.ts'
@@ -175,47 +174,6 @@ export class VolumeService implements AsyncDisposable {
       if (before !== undefined && before !== (object.move ?? object.copying)?.id) this.#progress.delete(before)
     }
   }
-}
-
-/** @param service that of the present leadership; throws if this manager no longer leads */
-export function registerVolumeService(server: Pick<RpcServer, 'handle'>, service: () => VolumeService): void {
-  server.handle(
-    STICKY_VOLUMES_RPC.list,
-    unaryHandler(async () => service().list()),
-  )
-  server.handle(
-    STICKY_VOLUMES_RPC.move,
-    unaryHandler((request, { signal }) => service().move(request, signal)),
-  )
-  server.handle(
-    STICKY_VOLUMES_RPC.use,
-    unaryHandler((request, { signal }) => service().use(request, signal)),
-  )
-  server.handle(
-    VOLUME_NODE_RPC.findNeeded,
-    unaryHandler(async ({ names }) => ({ names: service().findNeeded(names) })),
-  )
-  server.handle(
-    VOLUME_NODE_RPC.judgeCopy,
-    unaryHandler(async (request, caller) => service().judgeCopy(request, caller)),
-  )
-  server.handle(VOLUME_NODE_RPC.watch, (requests, caller) => service().watch(requests, caller))
-  server.handle(
-    VOLUME_NODE_RPC.acquire,
-    unaryHandler((request, caller) => service().acquire(request, caller)),
-  )
-  server.handle(
-    VOLUME_NODE_RPC.renewLease,
-    unaryHandler((request, caller) => service().renewLease(request, caller)),
-  )
-  server.handle(
-    VOLUME_NODE_RPC.report,
-    unaryHandler(async (request, caller) => {
-      await service().report(request, caller)
-      return {}
-    }),
-  )
-  server.handle(VOLUME_NODE_RPC.tunnel, (requests, caller) => service().tunnel(requests, caller))
 }
 
 function nodeIdOf({ identity }: Caller): string {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { hasCode } from '../base/errors.ts'
-import { claimDataRoot } from './daemon.ts'
+import { claimDataRoot } from './host.ts'
 
 test('data in a newer format is refused and left untouched', async () => {
   const dataRoot = await mkdtemp(join(tmpdir(), 'shoal-format-'))

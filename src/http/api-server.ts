@@ -3,6 +3,7 @@ import { createTurnQueue } from '../base/turn-queue.ts'
 import type { Logger } from '../base/logger.ts'
 import type { Random } from '../base/random.ts'
 import { createAccessCheck } from './access/access-check.ts'
+import { rulesWith, type RuledRoute } from './access/route-rules.ts'
 import type { Backends } from './backends.ts'
 import { ClusterEvents } from './task-access/cluster-events.ts'
 import { forwardingRoutes } from './task-access/forwarding-routes.ts'
@@ -21,7 +22,6 @@ import { distributionRoutes } from './routes/distribution.ts'
 import { eventRoutes } from './routes/events.ts'
 import { execRoutes } from './routes/execs.ts'
 import { imageRoutes } from './routes/images.ts'
-import { ingressRoutes } from './routes/ingress.ts'
 import { loadRoutes } from './routes/load.ts'
 import { invitationRoutes } from './routes/invitations.ts'
 import { networkDoctorRoutes } from './routes/network-doctor.ts'
@@ -29,8 +29,6 @@ import { LoggedTasks } from './routes/logged-tasks.ts'
 import { networkRoutes } from './routes/networks.ts'
 import { nodeRoutes } from './routes/nodes.ts'
 import { pluginRoutes } from './routes/plugins.ts'
-import { pushedImageRoutes } from './routes/pushed-images.ts'
-import { stickyVolumeRoutes } from './routes/sticky-volumes.ts'
 import { refusalRoutes } from './routes/refusals.ts'
 import { secretRoutes } from './routes/secrets.ts'
 import { serviceRoutes } from './routes/services.ts'
@@ -40,7 +38,6 @@ import { swarmRecoveryRoutes } from './routes/swarm-recovery.ts'
 import { swarmRoutes } from './routes/swarm.ts'
 import { systemRoutes } from './routes/system.ts'
 import { taskRoutes } from './routes/tasks.ts'
-import { volumeBackupRoutes } from './routes/volume-backups.ts'
 import { volumeRoutes } from './routes/volumes.ts'
 import { API_VERSION_MAX, formatApiVersion } from './server/api-version.ts'
 import { HttpServer } from './server/http-server.ts'
@@ -51,6 +48,8 @@ import { WebSocketUpgrader } from './server/websocket.ts'
 
 export interface ApiServerParts {
   readonly backends: Backends
+  /** The routes of features. */
+  readonly routes?: readonly RuledRoute[]
   readonly logger: Logger
   readonly clock: Clock
   readonly random: Random
@@ -71,12 +70,12 @@ const CORS_HEADERS = {
 
 /** The Docker Engine API over these backends. Call listen() for each address. Disposal closes all connections. */
 export function createApiServer(parts: ApiServerParts): HttpServer {
-  const { backends, logger, clock, version, corsOrigins = '' } = parts
+  const { backends, logger, clock, version, corsOrigins = '', routes = [] } = parts
   const swarmEvents = new SwarmEvents({ control: backends.control, clock, logger })
   const feed = backends.live && new LiveFeed({ backend: backends.live, load: backends.load, clock, logger })
   return new HttpServer({
-    router: new Router([...(feed?.routes() ?? []), ...routesOf(parts, swarmEvents)]),
-    access: createAccessCheck(backends.audit?.record ?? (() => {})),
+    router: new Router([...(feed?.routes() ?? []), ...routesOf(parts, swarmEvents), ...routes]),
+    access: createAccessCheck(backends.audit?.record ?? (() => {}), rulesWith(routes)),
     sender: new ReplySender(clock, new WebSocketUpgrader()),
     logger,
     clock,
@@ -95,7 +94,7 @@ export function createApiServer(parts: ApiServerParts): HttpServer {
 /** Each route needs a row in access/route-rules.ts. */
 function routesOf({ backends, clock, random }: ApiServerParts, swarmEvents: SwarmEvents): readonly Route[] {
   const { system, containers, execs, images, builder, networks, volumes, events, swarm, recovery, control } = backends
-  const { taskAccess, doctor, pushedImages } = backends
+  const { taskAccess, doctor } = backends
   const ofContainers = [
     ...containerRoutes(
       containers,
@@ -122,14 +121,11 @@ function routesOf({ backends, clock, random }: ApiServerParts, swarmEvents: Swar
     ...terminalRoutes({ ...backends, clock }),
     ...imageRoutes(images),
     ...buildRoutes(builder),
-    ...distributionRoutes(images, pushedImages),
-    ...(pushedImages === undefined ? [] : pushedImageRoutes(pushedImages)),
+    ...distributionRoutes(images, backends.describeClusterImage),
     ...networkRoutes(networks, control, clock),
     ...(doctor === undefined ? [] : networkDoctorRoutes(doctor)),
-    ...(backends.backups === undefined ? [] : volumeBackupRoutes(backends.backups)),
     ...(backends.load === undefined ? [] : loadRoutes(backends.load)),
     ...volumeRoutes(volumes, control),
-    ...(backends.stickyVolumes === undefined ? [] : stickyVolumeRoutes(backends.stickyVolumes)),
     ...(backends.plugins === undefined ? [] : pluginRoutes(backends.plugins)),
     ...swarmRoutes(swarm, control),
     ...(recovery === undefined ? [] : swarmRecoveryRoutes(recovery)),
@@ -139,7 +135,6 @@ function routesOf({ backends, clock, random }: ApiServerParts, swarmEvents: Swar
     ...taskRoutes(control, loggedTasks),
     ...stackRoutes(control, networks),
     ...(backends.stackFiles === undefined ? [] : stackFileRoutes(backends.stackFiles, control, networks)),
-    ...ingressRoutes(control, clock),
     ...swarmLogRoutes(control, loggedTasks),
     ...secretRoutes(control),
     ...configRoutes(control),

@@ -7,7 +7,7 @@ import type { ContainerFilesBackend } from './routes/container-files.ts'
 import type { ContainersBackend } from './routes/containers.ts'
 import type { ContainerStreamsBackend } from './routes/container-streams.ts'
 import type { ControlBackend } from './routes/control-backend.ts'
-import type { DistributionBackend } from './routes/distribution.ts'
+import type { DescribeImage, DistributionBackend } from './routes/distribution.ts'
 import type { EventsBackend } from './routes/events.ts'
 import type { ExecsBackend } from './routes/execs.ts'
 import type { ImagesBackend } from './routes/images.ts'
@@ -15,14 +15,11 @@ import type { InvitationsBackend } from './routes/invitations.ts'
 import type { NetworkDoctorBackend } from './routes/network-doctor.ts'
 import type { NetworksBackend } from './routes/networks.ts'
 import type { PluginsBackend } from './routes/plugins.ts'
-import type { PushedImagesBackend } from './routes/pushed-images.ts'
-import type { StickyVolumesBackend } from './routes/sticky-volumes.ts'
 import type { StackFilesBackend } from './routes/stacks.ts'
 import type { RecoveryBackend } from './routes/swarm-recovery.ts'
 import type { SwarmBackend } from './routes/swarm.ts'
 import type { SystemBackend } from './routes/system.ts'
 import type { VolumesBackend } from './routes/volumes.ts'
-import type { VolumeBackupsBackend } from './routes/volume-backups.ts'
 
 /**
  * Everything behind the API. The engine's parts implement theirs directly (containers, execs, images, networks,
@@ -44,18 +41,14 @@ export interface Backends {
   readonly taskAccess?: TaskAccessBackend
   /** Absent: nothing is recorded, and no such endpoint. */
   readonly audit?: AuditBackend
-  /** Backups of volumes; absent: no such endpoints. */
-  readonly backups?: VolumeBackupsBackend
   /** Invitations to the dashboard; absent: no such endpoints. */
   readonly invitations?: InvitationsBackend
   /** This node's membership in a swarm. */
   readonly swarm: SwarmBackend
   /** Backup and restore of the swarm; absent: no such endpoints. */
   readonly recovery?: RecoveryBackend
-  /** Images that were pushed to the swarm; absent: no such endpoints. */
-  readonly pushedImages?: PushedImagesBackend
-  /** Absent: no such endpoints. */
-  readonly stickyVolumes?: StickyVolumesBackend
+  /** Finds images that the swarm itself holds; absent: it holds none. */
+  readonly describeClusterImage?: DescribeImage
   /** CPU and memory of the last hour; absent: none is reported. */
   readonly load?: LoadBackend
   /** Stacks as Compose files; absent: no such endpoints. */

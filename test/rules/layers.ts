@@ -1,5 +1,6 @@
 /**
  * Who may import whom. Longest matching prefix wins on both sides; a folder may always import itself.
+ * `/*` stands for each folder there that has no line of its own.
  * Order is bottom to top: a reader can trust that a line only names lines above it.
  */
 export const LAYERS: readonly (readonly [folder: string, mayImport: readonly string[]])[] = [
@@ -46,14 +47,13 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
       'manager/start-order',
     ],
   ],
-  ['manager/http-ingress', ['src/base', 'src/api', 'manager/store']],
-  ['manager/csi', ['src/base', 'src/api', 'manager/store']],
+  ['manager/feature', ['src/base', 'src/api', 'manager/store']],
   ['manager/live', ['src/base', 'src/api', 'manager/store', 'manager/orchestrator']],
-  ['manager/load', ['src/base', 'src/api', 'manager/store']],
-  ['manager/logs', ['src/base', 'src/api', 'manager/store']],
-  ['manager/pushed-images', ['src/base', 'src/api', 'manager/store']],
-  ['manager/volumes', ['src/base', 'src/api', 'manager/store', 'manager/scheduler', 'manager/schedule']],
-  ['manager/task-access', ['src/base', 'src/api', 'manager/store']],
+  [
+    'manager/volumes',
+    ['src/base', 'src/api', 'manager/store', 'manager/feature', 'manager/scheduler', 'manager/schedule'],
+  ],
+  ['manager/*', ['src/base', 'src/api', 'manager/store', 'manager/feature']],
   ['manager', ['src/base', 'src/api', 'src/ca', 'manager']],
 
   ['agent/kernel/linux', ['src/base', 'agent/kernel']],

@@ -85,7 +85,8 @@ function isHome(specifier: string, path: string): boolean {
 function folderOf(path: string): string {
   let best = ''
   for (const [folder] of LAYERS) if (path.startsWith(`${folder}/`) && folder.length > best.length) best = folder
-  return best
+  const [below, ...rest] = path.slice(best.length + 1).split('/')
+  return rest.length > 0 && LAYERS.some(([folder]) => folder === `${best}/*`) ? `${best}/${below}` : best
 }
 
 function mayImport(from: string, to: string): boolean {
@@ -95,7 +96,8 @@ function mayImport(from: string, to: string): boolean {
     if (toFolder === folder && fromFolder !== folder && !callers.includes(fromFolder)) return false
   }
   if (fromFolder === toFolder) return true
-  const allowed = LAYERS.find(([folder]) => folder === fromFolder)?.[1] ?? []
+  const rowOf = (name: string): readonly string[] | undefined => LAYERS.find(([folder]) => folder === name)?.[1]
+  const allowed = rowOf(fromFolder) ?? rowOf(`${dirname(fromFolder)}/*`) ?? []
   return allowed.some(folder => to.startsWith(`${folder}/`) || to === folder)
 }
 

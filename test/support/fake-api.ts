@@ -2,6 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { request, type IncomingMessage } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import type { RuledRoute } from '../../src/http/access/route-rules.ts'
 import { createApiServer } from '../../src/http/api-server.ts'
 import type { Backends } from '../../src/http/backends.ts'
 import type { ErrorBody } from '../../src/http/server/http-status.ts'
@@ -29,12 +30,13 @@ export interface TestApi extends AsyncDisposable {
   ): Promise<Answer<Body>>
 }
 
-export async function startApi(backends: Backends): Promise<TestApi> {
+export async function startApi(backends: Backends, routes: readonly RuledRoute[] = []): Promise<TestApi> {
   const folder = await mkdtemp(join(tmpdir(), 'shoal-api-'))
   const socketPath = join(folder, 'api.sock')
   const logger = new MemoryLogger()
   const server = createApiServer({
     backends,
+    routes,
     logger,
     clock: new SystemClock(),
     random: new SeededRandom(1),

@@ -11,11 +11,11 @@ import type { ImageHolder, ListImagesResponse } from '../../api/swarm/images.ts'
 import type { PushedImage } from '../../api/swarm/objects.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
-import type { PushedImagesBackend } from '../../http/routes/pushed-images.ts'
 import type { SwarmNode } from '../../node/swarm-node.ts'
 import { managerCaller } from '../api/call-manager.ts'
 import { nameOf } from './holders.ts'
 import type { ImageBlobs, ImageContent } from './image-blobs.ts'
+import type { PushedImagesBackend } from './routes.ts'
 
 export interface PushedImagesParts {
   readonly swarm: Pick<SwarmNode, 'manager' | 'ownManager' | 'untilManagerAnswers'>

@@ -2,9 +2,9 @@ import { BACKUPS_RPC } from '../../api/codec/methods.ts'
 import { versionNeeded } from '../../api/swarm/capability.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { onlyAnswer, type RpcMethod } from '../../base/rpc.ts'
-import type { VolumeBackupsBackend } from '../../http/routes/volume-backups.ts'
 import type { SwarmNode } from '../../node/swarm-node.ts'
 import { managerCaller } from '../api/call-manager.ts'
+import type { VolumeBackupsBackend } from './backup-routes.ts'
 
 /** Longer than the leader waits for a node that lists a repository. */
 const SEARCH_TIMEOUT_MS = 180_000

@@ -1,9 +1,9 @@
 import { STICKY_VOLUMES_RPC } from '../../api/codec/methods.ts'
 import { versionNeeded } from '../../api/swarm/capability.ts'
 import { ShoalError } from '../../base/errors.ts'
-import type { StickyVolumesBackend } from '../../http/routes/sticky-volumes.ts'
 import type { SwarmNode } from '../../node/swarm-node.ts'
 import { managerCaller } from '../api/call-manager.ts'
+import type { StickyVolumesBackend } from './sticky-volume-routes.ts'
 
 export function createStickyVolumesBackend(swarm: SwarmNode): StickyVolumesBackend {
   const message = `this command needs ${versionNeeded('sticky-volumes')} on the leader: upgrade all managers`

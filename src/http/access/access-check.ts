@@ -15,11 +15,11 @@ const NAMING_PARAMETERS = ['name', 'container', 'fromImage', 'repo', 't']
 
 export type RecordCall = (entry: Omit<AuditEntry, 'Time'>) => void
 
-/** Applies ROUTE_RULES to each call, and records changes and refusals. */
-export function createAccessCheck(record: RecordCall): AccessCheck {
+/** Applies the rules to each call, and records changes and refusals. */
+export function createAccessCheck(record: RecordCall, rules = ROUTE_RULES): AccessCheck {
   return (call, handle) => {
     const { role } = call.caller
-    const rule = ROUTE_RULES[call.route] ?? { role: 'admin', action: call.route }
+    const rule = rules[call.route] ?? { role: 'admin', action: call.route }
     const refuse = (what: string, needed: Role): never => {
       record(entryOf(call, rule, { Who: call.caller.name(), Status: 403 }))
       throw refusal(call, what, needed)

@@ -3,6 +3,8 @@ import { after, test } from 'node:test'
 import { fakeBackends } from '../../../test/support/fake-backends.ts'
 import { ask } from '../../../test/support/gate-client.ts'
 import { ROLES, type AuditEntry, type Role } from '../../api/dashboard/access.ts'
+import type { FeatureParts } from '../../daemon/feature.ts'
+import { createFeatures } from '../../daemon/features.ts'
 import { SeededRandom } from '../../platform/clock/seeded-random.ts'
 import { SystemClock } from '../../platform/clock/system-clock.ts'
 import { MemoryLogger } from '../../platform/log/memory-logger.ts'
@@ -14,7 +16,7 @@ import { Router } from '../server/router.ts'
 import { ReplySender } from '../server/send-reply.ts'
 import { WebSocketUpgrader } from '../server/websocket.ts'
 import { createAccessCheck } from './access-check.ts'
-import { ROUTE_RULES } from './route-rules.ts'
+import { rulesWith } from './route-rules.ts'
 
 /** A second opinion on the table: opening a route to a lower role takes a change here too. */
 const OF_VIEWERS = new RegExp(
@@ -28,9 +30,11 @@ const UNDECIDED = 'POST /undecided'
 const [clock, logger] = [new SystemClock(), new MemoryLogger()]
 // With every optional backend, so that no route is left out.
 const backends = new Proxy(fakeBackends(), { get: (all, name): unknown => Reflect.get(all, name) ?? {} })
-const api = createApiServer({ backends, clock, logger, random: new SeededRandom(1), version: '0' })
+const { routes } = createFeatures({ engine: {}, clock, logger } as unknown as FeatureParts)
+const rules = rulesWith(routes)
+const api = createApiServer({ backends, routes, clock, logger, random: new SeededRandom(1), version: '0' })
 const declared = api.routes
-const names = [...new Set([...declared, ...Object.keys(ROUTE_RULES), UNDECIDED])]
+const names = [...new Set([...declared, ...Object.keys(rules), UNDECIDED])]
 
 const handled: string[] = []
 const recorded: Omit<AuditEntry, 'Time'>[] = []
@@ -41,7 +45,7 @@ const server = new HttpServer({
       return route(method, path, () => json({ count: handled.push(name) }))
     }),
   ),
-  access: createAccessCheck(entry => recorded.push(entry)),
+  access: createAccessCheck(entry => recorded.push(entry), rules),
   sender: new ReplySender(clock, new WebSocketUpgrader()),
   logger,
   clock,
@@ -61,8 +65,8 @@ function mayCall(role: Role | undefined, name: string): boolean {
 }
 
 test('every route of the API has a decision', () => {
-  assert.ok(declared.length > 120)
-  const undecided = declared.filter(name => !(name in ROUTE_RULES))
+  assert.ok(declared.length > 120 && declared.includes('GET /shoal/ingress'))
+  const undecided = declared.filter(name => !(name in rules))
   assert.deepEqual(undecided, [], 'add them to route-rules.ts')
 })
 
@@ -78,7 +82,7 @@ for (const role of [...ROLES, undefined])
       const { status } = await ask(address, `/v1.50${path}`, { method })
       assert.deepEqual([status, handled], mayCall(role, name) ? [200, [name]] : [403, []], name)
       const isProbe = role !== undefined && /^GET \/((images|plugins)\/.*\/json|volumes\/{name})$/.test(name)
-      const isRecorded = (status === 403 && !isProbe) || name === UNDECIDED || ROUTE_RULES[name]?.action !== undefined
+      const isRecorded = (status === 403 && !isProbe) || name === UNDECIDED || rules[name]?.action !== undefined
       assert.deepEqual(
         recorded.map(({ Who, Status }) => [Who, Status]),
         isRecorded ? [['ada', status]] : [],

@@ -1,5 +1,6 @@
 import type { Role } from '../../api/dashboard/access.ts'
 import type { Query } from '../server/query.ts'
+import type { Handler, Method, Route } from '../server/route.ts'
 import { withContextOnly, withoutDetails } from './queries.ts'
 import * as views from './views.ts'
 
@@ -18,17 +19,26 @@ export interface RouteRule {
   readonly isProbed?: boolean
 }
 
-const VIEWER: RouteRule = { role: 'viewer' }
-const ADMIN: RouteRule = { role: 'admin' }
+/** A route that brings its rule along, as those of features do. */
+export interface RuledRoute extends Route {
+  readonly rule: RouteRule
+}
+
+export function ruledRoute(method: Method, path: string, rule: RouteRule, handler: Handler): RuledRoute {
+  return { method, path, rule, handler }
+}
+
+export const VIEWER: RouteRule = { role: 'viewer' }
+export const ADMIN: RouteRule = { role: 'admin' }
 const viewer = (view: views.View): RouteRule => ({ role: 'viewer', view })
 const list = (view: views.View): RouteRule => ({ role: 'viewer', view, hasFilters: true })
 const SWARM_LOGS: RouteRule = { role: 'viewer', query: withContextOnly }
 const PROBED: RouteRule = { role: 'admin', isProbed: true }
-const operator = (action: string): RouteRule => ({ role: 'operator', action })
-const admin = (action: string): RouteRule => ({ role: 'admin', action })
+export const operator = (action: string): RouteRule => ({ role: 'operator', action })
+export const admin = (action: string): RouteRule => ({ role: 'admin', action })
 
 /**
- * The decision for each route of the API, by its declaration. A route without a row is for admins alone, and fails a
+ * The decision for each route of src/http, by its declaration. A route without a row is for admins alone, and fails a
  * test. Roles below admin must not see environment values, commands, users' labels of services and containers, the
  * contents of configs, join tokens or credentials.
  */
@@ -103,19 +113,6 @@ export const ROUTE_RULES: Readonly<Record<string, RouteRule>> = {
   'POST /shoal/swarm/backup': admin('swarm backup'),
   'POST /shoal/swarm/announce': admin('swarm announce'),
   'POST /shoal/swarm/restore': admin('swarm restore'),
-  'GET /swarm/images': ADMIN,
-  'POST /swarm/images': admin('machine push'),
-  'DELETE /swarm/images/{name...}': admin('machine rmi'),
-  // Steps of a push, which take effect with POST /swarm/images.
-  'POST /swarm/blobs/missing': ADMIN,
-  'PUT /swarm/blobs/{digest}': ADMIN,
-  'GET /shoal/ingress': ADMIN,
-
-  'GET /shoal/backups': ADMIN,
-  'POST /shoal/backups/search': ADMIN,
-  'POST /shoal/volumes/{name}/backup': admin('volume backup'),
-  'DELETE /shoal/volumes/{name}/backup': admin('volume backup-cancel'),
-  'POST /shoal/volumes/{name}/restore': admin('volume restore'),
 
   'GET /containers/json': list(views.LISTED_CONTAINER),
   'GET /containers/{id}/json': viewer(views.CONTAINER),
@@ -178,9 +175,6 @@ export const ROUTE_RULES: Readonly<Record<string, RouteRule>> = {
   'GET /shoal/network/doctor': ADMIN,
 
   // The options of a volume may hold the password of a file server.
-  'GET /shoal/volumes': ADMIN,
-  'POST /shoal/volumes/{name}/move': admin('volume move'),
-  'POST /shoal/volumes/{name}/use': admin('volume use'),
   'GET /volumes': ADMIN,
   'GET /volumes/{name}': PROBED,
   'POST /volumes/create': admin('volume create'),
@@ -205,4 +199,9 @@ export const ROUTE_RULES: Readonly<Record<string, RouteRule>> = {
   'GET /containers/{id}/checkpoints': ADMIN,
   'POST /containers/{id}/checkpoints': ADMIN,
   'DELETE /containers/{id}/checkpoints/{checkpoint}': ADMIN,
+}
+
+/** ROUTE_RULES with the rules of further routes. */
+export function rulesWith(routes: readonly RuledRoute[]): Readonly<Record<string, RouteRule>> {
+  return { ...ROUTE_RULES, ...Object.fromEntries(routes.map(({ method, path, rule }) => [`${method} ${path}`, rule])) }
 }

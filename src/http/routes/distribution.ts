@@ -2,7 +2,9 @@ import type { DistributionInspect, ImageInspect } from '../../api/engine/engine-
 import { ShoalError } from '../../base/errors.ts'
 import { json } from '../server/reply.ts'
 import { route, type Route } from '../server/route.ts'
-import type { PushedImagesBackend } from './pushed-images.ts'
+
+/** @returns undefined for an unknown name */
+export type DescribeImage = (name: string, signal: AbortSignal) => Promise<DistributionInspect | undefined>
 
 export interface DistributionBackend {
   /** Inspects the local image. @throws not-found */
@@ -19,12 +21,12 @@ export interface DistributionBackend {
  */
 export function distributionRoutes(
   backend: DistributionBackend,
-  pushed?: Pick<PushedImagesBackend, 'describe'>,
+  describeClusterImage?: DescribeImage,
 ): readonly Route[] {
   return [
     route('GET', '/distribution/{name...}/json', async request => {
       const name = request.params.name ?? ''
-      const ofCluster = await pushed?.describe(name, request.signal)
+      const ofCluster = await describeClusterImage?.(name, request.signal)
       if (ofCluster !== undefined) return json(ofCluster)
       if (backend.distribution !== undefined)
         return json(await backend.distribution(name, request.header('x-registry-auth'), request.signal))

@@ -6,6 +6,8 @@ import { fakeBackends } from '../../../../test/support/fake-backends.ts'
 import { make } from '../../../api/codec/codec.ts'
 import type { HttpIngress } from '../../../api/engine/ingress-json.ts'
 import { HTTP_INGRESS } from '../../../api/swarm/http/ingress-settings.ts'
+import { httpIngress } from '../../../daemon/http-ingress/feature.ts'
+import { SystemClock } from '../../../platform/clock/system-clock.ts'
 import { dnsHints } from './dns-hints.ts'
 import { partOf } from './read-ingress.ts'
 
@@ -17,7 +19,8 @@ test('ingress ls and inspect show the routes of services', async () => {
   await backends.control.create('service', make('ServiceSpec', { annotations: { name: 'web', labels } }))
   const broken = { 'shoal.http': 'a b' }
   await backends.control.create('service', make('ServiceSpec', { annotations: { name: 'bad', labels: broken } }))
-  await using api = await startApi(backends)
+  const { routes } = httpIngress({ control: backends.control, clock: new SystemClock() })
+  await using api = await startApi(backends, routes)
   const list = await runLine(['ingress', 'ls'], api)
   assert.match(list.stdout, /^app\.example\.test +\/ +web +1\/1 +off +ready$/m)
   assert.match(list.stdout, /^- +- +bad +- +- +invalid labels$/m)

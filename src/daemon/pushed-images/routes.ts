@@ -9,9 +9,9 @@ import type {
   PushImageResponse,
 } from '../../api/engine/pushed-image-json.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
-import { object, STRINGS } from '../json/shape.ts'
-import { empty, json } from '../server/reply.ts'
-import { route, type Route } from '../server/route.ts'
+import { admin, ADMIN, ruledRoute, type RuledRoute } from '../../http/access/route-rules.ts'
+import { object, STRINGS } from '../../http/json/shape.ts'
+import { empty, json } from '../../http/server/reply.ts'
 
 /** Limit for one request: an image has at most 125 layers. */
 const DIGESTS_MAX = 256
@@ -19,7 +19,7 @@ const INFLATE_CHUNK_BYTES = 256 * 1024
 const BLOB_LIST = object({ Digests: STRINGS })
 const PUSH_IMAGE = object({ Name: 'string', Config: 'string' })
 
-/** Shoal extension: images that are pushed to the swarm instead of a registry. Created in src/daemon. */
+/** Shoal extension: images that are pushed to the swarm instead of a registry. */
 export interface PushedImagesBackend {
   list(signal: AbortSignal): Promise<readonly PushedImageJson[]>
   /** Undefined if no image was pushed under that name, or this host is no manager. */
@@ -32,23 +32,24 @@ export interface PushedImagesBackend {
   remove(reference: string, force: boolean, signal: AbortSignal): Promise<readonly string[]>
 }
 
-export function pushedImageRoutes(backend: PushedImagesBackend): readonly Route[] {
+export function pushedImageRoutes(backend: PushedImagesBackend): readonly RuledRoute[] {
   return [
-    route('GET', '/swarm/images', async ({ signal }) => json(await backend.list(signal))),
-    route('POST', '/swarm/images', async request => {
+    ruledRoute('GET', '/swarm/images', ADMIN, async ({ signal }) => json(await backend.list(signal))),
+    ruledRoute('POST', '/swarm/images', admin('machine push'), async request => {
       const { Name = '', Config = '' } = await request.json<Partial<PushImageRequest>>(PUSH_IMAGE)
       return json(await backend.record({ Name, Config }, request.signal), 201)
     }),
-    route('DELETE', '/swarm/images/{name...}', async ({ params, query, signal }) =>
+    ruledRoute('DELETE', '/swarm/images/{name...}', admin('machine rmi'), async ({ params, query, signal }) =>
       json({ Removed: await backend.remove(params.name ?? '', query.flag('force'), signal) }),
     ),
-    route('POST', '/swarm/blobs/missing', async request => {
+    // Steps of a push, which takes effect, and is recorded, with POST /swarm/images.
+    ruledRoute('POST', '/swarm/blobs/missing', ADMIN, async request => {
       const { Digests = [] } = await request.json<Partial<BlobList>>(BLOB_LIST)
       if (Digests.length > DIGESTS_MAX)
         throw new ShoalError('invalid-argument', 'bad-parameter', `ask for at most ${DIGESTS_MAX} digests at once`)
       return json({ Digests: await backend.findMissing(Digests, request.signal) } satisfies BlobList)
     }),
-    route('PUT', '/swarm/blobs/{digest}', async request => {
+    ruledRoute('PUT', '/swarm/blobs/{digest}', ADMIN, async request => {
       const isCompressed = request.header('content-encoding') === 'gzip'
       await backend.putBlob(request.params.digest ?? '', isCompressed ? inflated(request.body) : request.body)
       return empty(201)

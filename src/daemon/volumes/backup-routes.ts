@@ -17,10 +17,10 @@ import type {
   StartBackupRequest,
   StartBackupResponse,
 } from '../../api/swarm/backups.ts'
-import { backupJson, backupStatusJson } from '../convert/backups.ts'
-import { object } from '../json/shape.ts'
-import { empty, json } from '../server/reply.ts'
-import { route, type Route } from '../server/route.ts'
+import { admin, ADMIN, ruledRoute, type RuledRoute } from '../../http/access/route-rules.ts'
+import { backupJson, backupStatusJson } from '../../http/convert/backups.ts'
+import { object } from '../../http/json/shape.ts'
+import { empty, json } from '../../http/server/reply.ts'
 
 const REPOSITORY = { Secret: 'string', Settings: 'string', From: 'string' } as const
 const START = object({ ...REPOSITORY, Keep: 'string', Init: 'boolean' })
@@ -35,7 +35,7 @@ const RESTORE = object({
   DryRun: 'boolean',
 })
 
-/** Shoal extension: backups of volumes, which the leader directs. Created in src/daemon. */
+/** Shoal extension: backups of volumes, which the leader directs. */
 export interface VolumeBackupsBackend {
   start(request: StartBackupRequest, signal: AbortSignal): Promise<StartBackupResponse>
   cancel(request: CancelBackupRequest, signal: AbortSignal): Promise<unknown>
@@ -44,28 +44,33 @@ export interface VolumeBackupsBackend {
   status(signal: AbortSignal): Promise<BackupStatusResponse>
 }
 
-export function volumeBackupRoutes(backend: VolumeBackupsBackend): readonly Route[] {
+export function volumeBackupRoutes(backend: VolumeBackupsBackend): readonly RuledRoute[] {
   return [
-    route('GET', '/shoal/backups', async ({ signal }) =>
+    ruledRoute('GET', '/shoal/backups', ADMIN, async ({ signal }) =>
       json((await backend.status(signal)).volumes.flatMap(backupStatusJson)),
     ),
     // A POST, because the settings hold a passphrase.
-    route('POST', '/shoal/backups/search', async request => {
+    ruledRoute('POST', '/shoal/backups/search', ADMIN, async request => {
       const { Volume: name = '', Node: node = '', ...body } = await request.json<FindBackupsJson>(FIND)
       const { backups } = await backend.find({ name, node, ...common(body) }, request.signal)
       return json(backups.map(backupJson))
     }),
-    route('POST', '/shoal/volumes/{name}/backup', async request => {
+    ruledRoute('POST', '/shoal/volumes/{name}/backup', admin('volume backup'), async request => {
       const { Keep: keep = '', Init: mayInit = false, ...body } = await request.json<StartBackupJson>(START)
       const name = request.params.name ?? ''
       const { jobId } = await backend.start({ name, keep, mayInit, ...common(body) }, request.signal)
       return json({ JobID: jobId }, 202)
     }),
-    route('DELETE', '/shoal/volumes/{name}/backup', async ({ params, query, signal }) => {
-      await backend.cancel({ name: params.name ?? '', from: query.text('from') }, signal)
-      return empty(204)
-    }),
-    route('POST', '/shoal/volumes/{name}/restore', async request => {
+    ruledRoute(
+      'DELETE',
+      '/shoal/volumes/{name}/backup',
+      admin('volume backup-cancel'),
+      async ({ params, query, signal }) => {
+        await backend.cancel({ name: params.name ?? '', from: query.text('from') }, signal)
+        return empty(204)
+      },
+    ),
+    ruledRoute('POST', '/shoal/volumes/{name}/restore', admin('volume restore'), async request => {
       const body = await request.json<RestoreJson>(RESTORE)
       const { Node: node = '', Backup = '', Source: source = '' } = body
       const { Only: only = false, Force: force = false, DryRun: dryRun = false } = body

@@ -1,15 +1,15 @@
 import { MOVE_ACTIONS, type MoveVolumeJson, type UseVolumeJson } from '../../api/engine/sticky-volume-json.ts'
 import type { ListVolumesResponse, MoveVolumeRequest, UseVolumeRequest } from '../../api/swarm/volumes.ts'
 import { ShoalError } from '../../base/errors.ts'
-import { stickyVolumesToJson } from '../convert/sticky-volume.ts'
-import { object } from '../json/shape.ts'
-import { json } from '../server/reply.ts'
-import { route, type Route } from '../server/route.ts'
+import { admin, ADMIN, ruledRoute, type RuledRoute } from '../../http/access/route-rules.ts'
+import { stickyVolumesToJson } from '../../http/convert/sticky-volume.ts'
+import { object } from '../../http/json/shape.ts'
+import { json } from '../../http/server/reply.ts'
 
 const MOVE = object({ From: 'string', To: 'string', Action: 'string', Force: 'boolean' })
 const USE = object({ Node: 'string', Source: 'string', Empty: 'boolean', Force: 'boolean' })
 
-/** Shoal extension: the sticky volumes of a swarm. Created in src/daemon. */
+/** Shoal extension: the sticky volumes of a swarm. */
 export interface StickyVolumesBackend {
   list(signal: AbortSignal): Promise<ListVolumesResponse>
   /** Returns when the move has begun. */
@@ -17,17 +17,19 @@ export interface StickyVolumesBackend {
   use(request: UseVolumeRequest, signal: AbortSignal): Promise<ListVolumesResponse>
 }
 
-export function stickyVolumeRoutes(backend: StickyVolumesBackend): readonly Route[] {
+export function stickyVolumeRoutes(backend: StickyVolumesBackend): readonly RuledRoute[] {
   return [
-    route('GET', '/shoal/volumes', async ({ signal }) => json(stickyVolumesToJson(await backend.list(signal)))),
-    route('POST', '/shoal/volumes/{name}/move', async request => {
+    ruledRoute('GET', '/shoal/volumes', ADMIN, async ({ signal }) =>
+      json(stickyVolumesToJson(await backend.list(signal))),
+    ),
+    ruledRoute('POST', '/shoal/volumes/{name}/move', admin('volume move'), async request => {
       const { From = '', To = '', Action = 'live', Force = false } = await request.json<MoveVolumeJson>(MOVE)
       if (!MOVE_ACTIONS.includes(Action))
         throw new ShoalError('invalid-argument', 'bad-parameter', `Action must be one of ${MOVE_ACTIONS.join(', ')}`)
       const asked = { name: request.params.name ?? '', from: From, to: To, action: Action, force: Force }
       return json(stickyVolumesToJson(await backend.move(asked, request.signal)))
     }),
-    route('POST', '/shoal/volumes/{name}/use', async request => {
+    ruledRoute('POST', '/shoal/volumes/{name}/use', admin('volume use'), async request => {
       const { Node = '', Source = '', Empty = false, Force = false } = await request.json<Partial<UseVolumeJson>>(USE)
       if (Node === '') throw new ShoalError('invalid-argument', 'bad-parameter', 'Node must name a node')
       const asked = { name: request.params.name ?? '', node: Node, source: Source, isEmpty: Empty, force: Force }

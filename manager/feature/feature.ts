@@ -1,0 +1,49 @@
+import type { WeightedPeer } from '../../src/api/swarm/dispatcher.ts'
+import type { CertificateAuthority } from '../../src/base/certificate-authority.ts'
+import type { Clock } from '../../src/base/clock.ts'
+import type { Logger } from '../../src/base/logger.ts'
+import type { Random } from '../../src/base/random.ts'
+import type { ObjectStore } from '../store/object-store.ts'
+import type { Reconciler } from '../store/reconciler.ts'
+import type { ResourceKind } from '../store/resource-kind.ts'
+import type { Rpc } from './rpc.ts'
+
+/** Reads a blob from an offset on. @throws ShoalError `no-such-blob` (not-found) */
+export type ReadBlob = (digest: string, offset: number) => AsyncIterable<Uint8Array>
+
+/** What a manager lends to its features. */
+export interface FeatureParts {
+  readonly store: ObjectStore
+  readonly clock: Clock
+  readonly random: Random
+  readonly logger: Logger
+  readonly managers: () => readonly WeightedPeer[]
+  /** Absent: the HTTP ingress gets no certificates. */
+  readonly certificateAuthority?: CertificateAuthority | undefined
+  /** Reads this host's blobs of pushed images; absent: it serves none. */
+  readonly readBlob?: ReadBlob | undefined
+}
+
+/** A loop with side effects or a memory. Disposal may come without start(). */
+export interface LeaderService extends AsyncDisposable {
+  start(): void
+}
+
+/** What a feature runs on the leader, for one leadership. Services start before reconcilers. */
+export interface FeatureWork {
+  readonly reconcilers?: readonly Reconciler[]
+  readonly services?: readonly LeaderService[]
+}
+
+/** All that a manager knows of a feature. manager/features.ts lists them. */
+export interface ManagerFeature<Work extends FeatureWork = FeatureWork> {
+  /** The types that it owns in the store. */
+  readonly kinds?: readonly Pick<ResourceKind<unknown>, 'type'>[]
+  /**
+   * Called once for each manager.
+   * @param work what lead() returned for the present leadership; throws if this manager no longer leads
+   */
+  rpcs?(parts: FeatureParts, work: () => Work): readonly Rpc[]
+  /** Called whenever this manager begins to lead. */
+  lead?(parts: FeatureParts): Work
+}

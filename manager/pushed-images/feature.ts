@@ -1,0 +1,44 @@
+import { PUSHED_IMAGES_RPC } from '../../src/api/codec/methods.ts'
+import { ShoalError } from '../../src/base/errors.ts'
+import { cancellationOf } from '../../src/base/rpc.ts'
+import type { ManagerFeature } from '../feature/feature.ts'
+import { MANAGER_READ, MANAGER_WRITE, NODE_READ, OWN_HOST, rpc, streamHandler, unaryRpc } from '../feature/rpc.ts'
+import { BlobServer } from './blob-server.ts'
+import { recordImage, removeImage, reportImages, resolveImage } from './catalog.ts'
+import { holdersOf, listImages, watchCatalog } from './image-service.ts'
+
+/** Images without a registry. Their catalog is stored in the cluster object, and their blobs on each manager's disk. */
+export const PUSHED_IMAGES: ManagerFeature = {
+  rpcs: parts => {
+    const { store, clock, managers } = parts
+    const { list, resolve, record, remove, report, watch, readBlob } = PUSHED_IMAGES_RPC
+    const blobs = new BlobServer({ clock, read: parts.readBlob })
+    return [
+      // Never stale: managers delete the blobs of images that the list lacks.
+      unaryRpc(list, MANAGER_READ, () => listImages(store.view(), managers())),
+      unaryRpc(resolve, { ...NODE_READ, withoutLeader: 'stale' }, ({ reference }) => {
+        const image = resolveImage(store.view(), reference)
+        return image === undefined ? { managers: [] } : { image, managers: holdersOf(store.view(), managers()) }
+      }),
+      unaryRpc(record, MANAGER_WRITE, async ({ image }, context) => {
+        if (image === undefined) throw new ShoalError('invalid-argument', 'malformed-message', 'the image is missing')
+        const pushed = { ...image, pushedAtMs: clock.nowMs(), holders: [context.identity?.nodeId ?? ''] }
+        await store.update(tx => recordImage(tx, pushed), cancellationOf(context))
+        return {}
+      }),
+      unaryRpc(remove, MANAGER_WRITE, async ({ reference, force }, context) => ({
+        removed: await store.update(tx => removeImage(tx, reference, force), cancellationOf(context)),
+      })),
+      unaryRpc(report, MANAGER_WRITE, async (request, context) => {
+        await store.update(tx => reportImages(tx, context.identity?.nodeId ?? '', request), cancellationOf(context))
+        return {}
+      }),
+      rpc(watch, OWN_HOST, (_requests, { signal }) => watchCatalog(parts, signal)),
+      rpc(
+        readBlob,
+        { callers: 'node', answeredBy: 'here' },
+        streamHandler((request, { signal }) => blobs.serve(request, signal)),
+      ),
+    ]
+  },
+}

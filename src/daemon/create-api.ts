@@ -1,0 +1,157 @@
+import { hostname } from 'node:os'
+import { createClusterTlsReader } from '../ca/tls-info.ts'
+import { createApiServer } from '../http/api-server.ts'
+import type { Backends } from '../http/backends.ts'
+import { clusterInfoToJson } from '../http/convert/cluster.ts'
+import type { ControlBackend } from '../http/routes/control-backend.ts'
+import type { SystemBackend } from '../http/routes/system.ts'
+import type { HttpServer } from '../http/server/http-server.ts'
+import { createInvitationsBackend } from './access/invitations-backend.ts'
+import { createBuildBackend } from './api/build-backend.ts'
+import { createControlBackend } from './api/control-client.ts'
+import { createLiveBackend } from './api/live-backend.ts'
+import { Staleness } from './api/staleness.ts'
+import { createSwarmBackend } from './api/swarm-backend.ts'
+import { createSystemBackend } from './api/system-backend.ts'
+import { deviceFolders } from './config/device-folders.ts'
+import { createDoctorBackend } from './doctor/doctor-backend.ts'
+import { createFeatures } from './features.ts'
+import type { Host } from './host.ts'
+import { createLoadBackend } from './load/create-load.ts'
+import type { Member } from './member.ts'
+import { createRecoveryBackend } from './recovery/recovery-backend.ts'
+import { createStackFilesBackend } from './stack-files/stack-files-backend.ts'
+import { createTaskAccess } from './task-access/task-access.ts'
+import { VERSION } from './version.ts'
+
+/** What the API needs besides the host and its membership. */
+export interface ApiParts {
+  readonly system: SystemBackend
+  /** Where invited people reach the dashboard; undefined if this daemon serves none. */
+  readonly dashboardOrigin: () => string | undefined
+}
+
+/** The API server with all backends and features. It does not listen yet. */
+export function createApi(host: Host, member: Member, parts: ApiParts): HttpServer {
+  const { engine, metrics, sampler, clock, random, logger } = host
+  const { swarm } = member
+  const config = host.live.current
+  const staleness = new Staleness()
+  const control = createControlBackend({
+    manager: () => swarm.manager(),
+    failure: () => swarm.error,
+    untilManagerAnswers: () => swarm.untilManagerAnswers(),
+    staleness,
+    clock,
+    random,
+  })
+  metrics?.addCluster({
+    managerStatus: () => swarm.managerStatus(),
+    load: () => sampler.latest,
+    taskLabels: () => engine.taskUsages().map(({ labels }) => labels),
+    control,
+    clock,
+  })
+  const { routes, describeImage } = createFeatures({ ...host, swarm, control })
+  return createApiServer({
+    logger,
+    clock,
+    random,
+    version: VERSION,
+    experimental: config.experimental,
+    corsOrigins: config.corsHeader,
+    requestHeaders: signal => staleness.headers(signal),
+    routes,
+    backends: {
+      system: parts.system,
+      ...engineBackends(host),
+      ...clusterBackends(host, member, control, parts),
+      describeClusterImage: describeImage,
+      stackFiles: createStackFilesBackend(
+        control,
+        async (image, signal) =>
+          (await describeImage(image, signal)) ?? engine.images.distribution(image, undefined, signal),
+      ),
+    },
+  })
+}
+
+export function createSystem(host: Host, { swarm, backups }: Member): SystemBackend {
+  const { live, clock, kernel, id, engine, disks, selfCheck } = host
+  const clusterTlsInfo = createClusterTlsReader()
+  return createSystemBackend({
+    config: () => live.current,
+    clock,
+    kernel,
+    engineId: id,
+    runtime: engine.runtime.name,
+    runtimes: engine.runtimeNames,
+    backupFailure: () => backups.failure,
+    diskProblem: () => disks.problem,
+    networkWarnings: () => [...(engine.networks.warnings?.() ?? []), ...selfCheck.warnings()],
+    hasUserNamespaces: engine.idMapping !== undefined,
+    appArmorProblem: () => engine.appArmor.problem,
+    deviceFolders: deviceFolders(live.current),
+    swarm,
+    eventListeners: () => engine.eventLog.subscriberCount,
+    drivers: engine.drivers,
+    containers: engine.containers,
+    images: engine.images,
+    login: engine.images.login.bind(engine.images),
+    clusterJson: object =>
+      object.cluster === undefined ? undefined : clusterInfoToJson(object.cluster, clusterTlsInfo(object.cluster)),
+  })
+}
+
+function engineBackends({ live, engine, metrics, audit, clock, logger, own }: Host) {
+  const builds = createBuildBackend(engine, { clock, logger, ...live.current.builder })
+  own(builds.server)
+  return {
+    containers: metrics?.timedContainers(engine.containers) ?? engine.containers,
+    execs: engine.execs,
+    images: metrics?.timedImages(engine.images) ?? engine.images,
+    builder: builds.backend,
+    networks: metrics?.timedNetworks(engine.networks) ?? engine.networks,
+    volumes: engine.volumes,
+    plugins: engine.plugins,
+    events: engine.events,
+    audit,
+  } satisfies Partial<Backends>
+}
+
+function clusterBackends(host: Host, { swarm, agent }: Member, control: ControlBackend, parts: ApiParts) {
+  const { engine, sampler, clock } = host
+  const taskAccess = createTaskAccess({
+    self: () =>
+      swarm.ownManager === undefined ? undefined : { nodeId: swarm.ownManager.nodeId, hostname: hostname() },
+    isLocal: ref => engine.containers.has(ref),
+    isExact: ref => engine.containers.hasWhole(ref),
+    manager: () => swarm.ownManager?.client,
+    untilManagerAnswers: () => swarm.untilManagerAnswers(),
+  })
+  return {
+    control,
+    taskAccess,
+    live: createLiveBackend({
+      info: () => ({
+        hostname: hostname(),
+        version: VERSION,
+        role: swarm.state?.role ?? 'none',
+        managers: swarm.state?.managers.map(({ addr }) => addr) ?? [],
+      }),
+      manager: () => swarm.manager(),
+      agent,
+      clock,
+    }),
+    load: createLoadBackend(swarm, taskAccess, { sampler, control, clock }),
+    invitations: createInvitationsBackend({
+      manager: () => swarm.manager(),
+      untilManagerAnswers: () => swarm.untilManagerAnswers(),
+      origin: parts.dashboardOrigin,
+      clock,
+    }),
+    swarm: createSwarmBackend(swarm, host.live.current),
+    recovery: createRecoveryBackend(swarm, clock),
+    doctor: createDoctorBackend({ control, taskAccess, networks: engine.networks, hostname: hostname(), clock }),
+  } satisfies Partial<Backends>
+}

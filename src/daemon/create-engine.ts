@@ -1,0 +1,102 @@
+import { fileURLToPath } from 'node:url'
+import { LocalBuilder } from '../../agent/build/local-builder.ts'
+import type { ApiSocket } from '../../agent/engine/container/create/bind-sources.ts'
+import type { ContainerDefaults } from '../../agent/engine/container/create/container-defaults.ts'
+import { createLocalEngine, type LocalEngine } from '../../agent/engine/local-engine.ts'
+import { DEFAULT_REGISTRY_CONFIG, type RegistryConfig } from '../../agent/engine/registry/registry-config.ts'
+import { PlainAttachments } from '../../agent/exec/plain-attachments.ts'
+import type { Kernel } from '../../agent/kernel/kernel.ts'
+import { createLinuxNetworkKernel } from '../../agent/kernel/linux/linux-network-kernel.ts'
+import { createLocalNetworks } from '../../agent/network/create-local-networks.ts'
+import type { Logger } from '../base/logger.ts'
+import { CryptoRandom } from '../platform/clock/crypto-random.ts'
+import { SystemClock } from '../platform/clock/system-clock.ts'
+import { containerDefaults } from './config/container-defaults.ts'
+import type { DaemonConfig } from './config/daemon-config.ts'
+import { deviceFolders } from './config/device-folders.ts'
+import type { LiveConfig } from './config/live-config.ts'
+import { networkOptions } from './config/network-options.ts'
+import { proxiesOf } from './config/proxies.ts'
+import { idMapping, readHostText } from './config/user-namespaces.ts'
+
+export const MONITOR_PATH = fileURLToPath(new URL('../../../agent/monitor/shoal-monitor', import.meta.url))
+
+export interface EngineParts {
+  readonly kernel: Kernel
+  readonly clock: SystemClock
+  readonly random: CryptoRandom
+  readonly attachments: PlainAttachments
+  readonly onHealthCheck: (failed: boolean) => void
+  readonly apiSocket: () => ApiSocket | undefined
+}
+
+export async function createEngine(
+  live: LiveConfig,
+  logger: Logger,
+  { kernel, clock, random, attachments, onHealthCheck, apiSocket }: EngineParts,
+): Promise<LocalEngine> {
+  const config = live.current
+  const networkKernel = createLinuxNetworkKernel()
+  let known = { config, defaults: containerDefaults(config) }
+  const defaultsOf = (now: DaemonConfig): ContainerDefaults => {
+    if (now !== known.config) known = { config: now, defaults: containerDefaults(now) }
+    return known.defaults
+  }
+  return createLocalEngine({
+    builder: parts => new LocalBuilder(parts, config.builder.garbage),
+    dataRoot: config.dataRoot,
+    execRoot: config.execRoot,
+    cgroupParent: config.cgroupParent,
+    kernel,
+    clock,
+    random,
+    logger,
+    monitorPath: MONITOR_PATH,
+    defaultLog: { driver: config.logDriver, options: config.logOptions },
+    containerDefaults: () => defaultsOf(live.current),
+    defaultRuntime: () => live.current.runtime,
+    onHealthCheck,
+    apiSocket,
+    deviceFolders: deviceFolders(config),
+    socketOwner: () => live.current.socketOwner,
+    registries: () => registryConfig(live.current),
+    idMapping: await idMapping(config.usernsRemap, { processes: kernel.processes, read: readHostText }),
+    ...(config.runtime === '' ? {} : { runtimes: [config.runtime] }),
+    networks: async ({ events, connectable, fixedAddresses }) => {
+      const networks = await createLocalNetworks({
+        kernel: networkKernel,
+        execRoot: config.execRoot,
+        dataRoot: config.dataRoot,
+        clock,
+        random,
+        logger,
+        containers: connectable,
+        fixedAddresses,
+        overlayAttachments: attachments,
+        onEvent: event =>
+          events.publish('network', event.Action ?? '', event.Actor?.ID ?? '', event.Actor?.Attributes ?? {}),
+        ...networkOptions(config),
+      })
+      return { containers: networks, networks }
+    },
+  })
+}
+
+function registryConfig({
+  registryMirrors,
+  insecureRegistries,
+  downloadsMax,
+  uploadsMax,
+  downloadAttemptsMax,
+  ...config
+}: DaemonConfig): RegistryConfig {
+  return {
+    ...DEFAULT_REGISTRY_CONFIG,
+    proxies: proxiesOf(config, process.env),
+    mirrors: registryMirrors,
+    insecure: insecureRegistries,
+    downloadsMax,
+    uploadsMax,
+    attemptsMax: downloadAttemptsMax,
+  }
+}

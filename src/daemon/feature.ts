@@ -1,0 +1,30 @@
+import type { LocalEngine } from '../../agent/engine/local-engine.ts'
+import type { Clock } from '../base/clock.ts'
+import type { Logger } from '../base/logger.ts'
+import type { RuledRoute } from '../http/access/route-rules.ts'
+import type { ControlBackend } from '../http/routes/control-backend.ts'
+import type { DescribeImage } from '../http/routes/distribution.ts'
+import type { SwarmNode } from '../node/swarm-node.ts'
+import type { ImageBlobs } from './pushed-images/image-blobs.ts'
+
+/** What a daemon lends to its features. */
+export interface FeatureParts {
+  /** managerCaller() makes RPCs through it. */
+  readonly swarm: SwarmNode
+  /** Services, nodes and the other objects of Docker's API. */
+  readonly control: ControlBackend
+  readonly engine: LocalEngine
+  readonly imageBlobs: ImageBlobs
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+/** What a feature adds to the API. */
+export interface FeatureApi {
+  readonly routes: readonly RuledRoute[]
+  /** Asked before the registry, when a client pins an image to its digest. */
+  readonly describeImage?: DescribeImage
+}
+
+/** Creates a feature's backend, and returns its routes. Called once, before the API listens. */
+export type DaemonFeature = (parts: FeatureParts) => FeatureApi

@@ -1,0 +1,22 @@
+import type { DaemonFeature, FeatureApi, FeatureParts } from './feature.ts'
+import { httpIngress } from './http-ingress/feature.ts'
+import { pushedImages } from './pushed-images/feature.ts'
+import { volumes } from './volumes/feature.ts'
+
+/** The features of a daemon. Their side in the manager is listed in manager/features.ts. */
+const FEATURES: readonly DaemonFeature[] = [httpIngress, pushedImages, volumes]
+
+/** All features as one. */
+export function createFeatures(parts: FeatureParts): Required<FeatureApi> {
+  const all = FEATURES.map(feature => feature(parts))
+  return {
+    routes: all.flatMap(({ routes }) => routes),
+    describeImage: async (name, signal) => {
+      for (const { describeImage } of all) {
+        const found = await describeImage?.(name, signal)
+        if (found !== undefined) return found
+      }
+      return undefined
+    },
+  }
+}

@@ -1,0 +1,123 @@
+import { mkdirSync } from 'node:fs'
+import { hostname } from 'node:os'
+import { join } from 'node:path'
+import type { ApiSocket } from '../../agent/engine/container/create/bind-sources.ts'
+import type { LocalEngine } from '../../agent/engine/local-engine.ts'
+import { PlainAttachments } from '../../agent/exec/plain-attachments.ts'
+import type { Kernel } from '../../agent/kernel/kernel.ts'
+import { createLinuxKernel } from '../../agent/kernel/linux/linux-kernel.ts'
+import { ShoalError, messageOf } from '../base/errors.ts'
+import { createHexId } from '../base/ids.ts'
+import type { Logger } from '../base/logger.ts'
+import type { KvStore } from '../base/storage.ts'
+import { TaskGroup } from '../base/task-group.ts'
+import { StateFile } from '../node/state-file.ts'
+import { CryptoRandom } from '../platform/clock/crypto-random.ts'
+import { SystemClock } from '../platform/clock/system-clock.ts'
+import { BLOB_FOLDER, BlobFolder } from '../platform/files/blob-folder.ts'
+import { V8Heap } from '../platform/processes/buffer-collector.ts'
+import { HeapTrimmer } from '../platform/processes/heap-trimmer.ts'
+import { IdleCollector } from '../platform/processes/idle-collector.ts'
+import { LevelStore } from '../platform/storage/level-store.ts'
+import { AuditLog } from './access/audit-log.ts'
+import type { LiveConfig } from './config/live-config.ts'
+import { createEngine } from './create-engine.ts'
+import { checkDataFormat } from './data-format.ts'
+import { DiskWatch } from './disk-watch.ts'
+import { SelfCheck } from './doctor/self-check.ts'
+import { createLoadSampler } from './load/create-load.ts'
+import type { LoadSampler } from './load/load-sampler.ts'
+import type { DaemonMetrics } from './metrics/daemon-metrics.ts'
+import { MetricsServer } from './metrics/metrics-server.ts'
+import { ImageBlobs } from './pushed-images/image-blobs.ts'
+
+/** The parts of a daemon that it has with or without a cluster. */
+export interface Host {
+  readonly live: LiveConfig
+  readonly logger: Logger
+  readonly clock: SystemClock
+  readonly random: CryptoRandom
+  readonly kernel: Kernel
+  /** The agent's store. */
+  readonly kv: KvStore
+  readonly id: string
+  readonly engine: LocalEngine
+  readonly attachments: PlainAttachments
+  readonly metrics: DaemonMetrics | undefined
+  readonly audit: AuditLog
+  readonly selfCheck: SelfCheck
+  readonly work: TaskGroup
+  readonly disks: DiskWatch
+  readonly sampler: LoadSampler
+  readonly imageBlobs: ImageBlobs
+  /** Hands a part to the daemon, which disposes all in reverse order. */
+  readonly own: <T extends AsyncDisposable>(part: T) => T
+}
+
+/** Claims the data root and opens the engine, which has not taken over its containers yet. */
+export async function openHost(
+  given: Pick<Host, 'live' | 'logger' | 'own'>,
+  apiSocket: () => ApiSocket | undefined,
+): Promise<Host> {
+  const { live, logger, own } = given
+  const config = live.current
+  const [clock, random] = [new SystemClock(), new CryptoRandom()]
+  // The engine restricts the permissions later, once it is sure that no other daemon uses the folder.
+  mkdirSync(config.dataRoot, { recursive: true, mode: 0o711 })
+  mkdirSync(config.execRoot, { recursive: true, mode: 0o711 })
+  const kv = own(await claimDataRoot(config.dataRoot, config.execRoot))
+  const kernel = createLinuxKernel()
+  // A read passes through the daemon and two managers, and would wait for a turn in each beside busy containers.
+  kernel.processes.preferShortTurns(process.pid)
+  own(new IdleCollector(clock))
+  own(new HeapTrimmer(new V8Heap(), clock, () => kernel.processes.returnFreeMemory()))
+  const id = engineId(config.dataRoot, random)
+  const attachments: PlainAttachments = new PlainAttachments({ clock, logger, containers: () => engine.containers })
+  let metrics: DaemonMetrics | undefined
+  const onHealthCheck = (failed: boolean): void => metrics?.healthCheck(failed)
+  const engine = own(await createEngine(live, logger, { kernel, clock, random, attachments, onHealthCheck, apiSocket }))
+  if (config.metricsAddress !== '') {
+    // Loaded on demand: the metrics library takes 6 MB.
+    const { createEngineMetrics } = await import('./metrics/engine-metrics.ts')
+    metrics = createEngineMetrics(engine, kernel, id, config.execRoot)
+    own(await MetricsServer.listen(config.metricsAddress, metrics, logger))
+  }
+  const audit = own(
+    await AuditLog.open({ folder: join(config.dataRoot, 'audit'), hostname: hostname(), clock, logger }),
+  )
+  const selfCheck = new SelfCheck({ networks: engine.networks, hostname: hostname(), clock, logger })
+  const work = own(new TaskGroup(logger))
+  const disks = new DiskWatch({ folders: [config.dataRoot, config.execRoot], clock, logger })
+  work.run('watch the disks', signal => disks.run(signal))
+  const sampler = createLoadSampler(engine, config.dataRoot, { kernel, clock, logger })
+  const imageBlobs = new ImageBlobs(new BlobFolder(join(config.dataRoot, 'swarm', BLOB_FOLDER)), clock)
+  const base = { ...given, clock, random, kernel, kv, id }
+  return { ...base, engine, attachments, metrics, audit, selfCheck, work, disks, sampler, imageBlobs }
+}
+
+/** Opens the agent's store. Only one process can open it, so this locks everything below the data root. */
+export async function claimDataRoot(dataRoot: string, execRoot: string): Promise<LevelStore> {
+  checkDataFormat(dataRoot)
+  try {
+    return await LevelStore.open(join(dataRoot, 'agent'), { spareFolder: join(execRoot, 'agent-copy') })
+  } catch (cause) {
+    if (!/lock/i.test(messageOf(cause))) throw cause
+    throw new ShoalError(
+      'failed-precondition',
+      'data-root-in-use',
+      `another daemon uses ${dataRoot}; stop it first, or give this one another --data-root, --exec-root and --pidfile`,
+      { cause },
+    )
+  }
+}
+
+/** The engine's id, created once. */
+function engineId(dataRoot: string, random: CryptoRandom): string {
+  const file = new StateFile<{ readonly id: string }>(join(dataRoot, 'engine-id.json'))
+  const known = file.read()?.id
+  if (known !== undefined) return known
+  const hex = createHexId(random).slice(0, 32)
+  const id = `${hex.slice(0, 8)}-${hex.slice(8, 12)}-${hex.slice(12, 16)}-${hex.slice(16, 20)}-${hex.slice(20)}`
+  file.write({ id })
+  return id
+}

@@ -1,0 +1,66 @@
+import { fileURLToPath } from 'node:url'
+import { AddressWatcher } from '../node/address-watcher.ts'
+import { SwarmNode } from '../node/swarm-node.ts'
+import type { OwnAgent } from './api/live-backend.ts'
+import { MONITOR_PATH } from './create-engine.ts'
+import type { Host } from './host.ts'
+import { ScheduledBackups } from './recovery/scheduled-backups.ts'
+
+/** This host's part in a cluster. */
+export interface Member {
+  readonly swarm: SwarmNode
+  /** Undefined outside a cluster. */
+  readonly agent: () => OwnAgent | undefined
+  readonly backups: ScheduledBackups
+  readonly moves: AddressWatcher
+}
+
+/** Nothing of it runs before swarm.restore(). @param onAgentLoaded called before each agent is created */
+export function createMember(host: Host, onAgentLoaded: () => void): Member {
+  const { live, kernel, metrics, clock, random, logger, own } = host
+  const config = live.current
+  let ownAgent: OwnAgent | undefined
+  const swarm: SwarmNode = own(
+    new SwarmNode({
+      dataFolder: config.dataRoot,
+      execFolder: config.execRoot,
+      managerProgram: fileURLToPath(new URL('./manager/manager-main.js', import.meta.url)),
+      onManagerStarted: pid => kernel.processes.preferShortTurns(pid),
+      logLevel: config.logLevel,
+      raftTickMs: config.swarmRaftTickMs,
+      defaultAdvertiseAddress: config.swarmAdvertiseAddress,
+      clock,
+      random,
+      logger,
+      // Loaded only for members of a cluster.
+      createAgent: async options => {
+        const { createNodeAgent } = await import('./node-agent.ts')
+        onAgentLoaded()
+        return createNodeAgent(
+          {
+            ...host,
+            monitorPath: MONITOR_PATH,
+            ownManager: () => swarm.ownManager?.client,
+            onAgent: agent => (ownAgent = agent),
+            config: () => live.current,
+            diskProblem: () => host.disks.problem,
+          },
+          options,
+        )
+      },
+    }),
+  )
+  metrics?.addSwarm({
+    member: () =>
+      swarm.state === undefined ? undefined : { ...swarm.state, isManager: swarm.state.role === 'manager' },
+    manager: async () => {
+      const [status, counts] = await Promise.all([swarm.managerStatus(), swarm.objectCounts()])
+      return status === undefined || counts === undefined ? undefined : { status, counts }
+    },
+  })
+  const backups = own(
+    new ScheduledBackups({ schedule: () => live.current, manager: () => swarm.ownManager, clock, logger }),
+  )
+  const moves = own(new AddressWatcher({ host: swarm, names: () => live.current.swarmManagers, clock, logger }))
+  return { swarm, agent: () => ownAgent, backups, moves }
+}
