@@ -5,7 +5,7 @@ import { Lab, run } from '../../support/lab.ts'
 export const RELEASED = 'b26646b'
 /** The last one with a classic builder only. */
 export const CLASSIC_BUILDER = '0811581'
-/** The first one with sticky volumes, the HTTP ingress and pushed images. */
+/** Version 0.1.0, the first with sticky volumes, the HTTP ingress and pushed images. */
 export const STICKY_VOLUMES = '4bd95a0d'
 export const RELEASES = [RELEASED, CLASSIC_BUILDER, STICKY_VOLUMES]
 /** With npm's packages and a compiler on a busy machine. */
@@ -19,8 +19,8 @@ export async function releasedBuild(commit = RELEASED): Promise<string> {
 }
 
 /** Starts the daemon of host `host` with the code of `build`, a folder; what runs there is left as it is. */
-export async function startBuild(lab: Lab, build: string, host: number): Promise<void> {
-  const output = await run('bash', [join(build, 'deploy/lab/lab.sh'), 'start', String(host)], {
+export async function startBuild(lab: Lab, build: string, host: number, ...flags: readonly string[]): Promise<void> {
+  const output = await run('bash', [join(build, 'deploy/lab/lab.sh'), 'start', String(host), ...flags], {
     env: { LAB: lab.name },
     timeoutMs: 130_000,
   })

@@ -15,12 +15,13 @@ interface Written {
 }
 
 /** A client that creates configs at a steady rate, and turns to the next manager when one does not take a write. */
-export class SteadyWriter {
+export class SteadyWriter implements Disposable {
   readonly #managers: readonly EngineClient[]
   readonly #periodMs: number
   readonly #writes: Promise<Written>[] = []
   readonly #beganMs = performance.now()
   #timer: NodeJS.Timeout | undefined
+  #isDisposed = false
 
   /** @param sockets of the managers' daemons */
   constructor(sockets: readonly string[], perSecond: number) {
@@ -38,10 +39,16 @@ export class SteadyWriter {
     return Promise.all(this.#writes)
   }
 
+  /** Gives up what is under way, so that a test that has failed ends. */
+  [Symbol.dispose](): void {
+    clearInterval(this.#timer)
+    this.#isDisposed = true
+  }
+
   async #write(number: number): Promise<Written> {
     const name = `write-${number}`
     const [beganMs, tries]: [number, string[]] = [performance.now(), []]
-    for (let isThere = false; !isThere;) {
+    for (let isThere = false; !isThere && !this.#isDisposed;) {
       const host = (number + tries.length) % this.#managers.length
       const triedMs = performance.now()
       let outcome = 'done'

@@ -161,6 +161,11 @@ export const LONG_TESTS: readonly LongTest[] = [
     'manager/store proto src/api/codec manager/volumes manager/http-ingress agent/volumes',
   ),
   row(
+    'upgrade/either-leader',
+    60,
+    'src/api/swarm/capability.ts proto manager/feature manager/store manager/volumes manager/pushed-images src/daemon',
+  ),
+  row(
     'upgrade/mixed-cluster',
     120,
     'proto src/api manager/store manager/raft manager/dispatcher src/node src/platform src/ca',
