@@ -35,7 +35,7 @@ function rankCovering(tests: readonly LongTest[], changed: readonly string[]): r
   return [...new Set(rounds.flat())]
 }
 
-/** The tests that cover a path: those whose main subject it is first, then by the narrower subject, then the shorter. */
+/** The tests that cover a path: those whose main subject it is first, then by the deeper prefix, then the shorter. */
 export function testsOfPath(tests: readonly LongTest[], path: string): readonly LongTest[] {
   const own = tests.filter(({ file }) => path === file || path.startsWith(file.replace(/\.test\.ts$/, '/')))
   // A unit test or a page changes nothing that runs on hosts, unless a row names it.
