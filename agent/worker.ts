@@ -4,6 +4,7 @@ import type { Task, TaskStatus } from '../src/api/swarm/objects.ts'
 import { compareTaskStates, isAtLeast } from '../src/api/swarm/task-state.ts'
 import type { Clock } from '../src/base/clock.ts'
 import type { Logger } from '../src/base/logger.ts'
+import { poll } from '../src/base/poll.ts'
 import { TaskGroup } from '../src/base/task-group.ts'
 import type { Dependency, DependencyRef, Executor } from './exec/executor.ts'
 import { refOf } from './exec/executor.ts'
@@ -95,9 +96,11 @@ export class Worker implements AsyncDisposable {
     }
     for (const ref of this.#executor.provided()) this.#executor.withdraw(ref)
     // Networks are removed after their last container. Once the agent has stopped, nothing else would remove them.
-    const endMs = this.#clock.monotonicMs() + WITHDRAWAL_MS_MAX
-    while (this.#executor.provided().length > 0 && this.#clock.monotonicMs() < endMs)
-      await this.#clock.sleep(WITHDRAWAL_POLL_MS)
+    await poll(() => this.#executor.provided().length === 0, {
+      clock: this.#clock,
+      intervalMs: WITHDRAWAL_POLL_MS,
+      timeoutMs: WITHDRAWAL_MS_MAX,
+    })
   }
 
   /**

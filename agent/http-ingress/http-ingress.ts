@@ -5,6 +5,7 @@ import type { Clock } from '../../src/base/clock.ts'
 import { messageOf, ShoalError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import { Mutex } from '../../src/base/mutex.ts'
+import { poll } from '../../src/base/poll.ts'
 import { TaskGroup } from '../../src/base/task-group.ts'
 import type { Kernel } from '../kernel/kernel.ts'
 import type { IngressFiles } from './ingress-files.ts'
@@ -210,11 +211,11 @@ export class HttpIngress implements AsyncDisposable {
       this.#reloadedMs = clock.monotonicMs()
       this.#keeper.reload()
     }
-    const endMs = clock.monotonicMs() + START_LIMIT_MS
-    while ((await this.#control.description()) !== digest) {
-      if (!this.#keeper.isRunning() || clock.monotonicMs() > endMs) throw await this.#fault()
-      await clock.sleep(POLL_MS)
-    }
+    const outcome = await poll(
+      async () => ((await this.#control.description()) === digest ? 'serves' : !this.#keeper.isRunning() && 'ended'),
+      { clock, intervalMs: POLL_MS, timeoutMs: START_LIMIT_MS },
+    )
+    if (outcome !== 'serves') throw await this.#fault()
   }
 
   /** @throws `http-proxy-missing`, `http-proxy-failed` with HAProxy's own message */

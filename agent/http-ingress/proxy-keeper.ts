@@ -1,4 +1,5 @@
 import type { Clock } from '../../src/base/clock.ts'
+import { poll } from '../../src/base/poll.ts'
 import type { KernelProcesses } from '../kernel/kernel.ts'
 import type { IngressFiles } from './ingress-files.ts'
 
@@ -72,8 +73,7 @@ export class ProxyKeeper {
     this.#record = undefined
     if (record === undefined || !this.#isAlive(record)) return
     processes.kill(record.pid, SIGTERM)
-    const endMs = clock.monotonicMs() + END_LIMIT_MS
-    while (this.#isAlive(record) && clock.monotonicMs() < endMs) await clock.sleep(POLL_MS)
+    await poll(() => !this.#isAlive(record), { clock, intervalMs: POLL_MS, timeoutMs: END_LIMIT_MS })
   }
 
   #isAlive({ pid, startTicks }: KeeperRecord): boolean {

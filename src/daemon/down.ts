@@ -3,6 +3,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import type { Clock } from '../base/clock.ts'
 import { ShoalError } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
+import { poll } from '../base/poll.ts'
 import { signalProcess } from '../platform/processes/process-state.ts'
 import type { LiveConfig } from './config/live-config.ts'
 import { SERVICE_SETTINGS } from './config/settings/service-settings.ts'
@@ -32,7 +33,7 @@ export async function down(live: LiveConfig, logger: Logger, clock: Clock): Prom
     else if (execRoot === SERVICE_SETTINGS.execRoot.fallback && pid === undefined) await stopUnit(UNIT)
     if (pid !== undefined) {
       if (unit === undefined) signalProcess(pid, 'SIGTERM')
-      while (daemonPid(pidFile) === pid) await clock.sleep(POLL_MS)
+      await poll(() => daemonPid(pidFile) !== pid, { clock, intervalMs: POLL_MS })
     }
     await stopLeftovers(live, logger)
   } finally {

@@ -14,6 +14,7 @@ import type { NodeDescription, NodeEncryption } from '../api/swarm/objects.ts'
 import type { GenericResource } from '../api/swarm/specs.ts'
 import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/logger.ts'
+import { poll } from '../base/poll.ts'
 import type { Random } from '../base/random.ts'
 import type { RpcClient } from '../base/rpc.ts'
 import type { KvStore } from '../base/storage.ts'
@@ -154,7 +155,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
       parts.selfCheck.start(() => known.filter(manager => manager.nodeId !== nodeId).map(({ addr }) => addr))
     },
     untilReady: async signal => {
-      while (!agent.state.isConnected) await clock.sleep(READY_POLL_MS, signal)
+      await poll(() => agent.state.isConnected, { clock, signal, intervalMs: READY_POLL_MS })
     },
     get isConnected() {
       return agent.state.isConnected

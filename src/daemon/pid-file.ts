@@ -2,6 +2,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync, mkdirSync } from 'node
 import { dirname } from 'node:path'
 import type { Clock } from '../base/clock.ts'
 import { ShoalError } from '../base/errors.ts'
+import { poll } from '../base/poll.ts'
 import { processState } from '../platform/processes/process-state.ts'
 
 /** A part of the command line of every daemon. */
@@ -15,8 +16,11 @@ const EXIT_TIMEOUT_MS = 10_000
  * @throws ShoalError `already-running` when it belongs to another live daemon
  */
 export async function claimPidFile(path: string, clock: Clock): Promise<{ release(): void }> {
-  const endMs = clock.monotonicMs() + EXIT_TIMEOUT_MS
-  while (processState(pidIn(path), ARGUMENT) === 'exiting' && clock.monotonicMs() < endMs) await clock.sleep(POLL_MS)
+  await poll(() => processState(pidIn(path), ARGUMENT) !== 'exiting', {
+    clock,
+    intervalMs: POLL_MS,
+    timeoutMs: EXIT_TIMEOUT_MS,
+  })
   const pid = daemonPid(path)
   if (pid !== undefined && pid !== process.pid)
     throw new ShoalError(

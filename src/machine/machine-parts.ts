@@ -1,6 +1,7 @@
 import type { Clock } from '../base/clock.ts'
 import { messageOf, ShoalError } from '../base/errors.ts'
 import { Limiter } from '../base/limiter.ts'
+import { poll } from '../base/poll.ts'
 import type { Environment } from '../client/environment.ts'
 
 /** What the operations on machines need from their caller. */
@@ -27,19 +28,20 @@ export async function waitFor<T>(
   { clock, signal }: Pick<MachineParts, 'clock' | 'signal'>,
   look: () => Promise<T | undefined>,
 ): Promise<T> {
-  const endMs = clock.monotonicMs() + limitMs
-  for (;;) {
-    let reason = ''
+  let reason = ''
+  const check = async (): Promise<{ readonly found: T } | undefined> => {
+    reason = ''
     try {
       const found = await look()
-      if (found !== undefined) return found
+      if (found !== undefined) return { found }
     } catch (error) {
       reason = `: ${messageOf(error)}`
     }
-    if (clock.monotonicMs() > endMs)
-      throw new ShoalError('deadline-exceeded', 'machine-timeout', `timed out waiting for ${what}${reason}`)
-    await clock.sleep(POLL_MS, signal)
+    return undefined
   }
+  const result = await poll(check, { clock, signal, intervalMs: POLL_MS, timeoutMs: limitMs })
+  if (result !== undefined) return result.found
+  throw new ShoalError('deadline-exceeded', 'machine-timeout', `timed out waiting for ${what}${reason}`)
 }
 
 /**

@@ -9,6 +9,7 @@ import type { Clock } from '../base/clock.ts'
 import { ShoalError, messageOf } from '../base/errors.ts'
 import type { FrameLinkDialer } from '../base/frame-link.ts'
 import type { Logger } from '../base/logger.ts'
+import { poll } from '../base/poll.ts'
 import type { Random } from '../base/random.ts'
 import type { RpcClient } from '../base/rpc.ts'
 import { TaskGroup } from '../base/task-group.ts'
@@ -290,8 +291,7 @@ export async function endManager(execFolder: string, clock: Clock): Promise<bool
     const pid = managerPid(execFolder)
     if (pid === undefined) return true
     signalProcess(pid, signal)
-    const endMs = clock.monotonicMs() + timeoutMs
-    while (managerPid(execFolder) !== undefined && clock.monotonicMs() < endMs) await clock.sleep(START_POLL_MS)
+    await poll(() => managerPid(execFolder) === undefined, { clock, intervalMs: START_POLL_MS, timeoutMs })
   }
   return managerPid(execFolder) === undefined
 }

@@ -9,6 +9,7 @@ import type {
 } from '../../../src/api/engine/network-examination.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import type { Logger } from '../../../src/base/logger.ts'
+import { poll } from '../../../src/base/poll.ts'
 import type { Random } from '../../../src/base/random.ts'
 import type { NetworkKernel } from '../../kernel/network-kernel.ts'
 import type { HostFirewall } from '../bridge/host-firewall.ts'
@@ -128,10 +129,9 @@ export class NetworkExaminer {
     signal: AbortSignal,
   ): Promise<readonly NetworkFault[]> {
     const { clock, attachments } = this.#parts
-    const endMs = clock.monotonicMs() + NEWS_MS
     // The managers' newest table may still be on its way.
     const old = (): readonly string[] => (network.table.revision > Version ? [] : oldServices(network.table, Services))
-    while (old().length > 0 && clock.monotonicMs() < endMs) await clock.sleep(NEWS_POLL_MS, signal)
+    await poll(() => old().length === 0, { clock, signal, intervalMs: NEWS_POLL_MS, timeoutMs: NEWS_MS })
     const asked = await Promise.all(
       containers.slice(0, network.table.ingress ? 0 : ASKED_MAX).map(async id => {
         const container = attachments.members(network.id).find(member => member.container.id === id)?.container

@@ -5,6 +5,7 @@ import type { Duplex } from 'node:stream'
 import type { Volume } from '../../../src/api/swarm/objects.ts'
 import { settingsOf, volumeName } from '../../../src/api/swarm/volume/volume-labels.ts'
 import { createId } from '../../../src/base/ids.ts'
+import { poll } from '../../../src/base/poll.ts'
 import { dataFolderOf } from '../set-aside.ts'
 import type { TreeStore } from '../tree-store.ts'
 import { writersOf, type VolumeHost } from '../volume-host.ts'
@@ -185,12 +186,15 @@ export class LocalSource implements Source, AsyncDisposable {
 
   async #untilUnused(): Promise<void> {
     const { host, signal } = this.#options
-    const endMs = host.clock.monotonicMs() + STOP_WAIT_MS
-    for (let [writer] = await this.#writers(); writer !== undefined; [writer] = await this.#writers()) {
-      if (writer.service === '' || host.clock.monotonicMs() > endMs)
-        throw transferFailed(`container ${writer.name} on node ${host.hostname} still uses it`)
-      await host.clock.sleep(STOP_POLL_MS, signal)
+    let user: string | undefined
+    const isSettled = async (): Promise<boolean> => {
+      const [writer] = await this.#writers()
+      user = writer?.name
+      // Nothing will stop a container that belongs to no service.
+      return writer === undefined || writer.service === ''
     }
+    await poll(isSettled, { clock: host.clock, signal, intervalMs: STOP_POLL_MS, timeoutMs: STOP_WAIT_MS })
+    if (user !== undefined) throw transferFailed(`container ${user} on node ${host.hostname} still uses it`)
   }
 
   async #scan(volumeId: string, query: SurveyQuery): Promise<void> {

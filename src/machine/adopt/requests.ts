@@ -1,5 +1,6 @@
 import { ShoalError } from '../../base/errors.ts'
 import { Limiter } from '../../base/limiter.ts'
+import { poll } from '../../base/poll.ts'
 import type { AdoptParts } from './adopt-host.ts'
 
 /** Each poll lists all tasks, which costs a small manager the time that it needs to start them. */
@@ -31,26 +32,23 @@ export async function inParallel<T, R>(items: readonly T[], work: (item: T) => P
  * @param pending describes what has not happened yet
  * @returns what was still pending at the timeout; empty on success
  */
-export async function poll(
+export async function pollPending(
   { clock, signal }: AdoptParts,
   timeoutMs: number,
   pending: () => Promise<readonly string[]>,
 ): Promise<readonly string[]> {
-  const endMs = clock.monotonicMs() + timeoutMs
-  for (;;) {
-    const left = await pending()
-    if (left.length === 0 || clock.monotonicMs() > endMs) return left
-    await clock.sleep(POLL_MS, signal)
-  }
+  let left: readonly string[] = []
+  await poll(async () => (left = await pending()).length === 0, { clock, signal, intervalMs: POLL_MS, timeoutMs })
+  return left
 }
 
-/** As `poll`. @throws ShoalError `adopt-timeout` with what is still pending */
+/** As `pollPending`. @throws ShoalError `adopt-timeout` with what is still pending */
 export async function waitFor(
   parts: AdoptParts,
   timeoutMs: number,
   pending: () => Promise<readonly string[]>,
 ): Promise<void> {
-  const left = await poll(parts, timeoutMs, pending)
+  const left = await pollPending(parts, timeoutMs, pending)
   if (left.length > 0)
     throw new ShoalError(
       'deadline-exceeded',

@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import type { NodeRole } from '../../api/swarm/specs.ts'
 import { Backoff } from '../../base/backoff.ts'
+import { poll } from '../../base/poll.ts'
 import { isRetired, setAsideState, copyToSetAsideState, removeRetiredState } from '../retired-state.ts'
 import type { ManagerProcess } from '../manager-process.ts'
 import type { NodeLock } from '../node-lock.ts'
@@ -166,14 +167,10 @@ export class RoleChanges implements AsyncDisposable {
    */
   async #untilSettled(manager: ManagerProcess, signal: AbortSignal): Promise<boolean> {
     const { clock } = this.#own.parts
-    const endMs = clock.monotonicMs() + SETTLE_TIMEOUT_MS
-    while (!isRetired(this.#own.managerFolder)) {
-      // The manager then exits, retires its state, and restarts without one.
-      if ((await manager.status())?.raftId === 0) return true
-      if (clock.monotonicMs() > endMs) return false
-      await clock.sleep(SETTLE_POLL_MS, signal)
-    }
-    return true
+    // A manager without a Raft id exits, retires its state, and restarts without one.
+    const isSettled = async (): Promise<boolean> =>
+      isRetired(this.#own.managerFolder) || (await manager.status())?.raftId === 0
+    return (await poll(isSettled, { clock, signal, intervalMs: SETTLE_POLL_MS, timeoutMs: SETTLE_TIMEOUT_MS })) === true
   }
 
   /** A worker is never locked. */

@@ -1,4 +1,5 @@
 import type { ClusterVolumeSpec, Topology, Volume } from '../../../api/engine/engine-json.ts'
+import { poll } from '../../../base/poll.ts'
 import { printError, type CliContext } from '../../cli-context.ts'
 import { pairs } from '../../command/flag-lists.ts'
 import { size, text, type Flag, type FlagValues } from '../../command/flag.ts'
@@ -42,15 +43,14 @@ export function clusterSpecOf(flags: FlagValues<typeof CLUSTER_FLAGS>): ClusterV
 /** Waits a few seconds for the plugin, and warns if it has not created the volume. */
 export async function awaitCreation(context: CliContext, id: string): Promise<void> {
   const { clock, signal } = context
-  for (const endMs = clock.monotonicMs() + CREATION_WAIT_MS; ; await clock.sleep(CREATION_POLL_MS, signal)) {
+  const check = async (): Promise<true | string | undefined> => {
     const { ClusterVolume, Status } = await context.api().get<Volume>(`/volumes/${encodeURIComponent(id)}`)
-    if (ClusterVolume?.Info?.VolumeID !== undefined) return
-    const error = Status?.['Error']
-    if (typeof error !== 'string' && clock.monotonicMs() < endMs) continue
-    const reason = typeof error === 'string' ? error : 'its plugin has not answered'
-    printError(context, `WARNING: the volume is not created yet: ${reason}`)
-    return
+    if (ClusterVolume?.Info?.VolumeID !== undefined) return true
+    return typeof Status?.['Error'] === 'string' ? Status['Error'] : undefined
   }
+  const outcome = await poll(check, { clock, signal, intervalMs: CREATION_POLL_MS, timeoutMs: CREATION_WAIT_MS })
+  if (outcome !== true)
+    printError(context, `WARNING: the volume is not created yet: ${outcome ?? 'its plugin has not answered'}`)
 }
 
 function topologies(help: string): Flag<readonly Topology[]> {

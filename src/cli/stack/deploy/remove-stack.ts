@@ -1,5 +1,6 @@
 import type { StackChange } from '../../../api/engine/stack-json.ts'
 import type { Config, Secret, Task } from '../../../api/engine/swarm-json.ts'
+import { poll } from '../../../base/poll.ts'
 import { print, type CliContext } from '../../cli-context.ts'
 import { keepsStacks, ofStack, pathOf, stackServices } from './stack-services.ts'
 
@@ -12,8 +13,9 @@ export async function removeStack(context: CliContext, name: string, wait: boole
     ? await removeAtOnce(context, name)
     : await removeBySteps(context, name)
   if (!hasRemoved) context.stderr.write(`Nothing found in stack: ${name}\n`)
-  while (wait && (await api.get<readonly Task[]>('/tasks', { filters: ofStack(name) })).length > 0)
-    await context.clock.sleep(REMOVAL_POLL_MS, context.signal)
+  const isGone = async (): Promise<boolean> =>
+    (await api.get<readonly Task[]>('/tasks', { filters: ofStack(name) })).length === 0
+  if (wait) await poll(isGone, { clock: context.clock, signal: context.signal, intervalMs: REMOVAL_POLL_MS })
 }
 
 async function removeAtOnce(context: CliContext, name: string): Promise<boolean> {

@@ -8,7 +8,7 @@ import type { MoveRecord } from '../move-record.ts'
 import { pins, runningTasks } from '../plan/placement.ts'
 import type { PlannedService } from '../plan/service-needs.ts'
 import { isParked, parked, unparked, withConstraints } from '../plan/service-specs.ts'
-import { ifFound, inParallel, poll, waitFor } from '../requests.ts'
+import { ifFound, inParallel, pollPending, waitFor } from '../requests.ts'
 
 const SERVICE_NAME_LABEL = 'com.docker.swarm.service.name'
 const ENDED: readonly TaskState[] = ['complete', 'shutdown', 'failed', 'rejected', 'remove', 'orphaned']
@@ -77,7 +77,7 @@ export async function waitForPorts({ hosts }: Clusters, record: MoveRecord, part
     .map(({ Protocol, PublishedPort }) => `ss -Hln${Protocol === 'udp' ? 'u' : 't'} sport = :${Number(PublishedPort)}`)
   if (checks.length === 0) return
   await inParallel(hosts, async host =>
-    poll(parts, PORT_RELEASE_MS, async () =>
+    pollPending(parts, PORT_RELEASE_MS, async () =>
       (await host.run(`{ ${checks.join('; ')}; } 2>/dev/null || true`)).split('\n').filter(line => line !== ''),
     ),
   )
