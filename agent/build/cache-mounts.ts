@@ -1,9 +1,9 @@
-import { createHash } from 'node:crypto'
 import { chmod, chown, mkdir, readdir, rename, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { BuildCacheRecord } from '../../src/api/engine/build-request.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
+import { sha256Hex } from '../../src/system/sha256.ts'
 import { readJson, writeDurably } from '../disk/durable-file.ts'
 import { removeTree } from '../disk/remove-tree.ts'
 import { Mutex } from '../../src/base/mutex.ts'
@@ -142,7 +142,7 @@ export class CacheMounts {
   /** Picks the folder for a name. With sharing=private, a folder in use is skipped for the next free one. */
   async #choose(name: string, sharing: CacheSharing): Promise<string> {
     for (let copy = 0; ; copy++) {
-      const id = createHash('sha256').update(`${name}\0${copy}`).digest('hex').slice(0, 25)
+      const id = sha256Hex(`${name}\0${copy}`).slice(0, 25)
       if (sharing !== 'private' || (this.#folders.get(id)?.users ?? 0) === 0) return await Promise.resolve(id)
     }
   }

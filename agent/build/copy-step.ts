@@ -1,8 +1,8 @@
-import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { lstat, mkdir, utimes } from 'node:fs/promises'
 import { join, relative } from 'node:path'
 import { messageOf, ShoalError } from '../../src/base/errors.ts'
+import { sha256Hex } from '../../src/system/sha256.ts'
 import { ConfinedRoot } from '../engine/files/confined-root.ts'
 import { pathOf } from '../engine/files/file-name.ts'
 import type { FileTrees } from '../engine/files/file-trees.ts'
@@ -89,7 +89,7 @@ export async function planCopy(
   const chown = instruction.chown === undefined ? undefined : expand(instruction.chown)
   // With an empty variable the files keep their modes.
   const chmod = instruction.chmod === undefined ? undefined : expand(instruction.chmod) || undefined
-  const checksum = await checksumOfAll(sources, texts => createHash('sha256').update(texts.join(',')).digest('hex'))
+  const checksum = await checksumOfAll(sources, texts => sha256Hex(texts.join(',')))
   const options = [
     ...(chown === undefined ? [] : [`--chown=${chown}`]),
     ...(chmod === undefined ? [] : [`--chmod=${chmod}`]),

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto'
+import { sha256Hex } from '../../src/system/sha256.ts'
 import type { ImageConfigFile } from '../engine/image/image-config.ts'
 import type { ImageStore, StoredImage } from '../engine/image/image-store.ts'
 import type { StageConfig } from '../dockerfile/metadata.ts'
@@ -18,9 +18,7 @@ export interface StepResult {
 
 /** Cache key of a step, used together with its parent image. */
 export function buildKeyOf(createdBy: string, stage: StageConfig): string {
-  return createHash('sha256')
-    .update(JSON.stringify([createdBy, stage.author, sorted(stage.config)]))
-    .digest('hex')
+  return sha256Hex(JSON.stringify([createdBy, stage.author, sorted(stage.config)]))
 }
 
 /** Adds the image of a build step to the store, without a name. */

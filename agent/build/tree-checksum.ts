@@ -1,8 +1,8 @@
-import { createHash } from 'node:crypto'
 import { createReadStream, lstatSync, readFileSync, readlinkSync } from 'node:fs'
 import { lstat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { KnownFiles } from '../../src/api/engine/build-request.ts'
+import { createSha256, sha256Hex } from '../../src/system/sha256.ts'
 import { nameOf, namesIn, pathOf } from '../engine/files/file-name.ts'
 
 /** Files up to this size are read in one piece. */
@@ -63,7 +63,7 @@ export async function treeChecksum(
 
 /** The lines of ChecksumWalk, from an index. */
 class KnownLines {
-  readonly #hash = createHash('sha256')
+  readonly #hash = createSha256()
   readonly #index: KnownFiles
   readonly #choice: Choice
   /** Collected, since each call of the hash costs more than a line. */
@@ -102,7 +102,7 @@ function lineOf(name: string, mode: number, content: string, owner = ''): string
  * takes 20 times as much processor time.
  */
 class ChecksumWalk {
-  readonly #hash = createHash('sha256')
+  readonly #hash = createSha256()
   readonly #choice: Choice
   #turnBytes = 0
 
@@ -122,9 +122,7 @@ class ChecksumWalk {
     if (below === '' || !isExcluded(below)) {
       const what = stat.isFile()
         ? stat.size <= SMALL_BYTES
-          ? createHash('sha256')
-              .update(readFileSync(pathOf(path)))
-              .digest('hex')
+          ? sha256Hex(readFileSync(pathOf(path)))
           : await (this.#choice.checksumOf ?? contentChecksum)(path, stat.size)
         : stat.isSymbolicLink()
           ? nameOf(readlinkSync(pathOf(path), { encoding: 'buffer' }))
@@ -143,7 +141,7 @@ class ChecksumWalk {
 
 /** SHA-256 of a file, in hex. */
 export async function contentChecksum(path: string, sizeBytes: number): Promise<string> {
-  const hash = createHash('sha256')
+  const hash = createSha256()
   const highWaterMark = Math.max(1, Math.min(sizeBytes, READ_BYTES))
   for await (const chunk of createReadStream(pathOf(path), { highWaterMark })) hash.update(chunk as Buffer)
   return hash.digest('hex')

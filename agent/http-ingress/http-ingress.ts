@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto'
 import type { NetworkTable } from '../../src/api/swarm/dispatcher.ts'
 import type { Secret } from '../../src/api/swarm/objects.ts'
 import type { Clock } from '../../src/base/clock.ts'
@@ -7,6 +6,7 @@ import type { Logger } from '../../src/base/logger.ts'
 import { Mutex } from '../../src/base/mutex.ts'
 import { poll } from '../../src/base/poll.ts'
 import { TaskGroup } from '../../src/base/task-group.ts'
+import { sha256Hex } from '../../src/system/sha256.ts'
 import type { Kernel } from '../kernel/kernel.ts'
 import type { IngressFiles } from './ingress-files.ts'
 import { IngressCache, ingressState } from './ingress-state.ts'
@@ -258,7 +258,7 @@ function problemOf(error: unknown): string {
 /** Of all that only a reload changes. */
 function digestOf({ structure }: ProxyFiles): string {
   const parts = Object.entries(structure).filter(([name]) => !isLive(name))
-  return createHash('sha256').update(JSON.stringify(parts)).digest('hex').slice(0, 16)
+  return sha256Hex(JSON.stringify(parts)).slice(0, 16)
 }
 
 /** The running proxy tells this digest, so that a restarted daemon knows what it serves. */

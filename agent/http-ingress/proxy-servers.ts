@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto'
+import { sha256Hex } from '../../src/system/sha256.ts'
 
 /** A place for a task in a backend. Free ones have no address. */
 export interface ProxyServer {
@@ -27,7 +27,7 @@ const WEIGHT_DEFAULT = 100
 
 /** Unique for a host and path, and readable in logs and metrics. */
 export function backendName(serviceName: string, key: string): string {
-  const digest = createHash('sha256').update(key).digest('hex').slice(0, 8)
+  const digest = sha256Hex(key).slice(0, 8)
   return `${serviceName.replaceAll(/[^A-Za-z0-9_.-]/g, '_')}:${digest}`
 }
 

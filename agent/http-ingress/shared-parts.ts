@@ -1,5 +1,5 @@
-import { createHash } from 'node:crypto'
 import type { HttpRoute } from '../../src/api/swarm/http/http-route.ts'
+import { sha256Hex } from '../../src/system/sha256.ts'
 import type { ServerGroup } from './proxy-servers.ts'
 
 /**
@@ -47,5 +47,5 @@ export class SharedParts {
 }
 
 export function shortDigest(text: string): string {
-  return createHash('sha256').update(text).digest('hex').slice(0, 16)
+  return sha256Hex(text).slice(0, 16)
 }

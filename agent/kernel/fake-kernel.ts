@@ -1,7 +1,7 @@
-import { createHash } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import type { Duplex } from 'node:stream'
 import { ShoalError } from '../../src/base/errors.ts'
+import { sha256Hex } from '../../src/system/sha256.ts'
 import { CAPABILITIES } from './capabilities.ts'
 import { FakeMonitor } from './fake-monitor.ts'
 import type {
@@ -230,6 +230,6 @@ async function keepTar(path: string, input: AsyncIterable<Uint8Array> | undefine
   for await (const chunk of input ?? []) chunks.push(chunk)
   const tar = Buffer.concat(chunks)
   if (path !== '') writeFileSync(path, tar)
-  const digest = createHash('sha256').update(tar).digest('hex')
+  const digest = sha256Hex(tar)
   return { code: 0, stdout: Buffer.from(`${digest} ${tar.length} 0\n`), stderr: Buffer.alloc(0) }
 }

@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto'
 import type { NetworkCreateRequest } from '../../src/api/engine/engine-json.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
@@ -6,6 +5,7 @@ import { createHexId } from '../../src/base/ids.ts'
 import { familyOf, formatIpSubnet, parseIpSubnet } from '../../src/base/ip-address.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Random } from '../../src/base/random.ts'
+import { sha256Hex } from '../../src/system/sha256.ts'
 import type { NetworkKernel } from '../kernel/network-kernel.ts'
 import { needBridgeFilter } from './bridge/bridge-filter.ts'
 import { BridgeNetwork } from './bridge/bridge-network.ts'
@@ -408,6 +408,6 @@ function subnetsOf(record: NetworkRecord): readonly string[] {
 }
 
 function ulaOf(id: string): string {
-  const hex = createHash('sha256').update(id).digest('hex')
+  const hex = sha256Hex(id)
   return formatIpSubnet(parseIpSubnet(`fd${hex.slice(0, 2)}:${hex.slice(2, 6)}:${hex.slice(6, 10)}::/48`))
 }

@@ -1,5 +1,5 @@
-import { createHash } from 'node:crypto'
 import type { RootCa } from '../api/swarm/objects.ts'
+import { sha256 } from '../system/sha256.ts'
 import { issuerInfo } from './node-certificate.ts'
 import type { RootCaKeyPair } from './root-ca.ts'
 
@@ -30,7 +30,7 @@ export function authorityOf({ certPem, keyPem, rotation }: RootCa): Authority {
 
 /** Identifies a public key (DER SubjectPublicKeyInfo) in the cluster's state: its SHA-256. */
 export function keyDigest(publicKey: Uint8Array): Uint8Array {
-  return Uint8Array.from(createHash('sha256').update(publicKey).digest())
+  return Uint8Array.from(sha256(publicKey))
 }
 
 /** Key digest of the signing root. */

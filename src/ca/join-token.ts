@@ -1,7 +1,8 @@
-import { createHash, timingSafeEqual } from 'node:crypto'
+import { timingSafeEqual } from 'node:crypto'
 import { ShoalError } from '../base/errors.ts'
 import { toBase36 } from '../base/ids.ts'
 import type { Random } from '../base/random.ts'
+import { sha256 } from '../system/sha256.ts'
 import { rootDigest } from './root-ca.ts'
 
 /** The parts of a join token. `secret` selects the role: a cluster has one token for workers and one for managers. */
@@ -28,7 +29,7 @@ export function parseJoinToken(token: string): JoinToken {
 
 /** Compares in constant time, for any lengths. An empty token never matches. */
 export function equalTokens(given: string, expected: string): boolean {
-  const digest = (text: string): Buffer => createHash('sha256').update(text).digest()
+  const digest = (text: string): Buffer => sha256(text)
   return timingSafeEqual(digest(given), digest(expected)) && given !== ''
 }
 

@@ -1,8 +1,9 @@
-import { createHash, createPrivateKey, generateKeyPairSync, X509Certificate } from 'node:crypto'
+import { createPrivateKey, generateKeyPairSync, X509Certificate } from 'node:crypto'
 import { Certificate } from '@peculiar/asn1-x509'
 import { ShoalError } from '../base/errors.ts'
 import { toBase36 } from '../base/ids.ts'
 import type { Random } from '../base/random.ts'
+import { sha256 } from '../system/sha256.ts'
 import { fromDer, toDer } from './asn1.ts'
 import { encodeName, issueCertificate, signatureAlgorithm, subjectKeyIdOf } from './certificate.ts'
 import { splitPemCertificates } from './pem.ts'
@@ -107,5 +108,5 @@ export function crossSign(
 
 /** The digest that join tokens carry: SHA-256 of the root's PEM text, 50 digits of base 36. */
 export function rootDigest(certPem: string): string {
-  return toBase36(Uint8Array.from(createHash('sha256').update(`${certPem.trim()}\n`).digest()), DIGEST_WIDTH)
+  return toBase36(Uint8Array.from(sha256(`${certPem.trim()}\n`)), DIGEST_WIDTH)
 }

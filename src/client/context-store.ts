@@ -65,7 +65,7 @@ export class ContextStore {
 
   /** Directories are named by the hash of the context's name. */
   async placeOf(name: string): Promise<{ readonly MetadataPath: string; readonly TLSPath: string }> {
-    const { sha256Hex } = await import('../platform/files/sha256.ts')
+    const { sha256Hex } = await import('../system/sha256.ts')
     const id = sha256Hex(name)
     return { MetadataPath: join(this.#meta, id), TLSPath: join(this.#tls, id) }
   }

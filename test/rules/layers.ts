@@ -5,6 +5,7 @@
  */
 export const LAYERS: readonly (readonly [folder: string, mayImport: readonly string[]])[] = [
   ['src/base', []],
+  ['src/system', ['src/base']],
   ['src/api', ['src/base']],
   ['src/ca', ['src/base', 'src/api']],
   ['src/platform', ['src/base']],
@@ -90,6 +91,11 @@ export const IMPLEMENTATIONS: readonly (readonly [folder: string, callers: reado
   ['src/platform', ['src/node', 'src/daemon', 'src/client', 'src/cli', 'test']],
   ['agent/kernel/linux', ['src/daemon', 'test']],
 ]
+/** Who may import each file of src/system, in place of LAYERS: those who may import the modules that it wraps. */
+const HOST_SIDE = ['src/system', 'src/platform', 'src/client', 'src/machine', 'src/cli', 'src/node', 'src/daemon']
+export const SYSTEM_USERS: Readonly<Record<string, readonly string[]>> = {
+  'src/system/sha256.ts': [...HOST_SIDE, 'src/ca', 'src/dashboard/gate', 'manager/stack', 'agent'],
+}
 /**
  * Every dependency has one home, so replacing it touches one folder. Unlisted packages are refused; so manager/ runs
  * whole in the simulator.
@@ -119,7 +125,7 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
   [/^(preact|@xterm)(\/|$)/, ['src/dashboard/page']],
   [/^koffi$/, ['agent/kernel/linux']],
   [/^node:(assert|assert\/strict|util)$/, ['']],
-  [/^node:crypto$/, ['src/ca', 'src/platform', 'agent', 'manager/stack', 'src/machine']],
+  [/^node:crypto$/, ['src/system', 'src/ca', 'src/platform', 'agent', 'manager/stack', 'src/machine']],
   [/^node:(crypto|fs|fs\/promises|http|https|net|path|stream|zlib)$/, ['src/dashboard/gate']],
   [/^node:module$/, ['src/platform/log']],
   [/^node:(v8|vm)$/, ['src/platform/processes']],

@@ -5,7 +5,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { dirname, join, normalize } from 'node:path'
 import ts from 'typescript'
-import { HOMES, IMPLEMENTATIONS, LAYERS } from './layers.ts'
+import { HOMES, IMPLEMENTATIONS, LAYERS, SYSTEM_USERS } from './layers.ts'
 
 const AMBIENT_PARTS = [
   /Date\.now|performance\.now|AbortSignal\.timeout|setTimeout|setInterval|setImmediate/,
@@ -90,6 +90,8 @@ function folderOf(path: string): string {
 }
 
 function mayImport(from: string, to: string): boolean {
+  const users = SYSTEM_USERS[to]
+  if (users !== undefined) return users.some(folder => from.startsWith(`${folder}/`))
   const fromFolder = folderOf(from)
   const toFolder = folderOf(to)
   for (const [folder, callers] of IMPLEMENTATIONS) {

@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto'
 import { mkdir, readdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { BuildCacheRecord, ContextFolder } from '../../../src/api/engine/build-request.ts'
@@ -9,6 +8,7 @@ import type {
   Shards,
 } from '../../../src/api/engine/client-folders.ts'
 import type { Clock } from '../../../src/base/clock.ts'
+import { createSha256, sha256Hex } from '../../../src/system/sha256.ts'
 import { readJson, writeDurably } from '../../disk/durable-file.ts'
 import { removeTree } from '../../disk/remove-tree.ts'
 import { readBootId } from '../boot-id.ts'
@@ -65,7 +65,7 @@ export class KeptFolders implements ClientFolders {
   }
 
   async use(key: string, name: string, receiver: FolderReceiver): Promise<ContextFolder | undefined> {
-    const id = createHash('sha256').update(`${key}\0${name}`).digest('hex').slice(0, ID_LENGTH)
+    const id = sha256Hex(`${key}\0${name}`).slice(0, ID_LENGTH)
     if (this.#inUse.has(id)) return undefined
     this.#inUse.add(id)
     try {
@@ -196,7 +196,7 @@ async function* hashed(
   update: FileListUpdate,
 ): AsyncIterable<ClientFileContents> {
   for await (const { stat, contents } of files) {
-    const hash = createHash('sha256')
+    const hash = createSha256()
     const read = async function* (): AsyncIterable<Uint8Array> {
       for await (const piece of contents) {
         hash.update(piece)

@@ -1,5 +1,5 @@
 import { createReadStream } from 'node:fs'
-import { createHash } from 'node:crypto'
+import { sha256Digest } from '../../../src/system/sha256.ts'
 import type { ImageStore, StoredImage } from '../../engine/image/image-store.ts'
 import type { KernelProcesses } from '../../kernel/kernel.ts'
 import { compressedLayer, zstdLayer } from '../../engine/registry/compressed-layer.ts'
@@ -87,7 +87,7 @@ export async function openImageBlobs(
 }
 
 export function blobOf(bytes: Uint8Array, mediaType: string): Blob {
-  const digest = `sha256:${createHash('sha256').update(bytes).digest('hex')}`
+  const digest = sha256Digest(bytes)
   const read = async function* (): AsyncIterable<Uint8Array> {
     yield bytes
   }

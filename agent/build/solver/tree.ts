@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto'
+import { sha256Hex } from '../../../src/system/sha256.ts'
 
 /** A file system of a build: layers, and the cache key of what made them. */
 export interface Tree {
@@ -17,5 +17,5 @@ export function treeOfImage({ diffIds }: { readonly diffIds: readonly string[] }
 
 /** Cache key of a step: a digest of everything that its result depends on. */
 export function keyOf(...facts: readonly unknown[]): string {
-  return createHash('sha256').update(JSON.stringify(facts)).digest('hex')
+  return sha256Hex(JSON.stringify(facts))
 }

@@ -1,5 +1,5 @@
-import { createHash } from 'node:crypto'
 import { hasCode, ShoalError } from '../../../src/base/errors.ts'
+import { sha256Digest } from '../../../src/system/sha256.ts'
 import { booleanFilter, checkFilters, matchesPruneLabels } from '../filters.ts'
 import type { ImageUse } from './image-json.ts'
 import { familiarKey, parseReference, referenceKey } from '../../../src/api/engine/image-reference.ts'
@@ -211,9 +211,7 @@ function chainIds(image: StoredImage): readonly string[] {
   const chains: string[] = []
   for (const diffId of image.diffIds) {
     const below = chains.at(-1)
-    chains.push(
-      below === undefined ? diffId : `sha256:${createHash('sha256').update(`${below} ${diffId}`).digest('hex')}`,
-    )
+    chains.push(below === undefined ? diffId : sha256Digest(`${below} ${diffId}`))
   }
   return chains
 }

@@ -1,8 +1,8 @@
-import { createHash } from 'node:crypto'
 import { mkdir, readdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { messageOf, ShoalError } from '../../../src/base/errors.ts'
 import type { Logger } from '../../../src/base/logger.ts'
+import { sha256Digest } from '../../../src/system/sha256.ts'
 import { damagedRecord, readJson, removeUnfinished, writeDurably } from '../../disk/durable-file.ts'
 import { Mutex } from '../../../src/base/mutex.ts'
 import { parseImageConfig, type ImageConfigFile } from './image-config.ts'
@@ -277,7 +277,7 @@ export class ImageStore {
         `the layer ${missing} is missing or damaged in ${this.layers.directory(missing)}; pull or load the image again`,
       )
     const sizeBytes = layers.reduce((sum, layer) => sum + (layer?.sizeBytes ?? 0), 0)
-    return { id: `sha256:${createHash('sha256').update(bytes).digest('hex')}`, file, diffIds, sizeBytes, origin }
+    return { id: sha256Digest(bytes), file, diffIds, sizeBytes, origin }
   }
 
   async #rename(change: (names: ReadonlyMap<string, string>) => ReadonlyMap<string, string>): Promise<void> {

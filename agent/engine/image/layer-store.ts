@@ -1,10 +1,10 @@
-import { createHash } from 'node:crypto'
 import { createReadStream, existsSync } from 'node:fs'
 import { link, mkdir, open, readdir, rename, rm, stat, type FileHandle } from 'node:fs/promises'
 import { join } from 'node:path'
 import { hasCode, isDiskFull, messageOf, ShoalError } from '../../../src/base/errors.ts'
 import { createHexId } from '../../../src/base/ids.ts'
 import type { Random } from '../../../src/base/random.ts'
+import { createSha256 } from '../../../src/system/sha256.ts'
 import type { Kernel } from '../../kernel/kernel.ts'
 import { diskFull, makeDirectory, readJson, removeUnfinished, writeDurably } from '../../disk/durable-file.ts'
 import { removeSmall } from '../../disk/remove-small.ts'
@@ -300,7 +300,7 @@ export class LayerStore {
 
   /** Yields the layer's uncompressed tar. @throws `layer-damaged` at the end when the digest does not match */
   async *tar(diffId: string): AsyncIterable<Uint8Array> {
-    const hash = createHash('sha256')
+    const hash = createSha256()
     const damaged = (found: string, cause?: unknown): ShoalError =>
       new ShoalError(
         'internal',

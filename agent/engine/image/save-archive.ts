@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto'
 import { createReadStream, createWriteStream } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -6,6 +5,7 @@ import { PassThrough, Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { pack, type Pack } from 'tar-stream'
 import { familiarKey } from '../../../src/api/engine/image-reference.ts'
+import { sha256Digest } from '../../../src/system/sha256.ts'
 import type { ImageStore, StoredImage } from './image-store.ts'
 
 export interface SavedImage {
@@ -39,7 +39,7 @@ export function saveArchive(images: readonly SavedImage[], store: ImageStore, sc
       const config = await store.configBytes(image.id)
       await addFile(tar, blobName(image.id), config)
       const manifest = Buffer.from(JSON.stringify(ociManifest(image, config.length, layerBytes)))
-      await addFile(tar, blobName(digestOf(manifest)), manifest)
+      await addFile(tar, blobName(sha256Digest(manifest)), manifest)
       descriptors.push(...indexEntries(manifest, keys))
     }
     await addFile(
@@ -81,7 +81,7 @@ function layerDescriptor(diffId: string, layerBytes: ReadonlyMap<string, number>
 
 /** Index entries of an image, one for each name, or a single one without a name. */
 function indexEntries(manifest: Buffer, keys: readonly string[]): readonly unknown[] {
-  const descriptor = { mediaType: OCI.manifest, digest: digestOf(manifest), size: manifest.length }
+  const descriptor = { mediaType: OCI.manifest, digest: sha256Digest(manifest), size: manifest.length }
   if (keys.length === 0) return [descriptor]
   return keys.map(key => ({
     ...descriptor,
@@ -160,9 +160,6 @@ function addDirectory(tar: Pack, name: string): Promise<void> {
   })
 }
 
-function digestOf(bytes: Uint8Array): string {
-  return `sha256:${createHash('sha256').update(bytes).digest('hex')}`
-}
 function blobName(digest: string): string {
   return `blobs/sha256/${hex(digest)}`
 }

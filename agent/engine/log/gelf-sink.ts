@@ -1,5 +1,5 @@
-import { createHash } from 'node:crypto'
 import { deflateSync, gzipSync } from 'node:zlib'
+import { createSha256 } from '../../../src/system/sha256.ts'
 import { formatGelf, gelfDatagrams } from './gelf-message.ts'
 import type { GelfPlan } from './gelf-options.ts'
 import { connectionSink, LogConnection } from './log-connection.ts'
@@ -25,7 +25,7 @@ function datagramsOf(plan: GelfPlan, hostname: string): (message: LogMessage) =>
   return message => {
     const text = formatGelf(plan, hostname, message)
     if (text === undefined) return []
-    const id = createHash('sha256').update(`${hostname} ${message.atNs} ${count++} `).update(text).digest()
+    const id = createSha256().update(`${hostname} ${message.atNs} ${count++} `).update(text).digest()
     return gelfDatagrams(compress(plan, text), id.subarray(0, ID_LENGTH))
   }
 }

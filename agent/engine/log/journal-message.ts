@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto'
+import { sha256Hex } from '../../../src/system/sha256.ts'
 import { formatTime } from './format-time.ts'
 import type { LinePart, LogMessage } from './log-sink.ts'
 
@@ -25,7 +25,7 @@ export class JournalSequence {
 
   /** @param run differs from that of all other runs */
   constructor(run: string) {
-    this.#epoch = createHash('sha256').update(run).digest('hex')
+    this.#epoch = sha256Hex(run)
   }
 
   next(): Readonly<Record<string, string>> {

@@ -1,10 +1,10 @@
-import { createHash } from 'node:crypto'
 import { createReadStream, createWriteStream } from 'node:fs'
 import { rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Readable, Transform, type Writable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
+import { createSha256 } from '../../../src/system/sha256.ts'
 import type { KernelProcesses } from '../../kernel/kernel.ts'
 import type { LayerStore } from '../image/layer-store.ts'
 
@@ -23,7 +23,7 @@ export async function compressedLayer(
 ): Promise<CompressedLayer> {
   if ((await layers.compression(diffId)) === 'gzip') {
     const path = layers.blobPath(diffId)
-    const hash = createHash('sha256')
+    const hash = createSha256()
     for await (const chunk of createReadStream(path, { highWaterMark: 1 << 18, signal })) hash.update(chunk as Buffer)
     return {
       path,
@@ -57,7 +57,7 @@ async function writeLayer(
   }
   try {
     const path = join(directory, 'layer')
-    const hash = createHash('sha256')
+    const hash = createSha256()
     let sizeBytes = 0
     const meter = new Transform({
       transform(chunk: Buffer, _encoding, done) {

@@ -1,6 +1,6 @@
-import { createHash } from 'node:crypto'
 import { existsSync, readFileSync } from 'node:fs'
 import type { Clock } from '../../../src/base/clock.ts'
+import { sha256Hex } from '../../../src/system/sha256.ts'
 import { compactFilter } from './compact-filter.ts'
 
 /** Limit for waiting until another start has compiled the filter. */
@@ -22,7 +22,7 @@ export class FilterCache {
    * it at `path`. Of several starts with new rules the first compiles, and the others wait for it.
    */
   async start<T>(rules: unknown, path: string, start: (filter: string | undefined) => Promise<T>): Promise<T> {
-    const key = createHash('sha256').update(JSON.stringify(rules)).digest('hex')
+    const key = sha256Hex(JSON.stringify(rules))
     const other = this.#compiling.get(key)
     if (other !== undefined) await this.#waitFor(other)
     const filter = this.#filters.get(key)

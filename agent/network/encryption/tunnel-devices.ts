@@ -1,5 +1,5 @@
-import { createHash } from 'node:crypto'
 import type { EncryptionPeer } from '../../../src/api/engine/overlay.ts'
+import { sha256Hex } from '../../../src/system/sha256.ts'
 import type { NetworkKernel } from '../../kernel/network-kernel.ts'
 import type { LivePeer, PeerSettings } from '../../kernel/wireguard.ts'
 import type { OwnKey } from './own-keys.ts'
@@ -22,7 +22,7 @@ export class TunnelDevices {
     this.#kernel = kernel
     this.#netns = netns
     // wireguard-go needs device names that are unique on the machine, and tests run several hosts on one.
-    this.#prefix = `shw${createHash('sha256').update(netns).digest('hex').slice(0, 8)}`
+    this.#prefix = `shw${sha256Hex(netns).slice(0, 8)}`
   }
 
   nameOf({ generation }: OwnKey): string {

@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto'
 import { make } from '../../../src/api/codec/codec.ts'
 import { BACKUP_NODE_RPC, VOLUME_NODE_RPC } from '../../../src/api/codec/methods.ts'
 import type { ClaimBackupResponse, ReportBackupRequest } from '../../../src/api/swarm/backups.ts'
@@ -8,6 +7,7 @@ import { volumeName } from '../../../src/api/swarm/volume/volume-labels.ts'
 import type { TransferStep } from '../../../src/api/swarm/volumes.ts'
 import { messageOf, ShoalError } from '../../../src/base/errors.ts'
 import type { RpcCallOptions, RpcMethod } from '../../../src/base/rpc.ts'
+import { sha256Hex } from '../../../src/system/sha256.ts'
 import type { VolumeWriter } from '../volume-host.ts'
 import type { LatestVolumes, TakeSnapshot, TreeFolders, VolumeJob } from '../volume-job.ts'
 import { findBackups } from './backup-tags.ts'
@@ -81,7 +81,7 @@ async function backUp(
     onProgress(0, 0)
     const restic = new Restic(parts.host, parseBackupSettings(settings))
     const volumeIds = volumes.map(({ id }) => id).sort()
-    const series = createHash('sha256').update(volumeIds.join()).digest('hex').slice(0, 12)
+    const series = sha256Hex(volumeIds.join()).slice(0, 12)
     const labels = { hostname: volumes[0]?.hostname ?? '', clusterId, series, volumeIds, services, images }
     const saved = await saveBackup(
       restic,

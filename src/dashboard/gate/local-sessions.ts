@@ -1,6 +1,6 @@
-import { createHash } from 'node:crypto'
 import type { Session } from '../../api/dashboard/access.ts'
 import type { Random } from '../../base/random.ts'
+import { sha256 } from '../../system/sha256.ts'
 import type { Sessions, Visitor } from './sessions.ts'
 
 const SECRET_BYTES = 32
@@ -48,5 +48,5 @@ export class LocalSessions implements Sessions {
 }
 
 function digestOf(secret: string): string {
-  return createHash('sha256').update(secret).digest('base64')
+  return sha256(secret).toString('base64')
 }

@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { readFile, stat } from 'node:fs/promises'
 import type { IncomingMessage, ServerResponse } from 'node:http'
@@ -6,6 +5,7 @@ import { join, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { gzip } from 'node:zlib'
 import { ShoalError } from '../../base/errors.ts'
+import { sha256 } from '../../system/sha256.ts'
 import { TERMINAL_HEADERS } from './security-headers.ts'
 
 const HTML = 'text/html; charset=utf-8'
@@ -84,7 +84,7 @@ export class PageFiles {
     if (known?.stamp === stamp) return known
     const plain = await readFile(path)
     // Weak, because both encodings share it.
-    const etag = `W/"${createHash('sha256').update(plain).digest('base64url').slice(0, 22)}"`
+    const etag = `W/"${sha256(plain).toString('base64url').slice(0, 22)}"`
     const loaded = { stamp, etag, plain, compressed: await promisify(gzip)(plain) }
     this.#loaded.set(name, loaded)
     return loaded

@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto'
 import { mkdtemp, open, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, posix } from 'node:path'
@@ -7,6 +6,7 @@ import { pipeline } from 'node:stream/promises'
 import zlib from 'node:zlib'
 import { extract } from 'tar-stream'
 import { ShoalError } from '../../base/errors.ts'
+import { createSha256 } from '../../system/sha256.ts'
 
 /** Limits for configurations and manifests, which are read into memory: for one, and for all of an archive. */
 const JSON_BYTES_MAX = 8 * 1024 * 1024
@@ -105,7 +105,7 @@ async function spool(
   const folder = await mkdtemp(join(tmpdir(), 'shoal-push-'))
   const file = await open(join(folder, 'layer'), 'a+').finally(() => rm(folder, { recursive: true, force: true }))
   try {
-    const hash = createHash('sha256')
+    const hash = createSha256()
     for await (const chunk of content) {
       hash.update(chunk)
       await file.appendFile(chunk)

@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { constants, createGzip } from 'node:zlib'
@@ -7,6 +6,7 @@ import { familiarKey, parseReference, referenceKey } from '../../api/engine/imag
 import type { BlobList, PushImageResponse } from '../../api/engine/pushed-image-json.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { ApiClient } from '../../client/api-client.ts'
+import { sha256Digest } from '../../system/sha256.ts'
 import { sendLayers, unusable } from './image-archive.ts'
 import { askSwarm } from './swarm-images.ts'
 
@@ -61,7 +61,7 @@ export async function pushImage(reference: string, parts: PushParts): Promise<Pu
     }
     const documents = await sendLayers(archive, { layers, wanted, send }).finally(() => archive.destroy())
     const bytes = findConfig(documents, image)
-    config = digestOf(bytes)
+    config = sha256Digest(bytes)
     if ((await findMissing([config])).length > 0) sentBytes += await sendBlob(config, [bytes], parts)
   }
   const body = { Name: name, Config: config }
@@ -113,11 +113,7 @@ function findConfig(documents: readonly Buffer[], { Id, RootFS, Architecture }: 
       String(rootfs.diff_ids ?? []) === String(RootFS?.Layers ?? [])
     )
   }
-  const config = documents.find(bytes => digestOf(bytes) === Id && isOfImage(bytes)) ?? documents.find(isOfImage)
+  const config = documents.find(bytes => sha256Digest(bytes) === Id && isOfImage(bytes)) ?? documents.find(isOfImage)
   if (config === undefined) throw unusable('it lacks the configuration of the image')
   return config
-}
-
-function digestOf(bytes: Uint8Array): string {
-  return `sha256:${createHash('sha256').update(bytes).digest('hex')}`
 }

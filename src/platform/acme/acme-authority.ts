@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto'
 import { Agent } from 'node:https'
 import type * as Acme from 'acme-client'
 import type {
@@ -8,6 +7,7 @@ import type {
   IssuedCertificate,
 } from '../../base/certificate-authority.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
+import { sha256 } from '../../system/sha256.ts'
 
 const REQUEST_TIMEOUT_MS = 30_000
 /** Pauses between questions whether a challenge was checked: some two minutes in all. */
@@ -28,7 +28,7 @@ export class AcmeAuthority implements CertificateAuthority {
     const key = await crypto.createPrivateEcdsaKey('P-256')
     // RFC 7638: the members of the key in their order, without white space.
     const { crv, kty, x, y } = crypto.getJwk(key) as Acme.EcdsaPublicJwk
-    const thumbprint = createHash('sha256').update(JSON.stringify({ crv, kty, x, y })).digest('base64url')
+    const thumbprint = sha256(JSON.stringify({ crv, kty, x, y })).toString('base64url')
     return { keyPem: key.toString(), thumbprint }
   }
 

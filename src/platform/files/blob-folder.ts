@@ -1,8 +1,9 @@
-import { createHash, randomUUID } from 'node:crypto'
+import { randomUUID } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { mkdir, open, readdir, rename, rm, stat, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
 import { hasCode, ShoalError } from '../../base/errors.ts'
+import { createSha256 } from '../../system/sha256.ts'
 
 /** Name of the folder in DATA/swarm. */
 export const BLOB_FOLDER = 'images'
@@ -38,7 +39,7 @@ export class BlobFolder {
 
   /** Whether the blob is there and has its digest. A damaged one is deleted. */
   async verify(digest: string): Promise<boolean> {
-    const hash = createHash('sha256')
+    const hash = createSha256()
     try {
       for await (const chunk of this.read(digest)) hash.update(chunk)
     } catch (error) {
@@ -78,7 +79,7 @@ export class BlobFolder {
 
   /** @returns the digest of the content */
   async #writePart(path: string, chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<string> {
-    const hash = createHash('sha256')
+    const hash = createSha256()
     await this.#checkSpace()
     const file = await open(path, 'ax', 0o600)
     try {

@@ -1,7 +1,7 @@
-import { createHash } from 'node:crypto'
 import type { BuildStatus, BuildTime, BuildVertex, BuildWarning } from '../../../../src/api/buildkit/control.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import type { Clock } from '../../../../src/base/clock.ts'
+import { sha256Digest } from '../../../../src/system/sha256.ts'
 import { ProgressQueue } from './progress-queue.ts'
 
 const STDOUT = 1
@@ -44,7 +44,7 @@ export class BuildProgress {
   }
 
   begin(name: string): ProgressStep {
-    const digest = `sha256:${createHash('sha256').update(`${this.#ref} ${++this.#steps}`).digest('hex')}`
+    const digest = sha256Digest(`${this.#ref} ${++this.#steps}`)
     let vertex: BuildVertex = make('BuildVertex', { digest, name, started: timeOf(this.#clock) })
     const tell = (change: Partial<BuildVertex>): void => {
       vertex = { ...vertex, ...change }

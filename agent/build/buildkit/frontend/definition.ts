@@ -1,8 +1,8 @@
-import { createHash } from 'node:crypto'
 import type { BuildDefinition } from '../../../../src/api/buildkit/gateway.ts'
 import type { LlbOperation, LlbSource } from '../../../../src/api/buildkit/llb.ts'
 import { decode, encode } from '../../../../src/api/codec/codec.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
+import { sha256Digest } from '../../../../src/system/sha256.ts'
 import { notSupported } from './frontend-request.ts'
 
 /** Scheme of images that this host has built: clients hand them from one build to another. */
@@ -11,9 +11,12 @@ const BUILT = 'shoal-image://'
 /** The definition of an image that was built here. */
 export function definitionOf(imageId: string): BuildDefinition {
   const source = encode('LlbOperation', { source: { identifier: `${BUILT}${imageId}` } })
-  const digest = digestOf(source)
+  const digest = sha256Digest(source)
   const result = encode('LlbOperation', { inputs: [{ digest }] })
-  return { def: [source, result], metadata: { [digest]: { description: {} }, [digestOf(result)]: { description: {} } } }
+  return {
+    def: [source, result],
+    metadata: { [digest]: { description: {} }, [sha256Digest(result)]: { description: {} } },
+  }
 }
 
 /** The id in a source of definitionOf(). */
@@ -33,7 +36,7 @@ export interface Source extends LlbSource {
  * @throws `not-supported` (not-implemented), `malformed-message`
  */
 export function sourceOf({ def }: BuildDefinition): Source {
-  const operations = new Map(def.map(bytes => [digestOf(bytes), decode('LlbOperation', bytes)]))
+  const operations = new Map(def.map(bytes => [sha256Digest(bytes), decode('LlbOperation', bytes)]))
   const inputOf = (operation: LlbOperation | undefined): LlbOperation | undefined =>
     operations.get(operation?.inputs[0]?.digest ?? '')
   const result = inputOf([...operations.values()].at(-1))
@@ -50,8 +53,4 @@ export function sourceOf({ def }: BuildDefinition): Source {
   )
     throw notSupported('a graph of operations (LLB) other than one source')
   return { ...archive, isUnpacked: true }
-}
-
-function digestOf(bytes: Uint8Array): string {
-  return `sha256:${createHash('sha256').update(bytes).digest('hex')}`
 }

@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto'
 import { mkdir, readdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type {
@@ -10,6 +9,7 @@ import type {
 import { decode, encode, make } from '../../../../src/api/codec/codec.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import { Mutex } from '../../../../src/base/mutex.ts'
+import { sha256Hex } from '../../../../src/system/sha256.ts'
 import { removeUnfinished, writeDurably } from '../../../disk/durable-file.ts'
 import type { ProgressQueue } from '../control/progress-queue.ts'
 
@@ -143,7 +143,7 @@ export class BuildHistory {
 
   /** Clients choose the refs, so these are no file names. */
   #pathOf(ref: string): string {
-    return join(this.#root, createHash('sha256').update(ref).digest('hex').slice(0, 32))
+    return join(this.#root, sha256Hex(ref).slice(0, 32))
   }
 }
 

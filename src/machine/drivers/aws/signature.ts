@@ -1,4 +1,5 @@
-import { createHash, createHmac } from 'node:crypto'
+import { createHmac } from 'node:crypto'
+import { sha256Hex } from '../../../system/sha256.ts'
 
 export interface AwsCredentials {
   readonly accessKeyId: string
@@ -12,7 +13,6 @@ export interface SignedPost {
   readonly body: string
 }
 
-const sha256 = (text: string): string => createHash('sha256').update(text).digest('hex')
 const hmac = (key: Buffer, text: string): Buffer => createHmac('sha256', key).update(text).digest()
 
 /** The Authorization header (Signature Version 4) of a POST to EC2 without a query string. */
@@ -21,9 +21,9 @@ export function signPost({ path, headers, body }: SignedPost, region: string, cr
   const scope = [time.slice(0, 8), region, 'ec2', 'aws4_request']
   const names = Object.keys(headers).sort()
   const lines = names.map(name => `${name}:${headers[name]?.trim().replace(/\s+/g, ' ')}`)
-  const canonical = ['POST', path, '', ...lines, '', names.join(';'), sha256(body)].join('\n')
+  const canonical = ['POST', path, '', ...lines, '', names.join(';'), sha256Hex(body)].join('\n')
   const key = scope.reduce(hmac, Buffer.from(`AWS4${credentials.secretAccessKey}`))
-  const signature = hmac(key, ['AWS4-HMAC-SHA256', time, scope.join('/'), sha256(canonical)].join('\n'))
+  const signature = hmac(key, ['AWS4-HMAC-SHA256', time, scope.join('/'), sha256Hex(canonical)].join('\n'))
   return (
     `AWS4-HMAC-SHA256 Credential=${credentials.accessKeyId}/${scope.join('/')}, ` +
     `SignedHeaders=${names.join(';')}, Signature=${signature.toString('hex')}`

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { Clock } from '../../../base/clock.ts'
+import { sha256Hex } from '../../../system/sha256.ts'
 import type { Settings } from '../driver-options.ts'
 import type { DriverParts, MachineAction, ProvidedMachine, Quote, TaggedResource } from '../driver.ts'
 
@@ -55,6 +56,6 @@ export function fingerprintOf(publicKey: string): string {
  * remember keys: a machine that was removed could not be created again.
  */
 export function requestIdOf(subject: string, clock: Clock): string {
-  const hex = createHash('sha256').update(`${subject} ${clock.nowMs()} ${clock.monotonicMs()}`).digest('hex')
+  const hex = sha256Hex(`${subject} ${clock.nowMs()} ${clock.monotonicMs()}`)
   return hex.replace(/^(.{8})(.{4})(.{3})(.{3})(.{12}).*/, '$1-$2-4$3-8$4-$5')
 }

@@ -1,7 +1,7 @@
-import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
+import { createSha256 } from '../../../system/sha256.ts'
 import type { Program, Programs } from './programs.ts'
 
 export const DEBIAN_IMAGE = 'debian-12'
@@ -60,7 +60,7 @@ export async function ensureDebianImage(
   signal: AbortSignal,
 ): Promise<string> {
   // A changed script makes a new file: the disks of existing machines are overlays of the old one.
-  const version = createHash('sha256').update(SCRIPT).update(mirror).digest('hex').slice(0, 12)
+  const version = createSha256().update(SCRIPT).update(mirror).digest('hex').slice(0, 12)
   const image = join(folder, `${DEBIAN_IMAGE}-${version}.raw`)
   if (existsSync(image)) return image
   programs.require(IMAGE_PROGRAMS)
