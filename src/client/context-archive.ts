@@ -1,6 +1,6 @@
 import type { Readable } from 'node:stream'
-import { extract, pack } from 'tar-stream'
 import { messageOf, ShoalError } from '../base/errors.ts'
+import { createTarParser, packTar } from '../system/tar.ts'
 import type { StoredContext, TlsFiles } from './context-store.ts'
 
 /** Size limit: certificates are small. */
@@ -10,15 +10,15 @@ const TLS_FILE = /^tls\/docker\/(ca|cert|key)\.pem$/
 
 /** Packs a context into the docker CLI's tar format. */
 export async function packContext(stored: StoredContext, tls: TlsFiles): Promise<Buffer> {
-  const tar = pack()
   const mtime = new Date(0)
-  tar.entry({ name: 'meta.json', mode: 0o644, mtime }, JSON.stringify(stored))
-  tar.entry({ name: 'tls', type: 'directory', mode: 0o700, mtime })
-  const files = Object.entries(tls)
-  if (files.length > 0) tar.entry({ name: 'tls/docker', type: 'directory', mode: 0o700, mtime })
-  for (const [name, data] of files) tar.entry({ name: `tls/docker/${name}`, mode: 0o600, mtime }, data)
-  tar.finalize()
-  return collect(tar as AsyncIterable<Uint8Array>)
+  const archive = packTar(async tar => {
+    await tar.add({ name: 'meta.json', mode: 0o644, mtime }, JSON.stringify(stored))
+    await tar.add({ name: 'tls', type: 'directory', mode: 0o700, mtime })
+    const files = Object.entries(tls)
+    if (files.length > 0) await tar.add({ name: 'tls/docker', type: 'directory', mode: 0o700, mtime })
+    for (const [name, data] of files) await tar.add({ name: `tls/docker/${name}`, mode: 0o600, mtime }, data)
+  })
+  return collect(archive)
 }
 
 /** @throws ShoalError `bad-context-archive` */
@@ -29,7 +29,7 @@ export async function readArchive(
   if (data.subarray(0, 2).toString() === 'PK')
     throw damaged('it is a zip archive; unpack it, and make a tar archive of its meta.json and tls folder')
   const files = new Map<string, Buffer>()
-  const tar = extract()
+  const tar = createTarParser()
   // The docker CLI omits the end-of-archive blocks and the padding of the last one.
   tar.end(Buffer.concat([data, Buffer.alloc(3 * BLOCK_BYTES - (data.length % BLOCK_BYTES))]))
   try {

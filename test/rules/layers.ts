@@ -95,6 +95,7 @@ export const IMPLEMENTATIONS: readonly (readonly [folder: string, callers: reado
 const HOST_SIDE = ['src/system', 'src/platform', 'src/client', 'src/machine', 'src/cli', 'src/node', 'src/daemon']
 export const SYSTEM_USERS: Readonly<Record<string, readonly string[]>> = {
   'src/system/sha256.ts': [...HOST_SIDE, 'src/ca', 'src/dashboard/gate', 'manager/stack', 'agent'],
+  'src/system/tar.ts': [...HOST_SIDE, 'agent/engine', 'agent/build'],
 }
 /**
  * Every dependency has one home, so replacing it touches one folder. Unlisted packages are refused; so manager/ runs
@@ -118,7 +119,7 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
   [/^string-width$/, ['src/cli/output']],
   [/^@peculiar\/(asn1-schema|asn1-x509|asn1-csr|utils\/pem)$/, ['src/ca']],
   [/^dns-packet$/, ['agent/network']],
-  [/^tar-stream$/, ['agent/engine', 'src/cli', 'src/client', 'src/machine']],
+  [/^tar-stream$/, ['src/system']],
   [/^undici$/, ['agent/engine/registry']],
   [/^@msgpack\/msgpack$/, ['agent/engine/log']],
   [/^@balena\/dockerignore$/, ['agent/build', 'src/cli']],
@@ -133,6 +134,7 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
   [
     /^node:(fs|fs\/promises|path|os|stream|stream\/promises|zlib|url)$/,
     [
+      'src/system',
       'src/platform',
       'src/http',
       'src/client',

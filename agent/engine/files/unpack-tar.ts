@@ -2,7 +2,7 @@ import { constants } from 'node:fs'
 import { link, lchown, lutimes, mkdir, open, symlink, utimes, type FileHandle } from 'node:fs/promises'
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
-import { extract } from 'tar-stream'
+import { createTarParser } from '../../../src/system/tar.ts'
 import { toHost, type Owner } from '../../kernel/id-mapping.ts'
 import type { KernelMounts } from '../../kernel/kernel.ts'
 import type { ConfinedRoot, PinnedFile } from './confined-root.ts'
@@ -48,7 +48,7 @@ export async function unpackTar(
   options: UnpackOptions,
 ): Promise<void> {
   // Latin-1 maps each byte to one character; nameOf() decodes the names.
-  const parser = extract({ filenameEncoding: 'latin1' } as Parameters<typeof extract>[0])
+  const parser = createTarParser('latin1')
   const feeding = pipeline(Readable.from(tar, { objectMode: false }), parser)
   // Awaited below, after the parser's error.
   feeding.catch(() => undefined)

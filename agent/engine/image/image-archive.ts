@@ -3,8 +3,8 @@ import { readFile, stat, writeFile } from 'node:fs/promises'
 import { join, posix } from 'node:path'
 import { Transform, type Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
-import { extract } from 'tar-stream'
 import { isDiskFull, messageOf, ShoalError } from '../../../src/base/errors.ts'
+import { createTarParser } from '../../../src/system/tar.ts'
 import { diskFull } from '../../disk/durable-file.ts'
 import { lookInto } from '../files/look-into.ts'
 import type { ReadHeader } from '../files/read-header.ts'
@@ -66,7 +66,7 @@ async function unpack(tar: Readable, directory: string, { decompress, onTar }: A
   const files = new Map<string, string>()
   const links = new Map<string, string>()
   let count = 0
-  const parser = extract()
+  const parser = createTarParser()
   const bound = new HeaderBound()
   const feeding = feed(tar, decompress, bound, parser)
   // Awaited below, after the parser's error.
@@ -130,7 +130,7 @@ async function feed(
   tar: Readable,
   decompress: ArchiveOptions['decompress'],
   bound: HeaderBound,
-  parser: ReturnType<typeof extract>,
+  parser: ReturnType<typeof createTarParser>,
 ): Promise<void> {
   const packed = async function* (): AsyncIterable<Uint8Array> {
     for await (const chunk of tar as AsyncIterable<Uint8Array>) {

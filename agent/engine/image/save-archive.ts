@@ -3,9 +3,9 @@ import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { PassThrough, Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
-import { pack, type Pack } from 'tar-stream'
 import { familiarKey } from '../../../src/api/engine/image-reference.ts'
 import { sha256Digest } from '../../../src/system/sha256.ts'
+import { startPacking, type TarWriter } from '../../../src/system/tar.ts'
 import type { ImageStore, StoredImage } from './image-store.ts'
 
 export interface SavedImage {
@@ -27,10 +27,9 @@ const epoch = (): Date => new Date(0)
  * older clients. Layers of an unknown size are decompressed in `scratch`, one at a time.
  */
 export function saveArchive(images: readonly SavedImage[], store: ImageStore, scratch: string): Readable {
-  const tar = pack()
   const out = new PassThrough()
-  const work = async (): Promise<void> => {
-    for (const name of ['blobs/', 'blobs/sha256/']) await addDirectory(tar, name)
+  const archive = startPacking(async tar => {
+    for (const name of ['blobs/', 'blobs/sha256/']) await tar.add({ name, type: 'directory', mtime: epoch() })
     const layerBytes = new Map<string, number>()
     for (const diffId of new Set(images.flatMap(({ image }) => image.diffIds)))
       layerBytes.set(diffId, await addLayer(tar, store, diffId, scratch))
@@ -55,12 +54,8 @@ export function saveArchive(images: readonly SavedImage[], store: ImageStore, sc
     await addFile(tar, 'oci-layout', Buffer.from('{"imageLayoutVersion": "1.0.0"}'))
     if (images.some(({ keys }) => keys.length > 0))
       await addFile(tar, 'repositories', Buffer.from(`${JSON.stringify(repositories(images))}\n`))
-    tar.finalize()
-  }
-  work().catch((error: unknown) => {
-    tar.destroy(error as Error)
   })
-  pipeline(tar, out).catch((error: unknown) => {
+  pipeline(archive, out).catch((error: unknown) => {
     out.destroy(error as Error)
   })
   return out
@@ -115,49 +110,25 @@ function repositories(images: readonly SavedImage[]): Readonly<Record<string, Re
   return result
 }
 
-async function addLayer(tar: Pack, store: ImageStore, diffId: string, scratch: string): Promise<number> {
+async function addLayer(tar: TarWriter, store: ImageStore, diffId: string, scratch: string): Promise<number> {
   const known = (await store.layers.get(diffId))?.tarBytes
   if (known !== undefined) {
-    await addStream(tar, blobName(diffId), known, Readable.from(store.layers.tar(diffId), { objectMode: false }))
+    await tar.addStream(
+      { name: blobName(diffId), size: known, mtime: epoch() },
+      Readable.from(store.layers.tar(diffId), { objectMode: false }),
+    )
     return known
   }
   // The header has the size, which nobody knows before the layer is decompressed.
   const path = join(scratch, hex(diffId).slice(0, 16))
   await pipeline(store.layers.tar(diffId), createWriteStream(path))
   const { size } = await stat(path)
-  await addStream(tar, blobName(diffId), size, createReadStream(path))
+  await tar.addStream({ name: blobName(diffId), size, mtime: epoch() }, createReadStream(path))
   return size
 }
 
-function addStream(tar: Pack, name: string, size: number, contents: Readable): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const entry = tar.entry({ name, size, mtime: epoch() }, error => {
-      if (error) reject(error)
-      else resolve()
-    })
-    // A client that disconnects destroys the archive together with this entry.
-    entry.on('error', reject)
-    entry.on('close', () => contents.destroy())
-    contents.on('error', reject).pipe(entry)
-  })
-}
-
-function addFile(tar: Pack, name: string, contents: Buffer): Promise<void> {
-  return new Promise((resolve, reject) => {
-    tar.entry({ name, mtime: epoch() }, contents, error => {
-      if (error) reject(error)
-      else resolve()
-    })
-  })
-}
-
-function addDirectory(tar: Pack, name: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    tar.entry({ name, type: 'directory', mtime: epoch() }, error => {
-      if (error) reject(error)
-      else resolve()
-    })
-  })
+function addFile(tar: TarWriter, name: string, contents: Buffer): Promise<void> {
+  return tar.add({ name, mtime: epoch() }, contents)
 }
 
 function blobName(digest: string): string {

@@ -1,8 +1,8 @@
 import { realpath, stat } from 'node:fs/promises'
 import { relative, resolve } from 'node:path'
 import { Readable } from 'node:stream'
-import { pack } from 'tar-stream'
 import { ShoalError } from '../../base/errors.ts'
+import { packTar } from '../../system/tar.ts'
 import { readNamedFile } from '../files.ts'
 import { readIgnoreFile } from './ignore-file.ts'
 import { packContext } from './pack-context.ts'
@@ -90,11 +90,9 @@ async function fromStdin(stdin: AsyncIterable<Uint8Array>, dockerfile: string): 
     MAGIC.some(magic => head.toString('hex', 0, 6).startsWith(magic)) ||
     head.toString('latin1', TAR_MAGIC_AT, TAR_MAGIC_AT + 5) === 'ustar'
   if (isTar) return { body: Readable.from(rest(), { objectMode: false }), remote: undefined, dockerfile }
-  const tar = pack()
-  tar.entry({ name: 'Dockerfile', mode: 0o600 }, Buffer.concat(await collected(rest())))
-  tar.finalize()
+  const text = Buffer.concat(await collected(rest()))
   return {
-    body: Readable.from(tar as AsyncIterable<Uint8Array>, { objectMode: false }),
+    body: packTar(tar => tar.add({ name: 'Dockerfile', mode: 0o600 }, text)),
     remote: undefined,
     dockerfile: 'Dockerfile',
   }

@@ -1,5 +1,4 @@
-import { Readable } from 'node:stream'
-import { pack } from 'tar-stream'
+import { packTar } from '../../system/tar.ts'
 import type { CliContext } from '../cli-context.ts'
 import { badUsage } from '../command/parse.ts'
 import { resolveEndpoint } from '../../client/resolve-endpoint.ts'
@@ -38,9 +37,6 @@ export async function passwordsOf(context: CliContext): Promise<string | undefin
 
 /** Copies the config.json into the container, to the folder of `DOCKER_CONFIG`. */
 export async function copyPasswords(context: CliContext, path: string, text: string): Promise<void> {
-  const tar = pack()
-  tar.entry({ name: CONFIG_FILE, mode: 0o600 }, text)
-  tar.finalize()
-  const body = Readable.from(tar as AsyncIterable<Uint8Array>, { objectMode: false })
+  const body = packTar(tar => tar.add({ name: CONFIG_FILE, mode: 0o600 }, text))
   await context.api().json('PUT', `${path}/archive`, { query: { path: '/', noOverwriteDirNonDir: true }, body })
 }

@@ -3,7 +3,7 @@ import { chmod, lchown, link, lstat, mkdir, rm, symlink, utimes } from 'node:fs/
 import { dirname, join } from 'node:path'
 import type { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
-import { extract, type Header } from 'tar-stream'
+import { createTarParser, type TarHeader } from '../../system/tar.ts'
 import { copyRefused as refused } from './copy-target.ts'
 
 export interface UnpackOptions {
@@ -20,11 +20,11 @@ export interface UnpackOptions {
  * @throws ShoalError `copy-refused`
  */
 export async function unpackPath(tar: Readable, target: string, options: UnpackOptions): Promise<void> {
-  const entries = extract()
+  const entries = createTarParser()
   const feeding = pipeline(tar, entries)
   // Awaited below: errors of entries come first.
   feeding.catch(() => undefined)
-  const folders: { readonly path: string; readonly header: Header }[] = []
+  const folders: { readonly path: string; readonly header: TarHeader }[] = []
   let top: string | undefined
   for await (const entry of entries) {
     const { header } = entry
@@ -61,7 +61,7 @@ async function checkParents(target: string, path: string): Promise<void> {
 
 async function make(
   path: string,
-  header: Header,
+  header: TarHeader,
   {
     body,
     linked,
@@ -93,7 +93,7 @@ async function make(
   }
 }
 
-async function finish(path: string, header: Header, { keepsOwners }: UnpackOptions): Promise<void> {
+async function finish(path: string, header: TarHeader, { keepsOwners }: UnpackOptions): Promise<void> {
   if (keepsOwners) await lchown(path, header.uid, header.gid)
   await chmod(path, header.mode & 0o7777)
   const time = header.mtime

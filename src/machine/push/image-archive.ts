@@ -4,9 +4,9 @@ import { join, posix } from 'node:path'
 import { Readable, type Transform } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import zlib from 'node:zlib'
-import { extract } from 'tar-stream'
 import { ShoalError } from '../../base/errors.ts'
 import { createSha256 } from '../../system/sha256.ts'
+import { createTarParser } from '../../system/tar.ts'
 
 /** Limits for configurations and manifests, which are read into memory: for one, and for all of an archive. */
 const JSON_BYTES_MAX = 8 * 1024 * 1024
@@ -37,7 +37,7 @@ export async function sendLayers(
   const left = new Set(wanted)
   const documents: Buffer[] = []
   let documentBytes = 0
-  const parser = extract()
+  const parser = createTarParser()
   // A failure destroys the parser, and is thrown by its reader.
   pipeline(archive, parser).catch(() => undefined)
   for await (const entry of parser) {
