@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs'
-import { mkdir, readdir, rename, rm, stat, truncate, writeFile } from 'node:fs/promises'
+import { mkdir, readdir, rm, stat, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
+import { replaceFile } from '../../src/system/replace-file.ts'
 import type { KernelMounts } from '../kernel/kernel.ts'
 
 const LOG_BYTES_MAX = 1024 * 1024
@@ -61,8 +62,7 @@ export class IngressFiles {
         continue
       }
       if (old !== undefined) before.set(name, old)
-      await writeFile(this.path(`${name}.new`), text, { mode: 0o600 })
-      await rename(this.path(`${name}.new`), this.path(name))
+      await replaceFile(this.path(name), text, { sync: false })
       this.#known.set(name, text)
     }
     if ('certificates.list' in files) await this.#removeOthers(files)

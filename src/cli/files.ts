@@ -1,8 +1,9 @@
 import { createWriteStream, readFileSync, type ReadStream } from 'node:fs'
-import { access, constants, open, rename, rm, stat } from 'node:fs/promises'
+import { access, constants, open, stat } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import type { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
+import { replaceFileFrom } from '../system/replace-file.ts'
 import { withPath } from './file-error.ts'
 
 /** Reads a file that the user has named. Every error names it. */
@@ -46,13 +47,12 @@ export async function writeWhole(source: Readable, path: string, signal: AbortSi
     found => found.isFile(),
     () => true,
   )
-  // Devices and pipes are written directly.
-  const target = isFile ? `${path}.new` : path
   try {
-    await pipeline(source, createWriteStream(target, { mode: 0o600 }), { signal })
-    if (isFile) await rename(target, path)
+    if (isFile) await replaceFileFrom(path, source, { sync: false, signal })
+    // Devices and pipes are written directly.
+    else await pipeline(source, createWriteStream(path), { signal })
   } catch (error) {
-    if (isFile) await rm(target, { force: true }).catch(() => undefined)
+    source.destroy()
     throw withPath(error, path)
   }
 }

@@ -1,7 +1,8 @@
-import { existsSync, mkdirSync, readFileSync, realpathSync, renameSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, realpathSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { messageOf, ShoalError } from '../base/errors.ts'
+import { replaceFileSync } from '../system/replace-file.ts'
 import { variable, type Environment } from './environment.ts'
 
 /** The keys of config.json that select a daemon; all others are preserved. */
@@ -50,6 +51,5 @@ export function writeClientConfig(folder: string, config: object): void {
   mkdirSync(folder, { recursive: true, mode: 0o700 })
   const name = join(folder, 'config.json')
   const path = existsSync(name) ? realpathSync(name) : name
-  writeFileSync(`${path}.new`, `${JSON.stringify(config, undefined, '\t')}\n`, { mode: 0o600 })
-  renameSync(`${path}.new`, path)
+  replaceFileSync(path, `${JSON.stringify(config, undefined, '\t')}\n`, { sync: false })
 }

@@ -1,17 +1,8 @@
-import {
-  closeSync,
-  existsSync,
-  fsyncSync,
-  mkdirSync,
-  openSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs'
 import { basename, dirname } from 'node:path'
 import { ShoalError, messageOf } from '../base/errors.ts'
 import { KeyRing } from '../platform/storage/key-ring.ts'
+import { replaceFileSync } from '../system/replace-file.ts'
 
 /** A JSON value on disk, replaced atomically. Mode 0600. */
 export class StateFile<T> {
@@ -47,22 +38,7 @@ export class StateFile<T> {
   /** Durable when it returns. */
   write(value: T): void {
     mkdirSync(dirname(this.path), { recursive: true, mode: 0o700 })
-    const temporary = `${this.path}.new`
-    const file = openSync(temporary, 'w', 0o600)
-    try {
-      // Unlike writeSync(), it fails when a full disk takes only a part.
-      writeFileSync(file, this.#ring.seal(JSON.stringify(value, null, 1), basename(this.path)))
-      fsyncSync(file)
-    } finally {
-      closeSync(file)
-    }
-    renameSync(temporary, this.path)
-    const directory = openSync(dirname(this.path), 'r')
-    try {
-      fsyncSync(directory)
-    } finally {
-      closeSync(directory)
-    }
+    replaceFileSync(this.path, this.#ring.seal(JSON.stringify(value, null, 1), basename(this.path)), { sync: true })
   }
 
   /** Writes the value again if it is not encrypted with the ring's current key. */

@@ -96,6 +96,10 @@ const HOST_SIDE = ['src/system', 'src/platform', 'src/client', 'src/machine', 's
 export const SYSTEM_USERS: Readonly<Record<string, readonly string[]>> = {
   'src/system/sha256.ts': [...HOST_SIDE, 'src/ca', 'src/dashboard/gate', 'manager/stack', 'agent'],
   'src/system/tar.ts': [...HOST_SIDE, 'agent/engine', 'agent/build'],
+  'src/system/replace-file.ts': [
+    ...HOST_SIDE,
+    ...['disk', 'network', 'engine', 'build', 'csi', 'http-ingress', 'volumes'].map(name => `agent/${name}`),
+  ],
 }
 /**
  * Every dependency has one home, so replacing it touches one folder. Unlisted packages are refused; so manager/ runs

@@ -3,7 +3,7 @@ import { opendir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Clock } from '../../../src/base/clock.ts'
 import type { Logger } from '../../../src/base/logger.ts'
-import { syncDirectory } from '../../disk/durable-file.ts'
+import { syncDirectory } from '../../../src/system/replace-file.ts'
 import type { EventLog } from '../event-log.ts'
 import type { VolumeRecord, VolumeRecords } from './volume-records.ts'
 

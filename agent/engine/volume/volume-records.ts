@@ -5,6 +5,7 @@ import { isDiskFull, messageOf, ShoalError } from '../../../src/base/errors.ts'
 import { createHexId } from '../../../src/base/ids.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import type { Random } from '../../../src/base/random.ts'
+import { syncDirectory } from '../../../src/system/replace-file.ts'
 import type { KernelMounts } from '../../kernel/kernel.ts'
 import {
   createDurably,
@@ -12,7 +13,6 @@ import {
   makeDirectory,
   readJson,
   removeUnfinished,
-  syncDirectory,
   writeDurably,
 } from '../../disk/durable-file.ts'
 import type { FileTrees } from '../files/file-trees.ts'

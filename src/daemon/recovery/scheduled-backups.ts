@@ -8,7 +8,7 @@ import type { Logger } from '../../base/logger.ts'
 import type { RpcClient } from '../../base/rpc.ts'
 import { TaskGroup } from '../../base/task-group.ts'
 import { openBackup } from '../../platform/backup/open-backup.ts'
-import { writeDurably } from '../../platform/backup/write-durably.ts'
+import { replaceFileFrom } from '../../system/replace-file.ts'
 import { VERSION } from '../version.ts'
 import { createBackup } from './backup-stream.ts'
 
@@ -109,15 +109,18 @@ export class ScheduledBackups implements AsyncDisposable {
     const createdAtMs = clock.nowMs()
     const path = join(folder, `${prefix}${new Date(createdAtMs).toISOString().replace(/[-:]|\.\d+/g, '')}${SUFFIX}`)
     const passphrase = readFileSync(passphraseFile, 'utf8').replace(/\r?\n$/, '')
-    await writeDurably(
+    await replaceFileFrom(
       path,
       createBackup(
         own.client,
         { clusterId: own.clusterId, createdAtMs, productVersion: VERSION },
         { passphrase, signal },
       ),
-      async written => {
-        await readState(openBackup(createReadStream(written), passphrase))
+      {
+        sync: true,
+        check: async written => {
+          await readState(openBackup(createReadStream(written), passphrase))
+        },
       },
     )
     const names = namesOf(folder, prefix)

@@ -12,12 +12,15 @@ export const SWARM_BACKUP = command({
   run: async (context, { words: [file = ''], flags }) => {
     const passphrase = await readPassphrase(context, flags['passphrase-file'])
     await checkTarget(file)
-    const { writeDurably } = await import('../../../platform/backup/write-durably.ts')
+    const { replaceFileFrom } = await import('../../../system/replace-file.ts')
     const stream = await context
       .api()
       .stream('POST', '/shoal/swarm/backup', { headers: passphraseHeader(passphrase), signal: context.signal })
-    await writeDurably(file, stream, async path => {
-      print(context, await describeBackup(path, passphrase))
+    await replaceFileFrom(file, stream, {
+      sync: true,
+      check: async path => {
+        print(context, await describeBackup(path, passphrase))
+      },
     }).catch((error: unknown) => {
       throw withPath(error, file)
     })

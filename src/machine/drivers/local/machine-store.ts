@@ -1,5 +1,6 @@
-import { mkdir, readdir, readFile, readlink, rename, rm, symlink, writeFile } from 'node:fs/promises'
+import { mkdir, readdir, readFile, readlink, rm, symlink } from 'node:fs/promises'
 import { join } from 'node:path'
+import { replaceFile } from '../../../system/replace-file.ts'
 import type { DriverOptions } from '../driver.ts'
 import { unusableHost } from './programs.ts'
 
@@ -52,8 +53,7 @@ export class MachineStore {
   /** The last step of a creation: a machine with a record is complete. */
   async write(record: MachineRecord): Promise<void> {
     const path = join(this.folderOf(record.name), 'machine.json')
-    await writeFile(`${path}.new`, JSON.stringify(record), { flush: true })
-    await rename(`${path}.new`, path)
+    await replaceFile(path, JSON.stringify(record), { sync: true, mode: 0o666 })
   }
 
   /** Creating a link is atomic, so two commands never take the same address. */

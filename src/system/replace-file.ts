@@ -1,0 +1,138 @@
+/** Atomic replacement: the contents are written to PATH.new and renamed, so a crash leaves the old file or the new. */
+import {
+  closeSync,
+  createWriteStream,
+  fdatasync,
+  fsync,
+  fsyncSync,
+  openSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
+import { rename, rm } from 'node:fs/promises'
+import { dirname } from 'node:path'
+import { pipeline } from 'node:stream/promises'
+import { promisify } from 'node:util'
+
+/** The suffix of a file that is being written, or whose writer has crashed. */
+export const UNFINISHED = '.new'
+const OWNER_ONLY = 0o600
+
+/**
+ * Only flushes wait for the disk, so only they run on another thread: on a busy machine each change of threads takes
+ * many times as long as a call that changes the page cache.
+ */
+const flushData = promisify(fdatasync)
+const flush = promisify(fsync)
+
+export interface ReplaceOptions {
+  /** Whether the new contents must survive a power failure, and not only a crash of this process. */
+  readonly sync: boolean
+  /** Absent: only the owner may read the file. */
+  readonly mode?: number
+}
+
+/** Replaces a small file. When the write fails, the old contents stay. */
+export async function replaceFile(
+  path: string,
+  data: string | Uint8Array,
+  { sync, mode = OWNER_ONLY }: ReplaceOptions,
+): Promise<void> {
+  const fresh = path + UNFINISHED
+  const fd = openSync(fresh, 'w', mode)
+  try {
+    writeFileSync(fd, data)
+    if (sync) await flushData(fd)
+  } catch (error) {
+    rmSync(fresh, { force: true })
+    throw error
+  } finally {
+    closeSync(fd)
+  }
+  renameSync(fresh, path)
+  if (sync) await syncDirectory(dirname(path))
+}
+
+/** As `replaceFile`, for callers that cannot wait. It blocks the event loop. */
+export function replaceFileSync(
+  path: string,
+  data: string | Uint8Array,
+  { sync, mode = OWNER_ONLY }: ReplaceOptions,
+): void {
+  const fresh = path + UNFINISHED
+  const fd = openSync(fresh, 'w', mode)
+  try {
+    // Unlike writeSync(), it fails when a full disk takes only a part.
+    writeFileSync(fd, data)
+    if (sync) fsyncSync(fd)
+  } catch (error) {
+    rmSync(fresh, { force: true })
+    throw error
+  } finally {
+    closeSync(fd)
+  }
+  renameSync(fresh, path)
+  if (!sync) return
+  const folder = openSync(dirname(path), 'r')
+  try {
+    fsyncSync(folder)
+  } finally {
+    closeSync(folder)
+  }
+}
+
+/** As `replaceFile`, for contents of any size. */
+export async function replaceFileFrom(
+  path: string,
+  source: AsyncIterable<Uint8Array>,
+  options: ReplaceOptions & {
+    readonly signal?: AbortSignal
+    /** Called with the path of the complete file before the rename; throwing keeps the old one. */
+    readonly check?: (path: string) => Promise<void>
+  },
+): Promise<void> {
+  const { sync, mode = OWNER_ONLY, signal, check } = options
+  const fresh = path + UNFINISHED
+  // A stream that opens the file itself could create it after the removal below.
+  const fd = openSync(fresh, 'w', mode)
+  try {
+    await pipeline(source, createWriteStream(fresh, { fd, flush: sync }), { signal })
+    await check?.(fresh)
+    await rename(fresh, path)
+  } catch (error) {
+    await rm(fresh, { force: true }).catch(() => undefined)
+    throw error
+  }
+  if (sync) await syncDirectory(dirname(path))
+}
+
+/**
+ * Writes the first contents of a file, and flushes it with its folder and those above, which are new as well: all at
+ * once, since the kernel then writes its journal once. A power failure before that may leave an empty file. After an
+ * error there is no file.
+ */
+export async function createFile(path: string, text: string, above: readonly string[]): Promise<void> {
+  const fresh = path + UNFINISHED
+  const fd = openSync(fresh, 'w', OWNER_ONLY)
+  try {
+    writeFileSync(fd, text)
+    renameSync(fresh, path)
+    await Promise.all([flush(fd), ...[dirname(path), ...above].map(syncDirectory)])
+  } catch (error) {
+    for (const file of [fresh, path]) rmSync(file, { force: true })
+    throw error
+  } finally {
+    closeSync(fd)
+  }
+}
+
+/** Syncs a folder, so that created, renamed and removed entries survive a power failure. */
+export async function syncDirectory(path: string): Promise<void> {
+  const fd = openSync(path, 'r')
+  try {
+    await flush(fd)
+  } finally {
+    closeSync(fd)
+  }
+}
