@@ -1,10 +1,10 @@
-import { execFile } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import type { Clock } from '../base/clock.ts'
 import { ShoalError } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
 import { poll } from '../base/poll.ts'
 import { signalProcess } from '../platform/processes/process-state.ts'
+import { runProgram } from '../system/run-program.ts'
 import type { LiveConfig } from './config/live-config.ts'
 import { SERVICE_SETTINGS } from './config/settings/service-settings.ts'
 import { stopLeftovers } from './stop-leftovers.ts'
@@ -62,13 +62,7 @@ async function stopUnit(unit: string): Promise<void> {
 
 /** Empty without systemd. @throws ShoalError `cannot-stop` when a stop fails */
 async function systemctl(command: 'show' | 'stop', ...args: readonly string[]): Promise<string> {
-  return new Promise((resolve, reject) => {
-    execFile('systemctl', [command, ...args], (error, stdout, stderr) => {
-      if (error === null || command === 'show') resolve(stdout)
-      else
-        reject(
-          new ShoalError('failed-precondition', 'cannot-stop', `systemd did not stop the daemon: ${stderr.trim()}`),
-        )
-    })
-  })
+  const result = await runProgram(['systemctl', command, ...args]).catch(() => undefined)
+  if (result?.status === 0 || command === 'show') return result?.stdout ?? ''
+  throw new ShoalError('failed-precondition', 'cannot-stop', `systemd did not stop the daemon: ${result?.stderr ?? ''}`)
 }

@@ -1,7 +1,7 @@
-import { execFile } from 'node:child_process'
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Logger } from '../base/logger.ts'
+import { runProgram } from '../system/run-program.ts'
 import type { DaemonConfig } from './config/daemon-config.ts'
 
 /** systemd answers at once unless it hangs. */
@@ -38,11 +38,9 @@ function orderFile(execRoot: string): string {
  * the first unit (systemctl(1), is-system-running). False without systemd.
  */
 async function isMachineGoingDown(logger: Logger): Promise<boolean> {
-  return new Promise(resolve => {
-    execFile('systemctl', ['is-system-running'], { timeout: ANSWER_MS }, (error, stdout) => {
-      // The exit status is not 0 for most states.
-      if (error?.killed === true) logger.warn('systemd did not say whether the machine is going down')
-      resolve(stdout.trim() === 'stopping')
-    })
-  })
+  const signal = AbortSignal.timeout(ANSWER_MS)
+  // The exit status is not 0 for most states.
+  const result = await runProgram(['systemctl', 'is-system-running'], { signal }).catch(() => undefined)
+  if (signal.aborted) logger.warn('systemd did not say whether the machine is going down')
+  return result?.stdout.trim() === 'stopping'
 }

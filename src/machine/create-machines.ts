@@ -7,7 +7,7 @@ import type { DriverOptions, ProvidedMachine } from './drivers/driver.ts'
 import { KnownMachines } from './known-machines.ts'
 import { machineProblem, onAll, refuse, waitFor, type MachineParts } from './machine-parts.ts'
 import type { Logins } from './ssh/logins.ts'
-import { runProgram } from './ssh/run-program.ts'
+import { runTool } from './ssh/run-tool.ts'
 import { forgetHostKey, sshSettings } from './ssh/ssh-config.ts'
 import type { SshHost } from './ssh/ssh-host.ts'
 import { describeTarget, type SshTarget } from './ssh/ssh-target.ts'
@@ -88,7 +88,7 @@ async function publicKey(file: string | undefined, parts: MachineParts): Promise
   const texts =
     file === undefined
       ? [
-          (await runProgram(['ssh-add', '-L'], parts)).stdout,
+          (await runTool(['ssh-add', '-L'], parts)).stdout,
           ...(await sshSettings('identityfile', { host: 'new-machine' }, parts)).map(path => read(`${path}.pub`)),
         ]
       : [read(`${file}.pub`), read(file)]

@@ -95,6 +95,8 @@ export const IMPLEMENTATIONS: readonly (readonly [folder: string, callers: reado
 const HOST_SIDE = ['src/system', 'src/platform', 'src/client', 'src/machine', 'src/cli', 'src/node', 'src/daemon']
 export const SYSTEM_USERS: Readonly<Record<string, readonly string[]>> = {
   'src/system/sha256.ts': [...HOST_SIDE, 'src/ca', 'src/dashboard/gate', 'manager/stack', 'agent'],
+  // The rest of the agent runs programs through KernelProcesses, which has a twin.
+  'src/system/run-program.ts': [...HOST_SIDE, 'agent/kernel/linux'],
   'src/system/tar.ts': [...HOST_SIDE, 'agent/engine', 'agent/build'],
   'src/system/replace-file.ts': [
     ...HOST_SIDE,
@@ -179,7 +181,7 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
   ],
   [
     /^node:(child_process|process)$/,
-    ['agent/kernel/linux', 'src/node', 'src/daemon', 'src/cli', 'src/client', 'src/machine'],
+    ['src/system', 'agent/kernel/linux', 'src/node', 'src/daemon', 'src/cli', 'src/client', 'src/machine'],
   ],
   [/^node:(timers\/promises|perf_hooks|async_hooks|events)$/, ['src/platform']],
 ]

@@ -1,6 +1,6 @@
-import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
-import { ShoalError } from '../../../src/base/errors.ts'
+import { messageOf, ShoalError } from '../../../src/base/errors.ts'
+import { runProgram } from '../../../src/system/run-program.ts'
 import type { Modules } from '../modules.ts'
 
 const MODPROBE_TIMEOUT_MS = 10_000
@@ -24,9 +24,11 @@ export class LinuxModules implements Modules {
 
 /** Returns the error message, or undefined. */
 async function modprobe(name: string): Promise<string | undefined> {
-  return await new Promise(resolve => {
-    execFile('modprobe', [name], { timeout: MODPROBE_TIMEOUT_MS, env: { PATH } }, (error, _stdout, stderr) => {
-      resolve(error === null ? undefined : stderr.trim() === '' ? error.message : stderr.trim())
-    })
-  })
+  try {
+    const signal = AbortSignal.timeout(MODPROBE_TIMEOUT_MS)
+    const { status, stderr } = await runProgram(['modprobe', name], { environment: { PATH }, signal })
+    return status === 0 ? undefined : stderr || `modprobe ended with status ${status}`
+  } catch (error) {
+    return messageOf(error)
+  }
 }

@@ -1,5 +1,5 @@
-import { execFile } from 'node:child_process'
-import { ShoalError } from '../../../src/base/errors.ts'
+import { messageOf, ShoalError } from '../../../src/base/errors.ts'
+import { runProgram } from '../../../src/system/run-program.ts'
 import type { NetnsPath } from '../netns.ts'
 import { parseAttributes, readText } from './netlink-message.ts'
 import { NetlinkSocket } from './netlink-socket.ts'
@@ -80,16 +80,18 @@ export class ForeignSets {
     }
   }
 
-  #crashes(netns: NetnsPath): Promise<boolean> {
+  async #crashes(netns: NetnsPath): Promise<boolean> {
     const args = ['--input-type=module', '--eval', PROBE, import.meta.resolve('koffi')]
-    return new Promise((resolve, reject) => {
-      this.#libc.inside(netns, () =>
-        execFile(process.execPath, args, { timeout: PROBE_MS }, error => {
-          if (error === null || CRASHES.includes(error.signal ?? '')) resolve(error !== null)
-          else reject(new ShoalError('internal', 'nft-failed', `libnftables could not be tried: ${error.message}`))
-        }),
-      )
-    })
+    const failed = (reason: string): ShoalError =>
+      new ShoalError('internal', 'nft-failed', `libnftables could not be tried: ${reason}`)
+    const signal = AbortSignal.timeout(PROBE_MS)
+    const { status, endedBy, stderr } = await this.#libc
+      .inside(netns, () => runProgram([process.execPath, ...args], { signal }))
+      .catch((error: unknown) => {
+        throw failed(messageOf(error))
+      })
+    if (status === 0 || CRASHES.includes(endedBy ?? '')) return status !== 0
+    throw failed(`it ended with ${endedBy ?? status}: ${stderr}`)
   }
 }
 

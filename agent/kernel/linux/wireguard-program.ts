@@ -1,7 +1,7 @@
-import { spawn } from 'node:child_process'
 import { accessSync, constants, existsSync, rmSync } from 'node:fs'
 import { connect } from 'node:net'
-import { ShoalError } from '../../../src/base/errors.ts'
+import { messageOf, ShoalError } from '../../../src/base/errors.ts'
+import { runProgram } from '../../../src/system/run-program.ts'
 import type { PeerSettings, WireGuardPeer, WireGuardSettings } from '../wireguard.ts'
 
 /** Path in Debian's package wireguard-go. */
@@ -31,11 +31,12 @@ const socketOf = (name: string): string => `${SOCKETS}/${name}.sock`
 export async function startWireGuardProgram(name: string): Promise<void> {
   // A killed process leaves its socket.
   rmSync(socketOf(name), { force: true })
-  const child = spawn(PROGRAM, [name], { stdio: 'ignore', timeout: START_MS, env: { LOG_LEVEL: 'error' } })
-  const failure = await new Promise<string | undefined>(resolve => {
-    child.once('error', error => resolve(error.message))
-    child.once('exit', (code, signal) => resolve(code === 0 ? undefined : `it ended with ${signal ?? code}`))
-  })
+  const signal = AbortSignal.timeout(START_MS)
+  const failure = await runProgram([PROGRAM, name], {
+    stdio: 'ignore',
+    environment: { LOG_LEVEL: 'error' },
+    signal,
+  }).then(({ status, endedBy }) => (status === 0 ? undefined : `it ended with ${endedBy ?? status}`), messageOf)
   if (failure !== undefined)
     throw new ShoalError('failed-precondition', 'wireguard-missing', `${PROGRAM} does not start: ${failure}`)
 }

@@ -1,5 +1,5 @@
-import { spawn } from 'node:child_process'
-import { ShoalError } from '../../base/errors.ts'
+import { messageOf, ShoalError } from '../../base/errors.ts'
+import { runProgram } from '../../system/run-program.ts'
 import type { ConfigFile, Credentials } from './credential-store.ts'
 
 /** The credential helper for a registry; undefined if config.json has the credentials. */
@@ -32,39 +32,24 @@ export async function fromHelper(helper: string, address: string): Promise<Crede
 }
 
 /** The protocol of credential helpers: a verb as argument, the rest on standard input. */
-export function runHelper(
+export async function runHelper(
   helper: string,
   verb: 'get' | 'list' | 'store' | 'erase',
   input: string,
 ): Promise<{ readonly code: number; readonly output: string }> {
-  return new Promise((resolve, reject) => {
-    const child = spawn(helper, [verb], { stdio: ['pipe', 'pipe', 'inherit'] })
-    let output = ''
-    child.stdout.on('data', chunk => {
-      output += String(chunk)
-    })
-    child.once('error', cause =>
-      reject(
-        new ShoalError(
-          'failed-precondition',
-          'bad-cli-config',
-          `cannot run the credential helper ${helper}: ${cause.message}; install it, or take it out of config.json`,
-          { cause },
-        ),
-      ),
+  const { status, stdout } = await runProgram([helper, verb], { input, stdio: ['pipe', 'pipe', 'inherit'] }).catch(
+    (cause: unknown) => {
+      const message =
+        `cannot run the credential helper ${helper}: ${messageOf(cause)}; ` +
+        'install it, or take it out of config.json'
+      throw new ShoalError('failed-precondition', 'bad-cli-config', message, { cause })
+    },
+  )
+  if (status !== 0 && verb === 'store')
+    throw new ShoalError(
+      'failed-precondition',
+      'bad-cli-config',
+      `${helper} does not store the credentials: ${stdout.trim()}`,
     )
-    child.once('close', code => {
-      if (code !== 0 && verb === 'store')
-        reject(
-          new ShoalError(
-            'failed-precondition',
-            'bad-cli-config',
-            `${helper} does not store the credentials: ${output.trim()}`,
-          ),
-        )
-      else resolve({ code: code ?? 1, output })
-    })
-    child.stdin.on('error', () => child.stdin.destroy())
-    child.stdin.end(input)
-  })
+  return { code: status, output: stdout }
 }

@@ -1,13 +1,13 @@
 import { homedir } from 'node:os'
 import type { MachineParts } from '../machine-parts.ts'
-import { runProgram } from './run-program.ts'
+import { runTool } from './run-tool.ts'
 import { loginArguments, type SshTarget } from './ssh-target.ts'
 
 const SSH_PORT = 22
 
 /** The values of a lower-case key in the user's SSH configuration for a target, with `~` expanded. */
 export async function sshSettings(key: string, target: SshTarget, parts: MachineParts): Promise<readonly string[]> {
-  const { stdout } = await runProgram(['ssh', '-G', ...loginArguments(target)], parts)
+  const { stdout } = await runTool(['ssh', '-G', ...loginArguments(target)], parts)
   return stdout
     .split('\n')
     .flatMap(line => (line.startsWith(`${key} `) ? line.split(' ').slice(1) : []))
@@ -30,8 +30,8 @@ export async function resolveTarget(target: SshTarget, parts: MachineParts): Pro
 export async function forgetHostKey(target: SshTarget, parts: MachineParts): Promise<boolean> {
   let wasKnown = false
   for (const file of await sshSettings('userknownhostsfile', target, parts)) {
-    if ((await runProgram(['ssh-keygen', '-F', target.host, '-f', file], parts)).status !== 0) continue
-    await runProgram(['ssh-keygen', '-R', target.host, '-f', file], parts)
+    if ((await runTool(['ssh-keygen', '-F', target.host, '-f', file], parts)).status !== 0) continue
+    await runTool(['ssh-keygen', '-R', target.host, '-f', file], parts)
     wasKnown = true
   }
   return wasKnown

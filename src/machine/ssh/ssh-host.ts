@@ -7,9 +7,10 @@ import { abortable } from '../../base/abort.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { ApiClient } from '../../client/api-client.ts'
 import { shellQuote } from '../../client/shell-quote.ts'
+import { STDERR_CHARACTERS_MAX } from '../../system/run-program.ts'
 import { machineProblem, type MachineParts } from '../machine-parts.ts'
 import { loginError } from './login-error.ts'
-import { programMissing, runProgram, STDERR_CHARACTERS_MAX } from './run-program.ts'
+import { programMissing, runTool } from './run-tool.ts'
 import { describeTarget, loginArguments, type SshTarget } from './ssh-target.ts'
 
 export const SHOAL_SOCKET = '/run/shoal.sock'
@@ -68,7 +69,7 @@ export class SshHost implements AsyncDisposable {
 
   /** Runs a POSIX shell script as root, with `set -e`; returns its output. @throws ShoalError `ssh-command-failed` */
   async run(script: string, { input }: { readonly input?: string | Readable } = {}): Promise<string> {
-    const { status, stdout, stderr } = await runProgram(['ssh', ...this.#arguments(script)], this.#parts, input)
+    const { status, stdout, stderr } = await runTool(['ssh', ...this.#arguments(script)], this.#parts, input)
     if (status === 0) return stdout.trim()
     throw new ShoalError('unknown', 'ssh-command-failed', `${this.hostname}: ${stderr || `exit status ${status}`}`)
   }

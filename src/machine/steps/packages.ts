@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { basename, join, resolve } from 'node:path'
 import { VERSION } from '../../base/version.ts'
 import { machineProblem, type MachineParts } from '../machine-parts.ts'
-import { runProgram } from '../ssh/run-program.ts'
+import { runTool } from '../ssh/run-tool.ts'
 
 const INSTALLED = `dpkg-query -W -f='\${db:Status-Status} \${Architecture}' shoal`
 /** Builds the package again from its installed files, into the folder $1. Manual pages may have been excluded. */
@@ -55,7 +55,7 @@ export class Packages implements Disposable {
     if (named !== undefined) return named
     if (this.#files.length === 0) {
       if (existsSync(usual)) return resolve(usual)
-      const { stdout } = await runProgram(['sh', '-c', INSTALLED], this.#parts)
+      const { stdout } = await runTool(['sh', '-c', INSTALLED], this.#parts)
       if (stdout === `installed ${architecture}`) return this.#repack()
     }
     throw machineProblem(
@@ -66,7 +66,7 @@ export class Packages implements Disposable {
 
   async #repack(): Promise<string> {
     this.#folder = mkdtempSync(join(tmpdir(), 'shoal-package-'))
-    const { status, stderr } = await runProgram(['sh', '-ec', REPACK, 'sh', this.#folder], this.#parts)
+    const { status, stderr } = await runTool(['sh', '-ec', REPACK, 'sh', this.#folder], this.#parts)
     if (status !== 0) throw machineProblem(`cannot pack the installed Shoal: ${stderr}\nName a file with --package`)
     return join(this.#folder, 'shoal.deb')
   }

@@ -1,7 +1,7 @@
-import { spawn } from 'node:child_process'
 import { KnownMachines } from '../../../machine/known-machines.ts'
-import { programMissing } from '../../../machine/ssh/run-program.ts'
+import { programMissing } from '../../../machine/ssh/run-tool.ts'
 import { describeTarget, loginArguments, parseSshTarget } from '../../../machine/ssh/ssh-target.ts'
+import { runProgram } from '../../../system/run-program.ts'
 import type { CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { toggle } from '../../command/flag.ts'
@@ -49,10 +49,10 @@ export const MACHINE_SCP = command({
 })
 
 async function runInTerminal(context: CliContext, program: string, args: readonly string[]): Promise<void> {
-  const child = spawn(program, args, { stdio: 'inherit', env: context.environment })
-  const status = await new Promise<number>((resolve, reject) => {
-    child.once('error', error => reject(programMissing(program, error)))
-    child.once('exit', code => resolve(code ?? 1))
-  })
+  const { status } = await runProgram([program, ...args], { stdio: 'inherit', environment: context.environment }).catch(
+    (error: unknown) => {
+      throw programMissing(program, error)
+    },
+  )
   context.setExitCode(status)
 }

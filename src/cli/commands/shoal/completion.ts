@@ -1,5 +1,5 @@
-import { execFile } from 'node:child_process'
 import { dirname, join } from 'node:path'
+import { runProgram } from '../../../system/run-program.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { badUsage } from '../../command/parse.ts'
@@ -28,10 +28,9 @@ async function withOwnFlags(described: DescribedCommand): Promise<DescribedComma
   return ['daemon', 'down'].includes(name) ? { ...described, flags: flagsOfHelp(await helpOf(name)) } : described
 }
 
-function helpOf(name: string): Promise<string> {
-  return new Promise(resolve => {
-    execFile(launcher(), [name, '--help'], (error, stdout) => resolve(error === null ? stdout : ''))
-  })
+async function helpOf(name: string): Promise<string> {
+  const result = await runProgram([launcher(), name, '--help']).catch(() => undefined)
+  return result?.status === 0 ? result.stdout : ''
 }
 
 /** The `shoal` script: beside this program in a package, or in deploy/bin of a checkout. */

@@ -1,10 +1,10 @@
-import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { abortable } from '../../../base/abort.ts'
 import { ShoalError } from '../../../base/errors.ts'
+import { runProgram } from '../../../system/run-program.ts'
 import type { DriverParts } from '../driver.ts'
 
-const OUTPUT_KEPT = 64 * 1024
 const ERROR_SHOWN = 1000
 const PACKAGES = {
   'qemu-system-x86_64': 'qemu-system-x86',
@@ -33,19 +33,14 @@ export class Programs {
   }
 
   /** Resolves with the standard output. */
-  run(program: Program, words: readonly string[], signal: AbortSignal): Promise<string> {
+  async run(program: Program, words: readonly string[], signal: AbortSignal): Promise<string> {
     this.require([program])
     signal.throwIfAborted()
-    return new Promise((resolve, reject) => {
-      const child = spawn(program, words, { env: this.#environment, signal, stdio: ['ignore', 'pipe', 'pipe'] })
-      let [output, errors] = ['', '']
-      child.stdout.on('data', (chunk: Buffer) => (output = (output + chunk.toString()).slice(-OUTPUT_KEPT)))
-      child.stderr.on('data', (chunk: Buffer) => (errors = (errors + chunk.toString()).slice(-ERROR_SHOWN)))
-      child.on('error', error => reject(signal.aborted ? (signal.reason as Error) : error))
-      child.on('close', status =>
-        status === 0 ? resolve(output) : reject(localFailure(`${program} failed: ${errors.trim()}`)),
-      )
-    })
+    const running = runProgram([program, ...words], { environment: this.#environment, signal })
+    // An abort does not wait for the program to end.
+    const { status, stdout, stderr } = await abortable(running, signal)
+    if (status !== 0) throw localFailure(`${program} failed: ${stderr.slice(-ERROR_SHOWN)}`)
+    return stdout
   }
 }
 

@@ -1,0 +1,23 @@
+import type { Readable } from 'node:stream'
+import { messageOf, ShoalError } from '../../base/errors.ts'
+import { runProgram, isStartError, type ProgramResult } from '../../system/run-program.ts'
+import type { MachineParts } from '../machine-parts.ts'
+
+/** Runs ssh or another program that the user must have installed. @throws ShoalError `program-missing` */
+export async function runTool(
+  words: readonly string[],
+  { environment, signal }: Pick<MachineParts, 'environment' | 'signal'>,
+  input: string | Readable = '',
+): Promise<ProgramResult> {
+  try {
+    return await runProgram(words, { environment, signal, input })
+  } catch (error) {
+    throw isStartError(error) ? programMissing(words[0] ?? '', error) : error
+  }
+}
+
+export function programMissing(program: string, cause: unknown): ShoalError {
+  const debian = /^s(?:sh|cp)/.test(program) ? 'openssh-client' : program
+  const message = `cannot run ${program} (${messageOf(cause)}); install it: apt-get install ${debian}`
+  return new ShoalError('failed-precondition', 'program-missing', message, { cause })
+}

@@ -1,0 +1,74 @@
+import { spawn, type StdioOptions } from 'node:child_process'
+import { Readable } from 'node:stream'
+
+/** Only the end of the error output is kept. */
+export const STDERR_CHARACTERS_MAX = 4_000
+
+export interface ProgramOptions {
+  /** Absent: that of this process. */
+  readonly environment?: Readonly<Record<string, string | undefined>>
+  /** Ends the program with SIGTERM. */
+  readonly signal?: AbortSignal
+  /** Absent: the program reads from /dev/null. */
+  readonly input?: string | Readable
+  /** For a program that shares the terminal, or that leaves a process behind which would keep the pipes open. */
+  readonly stdio?: StdioOptions
+}
+
+export interface ProgramResult {
+  /** 1 when a signal ended the program. */
+  readonly status: number
+  readonly endedBy: NodeJS.Signals | undefined
+  readonly stdout: string
+  /** Trimmed. */
+  readonly stderr: string
+}
+
+/**
+ * Runs a program to its end. It is started before the call returns. A status other than 0 is no error.
+ * @throws the error of the start (see `isStartError`) or of the input, or the signal's reason
+ */
+export async function runProgram(
+  [program = '', ...args]: readonly string[],
+  {
+    environment,
+    signal,
+    input,
+    stdio = [input === undefined ? 'ignore' : 'pipe', 'pipe', 'pipe'],
+  }: ProgramOptions = {},
+): Promise<ProgramResult> {
+  signal?.throwIfAborted()
+  const child = spawn(program, args, { env: environment, stdio })
+  const stop = (): void => {
+    child.kill()
+    // Its own children may keep the pipes open.
+    child.stdout?.destroy()
+    child.stderr?.destroy()
+  }
+  const source = typeof input === 'string' ? Readable.from([input]) : input
+  const chunks: Buffer[] = []
+  let stderr = ''
+  child.stdout?.on('data', (chunk: Buffer) => chunks.push(chunk))
+  child.stderr?.on('data', (chunk: Buffer) => (stderr = (stderr + chunk.toString()).slice(-STDERR_CHARACTERS_MAX)))
+  // A program that ends early explains that by its status.
+  child.stdin?.on('error', () => source?.destroy())
+  if (child.stdin) source?.pipe(child.stdin)
+  signal?.addEventListener('abort', stop)
+  try {
+    const end = await new Promise<Pick<ProgramResult, 'status' | 'endedBy'>>((resolve, reject) => {
+      source?.once('error', reject)
+      child.once('error', reject)
+      child.once('close', (code, endedBy) => resolve({ status: code ?? 1, endedBy: endedBy ?? undefined }))
+    })
+    signal?.throwIfAborted()
+    return { ...end, stdout: Buffer.concat(chunks).toString(), stderr: stderr.trim() }
+  } finally {
+    signal?.removeEventListener('abort', stop)
+    stop()
+  }
+}
+
+/** Whether the program could not be started, for example because it is not installed. */
+export function isStartError(error: unknown): boolean {
+  return error instanceof Error && (error as NodeJS.ErrnoException).syscall?.startsWith('spawn') === true
+}
