@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict'
+import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { findSecondWays, JOBS } from './second-ways.ts'
+
+const ROOT = join(import.meta.dirname, '../../..')
+
+const EXAMPLES: Readonly<Record<string, string>> = {
+  'parse a duration': String.raw`/(\d+)(ms|s|m|h)/g`,
+  'print a duration': "return 'About an hour'",
+  'parse a size': String.raw`/^(\d+)([bkmg]?)$/i`,
+  poll: 'while (!isReady())\n  await this.#clock.sleep(POLL_MS, signal)',
+  'delay a retry': 'Math.min(MAX_MS, FIRST_MS * 2 ** (attempt - 1))',
+  'wait or abort': "signal.addEventListener('abort', () => reject(signal.reason))",
+  'run a program': "import { execFile } from 'node:child_process'",
+  'replace a file': 'const fresh = `${path}.new`\nwriteFileSync(fresh, text)\nrenameSync(fresh, path)',
+  'compute a SHA-256': "createHash('sha256')",
+  "find a node's zone": "labels['topology.kubernetes.io/zone']",
+}
+
+test('a second way of each job is found, except in its home and in tests', () => {
+  for (const { job, home } of JOBS) {
+    const text = `\n${EXAMPLES[job] ?? ''}`
+    const sources = ['agent/a.ts', 'agent/a.test.ts', 'test/a.ts', home].map(path => ({ path, text }))
+    assert.deepEqual(findSecondWays(sources), [{ path: 'agent/a.ts', line: 2, text: `to ${job}, use ${home}` }])
+  }
+})
+
+test('every home exists, and every exception is still needed', () => {
+  for (const { home, sign, exceptions = {} } of JOBS) {
+    assert.ok(existsSync(join(ROOT, home)), home)
+    for (const path of Object.keys(exceptions)) assert.ok(sign.test(readFileSync(join(ROOT, path), 'utf8')), path)
+  }
+})

@@ -1,0 +1,66 @@
+/** Each common job is done in one place. These patterns find the usual ways of doing it again. */
+import type { Fault, Source } from './tidy.ts'
+
+interface Job {
+  readonly job: string
+  readonly home: string
+  readonly sign: RegExp
+  /** Files that cannot use the home, and why. */
+  readonly exceptions?: Readonly<Record<string, string>>
+}
+
+export const JOBS: readonly Job[] = [
+  { job: 'parse a duration', home: 'src/base/duration.ts', sign: /[(|:]ms\||\|ms\)|\[smhd?\]/ },
+  { job: 'print a duration', home: 'src/base/duration.ts', sign: /\}µs`|'About an hour'/ },
+  { job: 'parse a size', home: 'src/base/human-size.ts', sign: /\[b?kmg[a-z]*\]/i },
+  {
+    job: 'poll',
+    home: 'src/base/poll.ts',
+    sign: /while \(.*\)\s+await [\w.#]*clock\.sleep\([A-Z_]+[,)]/,
+  },
+  {
+    job: 'delay a retry',
+    home: 'src/base/backoff.ts',
+    sign: /\* 2 \*\* [(a-zA-Z][\w.#(]*(?<=fail|failures|attempts?|count|misses|tries)|delayMs = Math\.min\(2 \*/,
+  },
+  {
+    job: 'wait or abort',
+    home: 'src/base/abort.ts',
+    sign: /addEventListener\('abort', \(\) => (reject|resolve)\(/,
+  },
+  {
+    job: 'run a program',
+    home: 'src/system/run-program.ts',
+    sign: /'node:child_process'/,
+    exceptions: {
+      'agent/kernel/linux/linux-processes.ts': "implements KernelProcesses, the agent's way, which has a twin",
+      'src/cli/dashboard/browser.ts': 'the browser outlives the command',
+      'src/client/ssh-connection.ts': 'the process is a connection',
+      'src/machine/ssh/ssh-host.ts': "ssh's master runs beside the commands that use it",
+      'src/node/manager-process.ts': 'the manager outlives the daemon',
+    },
+  },
+  {
+    job: 'replace a file',
+    home: 'src/system/replace-file.ts',
+    sign: /\.new['`](?=[^]*\brename(Sync)?\()|\brename(Sync)?\(.*(\.(new|tmp)['`]|UNFINISHED)/,
+    exceptions: {
+      'src/platform/certificates/certificate-files.ts':
+        'a key and its certificate are both written before either moves',
+      'src/platform/storage/segment-log.ts': 'a spare file becomes a new segment, on a disk that has a twin',
+    },
+  },
+  { job: 'compute a SHA-256', home: 'src/system/sha256.ts', sign: /\b(createHash|hash)\('sha256'/ },
+  { job: "find a node's zone", home: 'src/api/swarm/node-zone.ts', sign: /topology\.kubernetes\.io\/zone/ },
+]
+
+export function findSecondWays(sources: readonly Source[]): Fault[] {
+  return sources
+    .filter(({ path }) => /^(src|agent|manager)\/.*(?<!\.test)\.tsx?$/.test(path))
+    .flatMap(({ path, text }) =>
+      JOBS.flatMap(({ job, home, sign, exceptions = {} }) => {
+        const at = path === home || path in exceptions ? -1 : text.search(sign)
+        return at < 0 ? [] : [{ path, line: text.slice(0, at).split('\n').length, text: `to ${job}, use ${home}` }]
+      }),
+    )
+}
