@@ -20,12 +20,14 @@ export function rootHelp(table: Table, width?: number): string {
   })
 }
 
-/** Command groups, and commands of a single word. */
+/** Command groups, and commands of a single word. A word that is both counts as a group. */
 export function firstWords({ entries, groups }: Pick<Table, 'entries' | 'groups'>): readonly Row[] {
   return [
     ...Object.entries(groups).filter(([name]) => name !== ''),
     ...entries
       .filter(({ isHidden }) => isHidden !== true)
-      .flatMap(({ names, summary }) => names.filter(name => !name.includes(' ')).map((name): Row => [name, summary])),
+      .flatMap(({ names, summary }) =>
+        names.filter(name => !name.includes(' ') && !Object.hasOwn(groups, name)).map((name): Row => [name, summary]),
+      ),
   ].sort(([one], [other]) => (one < other ? -1 : 1))
 }

@@ -2,8 +2,10 @@ import assert from 'node:assert/strict'
 import { Writable } from 'node:stream'
 import { test } from 'node:test'
 import type { CliContext } from '../cli-context.ts'
+import { TABLE } from '../command-table.ts'
 import { command, type Entry, type Input } from './command.ts'
 import { text, toggle, type Flags } from './flag.ts'
+import { firstWords, rootHelp } from './root-help.ts'
 import { runCommandLine } from './run-command-line.ts'
 
 class Text extends Writable {
@@ -71,6 +73,12 @@ test("the program's help has common commands with summaries, the names of all ot
   const { stdout } = await run('help')
   assert.match(stdout, /^Usage: {2}sh \[OPTIONS\] COMMAND\n\nManage everything\n\nGroups:\n {2}pod {3}Manage pods\n\n/)
   assert.match(stdout, /\n\nMore commands:\n {2}Others {3}rm\n\nOptions:\n {2}-H, --host string {3}Daemon address\n\n/)
+})
+
+test('a word that is both a group and a command is listed once', () => {
+  const words = firstWords(TABLE).map(([word]) => word)
+  assert.deepEqual(words, [...new Set(words)])
+  assert.equal(rootHelp(TABLE).match(/^ {2}dashboard /gm)?.length, 1)
 })
 
 test("'help' before a command is the same as '--help' behind it", async () => {
