@@ -32,7 +32,7 @@ import { StagedBuild } from './stages/staged-build.ts'
 /** Limit on concurrent builds, since each may hold a context and a container. Further ones are refused. */
 const BUILDS_MAX = 64
 
-/** The classic builder: builds images from Dockerfiles step by step, with the engine's containers and images. */
+/** Runs this host's builds, by the classic API and by BuildKit's, and owns their caches. */
 export class LocalBuilder implements EngineBuilder {
   readonly #parts: BuilderParts
   readonly #mounts: CacheMounts

@@ -4,6 +4,7 @@ import { printable, printableLine } from '../../base/printable.ts'
 import type { CliContext } from '../cli-context.ts'
 import { FailureWatch, withCause } from '../service/failure-watch.ts'
 import { endedBefore, progressOf } from '../service/service-progress.ts'
+import { withoutSeconds } from './live-lines.ts'
 
 const POLL_MS = 200
 const DEFAULT_MONITOR_MS = 5000
@@ -87,8 +88,7 @@ class ProgressLine {
     const text = printableLine(given)
     if (this.#quiet || text === this.#last) return
     if (this.#context.stdout.isTTY === true) this.#context.stdout.write(`\r\x1b[K${text}`)
-    else if (text.replace(/\d+ seconds/, '') !== this.#last.replace(/\d+ seconds/, ''))
-      this.#context.stdout.write(`${text}\n`)
+    else if (withoutSeconds(text) !== withoutSeconds(this.#last)) this.#context.stdout.write(`${text}\n`)
     this.#last = text
   }
 

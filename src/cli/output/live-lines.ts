@@ -28,6 +28,7 @@ export class LiveLines {
   }
 }
 
-function withoutSeconds(line: string): string {
-  return line.replace(/\d+ s\b/, '')
+/** Lines that differ only in a count of seconds are no news in a log. */
+export function withoutSeconds(line: string): string {
+  return line.replace(/\d+ (s|(more )?seconds)\b/, '')
 }
