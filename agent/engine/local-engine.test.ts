@@ -421,3 +421,18 @@ test('a container keeps its layers when the image is removed during the create',
   await world.engine.containers.remove(created.Id, {})
   await until(() => readdirSync(layers).length === 0)
 })
+
+test('containers, images and the build cache are pruned by any Go duration', async () => {
+  const { engine, clock } = await open()
+  const { Id } = await engine.containers.create(request())
+  const prune = async (until: string): Promise<unknown> => {
+    const filters = { until: [until] }
+    const { ContainersDeleted } = await engine.containers.prune(filters)
+    const { ImagesDeleted } = await engine.images.prune({ ...filters, dangling: ['false'] })
+    await engine.builder.prune({ all: true, keepBytes: 0, filters })
+    return [ContainersDeleted ?? [], (ImagesDeleted ?? []).length > 0]
+  }
+  await clock.advance(3_600_000)
+  assert.deepEqual(await prune('1.5h'), [[], false])
+  assert.deepEqual(await prune('500ms'), [[Id], true])
+})

@@ -29,8 +29,7 @@ export function parseJoinToken(token: string): JoinToken {
 
 /** Compares in constant time, for any lengths. An empty token never matches. */
 export function equalTokens(given: string, expected: string): boolean {
-  const digest = (text: string): Buffer => sha256(text)
-  return timingSafeEqual(digest(given), digest(expected)) && given !== ''
+  return timingSafeEqual(sha256(given), sha256(expected)) && given !== ''
 }
 
 /** The role of a join token, or undefined for a wrong one. Takes the same time in each case. */

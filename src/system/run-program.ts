@@ -40,7 +40,7 @@ export async function runProgram(
   signal?.throwIfAborted()
   const child = spawn(program, args, { env: environment, stdio })
   const stop = (): void => {
-    child.kill()
+    if (child.pid !== undefined) child.kill()
     // Its own children may keep the pipes open.
     child.stdout?.destroy()
     child.stderr?.destroy()

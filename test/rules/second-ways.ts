@@ -43,8 +43,10 @@ export const JOBS: readonly Job[] = [
   {
     job: 'replace a file',
     home: 'src/system/replace-file.ts',
-    sign: /\.new['`](?=[^]*\brename(Sync)?\()|\brename(Sync)?\(.*(\.(new|tmp)['`]|UNFINISHED)/,
+    sign: /\.(new|next|tmp)['`](?=[^]*\brename(Sync)?\()|\brename(Sync)?\(.*(\.(new|tmp)['`]|UNFINISHED)/,
     exceptions: {
+      'agent/build/cache-mounts.ts': 'renames a folder',
+      'agent/engine/snapshot/copy-snapshotter.ts': 'renames a folder',
       'src/platform/certificates/certificate-files.ts':
         'a key and its certificate are both written before either moves',
       'src/platform/storage/segment-log.ts': 'a spare file becomes a new segment, on a disk that has a twin',
