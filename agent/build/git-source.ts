@@ -4,6 +4,7 @@ import { ShoalError } from '../../src/base/errors.ts'
 import type { GitAddress } from '../dockerfile/git-address.ts'
 import type { GitAuthorization } from './git-authorization.ts'
 import type { KernelProcesses } from '../kernel/kernel.ts'
+import { TEXT as WITH_HEADER } from './with-git-header.sh.js'
 
 export interface GitOptions {
   readonly processes: Pick<KernelProcesses, 'run'>
@@ -17,8 +18,6 @@ export interface GitOptions {
 
 /** Transports that git may use, also for submodules: none that reads files of this host or runs commands. */
 const TRANSPORTS = 'http:https:ssh:git'
-/** Takes a header from standard input, since arguments of processes are public. */
-const WITH_HEADER = 'IFS= read -r GIT_CONFIG_VALUE_0; export GIT_CONFIG_VALUE_0; exec "$@" </dev/null'
 const COMMIT = /^(?:[0-9a-f]{40}|[0-9a-f]{64})$/
 
 /**

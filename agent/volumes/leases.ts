@@ -6,26 +6,11 @@ import type { Volume } from '../../src/api/swarm/objects.ts'
 import { settingsOf, volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { createId } from '../../src/base/ids.ts'
 import { writeDurablySync } from '../disk/durable-file.ts'
+import { TEXT as WATCHDOG } from './lease-watchdog.sh.js'
 import { writersOf, type VolumeHost } from './volume-host.ts'
+import { reportWatchdogs, watchdogLog } from './watchdog-log.ts'
 
 export const RENEW_MS = 3_000
-
-/**
- * Kills the processes of each container whose lease has ended. A process of its own, because containers outlive a dead
- * daemon. It ends without leases, or when a new daemon's watchdog takes over. Arguments: folder, token.
- */
-const WATCHDOG = `cd "$1" || exit
-while read -r owner < owner && [ "$owner" = "$2" ]; do
-  read -r now _ < /proc/uptime; left=
-  for lease in *.lease; do
-    read -r until cgroup < "$lease" || continue
-    if [ "\${now%.*}" -lt "$until" ]; then left=1
-    elif [ -d "$cgroup" ]; then left=1; kill -9 $(find "$cgroup" -name cgroup.procs -exec cat {} +)
-    fi
-  done
-  [ -n "$left" ] || exit
-  sleep 1
-done`
 
 /** Self-fencing for volumes with automatic failover: their containers run only while the leader renews the lease. */
 export class Leases implements Disposable {
@@ -52,7 +37,11 @@ export class Leases implements Disposable {
       for (const { id } of await writersOf(this.#host, [volumeName(volume)]))
         users.set(id, [...(users.get(id) ?? []), volume])
     for (const id of idle) if (!users.has(id)) rmSync(this.#pathOf(id), { force: true })
-    if (leased.length > 0) await this.#renew(leased, users, signal)
+    try {
+      if (leased.length > 0) await this.#renew(leased, users, signal)
+    } finally {
+      reportWatchdogs(this.#host)
+    }
   }
 
   /** Gives a container its lease before it starts. @returns false if the leader refuses it */
@@ -103,7 +92,7 @@ export class Leases implements Disposable {
     const token = createId(this.#host.random)
     writeDurablySync(join(this.#folder, 'owner'), `${token}\n`, { sync: false })
     const argv = ['/bin/sh', '-c', WATCHDOG, 'shoal-volume-lease', this.#folder, token]
-    const { control } = this.#host.kernel.processes.spawnMonitor(argv, { stderrPath: '/dev/null' })
+    const { control } = this.#host.kernel.processes.spawnMonitor(argv, { stderrPath: watchdogLog(this.#host) })
     this.#watchdog = control.on('error', () => undefined).resume()
   }
 

@@ -52,7 +52,7 @@ fi
 # Whatever an interrupted run left.
 "$lab" down
 began=$(date +%s%N)
-since() { echo "$(( ($(date +%s%N) - began) / 100000000 ))" | sed 's/.$/.&/'; }
+since() { local tenths=$((($(date +%s%N) - began) / 100000000)); echo "$((tenths / 10)).$((tenths % 10))"; }
 
 echo "starting $hosts hosts"
 "$lab" up $hosts
@@ -92,6 +92,7 @@ for i in $(seq $hosts); do
 done
 
 # The first line "… on HOST … from HOST …" whose two hosts differ.
+# shellcheck disable=SC2016 # a program for awk
 from_another_host='
   / on / && / from / {
     asking = $0; sub(/.* on /, "", asking); split(asking, a, " ")

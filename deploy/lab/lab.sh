@@ -160,6 +160,7 @@ pids_of() {
 }
 
 # end_processes "FOLDER…" CGROUP
+# shellcheck disable=SC2086 # lists of words
 end_processes() {
   local pids
   for _ in $(seq 50); do

@@ -31,6 +31,7 @@ mirror() {
     awk '/^URIs:/ { print $2 } $1 == "deb" { print $2 ~ /^http/ ? $2 : $3 }' | grep -m 1 '/debian/*$'
 }
 # The kernel's modules for qemu's disks only: a small initrd is unpacked sooner.
+# shellcheck disable=SC2016 # mmdebstrap gives the hook its $1
 small_initrd='cd "$1/etc" && mkdir -p initramfs-tools/conf.d && echo MODULES=list >initramfs-tools/conf.d/lab &&
   printf "%s\n" virtio_pci virtio_blk ext4 crc32c >initramfs-tools/modules'
 # What machines without a way out install from.

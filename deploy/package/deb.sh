@@ -89,6 +89,7 @@ package() {
   install -m 755 "$node/node" "$lib/bin/node"
   install_modules "$arch" "$lib"
   # Without a look for where it is: that would be a process more for each command.
+  # shellcheck disable=SC2016 # the text to find
   sed 's|^root=.*|root=/usr/lib/shoal|; /readlink -f "$0"/d' deploy/bin/shoal >"$root/usr/bin/shoal"
   chmod 755 "$root/usr/bin/shoal"
   cp deploy/systemd/shoal* "$root/usr/lib/systemd/system/"

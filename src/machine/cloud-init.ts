@@ -1,8 +1,8 @@
 import { shellQuote } from '../client/shell-quote.ts'
 import { openFirewallScript } from './steps/firewall.ts'
 import { portsOf, SWARM_PORT, VXLAN_PORT } from './steps/open-ports.ts'
-
-const FILE = '/var/tmp/shoal.deb'
+import { withArguments } from './ssh/with-arguments.ts'
+import { TEXT as DOWNLOAD_PACKAGE } from './scripts/download-package.sh.js'
 
 export interface CloudInitOptions {
   readonly packageUrl: string
@@ -20,11 +20,8 @@ export function cloudInit({ packageUrl, packageSha256, subnet, join }: CloudInit
     manager => `shoal swarm join --token ${shellQuote(join.token)} ${shellQuote(manager)}`,
   )
   const script = [
-    `curl -fsSL --retry 5 -o ${FILE} ${shellQuote(packageUrl)}`,
-    ...(packageSha256 === undefined ? [] : [`echo ${shellQuote(`${packageSha256}  ${FILE}`)} | sha256sum -c -`]),
-    `DEBIAN_FRONTEND=noninteractive apt-get -y -o DPkg::Lock::Timeout=900 install ${FILE} haproxy rsync restic`,
-    `rm ${FILE}; systemctl disable --now haproxy`,
-    ...(subnet === undefined ? [] : openFirewallScript(ports.map(port => ({ from: subnet, port }))).split('\n')),
+    withArguments(DOWNLOAD_PACKAGE, packageUrl, packageSha256 ?? ''),
+    ...(subnet === undefined ? [] : [openFirewallScript(ports.map(port => ({ from: subnet, port })))]),
     ...(joins === undefined ? [] : [joins.join(' || ')]),
   ]
   return [
@@ -35,6 +32,9 @@ export function cloudInit({ packageUrl, packageSha256, subnet, join }: CloudInit
     '  - - sh',
     '    - -ec',
     '    - |',
-    ...script.map(line => `      ${line}`),
+    ...script
+      .flatMap(part => part.split('\n'))
+      .filter(line => line !== '')
+      .map(line => `      ${line}`),
   ].join('\n')
 }

@@ -1,4 +1,5 @@
 import type { BackupSettings } from '../../../src/api/swarm/volume/backup-settings.ts'
+import { TEXT as PREPARE } from './prepare-stage.sh.js'
 
 /** Name of the list of sparse files at the root of a backup: their paths, each ended by a zero byte. */
 export const SPARSE_LIST = '.sparse-files'
@@ -22,25 +23,6 @@ export interface ResticCommand {
   readonly env: Readonly<Record<string, string>>
   readonly input: Uint8Array
 }
-
-/**
- * Runs in a mount namespace of its own, so the credentials and the mounts are visible to restic alone and end with it.
- * Arguments: the stage, "ro" or "rw", pairs of name and folder, "--", the command. Input: lines of name and base64, an
- * empty line, the list of sparse files. Descriptor 3 is the standard error for ssh.
- */
-const PREPARE = `set -e
-umask 077
-echo 0 2>/dev/null >/proc/self/oom_score_adj || true
-mount -n -t tmpfs -o mode=700 tmpfs "$1"
-cd "$1"
-mode=$2
-shift 2
-mkdir .settings
-while read -r name content && [ -n "$name" ]; do printf %s "$content" | base64 -d >".settings/$name"; done
-cat >${SPARSE_LIST}
-while [ "$1" != -- ]; do mkdir "$1"; mount -n -o "bind,$mode" "$2" "$1"; shift 2; done
-shift
-exec "$@" 3>&2`
 
 /** Nothing of the node's own SSH setup is used. A dead connection ends after 20 s. */
 const SSH_OPTIONS = [
@@ -77,7 +59,7 @@ export function resticCommand(
   return {
     argv: [
       ...['setpriv', '--pdeathsig', 'KILL', 'unshare', '--mount', '--propagation', 'slave'],
-      ...['sh', '-c', PREPARE, 'sh', folders.stage, stage.isWritable === true ? 'rw' : 'ro'],
+      ...['sh', '-c', PREPARE, 'sh', folders.stage, stage.isWritable === true ? 'rw' : 'ro', SPARSE_LIST],
       ...[...(stage.volumes ?? [])].flat(),
       ...['--', program, '--cleanup-cache', ...connectionOptions(settings), ...args],
     ],

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { tmpdir } from 'node:os'
 import { PassThrough } from 'node:stream'
 import test from 'node:test'
 import { setImmediate } from 'node:timers/promises'
@@ -17,7 +18,12 @@ test('a copy and a backup of one container take turns, so that neither thaws it 
   }
   const processes = { spawnMonitor: () => ({ control: new PassThrough() }) }
   const parts = { kernel: { cgroups, processes }, engine: { cgroupOf: () => 'db' } }
-  const host = { ...parts, clock: new FakeClock(), freezeTurns: new KeyedMutex() } as unknown as VolumeHost
+  const host = {
+    ...parts,
+    runFolder: tmpdir(),
+    clock: new FakeClock(),
+    freezeTurns: new KeyedMutex(),
+  } as unknown as VolumeHost
   const copy = await freezeWriters(host, ['db'], 5_000)
   const backup = freezeWriters(host, ['db'], 5_000)
   await setImmediate()

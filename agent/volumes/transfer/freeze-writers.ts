@@ -1,13 +1,9 @@
 import { createLatch } from '../../../src/base/latch.ts'
 import { isFrozen, freeze, thaw } from '../../engine/container/run/freezer.ts'
 import type { VolumeHost } from '../volume-host.ts'
+import { watchdogLog } from '../watchdog-log.ts'
+import { TEXT as WATCHDOG } from './thaw-watchdog.sh.js'
 
-/**
- * Thaws the cgroups unless the daemon reports in time that it has: a dead daemon must not leave a database frozen.
- * Arguments: seconds, the text that thaws, the files that take it.
- */
-const WATCHDOG = `[ "$(timeout "$1" head -c1 <&3)" = x ] && exit
-text=$2; shift 2; for file; do echo "$text" > "$file"; done`
 /** The daemon's own timer comes first. */
 const WATCHDOG_MARGIN_MS = 1_000
 
@@ -53,7 +49,7 @@ async function freezeNow(
   const files = cgroups.map(cgroup => kernel.cgroups.filePath(cgroup, 'freezer', file))
   const seconds = String((limitMs + WATCHDOG_MARGIN_MS) / 1000)
   const argv = ['/bin/sh', '-c', WATCHDOG, 'shoal-volume-thaw', seconds, text, ...files]
-  const watchdog = kernel.processes.spawnMonitor(argv, { stderrPath: '/dev/null' }).control
+  const watchdog = kernel.processes.spawnMonitor(argv, { stderrPath: watchdogLog(host) }).control
   watchdog.on('error', () => undefined).resume()
   let [isOver, isExpired] = [false, false]
   const end = (): boolean => {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -13,6 +13,11 @@ import { zshScript } from './zsh.ts'
 
 const commands = await describeCommands(TABLE)
 const bash = bashScript(TABLE, commands)
+
+test('shellcheck finds no error in the completion script for bash', () => {
+  const { status, stdout } = spawnSync('shellcheck', ['--shell=bash', '--severity=error', '-'], { input: bash })
+  assert.equal(status, 0, String(stdout))
+})
 
 /** The completions that bash offers after these words. A function replaces `shoal` and prints its arguments. */
 function complete(...words: readonly string[]): readonly string[] {

@@ -8,14 +8,10 @@ import type { AdoptHost } from './adopt-host.ts'
 import { findShoal } from './connect.ts'
 import type { ClusterPlan } from './plan/plan-cluster.ts'
 import { refusal } from './requests.ts'
+import { withArguments } from '../ssh/with-arguments.ts'
+import { TEXT as DISABLE_DOCKER } from '../scripts/disable-docker.sh.js'
 
 const DOCKER_SOCKET = '/var/run/docker.sock'
-
-/** systemd leaves the socket's file behind, which containers that mount it would get instead of Shoal's. */
-const DISABLE_DOCKER = `for unit in docker.socket docker.service snap.docker.dockerd.service; do
-  if systemctl cat $unit >/dev/null 2>&1; then systemctl disable --now $unit; fi
-done
-if [ ! -L ${DOCKER_SOCKET} ]; then rm -f ${DOCKER_SOCKET}; fi`
 
 export interface SetUpOptions {
   readonly clusterName: string | undefined
@@ -31,7 +27,7 @@ export function adoptHostOf(host: SshHost): AdoptHost {
     shoal: host.api(SHOAL_SOCKET),
     run: async script => host.run(script),
     disableDocker: async () => {
-      await host.run(DISABLE_DOCKER)
+      await host.run(withArguments(DISABLE_DOCKER, DOCKER_SOCKET))
     },
   }
 }

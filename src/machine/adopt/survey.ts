@@ -1,11 +1,12 @@
 import type { ContainerSummary, Network, SystemInfo, Volume, VolumeListResponse } from '../../api/engine/engine-json.ts'
 import type { Config, Node, Secret, Service, ServiceSpec, Task } from '../../api/engine/swarm-json.ts'
 import type { ApiClient } from '../../client/api-client.ts'
-import { shellQuote } from '../../client/shell-quote.ts'
 import type { AdoptHost } from './adopt-host.ts'
 import { findShoal, type DockerSwarm } from './connect.ts'
 import { isRecord, parseRecord, type MoveRecord } from './move-record.ts'
 import { ifFound, inParallel } from './requests.ts'
+import { withArguments } from '../ssh/with-arguments.ts'
+import { TEXT as MEASURE_DISK } from '../scripts/measure-disk.sh.js'
 
 /** Name of the service that reads secrets, and of its image. */
 export const SECRET_READER = 'shoal-adopt-secret-reader'
@@ -110,14 +111,8 @@ export function hasOwnData({ Driver, Options }: Volume): boolean {
 /** Measures these volumes of dockerd, and the space for their copies. */
 export async function measureDisk(host: AdoptHost, state: HostState, names: ReadonlySet<string>): Promise<DiskState> {
   const volumes = state.docker.volumes.filter(volume => names.has(volume.Name ?? '') && hasOwnData(volume))
-  const output = await host.run(`set -e
-root=${shellQuote(state.shoal?.info.DockerRootDir ?? SHOAL_ROOT)}
-while [ ! -e "$root" ]; do root=$(dirname "$root"); done
-df -Pk "$root" | awk 'NR == 2 { print $4 }'
-for data in ${volumes.map(({ Mountpoint = '' }) => shellQuote(Mountpoint)).join(' ')}; do
-  if [ -L "$data" ] || mountpoint -q "$data"; then echo elsewhere
-  else du -sk "$data" 2>/dev/null | awk '{ size = $1 } END { print size == "" ? 0 : size }'; fi
-done`)
+  const folders = volumes.map(({ Mountpoint = '' }) => Mountpoint)
+  const output = await host.run(withArguments(MEASURE_DISK, state.shoal?.info.DockerRootDir ?? SHOAL_ROOT, ...folders))
   const [free, ...sizes] = output.trim().split('\n')
   return {
     freeBytes: Number(free) * 1024,

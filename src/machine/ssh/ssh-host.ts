@@ -12,14 +12,12 @@ import { machineProblem, type MachineParts } from '../machine-parts.ts'
 import { loginError } from './login-error.ts'
 import { programMissing, runTool } from './run-tool.ts'
 import { describeTarget, loginArguments, type SshTarget } from './ssh-target.ts'
+import { withArguments } from './with-arguments.ts'
+import { TEXT as GREETING } from '../scripts/greeting.sh.js'
+import { TEXT as DIAL } from '../scripts/dial.sh.js'
 
 export const SHOAL_SOCKET = '/run/shoal.sock'
 const CONNECT_SECONDS = 20
-/** Holds the connection until its standard input ends, which it also does when this process is killed. */
-const GREETING = `
-  if [ "$(id -u)" = 0 ]; then root=is; elif ! command -v sudo >/dev/null; then root=no-sudo
-  elif sudo -n true 2>/dev/null; then root=sudo; else root=password; fi
-  echo "shoal-login $(id -un) $root $(uname -n) $SSH_CONNECTION"; exec cat >/dev/null`
 
 export interface LoginOptions {
   /** Accept an unknown host key: only for a machine that a driver has just created. */
@@ -78,8 +76,7 @@ export class SshHost implements AsyncDisposable {
   api(socketPath = SHOAL_SOCKET): ApiClient {
     let client = this.#clients.get(socketPath)
     if (client === undefined) {
-      const dial = `-H ${shellQuote(`unix://${socketPath}`)} system dial-stdio`
-      const script = `if command -v shoal >/dev/null; then exec shoal ${dial}; else exec docker ${dial}; fi`
+      const script = withArguments(DIAL, socketPath)
       client = new ApiClient({ kind: 'ssh', ...this.target, sshArguments: this.#arguments(script) })
       this.#clients.set(socketPath, client)
     }

@@ -2,6 +2,8 @@ import { isDeepStrictEqual } from 'node:util'
 import { messageOf } from '../../base/errors.ts'
 import { machineProblem } from '../machine-parts.ts'
 import type { SshHost } from '../ssh/ssh-host.ts'
+import { withArguments } from '../ssh/with-arguments.ts'
+import { TEXT as REPLACE_SETTINGS } from '../scripts/replace-settings.sh.js'
 
 const FILE = '/etc/shoal/daemon.json'
 
@@ -33,11 +35,6 @@ export async function applySettings(host: SshHost, wanted: DaemonSettings): Prom
   }
   const merged = mergeSettings(present, wanted)
   if (isDeepStrictEqual(merged, present)) return false
-  await host.run(
-    `trap 'rm -f ${FILE}.new' EXIT; cat >${FILE}.new
-    shoal daemon --validate --config-file ${FILE}.new >&2
-    mv ${FILE}.new ${FILE}; systemctl restart shoal.service`,
-    { input: `${JSON.stringify(merged, undefined, 2)}\n` },
-  )
+  await host.run(withArguments(REPLACE_SETTINGS, FILE), { input: `${JSON.stringify(merged, undefined, 2)}\n` })
   return true
 }

@@ -4,20 +4,9 @@ import { basename, join, resolve } from 'node:path'
 import { VERSION } from '../../base/version.ts'
 import { machineProblem, type MachineParts } from '../machine-parts.ts'
 import { runTool } from '../ssh/run-tool.ts'
+import { TEXT as REPACK } from '../scripts/repack.sh.js'
 
 const INSTALLED = `dpkg-query -W -f='\${db:Status-Status} \${Architecture}' shoal`
-/** Builds the package again from its installed files, into the folder $1. Manual pages may have been excluded. */
-const REPACK = String.raw`
-  cd "$1"; mkdir -p root/DEBIAN
-  dpkg-query -L shoal | sed -n 's|^/\([^.]\)|\1|p' |
-    tar -C / --no-recursion --ignore-failed-read -cf - -T - | tar -C root -xpf -
-  dpkg-query -s shoal | grep -v '^Status:\|^Config-Version:' >root/DEBIAN/control
-  for name in $(dpkg-query --control-list shoal); do
-    dpkg-query --control-show shoal $name >root/DEBIAN/$name
-    [ $name = md5sums ] || chmod 755 root/DEBIAN/$name
-  done
-  chmod 755 root root/DEBIAN
-  dpkg-deb --root-owner-group -Zzstd -z3 --build root shoal.deb; rm -r root`
 
 /** The Debian packages that hosts get, by architecture. */
 export class Packages implements Disposable {

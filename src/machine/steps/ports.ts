@@ -1,6 +1,8 @@
 import { familyOf, formatIp, parseIp } from '../../base/ip-address.ts'
 import { onAll } from '../machine-parts.ts'
 import type { SshHost } from '../ssh/ssh-host.ts'
+import { withArguments } from '../ssh/with-arguments.ts'
+import { TEXT as PROBE_PORTS } from '../scripts/probe-ports.sh.js'
 
 const TABLE = 'inet shoal_probe'
 
@@ -62,16 +64,14 @@ function counters(address: string, ports: readonly Port[]): string {
   return [`table ${TABLE}`, `delete table ${TABLE}`, `table ${TABLE} {`, ...stages, '}', ''].join('\n')
 }
 
-/** Twice, since the first packet to a neighbour may be lost. */
 function probes(peers: readonly Peer[], ports: readonly Port[]): string {
-  const lines = peers.flatMap(({ address }) =>
+  const targets = peers.flatMap(({ address }) =>
     ports.map(port => {
       const [number = '', protocol = ''] = port.split('/')
-      const send = protocol === 'udp' ? 'echo' : ':'
-      return `timeout 2 bash -c '${send} >/dev/${protocol}/${address}/${number}' 2>/dev/null &`
+      return `${protocol}/${address}/${number}`
     }),
   )
-  return [...lines, 'wait; sleep 0.3', ...lines, 'wait; sleep 0.3', ''].join('\n')
+  return withArguments(PROBE_PORTS, ...targets)
 }
 
 interface ListedSet {

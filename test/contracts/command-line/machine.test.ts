@@ -58,9 +58,15 @@ test('a cloud-init file is YAML with a script that the shell reads, and has no t
   const text = await said('cloud-init', '--worker', '--package-url', url, '--private', '10.0.0.0/24')
   assert.match(text, /^#cloud-config\n/)
   const [[, , script = ''] = []] = (parse(text) as { runcmd: string[][] }).runcmd
-  assert.equal((await run('sh', ['-n'], { input: script })).status, 0)
-  const download = `curl() { for last; do :; done; echo "$last"; }\n${script.split('\n')[0] ?? ''}`
-  assert.equal((await run('sh', ['-c', download])).stdout, `${url}\n`)
-  assert.match(script, /ufw prepend allow from 10\.0\.0\.0\/24 to any port 2377 proto tcp/)
+  // Functions stand in for the programs, so that nothing is fetched or installed.
+  const programs = [
+    'curl() { for last; do :; done; echo "$last"; }',
+    'ufw() { echo "Status: active"; echo "$*" >&2; }',
+    ...['apt_get', 'rm', 'systemctl'].map(name => `${name}() { :; }`),
+  ]
+  const input = `${programs.join('\n')}\n${script.replaceAll('apt-get', 'apt_get')}`
+  const { status, stdout, stderr } = await run('sh', ['-e'], { input })
+  assert.deepEqual([status, stdout], [0, `${url}\nufw\n`])
+  assert.match(stderr, /^prepend allow from 10\.0\.0\.0\/24 to any port 2377 proto tcp$/m)
   assert.doesNotMatch(script, /token/)
 })

@@ -6,12 +6,13 @@ import type { Node } from '../../../api/engine/swarm-json.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { Limiter } from '../../../base/limiter.ts'
 import type { ApiClient } from '../../../client/api-client.ts'
-import { shellQuote } from '../../../client/shell-quote.ts'
 import type { AdoptHost, AdoptParts } from '../adopt-host.ts'
 import { allowedNodes, hostnameOf, pins } from '../plan/placement.ts'
 import type { PlannedService } from '../plan/service-needs.ts'
 import { withConstraints } from '../plan/service-specs.ts'
 import { ifFound, inParallel, refusal } from '../requests.ts'
+import { withArguments } from '../../ssh/with-arguments.ts'
+import { TEXT as COPY_IMAGE } from '../../scripts/copy-image.sh.js'
 
 /** Of a stream of progress, only the end says how it went. */
 const TAIL_CHARACTERS = 4096
@@ -96,10 +97,7 @@ async function pull(host: AdoptHost, name: string, parts: AdoptParts): Promise<r
 /** Copies an image within one host if that has the docker CLI, else through this machine. Returns its id in Shoal. */
 async function load({ host, image }: Source, target: AdoptHost, { signal }: AdoptParts): Promise<string> {
   const id = image.Id ?? ''
-  const cli = (socket: string): string => `docker -H ${shellQuote(`unix://${socket}`)}`
-  const script = `if command -v docker >/dev/null; then
-  ${cli(host.sockets.docker)} save ${shellQuote(id)} | ${cli(host.sockets.shoal)} load -q
-fi`
+  const script = withArguments(COPY_IMAGE, id, host.sockets.docker, host.sockets.shoal)
   let output = host === target ? await host.run(script) : ''
   if (output.trim() === '') {
     const body = await host.docker.stream('GET', `/images/${id}/get`, { signal })

@@ -8,6 +8,7 @@ import { SOURCE_LABEL } from '../plan/obstacles.ts'
 import { hostnameOf } from '../plan/placement.ts'
 import { ifFound, refusal, waitFor } from '../requests.ts'
 import { SECRET_READER, type Survey } from '../survey.ts'
+import { TEXT as PROGRAM_FOLDERS } from '../../scripts/program-folders.sh.js'
 
 /** The reader ends by itself if this command is killed. */
 const READER_SECONDS = 900
@@ -78,7 +79,7 @@ async function startReader(
   })
   await finished(imported.resume())
   const image = await host.docker.get<ImageInspect>(`/images/${SECRET_READER}/json`)
-  const folders = await host.run('for each in /usr /bin /lib /lib64; do if [ -e $each ]; then echo $each; fi; done')
+  const folders = await host.run(PROGRAM_FOLDERS)
   const { ID } = await docker.post<{ readonly ID: string }>('/services/create', {
     Name: SECRET_READER,
     TaskTemplate: {

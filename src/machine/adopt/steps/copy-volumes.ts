@@ -1,36 +1,12 @@
 /** Copies volumes between the two engines of each host. The data never leaves its host. */
 import type { ContainerSummary, Volume } from '../../../api/engine/engine-json.ts'
 import type { ApiClient } from '../../../client/api-client.ts'
-import { shellQuote } from '../../../client/shell-quote.ts'
 import type { AdoptHost, AdoptParts, EngineName } from '../adopt-host.ts'
 import { anonymousVolumes, containerName, SERVICE_ID_LABEL, type PlannedService } from '../plan/service-needs.ts'
 import { ifFound, inParallel, refusal } from '../requests.ts'
 import { hasOwnData } from '../survey.ts'
-
-/**
- * Fills a folder beside the target, then renames it, so the target is never half a copy. The lock waits for the script
- * of a killed run, which goes on without its SSH connection. `cp -a` alone ignores attributes that it cannot set.
- */
-const PREPARE = `exec 9<"$lock"; flock 9
-new="$to.incoming"
-rm -rf "$new"; trap 'rm -rf "$new"' EXIT
-copy() { cp -a --preserve=xattr --reflink=auto -T "$from" "$new"; }`
-
-const TO_SHOAL = `copy
-sync -f "$new"
-rm -rf "$to"; mv -T "$new" "$to"
-sync -f "$to"`
-
-/**
- * Hard links need neither time nor space, so a full disk cannot prevent the way back; Shoal's names for the files are
- * removed before Docker starts. The data from before the move is kept, in case Shoal's is damaged.
- */
-const TO_DOCKER = `cp -al --preserve=xattr -T "$from" "$new" 2>/dev/null || { rm -rf "$new"; copy; }
-sync -f "$new"
-if [ -e "$kept" ]; then rm -rf "$to"; elif [ -e "$to" ]; then rmdir "$to" 2>/dev/null || mv -T "$to" "$kept"; fi
-mv -T "$new" "$to"
-sync -f "$to"
-if [ -e "$kept" ]; then echo kept; fi`
+import { withArguments } from '../../ssh/with-arguments.ts'
+import { TEXT as COPY_VOLUME } from '../../scripts/copy-volume.sh.js'
 
 /** Docker's data stays as it is. */
 export async function copyVolumesToShoal(
@@ -40,7 +16,7 @@ export async function copyVolumesToShoal(
 ): Promise<void> {
   await forEachCopy(hosts, names, 'docker', async (host, name, from, to) => {
     parts.report(`  copying the volume ${name} on ${host.hostname}`)
-    await host.run(script({ from, to, lock: `${from}/..` }, TO_SHOAL))
+    await host.run(withArguments(COPY_VOLUME, from, to, `${from}/..`, ''))
   })
 }
 
@@ -53,7 +29,7 @@ export async function copyVolumesToDocker(
 ): Promise<void> {
   await forEachCopy(hosts, names, 'shoal', async (host, name, from, to) => {
     const kept = `${to}.before-${moveId}`
-    const output = await host.run(script({ from, to, kept, lock: to.replace(/\/[^/]*$/, '') }, TO_DOCKER))
+    const output = await host.run(withArguments(COPY_VOLUME, from, to, to.replace(/\/[^/]*$/, ''), kept))
     const note = output.includes('kept') ? `; its data from before the move is kept in ${kept}` : ''
     parts.report(`  moved the volume ${name} back on ${host.hostname}${note}`)
   })
@@ -128,9 +104,4 @@ async function usersOf(api: ApiClient, name: string, { all = false } = {}): Prom
 
 function pathOf(name: string): string {
   return `/volumes/${encodeURIComponent(name)}`
-}
-
-function script(variables: Readonly<Record<string, string>>, body: string): string {
-  const assignments = Object.entries(variables).map(([name, value]) => `${name}=${shellQuote(value)}`)
-  return ['set -e', ...assignments, PREPARE, body].join('\n')
 }

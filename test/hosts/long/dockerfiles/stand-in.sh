@@ -1,5 +1,6 @@
 #!/bin/sh
 # Stands for package managers and compilers: writes files that depend on its arguments and on the files that it reads.
+# shellcheck disable=SC2046 # the names of its sources have no spaces
 sum() { cat "$@" 2>/dev/null | md5sum | cut -c1-12; }
 argument() { # the word after "$1" on the command line
   wanted=$1; shift
@@ -11,7 +12,7 @@ program() { # makes the program $1 of the files of its sources
   chmod 755 "$1"
 }
 account() { # adds the user or group that the arguments of adduser and addgroup describe to file $1
-  file=$1 id=1000 group= home=; shift
+  file=$1 id=1000 group='' home=''; shift
   while [ $# -gt 1 ]; do
     case "$1" in
       -u | --uid | -g | --gid) id=$2; shift ;;

@@ -1,8 +1,5 @@
-/**
- * What HAProxy's configuration cannot say. An error in such a function lets the request go on, so each only ever sets a
- * variable that the rule after it asks for.
- */
-export const LUA_ACTIONS = String.raw`
+-- What HAProxy's configuration cannot say. An error in such a function lets the request go on, so each only ever sets a
+-- variable that the rule after it asks for.
 local NOT_PASSED_ON = { 'host', 'connection', 'content-length', 'transfer-encoding', 'te', 'trailer', 'upgrade',
   'keep-alive', 'expect', 'proxy-connection', 'proxy-authorization' }
 local BODY_MAX = 8000
@@ -55,7 +52,7 @@ end, 3)
 local BodyLimit = { id = 'body_limit', flags = filter.FLT_CFG_FL_HTX }
 BodyLimit.__index = BodyLimit
 function BodyLimit:new() return setmetatable({ size = 0 }, BodyLimit) end
-function BodyLimit:start_analyze(txn, channel)
+function BodyLimit:start_analyze(_, channel)
   if not channel:is_resp() then filter.register_data_filter(self, channel) end
 end
 function BodyLimit:http_payload(txn, message)
@@ -108,4 +105,3 @@ core.register_fetches('is_password', function(txn)
   else right = '{SHA}' .. txn.c:base64(txn.c:sha1(password)) end
   return right == hash and 'yes' or 'no'
 end)
-`.trimStart()

@@ -1,0 +1,20 @@
+/** Watchdogs outlive the daemon, so their standard error is a file, which the daemon moves into its own log. */
+import { mkdirSync, readFileSync, statSync, truncateSync } from 'node:fs'
+import { join } from 'node:path'
+import type { VolumeHost } from './volume-host.ts'
+
+const NAME = 'watchdogs.log'
+
+/** The file for a new watchdog's standard error. */
+export function watchdogLog({ runFolder }: Pick<VolumeHost, 'runFolder'>): string {
+  mkdirSync(runFolder, { recursive: true, mode: 0o700 })
+  return join(runFolder, NAME)
+}
+
+export function reportWatchdogs({ runFolder, logger }: Pick<VolumeHost, 'runFolder' | 'logger'>): void {
+  const path = join(runFolder, NAME)
+  if ((statSync(path, { throwIfNoEntry: false })?.size ?? 0) === 0) return
+  const lines = new Set(readFileSync(path, 'utf8').trim().split('\n'))
+  truncateSync(path)
+  for (const line of lines) logger.warn('a watchdog of volumes reports', { line })
+}
