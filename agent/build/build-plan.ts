@@ -43,8 +43,7 @@ function untilTarget(instructions: readonly Instruction[], target: string): read
     stage++
     found = instruction.name === target.toLowerCase() || String(stage) === target
   }
-  if (!found)
-    throw new ShoalError('invalid-argument', 'unknown-target', `failed to reach build target ${target} in Dockerfile`)
+  if (!found) throw new ShoalError('invalid-argument', 'unknown-target', `target stage "${target}" could not be found`)
   return instructions
 }
 

@@ -54,17 +54,17 @@ test('a here-document follows the instruction that announces it', () => {
 test("the parser reports errors in Docker's words", () => {
   const mistakes: readonly (readonly [string, string])[] = [
     ['# nothing\n', 'failed to parse Dockerfile: file with no instructions'],
-    ['FROM x\nFOO bar\n', 'dockerfile parse error line 2: unknown instruction: FOO'],
+    ['FROM x\nFOO bar\n', 'dockerfile parse error on line 2: unknown instruction: FOO'],
     ['RUN x\n', 'no build stage in current context'],
-    ['FROM\n', 'dockerfile parse error line 1: FROM requires either one or three arguments'],
+    ['FROM\n', 'dockerfile parse error on line 1: FROM requires either one or three arguments'],
     [
       'FROM x as 1a\n',
-      'dockerfile parse error line 1: invalid name for build stage: "1a", name can\'t start with a number or ' +
+      'dockerfile parse error on line 1: invalid name for build stage: "1a", name can\'t start with a number or ' +
         'contain symbols',
     ],
     [
       'FROM x\nCOPY y\n',
-      'dockerfile parse error line 2: COPY requires at least two arguments, but only one was provided. ' +
+      'dockerfile parse error on line 2: COPY requires at least two arguments, but only one was provided. ' +
         'Destination could not be determined',
     ],
     ['FROM x\nENV a\n', 'failed to parse Dockerfile: ENV must have two arguments'],
@@ -72,16 +72,19 @@ test("the parser reports errors in Docker's words", () => {
       'FROM x\nENV a=b c\n',
       'failed to parse Dockerfile: Syntax error - can\'t find = in "c". Must be of the form: name=value',
     ],
-    ['FROM x\nRUN --foo=y z\n', 'dockerfile parse error line 2: Unknown flag: foo'],
+    ['FROM x\nRUN --foo=y z\n', 'dockerfile parse error on line 2: unknown flag: --foo'],
     [
       'FROM x\nONBUILD ONBUILD RUN\n',
-      "dockerfile parse error line 2: Chaining ONBUILD via `ONBUILD ONBUILD` isn't allowed",
+      "dockerfile parse error on line 2: Chaining ONBUILD via `ONBUILD ONBUILD` isn't allowed",
     ],
-    ['FROM x\nONBUILD FROM y\n', "dockerfile parse error line 2: FROM isn't allowed as an ONBUILD trigger"],
-    ['FROM x\nSHELL foo\n', 'dockerfile parse error line 2: SHELL requires the arguments to be in JSON form'],
-    ['FROM x\nHEALTHCHECK --interval=1 CMD y\n', 'dockerfile parse error line 2: time: missing unit in duration "1"'],
-    ['FROM x\nHEALTHCHECK foo\n', 'dockerfile parse error line 2: Unknown type "FOO" in HEALTHCHECK (try CMD)'],
-    ['FROM x\nVOLUME [""]\n', 'dockerfile parse error line 2: VOLUME specified can not be an empty string'],
+    ['FROM x\nONBUILD FROM y\n', "dockerfile parse error on line 2: FROM isn't allowed as an ONBUILD trigger"],
+    ['FROM x\nSHELL foo\n', 'dockerfile parse error on line 2: SHELL requires the arguments to be in JSON form'],
+    [
+      'FROM x\nHEALTHCHECK --interval=1 CMD y\n',
+      'dockerfile parse error on line 2: time: missing unit in duration "1"',
+    ],
+    ['FROM x\nHEALTHCHECK foo\n', 'dockerfile parse error on line 2: Unknown type "FOO" in HEALTHCHECK (try CMD)'],
+    ['FROM x\nVOLUME [""]\n', 'dockerfile parse error on line 2: VOLUME specified can not be an empty string'],
     [
       'FROM x\nCMD [1]\n',
       'failed to parse Dockerfile: when using JSON array syntax, arrays must be comprised of strings only',
@@ -107,7 +110,7 @@ test('a build plan ends at the target stage, with unexpanded labels of the comma
     ['ARG V=1', 'FROM a AS one', 'RUN 1'],
   )
   assert.deepEqual(plan(text, { target: '1' }).length, 5)
-  assert.throws(() => plan(text, { target: 'no' }), { message: 'failed to reach build target no in Dockerfile' })
+  assert.throws(() => plan(text, { target: 'no' }), { message: 'target stage "no" could not be found' })
   const [label] = plan('FROM a', { labels: { k: '$v "it\'s"' } }).slice(1)
   assert.equal(label?.kind, 'label')
   assert.deepEqual(

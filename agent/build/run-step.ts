@@ -158,7 +158,7 @@ export async function* runStep(
   })
   const remove = async (): Promise<BuildMessage> => {
     await parts.containers.remove(id, { force: true, volumes: true })
-    return { stream: `Removing intermediate container ${id.slice(0, 12)}\n` }
+    return { stream: ` ---> Removed intermediate container ${id.slice(0, 12)}\n` }
   }
   let isLeftover = true
   try {
@@ -293,7 +293,7 @@ function networkMode({ network, line }: RunInstruction, { entitlements }: BuildR
   throw new ShoalError(
     'invalid-argument',
     'bad-dockerfile',
-    `dockerfile parse error line ${line}: invalid value ${JSON.stringify(network)} for flag network; use ` +
+    `dockerfile parse error on line ${line}: invalid value ${JSON.stringify(network)} for flag network; use ` +
       'default, none or host',
   )
 }

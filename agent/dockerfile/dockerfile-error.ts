@@ -5,6 +5,8 @@ export function dockerfileError(message: string, line?: number): ShoalError {
   return new ShoalError(
     'invalid-argument',
     'bad-dockerfile',
-    line === undefined ? `failed to parse Dockerfile: ${message}` : `dockerfile parse error line ${line}: ${message}`,
+    line === undefined
+      ? `failed to parse Dockerfile: ${message}`
+      : `dockerfile parse error on line ${line}: ${message}`,
   )
 }

@@ -223,6 +223,6 @@ function checkSignal(signal: string): void {
   try {
     parseSignal(signal)
   } catch (cause) {
-    throw new ShoalError('invalid-argument', 'bad-dockerfile', `Invalid signal: ${signal}`, { cause })
+    throw new ShoalError('invalid-argument', 'bad-dockerfile', `invalid signal: ${signal}`, { cause })
   }
 }

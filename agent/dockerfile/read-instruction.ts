@@ -130,7 +130,7 @@ class Flags {
   constructor(node: DockerfileNode, known: readonly string[]) {
     this.#values = node.flags.map(flag => {
       const [, name = '', value = 'true'] = /^--([^=]*)(?:=([\s\S]*))?$/.exec(flag) ?? []
-      if (!known.includes(name)) throw dockerfileError(`Unknown flag: ${name}`, node.line)
+      if (!known.includes(name)) throw dockerfileError(`unknown flag: --${name}`, node.line)
       return [name, value] as const
     })
   }

@@ -168,7 +168,7 @@ export class ContainerController implements Controller {
           `No such image: ${this.#task.spec?.container?.image ?? ''}`,
           { cause: error },
         )
-      throw bindSourceError(error)
+      throw error
     }
   }
 
@@ -176,7 +176,7 @@ export class ContainerController implements Controller {
     try {
       await ignoring(['already-started'], this.#around.engine.containers.start(id))
     } catch (error) {
-      throw startError(bindSourceError(error))
+      throw startError(error)
     }
   }
 
@@ -279,17 +279,4 @@ function startError(error: unknown): unknown {
   return error instanceof ShoalError
     ? new ShoalError(error.kind, error.code, `starting container failed: ${error.message}`, { cause: error })
     : error
-}
-
-/** Gives a missing bind source Docker's message. */
-function bindSourceError(error: unknown): unknown {
-  const path = /bind source path does not exist: (.*)$/.exec(messageOf(error))?.[1]
-  return path === undefined
-    ? error
-    : new ShoalError(
-        'invalid-argument',
-        'bind-source-missing',
-        `invalid bind mount source, source path not found: ${path}`,
-        { cause: error },
-      )
 }

@@ -114,7 +114,7 @@ export class ContainerConnections {
       throw new ShoalError(
         'invalid-argument',
         'host-network',
-        'container cannot be disconnected from host network or connected to host network',
+        'cannot disconnect container from host network - container was created in host network mode',
       )
     const left = this.#without(container, network)
     const isMember = this.#isMember(container, network)
@@ -213,7 +213,7 @@ function checkConnectable(container: NetworkedContainer, network: Identified): v
     throw new ShoalError(
       'invalid-argument',
       'host-network',
-      'container cannot be disconnected from host network or connected to host network',
+      'cannot connect container to host network - container must be created in host network mode',
     )
   if (container.mode === 'host' || container.mode.startsWith('container:')) {
     throw new ShoalError(

@@ -18,8 +18,7 @@ export function checkEndpoint(record: NetworkRecord, settings: EndpointSettings)
   if (!/^([0-9a-fA-F]{2}([:-][0-9a-fA-F]{2}){5})?$/.test(settings.MacAddress ?? ''))
     throw invalid(`invalid MAC address: ${settings.MacAddress ?? ''}`)
   if (isPredefined(record.name)) {
-    if (IPv4Address !== '' || IPv6Address !== '')
-      throw invalid('user specified IP address is supported on user defined networks only')
+    refuseAddresses(settings)
     if ((settings.Aliases ?? []).length > 0)
       throw invalid('network-scoped alias is supported only for containers in user defined networks')
     return
@@ -30,6 +29,12 @@ export function checkEndpoint(record: NetworkRecord, settings: EndpointSettings)
         'user specified IP address is supported only when connecting to networks with user configured subnets',
       )
   }
+}
+
+/** For the networks that no user has defined. */
+export function refuseAddresses({ IPAMConfig }: EndpointSettings): void {
+  if ((IPAMConfig?.IPv4Address ?? '') !== '' || (IPAMConfig?.IPv6Address ?? '') !== '')
+    throw invalid('user specified IP address is supported on user defined networks only')
 }
 
 /** Static addresses need a subnet from the user: an automatic one may differ when the network is created again. */

@@ -16,6 +16,7 @@ import type {
 } from './container-networks.ts'
 import type { NetworkExaminer } from './doctor/network-examiner.ts'
 import type { HostFirewall } from './bridge/host-firewall.ts'
+import { refuseAddresses } from './endpoint-checks.ts'
 import type { ContainerAddresses } from './overlay/ended-tasks.ts'
 import type { IngressGateway } from './overlay/ingress-gateway.ts'
 import type { KnownNetwork, KnownNetworks } from './known-networks.ts'
@@ -271,6 +272,8 @@ export class LocalNetworks implements Networks, ContainerNetworks, AsyncDisposab
   }
 
   async choose(container: NetworkedContainer): Promise<NetworkedContainer> {
+    if (container.mode === 'none' || container.mode === 'host')
+      refuseAddresses(container.endpoints[container.mode] ?? {})
     const chosen = await this.#wanted.choose(this.#withoutDefault(container))
     // Overlays that this host does not have yet are checked by the managers when the container starts.
     const here = networkRefs(chosen).filter(ref => this.#known.exactly(ref) !== undefined)

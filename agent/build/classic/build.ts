@@ -249,7 +249,7 @@ export class Build {
   async *#asContainer(): Steps {
     const id = createHexId(this.#session.parts.random).slice(0, 12)
     yield { stream: ` ---> Running in ${id}\n` }
-    if (this.#session.request.removeContainers) yield { stream: `Removing intermediate container ${id}\n` }
+    if (this.#session.request.removeContainers) yield { stream: ` ---> Removed intermediate container ${id}\n` }
     await Promise.resolve()
   }
 

@@ -300,7 +300,7 @@ function isShown(
 }
 
 /** Messages beside the output of commands. */
-const UNSHOWN = /^(\n$| ---> |Removing intermediate container )/
+const UNSHOWN = /^(\n$| ---> )/
 /** Colours around what a command writes to standard error. */
 const COLOURS = /^\u001b\[91m([^]*)\u001b\[0m$/
 

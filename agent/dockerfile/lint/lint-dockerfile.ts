@@ -79,8 +79,7 @@ export function lintDockerfile(text: string, context: LintContext): LintResult {
     }
   } catch (error) {
     if (!(error instanceof ShoalError)) throw error
-    const message = messageOf(error).replace(/^dockerfile parse error line/, 'dockerfile parse error on line')
-    return { findings, error: { message, location: placeOf(error) } }
+    return { findings, error: { message: messageOf(error), location: placeOf(error) } }
   }
 }
 

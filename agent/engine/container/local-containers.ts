@@ -173,7 +173,7 @@ export class LocalContainers implements Containers {
       directory: table.directory(container.id),
       logPath: this.#options.logs.path(container),
       driver: snapshotter.driver,
-      graphData: snapshotter.directories(container.id, roots.layers(container)),
+      graphData: { ID: container.id, ...snapshotter.directories(container.id, roots.layers(container)) },
       execIds: [...container.execIds],
       nameOf: target => table.find(target)?.record.name ?? target,
     })

@@ -59,7 +59,7 @@ test('--change refuses an invalid instruction with the reason', () => {
     ['ENV A=${B', /matching }|substitution/],
     ['EXPOSE many', /Invalid containerPort: many/],
     ['HEALTHCHECK --interval=5 CMD true', /missing unit in duration/],
-    ['ARG A=1', /arg is not a valid change command/],
+    ['ARG A=1', /ARG is not a valid change command/],
   ] as const)
     assert.throws(() => applyChanges({}, [change]), { code: 'invalid-change', message }, change)
 })

@@ -32,7 +32,7 @@ export function applyChanges(config: ImageConfig, changes: readonly string[]): I
   try {
     const { nodes, escape } = parseDockerfile(text)
     const refused = nodes.find(({ keyword }) => !ALLOWED.includes(keyword))
-    if (refused !== undefined) throw invalid(`${refused.keyword.toLowerCase()} is not a valid change command`)
+    if (refused !== undefined) throw invalid(`${refused.keyword} is not a valid change command`)
     return nodes
       .map(node => readInstruction(node, escape) as Change)
       .reduce((stage, change) => applyChange(stage, change, escape), { config, author: '', hasCmd: false }).config

@@ -26,7 +26,7 @@ export function lookUpUser(user: string, extraGroups: readonly string[], files: 
     groupName === undefined && account !== undefined
       ? groups.filter(row => (row[3] ?? '').split(',').includes(account[0] ?? '')).map(row => Number(row[2]))
       : []
-  const additional = [...new Set([gid, ...own, ...extraGroups.map(group => groupId(group, groups, 'Unable'))])]
+  const additional = [...new Set([gid, ...own, ...extraGroups.map(group => groupId(group, groups))])]
   return {
     uid,
     gid,
@@ -35,9 +35,9 @@ export function lookUpUser(user: string, extraGroups: readonly string[], files: 
   }
 }
 
-function groupId(name: string, groups: readonly (readonly string[])[], unable = 'unable'): number {
+function groupId(name: string, groups: readonly (readonly string[])[]): number {
   const row = groups.find(group => group[0] === name)
-  return row === undefined ? numeric(name, `${unable} to find group`, 'group') : Number(row[2])
+  return row === undefined ? numeric(name, 'unable to find group', 'group') : Number(row[2])
 }
 
 function numeric(name: string, failure: string, file: string): number {

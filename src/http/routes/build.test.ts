@@ -28,7 +28,7 @@ function fakeBuilder(
         throw new ShoalError(
           'invalid-argument',
           'bad-dockerfile',
-          'dockerfile parse error line 1: unknown instruction: X',
+          'dockerfile parse error on line 1: unknown instruction: X',
         )
       yield { stream: 'Step 1/1 : FROM x' }
       if (outcome === 'fails later')
@@ -157,7 +157,7 @@ test('a build error before the first message sets the status, a later one is the
   const refused = await early.call('POST', '/build')
   assert.deepEqual(
     [refused.status, refused.body],
-    [400, { message: 'dockerfile parse error line 1: unknown instruction: X', code: 'bad-dockerfile' }],
+    [400, { message: 'dockerfile parse error on line 1: unknown instruction: X', code: 'bad-dockerfile' }],
   )
   await using late = await startApi({ ...fakeBackends(), builder: fakeBuilder('fails later') })
   const { status, text } = await late.call('POST', '/build')

@@ -114,11 +114,7 @@ export function buildRequest(request: Pick<ApiRequest, 'query' | 'header'>): Bui
       'squash is only supported with experimental mode; build in two stages and copy the result into the second',
     )
   if (query.all('securityopt').some(option => option !== '' && option !== 'null' && option !== '[]'))
-    throw new ShoalError(
-      'invalid-argument',
-      'bad-parameter',
-      'The daemon on this platform does not support setting security options on build',
-    )
+    throw new ShoalError('invalid-argument', 'bad-parameter', 'security options are not supported on linux')
   const isolation = query.text('isolation')
   if (isolation !== '' && isolation !== 'default')
     throw new ShoalError('invalid-argument', 'bad-parameter', `Unsupported isolation: "${isolation}"`)

@@ -97,7 +97,7 @@ async function build(
 /** What a command printed in the last step. */
 function said({ output }: Built): string {
   const last = output.slice(output.lastIndexOf('---> Running in '))
-  return /^---> Running in [0-9a-f]{12}\n([\s\S]*?)Removing intermediate container /.exec(last)?.[1] ?? output
+  return /^---> Running in [0-9a-f]{12}\n([\s\S]*?) ---> Removed intermediate container /.exec(last)?.[1] ?? output
 }
 
 function leftovers(): readonly string[] {
@@ -136,7 +136,7 @@ test('a build makes an image of a Dockerfile, hides its steps, and leaves nothin
     ' ---> ID',
     'Step 2/6 : ENV A=1',
     ' ---> Running in ID',
-    'Removing intermediate container ID',
+    ' ---> Removed intermediate container ID',
     ' ---> ID',
     'Step 3/6 : COPY f /d/',
     ' ---> ID',

@@ -430,7 +430,7 @@ test("commit makes an image of a running container's changes, and the container 
   assert.equal((await images.inspect(same.Id)).RootFS?.Layers?.length, 1)
   await assert.rejects(images.commit({ container: id, pause: true, changes: ['FOO x'] }), {
     code: 'invalid-change',
-    message: 'foo is not a valid change command',
+    message: 'FOO is not a valid change command',
   })
   assert.equal((await containers.inspect(id)).State?.Status, 'running')
   for (const one of [id, copy.id, untouched]) await containers.remove(one, { force: true })

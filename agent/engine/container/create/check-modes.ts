@@ -28,7 +28,7 @@ export function checkModes(
     throw invalid(`invalid user namespace mode: ${host.UsernsMode}`)
   if (facts.hasUserNamespaces && host.UsernsMode !== 'host') checkUserNamespace(host)
   if ((host.Isolation ?? '') !== '' && host.Isolation !== 'default')
-    throw invalid(`invalid isolation '${host.Isolation}' on linux`)
+    throw invalid(`invalid isolation (${host.Isolation}): linux only supports 'default'`)
   if ((host.Cgroup ?? '') !== '')
     throw invalid(
       `invalid cgroup: ${host.Cgroup}; joining another container's cgroup is not supported, use --cgroup-parent`,

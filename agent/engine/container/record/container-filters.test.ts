@@ -65,7 +65,7 @@ test("an invalid filter value is refused in dockerd's words", () => {
       "invalid filter 'health=bogus': invalid value for health (bogus): must be one of none, starting, healthy, " +
         'unhealthy',
     ],
-    [{ exited: ['x'] }, 'strconv.Atoi: parsing "x": invalid syntax'],
+    [{ exited: ['x'] }, `invalid filter 'exited=x': strconv.Atoi: parsing "x": invalid syntax`],
     [{ publish: ['x'] }, 'error while looking up for publish x: strconv.ParseUint: parsing "x": invalid syntax'],
     [{ expose: ['9-5'] }, 'error while looking up for expose 9-5: invalid range specified for port: 9-5'],
     [{ expose: ['1:2'] }, "filter for 'expose' should not contain ':': 1:2"],

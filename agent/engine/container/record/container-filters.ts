@@ -56,7 +56,7 @@ export function checkContainerFilters(filters: Filters): void {
     throw new ShoalError(
       'invalid-argument',
       'invalid-filter',
-      `strconv.Atoi: parsing ${JSON.stringify(exited)}: invalid syntax`,
+      `invalid filter 'exited=${exited}': strconv.Atoi: parsing ${JSON.stringify(exited)}: invalid syntax`,
     )
   for (const key of ['publish', 'expose']) for (const value of filters[key] ?? []) checkPort(key, value)
 }

@@ -59,7 +59,7 @@ export function inspectContainer(record: ContainerRecord, facts: InspectFacts): 
     ProcessLabel: '',
     AppArmorProfile: record.appArmorProfile ?? '',
     ExecIDs: facts.execIds.length === 0 ? null : facts.execIds,
-    HostConfig: { ...hostConfig, Links: shownLinks(record, facts.nameOf) },
+    HostConfig: { ...hostConfig, NetworkMode: shownNetworkMode(record), Links: shownLinks(record, facts.nameOf) },
     GraphDriver: { Name: facts.driver, Data: facts.graphData },
     Mounts: shownMounts(record).map(mountPoint),
     Config: config,
@@ -99,8 +99,13 @@ function endpointsOf(record: ContainerRecord): Readonly<Record<string, EndpointS
   if (record.sandbox !== undefined && Object.keys(record.sandbox.endpoints).length > 0) return record.sandbox.endpoints
   if (Object.keys(record.endpoints).length > 0 || record.hasLeftMode === true)
     return endpointsByNetwork(record.endpoints)
-  const mode = record.hostConfig.NetworkMode ?? 'default'
-  return mode.startsWith('container:') ? {} : { [mode === 'default' ? 'bridge' : mode]: {} }
+  const mode = shownNetworkMode(record)
+  return mode.startsWith('container:') ? {} : { [mode]: {} }
+}
+
+/** Docker shows the mode `default` as the network that it stands for. */
+function shownNetworkMode({ hostConfig: { NetworkMode = 'default' } }: ContainerRecord): string {
+  return NetworkMode === 'default' ? 'bridge' : NetworkMode
 }
 
 const NO_ENDPOINT = {
@@ -179,7 +184,7 @@ export function summarizeContainer(
     State: state.status,
     Status: describeStatus(record, nowMs),
     HostConfig: {
-      NetworkMode: record.hostConfig.NetworkMode ?? 'default',
+      NetworkMode: shownNetworkMode(record),
       ...(record.hostConfig.Annotations === undefined ? {} : { Annotations: record.hostConfig.Annotations }),
     },
     Health: { Status: state.health?.Status ?? 'none', FailingStreak: state.health?.FailingStreak ?? 0 },

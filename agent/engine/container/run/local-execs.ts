@@ -23,7 +23,7 @@ import type { ContainerTable } from '../record/container-table.ts'
 import { hangUp } from './hang-up.ts'
 import { HEALTH_OUTPUT_MAX } from './health.ts'
 import { missingInterpreter } from './missing-interpreter.ts'
-import { planExec } from './start-plan.ts'
+import { checkExecUser, planExec } from './start-plan.ts'
 
 const SIGKILL = 9
 /** Exit code of a command that the engine could not start. */
@@ -70,6 +70,7 @@ export class LocalExecs implements Execs {
     requireRunning(container)
     if (config.cmd.length === 0) throw new ShoalError('invalid-argument', 'no-command', 'No exec command specified')
     if (config.detachKeys !== undefined) detachKeysOf(config.detachKeys, 'escape')
+    if (config.user !== undefined && config.user !== '') await checkExecUser(container.record.state.pid, config.user)
     const exec: Exec = {
       id: createHexId(this.#options.random),
       container,

@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs'
+import { hasCode } from '../../../../src/base/errors.ts'
 import { rootOf } from '../../../kernel/id-mapping.ts'
 import type { Kernel } from '../../../kernel/kernel.ts'
 import type { ContainerSandbox } from '../../../network/container-networks.ts'
@@ -181,6 +182,15 @@ async function findUser(rootfs: string, user: string, groups: readonly string[])
     passwd: readInRoot(rootfs, '/etc/passwd'),
     group: readInRoot(rootfs, '/etc/group'),
   })
+}
+
+/** Refuses a user that a running container lacks. Other failures are left to the start of the exec. */
+export async function checkExecUser(pid: number, user: string): Promise<void> {
+  try {
+    await findUserOf(pid, user, [])
+  } catch (error) {
+    if (hasCode(error, 'unknown-user')) throw error
+  }
 }
 
 /** Looks up a user in a running container, which may change its links meanwhile. */
