@@ -2,8 +2,8 @@
 # Installs what Shoal needs on Debian 12 when it is missing, then npm's packages, then builds. Names each thing that it
 # installs, and why.
 #   install.sh           what running needs
-#   install.sh test      and what the tests need
-#   install.sh peer      and what the long tests need: a real dockerd to compare with, SDKs
+#   install.sh test      and what the tests need; Docker 28 is unpacked into ~/.cache/shoal, not installed
+#   install.sh peer      and what the long tests need: Docker 20.10, SDKs, a browser, backup servers
 #   install.sh bench     what running needs, and etcd, for comparison (npm run bench:raft)
 #   install.sh machine   only what deploy/lab/machine.sh needs
 #   install.sh list      only print which packages running needs
@@ -115,3 +115,4 @@ fi
 npm run --silent build
 # The command line starts faster from one file.
 node deploy/package/bundle.mjs cli
+case $level in test | peer) node dist/test/support/unpack-tools-main.js "$level" ;; esac

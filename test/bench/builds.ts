@@ -1,7 +1,8 @@
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { CLIENTS, installPlugins, missingClients } from '../support/current-clients.ts'
+import { installPlugins } from '../support/current-clients.ts'
+import { CURRENT_DOCKER } from '../support/current-docker.ts'
 import { run } from '../support/lab.ts'
 import { Peer } from '../support/peer.ts'
 import { timed, type Row } from './measure.ts'
@@ -83,8 +84,6 @@ export async function builds(
   chosen: readonly string[],
   rounds: number,
 ): Promise<readonly (Row & { readonly peer: number })[]> {
-  const missing = await missingClients()
-  if (missing !== false) throw new Error(missing)
   await using peer = await Peer.up('shoalbuilds')
   const started = await peer.lab('start', '1')
   if (started.status !== 0) throw new Error(started.stderr)
@@ -95,7 +94,7 @@ export async function builds(
   const docker = async (engine: Engine, ...args: readonly string[]): Promise<void> => {
     const socket = engine === 'dockerd' ? peer.socket() : join(peer.folder, 'h1/shoal.sock')
     const env = { DOCKER_HOST: `unix://${socket}`, DOCKER_CONFIG: config, BUILDKIT_PROGRESS: 'plain' }
-    const { status, stderr } = await run(join(CLIENTS, 'bin/docker'), args, { env, timeoutMs: BUILD_LIMIT_MS })
+    const { status, stderr } = await run(CURRENT_DOCKER.docker, args, { env, timeoutMs: BUILD_LIMIT_MS })
     if (status !== 0) throw new Error(`${engine}: docker ${args.join(' ')}: ${stderr.slice(-1000)}`)
   }
   await docker('shoal', 'import', '-c', 'CMD ["sh"]', join(peer.folder, 'busybox.tar'), 'busybox:latest')

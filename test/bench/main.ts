@@ -80,17 +80,14 @@ if (unknown !== undefined) throw new Error(`there is no benchmark ${unknown}; ch
 const sizes = { rounds: Number(values.rounds), replicas: Number(values.replicas) }
 
 /** One workload on both; a failure of the peer (e.g. a kernel it cannot use) leaves its column empty. */
-async function compare(name: string, ours: Subject, theirs: Subject | undefined): Promise<readonly Line[]> {
+async function compare(name: string, ours: Subject, theirs: Subject): Promise<readonly Line[]> {
   const work = WORKLOADS[name]
   if (work === undefined) return []
   const rows = await work(ours)
-  const peers =
-    theirs === undefined
-      ? []
-      : await work(theirs).catch((error: unknown) => {
-          process.stderr.write(`dockerd, ${name}: ${String(error)}\n`)
-          return []
-        })
+  const peers = await work(theirs).catch((error: unknown) => {
+    process.stderr.write(`dockerd, ${name}: ${String(error)}\n`)
+    return []
+  })
   return rows.map(row => ({ ...row, peer: peers.find(each => each.name === row.name)?.value }))
 }
 
@@ -98,10 +95,8 @@ async function engine(selected: readonly string[]): Promise<readonly Line[]> {
   if (selected.length === 0) return []
   await using lab = await Lab.up('shoalbench', 1, { idleHosts: 1 })
   const peer = await startPeer(lab, 2)
-  if (peer === undefined)
-    process.stderr.write('dockerd is not installed (deploy/setup/install.sh peer): measuring without it\n')
   const ours = { api: new Api(lab.socket(1)), processes: new RegExp(`${lab.folder}/h1/(data|exec)`), ...sizes }
-  const theirs = peer === undefined ? undefined : { api: new Api(peer.socket), processes: peer.processes, ...sizes }
+  const theirs = { api: new Api(peer.socket), processes: peer.processes, ...sizes }
   const floor = selected.some(name => ['run', 'runnone', 'density'].includes(name))
     ? await measureFloor(lab, sizes.rounds)
     : undefined
@@ -114,7 +109,7 @@ async function engine(selected: readonly string[]): Promise<readonly Line[]> {
   for (const name of selected)
     lines.push(...(await compare(name, ours, theirs)).map(line => ({ ...line, floor: floors[line.name] })))
   ours.api.close()
-  theirs?.api.close()
+  theirs.api.close()
   return lines
 }
 

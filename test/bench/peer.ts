@@ -1,10 +1,10 @@
 import { spawn } from 'node:child_process'
-import { closeSync, existsSync, mkdirSync, openSync, readFileSync } from 'node:fs'
+import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { CURRENT_DOCKER, unpackCurrentDocker } from '../support/current-docker.ts'
 import { run, type Lab } from '../support/lab.ts'
 import { eventually } from '../support/until.ts'
 
-const DOCKERD = '/usr/sbin/dockerd'
 const START_TIMEOUT_MS = 60_000
 
 export interface Peer {
@@ -12,12 +12,9 @@ export interface Peer {
   readonly processes: RegExp
 }
 
-/**
- * A real dockerd on a host of the lab, with folders and cgroups of its own; undefined where none is installed. The
- * lab's end is its end.
- */
-export async function startPeer(lab: Lab, host: number): Promise<Peer | undefined> {
-  if (!existsSync(DOCKERD)) return undefined
+/** A real dockerd on a host of the lab, with folders and cgroups of its own. It ends with the lab. */
+export async function startPeer(lab: Lab, host: number): Promise<Peer> {
+  await unpackCurrentDocker()
   const folder = join(lab.folder, `h${host}`, 'dockerd')
   mkdirSync(folder, { recursive: true })
   const socket = join(folder, 'docker.sock')
@@ -28,7 +25,7 @@ export async function startPeer(lab: Lab, host: number): Promise<Peer | undefine
       lab.script,
       'exec',
       String(host),
-      DOCKERD,
+      CURRENT_DOCKER.dockerd,
       '--data-root',
       join(folder, 'data'),
       '--exec-root',
@@ -40,7 +37,7 @@ export async function startPeer(lab: Lab, host: number): Promise<Peer | undefine
       '-H',
       `unix://${socket}`,
     ],
-    { env: { ...process.env, LAB: lab.name }, stdio: ['ignore', log, log], detached: true },
+    { env: { ...process.env, LAB: lab.name, PATH: CURRENT_DOCKER.path }, stdio: ['ignore', log, log], detached: true },
   )
   child.unref()
   closeSync(log)

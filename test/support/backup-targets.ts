@@ -5,26 +5,22 @@ import { connect, createServer, type AddressInfo, type Server, type Socket } fro
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import type { Variables } from '../../src/api/swarm/volume/backup-settings.ts'
-import { missingPackages } from './conda-packages.ts'
-import { missingDebianPackages } from './debian-suite.ts'
+import { unpackDebianPackages } from './debian-suite.ts'
 import { run } from './lab.ts'
 import { eventually } from './until.ts'
 
-/** rclone as an S3 server, from conda-forge. */
-const BACKUP_TOOLS = join(homedir(), '.cache/shoal/backup-tools')
+/** rclone serves S3 since 1.65, and only Debian unstable has one that new. */
+const SID_RCLONE = join(homedir(), '.cache/shoal/rclone-sid')
 const TRIXIE_RESTIC = join(homedir(), '.cache/shoal/restic-trixie')
 /** Debian 13's restic, whose errors, retries and locks differ from those of Debian 12's. */
 export const NEWER_RESTIC = join(TRIXIE_RESTIC, 'usr/bin/restic')
 /** A server ends by itself if its test is killed. */
 const SERVER_SECONDS = '900'
 
-/** Installs them if need be. @returns why there are none; false when they are there */
-export async function missingBackupTools(): Promise<string | false> {
-  return (await missingPackages(BACKUP_TOOLS, 'rclone', ['rclone'])) || missingNewerRestic()
-}
-
-export async function missingNewerRestic(): Promise<string | false> {
-  return missingDebianPackages(TRIXIE_RESTIC, 'trixie', ['restic'])
+/** Downloads the S3 server and `NEWER_RESTIC`, unless deploy/setup/install.sh or another test has. */
+export async function unpackBackupTools(): Promise<void> {
+  await unpackDebianPackages(SID_RCLONE, 'sid', ['rclone'])
+  await unpackDebianPackages(TRIXIE_RESTIC, 'trixie', ['restic'])
 }
 
 export async function shell(script: string, ...args: readonly string[]): Promise<string> {
@@ -136,7 +132,16 @@ export async function startS3Server(home: string, root: string): Promise<BackupS
   )
   const port = await freePort()
   const argv = [
-    ...[join(BACKUP_TOOLS, 'bin/rclone'), 'serve', 's3', root, '--config', '/dev/null', '--addr', `127.0.0.1:${port}`],
+    ...[
+      join(SID_RCLONE, 'usr/bin/rclone'),
+      'serve',
+      's3',
+      root,
+      '--config',
+      '/dev/null',
+      '--addr',
+      `127.0.0.1:${port}`,
+    ],
     ...['--auth-key', 'test-id,test-secret', '--cert', certificate, '--key', key, '--dir-cache-time', '0'],
   ]
   return serve(port, argv, (cablePort, folder) => ({

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { cpSync } from 'node:fs'
 import { basename, join } from 'node:path'
-import { CLIENTS } from './current-clients.ts'
+import { CURRENT_DOCKER } from './current-docker.ts'
 import { run, type Lab } from './lab.ts'
 
 /** A copy of a project's folder, with today's Compose on a lab's first host. */
@@ -24,7 +24,7 @@ export class ComposeProject {
 
   /** Runs a command, which has to succeed. Returns trimmed standard output. */
   async ok(...args: readonly string[]): Promise<string> {
-    const { status, stdout, stderr } = await run(join(CLIENTS, 'bin/docker-compose'), this.#args(args), {
+    const { status, stdout, stderr } = await run(CURRENT_DOCKER.compose, this.#args(args), {
       env: this.#environment,
     })
     assert.equal(status, 0, `compose ${args.join(' ')}: ${stderr}`)
@@ -33,7 +33,7 @@ export class ComposeProject {
 
   /** Runs a command that goes on until it is interrupted. `output` fails when it has ended by itself. */
   async during(args: readonly string[], work: (output: () => string) => Promise<void>): Promise<void> {
-    const child = spawn(join(CLIENTS, 'bin/docker-compose'), this.#args(args), {
+    const child = spawn(CURRENT_DOCKER.compose, this.#args(args), {
       env: { ...process.env, ...this.#environment },
       stdio: ['ignore', 'pipe', 'pipe'],
     })

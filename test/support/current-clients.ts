@@ -1,32 +1,15 @@
-import { cpSync, mkdirSync, writeFileSync } from 'node:fs'
-import { homedir } from 'node:os'
-import { join } from 'node:path'
-import { missingPackages } from './conda-packages.ts'
+import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { basename, join } from 'node:path'
+import { CURRENT_DOCKER } from './current-docker.ts'
 import { Lab, run, type Output } from './lab.ts'
-
-/** The newest docker CLI, Compose and buildx that conda-forge has. */
-export const CLIENTS = join(homedir(), '.cache/shoal/clients')
-const PACKAGES = ['docker-cli', 'docker-compose', 'docker-buildx']
-
-/** Installs them if need be. @returns why there are none; false when they are there */
-export async function missingClients(): Promise<string | false> {
-  return missingPackages(CLIENTS, 'docker-compose', PACKAGES)
-}
 
 /** Makes the folder (DOCKER_CONFIG) of a user who has buildx and Compose as plugins of docker. */
 export function installPlugins(config: string): void {
   const plugins = join(config, 'cli-plugins')
+  rmSync(plugins, { recursive: true, force: true })
   mkdirSync(plugins, { recursive: true })
-  cpSync(join(CLIENTS, 'bin/docker-compose'), join(plugins, 'docker-compose'))
-  // The build of conda-forge reports no version, which Compose asks for.
-  const metadata = '{"SchemaVersion":"0.1.0","Vendor":"Docker Inc.","Version":"v0.32.1"}'
-  const buildx = join(CLIENTS, 'bin/docker-buildx')
-  const script = [
-    '#!/bin/sh',
-    `[ "$1" != docker-cli-plugin-metadata ] || { echo '${metadata}'; exit; }`,
-    `exec ${buildx} "$@"`,
-  ].join('\n')
-  writeFileSync(join(plugins, 'docker-buildx'), script, { mode: 0o755 })
+  for (const program of [CURRENT_DOCKER.buildx, CURRENT_DOCKER.compose])
+    symlinkSync(program, join(plugins, basename(program)))
 }
 
 /** A user of today's docker build, in a folder of their own beside a lab's first host. */
@@ -56,11 +39,10 @@ export class BuildxUser {
 
   /** Runs docker in the folder. */
   async docker(...args: readonly string[]): Promise<Output> {
-    return this.sh('exec "$@"', join(CLIENTS, 'bin/docker'), ...args)
+    return this.sh('exec "$@"', CURRENT_DOCKER.docker, ...args)
   }
   async sh(script: string, ...args: readonly string[]): Promise<Output> {
-    const path = `${join(CLIENTS, 'bin')}:${process.env['PATH'] ?? ''}`
-    const env = { ...this.env, PATH: path }
+    const env = { ...this.env, PATH: CURRENT_DOCKER.path }
     return run('sh', ['-c', `cd '${this.folder}' && ${script}`, 'sh', ...args], { env })
   }
   /** @returns what was printed. @throws Error when it fails */

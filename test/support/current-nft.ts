@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
-import { missingDebianPackages } from './debian-suite.ts'
+import { unpackDebianPackages } from './debian-suite.ts'
 
 const ROOT = join(homedir(), '.cache/shoal/nft-forky')
 const LIBRARIES = 'libnftables1 libnftnl11 libmnl0 libgmp10 libjansson4 libxtables12 libedit2 libtinfo6 libbsd0 libmd0'
@@ -12,8 +12,7 @@ const LIBRARIES = 'libnftables1 libnftnl11 libmnl0 libgmp10 libjansson4 libxtabl
  * @throws Error when it cannot be had
  */
 export async function currentNft(): Promise<readonly string[]> {
-  const missing = await missingDebianPackages(ROOT, 'forky', ['nftables', 'libc6', ...LIBRARIES.split(' ')])
-  if (missing !== false) throw new Error(missing)
+  await unpackDebianPackages(ROOT, 'forky', ['nftables', 'libc6', ...LIBRARIES.split(' ')])
   const libraries = join(ROOT, 'usr/lib', `${process.arch === 'arm64' ? 'aarch64' : 'x86_64'}-linux-gnu`)
   const loader = readdirSync(libraries).find(name => name.startsWith('ld-linux')) ?? 'ld.so'
   return [join(libraries, loader), '--library-path', libraries, join(ROOT, 'usr/sbin/nft')]

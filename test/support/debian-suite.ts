@@ -9,14 +9,10 @@ const KEYRING = '/usr/share/keyrings/debian-archive-keyring.gpg'
 /**
  * Unpacks packages of another Debian suite, such as "trixie", into a folder unless that exists. Nothing is installed,
  * and dependencies are not fetched. apt uses the host's mirror and checks the signatures.
- * @returns why they are missing; false when they are there
+ * @throws Error when they cannot be had
  */
-export async function missingDebianPackages(
-  folder: string,
-  suite: string,
-  packages: readonly string[],
-): Promise<string | false> {
-  if (existsSync(folder)) return false
+export async function unpackDebianPackages(folder: string, suite: string, packages: readonly string[]): Promise<void> {
+  if (existsSync(folder)) return
   mkdirSync(dirname(folder), { recursive: true })
   // Other test files may unpack them at the same time.
   const work = mkdtempSync(`${folder}-`)
@@ -25,9 +21,11 @@ export async function missingDebianPackages(
     for (const file of readdirSync(work).filter(name => name.endsWith('.deb')))
       await succeed('dpkg-deb', ['-x', join(work, file), join(work, 'root')])
     renameSync(join(work, 'root'), folder)
-    return false
   } catch (error) {
-    return !existsSync(folder) && `needs ${packages.join(', ')} of Debian ${suite}: ${(error as Error).message}`
+    if (existsSync(folder)) return
+    throw new Error(`cannot get ${packages.join(', ')} of Debian ${suite}: ${(error as Error).message}`, {
+      cause: error,
+    })
   } finally {
     rmSync(work, { recursive: true })
   }

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { Lab } from './lab.ts'
 
-const skip = process.getuid?.() === 0 ? false : "the folders of labs are root's"
+const skip = process.getuid?.() === 0 ? false : 'needs root'
 
 test('a lab that another run uses is refused, and the refused run leaves nothing', { skip }, async () => {
   const name = `shoaltaken${process.pid}`

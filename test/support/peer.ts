@@ -1,52 +1,39 @@
 import { spawn } from 'node:child_process'
 import { existsSync, openSync, readFileSync } from 'node:fs'
 import { mkdtempSync, rmSync } from 'node:fs'
-import { homedir, tmpdir } from 'node:os'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { missingDebianPackages } from './debian-suite.ts'
+import { CURRENT_DOCKER, unpackCurrentDocker, type OLD_DOCKER } from './current-docker.ts'
 import { formCluster, run, type Output } from './lab.ts'
 import { eventually } from './until.ts'
 
 const START_MS = 60_000
-const CURRENT = join(homedir(), '.cache/shoal/dockerd-forky')
 
-/**
- * Unpacks today's dockerd and containerd from Debian testing if need be. They run with the host's runc and iptables.
- * @returns the folders with their programs, for `Peer.up`
- * @throws Error when they cannot be had
- */
-export async function currentDockerd(): Promise<readonly string[]> {
-  const missing = await missingDebianPackages(CURRENT, 'forky', ['docker.io', 'containerd'])
-  if (missing !== false) throw new Error(missing)
-  return [join(CURRENT, 'usr/sbin'), join(CURRENT, 'usr/bin')]
-}
+type Release = typeof CURRENT_DOCKER | typeof OLD_DOCKER
 
-/**
- * Debian's real dockerd (package docker.io) on hosts of deploy/lab: the oracle for what Shoal should answer. Dispose
- * removes every trace.
- */
+/** A real dockerd on hosts of deploy/lab: the oracle for what Shoal should answer. Dispose removes every trace. */
 export class Peer implements AsyncDisposable {
   readonly name: string
   readonly folder: string
   readonly hosts: readonly number[]
   readonly #configFolder = mkdtempSync(join(tmpdir(), 'docker-config-'))
   readonly script = join(process.cwd(), 'deploy/lab/lab.sh')
-  readonly #path: string
+  readonly #release: Release
 
-  private constructor(name: string, hosts: number, programs: readonly string[]) {
+  private constructor(name: string, hosts: number, release: Release) {
     this.name = name
-    this.#path = [...programs, process.env['PATH']].join(':')
+    this.#release = release
     this.hosts = Array.from({ length: hosts }, (_, at) => at + 1)
     this.folder = `/var/lib/${name}-lab`
   }
 
   /**
    * Hosts with dockerd and the image busybox:latest.
-   * @param programs folders with another dockerd than the installed one
-   * @throws when dockerd is not installed (deploy/setup/install.sh peer) or does not answer
+   * @throws when dockerd does not answer, as without its runc and iptables (deploy/setup/install.sh peer)
    */
-  static async up(name: string, hosts = 1, programs: readonly string[] = []): Promise<Peer> {
-    const peer = new Peer(name, hosts, programs)
+  static async up(name: string, hosts = 1, release: Release = CURRENT_DOCKER): Promise<Peer> {
+    await unpackCurrentDocker()
+    const peer = new Peer(name, hosts, release)
     try {
       await peer.lab('down')
       await peer.#must(['up', String(hosts)])
@@ -70,7 +57,7 @@ export class Peer implements AsyncDisposable {
 
   /** The stock CLI against the real dockerd. */
   async docker(args: readonly string[], host = 1): Promise<Output> {
-    return run('docker', args, {
+    return run(CURRENT_DOCKER.docker, args, {
       env: { DOCKER_HOST: `unix://${this.socket(host)}`, DOCKER_CONFIG: this.#configFolder, DOCKER_CLI_HINTS: 'false' },
     })
   }
@@ -104,7 +91,7 @@ export class Peer implements AsyncDisposable {
         this.script,
         'exec',
         String(host),
-        'dockerd',
+        this.#release.dockerd,
         '--data-root',
         join(dir, 'docker-data'),
         '--exec-root',
@@ -118,7 +105,11 @@ export class Peer implements AsyncDisposable {
         '--cgroup-parent',
         `/${this.name}-lab/h${host}`,
       ],
-      { env: { ...process.env, LAB: this.name, PATH: this.#path }, stdio: ['ignore', log, log], detached: true },
+      {
+        env: { ...process.env, LAB: this.name, PATH: this.#release.path },
+        stdio: ['ignore', log, log],
+        detached: true,
+      },
     ).unref()
     await eventually('dockerd answers', START_MS, async () =>
       (await run('curl', ['-sf', '--unix-socket', this.socket(host), 'http://d/_ping'])).status === 0

@@ -3,12 +3,14 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import { BuildxUser, missingClients } from '../../support/current-clients.ts'
+import { BuildxUser } from '../../support/current-clients.ts'
+import { unpackCurrentDocker } from '../../support/current-docker.ts'
 import { DebianRegistry, hasRegistry } from '../../support/debian-registry.ts'
 import { Lab } from '../../support/lab.ts'
 import { canRunContainers } from '../end-to-end/engine-fixture.ts'
 
-const skip = canRunContainers() && hasRegistry() ? await missingClients() : 'needs root, a runtime and docker-registry'
+await unpackCurrentDocker()
+const skip = canRunContainers() && hasRegistry() ? false : 'needs root, a runtime and docker-registry'
 const CACHE = 'localhost:5000/team/site'
 let lab: Lab
 let user: BuildxUser

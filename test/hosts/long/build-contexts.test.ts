@@ -5,12 +5,14 @@ import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import { BuildxUser, missingClients } from '../../support/current-clients.ts'
+import { BuildxUser } from '../../support/current-clients.ts'
+import { unpackCurrentDocker } from '../../support/current-docker.ts'
 import { Lab } from '../../support/lab.ts'
 import { eventually } from '../../support/until.ts'
 import { canRunContainers } from '../end-to-end/engine-fixture.ts'
 
-const skip = canRunContainers() && existsSync('/usr/bin/git') ? await missingClients() : 'needs root, a runtime and git'
+await unpackCurrentDocker()
+const skip = canRunContainers() && existsSync('/usr/bin/git') ? false : 'needs root, a runtime and git'
 const REPOSITORY = 'git://127.0.0.1/site.git'
 let lab: Lab
 let user: BuildxUser

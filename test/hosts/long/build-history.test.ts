@@ -3,12 +3,14 @@ import assert from 'node:assert/strict'
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import { BuildxUser, missingClients } from '../../support/current-clients.ts'
+import { BuildxUser } from '../../support/current-clients.ts'
+import { unpackCurrentDocker } from '../../support/current-docker.ts'
 import { Lab } from '../../support/lab.ts'
 import { eventually } from '../../support/until.ts'
 import { canRunContainers } from '../end-to-end/engine-fixture.ts'
 
-const skip = canRunContainers() ? await missingClients() : 'needs root and a runtime'
+await unpackCurrentDocker()
+const skip = canRunContainers() ? false : 'needs root and a runtime'
 let lab: Lab
 let user: BuildxUser
 

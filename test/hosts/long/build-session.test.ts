@@ -5,15 +5,17 @@ import { once } from 'node:events'
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import { BuildxUser, CLIENTS, missingClients } from '../../support/current-clients.ts'
+import { BuildxUser } from '../../support/current-clients.ts'
+import { CURRENT_DOCKER, unpackCurrentDocker } from '../../support/current-docker.ts'
 import { DebianRegistry, hasRegistry } from '../../support/debian-registry.ts'
 import { Lab, run } from '../../support/lab.ts'
 import { eventually } from '../../support/until.ts'
 import { canRunContainers } from '../end-to-end/engine-fixture.ts'
 
+await unpackCurrentDocker()
 const skip =
   canRunContainers() && hasRegistry() && existsSync('/usr/bin/ssh-agent')
-    ? await missingClients()
+    ? false
     : 'needs root, a runtime, docker-registry and openssh-client'
 const REGISTRY = 'localhost:5000'
 let lab: Lab
@@ -141,7 +143,7 @@ test('the client shows the line of the Dockerfile that failed', { skip }, async 
 
 /** A build that goes on; its process is that of buildx, which signals are meant for. */
 function startBuild(onOutput: (text: string) => void = () => undefined): ChildProcess {
-  const child = spawn(join(CLIENTS, 'bin/docker-buildx'), ['build', '--no-cache', '.'], {
+  const child = spawn(CURRENT_DOCKER.buildx, ['build', '--no-cache', '.'], {
     cwd: user.folder,
     env: { ...process.env, ...user.env },
     stdio: ['ignore', 'ignore', 'pipe'],

@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { isDeepStrictEqual } from 'node:util'
 import { loadStack } from '../../../src/compose/load/load-stack.ts'
 import type { StackModel } from '../../../src/compose/model.ts'
-import { CLIENTS, missingClients } from '../../support/current-clients.ts'
+import { CURRENT_DOCKER, unpackCurrentDocker } from '../../support/current-docker.ts'
 import { run } from '../../support/lab.ts'
 
 const FOLDER = resolve('test/contracts/stack-files/compose')
@@ -18,13 +18,13 @@ const AS_DOCKER_STACK: Readonly<Record<string, readonly string[]>> = {
   'wordpress-ci': ['services.wordpress.depends_on'],
 }
 
-const skip = await missingClients()
+await unpackCurrentDocker()
 
 for (const project of readdirSync(FOLDER))
-  test(`shoal stack reads the project ${project} as Compose does`, { skip }, async () => {
+  test(`shoal stack reads the project ${project} as Compose does`, async () => {
     const folder = join(FOLDER, project)
     const variables = Object.entries(ENVIRONMENT).map(([name, value]) => `${name}=${value}`)
-    const compose = [join(CLIENTS, 'bin/docker-compose'), '--project-directory', folder, 'config']
+    const compose = [CURRENT_DOCKER.compose, '--project-directory', folder, 'config']
     const { status, stdout, stderr } = await run('env', ['-i', ...variables, ...compose])
     assert.equal(status, 0, stderr)
     const options = { folder, environment: ENVIRONMENT, omitsData: true }
@@ -46,6 +46,7 @@ type Members = Readonly<Record<string, unknown>>
 
 /** Compose writes out what a service has by default. */
 const DEFAULTS: readonly (readonly [key: string, value: unknown])[] = [
+  ['create_host_path', true],
   ['dockerfile', 'Dockerfile'],
   ['mode', 'ingress'],
   ['permissions', 'rwm'],

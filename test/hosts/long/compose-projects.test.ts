@@ -4,18 +4,18 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { ComposeProject } from '../../support/compose-project.ts'
-import { missingClients } from '../../support/current-clients.ts'
+import { unpackCurrentDocker } from '../../support/current-docker.ts'
 import { Lab } from '../../support/lab.ts'
 import { eventually } from '../../support/until.ts'
 
 const SOON_MS = 20_000
-const skip = await missingClients()
+await unpackCurrentDocker()
 let lab: Lab
 before(async () => {
-  if (skip === false) lab = await Lab.up('shoallongprojects', 1)
+  lab = await Lab.up('shoallongprojects', 1)
 })
 after(async () => {
-  if (skip === false) await lab[Symbol.asyncDispose]()
+  await lab[Symbol.asyncDispose]()
 })
 
 interface Project {
@@ -61,7 +61,7 @@ const PROJECTS: readonly Project[] = [
 ]
 
 for (const { service, name = service, file, content, log, writable, synced } of PROJECTS)
-  test(`today's Compose works with a project of a ${name}`, { skip }, async t => {
+  test(`today's Compose works with a project of a ${name}`, async t => {
     const project = new ComposeProject(lab, join('test/hosts/long/current-clients', name))
     const inside = async (...args: readonly string[]): Promise<string> => project.ok('exec', '-T', service, ...args)
     t.after(async () => project.ok('down', '-v'))

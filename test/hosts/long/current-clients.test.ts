@@ -1,28 +1,28 @@
-/** The newest docker CLI and Compose that conda-forge has, as people use them, on one host and on a swarm of three. */
+/** Today's docker CLI, buildx and Compose, as people use them, on one host and on a swarm of three. */
 import assert from 'node:assert/strict'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { ComposeProject } from '../../support/compose-project.ts'
-import { CLIENTS, installPlugins, missingClients } from '../../support/current-clients.ts'
+import { installPlugins } from '../../support/current-clients.ts'
+import { CURRENT_DOCKER, unpackCurrentDocker } from '../../support/current-docker.ts'
 import { Lab, run, type Output } from '../../support/lab.ts'
 import { eventually } from '../../support/until.ts'
 
 const SOON_MS = 20_000
 
-const skip = await missingClients()
+await unpackCurrentDocker()
 let lab: Lab
 
 before(async () => {
-  if (skip !== false) return
   lab = await Lab.up('shoallongclients', 3)
 })
 after(async () => {
-  if (skip === false) await lab[Symbol.asyncDispose]()
+  await lab[Symbol.asyncDispose]()
 })
 
 async function docker(host: number, ...args: readonly string[]): Promise<Output> {
-  return run(join(CLIENTS, 'bin/docker'), args, { env: { DOCKER_HOST: `unix://${lab.socket(host)}` } })
+  return run(CURRENT_DOCKER.docker, args, { env: { DOCKER_HOST: `unix://${lab.socket(host)}` } })
 }
 async function ok(...args: readonly string[]): Promise<string> {
   return okOn(1, ...args)
@@ -33,13 +33,13 @@ async function okOn(host: number, ...args: readonly string[]): Promise<string> {
   return stdout.trim()
 }
 
-test("today's docker build, Compose and bake build images by BuildKit's API", { skip }, async () => {
+test("today's docker build, Compose and bake build images by BuildKit's API", async () => {
   const config = join(lab.folder, 'config')
   installPlugins(config)
   const env = { DOCKER_HOST: `unix://${lab.socket(1)}`, DOCKER_CONFIG: config }
   const folder = join(lab.folder, 'built')
   const inFolder = async (...args: readonly string[]): Promise<Output> =>
-    run('sh', ['-c', 'cd "$0" && exec "$@"', folder, join(CLIENTS, 'bin/docker'), ...args], { env })
+    run('sh', ['-c', 'cd "$0" && exec "$@"', folder, CURRENT_DOCKER.docker, ...args], { env })
   const done = async (...args: readonly string[]): Promise<string> => {
     const { status, stdout, stderr } = await inFolder(...args)
     assert.equal(status, 0, `docker ${args.join(' ')}: ${stderr}`)
@@ -78,7 +78,7 @@ test("today's docker build, Compose and bake build images by BuildKit's API", { 
   assert.match((await inFolder('build', '.')).stderr, /did not complete successfully: exit code: 3/)
 })
 
-test("today's docker runs, changes, copies and removes containers and images", { skip }, async () => {
+test("today's docker runs, changes, copies and removes containers and images", async () => {
   const [client = '', server = ''] = (await ok('version', '-f', '{{.Client.APIVersion}} {{.Server.APIVersion}}')).split(
     ' ',
   )
@@ -107,7 +107,7 @@ test("today's docker runs, changes, copies and removes containers and images", {
   await ok('import', join(lab.folder, 'busybox.tar'), 'busybox:latest')
 })
 
-test("today's Compose brings a project up, works in it, and takes it down", { skip }, async () => {
+test("today's Compose brings a project up, works in it, and takes it down", async () => {
   const project = new ComposeProject(lab, 'test/hosts/long/current-clients/shop')
   const compose = project.ok.bind(project)
   await compose('up', '-d', '--wait', 'web', 'cache', 'worker')
@@ -136,7 +136,7 @@ test("today's Compose brings a project up, works in it, and takes it down", { sk
   assert.equal(await ok('volume', 'ls', '-q'), '')
 })
 
-test("today's docker runs services and stacks on a swarm of three", { skip }, async () => {
+test("today's docker runs services and stacks on a swarm of three", async () => {
   await ok('swarm', 'init', '--advertise-addr', '10.99.0.1')
   const token = await ok('swarm', 'join-token', '-q', 'manager')
   for (const host of [2, 3]) await okOn(host, 'swarm', 'join', '--token', token, '10.99.0.1:2377')

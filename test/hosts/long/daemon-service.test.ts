@@ -364,8 +364,13 @@ test(
 
 test(
   "a container that mounts Docker's socket and folders finds Shoal's socket, volumes and logs there",
-  { skip: skip === false && existsSync('/var/lib/docker') ? 'needs a machine without the data of a dockerd' : skip },
+  { skip },
   async () => {
+    // The host has a mount namespace of its own, in which what a dockerd of this machine keeps can be hidden.
+    const hide =
+      '{ [ ! -d /var/lib/docker ] || mount -t tmpfs none /var/lib/docker; } && ' +
+      '{ [ ! -S /var/run/docker.sock ] || mount --bind /dev/null /var/run/docker.sock; }'
+    await must(lab.lab('exec', '1', 'sh', '-c', hide))
     await lab.ok(1, 'run', '--name', 'said', '-v', 'seen:/v', 'busybox', 'sh', '-c', 'echo data >/v/f; echo a line')
     const seen = await lab.ok(
       ...([1, 'run', '--rm', '-v', '/var/run/docker.sock:/var/run/docker.sock'] as const),
@@ -374,7 +379,7 @@ test(
       'test -S /var/run/docker.sock && cat /volumes/seen/_data/f && grep -ho "a line" /logs/*/*-json.log',
     )
     assert.equal(seen, 'data\na line')
-    assert.equal(existsSync('/var/lib/docker'), false, 'nothing is made on the host')
+    assert.equal((await lab.lab('exec', '1', 'ls', '-A', '/var/lib/docker')).stdout, '', 'nothing is made on the host')
     await lab.ok(1, 'rm', 'said')
     await lab.ok(1, 'volume', 'rm', 'seen')
   },

@@ -34,13 +34,8 @@ async function must(work: Promise<Output>): Promise<string> {
 /**
  * The container of each is reached by its port, reaches the outside, and not the other's container but by the port of
  * the host.
- * @param options.isDockerdOpen dockerd 20.10 closes its containers to neighbours only when it is the one that lets the
- * host forward packets
  */
-async function bothWork(
-  when: string,
-  options: { readonly isDockerdOpen: boolean } = { isDockerdOpen: false },
-): Promise<void> {
+async function bothWork(when: string): Promise<void> {
   for (const [name, engine, port] of ENGINES) {
     await eventually(`${name}'s container serves ${when}`, 30_000, async () =>
       (await peer.lab('client', 'curl', '-sS', '--max-time', '3', `http://10.99.0.1:${port}`)).stdout.trim() === name
@@ -51,11 +46,7 @@ async function bothWork(
     const [other, otherEngine, otherPort] = ENGINES.find(each => each[0] !== name) ?? ENGINES[0]
     const address = await must(otherEngine('inspect', '-f', '{{.NetworkSettings.IPAddress}}', 'web'))
     const isReached = (await engine('exec', 'web', 'ping', '-c1', '-W1', address)).status === 0
-    assert.equal(
-      isReached,
-      other === 'dockerd' && options.isDockerdOpen,
-      `${name}'s container reaches ${other}'s ${when}`,
-    )
+    assert.equal(isReached, false, `${name}'s container reaches ${other}'s ${when}`)
     assert.equal(
       await must(
         engine(
@@ -105,5 +96,5 @@ test("dockerd and Shoal on one host leave each other's containers alone, whichev
   await must(peer.lab('reboot', '1'))
   await must(peer.lab('start', '1'))
   await peer.start()
-  await bothWork('when Shoal was first', { isDockerdOpen: true })
+  await bothWork('when Shoal was first')
 })

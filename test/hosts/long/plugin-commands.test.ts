@@ -4,13 +4,12 @@ import { join } from 'node:path'
 import { after, before, describe, test } from 'node:test'
 import { DebianRegistry } from '../../support/debian-registry.ts'
 import { dispose } from '../../support/dispose.ts'
-import { Lab, run, type Output } from '../../support/lab.ts'
+import { Lab, type Output } from '../../support/lab.ts'
 import { Peer } from '../../support/peer.ts'
 import { buildStorePlugin } from '../../support/store-plugin.ts'
 
 const REGISTRY = { address: '127.0.0.1', port: 5000 }
 const REMOTE = '127.0.0.1:5000/team/store'
-const hasPeer = (await run('dockerd', ['--version'])).status === 0
 
 /** Progress depends on timing and on what a daemon has stored; so do the CLI's own log lines of a refused upload. */
 const NOISE = /^(SHORT: |\S+: Pulling from |Digest: |time=)/
@@ -101,7 +100,7 @@ describe('plugin commands', () => {
     assert.equal(await lab.ok(1, 'plugin', 'ls', '--format', '{{.Name}}'), 'packed:latest')
   })
 
-  test('a real dockerd answers the same', { skip: hasPeer ? false : 'needs dockerd' }, async () => {
+  test('a real dockerd answers the same', async () => {
     await using peer = await Peer.up('pluginpeer')
     await using _registry = await DebianRegistry.start(peer, 1, REGISTRY)
     assert.deepEqual(ours, await story(folder, args => peer.docker(args)))

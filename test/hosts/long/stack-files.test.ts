@@ -12,17 +12,26 @@ import { messageOf, ShoalError } from '../../../src/base/errors.ts'
 import { loadStack, type LoadOptions } from '../../../src/compose/load/load-stack.ts'
 import type { StackModel } from '../../../src/compose/model.ts'
 import { SeededRandom } from '../../../src/platform/clock/seeded-random.ts'
+import {
+  EDGE_ENVIRONMENT,
+  REFUSED_FILES,
+  TAKEN_FILES,
+  UNDEPLOYABLE_FILES,
+} from '../../contracts/stack-files/edge-cases.ts'
 import { SAMPLE_ENVIRONMENT, StackMaker } from '../../contracts/stack-files/stack-maker.ts'
+import { CURRENT_DOCKER, unpackCurrentDocker } from '../../support/current-docker.ts'
 
 const SEED = Number(process.env['STACK_SEED'] ?? 4711)
 const FILES = Number(process.env['STACK_FILES'] ?? 20_000)
 const COMPARED = Number(process.env['STACK_COMPARED'] ?? 300)
 const AT_ONCE = 4
+const ENVIRONMENT = { ...SAMPLE_ENVIRONMENT, ...EDGE_ENVIRONMENT }
 /** What `docker stack config` prints all the same, and `docker stack deploy` refuses. */
 const REFUSED_LATER = /there is no (network|volume|secret|config) "|\.(mode|cpus|shm_size|restart): /
 
 let folder = ''
-before(() => {
+before(async () => {
+  await unpackCurrentDocker()
   folder = mkdtempSync(join(tmpdir(), 'shoal-stack-files-'))
 })
 after(() => {
@@ -31,7 +40,7 @@ after(() => {
 
 type Loaded = StackModel | ShoalError
 async function load(text: string, options: Partial<LoadOptions> = {}): Promise<Loaded> {
-  const given = { files: ['-'], stdin: Buffer.from(text), folder, environment: SAMPLE_ENVIRONMENT, ...options }
+  const given = { files: ['-'], stdin: Buffer.from(text), folder, environment: ENVIRONMENT, ...options }
   try {
     return await loadStack(given)
   } catch (error) {
@@ -75,6 +84,22 @@ test('the loader reads stack files as the stock CLI does', async () => {
   assert.ok(compared > COMPARED / 5, `only ${compared} files were compared`)
 })
 
+for (const text of TAKEN_FILES)
+  test(`the loader agrees with the stock CLI on ${JSON.stringify(text)}`, async () => {
+    const canonical = await stockConfig(text)
+    assert.ok(canonical !== undefined, 'the stock CLI refuses it')
+    const [own, stock] = [await load(text), await load(canonical, { keepsVariables: true })]
+    assert.ok(!(own instanceof ShoalError), messageOf(own))
+    assert.ok(!(stock instanceof ShoalError), messageOf(stock))
+    assert.deepEqual(contentOf(own), contentOf(stock))
+  })
+
+test('the loader refuses the slips that the stock CLI refuses', async () => {
+  for (const text of REFUSED_FILES) assert.equal(await stockConfig(text), undefined, text)
+  for (const text of [...REFUSED_FILES, ...UNDEPLOYABLE_FILES])
+    assert.ok((await load(text)) instanceof ShoalError, text)
+})
+
 function contentOf({ services, networks, volumes, secrets, configs }: StackModel): unknown {
   return withoutEmpty({ services, networks, volumes, secrets, configs })
 }
@@ -94,9 +119,9 @@ function withoutEmpty(value: unknown): unknown {
 
 /** What `docker stack config` prints; undefined when it refuses the file. */
 async function stockConfig(text: string): Promise<string | undefined> {
-  const child = spawn('docker', ['stack', 'config', '-c', '-'], {
+  const child = spawn(CURRENT_DOCKER.docker, ['stack', 'config', '-c', '-'], {
     cwd: folder,
-    env: { PATH: process.env['PATH'], ...SAMPLE_ENVIRONMENT },
+    env: { PATH: process.env['PATH'], ...ENVIRONMENT },
     stdio: ['pipe', 'pipe', 'ignore'],
   })
   const chunks: Buffer[] = []

@@ -11,7 +11,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { certificatePair } from '../../support/certificate-pair.ts'
 import { Lab } from '../../support/lab.ts'
 import { sendThrough, textOf, type Pace } from '../../support/paced-streams.ts'
-import { currentDockerd, Peer } from '../../support/peer.ts'
+import { Peer } from '../../support/peer.ts'
 import { COMMANDS, startLocally, startOnWorker, type Command, type Way } from './stream-table/commands.ts'
 
 const BYTES = 100_000_000
@@ -63,7 +63,7 @@ let peer: Peer
 
 before(async () => {
   writeFileSync(PEM, certificatePair('localhost'))
-  peer = await Peer.up('shoaltablepeer', 1, await currentDockerd())
+  peer = await Peer.up('shoaltablepeer')
   started.push(peer)
   lab = await Lab.up('shoaltable', 0, { idleHosts: 2, images: false })
   started.push(lab)

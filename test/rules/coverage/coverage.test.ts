@@ -42,7 +42,9 @@ test('each operation that works is asked for by the test that proves it', () => 
     operations
       .filter(
         row =>
-          row.status === 'works' && row.proof !== LIVE && !operationProofs(proofs, row, reader).includes(row.proof),
+          row.status === 'works' &&
+          !LIVE.includes(row.proof) &&
+          !operationProofs(proofs, row, reader).includes(row.proof),
       )
       .map(row => `${row.method} ${row.path}: ${row.proof === '' ? 'no proof' : row.proof}`),
     [],

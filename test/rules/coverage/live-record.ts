@@ -1,14 +1,8 @@
 import { words } from '../../hosts/long/cases/case.ts'
 import type { Compared } from '../../hosts/long/differential/run-scenario.ts'
 import { CommandLineReader } from './command-line.ts'
-import { isRequestOf, LIVE } from './proofs.ts'
+import { isRequestOf } from './proofs.ts'
 import { readTable, writeTable, type CommandRow, type FlagRow, type OperationRow } from './table.ts'
-
-/**
- * Operations that dockerd refuses as well for all that both have: only a cluster volume of a CSI plugin is updated.
- * Their scenario says in which words.
- */
-const REFUSED_LIKEWISE = ['PUT /volumes/{name}']
 
 /** How the daemon logs what it answered, at the level debug. */
 interface Logged {
@@ -26,6 +20,12 @@ export class LiveRecord {
   /** "command flag" to the scenarios in which a command line with it succeeded. */
   readonly #accepted = new Map<string, string[]>()
   readonly #seen = new Set<string>()
+  readonly #file: string
+
+  /** @param file the test that runs the scenarios, as the table of operations names it */
+  constructor(file: string) {
+    this.#file = file
+  }
 
   /** Records one step of a scenario, as Shoal answered it. */
   take(scenario: string, { step, ours }: Compared): void {
@@ -49,37 +49,27 @@ export class LiveRecord {
   unprovedOperations(daemonLog: string): readonly string[] {
     const requests = successes(daemonLog)
     return this.#operations
-      .filter(row => row.proof === LIVE && !requests.some(request => isRequestOf(request, row)))
+      .filter(row => row.proof === this.#file && !requests.some(request => isRequestOf(request, row)))
       .map(row => `${row.method} ${row.path}`)
   }
 
-  /**
-   * Writes what this run proved into the tables. A proof that still is one stays; so does that by a test, where no
-   * scenario proves it.
-   */
+  /** Writes what this run proved into the rows that are open or name it. Other proofs stay. */
   update(daemonLog: string): void {
     writeTable(
       'flags',
-      this.#flags.map(row => {
+      readTable<FlagRow>('flags').map(row => {
         const scenarios = this.#scenarios(row)
-        if (
-          row.status === 'refused' ||
-          scenarios.includes(row.proof) ||
-          (scenarios.length === 0 && row.proof.startsWith('test/'))
-        )
-          return row
+        if ((row.status !== 'open' && !this.#seen.has(row.proof)) || scenarios.includes(row.proof)) return row
         return { ...row, status: scenarios[0] === undefined ? 'open' : 'works', proof: scenarios[0] ?? '' }
       }),
     )
     const requests = successes(daemonLog)
     writeTable(
       'operations',
-      this.#operations.map(row => {
-        if (requests.some(request => isRequestOf(request, row))) return { ...row, status: 'works', proof: LIVE }
-        return row.status === 'refused' ||
-          REFUSED_LIKEWISE.includes(`${row.method} ${row.path}`) ||
-          (row.proof.startsWith('test/') && row.proof !== LIVE)
-          ? row
+      readTable<OperationRow>('operations').map(row => {
+        if (row.status !== 'open' && row.proof !== this.#file) return row
+        return requests.some(request => isRequestOf(request, row))
+          ? { ...row, status: 'works', proof: this.#file }
           : { ...row, status: 'open', proof: '' }
       }),
     )

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { words } from '../../hosts/long/cases/case.ts'
-import { SCENARIOS } from '../../hosts/long/cases/all-cases.ts'
+import { SCENARIOS, SUBJECTS, testFileOf } from '../../hosts/long/cases/all-cases.ts'
 import { SWARM_CASES } from '../../hosts/long/cases/swarm-cases.ts'
 import type { CommandLineReader } from './command-line.ts'
 import { commandLinesIn } from './source-lines.ts'
@@ -18,10 +18,10 @@ export interface Proof {
 }
 
 /**
- * The scenarios as a whole prove an operation when they run: the daemon's log says that it was asked for and answered
- * with a success (live-record.ts).
+ * The scenarios of these files prove an operation when they run: the daemon's log says that it was asked for and
+ * answered with a success (live-record.ts).
  */
-export const LIVE = 'test/hosts/long/differential.test.ts'
+export const LIVE: readonly string[] = Object.keys(SUBJECTS).map(testFileOf)
 
 /** The proof that differential-swarm.test.ts is. */
 export const SWARM_STORY = 'swarm: the life of a swarm'

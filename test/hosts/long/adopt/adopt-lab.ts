@@ -8,6 +8,7 @@ import type { AdoptOptions } from '../../../../src/machine/adopt/adopt-swarm.ts'
 import { swarmOf } from '../../../../src/machine/adopt/connect.ts'
 import type { ClusterPlan } from '../../../../src/machine/adopt/plan/plan-cluster.ts'
 import { SystemClock } from '../../../../src/platform/clock/system-clock.ts'
+import { OLD_DOCKER } from '../../../support/current-docker.ts'
 import { CURL, run, type Output } from '../../../support/lab.ts'
 import { Peer } from '../../../support/peer.ts'
 
@@ -34,7 +35,7 @@ export class AdoptLab implements AsyncDisposable {
 
   /** Host 1 is the manager. */
   static async up(name: string, hosts: number): Promise<AdoptLab> {
-    const lab = new AdoptLab(await Peer.up(name, hosts))
+    const lab = new AdoptLab(await Peer.up(name, hosts, OLD_DOCKER))
     await lab.peer.form(1).catch(async (error: unknown) => {
       await lab[Symbol.asyncDispose]()
       throw error

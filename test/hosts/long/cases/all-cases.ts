@@ -13,23 +13,23 @@ import { STREAM_CASES } from './stream-cases.ts'
 import { SYSTEM_CASES } from './system-cases.ts'
 import { VOLUME_CASES } from './volume-cases.ts'
 
-const AREAS: Readonly<Record<string, readonly Scenario[]>> = {
-  build: BUILD_CASES,
-  container: CONTAINER_CASES,
-  create: CREATE_CASES,
-  exec: EXEC_CASES,
-  image: IMAGE_CASES,
-  io: IO_CASES,
-  net: NET_CASES,
-  network: NETWORK_CASES,
-  newer: NEWER_CASES,
-  registry: REGISTRY_CASES,
-  stream: STREAM_CASES,
-  system: SYSTEM_CASES,
-  volume: VOLUME_CASES,
+/** The areas that run in one test file, which should take at most three minutes. */
+export const SUBJECTS = {
+  builds: { build: BUILD_CASES },
+  containers: { container: CONTAINER_CASES, newer: NEWER_CASES },
+  create: { create: CREATE_CASES },
+  exec: { exec: EXEC_CASES, io: IO_CASES, stream: STREAM_CASES },
+  images: { image: IMAGE_CASES, registry: REGISTRY_CASES },
+  networks: { net: NET_CASES, network: NETWORK_CASES },
+  volumes: { system: SYSTEM_CASES, volume: VOLUME_CASES },
+} as const
+export type Subject = keyof typeof SUBJECTS
+
+export function testFileOf(subject: string): string {
+  return `test/hosts/long/differential-${subject}.test.ts`
 }
 
-/** Every scenario with its area. To add an area: a file beside this one, a line above. */
-export const SCENARIOS: readonly { readonly area: string; readonly scenario: Scenario }[] = Object.entries(
-  AREAS,
-).flatMap(([area, scenarios]) => scenarios.map(scenario => ({ area, scenario })))
+/** Every scenario with its area. To add an area: a file beside this one, an entry above. */
+export const SCENARIOS: readonly { readonly area: string; readonly scenario: Scenario }[] = Object.values(SUBJECTS)
+  .flatMap(areas => Object.entries<readonly Scenario[]>(areas))
+  .flatMap(([area, scenarios]) => scenarios.map(scenario => ({ area, scenario })))

@@ -25,7 +25,7 @@ function refused(name: string, dockerfiles: readonly string[], files: Readonly<R
 }
 
 /**
- * `docker build` as the classic builder of dockerd 20.10 does it: what is printed, what comes of it, and how mistakes
+ * `docker build` as the classic builder of dockerd does it: what is printed, what comes of it, and how mistakes
  * are told.
  */
 export const BUILD_CASES: readonly Scenario[] = [
@@ -162,7 +162,7 @@ RUN find /x /d /e /g /in /pat /m /w /bin/one /etc/in /etc/sub | sort; cat /w/y/o
         '--target FIRST --compress --file ~dir/other/File --tag ~b --tag ~b:two --iidfile ~dir/iid ~dir',
       CONFIG,
       "images --format '{{.Tag}}' ~b",
-      'build --quiet --network none --force-rm -f ~dir/other/File ~dir',
+      'build --quiet --ulimit nofile=100:200 --network none --force-rm -f ~dir/other/File ~dir',
       'build --target nosuch -f ~dir/other/File ~dir',
       {
         line:
@@ -233,22 +233,20 @@ RUN find /x /d /e /g /in /pat /m /w /bin/one /etc/in /etc/sub | sort; cat /w/y/o
   },
   {
     name: 'a platform and security options',
-    newer: true,
+    onlyShoal: true,
     files: { Dockerfile: 'FROM busybox\nARG TARGETARCH\nRUN echo arch $TARGETARCH\n' },
-    client: '28',
     steps: [
       { line: 'build --network none --platform linux/amd64 -t ~b ~dir', says: /arch amd64/ },
       {
         line: 'build --security-opt seccomp=unconfined ~dir',
         exits: 1,
-        says: /does not support setting security options on build/,
+        says: /security options are not supported on linux/,
       },
     ],
   },
   {
-    name: 'documents and mounts, which dockerd 20.10 leaves to BuildKit',
-    newer: true,
-    client: '28',
+    name: 'documents and mounts, which dockerd leaves to BuildKit',
+    onlyShoal: true,
     files: {
       Dockerfile:
         'FROM busybox\nCOPY <<EOF /f\nin a file\nEOF\nRUN --mount=type=cache,target=/c --mount=target=/x cat /f; ' +

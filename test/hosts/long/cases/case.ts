@@ -14,10 +14,7 @@ export interface Comparison {
   readonly only?: RegExp
   /** Compare the lines of standard output in sorted order. */
   readonly sorted?: true
-  /**
-   * For scenarios of Shoal alone: what standard output and error together must match, and the exit status (0 unless
-   * told).
-   */
+  /** What Shoal's standard output and error together must match, and its exit status (0 unless told). */
   readonly says?: RegExp
   readonly exits?: number
   /** Prepares or cleans up: must succeed on both, output is not compared. */
@@ -48,7 +45,7 @@ export interface ApiStep {
   readonly body?: unknown
   /** Which part of a body is compared; the default is its shape. */
   readonly compare?: 'whole' | 'status'
-  /** For scenarios of Shoal alone: what the body must match, and the status (200 by default). */
+  /** What Shoal's body must match, and the status (200 by default). */
   readonly says?: RegExp
   readonly status?: number
   readonly until?: RegExp
@@ -65,13 +62,8 @@ export interface Scenario {
   /** Files to write into `~dir` first, per daemon. A name that ends in `/` is a folder. */
   readonly files?: Readonly<Record<string, string>>
   readonly steps: readonly (string | Step | ApiStep)[]
-  /** The clients that can say it; both unless a flag is newer. */
-  readonly client?: '28' | '20.10'
-  /**
-   * Only on Shoal, at the API's newest version: what dockerd 20.10 does not know yet. Each step then says what is
-   * expected (`says`), or is quiet.
-   */
-  readonly newer?: true
+  /** dockerd cannot run it here, or Shoal does more. Each step then says what is expected (`says`), or is quiet. */
+  readonly onlyShoal?: true
   /** It shows refusals: its command lines prove no flag. */
   readonly refusals?: true
   /** dockerd takes long for it, so it starts before the others and runs beside them. */
@@ -81,16 +73,26 @@ export interface Scenario {
 }
 
 /**
- * A deliberate difference between Shoal and dockerd 20.10. One that no longer differs, or is said in other words, fails
+ * A known difference between Shoal and dockerd 28. One that no longer differs, or is said in other words, fails
  * the test.
  */
 export interface Difference {
   readonly line: string
+  /** The name of the scenario, if others have the same line. */
+  readonly scenario?: string
   readonly reason: string
   /** What Shoal's standard output and error together say instead. */
   readonly ours?: RegExp
-  /** A race in the client: some runs show it, others do not. */
+  /** A race in the client or in dockerd, or a trait of the kernel: some runs show it, others do not. */
   readonly sometimes?: true
+}
+
+/** Words of dockerd that Shoal says otherwise. */
+export interface Rewording {
+  readonly reason: string
+  readonly theirs: RegExp
+  /** The replacement, which may name groups of `theirs`. */
+  readonly ours: string
 }
 
 /**

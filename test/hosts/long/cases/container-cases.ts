@@ -90,6 +90,7 @@ export const CONTAINER_CASES: readonly Scenario[] = [
     steps: [
       'create --pull never ~nosuch',
       'run --pull never --rm ~nosuch true',
+      'run --pull never --rm --network none busybox true',
       'run --pull sometimes busybox true',
       'create --pull sometimes busybox',
       'run BAD:: true',
@@ -99,7 +100,7 @@ export const CONTAINER_CASES: readonly Scenario[] = [
   },
   {
     name: 'rm of a running container wants force',
-    steps: [quiet('run -d --name ~c busybox sleep 100'), 'rm ~c', 'container rm ~c', 'rm -f ~c', 'rm ~c'],
+    steps: [quiet('run -d --name ~c busybox sleep 900'), 'rm ~c', 'container rm ~c', 'rm -f ~c', 'rm ~c'],
   },
   {
     name: 'several are removed in one go, and each failure is reported',
@@ -133,7 +134,7 @@ export const CONTAINER_CASES: readonly Scenario[] = [
   {
     name: 'states and what they allow',
     steps: [
-      quiet('create --name ~c busybox sleep 100'),
+      quiet('create --name ~c busybox sleep 900'),
       'pause ~c',
       'unpause ~c',
       'stop ~c',
@@ -163,7 +164,7 @@ export const CONTAINER_CASES: readonly Scenario[] = [
     name: 'stop asks politely, then kills',
     steps: [
       quiet(`run -d --name ~c busybox ${LOOP}`),
-      quiet('run -d --name ~d --stop-signal KILL busybox sleep 100'),
+      quiet('run -d --name ~d --stop-signal KILL busybox sleep 900'),
       quiet("run -d --name ~e --stop-timeout 1 busybox sh -c 'trap : TERM; while :; do sleep 0.1; done'"),
       { line: 'exec ~c true' },
       'stop ~c',
@@ -231,7 +232,7 @@ export const CONTAINER_CASES: readonly Scenario[] = [
       quiet('run --name ~c -v /data -v ~v:/named busybox true'),
       'container rm --volumes ~c',
       'volume ls -q --filter name=~',
-      quiet('run -d --name ~d busybox sleep 100'),
+      quiet('run -d --name ~d busybox sleep 900'),
       'rm --force --volumes ~d',
     ],
   },
@@ -252,7 +253,7 @@ export const CONTAINER_CASES: readonly Scenario[] = [
       'run --rm --name ~c busybox true',
       'inspect ~c',
       { line: 'create --rm --name ~r busybox', only: /^<hex>/ },
-      quiet('run -d --rm --name ~d busybox sleep 100'),
+      quiet('run -d --rm --name ~d busybox sleep 900'),
       'stop -t 0 ~d',
       { line: 'ps -a --filter name=~d --format {{.Names}}', until: /^$/ },
       'run --rm --restart always busybox true',

@@ -210,7 +210,7 @@ export const CREATE_CASES: readonly Scenario[] = [
   {
     name: 'namespaces are shared on request',
     steps: [
-      quiet('run -d --name ~c --ipc shareable busybox sleep 100'),
+      quiet('run -d --name ~c --ipc shareable busybox sleep 900'),
       "run --rm --pid container:~c busybox sh -c 'ps -o comm | grep -c sleep'",
       'run --rm --ipc container:~c busybox true',
       'run --rm --network container:~c busybox true',
@@ -233,7 +233,7 @@ export const CREATE_CASES: readonly Scenario[] = [
     refusals: true,
     steps: [
       quiet('create --name ~c busybox true'),
-      quiet('run -d --name ~d --ipc private busybox sleep 100'),
+      quiet('run -d --name ~d --ipc private busybox sleep 900'),
       'run --rm --ipc container:~d busybox true',
       'run --rm --ipc container:~c busybox true',
       'run --rm --pid container:~c busybox true',
@@ -265,13 +265,13 @@ export const CREATE_CASES: readonly Scenario[] = [
     steps: [
       quiet(
         "run -d --name ~c --health-cmd 'test -e /ok' --health-interval 300ms --health-retries 2 --health-timeout " +
-          '2s --health-start-period 0s busybox sleep 100',
+          '2s --health-start-period 0s busybox sleep 900',
       ),
       { line: "inspect --format '{{.State.Health.Status}}' ~c", until: /^unhealthy/ },
       quiet('exec ~c touch /ok'),
       { line: "inspect --format '{{.State.Health.Status}} {{.State.Health.FailingStreak}}' ~c", until: /^healthy/ },
       { line: 'ps --filter health=healthy --filter name=~c --format {{.Names}}' },
-      quiet('run -d --name ~d --no-healthcheck busybox sleep 100'),
+      quiet('run -d --name ~d --no-healthcheck busybox sleep 900'),
       "inspect --format '{{json .State.Health}}' ~d",
     ],
   },

@@ -53,9 +53,9 @@ export const IMAGE_CASES: readonly Scenario[] = [
       'rmi --force ~j',
       'images -q ~j',
       "inspect --format '{{.State.Status}}' ~d",
-      quiet('run -d --name ~e busybox sleep 100'),
+      quiet('run -d --name ~e busybox sleep 900'),
       quiet('commit ~e ~k'),
-      quiet('run -d --name ~f ~k sleep 100'),
+      quiet('run -d --name ~f ~k sleep 900'),
       'rmi -f ~k',
       "ps --filter name=~f --format '{{.Names}} {{.State}}'",
     ],
@@ -132,7 +132,7 @@ export const IMAGE_CASES: readonly Scenario[] = [
       'commit ~no ~i',
       "commit -c 'BOGUS x' ~c ~j",
       "commit -c 'RUN x' ~c ~j",
-      quiet('run -d --name ~d busybox sleep 100'),
+      quiet('run -d --name ~d busybox sleep 900'),
       'commit --pause=false ~d ~k',
       'commit ~d',
       { line: "inspect --format '{{.State.Status}}' ~d" },
@@ -140,11 +140,14 @@ export const IMAGE_CASES: readonly Scenario[] = [
   },
   {
     name: 'inspect shows what an image is',
+    // Other scenarios give busybox more tags.
+    alone: true,
     steps: [
       quiet('tag busybox ~i:v1'),
       "image inspect --format '{{json .Config}}' busybox",
-      "image inspect --format '{{json .RepoTags}} {{json .RepoDigests}} {{.Os}} {{.Architecture}} {{.Size}} " +
+      "image inspect --format '{{json .RepoTags}} {{json .RepoDigests}} {{.Os}} {{.Architecture}} " +
         "{{.RootFS.Type}} {{len .RootFS.Layers}} {{.GraphDriver.Name}} {{.Parent}}' ~i:v1",
+      "image inspect --format '{{.Size}}' ~i:v1",
       "image inspect --format '{{.NoSuch}}' busybox",
       'inspect --type container busybox',
       'inspect --type bogus busybox',

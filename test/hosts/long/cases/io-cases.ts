@@ -61,7 +61,7 @@ export const IO_CASES: readonly Scenario[] = [
     steps: [
       quiet("run -d --name ~c busybox sh -c 'echo a; sleep 1; echo b'"),
       'logs -f ~c',
-      quiet("run -d --name ~d busybox sh -c 'echo go; sleep 100'"),
+      quiet("run -d --name ~d busybox sh -c 'echo go; sleep 900'"),
       { line: 'logs -f ~d', cut: /go/ },
     ],
   },
@@ -310,7 +310,6 @@ export const IO_CASES: readonly Scenario[] = [
   },
   {
     name: 'stopping with a signal of choice',
-    client: '28',
     steps: [
       quiet('run -d --name ~c busybox sh -c \'trap "exit 9" USR1; while :; do sleep 0.1; done\''),
       quiet('exec ~c true'),

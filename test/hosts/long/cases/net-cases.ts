@@ -47,14 +47,14 @@ export const NET_CASES: readonly Scenario[] = [
           'parent=eth0 -o macvlan_mode=private ~n',
       ),
       "network inspect --format '{{.Driver}} {{json .Options}} {{json .IPAM.Config}}' ~n",
-      'network create -d macvlan --subnet 10.236.0.0/24 -o parent=eth0 ~m',
+      'network create -d macvlan --subnet 10.236.0.0/24 -o parent=eth0 ~second',
       { line: 'run --rm --network ~n busybox ip -4 -o addr show eth0', only: /inet \S+/ },
       { line: 'run --rm --network ~n busybox ip route', only: /^default.*/ },
       'network create -d macvlan -o parent=nope ~m',
       'network create -d macvlan -o parent=eth0.5000 ~m',
       'network create -d macvlan -o parent=eth0 -o macvlan_mode=bogus ~m',
       'network create -d ipvlan -o parent=eth0 -o ipvlan_mode=bogus ~m',
-      quiet('run -d --name ~c --network ~n -p 18080:80 busybox sleep 100'),
+      quiet('run -d --name ~c --network ~n -p 18080:80 busybox sleep 900'),
       'port ~c',
       "inspect --format '{{json .NetworkSettings.Ports}}' ~c",
     ],
@@ -63,7 +63,7 @@ export const NET_CASES: readonly Scenario[] = [
     name: 'containers of both families',
     steps: [
       quiet('network create --ipv6 --subnet 10.237.0.0/24 --subnet fd00:237::/64 ~n'),
-      quiet('run -d --name ~c --network ~n --ip6 fd00:237::9 -p 18081:80 busybox sleep 100'),
+      quiet('run -d --name ~c --network ~n --ip6 fd00:237::9 -p 18081:80 busybox sleep 900'),
       'inspect --format \'{{with index .NetworkSettings.Networks "~n"}}{{.IPAddress}} ' +
         "{{.GlobalIPv6Address}}/{{.GlobalIPv6PrefixLen}} {{.IPv6Gateway}} {{json .IPAMConfig}}{{end}}' ~c",
       'port ~c',
@@ -78,7 +78,7 @@ export const NET_CASES: readonly Scenario[] = [
   {
     name: 'namespaces of others',
     steps: [
-      quiet('run -d --name ~c --hostname ~h busybox sleep 100'),
+      quiet('run -d --name ~c --hostname ~h busybox sleep 900'),
       { line: 'run --rm --network container:~c busybox ip -o link', only: /eth0/ },
       'run --rm --network container:~no busybox true',
       'run --rm --network none busybox ls /sys/class/net',
@@ -87,20 +87,20 @@ export const NET_CASES: readonly Scenario[] = [
       'exec ~c ls /sys/class/net',
       'network connect bridge ~c',
       { line: 'exec ~c ls -1 /sys/class/net', only: /^eth|^lo/ },
-      quiet('run -d --name ~d --network host busybox sleep 100'),
+      quiet('run -d --name ~d --network host busybox sleep 900'),
       'network connect bridge ~d',
       'network disconnect host ~d',
-      quiet('run -d --name ~e --network none busybox sleep 100'),
+      quiet('run -d --name ~e --network none busybox sleep 900'),
       'network connect bridge ~e',
       quiet('network create ~n'),
-      quiet('run -d --name ~f --network container:~c busybox sleep 100'),
+      quiet('run -d --name ~f --network container:~c busybox sleep 900'),
       'network connect ~n ~f',
     ],
   },
   {
     name: 'ports in ranges and at addresses',
     steps: [
-      quiet('run -d --name ~c -p 18090-18092:80/tcp -p 127.0.0.1::81 -p 127.0.0.2:18093:82/udp busybox sleep 100'),
+      quiet('run -d --name ~c -p 18090-18092:80/tcp -p 127.0.0.1::81 -p 127.0.0.2:18093:82/udp busybox sleep 900'),
       { line: 'port ~c', only: /^80.*(?=809[0-2])|^82.*/, sorted: true },
       { line: 'port ~c 81', only: /127\.0\.0\.1/ },
       'run --rm --name ~d -p 127.0.0.2:18093:82/udp busybox true',
@@ -113,7 +113,7 @@ export const NET_CASES: readonly Scenario[] = [
     name: 'a stopped container joins and leaves',
     steps: [
       quiet('network create --subnet 10.239.0.0/24 ~n'),
-      quiet('create --name ~c busybox sleep 100'),
+      quiet('create --name ~c busybox sleep 900'),
       'network connect --ip 10.239.0.50 --alias nick ~n ~c',
       'network disconnect bridge ~c',
       quiet('start ~c'),
@@ -127,17 +127,16 @@ export const NET_CASES: readonly Scenario[] = [
   },
   {
     name: 'networks of new clients: several at once, MACs of each, priorities',
-    newer: true,
-    client: '28',
     steps: [
       quiet('network create --subnet 10.240.0.0/24 ~n'),
       quiet('network create --ipv4=false --ipv6 ~m'),
       quiet(
         'run -d --name ~c --network name=~n,ip=10.240.0.9,mac-address=02:42:00:00:00:09,alias=q --network ' +
-          'name=~m,gw-priority=5,driver-opt=com.docker.network.endpoint.ifname=six busybox sleep 100',
+          'name=~m,gw-priority=5,driver-opt=com.docker.network.endpoint.ifname=six busybox sleep 900',
       ),
-      { line: 'exec ~c ip -o link', says: /eth0@.*02:42:00:00:00:09[\s\S]*six@|six@[\s\S]*eth0@.*02:42:00:00:00:09/ },
-      { line: 'exec ~c ip -6 route', says: /default via fd\S+ dev six/ },
+      { line: 'exec ~c ls /sys/class/net', says: /eth0\nlo\nsix/ },
+      { line: 'exec ~c cat /sys/class/net/eth0/address', says: /02:42:00:00:00:09/ },
+      { line: 'exec ~c ip -6 route', only: /^default via fd|(?<=^default.*)dev \w+/, says: /default via fd\ndev six/ },
       {
         line: "network inspect --format '{{.EnableIPv4}} {{.EnableIPv6}} {{len .IPAM.Config}}' ~m",
         says: /^false true 1/,

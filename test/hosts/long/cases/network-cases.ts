@@ -50,7 +50,7 @@ export const NETWORK_CASES: readonly Scenario[] = [
       'network create --ip-range 10.1.0.0/24 ~n',
       'network create -d host ~n',
       'network create -d null ~n',
-      'network create --scope bogus ~n',
+      'network create --scope bogus ~scoped',
       'network create --opt com.docker.network.bridge.name=way-too-long-a-name-for-an-interface ~n',
       'network create --opt com.docker.network.driver.mtu=x ~n',
       'network create --config-only --config-from x ~n',
@@ -73,7 +73,7 @@ export const NETWORK_CASES: readonly Scenario[] = [
     name: 'a network in use is kept',
     steps: [
       quiet('network create ~n'),
-      quiet('run -d --name ~c --network ~n busybox sleep 100'),
+      quiet('run -d --name ~c --network ~n busybox sleep 900'),
       'network rm ~n',
       quiet('stop -t 0 ~c'),
       'network rm ~n',
@@ -84,7 +84,7 @@ export const NETWORK_CASES: readonly Scenario[] = [
     name: 'connect and disconnect',
     steps: [
       quiet('network create --subnet 10.216.0.0/24 ~n'),
-      quiet('run -d --name ~c busybox sleep 100'),
+      quiet('run -d --name ~c busybox sleep 900'),
       'network connect --alias x --ip 10.216.0.9 ~n ~c',
       'network connect ~n ~c',
       'inspect --format \'{{with index .NetworkSettings.Networks "~n"}}{{.IPAddress}}/{{.IPPrefixLen}} ' +
@@ -111,7 +111,7 @@ export const NETWORK_CASES: readonly Scenario[] = [
     slow: true,
     steps: [
       quiet('network create ~n'),
-      quiet('run -d --name ~c --network ~n --network-alias other --hostname hh busybox sleep 100'),
+      quiet('run -d --name ~c --network ~n --network-alias other --hostname hh busybox sleep 900'),
       { line: 'run --rm --network ~n busybox ping -c1 -W3 ~c', only: /\d+ packets received/ },
       { line: 'run --rm --network ~n busybox ping -c1 -W3 other', only: /\d+ packets received/ },
       'run --rm --network ~n busybox ping -c1 -W1 ~no',
@@ -124,8 +124,8 @@ export const NETWORK_CASES: readonly Scenario[] = [
   {
     name: 'links are followed to a new name and taken away',
     steps: [
-      quiet('run -d --name ~c busybox sleep 100'),
-      quiet('run -d --name ~d --link ~c:other busybox sleep 100'),
+      quiet('run -d --name ~c busybox sleep 900'),
+      quiet('run -d --name ~d --link ~c:other busybox sleep 900'),
       "inspect --format '{{.Name}} {{json .HostConfig.Links}}' ~d ~d/other",
       'rename ~c ~e',
       "inspect --format '{{json .HostConfig.Links}}' ~d",
@@ -184,11 +184,11 @@ export const NETWORK_CASES: readonly Scenario[] = [
   {
     name: 'all exposed ports are published on request',
     steps: [
-      quiet('run -d --name ~c --expose 90 --expose 91/udp --publish-all busybox sleep 100'),
+      quiet('run -d --name ~c --expose 90 --expose 91/udp --publish-all busybox sleep 900'),
       { line: 'port ~c', only: /^\d+\/\w+ -> \S+:(?=\d)/, sorted: true },
-      quiet('run -d -P --name ~d busybox sleep 100'),
+      quiet('run -d -P --name ~d busybox sleep 900'),
       'port ~d',
-      quiet('run -d -p 18030-18032:80-82 --name ~e busybox sleep 100'),
+      quiet('run -d -p 18030-18032:80-82 --name ~e busybox sleep 900'),
       { line: 'port ~e', sorted: true },
     ],
   },
@@ -266,7 +266,7 @@ export const NETWORK_CASES: readonly Scenario[] = [
     name: 'as the API shows it',
     steps: [
       quiet('network create --subnet 10.221.0.0/24 ~n'),
-      quiet('run -d --name ~c --network ~n busybox sleep 100'),
+      quiet('run -d --name ~c --network ~n busybox sleep 900'),
       { api: 'GET /networks/~n' },
       { api: 'GET /networks', compare: 'status' },
       { api: 'POST /networks/create', body: {} },

@@ -1,11 +1,9 @@
 import { quiet, type Scenario } from './case.ts'
 
-/** What dockerd 20.10 does not know yet: Shoal alone, at the newest version of the API, with the client of today. */
+/** What came with versions of the API after 1.41. */
 export const NEWER_CASES: readonly Scenario[] = [
   {
     name: 'annotations and the start interval of health checks',
-    client: '28',
-    newer: true,
     steps: [
       quiet(
         'create --name ~c --annotation a=b --health-cmd true --health-start-interval 2s --health-start-period 5s ' +
@@ -18,15 +16,13 @@ export const NEWER_CASES: readonly Scenario[] = [
       { line: 'run --rm --annotation a=b busybox echo ok', says: /ok/ },
       quiet(
         'run -d --name ~d --health-cmd true --health-interval 1h --health-start-interval 200ms ' +
-          '--health-start-period 1m busybox sleep 100',
+          '--health-start-period 1m busybox sleep 900',
       ),
       { line: "inspect --format '{{.State.Health.Status}}' ~d", until: /^healthy/, says: /healthy/ },
     ],
   },
   {
     name: 'stop and restart with a signal of choice',
-    client: '28',
-    newer: true,
     steps: [
       quiet('run -d --name ~c busybox sh -c \'trap "exit 9" USR1; echo up; while :; do sleep 0.1; done\''),
       { line: 'logs ~c', until: /up/ },
@@ -41,8 +37,6 @@ export const NEWER_CASES: readonly Scenario[] = [
   },
   {
     name: 'platforms of images',
-    client: '28',
-    newer: true,
     steps: [
       quiet('tag busybox ~i'),
       { line: "image inspect --platform linux/amd64 --format '{{.Architecture}}' ~i", says: /amd64/ },
@@ -55,8 +49,7 @@ export const NEWER_CASES: readonly Scenario[] = [
   },
   {
     name: 'what is searched for, imported and asked of a daemon of today',
-    client: '28',
-    newer: true,
+    onlyShoal: true,
     steps: [
       {
         line: 'search --limit 1 --no-trunc --filter is-official=true --format {{.Name}} x',
@@ -67,7 +60,7 @@ export const NEWER_CASES: readonly Scenario[] = [
       quiet('export -o ~dir/c.tar ~c'),
       quiet('import --platform linux/arm64 ~dir/c.tar ~i'),
       { line: "image inspect --format '{{.Os}}/{{.Architecture}}' ~i", says: /linux\/arm64/ },
-      { line: "version --format '{{.Server.APIVersion}} {{.Server.MinAPIVersion}}'", says: /1\.50 1\.24/ },
+      { line: "version --format '{{.Server.APIVersion}} {{.Server.MinAPIVersion}}'", says: /1\.56 1\.24/ },
       {
         line: "info --format '{{.DefaultRuntime}} {{.LiveRestoreEnabled}} {{json .SecurityOptions}}'",
         says: /(crun|runc) true .*seccomp,profile=builtin/,
@@ -76,8 +69,6 @@ export const NEWER_CASES: readonly Scenario[] = [
   },
   {
     name: 'a network made from the configuration of another',
-    client: '28',
-    newer: true,
     steps: [
       quiet('network create --config-only --subnet 10.232.0.0/24 ~m'),
       quiet('network create --config-from ~m ~n'),
@@ -91,8 +82,6 @@ export const NEWER_CASES: readonly Scenario[] = [
   },
   {
     name: 'cluster volumes alone are updated',
-    client: '28',
-    newer: true,
     steps: [
       quiet('volume create ~v'),
       {
@@ -105,8 +94,6 @@ export const NEWER_CASES: readonly Scenario[] = [
   },
   {
     name: 'volumes: prune of all',
-    client: '28',
-    newer: true,
     alone: true,
     steps: [
       quiet('volume create ~v'),
@@ -119,27 +106,33 @@ export const NEWER_CASES: readonly Scenario[] = [
   },
   {
     name: 'networks: priority of gateways, IPv4 alone, links',
-    client: '28',
-    newer: true,
     steps: [
       quiet('network create --ipv4 --subnet 10.230.0.0/24 ~n'),
       quiet('network create --subnet 10.231.0.0/24 ~m'),
-      quiet('run -d --name ~c --network ~n busybox sleep 100'),
-      quiet('run -d --name ~d --network ~m busybox sleep 100'),
+      quiet('run -d --name ~c --network ~n busybox sleep 900'),
+      quiet('run -d --name ~d --network ~m busybox sleep 900'),
       { line: 'network connect --gw-priority 10 --link ~d:other ~m ~c' },
       { line: 'inspect --format \'{{(index .NetworkSettings.Networks "~m").GwPriority}}\' ~c', says: /10/ },
       { line: 'exec ~c ip route', says: /default via 10\.231\.0\.1/ },
-      { line: 'exec ~c ping -c1 -W3 other', says: /1 packets received/ },
+      { line: 'exec ~c ping -c1 -W3 other', only: /\d+ packets received/, says: /1 packets received/ },
     ],
   },
   {
     name: 'privileged commands in containers',
-    newer: true,
-    client: '28',
     steps: [
-      quiet('run -d --name ~c busybox sleep 100'),
+      quiet('run -d --name ~c busybox sleep 900'),
       { line: 'exec ~c grep CapEff /proc/self/status', says: /00000000a80425fb/ },
       { line: 'exec --privileged ~c grep CapEff /proc/self/status', says: /CapEff:\t(?!00000000a80425fb)/ },
+    ],
+  },
+  {
+    name: "a container in another one's network has its host name",
+    steps: [
+      quiet('run -d --name ~c --hostname vpn --domainname example.org busybox sleep 900'),
+      quiet('run -d --name ~d --network container:~c busybox sleep 900'),
+      { line: 'exec ~d hostname', says: /^vpn$/m },
+      'exec ~d cat /etc/hostname',
+      { line: "inspect --format '{{.Config.Hostname}}.{{.Config.Domainname}}' ~d", says: /^vpn\.example\.org/ },
     ],
   },
   {

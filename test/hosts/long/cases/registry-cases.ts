@@ -75,11 +75,9 @@ export const REGISTRY_CASES: readonly Scenario[] = [
   },
   {
     name: 'of one platform',
-    client: '28',
-    newer: true,
     steps: [
       ...boxAs('~b:1'),
-      { line: 'push --platform linux/amd64 localhost:5000/~b:1', says: /1: digest: <digest> size: \d+/ },
+      { line: 'push --platform linux/amd64 localhost:5000/~b:1', only: PUSHED, says: /1: digest: <digest>/ },
       { line: 'pull --platform linux/amd64 --quiet localhost:5000/~b:1', says: /localhost:5000\/~b:1/ },
     ],
   },

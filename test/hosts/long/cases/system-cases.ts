@@ -27,11 +27,13 @@ export const SYSTEM_CASES: readonly Scenario[] = [
   },
   {
     name: 'events',
+    // dockerd keeps only its last 256 events.
+    alone: true,
     steps: [
       quiet('create --name ~c busybox true'),
       quiet('start -a ~c'),
       {
-        line: "events --since 1m --until 0s --filter container=~c --format '{{.Type}} {{.Action}}'",
+        line: "events --since 1h --until 0s --filter container=~c --format '{{.Type}} {{.Action}}'",
         sorted: true,
         until: /die/,
       },
@@ -39,13 +41,15 @@ export const SYSTEM_CASES: readonly Scenario[] = [
       quiet('rm ~d'),
       {
         line:
-          'system events --since 1m --until 0s --filter type=container --filter event=rename --filter ' +
+          'system events --since 1h --until 0s --filter type=container --filter event=rename --filter ' +
           "image=busybox --format '{{.Actor.Attributes.name}}'",
         only: /~\w+/,
+        // The CLI rounds "0s" down to a whole second.
+        until: /~d/,
       },
       'events --since bogus',
       'events --until bogus',
-      "events --since 1m --until 0s --format '{{.Nope'",
+      "events --since 1h --until 0s --format '{{.Nope'",
       'events --since 10 --until 5',
     ],
   },
@@ -94,7 +98,7 @@ export const SYSTEM_CASES: readonly Scenario[] = [
     steps: [
       quiet('create --name ~c --label keep=1 busybox'),
       quiet('create --name ~d busybox'),
-      quiet('run -d --name ~e busybox sleep 100'),
+      quiet('run -d --name ~e busybox sleep 900'),
       'container prune --force --filter bogus=1',
       'container prune --force --filter until=bogus',
       { line: 'container prune --force --filter label!=keep', only: /^(Deleted|Total)/ },

@@ -11,17 +11,27 @@ import { TASK_CASES } from './task-cases.ts'
 import { UPDATE_CASES } from './update-cases.ts'
 import { VIEW_CASES } from './view-cases.ts'
 
-/** Scenarios for a cluster of three hosts, by area. To add an area: a file beside this one, a line here. */
+/** The areas that run in one test file. To add an area: a file beside this one, an entry here. */
+export const CLUSTER_SUBJECTS = {
+  services: {
+    service: SERVICE_CASES,
+    update: UPDATE_CASES,
+    job: JOB_CASES,
+    task: TASK_CASES,
+    placement: PLACEMENT_CASES,
+  },
+  cluster: {
+    network: NETWORK_CASES,
+    mesh: MESH_CASES,
+    secret: SECRET_CASES,
+    stack: STACK_CASES,
+    view: VIEW_CASES,
+    node: NODE_CASES,
+  },
+} as const
+
+/** Scenarios for a cluster of three hosts, by area. */
 export const CLUSTER_SCENARIOS: Readonly<Record<string, readonly Scenario[]>> = {
-  service: SERVICE_CASES,
-  update: UPDATE_CASES,
-  job: JOB_CASES,
-  task: TASK_CASES,
-  placement: PLACEMENT_CASES,
-  network: NETWORK_CASES,
-  mesh: MESH_CASES,
-  secret: SECRET_CASES,
-  stack: STACK_CASES,
-  view: VIEW_CASES,
-  node: NODE_CASES,
+  ...CLUSTER_SUBJECTS.services,
+  ...CLUSTER_SUBJECTS.cluster,
 }

@@ -1,9 +1,7 @@
 import type { Difference } from '../cases/case.ts'
 
-const NEWER = 'words as in dockerd 28, which clients of today know; the compared one is 20.10'
 const CLEARER = 'refused likewise, in words that name what is wrong'
 const ONE_PORT = 'dockerd names a port once for IPv4 and once for IPv6'
-const TASKS = "service ps --no-trunc --format '{{.Name}} {{.DesiredState}} {{.CurrentState}} {{.Error}}'"
 const RUN = `busybox sh -c 'trap "exit 0" TERM; sleep 9999 & wait'`
 
 /** Where Shoal's answers differ from a Docker Swarm's on purpose. */
@@ -13,7 +11,6 @@ export const CLUSTER_DIFFERENCES: readonly Difference[] = [
     reason: 'an unhealthy task has failed, also when its program then ends with status 0, so on-failure replaces it',
     ours: /^Failed/,
   },
-  { line: `${TASKS} ~bind`, reason: NEWER, ours: /invalid bind mount source, source path not found: \/nosuch/ },
   {
     line: "service ps --format '{{.Node}} {{.CurrentState}} {{.Ports}}' ~web",
     reason: ONE_PORT,
@@ -43,6 +40,7 @@ export const CLUSTER_DIFFERENCES: readonly Difference[] = [
   { line: 'GET /services?filters=bogus', reason: CLEARER, ours: /invalid filter/ },
   {
     line: 'network create -d overlay ~net',
+    scenario: 'a worker shows nothing of the swarm, and says so',
     reason: 'the words that every other command gets on a worker',
     ours: /This node is not a swarm manager\. Worker nodes/,
   },

@@ -12,7 +12,7 @@ function fetched(on: number, port: number): Step {
 export const MESH_CASES: readonly Scenario[] = [
   {
     name: 'a published port answers on every host, also where no task is',
-    newer: true,
+    onlyShoal: true,
     steps: [
       `service create -d --name ~web -p 18070:80 --constraint node.hostname==h2 --hostname web-{{.Task.Slot}} ${SERVE}`,
       ...[1, 2, 3].map(host => fetched(host, 18070)),
@@ -20,7 +20,7 @@ export const MESH_CASES: readonly Scenario[] = [
   },
   {
     name: 'connections to a service by its name are spread over its tasks',
-    newer: true,
+    onlyShoal: true,
     steps: [
       'network create -d overlay ~mesh',
       `service create -d --name ~web --network ~mesh --replicas 2 --hostname web-{{.Task.Slot}} ${SERVE}`,

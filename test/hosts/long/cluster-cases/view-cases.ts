@@ -68,6 +68,8 @@ export const VIEW_CASES: readonly Scenario[] = [
   },
   {
     name: 'events show changes of a service, a secret and a network',
+    // dockerd keeps only its last 256 events.
+    alone: true,
     steps: [
       quiet('network create -d overlay --label a=b ~net'),
       quiet(`service create -d --name ~web --replicas 1 ${RUN}`),
@@ -77,7 +79,7 @@ export const VIEW_CASES: readonly Scenario[] = [
       quiet('network rm ~net'),
       {
         line:
-          "events --since 2m --until 0s -f type=service -f scope=swarm --format '{{.Type}} {{.Action}} " +
+          "events --since 1h --until 0s -f type=service -f scope=swarm --format '{{.Type}} {{.Action}} " +
           '{{index .Actor.Attributes "name"}} {{index .Actor.Attributes "replicas.old"}} {{index ' +
           '.Actor.Attributes "replicas.new"}}\'',
         only: /^service \w+ ~web.*/,
@@ -85,7 +87,7 @@ export const VIEW_CASES: readonly Scenario[] = [
       },
       {
         line:
-          "events --since 2m --until 0s -f type=network -f scope=swarm --format '{{.Type}} " +
+          "events --since 1h --until 0s -f type=network -f scope=swarm --format '{{.Type}} " +
           "{{.Action}} {{.Actor.Attributes.name}}'",
         only: /^network \w+ ~net.*/,
         until: /^network remove/m,

@@ -4,8 +4,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { ApiStep, Comparison } from '../cases/case.ts'
 import { normalise, shapeOf } from './normalise.ts'
 
-/** What dockerd 20.10 speaks; a newer CLI then formats both answers alike. */
-export const API_VERSION = '1.41'
+/** That of dockerd 28.2, which both daemons speak. */
+export const API_VERSION = '1.50'
 /** Long enough for a machine that does much else: a run that goes well never waits for it. */
 const UNTIL_MS = 120_000
 const COMMAND_TIMEOUT_MS = 180_000
@@ -25,7 +25,6 @@ export interface Place {
   readonly program: string
   readonly prefix: string
   readonly folder: string
-  readonly newestApi?: true
 }
 
 /** Who answers the steps of a scenario, and removes what they made. */
@@ -48,14 +47,15 @@ export class Daemon implements Respondent {
 
   async ask(step: Command | ApiStep, place: Place): Promise<Answer> {
     const endMs = performance.now() + (this.#impatientMs ?? UNTIL_MS)
-    for (;;) {
+    // Each try starts a process, so they get rarer.
+    for (let pauseMs = 100; ; pauseMs = Math.min(2 * pauseMs, 800)) {
       const answer = 'api' in step ? await this.#request(step, place) : await this.#command(step, place)
       if (step.until === undefined || step.until.test(answer.stdout)) return answer
       if (performance.now() > endMs) {
         if (this.#impatientMs === undefined) return answer
         throw new Error(`not within ${this.#impatientMs} ms: ${'api' in step ? step.api : step.args.join(' ')}`)
       }
-      await sleep(200)
+      await sleep(pauseMs)
     }
   }
 
@@ -130,10 +130,9 @@ export class Daemon implements Respondent {
   }
 
   async #run(step: Command, place: Place): Promise<Answer> {
-    const version = place.newestApi === true ? {} : { DOCKER_API_VERSION: API_VERSION }
     const env = {
       ...process.env,
-      ...version,
+      DOCKER_API_VERSION: API_VERSION,
       DOCKER_HOST: `unix://${this.#socketPath}`,
       DOCKER_CLI_HINTS: 'false',
       DOCKER_BUILDKIT: '0',
@@ -179,7 +178,7 @@ export class Daemon implements Respondent {
     const [method = '', path = ''] = step.api.replaceAll('~', place.prefix).split(' ')
     const { status, body } = await this.call(
       method,
-      place.newestApi === true ? `/v1.50${path}` : path,
+      path,
       step.body === undefined ? undefined : JSON.stringify(step.body).replaceAll('~', place.prefix),
     )
     return { status, stdout: normalise(compared(status, body, step.compare).replaceAll(place.prefix, '~')), stderr: '' }

@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync 
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { words, type ApiStep, type Difference, type Scenario, type Step } from '../cases/case.ts'
-import { RETIRED, REWORDED } from '../cases/differences.ts'
+import { ABSENT_FIELDS, REWORDED } from '../cases/differences.ts'
 import type { Answer, Command, Place, Respondent } from './daemon.ts'
 
 export interface Daemons {
@@ -11,6 +11,7 @@ export interface Daemons {
 }
 /** What one step said on both daemons. */
 export interface Compared {
+  readonly scenario: string
   readonly line: string
   readonly step: Step | ApiStep
   readonly theirs?: Answer
@@ -21,13 +22,12 @@ export interface Compared {
 export async function runScenario(
   scenario: Scenario,
   daemons: Daemons,
-  client: { readonly program: string; readonly prefix: string },
+  client: Omit<Place, 'folder'>,
 ): Promise<readonly Compared[]> {
   const folder = mkdtempSync(join(tmpdir(), 'differential-'))
   const place = (name: 'theirs' | 'ours'): Place => ({
     ...client,
     folder: join(folder, name),
-    ...(scenario.newer === true ? { newestApi: true } : {}),
   })
   try {
     writeFiles(scenario, [place('theirs').folder, place('ours').folder])
@@ -37,9 +37,15 @@ export async function runScenario(
       const ask = (name: 'theirs' | 'ours'): Promise<Answer> =>
         daemons[name].ask(commandOf(step, place(name)), place(name))
       const [theirs, ours] =
-        scenario.newer === true ? [undefined, await ask('ours')] : await Promise.all([ask('theirs'), ask('ours')])
+        scenario.onlyShoal === true ? [undefined, await ask('ours')] : await Promise.all([ask('theirs'), ask('ours')])
       const line = 'api' in step ? step.api : step.line
-      results.push({ line, step, ours, ...(theirs === undefined ? {} : { theirs: reworded(theirs, line) }) })
+      results.push({
+        scenario: scenario.name,
+        line,
+        step,
+        ours,
+        ...(theirs === undefined ? {} : { theirs: reworded(theirs) }),
+      })
     }
     return results
   } finally {
@@ -75,15 +81,11 @@ function writeFiles(scenario: Scenario, folders: readonly string[]): void {
   }
 }
 
-function reworded(answer: Answer, line: string): Answer {
-  const last = line.split(' ').at(-1) ?? ''
-  const ref = last.startsWith('/') ? (last.split(/[/?]/)[2] ?? '') : last
-  const newer = (text: string): string =>
-    REWORDED.reduce(
-      (before, [words, after]) => before.replace(new RegExp(words, 'g'), after.replace('$ref', ref)),
-      text,
-    )
-  return { status: answer.status, stdout: newer(answer.stdout), stderr: newer(answer.stderr) }
+/** dockerd's answer in Shoal's words. */
+export function reworded({ status, stdout, stderr }: Answer): Answer {
+  const reword = (text: string): string =>
+    REWORDED.reduce((before, { theirs, ours }) => before.replace(new RegExp(theirs, `${theirs.flags}g`), ours), text)
+  return { status, stdout: reword(stdout), stderr: reword(stderr) }
 }
 
 /** Why the answers to a step are not as they should be; undefined when they are. */
@@ -91,7 +93,8 @@ export function fault(compared: Compared, difference: Difference | undefined): s
   const { step, theirs, ours } = compared
   if ('line' in step && step.quiet === true)
     return (theirs?.status ?? 0) === 0 && ours.status === 0 ? undefined : report(compared, 'must succeed')
-  if (theirs === undefined) return expected(compared)
+  const unexpected = theirs === undefined || step.says !== undefined ? expected(compared) : undefined
+  if (theirs === undefined || unexpected !== undefined) return unexpected
   const same =
     theirs.status === ours.status &&
     theirs.stderr === ours.stderr &&
@@ -114,7 +117,10 @@ function missing(theirs: Answer, ours: Answer): readonly string[] {
     .split('\n')
     .filter(
       field =>
-        field !== '' && !has.has(field) && !field.endsWith(': null') && !RETIRED.some(retired => retired.test(field)),
+        field !== '' &&
+        !has.has(field) &&
+        !field.endsWith(': null') &&
+        !ABSENT_FIELDS.some(absent => absent.test(field)),
     )
 }
 

@@ -8,7 +8,7 @@ const ADDED = /^(\.dockerenv|(dev|proc|sys)(\/.*)?|etc(\/(hosts|hostname|resolv\
 
 /**
  * The files of an exported container, one line each: name, type, mode, owner, contents or target.
- * @param mounted targets of RUN --mount, where BuildKit 0.8 leaves empty directories
+ * @param mounted targets of RUN --mount, where BuildKit may leave empty directories
  */
 export async function listFiles(tar: Readable, mounted: readonly string[]): Promise<readonly string[]> {
   const lines: string[] = []
@@ -40,7 +40,7 @@ export function listConfig({ Config = {}, Author = '' }: ImageInspect): readonly
   return [...fields.map(([name, value]) => `${name} ${JSON.stringify(sorted(value))}`).sort(), `Author ${Author}`]
 }
 
-/** `docker history` with what BuildKit has written otherwise since 0.8, which is dockerd's. */
+/** `docker history` without the details that versions of BuildKit write differently. */
 export function listHistory(output: string): readonly string[] {
   return output
     .trimEnd()
@@ -50,8 +50,7 @@ export function listHistory(output: string): readonly string[] {
         .replace(/^EXPOSE .*?(\d[^:\]|]*).*/, (_all, ports: string) => `EXPOSE ${ports.split(' ')[0] ?? ''}`)
         .replace(/ --(chown|chmod)=\S+/g, '')
         .replace(/^(HEALTHCHECK) .*/, '$1')
-        .replace(/^(ARG \w+)=[^|]*/, '$1')
-        .replace(/documents\/(\w+)/g, '<<$1'),
+        .replace(/^(ARG \w+)=[^|]*/, '$1'),
     )
 }
 

@@ -12,24 +12,6 @@ export interface Allowed {
 
 export const ALLOWED: readonly Allowed[] = [
   {
-    key: /^call io_uring_/,
-    ours: /^EPERM$/,
-    reason: "Docker's profile refuses io_uring since 25, for its record of kernel holes",
-  },
-  {
-    key: /^call pkey_/,
-    theirs: /^EPERM$/,
-    reason: "Docker's profile allows memory protection keys since 20.10.25: they are a process's own",
-  },
-  {
-    key: /^call (process_vm_readv|process_vm_writev|name_to_handle_at)$/,
-    theirs: /^EPERM$/,
-    reason:
-      "Docker's profile of today allows them: the kernel itself asks for the right to trace, or gives no more " +
-      'than a handle',
-  },
-  { key: /^call set_mempolicy_home_node$/, theirs: /^ENOSYS$/, reason: 'newer than the compared profile' },
-  {
     key: /^call (afs_syscall|getpmsg|putpmsg|security|tuxcall)$/,
     ours: /^ENOSYS$/,
     theirs: /^EPERM$/,

@@ -7,6 +7,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { readTable, type CapabilityRow } from '../../../rules/coverage/table.ts'
+import { CURRENT_DOCKER } from '../../../support/current-docker.ts'
 import { Lab, run } from '../../../support/lab.ts'
 import { Peer } from '../../../support/peer.ts'
 import { eventually } from '../../../support/until.ts'
@@ -73,7 +74,7 @@ class Stories {
     this.#prefixes.push(prefix)
     const table = new DifferenceTable(CLUSTER_DIFFERENCES)
     try {
-      const steps = await runScenario(scenario, { theirs, ours }, { program: 'docker', prefix })
+      const steps = await runScenario(scenario, { theirs, ours }, { program: CURRENT_DOCKER.docker, prefix })
       return steps.map(step => table.judge(step)).find(fault => fault !== undefined)
     } catch (error) {
       return String(error)

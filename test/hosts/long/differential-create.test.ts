@@ -1,0 +1,3 @@
+import { compareEngines } from './differential/compare-engines.ts'
+
+compareEngines('create')

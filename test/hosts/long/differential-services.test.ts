@@ -1,0 +1,3 @@
+import { compareClusters } from './differential/compare-clusters.ts'
+
+compareClusters('services')
