@@ -1,70 +1,39 @@
-import { chmod } from 'node:fs/promises'
-import { hostname } from 'node:os'
 import { join } from 'node:path'
 import type { Clock } from '../../src/base/clock.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Random } from '../../src/base/random.ts'
-import { TaskGroup } from '../../src/base/task-group.ts'
-import { rootOf, type IdMapping } from '../kernel/id-mapping.ts'
+import type { IdMapping } from '../kernel/id-mapping.ts'
 import type { Kernel } from '../kernel/kernel.ts'
-import { BindSources, type ApiSocket, type SocketOwner } from './container/create/bind-sources.ts'
-import { isActive } from './container/record/container-record.ts'
-import { createConnectableContainers, fixedAddressesOf } from './container/connectable-containers.ts'
-import { Container } from './container/record/container.ts'
-import { NO_DEFAULTS, type ContainerDefaults } from './container/create/container-defaults.ts'
-import { commitContainer } from './container/commit-container.ts'
-import { ContainerLogs } from './container/run/container-logs.ts'
-import { ContainerFiles } from './container/container-files.ts'
-import { ContainerCreator, type DefaultLog } from './container/create/container-creator.ts'
-import { imagesOf, isTask, isUp } from './container/record/container-record.ts'
-import { endContainers, type EndContainersOptions } from './container/run/end-containers.ts'
-import { ContainerNamespaces } from './container/run/container-namespaces.ts'
-import { ContainerProcesses } from './container/run/container-processes.ts'
-import { ContainerRoots } from './container/run/container-roots.ts'
-import { ContainerRunner } from './container/run/container-runner.ts'
-import { ContainerTable } from './container/record/container-table.ts'
-import { readHostFacts, type HostFacts } from './container/create/host-facts.ts'
-import { HealthMonitor } from './container/run/health-monitor.ts'
-import { Lifecycle } from './container/run/lifecycle.ts'
-import { LocalContainers } from './container/local-containers.ts'
-import { CgroupUsages, type CgroupUsage } from './container/cgroup-usage.ts'
-import { LocalExecs } from './container/run/local-execs.ts'
-import { MountSources } from './container/run/mount-sources.ts'
-import { restoreContainers } from './container/run/restore.ts'
+import type { ConnectableContainers, ContainerNetworks } from '../network/container-networks.ts'
+import type { Networks } from '../network/networks.ts'
 import type { BuilderParts, EngineBuilder } from './builder-parts.ts'
+import { CgroupUsages, type CgroupUsage } from './container/cgroup-usage.ts'
+import { commitContainer } from './container/commit-container.ts'
+import type { ApiSocket, SocketOwner } from './container/create/bind-sources.ts'
+import type { DefaultLog } from './container/create/container-creator.ts'
+import type { ContainerDefaults } from './container/create/container-defaults.ts'
+import { imagesOf, isTask, isUp } from './container/record/container-record.ts'
+import { ContainerTable } from './container/record/container-table.ts'
+import { endContainers, type EndContainersOptions } from './container/run/end-containers.ts'
+import { restoreContainers } from './container/run/restore.ts'
 import { driversWith, type Drivers } from './drivers.ts'
 import type { Containers, Engine, Images } from './engine.ts'
 import { EventLog } from './event-log.ts'
-import { closeFolder } from './files/close-folder.ts'
-import { FileTrees } from './files/file-trees.ts'
-import { TreePrograms } from './files/tree-programs.ts'
-import { closeMappedFolders, MappedFolders } from './files/mapped-folders.ts'
-import { ImageStore, type StoredImage } from './image/image-store.ts'
-import { LayerStore } from './image/layer-store.ts'
 import type { ImageUse } from './image/image-json.ts'
+import { ImageStore, type StoredImage } from './image/image-store.ts'
 import { LocalImages } from './image/local-images.ts'
-import type { ConnectableContainers, ContainerNetworks } from '../network/container-networks.ts'
-import { NoneNetworks } from '../network/none-networks.ts'
+import { openStores, type EngineStores } from './open-stores.ts'
 import { LocalPlugins } from './plugin/local-plugins.ts'
-import { LayerDownloads } from './registry/layer-downloads.ts'
 import { NameLookup } from './registry/name-lookup.ts'
-import { Registries } from './registry/registries.ts'
-import { DEFAULT_REGISTRY_CONFIG, type RegistryConfig } from './registry/registry-config.ts'
+import type { RegistryConfig } from './registry/registry-config.ts'
 import { RegistryImages } from './registry/registry-images.ts'
 import { AppArmor } from './runtime/app-armor.ts'
-import { CDI_FOLDERS } from './runtime/cdi.ts'
-import { Launcher } from './runtime/launcher.ts'
-import { checkMonitor } from './runtime/monitor-version.ts'
-import { chooseRuntimes, type OciRuntime } from './runtime/oci-runtime.ts'
-import { CopySnapshotter } from './snapshot/copy-snapshotter.ts'
-import { OverlaySnapshotter } from './snapshot/overlay-snapshotter.ts'
+import type { OciRuntime } from './runtime/oci-runtime.ts'
 import { Turns } from './start-limiter.ts'
 import type { KeptVolumes } from './volume/kept-volumes.ts'
-import type { VolumeIndex } from './volume/volume-records.ts'
-import { LocalVolumes } from './volume/local-volumes.ts'
-import { SubpathMounts } from './volume/subpath-mounts.ts'
 import type { PluginFolders } from './volume/volume-plugins.ts'
-import type { Networks } from '../network/networks.ts'
+import type { VolumeIndex } from './volume/volume-records.ts'
+import { wireContainers, type ContainerParts } from './wire-containers.ts'
 
 export interface LocalEngineOptions {
   /** Directory for persistent state: images, containers, volumes. */
@@ -172,268 +141,16 @@ export interface LocalEngine extends Engine {
   endContainers(options: Pick<EndContainersOptions, 'shutdownTimeoutSeconds' | 'endedBy'>): Promise<void>
 }
 
-/** Folders of the data root that containers see parts of. */
-const SEEN_FOLDERS = ['layers', 'snapshots', 'volumes', 'containers', 'build']
+type Parts = EngineStores & ContainerParts
 
 /** Opens the engine's state on disk. Dispose leaves containers running. */
 export async function createLocalEngine(options: LocalEngineOptions): Promise<LocalEngine> {
-  const { kernel, clock, random, logger, dataRoot } = options
-  const architecture = options.architecture ?? (process.arch === 'x64' ? 'amd64' : process.arch)
-  await closeRoots(options)
-  const runtimes = await chooseRuntimes(kernel, options.runtimes)
-  await checkMonitor(kernel, options.monitorPath)
-  const launcher = new Launcher({
-    kernel,
-    clock,
-    runtimes,
-    monitorPath: options.monitorPath,
-    execRoot: options.execRoot,
-  })
-  const events = new EventLog(clock)
-  const tasks = new TaskGroup(logger)
-  const appArmor = new AppArmor(kernel, logger)
-  tasks.run('load the AppArmor profile', () => appArmor.load())
-  const trees = new FileTrees(kernel.mounts, new TreePrograms(options.monitorPath, kernel.processes))
-  const images = new ImageStore(
-    join(dataRoot, 'images'),
-    new LayerStore(join(dataRoot, 'layers'), kernel, random, { trees }),
-    logger,
-    diffId => table.all().some(({ record }) => imagesOf(record).some(({ diffIds }) => diffIds.includes(diffId))),
-  )
-  const table = new ContainerTable(join(dataRoot, 'containers'), logger)
-  const snapshotRoot = join(dataRoot, 'snapshots')
-  const snapshotter =
-    options.snapshotter === 'copy'
-      ? new CopySnapshotter(snapshotRoot, trees)
-      : new OverlaySnapshotter(snapshotRoot, kernel.mounts, trees)
-  const usersOf = (volume: string): readonly string[] =>
-    table
-      .all()
-      .filter(container => container.record.mounts.some(mount => mount.Type === 'volume' && mount.Name === volume))
-      .map(container => container.id)
-  const downloads = new LayerDownloads(join(dataRoot, 'downloads'), clock)
-  const registries = new Registries({
-    config: options.registries ?? (() => DEFAULT_REGISTRY_CONFIG),
-    lookup: options.names ?? new NameLookup(),
-    clock,
-  })
-  const plugins: LocalPlugins = new LocalPlugins({
-    ...options,
-    root: join(dataRoot, 'plugins'),
-    launcher,
-    trees,
-    registries,
-    downloads,
-    events,
-    platform: { os: 'linux', architecture },
-    isInUse: (name, folder) =>
-      volumes.hasDriver(name) ||
-      table
-        .all()
-        .some(each => isActive(each.state) && each.record.mounts.some(({ Source }) => Source.startsWith(`${folder}/`))),
-  })
-  const volumes = new LocalVolumes({
-    trees,
-    root: join(dataRoot, 'volumes'),
-    logger,
-    mounts: kernel.mounts,
-    events,
-    clock,
-    random,
-    usersOf,
-    managedPlugins: plugins.enabled,
-    pluginFolders: options.pluginFolders,
-    pluginWaitMs: options.pluginWaitMs,
-  })
-  const binds = new BindSources({ ...options, mounts: kernel.mounts })
-  const subpaths = new SubpathMounts(join(options.execRoot, 'subpaths'), kernel.mounts)
-  await Promise.all([images.open(), downloads.open(), table.open(), volumes.open(), subpaths.open()])
-  const idmapRoot = join(options.execRoot, 'idmap')
-  await closeMappedFolders(idmapRoot, kernel.mounts)
-  const mapped =
-    options.idMapping === undefined
-      ? undefined
-      : await MappedFolders.open(options.idMapping, {
-          root: idmapRoot,
-          dataRoot,
-          mounts: kernel.mounts,
-          folders: SEEN_FOLDERS,
-        })
-
-  const connectable = createConnectableContainers(table)
-  const none = new NoneNetworks()
-  const networking: EngineNetworking = (await options.networks?.({
-    events,
-    connectable: () => connectable,
-    fixedAddresses: () => fixedAddressesOf(table),
-  })) ?? {
-    containers: none,
-    networks: none,
-  }
-  const logs = new ContainerLogs({ table, launcher, kernel, clock, logger, tasks })
-  const roots = new ContainerRoots({ snapshotter, layers: images.layers, mapped })
-  const runner = new ContainerRunner({
-    roots,
-    namespaces: new ContainerNamespaces({
-      table,
-      networks: networking.containers,
-      roots,
-      processes: kernel.processes,
-    }),
-    mounts: new MountSources({
-      table,
-      roots,
-      layers: images.layers,
-      volumes,
-      subpaths,
-      mounts: kernel.mounts,
-      binds,
-      dataRoot,
-    }),
-    processes: new ContainerProcesses({
-      table,
-      launcher,
-      runtimes,
-      appArmor,
-      logs,
-      kernel,
-      cgroupParent: options.cgroupParent,
-      architecture,
-      deviceFolders: options.deviceFolders ?? CDI_FOLDERS,
-      binds,
-    }),
-    events,
-    clock,
-    logger,
-    tasks,
-  })
-  const publish = (container: Container, action: string, more: Readonly<Record<string, string>> = {}): void =>
-    runner.publish(container, action, more)
-  const usages = new CgroupUsages(kernel.cgroups)
-  const execs = new LocalExecs({ table, launcher, kernel, clock, random, tasks, publish })
-  const health = new HealthMonitor({
-    clock,
-    publish,
-    onCheck: options.onHealthCheck,
-    probe: (container, command, signal) => execs.run(container, command, signal),
-  })
-  const lifecycle = new Lifecycle({
-    runner,
-    health,
-    logs,
-    table,
-    volumes,
-    snapshotter,
-    kernel,
-    events,
-    clock,
-    logger,
-    tasks,
-    onRemoved: container => {
-      execs.forget(container)
-      // A forced removal may already have deleted the container's images.
-      const left = imagesOf(container.record).filter(({ id }) => images.find(id) === undefined)
-      if (left.length > 0)
-        tasks.run('drop layers', async () => {
-          await images.dropLayers(left.flatMap(({ diffIds }) => diffIds))
-        })
-    },
-  })
-  const runtimeNames = [
-    runtimes.standard.name,
-    ...[...runtimes.byName.keys()].filter(name => name !== runtimes.standard.name),
-  ]
-  const machine = readHostFacts(kernel, runtimeNames, mapped !== undefined)
-  const facts = (): HostFacts => ({
-    ...machine,
-    runtimes: [options.defaultRuntime?.() ?? '', ...runtimeNames].filter(
-      (name, at, all) => runtimeNames.includes(name) && all.indexOf(name) === at,
-    ),
-  })
-  const creator = new ContainerCreator({
-    table,
-    images,
-    volumes,
-    snapshotter,
-    networks: networking.containers,
-    clock,
-    random,
-    facts,
-    hostname: hostname(),
-    binds,
-    dataRoot,
-    defaultLog: options.defaultLog ?? { driver: 'json-file', options: {} },
-    defaults: options.containerDefaults ?? (() => NO_DEFAULTS),
-  })
-  const files = new ContainerFiles({
-    trees,
-    table,
-    roots,
-    volumes,
-    snapshotter,
-    kernel,
-    binds,
-  })
-  const containers = new LocalContainers({
-    files,
-    logs,
-    table,
-    images,
-    roots,
-    snapshotter,
-    launcher,
-    networks: networking.containers,
-    kernel,
-    clock,
-    lifecycle,
-    creator,
-    tasks,
-  })
-  const graphDriver = (
-    image: StoredImage,
-  ): { readonly Name: string; readonly Data: Readonly<Record<string, string>> } => ({
-    Name: snapshotter.driver,
-    Data: {
-      LowerDir: image.diffIds
-        .slice(0, -1)
-        .reverse()
-        .map(diffId => images.layers.directory(diffId))
-        .join(':'),
-      UpperDir: image.diffIds.length === 0 ? '' : images.layers.directory(image.diffIds.at(-1) ?? ''),
-    },
-  })
-  const registry = new RegistryImages({
-    store: images,
-    downloads,
-    registries,
-    events,
-    clock,
-    platform: { os: 'linux', architecture },
-  })
-  const localImages: LocalImages = new LocalImages({
-    store: images,
-    events,
-    clock,
-    architecture,
-    graphDriver,
-    usesOf: id => usesOf(table, id, builder.userOf(id)),
-    pruneDownloads: () => downloads.prune(),
-    registry,
-    committing: (request, work, name) => commitContainer({ table, files, lifecycle }, request, work, name),
-  })
-  const buildParts: BuilderParts = {
-    containers,
-    images: localImages,
-    store: images,
-    snapshotter,
-    kernel,
-    clock,
-    random,
-    architecture,
-    root: join(dataRoot, 'build'),
-    mapped,
-  }
-  const builder = options.builder(buildParts)
+  const stores = await openStores(options)
+  const parts = { ...stores, ...(await wireContainers(options, stores)) }
+  const { runtimes, runtimeNames, snapshotter, mapped, appArmor, plugins, events, table, runner } = parts
+  const { volumes, images, containers, execs, networking } = parts
+  const { registry, localImages, buildParts, builder } = wireImages(options, parts)
+  const usages = new CgroupUsages(options.kernel.cgroups)
   return {
     runtime: runtimes.standard,
     runtimeNames,
@@ -468,6 +185,76 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
     images: localImages,
     builder,
     buildParts,
+    ...lifetimeOf(options, parts, builder),
+  }
+}
+
+function wireImages(options: LocalEngineOptions, parts: Parts) {
+  const { kernel, clock, random, dataRoot } = options
+  const { snapshotter, images, downloads, registries, events, architecture, mapped } = parts
+  const { table, files, lifecycle, containers } = parts
+  const registry = new RegistryImages({
+    store: images,
+    downloads,
+    registries,
+    events,
+    clock,
+    platform: { os: 'linux', architecture },
+  })
+  const localImages: LocalImages = new LocalImages({
+    store: images,
+    events,
+    clock,
+    architecture,
+    graphDriver: image => graphDriverOf(parts, image),
+    usesOf: id => usesOf(table, id, builder.userOf(id)),
+    pruneDownloads: () => downloads.prune(),
+    registry,
+    committing: (request, work, name) => commitContainer({ table, files, lifecycle }, request, work, name),
+  })
+  const buildParts: BuilderParts = {
+    containers,
+    images: localImages,
+    store: images,
+    snapshotter,
+    kernel,
+    clock,
+    random,
+    architecture,
+    root: join(dataRoot, 'build'),
+    mapped,
+  }
+  const builder = options.builder(buildParts)
+  return { registry, localImages, buildParts, builder }
+}
+
+function graphDriverOf(
+  { snapshotter, images }: Parts,
+  image: StoredImage,
+): { readonly Name: string; readonly Data: Readonly<Record<string, string>> } {
+  return {
+    Name: snapshotter.driver,
+    Data: {
+      LowerDir: image.diffIds
+        .slice(0, -1)
+        .reverse()
+        .map(diffId => images.layers.directory(diffId))
+        .join(':'),
+      UpperDir: image.diffIds.length === 0 ? '' : images.layers.directory(image.diffIds.at(-1) ?? ''),
+    },
+  }
+}
+
+/** The steps of the engine's start and end. */
+function lifetimeOf(
+  options: LocalEngineOptions,
+  parts: Parts,
+  builder: EngineBuilder,
+): Pick<LocalEngine, 'restore' | 'goDown' | 'endContainers' | typeof Symbol.asyncDispose> {
+  const { kernel, clock, logger } = options
+  const { plugins, table, logs, launcher, lifecycle, networking, snapshotter, volumes, execs } = parts
+  const { tasks, images, mapped } = parts
+  return {
     restore: async ({ stopsRunning } = { stopsRunning: false }) => {
       await plugins.restore()
       await restoreContainers({
@@ -516,19 +303,6 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
       await mapped?.[Symbol.asyncDispose]()
     },
   }
-}
-
-/**
- * Denies the host's other users access to container files, also after an upgrade from a version that allowed it: there
- * are passwords and set-user-id programs (D-751). For a remapped container, the runtime enters the root file system as
- * the mapped root; everything else is passed to it by descriptor.
- */
-async function closeRoots({ dataRoot, execRoot, idMapping }: LocalEngineOptions): Promise<void> {
-  await closeFolder(dataRoot, idMapping === undefined ? undefined : rootOf(idMapping).gid)
-  await closeFolder(execRoot)
-  for (const folder of SEEN_FOLDERS) await closeFolder(join(dataRoot, folder))
-  // In the mapped view, a dedicated group would have no valid id.
-  if (idMapping !== undefined) await chmod(join(dataRoot, 'snapshots'), 0o711)
 }
 
 /** Users of an image: containers, and builds whose stages need it. */

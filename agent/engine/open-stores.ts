@@ -1,0 +1,157 @@
+import { chmod } from 'node:fs/promises'
+import { join } from 'node:path'
+import { TaskGroup } from '../../src/base/task-group.ts'
+import { rootOf } from '../kernel/id-mapping.ts'
+import { BindSources } from './container/create/bind-sources.ts'
+import { isActive, imagesOf } from './container/record/container-record.ts'
+import { ContainerTable } from './container/record/container-table.ts'
+import { EventLog } from './event-log.ts'
+import { closeFolder } from './files/close-folder.ts'
+import { FileTrees } from './files/file-trees.ts'
+import { closeMappedFolders, MappedFolders } from './files/mapped-folders.ts'
+import { TreePrograms } from './files/tree-programs.ts'
+import { ImageStore } from './image/image-store.ts'
+import { LayerStore } from './image/layer-store.ts'
+import type { LocalEngineOptions } from './local-engine.ts'
+import { LocalPlugins } from './plugin/local-plugins.ts'
+import { LayerDownloads } from './registry/layer-downloads.ts'
+import { NameLookup } from './registry/name-lookup.ts'
+import { Registries } from './registry/registries.ts'
+import { DEFAULT_REGISTRY_CONFIG } from './registry/registry-config.ts'
+import { AppArmor } from './runtime/app-armor.ts'
+import { Launcher } from './runtime/launcher.ts'
+import { checkMonitor } from './runtime/monitor-version.ts'
+import { chooseRuntimes } from './runtime/oci-runtime.ts'
+import { CopySnapshotter } from './snapshot/copy-snapshotter.ts'
+import { OverlaySnapshotter } from './snapshot/overlay-snapshotter.ts'
+import { LocalVolumes } from './volume/local-volumes.ts'
+import { SubpathMounts } from './volume/subpath-mounts.ts'
+
+/** Folders of the data root that containers see parts of. */
+const SEEN_FOLDERS = ['layers', 'snapshots', 'volumes', 'containers', 'build']
+
+/** What the engine keeps on disk, and the means that all its parts share. */
+export type EngineStores = Awaited<ReturnType<typeof openStores>>
+type Basics = Awaited<ReturnType<typeof openBasics>>
+
+export async function openStores(options: LocalEngineOptions) {
+  const { kernel, clock, random, logger, dataRoot } = options
+  const basics = await openBasics(options)
+  const { trees } = basics
+  const images = new ImageStore(
+    join(dataRoot, 'images'),
+    new LayerStore(join(dataRoot, 'layers'), kernel, random, { trees }),
+    logger,
+    diffId => table.all().some(({ record }) => imagesOf(record).some(({ diffIds }) => diffIds.includes(diffId))),
+  )
+  const table = new ContainerTable(join(dataRoot, 'containers'), logger)
+  const snapshotRoot = join(dataRoot, 'snapshots')
+  const snapshotter =
+    options.snapshotter === 'copy'
+      ? new CopySnapshotter(snapshotRoot, trees)
+      : new OverlaySnapshotter(snapshotRoot, kernel.mounts, trees)
+  const downloads = new LayerDownloads(join(dataRoot, 'downloads'), clock)
+  const registries = new Registries({
+    config: options.registries ?? (() => DEFAULT_REGISTRY_CONFIG),
+    lookup: options.names ?? new NameLookup(),
+    clock,
+  })
+  const { plugins, volumes } = createVolumes(options, { ...basics, table, registries, downloads })
+  const binds = new BindSources({ ...options, mounts: kernel.mounts })
+  const subpaths = new SubpathMounts(join(options.execRoot, 'subpaths'), kernel.mounts)
+  await Promise.all([images.open(), downloads.open(), table.open(), volumes.open(), subpaths.open()])
+  const mapped = await openMappedFolders(options)
+  return { ...basics, images, table, snapshotter, downloads, registries, plugins, volumes, binds, subpaths, mapped }
+}
+
+async function openBasics(options: LocalEngineOptions) {
+  const { kernel, clock, logger } = options
+  const architecture = options.architecture ?? (process.arch === 'x64' ? 'amd64' : process.arch)
+  await closeRoots(options)
+  const runtimes = await chooseRuntimes(kernel, options.runtimes)
+  await checkMonitor(kernel, options.monitorPath)
+  const launcher = new Launcher({
+    kernel,
+    clock,
+    runtimes,
+    monitorPath: options.monitorPath,
+    execRoot: options.execRoot,
+  })
+  const events = new EventLog(clock)
+  const tasks = new TaskGroup(logger)
+  const appArmor = new AppArmor(kernel, logger)
+  tasks.run('load the AppArmor profile', () => appArmor.load())
+  const trees = new FileTrees(kernel.mounts, new TreePrograms(options.monitorPath, kernel.processes))
+  return { architecture, runtimes, launcher, events, tasks, appArmor, trees }
+}
+
+/** Together, because plugins provide volumes, and volumes keep plugins in use. */
+function createVolumes(
+  options: LocalEngineOptions,
+  parts: Basics & {
+    readonly table: ContainerTable
+    readonly registries: Registries
+    readonly downloads: LayerDownloads
+  },
+): { readonly plugins: LocalPlugins; readonly volumes: LocalVolumes } {
+  const { kernel, clock, random, logger, dataRoot } = options
+  const { architecture, launcher, events, trees, table, registries, downloads } = parts
+  const usersOf = (volume: string): readonly string[] =>
+    table
+      .all()
+      .filter(container => container.record.mounts.some(mount => mount.Type === 'volume' && mount.Name === volume))
+      .map(container => container.id)
+  const plugins: LocalPlugins = new LocalPlugins({
+    ...options,
+    root: join(dataRoot, 'plugins'),
+    launcher,
+    trees,
+    registries,
+    downloads,
+    events,
+    platform: { os: 'linux', architecture },
+    isInUse: (name, folder) =>
+      volumes.hasDriver(name) ||
+      table
+        .all()
+        .some(each => isActive(each.state) && each.record.mounts.some(({ Source }) => Source.startsWith(`${folder}/`))),
+  })
+  const volumes = new LocalVolumes({
+    trees,
+    root: join(dataRoot, 'volumes'),
+    logger,
+    mounts: kernel.mounts,
+    events,
+    clock,
+    random,
+    usersOf,
+    managedPlugins: plugins.enabled,
+    pluginFolders: options.pluginFolders,
+    pluginWaitMs: options.pluginWaitMs,
+  })
+  return { plugins, volumes }
+}
+
+async function openMappedFolders({
+  dataRoot,
+  execRoot,
+  idMapping,
+  kernel,
+}: LocalEngineOptions): Promise<MappedFolders | undefined> {
+  const root = join(execRoot, 'idmap')
+  await closeMappedFolders(root, kernel.mounts)
+  return idMapping && MappedFolders.open(idMapping, { root, dataRoot, mounts: kernel.mounts, folders: SEEN_FOLDERS })
+}
+
+/**
+ * Denies the host's other users access to container files, also after an upgrade from a version that allowed it: there
+ * are passwords and set-user-id programs (D-751). For a remapped container, the runtime enters the root file system as
+ * the mapped root; everything else is passed to it by descriptor.
+ */
+async function closeRoots({ dataRoot, execRoot, idMapping }: LocalEngineOptions): Promise<void> {
+  await closeFolder(dataRoot, idMapping === undefined ? undefined : rootOf(idMapping).gid)
+  await closeFolder(execRoot)
+  for (const folder of SEEN_FOLDERS) await closeFolder(join(dataRoot, folder))
+  // In the mapped view, a dedicated group would have no valid id.
+  if (idMapping !== undefined) await chmod(join(dataRoot, 'snapshots'), 0o711)
+}

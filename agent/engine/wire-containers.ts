@@ -1,0 +1,182 @@
+import { hostname } from 'node:os'
+import { NoneNetworks } from '../network/none-networks.ts'
+import { createConnectableContainers, fixedAddressesOf } from './container/connectable-containers.ts'
+import { ContainerFiles } from './container/container-files.ts'
+import { ContainerCreator } from './container/create/container-creator.ts'
+import { NO_DEFAULTS } from './container/create/container-defaults.ts'
+import { readHostFacts, type HostFacts } from './container/create/host-facts.ts'
+import { LocalContainers } from './container/local-containers.ts'
+import { imagesOf } from './container/record/container-record.ts'
+import { Container } from './container/record/container.ts'
+import { ContainerLogs } from './container/run/container-logs.ts'
+import { ContainerNamespaces } from './container/run/container-namespaces.ts'
+import { ContainerProcesses } from './container/run/container-processes.ts'
+import { ContainerRoots } from './container/run/container-roots.ts'
+import { ContainerRunner } from './container/run/container-runner.ts'
+import { HealthMonitor } from './container/run/health-monitor.ts'
+import { Lifecycle } from './container/run/lifecycle.ts'
+import { LocalExecs } from './container/run/local-execs.ts'
+import { MountSources } from './container/run/mount-sources.ts'
+import type { LocalEngineOptions, EngineNetworking } from './local-engine.ts'
+import type { EngineStores } from './open-stores.ts'
+import { CDI_FOLDERS } from './runtime/cdi.ts'
+
+/** The parts that create, run and remove containers. */
+export type ContainerParts = Awaited<ReturnType<typeof wireContainers>>
+
+type Parts = EngineStores & {
+  readonly networking: EngineNetworking
+  readonly logs: ContainerLogs
+  readonly roots: ContainerRoots
+}
+
+export async function wireContainers(options: LocalEngineOptions, stores: EngineStores) {
+  const { kernel, clock, logger } = options
+  const { table, events, launcher, tasks, snapshotter, images, mapped, trees, volumes, binds, runtimes } = stores
+  const connectable = createConnectableContainers(table)
+  const none = new NoneNetworks()
+  const networking: EngineNetworking = (await options.networks?.({
+    events,
+    connectable: () => connectable,
+    fixedAddresses: () => fixedAddressesOf(table),
+  })) ?? {
+    containers: none,
+    networks: none,
+  }
+  const logs = new ContainerLogs({ table, launcher, kernel, clock, logger, tasks })
+  const roots = new ContainerRoots({ snapshotter, layers: images.layers, mapped })
+  const parts = { ...stores, networking, logs, roots }
+  const runner = createRunner(options, parts)
+  const { execs, lifecycle } = createLifecycle(options, parts, runner)
+  const runtimeNames = [
+    runtimes.standard.name,
+    ...[...runtimes.byName.keys()].filter(name => name !== runtimes.standard.name),
+  ]
+  const creator = createCreator(options, parts, runtimeNames)
+  const files = new ContainerFiles({ trees, table, roots, volumes, snapshotter, kernel, binds })
+  const containers = new LocalContainers({
+    files,
+    logs,
+    table,
+    images,
+    roots,
+    snapshotter,
+    launcher,
+    networks: networking.containers,
+    kernel,
+    clock,
+    lifecycle,
+    creator,
+    tasks,
+  })
+  return { networking, logs, runner, execs, lifecycle, runtimeNames, files, containers }
+}
+
+function createRunner(options: LocalEngineOptions, parts: Parts): ContainerRunner {
+  const { kernel, clock, logger, dataRoot } = options
+  const { table, roots, networking, images, volumes, subpaths, binds, logs } = parts
+  const { launcher, runtimes, appArmor, architecture, events, tasks } = parts
+  return new ContainerRunner({
+    roots,
+    namespaces: new ContainerNamespaces({
+      table,
+      networks: networking.containers,
+      roots,
+      processes: kernel.processes,
+    }),
+    mounts: new MountSources({
+      table,
+      roots,
+      layers: images.layers,
+      volumes,
+      subpaths,
+      mounts: kernel.mounts,
+      binds,
+      dataRoot,
+    }),
+    processes: new ContainerProcesses({
+      table,
+      launcher,
+      runtimes,
+      appArmor,
+      logs,
+      kernel,
+      cgroupParent: options.cgroupParent,
+      architecture,
+      deviceFolders: options.deviceFolders ?? CDI_FOLDERS,
+      binds,
+    }),
+    events,
+    clock,
+    logger,
+    tasks,
+  })
+}
+
+function createLifecycle(
+  options: LocalEngineOptions,
+  parts: Parts,
+  runner: ContainerRunner,
+): { readonly execs: LocalExecs; readonly lifecycle: Lifecycle } {
+  const { kernel, clock, random, logger } = options
+  const { table, launcher, tasks, logs, volumes, snapshotter, events, images } = parts
+  const publish = (container: Container, action: string, more: Readonly<Record<string, string>> = {}): void =>
+    runner.publish(container, action, more)
+  const execs = new LocalExecs({ table, launcher, kernel, clock, random, tasks, publish })
+  const health = new HealthMonitor({
+    clock,
+    publish,
+    onCheck: options.onHealthCheck,
+    probe: (container, command, signal) => execs.run(container, command, signal),
+  })
+  const lifecycle = new Lifecycle({
+    runner,
+    health,
+    logs,
+    table,
+    volumes,
+    snapshotter,
+    kernel,
+    events,
+    clock,
+    logger,
+    tasks,
+    onRemoved: container => {
+      execs.forget(container)
+      // A forced removal may already have deleted the container's images.
+      const left = imagesOf(container.record).filter(({ id }) => images.find(id) === undefined)
+      if (left.length > 0)
+        tasks.run('drop layers', async () => {
+          await images.dropLayers(left.flatMap(({ diffIds }) => diffIds))
+        })
+    },
+  })
+  return { execs, lifecycle }
+}
+
+function createCreator(options: LocalEngineOptions, parts: Parts, runtimeNames: readonly string[]): ContainerCreator {
+  const { kernel, clock, random, dataRoot } = options
+  const { table, images, volumes, snapshotter, networking, binds, mapped } = parts
+  const machine = readHostFacts(kernel, runtimeNames, mapped !== undefined)
+  const facts = (): HostFacts => ({
+    ...machine,
+    runtimes: [options.defaultRuntime?.() ?? '', ...runtimeNames].filter(
+      (name, at, all) => runtimeNames.includes(name) && all.indexOf(name) === at,
+    ),
+  })
+  return new ContainerCreator({
+    table,
+    images,
+    volumes,
+    snapshotter,
+    networks: networking.containers,
+    clock,
+    random,
+    facts,
+    hostname: hostname(),
+    binds,
+    dataRoot,
+    defaultLog: options.defaultLog ?? { driver: 'json-file', options: {} },
+    defaults: options.containerDefaults ?? (() => NO_DEFAULTS),
+  })
+}
