@@ -33,6 +33,11 @@ test('each changed file gets a test before any gets a second', () => {
   assert.equal(choose(['manager/raft/vote.ts', 'src/a.ts'], { seconds: 40, rotationSeconds: 0 }), 'cea|b|')
 })
 
+test('the test that is closest to most files comes first, and edited tests follow the closest ones', () => {
+  const changed = ['test/hosts/long/b.test.ts', 'src/a.ts', 'agent/network/dns.ts', 'agent/network/routes.ts']
+  assert.equal(choose(changed), 'deba||c')
+})
+
 test('a changed long test runs, and unit tests and pages choose none unless a row names them', () => {
   const covering = (path: string): string | undefined => choose([path]).split('|')[0]
   assert.equal(covering('test/hosts/long/b.test.ts'), 'b')

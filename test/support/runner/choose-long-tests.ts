@@ -28,24 +28,37 @@ export function chooseLongTests(tests: readonly LongTest[], { changed, rotation 
   }
 }
 
-/** Each changed file gets its closest test before any gets a second, so that a large change leaves no part out. */
+/**
+ * Each changed file gets its closest test before any gets a second, so that a large change leaves no part out. Tests
+ * that were edited themselves follow the closest ones.
+ */
 function rankCovering(tests: readonly LongTest[], changed: readonly string[]): readonly LongTest[] {
   const lists = changed.map(path => testsOfPath(tests, path))
-  const rounds = tests.map((_, round) => lists.flatMap(list => list[round] ?? []))
-  return [...new Set(rounds.flat())]
+  const [closest = [], ...further] = tests.map((_, round) => mostWanted(lists.flatMap(list => list[round] ?? [])))
+  const edited = tests.filter(({ file }) =>
+    changed.some(path => path === file || path.startsWith(file.replace(/\.test\.ts$/, '/'))),
+  )
+  return [...new Set([...closest, ...edited, ...further.flat()])]
+}
+
+/** Without repeats, the most frequent first. */
+function mostWanted(tests: readonly LongTest[]): readonly LongTest[] {
+  const counts = new Map<LongTest, number>()
+  for (const test of tests) counts.set(test, (counts.get(test) ?? 0) + 1)
+  return [...counts].sort(([, a], [, b]) => b - a).map(([test]) => test)
 }
 
 /** The tests that cover a path: those whose main subject it is first, then by the deeper prefix, then the shorter. */
 export function testsOfPath(tests: readonly LongTest[], path: string): readonly LongTest[] {
-  const own = tests.filter(({ file }) => path === file || path.startsWith(file.replace(/\.test\.ts$/, '/')))
   // A unit test or a page changes nothing that runs on hosts, unless a row names it.
   const isCode = !/\.test\.ts$|\.md$/.test(path)
-  const covering = tests.flatMap(test => {
-    const place = test.covers.findIndex(prefix => (isCode ? path.startsWith(prefix) : path === prefix))
-    return place < 0 ? [] : [{ test, isMain: place === 0, depth: test.covers[place]?.split('/').length ?? 0 }]
-  })
-  covering.sort((a, b) => Number(b.isMain) - Number(a.isMain) || b.depth - a.depth || a.test.seconds - b.test.seconds)
-  return [...new Set([...own, ...covering.map(({ test }) => test)])]
+  return tests
+    .flatMap(test => {
+      const place = test.covers.findIndex(prefix => (isCode ? path.startsWith(prefix) : path === prefix))
+      return place < 0 ? [] : [{ test, isMain: place === 0, depth: test.covers[place]?.split('/').length ?? 0 }]
+    })
+    .sort((a, b) => Number(b.isMain) - Number(a.isMain) || b.depth - a.depth || a.test.seconds - b.test.seconds)
+    .map(({ test }) => test)
 }
 
 function fit(tests: readonly LongTest[], seconds: number): readonly LongTest[] {

@@ -14,10 +14,12 @@ const hasCgroupsV2 = (): boolean => existsSync('/sys/fs/cgroup/cgroup.controller
 
 /** Only for what no installation can give a machine. */
 export const EXPECTED_SKIPS: readonly ExpectedSkip[] = [
-  { reason: /^needs root/, applies: () => process.getuid?.() !== 0 },
-  { reason: /x86/, applies: () => process.arch !== 'x64' },
+  { reason: /needs? root/, applies: () => process.getuid?.() !== 0 },
+  { reason: /x86|x64/, applies: () => process.arch !== 'x64' },
   { reason: /cgroup version 1|version 1 of cgroups/, applies: hasCgroupsV2 },
-  { reason: /^this kernel has WireGuard/, applies: () => true },
+  { reason: /FUSE/, applies: () => !existsSync('/dev/fuse') },
+  // These test what Shoal does without a feature of the host, and have looked for it themselves.
+  { reason: /^this kernel has WireGuard|^this host's libnftables reads such sets/, applies: () => true },
 ]
 
 export const isExpectedSkip = (reason: string, expected = EXPECTED_SKIPS): boolean =>

@@ -24,6 +24,7 @@ const CHECKS = [
   ['generated code is what proto/ says', 'node', 'proto/generate.mjs', '--check'],
   ['house rules (layers, cycles, ambient effects)', 'node', 'dist/test/rules/main.js'],
   ['mistakes that the linter knows (npm run lint)', 'npm', 'run', '--silent', 'lint'],
+  ['shell and Lua (npm run lint:scripts)', 'npm', 'run', '--silent', 'lint:scripts'],
   ['layout (npm run format)', 'npm', 'run', '--silent', 'format:check'],
 ] as const
 
