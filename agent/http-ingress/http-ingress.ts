@@ -18,7 +18,7 @@ import type { ProxyServer } from './proxy-servers.ts'
 
 const START_LIMIT_MS = 20_000
 const POLL_MS = 10
-/** Interval between looks at the keeper. The proxy serves on without it. */
+/** Poll interval for HAProxy's supervisor. HAProxy keeps serving if it dies. */
 const WATCH_MS = 1_000
 /** Minimum interval between reloads: each leaves a process until its last connection ends. */
 const RELOAD_MS = 1_000

@@ -20,7 +20,7 @@ const SERVICE = 'services.<name>'
 
 const TOP: readonly Group[] = [
   ['effect', 'version', 'no longer needed'],
-  ['effect', 'name', 'the name of the project, for variables'],
+  ['effect', 'name', 'the project name, for variables'],
   ['effect', 'services networks volumes secrets configs', ''],
   ['effect', 'include include[].path include[].project_directory include[].env_file', 'read with the file'],
   [
@@ -40,10 +40,10 @@ const OBJECTS: readonly Group[] = [
   ['effect', 'configs.<name>.labels configs.<name>.template_driver', ''],
   ['effect', 'secrets.<name>.external secrets.<name>.external.name secrets.<name>.name', 'the name in the cluster'],
   ['effect', 'secrets.<name>.file secrets.<name>.environment', 'the data; new data is a new version'],
-  ['effect', 'secrets.<name>.driver secrets.<name>.driver_opts', 'a plugin gives the data'],
+  ['effect', 'secrets.<name>.driver secrets.<name>.driver_opts', 'a plugin provides the data'],
   ['effect', 'secrets.<name>.labels secrets.<name>.template_driver', ''],
   ['effect', 'networks.<name>.external networks.<name>.external.name networks.<name>.name', 'the name in the cluster'],
-  ['effect', 'networks.<name>.driver networks.<name>.driver_opts', 'overlay without one'],
+  ['effect', 'networks.<name>.driver networks.<name>.driver_opts', 'default: overlay'],
   ['effect', 'networks.<name>.attachable networks.<name>.internal networks.<name>.labels', ''],
   ['shoal', 'networks.<name>.enable_ipv4 networks.<name>.enable_ipv6', ''],
   ['effect', 'networks.<name>.ipam networks.<name>.ipam.driver', ''],
@@ -85,7 +85,7 @@ const SERVICE_KEYS: readonly Group[] = [
   ['effect', 'image', 'pinned to its digest: --resolve-image'],
   ['effect', 'command entrypoint working_dir user hostname init isolation labels read_only stdin_open tty', ''],
   ['effect', 'stop_grace_period stop_signal sysctls cap_add cap_drop extra_hosts dns dns_search', ''],
-  ['effect', 'environment', 'a name alone takes the value of who deploys'],
+  ['effect', 'environment', 'a variable without a value is read from the deploying shell'],
   ['effect', 'env_file env_file[].path env_file[].required env_file[].format label_file', 'read with the file'],
   ['effect', 'extends extends.file extends.service profiles', 'read with the file'],
   ['effect', 'ulimits ulimits.<name>.soft ulimits.<name>.hard', ''],
@@ -110,7 +110,7 @@ const SERVICE_KEYS: readonly Group[] = [
   [
     'effect',
     'restart',
-    'counts without deploy.restart_policy; "no" does in files that only Compose takes; a service that ' +
+    'applies if there is no deploy.restart_policy; "no" only in Compose-only files; a service that ' +
       'others wait for until it has completed is restarted only when it fails',
   ],
   [
@@ -121,16 +121,12 @@ const SERVICE_KEYS: readonly Group[] = [
   ['shoal', 'scale', 'as deploy.replicas'],
   ['shoal', 'platform', 'only nodes of this platform'],
   ['shoal', 'pull_policy', 'always, missing and never are --resolve-image always, changed and never'],
-  ['shoal', 'container_name', 'a further name on the networks: a container belongs to a task, and has the name of it'],
-  [
-    'shoal',
-    'links',
-    'the alias is a further name of the other service, which starts first in files that only Compose takes',
-  ],
-  ['shoal', 'expose', 'shown by inspect; on a network of the cluster every port can be reached'],
+  ['shoal', 'container_name', 'becomes a network alias; containers are named after their tasks'],
+  ['shoal', 'links', 'becomes a network alias of the other service, which starts first in Compose-only files'],
+  ['shoal', 'expose', 'shown by inspect; all ports are reachable on a cluster network'],
   ['shoal', 'domainname dns_opt group_add annotations runtime storage_opt oom_score_adj', ''],
   ['shoal', 'shm_size tmpfs use_api_socket', ''],
-  ['shoal', 'post_start post_start[].command post_start[].environment post_start[].user', 'a failure ends the task'],
+  ['shoal', 'post_start post_start[].command post_start[].environment post_start[].user', 'a failure stops the task'],
   ['shoal', 'post_start[].working_dir post_start[].privileged', ''],
   [
     'refused',
@@ -152,11 +148,11 @@ const SERVICE_KEYS: readonly Group[] = [
     '`host` needs `shoal swarm update --allow host-namespaces`',
   ],
   ['shoal', 'security_opt', 'systempaths needs `shoal swarm update --allow system-paths`'],
-  ['shoal', 'network_mode', 'host, none or bridge; service:x is refused, for its tasks can be on other nodes'],
+  ['shoal', 'network_mode', 'host, none or bridge; service:x is refused, because its tasks can be on other nodes'],
   [
     'shoal',
     'gpus gpus[].capabilities gpus[].count gpus[].device_ids gpus[].driver gpus[].options',
-    'the host describes its cards by CDI files',
+    'the host needs CDI files for its GPUs',
   ],
   [
     'shoal',
@@ -181,14 +177,14 @@ const SERVICE_KEYS: readonly Group[] = [
   [
     'shoal',
     'networks.<name>.ipv4_address networks.<name>.ipv6_address',
-    "the service's virtual address, which all its tasks stand behind",
+    "the service's virtual address, shared by all its tasks",
   ],
-  ['warned', 'mac_address networks.<name>.mac_address', 'each task has an address of its own, and its MAC comes of it'],
+  ['warned', 'mac_address networks.<name>.mac_address', 'each task has its own address, from which its MAC is derived'],
   ['effect', 'ports ports[].target ports[].published ports[].protocol ports[].mode ports[].name', ''],
   [
     'shoal',
     'ports[].host_ip',
-    'the port answers on nodes that have this address, there alone; 127.0.0.1 is each node for itself',
+    'the port listens only on this address, on nodes that have it; 127.0.0.1 is local to each node',
   ],
   ['warned', 'ports[].app_protocol', 'a note for other tools'],
   [
@@ -226,7 +222,7 @@ const SERVICE_KEYS: readonly Group[] = [
     'warned',
     'build.additional_contexts build.cache_to build.entitlements build.isolation build.privileged build.provenance ' +
       'build.no_cache_filter build.sbom build.ssh build.secrets[].uid build.secrets[].gid build.secrets[].mode',
-    'only BuildKit has it',
+    '--build uses the classic build API; build with docker buildx bake instead',
   ],
   [
     'warned',
@@ -234,7 +230,7 @@ const SERVICE_KEYS: readonly Group[] = [
       'develop.watch[].include develop.watch[].initial_sync develop.watch[].exec develop.watch[].exec.command ' +
       'develop.watch[].exec.environment develop.watch[].exec.user develop.watch[].exec.working_dir ' +
       'develop.watch[].exec.privileged',
-    'for work on one host',
+    'for development on one host',
   ],
 ]
 
@@ -263,7 +259,7 @@ const DEPLOY_KEYS: readonly Group[] = [
     'resources.reservations.devices resources.reservations.devices[].capabilities ' +
       'resources.reservations.devices[].count resources.reservations.devices[].device_ids ' +
       'resources.reservations.devices[].driver resources.reservations.devices[].options',
-    'the host describes its cards by CDI files',
+    'the host needs CDI files for its GPUs',
   ],
   [
     'effect',

@@ -2,7 +2,7 @@ import { KEY_RULES, type Verdict } from '../../../src/compose/convert/key-rules.
 
 const WORDS: Readonly<Record<Verdict, string>> = {
   effect: 'yes',
-  shoal: 'yes, here',
+  shoal: 'Shoal only',
   warned: 'no, with a warning',
   refused: 'refused',
 }

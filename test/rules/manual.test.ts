@@ -1,0 +1,50 @@
+/** The pages for users: the README, docs/guide and docs/reference. */
+import assert from 'node:assert/strict'
+import { readdirSync, readFileSync } from 'node:fs'
+import { test } from 'node:test'
+import { ENTRIES, GLOBAL_FLAGS, PROGRAM } from '../../src/cli/command-table.ts'
+import { findCommand } from '../../src/cli/command/find-command.ts'
+import { ROUTE_RULES } from '../../src/http/access/route-rules.ts'
+
+const read = (path: string): string => readFileSync(path, 'utf8').replace(/<!--.*?-->/g, '')
+const pagesIn = (folder: string): readonly string[] =>
+  readdirSync(folder)
+    .filter(name => name.endsWith('.md'))
+    .map(name => `${folder}/${name}`)
+/** The page about formats is for developers too, and names the commit of each. */
+const PAGES = [...pagesIn('docs/guide'), ...pagesIn('docs/reference')].filter(path => !path.endsWith('/formats.md'))
+
+test('users are not sent to architecture pages, source files, decisions or commits', () => {
+  const internal = /\.\.\/architecture\/|`(src|agent|manager|test)\/|\bD-\d+|\bolder builds?\b|\bcommit [0-9a-f]{7}/g
+  assert.deepEqual(
+    PAGES.flatMap(path => (read(path).match(internal) ?? []).map(found => `${path}: ${found}`)),
+    [],
+  )
+})
+
+test('the commands that the pages show exist, with their long flags', async () => {
+  const wrong: string[] = []
+  for (const path of ['README.md', ...PAGES])
+    for (const [line] of read(path).matchAll(/(?<=^ *(?:\$ |sudo )?|`|\| )shoal [a-z][^`#|\n]*/gm)) {
+      const words = line.split(/\s+/).slice(1)
+      try {
+        const found = findCommand(PROGRAM, ENTRIES, words)
+        // These two parse their flags themselves.
+        if (found.kind === 'group' || ['daemon', 'demo'].includes(found.name)) continue
+        const known = { ...GLOBAL_FLAGS, ...(await found.entry.load()).flags }
+        for (const [flag] of line.matchAll(/(?<= --)[a-z-]+/g)) if (!(flag in known)) wrong.push(`${path}: ${line}`)
+      } catch {
+        wrong.push(`${path}: ${line}`)
+      }
+    }
+  assert.deepEqual(wrong, [])
+})
+
+test("the API reference has each of Shoal's own routes, with its role", () => {
+  const rows = read('docs/reference/api.md').matchAll(/^\| `([A-Z]+ \S+)` \| (\w+) \|/gm)
+  const own = Object.entries(ROUTE_RULES).filter(([route]) => / \/(shoal|swarm\/(images|blobs))\b/.test(route))
+  assert.deepEqual(
+    [...rows].map(([, route, role]) => `${route} ${role}`).sort(),
+    own.map(([route, { role }]) => `${route} ${role}`).sort(),
+  )
+})
