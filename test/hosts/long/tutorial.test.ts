@@ -39,7 +39,7 @@ const statusOf = (line: string): number => (line.startsWith('shoal stack plan') 
 /** What differs from run to run: identifiers, addresses, and which node leads or has the data. */
 const VARYING = [/\b[0-9a-f]{8,}\b/g, /\b\w{25}\b/g, /\b10\.0\.\d+\.\d+/g, /Leader|Reachable/g, /(?<= node )\w+/g]
 
-const LIMIT_MS = 300_000
+const LIMIT_MS = 180_000
 const page = readFileSync('docs/guide/tutorial.md', 'utf8')
 let lab: Lab
 let authority: AcmeServer

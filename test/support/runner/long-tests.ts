@@ -164,6 +164,7 @@ export const LONG_TESTS: readonly LongTest[] = [
     25,
     'src/dashboard/gate src/http/access src/daemon/access manager/dashboard-key.ts src/http/routes/audit.ts',
   ),
+  row('long/tutorial', 130, 'docs/guide/tutorial.md src/cli/stack src/cli/commands/volume src/machine/push'),
   row(
     'long/volume-backups',
     150,
