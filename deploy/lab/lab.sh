@@ -162,17 +162,21 @@ pids_of() {
 # end_processes "FOLDER…" CGROUP
 # shellcheck disable=SC2086 # lists of words
 end_processes() {
-  local pids
+  local pids hosts others dir
+  hosts=$(for dir in $1; do cat "$dir/host.pid" 2>/dev/null || true; done)
   for _ in $(seq 50); do
     pids=$(pids_of "$2" $1 | sort -u)
-    [ -n "$pids" ] || break
-    kill -9 $pids 2>/dev/null || true
+    [ -n "$pids" ] || return 0
+    # The hosts' first processes go last: only through them is a process found that was started after this list.
+    others=$(grep -vxF "$hosts" <<<"$pids" || true)
+    kill -9 ${others:-$pids} 2>/dev/null || true
     # What is frozen does not die before it is thawed.
     find /sys/fs/cgroup -path "*/$2/*" \
       \( -name freezer.state -exec sh -c 'echo THAWED >"$1"' _ {} \; \
       -o -name cgroup.freeze -exec sh -c 'echo 0 >"$1"' _ {} \; \) 2>/dev/null || true
     sleep 0.1
   done
+  kill -9 $pids 2>/dev/null || true
 }
 
 remove_cgroups() {

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { Lab } from './lab.ts'
+import { Lab, run } from './lab.ts'
 
 const skip = process.getuid?.() === 0 ? false : 'needs root'
 
@@ -23,4 +23,15 @@ test('a lab that another run uses is refused, and the refused run leaves nothing
     else process.env['TMPDIR'] = TMPDIR
     for (const made of [folder, temporary]) rmSync(made, { recursive: true })
   }
+})
+
+test('a lab that goes down also ends processes that are started meanwhile', { skip }, async () => {
+  const name = `shoallate${process.pid}`
+  {
+    await using lab = await Lab.up(name, 0, { idleHosts: 1, images: false })
+    const starter = `for _ in $(seq 1000); do (exec -a ${name}-child sleep 30) & sleep 0.05; done`
+    const started = await lab.lab('exec', '1', 'bash', '-c', `(${starter}) </dev/null &>/dev/null &`)
+    assert.equal(started.status, 0, started.stderr)
+  }
+  assert.equal((await run('pgrep', ['-f', `^${name}-child`])).stdout, '')
 })
