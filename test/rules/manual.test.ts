@@ -4,7 +4,11 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { ENTRIES, GLOBAL_FLAGS, PROGRAM } from '../../src/cli/command-table.ts'
 import { findCommand } from '../../src/cli/command/find-command.ts'
-import { ROUTE_RULES } from '../../src/http/access/route-rules.ts'
+import type { FeatureParts } from '../../src/daemon/feature.ts'
+import { createFeatures } from '../../src/daemon/features.ts'
+import { rulesWith } from '../../src/http/access/route-rules.ts'
+import { SystemClock } from '../../src/platform/clock/system-clock.ts'
+import { MemoryLogger } from '../../src/platform/log/memory-logger.ts'
 
 const read = (path: string): string => readFileSync(path, 'utf8').replace(/<!--.*?-->/g, '')
 const pagesIn = (folder: string): readonly string[] =>
@@ -42,7 +46,9 @@ test('the commands that the pages show exist, with their long flags', async () =
 
 test("the API reference has each of Shoal's own routes, with its role", () => {
   const rows = read('docs/reference/api.md').matchAll(/^\| `([A-Z]+ \S+)` \| (\w+) \|/gm)
-  const own = Object.entries(ROUTE_RULES).filter(([route]) => / \/(shoal|swarm\/(images|blobs))\b/.test(route))
+  const parts = { engine: {}, clock: new SystemClock(), logger: new MemoryLogger() } as unknown as FeatureParts
+  const rules = Object.entries(rulesWith(createFeatures(parts).routes))
+  const own = rules.filter(([route]) => / \/(shoal|swarm\/(images|blobs))\b/.test(route))
   assert.deepEqual(
     [...rows].map(([, route, role]) => `${route} ${role}`).sort(),
     own.map(([route, { role }]) => `${route} ${role}`).sort(),
