@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
-import { missingDebianPackages } from '../../../support/debian-suite.ts'
+import { unpackDebianPackages } from '../../../support/debian-suite.ts'
 import { run, type Lab } from '../../../support/lab.ts'
 
 const PYTHON = join(homedir(), '.cache/shoal/python-bookworm')
@@ -15,7 +15,7 @@ export async function importImages(
   hosts: readonly number[],
   names: { readonly python: string; readonly postgres: string },
 ): Promise<void> {
-  assert.equal(await missingDebianPackages(PYTHON, 'bookworm', PYTHON_PACKAGES), false)
+  await unpackDebianPackages(PYTHON, 'bookworm', PYTHON_PACKAGES)
   const made = await run('bash', [join(SCRIPTS, 'make-images.sh'), PYTHON, lab.folder])
   assert.equal(made.status, 0, made.stderr)
   const postgres = [
