@@ -81,12 +81,13 @@ test('creation and removal events name the object, and cluster changes cause no 
   assert.equal(event({ action: 'update', object: { cluster: { id: 'x' } } }), undefined)
 })
 
-test('a network causes an event when it is changed, but not for each address that it assigns', () => {
+test('a network causes an event when it is changed or removed, but not for each address that it assigns', () => {
   const network = (lastOffset: number, internal = false): Draft<StoreEvent['object']> => ({
     network: { id: 'x', spec: { internal }, state: { vni: 7, lastOffset } },
   })
   assert.equal(event({ action: 'update', object: network(3), oldObject: network(2) }), undefined)
   assert.equal(event({ action: 'update', object: network(2, true), oldObject: network(2) })?.Action, 'update')
+  assert.equal(event({ action: 'remove', object: network(2), oldObject: network(2) })?.Action, 'remove')
 })
 
 test('event filters select by type, object, action and label', () => {

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { EventMessage } from '../../api/engine/engine-json.ts'
 import type { StoreEvent } from '../../api/swarm/control.ts'
-import type { Network, Node, Service, StoreObject } from '../../api/swarm/objects.ts'
+import type { Network, Node, Service } from '../../api/swarm/objects.ts'
 import { updateStateText } from './service.ts'
 import { volumeEvent } from './sticky-volume.ts'
 
@@ -19,7 +19,7 @@ interface Subject {
  * configs, and networks that only assigned an address to a task.
  */
 export function storeEventToJson(event: StoreEvent): EventMessage | undefined {
-  const subject = subjectOf(event.object ?? {}, event.oldObject ?? {})
+  const subject = subjectOf(event)
   if (subject === undefined) return undefined
   return {
     Type: subject.type,
@@ -31,10 +31,10 @@ export function storeEventToJson(event: StoreEvent): EventMessage | undefined {
   }
 }
 
-function subjectOf(object: StoreObject, old: StoreObject): Subject | undefined {
+function subjectOf({ action, object = {}, oldObject: old = {} }: StoreEvent): Subject | undefined {
   const { service, node, network, secret, config } = object
   if ((secret ?? config)?.earlierVersionOf) return undefined
-  if (network !== undefined && old.network !== undefined && isSameNetwork(network, old.network)) return undefined
+  if (action === 'update' && network !== undefined && old.network !== undefined && isSameNetwork(network, old.network)) return undefined
   if (object.volume !== undefined) {
     const event = old.volume === undefined ? undefined : volumeEvent(object.volume, old.volume)
     return event && { type: 'volume', id: event.attributes['name'] ?? '', ...event }
