@@ -34,7 +34,8 @@ export function storeEventToJson(event: StoreEvent): EventMessage | undefined {
 function subjectOf({ action, object = {}, oldObject: old = {} }: StoreEvent): Subject | undefined {
   const { service, node, network, secret, config } = object
   if ((secret ?? config)?.earlierVersionOf) return undefined
-  if (action === 'update' && network !== undefined && old.network !== undefined && isSameNetwork(network, old.network)) return undefined
+  if (action === 'update' && network !== undefined && old.network !== undefined && isSameNetwork(network, old.network))
+    return undefined
   if (object.volume !== undefined) {
     const event = old.volume === undefined ? undefined : volumeEvent(object.volume, old.volume)
     return event && { type: 'volume', id: event.attributes['name'] ?? '', ...event }

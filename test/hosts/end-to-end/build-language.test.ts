@@ -79,7 +79,7 @@ test('a cache mount begins with the files of the stage that it names', { skip },
     'FROM busybox AS base\nRUN mkdir -p /c/d && echo first > /c/d/log\nFROM busybox\nARG RUN\n' +
     'RUN --mount=type=cache,target=/cache,from=base,source=/c/d echo $RUN >> /cache/log && cat /cache/log'
   const inBase = (run: string): Promise<string> => build(lines, {}, { buildArgs: { RUN: run } })
-  const text = (output: string): string => /\n(first\n[^]*?)Removing/.exec(output)?.[1] ?? output
+  const text = (output: string): string => /\n(first\n[^]*?) ---> Removed/.exec(output)?.[1] ?? output
   assert.equal(text(await inBase('1')), 'first\n1\n')
   assert.equal(text(await inBase('2')), 'first\n1\n2\n')
   const inside = 'RUN --mount=type=cache,id=nested,target=/c'

@@ -141,7 +141,7 @@ test('a build makes an image of a Dockerfile, hides its steps, and leaves nothin
     'Step 3/6 : COPY f /d/',
     ' ---> ID',
   ])
-  assert.match(built.output, /hello\nRemoving[^]*Step 6\/6 : LABEL k=v w\n/)
+  assert.match(built.output, /hello\n ---> Removed[^]*Step 6\/6 : LABEL k=v w\n/)
   assert.deepEqual(lines.slice(-4), [
     'Successfully built ID',
     'Successfully tagged made:latest',

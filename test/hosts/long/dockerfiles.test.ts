@@ -27,6 +27,11 @@ const DIFFERENCES: Readonly<Record<string, Readonly<Record<string, string>>>> = 
     'modes directory 700 0:0': 'modes directory 755 0:0',
     'modes/deep directory 700 0:0': 'modes/deep directory 755 0:0',
   },
+  // The history shows a document of `<<-` without its indentation.
+  'script-documents': {
+    ' echo one > /one': 'echo one > /one',
+    ' echo "$HOME" > /home-of': 'echo "$HOME" > /home-of',
+  },
 }
 
 let peer: Peer

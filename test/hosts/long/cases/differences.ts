@@ -171,7 +171,7 @@ export const DIFFERENCES: readonly Difference[] = [...BUILDS, ...CONTAINERS, ...
 export const REWORDED: readonly Rewording[] = [
   {
     reason: 'errors of the runtime have the "unknown" of containerd 1, which Docker\'s own packages of 28 have',
-    theirs: /(OCI runtime (?:create|exec) failed: .*?)(: Are you trying to mount.*)?$/m,
+    theirs: /(OCI runtime (?:create|exec) failed: .*?)(: Are you trying to mount.*|")?$/m,
     ours: '$1: unknown$2',
   },
   { reason: 'the default runtime is crun', theirs: /"Runtime":"runc"/, ours: '"Runtime":"crun"' },

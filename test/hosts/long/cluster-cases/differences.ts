@@ -33,8 +33,9 @@ export const CLUSTER_DIFFERENCES: readonly Difference[] = [
   },
   {
     line: "node ls -f membership=accepted --format '{{.Hostname}}'",
-    reason: 'hosts that were accepted are listed; dockerd finds none',
+    reason: 'hosts that were accepted are listed; dockerd finds none in some runs',
     ours: /^h1\nh2\nh3/,
+    sometimes: true,
   },
   { line: 'POST /secrets/create', reason: CLEARER, ours: /base ?64/i },
   { line: 'GET /services?filters=bogus', reason: CLEARER, ours: /invalid filter/ },

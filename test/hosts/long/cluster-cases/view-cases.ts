@@ -49,10 +49,11 @@ export const VIEW_CASES: readonly Scenario[] = [
         '-f desired-state=running',
         '-f bogus=1',
       ].map(filter => ({ line: `service ps ${filter} --format '{{.Name}}' ~two`, sorted: true as const })),
-      ...['-f role=worker', '-f role=manager', '-f name=h3', '-f membership=accepted', '-f bogus=1'].map(filter => ({
+      ...['-f role=worker', '-f role=manager', '-f name=h3', '-f bogus=1'].map(filter => ({
         line: `node ls ${filter} --format '{{.Hostname}}'`,
         sorted: true as const,
       })),
+      { line: "node ls -f membership=accepted --format '{{.Hostname}}'", says: /^h1\nh2\nh3/ },
     ],
   },
   {
@@ -74,7 +75,7 @@ export const VIEW_CASES: readonly Scenario[] = [
       quiet('network create -d overlay --label a=b ~net'),
       quiet(`service create -d --name ~web --replicas 1 ${RUN}`),
       quiet('service scale -d ~web=2'),
-      quiet('service update -d --image busybox:latest ~web'),
+      quiet('service update -d --label-add a=b ~web'),
       quiet('service rm ~web'),
       quiet('network rm ~net'),
       {
