@@ -25,10 +25,13 @@ export async function inspectAll(lab: Lab, host: number): Promise<Inspected> {
   return all
 }
 
-/** Differences that are expected: health checks, a node's description of its daemon, and a corrected response. */
+/** Differences that are expected: health checks, a node's description of its daemon, and corrected responses. */
 const EXPECTED = [
   // The released build omitted an image's empty fields, which API 1.50 and 1.51 have.
   /^image\.[\w:]+\.Config\.\w+: (undefined → (null|"")|(null|"") → undefined)$/,
+  // As dockerd 28 shows a container.
+  /^container\.\w+\.GraphDriver\.Data\.ID: (undefined → "\w+"|"\w+" → undefined)$/,
+  /^container\.\w+\.HostConfig\.NetworkMode: ("default" → "bridge"|"bridge" → "default")$/,
   /^container\.\w+\.(State\.Health\.Log|ExecIDs)/,
   /^node\.\w+\.(Version|UpdatedAt|Description\.Engine\.(Plugins|EngineVersion))/,
 ]
