@@ -5,21 +5,26 @@ import { connect, createServer, type AddressInfo, type Server, type Socket } fro
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import type { Variables } from '../../src/api/swarm/volume/backup-settings.ts'
+import { missingPackages } from './conda-packages.ts'
 import { unpackDebianPackages } from './debian-suite.ts'
 import { run } from './lab.ts'
 import { eventually } from './until.ts'
 
-/** rclone serves S3 since 1.65, and only Debian unstable has one that new. */
-const SID_RCLONE = join(homedir(), '.cache/shoal/rclone-sid')
+/** rclone as an S3 server, from conda-forge: Debian builds it without that command, and has no other such server. */
+const BACKUP_TOOLS = join(homedir(), '.cache/shoal/backup-tools')
 const TRIXIE_RESTIC = join(homedir(), '.cache/shoal/restic-trixie')
 /** Debian 13's restic, whose errors, retries and locks differ from those of Debian 12's. */
 export const NEWER_RESTIC = join(TRIXIE_RESTIC, 'usr/bin/restic')
 /** A server ends by itself if its test is killed. */
 const SERVER_SECONDS = '900'
 
-/** Downloads the S3 server and `NEWER_RESTIC`, unless deploy/setup/install.sh or another test has. */
-export async function unpackBackupTools(): Promise<void> {
-  await unpackDebianPackages(SID_RCLONE, 'sid', ['rclone'])
+/** Installs them if need be. @returns why there are none; false when they are there */
+export async function missingBackupTools(): Promise<string | false> {
+  await unpackNewerRestic()
+  return missingPackages(BACKUP_TOOLS, 'rclone', ['rclone'])
+}
+
+export async function unpackNewerRestic(): Promise<void> {
   await unpackDebianPackages(TRIXIE_RESTIC, 'trixie', ['restic'])
 }
 
@@ -133,7 +138,7 @@ export async function startS3Server(home: string, root: string): Promise<BackupS
   const port = await freePort()
   const argv = [
     ...[
-      join(SID_RCLONE, 'usr/bin/rclone'),
+      join(BACKUP_TOOLS, 'bin/rclone'),
       'serve',
       's3',
       root,

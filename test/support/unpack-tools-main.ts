@@ -1,7 +1,7 @@
 /** For deploy/setup/install.sh LEVEL: gets the programs of newer Debian suites, so that no test waits for them. */
-import { unpackBackupTools } from './backup-targets.ts'
+import { unpackNewerRestic } from './backup-targets.ts'
 import { unpackCurrentDocker } from './current-docker.ts'
 import { currentNft } from './current-nft.ts'
 
 await unpackCurrentDocker()
-if (process.argv[2] === 'peer') await Promise.all([unpackBackupTools(), currentNft()])
+if (process.argv[2] === 'peer') await Promise.all([unpackNewerRestic(), currentNft()])

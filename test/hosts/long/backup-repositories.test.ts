@@ -23,18 +23,18 @@ import { formatVariables, parseBackupSettings, type Variables } from '../../../s
 import type { Timer } from '../../../src/base/clock.ts'
 import { SystemClock } from '../../../src/platform/clock/system-clock.ts'
 import {
+  missingBackupTools,
   NEWER_RESTIC,
   shell,
   startS3Server,
   startSftpServer,
   type BackupServer,
   type Cable,
-  unpackBackupTools,
 } from '../../support/backup-targets.ts'
 import { dispose } from '../../support/dispose.ts'
 import { eventually } from '../../support/until.ts'
 
-await unpackBackupTools()
+const skip = await missingBackupTools()
 const PASSPHRASE = `it's a "long" $ecret é`
 const ALL = { volume: '', backupId: '' }
 const signal = new AbortController().signal
@@ -77,7 +77,7 @@ describe('repositories', { concurrency: true }, () => {
 })
 
 function testRepositories(program: string): void {
-  const writesHoles = execFileSync(program, ['restore', '--help']).includes('--sparse')
+  const writesHoles = skip === false && execFileSync(program, ['restore', '--help']).includes('--sparse')
   const top = mkdtempSync(join(tmpdir(), 'backups-'))
   const [root, small, odd, bulk] = ['root', 'root/small', 'odd', 'bulk'].map(name => join(top, name)) as [
     string,
@@ -88,6 +88,7 @@ function testRepositories(program: string): void {
   const servers = {} as Record<'sftp' | 's3', BackupServer>
 
   before(async () => {
+    if (skip !== false) return
     for (const folder of [small, odd, bulk]) mkdirSync(folder, { recursive: true })
     await shell(MAKE_ODD_FILES, odd)
     await shell('head -c 24M /dev/urandom >"$1/random"; mount -t tmpfs -o size=8m tmpfs "$2"', bulk, small)
@@ -141,7 +142,7 @@ function testRepositories(program: string): void {
   }
 
   for (const kind of ['folder', 'sftp', 's3'] as const) {
-    test(`owners, modes, links, holes, attributes and ACLs survive a backup: ${kind}`, async () => {
+    test(`owners, modes, links, holes, attributes and ACLs survive a backup: ${kind}`, { skip }, async () => {
       const restic = resticFor(place(kind, `odd-${kind}`))
       await assert.rejects(backupIds(restic), { code: 'no-backup-repository' })
       const saved = await save(restic, odd)
@@ -160,7 +161,7 @@ function testRepositories(program: string): void {
     })
   }
 
-  test('a server that is not trusted, or does not trust, is an error that names the setting', async () => {
+  test('a server that is not trusted, or does not trust, is an error that names the setting', { skip }, async () => {
     const [sftp, s3] = [place('sftp', 'refused'), place('s3', 'refused')]
     const otherHost = `${sftp['SSH_KNOWN_HOSTS']?.split(' ')[0]} ${readFileSync(join(top, 'user.pub'), 'utf8')}`
     for (const [variables, message] of [
@@ -173,7 +174,7 @@ function testRepositories(program: string): void {
     assert(!existsSync(join(root, 'refused')))
   })
 
-  test("ssh's reason is named though restic exits without passing it on", async () => {
+  test("ssh's reason is named though restic exits without passing it on", { skip }, async () => {
     const hasty = join(top, 'hasty-restic')
     const script = 'for arg; do case $arg in sftp.command=*) ${arg#*=} </dev/null 2>/dev/null ;; esac; done'
     writeFileSync(hasty, `#!/bin/sh\n${script}\necho 'Fatal: unable to start the sftp session' >&2; exit 1\n`)
@@ -182,15 +183,19 @@ function testRepositories(program: string): void {
     await assert.rejects(save(resticFor(variables, { program: hasty }), odd), /refused SSH_PRIVATE_KEY/)
   })
 
-  test('a missing restic names its package, and a repository that has vanished is not made anew', async () => {
-    const variables = place('folder', 'vanished')
-    await assert.rejects(save(resticFor(variables, { program: join(top, 'restic') }), odd), /apt install restic/)
-    await assert.rejects(save(resticFor(variables), odd, { expectsRepository: true }), /mount its disk/)
-    assert(!existsSync(join(root, 'vanished')))
-  })
+  test(
+    'a missing restic names its package, and a repository that has vanished is not made anew',
+    { skip },
+    async () => {
+      const variables = place('folder', 'vanished')
+      await assert.rejects(save(resticFor(variables, { program: join(top, 'restic') }), odd), /apt install restic/)
+      await assert.rejects(save(resticFor(variables), odd, { expectsRepository: true }), /mount its disk/)
+      assert(!existsSync(join(root, 'vanished')))
+    },
+  )
 
   for (const kind of ['folder', 'sftp', 's3'] as const)
-    test(`a full target is an error, and keeps its earlier backup: ${kind}`, async t => {
+    test(`a full target is an error, and keeps its earlier backup: ${kind}`, { skip }, async t => {
       t.after(() => rmSync(join(small, kind), { recursive: true }))
       const restic = resticFor(place(kind, `small/${kind}`))
       const first = await save(restic, join(odd, 'dir/empty'))
@@ -211,7 +216,7 @@ function testRepositories(program: string): void {
     ['s3', 'cut'],
     ['s3', 'silent'],
   ] as const)
-    test(`a lost connection is an error, and the next backup succeeds: ${kind}, ${fault}`, async t => {
+    test(`a lost connection is an error, and the next backup succeeds: ${kind}, ${fault}`, { skip }, async t => {
       const variables = place(kind, `lost-${kind}-${fault}`)
       const limits = { retryMs: 2_000, stallMs: fault === 'silent' ? 6_000 : 60_000, lockMs: 0 }
       const clock = new WaitingClock(servers[kind].cable)
@@ -231,7 +236,7 @@ function testRepositories(program: string): void {
       assert.deepEqual([await backupIds(restic), saved.warning], [[saved.id], ''])
     })
 
-  test('a snapshot that lacks files never counts, and retention removes only its own series', async () => {
+  test('a snapshot that lacks files never counts, and retention removes only its own series', { skip }, async () => {
     const restic = resticFor(place('folder', 'kept'))
     const source = join(top, 'deep')
     mkdirSync(source)
@@ -254,7 +259,7 @@ function testRepositories(program: string): void {
     )
   })
 
-  test("a backup counts beside another restic's lock, and says that retention had to wait", async t => {
+  test("a backup counts beside another restic's lock, and says that retention had to wait", { skip }, async t => {
     const restic = resticFor(place('folder', 'locked'))
     await save(restic, bulk)
     const reader = shell(
@@ -284,7 +289,7 @@ function testRepositories(program: string): void {
     )
   })
 
-  test('an error of a command with --json is told in plain words', async () => {
+  test('an error of a command with --json is told in plain words', { skip }, async () => {
     const restic = resticFor(place('folder', 'odd-folder'))
     await assert.rejects(restic.run(['backup', '--json', 'absent'], signal), {
       code: 'restic-failed',
@@ -295,7 +300,7 @@ function testRepositories(program: string): void {
 
   // Holes need no room.
   if (!writesHoles)
-    test('a restore that does not fit is refused before it writes', async () => {
+    test('a restore that does not fit is refused before it writes', { skip }, async () => {
       const restic = resticFor(place('folder', 'odd-folder'))
       const [backup] = await findBackups(restic, ALL, signal)
       await assert.rejects(restoreBackup(restic, kernel, backup!, new Map([['data', small]]), signal), {

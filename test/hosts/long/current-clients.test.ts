@@ -113,7 +113,7 @@ test("today's docker runs, changes, copies and removes containers and images", a
   await ok('save', '-o', join(lab.folder, 'site.tar'), 'site:1')
   await ok('rmi', 'site:1')
   assert.match(await ok('load', '-i', join(lab.folder, 'site.tar')), /Loaded image: site:1/)
-  assert.match(await ok('images'), /site:1 /)
+  assert.match(await ok('images'), /^site +1 /m)
   assert.match(await ok('system', 'df'), /Containers +1 +1 /)
   assert.match(await ok('system', 'df', '-v'), /site/)
   assert.match(await ok('events', '--since', '1h', '--until', '0s'), /container start .*name=site/)

@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path'
 import { after, afterEach, before, test } from 'node:test'
 import type { BackupStatusJson } from '../../../src/api/engine/backup-json.ts'
 import { ApiClient } from '../../../src/client/api-client.ts'
-import { NEWER_RESTIC, unpackBackupTools } from '../../support/backup-targets.ts'
+import { NEWER_RESTIC, unpackNewerRestic } from '../../support/backup-targets.ts'
 import { dispose } from '../../support/dispose.ts'
 import { Lab, run } from '../../support/lab.ts'
 import { importPostgres, PostgresWriter } from '../../support/postgres.ts'
@@ -23,7 +23,7 @@ let cluster: VolumeLab
 
 before(async () => {
   lab = await Lab.up('shoalbackups', 4)
-  await unpackBackupTools()
+  await unpackNewerRestic()
   for (const host of ['2', '4']) {
     await lab.lab('stop', host)
     const env = { LAB: lab.name, PATH: `${dirname(NEWER_RESTIC)}:${process.env['PATH'] ?? ''}` }
