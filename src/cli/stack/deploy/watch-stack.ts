@@ -84,7 +84,8 @@ function progressOfAll(
     const own = tasks.filter(task => task.ServiceID === service.ID)
     return progressOf(service, own, updateStatus === undefined ? { ended } : { ended, updateStatus })
   })
-  return [...present, ...asked.filter(name => !names.has(name)).map(removed)]
+  const all = [...present, ...asked.filter(name => !names.has(name)).map(removed)]
+  return all.sort((one, other) => (one.name < other.name ? -1 : 1))
 }
 
 function removed(name: string): ServiceProgress {
