@@ -27,8 +27,8 @@ int open_fenced(const char *path, bool is_writable) {
     int fd = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0) return -1;
     int tree = (int)syscall(SYS_open_tree, fd, "", TREE_CLONE | WITH_SUBMOUNTS | AT_EMPTY_PATH | O_CLOEXEC);
-    /* EINVAL: a container's tmpfs, in its mount namespace, whose root ends "..". EPERM: this is no daemon's child. */
-    if (tree < 0 && (errno == EINVAL || errno == EPERM)) return fd;
+    /* EINVAL: a container's tmpfs, where ".." ends at its root. EPERM: not root. ENOSYS: old Linux. */
+    if (tree < 0 && (errno == EINVAL || errno == EPERM || errno == ENOSYS)) return fd;
     if (tree < 0) die("open_tree");
     close(fd);
     struct mount_attributes attributes = { .set = NO_DEVICES | (is_writable ? 0 : READ_ONLY) };

@@ -7,6 +7,11 @@ import { mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
+import { shellQuote } from '../../../src/client/shell-quote.ts'
+import { TEXT as HOST_FACTS } from '../../../src/machine/scripts/host-facts.sh.js'
+import { TEXT as INSTALL } from '../../../src/machine/scripts/install-package.sh.js'
+import { TEXT as REPACK } from '../../../src/machine/scripts/repack.sh.js'
+import { withArguments } from '../../../src/machine/ssh/with-arguments.ts'
 import { run } from '../../support/lab.ts'
 import { debianPackage } from '../../support/debian-package.ts'
 
@@ -88,14 +93,22 @@ test('shell completion offers commands and flags at the cursor', { skip }, async
   assert.equal(await complete('shoal', 'daemon', '--exec-r'), '--exec-root\n')
 })
 
-const LIFE = `
+const IN_COPY = `
 set -e
 mount -t tmpfs none "$0"; mkdir "$0"/up "$0"/work "$0"/root
 mount -t overlay none -o "lowerdir=/,upperdir=$0/up,workdir=$0/work" "$0/root"
 mount -t proc none "$0/root/proc"; mount --rbind /dev "$0/root/dev"
 mount --rbind /sys "$0/root/sys"; mount -t tmpfs none "$0/root/run"
 cp "$1" "$0/root/root/shoal.deb"
-exec chroot "$0/root" sh -e -c '
+exec chroot "$0/root" sh -e -c "$2" 2>&1`
+
+/** Runs a script in a copy of this machine's files, without a network. The package is /root/shoal.deb there. */
+async function inCopy(script: string): Promise<string> {
+  const namespaces = ['--mount', '--net', '--pid', '--fork', '--propagation', 'private']
+  return ok('unshare', [...namespaces, 'sh', '-c', IN_COPY, mkdtempSync(join(folder, 'root-')), file, script])
+}
+
+const LIFE = `
   dpkg -i --force-depends /root/shoal.deb
   getent group docker; test -d /etc/shoal; shoal --help >/dev/null; shoal daemon --validate
   mkdir -p /var/lib/shoal/volumes; echo "{}" >/etc/shoal/daemon.json
@@ -103,29 +116,25 @@ exec chroot "$0/root" sh -e -c '
   dpkg -r shoal; test -d /var/lib/shoal/volumes; test -e /etc/shoal/daemon.json; ! test -e /usr/lib/shoal
   dpkg -P shoal; ! test -e /var/lib/shoal; ! test -e /etc/shoal; getent group docker
   find /etc /usr/lib /var/lib -xdev -name "shoal*.service" -o -name "shoal.*.dsh-also" | grep . && exit 1
-  echo purged' 2>&1`
+  echo purged`
 
 test(
   'the Debian package can be installed, upgraded, removed and purged, and only a purge takes data',
   { skip },
   async () => {
-    const place = mkdtempSync(join(folder, 'root-'))
-    const said = await ok('unshare', [
-      '--mount',
-      '--net',
-      '--pid',
-      '--fork',
-      '--propagation',
-      'private',
-      'sh',
-      '-c',
-      LIFE,
-      place,
-      file,
-    ])
+    const said = await inCopy(LIFE)
     assert.match(said, /export DOCKER_HOST=unix:\/\/\/run\/shoal\.sock/)
     assert.equal(said.match(/Shoal is installed/g)?.length, 1, 'an upgrade says nothing')
     assert.doesNotMatch(said, /could not be stopped/)
     assert.match(said, /purged\n$/)
   },
 )
+
+test('the scripts of machine add install the package once, find it, and pack it again', { skip }, async () => {
+  const step = (script: string, ...values: readonly (string | number)[]): string =>
+    `sh -ec ${shellQuote(withArguments(script, ...values))}`
+  const install = `${step(INSTALL, statSync(file).size)} </root/shoal.deb`
+  const repacked = `${step(REPACK, '/root/again')} >/dev/null 2>&1; dpkg-deb -f /root/again/shoal.deb Package`
+  const said = await inCopy([install, install, step(HOST_FACTS), 'mkdir /root/again', repacked].join('\n'))
+  assert.match(said, /^installed (\S+)\nunchanged \1\nsystem=[^]*\narchitecture=amd64\n[^]*\nshoal=\1\n[^]*shoal\n$/)
+})

@@ -119,7 +119,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/newer-nft', 15, 'agent/kernel agent/network/bridge src/system/run-program.ts'),
   row('long/node-end', 75, 'src/daemon src/node agent/agent.ts agent/worker.ts agent/exec'),
   row('long/old-clients', 20, 'src/http src/daemon/api'),
-  row('long/package-deb', 40, 'deploy package.json package-lock.json'),
+  row('long/package-deb', 45, 'deploy src/machine/scripts package.json package-lock.json'),
   row('long/package-npm', 40, 'deploy package.json package-lock.json'),
   row('long/placement', 20, 'manager/scheduler'),
   row('long/plugin-commands', 25, 'agent/engine/plugin src/cli/commands/plugin src/http/routes/plugins.ts'),

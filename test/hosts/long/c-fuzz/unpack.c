@@ -4,6 +4,7 @@
 #define _GNU_SOURCE
 #include "target.h"
 #include "trees/trees.h"
+#include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
 #include <sched.h>
@@ -56,8 +57,8 @@ static int run(int (*program)(int, char **), char **argv) {
         pthread_atfork(NULL, NULL, become_other);
         end_child(program(argc, argv));
     }
-    assert(waitpid(child, &status, 0) == child);
-    while (wait(NULL) > 0) continue; /* the remover of parts.c outlives a refusal */
+    assert(TEMP_FAILURE_RETRY(waitpid(child, &status, 0)) == child); /* libFuzzer has an alarm */
+    while (TEMP_FAILURE_RETRY(wait(NULL)) > 0) continue; /* the remover of parts.c outlives a refusal */
     assert(shared->has_ended && WIFEXITED(status) && WEXITSTATUS(status) <= 1);
     copy_counters(counters, shared->counters);
     return WEXITSTATUS(status);
