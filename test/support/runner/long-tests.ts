@@ -191,7 +191,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row(
     'upgrade/cluster-data',
     60,
-    'manager/store proto src/api/codec manager/volumes manager/http-ingress agent/volumes agent/http-ingress manager/pushed-images src/daemon/pushed-images',
+    'manager/store proto src/api/codec manager/volumes manager/http-ingress agent/volumes agent/http-ingress',
   ),
   row(
     'upgrade/either-leader',
@@ -206,7 +206,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row(
     'upgrade/one-host',
     60,
-    'src/daemon/data-format.ts agent/disk agent/task-db.ts agent/engine agent/monitor agent/network src/daemon src/system/replace-file.ts agent/exec agent/trees manager/stack src/http/convert',
+    'src/daemon/data-format.ts agent src/daemon src/system/replace-file.ts manager/stack src/http/convert',
   ),
   row('upgrade/pushed-images', 30, 'manager/pushed-images src/daemon/pushed-images'),
   row(
