@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { untilMs } from './filters.ts'
+import { checkUntil, untilMs } from './filters.ts'
 
 const NOW_MS = 1_700_000_000_000
 
@@ -19,9 +19,26 @@ test('the filter until takes seconds since the epoch and dates', () => {
 })
 
 test("the filter until refuses anything else in dockerd's words", () => {
-  for (const text of ['', '10x', '7d', 'm', '1h nonsense'])
+  for (const text of [
+    '',
+    '10x',
+    '7d',
+    'm',
+    '1h nonsense',
+    'foo 2030',
+    '2027-02-30',
+    '12/31/2026',
+    '1 Jan',
+    '2027-13-01',
+  ])
     assert.throws(() => untilMs(text, NOW_MS), {
       code: 'invalid-filter',
       message: `failed to parse value as time or duration: "${text}"`,
     })
+})
+
+test('a prune takes one valid until', () => {
+  checkUntil({ until: ['1h'] })
+  assert.throws(() => checkUntil({ until: ['1h', '2h'] }), /more than one until filter specified/)
+  assert.throws(() => checkUntil({ until: ['1d'] }), /failed to parse/)
 })

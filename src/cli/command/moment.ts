@@ -1,7 +1,6 @@
 import { parseDurationNs } from '../../base/duration.ts'
+import { parseTimestampMs } from '../../base/timestamp.ts'
 import { badUsage } from './parse.ts'
-
-const DATE = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d)(?::(\d\d)(?::(\d\d)(?:\.(\d{1,9}))?)?)?)?(Z|[+-]\d\d:\d\d)?$/i
 
 /**
  * The time of a flag such as `--since` in the API's format, seconds since 1970: `10m` ago, a date with an optional time
@@ -13,12 +12,12 @@ export function momentQuery(flag: string, text: string | undefined, nowMs: numbe
   if (/^-?\d+(\.\d+)?$/.test(text)) return text
   const agoNs = parseDurationNs(text)
   if (agoNs !== undefined) return String(Math.floor((nowMs - agoNs / 1e6) / 1000))
-  const [, day, hour = '00', minute = '00', second = '00', fraction = '', zone = ''] = DATE.exec(text) ?? []
-  const atMs = day === undefined ? NaN : Date.parse(`${day}T${hour}:${minute}:${second}${zone.toUpperCase()}`)
-  if (Number.isNaN(atMs))
+  const atMs = parseTimestampMs(text)
+  if (atMs === undefined)
     throw badUsage(
       `invalid argument "${text}" for "--${flag}" flag: it must be a duration such as 10m, or a time such as ` +
         '2026-03-01T18:30:00',
     )
-  return `${atMs / 1000}.${fraction.padEnd(9, '0')}`
+  const [, fraction = ''] = /\.(\d{1,9})/.exec(text) ?? []
+  return `${Math.floor(atMs / 1000)}.${fraction.padEnd(9, '0')}`
 }

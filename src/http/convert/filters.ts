@@ -1,4 +1,4 @@
-import type { Filters } from '../../api/engine/filters.ts'
+import { checkUntil, type Filters } from '../../api/engine/filters.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
 import { parseJson } from '../json/parse-json.ts'
 
@@ -16,6 +16,13 @@ export function parseFilters(text: string, accepted?: readonly string[]): Filter
     if (accepted?.includes(name) === false)
       throw new ShoalError('invalid-argument', 'invalid-filter', `invalid filter '${name}'`)
   }
+  return filters
+}
+
+/** The filters of a prune: labels, `until`, and `more`. @throws ShoalError `invalid-filter` */
+export function parsePruneFilters(text: string, ...more: readonly string[]): Filters {
+  const filters = parseFilters(text, ['label', 'label!', 'until', ...more])
+  checkUntil(filters)
   return filters
 }
 

@@ -1,6 +1,7 @@
 import { AUDIT_KINDS, auditKindOf, type AuditEntry } from '../../api/dashboard/access.ts'
 import type { Clock } from '../../base/clock.ts'
 import { ShoalError } from '../../base/errors.ts'
+import { parseTimestampMs } from '../../base/timestamp.ts'
 import type { RecordCall } from '../access/access-check.ts'
 import { apiTimeMs } from '../convert/api-time.ts'
 import type { ApiRequest } from '../server/api-request.ts'
@@ -60,7 +61,11 @@ function pageOf({ query }: ApiRequest): Page {
   if (offset < 0) throw refusal('offset must not be negative')
   if (offset > 0 && until === undefined) throw refusal('offset needs until, since new entries would shift the pages')
   const untilMs =
-    until?.includes('T') === true ? Date.parse(until) : until === undefined ? undefined : apiTimeMs(until, 'until')
+    until?.includes('T') === true
+      ? (parseTimestampMs(until) ?? NaN)
+      : until === undefined
+        ? undefined
+        : apiTimeMs(until, 'until')
   if (Number.isNaN(untilMs)) throw refusal('until must be a time such as 2026-01-02T03:04:05Z')
   return { limit: Math.min(limit, LIMIT_MAX), offset, untilMs }
 }

@@ -9,7 +9,7 @@ import type {
 } from '../../api/engine/engine-json.ts'
 import type { WaitCondition } from '../../api/engine/engine-calls.ts'
 import { ShoalError } from '../../base/errors.ts'
-import { parseFilters } from '../convert/filters.ts'
+import { parseFilters, parsePruneFilters } from '../convert/filters.ts'
 import { emptyBindingWarnings, hostConfigFor, updateFor } from '../convert/host-config.ts'
 import { withoutRemovedFields } from '../convert/removed-fields.ts'
 import { completeContainer } from '../convert/summaries.ts'
@@ -124,7 +124,7 @@ export function containerRoutes(backend: ContainersBackend, turn = async (): Pro
     }),
     route('POST', '/containers/create', request => create(backend, request)),
     route('POST', '/containers/prune', request => {
-      const filters = parseFilters(request.query.text('filters'), ['until', 'label', 'label!'])
+      const filters = parsePruneFilters(request.query.text('filters'))
       return pruneReply(request, async onDeleted => {
         const { ContainersDeleted, SpaceReclaimed } = await backend.prune(filters, request.signal, onDeleted)
         return { ContainersDeleted: nullIfEmpty(ContainersDeleted), SpaceReclaimed }

@@ -1,7 +1,7 @@
 import type { Readable } from 'node:stream'
 import type { ContainerConfig, ImageInspect, ImageSummary } from '../../api/engine/engine-json.ts'
 import { ShoalError } from '../../base/errors.ts'
-import { filterFlag, parseFilters } from '../convert/filters.ts'
+import { filterFlag, parseFilters, parsePruneFilters } from '../convert/filters.ts'
 import { platformParameter } from '../convert/platform.ts'
 import { completeImage, completeImageInspect } from '../convert/summaries.ts'
 import { CONTAINER_CONFIG } from '../json/container-shapes.ts'
@@ -165,7 +165,7 @@ export function imageRoutes(backend: ImagesBackend): readonly Route[] {
       ),
     ),
     route('POST', '/images/prune', request => {
-      const filters = parseFilters(request.query.text('filters'), ['dangling', 'label', 'label!', 'until'])
+      const filters = parsePruneFilters(request.query.text('filters'), 'dangling')
       filterFlag(filters, 'dangling')
       return pruneReply(request, async onDeleted => {
         const { ImagesDeleted, SpaceReclaimed } = await backend.prune(filters, request.signal, onDeleted)

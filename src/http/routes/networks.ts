@@ -3,7 +3,7 @@ import type { Network as SwarmNetwork, Node } from '../../api/swarm/objects.ts'
 import type { Clock } from '../../base/clock.ts'
 import { isSwarmStateError } from '../../api/swarm/swarm-state-error.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
-import { parseFilters } from '../convert/filters.ts'
+import { parseFilters, parsePruneFilters } from '../convert/filters.ts'
 import { mergeNetwork, mergeNetworks, networkSpecFromJson } from '../convert/network.ts'
 import { changeOf, control, isBadReference } from '../convert/rpc-error.ts'
 import { networkPeersJson, networkServicesJson } from '../convert/network-services.ts'
@@ -76,7 +76,7 @@ export function networkRoutes(
     }),
     route('POST', '/networks/prune', request => {
       const { query, signal } = request
-      const filters = parseFilters(query.text('filters'), ['label', 'label!', 'until'])
+      const filters = parsePruneFilters(query.text('filters'))
       return pruneReply(request, async onDeleted => {
         const { NetworksDeleted } = await local.prune(filters, signal, onDeleted)
         const isWanted = (network: SwarmNetwork): boolean => matchesPrune(network, filters, clock.nowMs())

@@ -199,6 +199,7 @@ export const IMAGE_CASES: readonly Scenario[] = [
       { line: "images --filter dangling=true --format '{{.Repository}}'" },
       'image prune --force --filter bogus=1',
       'image prune --force --filter until=bogus',
+      'image prune --force --filter until=1000h --filter until=2000h',
       { line: 'image prune --force', only: /^(Deleted Images|Total reclaimed)/ },
       { line: 'images -q ~i' },
       { line: 'image prune --all --force --filter label=nosuch' },

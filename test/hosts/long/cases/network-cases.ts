@@ -256,6 +256,7 @@ export const NETWORK_CASES: readonly Scenario[] = [
       quiet('network create ~m'),
       'network prune --force --filter bogus=1',
       'network prune --force --filter until=bogus',
+      'network prune --force --filter until=1000h --filter until=2000h',
       { line: 'network prune --force --filter label!=keep', sorted: true },
       'network ls --filter name=~ --format {{.Name}}',
       'network prune -f',

@@ -101,6 +101,7 @@ export const SYSTEM_CASES: readonly Scenario[] = [
       quiet('run -d --name ~e busybox sleep 900'),
       'container prune --force --filter bogus=1',
       'container prune --force --filter until=bogus',
+      'container prune --force --filter until=1000h --filter until=2000h',
       { line: 'container prune --force --filter label!=keep', only: /^(Deleted|Total)/ },
       { line: 'ps -a --filter name=~ --format {{.Names}}', sorted: true },
       { line: 'container prune -f', only: /^(Deleted|Total)/ },
