@@ -1,4 +1,4 @@
-import type { Stack, StackBlob, StackRevision } from '../../src/api/swarm/objects.ts'
+import type { Service, Stack, StackBlob, StackRevision } from '../../src/api/swarm/objects.ts'
 import { plainServiceSpec } from '../../src/api/swarm/plain-task-spec.ts'
 import { serviceMode } from '../../src/api/swarm/task-state.ts'
 import { ShoalError } from '../../src/base/errors.ts'
@@ -66,6 +66,24 @@ function isSameRevision(a: ReturnType<typeof currentContent>, b: ReturnType<type
     services.map(spec => serviceMode({ spec })),
   ]
   return isSameContent(compared(a), compared(b))
+}
+
+export function isRollingBack({ updateStatus }: Service): boolean {
+  return updateStatus?.state.startsWith('rollback') === true
+}
+
+/**
+ * The revision before the last one, if services have rolled back from the last one. Once their present state is noted
+ * as a revision, "the one before the last" would be the deployment that failed.
+ */
+export function revisionBeforeFailure(view: StoreView, name: string): StackRevision | undefined {
+  const revisions = view.get('stack', name)?.revisions ?? []
+  const deployed = revisions.at(-1)?.services.map(plainServiceSpec) ?? []
+  const isUndone = stackObjects(view, name).services.some(service => {
+    const spec = isRollingBack(service) ? askedSpec(view, service) : undefined
+    return spec !== undefined && !deployed.some(other => isSameContent(other, plainServiceSpec(spec)))
+  })
+  return isUndone ? revisions.at(-2) : undefined
 }
 
 /**

@@ -2,7 +2,7 @@ import type { Service } from '../../src/api/swarm/objects.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
 import type { StoreChange, StoreView } from '../store/object-store.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'
-import { NOTED, withNewRevision } from './revisions.ts'
+import { isRollingBack, NOTED, withNewRevision } from './revisions.ts'
 import { stackObjects } from './stack-objects.ts'
 
 /**
@@ -49,8 +49,4 @@ export class StackNoter implements Reconciler {
 /** Whether the spec changed; progress of updates and allocated addresses do not count. */
 function isNews(service: Service, old: Service): boolean {
   return service.specVersion !== old.specVersion || service.updateStatus?.state !== old.updateStatus?.state
-}
-
-function isRollingBack({ updateStatus }: Service): boolean {
-  return updateStatus?.state.startsWith('rollback') === true
 }

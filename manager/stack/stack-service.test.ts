@@ -160,6 +160,37 @@ test('a rollback of a stack restores its services, and the data of its secrets',
   await assert.rejects(deploy(undefined, { revision: 9 }), { code: 'no-such-revision', message: /kept: 1, 2, 3, 4/ })
 })
 
+test('after a service has rolled back by itself, a rollback of the stack does not deploy the failure again', async () => {
+  const content = (image: string): Draft<StackContent> => ({
+    services: [web(80, { task: { container: { image } } }), web(81, { task: { container: { image } } }, 'shop_more')],
+  })
+  // The failure is a revision when shoal deployed it, and not yet when the docker CLI did.
+  for (const isRevision of [true, false]) {
+    const { deploy, plan, store } = await createWorld()
+    await deploy(content('web:0'))
+    await deploy(content('web:1'))
+    const good = store.view().findByName('service', 'shop_web')?.spec
+    const stack = store.view().get('stack', 'shop')
+    await deploy(content('broken'))
+    await store.update(tx => {
+      const [service, noted] = [tx.findByName('service', 'shop_web'), tx.get('stack', 'shop')]
+      assert.ok(service !== undefined && noted !== undefined && stack !== undefined)
+      tx.update('service', {
+        ...service,
+        spec: good,
+        updateStatus: make('UpdateStatus', { state: 'rollback-completed' }),
+      })
+      if (!isRevision) tx.update('stack', { ...noted, revisions: stack.revisions })
+    })
+    await deploy(undefined, { planId: plan().planId })
+    const services = store.view().list('service')
+    assert.deepEqual(
+      services.map(({ spec }) => spec?.task?.container?.image),
+      ['web:1', 'web:1'],
+    )
+  }
+})
+
 test('a stack keeps its last revisions', async () => {
   const { deploy, store } = await createWorld()
   for (let port = 1; port <= REVISIONS_MAX + 2; port++) await deploy({ services: [web(port)] })

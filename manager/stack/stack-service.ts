@@ -16,7 +16,7 @@ import { applyStack, idsNeeded } from './apply-stack.ts'
 import { withForecast } from './forecast.ts'
 import { planIdOf } from './plan-id.ts'
 import { removeStack } from './remove-stack.ts'
-import { NOTED, withNewRevision, type RevisionNote } from './revisions.ts'
+import { NOTED, revisionBeforeFailure, withNewRevision, type RevisionNote } from './revisions.ts'
 import { stackObjects } from './stack-objects.ts'
 
 /** The Stacks service of proto/stacks.proto on the leader. Each change of a stack is one transaction. */
@@ -32,10 +32,11 @@ export class StackService {
   }
 
   /** The changes that deploy() would make now. @throws the errors of deploy() */
-  plan(request: ChangeStackRequest, inventories = NO_INVENTORIES): ChangeStackResponse {
+  plan(asked: ChangeStackRequest, inventories = NO_INVENTORIES): ChangeStackResponse {
     const nowMs = this.#clock.nowMs()
-    const ids = this.#newIds(request)
+    const ids = this.#newIds(asked)
     return this.#store.rehearse(tx => {
+      const request = withRollbackTarget(tx, asked)
       noteOthers(tx, request.name, nowMs)
       const revision = newestRevision(tx, request.name)
       const { changes } = applyStack(tx, request, eachOnce(ids), nowMs)
@@ -45,11 +46,12 @@ export class StackService {
   }
 
   /** @throws the errors of applyStack(); `plan-outdated` (failed-precondition). Then nothing is changed. */
-  async deploy(request: ChangeStackRequest, signal: Cancellation): Promise<ChangeStackResponse> {
+  async deploy(asked: ChangeStackRequest, signal: Cancellation): Promise<ChangeStackResponse> {
     const nowMs = this.#clock.nowMs()
-    const ids = this.#newIds(request)
-    const { name, client } = request
+    const ids = this.#newIds(asked)
+    const { name, client } = asked
     return this.#store.update(tx => {
+      const request = withRollbackTarget(tx, asked)
       // The repeat of a request that was answered before: its list of changes is no longer known.
       if (tx.claim(request.requestId, name) !== undefined)
         return { planId: '', revision: newestRevision(tx, name), changes: [] }
@@ -74,6 +76,11 @@ export class StackService {
   #newIds(request: ChangeStackRequest): readonly string[] {
     return Array.from({ length: idsNeeded(this.#store.view(), request) }, () => createId(this.#random))
   }
+}
+
+function withRollbackTarget(tx: StoreTx, request: ChangeStackRequest): ChangeStackRequest {
+  if (request.content !== undefined || request.revision !== 0) return request
+  return { ...request, revision: revisionBeforeFailure(tx, request.name)?.number ?? 0 }
 }
 
 /** Adds a revision for what other clients deployed, so that a rollback can return to it. */
