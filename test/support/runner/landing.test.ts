@@ -38,6 +38,8 @@ test('the change is what CI_BASE lacks, else what main lacks, else the last hour
   assert.deepEqual(changed(), ['café menu', 'noon'])
   assert.deepEqual(changed('HEAD~1'), ['café menu'])
   git('checkout', '-b', 'work')
+  writeFileSync(join(folder, 'first'), 'not added')
+  assert.deepEqual(changed(), ['first'])
   commit('first', 13)
   commit('second', 99)
   assert.deepEqual(changed(), ['second', 'first'])

@@ -25,7 +25,11 @@ export function readLanding(git: Git, base: string | undefined, nowSeconds: numb
     return { source: 'there is no git history', changed: [], rotation: Math.floor(nowSeconds / 3600) }
   const { source, commits } = findCommits(git, base, head)
   const names = ['--name-only', '--no-renames', '-z']
-  const paths = git('diff', ...names, 'HEAD') + git('log', ...names, '--format=', ...commits, '--')
+  const paths = [
+    git('diff', ...names, 'HEAD'),
+    git('ls-files', '--others', '--exclude-standard', '-z'),
+    git('log', ...names, '--format=', ...commits, '--'),
+  ].join('')
   return {
     source,
     changed: [...new Set(paths.split('\0').filter(path => path !== ''))],
@@ -45,6 +49,8 @@ function findCommits(
   }
   const main = MAIN_BRANCHES.find(name => (attempt(() => git('merge-base', name, 'HEAD').trim()) ?? head) !== head)
   if (main !== undefined) return { source: `since ${main}`, commits: [`${main}..HEAD`] }
+  const isNewBranch = !['', 'main'].includes(git('branch', '--show-current').trim())
+  if (isNewBranch && git('status', '--porcelain') !== '') return { source: 'not committed', commits: ['HEAD..HEAD'] }
   const since = Number(git('log', '-1', '--format=%ct')) - RECENT_HOURS * 3600
   return { source: `in the ${RECENT_HOURS} hours up to the last commit`, commits: [`--max-age=${since}`] }
 }

@@ -5,6 +5,7 @@
  */
 import { randomUUID } from 'node:crypto'
 import { parseArgs } from 'node:util'
+import { messageOf } from '../../../src/base/errors.ts'
 import { CI_MINUTES_MAX, planLanding } from './ci.ts'
 import { isPlan, PLANS } from './plans.ts'
 import { TestRun } from './test-run.ts'
@@ -18,9 +19,16 @@ if (!isPlan(what)) {
   console.error(`main.js ${Object.keys(PLANS).join(' | ')} [--concurrency N] [WORD…]`)
   process.exit(2)
 }
-if (values.list === true) {
-  console.log(planLanding().lines.join('\n'))
-  process.exit(0)
+if (values.list === true || what === 'ci') {
+  // A wrong CI_BASE is reported before the first test.
+  try {
+    const { lines } = planLanding()
+    if (values.list === true) console.log(lines.join('\n'))
+  } catch (error) {
+    console.log(`${messageOf(error)}\n0 passed, 1 failed`)
+    process.exit(1)
+  }
+  if (values.list === true) process.exit(0)
 }
 const run = new TestRun({
   id: randomUUID(),
