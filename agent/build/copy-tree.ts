@@ -133,6 +133,8 @@ async function copyOne(source: string, target: string, path: string, above: Fold
   } else {
     mounts.makeNode(target, (stat.mode & ~0o7777) | mode, deviceOf(stat.rdev))
     await lchown(pathOf(target), owner.uid, owner.gid)
+    // mknod(2) applies the umask.
+    await chmod(pathOf(target), mode)
   }
   await lutimes(pathOf(target), stat.atime, stat.mtime)
 }

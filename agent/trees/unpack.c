@@ -5,7 +5,7 @@
  *   KIND         layer: an empty root gets a layer in overlayfs's format; layer-in-place: it has its files already;
  *                layer-of-files: the same as layer, but names that begin with .wh. are no whiteouts;
  *                files; files-of-same-kind: replaces no directory by another file, or the reverse
- *   OWNER        of all files, UID:GID; empty: as in the archive
+ *   OWNER        of all entries, UID:GID; empty: as in the archive
  *   UIDS, GIDS   ids of a user namespace, CONTAINER:HOST:SIZE,…
  *   PARTS, WHOLE where the tar is kept (parts.c), usually as parts; empty: it is not
  *   ENTRIES      the most that it may have; 0: any
@@ -89,12 +89,15 @@ static unsigned host_id(const char *map, long long id) {
     refuse("unmapped-id", "Container ID %lld cannot be mapped to a host ID", id);
 }
 
-static void own(int fd, const char *name, long long uid, long long gid) {
-    if (has_owner) { uid = owner_uid; gid = owner_gid; }
+static void set_owner(int fd, const char *name, long long uid, long long gid) {
     if (here()->is_mapped) { uid = host_id(uid_map, uid); gid = host_id(gid_map, gid); }
     int flags = *name == 0 ? AT_EMPTY_PATH : AT_SYMLINK_NOFOLLOW;
     if (fchownat(fd, name, (uid_t)uid, (gid_t)gid, flags) != 0)
         refuse_call(path_here(name));
+}
+
+static void own(int fd, const char *name, const struct entry *e) {
+    set_owner(fd, name, has_owner ? owner_uid : e->uid, has_owner ? owner_gid : e->gid);
 }
 
 static bool is_roots(const struct entry *e) {
@@ -102,7 +105,7 @@ static bool is_roots(const struct entry *e) {
 }
 
 static bool is_kept(const char *attribute) {
-    return strcmp(attribute, CAPABILITY) == 0 || (is_layer && strncmp(attribute, "user.", 5) == 0);
+    return strcmp(attribute, CAPABILITY) == 0 || strncmp(attribute, "user.", 5) == 0;
 }
 
 /* After the owner, whose change would take away capabilities and the set-user-id bit. */
@@ -111,7 +114,7 @@ static void finish(int fd, const char *name, const struct entry *e) {
     struct stat s;
     bool is_right = is_roots(e) && fstat(fd, &s) == 0 && s.st_uid == 0 && s.st_gid == 0 && S_ISREG(s.st_mode) &&
         (s.st_mode & 07777) == e->mode;
-    if (!is_right) own(fd, "", e->uid, e->gid);
+    if (!is_right) own(fd, "", e);
     if (!is_right && fchmod(fd, e->mode) != 0) refuse_call(name);
     for (size_t i = 0; i < e->attribute_count; i++) {
         const struct attribute *a = &e->attributes[i];
@@ -134,7 +137,7 @@ static void go_to(const char *path, bool (*make)(const char *name)) {
 static bool make_missing(const char *name) {
     if (!here()->is_writable) refuse("read-only", "%s", path_here(name));
     if (mkdirat(here()->fd, name, 0755) != 0) refuse_call(path_here(name));
-    if (has_owner || here()->is_mapped) own(here()->fd, name, 0, 0);
+    if (here()->is_mapped) set_owner(here()->fd, name, 0, 0);
     if (has_whiteouts && strncmp(name, ".wh.", 4) == 0) add_later(&leftovers, path_here(name), (struct timespec){ 0 });
     return true;
 }
@@ -234,7 +237,10 @@ static void put_link(const char *name, const char *parent, const struct entry *e
     int fd = fcntl(here()->fd, F_DUPFD_CLOEXEC, 0);
     go_to(below(parent), NULL);
     make_room(name, e);
-    if (linkat(fd, target, here()->fd, name, 0) != 0) refuse_call(path_here(name));
+    if (linkat(fd, target, here()->fd, name, 0) != 0) {
+        if (errno == ENOENT) refuse("malformed", "%s is a hard link to %s, which does not exist", e->name, e->link);
+        refuse_call(path_here(name));
+    }
     close(fd);
 }
 
@@ -245,7 +251,7 @@ static void put_special(const char *name, const struct entry *e) {
     int failed = e->type == '2' ? symlinkat(e->link, here()->fd, name)
         : mknodat(here()->fd, name, type | e->mode, e->device);
     if (failed != 0) refuse_call(path_here(name));
-    own(here()->fd, name, e->uid, e->gid);
+    own(here()->fd, name, e);
     set_time(here()->fd, name, e->mtime);
 }
 

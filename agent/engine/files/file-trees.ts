@@ -25,12 +25,14 @@ import {
 import { overlayChanges, type Change } from './overlay-changes.ts'
 import { packTree } from './pack-tree.ts'
 import type { TreePrograms, UnpackReport } from './tree-programs.ts'
+import { unpackError } from './unpack-errors.ts'
 import { unpackTar, type UnpackOptions } from './unpack-tar.ts'
 
 type TreeMounts = Pick<KernelMounts, 'attribute' | 'setAttribute' | 'makeNode'>
 
-/** Smaller archives and trees are worked on at once: a program would take longer to start. */
+/** Smaller uploads are read here first: a connection that is lent to the program cannot be used again. */
 const SMALL_ARCHIVE_BYTES = 1 << 16
+/** Smaller trees are worked on at once: a program would take longer to start. */
 const SMALL_TREE_ENTRIES = 30
 
 /**
@@ -68,24 +70,25 @@ export class FileTrees {
     return this.#packed(this.#requirePrograms(), graftArguments(directory, graft))
   }
 
-  /** As unpackTar(). */
+  /** As unpackTar(), but by the program at any size: it is confined, and reads pax records byte for byte. */
   async unpack(
     tar: AsyncIterable<Uint8Array>,
     directory: PinnedFile,
     options: Omit<UnpackOptions, 'mounts'>,
   ): Promise<void> {
-    const inline = (source: AsyncIterable<Uint8Array>): Promise<void> =>
-      unpackTar(source, directory, { ...options, mounts: this.#mounts })
     const programs = this.#programs
     const argv = programs === undefined ? undefined : unpackArguments(directory, options)
-    if (programs === undefined || argv === undefined) return inline(tar)
+    if (programs === undefined || argv === undefined)
+      return unpackTar(tar, directory, { ...options, mounts: this.#mounts })
     if (this.isPacked(tar)) {
       await this.#pipe(programs, argv, tar)
       return
     }
-    const { head, source } = await lookInto(tar, SMALL_ARCHIVE_BYTES)
-    if (head.length <= SMALL_ARCHIVE_BYTES) return inline(source)
-    await programs.unpack(argv, source)
+    const { source } = await lookInto(tar, SMALL_ARCHIVE_BYTES)
+    await programs.unpack(argv, source).catch((error: unknown) => {
+      // The source may fail too, as a damaged gzip stream does.
+      throw unpackError(error)
+    })
   }
 
   /** Whether it is an unread stream of pack(), which unpackLayer() takes over without reading it here. */

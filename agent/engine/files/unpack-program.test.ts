@@ -155,7 +155,6 @@ test('the program unpacks a copy as unpackTar does, and refuses what that refuse
   let refused = 0
   for (let seed = 1; seed <= 150; seed++)
     await inFolder(async folder => {
-      // More than is unpacked without the program.
       const tar = await tarOf([['large', Buffer.alloc(100_000)], ...members(new SeededRandom(seed))])
       const results: unknown[] = []
       for (const way of ['program', 'unpackTar']) {

@@ -33,7 +33,7 @@ export interface UnpackOptions {
   readonly mounts: Pick<KernelMounts, 'setAttribute' | 'makeNode'>
   /** Refuses to replace a directory by another kind of file, and vice versa. */
   readonly noOverwriteDirNonDir: boolean
-  /** Owner of all files, instead of those in the tar. */
+  /** Owner of all entries, instead of those in the tar. Directories that it only implies belong to root. */
   readonly owner: { readonly uid: number; readonly gid: number } | undefined
 }
 
@@ -247,8 +247,8 @@ class Unpacker implements AsyncDisposable {
     if (!parent.writable) throw refusal('read-only', '')
     const made = `${parent.path}/${name}`
     await mkdir(pathOf(made), { mode: 0o755 })
-    if (this.#options.owner === undefined && parent.ids === undefined) return
-    const { uid, gid } = ownerOnHost(parent, this.#options.owner ?? { uid: 0, gid: 0 })
+    if (parent.ids === undefined) return
+    const { uid, gid } = ownerOnHost(parent, { uid: 0, gid: 0 })
     await lchown(pathOf(made), uid, gid)
   }
 

@@ -12,6 +12,7 @@ import { buildAsClient } from '../../support/build-client.ts'
 import { gzipSync } from 'node:zlib'
 import type { Header } from 'tar-stream'
 import type { BuildMessage, BuildRequest } from '../../../src/api/engine/build-request.ts'
+import { LIST_PAX_FILES, PAX_FILES, smallPaxTar } from '../../support/small-pax-tar.ts'
 import { tarOf } from '../../support/tar-of.ts'
 import { canRunContainers, createEngineFixture, type EngineFixture } from './engine-fixture.ts'
 
@@ -264,6 +265,16 @@ test('ADD unpacks archives only inside the image', { skip }, async () => {
   await build('FROM busybox\nADD evil.tar /', { 'evil.tar': through })
   assert.equal(readdirSync('/tmp').includes('shoal-evil'), false)
   assert.equal((await build('FROM busybox\nADD text /t', { text: 'no archive' })).error, undefined)
+})
+
+test('ADD keeps all that a small pax archive says, and COPY --from the modes of special files', { skip }, async () => {
+  const files = { 'pax.tar': smallPaxTar(), 'implied.tar': await contextOf({ 'implied/file': '' }) }
+  const added = 'FROM busybox AS added\nADD pax.tar /a/\n'
+  assert.equal(said(await build(`${added}RUN cd /a; ${LIST_PAX_FILES}`, files)), PAX_FILES)
+  const copied = `${added}FROM busybox\nCOPY --from=added /a /b\nRUN busybox stat -c %a /b/fifo /b/device`
+  assert.equal(said(await build(copied, files)), '666\n666\n')
+  const owned = 'FROM busybox\nADD --chown=3:4 implied.tar /\nRUN busybox stat -c %u:%g /implied /implied/file'
+  assert.equal(said(await build(owned, files)), '0:0\n3:4\n')
 })
 
 test('the builder refuses an invalid context before the first step', { skip }, async () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { execFile, execFileSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { after, before, test } from 'node:test'
@@ -8,6 +8,7 @@ import { extract } from 'tar-stream'
 import { bytesOf } from '../../support/collect.ts'
 import { startApi } from '../../support/fake-api.ts'
 import { fakeBackends } from '../../support/fake-backends.ts'
+import { LIST_PAX_FILES, PAX_FILES, smallPaxTar } from '../../support/small-pax-tar.ts'
 import { tarOf, type TarMember } from '../../support/tar-of.ts'
 import { eventually } from '../../support/until.ts'
 import {
@@ -351,6 +352,30 @@ test('docker cp keeps long names, hard links, special files and large files', { 
   } finally {
     rmSync(directory, { recursive: true, force: true })
   }
+})
+
+test('docker cp keeps all that a small pax archive says, and explains a damaged one', { skip }, async () => {
+  const { containers } = fixture.engine
+  const { id, exit } = await run(fixture.engine, request(['sleep', '1000'], { config: { User: 'web' } }))
+  const root = `/proc/${(await containers.inspect(id)).State?.Pid}/root`
+  const write = (path: string, tar: Buffer, copyUidGid = false): Promise<void> =>
+    containers.writeArchive(id, path, Readable.from([tar]), { ...INTO, copyUidGid })
+  await write('/root', smallPaxTar())
+  assert.equal(execFileSync('sh', ['-c', `cd ${root}/root; ${LIST_PAX_FILES}`]).toString(), PAX_FILES)
+  assert.equal(String(fixture.options.kernel.mounts.attribute(`${root}/root/own`, 'user.note')), 'kept')
+  assert.equal(statSync(`${root}/root/own`).mtimeMs, 1_600_000_000_500)
+
+  await write('/tmp', await tarOf([['implied/file', '']]), true)
+  assert.deepEqual([statSync(`${root}/tmp/implied`).uid, statSync(`${root}/tmp/implied/file`).uid], [0, 1000])
+
+  await assert.rejects(write('/tmp', (await tarOf([['cut', 'contents']])).subarray(0, 514)), {
+    message: 'error processing tar file: unexpected EOF',
+  })
+  await assert.rejects(write('/tmp', await tarOf([[{ name: 'hard', type: 'link', linkname: 'missing' }]])), {
+    message: 'error processing tar file: hard is a hard link to missing, which does not exist',
+  })
+  await containers.remove(id, { force: true })
+  await exit
 })
 
 test('docker cp leaves nothing mounted, and a container may start in the middle of one', { skip }, async () => {
