@@ -1,7 +1,7 @@
 /* `shoal-monitor --unpack ROOT FLAGS BASE KIND OWNER UIDS GIDS PARTS WHOLE ENTRIES [DESTINATION SOURCE FLAGS]...`:
  * unpacks the tar on standard input, and prints its digest (of a layer), its length and the bytes of the files.
  *   ROOT         no path and no link in the archive leads out of it (place.c explains FLAGS)
- *   BASE         the directory below it that names begin at, without links
+ *   BASE         the directory below it that names begin at, without links; or "/" and its bytes in hexadecimal
  *   KIND         layer: an empty root gets a layer in overlayfs's format; layer-in-place: it has its files already;
  *                layer-of-files: the same as layer, but names that begin with .wh. are no whiteouts;
  *                files; files-of-same-kind: replaces no directory by another file, or the reverse
@@ -73,6 +73,13 @@ static char *parse(const char *name, char path[PLACE_MAX]) {
     char *last = strrchr(path, '/');
     *last = 0;
     return last + 1;
+}
+
+static const char *from_hexadecimal(const char *digits) {
+    static unsigned char bytes[PLACE_MAX];
+    if (strlen(digits) / 2 >= sizeof bytes) refuse("malformed", "File name too long");
+    for (size_t i = 0; i < strlen(digits) / 2; i++) sscanf(digits + 2 * i, "%2hhx", &bytes[i]);
+    return (const char *)bytes;
 }
 
 static const char *below(const char *path) { return path + (*path == '/'); }
@@ -367,7 +374,7 @@ int unpack_main(int argc, char **argv) {
         setrlimit(RLIMIT_NOFILE, &files);
     }
     umask(0);
-    base = argv[4];
+    base = *argv[4] == '/' ? from_hexadecimal(argv[4] + 1) : argv[4];
     has_whiteouts = strcmp(argv[5], "layer") == 0;
     is_layer = has_whiteouts || strcmp(argv[5], "layer-of-files") == 0;
     is_in_place = strcmp(argv[5], "layer-in-place") == 0;

@@ -65,17 +65,18 @@ export interface KeptTar {
   readonly whole: string
 }
 
-/** Arguments of agent/trees/unpack.c for a copy into a directory. Undefined as above. */
+/** Arguments of agent/trees/unpack.c for a copy into a directory. Undefined when a mount's path is no UTF-8. */
 export function unpackArguments(
   directory: PinnedFile,
   { root, noOverwriteDirNonDir, owner }: Omit<UnpackOptions, 'mounts'>,
 ): readonly string[] | undefined {
   const { path, writable, ids, mounts } = root.place
+  const base = pathOf(directory.parts.join('/'))
   const mapping = ids ?? mounts.find(([, mount]) => mount.ids !== undefined)?.[1].ids
   const argv = [
     pathOutside(path),
     flagsOf({ writable, ids }),
-    directory.parts.join('/'),
+    typeof base === 'string' ? base : `/${base.toString('hex')}`,
     noOverwriteDirNonDir ? 'files-of-same-kind' : 'files',
     owner === undefined ? '' : `${owner.uid}:${owner.gid}`,
     mapText(mapping, 'uids'),

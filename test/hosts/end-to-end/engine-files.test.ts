@@ -1,6 +1,15 @@
 import assert from 'node:assert/strict'
 import { execFile, execFileSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { after, before, test } from 'node:test'
@@ -364,6 +373,12 @@ test('docker cp keeps all that a small pax archive says, and explains a damaged 
   assert.equal(execFileSync('sh', ['-c', `cd ${root}/root; ${LIST_PAX_FILES}`]).toString(), PAX_FILES)
   assert.equal(String(fixture.options.kernel.mounts.attribute(`${root}/root/own`, 'user.note')), 'kept')
   assert.equal(statSync(`${root}/root/own`).mtimeMs, 1_600_000_000_500)
+
+  const latin = Buffer.from('caf\xe9', 'latin1')
+  mkdirSync(Buffer.concat([Buffer.from(`${root}/`), latin]))
+  symlinkSync(latin, `${root}/latin`)
+  await write('/latin', smallPaxTar())
+  assert.equal(execFileSync('sh', ['-c', `cd ${root}/latin; ${LIST_PAX_FILES}`]).toString(), PAX_FILES)
 
   await write('/tmp', await tarOf([['implied/file', '']]), true)
   assert.deepEqual([statSync(`${root}/tmp/implied`).uid, statSync(`${root}/tmp/implied/file`).uid], [0, 1000])
