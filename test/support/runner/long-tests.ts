@@ -207,7 +207,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row(
     'upgrade/one-host',
     60,
-    'src/daemon/data-format.ts agent src/daemon src/system/replace-file.ts manager/stack src/http/convert',
+    'src/daemon/data-format.ts proto src/api/codec agent src/daemon src/system manager/store manager/stack',
   ),
   row('upgrade/pushed-images', 30, 'manager/pushed-images src/daemon/pushed-images'),
   row(
