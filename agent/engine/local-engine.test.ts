@@ -430,7 +430,7 @@ test('containers, images and the build cache are pruned by any Go duration', asy
     const { ContainersDeleted } = await engine.containers.prune(filters)
     const { ImagesDeleted } = await engine.images.prune({ ...filters, dangling: ['false'] })
     await engine.builder.prune({ all: true, keepBytes: 0, filters })
-    return [ContainersDeleted ?? [], (ImagesDeleted ?? []).length > 0]
+    return [ContainersDeleted, ImagesDeleted.length > 0]
   }
   await clock.advance(3_600_000)
   assert.deepEqual(await prune('1.5h'), [[], false])

@@ -160,7 +160,7 @@ test('a rollback of a stack restores its services, and the data of its secrets',
   await assert.rejects(deploy(undefined, { revision: 9 }), { code: 'no-such-revision', message: /kept: 1, 2, 3, 4/ })
 })
 
-test('after a service has rolled back by itself, a rollback of the stack does not deploy the failure again', async () => {
+test("a stack's rollback skips the deployment that a service has rolled back from", async () => {
   const content = (image: string): Draft<StackContent> => ({
     services: [web(80, { task: { container: { image } } }), web(81, { task: { container: { image } } }, 'shop_more')],
   })
