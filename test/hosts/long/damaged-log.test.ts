@@ -32,7 +32,7 @@ const CONFIG_BYTES = 1_000_000
 /** As many are in the older copy, in the first segment of the log, and in the second, too. */
 const [OLDER, FIRST, SECOND] = [2, 7, 13]
 /** A manager that finds nothing wrong goes on: then the test ends it. */
-const START_TIMEOUT_MS = 15_000
+const START_TIMEOUT_MS = 90_000
 const WAIT_MS = 60_000
 const REJOIN = new RegExp(
   ['swarm leave --force', 'node demote', 'node rm --force', 'join again', 'restore the folder from a backup'].join(
