@@ -91,7 +91,8 @@ function testRepositories(program: string): void {
     if (skip !== false) return
     for (const folder of [small, odd, bulk]) mkdirSync(folder, { recursive: true })
     await shell(MAKE_ODD_FILES, odd)
-    await shell('head -c 24M /dev/urandom >"$1/random"; mount -t tmpfs -o size=8m tmpfs "$2"', bulk, small)
+    // Less than a pack: restic 0.14 can deadlock when an upload fails before it has queued its last pack.
+    await shell('head -c 12M /dev/urandom >"$1/random"; mount -t tmpfs -o size=8m tmpfs "$2"', bulk, small)
     servers.sftp = await startSftpServer(top, root)
     servers.s3 = await startS3Server(top, root)
   })
