@@ -137,16 +137,7 @@ export async function startS3Server(home: string, root: string): Promise<BackupS
   )
   const port = await freePort()
   const argv = [
-    ...[
-      join(BACKUP_TOOLS, 'bin/rclone'),
-      'serve',
-      's3',
-      root,
-      '--config',
-      '/dev/null',
-      '--addr',
-      `127.0.0.1:${port}`,
-    ],
+    ...[join(BACKUP_TOOLS, 'bin/rclone'), 'serve', 's3', root, '--config', '/dev/null', '--addr', `127.0.0.1:${port}`],
     ...['--auth-key', 'test-id,test-secret', '--cert', certificate, '--key', key, '--dir-cache-time', '0'],
   ]
   return serve(port, argv, (cablePort, folder) => ({
