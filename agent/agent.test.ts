@@ -143,12 +143,12 @@ test('exit codes: 0 completes, others fail, failing before the start rejects', a
   const world = new World()
   world.script = ({ id }) =>
     (
-      ({
+      {
         good: { runMs: 500 },
         bad: { runMs: 500, exitCode: 3 },
         never: { prepareError: 'No such image: x' },
         unstartable: { startError: 'cannot run' },
-      }) as Record<string, TaskScript>
+      } as Record<string, TaskScript>
     )[id] ?? {}
   await using _ = await started(world)
   await world.complete(task('good'), task('bad'), task('never'), task('unstartable'))

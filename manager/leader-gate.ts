@@ -18,7 +18,8 @@ const LAST_WORDS_MS = 1_000
 
 /** The manager that leads: this one, or another one at an address. */
 export type Leader =
-  { readonly kind: 'self'; readonly work: LeaderWork } | { readonly kind: 'other'; readonly address: string }
+  | { readonly kind: 'self'; readonly work: LeaderWork }
+  | { readonly kind: 'other'; readonly address: string }
 
 /** Holds the present leader, and lets calls wait for one. */
 export class LeaderGate {

@@ -6,7 +6,7 @@
 // The protocols of others (proto/buildkit, proto/csi) go to folders of the same name, with methods of their own.
 import { existsSync, readFileSync, readdirSync, writeFileSync } from 'node:fs'
 import { basename } from 'node:path'
-import { format, resolveConfig } from 'prettier'
+import { format } from 'oxfmt'
 import protobuf from 'protobufjs'
 
 const here = new URL('./', import.meta.url).pathname
@@ -119,10 +119,10 @@ for (const folder of FOREIGN)
   )
 outputs.set('codec/message-types.ts', messageTypesFile())
 
-const style = await resolveConfig(out)
+const style = JSON.parse(readFileSync(new URL('../.oxfmtrc.json', import.meta.url), 'utf8'))
 let stale = 0
 for (const [name, raw] of outputs) {
-  const text = name === 'codec/schema.ts' ? raw : await format(raw, { ...style, parser: 'typescript' })
+  const text = name === 'codec/schema.ts' ? raw : (await format(name, raw, style)).code
   if (existsSync(out + name) && readFileSync(out + name, 'utf8') === text) continue
   if (process.argv.includes('--check')) {
     console.error(`src/api/${name} is stale: run npm run proto`)

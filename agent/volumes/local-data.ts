@@ -19,7 +19,8 @@ import { writersOf, type VolumeHost } from './volume-host.ts'
  * user removed the volume or gave it a driver. waits, missing: see `why`.
  */
 export type DataState =
-  { readonly kind: 'ready' | 'unused' | 'gone' } | { readonly kind: 'waits' | 'missing'; readonly why: string }
+  | { readonly kind: 'ready' | 'unused' | 'gone' }
+  | { readonly kind: 'waits' | 'missing'; readonly why: string }
 
 /** Makes this node's local volumes agree with the cluster's records. One call at a time. */
 export class LocalData {

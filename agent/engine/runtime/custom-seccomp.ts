@@ -23,7 +23,8 @@ interface CustomProfile extends PlainFields {
   readonly defaultAction?: string
   readonly architectures?: readonly string[] | null
   readonly archMap?:
-    readonly { readonly architecture: string; readonly subArchitectures?: readonly string[] | null }[] | null
+    | readonly { readonly architecture: string; readonly subArchitectures?: readonly string[] | null }[]
+    | null
   readonly syscalls?: readonly CustomRule[] | null
 }
 

@@ -6,7 +6,7 @@ import { answerLocally, failureReply, fitDatagram, parseQuery, type LocalNames }
 const names: LocalNames = {
   addresses: name =>
     (
-      ({ web: ['10.0.0.2'], many: Array.from({ length: 60 }, (_, at) => `10.0.1.${at}`), none: [] }) as Record<
+      { web: ['10.0.0.2'], many: Array.from({ length: 60 }, (_, at) => `10.0.1.${at}`), none: [] } as Record<
         string,
         string[]
       >

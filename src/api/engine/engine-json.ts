@@ -471,7 +471,13 @@ export interface BuildCache {
   readonly ID?: string
   readonly Parents?: readonly string[] | null
   readonly Type?:
-    'internal' | 'frontend' | 'source.local' | 'source.git.checkout' | 'exec.cachemount' | 'regular' | null
+    | 'internal'
+    | 'frontend'
+    | 'source.local'
+    | 'source.git.checkout'
+    | 'exec.cachemount'
+    | 'regular'
+    | null
   readonly Description?: string
   readonly InUse?: boolean
   readonly Shared?: boolean
@@ -1108,7 +1114,11 @@ export interface ClusterVolume {
     | readonly {
         readonly NodeID?: string
         readonly State?:
-          'pending-publish' | 'published' | 'pending-node-unpublish' | 'pending-controller-unpublish' | null
+          | 'pending-publish'
+          | 'published'
+          | 'pending-node-unpublish'
+          | 'pending-controller-unpublish'
+          | null
         readonly PublishContext?: Readonly<Record<string, string>> | null
       }[]
     | null

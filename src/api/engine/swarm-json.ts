@@ -343,7 +343,13 @@ export interface Service {
   }
   readonly UpdateStatus?: {
     readonly State?:
-      'updating' | 'paused' | 'completed' | 'rollback_started' | 'rollback_paused' | 'rollback_completed' | null
+      | 'updating'
+      | 'paused'
+      | 'completed'
+      | 'rollback_started'
+      | 'rollback_paused'
+      | 'rollback_completed'
+      | null
     readonly StartedAt?: string
     readonly CompletedAt?: string
     readonly Message?: string

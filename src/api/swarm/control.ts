@@ -4,7 +4,16 @@ import type { ClusterVolumeSpec } from './cluster-volumes.ts'
 import type { StoreObject } from './objects.ts'
 
 export type ObjectKind =
-  'node' | 'service' | 'task' | 'network' | 'secret' | 'config' | 'cluster' | 'stack' | 'volume' | 'clustervolume'
+  | 'node'
+  | 'service'
+  | 'task'
+  | 'network'
+  | 'secret'
+  | 'config'
+  | 'cluster'
+  | 'stack'
+  | 'volume'
+  | 'clustervolume'
 
 export interface ObjectSpec {
   readonly node?: NodeSpec

@@ -146,7 +146,13 @@ export interface Node {
 }
 
 export type UpdateState =
-  'none' | 'updating' | 'paused' | 'completed' | 'rollback-started' | 'rollback-paused' | 'rollback-completed'
+  | 'none'
+  | 'updating'
+  | 'paused'
+  | 'completed'
+  | 'rollback-started'
+  | 'rollback-paused'
+  | 'rollback-completed'
 
 export interface UpdateStatus {
   readonly state: UpdateState

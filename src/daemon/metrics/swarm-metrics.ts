@@ -6,7 +6,8 @@ import { TASK_STATE_NUMBERS } from '../../api/swarm/task-state.ts'
 export interface SwarmSources {
   /** Undefined outside a swarm. */
   readonly member: () =>
-    { readonly nodeId: string; readonly clusterId: string; readonly isManager: boolean } | undefined
+    | { readonly nodeId: string; readonly clusterId: string; readonly isManager: boolean }
+    | undefined
   /** Undefined when this host has no manager, or it does not respond. */
   readonly manager: () => Promise<
     { readonly status: Pick<ManagerStatusResponse, 'leader'>; readonly counts: readonly ObjectCount[] } | undefined

@@ -35,7 +35,8 @@ export interface ScheduledBackupsParts {
   readonly schedule: () => BackupSchedule
   /** This host's manager; undefined if it has none. */
   readonly manager: () =>
-    { readonly client: RpcClient; readonly clusterId: string; readonly nodeId: string } | undefined
+    | { readonly client: RpcClient; readonly clusterId: string; readonly nodeId: string }
+    | undefined
   readonly clock: Clock
   readonly logger: Logger
 }

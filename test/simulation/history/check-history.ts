@@ -92,7 +92,9 @@ class KeySearch {
   }
 
   run():
-    'linearizable' | 'undecided' | { readonly explained: readonly Operation[]; readonly next: readonly Operation[] } {
+    | 'linearizable'
+    | 'undecided'
+    | { readonly explained: readonly Operation[]; readonly next: readonly Operation[] } {
     let point = this.#head.next
     for (let steps = 0; point !== undefined; steps++) {
       if (steps === this.#stepsMax) return 'undecided'

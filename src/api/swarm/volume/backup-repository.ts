@@ -8,7 +8,8 @@ export interface SftpServer {
 
 /** The place of a repository. */
 export type RepositoryPlace =
-  { readonly kind: 'folder' | 's3' } | { readonly kind: 'sftp'; readonly server: SftpServer }
+  | { readonly kind: 'folder' | 's3' }
+  | { readonly kind: 'sftp'; readonly server: SftpServer }
 
 /** These become words of ssh's command line. */
 const USER = /^\w[\w.@+-]*$/
