@@ -1,8 +1,10 @@
 import { CLIENT, LOG_REQUESTS } from './access-log.ts'
-import { answer, DETECT_BROWSER, RETRY_LATER, TYPE_OF_ANSWER } from './answers.ts'
+import { challengeRules } from './acme-challenge.ts'
+import { answer, DETECT_BROWSER, TYPE_OF_ANSWER } from './answers.ts'
 import { expectProxyProtocol, trustForwardedHeaders } from './client-address.ts'
 import type { IngressState } from './ingress-state.ts'
 import { NORMALIZE_PATH, OTHER_READING } from './request-path.ts'
+import { lookUp, PLAIN_ANSWERS } from './route-maps.ts'
 import type { SharedParts } from './shared-parts.ts'
 import { HTTPS_SOCKET, tlsAlpnStage } from './tls-alpn.ts'
 
@@ -26,7 +28,7 @@ export function frontends(
   parts: SharedParts,
   { threads, defaults }: { readonly threads: string; readonly defaults: readonly string[] },
 ): readonly string[] {
-  const { acmeThumbprint, tlsAlpn } = state
+  const { tlsAlpn } = state
   const certificates = `ssl strict-sni crt-list ${folder}/certificates.list alpn h2,http/1.1`
   const listener = (address: string, options = ''): readonly string[] => [
     `bind ${address} ${threads} ${options}`,
@@ -37,15 +39,9 @@ export function frontends(
     'frontend http',
     ...listener(listen?.http ?? `fd@${HTTP_FD}`),
     ...trustForwardedHeaders(state, parts),
-    ...(acmeThumbprint === '' ? [] : [challengeAnswer(acmeThumbprint)]),
+    ...challengeRules(state),
     ...findBackend(folder, 'http'),
-    'http-request redirect code 308 location https://%[var(txn.host)]%[pathq] if { var(txn.to) -m str redirect }',
-    ...answer(
-      503,
-      'This address asks for passwords, and waits for its certificate.',
-      '{ var(txn.to) -m str unsecured }',
-      RETRY_LATER,
-    ),
+    ...PLAIN_ANSWERS,
     ...useBackend('http', 80),
     'frontend https',
     ...(tlsAlpn
@@ -56,13 +52,6 @@ export function frontends(
     ...useBackend('https', 443),
   ].map(line => (/^(?:frontend| )/.test(line) ? line : `  ${line}`))
   return [...(tlsAlpn ? tlsAlpnStage(listener(https), parts, threads) : []), ...defaults, ...sections]
-}
-
-/** Any node answers for any order: the answer to an HTTP-01 challenge only depends on the key of the account. */
-function challengeAnswer(thumbprint: string): string {
-  const answer = `'%[path,field(4,/)].${thumbprint}'`
-  const isChallenge = String.raw`{ path -m reg '^/\.well-known/acme-challenge/[A-Za-z0-9_-]+$' }`
-  return `http-request return status 200 content-type text/plain lf-string ${answer} if ${isChallenge}`
 }
 
 /** Sets `txn.to` to the backend. A path that leads to another one when it is read otherwise is refused. */
@@ -83,21 +72,6 @@ function findBackend(folder: string, protocol: 'http' | 'https'): readonly strin
     ...lookUp('txn.also', 'txn.other', `${folder}/${protocol}`, isOdd),
     `http-request deny status 400 if ${isOdd} !{ var(txn.also),strcmp(txn.to) eq 0 }`,
   ]
-}
-
-/** For the host, else for its wildcard: the path itself, else its longest prefix. */
-function lookUp(to: string, path: string, map: string, condition = ''): readonly string[] {
-  return ['txn.host', 'txn.any'].flatMap(host =>
-    [`map_str(${map}-exact.map)`, `map_beg(${map}.map)`].map(
-      (find, at) =>
-        `http-request set-var(${to}) var(${host}),concat(,${path}),${find}` +
-        (host === 'txn.host' && at === 0
-          ? condition === ''
-            ? ''
-            : ` if ${condition}`
-          : ` if !{ var(${to}) -m found } ${condition}`.trimEnd()),
-    ),
-  )
 }
 
 function unknownHost(condition: string): readonly string[] {

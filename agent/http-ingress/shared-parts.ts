@@ -49,3 +49,8 @@ export class SharedParts {
 export function shortDigest(text: string): string {
   return sha256Hex(text).slice(0, 16)
 }
+
+/** The text of a file with these lines. */
+export function lines(texts: readonly string[]): string {
+  return texts.map(text => `${text}\n`).join('')
+}
