@@ -62,8 +62,22 @@ export interface ForwardAuth {
   readonly responseHeaders: readonly string[]
 }
 
-/** The routes of a service, and the labels that are accepted without effect. */
+/** The routes of a service, and what there is to say about its labels. */
 export interface HttpRoutes {
   readonly routes: readonly HttpRoute[]
+  /** Notes on labels that have no effect in Traefik either, or whose effect the ingress has anyway. */
   readonly warnings: readonly string[]
+  /**
+   * Labels that the routes are served without, since 0.1.0 accepted them. Managers refuse those that are new to a
+   * service.
+   */
+  readonly unsupported: readonly UnsupportedLabel[]
+  /** Names of the labels that a node of 0.1.0 refuses or ignores. */
+  readonly newer: readonly string[]
+}
+
+export interface UnsupportedLabel {
+  readonly name: string
+  /** A whole message, `label NAME: …`, with what to write instead. */
+  readonly text: string
 }

@@ -26,6 +26,8 @@ test('a host and a port make a route with TLS', () => {
       },
     ],
     warnings: [],
+    unsupported: [],
+    newer: [],
   })
 })
 

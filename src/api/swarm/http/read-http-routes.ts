@@ -3,7 +3,7 @@ import type { HttpRoutes } from './http-route.ts'
 import { badLabelText } from './http-values.ts'
 import { readOwnLabels } from './own-labels.ts'
 import { labelsUnder } from './traefik-config.ts'
-import { hasTraefikRoutes, readTraefikLabels } from './traefik-labels.ts'
+import { hasTraefikRoutes, lacksTraefikEnable, readTraefikLabels } from './traefik-labels.ts'
 
 /** Traefik's middlewares that protect a service, and the own labels that take their place. */
 const PROTECTION: readonly (readonly [kinds: RegExp, own: string])[] = [
@@ -11,6 +11,8 @@ const PROTECTION: readonly (readonly [kinds: RegExp, own: string])[] = [
   [/^[^.]+\.forwardauth\./, 'shoal.http.forward-auth'],
   [/^[^.]+\.ip(?:allow|white)list\./, 'shoal.http.allow'],
 ]
+
+const NO_ROUTES: HttpRoutes = { routes: [], warnings: [], unsupported: [], newer: [] }
 
 export interface RouteOptions {
   /** Target ports of the service's endpoint. The only one is taken when no label has a port. */
@@ -22,6 +24,11 @@ export function isRouted(labels: Labels): boolean {
   return hasOwnLabels(labels) || hasTraefikRoutes(labels)
 }
 
+/** Whether the routes come from routers of Traefik without the label `traefik.enable`. */
+export function isRoutedByDefault(labels: Labels): boolean {
+  return !hasOwnLabels(labels) && lacksTraefikEnable(labels)
+}
+
 /**
  * The routes that a service's labels ask for: those of `shoal.http`, else those of Traefik.
  * @throws ShoalError `invalid-spec` for an invalid label, or one that protects the service and could not take effect
@@ -29,12 +36,11 @@ export function isRouted(labels: Labels): boolean {
 export function readHttpRoutes(labels: Labels, { ports = [] }: RouteOptions = {}): HttpRoutes {
   const [port, ...others] = new Set(ports)
   const onlyPort = others.length === 0 ? port : undefined
-  if (!hasOwnLabels(labels))
-    return hasTraefikRoutes(labels) ? readTraefikLabels(labels, onlyPort) : { routes: [], warnings: [] }
+  if (!hasOwnLabels(labels)) return hasTraefikRoutes(labels) ? readTraefikLabels(labels, onlyPort) : NO_ROUTES
   const routes = readOwnLabels(labels, onlyPort)
   refuseLostProtection(labels)
   const warnings = hasTraefikRoutes(labels) ? ['labels traefik.*: without effect beside those of shoal.http'] : []
-  return { routes, warnings }
+  return { ...NO_ROUTES, routes, warnings }
 }
 
 function hasOwnLabels(labels: Labels): boolean {

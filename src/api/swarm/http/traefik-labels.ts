@@ -22,6 +22,11 @@ export function hasTraefikRoutes(labels: Labels): boolean {
   return ['http', 'tcp', 'udp'].some(protocol => labelsUnder(labels, `traefik.${protocol}.routers.`).length > 0)
 }
 
+/** Whether the service has routers but no label `traefik.enable`: Traefik with `exposedByDefault=false` skips it. */
+export function lacksTraefikEnable(labels: Labels): boolean {
+  return hasTraefikRoutes(labels) && !labelsUnder(labels, 'traefik.enable').some(([rest]) => rest === '')
+}
+
 /**
  * Makes routes of the labels of Traefik 2 and 3.
  * @param port the port that is taken when no label has one
@@ -43,12 +48,12 @@ export function readTraefikLabels(labels: Labels, port: number | undefined): Htt
   if (fronts.length === 0) {
     const missing = 'label traefik.enable: no router; add traefik.http.routers.NAME.rule=Host(`app.example.com`)'
     if (config.services.size > 0) throw invalidSpec(missing)
-    return { routes: [], warnings: [...warnings, missing] }
+    return { routes: [], warnings: [...warnings, missing], unsupported: [], newer: [] }
   }
   refuseUncovered(fronts)
   middlewares.warnOfUnused()
   services.warnOfUnused()
-  return { routes: joinFronts(fronts, warn), warnings: [...warnings] }
+  return { routes: joinFronts(fronts, warn), warnings: [...warnings], unsupported: [], newer: [] }
 }
 
 /** Traefik reads no other labels, and many have a name for constraints there. */
