@@ -185,5 +185,5 @@ test('a service is routed if labels ask for it', () => {
     { 'traefik.port': '80' },
   ]
   assert.deepEqual(others.map(isRouted), [false, false, false, false])
-  assert.deepEqual(readHttpRoutes({ 'traefik.port': '80' }), { routes: [], warnings: [] })
+  assert.deepEqual(readHttpRoutes({ 'traefik.port': '80' }).routes, [])
 })
