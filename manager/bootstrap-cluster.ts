@@ -1,4 +1,5 @@
 import { make } from '../src/api/codec/codec.ts'
+import { keepExposure } from '../src/api/swarm/http/traefik-exposure.ts'
 import { defaultClusterSpec } from '../src/api/swarm/default-cluster-spec.ts'
 import type { ClusterSpec, NodeAvailability } from '../src/api/swarm/specs.ts'
 import { parseJoinToken } from '../src/ca/join-token.ts'
@@ -49,10 +50,10 @@ export async function bootstrapCluster(
       'cluster',
       make('Cluster', {
         id: clusterId,
-        spec: {
+        spec: keepExposure(undefined, {
           ...(bootstrap.spec ?? defaultClusterSpec()),
-          annotations: { ...bootstrap.spec?.annotations, name: 'default' },
-        },
+          annotations: { labels: {}, ...bootstrap.spec?.annotations, name: 'default' },
+        }),
         rootCa: {
           certPem: bytes(bootstrap.rootCertPem),
           keyPem: bytes(bootstrap.rootKeyPem),

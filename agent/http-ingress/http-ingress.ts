@@ -1,20 +1,19 @@
 import type { NetworkTable } from '../../src/api/swarm/dispatcher.ts'
 import type { Secret } from '../../src/api/swarm/objects.ts'
 import type { Clock } from '../../src/base/clock.ts'
-import { messageOf, ShoalError } from '../../src/base/errors.ts'
+import { messageOf } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import { Mutex } from '../../src/base/mutex.ts'
 import { poll } from '../../src/base/poll.ts'
 import { TaskGroup } from '../../src/base/task-group.ts'
-import { sha256Hex } from '../../src/system/sha256.ts'
 import type { Kernel } from '../kernel/kernel.ts'
 import type { IngressFiles } from './ingress-files.ts'
 import { IngressCache, ingressState } from './ingress-state.ts'
-import { isLive, liveCommands } from './live-changes.ts'
-import { proxyFiles, type ProxyFiles } from './proxy-config.ts'
+import { liveCommands } from './live-changes.ts'
 import { ProxyControl, serverCommands } from './proxy-control.ts'
 import { ProxyKeeper } from './proxy-keeper.ts'
 import type { ProxyServer } from './proxy-servers.ts'
+import { proxyFailed, ProxyTrials, reasonIn } from './proxy-trials.ts'
 
 const START_LIMIT_MS = 20_000
 const POLL_MS = 10
@@ -25,7 +24,7 @@ const RELOAD_MS = 1_000
 /** Commands of one connection: HAProxy reads a line of at most 16 KiB. */
 const COMMANDS_MAX = 50
 const PROBLEM_MAX = 500
-const LOG_LINES = 5
+const LOG_LINES = 8
 /** Servers that the proxy has, by backend: a restarted daemon keeps their places. */
 const SERVERS = 'servers.json'
 /** Exists while the proxy may lack what its files have: the next change then reloads it. */
@@ -51,6 +50,7 @@ export class HttpIngress implements AsyncDisposable {
   readonly #options: HttpIngressOptions
   readonly #control: ProxyControl
   readonly #keeper: ProxyKeeper
+  readonly #trials: ProxyTrials
   readonly #cache = new IngressCache()
   readonly #turns = new Mutex()
   readonly #group: TaskGroup
@@ -66,6 +66,7 @@ export class HttpIngress implements AsyncDisposable {
     this.#options = options
     this.#control = new ProxyControl(kernel.processes, files.path('control.sock'))
     this.#keeper = new ProxyKeeper({ processes: kernel.processes, files, monitorPath, clock })
+    this.#trials = new ProxyTrials(kernel.processes, files)
     this.#servers = (files.read(SERVERS) as Servers | undefined) ?? []
     this.#group = new TaskGroup(logger)
     this.#watch()
@@ -124,20 +125,30 @@ export class HttpIngress implements AsyncDisposable {
     if (this.#keeper.netns !== undefined && this.#keeper.netns !== netns) await this.#stop()
     const before = new Map(this.#servers)
     const paths = { folder: files.folder, controlSocket: this.#control.path }
-    const next = proxyFiles(state, paths, before)
+    const next = await this.#trials.accepted(state, paths, before)
     this.#report(next.faults)
-    const digest = digestOf(next)
+    const { digest } = next
     const present = files.has(UNFINISHED) ? undefined : await this.#control.description()
     await files.write({ [UNFINISHED]: 'x' })
     const changed = await files.write(withDescription(next.files, digest))
-    if (present !== digest || !this.#keeper.isRunning()) await this.#load(netns, digest, present)
+    const load = async (served: string | undefined): Promise<void> => {
+      try {
+        await this.#load(netns, digest, served)
+      } catch (error) {
+        // A proxy that ends must find files that it can start with.
+        await files.restore(changed)
+        this.#trials.distrust()
+        throw error
+      }
+    }
+    if (present !== digest || !this.#keeper.isRunning()) await load(present)
     if (present === digest) {
       await this.#change(before, next.servers)
       try {
         await this.#control.runEach(liveCommands(files.folder, changed, next.files))
       } catch (err) {
         this.#options.logger.info('HAProxy needs a reload for a change', { reason: messageOf(err) })
-        await this.#load(netns, digest, undefined)
+        await load(undefined)
       }
     }
     this.#servers = [...next.servers]
@@ -196,10 +207,9 @@ export class HttpIngress implements AsyncDisposable {
    * @param present digest of what a proxy serves now; undefined: none runs, or it must be reloaded
    */
   async #load(netns: string, digest: string, present: string | undefined): Promise<void> {
-    const { clock } = this.#options
+    const { clock, files } = this.#options
     let hasProxy = true
     if (!this.#keeper.isRunning()) {
-      await this.#check()
       hasProxy = (await this.#control.description()) !== undefined
       await this.#keeper.start(netns, hasProxy)
       this.#watch()
@@ -215,36 +225,7 @@ export class HttpIngress implements AsyncDisposable {
       async () => ((await this.#control.description()) === digest ? 'serves' : !this.#keeper.isRunning() && 'ended'),
       { clock, intervalMs: POLL_MS, timeoutMs: START_LIMIT_MS },
     )
-    if (outcome !== 'serves') throw await this.#fault()
-  }
-
-  /** @throws `http-proxy-missing`, `http-proxy-failed` with HAProxy's own message */
-  async #check(): Promise<void> {
-    const fault = await this.#fault()
-    if (fault.code === 'http-proxy-missing') throw fault
-  }
-
-  async #fault(): Promise<ShoalError> {
-    const { kernel, files } = this.#options
-    try {
-      const { code, stdout, stderr } = await kernel.processes.run(['haproxy', '-c', '-f', files.path('haproxy.cfg')])
-      const said =
-        code === 0
-          ? files.lastLines('haproxy.log', LOG_LINES).join(' ')
-          : Buffer.concat([stderr, stdout]).toString().trim()
-      return new ShoalError(
-        'internal',
-        'http-proxy-failed',
-        `HAProxy does not serve the HTTP ingress: ${said.slice(0, 2000)}`,
-      )
-    } catch (cause) {
-      return new ShoalError(
-        'failed-precondition',
-        'http-proxy-missing',
-        'the HTTP ingress needs HAProxy on this host: install the package haproxy (apt-get install haproxy)',
-        { cause },
-      )
-    }
+    if (outcome !== 'serves') throw proxyFailed(reasonIn(files.lastLines('haproxy.log', LOG_LINES), files.folder))
   }
 }
 
@@ -253,12 +234,6 @@ function problemOf(error: unknown): string {
   return messageOf(error)
     .replaceAll(/ *\(\d+\) */g, ' ')
     .slice(0, PROBLEM_MAX)
-}
-
-/** Of all that only a reload changes. */
-function digestOf({ structure }: ProxyFiles): string {
-  const parts = Object.entries(structure).filter(([name]) => !isLive(name))
-  return sha256Hex(JSON.stringify(parts)).slice(0, 16)
 }
 
 /** The running proxy tells this digest, so that a restarted daemon knows what it serves. */

@@ -1,10 +1,11 @@
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { mkdir, readdir, rm, stat, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
 import { replaceFile } from '../../src/system/replace-file.ts'
 import type { KernelMounts } from '../kernel/kernel.ts'
 
 const LOG_BYTES_MAX = 1024 * 1024
+const TRIAL = 'trial'
 
 /** The proxy's files, private keys among them: in a tmpfs, so that they never reach a disk. */
 export class IngressFiles {
@@ -46,15 +47,11 @@ export class IngressFiles {
 
   /**
    * Replaces whole files; writes only those that changed.
-   * @returns earlier texts of those that existed
+   * @returns earlier texts of those that were replaced or removed
    */
   async write(files: Readonly<Record<string, string>>): Promise<ReadonlyMap<string, string>> {
     const before = new Map<string, string>()
-    if (!this.#mounts.under(this.folder).includes(this.folder)) {
-      await mkdir(this.folder, { recursive: true, mode: 0o700 })
-      await this.#mounts.mount('tmpfs', this.folder, 'tmpfs', 'nosuid,nodev,noexec,mode=0700')
-      this.#known.clear()
-    }
+    await this.#mount()
     for (const [name, text] of Object.entries(files)) {
       const old = this.#known.get(name) ?? this.#text(name)
       if (old === text) {
@@ -65,9 +62,33 @@ export class IngressFiles {
       await replaceFile(this.path(name), text, { sync: false })
       this.#known.set(name, text)
     }
-    if ('certificates.list' in files) await this.#removeOthers(files)
+    if ('certificates.list' in files) await this.#removeOthers(files, before)
     await this.#limitLogs()
     return before
+  }
+
+  /** Takes back a write, given its result. Files that it created stay, and nothing refers to them. */
+  async restore(before: ReadonlyMap<string, string>): Promise<void> {
+    for (const [name, text] of before) {
+      await replaceFile(this.path(name), text, { sync: false })
+      this.#known.set(name, text)
+    }
+  }
+
+  /** Where `withTrial` puts files: no running or restarted proxy reads them. */
+  get trialFolder(): string {
+    return this.path(TRIAL)
+  }
+
+  async withTrial<T>(files: Readonly<Record<string, string>>, use: () => Promise<T>): Promise<T> {
+    await this.#mount()
+    await mkdir(this.trialFolder, { recursive: true })
+    try {
+      for (const [name, text] of Object.entries(files)) writeFileSync(join(this.trialFolder, name), text)
+      return await use()
+    } finally {
+      await rm(this.trialFolder, { recursive: true, force: true })
+    }
   }
 
   async remove(): Promise<void> {
@@ -77,14 +98,22 @@ export class IngressFiles {
     await rm(this.folder, { recursive: true, force: true })
   }
 
+  async #mount(): Promise<void> {
+    if (this.#mounts.under(this.folder).includes(this.folder)) return
+    await mkdir(this.folder, { recursive: true, mode: 0o700 })
+    await this.#mounts.mount('tmpfs', this.folder, 'tmpfs', 'nosuid,nodev,noexec,mode=0700')
+    this.#known.clear()
+  }
+
   #text(name: string): string | undefined {
     return this.has(name) ? readFileSync(this.path(name), 'utf8') : undefined
   }
 
   /** Certificates and lists have names of their own. */
-  async #removeOthers(files: Readonly<Record<string, string>>): Promise<void> {
+  async #removeOthers(files: Readonly<Record<string, string>>, before: Map<string, string>): Promise<void> {
     for (const name of await readdir(this.folder))
       if (/\.(?:pem|list)$/.test(name) && !(name in files)) {
+        before.set(name, this.#known.get(name) ?? this.#text(name) ?? '')
         this.#known.delete(name)
         await rm(this.path(name), { force: true })
       }

@@ -1,13 +1,19 @@
 import { make } from '../../src/api/codec/codec.ts'
 import type { HttpIngress, NetworkService, NetworkTable } from '../../src/api/swarm/dispatcher.ts'
+import { savedText } from '../../src/api/swarm/http/htpasswd.ts'
 import type { HttpRoute, HttpRoutes } from '../../src/api/swarm/http/http-route.ts'
 import { readHttpRoutes } from '../../src/api/swarm/http/read-http-routes.ts'
+import { settleRoutes, type Claimant, type Settlement } from '../../src/api/swarm/http/settle-routes.ts'
 import { orReason } from '../../src/api/swarm/label-values.ts'
-import type { Secret } from '../../src/api/swarm/objects.ts'
-import { isUsableCertificate } from './usable-certificate.ts'
+import type { RouteTimes, Secret } from '../../src/api/swarm/objects.ts'
+import { usableCertificate } from './usable-certificate.ts'
+
+/** A leader of 0.1.0 sends none: the ids of the services decide then. */
+const NO_TIMES: RouteTimes = { sinceMs: 0, laterMs: {} }
 
 /** What the proxy of this host has to serve. */
 export interface IngressState extends HttpIngress {
+  /** The oldest first. */
   readonly backends: readonly IngressBackend[]
   /** Certificates with their chains and keys in PEM, by host name. */
   readonly certificates: ReadonlyMap<string, string>
@@ -15,7 +21,7 @@ export interface IngressState extends HttpIngress {
   readonly challenges: ReadonlyMap<string, string>
   /** The same on all nodes, so that a client with a sticky cookie meets its task through each of them. */
   readonly cookieKey: string
-  /** Texts of the secrets that this node has, by name. */
+  /** Texts of the secrets that this node has, by name in lower case. */
   readonly secrets: ReadonlyMap<string, string>
   /** What has an address on the ingress network, and so can decide about requests. */
   readonly services: readonly IngressService[]
@@ -38,7 +44,7 @@ export interface IngressService extends Pick<NetworkService, 'names' | 'group' |
 /** Results for the objects of earlier tables: with 1,000 services, reading all again takes half a second. */
 export class IngressCache {
   readonly #routes = new WeakMap<NetworkService, HttpRoutes | string>()
-  readonly #usable = new WeakMap<Secret, boolean>()
+  readonly #pems = new WeakMap<Secret, string | undefined>()
 
   /** A text says why the labels are invalid. */
   routesOf(service: NetworkService): HttpRoutes | string {
@@ -48,10 +54,11 @@ export class IngressCache {
     return read
   }
 
-  hasCertificate(secret: Secret): boolean {
-    const isUsable = this.#usable.get(secret) ?? isUsableCertificate(textOf(secret))
-    this.#usable.set(secret, isUsable)
-    return isUsable
+  /** Undefined if the secret has no certificate with its key. */
+  certificateIn(secret: Secret | undefined): string | undefined {
+    if (secret === undefined) return undefined
+    if (!this.#pems.has(secret)) this.#pems.set(secret, usableCertificate(savedText(secret.spec?.data)))
+    return this.#pems.get(secret)
   }
 }
 
@@ -61,51 +68,80 @@ export function ingressState(
   secrets: ReadonlyMap<string, Secret>,
   cache = new IngressCache(),
 ): IngressState {
-  const byName = new Map([...secrets.values()].map(secret => [secret.spec?.annotations?.name ?? '', secret]))
-  const texts = new Map([...byName].map(([name, secret]) => [name, textOf(secret)]))
-  const certificateIn = (name: string): string | undefined => {
-    const secret = byName.get(name)
-    return secret !== undefined && cache.hasCertificate(secret) ? texts.get(name) : undefined
-  }
-  const certificates = new Map<string, string>()
+  const byName = new Map(
+    [...secrets.values()].map(secret => [secret.spec?.annotations?.name.toLowerCase() ?? '', secret]),
+  )
   const faults: string[] = []
-  const challenges = new Map<string, string>()
-  for (const { certificate, spec } of secrets.values()) {
-    if (certificate === undefined) continue
-    const pem = texts.get(spec?.annotations?.name ?? '') ?? ''
-    if (pem !== '') certificates.set(certificate.host, pem)
-    if (certificate.challenge !== undefined) challenges.set(certificate.host, certificate.challenge)
-  }
-  const backends = table.services.flatMap(service => {
+  const claimants = table.services.flatMap((service): readonly Claimant[] => {
+    const { serviceId: id, name, routeTimes: times = NO_TIMES, takesRoutesFrom: takesFrom } = service
     const read = cache.routesOf(service)
-    if (typeof read === 'string') {
-      faults.push(`service ${service.name} has no routes: ${read}`)
-      return []
-    }
-    return read.routes.map((route): IngressBackend => {
-      const own = typeof route.tls === 'object' ? certificateIn(route.tls.secret) : undefined
-      if (own !== undefined) certificates.set(route.host, own)
-      else if (typeof route.tls === 'object')
-        faults.push(`${route.host} has no HTTPS: secret ${route.tls.secret} needs a certificate and its key in PEM`)
-      return { serviceId: service.serviceId, serviceName: service.name, route, addresses: addressesOf(service) }
-    })
+    if (typeof read !== 'string')
+      return [{ id, name, routes: read.routes, times, takesFrom, isReady: addressesOf(service).length > 0 }]
+    faults.push(`service ${name} has no routes: ${read}`)
+    return []
   })
+  const settled = settleRoutes(claimants)
+  for (const { name, routes } of claimants)
+    for (const route of routes) {
+      const reason = settled.lost.get(route) ?? settled.overruled.get(route)
+      if (reason !== undefined) faults.push(`service ${name}: ${reason}`)
+    }
+  const certificates = certificatesOf(claimants, settled, byName, cache, faults)
+  const addresses = new Map(table.services.map(service => [service.serviceId, addressesOf(service)]))
   return {
     ...(table.httpIngress ?? make('HttpIngress', {})),
-    backends,
+    backends: settled.served.map(({ service: { id, name }, route }) => ({
+      serviceId: id,
+      serviceName: name,
+      route,
+      addresses: addresses.get(id) ?? [],
+    })),
     certificates,
-    challenges,
+    challenges: new Map(
+      [...secrets.values()].flatMap(({ certificate }) =>
+        certificate?.challenge === undefined ? [] : [[certificate.host, certificate.challenge]],
+      ),
+    ),
     cookieKey: table.networkId,
-    secrets: texts,
+    secrets: new Map([...byName].map(([name, secret]) => [name, savedText(secret.spec?.data)])),
     services: table.services.map(service => ({ ...service, addresses: addressesOf(service) })),
-    faults,
+    faults: [...new Set(faults)],
   }
+}
+
+/** Those of the authority, but where the route that decides for a host names a secret. */
+function certificatesOf(
+  claimants: readonly Claimant[],
+  settled: Settlement,
+  secrets: ReadonlyMap<string, Secret>,
+  cache: IngressCache,
+  faults: string[],
+): ReadonlyMap<string, string> {
+  const certificates = new Map<string, string>()
+  for (const secret of secrets.values()) {
+    if (secret.certificate === undefined || (secret.spec?.data.length ?? 0) === 0) continue
+    const pem = cache.certificateIn(secret)
+    if (pem !== undefined) certificates.set(secret.certificate.host, pem)
+    else faults.push(lacksCertificate(secret.certificate.host, secret.spec?.annotations?.name ?? ''))
+  }
+  for (const route of claimants.flatMap(({ routes }) => routes)) {
+    const { host, tls } = route
+    const decider = settled.certificates.get(host)
+    // The certificate of the wildcard serves it.
+    if (decider !== undefined && decider.host !== host) certificates.delete(host)
+    else if (decider === route && typeof tls === 'object') {
+      const pem = cache.certificateIn(secrets.get(tls.secret.toLowerCase()))
+      if (pem !== undefined) certificates.set(host, pem)
+      else faults.push(lacksCertificate(host, tls.secret))
+    }
+  }
+  return certificates
+}
+
+function lacksCertificate(host: string, secret: string): string {
+  return `${host} has no HTTPS: secret ${secret} needs a certificate and its key in PEM`
 }
 
 function addressesOf({ backends, backends6 }: NetworkService): readonly string[] {
   return backends.length > 0 ? backends : backends6
-}
-
-function textOf({ spec }: Secret): string {
-  return Buffer.from(spec?.data ?? new Uint8Array()).toString()
 }

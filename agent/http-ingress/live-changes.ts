@@ -51,10 +51,15 @@ function mapCommands(path: string, old: string, text: string): readonly string[]
   return [
     ...[...after].flatMap(([key, value]) => {
       if (before.get(key) === value) return []
-      return [`${before.has(key) ? 'set' : 'add'} map ${path} ${key} ${value}`]
+      return [`${before.has(key) ? 'set' : 'add'} map ${path} ${word(key)} ${value}`]
     }),
-    ...[...before.keys()].filter(key => !after.has(key)).map(key => `del map ${path} ${key}`),
+    ...[...before.keys()].filter(key => !after.has(key)).map(key => `del map ${path} ${word(key)}`),
   ]
+}
+
+/** A path may have semicolons, which separate commands. */
+function word(text: string): string {
+  return text.replaceAll(/[\\; ]/g, '\\$&')
 }
 
 function entriesOf(map: string): ReadonlyMap<string, string> {

@@ -1,10 +1,10 @@
+import { htpasswdLines, readHtpasswd } from '../../src/api/swarm/http/htpasswd.ts'
 import type { HttpMiddlewares } from '../../src/api/swarm/http/http-route.ts'
-import { isCheckable } from '../../src/api/swarm/http/password-hash.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { answer, RETRY_LATER } from './answers.ts'
 import type { IngressState } from './ingress-state.ts'
 import { quoted } from './quote.ts'
-import { NO_REUSE, shortDigest, type SharedParts, type User } from './shared-parts.ts'
+import { NO_REUSE, shortDigest, type SharedParts } from './shared-parts.ts'
 
 /** Formats that crypt(3) checks. The C library knows neither that of `htpasswd -m` nor that of `-s`. */
 const CRYPT = /^\$(?:2[abxy]|[156])\$/
@@ -26,8 +26,8 @@ export function loginRules(
   { secrets }: IngressState,
   parts: SharedParts,
 ): readonly string[] {
-  const lines = 'users' in auth ? auth.users : secrets.get(auth.secret)?.split('\n')
-  const users = readUsers(lines ?? [])
+  const lines = 'users' in auth ? auth.users : htpasswdLines(secrets.get(auth.secret.toLowerCase()) ?? '')
+  const users = readHtpasswd(lines)
   if (users.length === 0)
     throw new ShoalError('failed-precondition', 'http-users-missing', 'no user of this route has a usable password')
   const list = shortDigest(JSON.stringify(users))
@@ -58,17 +58,6 @@ export function loginRules(
     // So that it is remembered while it is used.
     'http-request track-sc1 var(txn.login) table logins',
   ]
-}
-
-/** Lines of htpasswd that can be checked. The first of a name counts, as in Apache. */
-export function readUsers(lines: readonly string[]): readonly User[] {
-  const users = new Map<string, User>()
-  for (const line of lines.map(text => text.trim())) {
-    const colon = line.indexOf(':')
-    const [name, hash = ''] = [line.slice(0, colon), line.slice(colon + 1).split(':')[0]]
-    if (colon > 0 && !users.has(name) && isCheckable(hash)) users.set(name, { name, hash })
-  }
-  return [...users.values()]
 }
 
 /** The sections that check passwords, on a thread of their own. */

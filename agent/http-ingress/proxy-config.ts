@@ -2,19 +2,25 @@ import type { HttpRoute } from '../../src/api/swarm/http/http-route.ts'
 import { deciderSection } from './forward-auth.ts'
 import { frontends, type FrontendPaths } from './frontends.ts'
 import type { IngressState } from './ingress-state.ts'
+import { isLive } from './live-changes.ts'
 import { passwordChecks } from './logins.ts'
 import { TEXT as LUA_ACTIONS } from './actions.lua.js'
 import { CLOSED, middlewareRules } from './middleware-rules.ts'
+import { admit, certificateFile, type CertificateKind, type ProxyPart, type RefusalOf } from './proxy-parts.ts'
 import { serversOf, type ProxyServer, type ServerGroup } from './proxy-servers.ts'
 import { global, HTTP_DEFAULTS, serverLine, threadsFor } from './proxy-settings.ts'
-import { routeGroups, type RouteGroup } from './route-groups.ts'
+import type { RouteGroup } from './route-groups.ts'
 import { routeMaps } from './route-maps.ts'
-import { lines, SharedParts } from './shared-parts.ts'
+import { lines, SharedParts, shortDigest } from './shared-parts.ts'
 
 /** The files of a configuration, by name. */
 export interface ProxyFiles {
   /** Changes of these need a reload, others of `servers` go over the control socket. */
   readonly structure: Readonly<Record<string, string>>
+  /** Of all that only a reload changes. */
+  readonly digest: string
+  /** Routes and certificates, refused ones too. */
+  readonly parts: readonly ProxyPart[]
   readonly servers: ReadonlyMap<string, readonly ProxyServer[]>
   readonly files: Readonly<Record<string, string>>
   /** What cannot be served, and why: a text for each. */
@@ -35,17 +41,21 @@ interface Section extends ServerGroup {
 /**
  * Renders HAProxy's configuration: a pure function, so that nothing is reloaded when nothing changed.
  * @param before servers of the running configuration, whose places are kept
+ * @param refusalOf why a part must be left out
  */
 export function proxyFiles(
-  state: IngressState,
+  wanted: IngressState,
   paths: ProxyPaths,
   before: ReadonlyMap<string, readonly ProxyServer[]> = new Map(),
+  refusalOf: RefusalOf = () => undefined,
 ): ProxyFiles {
-  const groups = routeGroups(state.backends)
+  const { state, routes, faults, parts: all } = admit(wanted, backendRules, refusalOf)
+  const groups = routes.map(({ group }) => group)
+  const open = routes.flatMap(({ group, isOpen }) => (isOpen ? group : []))
   const parts = new SharedParts(paths.folder)
-  const faults = [...state.faults]
-  const backends = groups.map((group): Section => {
-    const rules = rulesOrClosed(group, state, parts, faults)
+  const backends = routes.map(({ group, isOpen }): Section => {
+    if (!isOpen) return { name: group.name, members: [], protocol: 'http', lines: [`backend ${group.name}`, ...CLOSED] }
+    const rules = backendRules(group, state, parts)
     return { ...group, protocol: group.route.protocol, lines: [`backend ${group.name}`, ...rules] }
   })
   const threads = threadsFor(parts.logins.size > 0)
@@ -57,7 +67,7 @@ export function proxyFiles(
   const sections = [...backends, ...deciders]
   const servers = new Map(sections.map(section => [section.name, serversOf(section, before.get(section.name))]))
   const head = [
-    ...global(paths, groups, threads.settings),
+    ...global(paths, open, threads.settings),
     ...frontends(state, paths, parts, { threads: threads.requests, defaults: HTTP_DEFAULTS }),
     ...checks,
   ]
@@ -74,44 +84,33 @@ export function proxyFiles(
     'actions.lua': LUA_ACTIONS,
     ...Object.fromEntries(parts.files),
     ...routeMaps(groups, state),
-    ...certificateFiles('certificates.list', '.pem', state.certificates, paths),
-    ...(state.tlsAlpn ? certificateFiles('challenges.list', '+challenge.pem', state.challenges, paths) : {}),
+    ...certificateFiles('certificates.list', 'certificates', state.certificates, paths),
+    ...(state.tlsAlpn ? certificateFiles('challenges.list', 'challenges', state.challenges, paths) : {}),
   }
+  const structure = { 'haproxy.cfg': config(({ name }, protocol) => `${name} ${protocol}`), ...others }
   return {
-    structure: { 'haproxy.cfg': config(({ name }, protocol) => `${name} ${protocol}`), ...others },
+    structure,
+    digest: shortDigest(JSON.stringify(Object.entries(structure).filter(([name]) => !isLive(name)))),
+    parts: all,
     servers,
     files: { 'haproxy.cfg': config(serverLine), ...others },
     faults,
   }
 }
 
-/** What protects a service must not be left out, so a route whose rules cannot be made is closed. */
-function rulesOrClosed(
-  group: RouteGroup,
-  state: IngressState,
-  parts: SharedParts,
-  faults: string[],
-): readonly string[] {
-  try {
-    return middlewareRules(group, state, parts)
-  } catch (error) {
-    faults.push(
-      `${group.serviceName}: ${group.key} is closed: ${error instanceof Error ? error.message : String(error)}`,
-    )
-    return CLOSED
-  }
+function backendRules(group: RouteGroup, state: IngressState, parts: SharedParts): readonly string[] {
+  return middlewareRules(group, state, parts)
 }
 
 /** A `crt-list`, and a file for each host. */
 function certificateFiles(
   list: string,
-  suffix: string,
+  kind: CertificateKind,
   certificates: IngressState['certificates'],
   { folder }: ProxyPaths,
 ): Readonly<Record<string, string>> {
-  const fileOf = (host: string): string => `${host.replace('*', '_')}${suffix}`
   return {
-    [list]: lines([...certificates.keys()].map(host => `${folder}/${fileOf(host)} ${host}`).sort()),
-    ...Object.fromEntries([...certificates].map(([host, pem]) => [fileOf(host), pem])),
+    [list]: lines([...certificates.keys()].map(host => `${folder}/${certificateFile(host, kind)} ${host}`).sort()),
+    ...Object.fromEntries([...certificates].map(([host, pem]) => [certificateFile(host, kind), pem])),
   }
 }

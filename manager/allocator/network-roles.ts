@@ -1,5 +1,6 @@
 import { hasHttpIngress } from '../../src/api/swarm/http/ingress-settings.ts'
 import { isRouted } from '../../src/api/swarm/http/read-http-routes.ts'
+import { isHidden } from '../../src/api/swarm/http/traefik-exposure.ts'
 import type { Cluster, Network, Service } from '../../src/api/swarm/objects.ts'
 import type { IpamConfig, NetworkAttachmentConfig, ServiceSpec } from '../../src/api/swarm/specs.ts'
 
@@ -30,8 +31,9 @@ export function networksOf(spec: ServiceSpec | undefined): readonly NetworkAttac
  */
 export function usesIngress(service: Service, cluster: Cluster | undefined): boolean {
   const { endpoint, annotations } = service.spec ?? {}
+  const labels = annotations?.labels ?? {}
   return (
     endpoint?.ports.some(port => port.publishMode === 'ingress') === true ||
-    (hasHttpIngress(cluster) && isRouted(annotations?.labels ?? {}))
+    (hasHttpIngress(cluster) && isRouted(labels) && !isHidden(labels, cluster))
   )
 }

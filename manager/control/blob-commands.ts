@@ -1,5 +1,6 @@
 import { make } from '../../src/api/codec/codec.ts'
 import type { UpdateObjectRequest } from '../../src/api/swarm/control.ts'
+import { secretsOf } from '../../src/api/swarm/http/route-parts.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { Secret, Service } from '../../src/api/swarm/objects.ts'
 import type { ConfigSpec, SecretSpec } from '../../src/api/swarm/specs.ts'
@@ -82,9 +83,8 @@ function servesWith(service: Service, name: string, hosts: readonly string[]): b
   return new ServiceRoutes()
     .of(service)
     .some(
-      ({ host, tls, middlewares: { auth } }) =>
-        (tls === 'auto' && hosts.includes(host)) ||
-        (typeof tls === 'object' && tls.secret === name) ||
-        (auth !== undefined && 'secret' in auth && auth.secret === name),
+      route =>
+        (route.tls === 'auto' && hosts.includes(route.host)) ||
+        secretsOf(route).some(secret => secret.toLowerCase() === name.toLowerCase()),
     )
 }

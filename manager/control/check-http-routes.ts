@@ -1,9 +1,14 @@
-import { hasHttpIngress, HTTP_INGRESS, targetPorts } from '../../src/api/swarm/http/ingress-settings.ts'
-import { isRouted, readHttpRoutes } from '../../src/api/swarm/http/read-http-routes.ts'
-import { findRouteConflict } from '../../src/api/swarm/http/route-conflicts.ts'
-import type { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
-import { orReason } from '../../src/api/swarm/label-values.ts'
-import type { Service } from '../../src/api/swarm/objects.ts'
+import { make } from '../../src/api/codec/codec.ts'
+import { supports, versionNeeded, withVersions } from '../../src/api/swarm/capability.ts'
+import type { HttpRoutes } from '../../src/api/swarm/http/http-route.ts'
+import { hasHttpIngress, HTTP_INGRESS, isIngressNode } from '../../src/api/swarm/http/ingress-settings.ts'
+import { isRouted } from '../../src/api/swarm/http/read-http-routes.ts'
+import { routeConflicts, TAKES_ROUTES_FROM, takesFromLabel } from '../../src/api/swarm/http/route-conflicts.ts'
+import { secretsOf } from '../../src/api/swarm/http/route-parts.ts'
+import { NOT_YET_MS, ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
+import { settleRoutes, type Claimant } from '../../src/api/swarm/http/settle-routes.ts'
+import { EXPOSED_BY_DEFAULT, isExposedByDefault, isHidden } from '../../src/api/swarm/http/traefik-exposure.ts'
+import type { Cluster, Service } from '../../src/api/swarm/objects.ts'
 import type { ClusterSpec, ServiceSpec } from '../../src/api/swarm/specs.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import type { StoreView } from '../store/object-store.ts'
@@ -11,6 +16,9 @@ import { ownCertificateFault } from './check-own-certificates.ts'
 
 /** Ports that belong to the HTTP ingress on every node. */
 const OWN_PORTS = [80, 443]
+
+/** Services by id, as they will be at the end of a stack's deployment. */
+export type PlannedServices = ReadonlyMap<string, Service>
 
 /**
  * Checks a service's labels with routes of the HTTP ingress.
@@ -22,11 +30,23 @@ export function checkHttpRoutes(
   spec: ServiceSpec,
   routes: ServiceRoutes,
   before: Service | undefined,
+  planned: PlannedServices = new Map(),
 ): void {
-  const reason = fault(view, spec, routes, before?.id)
-  if (reason === undefined) return
-  if (before?.spec !== undefined && reason === fault(view, before.spec, routes, before.id)) return
-  throw invalidSpec(reason)
+  const service =
+    before === undefined
+      ? { ...make('Service', {}), spec }
+      : routes.withTimes({ ...before, spec }, before, view.cluster(), NOT_YET_MS)
+  const found = [...faults(view, service, routes, planned), ...unsupported(view, spec, routes)]
+  if (found.length === 0) return
+  const known = new Set([
+    ...(before === undefined ? [] : faults(view, before, routes, new Map())),
+    // Those of the previous spec too, so that a rollback can return to it.
+    ...[before?.spec, before?.previousSpec].flatMap(each =>
+      each === undefined ? [] : unsupported(view, each, routes),
+    ),
+  ])
+  const reason = found.find(each => !known.has(each))
+  if (reason !== undefined) throw invalidSpec(reason)
 }
 
 /** @throws ShoalError `invalid-spec` when the HTTP ingress is turned on, but a service has one of its ports */
@@ -34,53 +54,100 @@ export function checkIngressPorts(view: StoreView, spec: ClusterSpec): void {
   const { labels } = spec.annotations ?? {}
   if (labels?.[HTTP_INGRESS] !== 'true' || hasHttpIngress(view.cluster())) return
   for (const service of view.list('service')) {
-    const reason = portFault(service.spec)
+    const [reason] = portFaults(service.spec)
     if (reason !== undefined) throw invalidSpec(`service ${service.spec?.annotations?.name ?? ''}: ${reason}`)
   }
 }
 
-function fault(
+/**
+ * Checks a change of the cluster that serves the routers without `traefik.enable`, which nothing has checked so far.
+ * @throws ShoalError `invalid-spec` when one of them has a route or a certificate of a service that is served
+ */
+export function checkExposure(view: StoreView, next: Cluster): void {
+  const cluster = view.cluster()
+  if (!hasHttpIngress(cluster) || !hasHttpIngress(next) || isExposedByDefault(cluster) || !isExposedByDefault(next))
+    return
+  const routes = new ServiceRoutes()
+  const served = view.list('service').map(service => routes.claimant(service, cluster))
+  for (const service of view.list('service')) {
+    if (!isHidden(service.spec?.annotations?.labels ?? {}, cluster)) continue
+    const own = { ...routes.claimant(service, next), times: { sinceMs: NOT_YET_MS, laterMs: {} } }
+    const [reason] = conflicts(own, served)
+    if (reason !== undefined)
+      throw invalidSpec(
+        `${EXPOSED_BY_DEFAULT} would serve service ${own.name}, unless it gets traefik.enable=false: ${reason}`,
+      )
+  }
+}
+
+function faults(view: StoreView, service: Service, known: ServiceRoutes, planned: PlannedServices): readonly string[] {
+  const { spec } = service
+  if (spec === undefined) return []
+  const cluster = view.cluster()
+  if (!hasHttpIngress(cluster))
+    // Labels of Traefik may be for a Traefik that runs in the cluster.
+    return Object.keys(spec.annotations?.labels ?? {}).some(name => /^shoal\.http(\.|$)/.test(name))
+      ? ['the labels shoal.http need the HTTP ingress: turn it on with "shoal swarm update --http-ingress true"']
+      : []
+  const read = servedRoutes(view, spec, known)
+  if (read === undefined) return portFaults(spec)
+  if (typeof read === 'string') return [read, ...portFaults(spec)]
+  const others = view
+    .list('service')
+    .filter(({ id }) => id !== service.id)
+    .map(other => known.claimant(planned.get(other.id) ?? other, cluster))
+  const missing = [...new Set(read.routes.flatMap(secretsOf))].filter(name => !view.findByName('secret', name))
+  const isOnHost = [...(spec.task?.networks ?? []), ...spec.networks].some(({ target }) => target === 'host')
+  return [
+    ...portFaults(spec),
+    ...missing.map(name => `secret ${name} does not exist, which a label for HTTP names`),
+    ...(isOnHost ? ['a service on the host network cannot have HTTP routes; give it a network of the cluster'] : []),
+    ...[ownCertificateFault(view, read.routes) ?? []].flat(),
+    ...conflicts(known.claimant(service, cluster), others),
+    ...tooNew(view, [...read.newer, ...(takesFromLabel(spec.annotations?.labels ?? {}) ? [TAKES_ROUTES_FROM] : [])]),
+  ]
+}
+
+/** Undefined if the ingress does not read the service's labels. */
+export function servedRoutes(
   view: StoreView,
   spec: ServiceSpec,
   known: ServiceRoutes,
-  serviceId: string | undefined,
-): string | undefined {
+): HttpRoutes | string | undefined {
+  const cluster = view.cluster()
   const labels = spec.annotations?.labels ?? {}
-  if (!hasHttpIngress(view.cluster()))
-    // Labels of Traefik may be for a Traefik that runs in the cluster.
-    return Object.keys(labels).some(name => /^shoal\.http(\.|$)/.test(name))
-      ? 'the labels shoal.http need the HTTP ingress: turn it on with "shoal swarm update --http-ingress true"'
-      : undefined
-  if (!isRouted(labels)) return portFault(spec)
-  const read = orReason(() => readHttpRoutes(labels, { ports: targetPorts(spec) }))
-  if (typeof read === 'string') return read
-  const others = view
-    .list('service')
-    .filter(({ id }) => id !== serviceId)
-    .map(other => ({ name: other.spec?.annotations?.name ?? '', routes: known.of(other) }))
-  const secrets = read.routes.flatMap(({ tls, middlewares: { auth } }) => [
-    ...(typeof tls === 'object' ? [tls.secret] : []),
-    ...(auth !== undefined && 'secret' in auth ? [auth.secret] : []),
-  ])
-  const missing = secrets.find(name => view.findByName('secret', name) === undefined)
-  const isOnHost = [...(spec.task?.networks ?? []), ...spec.networks].some(({ target }) => target === 'host')
-  return (
-    portFault(spec) ??
-    (missing === undefined ? undefined : `secret ${missing} does not exist, which a label for HTTP names`) ??
-    (isOnHost
-      ? 'a service on the host network cannot have HTTP routes; give it a network of the cluster'
-      : undefined) ??
-    ownCertificateFault(view, read.routes) ??
-    findRouteConflict(read.routes, others)
-  )
+  return hasHttpIngress(cluster) && isRouted(labels) && !isHidden(labels, cluster) ? known.read(spec) : undefined
 }
 
-function portFault(spec: ServiceSpec | undefined): string | undefined {
-  const taken = spec?.endpoint?.ports.find(
-    ({ protocol, publishedPort }) => protocol === 'tcp' && OWN_PORTS.includes(publishedPort),
-  )
-  return taken === undefined
-    ? undefined
-    : `port ${taken.publishedPort} belongs to the HTTP ingress; give the service a host name with the label ` +
-        'shoal.http instead, or publish another port'
+function conflicts(own: Claimant, others: readonly Claimant[]): readonly string[] {
+  const { overruled } = settleRoutes([own, ...others])
+  return [...routeConflicts(own, others), ...own.routes.flatMap(route => overruled.get(route) ?? [])]
+}
+
+function unsupported(view: StoreView, spec: ServiceSpec, known: ServiceRoutes): readonly string[] {
+  const read = servedRoutes(view, spec, known)
+  return typeof read === 'object' ? read.unsupported.map(({ text }) => text) : []
+}
+
+/** An older node would drop all routes of the service or ignore the label, and so would an older leader. */
+function tooNew(view: StoreView, labels: readonly string[]): readonly string[] {
+  if (labels.length === 0) return []
+  const cluster = view.cluster()
+  const older = view
+    .list('node')
+    .filter(node => node.description !== undefined && !supports(node, 'http-labels'))
+    .filter(node => node.role === 'manager' || isIngressNode(cluster, node))
+  if (older.length === 0) return []
+  const needed = `${versionNeeded('http-labels')} on the managers and on the nodes of the HTTP ingress`
+  return labels.map(label => `label ${label} needs ${needed}; upgrade ${withVersions(older)}`)
+}
+
+function portFaults(spec: ServiceSpec | undefined): readonly string[] {
+  return (spec?.endpoint?.ports ?? [])
+    .filter(({ protocol, publishedPort }) => protocol === 'tcp' && OWN_PORTS.includes(publishedPort))
+    .map(
+      ({ publishedPort }) =>
+        `port ${publishedPort} belongs to the HTTP ingress; give the service a host name with the label ` +
+        'shoal.http instead, or publish another port',
+    )
 }

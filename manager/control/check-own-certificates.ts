@@ -21,7 +21,7 @@ export function ownCertificateFault(view: StoreView, routes: readonly HttpRoute[
 export function checkNewCertificate(view: StoreView, secretName: string): void {
   const routes = new ServiceRoutes()
   for (const service of view.list('service')) {
-    const hosts = hostsOfSecrets(routes.of(service)).get(secretName)
+    const hosts = hostsOfSecrets(routes.of(service)).get(secretName.toLowerCase())
     const fault = hosts === undefined ? undefined : faultOf(view.findByName('secret', secretName)?.spec, hosts)
     if (fault !== undefined)
       throw invalidSpec(`service ${service.spec?.annotations?.name ?? ''} has this secret as its certificate: ${fault}`)
@@ -36,6 +36,9 @@ function faultOf(spec: SecretSpec | undefined, hosts: readonly string[]): string
 function hostsOfSecrets(routes: readonly HttpRoute[]): ReadonlyMap<string, readonly string[]> {
   const found = new Map<string, string[]>()
   for (const { host, tls } of routes)
-    if (typeof tls === 'object') found.set(tls.secret, [...(found.get(tls.secret) ?? []), host])
+    if (typeof tls === 'object') {
+      const name = tls.secret.toLowerCase()
+      found.set(name, [...(found.get(name) ?? []), host])
+    }
   return found
 }

@@ -1,11 +1,12 @@
 import type { UpdateObjectRequest } from '../../src/api/swarm/control.ts'
 import { nodeCertExpiryMsOf } from '../../src/api/swarm/defaults.ts'
+import { keepExposure } from '../../src/api/swarm/http/traefik-exposure.ts'
 import type { Cluster, RootCa } from '../../src/api/swarm/objects.ts'
 import type { ClusterSpec } from '../../src/api/swarm/specs.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { validateClusterSpec } from '../../src/api/swarm/validate-cluster-spec.ts'
 import type { StoreTx } from '../store/object-store.ts'
-import { checkIngressPorts } from './check-http-routes.ts'
+import { checkExposure, checkIngressPorts } from './check-http-routes.ts'
 import { findObject } from '../store/find-object.ts'
 import type { RootPlan } from './plan-root.ts'
 
@@ -29,10 +30,12 @@ export function updateCluster(
   plan: RootPlan | undefined,
 ): void {
   const cluster = findObject(tx, 'cluster', request.id)
-  const spec = request.spec?.cluster ?? cluster.spec
-  if (spec === undefined) throw invalidSpec('the update has no cluster spec')
-  validate(spec, cluster)
+  const asked = request.spec?.cluster ?? cluster.spec
+  if (asked === undefined) throw invalidSpec('the update has no cluster spec')
+  validate(asked, cluster)
+  const spec = keepExposure(cluster, asked)
   checkIngressPorts(tx, spec)
+  checkExposure(tx, { ...cluster, spec })
   const rootCa = plan?.rootCa ?? cluster.rootCa
   tx.update('cluster', {
     ...cluster,

@@ -110,7 +110,10 @@ export class ControlService {
       return { kind: kindOf(spec), id }
     }, signal)
     const object = this.#stored(kind, id)
-    return { object, warnings: object.service === undefined ? [] : serviceWarnings(store.view(), object.service) }
+    return {
+      object,
+      warnings: object.service === undefined ? [] : serviceWarnings(store.view(), object.service, this.#routes),
+    }
   }
 
   async update(request: UpdateObjectRequest, signal: Cancellation): Promise<UpdateObjectResponse> {
@@ -119,7 +122,10 @@ export class ControlService {
     if (!isWritten) await this.#deps.confirmRead(signal)
     const object = this.#stored(request.kind, id)
     const changed = isWritten ? object.service : undefined
-    return { object, warnings: changed === undefined ? [] : serviceWarnings(this.#deps.store.view(), changed) }
+    return {
+      object,
+      warnings: changed === undefined ? [] : serviceWarnings(this.#deps.store.view(), changed, this.#routes),
+    }
   }
 
   async #update(
@@ -139,7 +145,7 @@ export class ControlService {
           const { id } = findObject(tx, 'service', request.id)
           const known = sharingProblems(tx, id)
           isWritten = updateService(tx, request, nowMs, this.#routes)
-          if (!request.rollback) refuseWaitingForItself(tx, findObject(tx, 'service', id))
+          refuseWaitingForItself(tx, findObject(tx, 'service', id))
           refuseBadSharing(tx, id, known)
           return request.id
         }

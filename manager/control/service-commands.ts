@@ -12,16 +12,15 @@ import type { StoreTx } from '../store/object-store.ts'
 import { startScaling } from '../autoscale/scaled-service.ts'
 import { runIfForced, tendSchedule } from '../schedule/tend-schedule.ts'
 import { hasNewOrder } from '../start-order/dependencies.ts'
-import { checkService } from './check-service.ts'
-import { checkHttpRoutes } from './check-http-routes.ts'
+import type { PlannedServices } from './check-http-routes.ts'
+import { checkRollback, checkSpec } from './check-spec.ts'
 import { findObject } from '../store/find-object.ts'
-import { checkPowers, withHostSettings } from './host-settings.ts'
+import { withHostSettings } from './host-settings.ts'
 import { isScaledWhilePaused, pausedStatus } from './pause-update.ts'
-import { refuseImpossible } from './refuse-impossible.ts'
 
 /**
  * Creates a service. The control loops then make its tasks and allocate addresses and ports.
- * @throws see validateServiceSpec, checkService; `name-conflict`
+ * @throws see validateServiceSpec, checkSpec; `name-conflict`
  */
 export function createService(
   tx: StoreTx,
@@ -29,13 +28,11 @@ export function createService(
   asked: ServiceSpec,
   nowMs: number,
   routes = new ServiceRoutes(),
+  planned?: PlannedServices,
 ): void {
   const spec = withHostSettings(asked)
   validateServiceSpec(spec)
-  const checked = checkService(tx, spec, '')
-  refuseImpossible(checked)
-  checkHttpRoutes(tx, checked, routes, undefined)
-  checkPowers(tx, spec)
+  const checked = checkSpec(tx, spec, undefined, routes, planned)
   const name = spec.annotations?.name ?? ''
   if (tx.findByName('service', name) !== undefined) {
     throw new ShoalError(
@@ -64,10 +61,14 @@ export function updateService(
   request: UpdateObjectRequest,
   nowMs: number,
   routes = new ServiceRoutes(),
+  planned?: PlannedServices,
 ): boolean {
   const service = findObject(tx, 'service', request.id)
   if (request.pauseUpdate !== undefined) return pauseUpdate(tx, service, request, nowMs)
-  const changed = request.rollback ? rolledBack(service, nowMs) : replaced(tx, service, request, routes)
+  const respecified = request.rollback
+    ? rolledBack(tx, service, nowMs, routes)
+    : replaced(tx, service, request, routes, planned)
+  const changed = routes.withTimes(respecified, service, tx.cluster(), nowMs)
   // Write with the version that the user read: the store refuses it if it is outdated.
   const tended = tendSchedule(tx, withNextIteration(changed, nowMs), nowMs)
   const next: Service = {
@@ -103,6 +104,7 @@ function withoutNotes(service: Service): Partial<Service> {
     previousSpec: _previousSpec,
     previousSpecVersion: _previousSpecVersion,
     updateStatus: _updateStatus,
+    routeTimes: _routeTimes,
     ...rest
   } = service
   return rest
@@ -112,17 +114,20 @@ export function removeService(tx: StoreTx, ref: string): void {
   tx.remove('service', findObject(tx, 'service', ref).id)
 }
 
-function replaced(tx: StoreTx, service: Service, request: UpdateObjectRequest, routes: ServiceRoutes): Service {
+function replaced(
+  tx: StoreTx,
+  service: Service,
+  request: UpdateObjectRequest,
+  routes: ServiceRoutes,
+  planned: PlannedServices | undefined,
+): Service {
   const asked = request.spec?.service
   if (asked === undefined) throw new ShoalError('invalid-argument', 'invalid-spec', 'the update has no service spec')
   const known = keepRegistryAuth(asked, service, request.registryAuthFrom)
   const spec = withHostSettings(known, service.spec)
   validateServiceSpec(spec)
   checkUnchangeable(service, spec)
-  const checked = checkService(tx, spec, service.id)
-  refuseImpossible(checked, service.spec)
-  checkHttpRoutes(tx, checked, routes, service)
-  checkPowers(tx, spec, service.spec)
+  const checked = checkSpec(tx, spec, service, routes, planned)
   if (isScaledWhilePaused(service, checked)) return { ...service, spec: checked }
   const { updateStatus: _cancelled, ...rest } = service
   return {
@@ -134,7 +139,7 @@ function replaced(tx: StoreTx, service: Service, request: UpdateObjectRequest, r
   }
 }
 
-function rolledBack(service: Service, nowMs: number): Service {
+function rolledBack(tx: StoreTx, service: Service, nowMs: number, routes: ServiceRoutes): Service {
   const { spec, previousSpec } = service
   if (previousSpec === undefined) {
     throw new ShoalError(
@@ -143,6 +148,7 @@ function rolledBack(service: Service, nowMs: number): Service {
       `service ${service.id} does not have a previous spec`,
     )
   }
+  checkRollback(tx, service, routes)
   return {
     ...service,
     spec: previousSpec,

@@ -1,5 +1,6 @@
 import { make } from '../../src/api/codec/codec.ts'
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
+import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { orReason } from '../../src/api/swarm/label-values.ts'
 import { misplacedLabels, misplacedText } from '../../src/api/swarm/misplaced-labels.ts'
 import type { Service, Volume } from '../../src/api/swarm/objects.ts'
@@ -9,15 +10,17 @@ import { isPerSlot } from '../../src/api/swarm/volume/sticky-mounts.ts'
 import { FOLLOW_LABEL, SINGLE_WRITER_LABEL } from '../../src/api/swarm/volume/volume-labels.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { compareClaims, hostOfVolume } from '../store/volume-records.ts'
+import { httpWarnings } from './http-warnings.ts'
 import { mayCollide, volumeUses, type VolumeUse } from './volume-sharing.ts'
 
 /** What a new or changed service will do that its author may not expect, without what its previous spec did too. */
-export function serviceWarnings(view: StoreView, service: Service): readonly string[] {
+export function serviceWarnings(view: StoreView, service: Service, routes = new ServiceRoutes()): readonly string[] {
   const { previousSpec } = service
   const before = previousSpec === undefined ? undefined : { ...service, spec: previousSpec }
   const known = before === undefined ? [] : warningsOf(view, before)
   const warnings = warningsOf(view, service).filter(warning => !known.includes(warning))
-  return [...new Set([...warnings, ...(before === undefined ? [] : changedMounts(view, before, service))])]
+  const mounts = before === undefined ? [] : changedMounts(view, before, service)
+  return [...new Set([...warnings, ...mounts, ...httpWarnings(view, service, routes)])]
 }
 
 function warningsOf(view: StoreView, service: Service): readonly string[] {

@@ -51,7 +51,12 @@ export function volumeUses(view: StoreView, service: Service): readonly (readonl
  */
 export function sharingProblems(view: StoreView, serviceId: string, leftBehind: readonly string[] = []): string[] {
   const service = view.get('service', serviceId)
-  return (service === undefined ? [] : volumeUses(view, service)).flatMap(([use, others]) => [
+  return service === undefined ? [] : sharingProblemsOf(view, service, leftBehind)
+}
+
+/** The same for a version of a service that is not stored. */
+export function sharingProblemsOf(view: StoreView, service: Service, leftBehind: readonly string[] = []): string[] {
+  return volumeUses(view, service).flatMap(([use, others]) => [
     ...singleWriterProblems(use, others),
     ...others.flatMap(other => twinProblem(use, other, leftBehind.includes(other.service.id)) ?? []),
     ...others.flatMap(other => settingsProblem(view, use, other) ?? []),

@@ -1,5 +1,5 @@
 import type { NetworkEndpoint, NetworkNode, NetworkService, NetworkTable } from '../../src/api/swarm/dispatcher.ts'
-import type { Network, NetworkAttachment, Node, Service, Task } from '../../src/api/swarm/objects.ts'
+import type { Cluster, Network, NetworkAttachment, Node, Service, Task } from '../../src/api/swarm/objects.ts'
 import { readAffinityLabel } from '../../src/api/swarm/affinity.ts'
 import { hasHttpIngress, isIngressNode, proxySettings } from '../../src/api/swarm/http/ingress-settings.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
@@ -187,8 +187,8 @@ function servicesOf(
       ports: network.spec?.ingress === true ? ingressPorts(service) : [],
       hostIps: network.spec?.ingress === true ? ingressHostIps(service) : {},
       reaches: [],
-      httpLabels:
-        network.spec?.ingress === true && hasHttpIngress(view.cluster()) ? routingLabels(service, routes) : {},
+      httpLabels: {},
+      ...(network.spec?.ingress === true && routingOf(service, view.cluster(), routes)),
       ...(vip?.address6 === undefined ? {} : { virtualIp6: withoutMask(vip.address6) }),
       backends6: (backends.get(service.id) ?? []).flatMap(({ address6 }) => address6 ?? []),
       ...groupOf(service.spec?.annotations),
@@ -213,11 +213,16 @@ function ingressPorts(service: Service): NetworkService['ports'] {
   ]
 }
 
-/** The labels that the service's routes are read from; none if they are invalid. */
-function routingLabels(service: Service, routes: ServiceRoutes): Readonly<Record<string, string>> {
-  if (routes.of(service).length === 0) return {}
-  const labels = service.spec?.annotations?.labels ?? {}
-  return Object.fromEntries(Object.entries(labels).filter(([name]) => /^(shoal\.http|traefik)\b/i.test(name)))
+/** The labels that the service's routes are read from, and what decides between two services with the same route. */
+function routingOf(service: Service, cluster: Cluster | undefined, routes: ServiceRoutes): Partial<NetworkService> {
+  if (!hasHttpIngress(cluster) || routes.served(service, cluster).length === 0) return {}
+  const labels = Object.entries(service.spec?.annotations?.labels ?? {})
+  const { times, takesFrom } = routes.claimant(service, cluster)
+  return {
+    httpLabels: Object.fromEntries(labels.filter(([name]) => /^(shoal\.http|traefik)\b/i.test(name))),
+    routeTimes: times,
+    ...(takesFrom !== undefined && { takesRoutesFrom: takesFrom }),
+  }
 }
 
 /** Host addresses of the mesh ports that are not published on all addresses. */

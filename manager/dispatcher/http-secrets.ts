@@ -1,4 +1,5 @@
 import { hasHttpIngress, isIngressNode } from '../../src/api/swarm/http/ingress-settings.ts'
+import { secretsOf } from '../../src/api/swarm/http/route-parts.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { Secret } from '../../src/api/swarm/objects.ts'
 import type { StoreView } from '../store/object-store.ts'
@@ -17,13 +18,9 @@ export class HttpSecrets {
   }
 
   #find(view: StoreView): readonly Secret[] {
-    const routes = view.list('service').flatMap(service => this.#routes.of(service))
-    const names = new Set(
-      routes.flatMap(({ tls, middlewares: { auth } }) => [
-        ...(typeof tls === 'object' ? [tls.secret] : []),
-        ...(auth !== undefined && 'secret' in auth ? [auth.secret] : []),
-      ]),
-    )
+    const cluster = view.cluster()
+    const routes = view.list('service').flatMap(service => this.#routes.served(service, cluster))
+    const names = new Set(routes.flatMap(secretsOf).map(name => name.toLowerCase()))
     return [
       ...view.list('secret').filter(isServed),
       ...[...names].flatMap(name => view.findByName('secret', name) ?? []),

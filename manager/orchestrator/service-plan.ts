@@ -1,5 +1,7 @@
+import { orReason } from '../../src/api/swarm/label-values.ts'
 import type { Cluster, Node, Service, Task, TaskState } from '../../src/api/swarm/objects.ts'
 import { compareTaskStates } from '../../src/api/swarm/task-state.ts'
+import { checkRollback } from '../control/check-spec.ts'
 import type { StoreView, StoreWrite } from '../store/object-store.ts'
 import type { Decision } from '../store/reconciler.ts'
 import { StartOrder } from '../start-order/start-order.ts'
@@ -79,6 +81,11 @@ export class ServicePlan {
 
   slotData(): SlotData | undefined {
     return slotData(this.#view, this.#service)
+  }
+
+  /** Why the service cannot return to its previous spec; undefined if it can. */
+  rollbackFault(): string | undefined {
+    return orReason(() => checkRollback(this.#view, this.#service)) ?? undefined
   }
 
   has(kind: 'secret' | 'config', id: string): boolean {

@@ -1,5 +1,6 @@
 import type { EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
-import type { Task, UpdateState, UpdateStatus } from '../../src/api/swarm/objects.ts'
+import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
+import type { Service, Task, UpdateState, UpdateStatus } from '../../src/api/swarm/objects.ts'
 import { isTerminal, stateOf } from '../../src/api/swarm/task-state.ts'
 import type { ServicePlan } from './service-plan.ts'
 
@@ -56,7 +57,7 @@ export function complete(plan: ServicePlan, config: EffectiveUpdateConfig): void
 
 /**
  * Pauses or rolls back an update with too many failed tasks. A rollback is never rolled back, and without a previous
- * spec the update is paused.
+ * spec, or with one that an update would be refused for, the update is paused.
  */
 export function act(plan: ServicePlan, action: 'pause' | 'rollback', task: Task): void {
   const isRollback = plan.service.updateStatus?.state === 'rollback-started'
@@ -64,19 +65,23 @@ export function act(plan: ServicePlan, action: 'pause' | 'rollback', task: Task)
   if (isRollback) setState(plan, 'rollback-paused', `rollback paused ${because}`)
   else if (action === 'pause' || plan.service.previousSpec === undefined)
     setState(plan, 'paused', `update paused ${because}`)
-  else rollBack(plan, `update rolled back ${because}`)
+  else rollBack(plan, because)
 }
 
-function rollBack(plan: ServicePlan, message: string): void {
+function rollBack(plan: ServicePlan, because: string): void {
   const { previousSpec, previousSpecVersion, updateStatus, spec: _, ...rest } = plan.service
   if (previousSpec === undefined || updateStatus === undefined) return
-  plan.updateService({
+  const fault = plan.rollbackFault()
+  if (fault !== undefined) return setState(plan, 'paused', `update paused ${because}; ${fault}`)
+  const message = `update rolled back ${because}`
+  const service: Service = {
     ...rest,
     spec: previousSpec,
     specVersion: previousSpecVersion,
     previousSpecVersion: 0,
     updateStatus: { ...updateStatus, state: 'rollback-started', message, dirtySlotsTotal: 0, allReplacedAtMs: 0 },
-  })
+  }
+  plan.updateService(new ServiceRoutes().withTimes(service, plan.service, plan.cluster, plan.nowMs))
   plan.wakeAt(plan.nowMs)
 }
 

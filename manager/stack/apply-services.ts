@@ -6,6 +6,7 @@ import type { StackChange } from '../../src/api/swarm/stacks.ts'
 import { plainServiceSpec } from '../../src/api/swarm/plain-task-spec.ts'
 import { isJobMode, serviceMode } from '../../src/api/swarm/task-state.ts'
 import { ShoalError } from '../../src/base/errors.ts'
+import type { PlannedServices } from '../control/check-http-routes.ts'
 import { createService, updateService } from '../control/service-commands.ts'
 import { serviceWarnings } from '../control/service-warnings.ts'
 import { refuseBadSharing, sharingProblems } from '../control/volume-sharing.ts'
@@ -17,7 +18,8 @@ import { about, stackChange } from './stack-change.ts'
 import { askedSpec, nameOf } from './stack-objects.ts'
 
 /**
- * Creates and updates services after their networks, secrets and configs. Published ports can move between them.
+ * Creates and updates services after their networks, secrets and configs. Published ports and HTTP routes can move
+ * between them.
  * @param existing the stack's present services
  */
 export function applyServices(
@@ -36,13 +38,19 @@ export function applyServices(
   const leftBehind = existing.filter(service => !wanted.some(spec => ofSpec(spec) === service)).map(({ id }) => id)
   const known = existing.flatMap(({ id }) => sharingProblems(tx, id, leftBehind))
   const routes = new ServiceRoutes()
+  const planned = new Map<string, Service>()
+  for (const spec of wanted) {
+    const service = ofSpec(spec)
+    if (service !== undefined)
+      planned.set(service.id, routes.withTimes({ ...service, spec }, service, tx.cluster(), nowMs))
+  }
   const changes = wanted.map(spec => {
     const service = ofSpec(spec)
     const resolved = withNewestBlobs(tx, spec)
     return about(`service ${nameOf({ spec })}`, () =>
       service === undefined
-        ? createOne(tx, resolved, nextId(), { nowMs, routes })
-        : updateOne(tx, service, withForces(resolved, service), { nowMs, routes }),
+        ? createOne(tx, resolved, nextId(), { nowMs, routes, planned })
+        : updateOne(tx, service, withForces(resolved, service), { nowMs, routes, planned }),
     )
   })
   // Only now, since dependencies and volumes may pass from one service to another.
@@ -53,21 +61,22 @@ export function applyServices(
       refuseWaitingForItself(tx, service)
       refuseBadSharing(tx, service.id, known, leftBehind)
     })
-    return { ...change, problems: [...change.problems, ...serviceWarnings(tx, service)] }
+    return { ...change, problems: [...change.problems, ...serviceWarnings(tx, service, routes)] }
   })
 }
 
 interface Moment {
   readonly nowMs: number
   readonly routes: ServiceRoutes
+  readonly planned: PlannedServices
 }
 
-function createOne(tx: StoreTx, spec: ServiceSpec, id: string, { nowMs, routes }: Moment): StackChange {
-  createService(tx, id, spec, nowMs, routes)
+function createOne(tx: StoreTx, spec: ServiceSpec, id: string, { nowMs, routes, planned }: Moment): StackChange {
+  createService(tx, id, spec, nowMs, routes, planned)
   return stackChange({ kind: 'service', action: 'create', id, name: nameOf({ spec }), after: shownSpec(tx, id) })
 }
 
-function updateOne(tx: StoreTx, before: Service, spec: ServiceSpec, { nowMs, routes }: Moment): StackChange {
+function updateOne(tx: StoreTx, before: Service, spec: ServiceSpec, { nowMs, routes, planned }: Moment): StackChange {
   const { id } = before
   const name = nameOf(before)
   refuseOtherMode(before, spec)
@@ -81,7 +90,7 @@ function updateOne(tx: StoreTx, before: Service, spec: ServiceSpec, { nowMs, rou
     return stackChange({ kind: 'service', id, name })
   const version = tx.get('service', id)?.meta?.version ?? 0
   const request = make('UpdateObjectRequest', { kind: 'service', id, version, spec: { service: spec } })
-  updateService(tx, request, nowMs, routes)
+  updateService(tx, request, nowMs, routes, planned)
   const updated = tx.get('service', id)
   if (updated !== undefined)
     tx.update('service', {

@@ -1,4 +1,6 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
+import { createSecureContext } from 'node:tls'
+import { messageOf } from '../base/errors.ts'
 import { splitPemCertificates } from './pem.ts'
 
 const RSA_BITS_MIN = 2048
@@ -18,6 +20,8 @@ export function serverCertificateFault(pem: string, hosts: readonly string[]): s
     return `its RSA key is shorter than ${RSA_BITS_MIN} bits, which browsers refuse`
   if (!certificate.checkPrivateKey(key))
     return 'its key does not belong to its first certificate; the chain must follow the certificate'
+  const refusal = refusalOfOpenSsl(pem)
+  if (refusal !== undefined) return `OpenSSL refuses it or its chain: ${refusal}`
   const other = hosts.find(host => certificate.checkHost(host.replace('*', 'any'), { subject: 'never' }) === undefined)
   if (other === undefined) return undefined
   const names = certificate.subjectAltName?.replaceAll('DNS:', '') ?? 'no name'
@@ -31,6 +35,16 @@ export function serverCertificateValidity(
   const certificate = /^-----BEGIN [A-Z ]*PRIVATE KEY-----/m.test(pem) ? firstCertificate(pem) : undefined
   if (certificate === undefined) return undefined
   return { notBeforeMs: Date.parse(certificate.validFrom), notAfterMs: Date.parse(certificate.validTo) }
+}
+
+/** At Debian's security level, which excludes SHA-1 and short keys in the whole chain. */
+function refusalOfOpenSsl(pem: string): string | undefined {
+  try {
+    createSecureContext({ cert: splitPemCertificates(pem).join(''), key: pem, ciphers: 'DEFAULT:@SECLEVEL=2' })
+    return undefined
+  } catch (error) {
+    return messageOf(error).replace(/^error:.*::/, '')
+  }
 }
 
 function firstCertificate(pem: string): X509Certificate | undefined {

@@ -26,7 +26,6 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
   ['manager/raft', ['src/base', 'src/api', 'manager/raft-ts']],
   ['manager/store', ['src/base', 'src/api']],
   ['manager/start-order', ['src/base', 'src/api', 'manager/store']],
-  ['manager/orchestrator', ['src/base', 'src/api', 'manager/store', 'manager/start-order']],
   ['manager/scheduler', ['src/base', 'src/api', 'manager/store']],
   ['manager/allocator', ['src/base', 'src/api', 'manager/store']],
   ['manager/dispatcher', ['src/base', 'src/api', 'manager/store']],
@@ -36,6 +35,7 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
     'manager/control',
     ['src/base', 'src/api', 'src/ca', 'manager/store', 'manager/schedule', 'manager/autoscale', 'manager/start-order'],
   ],
+  ['manager/orchestrator', ['src/base', 'src/api', 'manager/store', 'manager/start-order', 'manager/control']],
   [
     'manager/stack',
     [
@@ -134,6 +134,7 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
   [/^node:(assert|assert\/strict|util)$/, ['']],
   [/^node:crypto$/, ['src/system', 'src/ca', 'src/platform', 'agent', 'manager/stack', 'src/machine']],
   [/^node:(crypto|fs|fs\/promises|http|https|net|path|stream|zlib)$/, ['src/dashboard/gate']],
+  [/^node:tls$/, ['src/ca']],
   [/^node:module$/, ['src/platform/log']],
   [/^node:(v8|vm)$/, ['src/platform/processes']],
   [/^node:worker_threads$/, ['src/platform/storage', 'src/daemon']],

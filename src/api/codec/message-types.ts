@@ -295,6 +295,7 @@ import type {
   RestoreOrder,
   RootCa,
   RootRotation,
+  RouteTimes,
   ScheduleStatus,
   Secret,
   Service,
@@ -748,6 +749,7 @@ export interface MessageTypes {
   readonly ReturnResultResponse: ReturnResultResponse
   readonly RootCa: RootCa
   readonly RootRotation: RootRotation
+  readonly RouteTimes: RouteTimes
   readonly RowsMessage: RowsMessage
   readonly SaveStateRequest: SaveStateRequest
   readonly ScheduleStatus: ScheduleStatus

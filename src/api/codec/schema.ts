@@ -3816,6 +3816,16 @@ export const SCHEMA = {
           "nameInGroup"
          ]
         },
+        "_routeTimes": {
+         "oneof": [
+          "routeTimes"
+         ]
+        },
+        "_takesRoutesFrom": {
+         "oneof": [
+          "takesRoutesFrom"
+         ]
+        },
         "_clientAffinity": {
          "oneof": [
           "clientAffinity"
@@ -3890,6 +3900,20 @@ export const SCHEMA = {
          "keyType": "string",
          "type": "string",
          "id": 60
+        },
+        "routeTimes": {
+         "type": "RouteTimes",
+         "id": 61,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "takesRoutesFrom": {
+         "type": "string",
+         "id": 62,
+         "options": {
+          "proto3_optional": true
+         }
         },
         "clientAffinity": {
          "type": "bool",
@@ -5002,6 +5026,11 @@ export const SCHEMA = {
           "followedUntilMs"
          ]
         },
+        "_routeTimes": {
+         "oneof": [
+          "routeTimes"
+         ]
+        },
         "_hasStickyVolumes": {
          "oneof": [
           "hasStickyVolumes"
@@ -5060,12 +5089,32 @@ export const SCHEMA = {
           "proto3_optional": true
          }
         },
+        "routeTimes": {
+         "type": "RouteTimes",
+         "id": 13,
+         "options": {
+          "proto3_optional": true
+         }
+        },
         "hasStickyVolumes": {
          "type": "bool",
          "id": 120,
          "options": {
           "proto3_optional": true
          }
+        }
+       }
+      },
+      "RouteTimes": {
+       "fields": {
+        "sinceMs": {
+         "type": "int64",
+         "id": 1
+        },
+        "laterMs": {
+         "keyType": "string",
+         "type": "int64",
+         "id": 2
         }
        }
       },

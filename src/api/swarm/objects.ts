@@ -226,8 +226,19 @@ export interface Service {
   readonly autoscale?: AutoscaleStatus
   /** the service was restarted for updates of its dependencies up to this time; absent: never */
   readonly followedUntilMs?: number
+  /** absent: no update has noted them */
+  readonly routeTimes?: RouteTimes
   /** default of shoal.volume.follow; absent: created before version 0.1.0 */
   readonly hasStickyVolumes?: boolean
+}
+
+/**
+ * Since when a service has its HTTP routes and certificates. Of two services with the same, the earlier one keeps it.
+ */
+export interface RouteTimes {
+  readonly sinceMs: number
+  /** those that it got later, by the keys of src/api/swarm/http/route-times.ts */
+  readonly laterMs: Readonly<Record<string, number>>
 }
 
 /** Numbers as in swarmkit. A task's state only moves forward; see docs/architecture/task-lifecycle.md. */

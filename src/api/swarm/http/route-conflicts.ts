@@ -1,34 +1,56 @@
+import type { Labels } from '../label-values.ts'
 import type { HttpRoute } from './http-route.ts'
-import { normalPath } from './normal-path.ts'
+import { routeKey } from './route-times.ts'
+
+/** Service label: the name of a service whose routes this one may have too, and serves while it has a ready task. */
+export const TAKES_ROUTES_FROM = 'shoal.takes-routes-from'
 
 /** A service with its routes. */
 export interface RoutedService {
   readonly name: string
   readonly routes: readonly HttpRoute[]
+  /** Value of TAKES_ROUTES_FROM. */
+  readonly takesFrom?: string | undefined
+}
+
+export function takesFromLabel(labels: Labels): string | undefined {
+  return labels[TAKES_ROUTES_FROM]?.trim() || undefined
+}
+
+export function takesOver({ takesFrom }: RoutedService, other: RoutedService): boolean {
+  return takesFrom?.toLowerCase() === other.name.toLowerCase()
 }
 
 /**
- * Finds the first route whose host and path another service has already. Services share one when both have weights.
+ * Finds the first route whose host and path another service has already.
  * @returns a text that names the other service and says what to do
  */
 export function findRouteConflict(routes: readonly HttpRoute[], others: Iterable<RoutedService>): string | undefined {
-  const own = new Map(routes.map(route => [keyOf(route), route]))
-  for (const { name, routes: taken } of others)
-    for (const other of taken) {
-      const route = own.get(keyOf(other))
-      if (route === undefined || (hasWeight(route) && hasWeight(other))) continue
-      return (
-        `service ${name} has the route ${route.host}${route.path} already; choose another host or path, or let both ` +
-        'services share it with the label shoal.http.weight'
-      )
-    }
-  return undefined
+  return routeConflicts({ name: '', routes }, others)[0]
 }
 
-function keyOf({ host, path, exact = false }: HttpRoute): string {
-  return `${exact ? '=' : ''}${host}${normalPath(path)}`
+/** A text for each route that another service has too. That is allowed if both have weights, or one takes over. */
+export function routeConflicts(service: RoutedService, others: Iterable<RoutedService>): readonly string[] {
+  const own = new Map(service.routes.map(route => [routeKey(route), route]))
+  return [...others].flatMap(other => {
+    if (takesOver(service, other) !== takesOver(other, service)) return []
+    return other.routes.flatMap(taken => {
+      const route = own.get(routeKey(taken))
+      if (route === undefined || canShare(route, taken)) return []
+      return takesOver(other, service)
+        ? `service ${other.name} takes ${route.host}${route.path} from this one; to take it back, remove ${other.name}`
+        : conflictText(route, other.name)
+    })
+  })
 }
 
-function hasWeight({ middlewares }: HttpRoute): boolean {
-  return middlewares.weight !== undefined
+export function canShare(route: HttpRoute, other: HttpRoute): boolean {
+  return route.middlewares.weight !== undefined && other.middlewares.weight !== undefined
+}
+
+export function conflictText({ host, path }: HttpRoute, holder: string): string {
+  return (
+    `service ${holder} has the route ${host}${path} already; choose another host or path, take it over with the ` +
+    `label ${TAKES_ROUTES_FROM}, or let both services share it with the label shoal.http.weight`
+  )
 }

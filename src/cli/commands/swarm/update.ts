@@ -1,5 +1,6 @@
 import { ENCRYPTED_NETWORKS, IMMUTABLE_SECRETS, KEYS_RENEWED } from '../../../api/swarm/defaults.ts'
 import { ALLOWED_POWERS, HOST_POWERS } from '../../../api/swarm/host/host-powers.ts'
+import { EXPOSED_BY_DEFAULT } from '../../../api/swarm/http/traefik-exposure.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { texts, toggle } from '../../command/flag.ts'
@@ -13,6 +14,7 @@ import { printUnlockKey } from '../../swarm/unlock-key.ts'
 const LABELS = {
   'immutable-secrets': IMMUTABLE_SECRETS,
   'encrypted-networks': ENCRYPTED_NETWORKS,
+  'http-exposed-by-default': EXPOSED_BY_DEFAULT,
 } as const
 
 export const SWARM_UPDATE = command({
@@ -24,6 +26,9 @@ export const SWARM_UPDATE = command({
     allow: texts(`Host access that services may request: ${HOST_POWERS.join(', ')}, or none`),
     autolock: toggle('Require the unlock key to restart a manager (autolock): true or false', { takesWord: true }),
     'encrypted-networks': toggle('Encrypt all new overlay networks: true or false', {
+      takesWord: true,
+    }),
+    'http-exposed-by-default': toggle("Serve Traefik's routers of services without traefik.enable: true or false", {
       takesWord: true,
     }),
     'immutable-secrets': toggle('Refuse to update the data of secrets and configs, as Docker does: true or false', {

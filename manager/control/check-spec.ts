@@ -1,0 +1,52 @@
+import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
+import type { Service } from '../../src/api/swarm/objects.ts'
+import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
+import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
+import { ShoalError } from '../../src/base/errors.ts'
+import { refuseWaitingForItself } from '../start-order/dependencies.ts'
+import type { StoreView } from '../store/object-store.ts'
+import { checkHttpRoutes, type PlannedServices } from './check-http-routes.ts'
+import { checkService } from './check-service.ts'
+import { checkPowers } from './host-settings.ts'
+import { refuseImpossible } from './refuse-impossible.ts'
+import { sharingProblemsOf } from './volume-sharing.ts'
+
+/**
+ * Checks a spec that a service is to get, in whatever way, against the cluster.
+ * @param before the present version of the service
+ * @returns the spec with every network given by id
+ * @throws see checkService, refuseImpossible, checkHttpRoutes, checkPowers
+ */
+export function checkSpec(
+  view: StoreView,
+  spec: ServiceSpec,
+  before: Service | undefined,
+  routes: ServiceRoutes,
+  planned?: PlannedServices,
+): ServiceSpec {
+  const checked = checkService(view, spec, before?.id ?? '')
+  refuseImpossible(checked, before?.spec)
+  checkHttpRoutes(view, checked, routes, before, planned)
+  checkPowers(view, spec, before?.spec)
+  return checked
+}
+
+/**
+ * Checks a service's previous spec like an update: what it names may be gone by now, or belong to another service.
+ * @throws the errors of an update
+ */
+export function checkRollback(view: StoreView, service: Service, routes = new ServiceRoutes()): void {
+  const { spec, previousSpec } = service
+  if (previousSpec === undefined) return
+  const back = { ...service, spec: previousSpec, previousSpec: spec }
+  try {
+    checkSpec(view, previousSpec, service, routes)
+    refuseWaitingForItself(view, back)
+    const known = sharingProblemsOf(view, service)
+    const problem = sharingProblemsOf(view, back).find(each => !known.includes(each))
+    if (problem !== undefined) throw invalidSpec(problem)
+  } catch (cause) {
+    if (!(cause instanceof ShoalError)) throw cause
+    throw new ShoalError(cause.kind, cause.code, `cannot roll back to the previous spec: ${cause.message}`, { cause })
+  }
+}

@@ -1,0 +1,68 @@
+import { supports, withVersions } from '../../src/api/swarm/capability.ts'
+import { htpasswdLines, readHtpasswd, savedText, unusableLines } from '../../src/api/swarm/http/htpasswd.ts'
+import { hasHttpIngress } from '../../src/api/swarm/http/ingress-settings.ts'
+import { TAKES_ROUTES_FROM } from '../../src/api/swarm/http/route-conflicts.ts'
+import { userSecretsOf } from '../../src/api/swarm/http/route-parts.ts'
+import type { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
+import { settleRoutes } from '../../src/api/swarm/http/settle-routes.ts'
+import { exposureNote, isHidden } from '../../src/api/swarm/http/traefik-exposure.ts'
+import type { Labels } from '../../src/api/swarm/label-values.ts'
+import type { Service } from '../../src/api/swarm/objects.ts'
+import type { StoreView } from '../store/object-store.ts'
+import { servedRoutes } from './check-http-routes.ts'
+
+const LINES_SHOWN = 5
+
+/** Where the HTTP ingress does not serve a stored service as its labels suggest. Told at every change. */
+export function httpWarnings(view: StoreView, service: Service, routes: ServiceRoutes): readonly string[] {
+  const { spec } = service
+  if (spec === undefined || !hasHttpIngress(view.cluster())) return []
+  const read = servedRoutes(view, spec, routes)
+  const exposure = exposureWarnings(view, spec.annotations?.labels ?? {})
+  if (typeof read !== 'object') return exposure
+  return [
+    ...exposure,
+    ...read.unsupported.map(({ text }) => text),
+    ...[...new Set(read.routes.flatMap(userSecretsOf))].flatMap(name => userWarnings(view, name)),
+    ...rivalWarnings(view, service, routes),
+  ]
+}
+
+function exposureWarnings(view: StoreView, labels: Labels): readonly string[] {
+  const note = exposureNote(labels, view.cluster())
+  if (note === undefined) return []
+  const older = view.list('node').filter(node => node.role === 'manager' && !supports(node, 'http-labels'))
+  const isAtRisk = older.length > 0 && isHidden(labels, view.cluster())
+  return [
+    `${note.message}; ${note.remedy}`,
+    ...(isAtRisk
+      ? [`without traefik.enable=false they are served while one of these leads: ${withVersions(older)}`]
+      : []),
+  ]
+}
+
+function userWarnings(view: StoreView, name: string): readonly string[] {
+  const lines = htpasswdLines(savedText(view.findByName('secret', name)?.spec?.data))
+  if (readHtpasswd(lines).length === 0) return [`secret ${name} has no user who can log in, so its routes answer 503`]
+  const numbers = unusableLines(lines)
+  if (numbers.length === 0) return []
+  const shown = `${numbers.slice(0, LINES_SHOWN).join(', ')}${numbers.length > LINES_SHOWN ? ' and more' : ''}`
+  return [`secret ${name}: nobody can log in by line ${shown}; write each user as htpasswd -nB NAME prints it`]
+}
+
+/** Routes and certificates that the service does not get, and services that do not get theirs because of it. */
+function rivalWarnings(view: StoreView, service: Service, routes: ServiceRoutes): readonly string[] {
+  const cluster = view.cluster()
+  const own = routes.claimant(service, cluster)
+  const others = view.list('service').flatMap(other => (other.id === own.id ? [] : routes.claimant(other, cluster)))
+  const { served, lost, certificates, overruled } = settleRoutes([own, ...others])
+  const isOwn = new Set<unknown>(own.routes)
+  const isAlone = own.takesFrom !== undefined && view.findByName('service', own.takesFrom) === undefined
+  return [
+    ...own.routes.flatMap(route => lost.get(route) ?? overruled.get(route) ?? []),
+    ...served
+      .filter(({ route }) => overruled.has(route) && isOwn.has(certificates.get(route.host)))
+      .map(({ service: { name }, route }) => `service ${name}: ${overruled.get(route) ?? ''}`),
+    ...(isAlone ? [`label ${TAKES_ROUTES_FROM} has no effect: no service is called ${own.takesFrom ?? ''}`] : []),
+  ]
+}
