@@ -12,13 +12,14 @@ export function expectProxyProtocol({ proxyProtocol }: IngressState, parts: Shar
 }
 
 /**
- * Rules that take the client's address from X-Forwarded-For of trusted proxies, and set `txn.tls` if the client used
- * HTTPS there. The header is read from the right, since clients can forge its beginning.
+ * Rules that take the client's address from X-Forwarded-For of trusted proxies, and set `txn.trusted`, and
+ * `txn.tls` if the client used HTTPS there. The header is read from the right, since clients can forge its beginning.
  */
 export function trustForwardedHeaders({ trustedProxies }: IngressState, parts: SharedParts): readonly string[] {
   if (trustedProxies.length === 0) return []
   const isTrusted = `{ ${CLIENT} -f ${parts.list('trusted', trustedProxies)} }`
   return [
+    `http-request set-var(txn.trusted) bool(true) if ${isTrusted}`,
     `http-request set-var(txn.tls) bool(true) if ${isTrusted} { req.hdr(x-forwarded-proto,-1) -m str -i https }`,
     ...Array.from({ length: HOPS_MAX }, (_, hop) => {
       const address = `req.hdr_ip(x-forwarded-for,-${hop + 1})`

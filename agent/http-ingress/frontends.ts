@@ -1,16 +1,22 @@
+import { limitsOrDefaults } from '../../src/api/swarm/http/proxy-limits.ts'
 import { CLIENT, LOG_REQUESTS } from './access-log.ts'
 import { challengeRules } from './acme-challenge.ts'
 import { answer, DETECT_BROWSER, TYPE_OF_ANSWER } from './answers.ts'
 import { expectProxyProtocol, trustForwardedHeaders } from './client-address.ts'
 import type { IngressState } from './ingress-state.ts'
-import { NORMALIZE_PATH, OTHER_READING } from './request-path.ts'
+import { NAME_ROUTE } from './relay.ts'
+import { routeByPath } from './request-path.ts'
+import { REFUSE_MALFORMED } from './request-syntax.ts'
 import { lookUp, PLAIN_ANSWERS } from './route-maps.ts'
 import type { SharedParts } from './shared-parts.ts'
+import { handOver, successorBackends, useSuccessor } from './successor.ts'
 import { HTTPS_SOCKET, tlsAlpnStage } from './tls-alpn.ts'
 
 /** Descriptors of the listening sockets that the keeper passes (agent/monitor/listen.c). */
 const HTTP_FD = 3
 const HTTPS_FD = 4
+/** For load balancers, which ask by a node's address. */
+const HEALTH_PATH = '/.well-known/shoal-health'
 
 export interface FrontendPaths {
   readonly folder: string
@@ -29,48 +35,63 @@ export function frontends(
   { threads, defaults }: { readonly threads: string; readonly defaults: readonly string[] },
 ): readonly string[] {
   const { tlsAlpn } = state
-  const certificates = `ssl strict-sni crt-list ${folder}/certificates.list alpn h2,http/1.1`
+  // Load balancers may send no SNI. They get the first certificate, and the Host header chooses the route.
+  const isStrict = state.trustedProxies.length + state.proxyProtocol.length === 0 || state.certificates.size === 0
+  const certificates = `ssl${isStrict ? ' strict-sni' : ''} crt-list ${folder}/certificates.list alpn h2,http/1.1`
   const listener = (address: string, options = ''): readonly string[] => [
-    `bind ${address} ${threads} ${options}`,
+    // Else the namespace's short limit for lost tasks would apply to clients.
+    `bind ${address} ${threads} tcp-ut ${limitsOrDefaults(state.limits).clientTimeoutMs}ms ${options}`,
     ...expectProxyProtocol(state, parts),
   ]
   const https = listen?.https ?? `fd@${HTTPS_FD}`
   const sections = [
     'frontend http',
     ...listener(listen?.http ?? `fd@${HTTP_FD}`),
+    ...handOver('http', parts, threads),
+    ...REFUSE_MALFORMED,
     ...trustForwardedHeaders(state, parts),
     ...challengeRules(state),
-    ...findBackend(folder, 'http'),
+    ...findBackend(folder, 'http', state),
     ...PLAIN_ANSWERS,
     ...useBackend('http', 80),
     'frontend https',
     ...(tlsAlpn
       ? [`bind ${parts.socket(HTTPS_SOCKET)} ${threads} accept-proxy ${certificates}`]
       : listener(https, certificates)),
+    ...handOver('https', parts, threads),
+    ...REFUSE_MALFORMED,
     ...trustForwardedHeaders(state, parts),
-    ...findBackend(folder, 'https'),
+    ...findBackend(folder, 'https', state),
     ...useBackend('https', 443),
   ].map(line => (/^(?:frontend| )/.test(line) ? line : `  ${line}`))
-  return [...(tlsAlpn ? tlsAlpnStage(listener(https), parts, threads) : []), ...defaults, ...sections]
+  return [
+    ...(tlsAlpn ? tlsAlpnStage(listener(https), parts, threads) : []),
+    ...defaults,
+    ...sections,
+    ...successorBackends(parts),
+  ]
 }
 
-/** Sets `txn.to` to the backend. A path that leads to another one when it is read otherwise is refused. */
-function findBackend(folder: string, protocol: 'http' | 'https'): readonly string[] {
-  const isOdd = '{ var(txn.other) -m found }'
+/** Sets `txn.to` to the backend. */
+function findBackend(folder: string, protocol: 'http' | 'https', { trustedProxies }: IngressState): readonly string[] {
+  const mayBeSecure = protocol === 'http' && trustedProxies.length > 0
   return [
     ...LOG_REQUESTS,
     DETECT_BROWSER,
-    ...NORMALIZE_PATH,
     'http-request set-var(txn.host) req.hdr(host),host_only,lower,rtrim(.)',
     // Else a part of the host could pass for a path.
     ...unknownHost('{ var(txn.host) -m sub / }'),
     'http-request set-var(txn.any) var(txn.host),regsub(^[^.]+,*)',
-    'http-request set-var(txn.path) path',
     'http-request set-var(txn.method) method',
-    ...lookUp('txn.to', 'txn.path', `${folder}/${protocol}`),
-    ...OTHER_READING,
-    ...lookUp('txn.also', 'txn.other', `${folder}/${protocol}`, isOdd),
-    `http-request deny status 400 if ${isOdd} !{ var(txn.also),strcmp(txn.to) eq 0 }`,
+    ...routeByPath((to, path, condition = '') =>
+      mayBeSecure
+        ? [
+            // A load balancer has ended TLS: a redirect to HTTPS would never end.
+            ...lookUp(to, path, `${folder}/https`, `${condition} { var(txn.tls) -m found }`),
+            ...lookUp(to, path, `${folder}/http`, `${condition} !{ var(${to}) -m found }`),
+          ]
+        : lookUp(to, path, `${folder}/${protocol}`, condition),
+    ),
   ]
 }
 
@@ -78,11 +99,15 @@ function unknownHost(condition: string): readonly string[] {
   return answer(404, 'No service has this address.', condition)
 }
 
-/** Headers by which a proxy tells of the client: what clients send themselves is replaced, as tasks trust them. */
+/** Headers by which a proxy tells of the client. Tasks trust them, so only a trusted proxy may send its own. */
 function useBackend(protocol: 'http' | 'https', port: number): readonly string[] {
+  const isUnknown = '!{ var(txn.to) -m found }'
+  const lacks = (header: string): string => `!{ req.fhdr(${header}) -m found }`
   return [
-    ...unknownHost('!{ var(txn.to) -m found }'),
-    "http-request del-header '^(x[-_]forwarded[-_].*|x[-_]real[-_]ip|forwarded)$' -m reg",
+    `http-request return status 200 content-type text/plain string "ok\\n" if ${isUnknown} { path ${HEALTH_PATH} }`,
+    ...unknownHost(isUnknown),
+    "http-request del-header '^(x[-_]forwarded[-_].*|x[-_]real[-_]ip|forwarded)$' -m reg unless { var(txn.trusted) -m found }",
+    "http-request del-header '^x(_forwarded.|-forwarded_|_real.ip$|-real_ip$)' -m reg if { var(txn.trusted) -m found }",
     // Within a connection that a task turns into HTTP/2, no request would be judged any more.
     'http-request del-header upgrade if { req.hdr(upgrade) -m sub -i h2c }',
     // It names headers that a next proxy would remove: those of this one, too.
@@ -90,18 +115,17 @@ function useBackend(protocol: 'http' | 'https', port: number): readonly string[]
     'http-request set-header Connection Upgrade if { req.hdr(upgrade) -m found }',
     `http-request set-header X-Forwarded-For %[${CLIENT}]`,
     `http-request set-header X-Real-Ip %[${CLIENT}]`,
-    `http-request set-header X-Forwarded-Proto ${protocol}`,
-    `http-request set-header X-Forwarded-Port ${port}`,
-    'http-request set-header X-Forwarded-Proto https if { var(txn.tls) -m found }',
-    'http-request set-header X-Forwarded-Port 443 if { var(txn.tls) -m found }',
-    'http-request set-header X-Forwarded-Host %[req.hdr(host)]',
     `http-request set-var(txn.scheme) str(${protocol})`,
     'http-request set-var(txn.scheme) str(https) if { var(txn.tls) -m found }',
-    // A task that ends without an answer may have done the work.
-    'http-request disable-l7-retry unless METH_GET',
+    'http-request set-header X-Forwarded-Proto %[var(txn.scheme)]',
+    `http-request set-header X-Forwarded-Port 443 if { var(txn.tls) -m found } ${lacks('x-forwarded-port')}`,
+    `http-request set-header X-Forwarded-Port ${port} if ${lacks('x-forwarded-port')}`,
+    `http-request set-header X-Forwarded-Host %[req.hdr(host)] if ${lacks('x-forwarded-host')}`,
     ...TYPE_OF_ANSWER,
-    // Of the connection to the task: clients would take it for that of theirs, which ends sooner.
+    // It describes the connection to the task, not the client's.
     'http-after-response del-header keep-alive',
+    NAME_ROUTE,
+    useSuccessor(protocol),
     'use_backend %[var(txn.to)]',
   ]
 }

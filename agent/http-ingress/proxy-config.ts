@@ -1,17 +1,21 @@
 import type { HttpRoute } from '../../src/api/swarm/http/http-route.ts'
+import { limitsOrDefaults } from '../../src/api/swarm/http/proxy-limits.ts'
 import { deciderSection } from './forward-auth.ts'
 import { frontends, type FrontendPaths } from './frontends.ts'
 import type { IngressState } from './ingress-state.ts'
 import { isLive } from './live-changes.ts'
 import { passwordChecks } from './logins.ts'
 import { TEXT as LUA_ACTIONS } from './actions.lua.js'
+import { TEXT as LUA_NO_ANSWER } from './no-answer.lua.js'
 import { CLOSED, middlewareRules } from './middleware-rules.ts'
 import { admit, certificateFile, type CertificateKind, type ProxyPart, type RefusalOf } from './proxy-parts.ts'
 import { serversOf, type ProxyServer, type ServerGroup } from './proxy-servers.ts'
-import { global, HTTP_DEFAULTS, serverLine, threadsFor } from './proxy-settings.ts'
+import { global, httpDefaults, serverLine, threadsFor } from './proxy-settings.ts'
+import { relayMap, relaySections } from './relay.ts'
 import type { RouteGroup } from './route-groups.ts'
 import { routeMaps } from './route-maps.ts'
 import { lines, SharedParts, shortDigest } from './shared-parts.ts'
+import { transportRules } from './transport-rules.ts'
 
 /** The files of a configuration, by name. */
 export interface ProxyFiles {
@@ -66,9 +70,11 @@ export function proxyFiles(
   const checks = passwordChecks(parts, threads.passwords)
   const sections = [...backends, ...deciders]
   const servers = new Map(sections.map(section => [section.name, serversOf(section, before.get(section.name))]))
+  const limits = limitsOrDefaults(state.limits)
   const head = [
-    ...global(paths, open, threads.settings),
-    ...frontends(state, paths, parts, { threads: threads.requests, defaults: HTTP_DEFAULTS }),
+    ...global(paths, open, threads.settings, limits),
+    ...frontends(state, paths, parts, { threads: threads.requests, defaults: httpDefaults(limits) }),
+    ...relaySections(parts, limits, threads.requests),
     ...checks,
   ]
   const config = (line: (server: ProxyServer, protocol: HttpRoute['protocol']) => string): string =>
@@ -82,6 +88,8 @@ export function proxyFiles(
     ])
   const others = {
     'actions.lua': LUA_ACTIONS,
+    'no-answer.lua': LUA_NO_ANSWER,
+    ...relayMap(servers),
     ...Object.fromEntries(parts.files),
     ...routeMaps(groups, state),
     ...certificateFiles('certificates.list', 'certificates', state.certificates, paths),
@@ -99,7 +107,7 @@ export function proxyFiles(
 }
 
 function backendRules(group: RouteGroup, state: IngressState, parts: SharedParts): readonly string[] {
-  return middlewareRules(group, state, parts)
+  return [...middlewareRules(group, state, parts), ...transportRules(group.route, parts)]
 }
 
 /** A `crt-list`, and a file for each host. */

@@ -1,26 +1,27 @@
 import { availableParallelism } from 'node:os'
+import type { HttpLimits } from '../../src/api/swarm/dispatcher.ts'
 import type { HttpRoute } from '../../src/api/swarm/http/http-route.ts'
 import { accessLog } from './access-log.ts'
 import { NO_TASK_ANSWER } from './answers.ts'
 import type { ProxyServer } from './proxy-servers.ts'
+import { ACCEPT_UTF8 } from './request-syntax.ts'
 import type { RouteGroup } from './route-groups.ts'
 
 /**
- * Idle connections of clients end before a task that left the balancer is stopped: after a reload the old process still
- * serves them, and knows only the old tasks.
- */
-const KEEP_ALIVE_MS = 1_500
-/**
- * A lost host neither refuses nor closes connections. Requests that it no longer acknowledges end after 3 s, and after
- * three vain attempts in a row a task gets none until it accepts connections again. Checks of others are rare: all
- * nodes make them. Idle connections end after some seconds, mostly before the task ends them: a POST could meet that.
+ * A lost host neither refuses nor closes connections. After one vain attempt a task gets no requests until it accepts
+ * connections again. Checks of others are rare: all nodes make them. Idle connections end after some seconds, mostly
+ * before the task ends them: a POST could meet that.
  */
 const LOSS =
-  'pool-purge-delay 1s tcp-ut 3s check inter 5m downinter 1s rise 1 observe layer4 error-limit 3 on-error mark-down'
+  'pool-purge-delay 1s check no-check-ssl inter 5m downinter 1s rise 1 observe layer4 error-limit 1 on-error mark-down'
+/** Attempts to connect: enough to pass the tasks of a lost host and get to the relay. */
+const CONNECT_RETRIES = 15
+const HEADER_LINES_MAX = 1_000
+/** HAProxy's own bookkeeping in a buffer, for usual numbers of lines. */
+const LINE_OVERHEAD_BYTES = 1_024
 /** HAProxy has no more. */
 const THREADS_MAX = 64
-/** Room for the headers of a request, and for those that rules add to it. */
-const REQUEST_BYTES = 16_384
+/** Room for the headers that rules add to a request. */
 const REWRITE_BYTES = 4_096
 
 interface Threads {
@@ -44,6 +45,7 @@ export function global(
   { controlSocket, folder }: { readonly controlSocket: string; readonly folder: string },
   groups: readonly RouteGroup[],
   threads: readonly string[],
+  limits: HttpLimits,
 ): readonly string[] {
   const rewriteBytes = REWRITE_BYTES + Math.max(0, ...groups.map(headerBytes))
   return [
@@ -55,25 +57,27 @@ export function global(
     '  tune.ssl.default-dh-param 2048',
     `  tune.maxrewrite ${rewriteBytes}`,
     // HAProxy takes at most half of a buffer for rewriting.
-    `  tune.bufsize ${rewriteBytes + Math.max(REQUEST_BYTES, rewriteBytes)}`,
+    `  tune.bufsize ${rewriteBytes + Math.max(limits.headerBytes + LINE_OVERHEAD_BYTES, rewriteBytes)}`,
+    `  tune.http.maxhdr ${HEADER_LINES_MAX}`,
     // A client sends no more in one round trip: the default of 64 KiB makes uploads slow over long ways.
     '  tune.h2.initial-window-size 1048576',
-    '  hard-stop-after 1h',
+    `  hard-stop-after ${limits.drainTimeoutMs}ms`,
     '  expose-experimental-directives',
     ...threads,
     `  lua-load-per-thread ${folder}/actions.lua`,
+    `  lua-load-per-thread ${folder}/no-answer.lua`,
     ...accessLog(),
   ]
 }
 
-export const HTTP_DEFAULTS: readonly string[] = [
+export const httpDefaults = (limits: HttpLimits): readonly string[] => [
   'defaults',
   '  mode http',
   '  option redispatch 1',
   '  option idle-close-on-response',
   // Else each part of a stream waits 200 ms for more.
   '  option http-no-delay',
-  '  retries 3',
+  `  retries ${CONNECT_RETRIES}`,
   '  retry-on conn-failure empty-response',
   // Notices a lost host that had already got the request.
   '  option srvtcpka',
@@ -81,11 +85,14 @@ export const HTTP_DEFAULTS: readonly string[] = [
   '  srvtcpka-intvl 1s',
   '  srvtcpka-cnt 3',
   '  timeout connect 1s',
-  '  timeout client 60s',
-  '  timeout server 10m',
-  '  timeout tunnel 24h',
-  '  timeout http-request 30s',
-  `  timeout http-keep-alive ${KEEP_ALIVE_MS}ms`,
+  `  timeout client ${limits.clientTimeoutMs}ms`,
+  // Routes have their own.
+  '  timeout server 1m',
+  `  timeout http-request ${limits.headerTimeoutMs}ms`,
+  // Browsers open connections ahead, and would show the 408 of an unused one.
+  '  option http-ignore-probes',
+  ...ACCEPT_UTF8.map(line => `  ${line}`),
+  `  timeout http-keep-alive ${limits.keepAliveMs}ms`,
   `  ${NO_TASK_ANSWER}`,
 ]
 
@@ -98,8 +105,12 @@ function headerBytes({ route: { middlewares } }: RouteGroup): number {
 }
 
 export function serverLine({ name, address, port, weight }: ProxyServer, protocol: HttpRoute['protocol']): string {
-  const options = { http: '', h2c: ' proto h2', https: ' ssl verify none alpn h2,http/1.1' }[protocol]
+  const options = protocolOptions(protocol)
   return address === ''
     ? `${name} 127.0.0.1:1${options} ${LOSS} disabled`
     : `${name} ${address.includes(':') ? `[${address}]` : address}:${port}${options} weight ${weight} ${LOSS}`
+}
+
+export function protocolOptions(protocol: HttpRoute['protocol']): string {
+  return { http: '', h2c: ' proto h2', https: ' ssl verify none alpn h2,http/1.1 sni var(txn.sni)' }[protocol]
 }

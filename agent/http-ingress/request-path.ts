@@ -1,21 +1,61 @@
-/**
- * One spelling for each path, or `/%61dmin` would not meet the route of `/admin` and what protects it. Tasks get the
- * path as it was judged here. `normalPath` does the same for paths of labels.
- */
-export const NORMALIZE_PATH: readonly string[] = [
-  'percent-decode-unreserved',
-  'percent-to-uppercase',
-  'path-merge-slashes',
-  'path-strip-dot',
-  'path-strip-dotdot full',
-].map(normalizer => `http-request normalize-uri ${normalizer}`)
+/** Other URLs have one spelling. */
+const HAS_SPELLINGS = String.raw`{ path -m reg '//|/\.|[^\w.~!$&()*+,;=:@/-]' } || { query -m sub % }`
+const IS_RESPELLED = '{ var(txn.sent) -m found }'
+const HAS_DOT_SEGMENT = String.raw`{ var(txn.sent) -m reg -i '/(\.|%2e){1,2}(/|$)' }`
+/** Escapes UTF-8 and the other characters that labels have only as escapes. */
+const ESCAPE = "url_enc,regsub('%(?=[89A-F]|22|3[CE]|5[BDE]|60|7[BCD])',%25,g),url_dec"
+/** Decodes the characters that labels may have as they are, and the backslash. */
+const DECODE = "regsub('%(?!2[146-9A-CF]|3[ABD]|40|5C)',%25,g),url_dec"
+
+/** Rules that set a variable to the backend for the path in another. */
+type LookUp = (to: string, path: string, condition?: string) => readonly string[]
 
 /**
- * Sets `txn.other` to the path as a program reads it that decodes everything, takes backslashes for slashes and drops
- * parameters: `/x%2Fy` can be one name or two. Without such characters there is one reading.
+ * Sets `txn.to` to the backend of the normalized path, `txn.path`, or `/%61dmin` would miss the route of `/admin` and
+ * what protects it. `normalPath` does the same for paths of labels.
  */
-export const OTHER_READING: readonly string[] = [
-  String.raw`http-request set-var(txn.other) 'path,url_dec,regsub(\\\\,/,g),regsub(;[^/]*,,g),regsub(//+,/,g)' ` +
-    String.raw`if { path -m reg '[%;\\]' }`,
-  String.raw`http-request deny status 400 if { var(txn.other) -m reg '(^|/)\.\.?(/|$)' }`,
+export function routeByPath(lookUp: LookUp): readonly string[] {
+  return [...NORMALIZE, ...lookUp('txn.to', 'txn.path'), ...refuseOtherReading(lookUp), ...restoreSpelling(lookUp)]
+}
+
+const NORMALIZE: readonly string[] = [
+  `http-request set-var(txn.sent) path if ${HAS_SPELLINGS}`,
+  `http-request set-var(txn.query) "pathq,regsub('^[^?]*',)" if ${IS_RESPELLED}`,
+  // These change the query too. With a condition, HAProxy 2.6 skips them.
+  'http-request normalize-uri percent-decode-unreserved',
+  'http-request normalize-uri percent-to-uppercase',
+  ...['path-merge-slashes', 'path-strip-dot', 'path-strip-dotdot full'].map(
+    normalizer => `http-request normalize-uri ${normalizer} if ${IS_RESPELLED}`,
+  ),
+  'http-request set-var(txn.path) path',
+  `http-request set-var(txn.path) "path,${ESCAPE}" if ${IS_RESPELLED}`,
 ]
+
+/**
+ * Some programs decode a path before they split it, take backslashes for slashes and drop parameters: `/x%2Fy` can be
+ * one name or two. A path that has another route when it is read like that is refused.
+ */
+function refuseOtherReading(lookUp: LookUp): readonly string[] {
+  const isOdd = '{ var(txn.other) -m found }'
+  return [
+    String.raw`http-request set-var(txn.other) "var(txn.path),${DECODE},"` +
+      String.raw`'regsub(\\\\,/,g),regsub(;[^/]*,,g),regsub(//+,/,g)' if { var(txn.path) -m reg '[%;\\]' }`,
+    String.raw`http-request deny status 400 if { var(txn.other) -m reg '(^|/)\.\.?(/|$)' }`,
+    ...lookUp('txn.also', 'txn.other', isOdd),
+    `http-request deny status 400 if ${isOdd} { var(txn.also) -m found } !{ var(txn.also),strcmp(txn.to) eq 0 }`,
+    `http-request deny status 400 if ${isOdd} !{ var(txn.also) -m found } { var(txn.to) -m found }`,
+  ]
+}
+
+/**
+ * Signatures cover the path and query as they were sent, so tasks get those. They get the normalized path only where
+ * one that takes it literally would serve what belongs to another route.
+ */
+function restoreSpelling(lookUp: LookUp): readonly string[] {
+  return [
+    ...lookUp('txn.literal', 'txn.sent', IS_RESPELLED),
+    `http-request set-var(txn.sent) var(txn.path) if ${IS_RESPELLED} ${HAS_DOT_SEGMENT}`,
+    `http-request set-var(txn.sent) var(txn.path) if ${IS_RESPELLED} !{ var(txn.literal),strcmp(txn.to) eq 0 }`,
+    `http-request set-uri %[var(txn.sent)]%[var(txn.query)] if ${IS_RESPELLED}`,
+  ]
+}

@@ -10,6 +10,10 @@ export interface HttpModel {
   readonly redirect?: string
   readonly www?: string
   readonly protocol?: string
+  readonly timeout?: string
+  readonly 'websocket-timeout'?: string
+  readonly retry?: string
+  readonly 'server-name'?: string
   readonly sticky?: string
   readonly weight?: string
   readonly auth?: string

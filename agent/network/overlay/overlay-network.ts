@@ -38,6 +38,9 @@ const SANDBOX_SYSCTLS = {
   'ipv4/conf/all/promote_secondaries': '1',
   'ipv4/conf/all/send_redirects': '0',
   'ipv4/conf/default/send_redirects': '0',
+  // For the HTTP ingress: data that a lost task does not acknowledge fails after 3 s. TCP_USER_TIMEOUT would also cut
+  // off a busy task that acknowledges but does not read.
+  'ipv4/tcp_retries2': '3',
 }
 
 /** Expected kernel state of a network. */

@@ -216,6 +216,7 @@ import type {
   HeartbeatRequest,
   HeartbeatResponse,
   HttpIngress,
+  HttpLimits,
   NetworkChanges,
   NetworkEncryption,
   NetworkEndpoint,
@@ -606,6 +607,7 @@ export interface MessageTypes {
   readonly HostSettings: HostSettings
   readonly HttpCertificate: HttpCertificate
   readonly HttpIngress: HttpIngress
+  readonly HttpLimits: HttpLimits
   readonly ImageCatalog: ImageCatalog
   readonly ImageHolder: ImageHolder
   readonly ImagesChanged: ImagesChanged

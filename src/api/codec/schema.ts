@@ -3604,6 +3604,13 @@ export const SCHEMA = {
        }
       },
       "HttpIngress": {
+       "oneofs": {
+        "_limits": {
+         "oneof": [
+          "limits"
+         ]
+        }
+       },
        "fields": {
         "acmeThumbprint": {
          "type": "string",
@@ -3622,6 +3629,41 @@ export const SCHEMA = {
          "rule": "repeated",
          "type": "string",
          "id": 4
+        },
+        "limits": {
+         "type": "HttpLimits",
+         "id": 5,
+         "options": {
+          "proto3_optional": true
+         }
+        }
+       }
+      },
+      "HttpLimits": {
+       "fields": {
+        "keepAliveMs": {
+         "type": "uint32",
+         "id": 1
+        },
+        "headerTimeoutMs": {
+         "type": "uint32",
+         "id": 2
+        },
+        "clientTimeoutMs": {
+         "type": "uint32",
+         "id": 3
+        },
+        "connectTimeoutMs": {
+         "type": "uint32",
+         "id": 4
+        },
+        "drainTimeoutMs": {
+         "type": "uint32",
+         "id": 5
+        },
+        "headerBytes": {
+         "type": "uint32",
+         "id": 6
         }
        }
       },

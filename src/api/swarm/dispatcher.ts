@@ -192,6 +192,18 @@ export interface HttpIngress {
   readonly trustedProxies: readonly string[]
   /** subnets whose connections begin with a PROXY protocol header */
   readonly proxyProtocol: readonly string[]
+  /** absent: the defaults */
+  readonly limits?: HttpLimits
+}
+
+/** Timeouts and sizes that HAProxy has once for all routes. 0: the default. */
+export interface HttpLimits {
+  readonly keepAliveMs: number
+  readonly headerTimeoutMs: number
+  readonly clientTimeoutMs: number
+  readonly connectTimeoutMs: number
+  readonly drainTimeoutMs: number
+  readonly headerBytes: number
 }
 
 /** The revision that the changes apply to, which was sent on the same stream, and the entries removed since. */

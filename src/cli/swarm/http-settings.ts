@@ -7,6 +7,7 @@ import {
   PROXY_PROTOCOL,
   TRUSTED_PROXIES,
 } from '../../api/swarm/http/ingress-settings.ts'
+import { LIMIT_LABELS } from '../../api/swarm/http/proxy-limits.ts'
 import { text, toggle, type FlagValues } from '../command/flag.ts'
 import { badUsage } from '../command/parse.ts'
 
@@ -37,6 +38,18 @@ export const HTTP_FLAGS = {
   'http-proxy-protocol': text('Load balancers that send a PROXY protocol header, separated by commas', {
     value: 'subnets',
   }),
+  'http-keep-alive': text('How long idle client connections stay open (default 3m)', { value: 'duration' }),
+  'http-header-timeout': text('Time for a client to send the headers of a request (default 1m)', { value: 'duration' }),
+  'http-client-timeout': text('How long a client may stall in an upload or download (default 1h)', {
+    value: 'duration',
+  }),
+  'http-connect-timeout': text('How long a request waits when no task accepts connections (default 30s)', {
+    value: 'duration',
+  }),
+  'http-drain-timeout': text('How long WebSockets and streams outlive a reload of the proxy (default 24d)', {
+    value: 'duration',
+  }),
+  'http-header-size': text('Largest headers of a request or response, with the URL (default 64k)', { value: 'size' }),
 }
 
 /** Flags whose values are stored as they are; the managers check them. */
@@ -46,6 +59,12 @@ const PLAIN_LABELS = [
   ['http-nodes', HTTP_NODES],
   ['http-trusted-proxies', TRUSTED_PROXIES],
   ['http-proxy-protocol', PROXY_PROTOCOL],
+  ['http-keep-alive', LIMIT_LABELS.keepAliveMs],
+  ['http-header-timeout', LIMIT_LABELS.headerTimeoutMs],
+  ['http-client-timeout', LIMIT_LABELS.clientTimeoutMs],
+  ['http-connect-timeout', LIMIT_LABELS.connectTimeoutMs],
+  ['http-drain-timeout', LIMIT_LABELS.drainTimeoutMs],
+  ['http-header-size', LIMIT_LABELS.headerBytes],
 ] as const
 
 /** Cluster labels for the flags that were given. */

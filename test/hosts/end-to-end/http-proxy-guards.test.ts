@@ -76,7 +76,7 @@ test('a path is protected in every spelling that a task could take for it', asyn
   for (const path of refused) assert.equal(await proxy.statusOf(`http://paths.test${path}`), 403, path)
   const doubtful = ['/%2Fadmin', '/x%2f..%2fadmin', '/%5Cadmin', '/\\admin', '/;x/admin', '/x/..%5cadmin', '/..;/admin']
   for (const path of doubtful) assert.equal(await proxy.statusOf(`http://paths.test${path}`), 400, path)
-  assert.equal((await proxy.received('http://paths.test/group%2fproject;v=1')).url, '/group%2Fproject;v=1')
+  assert.equal((await proxy.received('http://paths.test/group%2fproject;v=1')).url, '/group%2fproject;v=1')
   assert.equal(await proxy.statusOf('http://paths.test/admin/open%2Fx'), 403)
 })
 

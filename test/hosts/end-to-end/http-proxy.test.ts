@@ -68,7 +68,7 @@ test('prefixes of the path are removed and added', async () => {
 
 test('names with and without www lead to each other', async () => {
   const target = async (url: string): Promise<unknown> => (await proxy.fetch(url)).headers.location
-  assert.equal(await target('http://add.test/a//b?c=d'), 'http://www.add.test/a/b?c=d')
+  assert.equal(await target('http://add.test/a//b?c=d'), 'http://www.add.test/a//b?c=d')
   assert.equal(await target('http://www.drop.test/'), 'http://drop.test/')
 })
 
@@ -190,7 +190,7 @@ test('requests are in the log, without their queries, and in the figures of thei
       client: '127.0.0.1',
       method: 'GET',
       host: 'log.test',
-      path: '/"a"',
+      path: '/%22a%22',
       status: 200,
       bytes: 0,
       ms: 0,

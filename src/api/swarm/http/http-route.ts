@@ -17,6 +17,19 @@ export interface HttpRoute {
   /** Redirect plain HTTP to HTTPS as soon as there is a certificate. */
   readonly redirect: boolean
   readonly middlewares: HttpMiddlewares
+  readonly transport?: HttpTransport
+}
+
+/** Settings of the connection to a task. Absent: the default. */
+export interface HttpTransport {
+  /** How long a task may neither read nor send. */
+  readonly timeoutMs?: number
+  /** How long a WebSocket may be silent. */
+  readonly tunnelTimeoutMs?: number
+  /** Whether a GET without an answer is sent once more. */
+  readonly retry?: boolean
+  /** SNI for `https`, instead of the request's host. */
+  readonly serverName?: string
 }
 
 /** `auto`: from the cluster's certificate authority; `off`: plain HTTP only; else the certificate in a secret. */

@@ -1,8 +1,9 @@
 import type { HttpIngress } from '../dispatcher.ts'
-import type { Labels } from '../label-values.ts'
+import { orReason, type Labels } from '../label-values.ts'
 import type { Cluster, Node } from '../objects.ts'
 import type { ServiceSpec } from '../specs.ts'
 import { badValue, listOf, readAddresses } from './http-values.ts'
+import { LIMIT_LABELS, readLimits } from './proxy-limits.ts'
 
 /** Cluster labels of the HTTP ingress, set by `shoal swarm update`. */
 export const HTTP_INGRESS = 'shoal.http.ingress'
@@ -21,6 +22,7 @@ export const PROXY_PROTOCOL = 'shoal.http.proxy-protocol'
 export const CLUSTER_LABELS: readonly string[] = [
   ...[HTTP_INGRESS, ACME_DIRECTORY, ACME_EMAIL, ACME_CHALLENGE],
   ...[HTTP_NODES, TRUSTED_PROXIES, PROXY_PROTOCOL],
+  ...Object.values(LIMIT_LABELS),
 ]
 
 export function hasHttpIngress(cluster: Cluster | undefined): boolean {
@@ -41,7 +43,10 @@ export function isIngressNode(cluster: Cluster | undefined, node: Node | undefin
 
 /** The settings that the proxies of nodes need. */
 export function proxySettings(cluster: Cluster | undefined): HttpIngress {
+  // A manager of 0.1.0 stores such labels unchecked.
+  const limits = orReason(() => readLimits(cluster?.spec?.annotations?.labels ?? {}))
   return {
+    ...(typeof limits === 'string' ? {} : { limits }),
     acmeThumbprint: cluster?.acmeThumbprint ?? '',
     tlsAlpn: usesTlsAlpn(cluster),
     trustedProxies: listOf(settingOf(cluster, TRUSTED_PROXIES)),
@@ -51,6 +56,7 @@ export function proxySettings(cluster: Cluster | undefined): HttpIngress {
 
 /** An empty label is an absent one. @throws ShoalError `invalid-spec` */
 export function validateIngressLabels(labels: Labels = {}): void {
+  readLimits(labels)
   for (const [name, value] of Object.entries(labels)) {
     if (value === '') continue
     if (name === TRUSTED_PROXIES || name === PROXY_PROTOCOL) readAddresses({ name, value })

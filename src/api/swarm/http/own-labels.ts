@@ -14,6 +14,7 @@ import {
 } from './http-values.ts'
 import { readChoice, readOwnMiddlewares, readPaths, readProtocol, readSticky, readTls } from './own-middlewares.ts'
 import { checkNames, PREFIX, type Read } from './own-names.ts'
+import { readOwnTransport } from './own-transport.ts'
 
 /**
  * Makes routes of the labels `shoal.http.*`: one for each host and path.
@@ -35,6 +36,7 @@ export function readOwnLabels(labels: Labels, port: number | undefined): readonl
     throw invalidSpec(`label ${PREFIX}port is missing; add it with the port on which the tasks listen, such as 8080`)
   const redirect = read('redirect', label => readChoice(label, ['https', 'off'])) !== 'off' && tls !== 'off'
   const common = { port: ownPort, protocol: read('protocol', readProtocol) ?? 'http', tls, redirect } as const
+  const transport = readOwnTransport(read)
   const middlewares = readOwnMiddlewares(labels, read)
   const sticky = read('sticky', label => readSticky(label, redirect))
   const www = read<'add' | 'drop'>('www', label => readChoice(label, ['add', 'drop']))
@@ -46,6 +48,7 @@ export function readOwnLabels(labels: Labels, port: number | undefined): readonl
       host,
       path,
       ...common,
+      ...transport,
       middlewares: {
         ...middlewares,
         ...(leaves ? { www } : {}),

@@ -1,6 +1,7 @@
 import type { Labels } from '../label-values.ts'
 import { badLabelText, unknownName, type Label } from './http-values.ts'
 import { CLUSTER_LABELS } from './ingress-settings.ts'
+import { TRANSPORT_NAMES } from './own-transport.ts'
 
 export const PREFIX = 'shoal.http.'
 const NAMES = [
@@ -20,6 +21,7 @@ const NAMES = [
   'body',
   'allow',
   'protocol',
+  ...TRANSPORT_NAMES,
 ] as const
 export type Name = (typeof NAMES)[number]
 /** Groups of labels that end with the name of a header. */

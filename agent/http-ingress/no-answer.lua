@@ -1,0 +1,13 @@
+-- HAProxy passes a task's hang-up on to the client, over HTTP/2 as "not processed", and clients then send the request
+-- again. Rules for responses cannot reply, so this does.
+core.register_action('no_answer', { 'tcp-res' }, function(txn, timeout_ms)
+  local now = core.now()
+  local waited_ms = now.sec * 1000 + now.usec // 1000 - txn:get_var('txn.began_ms')
+  local is_late = waited_ms >= tonumber(timeout_ms)
+  txn:done(txn:reply{
+    status = is_late and 504 or 502,
+    reason = is_late and 'Gateway Timeout' or 'Bad Gateway',
+    headers = { ['content-type'] = { 'text/plain' }, ['cache-control'] = { 'no-store' } },
+    body = is_late and 'The service did not answer in time.\n' or 'The service hung up without an answer.\n',
+  })
+end, 1)

@@ -1,0 +1,30 @@
+import type { HttpRoute } from '../../src/api/swarm/http/http-route.ts'
+import { TIMEOUT_MAX_MS } from '../../src/api/swarm/http/own-transport.ts'
+import { quoted } from './quote.ts'
+import { toRelay } from './relay.ts'
+import type { SharedParts } from './shared-parts.ts'
+
+const TIMEOUT_MS = 3_600_000
+const TUNNEL_TIMEOUT_MS = 86_400_000
+
+/** The last rules of a route's backend: how the request gets to a task, and what happens without an answer. */
+export function transportRules({ protocol, transport = {} }: HttpRoute, parts: SharedParts): readonly string[] {
+  const { timeoutMs = TIMEOUT_MS, tunnelTimeoutMs = TUNNEL_TIMEOUT_MS, retry = true, serverName } = transport
+  const name = serverName === undefined ? 'req.hdr(host),host_only' : `str(${quoted(serverName)})`
+  return [
+    `timeout server ${timeoutMs}ms`,
+    `timeout tunnel ${tunnelTimeoutMs}ms`,
+    ...(protocol === 'https' ? [`http-request set-var(txn.sni) ${name}`] : []),
+    // A task that ends without an answer may have done the work.
+    'http-request set-var(txn.attempts_left) int(1)',
+    ...(retry ? ['http-request set-var(txn.attempts_left) int(2) if METH_GET !{ req.body_size gt 0 }'] : []),
+    'http-request disable-l7-retry if { var(txn.attempts_left) -m int eq 1 }',
+    'http-request set-var(txn.began_ms) date(0,ms)',
+    // These run for each attempt. HAProxy would repeat as often as it connects, and the request may be what kills tasks.
+    `tcp-response inspect-delay ${TIMEOUT_MAX_MS}ms`,
+    'tcp-response content set-var(txn.attempts_left) var(txn.attempts_left),sub(1)',
+    'tcp-response content accept if { var(txn.attempts_left) -m int gt 0 } || { status -m found }',
+    `tcp-response content lua.no_answer ${timeoutMs}`,
+    ...toRelay(protocol, parts),
+  ]
+}

@@ -1,0 +1,45 @@
+import { parseDurationWithDaysNs } from '../../../base/duration.ts'
+import { NS_PER_MS } from '../defaults.ts'
+import type { HttpTransport } from './http-route.ts'
+import { badValue, isAddress, readHost, type Label } from './http-values.ts'
+
+/** HAProxy counts milliseconds in 31 bits. */
+const TIMEOUT_DAYS_MAX = 24
+export const TIMEOUT_MAX_MS = TIMEOUT_DAYS_MAX * 86_400_000
+const TIMEOUT_MIN_MS = 1_000
+
+export const TRANSPORT_NAMES = ['timeout', 'websocket-timeout', 'retry', 'server-name'] as const
+
+type Read = <T>(name: (typeof TRANSPORT_NAMES)[number], reader: (label: Label) => T) => T | undefined
+
+/** The labels for the connection to a task, as a part of a route. */
+export function readOwnTransport(read: Read): { readonly transport?: HttpTransport } {
+  const all: HttpTransport = {
+    timeoutMs: read('timeout', readTimeout),
+    tunnelTimeoutMs: read('websocket-timeout', readTimeout),
+    retry: read('retry', readSwitch),
+    serverName: read('server-name', readServerName),
+  }
+  const given = Object.entries(all).filter(([, value]) => value !== undefined)
+  return given.length === 0 ? {} : { transport: Object.fromEntries(given) }
+}
+
+/** In milliseconds. @throws ShoalError `invalid-spec` */
+export function readTimeout(label: Label): number {
+  const ms = Math.round((parseDurationWithDaysNs(label.value.trim()) ?? 0) / NS_PER_MS)
+  if (ms < TIMEOUT_MIN_MS || ms > TIMEOUT_MAX_MS)
+    throw badValue(label, `a duration from 1s to ${TIMEOUT_DAYS_MAX}d, such as 90s or 2h`)
+  return ms
+}
+
+function readSwitch(label: Label): boolean {
+  const text = label.value.trim().toLowerCase()
+  if (text !== 'true' && text !== 'false') throw badValue(label, 'true or false')
+  return text === 'true'
+}
+
+function readServerName(label: Label): string {
+  const name = readHost(label, label.value.trim())
+  if (name.startsWith('*') || isAddress(name)) throw badValue(label, 'a host name such as app.internal')
+  return name
+}

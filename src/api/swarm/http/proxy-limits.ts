@@ -1,0 +1,54 @@
+import { parseBinarySize } from '../../../base/human-size.ts'
+import type { HttpLimits } from '../dispatcher.ts'
+import type { Labels } from '../label-values.ts'
+import { badValue, type Label } from './http-values.ts'
+import { readTimeout, TIMEOUT_MAX_MS } from './own-transport.ts'
+
+const HEADER_KIB_MIN = 16
+/** Each request under way holds buffers of this size. */
+const HEADER_KIB_MAX = 256
+
+/** Cluster labels with timeouts and sizes for all routes. */
+export const LIMIT_LABELS = {
+  keepAliveMs: 'shoal.http.keep-alive',
+  headerTimeoutMs: 'shoal.http.header-timeout',
+  clientTimeoutMs: 'shoal.http.client-timeout',
+  connectTimeoutMs: 'shoal.http.connect-timeout',
+  drainTimeoutMs: 'shoal.http.drain-timeout',
+  headerBytes: 'shoal.http.header-size',
+} as const satisfies Record<keyof HttpLimits, string>
+
+const DEFAULTS: HttpLimits = {
+  // Traefik's. Longer than that of most load balancers and clients, which then close first.
+  keepAliveMs: 180_000,
+  headerTimeoutMs: 60_000,
+  clientTimeoutMs: 3_600_000,
+  connectTimeoutMs: 30_000,
+  drainTimeoutMs: TIMEOUT_MAX_MS,
+  headerBytes: 65_536,
+}
+
+/** 0 for a label that is absent or empty. @throws ShoalError `invalid-spec` */
+export function readLimits(labels: Labels): HttpLimits {
+  return eachLimit(limit => {
+    const label = { name: LIMIT_LABELS[limit], value: labels[LIMIT_LABELS[limit]] ?? '' }
+    if (label.value === '') return 0
+    return limit === 'headerBytes' ? readHeaderSize(label) : readTimeout(label)
+  })
+}
+
+export function limitsOrDefaults(limits: HttpLimits | undefined): HttpLimits {
+  return eachLimit(limit => limits?.[limit] || DEFAULTS[limit])
+}
+
+function eachLimit(valueOf: (limit: keyof HttpLimits) => number): HttpLimits {
+  const limits = Object.keys(DEFAULTS) as (keyof HttpLimits)[]
+  return { ...DEFAULTS, ...Object.fromEntries(limits.map(limit => [limit, valueOf(limit)])) }
+}
+
+function readHeaderSize(label: Label): number {
+  const kib = Math.ceil((parseBinarySize(label.value.trim()) ?? 0) / 1_024)
+  if (kib < HEADER_KIB_MIN || kib > HEADER_KIB_MAX)
+    throw badValue(label, `a size from ${HEADER_KIB_MIN}k to ${HEADER_KIB_MAX}k`)
+  return kib * 1_024
+}
