@@ -80,7 +80,7 @@ function findBackend(folder: string, protocol: 'http' | 'https', { trustedProxie
     DETECT_BROWSER,
     'http-request set-var(txn.host) req.hdr(host),host_only,lower,rtrim(.)',
     // Else a part of the host could pass for a path.
-    ...unknownHost('{ var(txn.host) -m sub / }'),
+    'http-request deny status 400 if { var(txn.host) -m sub / }',
     'http-request set-var(txn.any) var(txn.host),regsub(^[^.]+,*)',
     'http-request set-var(txn.method) method',
     ...routeByPath((to, path, condition = '') =>
@@ -95,17 +95,13 @@ function findBackend(folder: string, protocol: 'http' | 'https', { trustedProxie
   ]
 }
 
-function unknownHost(condition: string): readonly string[] {
-  return answer(404, 'No service has this address.', condition)
-}
-
 /** Headers by which a proxy tells of the client. Tasks trust them, so only a trusted proxy may send its own. */
 function useBackend(protocol: 'http' | 'https', port: number): readonly string[] {
   const isUnknown = '!{ var(txn.to) -m found }'
   const lacks = (header: string): string => `!{ req.fhdr(${header}) -m found }`
   return [
     `http-request return status 200 content-type text/plain string "ok\\n" if ${isUnknown} { path ${HEALTH_PATH} }`,
-    ...unknownHost(isUnknown),
+    ...answer(404, 'No service has this address.', isUnknown),
     "http-request del-header '^(x[-_]forwarded[-_].*|x[-_]real[-_]ip|forwarded)$' -m reg unless { var(txn.trusted) -m found }",
     "http-request del-header '^x(_forwarded.|-forwarded_|_real.ip$|-real_ip$)' -m reg if { var(txn.trusted) -m found }",
     // Within a connection that a task turns into HTTP/2, no request would be judged any more.

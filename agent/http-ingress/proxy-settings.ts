@@ -64,6 +64,7 @@ export function global(
     `  hard-stop-after ${limits.drainTimeoutMs}ms`,
     '  expose-experimental-directives',
     ...threads,
+    ...['.if version_atleast(3.1)', '  tune.lua.bool-sample-conversion normal', '.endif'],
     `  lua-load-per-thread ${folder}/actions.lua`,
     `  lua-load-per-thread ${folder}/no-answer.lua`,
     ...accessLog(),

@@ -84,7 +84,7 @@ test('a host is found in every spelling, and no part of it passes for a path', a
   for (const host of ['PATHS.test', 'paths.test.', 'paths.test:80'])
     assert.equal(await proxy.statusOf(`http://paths.test/`, { headers: { host } }), 200, host)
   const forged = { headers: { host: 'paths.test/admin/open' } }
-  assert.equal(await proxy.statusOf('http://paths.test/', forged), 404)
+  assert.equal(await proxy.statusOf('http://paths.test/', forged), 400)
   assert.deepEqual(
     [
       await proxy.statusOf('http://other.test/'),

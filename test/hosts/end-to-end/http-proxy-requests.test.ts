@@ -8,37 +8,42 @@ import type { TLSSocket } from 'node:tls'
 import { readLimits } from '../../../src/api/swarm/http/proxy-limits.ts'
 import { certificatePair } from '../../support/certificate-pair.ts'
 import { dispose } from '../../support/dispose.ts'
-import { EchoTask, LoopbackProxy, stateOf, type Received } from '../../support/loopback-proxy.ts'
+import { EchoTask, LoopbackProxy, stateOf } from '../../support/loopback-proxy.ts'
 import { overHttp2, sendRaw } from '../../support/raw-requests.ts'
 
+/** Answers with the head of the request. Node's own server would refuse some. */
+const mirror = createTcpServer(socket =>
+  socket.once('data', head => socket.end(`HTTP/1.0 200 OK\r\n\r\n${String(head)}`)),
+)
 let task: EchoTask
 let proxy: LoopbackProxy
 before(async () => {
   task = await EchoTask.start('one')
+  await once(mirror.listen(0, '127.0.0.1'), 'listening')
+  const { port } = mirror.address() as AddressInfo
   const closed = { allow: ['192.0.2.1'] }
   proxy = await LoopbackProxy.start(
     stateOf([
       task.serve('a.test'),
-      task.serve('a.test', {}, { path: '/api/' }),
-      task.serve('a.test', {}, { path: '/my%20files' }),
-      task.serve('a.test', closed, { path: '/caf%C3%A9' }),
-      task.serve('a.test', closed, { path: '/@admin' }),
+      ...['/', '/api/', '/my%20files'].map(path => task.serve('mirror.test', {}, { port, path })),
+      ...['/caf%C3%A9', '/@admin'].map(path => task.serve('mirror.test', closed, { port, path })),
     ]),
   )
 })
 after(async () => {
   await dispose(proxy)
   await dispose(task)
+  mirror.close()
 })
 
-const get = async (target: string, lines = ''): Promise<string> =>
-  sendRaw(proxy.port, `GET ${target} HTTP/1.1\r\nHost: a.test\r\n${lines}Connection: close\r\n\r\n`)
+const get = async (target: string, lines = '', version = 'HTTP/1.1'): Promise<string> =>
+  sendRaw(proxy.port, `GET ${target} ${version}\r\nHost: mirror.test\r\n${lines}Connection: close\r\n\r\n`)
 const statusOf = (answer: string): number => Number(answer.split(' ')[1])
-
-const urlOf = (answer: string): string => (JSON.parse(answer.slice(answer.indexOf('{'))) as Received).url
+const urlOf = (answer: string): string | undefined => /^GET (.*) HTTP/m.exec(answer)?.[1]
 
 test('paths and queries arrive byte for byte, over HTTP/1.1 and HTTP/2', async () => {
   const targets = [
+    '/plain?a=b',
     '/?SAMLRequest=ab%2bcd%3d&x=%7E%2E%41',
     '/%7Ejo/%41%2fb?sig=%2b%7e',
     '/plain/https://example.com/a.png?//..',
@@ -50,24 +55,12 @@ test('paths and queries arrive byte for byte, over HTTP/1.1 and HTTP/2', async (
   ]
   for (const target of targets) {
     assert.equal(urlOf(await get(target)), target)
-    assert.equal(urlOf((await overHttp2(proxy.port, 'a.test', { ':path': target })).body), target)
+    assert.equal(urlOf((await overHttp2(proxy.port, 'mirror.test', { ':path': target })).body), target)
   }
 })
 
-test('unescaped UTF-8 arrives, and does not pass a guard', async t => {
-  // Node's own server refuses such URLs.
-  const server = createTcpServer(socket =>
-    socket.once('data', head => socket.end(`HTTP/1.0 200 OK\r\n\r\n${String(head)}`)),
-  )
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  t.after(() => server.close())
-  await using own = await LoopbackProxy.start(
-    stateOf([task.serve('a.test', {}, { port: (server.address() as AddressInfo).port })]),
-  )
-  for (const target of ['/?city=Köln', '/Köln?😀'])
-    assert.ok(
-      (await sendRaw(own.port, `GET ${target} HTTP/1.0\r\nHost: a.test\r\n\r\n`)).includes(`\nGET ${target} HTTP`),
-    )
+test('unescaped UTF-8 arrives, and does not pass a guard', async () => {
+  for (const target of ['/?city=Köln', '/Köln?😀']) assert.equal(urlOf(await get(target)), target)
   for (const target of ['/café', '/caf%c3%a9/x', '//café']) assert.equal(statusOf(await get(target)), 403, target)
   assert.equal(statusOf(await get('/%40admin')), 400)
 })
@@ -77,15 +70,17 @@ test('a path that only has its route when normalized arrives normalized, with th
   assert.equal(urlOf(await get('/a/b/%2e%2E/./c?a=%7e')), '/a/c?a=%7e')
 })
 
-test('malformed requests get 400', async () => {
-  const lines = ['Transfer-Encoding : chunked', 'X Y: 1', 'X\0Y: 1', 'X(: 1', 'Ä: 1', 'X: a\0b', 'X\t: 1', ': 1']
-  for (const line of lines) assert.equal(statusOf(await get('/', `${line}\r\n`)), 400, JSON.stringify(line))
+test('nothing malformed reaches a task', async () => {
+  for (const line of ['Transfer-Encoding : odd', 'X Y: odd', 'X\0Y: odd', 'X(: odd', 'Ä: odd', 'X: \0odd', ': odd']) {
+    // Newer versions of HAProxy drop such a line.
+    const answer = await get('/', `${line}\r\n`)
+    assert.ok([200, 400].includes(statusOf(answer)) && !answer.includes('odd'), JSON.stringify(answer))
+  }
   for (const target of ['/#/../x', '/?a#b', 'http://other.test/', '/a\u0001'])
     assert.equal(statusOf(await get(target)), 400, target)
-  for (const version of ['HTTP/2.5', 'HTTP/1.11'])
-    assert.equal(statusOf(await sendRaw(proxy.port, `GET / ${version}\r\nHost: a.test\r\n\r\n`)), 400, version)
-  assert.equal(statusOf(await get('/', "X_a.b!#$%&'*+^`|~: ä\t1\r\nEmpty:\r\n")), 200)
-  assert.equal(urlOf(await get('http://A.test/x?y')), '/x?y')
+  for (const version of ['HTTP/2.5', 'HTTP/1.11']) assert.equal(statusOf(await get('/', '', version)), 400, version)
+  assert.ok((await get('/', "X_a.b!#$%&'*+^`|~: ä\t1\r\nEmpty:\r\n")).includes("_a.b!#$%&'*+^`|~: ä\t1"))
+  assert.equal(urlOf(await get('http://Mirror.test/x?y')), '/x?y')
 })
 
 test('64 KiB of headers pass both ways, and more with the setting', async () => {
