@@ -104,6 +104,8 @@ function useBackend(protocol: 'http' | 'https', port: number): readonly string[]
     ...answer(404, 'No service has this address.', isUnknown),
     "http-request del-header '^(x[-_]forwarded[-_].*|x[-_]real[-_]ip|forwarded)$' -m reg unless { var(txn.trusted) -m found }",
     "http-request del-header '^x(_forwarded.|-forwarded_|_real.ip$|-real_ip$)' -m reg if { var(txn.trusted) -m found }",
+    'http-request del-header keep-alive',
+    'http-request del-header proxy-connection',
     // Within a connection that a task turns into HTTP/2, no request would be judged any more.
     'http-request del-header upgrade if { req.hdr(upgrade) -m sub -i h2c }',
     // It names headers that a next proxy would remove: those of this one, too.

@@ -40,7 +40,8 @@ export function relaySections(parts: SharedParts, limits: HttpLimits, threads: s
       `http-request set-var(txn.sni) "fc_pp_unique_id,field(2,' ')"`,
       'http-request set-dst var(txn.task),field(1,/)',
       'http-request set-dst-port var(txn.task),field(2,/)',
-      `server task 0.0.0.0:0${protocolOptions(protocol)} pool-max-conn 0`,
+      // A full queue can also drop the last packet of the handshake, and then acknowledges no data.
+      `server task 0.0.0.0:0${protocolOptions(protocol)} pool-max-conn 0 tcp-ut ${limits.clientTimeoutMs}ms`,
     ].map(line => `  ${line}`),
   ])
 }
