@@ -1,8 +1,7 @@
 -- What HAProxy's configuration cannot say. An error in such a function lets the request go on, so each only ever sets a
 -- variable that the rule after it asks for.
 local NOT_PASSED_ON = { 'host', 'connection', 'content-length', 'transfer-encoding', 'te', 'trailer', 'upgrade',
-  'keep-alive', 'expect', 'proxy-connection', 'proxy-authorization' }
-local BODY_MAX = 8000
+  'keep-alive', 'expect', 'proxy-connection' }
 local WRONG = { [401] = 'no', [429] = 'many' }
 
 local function copy(headers)
@@ -27,25 +26,106 @@ core.register_action('check_login', { 'http-req' }, function(txn, socket, list)
   txn:set_var('txn.right', is_right and 'yes' or WRONG[status] or 'busy')
 end, 2)
 
-core.register_action('ask_decider', { 'http-req' }, function(txn, socket, url, names)
+local function set_of(list)
+  local set = {}
+  for word in (list or ''):gmatch('[^,]+') do set[word] = true end
+  return set
+end
+
+local FORWARDED = set_of('x-forwarded-for,x-forwarded-host,x-forwarded-port,x-forwarded-prefix,x-forwarded-proto,'
+  .. 'x-forwarded-server,x-forwarded-tls-client-cert,x-forwarded-tls-client-cert-info,x-real-ip')
+
+local function question(txn, options)
   local headers = copy(txn.http:req_get_headers())
-  headers['x-forwarded-method'] = { txn.sf:method() }
+  local port = headers['x-forwarded-port']
+  local asked = options.asked and set_of(options.asked)
+  for name in pairs(headers) do
+    local is_kept = not asked or asked[name]
+    if FORWARDED[name] and options.forwarded ~= 'renewed' then is_kept = not options.forwarded end
+    if not is_kept then headers[name] = nil end
+  end
+  if options.forwarded then
+    headers['x-forwarded-for'] = { txn.sf:src() }
+    headers['x-forwarded-proto'] = { txn:get_var('txn.scheme') }
+    headers['x-forwarded-host'] = { txn.sf:req_fhdr('host') }
+  end
+  if options.forwarded == 'own' then headers['x-forwarded-port'] = port end
+  local method = txn.sf:method()
+  headers['x-forwarded-method'] = { method }
   headers['x-forwarded-uri'] = { txn.sf:pathq() }
-  local answer = core.httpclient():get{ url = url, dst = socket, headers = headers }
-  if not answer or not answer.status or answer.status < 200 then return end
-  local given = copy(answer.headers or {})
-  if answer.status > 299 then
-    local body = answer.body or ''
-    if #body > BODY_MAX then body = '' end
-    txn:done(txn:reply{ status = answer.status, reason = answer.reason, headers = given, body = body })
+  headers['x-shoal-method'] = options.method and method ~= 'CONNECT' and { method } or nil
+  return headers
+end
+
+local function resolved(location, base)
+  if location:find('^%a[%w+.-]*:') then return location end
+  if location:find('^//') then return base:match('^[^/]*') .. location end
+  if location:find('^/') then return base:match('^[^/]*//[^/]*') .. location end
+  return (location:find('^[?#]') and base or base:match('^.*/')) .. location
+end
+
+-- The whole answer must fit into one buffer.
+local function refusal(answer, headers, options)
+  if answer.status == 401 and options.signin then return { status = 302, headers = { location = { options.signin } } } end
+  if headers.location and options.base then headers.location = { resolved(headers.location[1], options.base) } end
+  local room = tonumber(options.room)
+  for name, values in pairs(headers) do
+    for _, value in ipairs(values) do room = room - #name - #value - 8 end
   end
+  local body = (answer.body or ''):sub(1, math.max(room, 0))
+  return { status = answer.status, reason = answer.reason, headers = headers, body = body }
+end
+
+local patterns = {}
+
+-- Many programs take X_User for X-User, so a client must not send either.
+local function pass_headers(txn, given, options)
+  local names = {}
+  for name in pairs(set_of(options.passed)) do names[name:gsub('_', '-')] = true end
+  local source = options.pattern
+  if source and not patterns[source] then
+    local is_valid, pattern = Regex.new(source, true)
+    patterns[source] = assert(is_valid and pattern)
+  end
+  local function matches(name) return source and patterns[source]:exec((('-' .. name):gsub('%-%l', string.upper):sub(2))) end
+  local function is_passed(name)
+    local dashed = name:gsub('_', '-')
+    return names[dashed] or matches(name) or matches(dashed)
+  end
+  for name in pairs(copy(txn.http:req_get_headers())) do
+    if is_passed(name) then txn.http:req_del_header(name) end
+  end
+  for name, values in pairs(given) do
+    for _, value in ipairs(is_passed(name) and values or {}) do txn.http:req_add_header(name, value) end
+  end
+end
+
+local function keep_cookies(txn, cookies, options)
   local at = 0
-  for name in names:gmatch('[^,]+') do
+  for name in (options.cookies or ''):gmatch('[^,]+') do
     at = at + 1
-    local values = given[name]
-    if values then txn:set_var('txn.answer' .. at, table.concat(values, ','))
-    else txn:unset_var('txn.answer' .. at) end
+    for _, cookie in ipairs(cookies) do
+      if cookie:sub(1, #name + 1) == name .. '=' then txn:set_var('txn.cookie' .. options.step .. '_' .. at, cookie) end
+    end
   end
+end
+
+core.register_action('ask_decider', { 'http-req' }, function(txn, socket, url, words)
+  local options = {}
+  for name, value in words:gmatch('(%l+)=(%S+)') do options[name] = value end
+  local request = { url = url, dst = socket, headers = question(txn, options) }
+  -- HAProxy's client copies the headers into an array of tune.http.maxhdr entries, without a check.
+  local lines = 0
+  for _, values in pairs(request.headers) do lines = lines + #values end
+  if lines > tonumber(options.lines) then return txn:done(txn:reply{ status = 431 }) end
+  local client = core.httpclient()
+  local answer = (options.method and txn.sf:method() == 'HEAD' and client.head or client.get)(client, request)
+  if not answer or not answer.status or answer.status < 200 then return end
+  if options.max and #(answer.body or '') > tonumber(options.max) then return txn:done(txn:reply{ status = 401 }) end
+  local given = copy(answer.headers or {})
+  if answer.status > 299 then return txn:done(txn:reply(refusal(answer, given, options))) end
+  pass_headers(txn, given, options)
+  keep_cookies(txn, given['set-cookie'] or {}, options)
   txn:set_var('txn.passed', 'yes')
 end, 3)
 

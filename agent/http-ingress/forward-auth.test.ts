@@ -42,7 +42,10 @@ const STATE: IngressState = {
 /** Protocol, address and port of what is asked. */
 function asked(address: string, serviceName: string): string {
   const parts = new SharedParts('/x')
-  forwardAuthRules({ address, responseHeaders: [] }, serviceName, STATE, parts)
+  forwardAuthRules(
+    { address, responseHeaders: [] },
+    { serviceName, state: STATE, parts, number: 1, path: 'path', bufferBytes: 1 },
+  )
   const [{ protocol = '', members: [{ port = 0, addresses = [] } = {}] = [] } = {}] = [...parts.deciders.values()]
   return `${protocol} ${addresses.join()} ${port}`
 }

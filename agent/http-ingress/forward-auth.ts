@@ -1,39 +1,69 @@
-import type { ForwardAuth, HttpRoute } from '../../src/api/swarm/http/http-route.ts'
+import type { HttpRoute } from '../../src/api/swarm/http/http-route.ts'
+import type { ForwardAuth } from '../../src/api/swarm/http/http-step.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { parseIp } from '../../src/base/ip-address.ts'
 import { answer, RETRY_LATER } from './answers.ts'
 import type { IngressState } from './ingress-state.ts'
+import { search } from './pattern-rules.ts'
 import type { ServerMember } from './proxy-servers.ts'
-import { quoted, removeHeader } from './quote.ts'
+import { HEADER_LINES_MAX } from './proxy-settings.ts'
+import { escapedPattern, quoted } from './quote.ts'
 import { NO_REUSE, shortDigest, type Decider, type SharedParts } from './shared-parts.ts'
+import { isSet, type ResponseRule, type StepContext, type StepRules } from './step-rules.ts'
 
 const ANSWER_LIMIT = '30s'
+/** Header lines that Lua's client and the decider's section add to a question. */
+const ADDED_LINES = 16
+const METHOD = 'x-shoal-method'
 
 /**
  * Asks a service about each request, as Traefik does: an answer from 200 to 299 lets it pass, any other goes to the
  * client.
  * @throws `http-decider-unknown`
  */
-export function forwardAuthRules(
-  { address, responseHeaders }: ForwardAuth,
-  serviceName: string,
-  state: IngressState,
-  parts: SharedParts,
-): readonly string[] {
-  const url = new URL(address)
+export function forwardAuthRules(auth: ForwardAuth, context: StepContext): StepRules {
+  const { serviceName, state, parts, number } = context
+  const url = new URL(auth.address)
   const decider = findDecider(url, serviceName, state)
   parts.deciders.set(decider.name, decider)
   const target = `http://${url.host}${url.pathname}${url.search}`
-  // Begins with a comma, as HAProxy takes an empty word for none.
-  const names = responseHeaders.map(name => `,${name.toLowerCase()}`).join('') || ','
+  return {
+    request: [
+      'http-request set-var(txn.passed) str(no)',
+      `http-request lua.ask_decider ${parts.socket(decider.name)} ${quoted(target)} ${quoted(optionsOf(auth, context))}`,
+      ...answer(503, 'Nobody can decide about this request now.', '!{ var(txn.passed) -m str yes }', RETRY_LATER),
+    ],
+    response: (auth.cookies ?? []).flatMap((name, at) => cookieRules(name, `txn.cookie${number}_${at + 1}`)),
+  }
+}
+
+/** For `ask_decider` in actions.lua: `NAME=VALUE`, separated by spaces, which no value has. */
+function optionsOf(auth: ForwardAuth, { number, bufferBytes }: StepContext): string {
+  const { origin, pathname } = new URL(auth.address)
+  return Object.entries({
+    step: number,
+    room: bufferBytes,
+    lines: HEADER_LINES_MAX - ADDED_LINES,
+    asked: auth.requestHeaders?.join(',').toLowerCase(),
+    forwarded: auth.forwarded,
+    method: auth.keepsMethod,
+    passed: auth.responseHeaders.join(',').toLowerCase(),
+    pattern: auth.responsePattern === undefined ? undefined : search(auth.responsePattern),
+    cookies: auth.cookies?.join(','),
+    base: auth.resolvesLocation === true ? origin + pathname : undefined,
+    signin: auth.signInUrl,
+    max: auth.answerBytesMax,
+  })
+    .flatMap(([name, value]) => (value === undefined || value === false || value === '' ? [] : [`${name}=${value}`]))
+    .join(' ')
+}
+
+/** The cookie of the deciding service replaces the task's. */
+function cookieRules(name: string, variable: string): readonly ResponseRule[] {
+  const pattern = quoted(`^${escapedPattern(name)}=.*`)
   return [
-    'http-request set-var(txn.passed) str(no)',
-    `http-request lua.ask_decider ${parts.socket(decider.name)} ${quoted(target)} ${quoted(names)}`,
-    ...answer(503, 'Nobody can decide about this request now.', '!{ var(txn.passed) -m str yes }', RETRY_LATER),
-    ...responseHeaders.flatMap((name, at) => [
-      removeHeader(name),
-      `http-request set-header ${quoted(name)} %[var(txn.answer${at + 1})] if { var(txn.answer${at + 1}) -m found }`,
-    ]),
+    [`replace-header Set-Cookie ${pattern} %[var(${variable})]`, isSet(variable)],
+    [`add-header Set-Cookie %[var(${variable})]`, `${isSet(variable)} !{ res.fhdr(set-cookie) -m reg ${pattern} }`],
   ]
 }
 
@@ -45,6 +75,10 @@ export function deciderSection({ name }: Decider, parts: SharedParts, threads: s
     'no log',
     NO_REUSE,
     `timeout server ${ANSWER_LIMIT}`,
+    'http-request set-var(txn.sni) req.hdr(host),host_only',
+    // Lua's client has only some methods.
+    `http-request set-method %[req.hdr(${METHOD})] if { req.hdr(${METHOD}) -m found }`,
+    `http-request del-header ${METHOD}`,
   ]
 }
 
@@ -53,16 +87,17 @@ function findDecider(url: URL, serviceName: string, state: IngressState): Decide
   const port = Number(url.port || (protocol === 'https' ? 443 : 80))
   const host = url.hostname.replace(/^\[|\]$/g, '')
   const name = `decider-${shortDigest(`${protocol} ${host} ${port} ${serviceName}`)}`
+  if (port === 0) throw unknownDecider(`nothing listens on port 0 of ${host}`)
   if (parseIp(host) !== undefined) return { name, protocol, members: [{ port, addresses: [host] }] }
   const addresses = findService(host, serviceName, state)
   if (addresses !== undefined) return { name, protocol, members: [{ port, addresses }] }
   const own = state.backends.find(({ route }) => route.host === host)
   if (own !== undefined) return { name, ...routeOf(own.route, own.addresses) }
-  throw new ShoalError(
-    'failed-precondition',
-    'http-decider-unknown',
-    `no service with a route or a published port is called ${host}, which is to decide about requests`,
-  )
+  throw unknownDecider(`no service with a route or a published port is called ${host}`)
+}
+
+function unknownDecider(text: string): Error {
+  return new ShoalError('failed-precondition', 'http-decider-unknown', `${text}, which is to decide about requests`)
 }
 
 /** A public name of this ingress: its tasks are asked directly. */

@@ -1,9 +1,9 @@
 import { htpasswdLines, readHtpasswd } from '../../src/api/swarm/http/htpasswd.ts'
-import type { HttpMiddlewares } from '../../src/api/swarm/http/http-route.ts'
+import type { Users } from '../../src/api/swarm/http/http-step.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { answer, RETRY_LATER } from './answers.ts'
 import type { IngressState } from './ingress-state.ts'
-import { quoted } from './quote.ts'
+import { quoted, quotedFormat } from './quote.ts'
 import { NO_REUSE, shortDigest, type SharedParts } from './shared-parts.ts'
 
 /** Formats that crypt(3) checks. The C library knows neither that of `htpasswd -m` nor that of `-s`. */
@@ -22,9 +22,10 @@ const CLIENTS_MAX = 100_000
  * @throws ShoalError `http-users-missing`
  */
 export function loginRules(
-  auth: NonNullable<HttpMiddlewares['auth']>,
+  auth: Users,
   { secrets }: IngressState,
   parts: SharedParts,
+  realm = 'shoal',
 ): readonly string[] {
   const lines = 'users' in auth ? auth.users : htpasswdLines(secrets.get(auth.secret.toLowerCase()) ?? '')
   const users = readHtpasswd(lines)
@@ -54,7 +55,12 @@ export function loginRules(
       '{ var(txn.right) -m str many }',
       ` hdr Retry-After ${WRONG_PERIOD_S}`,
     ),
-    ...answer(401, 'Log in with a name and password.', `!${isRight}`, ` hdr WWW-Authenticate 'Basic realm="shoal"'`),
+    ...answer(
+      401,
+      'Log in with a name and password.',
+      `!${isRight}`,
+      ` hdr WWW-Authenticate ${quotedFormat(`Basic realm=${JSON.stringify(realm)}`)}`,
+    ),
     // So that it is remembered while it is used.
     'http-request track-sc1 var(txn.login) table logins',
   ]

@@ -1,132 +1,154 @@
-import type { HttpMiddlewares, StickyCookie } from '../../src/api/swarm/http/http-route.ts'
-import { normalPath } from '../../src/api/swarm/http/normal-path.ts'
+import type { StickyCookie } from '../../src/api/swarm/http/http-route.ts'
+import type { HttpStep, Maintenance, StepOf } from '../../src/api/swarm/http/http-step.ts'
+import { limitsOrDefaults } from '../../src/api/swarm/http/proxy-limits.ts'
 import { CLIENT } from './access-log.ts'
 import { answer, RETRY_LATER } from './answers.ts'
 import { forwardAuthRules } from './forward-auth.ts'
+import { allowedHostRules, corsRules, requestHeaderRules, responseHeaderRules, taskHostRules } from './header-rules.ts'
 import type { IngressState } from './ingress-state.ts'
+import { bodyFilter, bodyRules, isLimiter, limiterRules, limiterTable } from './limit-rules.ts'
 import { loginRules } from './logins.ts'
-import { escapedFormat, escapedPattern, quoted, quotedFormat, removeHeader } from './quote.ts'
+import { addRules, replacePathRules, replaceRegexRules, stripRegexRules, stripRules } from './path-rules.ts'
+import { quoted, removeHeader } from './quote.ts'
+import { pathRedirectRules, regexRedirectRules, toHttps, wwwRules } from './redirect-rules.ts'
 import type { RouteGroup } from './route-groups.ts'
 import type { SharedParts } from './shared-parts.ts'
+import type { StepContext, StepRules } from './step-rules.ts'
 
-/** HAProxy's longest time; a window of a rate ends there. */
-const TIME_MAX_MS = 2 ** 31 - 1
-const CLIENTS_MAX = 100_000
+const CHANGE_PATH: readonly HttpStep['kind'][] = ['strip', 'stripRegex', 'add', 'replacePath', 'replacePathRegex']
 
 /**
- * The rules of a route's backend, in the order in which they take effect. Services that share a host and path protect
- * it together; what else happens to a request is the first one's matter.
+ * The rules of a route's backend. `txn.step` tells how far a request came, and so which steps its response passes.
  * @throws ShoalError when a rule cannot be made
  */
 export function middlewareRules(group: RouteGroup, state: IngressState, parts: SharedParts): readonly string[] {
-  const { middlewares } = group.route
-  if (middlewares.www !== undefined) return [wwwRedirect(middlewares.www)]
+  const { steps, serviceName } = group
+  const { sticky } = group.route.middlewares
+  const bufferBytes = limitsOrDefaults(state.limits).headerBytes
+  const rules = steps.map((step, at) => {
+    const before = steps.slice(0, at)
+    const path = before.some(({ kind }) => CHANGE_PATH.includes(kind)) ? 'path' : 'var(txn.path)'
+    const context = { number: at + 1, path, serviceName, state, parts, bufferBytes }
+    const made = isLimiter(step) ? limiterRules(step, before.filter(isLimiter).length) : rulesOf(step, context)
+    const { request = [], response = [] } = 'length' in made ? { request: made } : made
+    const isReached = `{ var(txn.step) -m int ge ${context.number} }`
+    return {
+      request: [
+        ...(response.length === 0 ? [] : [`http-request set-var(txn.step) int(${context.number})`]),
+        ...request,
+      ],
+      response: response.map(([action, also = '']) =>
+        `http-after-response ${action} if ${isReached} ${also}`.trimEnd(),
+      ),
+    }
+  })
   return [
-    ...rateTable(group),
-    ...group.middlewares.flatMap(({ allow }) => (allow === undefined ? [] : allowRules(allow, parts))),
-    ...rateRules(group),
-    ...bodyRules(group),
-    ...group.middlewares.flatMap(({ auth }) => (auth === undefined ? [] : loginRules(auth, state, parts))),
-    ...group.middlewares.flatMap(({ forwardAuth }) =>
-      forwardAuth === undefined ? [] : forwardAuthRules(forwardAuth, group.serviceName, state, parts),
-    ),
-    ...pathRules(middlewares),
-    ...headerRules(middlewares),
-    ...(middlewares.sticky === undefined ? [] : cookieRules(middlewares.sticky, state)),
+    ...limiterTable(steps.filter(isLimiter)),
+    ...bodyFilter(steps.filter(step => step.kind === 'bodyMax')),
+    ...compression(steps.filter(step => step.kind === 'compress')),
+    ...(needsNormalPath(steps) ? ['http-request set-path %[var(txn.path)]'] : []),
+    ...rules.flatMap(({ request }) => request),
+    ...rules.toReversed().flatMap(({ response }) => response),
+    ...(sticky === undefined ? [] : cookieRules(sticky, state)),
   ]
 }
 
-/** Such routes only redirect, so nothing else applies to them. */
-function wwwRedirect(www: 'add' | 'drop'): string {
-  const host = www === 'add' ? 'www.%[var(txn.host)]' : String.raw`%[var(txn.host),regsub(^www\.,)]`
-  return `http-request redirect code 308 location '%[var(txn.scheme)]://${host}%[pathq]'`
+/** Tasks get the path as it was sent, unless a step judges it on its way: then both must see one spelling. */
+function needsNormalPath(steps: readonly HttpStep[]): boolean {
+  const first = steps.findIndex(({ kind }) => CHANGE_PATH.includes(kind))
+  return steps.some(
+    ({ kind }, at) =>
+      ['forwardAuth', 'stripRegex', 'replacePathRegex'].includes(kind) ||
+      (kind === 'redirectRegex' && first !== -1 && first < at),
+  )
 }
 
-function allowRules(allow: readonly string[], parts: SharedParts): readonly string[] {
-  return answer(403, 'This address may not enter.', `!{ ${CLIENT} -f ${parts.list('allow', allow)} }`)
+function rulesOf(
+  step: Exclude<HttpStep, StepOf<'rate' | 'inFlight'>>,
+  context: StepContext,
+): StepRules | readonly string[] {
+  switch (step.kind) {
+    case 'allow':
+      return answer(step.status ?? 403, 'This address may not enter.', `!${isAmong(step.addresses, context.parts)}`)
+    case 'allowedHosts':
+      return allowedHostRules(step, context)
+    case 'bodyMax':
+      return bodyRules(step)
+    case 'auth':
+      return authRules(step, context)
+    case 'forwardAuth':
+      return forwardAuthRules(step, context)
+    case 'maintenance':
+      return maintenanceRules(step, context.parts)
+    case 'www':
+      return wwwRules(step)
+    case 'redirectScheme':
+      return toHttps(step.permanent, '{ var(txn.scheme) -m str http }')
+    case 'redirectRegex':
+      return regexRedirectRules(step, context)
+    case 'redirectPaths':
+      return pathRedirectRules(step, context)
+    case 'strip':
+      return stripRules(step, context)
+    case 'stripRegex':
+      return stripRegexRules(step, context)
+    case 'add':
+      return addRules(step)
+    case 'replacePath':
+      return replacePathRules(step)
+    case 'replacePathRegex':
+      return replaceRegexRules(step, context)
+    case 'requestHeaders':
+      return requestHeaderRules(step)
+    case 'responseHeaders':
+      return responseHeaderRules(step, context)
+    case 'taskHost':
+      return taskHostRules(context)
+    case 'cors':
+      return corsRules(step, context)
+    case 'compress':
+      return []
+  }
 }
 
-/** The strictest rate of the group: a backend has one table of clients. */
-function rateOf({ middlewares }: RouteGroup): { readonly windowMs: number; readonly count: number } | undefined {
-  const [first] = middlewares
-    .flatMap(({ rate }) => rate ?? [])
-    .sort((a, b) => a.requests / a.periodMs - b.requests / b.periodMs)
-  if (first === undefined) return undefined
-  // As long as the whole burst takes to come back.
-  const windowMs = Math.round((first.periodMs * first.burst) / first.requests)
-  return { windowMs: Math.min(Math.max(windowMs, 1), TIME_MAX_MS), count: first.burst }
+function isAmong(addresses: readonly string[], parts: SharedParts): string {
+  return `{ ${CLIENT} -f ${parts.list('allow', addresses)} }`
 }
 
-function rateTable(group: RouteGroup): readonly string[] {
-  const rate = rateOf(group)
-  if (rate === undefined) return []
-  const { windowMs } = rate
-  const expireMs = Math.min(windowMs * 2 + 1_000, TIME_MAX_MS)
-  return [`stick-table type ipv6 size ${CLIENTS_MAX} expire ${expireMs}ms store http_req_rate(${windowMs}ms)`]
-}
-
-/** A subscriber has a whole /64 of IPv6 addresses. */
-function rateRules(group: RouteGroup): readonly string[] {
-  const rate = rateOf(group)
-  if (rate === undefined) return []
-  const retryS = Math.min(Math.ceil(rate.windowMs / rate.count / 1_000), 3_600)
+function authRules({ users, realm, userHeader }: StepOf<'auth'>, { state, parts }: StepContext): readonly string[] {
   return [
-    'http-request track-sc0 src,ipmask(32,64)',
-    ...answer(
-      429,
-      'Too many requests. Try again later.',
-      `{ sc_http_req_rate(0) gt ${rate.count} }`,
-      ` hdr Retry-After ${retryS}`,
-    ),
-  ]
-}
-
-/** A body without a known length is counted on its way, and its connection ended at the limit. */
-function bodyRules({ middlewares }: RouteGroup): readonly string[] {
-  const limits = middlewares.flatMap(({ bodyMax }) => bodyMax ?? [])
-  if (limits.length === 0) return []
-  const max = Math.min(...limits)
-  return [
-    'filter lua.body_limit',
-    `http-request set-var(txn.body_max) int(${max})`,
-    ...answer(413, 'The request is too large.', `{ req.hdr_val(content-length) gt ${max} }`),
-  ]
-}
-
-function pathRules({ strip = [], add }: HttpMiddlewares): readonly string[] {
-  const prefixes = strip.map(normalPath)
-  const pattern = prefixes.map(escapedPattern).join('|')
-  return [
-    ...prefixes.map(
-      prefix =>
-        `http-request set-header X-Forwarded-Prefix ${quotedFormat(prefix)} ` +
-        `if !{ req.hdr(x-forwarded-prefix) -m found } { path -m beg ${quoted(prefix)} }`,
-    ),
-    ...(prefixes.length === 0 ? [] : [`http-request replace-path ${quoted(`^(?:${pattern})/?(.*)`)} /\\\\1`]),
-    ...(add === undefined
+    ...loginRules(users, state, parts, realm),
+    ...(userHeader === undefined
       ? []
-      : [`http-request set-path ${quoted(`${escapedFormat(add.replace(/\/+$/, ''))}%[path]`)}`]),
+      : [removeHeader(userHeader), `http-request set-header ${quoted(userHeader)} %[http_auth_user]`]),
   ]
 }
 
-function headerRules({ requestHeaders = {}, responseHeaders = {} }: HttpMiddlewares): readonly string[] {
+function maintenanceRules({ text, except }: Maintenance, parts: SharedParts): readonly string[] {
+  const type = quoted(`text/${text.startsWith('<') ? 'html' : 'plain'}; charset=utf-8`)
   return [
-    ...Object.entries(requestHeaders).flatMap(([name, value]) => [
-      removeHeader(name),
-      ...(value === '' ? [] : [`http-request set-header ${quoted(name)} ${quotedFormat(value)}`]),
-    ]),
-    ...Object.entries(responseHeaders).map(([name, value]) =>
-      value === ''
-        ? `http-after-response del-header ${quoted(name)}`
-        : `http-after-response set-header ${quoted(name)} ${quotedFormat(value)}`,
-    ),
+    `http-request return status 503 content-type ${type} file ${parts.list('page', [text])} ` +
+      'hdr Retry-After 60 hdr Cache-Control no-store ' +
+      (except.length === 0 ? 'if TRUE' : `unless ${isAmong(except, parts)}`),
   ]
+}
+
+/** HAProxy compresses last, and only the responses of tasks. */
+function compression(steps: readonly StepOf<'compress'>[]): readonly string[] {
+  if (steps.length === 0) return []
+  const types = new Set(steps.flatMap(step => step.types))
+  return ['filter compression', 'compression algo gzip', ...[...types].map(type => `compression type ${quoted(type)}`)]
 }
 
 /** The cookie is a digest of the task's address, so it needs no table. */
-function cookieRules({ name, secure, httpOnly }: StickyCookie, { cookieKey }: IngressState): readonly string[] {
-  const flags = `${secure ? ' secure' : ''}${httpOnly ? ' httponly' : ''}`
-  return [`cookie ${quoted(name)} insert indirect nocache dynamic${flags}`, `dynamic-cookie-key ${quoted(cookieKey)}`]
+function cookieRules(cookie: StickyCookie, { cookieKey }: IngressState): readonly string[] {
+  const { name, secure, httpOnly, attributes = [] } = cookie
+  const flags = [...(secure ? ['secure'] : []), ...(httpOnly ? ['httponly'] : [])]
+  const options = [...flags, ...attributes.map(attribute => `attr ${quoted(attribute)}`)]
+  return [
+    ['cookie', quoted(name), 'insert indirect nocache dynamic', ...options].join(' '),
+    `dynamic-cookie-key ${quoted(cookieKey)}`,
+  ]
 }
 
 /** Instead of the rules that cannot be made: closed, because one of them may protect the service. */

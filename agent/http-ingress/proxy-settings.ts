@@ -1,6 +1,7 @@
 import { availableParallelism } from 'node:os'
 import type { HttpLimits } from '../../src/api/swarm/dispatcher.ts'
 import type { HttpRoute } from '../../src/api/swarm/http/http-route.ts'
+import { addedHeaderBytes } from '../../src/api/swarm/http/route-parts.ts'
 import { accessLog } from './access-log.ts'
 import { NO_TASK_ANSWER } from './answers.ts'
 import type { ProxyServer } from './proxy-servers.ts'
@@ -16,7 +17,7 @@ const LOSS =
   'pool-purge-delay 1s check no-check-ssl inter 5m downinter 1s rise 1 observe layer4 error-limit 1 on-error mark-down'
 /** Attempts to connect: enough to pass the tasks of a lost host and get to the relay. */
 const CONNECT_RETRIES = 15
-const HEADER_LINES_MAX = 1_000
+export const HEADER_LINES_MAX = 1_000
 /** HAProxy's own bookkeeping in a buffer, for usual numbers of lines. */
 const LINE_OVERHEAD_BYTES = 1_024
 /** HAProxy has no more. */
@@ -98,11 +99,8 @@ export const httpDefaults = (limits: HttpLimits): readonly string[] => [
 ]
 
 /** Of the headers that a route adds, in thousands, so that small changes need no other buffers. */
-function headerBytes({ route: { middlewares } }: RouteGroup): number {
-  const sizes = [middlewares.requestHeaders, middlewares.responseHeaders].map(headers =>
-    Object.entries(headers ?? {}).reduce((sum, [name, value]) => sum + Buffer.byteLength(name + value) + 8, 0),
-  )
-  return Math.floor(Math.max(...sizes) / 1_024) * 1_024
+function headerBytes({ steps }: RouteGroup): number {
+  return Math.floor(addedHeaderBytes(steps) / 1_024) * 1_024
 }
 
 export function serverLine({ name, address, port, weight }: ProxyServer, protocol: HttpRoute['protocol']): string {

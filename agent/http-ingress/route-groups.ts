@@ -1,5 +1,7 @@
-import type { HttpMiddlewares, HttpRoute } from '../../src/api/swarm/http/http-route.ts'
+import type { HttpRoute, HttpTarget } from '../../src/api/swarm/http/http-route.ts'
+import type { HttpStep, StepOf } from '../../src/api/swarm/http/http-step.ts'
 import { normalPath } from '../../src/api/swarm/http/normal-path.ts'
+import { sharedSteps } from '../../src/api/swarm/http/own-steps.ts'
 import type { IngressBackend } from './ingress-state.ts'
 import { backendName, type ServerGroup } from './proxy-servers.ts'
 
@@ -10,8 +12,9 @@ export interface RouteGroup extends ServerGroup {
   /** Of the first service by name: its settings count. */
   readonly route: HttpRoute
   readonly serviceName: string
-  /** What each of the services does to requests; equal ones are there once. */
-  readonly middlewares: readonly HttpMiddlewares[]
+  readonly steps: readonly HttpStep[]
+  /** Whether this is the backend for the `plain` of a route. */
+  readonly isPlain?: boolean
 }
 
 export function routeGroups(backends: readonly IngressBackend[]): readonly RouteGroup[] {
@@ -23,25 +26,41 @@ export function routeGroups(backends: readonly IngressBackend[]): readonly Route
     if (members === undefined) groups.set(key, [backend])
     else members.push(backend)
   }
-  return [...groups].map(([key, all]) => {
+  return [...groups].flatMap(([key, all]) => {
     const members = sharing(all)
     const [first] = members as [IngressBackend]
-    const different = new Map(
-      members.map(({ route: { middlewares } }) => [JSON.stringify({ ...middlewares, weight: 0 }), middlewares]),
-    )
-    return {
+    const group: RouteGroup = {
       name: backendName(first.serviceName, key),
       key: key.replace(/^=/, ''),
       route: first.route,
       serviceName: first.serviceName,
-      middlewares: [...different.values()],
+      steps: sharedSteps(members.map(({ route }) => route.middlewares)),
       members: members.map(({ route, addresses }) => ({
         port: route.port,
         weight: route.middlewares.weight,
         addresses,
       })),
     }
+    const { plain } = first.route
+    return plain === undefined || bareRedirect(plain) !== undefined ? [group] : [group, plainGroup(group, plain, first)]
   })
+}
+
+function plainGroup(group: RouteGroup, plain: HttpTarget, { addresses }: IngressBackend): RouteGroup {
+  return {
+    ...group,
+    name: backendName(group.serviceName, `plain ${group.name}`),
+    route: { ...group.route, ...plain },
+    steps: plain.middlewares.steps ?? [],
+    members: [{ port: plain.port, addresses }],
+    isPlain: true,
+  }
+}
+
+/** The redirect to HTTPS, if the target does nothing else. The frontend answers then, and it needs no backend. */
+export function bareRedirect({ middlewares: { steps = [] } }: HttpTarget): StepOf<'redirectScheme'> | undefined {
+  const [first] = steps
+  return first?.kind === 'redirectScheme' ? first : undefined
 }
 
 /** Managers refuse a second service without weights. If one is there all the same, the first keeps the route. */

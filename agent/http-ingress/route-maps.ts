@@ -1,7 +1,8 @@
 import type { HttpRoute } from '../../src/api/swarm/http/http-route.ts'
 import { answer, RETRY_LATER } from './answers.ts'
 import type { IngressState } from './ingress-state.ts'
-import type { RouteGroup } from './route-groups.ts'
+import { toHttps } from './redirect-rules.ts'
+import { bareRedirect, type RouteGroup } from './route-groups.ts'
 import { lines } from './shared-parts.ts'
 
 /** Maps of hosts and paths to backends, for plain HTTP and for HTTPS. */
@@ -14,18 +15,24 @@ export function routeMaps(
   const map = (isExact: boolean, targetOf: (group: RouteGroup) => string | undefined): string =>
     lines(
       groups
-        .filter(({ route }) => (route.exact ?? false) === isExact)
+        .filter(({ route, isPlain }) => isPlain !== true && (route.exact ?? false) === isExact)
         .flatMap(group => {
           const target = targetOf(group)
           return target === undefined ? [] : [`${group.key} ${target}`]
         })
         .sort(),
     )
-  const plain = ({ name, route, middlewares }: RouteGroup): string => {
-    if (!route.redirect) return name
-    if (isSecured(route)) return 'redirect'
+  const placeOf = ({ key, route }: RouteGroup): string => `${route.exact === true ? '=' : ''}${key}`
+  const plainNames = new Map(groups.filter(({ isPlain }) => isPlain).map(group => [placeOf(group), group.name]))
+  const plain = (group: RouteGroup): string | undefined => {
+    const { name, route, steps } = group
     // Passwords would be readable on their way.
-    return middlewares.some(({ auth }) => auth !== undefined) ? 'unsecured' : name
+    if (route.redirect && !isSecured(route)) return steps.some(({ kind }) => kind === 'auth') ? 'unsecured' : name
+    if (route.plain === undefined) return route.redirect ? 'redirect' : name
+    const bare = bareRedirect(route.plain)
+    return bare === undefined
+      ? plainNames.get(placeOf(group))
+      : `redirect-${bare.permanent ? 'permanent' : 'temporary'}`
   }
   const secure = ({ name, route }: RouteGroup): string | undefined => (isSecured(route) ? name : undefined)
   return {
@@ -58,6 +65,8 @@ export function lookUp(to: string, path: string, map: string, condition = ''): r
 /** Rules for the targets of the maps for plain HTTP that are no backends. */
 export const PLAIN_ANSWERS: readonly string[] = [
   'http-request redirect code 308 location https://%[var(txn.host)]%[pathq] if { var(txn.to) -m str redirect }',
+  ...toHttps(true, '{ var(txn.to) -m str redirect-permanent }'),
+  ...toHttps(false, '{ var(txn.to) -m str redirect-temporary }'),
   ...answer(
     503,
     'This address asks for passwords, and waits for its certificate.',

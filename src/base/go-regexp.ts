@@ -1,11 +1,12 @@
 import { RE2JS } from 're2js'
 
 const LENGTH_MAX = 500
-/** Counted repetitions make large programs of short texts. */
-const COUNTED = /\{\d/
+/** Counted repetitions of groups, and large counts, make large programs of short texts. */
+const COUNTED = /\)\{\d|\{(?:\d+,)?\d{3}/
 
 /** A regular expression of Go. */
 export interface GoRegexp {
+  test(text: string): boolean
   /** Go's `ReplaceAllString`; undefined when nothing matches. */
   replaceAll(text: string, template: string): string | undefined
 }
@@ -17,6 +18,7 @@ export function parseGoRegexp(text: string): GoRegexp | undefined {
   if (expression === undefined) return undefined
   const names = new Map(Object.entries(expression.namedGroups()))
   return {
+    test: subject => expression.test(subject),
     replaceAll(subject, template) {
       if (!expression.test(subject)) return undefined
       const replaced = (...found: unknown[]): string =>
@@ -34,12 +36,21 @@ function compiled(text: string): RE2JS | undefined {
   }
 }
 
-/** `$1`, `${1}`, `$name` and `${name}` are groups, `$$` a dollar sign; without braces the longest name counts. */
 function expand(template: string, groups: readonly unknown[], names: ReadonlyMap<string, number>): string {
-  return template.replaceAll(/\$(?:(\$)|(\w+)|\{(\w+)\})/g, (_, dollar?: string, plain?: string, braced?: string) => {
-    if (dollar !== undefined) return '$'
-    const name = plain ?? braced ?? ''
-    const group = groups[/^\d+$/.test(name) ? Number(name) : (names.get(name) ?? -1)]
-    return typeof group === 'string' ? group : ''
+  return templateParts(template, names)
+    .map(part => (typeof part === 'string' ? part : groups[part]))
+    .filter(part => typeof part === 'string')
+    .join('')
+}
+
+/**
+ * The texts of a template and the numbers of its groups, -1 for an unknown name. `$1`, `${1}`, `$name` and `${name}`
+ * are groups, `$$` is a dollar sign; without braces the longest name counts.
+ */
+export function templateParts(template: string, names: ReadonlyMap<string, number>): readonly (string | number)[] {
+  return template.split(/(\$(?:\$|\w+|\{\w+\}))/).map((part, at) => {
+    if (at % 2 === 0) return part
+    const name = part.replaceAll(/[${}]/g, '')
+    return name === '' ? '$' : /^\d+$/.test(name) ? Number(name) : (names.get(name) ?? -1)
   })
 }

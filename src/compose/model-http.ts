@@ -1,7 +1,11 @@
 import type { TextMap, Texts } from './model-parts.ts'
 
 /** `x-shoal-http` of a service: the labels `shoal.http.*` by the rest of their names. */
-export interface HttpModel {
+export interface HttpModel extends HttpSetModel {
+  readonly routes?: Readonly<Record<string, HttpSetModel>>
+}
+
+export interface HttpSetModel {
   readonly host?: Texts
   readonly port?: string
   readonly path?: Texts
@@ -22,6 +26,16 @@ export interface HttpModel {
   readonly allow?: Texts
   readonly rate?: string
   readonly body?: string
+  readonly cors?: Texts
+  readonly 'cors-methods'?: Texts
+  readonly 'cors-headers'?: Texts
+  readonly 'cors-expose'?: Texts
+  readonly 'cors-credentials'?: string
+  readonly 'cors-max-age'?: string
+  readonly compress?: Texts
+  readonly 'redirect-paths'?: Texts
+  readonly maintenance?: string
+  readonly 'maintenance-allow'?: Texts
   readonly headers?: TextMap
   readonly 'request-headers'?: TextMap
 }

@@ -1,5 +1,6 @@
 import { readHttpRoutes } from '../../src/api/swarm/http/read-http-routes.ts'
-import type { HttpRoute, HttpRoutes } from '../../src/api/swarm/http/http-route.ts'
+import type { HttpRoutes } from '../../src/api/swarm/http/http-route.ts'
+import type { HttpStep } from '../../src/api/swarm/http/http-step.ts'
 
 /** Labels of Traefik, named without `traefik.http.`. */
 export function traefikLabels(options: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
@@ -12,11 +13,20 @@ export function readRouter(options: Readonly<Record<string, string>>): HttpRoute
   return readHttpRoutes(traefikLabels({ ...router, 'services.s.loadbalancer.server.port': '80', ...options }))
 }
 
-/** The middlewares of the first route, when the router has those named `m`, `n` and `o` that are defined. */
-export function readMiddlewares(options: Readonly<Record<string, string>>): HttpRoute['middlewares'] | undefined {
+/** A router that has the middlewares named `m`, `n` and `o` that are defined. */
+export function readMiddlewares(options: Readonly<Record<string, string>>): HttpRoutes {
   const names = ['m', 'n', 'o'].filter(name => Object.keys(options).some(option => option.startsWith(`${name}.`)))
   const defined = Object.fromEntries(Object.entries(options).map(([name, value]) => [`middlewares.${name}`, value]))
-  return readRouter({ 'routers.r.middlewares': names.join(','), ...defined }).routes[0]?.middlewares
+  return readRouter({ 'routers.r.middlewares': names.join(','), ...defined })
+}
+
+/** Of the first route. */
+export function stepsOf({ routes }: HttpRoutes): readonly HttpStep[] {
+  return routes[0]?.middlewares.steps ?? []
+}
+
+export function textsOf({ unsupported }: HttpRoutes): string {
+  return unsupported.map(({ text }) => text).join('\n')
 }
 
 /** Host, path and port of each route, with `=` before a path that stands for itself alone. */

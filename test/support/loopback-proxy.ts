@@ -12,6 +12,7 @@ import type { IngressBackend, IngressState } from '../../agent/http-ingress/ingr
 import { proxyFiles } from '../../agent/http-ingress/proxy-config.ts'
 import { ProxyControl, serverCommands } from '../../agent/http-ingress/proxy-control.ts'
 import type { HttpMiddlewares, HttpRoute } from '../../src/api/swarm/http/http-route.ts'
+import { ownMiddlewares, type OwnSettings } from '../../src/api/swarm/http/own-steps.ts'
 import { eventually } from './until.ts'
 
 const START_LIMIT_MS = 10_000
@@ -29,6 +30,14 @@ export interface Answer {
   readonly status: number
   readonly headers: IncomingHttpHeaders
   readonly body: string
+}
+
+/** Settings in the order of own labels, and a prefix to add after them. */
+export type Settings = OwnSettings & { readonly add?: string }
+
+export function middlewaresOf({ add, ...own }: Settings): HttpMiddlewares {
+  const made = ownMiddlewares(own)
+  return add === undefined ? made : { ...made, steps: [...(made.steps ?? []), { kind: 'add', prefix: add }] }
 }
 
 export function route(options: Partial<HttpRoute> & Pick<HttpRoute, 'host'>): HttpRoute {
@@ -164,11 +173,11 @@ export class EchoTask implements AsyncDisposable {
   /** A route to this port, of a service with the host's name. */
   serve(
     host: string,
-    middlewares: HttpMiddlewares = {},
+    settings: Settings = {},
     options: Partial<HttpRoute> & { readonly service?: string; readonly addresses?: readonly string[] } = {},
   ): IngressBackend {
     const { service = host, addresses = ['127.0.0.1'], ...others } = options
-    const own = route({ host, port: this.port, middlewares, ...others })
+    const own = route({ host, port: this.port, middlewares: middlewaresOf(settings), ...others })
     return { serviceId: service, serviceName: service, route: own, addresses }
   }
 

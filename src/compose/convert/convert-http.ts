@@ -18,11 +18,12 @@ export function convertHttp(scope: Scope, name: string, service: ServiceModel): 
     .filter(({ protocol = 'tcp', mode }) => protocol.toLowerCase() === 'tcp' && mode?.toLowerCase() !== 'host')
     .flatMap(({ target }) => target ?? [])
   const read = orReason(() => readHttpRoutes({ ...service.deploy?.labels, ...labels }, { ports }))
+  // Unsupported labels are left to the managers, who allow those that the service has already.
   if (typeof read !== 'string') return labels
   const wrong = own.find(label => read.startsWith(`label ${label.name}: `))
   const reason =
     wrong === undefined
-      ? read.replace(/^label shoal\.http\.(\w+) is missing/, 'the key $1 is missing')
+      ? read.replace(/^label shoal\.http\.([\w.-]+) is missing/, 'the key $1 is missing')
       : read.slice(`label ${wrong.name}: `.length)
   throw faultAt(scope, ['services', name, ...(wrong?.path ?? [HTTP_KEY])], reason)
 }

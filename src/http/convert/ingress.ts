@@ -16,6 +16,7 @@ import {
   usesTlsAlpn,
 } from '../../api/swarm/http/ingress-settings.ts'
 import { isRouted, readHttpRoutes } from '../../api/swarm/http/read-http-routes.ts'
+import { middlewareNames } from '../../api/swarm/http/route-parts.ts'
 import { findRouteConflict, type RoutedService } from '../../api/swarm/http/route-conflicts.ts'
 import { orReason } from '../../api/swarm/label-values.ts'
 import type { Cluster, HttpCertificate, Node, Secret, Service } from '../../api/swarm/objects.ts'
@@ -154,7 +155,7 @@ function routeToJson(
     TLS: typeof tls === 'object' ? `secret:${tls.secret}` : tls,
     Redirect: redirect,
     // Names alone: their values may be hashes of passwords.
-    Middlewares: Object.keys(middlewares),
+    Middlewares: middlewareNames({ middlewares }),
   }
 }
 

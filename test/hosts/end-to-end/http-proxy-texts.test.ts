@@ -10,7 +10,7 @@ import type { IngressBackend } from '../../../agent/http-ingress/ingress-state.t
 import type { HttpMiddlewares, HttpRoute } from '../../../src/api/swarm/http/http-route.ts'
 import { randomInt } from '../../../src/base/random.ts'
 import { SeededRandom } from '../../../src/platform/clock/seeded-random.ts'
-import { route, stateOf, writeConfig } from '../../support/loopback-proxy.ts'
+import { middlewaresOf, route, stateOf, writeConfig, type Settings } from '../../support/loopback-proxy.ts'
 
 const SETS = 4
 const ROUTES = 60
@@ -94,7 +94,7 @@ class Texts {
   }
 
   middlewares(): HttpMiddlewares {
-    const all: HttpMiddlewares = {
+    const all: Settings = {
       strip: [this.path(), this.path()],
       add: this.path(),
       sticky: { name: this.token(), secure: true, httpOnly: true },
@@ -109,7 +109,7 @@ class Texts {
       requestHeaders: this.headers(),
       responseHeaders: this.headers(),
     }
-    return Object.fromEntries(Object.entries(all).filter(() => this.random.next() < 0.6))
+    return middlewaresOf(Object.fromEntries(Object.entries(all).filter(() => this.random.next() < 0.6)))
   }
 
   backend(at: number): IngressBackend {

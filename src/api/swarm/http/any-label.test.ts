@@ -65,6 +65,7 @@ const PIECES = [
 const OWN: Labels = { 'shoal.http.host': 'a.example', 'shoal.http.port': '80' }
 const OWN_NAMES =
   'host port path strip tls redirect www sticky weight auth forward-auth rate body allow protocol headers.X-A'
+    .concat(' cors compress redirect-paths maintenance-allow routes.b.path')
     .split(' ')
     .map(name => `shoal.http.${name}`)
 
@@ -76,7 +77,9 @@ const TRAEFIK: Labels = {
 const MIDDLEWARES = (
   'stripprefix.prefixes addprefix.prefix basicauth.users forwardauth.address forwardauth.authresponseheaders ' +
   'ipallowlist.sourcerange ratelimit.average ratelimit.period buffering.maxrequestbodybytes chain.middlewares ' +
-  'headers.customresponseheaders.X-A headers.stsseconds headers.framedeny redirectscheme.scheme redirectregex.regex'
+  'headers.customresponseheaders.X-A headers.stsseconds headers.framedeny redirectscheme.scheme redirectregex.regex ' +
+  'replacepath.path stripprefixregex.regex headers.accesscontrolalloworiginlist headers.allowedhosts ' +
+  'headers.accesscontrolalloworiginlistregex compress.includedcontenttypes inflightreq.amount'
 ).split(' ')
 const TRAEFIK_NAMES = [
   'enable',
@@ -129,13 +132,13 @@ test('any text in any label gives routes of clean texts, or an error that says w
 test('free texts stay as they are', () => {
   const value = `<a href="x">'$1' \\ \`b\`; %0a # ü`
   const own = read({ ...OWN, 'shoal.http.headers.X-A': value, 'shoal.http.headers.__proto__': 'x' })
-  const headers = Object.entries(own?.routes[0]?.middlewares.responseHeaders ?? {})
-  assert.deepEqual(headers, [
+  const [response] = own?.routes[0]?.middlewares.steps ?? []
+  assert.deepEqual(Object.entries(response?.kind === 'responseHeaders' ? response.headers : {}), [
     ['X-A', value],
     ['__proto__', 'x'],
   ])
   const traefik = read({ ...TRAEFIK, 'traefik.http.middlewares.m.headers.customrequestheaders.X-A': value })
-  assert.equal(traefik?.routes[0]?.middlewares.requestHeaders?.['X-A'], value)
+  assert.deepEqual(traefik?.routes[0]?.middlewares.steps, [{ kind: 'requestHeaders', headers: { 'X-A': value } }])
 })
 
 test('very long labels are read to their end', () => {

@@ -1,3 +1,5 @@
+import type { HttpStep } from './http-step.ts'
+
 /**
  * A route of the HTTP ingress: requests for this host and path prefix go to a port of the service's tasks. Of several
  * routes for a host the longest path wins.
@@ -16,6 +18,8 @@ export interface HttpRoute {
   readonly tls: HttpTls
   /** Redirect plain HTTP to HTTPS as soon as there is a certificate. */
   readonly redirect: boolean
+  /** What plain HTTP gets, if that differs from HTTPS; with `redirect`, the steps that redirect it. */
+  readonly plain?: HttpTarget
   readonly middlewares: HttpMiddlewares
   readonly transport?: HttpTransport
 }
@@ -35,44 +39,24 @@ export interface HttpTransport {
 /** `auto`: from the cluster's certificate authority; `off`: plain HTTP only; else the certificate in a secret. */
 export type HttpTls = 'auto' | 'off' | { readonly secret: string }
 
+/** Where requests go, and what happens to them. */
+export type HttpTarget = Pick<HttpRoute, 'port' | 'protocol' | 'middlewares'>
+
 /** What happens to a request on its way. Absent: nothing. */
 export interface HttpMiddlewares {
-  /** Prefixes to remove from the path, the first that matches. */
-  readonly strip?: readonly string[]
-  /** Prefix to add to the path. */
-  readonly add?: string
-  /** Redirects all requests of this route to the same address with `www.` before the host, or without it. */
-  readonly www?: 'add' | 'drop'
+  readonly steps?: readonly HttpStep[]
   /** Binds a client to its task. */
   readonly sticky?: StickyCookie
   /** Share of the requests, when several services have the same host and path. Absent: the route is exclusive. */
   readonly weight?: number
-  /** Users that may enter, from a secret with lines of htpasswd, or as lines. */
-  readonly auth?: { readonly secret: string } | { readonly users: readonly string[] }
-  /** URL of a service that decides about each request. */
-  readonly forwardAuth?: ForwardAuth
-  /** Requests that a client address may make; counted by each node. */
-  readonly rate?: { readonly requests: number; readonly periodMs: number; readonly burst: number }
-  /** Largest request body in bytes. */
-  readonly bodyMax?: number
-  /** Client addresses and subnets that may enter. */
-  readonly allow?: readonly string[]
-  /** Headers to set on the request to the task, after `auth` has read it; an empty value removes the header. */
-  readonly requestHeaders?: Readonly<Record<string, string>>
-  /** The same for the response to the client. */
-  readonly responseHeaders?: Readonly<Record<string, string>>
 }
 
 export interface StickyCookie {
   readonly name: string
   readonly secure: boolean
   readonly httpOnly: boolean
-}
-
-export interface ForwardAuth {
-  readonly address: string
-  /** Headers of its answer that the task gets. */
-  readonly responseHeaders: readonly string[]
+  /** Such as `SameSite=Lax`. */
+  readonly attributes?: readonly string[]
 }
 
 /** The routes of a service, and what there is to say about its labels. */

@@ -166,12 +166,12 @@ export function stickyCookie(options: StickyOptions, path: string): StickyCookie
 }
 
 /** @throws ShoalError `invalid-spec` for a host that has no automatic certificate */
-export function refuseUncertified(label: Label, host: string): void {
-  const kind = host.startsWith('*.') ? 'wildcards' : isAddress(host) ? 'addresses' : undefined
-  if (kind !== undefined)
+export function checkCertifiable(label: Label, host: string, report: { newer(label: Label): void }): void {
+  if (host.startsWith('*.')) report.newer(label)
+  if (isAddress(host))
     throw badLabelText(
       label,
-      `there are no automatic certificates for ${kind} such as ${host}; write shoal.http.host=${host} with ` +
+      `there are no automatic certificates for addresses such as ${host}; write shoal.http.host=${host} with ` +
         'shoal.http.tls=secret:NAME, or off',
     )
 }

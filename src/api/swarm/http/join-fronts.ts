@@ -1,80 +1,112 @@
 import { isDeepStrictEqual } from 'node:util'
+import { groupBy } from '../../../base/group-by.ts'
 import type { HttpRoute } from './http-route.ts'
 import { badLabelText, shown } from './http-values.ts'
-import type { Warn } from './traefik-options.ts'
+import type { LabelReport } from './label-report.ts'
+import { lacksGuardOf } from './route-parts.ts'
 import type { Front } from './traefik-routers.ts'
+
+const NOWHERE = 'it redirects to HTTPS, and no router is there; add one with entrypoints=websecure and tls=true'
 
 /**
  * Makes one route of the routers for plain HTTP and for HTTPS of a host and path. What Traefik would serve over HTTPS
  * alone is redirected from plain HTTP.
  * @throws ShoalError `invalid-spec` when routers contradict each other, or all lead to HTTPS and none is there
  */
-export function joinFronts(fronts: readonly Front[], warn: Warn): readonly HttpRoute[] {
-  const secured = new Set(fronts.filter(isSecure).map(({ host }) => host))
-  const groups = new Map<string, Front[]>()
-  for (const front of fronts) {
-    const key = JSON.stringify([front.host, front.path, front.exact])
-    const group = groups.get(key)
-    if (group === undefined) groups.set(key, [front])
-    else group.push(front)
-  }
-  const routes = [...groups.values()].flatMap(group => joinGroup(group, secured, warn) ?? [])
+export function joinFronts(fronts: readonly Front[], report: LabelReport): readonly HttpRoute[] {
+  const routes = [...groupBy(fronts, ({ host }) => host).values()].flatMap(ofHost =>
+    [...groupBy(ofHost, ({ path, exact }) => `${exact ? '=' : ''}${path}`).values()].flatMap(
+      group => joinGroup(group, ofHost, report) ?? [],
+    ),
+  )
   const [first] = fronts
-  if (routes.length === 0 && first !== undefined)
-    throw badLabelText(
-      first.label,
-      'it redirects to HTTPS, and no router is there; add one with entrypoints=websecure and tls=true',
-    )
+  if (routes.length === 0 && first !== undefined) throw badLabelText(first.label, NOWHERE)
   return routes
 }
 
 function isSecure({ serves }: Front): boolean {
-  return serves === 'secure' || serves === 'both'
+  return serves === 'secure'
 }
 
-function joinGroup(group: readonly Front[], secured: ReadonlySet<string>, warn: Warn): HttpRoute | undefined {
-  const secure = single(group.filter(isSecure))
-  const plain = single(group.filter(front => front.serves === 'plain' && !isReplaced(front, secured, warn)))
-  const served = secure ?? plain
-  if (served === undefined) {
-    const [{ label, host }] = group as [Front]
-    if (!secured.has(host))
-      warn(`label ${shown(label.name)}: no route for ${host}; it redirects to HTTPS, and no router is there`)
-    return undefined
+function joinGroup(group: readonly Front[], ofHost: readonly Front[], report: LabelReport): HttpRoute | undefined {
+  const isHostSecured = ofHost.some(isSecure)
+  const secure = highest(group.filter(isSecure), report)
+  const open = group.filter(front => !isSecure(front) && !isReplaced(front, isHostSecured, report))
+  if (secure !== undefined) {
+    const plain = highest(open, report, 'beside HTTPS') ?? redirectAbove(secure, ofHost)
+    return { ...placeOf(secure), ...secure.target, tls: 'auto', ...plainPart(secure, plain, report) }
   }
-  const isAlsoPlain =
-    secure?.serves === 'both' || (plain !== undefined && isDeepStrictEqual(plain.target, served.target))
-  if (secure !== undefined && plain !== undefined && !isAlsoPlain)
-    warn(`label ${shown(plain.label.name)}: plain HTTP is redirected, as the router for HTTPS has other settings`)
-  const { host, path, exact, target } = served
-  return {
-    host,
-    path,
-    ...(exact ? { exact } : {}),
-    ...target,
-    tls: secure === undefined ? 'off' : 'auto',
-    redirect: secure !== undefined && !(isAlsoPlain && group.every(({ serves }) => serves !== 'redirect')),
+  const [redirecting, serving] = ['redirect', 'plain'].map(kind => open.filter(({ serves }) => serves === kind))
+  const plain = highest(serving ?? [], report)
+  if (plain !== undefined || !isHostSecured)
+    for (const { label } of redirecting ?? []) report.unsupported(label, NOWHERE)
+  return plain === undefined ? undefined : { ...placeOf(plain), ...plain.target, tls: 'off', redirect: false }
+}
+
+function placeOf({ host, path, exact }: Front): Pick<HttpRoute, 'host' | 'path' | 'exact'> {
+  return { host, path, ...(exact ? { exact } : {}) }
+}
+
+/** One router often redirects all paths of a host. */
+function redirectAbove({ path }: Front, ofHost: readonly Front[]): Front | undefined {
+  const [nearest] = ofHost
+    .filter(front => !isSecure(front) && !front.exact && path.startsWith(front.path))
+    .sort((a, b) => b.path.length - a.path.length)
+  return nearest?.serves === 'redirect' ? nearest : undefined
+}
+
+/**
+ * Plain HTTP never goes past what protects HTTPS. Such a router is mostly harmless in Traefik only because its entry
+ * point redirects, which no label shows.
+ */
+function plainPart(
+  secure: Front,
+  plain: Front | undefined,
+  report: LabelReport,
+): Pick<HttpRoute, 'redirect' | 'plain'> {
+  if (plain === undefined) return { redirect: true }
+  if (plain.serves === 'redirect') return { redirect: true, plain: plain.target }
+  if (isDeepStrictEqual(plain.target, secure.target)) return { redirect: false }
+  if (lacksGuardOf(plain.target.middlewares, secure.target.middlewares)) {
+    const text = `plain HTTP would lack the protection of ${shown(secure.label.name)}`
+    report.unsupported(plain.label, `${text}; give this router the same middlewares, or a redirectscheme`)
+    return { redirect: true }
   }
+  report.newer(plain.label)
+  return { redirect: false, plain: plain.target }
 }
 
 /**
  * Whether a redirect takes the place of a router whose middlewares are unknown. Many stacks define the one that leads
  * to HTTPS in the labels of Traefik's own service.
  */
-function isReplaced({ missing, host, label }: Front, secured: ReadonlySet<string>, warn: Warn): boolean {
+function isReplaced({ missing, label }: Front, isHostSecured: boolean, report: LabelReport): boolean {
   if (missing === undefined) return false
-  if (!secured.has(host)) throw missing
-  warn(`label ${shown(label.name)}: plain HTTP is redirected to HTTPS, as its middlewares are not in these labels`)
+  if (!isHostSecured) throw missing
+  report.note(label, 'plain HTTP is redirected to HTTPS, as its middlewares are not in these labels')
   return true
 }
 
-function single(fronts: readonly Front[]): Front | undefined {
-  const [first, ...others] = fronts
-  const different = others.find(({ target }) => !isDeepStrictEqual(target, first?.target))
-  if (first !== undefined && different !== undefined)
-    throw badLabelText(
-      different.label,
-      `${first.host}${first.path} has other settings in ${shown(first.label.name)}; leave one of the routers out`,
-    )
+/**
+ * Of routers for one host, path and port. Only a label decides between different ones, not the length of their rules.
+ * @param place `plainPart` sees to the protection of those
+ */
+function highest(fronts: readonly Front[], report: LabelReport, place?: 'beside HTTPS'): Front | undefined {
+  const isServing = ({ serves }: Front): number => Number(serves !== 'redirect')
+  const [first, ...others] = fronts.toSorted(
+    (a, b) => b.priority.value - a.priority.value || isServing(a) - isServing(b),
+  )
+  if (first === undefined) return undefined
+  for (const other of others.filter(({ target }) => !isDeepStrictEqual(target, first.target))) {
+    const { label, priority } = other
+    const asking = priority.value < first.priority.value ? (first.priority.label ?? priority.label) : undefined
+    const text =
+      `${first.host}${first.path} has other settings in ${shown(first.label.name)}; leave one of the routers out, ` +
+      'or give one a higher priority'
+    if (asking !== undefined) report.newer(asking)
+    else if (place === undefined && lacksGuardOf(first.target.middlewares, other.target.middlewares))
+      throw badLabelText(label, text)
+    else if (isServing(first) + isServing(other) > 0) report.unsupported(label, text)
+  }
   return first
 }

@@ -1,15 +1,19 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { placesOf } from '../../../../test/support/http-labels.ts'
+import { placesOf, stepsOf, textsOf } from '../../../../test/support/http-labels.ts'
 import type { Labels } from '../label-values.ts'
-import type { HttpRoute } from './http-route.ts'
+import type { HttpRoute, HttpRoutes } from './http-route.ts'
 import { isRouted, readHttpRoutes } from './read-http-routes.ts'
 
-function read(options: Readonly<Record<string, string>>): HttpRoute | undefined {
+function readAll(options: Readonly<Record<string, string>>): HttpRoutes {
   const labels = { host: 'a.example', port: '80', ...options }
   return readHttpRoutes(
     Object.fromEntries(Object.entries(labels).map(([name, value]) => [`shoal.http.${name}`, value])),
-  ).routes[0]
+  )
+}
+
+function read(options: Readonly<Record<string, string>>): HttpRoute | undefined {
+  return readAll(options).routes[0]
 }
 
 test('a host and a port make a route with TLS', () => {
@@ -57,12 +61,12 @@ test('TLS comes from the authority, a secret, or not at all', () => {
   assert.deepEqual([read({ tls: 'off' })?.tls, read({ tls: 'off' })?.redirect], ['off', false])
   assert.deepEqual([read({ redirect: 'off' })?.tls, read({ redirect: 'off' })?.redirect], ['auto', false])
   assert.equal(read({ host: '*.a.example', tls: 'secret:a' })?.host, '*.a.example')
-  assert.throws(() => read({ host: '*.a.example' }), /no automatic certificates for wildcards.*secret:NAME/)
+  assert.deepEqual(readAll({ host: '*.a.example' }).newer, ['shoal.http.host'])
   assert.throws(() => read({ host: '192.0.2.1' }), /no automatic certificates for addresses/)
   assert.throws(() => read({ tls: 'yes' }), /label shoal.http.tls: "yes" is not auto, off, or secret:NAME/)
 })
 
-test('each label has its field', () => {
+test('labels become steps in a fixed order', () => {
   const middlewares = read({
     strip: '/api',
     sticky: 'true',
@@ -78,17 +82,34 @@ test('each label has its field', () => {
     'request-headers.X-Debug': '',
   })?.middlewares
   assert.deepEqual(middlewares, {
-    strip: ['/api'],
+    steps: [
+      { kind: 'responseHeaders', headers: { 'X-Frame-Options': 'DENY' } },
+      { kind: 'allow', addresses: ['192.0.2.7', '10.0.0.0/8', '2001:db8::/32'] },
+      { kind: 'rate', requests: 100, periodMs: 10_000, burst: 100 },
+      { kind: 'bodyMax', bytes: 10 * 2 ** 20 },
+      { kind: 'auth', users: { secret: 'users' } },
+      {
+        kind: 'forwardAuth',
+        address: 'http://auth:9091/api/verify',
+        responseHeaders: ['Remote-User', 'Remote-Groups'],
+      },
+      { kind: 'strip', prefixes: ['/api'] },
+      { kind: 'requestHeaders', headers: { 'X-Debug': '' } },
+    ],
     sticky: { name: 'shoal_api', secure: true, httpOnly: true },
     weight: 90,
-    auth: { secret: 'users' },
-    forwardAuth: { address: 'http://auth:9091/api/verify', responseHeaders: ['Remote-User', 'Remote-Groups'] },
-    rate: { requests: 100, periodMs: 10_000, burst: 100 },
-    bodyMax: 10 * 2 ** 20,
-    allow: ['192.0.2.7', '10.0.0.0/8', '2001:db8::/32'],
-    responseHeaders: { 'X-Frame-Options': 'DENY' },
-    requestHeaders: { 'X-Debug': '' },
   })
+  const added = { compress: 'true', 'redirect-paths': '/a /b', maintenance: 'true', cors: '*' }
+  const all = readAll({ auth: 'secret:users', allow: '::1', ...added })
+  assert.deepEqual(
+    stepsOf(all).map(({ kind }) => kind),
+    ['allow', 'cors', 'maintenance', 'redirectPaths', 'auth', 'compress'],
+  )
+  assert.deepEqual(
+    all.newer,
+    Object.keys(added).map(name => `shoal.http.${name}`),
+  )
+  assert.deepEqual(stepsOf(readAll({ compress: 'false', maintenance: 'false', 'maintenance-allow': '::1' })), [])
   assert.equal(read({ protocol: 'h2c' })?.protocol, 'h2c')
   assert.deepEqual(read({ sticky: 'SERVER', tls: 'off' })?.middlewares.sticky, {
     name: 'SERVER',
@@ -96,7 +117,7 @@ test('each label has its field', () => {
     httpOnly: true,
   })
   assert.deepEqual(read({ sticky: 'false' })?.middlewares, {})
-  assert.deepEqual(read({ rate: '5/h' })?.middlewares.rate, { requests: 5, periodMs: 3_600_000, burst: 5 })
+  assert.deepEqual(stepsOf(readAll({ rate: '5/h' })), [{ kind: 'rate', requests: 5, periodMs: 3_600_000, burst: 5 }])
 })
 
 test('shoal.http.www adds the other name of each host, which leads to the first', () => {
@@ -105,7 +126,7 @@ test('shoal.http.www adds the other name of each host, which leads to the first'
       'shoal.http': 'a.example,www.a.example,www.b.example',
       'shoal.http.port': '80',
       'shoal.http.www': value,
-    }).routes.map(({ host, middlewares }) => [host, middlewares.www])
+    }).routes.map(({ host, middlewares }) => [host, middlewares.steps?.find(step => step.kind === 'www')?.change])
   assert.deepEqual(www('drop'), [
     ['a.example', undefined],
     ['www.a.example', 'drop'],
@@ -138,6 +159,19 @@ test('errors name the label and what to write', () => {
     [{ auth: 'admin:pw' }, /is not secret:NAME/],
     [{ 'forward-auth': 'auth:9091' }, /is not a URL/],
     [{ 'forward-auth-headers': 'A' }, /needs the label shoal.http.forward-auth beside it/],
+    [{ 'cors-headers': 'A' }, /needs the label shoal.http.cors beside it/],
+    [{ cors: 'https://a.example/' }, /an origin such as https:\/\/app.example.com, without a path/],
+    [{ cors: '*', 'cors-credentials': 'true' }, /would let every site act as the user/],
+    [{ cors: '*', 'cors-max-age': '2d' }, /a duration up to 24h/],
+    [{ compress: 'gzip' }, /true, false, or media types/],
+    [{ maintenance: 'x'.repeat(15_001) }, /at most 15000 bytes/],
+    [{ 'redirect-paths': '/a' }, /a redirect such as/],
+    [{ 'redirect-paths': '/a* https://b.example*' }, /a redirect such as/],
+    [{ 'redirect-paths': '/a/* /a/b/*' }, /\/a\/ is redirected to itself/],
+    [{ 'routes.b': '81' }, /write shoal.http.routes.NAME.port/],
+    [{ 'routes.b.prot': '81' }, /routes.b.prot: there is no "prot"; did you mean "port"/],
+    [{ 'routes.b.port': '81' }, /routes.b.path: another set has a.example\/;/],
+    [{ 'routes.b.path': '/b', 'routes.b.tls': 'secret:b' }, /another set has another certificate for a.example/],
     [{ rate: '100' }, /a number of requests in a time, such as 100\/s/],
     [{ rate: '0/s' }, /a number of requests/],
     [{ body: 'big' }, /a size such as 10m/],
@@ -159,14 +193,16 @@ test('errors name the label and what to write', () => {
 
 test('own labels go before those of Traefik, but never without their protection', () => {
   const own = { 'shoal.http': 'a.example', 'shoal.http.port': '80' }
-  const router = { 'traefik.http.routers.r.rule': 'Host(`b.example`)' }
+  const router = { 'traefik.http.routers.r.rule': 'Host(`a.example`)' }
   const auth = { 'traefik.http.middlewares.m.basicAuth.users': 'a:$2y$05$x' }
   assert.deepEqual(placesOf(readHttpRoutes({ ...own, ...router })), ['a.example/ 80'])
   assert.match(readHttpRoutes({ ...own, ...router }).warnings.join(), /labels traefik.*without effect/)
+  const lost = readHttpRoutes({ ...own, 'traefik.http.routers.r.rule': 'Host(`b.example`)' })
+  assert.match(textsOf(lost), /routers.r.rule: labels of shoal.http replace it, and lack b.example/)
   assert.throws(() => readHttpRoutes({ ...own, ...router, ...auth }), /basicAuth.users: .*add shoal.http.auth/)
   assert.deepEqual(readHttpRoutes({ ...own, ...auth, 'traefik.enable': 'false' }).warnings, [])
   const kept = { ...own, ...router, ...auth, 'shoal.http.auth': 'secret:users' }
-  assert.deepEqual(readHttpRoutes(kept).routes[0]?.middlewares.auth, { secret: 'users' })
+  assert.deepEqual(stepsOf(readHttpRoutes(kept)), [{ kind: 'auth', users: { secret: 'users' } }])
 })
 
 test('a service is routed if labels ask for it', () => {
@@ -186,4 +222,45 @@ test('a service is routed if labels ask for it', () => {
   ]
   assert.deepEqual(others.map(isRouted), [false, false, false, false])
   assert.deepEqual(readHttpRoutes({ 'traefik.port': '80' }).routes, [])
+})
+
+test('a named set inherits the other labels, and takes one back by an empty value', () => {
+  const { routes, newer } = readAll({
+    auth: 'secret:users',
+    timeout: '5s',
+    'routes.hub.path': '/hub',
+    'routes.hub.port': '81',
+    'routes.hub.timeout': '1m',
+    'routes.open.host': 'b.example',
+    'routes.open.auth': '',
+  })
+  assert.deepEqual(
+    routes.map(({ host, path, port, transport, middlewares }) => [
+      host + path,
+      port,
+      transport?.timeoutMs,
+      middlewares.steps?.length,
+    ]),
+    [
+      ['a.example/', 80, 5_000, 1],
+      ['a.example/hub', 81, 60_000, 1],
+      ['b.example/', 80, 5_000, undefined],
+    ],
+  )
+  assert.equal(newer.length, 6)
+  const alone = { 'shoal.http.routes.a.host': 'a.example', 'shoal.http.routes.a.port': '81' }
+  assert.deepEqual(placesOf(readHttpRoutes(alone)), ['a.example/ 81'])
+  assert.throws(() => readHttpRoutes({ ...alone, 'shoal.http.routes.b.port': '82' }), /routes.b.host is missing/)
+})
+
+test('values beyond what the proxy takes keep their routes, as 0.1.0 stored them, and are unsupported', () => {
+  const headers = Object.fromEntries(Array.from({ length: 9 }, (_, at) => [`headers.X-${at}`, 'x'.repeat(4_000)]))
+  for (const [options, text] of [
+    [{ body: '9999999p' }, /^label shoal.http.body: the largest limit is 1024t/],
+    [{ 'forward-auth': 'http://10.0.0.1:0/' }, /^label shoal.http.forward-auth: nothing listens on port 0/],
+    [headers, /a route adds at most 32768 bytes of headers/],
+  ] as const) {
+    assert.match(textsOf(readAll(options)), text)
+    assert.equal(stepsOf(readAll(options)).length, 1)
+  }
 })

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { Labels } from '../label-values.ts'
 import { invalidSpec } from '../validate-annotations.ts'
 import type { HttpRoute } from './http-route.ts'
@@ -7,55 +8,78 @@ import {
   listOf,
   readHost,
   readPort,
-  refuseUncertified,
+  checkCertifiable,
   ROUTES_MAX,
   stickyCookie,
   type Label,
 } from './http-values.ts'
-import { readChoice, readOwnMiddlewares, readPaths, readProtocol, readSticky, readTls } from './own-middlewares.ts'
-import { checkNames, PREFIX, type Read } from './own-names.ts'
+import type { LabelReport } from './label-report.ts'
+import { normalPath } from './normal-path.ts'
+import { readChoice, readOwnSettings, readPaths, readProtocol, readSticky, readTls } from './own-middlewares.ts'
+import { labelSets, PREFIX, type OwnLabelSet } from './own-names.ts'
+import { ownMiddlewares } from './own-steps.ts'
 import { readOwnTransport } from './own-transport.ts'
 
 /**
- * Makes routes of the labels `shoal.http.*`: one for each host and path.
+ * Makes routes of the labels `shoal.http.*`: one for each host and path of each set.
  * @param port the port that is taken when no label has one
  * @throws ShoalError `invalid-spec` for an unknown, invalid or missing label
  */
-export function readOwnLabels(labels: Labels, port: number | undefined): readonly HttpRoute[] {
-  checkNames(labels)
-  const read: Read = (name, reader) => {
-    const value = labels[PREFIX + name]
-    return value === undefined ? undefined : reader({ name: PREFIX + name, value })
+export function readOwnLabels(labels: Labels, port: number | undefined, report: LabelReport): readonly HttpRoute[] {
+  const routes: HttpRoute[] = []
+  for (const set of labelSets(labels, report)) {
+    const own = readSet(set, port, ROUTES_MAX - routes.length, report)
+    refuseOverlap(set, own, routes)
+    routes.push(...own)
   }
-  const hosts = readHosts(labels)
+  return routes
+}
+
+function readSet(set: OwnLabelSet, port: number | undefined, room: number, report: LabelReport): readonly HttpRoute[] {
+  const { read } = set
+  const hosts = readHosts(set)
   const paths = read('path', readPaths) ?? ['/']
   const tls = read('tls', readTls) ?? 'auto'
-  if (tls === 'auto') for (const host of hosts.names) refuseUncertified(hosts.label, host)
+  if (tls === 'auto') for (const host of hosts.names) checkCertifiable(hosts.label, host, report)
   const ownPort = read('port', readPort) ?? port
   if (ownPort === undefined)
-    throw invalidSpec(`label ${PREFIX}port is missing; add it with the port on which the tasks listen, such as 8080`)
+    throw invalidSpec(
+      `label ${set.prefix}port is missing; add it with the port on which the tasks listen, such as 8080`,
+    )
   const redirect = read('redirect', label => readChoice(label, ['https', 'off'])) !== 'off' && tls !== 'off'
   const common = { port: ownPort, protocol: read('protocol', readProtocol) ?? 'http', tls, redirect } as const
+  const settings = readOwnSettings(set, report)
   const transport = readOwnTransport(read)
-  const middlewares = readOwnMiddlewares(labels, read)
   const sticky = read('sticky', label => readSticky(label, redirect))
   const www = read<'add' | 'drop'>('www', label => readChoice(label, ['add', 'drop']))
   const names = withWww(hosts, www)
-  if (names.length * paths.length > ROUTES_MAX)
-    throw badLabelText(hosts.label, `a service has at most ${ROUTES_MAX} routes`)
+  if (names.length * paths.length > room) throw badLabelText(hosts.label, `a service has at most ${ROUTES_MAX} routes`)
   return names.flatMap(({ host, leaves }) =>
     paths.map(path => ({
       host,
       path,
       ...common,
       ...transport,
-      middlewares: {
-        ...middlewares,
-        ...(leaves ? { www } : {}),
-        ...(sticky === undefined ? {} : { sticky: stickyCookie(sticky, path) }),
-      },
+      middlewares: ownMiddlewares({
+        ...settings,
+        www: leaves ? www : undefined,
+        sticky: sticky === undefined ? undefined : stickyCookie(sticky, path),
+      }),
     })),
   )
+}
+
+function refuseOverlap({ prefix }: OwnLabelSet, own: readonly HttpRoute[], earlier: readonly HttpRoute[]): void {
+  for (const { host, path, tls } of own)
+    for (const other of earlier.filter(route => route.host === host)) {
+      if (normalPath(other.path) === normalPath(path))
+        throw badLabelText(
+          { name: `${prefix}path` },
+          `another set has ${host}${path}; give this one another host or path`,
+        )
+      if (tls !== 'off' && other.tls !== 'off' && !isDeepStrictEqual(tls, other.tls))
+        throw badLabelText({ name: `${prefix}tls` }, `another set has another certificate for ${host}; write the same`)
+    }
 }
 
 interface Hosts {
@@ -63,16 +87,12 @@ interface Hosts {
   readonly names: readonly string[]
 }
 
-function readHosts(labels: Labels): Hosts {
-  const [label, second] = ['shoal.http', `${PREFIX}host`].flatMap(name => {
-    const value = labels[name]
-    return value === undefined ? [] : [{ name, value }]
-  })
+function readHosts(set: OwnLabelSet): Hosts {
+  const label = set.label('host')
   if (label === undefined)
     throw invalidSpec(
-      `label ${PREFIX}host is missing; add it with the host name of the service, such as app.example.com`,
+      `label ${set.prefix}host is missing; add it with the host name of the service, such as app.example.com`,
     )
-  if (second !== undefined) throw badLabelText(label, `it is short for ${second.name}; leave one of them out`)
   const names = new Set(listOf(label.value).map(text => readHost(label, text)))
   if (names.size === 0) throw badValue(label, 'a host name such as app.example.com')
   return { label, names: [...names] }

@@ -1,9 +1,8 @@
 import { parseDurationNs } from '../../../base/duration.ts'
 import { parseBinarySize } from '../../../base/human-size.ts'
 import { NS_PER_MS } from '../defaults.ts'
-import type { Labels } from '../label-values.ts'
-import { invalidSpec } from '../validate-annotations.ts'
-import type { HttpMiddlewares, HttpRoute, HttpTls } from './http-route.ts'
+import type { HttpRoute, HttpTls } from './http-route.ts'
+import type { ForwardAuth, HeaderValues, Rate } from './http-step.ts'
 import {
   badValue,
   listOf,
@@ -12,13 +11,18 @@ import {
   readHeaderName,
   readHeaderValue,
   readPath,
-  readUrl,
   ROUTES_MAX,
   type Label,
   type StickyOptions,
 } from './http-values.ts'
-import { HEADER_GROUPS, PREFIX, type Read } from './own-names.ts'
+import type { LabelReport } from './label-report.ts'
+import { readMaintenance, readPathRedirects } from './own-answers.ts'
+import { readOwnCors } from './own-cors.ts'
+import type { HeaderGroup, OwnLabelSet } from './own-names.ts'
+import type { OwnSettings } from './own-steps.ts'
+import { checkAddedHeaders, COMPRESSED_TYPES, readDeciderUrl, readMediaTypes } from './step-values.ts'
 
+const BODY_TIB_MAX = 1_024
 const SIZE_LENGTH_MAX = 30
 const RATE = /^(\d{1,9})\/(\S{1,20})$/
 const PERIODS_MS: ReadonlyMap<string, number> = new Map([
@@ -28,37 +32,49 @@ const PERIODS_MS: ReadonlyMap<string, number> = new Map([
 ])
 
 /** What the labels do to requests, but for those that depend on the route. */
-export function readOwnMiddlewares(labels: Labels, read: Read): HttpMiddlewares {
-  const address = read('forward-auth', readUrl)
-  const passed = read('forward-auth-headers', label => listOf(label.value).map(name => readHeaderName(label, name)))
-  if (passed !== undefined && address === undefined)
-    throw invalidSpec(`label ${PREFIX}forward-auth-headers needs the label ${PREFIX}forward-auth beside it`)
-  const all: HttpMiddlewares = {
+export function readOwnSettings(set: OwnLabelSet, report: LabelReport): OwnSettings {
+  const { read } = set
+  return {
     strip: read('strip', readPaths),
     weight: read('weight', readWeight),
     auth: read('auth', label => ({ secret: readSecret(label, 'secret:NAME with lines of htpasswd') })),
-    forwardAuth: address === undefined ? undefined : { address, responseHeaders: passed ?? [] },
+    forwardAuth: readForwardAuth(set, report),
     rate: read('rate', readRate),
-    bodyMax: read('body', readSize),
+    bodyMax: read('body', label => readBodySize(label, report)),
     allow: read('allow', readAddresses),
-    requestHeaders: readHeaders(labels, 'request-headers'),
-    responseHeaders: readHeaders(labels, 'headers'),
+    requestHeaders: readHeaders(set, 'request-headers', report),
+    responseHeaders: readHeaders(set, 'headers', report),
+    cors: readOwnCors(set),
+    compress: read('compress', readCompress),
+    redirects: read('redirect-paths', readPathRedirects),
+    maintenance: readMaintenance(set),
   }
-  return Object.fromEntries(Object.entries(all).filter(([, value]) => value !== undefined))
 }
 
-function readHeaders(
-  labels: Labels,
-  group: (typeof HEADER_GROUPS)[number],
-): Readonly<Record<string, string>> | undefined {
-  const prefix = `${PREFIX}${group}.`
-  const headers = Object.entries(labels)
-    .filter(([name]) => name.startsWith(prefix))
-    .map(([name, value]) => {
-      const label = { name, value }
-      return [readHeaderName(label, name.slice(prefix.length)), readHeaderValue(label)] as const
-    })
-  return headers.length === 0 ? undefined : Object.fromEntries(headers)
+function readForwardAuth(set: OwnLabelSet, report: LabelReport): ForwardAuth | undefined {
+  const address = set.parentOf('forward-auth', ['forward-auth-headers'])
+  if (address === undefined) return undefined
+  const passed = set.read('forward-auth-headers', label => listOf(label.value).map(name => readHeaderName(label, name)))
+  return { address: readDeciderUrl(address, report), responseHeaders: passed ?? [] }
+}
+
+function readHeaders(set: OwnLabelSet, group: HeaderGroup, report: LabelReport): HeaderValues | undefined {
+  const labels = set.headers(group)
+  const [, last] = labels.at(-1) ?? []
+  if (last === undefined) return undefined
+  const headers = Object.fromEntries(
+    labels.map(([name, label]) => [readHeaderName(label, name), readHeaderValue(label)]),
+  )
+  checkAddedHeaders(last, [{ kind: 'requestHeaders', headers }], report)
+  return headers
+}
+
+function readCompress(label: Label): readonly string[] | undefined {
+  const text = label.value.trim().toLowerCase()
+  if (/^(?:true|yes|on)$/.test(text)) return COMPRESSED_TYPES
+  if (/^(?:false|no|off)$/.test(text)) return undefined
+  if (!text.includes('/')) throw badValue(label, 'true, false, or media types such as text/html,application/json')
+  return readMediaTypes(label)
 }
 
 export function readPaths(label: Label): readonly string[] {
@@ -101,7 +117,7 @@ function readWeight(label: Label): number {
   return Number(text)
 }
 
-function readRate(label: Label): HttpMiddlewares['rate'] {
+function readRate(label: Label): Rate {
   const [, count = '', period = ''] = RATE.exec(label.value.trim()) ?? []
   const requests = Number(count)
   const periodMs = PERIODS_MS.get(period) ?? Math.ceil((parseDurationNs(period) ?? 0) / NS_PER_MS)
@@ -109,8 +125,10 @@ function readRate(label: Label): HttpMiddlewares['rate'] {
   return { requests, periodMs, burst: requests }
 }
 
-function readSize(label: Label): number {
+function readBodySize(label: Label, report: LabelReport): number {
   const size = label.value.length > SIZE_LENGTH_MAX ? undefined : parseBinarySize(label.value)
   if (size === undefined || size < 1) throw badValue(label, 'a size such as 10m')
-  return size
+  const max = BODY_TIB_MAX * 2 ** 40
+  if (size > max) report.unsupported(label, `the largest limit is ${BODY_TIB_MAX}t; for none, leave the label out`)
+  return Math.min(size, max)
 }

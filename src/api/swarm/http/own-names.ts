@@ -1,45 +1,110 @@
 import type { Labels } from '../label-values.ts'
-import { badLabelText, unknownName, type Label } from './http-values.ts'
+import { badLabelText, shown, unknownName, type Label } from './http-values.ts'
 import { CLUSTER_LABELS } from './ingress-settings.ts'
+import type { LabelReport } from './label-report.ts'
 import { TRANSPORT_NAMES } from './own-transport.ts'
 
 export const PREFIX = 'shoal.http.'
+/** Those that 0.1.0 has. */
+const FIRST_NAMES = [
+  ...(['host', 'port', 'path', 'strip', 'tls', 'redirect', 'www', 'sticky', 'weight', 'auth'] as const),
+  ...(['forward-auth', 'forward-auth-headers', 'rate', 'body', 'allow', 'protocol'] as const),
+]
 const NAMES = [
-  'host',
-  'port',
-  'path',
-  'strip',
-  'tls',
-  'redirect',
-  'www',
-  'sticky',
-  'weight',
-  'auth',
-  'forward-auth',
-  'forward-auth-headers',
-  'rate',
-  'body',
-  'allow',
-  'protocol',
+  ...FIRST_NAMES,
   ...TRANSPORT_NAMES,
-] as const
+  ...(['cors', 'cors-methods', 'cors-headers', 'cors-expose', 'cors-credentials', 'cors-max-age'] as const),
+  ...(['compress', 'redirect-paths', 'maintenance', 'maintenance-allow'] as const),
+]
 export type Name = (typeof NAMES)[number]
 /** Groups of labels that end with the name of a header. */
-export const HEADER_GROUPS = ['headers', 'request-headers'] as const
+const HEADER_GROUPS = ['headers', 'request-headers'] as const
+export type HeaderGroup = (typeof HEADER_GROUPS)[number]
+const SETS_MAX = 50
+const SET_LABEL = /^routes\.([\w-]{1,63})\.(.*)$/s
 
-/** Reads the value of a label; undefined when it is absent. */
-export type Read = <T>(name: Name, reader: (label: Label) => T) => T | undefined
+/** Labels that give some hosts and paths a port and settings. */
+export class OwnLabelSet {
+  /** What the names of its own labels begin with. */
+  readonly prefix: string
+  readonly #labels: ReadonlyMap<string, Label>
+  /** @param labels by the rest of their names */
+  constructor(prefix: string, labels: ReadonlyMap<string, Label>) {
+    this.prefix = prefix
+    this.#labels = labels
+  }
 
-/** @throws ShoalError `invalid-spec` for a label `shoal.http.*` that does not exist */
-export function checkNames(labels: Labels): void {
+  label(name: Name): Label | undefined {
+    return this.#labels.get(name)
+  }
+
+  /** Reads the value of a label; undefined when it is absent. */
+  readonly read = <T>(name: Name, reader: (label: Label) => T): T | undefined => {
+    const label = this.label(name)
+    return label === undefined ? undefined : reader(label)
+  }
+
+  /** The label `name`. @throws ShoalError `invalid-spec` when the set has only labels that refine it */
+  parentOf(name: Name, refining: readonly Name[]): Label | undefined {
+    const parent = this.label(name)
+    const orphan = refining.map(each => this.label(each)).find(label => label?.name.startsWith(this.prefix) === true)
+    if (parent === undefined && orphan !== undefined)
+      throw badLabelText(orphan, `it needs the label ${this.prefix}${name} beside it`)
+    return parent
+  }
+
+  headers(group: HeaderGroup): readonly (readonly [header: string, label: Label])[] {
+    return [...this.#labels].flatMap(([rest, label]) =>
+      rest.startsWith(`${group}.`) ? [[rest.slice(group.length + 1), label] as const] : [],
+    )
+  }
+}
+
+/**
+ * The set `shoal.http.*`, and each `shoal.http.routes.NAME.*`. A named set inherits the labels of the first, so that a
+ * further port is as protected; an empty value takes one back.
+ * @throws ShoalError `invalid-spec` for a label that does not exist
+ */
+export function labelSets(labels: Labels, report: LabelReport): readonly OwnLabelSet[] {
+  const common = new Map<string, Label>()
+  const named = new Map<string, Map<string, Label>>()
   for (const [name, value] of Object.entries(labels)) {
     if (!name.startsWith(PREFIX)) continue
-    const rest = name.slice(PREFIX.length)
-    if (HEADER_GROUPS.some(group => rest.startsWith(`${group}.`)) || NAMES.some(known => known === rest)) continue
-    if (CLUSTER_LABELS.includes(name))
-      throw badLabelText({ name }, 'it is for the cluster, not for a service; set it with shoal swarm update')
-    const [first = ''] = rest.split('.', 1)
-    const known = [...NAMES, ...HEADER_GROUPS.map(group => `${group}.NAME`)]
-    throw unknownName({ name, value }, rest === first ? rest : `${first}.NAME`, known)
+    const label = { name, value }
+    const [, set, rest = name.slice(PREFIX.length)] = SET_LABEL.exec(name.slice(PREFIX.length)) ?? []
+    checkName(label, rest)
+    if (set !== undefined || !(isHeader(rest) || FIRST_NAMES.some(known => known === rest))) report.newer(label)
+    if (set === undefined) common.set(rest, label)
+    else named.set(set, (named.get(set) ?? new Map<string, Label>()).set(rest, label))
+    if (named.size > SETS_MAX) throw badLabelText(label, `a service has at most ${SETS_MAX} named sets of routes`)
   }
+  addShortHost(labels, common)
+  const others = [...named.keys()].sort().map(set => {
+    const all = new Map([...common, ...(named.get(set) ?? [])])
+    for (const [rest, { value }] of named.get(set) ?? []) if (value === '' && !isHeader(rest)) all.delete(rest)
+    return new OwnLabelSet(`${PREFIX}routes.${shown(set)}.`, all)
+  })
+  return common.has('host') || others.length === 0 ? [new OwnLabelSet(PREFIX, common), ...others] : others
+}
+
+function addShortHost(labels: Labels, common: Map<string, Label>): void {
+  const value = labels['shoal.http']
+  if (value === undefined) return
+  const label = { name: 'shoal.http', value }
+  if (common.has('host')) throw badLabelText(label, `it is short for ${PREFIX}host; leave one of them out`)
+  common.set('host', label)
+}
+
+function isHeader(rest: string): boolean {
+  return HEADER_GROUPS.some(group => rest.startsWith(`${group}.`))
+}
+
+function checkName(label: Label, rest: string): void {
+  if (isHeader(rest) || NAMES.some(known => known === rest)) return
+  if (CLUSTER_LABELS.includes(label.name))
+    throw badLabelText(label, 'it is for the cluster, not for a service; set it with shoal swarm update')
+  const [first = ''] = rest.split('.', 1)
+  if (first === 'routes') throw badLabelText(label, `write ${PREFIX}routes.NAME.port, with letters, digits, - and _`)
+  const known = [...NAMES, ...[...HEADER_GROUPS, 'routes'].map(group => `${group}.NAME`)]
+  throw unknownName(label, rest === first ? rest : `${first}.NAME`, known)
 }

@@ -1,9 +1,11 @@
-import type { Labels } from '../label-values.ts'
-import type { HttpRoutes } from './http-route.ts'
+import { orReason, type Labels } from '../label-values.ts'
+import type { HttpRoute, HttpRoutes } from './http-route.ts'
 import { badLabelText } from './http-values.ts'
+import { LabelReport } from './label-report.ts'
 import { readOwnLabels } from './own-labels.ts'
 import { labelsUnder } from './traefik-config.ts'
 import { hasTraefikRoutes, lacksTraefikEnable, readTraefikLabels } from './traefik-labels.ts'
+import { readTraefikRule } from './traefik-rule.ts'
 
 /** Traefik's middlewares that protect a service, and the own labels that take their place. */
 const PROTECTION: readonly (readonly [kinds: RegExp, own: string])[] = [
@@ -11,8 +13,6 @@ const PROTECTION: readonly (readonly [kinds: RegExp, own: string])[] = [
   [/^[^.]+\.forwardauth\./, 'shoal.http.forward-auth'],
   [/^[^.]+\.ip(?:allow|white)list\./, 'shoal.http.allow'],
 ]
-
-const NO_ROUTES: HttpRoutes = { routes: [], warnings: [], unsupported: [], newer: [] }
 
 export interface RouteOptions {
   /** Target ports of the service's endpoint. The only one is taken when no label has a port. */
@@ -36,22 +36,36 @@ export function isRoutedByDefault(labels: Labels): boolean {
 export function readHttpRoutes(labels: Labels, { ports = [] }: RouteOptions = {}): HttpRoutes {
   const [port, ...others] = new Set(ports)
   const onlyPort = others.length === 0 ? port : undefined
-  if (!hasOwnLabels(labels)) return hasTraefikRoutes(labels) ? readTraefikLabels(labels, onlyPort) : NO_ROUTES
-  const routes = readOwnLabels(labels, onlyPort)
-  refuseLostProtection(labels)
-  const warnings = hasTraefikRoutes(labels) ? ['labels traefik.*: without effect beside those of shoal.http'] : []
-  return { ...NO_ROUTES, routes, warnings }
+  const report = new LabelReport()
+  if (!hasOwnLabels(labels))
+    return report.with(hasTraefikRoutes(labels) ? readTraefikLabels(labels, onlyPort, report) : [])
+  const routes = readOwnLabels(labels, onlyPort, report)
+  if (!hasTraefikRoutes(labels)) return report.with(routes)
+  checkReplaced(labels, routes, report)
+  return { ...report.with(routes), warnings: ['labels traefik.*: without effect beside those of shoal.http'] }
 }
 
 function hasOwnLabels(labels: Labels): boolean {
   return Object.keys(labels).some(name => name === 'shoal.http' || name.startsWith('shoal.http.'))
 }
 
-/** Own labels replace those of Traefik. What protected the service there must have its counterpart. */
-function refuseLostProtection(labels: Labels): void {
-  if (!hasTraefikRoutes(labels)) return
+/** Own labels replace those of Traefik. Each host there, and what protected the service, must have its counterpart. */
+function checkReplaced(labels: Labels, routes: readonly HttpRoute[], report: LabelReport): void {
+  const names = Object.keys(labels).map(name => name.replace(/^(shoal\.http)\.routes\.[^.]+/, '$1'))
   for (const [rest, label] of labelsUnder(labels, 'traefik.http.middlewares.'))
     for (const [kinds, own] of PROTECTION)
-      if (kinds.test(rest) && labels[own] === undefined)
+      if (kinds.test(rest) && !names.includes(own))
         throw badLabelText(label, `without effect beside labels of shoal.http; add ${own}, or leave it out`)
+  const hosts = new Set(routes.map(({ host }) => host))
+  for (const [rest, label] of labelsUnder(labels, 'traefik.http.routers.')) {
+    const matches = rest.endsWith('.rule') ? orReason(() => readTraefikRule(label)) : []
+    const lost = (typeof matches === 'string' ? [] : matches).find(
+      ({ host }) => host !== undefined && !hosts.has(host) && !hosts.has(host.replace(/^[^.]+/, '*')),
+    )
+    if (lost !== undefined)
+      report.unsupported(
+        label,
+        `labels of shoal.http replace it, and lack ${lost.host}; add that host, or leave it out`,
+      )
+  }
 }

@@ -1,8 +1,10 @@
-import type { HttpRoute } from './http-route.ts'
+import { isDeepStrictEqual } from 'node:util'
+import type { HttpMiddlewares, HttpRoute } from './http-route.ts'
+import type { HttpStep } from './http-step.ts'
 
 /** Names of the secrets with the users of a route. */
-export function userSecretsOf({ middlewares: { auth } }: HttpRoute): readonly string[] {
-  return auth !== undefined && 'secret' in auth ? [auth.secret] : []
+export function userSecretsOf({ middlewares: { steps = [] } }: HttpRoute): readonly string[] {
+  return steps.flatMap(step => (step.kind === 'auth' && 'secret' in step.users ? [step.users.secret] : []))
 }
 
 /** Names of all secrets that a route needs: its certificate and its users. */
@@ -11,6 +13,33 @@ export function secretsOf(route: HttpRoute): readonly string[] {
 }
 
 /** What a route does to requests, by name alone: the values may be hashes of passwords. */
-export function middlewareNames({ middlewares }: HttpRoute): readonly string[] {
-  return Object.keys(middlewares)
+export function middlewareNames({
+  middlewares: { steps = [], ...others },
+}: Pick<HttpRoute, 'middlewares'>): readonly string[] {
+  return [...new Set(steps.map(({ kind }) => kind)), ...Object.keys(others)]
+}
+
+/** Whether `one` lets clients in that `other` keeps out. */
+export function lacksGuardOf(one: HttpMiddlewares, other: HttpMiddlewares): boolean {
+  const own = guardsOf(one)
+  return guardsOf(other).some(guard => !own.some(each => isDeepStrictEqual(each, guard)))
+}
+
+/** What decides who may enter, without the options that only shape the answers. */
+function guardsOf({ steps = [] }: HttpMiddlewares): readonly unknown[] {
+  return steps.flatMap((step): readonly unknown[] => {
+    if (step.kind === 'allow') return [step.addresses]
+    if (step.kind === 'auth') return [step.users]
+    return step.kind === 'forwardAuth' ? [step.address] : []
+  })
+}
+
+/** Size of the headers that the steps add to a request or to a response, whichever is more. */
+export function addedHeaderBytes(steps: readonly HttpStep[]): number {
+  const sizes = (['requestHeaders', 'responseHeaders'] as const).map(kind =>
+    steps
+      .flatMap(step => (step.kind === kind ? Object.entries(step.headers) : []))
+      .reduce((sum, [name, value]) => sum + new TextEncoder().encode(name + value).length + 8, 0),
+  )
+  return Math.max(...sizes)
 }

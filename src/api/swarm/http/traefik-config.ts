@@ -1,5 +1,6 @@
 import type { Labels } from '../label-values.ts'
 import { badLabelText, unknownName, type Label } from './http-values.ts'
+import type { LabelReport } from './label-report.ts'
 import { TraefikOptions } from './traefik-options.ts'
 
 /** Traefik's labels of a service, by the names of its routers, services and middlewares in lower case. */
@@ -32,7 +33,7 @@ export function labelsUnder(labels: Labels, prefix: string): readonly (readonly 
 }
 
 /** @throws ShoalError `invalid-spec` for labels of TCP and UDP, and for unknown sections */
-export function readTraefikConfig(labels: Labels): TraefikConfig {
+export function readTraefikConfig(labels: Labels, report: LabelReport): TraefikConfig {
   for (const protocol of ['tcp', 'udp']) {
     const [, label] = labelsUnder(labels, `traefik.${protocol}.`)[0] ?? []
     if (label !== undefined)
@@ -48,9 +49,9 @@ export function readTraefikConfig(labels: Labels): TraefikConfig {
     found[group].add(name, option, label)
   }
   return {
-    routers: found.routers.options(),
-    services: found.services.options(),
-    middlewares: found.middlewares.options(),
+    routers: found.routers.options(report),
+    services: found.services.options(report),
+    middlewares: found.middlewares.options(report),
   }
 }
 
@@ -64,7 +65,7 @@ class Groups {
     this.#labels.set(name, group.set(option, label))
   }
 
-  options(): ReadonlyMap<string, TraefikOptions> {
-    return new Map([...this.#labels].map(([name, labels]) => [name, new TraefikOptions(labels)]))
+  options(report: LabelReport): ReadonlyMap<string, TraefikOptions> {
+    return new Map([...this.#labels].map(([name, labels]) => [name, new TraefikOptions(labels, report)]))
   }
 }

@@ -1,25 +1,16 @@
-import type { HttpMiddlewares } from './http-route.ts'
+import type { Cors, HeaderValues, HttpStep } from './http-step.ts'
 import { readHeaderName, readHeaderValue } from './http-values.ts'
+import { readCount, readFlag, readPatterns, readPlainHeaderName, readWords } from './step-values.ts'
 import type { TraefikOptions, Unread } from './traefik-options.ts'
 
+const REMOVED = 'no effect, as in Traefik 3'
+
 export const UNREAD_HEADERS: Unread = {
-  ignored: [
-    'accesscontrolallowcredentials',
-    'accesscontrolallowheaders',
-    'accesscontrolallowmethods',
-    'accesscontrolalloworigin',
-    'accesscontrolalloworiginlist',
-    'accesscontrolalloworiginlistregex',
-    'accesscontrolexposeheaders',
-    'accesscontrolmaxage',
-    'addvaryheader',
-    'allowedhosts',
-    'hostsproxyheaders',
-    'sslforcehost',
-    'sslhost',
-    'sslproxyheaders',
-    'ssltemporaryredirect',
-  ],
+  noted: { sslforcehost: REMOVED, sslhost: REMOVED, ssltemporaryredirect: REMOVED },
+  unsupported: {
+    accesscontrolalloworigin: 'Traefik 3 does not have it; write accesscontrolalloworiginlist',
+    sslproxyheaders: 'write sslproxyheaders.NAME with the value of that header',
+  },
 }
 
 /** Options that set a header to their value. */
@@ -28,7 +19,6 @@ const PLAIN = [
   ['contentsecuritypolicyreportonly', 'Content-Security-Policy-Report-Only'],
   ['featurepolicy', 'Feature-Policy'],
   ['permissionspolicy', 'Permissions-Policy'],
-  ['publickey', 'Public-Key-Pins'],
   ['referrerpolicy', 'Referrer-Policy'],
 ] as const
 
@@ -39,23 +29,68 @@ const SWITCHES = [
   ['contenttypenosniff', 'X-Content-Type-Options', 'nosniff', undefined],
 ] as const
 
-/** The headers that Traefik's middleware `headers` sets. Custom ones go before those of its options. */
-export function readTraefikHeaders(options: TraefikOptions): HttpMiddlewares {
-  const requestHeaders = customHeaders(options, 'customrequestheaders')
-  const responseHeaders = { ...securityHeaders(options), ...customHeaders(options, 'customresponseheaders') }
+/** The steps of Traefik's middleware `headers`. In a response, CORS goes before custom headers, and those before others. */
+export function readTraefikHeaders(options: TraefikOptions): readonly HttpStep[] {
+  const cors = readCors(options)
+  const isDevelopment = options.flag('isdevelopment')
+  const steps: readonly HttpStep[] = [
+    ...(cors === undefined ? [] : [{ kind: 'cors', ...cors } as const]),
+    { kind: 'responseHeaders', headers: customHeaders(options, 'customresponseheaders') },
+    { kind: 'requestHeaders', headers: customHeaders(options, 'customrequestheaders') },
+    ...readAllowedHosts(options).filter(() => !isDevelopment),
+    // As in Traefik 2.
+    ...(options.flag('sslredirect') ? [{ kind: 'redirectScheme', permanent: true } as const] : []),
+    { kind: 'responseHeaders', headers: securityHeaders(options) },
+    ...readTransportSecurity(options).filter(() => !isDevelopment),
+  ]
+  return steps.filter(
+    step => !step.kind.endsWith('Headers') || ('headers' in step && Object.keys(step.headers).length > 0),
+  )
+}
+
+function readCors(options: TraefikOptions): Cors | undefined {
+  const [origins = [], methods = [], headers = [], exposed = []] = [
+    'alloworiginlist',
+    'allowmethods',
+    'allowheaders',
+    'exposeheaders',
+  ].map(option => options.lenient(`accesscontrol${option}`, readWords))
+  const originPatterns = options.lenient('accesscontrolalloworiginlistregex', readPatterns) ?? []
+  const credentials = options.lenient('accesscontrolallowcredentials', readFlag) ?? false
+  const maxAgeS = options.lenient('accesscontrolmaxage', label => (label.value.trim() === '-1' ? -1 : readCount(label)))
+  const vary = options.lenient('addvaryheader', readFlag) ?? false
+  const isListing = [origins, methods, headers, exposed, originPatterns].some(list => list.length > 0)
+  if (!isListing && !credentials && !vary && maxAgeS === undefined) return undefined
+  // Browsers take `*` literally in requests with credentials.
+  const isOpen = (list: readonly string[]): boolean => credentials && list.includes('*')
+  const anyOrigin = origins.includes('*')
   return {
-    ...(Object.keys(requestHeaders).length > 0 ? { requestHeaders } : {}),
-    ...(Object.keys(responseHeaders).length > 0 ? { responseHeaders } : {}),
+    origins: anyOrigin ? origins.slice(0, origins.indexOf('*')) : origins,
+    originPatterns: anyOrigin ? [] : originPatterns,
+    anyOrigin,
+    credentials,
+    methods: isOpen(methods) ? 'asked' : methods,
+    headers: isOpen(headers) ? 'asked' : headers,
+    exposed: isOpen(exposed) ? [] : exposed,
+    ...(maxAgeS === undefined ? {} : { maxAgeS }),
+    vary,
   }
 }
 
-function customHeaders(options: TraefikOptions, option: string): Readonly<Record<string, string>> {
+function readAllowedHosts(options: TraefikOptions): readonly HttpStep[] {
+  const hosts = options.lenient('allowedhosts', readWords) ?? []
+  const headers =
+    options.lenient('hostsproxyheaders', label => readWords(label).map(name => readPlainHeaderName(label, name))) ?? []
+  return hosts.length === 0 ? [] : [{ kind: 'allowedHosts', hosts, headers }]
+}
+
+function customHeaders(options: TraefikOptions, option: string): HeaderValues {
   return Object.fromEntries(
     options.under(option).map(([name, label]) => [readHeaderName(label, name), readHeaderValue(label)]),
   )
 }
 
-function securityHeaders(options: TraefikOptions): Readonly<Record<string, string>> {
+function securityHeaders(options: TraefikOptions): HeaderValues {
   const headers: [string, string][] = []
   const copy = (option: string, header: string): boolean => {
     const label = options.label(option)
@@ -69,15 +104,31 @@ function securityHeaders(options: TraefikOptions): Readonly<Record<string, strin
     const isCustom = custom !== undefined && copy(custom, header)
     if (isOn && !isCustom) headers.push([header, value])
   }
-  const transport = strictTransport(options)
-  return Object.fromEntries(transport === undefined ? headers : [...headers, ['Strict-Transport-Security', transport]])
+  return Object.fromEntries(headers)
 }
 
-/** Browsers heed it over HTTPS only, so it may always be there. */
-function strictTransport(options: TraefikOptions): string | undefined {
-  options.flag('forcestsheader')
+/** The headers that are for HTTPS alone. */
+function readTransportSecurity(options: TraefikOptions): readonly HttpStep[] {
+  const secureIf = Object.fromEntries(
+    options
+      .under('sslproxyheaders')
+      .flatMap(
+        ([name, label]) =>
+          options.report.attempt(label, () => [[readPlainHeaderName(label, name), readHeaderValue(label)] as const]) ??
+          [],
+      ),
+  )
+  const isForced = options.flag('forcestsheader')
   const seconds = options.count('stsseconds') ?? 0
   const subdomains = options.flag('stsincludesubdomains') ? '; includeSubDomains' : ''
   const preload = options.flag('stspreload') ? '; preload' : ''
-  return options.flag('isdevelopment') || seconds === 0 ? undefined : `max-age=${seconds}${subdomains}${preload}`
+  const strict: HeaderValues =
+    seconds === 0 ? {} : { 'Strict-Transport-Security': `max-age=${seconds}${subdomains}${preload}` }
+  const pins = options.label('publickey')
+  const pinned: HeaderValues =
+    pins === undefined || pins.value === '' ? {} : { 'Public-Key-Pins': readHeaderValue(pins) }
+  return [
+    { kind: 'responseHeaders', headers: strict, ...(isForced ? {} : { secureIf }) },
+    { kind: 'responseHeaders', headers: pinned, secureIf },
+  ]
 }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { placesOf, readRouter, traefikLabels } from '../../../../test/support/http-labels.ts'
+import { placesOf, readRouter, stepsOf, textsOf, traefikLabels } from '../../../../test/support/http-labels.ts'
 import type { HttpRoute } from './http-route.ts'
 import { readHttpRoutes } from './read-http-routes.ts'
 
@@ -50,11 +50,37 @@ test('a router for plain HTTP and one for HTTPS make one route', () => {
   assert.match(String(warning), /routers.p.rule: plain HTTP is redirected to HTTPS, as its middlewares are not in/)
 })
 
-test('plain HTTP never goes past what protects HTTPS', () => {
-  const auth = { 'routers.r.middlewares': 'm', 'middlewares.m.basicauth.users': 'a:$2y$05$x' }
-  const [route, warning] = pair(auth)
-  assert.deepEqual(route, ['auto', true])
-  assert.match(String(warning), /routers.p.rule: plain HTTP is redirected, as the router for HTTPS has other settings/)
+test('plain HTTP has the steps of its own router, but never goes past what protects HTTPS', () => {
+  const plain = { 'routers.p.rule': 'Host(`a.example`)', 'routers.p.entrypoints': 'web' }
+  const secured = readRouter({ ...plain, 'routers.p.middlewares': 'to-https', ...TO_HTTPS })
+  assert.deepEqual(secured.routes[0]?.plain?.middlewares.steps, [{ kind: 'redirectScheme', permanent: false }])
+  const other = readRouter({ ...plain, 'routers.r.middlewares': 'm', 'middlewares.m.addprefix.prefix': '/a' })
+  assert.deepEqual([other.routes[0]?.redirect, other.routes[0]?.plain?.middlewares], [false, {}])
+  assert.deepEqual(other.newer, ['traefik.http.routers.p.rule'])
+  const open = readRouter({ ...plain, 'routers.r.middlewares': 'm', 'middlewares.m.basicauth.users': 'a:$2y$05$x' })
+  assert.deepEqual([open.routes[0]?.redirect, open.routes[0]?.plain], [true, undefined])
+  assert.match(textsOf(open), /routers.p.rule: plain HTTP would lack the protection of traefik.http.routers.r.rule/)
+})
+
+test('a priority gives a router the requests of others, unless they would lose their protection', () => {
+  const labels = {
+    'routers.r.service': 's',
+    'routers.x.rule': 'Host(`a.example`) && PathPrefix(`/x`)',
+    'routers.x.tls': 'true',
+    'routers.x.service': 't',
+    'services.t.loadbalancer.server.port': '81',
+  }
+  assert.deepEqual(placesOf(readRouter(labels)), ['a.example/ 80', 'a.example/x 81'])
+  const first = { ...labels, 'routers.r.priority': '100' }
+  assert.deepEqual(placesOf(readRouter(first)), ['a.example/ 80', 'a.example/x 80'])
+  assert.deepEqual(placesOf(readRouter({ ...first, 'routers.x.rule': 'Host(`a.example`)' })), ['a.example/ 80'])
+  for (const kept of [
+    { ...first, 'routers.x.middlewares': 'm', 'middlewares.m.ipallowlist.sourcerange': '::1' },
+    { ...labels, 'routers.r.rule': 'Host(`a.example`) || Host(`a.example`) || Host(`a.example`)' },
+  ]) {
+    assert.deepEqual(placesOf(readRouter(kept)), ['a.example/ 80', 'a.example/x 81'])
+    assert.match(textsOf(readRouter(kept)), /routers.x.rule: in Traefik a.example\/x goes to .*a priority above/)
+  }
 })
 
 test('a path keeps the protection that it has in Traefik from a router with a higher priority', () => {
@@ -77,7 +103,9 @@ test('routers that contradict each other, or lead nowhere, are refused', () => {
   const second = { 'routers.q.rule': 'Host(`a.example`)', 'routers.q.tls': 'true' }
   assert.equal(readRouter(second).routes.length, 1)
   const other = { ...second, 'routers.q.middlewares': 'm', 'middlewares.m.addprefix.prefix': '/a' }
-  assert.throws(() => readRouter(other), /a.example\/ has other settings in traefik.http.routers.\w.rule/)
+  assert.match(textsOf(readRouter(other)), /a.example\/ has other settings in traefik.http.routers.\w.rule/)
+  const guarded = { ...second, 'routers.r.middlewares': 'm', 'middlewares.m.ipallowlist.sourcerange': '::1' }
+  assert.throws(() => readRouter(guarded), /a.example\/ has other settings/)
   const lonely = { 'routers.r.entrypoints': 'web', 'routers.r.middlewares': 'to-https' }
   assert.throws(
     () => schemes(lonely),
@@ -116,34 +144,23 @@ test('services have a protocol and a sticky cookie', () => {
   assert.equal(first({ 'sticky.cookie': 'false', 'sticky.cookie.name': 'a' })?.middlewares.sticky, undefined)
 })
 
-test('a redirect by an expression may add or drop www.', () => {
-  const www = (regex: string, replacement: string): readonly unknown[] => {
-    const { routes, warnings } = readRouter({
+test('a redirect by an expression is a step; one beyond HTTPS and www. needs newer nodes', () => {
+  const redirect = (regex: string, replacement: string): readonly unknown[] => {
+    const read = readRouter({
       'routers.r.rule': 'Host(`a.example`) || Host(`www.a.example`)',
       'routers.r.middlewares': 'm',
       'middlewares.m.redirectregex.regex': regex,
       'middlewares.m.redirectregex.replacement': replacement,
-      'middlewares.m.redirectregex.permanent': 'true',
     })
-    return [...routes.map(({ middlewares }) => middlewares.www), ...warnings]
+    const [step] = stepsOf(read)
+    return step?.kind === 'redirectRegex' ? [step.rewrite.template, read.newer.length] : [textsOf(read)]
   }
-  assert.deepEqual(www('^https?://www\\.(.*)', 'https://${1}'), [undefined, 'drop'])
-  assert.deepEqual(www('^https?://www\\.(.*)', 'https://$${1}'), [undefined, 'drop'])
-  assert.deepEqual(www('^https://www.a.example/(.*)', 'https://a.example/$1'), [undefined, 'drop'])
-  assert.deepEqual(www('^https?://a\\.example/(.*)', 'https://www.a.example/${1}'), ['add', undefined])
-  const [, , warning] = www('https://(.*)/.well-known/(?:card|cal)dav', 'https://${1}/remote.php/dav')
-  assert.match(String(warning), /redirectregex.regex: accepted without effect/)
-  const both = readRouter({
-    'routers.r.rule': 'Host(`www.a.example`)',
-    'routers.r.middlewares': 'm,n',
-    'middlewares.m.redirectregex.regex': '^http://(.*)',
-    'middlewares.m.redirectregex.replacement': 'https://$1',
-    'middlewares.n.redirectregex.regex': '^https://www.(.*)',
-    'middlewares.n.redirectregex.replacement': 'https://$1',
-  })
-  assert.deepEqual([both.routes[0]?.middlewares, both.warnings], [{ www: 'drop' }, []])
-  assert.throws(() => www('.*', 'https://b.example/'), /a redirect may only add or remove "www."/)
-  assert.throws(() => www('(', ''), /is no regular expression of Go/)
+  assert.deepEqual(redirect('^https?://www\\.(.*)', 'https://$${1}'), [['https://', 1], 0])
+  assert.deepEqual(redirect('https://(?P<host>.*)/caldav', 'https://$host/ü$2'), [['https://', 1, '/%C3%BC'], 1])
+  assert.deepEqual(redirect('.*', 'https://b.example/'), [['https://b.example/'], 1])
+  assert.match(redirect('/\\pL', '/').join(), /regex: .* is not a regular expression of Go in ASCII/)
+  assert.match(redirect('x*', '/').join(), /regex: it matches between any two characters/)
+  assert.throws(() => redirect('(', ''), /is no regular expression of Go/)
 })
 
 test('what is not for HTTP, or has a wrong name, is refused or warned of', () => {
@@ -153,10 +170,10 @@ test('what is not for HTTP, or has a wrong name, is refused or warned of', () =>
   const accepted = { 'traefik.docker.network': 'n', 'traefik.swarm.lbswarm': 'true', 'traefik.constraint-label': 'x' }
   assert.deepEqual(warnings(accepted), [])
   assert.match(warnings({ 'traefik.enabled': 'true' }).join(), /traefik.enabled: .*did you mean traefik.enable\?/)
-  assert.match(warnings({ 'traefik.http.routers.r.priority': '5' }).join(), /r.priority: accepted .*longest path/)
+  assert.match(warnings({ 'traefik.http.routers.r.priority': '5' }).join(), /r.priority: it orders .*longest path/)
   assert.match(
     warnings({ 'traefik.http.routers.r.tls.domains[0].main': 'x', 'traefik.http.routers.r.tls': 'no' }).join(),
-    /domains\[0\].main: accepted/,
+    /domains\[0\].main: not needed: each host/,
   )
   assert.throws(() => warnings({ 'traefik.tcp.routers.ssh.rule': 'x' }), /tcp.routers.ssh.rule: .*publish the TCP port/)
   assert.throws(() => warnings({ 'traefik.http.router.r.rule': 'x' }), /there is no "router"; did you mean "routers"\?/)

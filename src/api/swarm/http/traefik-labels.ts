@@ -1,13 +1,12 @@
 import { similar } from '../../../base/closest.ts'
 import type { Labels } from '../label-values.ts'
-import { invalidSpec } from '../validate-annotations.ts'
-import type { HttpRoutes } from './http-route.ts'
-import { badLabelText, badValue, ROUTES_MAX, shown } from './http-values.ts'
+import type { HttpRoute } from './http-route.ts'
+import { badLabelText, badValue, ROUTES_MAX } from './http-values.ts'
 import { joinFronts } from './join-fronts.ts'
+import type { LabelReport } from './label-report.ts'
 import { TraefikMiddlewares } from './traefik-combined.ts'
 import { labelsUnder, readTraefikConfig } from './traefik-config.ts'
-import type { Warn } from './traefik-options.ts'
-import { refuseUncovered } from './traefik-priorities.ts'
+import { byPriority } from './traefik-priorities.ts'
 import { readTraefikRouter, type Front } from './traefik-routers.ts'
 import { TraefikServices } from './traefik-services.ts'
 
@@ -32,41 +31,42 @@ export function lacksTraefikEnable(labels: Labels): boolean {
  * @param port the port that is taken when no label has one
  * @throws ShoalError `invalid-spec` for labels that are invalid, or protect the service as the ingress cannot
  */
-export function readTraefikLabels(labels: Labels, port: number | undefined): HttpRoutes {
-  const warnings = new Set<string>()
-  const warn: Warn = text => warnings.add(text)
-  checkOthers(labels, warn)
-  const config = readTraefikConfig(labels)
-  const middlewares = new TraefikMiddlewares(config.middlewares, warn)
-  const services = new TraefikServices(config.services, port, warn)
+export function readTraefikLabels(labels: Labels, port: number | undefined, report: LabelReport): readonly HttpRoute[] {
+  checkOthers(labels, report)
+  const config = readTraefikConfig(labels, report)
+  const middlewares = new TraefikMiddlewares(config.middlewares, report)
+  const services = new TraefikServices(config.services, port)
   const fronts: Front[] = []
   for (const [name, options] of config.routers) {
-    for (const front of readTraefikRouter(name, options, { services, middlewares, warn })) fronts.push(front)
-    // Two routers, for plain HTTP and HTTPS, make one route.
-    if (fronts.length > 2 * ROUTES_MAX) throw badLabelText(options.first, `a service has at most ${ROUTES_MAX} routes`)
+    for (const front of readTraefikRouter(name, options, { services, middlewares })) fronts.push(front)
+    // Two routers make one route, and each may be for both plain HTTP and HTTPS.
+    if (fronts.length > 4 * ROUTES_MAX) throw badLabelText(options.first, `a service has at most ${ROUTES_MAX} routes`)
   }
   if (fronts.length === 0) {
-    const missing = 'label traefik.enable: no router; add traefik.http.routers.NAME.rule=Host(`app.example.com`)'
-    if (config.services.size > 0) throw invalidSpec(missing)
-    return { routes: [], warnings: [...warnings, missing], unsupported: [], newer: [] }
+    const missing = 'no router; add traefik.http.routers.NAME.rule=Host(`app.example.com`)'
+    if (config.services.size > 0) throw badLabelText({ name: 'traefik.enable' }, missing)
+    report.note({ name: 'traefik.enable' }, missing)
+    return []
   }
-  refuseUncovered(fronts)
-  middlewares.warnOfUnused()
-  services.warnOfUnused()
-  return { routes: joinFronts(fronts, warn), warnings: [...warnings], unsupported: [], newer: [] }
+  middlewares.noteUnused()
+  services.noteUnused()
+  const routes = joinFronts(byPriority(fronts, report), report)
+  const [first] = fronts as [Front]
+  if (routes.length > 2 * ROUTES_MAX) throw badLabelText(first.label, `a service has at most ${ROUTES_MAX} routes`)
+  return routes
 }
 
 /** Traefik reads no other labels, and many have a name for constraints there. */
-function checkOthers(labels: Labels, warn: Warn): void {
+function checkOthers(labels: Labels, report: LabelReport): void {
   for (const [rest, label] of labelsUnder(labels, 'traefik.')) {
     const [section = ''] = rest.split('.', 1)
     if (rest === 'enable' && !/^(?:[01tf]|true|false)$/i.test(label.value.trim()))
       throw badValue(label, 'true or false')
-    if (!SECTIONS.includes(section) && VERSION_1.test(rest)) {
-      warn(`label ${shown(label.name)}: accepted without effect; it is for Traefik 1`)
-      continue
-    }
     const near = similar(section, SECTIONS, 1)
-    if (near !== undefined) warn(`label ${shown(label.name)}: accepted without effect; did you mean traefik.${near}?`)
+    if (section === 'tls')
+      report.unsupported(label, 'each host has its own certificate, and there is no default one; leave the label out')
+    else if (!SECTIONS.includes(section) && VERSION_1.test(rest))
+      report.note(label, 'no effect, as in Traefik 2 and 3; it is for Traefik 1')
+    else if (near !== undefined) report.note(label, `no effect, as in Traefik; did you mean traefik.${near}?`)
   }
 }

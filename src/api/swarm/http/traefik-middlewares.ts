@@ -1,24 +1,14 @@
 import { parseGoRegexp, type GoRegexp } from '../../../base/go-regexp.ts'
-import type { HttpMiddlewares } from './http-route.ts'
-import {
-  badLabelText,
-  badValue,
-  readAddresses,
-  readHeaderName,
-  readPath,
-  readUrl,
-  readUsers,
-  shown,
-  type Label,
-} from './http-values.ts'
+import type { HttpStep } from './http-step.ts'
+import { badLabelText, badValue, readPath, ROUTES_MAX, shown, type Label } from './http-values.ts'
+import { COMPRESSED_TYPES, readCount, readMediaTypes, readPatterns, readRewrite, replacementOf } from './step-values.ts'
+import { GUARDS } from './traefik-guards.ts'
 import { readTraefikHeaders, UNREAD_HEADERS } from './traefik-headers.ts'
 import type { TraefikOptions, Unread } from './traefik-options.ts'
 
 /** What a middleware does. */
 export interface Effect {
-  readonly middlewares?: HttpMiddlewares
-  /** Redirects plain HTTP to HTTPS. */
-  readonly secures?: boolean
+  readonly steps: readonly HttpStep[]
   readonly redirect?: RegexRedirect
 }
 
@@ -28,160 +18,153 @@ export interface RegexRedirect {
   readonly replacement: string
 }
 
-interface Kind extends Unread {
+export interface Kind extends Unread {
   readonly read: (options: TraefikOptions) => Effect
 }
 
-const SOURCE = 'the ingress compares the address of the connection; leave the option out'
+const NOTHING: Effect = { steps: [] }
+const STREAMED = 'not needed: bodies are passed on as they come, not stored'
+const RETRIED = 'not needed: a request whose task does not accept the connection goes to another task'
+/** Traefik retries on these errors alone. */
+const NETWORK_ERRORS = /^(?:IsNetworkError\(\)(?: *&& *Attempts\(\) *<=? *\d+)?)?$/
 
-/** Middlewares that take effect, and their options. */
+/** Middlewares that are known, and their options. */
 export const KINDS: ReadonlyMap<string, Kind> = new Map<string, Kind>([
-  ['addprefix', { read: options => ({ middlewares: { add: addedPrefix(options) } }) }],
-  [
-    'basicauth',
-    {
-      read: readBasicAuth,
-      ignored: ['realm'],
-      refused: {
-        headerfield: 'the ingress does not pass the name of the user on; leave the option out',
-        usersfile: 'the ingress has no files; write the users into basicauth.users',
-      },
-    },
-  ],
+  ...GUARDS,
+  ['addprefix', { read: options => only({ kind: 'add', prefix: pathOf(options.needed('prefix')) }) }],
   [
     'buffering',
     {
-      read: options => {
-        const bodyMax = options.count('maxrequestbodybytes') ?? 0
-        return bodyMax === 0 ? {} : { middlewares: { bodyMax } }
-      },
-      ignored: ['maxresponsebodybytes', 'memrequestbodybytes', 'memresponsebodybytes', 'retryexpression'],
-    },
-  ],
-  [
-    'forwardauth',
-    {
-      read: readForwardAuth,
-      ignored: [
-        'addauthcookiestoresponse',
-        'authrequestheaders',
-        'headerfield',
-        'maxbodysize',
-        'maxresponsebodysize',
-        'preservelocationheader',
-        'preserverequestmethod',
-        'trustforwardheader',
-      ],
-      refused: {
-        authresponseheadersregex: 'name each header in forwardauth.authresponseheaders',
-        authsigninurl: 'let the service at forwardauth.address answer with the redirect',
-        forwardbody: 'the ingress asks with the headers of a request alone; leave the option out',
-        tls: 'the ingress cannot check that certificate; use an http:// address in a network of the cluster',
+      read: readBuffering,
+      noted: { memrequestbodybytes: STREAMED, memresponsebodybytes: STREAMED },
+      unsupported: {
+        maxresponsebodybytes: 'responses are passed on as they come, whatever their size; leave the option out',
+        retryexpression: 'only requests that reach no task are sent again; leave the option out',
       },
     },
   ],
   [
-    'headers',
+    'compress',
     {
-      read: options => ({ middlewares: readTraefikHeaders(options), secures: options.flag('sslredirect') }),
-      ...UNREAD_HEADERS,
+      read: readCompress,
+      noted: { minresponsebodybytes: 'shorter responses are compressed too; clients get the same content' },
+      unsupported: {
+        encodings: 'the ingress compresses with gzip alone; add gzip, or leave the option out',
+        '*': 'write compress=true, with includedcontenttypes or excludedcontenttypes; gzip is for clients that ask',
+      },
     },
   ],
-  ['ipallowlist', { read: readAllowList, ignored: ['rejectstatuscode'], refused: { ipstrategy: SOURCE } }],
-  ['ipwhitelist', { read: readAllowList, refused: { ipstrategy: SOURCE } }],
-  ['ratelimit', { read: readRateLimit, ignored: ['redis', 'sourcecriterion'] }],
+  ['headers', { read: options => ({ steps: readTraefikHeaders(options) }), ...UNREAD_HEADERS }],
   ['redirectregex', { read: readRegexRedirect }],
   ['redirectscheme', { read: readSchemeRedirect }],
-  ['stripprefix', { read: readStrippedPrefixes, ignored: ['forceslash'] }],
+  ['replacepath', { read: added(options => ({ kind: 'replacePath', path: pathOf(options.needed('path')) })) }],
+  [
+    'replacepathregex',
+    {
+      read: added(options => ({
+        kind: 'replacePathRegex',
+        rewrite: readRewrite(options.needed('regex'), options.needed('replacement'), '?#'),
+      })),
+    },
+  ],
+  [
+    'retry',
+    {
+      read: () => NOTHING,
+      noted: { attempts: RETRIED, initialinterval: RETRIED },
+      unsupported: { '*': 'only requests that reach no task are sent again; leave the option out' },
+    },
+  ],
+  ['stripprefix', { read: readStrippedPrefixes, noted: { forceslash: 'not needed: a path always begins with /' } }],
+  [
+    'stripprefixregex',
+    { read: added(options => ({ kind: 'stripRegex', patterns: readPatterns(options.needed('regex')) })) },
+  ],
+  lacking('circuitbreaker', 'give the container a health check, or write a middleware inflightreq'),
+  lacking('contenttype', 'let the service send Content-Type, or set it with headers.customresponseheaders'),
+  lacking('encodedcharacters', 'it refuses the paths that would have another route once decoded; leave it out'),
+  lacking('errors', 'let the service send its error pages, or write shoal.http.maintenance with the labels shoal.http'),
+  lacking('grpcweb', 'let the service speak gRPC-Web, or put a proxy for it in front'),
 ])
 
-/** Middlewares without which a service works, and is as safe. */
-export const IGNORED_KINDS: readonly string[] = [
-  'circuitbreaker',
-  'compress',
-  'contenttype',
-  'encodedcharacters',
-  'errors',
-  'grpcweb',
-  'inflightreq',
-  'retry',
-]
-
-/** The others, and what to write instead. */
+/** Middlewares without which no route is served, and what to write instead. */
 export const REFUSED_KINDS: ReadonlyMap<string, string> = new Map([
   ['digestauth', 'write a middleware basicauth'],
   ['passtlsclientcert', 'the ingress asks for no certificates of clients; leave the middleware out'],
   ['plugin', 'the ingress has no plugins; leave the middleware out'],
-  ['replacepath', 'write a middleware stripprefix or addprefix'],
-  ['replacepathregex', 'write a middleware stripprefix or addprefix'],
-  ['stripprefixregex', 'write a middleware stripprefix'],
 ])
 
-function needed(options: TraefikOptions, option: string): Label {
-  const label = options.label(option)
-  if (label !== undefined) return label
-  throw badLabelText(options.first, `the middleware also needs the option ${option}`)
+function only(step: HttpStep): Effect {
+  return { steps: [step] }
 }
 
-function addedPrefix(options: TraefikOptions): string {
-  const label = needed(options, 'prefix')
+/** For a kind that 0.1.0 refused. */
+function added(read: (options: TraefikOptions) => HttpStep): Kind['read'] {
+  return options => {
+    options.report.newer(options.first)
+    return only(read(options))
+  }
+}
+
+/** For a kind that 0.1.0 ignored. */
+function lacking(kind: string, instead: string): readonly [string, Kind] {
+  const read = (options: TraefikOptions): Effect => {
+    // It turns the middleware off.
+    if (kind === 'contenttype') options.accept('autodetect', /^(?:0|f|false)$/i)
+    return NOTHING
+  }
+  return [kind, { read, unsupported: { '*': `the ingress has no ${kind}; ${instead}` } }]
+}
+
+function pathOf(label: Label): string {
   const text = label.value.trim()
   return readPath(label, text.startsWith('/') ? text : `/${text}`)
 }
 
-function readBasicAuth(options: TraefikOptions): Effect {
-  const users = options.label('users')
-  const isHidden = options.flag('removeheader')
-  // Without users, `finish` names the option that stands in their place.
-  if (users === undefined && options.has('usersfile')) return {}
-  const auth = { users: readUsers(users ?? needed(options, 'users')) }
-  return { middlewares: isHidden ? { auth, requestHeaders: { Authorization: '' } } : { auth } }
+function readBuffering(options: TraefikOptions): Effect {
+  options.accept('maxresponsebodybytes', /^0$/)
+  options.accept('retryexpression', NETWORK_ERRORS)
+  const label = options.label('maxrequestbodybytes')
+  const bytes = label === undefined ? 0 : readCount(label)
+  return bytes === 0 ? NOTHING : only({ kind: 'bodyMax', bytes })
 }
 
-function readForwardAuth(options: TraefikOptions): Effect {
-  const address = readUrl(needed(options, 'address'))
-  const headers = options.label('authresponseheaders')
-  const names = options.list('authresponseheaders')
-  const responseHeaders = headers === undefined ? [] : names.map(name => readHeaderName(headers, name))
-  return { middlewares: { forwardAuth: { address, responseHeaders } } }
-}
-
-function readAllowList(options: TraefikOptions): Effect {
-  return { middlewares: { allow: readAddresses(needed(options, 'sourcerange')) } }
-}
-
-function readRateLimit(options: TraefikOptions): Effect {
-  const requests = options.count('average') ?? 0
-  const burst = Math.max(1, options.count('burst') ?? 1)
-  const periodMs = options.durationMs('period') ?? 0
-  return requests === 0
-    ? {}
-    : { middlewares: { rate: { requests, burst, periodMs: periodMs === 0 ? 1000 : periodMs } } }
+function readCompress(options: TraefikOptions): Effect {
+  options.report.newer(options.first)
+  options.accept('', /^true$/i)
+  options.accept('encodings', /(?:^|,) *gzip *(?:,|$)/)
+  const included = options.lenient('includedcontenttypes', readMediaTypes) ?? []
+  const excluded = options.lenient('excludedcontenttypes', readMediaTypes) ?? []
+  const types = (included.length > 0 ? included : COMPRESSED_TYPES).filter(type => !excluded.includes(type))
+  return types.length === 0 ? NOTHING : only({ kind: 'compress', types })
 }
 
 function readSchemeRedirect(options: TraefikOptions): Effect {
-  const scheme = needed(options, 'scheme')
+  const scheme = options.needed('scheme')
   const port = options.label('port')
-  options.flag('permanent')
   if (scheme.value.trim().toLowerCase() !== 'https') throw badValue(scheme, 'https')
   if (port !== undefined && !['', '443'].includes(port.value.trim())) throw badValue(port, '443, the port for HTTPS')
-  return { secures: true }
+  return only({ kind: 'redirectScheme', permanent: options.flag('permanent') })
 }
 
 function readRegexRedirect(options: TraefikOptions): Effect {
-  const label = needed(options, 'regex')
-  const replacement = needed(options, 'replacement').value.trim()
+  const label = options.needed('regex')
+  const replacement = options.needed('replacement')
   const expression = parseGoRegexp(label.value.trim())
   if (expression === undefined)
-    throw badLabelText(label, `"${shown(label.value)}" is no regular expression of Go, or too long`)
-  options.flag('permanent')
-  // Doubled for a stack file, and not undone yet: no URL has a dollar sign before a brace.
-  return { redirect: { label, expression, replacement: replacement.replaceAll('$$', () => '$') } }
+    throw badLabelText(label, `"${shown(label.value)}" is no regular expression of Go, or too large`)
+  const permanent = options.flag('permanent')
+  const rewrite = options.report.attempt(label, () => readRewrite(label, replacement))
+  return {
+    steps: rewrite === undefined ? [] : [{ kind: 'redirectRegex', rewrite, permanent }],
+    redirect: { label, expression, replacement: replacementOf(replacement) },
+  }
 }
 
 function readStrippedPrefixes(options: TraefikOptions): Effect {
-  const label = needed(options, 'prefixes')
-  const strip = options.list('prefixes').map(prefix => readPath(label, prefix))
-  if (strip.length === 0) throw badValue(label, 'a path such as /api')
-  return { middlewares: { strip } }
+  const label = options.needed('prefixes')
+  const prefixes = options.list('prefixes').map(prefix => readPath(label, prefix))
+  if (prefixes.length === 0) throw badValue(label, 'a path such as /api')
+  if (prefixes.length > ROUTES_MAX) options.report.unsupported(label, `it has more than ${ROUTES_MAX} prefixes`)
+  return only({ kind: 'strip', prefixes })
 }

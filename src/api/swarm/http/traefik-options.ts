@@ -1,15 +1,16 @@
 import { parseDurationNs } from '../../../base/duration.ts'
 import { NS_PER_MS } from '../defaults.ts'
-import { badLabelText, badValue, listOf, shown, unknownName, type Label } from './http-values.ts'
+import { badLabelText, badValue, listOf, unknownName, type Label } from './http-values.ts'
+import type { LabelReport } from './label-report.ts'
+import { readCount, readFlag } from './step-values.ts'
 
-/** Takes a warning about a label that is accepted without effect. */
-export type Warn = (text: string) => void
-
-/** Options that are known, and are not read. */
+/** Options that are known, and are not read. A name also stands for the options below it, and `*` for all. */
 export interface Unread {
-  /** Accepted with a warning. */
-  readonly ignored?: readonly string[]
-  /** Not to be left out quietly: what to do instead. */
+  /** They change nothing: why. */
+  readonly noted?: Readonly<Record<string, string>>
+  /** The ingress cannot do them, and 0.1.0 accepted them: what to do instead. */
+  readonly unsupported?: Readonly<Record<string, string>>
+  /** No route is served with them: what to do instead. */
   readonly refused?: Readonly<Record<string, string>>
 }
 
@@ -17,11 +18,14 @@ export interface Unread {
 export class TraefikOptions {
   /** Any of the labels, to name it in a message. */
   readonly first: Label
+  readonly report: LabelReport
   readonly #labels: ReadonlyMap<string, Label>
   readonly #read = new Set<string>()
+  readonly #lenient = new Set<string>()
   /** @param labels one or more */
-  constructor(labels: ReadonlyMap<string, Label>) {
+  constructor(labels: ReadonlyMap<string, Label>, report: LabelReport) {
     this.#labels = labels
+    this.report = report
     this.first = labels.values().next().value ?? { name: '', value: '' }
   }
 
@@ -36,7 +40,7 @@ export class TraefikOptions {
       const [part = ''] = option.split('.', 1)
       groups.set(part, (groups.get(part) ?? new Map<string, Label>()).set(option.slice(part.length + 1), label))
     }
-    return [...groups].map(([part, labels]) => [part, new TraefikOptions(labels)])
+    return [...groups].map(([part, labels]) => [part, new TraefikOptions(labels, this.report)])
   }
 
   label(option: string): Label | undefined {
@@ -52,20 +56,40 @@ export class TraefikOptions {
     return listOf(this.text(option))
   }
 
-  /** Go's strconv.ParseBool. */
+  /** @throws ShoalError `invalid-spec` if it is absent */
+  needed(option: string): Label {
+    const label = this.label(option)
+    if (label !== undefined) return label
+    throw badLabelText(this.first, `the middleware also needs the option ${option}`)
+  }
+
   flag(option: string): boolean {
     const label = this.label(option)
-    if (label === undefined || /^(?:0|f|false)$/i.test(label.value.trim())) return false
-    if (/^(?:1|t|true)$/i.test(label.value.trim())) return true
-    throw badValue(label, 'true or false')
+    return label !== undefined && readFlag(label)
   }
 
   count(option: string): number | undefined {
     const label = this.label(option)
+    return label === undefined ? undefined : readCount(label)
+  }
+
+  /** Reads an option that 0.1.0 refused. */
+  added<T>(option: string, reader: (label: Label) => T): T | undefined {
+    const label = this.label(option)
     if (label === undefined) return undefined
-    const text = label.value.trim()
-    if (!/^\d{1,15}$/.test(text)) throw badValue(label, 'a whole number')
-    return Number(text)
+    this.report.newer(label)
+    return reader(label)
+  }
+
+  /** Reads an option that 0.1.0 ignored: an invalid value is unsupported, and counts as absent. */
+  lenient<T>(option: string, reader: (label: Label) => T): T | undefined {
+    this.#lenient.add(option)
+    return this.added(option, label => this.report.attempt(label, reader))
+  }
+
+  /** Takes an option as read if its value asks for what the ingress does anyway. */
+  accept(option: string, usual: RegExp): void {
+    if (usual.test(this.#labels.get(option)?.value.trim() ?? '')) this.#read.add(option)
   }
 
   /** Go's format, or plain seconds. */
@@ -95,15 +119,20 @@ export class TraefikOptions {
    * Deals with the options that nobody has read.
    * @throws ShoalError `invalid-spec` for one that is refused or unknown
    */
-  finish({ ignored = [], refused = {} }: Unread, warn: Warn): void {
+  finish({ noted = {}, unsupported = {}, refused = {} }: Unread): void {
     for (const [option, label] of this.#labels) {
       if (this.#read.has(option)) continue
       const matches = (known: string): boolean =>
-        option === known || option.startsWith(`${known}.`) || option.startsWith(`${known}[`)
-      const refusal = Object.entries(refused).find(([known]) => matches(known))?.[1]
+        known === '*' || option === known || option.startsWith(`${known}.`) || option.startsWith(`${known}[`)
+      const [refusal, note, lack] = [refused, noted, unsupported].map(
+        texts => Object.entries(texts).find(([known]) => matches(known))?.[1],
+      )
+      const parent = [...this.#lenient].find(matches)
       if (refusal !== undefined) throw badLabelText(label, refusal)
-      if (ignored.some(matches)) warn(`label ${shown(label.name)}: accepted without effect`)
-      else throw unknownName(label, option, [...this.#read, ...ignored, ...Object.keys(refused)])
+      if (note !== undefined) this.report.note(label, note)
+      else if (lack !== undefined) this.report.unsupported(label, lack)
+      else if (parent !== undefined) this.report.unsupported(label, `write the whole value into the option ${parent}`)
+      else throw unknownName(label, option, [...this.#read, ...[noted, unsupported, refused].flatMap(Object.keys)])
     }
   }
 }

@@ -1,54 +1,71 @@
 import { isDeepStrictEqual } from 'node:util'
+import { groupBy } from '../../../base/group-by.ts'
 import { badLabelText, badValue, shown, type Label } from './http-values.ts'
-import type { TraefikOptions, Warn } from './traefik-options.ts'
+import type { LabelReport } from './label-report.ts'
+import { lacksGuardOf } from './route-parts.ts'
+import type { TraefikOptions } from './traefik-options.ts'
 import type { Front } from './traefik-routers.ts'
 
 /** Traefik asks routers in this order, the highest first: by the option, else by the length of the rule. */
-export function readPriority(options: TraefikOptions, rule: Label, warn: Warn): number {
+export interface Priority {
+  readonly value: number
+  readonly label?: Label
+}
+
+export function readPriority(options: TraefikOptions, rule: Label): Priority {
   const label = options.label('priority')
-  if (label === undefined) return rule.value.length
+  if (label === undefined) return { value: rule.value.length }
   const text = label.value.trim()
   if (!/^-?\d{1,15}$/.test(text)) throw badValue(label, 'a whole number')
-  warn(`label ${shown(label.name)}: accepted without effect; of the routes for a host the longest path wins`)
-  return Number(text) === 0 ? rule.value.length : Number(text)
+  options.report.note(label, 'it orders the routers of this service; between services the longest path wins')
+  return Number(text) === 0 ? { value: rule.value.length } : { value: Number(text), label }
 }
 
 /**
- * In Traefik a router may take all requests of one with a longer path, and so protect it. Here the longest path wins.
- * @throws ShoalError `invalid-spec` when that would leave a path unprotected
+ * In Traefik a router with a higher priority takes all requests of one with a longer path. The proxy chooses the longest
+ * path, so that one gets the other's settings.
+ * @throws ShoalError `invalid-spec` when a path is protected only by the length of a rule
  */
-export function refuseUncovered(fronts: readonly Front[]): void {
-  const byHost = new Map<string, Front[]>()
-  for (const front of fronts) {
-    const group = byHost.get(front.host) ?? []
-    group.push(front)
-    byHost.set(front.host, group)
-  }
-  for (const group of byHost.values())
-    for (const outer of group.filter(isGuarded))
-      for (const inner of group)
-        if (outer.priority > inner.priority && covers(outer, inner) && !isAsSafe(inner, outer))
-          throw badLabelText(
-            inner.label,
-            `in Traefik ${inner.host}${inner.path} has the protection of ${shown(outer.label.name)}, whose priority ` +
-              'is higher; give this router the same middlewares, or a higher priority',
-          )
+export function byPriority(fronts: readonly Front[], report: LabelReport): readonly Front[] {
+  const highestFirst = fronts.toSorted((a, b) => b.priority.value - a.priority.value)
+  const byHost = groupBy(highestFirst, ({ host }) => host)
+  return fronts.map(inner => {
+    const outer = byHost.get(inner.host)?.find(other => covers(other, inner))
+    return outer === undefined || isDeepStrictEqual(outer.target, inner.target) ? inner : taken(inner, outer, report)
+  })
 }
 
 function covers(outer: Front, inner: Front): boolean {
-  const isSamePlace = outer.path === inner.path && outer.exact === inner.exact
-  return !outer.exact && !isSamePlace && inner.path.startsWith(outer.path) && inner.serves !== 'redirect'
+  return (
+    outer.priority.value > inner.priority.value &&
+    (outer.serves === 'secure') === (inner.serves === 'secure') &&
+    inner.serves !== 'redirect' &&
+    !outer.exact &&
+    inner.path.startsWith(outer.path) &&
+    (inner.exact || inner.path !== outer.path)
+  )
 }
 
-function isGuarded({ target }: Front): boolean {
-  return Object.values(guardOf({ target })).some(guard => guard !== undefined)
-}
-
-function isAsSafe(inner: Front, outer: Front): boolean {
-  return isDeepStrictEqual(guardOf(inner), guardOf(outer))
-}
-
-function guardOf({ target: { middlewares } }: Pick<Front, 'target'>): object {
-  const { auth, forwardAuth, allow } = middlewares
-  return { auth, forwardAuth, allow }
+/** A router that Traefik never reaches is a mistake unless a label asks for it, and no protection is given up for it. */
+function taken(inner: Front, outer: Front, report: LabelReport): Front {
+  const place = `${inner.host}${inner.path}`
+  const [own, others] = [inner.target.middlewares, outer.target.middlewares]
+  const asking = outer.priority.label ?? inner.priority.label
+  if (asking !== undefined && outer.missing === undefined && !lacksGuardOf(others, own)) {
+    report.newer(asking)
+    return { ...inner, serves: outer.serves, target: outer.target }
+  }
+  if (lacksGuardOf(own, others) && outer.serves !== 'redirect')
+    throw badLabelText(
+      inner.label,
+      `in Traefik ${place} has the protection of ${shown(outer.label.name)}, whose priority is higher; give this ` +
+        'router the same middlewares, or a higher priority',
+    )
+  if (inner.missing === undefined)
+    report.unsupported(
+      inner.label,
+      `in Traefik ${place} goes to ${shown(outer.label.name)}, whose priority is higher; give this router a priority ` +
+        `above ${outer.priority.value}, or leave it out`,
+    )
+  return inner
 }

@@ -1,30 +1,35 @@
-import { badLabelText } from './http-values.ts'
+import type { LabelReport } from './label-report.ts'
 import type { RegexRedirect } from './traefik-middlewares.ts'
-
-/** What a `redirectregex` does to the requests for a host. */
-export interface HostRedirect {
-  readonly www?: 'add' | 'drop'
-  /** Redirects plain HTTP to HTTPS. */
-  readonly secures: boolean
-}
 
 const PATHS = ['/', '/a/b?c=d']
 
 /**
- * Finds out what the expression is for by trying it on addresses of the host.
- * @returns undefined when it leaves them alone, as one for certain paths does, or only leads from `/` to a start page
- * @throws ShoalError `invalid-spec` for a redirect to elsewhere
+ * Finds out what the expressions are for by trying them on addresses of the hosts. Nodes of 0.1.0 only follow those
+ * that lead to HTTPS or change `www.`.
+ * @returns whether one sends all plain HTTP to HTTPS
  */
-export function judgeRedirect(redirect: RegexRedirect, host: string): HostRedirect | undefined {
-  const name = host.replace('*', 'a')
-  const [plain, ...plainOthers] = PATHS.map(path => outcome(redirect, 'http', name, path))
-  const [secure, ...secureOthers] = PATHS.map(path => outcome(redirect, 'https', name, path))
-  const isSteady = plainOthers.every(each => each === plain) && secureOthers.every(each => each === secure)
-  if (!isSteady || [plain, secure].includes('elsewhere'))
-    throw badLabelText(redirect.label, 'a redirect may only add or remove "www.", or lead to HTTPS; leave out others')
-  const www = [secure, plain].find(each => each === 'add' || each === 'drop')
-  if (www === undefined && plain !== 'https') return undefined
-  return { secures: plain === 'https', ...(www === undefined ? {} : { www }) }
+export function judgeRedirects(
+  redirects: readonly RegexRedirect[],
+  hosts: ReadonlySet<string>,
+  report: LabelReport,
+): boolean {
+  let secures = false
+  for (const redirect of redirects) {
+    const outcomes = [...hosts].map(host =>
+      (['http', 'https'] as const).map(scheme => steadyOutcome(redirect, scheme, host.replace('*', 'a'))),
+    )
+    const found = outcomes.flat().filter(each => each !== undefined)
+    if (found.length === 0 || found.includes('elsewhere')) report.newer(redirect.label)
+    secures ||= outcomes.some(([plain]) => plain === 'https')
+  }
+  return secures
+}
+
+type Outcome = 'www' | 'https' | 'elsewhere' | undefined
+
+function steadyOutcome(redirect: RegexRedirect, scheme: 'http' | 'https', host: string): Outcome {
+  const [first, ...others] = PATHS.map(path => outcome(redirect, scheme, host, path))
+  return others.every(each => each === first) ? first : 'elsewhere'
 }
 
 function outcome(
@@ -32,15 +37,12 @@ function outcome(
   scheme: 'http' | 'https',
   host: string,
   path: string,
-): 'add' | 'drop' | 'https' | 'elsewhere' | undefined {
+): Outcome {
   const before = `${scheme}://${host}${path}`
   const after = expression.replaceAll(before, replacement) ?? before
   if (after === before) return undefined
   const [, newScheme = '', newHost = '', rest = ''] = /^(https?):\/\/([^/]*)(.*)$/.exec(after) ?? []
-  const isStartPage = path === '/' && newHost === host && rest !== path
-  if (isStartPage) return undefined
   if (rest !== path || (newScheme === 'http' && scheme === 'https')) return 'elsewhere'
   if (newHost === host) return 'https'
-  if (newHost === `www.${host}`) return 'add'
-  return host === `www.${newHost}` ? 'drop' : 'elsewhere'
+  return newHost === `www.${host}` || host === `www.${newHost}` ? 'www' : 'elsewhere'
 }

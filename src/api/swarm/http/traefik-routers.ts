@@ -1,14 +1,15 @@
-import type { HttpMiddlewares, HttpRoute } from './http-route.ts'
-import { badLabelText, listOf, refuseUncertified, shown, stickyCookie, type Label } from './http-values.ts'
-import type { Combined, TraefikMiddlewares } from './traefik-combined.ts'
+import type { HttpTarget } from './http-route.ts'
+import type { HttpStep } from './http-step.ts'
+import { badLabelText, listOf, checkCertifiable, shown, stickyCookie, type Label } from './http-values.ts'
+import type { TraefikMiddlewares } from './traefik-combined.ts'
 import { lowerCase, ownName } from './traefik-config.ts'
-import type { TraefikOptions, Unread, Warn } from './traefik-options.ts'
-import { readPriority } from './traefik-priorities.ts'
-import { judgeRedirect, type HostRedirect } from './traefik-redirect.ts'
+import type { TraefikOptions, Unread } from './traefik-options.ts'
+import { readPriority, type Priority } from './traefik-priorities.ts'
+import { judgeRedirects } from './traefik-redirect.ts'
 import { readTraefikRule } from './traefik-rule.ts'
 import type { TraefikServices } from './traefik-services.ts'
 
-/** What a router does with a host and path. */
+/** What a router does with a host and path on one port. */
 export interface Front {
   /** The router's rule. */
   readonly label: Label
@@ -16,9 +17,9 @@ export interface Front {
   readonly path: string
   readonly exact: boolean
   /** `plain` is port 80, `secure` port 443. `redirect`: clients are only sent from 80 to 443. */
-  readonly serves: 'plain' | 'secure' | 'both' | 'redirect'
-  readonly priority: number
-  readonly target: Pick<HttpRoute, 'port' | 'protocol' | 'middlewares'>
+  readonly serves: 'plain' | 'secure' | 'redirect'
+  readonly priority: Priority
+  readonly target: HttpTarget
   /** The error for a middleware that the labels do not define. */
   readonly missing?: Error
 }
@@ -30,12 +31,24 @@ const ALIASES: ReadonlyMap<string, string> = new Map([
   ...['webinsecure', 'insecure'].map(name => [name, 'web'] as const),
   ...['websecured', 'secure', 'webssl', 'webtls'].map(name => [name, 'websecure'] as const),
 ])
-const UNREAD: Unread = { ignored: ['observability', 'parentrefs', 'rulesyntax', 'tls.domains'] }
+const TASK_HOST: HttpStep = { kind: 'taskHost' }
+const UNREAD: Unread = {
+  noted: {
+    'observability.metrics': 'no effect: the ingress counts all requests',
+    'observability.traceverbosity': 'no effect: the ingress makes no traces',
+    'observability.tracing': 'no effect: the ingress makes no traces',
+    rulesyntax: 'not needed: rules of Traefik 2 and 3 are both read',
+    'tls.domains': 'not needed: each host of the rule gets a certificate of its own',
+  },
+  unsupported: {
+    observability: 'the access log has all requests; leave the label out',
+    parentrefs: 'routers have no parents here; write their rules and middlewares into this one',
+  },
+}
 
 export interface RouterParts {
   readonly services: TraefikServices
   readonly middlewares: TraefikMiddlewares
-  readonly warn: Warn
 }
 
 /** @throws ShoalError `invalid-spec` for a router that the ingress cannot be */
@@ -47,59 +60,44 @@ export function readTraefikRouter(name: string, options: TraefikOptions, parts: 
     if (host === undefined) throw badLabelText(rule, 'it names no host; write Host(`app.example.com`) && …')
     return { host, path, exact }
   })
-  const { port, protocol, sticky, middlewares: ofService } = parts.services.find(options.label('service'), rule)
-  const combined = parts.middlewares.combine([options.label('middlewares'), ofService])
-  const redirects = judgeRedirects(combined, new Set(matches.map(({ host }) => host)), parts.warn)
-  const secures = combined.secures || [...redirects.values()].some(redirect => redirect.secures)
-  const serves = portsOf(options, secures)
-  if (serves === 'plain' && !options.has('entrypoints'))
-    parts.warn(`label ${shown(rule.name)}: plain HTTP only; for HTTPS add traefik.http.routers.${shown(name)}.tls=true`)
-  if (combined.missing !== undefined && serves !== 'plain') throw combined.missing
-  const priority = readPriority(options, rule, parts.warn)
-  options.finish(UNREAD, parts.warn)
-  return matches.map(({ host, path, exact }) => {
-    if (serves === 'secure' || serves === 'both') refuseUncertified(rule, host)
-    const www = redirects.get(host)?.www
-    const middlewares: HttpMiddlewares = {
-      ...combined.middlewares,
-      ...(www === undefined ? {} : { www }),
-      ...(sticky === undefined ? {} : { sticky: stickyCookie(sticky, path) }),
-    }
-    return {
-      label: rule,
-      host,
-      path,
-      exact,
-      serves,
-      priority,
-      target: { port, protocol, middlewares },
-      missing: combined.missing,
-    }
+  const { report } = options
+  const service = parts.services.find(options.label('service'), rule)
+  const combined = parts.middlewares.combine([options.label('middlewares'), service.middlewares])
+  const isSecuredByRegex = judgeRedirects(combined.redirects, new Set(matches.map(({ host }) => host)), report)
+  const ports = portsOf(options, isSecuredByRegex || combined.steps.some(({ kind }) => kind === 'redirectScheme'))
+  const isPlain = ports.every(serves => serves === 'plain')
+  if (isPlain && !options.has('entrypoints'))
+    report.note(rule, `plain HTTP only; for HTTPS add traefik.http.routers.${shown(name)}.tls=true`)
+  if (combined.missing !== undefined && !isPlain) throw combined.missing
+  const priority = readPriority(options, rule)
+  options.accept('observability.accesslogs', /^(?:1|t|true)$/i)
+  options.finish(UNREAD)
+  const all: readonly HttpStep[] = [...combined.steps, ...(service.hidesHost === true ? [TASK_HOST] : [])]
+  return ports.flatMap(serves => {
+    const steps = stepsFor(serves, all)
+    const sticky = serves === 'redirect' ? undefined : service.sticky
+    return matches.map(({ host, path, exact }): Front => {
+      if (serves === 'secure') checkCertifiable(rule, host, report)
+      const middlewares = {
+        ...(steps.length === 0 ? {} : { steps }),
+        ...(sticky === undefined ? {} : { sticky: stickyCookie(sticky, path) }),
+      }
+      const target = { port: service.port, protocol: service.protocol, middlewares }
+      return { label: rule, host, path, exact, serves, priority, target, missing: combined.missing }
+    })
   })
 }
 
-function judgeRedirects(
-  { redirects }: Combined,
-  hosts: ReadonlySet<string>,
-  warn: Warn,
-): ReadonlyMap<string, HostRedirect> {
-  const found = new Map<string, HostRedirect>()
-  for (const redirect of redirects) {
-    let hasEffect = false
-    for (const host of hosts) {
-      const judged = judgeRedirect(redirect, host)
-      if (judged === undefined) continue
-      hasEffect = true
-      const before = found.get(host)
-      found.set(host, { www: before?.www ?? judged.www, secures: judged.secures || before?.secures === true })
-    }
-    if (!hasEffect) warn(`label ${shown(redirect.label.name)}: accepted without effect`)
-  }
-  return found
+/** A redirect to HTTPS does nothing there, and on plain HTTP nothing comes after it. */
+function stepsFor(serves: Front['serves'], steps: readonly HttpStep[]): readonly HttpStep[] {
+  if (serves !== 'redirect') return steps.filter(({ kind }) => kind !== 'redirectScheme')
+  const at = steps.findIndex(({ kind }) => kind === 'redirectScheme')
+  // An expression was only tried on a few addresses. What it misses must not reach the tasks unprotected.
+  return at === -1 ? [...steps, { kind: 'redirectScheme', permanent: true }] : steps.slice(0, at + 1)
 }
 
 /** Without entry points Traefik listens on all of them, and an entry point for HTTPS may bring its own TLS. */
-function portsOf(options: TraefikOptions, secures: boolean): Front['serves'] {
+function portsOf(options: TraefikOptions, secures: boolean): readonly Front['serves'][] {
   const label = options.label('entrypoints')
   const names = listOf(label?.value ?? '').map(entryPoint)
   const unknown = names.find(name => ![...PLAIN, ...SECURE].includes(name))
@@ -110,8 +108,9 @@ function portsOf(options: TraefikOptions, secures: boolean): Front['serves'] {
   const isSecure = names.length === 0 ? asksTls || secures : names.some(name => SECURE.includes(name))
   if (label !== undefined && asksTls && !isSecure)
     throw badLabelText(label, 'this entry point is plain HTTP, and the router has TLS; write websecure')
-  if (isSecure) return isPlain && !asksTls && !secures ? 'both' : 'secure'
-  return secures ? 'redirect' : 'plain'
+  const plain = secures ? 'redirect' : 'plain'
+  if (!isSecure) return [plain]
+  return isPlain && !asksTls ? ['secure', plain] : ['secure']
 }
 
 /** `web-secure` and `web_secured` are `websecure`; unknown names stay as they are. */

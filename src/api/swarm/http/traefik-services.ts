@@ -8,27 +8,35 @@ import {
   type Label,
   type StickyOptions,
 } from './http-values.ts'
+import { readFlag } from './step-values.ts'
 import { ownName } from './traefik-config.ts'
-import type { TraefikOptions, Unread, Warn } from './traefik-options.ts'
+import type { TraefikOptions, Unread } from './traefik-options.ts'
 
 /** Where a router sends its requests. */
 export interface TraefikService extends Pick<HttpRoute, 'port' | 'protocol'> {
   readonly sticky?: StickyOptions
   readonly middlewares?: Label
+  /** Whether tasks get their own address as the host. */
+  readonly hidesHost?: boolean
 }
 
 const PROTOCOLS = ['http', 'h2c', 'https'] as const
+const HEALTH = 'requests go to the tasks that are healthy; give the container a health check, and leave the label out'
 const UNREAD: Unread = {
-  ignored: [
-    'loadbalancer.healthcheck',
-    'loadbalancer.passivehealthcheck',
-    'loadbalancer.responseforwarding',
-    'loadbalancer.server.preservepath',
-    'loadbalancer.server.weight',
-    'loadbalancer.serverstransport',
-    'loadbalancer.sticky',
-    'loadbalancer.strategy',
-  ],
+  noted: {
+    'loadbalancer.responseforwarding': 'not needed: each part of a response is passed on at once',
+    'loadbalancer.server.preservepath': 'no effect without server.url, as in Traefik',
+    'loadbalancer.server.weight': 'no effect, as in Traefik: all tasks of the service have that weight',
+  },
+  unsupported: {
+    'loadbalancer.healthcheck': HEALTH,
+    'loadbalancer.passivehealthcheck': HEALTH,
+    'loadbalancer.serverstransport':
+      'the ingress has no transports, and checks no certificates of tasks; leave the label out, or write the labels ' +
+      'shoal.http with shoal.http.timeout and shoal.http.server-name',
+    'loadbalancer.strategy': 'tasks take turns, as with wrr; leave the label out, or write sticky.cookie',
+    'loadbalancer.sticky': 'write sticky.cookie, with name, secure, httponly, samesite, maxage, path or domain',
+  },
   refused: { 'loadbalancer.server.url': 'requests go to the tasks of this service; write server.port instead' },
 }
 
@@ -37,12 +45,10 @@ export class TraefikServices {
   readonly #options: ReadonlyMap<string, TraefikOptions>
   /** Port of the service's endpoint, if it is the only one. */
   readonly #port: number | undefined
-  readonly #warn: Warn
   readonly #used = new Set<TraefikOptions>()
-  constructor(options: ReadonlyMap<string, TraefikOptions>, port: number | undefined, warn: Warn) {
+  constructor(options: ReadonlyMap<string, TraefikOptions>, port: number | undefined) {
     this.#options = options
     this.#port = port
-    this.#warn = warn
   }
 
   /**
@@ -63,10 +69,10 @@ export class TraefikServices {
   }
 
   /** Those that no router has used, such as one for the router of another service. */
-  warnOfUnused(): void {
+  noteUnused(): void {
     for (const options of this.#options.values())
       for (const label of this.#used.has(options) ? [] : options.labels)
-        this.#warn(`label ${shown(label.name)}: accepted without effect; no router in these labels leads there`)
+        options.report.note(label, 'no effect: no router in these labels leads there')
   }
 
   #read(options: TraefikOptions, name = ''): TraefikService {
@@ -76,14 +82,16 @@ export class TraefikServices {
     const protocol = PROTOCOLS.find(known => known === (scheme?.value.trim().toLowerCase() ?? 'http'))
     if (scheme !== undefined && protocol === undefined) throw badValue(scheme, PROTOCOLS.join(', '))
     const host = options.label('loadbalancer.passhostheader')
-    if (host !== undefined && !options.flag('loadbalancer.passhostheader'))
-      this.#warn(`label ${shown(host.name)}: accepted without effect; tasks get the host that the client asked for`)
+    const hidesHost = host !== undefined && !readFlag(host)
+    if (hidesHost) options.report.newer(host)
+    options.accept('loadbalancer.strategy', /^wrr$/i)
     const service = {
       protocol: protocol ?? 'http',
       sticky: stickyOptions(options),
       middlewares: options.label('middlewares'),
+      hidesHost,
     }
-    options.finish(UNREAD, this.#warn)
+    options.finish(UNREAD)
     return { ...service, port: port === undefined ? this.#portOr(name, options.first) : readPort(port) }
   }
 
@@ -106,5 +114,35 @@ function stickyOptions(options: TraefikOptions): StickyOptions | undefined {
   const name = options.label('loadbalancer.sticky.cookie.name')
   const secure = options.flag('loadbalancer.sticky.cookie.secure')
   const httpOnly = options.flag('loadbalancer.sticky.cookie.httponly')
-  return isOn ? { ...(name === undefined ? {} : { name: readCookieName(name) }), secure, httpOnly } : undefined
+  const attributes = ATTRIBUTES.flatMap(
+    ([option, reader]) => options.lenient(`loadbalancer.sticky.cookie.${option}`, reader) ?? [],
+  )
+  if (!isOn) return undefined
+  return {
+    ...(name === undefined ? {} : { name: readCookieName(name) }),
+    secure,
+    httpOnly,
+    ...(attributes.length === 0 ? {} : { attributes }),
+  }
+}
+
+const ATTRIBUTES: readonly (readonly [option: string, reader: (label: Label) => readonly string[]])[] = [
+  ['path', label => attribute(label, 'Path', /^\/[\w.~%/-]{0,200}$/, 'a path such as /app')],
+  ['domain', label => attribute(label, 'Domain', /^[\w.-]{1,253}$/, 'a domain such as example.com')],
+  ['samesite', label => attribute(label, 'SameSite', /^(?:none|lax|strict)$/i, 'none, lax or strict')],
+  [
+    'maxage',
+    label => {
+      const seconds = label.value.trim()
+      if (!/^-?\d{1,10}$/.test(seconds)) throw badValue(label, 'a number of seconds')
+      return Number(seconds) === 0 ? [] : [`Max-Age=${Math.max(0, Number(seconds))}`]
+    },
+  ],
+]
+
+function attribute(label: Label, name: string, valid: RegExp, expected: string): readonly string[] {
+  const text = label.value.trim()
+  if (text === '' || (name === 'Path' && text === '/')) return []
+  if (!valid.test(text)) throw badValue(label, expected)
+  return [`${name}=${name === 'SameSite' ? text.charAt(0).toUpperCase() + text.slice(1).toLowerCase() : text}`]
 }

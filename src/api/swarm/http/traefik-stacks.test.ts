@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { placesOf, readRouter, traefikLabels } from '../../../../test/support/http-labels.ts'
+import { placesOf, readRouter, textsOf, traefikLabels } from '../../../../test/support/http-labels.ts'
 import type { HttpRoutes } from './http-route.ts'
 import { readHttpRoutes } from './read-http-routes.ts'
 
@@ -26,7 +26,8 @@ test('a stack whose redirect to HTTPS stands in the labels of Traefik itself', (
   })
   const users = ['admin:$apr1$H6uskkkW$IgXLP6ewTrSuBkTrqE8wj/']
   const place = { host: 'board.example.com', path: '/', port: 9000, protocol: 'http' }
-  assert.deepEqual(routes, [{ ...place, tls: 'auto', redirect: true, middlewares: { auth: { users } } }])
+  const steps = [{ kind: 'auth', users: { users }, realm: 'traefik' }]
+  assert.deepEqual(routes, [{ ...place, tls: 'auto', redirect: true, middlewares: { steps } }])
   assert.equal(warnings.length, 1)
 })
 
@@ -67,12 +68,14 @@ test('a cloud with headers, a chain, and a redirect for some paths', () => {
     }),
   )
   assert.deepEqual([routes[0]?.tls, routes[0]?.redirect], ['auto', true])
-  assert.deepEqual(routes[0]?.middlewares.responseHeaders, {
-    'X-Frame-Options': 'SAMEORIGIN',
-    'Strict-Transport-Security': 'max-age=15552000',
-    'X-Robots-Tag': 'noindex,nofollow',
-  })
-  assert.match(warnings.join('\n'), /^label traefik.http.middlewares.cloud-dav.redirectRegex.regex: [^\n]*$/)
+  const [dav, ...headers] = routes[0]?.middlewares.steps ?? []
+  assert.equal(dav?.kind, 'redirectRegex')
+  assert.deepEqual(headers, [
+    { kind: 'responseHeaders', headers: { 'X-Robots-Tag': 'noindex,nofollow' } },
+    { kind: 'responseHeaders', headers: { 'X-Frame-Options': 'SAMEORIGIN' } },
+    { kind: 'responseHeaders', headers: { 'Strict-Transport-Security': 'max-age=15552000' }, secureIf: {} },
+  ])
+  assert.deepEqual(warnings, [])
 })
 
 test('an API below a path of a site, with the site in another service', () => {
@@ -89,10 +92,12 @@ test('an API below a path of a site, with the site in another service', () => {
   const result = readHttpRoutes(labels)
   assert.deepEqual(placesOf(result), ['example.com/api 8000', 'www.example.com/api 8000'])
   assert.deepEqual(result.routes[1]?.middlewares, {
-    strip: ['/api'],
-    rate: { requests: 100, burst: 50, periodMs: 1000 },
+    steps: [
+      { kind: 'strip', prefixes: ['/api'] },
+      { kind: 'rate', requests: 100, burst: 50, periodMs: 1000 },
+    ],
   })
-  assert.match(result.warnings.join(), /healthcheck.path: accepted without effect/)
+  assert.match(textsOf(result), /healthcheck.path: .*give the container a health check/)
 })
 
 test('a single sign-on that its own labels define for others', () => {
@@ -130,28 +135,12 @@ test('each label of Traefik 1 beside newer ones gives a warning', () => {
   assert.deepEqual(warnedOf(result), Object.keys(old))
 })
 
-test('each label of an ignored or unused middleware, and of an unused service, gives a warning', () => {
+test('each label of an unused middleware, and of an unused service, gives a warning', () => {
   const idle = {
-    'middlewares.pages.errors.query': '/{status}.html',
-    'middlewares.pages.errors.status': '500-599',
     'middlewares.spare.redirectscheme.permanent': 'true',
     'middlewares.spare.redirectscheme.scheme': 'https',
     'services.metrics.loadbalancer.server.port': '9100',
   }
-  const result = readRouter({ 'routers.r.middlewares': 'pages', 'routers.r.service': 's', ...idle })
+  const result = readRouter({ 'routers.r.service': 's', ...idle })
   assert.deepEqual(warnedOf(result), Object.keys(traefikLabels(idle)))
-})
-
-test('a redirect from the root to a start page gives a warning, and one that hides all paths is refused', () => {
-  const redirect = (regex: string, replacement: string): HttpRoutes =>
-    readRouter({
-      'routers.r.middlewares': 'm',
-      'middlewares.m.redirectregex.regex': regex,
-      'middlewares.m.redirectregex.replacement': replacement,
-    })
-  const start = redirect('^https://([^/]+)/?$', 'https://${1}/home')
-  assert.deepEqual(placesOf(start), ['a.example/ 80'])
-  assert.deepEqual(warnedOf(start), ['traefik.http.middlewares.m.redirectregex.regex'])
-  assert.throws(() => redirect('^https://([^/]+)/.*', 'https://${1}/closed'), /a redirect may only/)
-  assert.throws(() => redirect('^https://([^/]+)/$', 'https://b.example/home'), /a redirect may only/)
 })

@@ -1,5 +1,5 @@
 import { HTTP_KEY } from '../../http-labels.ts'
-import type { HttpModel } from '../../model-http.ts'
+import type { HttpModel, HttpSetModel } from '../../model-http.ts'
 import type { TextMap, Texts } from '../../model-parts.ts'
 import { keepList, list, named, object, replaced, type Keys } from './collections.ts'
 import { FALSE, TRUE } from './scalars.ts'
@@ -41,7 +41,7 @@ const headers: Shape<TextMap> = named<string>(
   { names: /^/ },
 )
 
-const keys: Keys<HttpModel> = {
+const keys: Keys<HttpSetModel> = {
   host: words,
   port: word,
   path: words,
@@ -62,10 +62,20 @@ const keys: Keys<HttpModel> = {
   allow: words,
   rate: word,
   body: word,
+  cors: words,
+  'cors-methods': words,
+  'cors-headers': words,
+  'cors-expose': words,
+  'cors-credentials': switched('true', 'false'),
+  'cors-max-age': word,
+  compress: words,
+  'redirect-paths': words,
+  maintenance: switched('true', 'false'),
+  'maintenance-allow': words,
   headers,
   'request-headers': headers,
 }
-const mapping = object<HttpModel>(keys)
+const mapping = object<HttpModel>({ ...keys, routes: named(object<HttpSetModel>(keys)) })
 
 /** `x-shoal-http`: a host name, a list of them, or a mapping. Values are checked when they have become labels. */
 export const http: Shape<HttpModel> = {

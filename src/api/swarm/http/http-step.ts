@@ -1,0 +1,123 @@
+import type { Pcre } from '../../../base/go-regexp-pcre.ts'
+
+/**
+ * One thing that happens to a request on its way to a task. Responses pass the steps in the opposite order, and an
+ * answer of a step passes only those before it.
+ */
+export type HttpStep =
+  | { readonly kind: 'allow'; readonly addresses: readonly string[]; readonly status?: number }
+  /** Refuses other values of `Host`, or of the first of `headers` that the request has. */
+  | { readonly kind: 'allowedHosts'; readonly hosts: readonly string[]; readonly headers: readonly string[] }
+  | ({ readonly kind: 'rate' } & Rate)
+  /** Requests that may be under way at once, on each node. */
+  | { readonly kind: 'inFlight'; readonly max: number; readonly per?: RequestSource }
+  | { readonly kind: 'bodyMax'; readonly bytes: number }
+  /** `userHeader` tells the task the user's name. */
+  | { readonly kind: 'auth'; readonly users: Users; readonly realm?: string; readonly userHeader?: string }
+  | ({ readonly kind: 'forwardAuth' } & ForwardAuth)
+  | ({ readonly kind: 'maintenance' } & Maintenance)
+  /** Redirects to the same address with `www.` before the host, or without it. */
+  | { readonly kind: 'www'; readonly change: 'add' | 'drop' }
+  /** Redirects plain HTTP to HTTPS. */
+  | { readonly kind: 'redirectScheme'; readonly permanent: boolean }
+  /** Redirects when the rewrite changes the whole URL. */
+  | { readonly kind: 'redirectRegex'; readonly rewrite: Rewrite; readonly permanent: boolean }
+  | { readonly kind: 'redirectPaths'; readonly redirects: readonly PathRedirect[] }
+  /** Removes the first prefix that matches. */
+  | { readonly kind: 'strip'; readonly prefixes: readonly string[] }
+  | { readonly kind: 'stripRegex'; readonly patterns: readonly Pcre[] }
+  | { readonly kind: 'add'; readonly prefix: string }
+  | { readonly kind: 'replacePath'; readonly path: string }
+  | { readonly kind: 'replacePathRegex'; readonly rewrite: Rewrite }
+  | { readonly kind: 'requestHeaders'; readonly headers: HeaderValues }
+  /** With `secureIf`: only over HTTPS, or if the request has one of those headers with its value. */
+  | { readonly kind: 'responseHeaders'; readonly headers: HeaderValues; readonly secureIf?: HeaderValues }
+  /** Sets `Host` to the address of a task. */
+  | { readonly kind: 'taskHost' }
+  | ({ readonly kind: 'cors' } & Cors)
+  /** Compresses responses of these media types with gzip. */
+  | { readonly kind: 'compress'; readonly types: readonly string[] }
+
+export type StepOf<Kind extends HttpStep['kind']> = Extract<HttpStep, { readonly kind: Kind }>
+
+/** An empty value removes the header. */
+export type HeaderValues = Readonly<Record<string, string>>
+
+/** Lines of htpasswd, or a secret that has them. */
+export type Users = { readonly secret: string } | { readonly users: readonly string[] }
+
+/** Requests that count together. Absent: those of a client address, or of its /64 with IPv6. */
+export type RequestSource = { readonly header: string } | { readonly ipv6Prefix: number }
+
+/** A token bucket on each node. */
+export interface Rate {
+  readonly requests: number
+  readonly periodMs: number
+  readonly burst: number
+  readonly per?: RequestSource
+}
+
+/** A service that decides about each request. */
+export interface ForwardAuth {
+  readonly address: string
+  /** Headers of its answer that the task gets. */
+  readonly responseHeaders: readonly string[]
+  /** More of them, by their names in the spelling `X-Auth-User`. */
+  readonly responsePattern?: Pcre
+  /** The only headers of the request that it gets. */
+  readonly requestHeaders?: readonly string[]
+  /**
+   * What it learns of `X-Forwarded-*`. Absent: the same as the task. `renewed`: client, scheme and host are those of
+   * the request itself. `own`: it also gets no others.
+   */
+  readonly forwarded?: 'renewed' | 'own'
+  /** Cookies of its consent that the client gets. */
+  readonly cookies?: readonly string[]
+  /** Whether it is asked with the request's method instead of GET. */
+  readonly keepsMethod?: boolean
+  /** Whether a relative `Location` in its answer is resolved against `address`. */
+  readonly resolvesLocation?: boolean
+  /** Where clients are sent instead of getting its 401. */
+  readonly signInUrl?: string
+  /** A longer answer refuses the request. */
+  readonly answerBytesMax?: number
+}
+
+export interface Maintenance {
+  /** HTML if it begins with `<`. */
+  readonly text: string
+  /** Addresses and subnets that still reach the tasks. */
+  readonly except: readonly string[]
+}
+
+/** Go's `ReplaceAllString`. */
+export interface Rewrite {
+  readonly pattern: Pcre
+  /** Texts, and numbers of groups. */
+  readonly template: readonly (string | number)[]
+}
+
+export interface PathRedirect {
+  readonly from: string
+  readonly isPrefix: boolean
+  /** A path or URL. */
+  readonly to: string
+  /** Whether what follows the prefix is appended. */
+  readonly keepsRest: boolean
+  readonly permanent: boolean
+}
+
+export interface Cors {
+  readonly origins: readonly string[]
+  readonly originPatterns: readonly Pcre[]
+  /** Whether all other origins are allowed too. */
+  readonly anyOrigin: boolean
+  readonly credentials: boolean
+  /** `asked`: whatever the preflight request asks for. */
+  readonly methods: readonly string[] | 'asked'
+  readonly headers: readonly string[] | 'asked'
+  readonly exposed: readonly string[]
+  readonly maxAgeS?: number
+  /** Whether responses get `Vary: Origin`. */
+  readonly vary: boolean
+}

@@ -1,0 +1,53 @@
+import { ShoalError } from '../../../base/errors.ts'
+import type { HttpRoute, HttpRoutes } from './http-route.ts'
+import { badLabelText, shown, type Label } from './http-values.ts'
+
+type Named = Pick<Label, 'name'>
+
+/**
+ * Collects what there is to say about a service's labels. Readers throw only for what 0.1.0 refused too, or a stored
+ * service would lose its routes in an upgrade; other faults are reported here as unsupported.
+ */
+export class LabelReport {
+  readonly #warnings = new Set<string>()
+  readonly #unsupported = new Map<string, string>()
+  readonly #newer = new Set<string>()
+
+  /** For a label that has no effect in Traefik either, or whose effect the ingress has anyway. */
+  note({ name }: Named, text: string): void {
+    this.#warnings.add(`label ${shown(name)}: ${text}`)
+  }
+
+  unsupported(label: Named, text: string): void {
+    this.#add(label, badLabelText(label, text))
+  }
+
+  /** For a label that a node of 0.1.0 refuses or ignores. */
+  newer({ name }: Named): void {
+    this.#newer.add(name)
+  }
+
+  /** Reads a label that 0.1.0 did not check. @returns undefined, and reports the label, if `reader` refuses it */
+  attempt<T>(label: Label, reader: (label: Label) => T): T | undefined {
+    try {
+      return reader(label)
+    } catch (error) {
+      if (!(error instanceof ShoalError)) throw error
+      this.#add(label, error)
+      return undefined
+    }
+  }
+
+  with(routes: readonly HttpRoute[]): HttpRoutes {
+    return {
+      routes,
+      warnings: [...this.#warnings],
+      unsupported: [...this.#unsupported].map(([name, text]) => ({ name, text })),
+      newer: [...this.#newer].filter(name => !this.#unsupported.has(name)),
+    }
+  }
+
+  #add({ name }: Named, { message }: Error): void {
+    if (!this.#unsupported.has(name)) this.#unsupported.set(name, message)
+  }
+}

@@ -1,0 +1,81 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { HttpMiddlewares, StickyCookie } from './http-route.ts'
+import type { Cors, ForwardAuth, HeaderValues, HttpStep, Maintenance, PathRedirect, Rate, Users } from './http-step.ts'
+
+/** What the labels `shoal.http.*` ask for. They have no order of their own. */
+export interface OwnSettings {
+  readonly www?: 'add' | 'drop'
+  readonly responseHeaders?: HeaderValues
+  readonly allow?: readonly string[]
+  readonly cors?: Cors
+  readonly maintenance?: Maintenance
+  readonly rate?: Rate
+  readonly bodyMax?: number
+  readonly redirects?: readonly PathRedirect[]
+  readonly auth?: Users
+  readonly forwardAuth?: ForwardAuth
+  readonly strip?: readonly string[]
+  readonly requestHeaders?: HeaderValues
+  readonly compress?: readonly string[]
+  readonly sticky?: StickyCookie
+  readonly weight?: number
+}
+
+/**
+ * Response headers come first, so that refusals have them too. CORS comes before the logins, as browsers send a
+ * preflight request without credentials.
+ */
+const ORDER: readonly HttpStep['kind'][] = [
+  ...(['responseHeaders', 'allow', 'cors', 'maintenance', 'rate', 'bodyMax', 'redirectPaths'] as const),
+  ...(['auth', 'forwardAuth', 'strip', 'requestHeaders', 'compress'] as const),
+]
+const SHARED: readonly HttpStep['kind'][] = ['allow', 'rate', 'bodyMax', 'auth', 'forwardAuth']
+
+export function ownMiddlewares(settings: OwnSettings): HttpMiddlewares {
+  const { www, sticky, weight } = settings
+  // Such routes only redirect, so nothing else applies to them.
+  const steps: readonly HttpStep[] = www === undefined ? ordered(stepsOf(settings)) : [{ kind: 'www', change: www }]
+  return {
+    ...(steps.length === 0 ? {} : { steps }),
+    ...(sticky === undefined ? {} : { sticky }),
+    ...(weight === undefined ? {} : { weight }),
+  }
+}
+
+function stepsOf(settings: OwnSettings): readonly HttpStep[] {
+  const step = <T>(value: T | undefined, make: (value: T) => HttpStep): readonly HttpStep[] =>
+    value === undefined ? [] : [make(value)]
+  return [
+    ...step(settings.responseHeaders, headers => ({ kind: 'responseHeaders', headers })),
+    ...step(settings.allow, addresses => ({ kind: 'allow', addresses })),
+    ...step(settings.cors, cors => ({ kind: 'cors', ...cors })),
+    ...step(settings.maintenance, maintenance => ({ kind: 'maintenance', ...maintenance })),
+    ...step(settings.rate, rate => ({ kind: 'rate', ...rate })),
+    ...step(settings.bodyMax, bytes => ({ kind: 'bodyMax', bytes })),
+    ...step(settings.redirects, redirects => ({ kind: 'redirectPaths', redirects })),
+    ...step(settings.auth, users => ({ kind: 'auth', users })),
+    ...step(settings.forwardAuth, forwardAuth => ({ kind: 'forwardAuth', ...forwardAuth })),
+    ...step(settings.strip, prefixes => ({ kind: 'strip', prefixes })),
+    ...step(settings.requestHeaders, headers => ({ kind: 'requestHeaders', headers })),
+    ...step(settings.compress, types => ({ kind: 'compress', types })),
+  ]
+}
+
+function ordered(steps: readonly HttpStep[]): readonly HttpStep[] {
+  return steps.toSorted((a, b) => ORDER.indexOf(a.kind) - ORDER.indexOf(b.kind))
+}
+
+/**
+ * The steps of a route that services share, which only own labels allow. They protect it together, with the strictest
+ * rate; what else happens to a request is the first one's matter.
+ */
+export function sharedSteps([first, ...others]: readonly HttpMiddlewares[]): readonly HttpStep[] {
+  const steps = [...(first?.steps ?? [])]
+  if (others.length === 0) return steps
+  for (const step of others.flatMap(({ steps = [] }) => steps))
+    if (SHARED.includes(step.kind) && !steps.some(known => isDeepStrictEqual(known, step))) steps.push(step)
+  const [strictest] = steps
+    .filter(step => step.kind === 'rate')
+    .sort((a, b) => a.requests / a.periodMs - b.requests / b.periodMs)
+  return ordered(steps.filter(step => step.kind !== 'rate' || step === strictest))
+}

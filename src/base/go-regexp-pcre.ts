@@ -1,0 +1,139 @@
+import { parseGoRegexp } from './go-regexp.ts'
+
+/** A regular expression of Go in the syntax of PCRE, for subjects of one line. */
+export interface Pcre {
+  /** Without spaces and quotes. */
+  readonly source: string
+  /** If it matches at all, it matches at the start. */
+  readonly isAnchored: boolean
+  /** It matches at most once. */
+  readonly isSingle: boolean
+  /** Length of the shortest match. */
+  readonly lengthMin: number
+  /** Names of the capturing groups in their order; empty for one without. */
+  readonly groups: readonly string[]
+}
+
+const DEPTH_MAX = 20
+const TOKEN = new RegExp(
+  [
+    String.raw`\[\^?\]?(?:\[:\^?[a-z]+:\]|\\.|[^\\\]])*\]`,
+    String.raw`\\x[0-7][0-9a-fA-F]|\\.`,
+    String.raw`\(\?P?<\w+>|\(\?[a-zA-Z-]*[:)]`,
+    String.raw`(?:[*+?]|\{(?:0|[1-9]\d*)(?:,(?:0|[1-9]\d*)?)?\})\??`,
+    '.',
+  ].join('|'),
+  'g',
+)
+const QUANTIFIER = /^(?:[*+?]|\{\d)/
+const ANCHORS: Readonly<Record<string, string>> = { '^': '^', '\\A': '^', $: '$', '\\z': '$' }
+
+interface Term {
+  readonly source: string
+  readonly lengthMin: number
+  /** `run` is `.*` or `.+`, also in parentheses. */
+  readonly kind?: 'anchor' | 'flags' | 'run'
+}
+
+/**
+ * Writes each term anew, since the two syntaxes differ in many details.
+ * @returns undefined when `text` is invalid, or has Unicode, the flags `m` or `U`, or rare escapes such as `\Q`
+ */
+export function toPcre(text: string): Pcre | undefined {
+  if (/[^\x20-\x7e]|\\[pPQ]/.test(text) || parseGoRegexp(text) === undefined) return undefined
+  const groups: string[] = []
+  const choices = readChoices((text.match(TOKEN) ?? []).reverse(), groups, 0)
+  if (choices === undefined) return undefined
+  const terms = choices.length === 1 ? choices.flat().filter(({ kind }) => kind !== 'flags') : []
+  const [first, last] = [terms[0], terms.at(-1)]
+  return {
+    ...joined(choices),
+    isAnchored: first?.source === '^' || first?.kind === 'run',
+    isSingle: first?.source === '^' || last?.source === '$' || last?.kind === 'run',
+    groups,
+  }
+}
+
+/** Alternatives, up to the closing parenthesis. @param tokens the last one first */
+function readChoices(tokens: string[], groups: string[], depth: number): readonly Term[][] | undefined {
+  if (depth > DEPTH_MAX) return undefined
+  let terms: Term[] = []
+  const choices = [terms]
+  for (let token = tokens.pop(); token !== undefined && token !== ')'; token = tokens.pop()) {
+    if (token === '|') {
+      terms = []
+      choices.push(terms)
+      continue
+    }
+    const term = QUANTIFIER.test(token)
+      ? repeated(terms.pop(), token)
+      : token.startsWith('(')
+        ? readGroup(token, tokens, groups, depth)
+        : atom(token)
+    if (term === undefined) return undefined
+    terms.push(term)
+  }
+  return choices
+}
+
+function readGroup(token: string, tokens: string[], groups: string[], depth: number): Term | undefined {
+  const name = token === '(' ? '' : /<(\w+)>/.exec(token)?.[1]
+  if (name === undefined && !/^\(\?(?::|(?:[is]+|[is]*-[is]+)[:)])$/.test(token)) return undefined
+  if (token.endsWith(')')) return { source: token, lengthMin: 0, kind: 'flags' }
+  if (name !== undefined) groups.push(name)
+  const choices = readChoices(tokens, groups, depth + 1)
+  if (choices === undefined) return undefined
+  const { source, lengthMin } = joined(choices)
+  const [only, ...others] = choices.flat()
+  const isRun = choices.length === 1 && others.length === 0 && only?.kind === 'run'
+  return { source: `${name === undefined ? token : '('}${source})`, lengthMin, ...(isRun ? { kind: 'run' } : {}) }
+}
+
+function joined(choices: readonly (readonly Term[])[]): Pick<Term, 'source' | 'lengthMin'> {
+  return {
+    source: choices.map(terms => terms.map(({ source }) => source).join('')).join('|'),
+    lengthMin: Math.min(...choices.map(terms => terms.reduce((sum, { lengthMin }) => sum + lengthMin, 0))),
+  }
+}
+
+/** In a group of its own: else PCRE's JIT skips ahead to the next literal, without counting that against its limit. */
+function repeated(term: Term | undefined, quantifier: string): Term | undefined {
+  if (term === undefined || term.kind === 'anchor' || term.kind === 'flags') return undefined
+  const times = quantifier.startsWith('+') ? 1 : Number(/\d+/.exec(quantifier)?.[0] ?? 0)
+  const isRun = term.source === '.' && (quantifier === '*' || quantifier === '+')
+  return {
+    source: `(?:${term.source}${quantifier})`,
+    lengthMin: term.lengthMin * times,
+    ...(isRun ? { kind: 'run' } : {}),
+  }
+}
+
+function atom(token: string): Term | undefined {
+  const anchor = ANCHORS[token] ?? (/^\\[bB]$/.test(token) ? token : undefined)
+  if (anchor !== undefined) return { source: anchor, lengthMin: 0, kind: 'anchor' }
+  if (/^(?:[.\w]|\\[dDwWsS]|\\x..)$/.test(token)) return { source: token, lengthMin: 1 }
+  if (token.startsWith('[')) return characterClass(token)
+  if (/^\\[A-Za-z0-9]/.test(token)) return undefined
+  return { source: hex(token.charCodeAt(token.length - 1)), lengthMin: 1 }
+}
+
+/** Asks Go's reader which characters the class has. */
+function characterClass(token: string): Term | undefined {
+  const negation = token.startsWith('[^') ? '^' : ''
+  const expression = parseGoRegexp(token)
+  if (expression === undefined) return undefined
+  const isListed = (code: number): boolean =>
+    code <= 0xff && expression.test(code < 0x80 ? String.fromCharCode(code) : 'é') === (negation === '')
+  let ranges = ''
+  for (let code = 0; code <= 0xff; code++) {
+    if (!isListed(code)) continue
+    const first = code
+    while (isListed(code + 1)) code++
+    ranges += first === code ? hex(code) : `${hex(first)}-${hex(code)}`
+  }
+  return ranges === '' ? undefined : { source: `[${negation}${ranges}]`, lengthMin: 1 }
+}
+
+function hex(code: number): string {
+  return `\\x${code.toString(16).padStart(2, '0')}`
+}
