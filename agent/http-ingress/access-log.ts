@@ -1,32 +1,93 @@
 /** The client's address. IPv4 ones come as IPv6 from a socket for both. */
 export const CLIENT = 'src,ipmask(32,128)'
 
-/** The last requests, in memory: HAProxy drops the oldest ones. */
-const LOG_BYTES = 4 * 1024 * 1024
-const LINE_BYTES = 4_096
+/** The client of `shoal ingress check`. */
+export const CHECK_AGENT = 'shoal-ingress-check'
+/** Address and port of the task that has answered: the relay tells the frontend, and that tells the check alone. */
+export const TASK_HEADER = 'shoal-task'
+/** A rule of this kind does not apply to the proxy's own answers. */
+export const NAME_TASK = `http-response set-header ${TASK_HEADER} %si:%sp`
 
-/** The ring that `show events access` of the control socket prints. */
-export function accessLog(): readonly string[] {
-  return ['ring access', '  format raw', `  maxlen ${LINE_BYTES}`, `  size ${LOG_BYTES}`]
+/** Where the keeper collects the log (agent/monitor/access-log.c), in the proxy's own network namespace. */
+const KEEPER = '127.0.0.1:514'
+const RING_BYTES = 4 * 1024 * 1024
+/** Room for the longest texts, with six bytes for each of theirs. */
+const LINE_BYTES = 8_192
+const LOGGED_PATH_BYTES = 1_000
+
+/** Of a proxy without a keeper. */
+export interface OwnAddresses {
+  readonly http: string
+  /** A UDP address; absent: no log is sent. */
+  readonly log?: string
 }
 
-const FIELDS = {
+/** Ends the section `global`: the log's address, and a ring that the control socket's `show events access` prints. */
+export function accessLog(own: OwnAddresses | undefined): readonly string[] {
+  const address = own === undefined ? KEEPER : own.log
+  return [
+    ...(address === undefined ? [] : [`  log ${address} len ${LINE_BYTES} format raw local0`]),
+    'ring access',
+    '  format raw',
+    `  maxlen ${LINE_BYTES}`,
+    `  size ${RING_BYTES}`,
+  ]
+}
+
+/** A line of the log. HAProxy writes `-` for a text that it does not have. */
+export interface LoggedRequest {
+  readonly time: string
+  readonly client: string
+  readonly method: string
+  readonly host: string
+  readonly path: string
+  /** -1: the client got none. */
+  readonly status: number
+  readonly bytes: number
+  readonly ms: number
+  /** The backend, or the frontend if the request got no further. */
+  readonly route: string
+  /** Address and port of the server; no address for the relay (relay.ts). */
+  readonly task: string
+  /** The same of the task that has answered the relay. */
+  readonly via: string
+  /** The end of the request, in milliseconds since the epoch. */
+  readonly at: number
+  /** HAProxy's termination state. */
+  readonly end: string
+  /** With `+` if another task was tried. */
+  readonly retries: string
+}
+
+const FIELDS: Readonly<Record<keyof LoggedRequest, string>> = {
   time: '"%[date,utime(%Y-%m-%dT%H:%M:%SZ)]"',
   client: `"%[${CLIENT}]"`,
-  method: '"%[var(txn.method),json(utf8s)]"',
-  host: '"%[var(txn.host),json(utf8s)]"',
-  path: '"%[var(txn.path),json(utf8s)]"',
+  method: '"%[var(txn.method),bytes(0,20),json(utf8s)]"',
+  host: '"%[var(txn.host),bytes(0,253),json(utf8s)]"',
+  path: `"%[var(txn.path),bytes(0,${LOGGED_PATH_BYTES}),json(utf8s)]"`,
   status: '%ST',
   bytes: '%B',
   ms: '%Ta',
   route: '"%b"',
   task: '"%si:%sp"',
+  via: '"%[var(txn.via)]"',
+  at: '%[date(0,ms)]',
+  end: '"%ts"',
+  retries: '"%rc"',
 }
 
-/** One line of JSON for each request. Without the query, which may hold secrets. */
+/** Rules of a frontend: one line of JSON for each request, without the query, which may hold secrets. */
 export const LOG_REQUESTS: readonly string[] = [
-  'log ring@access local0',
+  'log global',
+  `log ring@access len ${LINE_BYTES} local0`,
+  // Load balancers test the ports with connections that carry no request.
+  'option dontlognull',
   `log-format '{${Object.entries(FIELDS)
     .map(([name, value]) => `"${name}":${value}`)
     .join(',')}}'`,
+  `http-request set-var(txn.check) bool(true) if { src 127.0.0.1 } { req.fhdr(user-agent) -m str ${CHECK_AGENT} }`,
+  // Tasks are the servers s1, s2, ...
+  `${NAME_TASK} if { var(txn.check) -m found } { srv_name -m beg s }`,
+  `http-response set-var(txn.via) res.fhdr(${TASK_HEADER}) if { srv_name -m str relay }`,
+  `http-response del-header ${TASK_HEADER} if { var(txn.via) -m found } !{ var(txn.check) -m found }`,
 ]

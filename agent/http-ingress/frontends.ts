@@ -21,7 +21,7 @@ const HEALTH_PATH = '/.well-known/shoal-health'
 export interface FrontendPaths {
   readonly folder: string
   /** Addresses instead of the inherited sockets. */
-  readonly listen?: { readonly http: string; readonly https: string }
+  readonly listen?: { readonly http: string; readonly https: string; readonly log?: string }
 }
 
 /**

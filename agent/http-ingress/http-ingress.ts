@@ -123,6 +123,7 @@ export class HttpIngress implements AsyncDisposable {
     const netns = netnsOf(table.networkId)
     const state = ingressState(table, secrets, this.#cache)
     if (this.#keeper.netns !== undefined && this.#keeper.netns !== netns) await this.#stop()
+    await this.#keeper.retireOutdated()
     const before = new Map(this.#servers)
     const paths = { folder: files.folder, controlSocket: this.#control.path }
     const next = await this.#trials.accepted(state, paths, before)

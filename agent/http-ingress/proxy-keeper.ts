@@ -5,6 +5,7 @@ import type { IngressFiles } from './ingress-files.ts'
 
 const PORTS = [80, 443]
 const SIGHUP = 1
+const SIGKILL = 9
 const SIGTERM = 15
 const POLL_MS = 10
 /** More than the keeper waits for its proxy (agent/monitor/listen.c). */
@@ -17,6 +18,8 @@ interface KeeperRecord {
   readonly netns: string
   readonly pid: number
   readonly startTicks: number
+  /** Absent for a keeper of 0.1.0. */
+  readonly collectsLog?: true
 }
 
 export interface ProxyKeeperOptions {
@@ -52,13 +55,23 @@ export class ProxyKeeper {
     const adopted = hasProxy ? ['--adopt', String(files.read(PROXY_PID))] : []
     const program = ['haproxy', '-W', '-db', '-p', pidFile, '-f', config]
     const { pid, control } = processes.spawnMonitor(
-      [monitorPath, '--listen', netns, ...PORTS.map(String), ...adopted, '--', ...program],
+      [monitorPath, '--listen', netns, ...PORTS.map(String), ...adopted, '--log', files.folder, '--', ...program],
       { stderrPath: files.path('haproxy.log') },
     )
-    // It only closes, when the keeper ends.
-    control.on('error', () => undefined).resume()
-    this.#record = { netns, pid, startTicks: processes.startTicks(pid) ?? 0 }
+    // The keeper sends one byte when it takes signals, and the connection closes when it ends.
+    const started = new Promise(resolve => control.on('error', resolve).once('data', resolve).once('close', resolve))
+    this.#record = { netns, pid, startTicks: processes.startTicks(pid) ?? 0, collectsLog: true }
     await files.write({ [RECORD]: JSON.stringify(this.#record) })
+    await started
+  }
+
+  /** Kills a keeper of an earlier version. Its proxy serves on, and the next `start` adopts it. */
+  async retireOutdated(): Promise<void> {
+    const { processes, clock } = this.#options
+    const record = this.#record
+    if (record === undefined || record.collectsLog === true || !this.#isAlive(record)) return
+    processes.kill(record.pid, SIGKILL)
+    await poll(() => !this.#isAlive(record), { clock, intervalMs: POLL_MS, timeoutMs: END_LIMIT_MS })
   }
 
   /** Lets the proxy read its files again. Returns false if no keeper runs. */

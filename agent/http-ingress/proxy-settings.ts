@@ -2,7 +2,7 @@ import { availableParallelism } from 'node:os'
 import type { HttpLimits } from '../../src/api/swarm/dispatcher.ts'
 import type { HttpRoute } from '../../src/api/swarm/http/http-route.ts'
 import { addedHeaderBytes } from '../../src/api/swarm/http/route-parts.ts'
-import { accessLog } from './access-log.ts'
+import { accessLog, type OwnAddresses } from './access-log.ts'
 import { NO_TASK_ANSWER } from './answers.ts'
 import type { ProxyServer } from './proxy-servers.ts'
 import { ACCEPT_UTF8 } from './request-syntax.ts'
@@ -43,7 +43,11 @@ export function threadsFor(hasLogins: boolean): Threads {
 }
 
 export function global(
-  { controlSocket, folder }: { readonly controlSocket: string; readonly folder: string },
+  {
+    controlSocket,
+    folder,
+    listen,
+  }: { readonly controlSocket: string; readonly folder: string; readonly listen?: OwnAddresses },
   groups: readonly RouteGroup[],
   threads: readonly string[],
   limits: HttpLimits,
@@ -68,7 +72,7 @@ export function global(
     ...['.if version_atleast(3.1)', '  tune.lua.bool-sample-conversion normal', '.endif'],
     `  lua-load-per-thread ${folder}/actions.lua`,
     `  lua-load-per-thread ${folder}/no-answer.lua`,
-    ...accessLog(),
+    ...accessLog(listen),
   ]
 }
 

@@ -1,6 +1,7 @@
 import type { HttpLimits } from '../../src/api/swarm/dispatcher.ts'
 import type { HttpRoute } from '../../src/api/swarm/http/http-route.ts'
 import { TIMEOUT_MAX_MS } from '../../src/api/swarm/http/own-transport.ts'
+import { NAME_TASK } from './access-log.ts'
 import { DETECT_BROWSER } from './answers.ts'
 import { protocolOptions } from './proxy-settings.ts'
 import type { ProxyServer } from './proxy-servers.ts'
@@ -40,6 +41,7 @@ export function relaySections(parts: SharedParts, limits: HttpLimits, threads: s
       `http-request set-var(txn.sni) "fc_pp_unique_id,field(2,' ')"`,
       'http-request set-dst var(txn.task),field(1,/)',
       'http-request set-dst-port var(txn.task),field(2,/)',
+      NAME_TASK,
       // A full queue can also drop the last packet of the handshake, and then acknowledges no data.
       `server task 0.0.0.0:0${protocolOptions(protocol)} pool-max-conn 0 tcp-ut ${limits.clientTimeoutMs}ms`,
     ].map(line => `  ${line}`),

@@ -1,6 +1,7 @@
-/* `shoal-monitor --listen NETNS PORT... [--adopt PID] -- PROGRAM ARGUMENT...`: listens on the ports in a network
- * namespace and runs a proxy that inherits the sockets as descriptors 3, 4, ... It starts the proxy again when that
- * ends. The sockets stay open meanwhile, so that clients wait instead of being refused.
+/* `shoal-monitor --listen NETNS PORT... [--adopt PID] [--log FOLDER] -- PROGRAM ARGUMENT...`: listens on the ports in a
+ * network namespace and runs a proxy that inherits the sockets as descriptors 3, 4, ... It starts the proxy again when
+ * that ends. The sockets stay open meanwhile, so that clients wait instead of being refused.
+ * With --log it collects the proxy's access log (access-log.c).
  * A killed keeper leaves its proxy running. Its successor adopts that with its sockets, so that clients notice nothing.
  * SIGHUP is passed on as SIGUSR2 (HAProxy: reload). SIGTERM ends the proxy: requests under way get END_MS. */
 #define _GNU_SOURCE
@@ -27,6 +28,7 @@
 #define RESTART_DELAY_MS 200        /* after a proxy that ended within START_MS, so that a broken one does not spin */
 #define START_MS 1000
 #define END_MS 2000
+#define LOG_PAUSE_MS 20             /* lines gather for this long, so that a request does not wake the keeper */
 
 /* One socket for IPv4 and IPv6; IPv4 alone where the kernel has no IPv6. */
 static int listen_on(unsigned short port) {
@@ -112,6 +114,11 @@ int listen_main(int argc, char **argv) {
         proxy.pid = (pid_t)atoi(argv[next + 1]);
         next += 2;
     }
+    const char *log_folder = NULL;
+    if (next + 1 < argc && strcmp(argv[next], "--log") == 0) {
+        log_folder = argv[next + 1];
+        next += 2;
+    }
     if (next + 1 >= argc || strcmp(argv[next], "--") != 0) die("no program");
     char **program = argv + next + 1;
     bool adopted = proxy.pid > 0 && adopt(&proxy, count);
@@ -126,10 +133,18 @@ int listen_main(int argc, char **argv) {
     sigprocmask(SIG_BLOCK, &signals, &before);
     int signal_fd = signalfd(-1, &signals, SFD_CLOEXEC);
     if (signal_fd < 0) die("signalfd");
+    int log_fd = log_folder == NULL ? -1 : access_log_open(log_folder);
     if (!adopted) proxy = start(program, &before);
-    for (;;) {
-        struct pollfd events[] = { { .fd = signal_fd, .events = POLLIN }, { .fd = proxy.fd, .events = POLLIN } };
-        if (poll(events, 2, -1) < 0) continue;
+    /* Tells the daemon that a signal no longer kills this process. */
+    send(KEPT_FD, "", 1, MSG_NOSIGNAL);
+    for (bool log_pauses = false;;) {
+        struct pollfd events[] = {
+            { .fd = signal_fd, .events = POLLIN },
+            { .fd = proxy.fd, .events = POLLIN },
+            { .fd = log_pauses ? -1 : log_fd, .events = POLLIN },
+        };
+        if (poll(events, 3, log_pauses ? LOG_PAUSE_MS : -1) < 0) continue;
+        log_pauses = events[2].revents != 0 && access_log_collect();
         struct signalfd_siginfo signal;
         if (events[0].revents != 0 && read(signal_fd, &signal, sizeof signal) == sizeof signal) {
             if (signal.ssi_signo == SIGHUP) kill(proxy.pid, SIGUSR2);

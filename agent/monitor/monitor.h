@@ -142,4 +142,8 @@ int mount_main(int argc, char **argv);
 
 /* listen.c: the same binary as a keeper of a proxy and its listening sockets */
 int listen_main(int argc, char **argv);
+
+/* access-log.c: the keeper's files with the proxy's requests */
+int access_log_open(const char *folder); /* a descriptor that is readable while lines wait; -1 on failure */
+bool access_log_collect(void);      /* false: more lines wait */
 #endif

@@ -6,6 +6,7 @@ import { clusterInfoToJson } from '../http/convert/cluster.ts'
 import type { ControlBackend } from '../http/routes/control-backend.ts'
 import type { SystemBackend } from '../http/routes/system.ts'
 import type { HttpServer } from '../http/server/http-server.ts'
+import type { TaskAccessBackend } from '../http/task-access/task-access-backend.ts'
 import { createInvitationsBackend } from './access/invitations-backend.ts'
 import { createBuildBackend } from './api/build-backend.ts'
 import { createControlBackend } from './api/control-client.ts'
@@ -52,7 +53,15 @@ export function createApi(host: Host, member: Member, parts: ApiParts): HttpServ
     control,
     clock,
   })
-  const { routes, describeImage } = createFeatures({ ...host, swarm, control })
+  const taskAccess = createTaskAccess({
+    self: () =>
+      swarm.ownManager === undefined ? undefined : { nodeId: swarm.ownManager.nodeId, hostname: hostname() },
+    isLocal: ref => engine.containers.has(ref),
+    isExact: ref => engine.containers.hasWhole(ref),
+    manager: () => swarm.ownManager?.client,
+    untilManagerAnswers: () => swarm.untilManagerAnswers(),
+  })
+  const { routes, describeImage } = createFeatures({ ...host, swarm, control, taskAccess })
   return createApiServer({
     logger,
     clock,
@@ -65,7 +74,7 @@ export function createApi(host: Host, member: Member, parts: ApiParts): HttpServ
     backends: {
       system: parts.system,
       ...engineBackends(host),
-      ...clusterBackends(host, member, control, parts),
+      ...clusterBackends(host, member, { control, taskAccess }, parts),
       describeClusterImage: describeImage,
       stackFiles: createStackFilesBackend(
         control,
@@ -119,16 +128,13 @@ function engineBackends({ live, engine, metrics, audit, clock, logger, own }: Ho
   } satisfies Partial<Backends>
 }
 
-function clusterBackends(host: Host, { swarm, agent }: Member, control: ControlBackend, parts: ApiParts) {
+function clusterBackends(
+  host: Host,
+  { swarm, agent }: Member,
+  { control, taskAccess }: { readonly control: ControlBackend; readonly taskAccess: TaskAccessBackend },
+  parts: ApiParts,
+) {
   const { engine, sampler, clock } = host
-  const taskAccess = createTaskAccess({
-    self: () =>
-      swarm.ownManager === undefined ? undefined : { nodeId: swarm.ownManager.nodeId, hostname: hostname() },
-    isLocal: ref => engine.containers.has(ref),
-    isExact: ref => engine.containers.hasWhole(ref),
-    manager: () => swarm.ownManager?.client,
-    untilManagerAnswers: () => swarm.untilManagerAnswers(),
-  })
   return {
     control,
     taskAccess,

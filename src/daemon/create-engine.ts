@@ -6,7 +6,7 @@ import { createLocalEngine, type LocalEngine } from '../../agent/engine/local-en
 import { DEFAULT_REGISTRY_CONFIG, type RegistryConfig } from '../../agent/engine/registry/registry-config.ts'
 import { PlainAttachments } from '../../agent/exec/plain-attachments.ts'
 import type { Kernel } from '../../agent/kernel/kernel.ts'
-import { createLinuxNetworkKernel } from '../../agent/kernel/linux/linux-network-kernel.ts'
+import type { NetworkKernel } from '../../agent/kernel/network-kernel.ts'
 import { createLocalNetworks } from '../../agent/network/create-local-networks.ts'
 import type { Logger } from '../base/logger.ts'
 import { CryptoRandom } from '../platform/clock/crypto-random.ts'
@@ -23,6 +23,7 @@ export const MONITOR_PATH = fileURLToPath(new URL('../../../agent/monitor/shoal-
 
 export interface EngineParts {
   readonly kernel: Kernel
+  readonly networkKernel: NetworkKernel
   readonly clock: SystemClock
   readonly random: CryptoRandom
   readonly attachments: PlainAttachments
@@ -33,10 +34,9 @@ export interface EngineParts {
 export async function createEngine(
   live: LiveConfig,
   logger: Logger,
-  { kernel, clock, random, attachments, onHealthCheck, apiSocket }: EngineParts,
+  { kernel, networkKernel, clock, random, attachments, onHealthCheck, apiSocket }: EngineParts,
 ): Promise<LocalEngine> {
   const config = live.current
-  const networkKernel = createLinuxNetworkKernel()
   let known = { config, defaults: containerDefaults(config) }
   const defaultsOf = (now: DaemonConfig): ContainerDefaults => {
     if (now !== known.config) known = { config: now, defaults: containerDefaults(now) }

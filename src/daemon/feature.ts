@@ -4,7 +4,9 @@ import type { Logger } from '../base/logger.ts'
 import type { RuledRoute } from '../http/access/route-rules.ts'
 import type { ControlBackend } from '../http/routes/control-backend.ts'
 import type { DescribeImage } from '../http/routes/distribution.ts'
+import type { TaskAccessBackend } from '../http/task-access/task-access-backend.ts'
 import type { SwarmNode } from '../node/swarm-node.ts'
+import type { NodeIngress } from './http-ingress/node-ingress.ts'
 import type { ImageBlobs } from './pushed-images/image-blobs.ts'
 
 /** What a daemon lends to its features. */
@@ -13,7 +15,10 @@ export interface FeatureParts {
   readonly swarm: SwarmNode
   /** Services, nodes and the other objects of Docker's API. */
   readonly control: ControlBackend
+  /** Connections to the daemons of other nodes. */
+  readonly taskAccess: Pick<TaskAccessBackend, 'find' | 'self'>
   readonly engine: LocalEngine
+  readonly ingress: NodeIngress
   readonly imageBlobs: ImageBlobs
   readonly clock: Clock
   readonly logger: Logger

@@ -6,6 +6,7 @@ import type { LocalEngine } from '../../agent/engine/local-engine.ts'
 import { PlainAttachments } from '../../agent/exec/plain-attachments.ts'
 import type { Kernel } from '../../agent/kernel/kernel.ts'
 import { createLinuxKernel } from '../../agent/kernel/linux/linux-kernel.ts'
+import { createLinuxNetworkKernel } from '../../agent/kernel/linux/linux-network-kernel.ts'
 import { ShoalError, messageOf } from '../base/errors.ts'
 import { createHexId } from '../base/ids.ts'
 import type { Logger } from '../base/logger.ts'
@@ -25,6 +26,8 @@ import { createEngine } from './create-engine.ts'
 import { checkDataFormat } from './data-format.ts'
 import { DiskWatch } from './disk-watch.ts'
 import { SelfCheck } from './doctor/self-check.ts'
+import { ingressPlaces } from './http-ingress/ingress-places.ts'
+import { OwnIngress } from './http-ingress/own-ingress.ts'
 import { createLoadSampler } from './load/create-load.ts'
 import type { LoadSampler } from './load/load-sampler.ts'
 import type { DaemonMetrics } from './metrics/daemon-metrics.ts'
@@ -50,6 +53,7 @@ export interface Host {
   readonly disks: DiskWatch
   readonly sampler: LoadSampler
   readonly imageBlobs: ImageBlobs
+  readonly ingress: OwnIngress
   /** Hands a part to the daemon, which disposes all in reverse order. */
   readonly own: <T extends AsyncDisposable>(part: T) => T
 }
@@ -75,7 +79,10 @@ export async function openHost(
   const attachments: PlainAttachments = new PlainAttachments({ clock, logger, containers: () => engine.containers })
   let metrics: DaemonMetrics | undefined
   const onHealthCheck = (failed: boolean): void => metrics?.healthCheck(failed)
-  const engine = own(await createEngine(live, logger, { kernel, clock, random, attachments, onHealthCheck, apiSocket }))
+  const networkKernel = createLinuxNetworkKernel()
+  const engine = own(
+    await createEngine(live, logger, { kernel, networkKernel, clock, random, attachments, onHealthCheck, apiSocket }),
+  )
   if (config.metricsAddress !== '') {
     // Loaded on demand: the metrics library takes 6 MB.
     const { createEngineMetrics } = await import('./metrics/engine-metrics.ts')
@@ -91,8 +98,16 @@ export async function openHost(
   work.run('watch the disks', signal => disks.run(signal))
   const sampler = createLoadSampler(engine, config.dataRoot, { kernel, clock, logger })
   const imageBlobs = new ImageBlobs(new BlobFolder(join(config.dataRoot, 'swarm', BLOB_FOLDER)), clock)
+  const { sockets } = networkKernel
+  const ingress = new OwnIngress({
+    ...ingressPlaces(config.execRoot),
+    sockets,
+    containers: engine.containers,
+    clock,
+    logger,
+  })
   const base = { ...given, clock, random, kernel, kv, id }
-  return { ...base, engine, attachments, metrics, audit, selfCheck, work, disks, sampler, imageBlobs }
+  return { ...base, engine, attachments, metrics, audit, selfCheck, work, disks, sampler, imageBlobs, ingress }
 }
 
 /** Opens the agent's store. Only one process can open it, so this locks everything below the data root. */

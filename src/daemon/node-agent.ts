@@ -19,7 +19,6 @@ import type { Random } from '../base/random.ts'
 import type { RpcClient } from '../base/rpc.ts'
 import type { KvStore } from '../base/storage.ts'
 import type { Kernel } from '../../agent/kernel/kernel.ts'
-import { SANDBOX_PREFIX } from '../../agent/network/overlay/overlays.ts'
 import { toHost } from '../../agent/kernel/id-mapping.ts'
 import { FULL_VERSION } from '../base/version.ts'
 import { MemoryFiles } from '../platform/files/memory-files.ts'
@@ -27,6 +26,9 @@ import type { DaemonConfig } from './config/daemon-config.ts'
 import type { NodeAgent, NodeAgentOptions } from '../node/swarm-node-parts.ts'
 import type { AuditLog } from './access/audit-log.ts'
 import type { SelfCheck } from './doctor/self-check.ts'
+import { ingressPlaces } from './http-ingress/ingress-places.ts'
+import { nodeIngressRoutes } from './http-ingress/node-routes.ts'
+import type { OwnIngress } from './http-ingress/own-ingress.ts'
 import type { LoadSampler } from './load/load-sampler.ts'
 import { createNodeCsi } from './node-csi.ts'
 import type { ImageBlobs } from './pushed-images/image-blobs.ts'
@@ -47,6 +49,7 @@ export interface NodeAgentParts {
   readonly attachments: PlainAttachments
   readonly selfCheck: SelfCheck
   readonly imageBlobs: ImageBlobs
+  readonly ingress: OwnIngress
   readonly sampler: Pick<LoadSampler, 'latest' | 'answer'>
   /** This host's manager; undefined if it has none. */
   readonly ownManager: () => RpcClient | undefined
@@ -90,7 +93,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
   const executor = new EngineExecutor({
     wrapController: (task, controller) => csi.wrapController(task, controller),
     engine,
-    proxy,
+    proxy: parts.ingress.observe(proxy),
     attachments,
     volumes,
     clock,
@@ -119,6 +122,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
     isOfTask: id => agent.hasContainer(id),
     isAllowed: () => config().swarmTaskAccess,
     ownLoad: keys => parts.sampler.answer(keys),
+    routes: guard => nodeIngressRoutes(parts.ingress, guard),
     examine: engine.networks.examine?.bind(engine.networks),
     clock,
     logger,
@@ -195,11 +199,12 @@ export function createHttpIngress(
   execRoot: string,
   { kernel, monitorPath, clock, logger }: Pick<NodeAgentParts, 'kernel' | 'monitorPath' | 'clock' | 'logger'>,
 ): HttpIngress {
+  const { folder, netnsOf } = ingressPlaces(execRoot)
   return new HttpIngress({
     kernel,
-    files: new IngressFiles(join(execRoot, 'http-ingress'), kernel.mounts),
+    files: new IngressFiles(folder, kernel.mounts),
     monitorPath,
-    netnsOf: networkId => join(execRoot, 'netns', `${SANDBOX_PREFIX}${networkId}`),
+    netnsOf,
     clock,
     logger,
   })

@@ -1,5 +1,6 @@
 import { PlainAttachments } from '../../agent/exec/plain-attachments.ts'
 import { createLinuxKernel } from '../../agent/kernel/linux/linux-kernel.ts'
+import { createLinuxNetworkKernel } from '../../agent/kernel/linux/linux-network-kernel.ts'
 import { ShoalError } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
 import { CryptoRandom } from '../platform/clock/crypto-random.ts'
@@ -20,6 +21,7 @@ export async function stopLeftovers(live: LiveConfig, logger: Logger): Promise<v
   const attachments: PlainAttachments = new PlainAttachments({ clock, logger, containers: () => engine.containers })
   await using engine = await createEngine(live, logger, {
     kernel,
+    networkKernel: createLinuxNetworkKernel(),
     clock,
     random,
     attachments,

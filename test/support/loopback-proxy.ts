@@ -79,7 +79,10 @@ export class LoopbackProxy implements AsyncDisposable {
     writeConfig(folder, state, port)
     const process = spawn('haproxy', ['-db', '-f', join(folder, 'haproxy.cfg')], { stdio: 'inherit' })
     const proxy = new LoopbackProxy(port, folder, process)
-    await eventually('HAProxy answers', START_LIMIT_MS, () => proxy.fetch('http://none.test/'), 20)
+    // It may expect a PROXY protocol header from this host.
+    const ask = (): Promise<unknown> =>
+      state.proxyProtocol.length > 0 ? proxy.control('show info') : proxy.fetch('http://none.test/')
+    await eventually('HAProxy answers', START_LIMIT_MS, ask, 20)
     return proxy
   }
 

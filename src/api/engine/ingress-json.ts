@@ -35,6 +35,8 @@ export type IngressState =
   | 'closed'
   | 'conflict'
   | 'no task'
+  /** The tasks refuse connections. Only with `connect=1`, and in a check. */
+  | 'port closed'
   | 'no secret'
   | 'no certificate'
   | 'ordering'

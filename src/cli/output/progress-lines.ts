@@ -2,7 +2,7 @@ import type { Readable } from 'node:stream'
 import { ShoalError } from '../../base/errors.ts'
 import { printable, printableLine } from '../../base/printable.ts'
 import type { CliContext } from '../cli-context.ts'
-import { jsonLines } from './json-lines.ts'
+import { jsonLines } from '../../base/json-lines.ts'
 
 /** A progress message of a pull, push, load or build. */
 interface ProgressMessage {

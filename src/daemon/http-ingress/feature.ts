@@ -1,23 +1,48 @@
 import { ADMIN, ruledRoute } from '../../http/access/route-rules.ts'
-import { ingressToJson } from '../../http/convert/ingress.ts'
+import { ingressToJson, type IngressObjects } from '../../http/convert/ingress.ts'
 import { control } from '../../http/convert/rpc-error.ts'
 import { json } from '../../http/server/reply.ts'
 import type { FeatureApi, FeatureParts } from '../feature.ts'
+import type { CheckParts } from './check-routes.ts'
+import { ingressOfNodes } from './remote-ingress.ts'
 
-/** The routes, certificates and problems of the HTTP ingress. */
-export function httpIngress({ control: backend, clock }: Pick<FeatureParts, 'control' | 'clock'>): FeatureApi {
+/**
+ * The routes, certificates and problems of the HTTP ingress, its check and its access log. All are for admins: host
+ * names come from labels, which other roles do not see, and the log has clients' addresses and paths with tokens.
+ */
+export function httpIngress(parts: Pick<FeatureParts, 'control' | 'clock' | 'taskAccess' | 'ingress'>): FeatureApi {
+  const { control: backend, clock, taskAccess } = parts
+  const ingressOf = ingressOfNodes(taskAccess, parts.ingress)
+  const checkParts = (): CheckParts => ({ ingressOf, clock, selfId: taskAccess.self()?.nodeId })
+  const readObjects = async (signal: AbortSignal): Promise<IngressObjects> => {
+    const [{ services, statuses }, nodes, secrets, [cluster]] = await control(
+      Promise.all([
+        backend.listWithStatuses({}, signal),
+        backend.list('node', {}, signal),
+        backend.list('secret', {}, signal),
+        backend.list('cluster', {}, signal),
+      ]),
+    )
+    return { cluster, services, statuses, nodes, secrets }
+  }
   return {
     routes: [
-      ruledRoute('GET', '/shoal/ingress', ADMIN, async ({ signal }) => {
-        const [{ services, statuses }, nodes, secrets, [cluster]] = await control(
-          Promise.all([
-            backend.listWithStatuses({}, signal),
-            backend.list('node', {}, signal),
-            backend.list('secret', {}, signal),
-            backend.list('cluster', {}, signal),
-          ]),
-        )
-        return json(ingressToJson({ cluster, services, statuses, nodes, secrets }, clock.nowMs()))
+      ruledRoute('GET', '/shoal/ingress', ADMIN, async ({ query, signal }) => {
+        const objects = await readObjects(signal)
+        const ingress = ingressToJson(objects, clock.nowMs())
+        if (!query.flag('connect')) return json(ingress)
+        const { findClosedPorts } = await import('./check-routes.ts')
+        return json(await findClosedPorts(ingress, objects, checkParts(), signal))
+      }),
+      ruledRoute('POST', '/shoal/ingress/check', ADMIN, async ({ query, signal }) => {
+        const objects = await readObjects(signal)
+        const ingress = ingressToJson(objects, clock.nowMs())
+        const { checkRoutes } = await import('./check-routes.ts')
+        return json(await checkRoutes(ingress, objects, query.text('host'), checkParts(), signal))
+      }),
+      ruledRoute('GET', '/shoal/ingress/logs', ADMIN, async request => {
+        const { accessLogReply } = await import('./log-route.ts')
+        return accessLogReply(request, { control: backend, ingressOf, clock })
       }),
     ],
   }

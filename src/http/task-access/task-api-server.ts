@@ -36,6 +36,8 @@ export interface TaskApiParts extends Pick<Backends, 'containers' | 'execs' | 'e
   readonly examine?: Examine | undefined
   /** Not subject to `guard`: heartbeats carry the same figures. */
   readonly ownLoad?: (keys: readonly string[]) => NodeLoadAnswer
+  /** Routes of features, which call `guard` where they show data of containers. */
+  readonly routes?: (guard: () => void) => readonly Route[]
   readonly logger: Logger
   readonly clock: Clock
 }
@@ -56,6 +58,7 @@ export function createTaskApiServer({ containers, execs, events, logger, clock, 
       ...taskEventRoutes({ events, guard: parts.guard, clock }),
       ...(parts.ownLoad === undefined ? [] : [nodeLoadRoute(parts.ownLoad)]),
       ...(parts.examine === undefined ? [] : examinationRoutes(parts.examine)),
+      ...(parts.routes?.(parts.guard) ?? []),
     ]),
     sender: new ReplySender(clock, new WebSocketUpgrader()),
     logger,

@@ -184,7 +184,7 @@ test('requests are in the log, without their queries, and in the figures of thei
   const entries = lines.map(line => JSON.parse(line) as Readonly<Record<string, unknown>>)
   const [first] = entries.filter(({ host }) => host === 'log.test')
   assert.deepEqual(
-    { ...first, time: '', ms: 0, bytes: 0, route: '' },
+    { ...first, time: '', at: 0, ms: 0, bytes: 0, route: '' },
     {
       time: '',
       client: '127.0.0.1',
@@ -196,6 +196,10 @@ test('requests are in the log, without their queries, and in the figures of thei
       ms: 0,
       route: '',
       task: `127.0.0.1:${one.port}`,
+      via: '-',
+      at: 0,
+      end: '--',
+      retries: '0',
     },
   )
   const { services } = parseFigures(await proxy.control('show stat -1 3 -1'))

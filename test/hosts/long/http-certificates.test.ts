@@ -96,7 +96,8 @@ test('a certificate is renewed before it ends, on each node', async () => {
   const first = await eventually('a certificate', LIMIT_MS, async () => serialOn(1, 'web.example.test'))
   assert.match((await shoal('ingress', 'ls')).stdout, /^web\.example\.test +\/ +web +1\/1 +auto +ready$/m)
   const checked = await shoal('ingress', 'check', 'web.example.test')
-  assert.deepEqual([checked.status, checked.stdout], [0, 'Nothing is wrong: web.example.test on 2 node(s).\n'])
+  assert.equal(checked.status, 0, checked.stdout)
+  assert.match(checked.stdout, /^Nothing is wrong: web\.example\.test on 2 node\(s\)\.\n$/m)
   for (const host of [1, 2])
     await eventually(`the next certificate on h${host}`, LIMIT_MS, async () => {
       const serial = await serialOn(host, 'web.example.test')

@@ -1,19 +1,23 @@
 import { promises as dns } from 'node:dns'
+import type { IngressCheck } from '../../../api/engine/ingress-check-json.ts'
 import type { HttpIngress, IngressProblem } from '../../../api/engine/ingress-json.ts'
-import { print } from '../../cli-context.ts'
+import { print, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
+import { text } from '../../command/flag.ts'
+import { INSPECT_FORMAT, renderObject } from '../../output/format.ts'
+import { answerTable } from './answer-table.ts'
 import { dnsHints, type LookUp } from './dns-hints.ts'
-import { partOf, readIngress, unknownHost } from './read-ingress.ts'
+import { isUnknownRoute, partOf, readIngress, unknownHost } from './read-ingress.ts'
 
 const DNS_TIMEOUT_MS = 2_000
 const EXIT_WRONG = 1
 
 export const INGRESS_CHECK = command({
-  usage: '[HOST]',
+  usage: '[OPTIONS] [HOST]',
   words: [0, 1],
-  flags: {},
-  run: async (context, { words: [host] }) => {
-    const ingress = await readIngress(context)
+  flags: { format: text(INSPECT_FORMAT, { short: 'f' }) },
+  run: async (context, { words: [host], flags: { format } }) => {
+    const ingress = await runCheck(context, host)
     const part = host === undefined ? ingress : partOf(ingress, host)
     const missing: readonly IngressProblem[] =
       host === undefined || part.Routes.length > 0
@@ -27,10 +31,31 @@ export const INGRESS_CHECK = command({
           ]
     const hosts = host === undefined ? part.Routes.map(({ Host }) => Host) : [host]
     const problems = [...missing, ...part.Problems, ...(await dnsHints(hosts, part.Nodes, systemLookUp()))]
-    print(context, describeProblems(part, problems))
+    if (format !== undefined) print(context, renderObject({ ...part, Problems: problems }, format))
+    else {
+      if (ingress.Answers.length > 0) print(context, `${answerTable(ingress.Answers)}\n`)
+      print(context, describeProblems(part, problems))
+    }
     if (problems.some(({ Level }) => Level === 'error')) context.setExitCode(EXIT_WRONG)
   },
 })
+
+async function runCheck(context: CliContext, host: string | undefined): Promise<IngressCheck> {
+  try {
+    return await context
+      .api()
+      .json<IngressCheck>('POST', '/shoal/ingress/check', { query: { host }, signal: context.signal })
+  } catch (error) {
+    if (!isUnknownRoute(error)) throw error
+    const ingress = await readIngress(context)
+    const Message = 'no request was made: this manager runs Shoal 0.1.0'
+    return {
+      ...ingress,
+      Answers: [],
+      Problems: [...ingress.Problems, { Level: 'hint', Message, Remedy: 'upgrade it' }],
+    }
+  }
+}
 
 function describeProblems({ Routes, Nodes }: HttpIngress, problems: readonly IngressProblem[]): string {
   const texts = problems.map(({ Level, Message, Remedy }) => `${Level}: ${Message}\n   Remedy: ${Remedy}`)

@@ -7,9 +7,13 @@ import { make } from '../../../api/codec/codec.ts'
 import type { HttpIngress } from '../../../api/engine/ingress-json.ts'
 import { HTTP_INGRESS } from '../../../api/swarm/http/ingress-settings.ts'
 import { httpIngress } from '../../../daemon/http-ingress/feature.ts'
+import type { NodeIngress } from '../../../daemon/http-ingress/node-ingress.ts'
 import { SystemClock } from '../../../platform/clock/system-clock.ts'
 import { dnsHints } from './dns-hints.ts'
+import { logLine } from './logs.ts'
 import { partOf } from './read-ingress.ts'
+
+const NO_NODES = { taskAccess: { self: () => undefined, find: async () => undefined }, ingress: {} as NodeIngress }
 
 test('ingress ls and inspect show the routes of services', async () => {
   const backends = fakeBackends()
@@ -19,7 +23,7 @@ test('ingress ls and inspect show the routes of services', async () => {
   await backends.control.create('service', make('ServiceSpec', { annotations: { name: 'web', labels } }))
   const broken = { 'shoal.http': 'a b' }
   await backends.control.create('service', make('ServiceSpec', { annotations: { name: 'bad', labels: broken } }))
-  const { routes } = httpIngress({ control: backends.control, clock: new SystemClock() })
+  const { routes } = httpIngress({ ...NO_NODES, control: backends.control, clock: new SystemClock() })
   await using api = await startApi(backends, routes)
   const list = await runLine(['ingress', 'ls'], api)
   assert.match(list.stdout, /^app\.example\.test +\/ +web +1\/1 +off +ready$/m)
@@ -57,4 +61,13 @@ test('a name without routes of its own is served by those of a wildcard', () => 
   assert.deepEqual(servedBy('app.example.test'), ['app.example.test'])
   assert.deepEqual(servedBy('other.example.test'), ['*.example.test'])
   assert.deepEqual(servedBy('a.other.example.test'), [])
+})
+
+test('what a client has sent stays one field of one line of the log', () => {
+  const entry = { Time: 'T', Node: 'h1', Client: '::1', Method: '', Status: 502, Bytes: 1, DurationMs: 2, Retries: 1 }
+  const rest = { Service: 'web', Task: '', TaskAddr: '', TerminationState: 'SH', Reason: 'closed' }
+  assert.equal(
+    logLine({ ...entry, ...rest, Host: 'a 200', Path: '/\n\x1b[2J\x9b\u202e' }),
+    String.raw`T h1 ::1 - a%20200/%0A\u001b[2J\u009b\u202e 502 1B 2ms web (closed, 1 retry)`,
+  )
 })

@@ -9,7 +9,7 @@ export const INGRESS_INSPECT = command({
   words: [1],
   flags: { format: text(INSPECT_FORMAT, { short: 'f' }) },
   run: async (context, { words, flags }) => {
-    const ingress = await readIngress(context)
+    const ingress = await readIngress(context, true)
     const parts = words.map(host => {
       const part = partOf(ingress, host)
       if (part.Routes.length === 0) throw unknownHost(ingress, host)

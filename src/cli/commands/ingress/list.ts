@@ -9,7 +9,7 @@ export const INGRESS_LIST = command({
   words: [0, 0],
   flags: { format: text(FORMAT_HELP) },
   run: async (context, { flags }) => {
-    const { Routes, Problems } = await readIngress(context)
+    const { Routes, Problems } = await readIngress(context, true)
     const rows = [
       ...Routes.map(({ Host, Path, Service, RunningTasks, DesiredTasks, TLS, State }) => ({
         Host,

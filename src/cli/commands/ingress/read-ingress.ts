@@ -1,22 +1,28 @@
-import type { HttpIngress, IngressRoute } from '../../../api/engine/ingress-json.ts'
+import { routesOfHost } from '../../../api/engine/ingress-check-json.ts'
+import type { HttpIngress } from '../../../api/engine/ingress-json.ts'
 import { closest } from '../../../base/closest.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import type { CliContext } from '../../cli-context.ts'
 import { keepsStacks } from '../../stack/deploy/stack-services.ts'
 
-/** @throws ShoalError `not-supported` for Docker's managers */
-export async function readIngress(context: CliContext): Promise<HttpIngress> {
+/**
+ * @param connect a node also connects to the tasks, to find closed ports
+ * @throws ShoalError `not-supported` for Docker's managers
+ */
+export async function readIngress(context: CliContext, connect = false): Promise<HttpIngress> {
   if (!(await keepsStacks(context)))
     throw new ShoalError('not-implemented', 'not-supported', 'only Shoal managers have an HTTP ingress')
-  return context.api().get<HttpIngress>('/shoal/ingress')
+  return context.api().get<HttpIngress>('/shoal/ingress', { connect })
+}
+
+/** The daemon is of a version without this route. */
+export function isUnknownRoute(error: unknown): boolean {
+  return error instanceof ShoalError && error.kind === 'not-found' && error.message.endsWith('page not found')
 }
 
 /** The part of the ingress that serves a host name: its own routes, else those of a wildcard. */
 export function partOf(ingress: HttpIngress, host: string): HttpIngress {
-  const wanted = host.toLowerCase().replace(/\.$/, '')
-  const routesFor = (name: string): readonly IngressRoute[] => ingress.Routes.filter(({ Host }) => Host === name)
-  const own = routesFor(wanted)
-  const found = own.length === 0 ? routesFor(wanted.replace(/^[^.]+/, '*')) : own
+  const found = routesOfHost(ingress.Routes, host)
   const served = found[0]?.Host
   return {
     ...ingress,

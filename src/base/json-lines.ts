@@ -1,7 +1,10 @@
-import type { Readable } from 'node:stream'
+/** The part of a Readable that is needed. */
+interface TextSource extends AsyncIterable<unknown> {
+  setEncoding(encoding: 'utf8'): unknown
+}
 
 /** The objects of a stream of JSON lines. */
-export async function* jsonLines<T>(stream: Readable): AsyncIterable<T> {
+export async function* jsonLines<T>(stream: TextSource): AsyncIterable<T> {
   // A chunk may end within a character.
   stream.setEncoding('utf8')
   let rest = ''
