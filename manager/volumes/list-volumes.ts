@@ -1,4 +1,5 @@
 import type { Volume } from '../../src/api/swarm/objects.ts'
+import { dataEpoch } from '../../src/api/swarm/volume/data-epoch.ts'
 import { isSticky, mountSettings, plainVolumeMounts } from '../../src/api/swarm/volume/sticky-mounts.ts'
 import { isTaskDesired } from '../../src/api/swarm/task-state.ts'
 import { originOf } from '../../src/api/swarm/volume/set-aside-names.ts'
@@ -28,9 +29,11 @@ export interface ListContext {
 export function listVolumes(view: StoreView, { nowMs, inventories, progressOf }: ListContext): ListVolumesResponse {
   const volumes = view.list('volume').map(volume => {
     const progress = progressOf((volume.move ?? volume.copying)?.id ?? '')
+    const state = volumeState(volume, view.get('node', volume.nodeId))
     return {
       volume: withoutKeys(volume),
-      state: volumeState(volume, view.get('node', volume.nodeId)),
+      state,
+      ...(state === 'here' && isInstalling(volume, inventories) && { installing: true }),
       services: [...new Set(volume.users.map(user => user.service))].filter(name => view.findByName('service', name)),
       problem: problemOf(view, volume, nowMs, inventories),
       ...(progress !== undefined && { progress }),
@@ -44,6 +47,12 @@ export function listVolumes(view: StoreView, { nowMs, inventories, progressOf }:
     unused: unusedVolumes(view, inventories),
     undecided: undecidedVolumes(view, inventories),
   }
+}
+
+/** A move or restore ends with the change of the record, and the node follows. */
+function isInstalling(volume: Volume, inventories: NodeInventories): boolean {
+  if (volume.epoch === 0 || !volume.hasData) return false
+  return !inventories.dataOf(volume.id).some(held => held.nodeId === volume.nodeId && held.epoch === dataEpoch(volume))
 }
 
 function problemOf(view: StoreView, volume: Volume, nowMs: number, inventories: NodeInventories): string {

@@ -8829,6 +8829,13 @@ export const SCHEMA = {
        }
       },
       "VolumeStatus": {
+       "oneofs": {
+        "_installing": {
+         "oneof": [
+          "installing"
+         ]
+        }
+       },
        "fields": {
         "volume": {
          "type": "Volume",
@@ -8850,6 +8857,13 @@ export const SCHEMA = {
          "rule": "repeated",
          "type": "string",
          "id": 5
+        },
+        "installing": {
+         "type": "bool",
+         "id": 6,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },

@@ -46,6 +46,8 @@ export interface StickyVolumeJson {
   readonly Stuck?: string
   /** The volume that a user has chosen as its data, until its node has taken that over. */
   readonly Source?: string
+  /** After a move or restore, until its node has put the data in place. Tasks wait for that. */
+  readonly Installing?: boolean
   /** What a user should know or do. */
   readonly Problem?: string
 }

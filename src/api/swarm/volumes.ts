@@ -122,6 +122,8 @@ export interface VolumeStatus {
   readonly progress?: TransferProgress
   /** names of its users that exist */
   readonly services: readonly string[]
+  /** its node has yet to put the data of this epoch in place */
+  readonly installing?: boolean
 }
 
 /** A volume of a service that would start empty on another node. */

@@ -76,6 +76,7 @@ function volumeToJson(volume: Volume, status: VolumeStatus, hostnames: Attribute
     ...(failure && { MoveFailure: { ID: failure.transferId, Message: failure.message, Time: time(failure.atMs) } }),
     ...(origin !== '' && { Origin: { Message: origin, Time: time(volume.epochAtMs), PauseMs: volume.pauseMs } }),
     ...(stuck !== undefined && { Stuck: stuck }),
+    ...(status.installing === true && { Installing: true }),
     ...(status.problem !== '' && { Problem: status.problem }),
   }
 }

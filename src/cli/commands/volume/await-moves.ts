@@ -9,11 +9,13 @@ const POLL_MS = 200
 const LOG_MS = 5_000
 /** The managers may be electing a leader; the move goes on meanwhile. */
 const SILENCE_LIMIT_MS = 60_000
+/** A node needs moments, unless a container still uses the old data. */
+const INSTALL_LIMIT_MS = 60_000
 
 /** Shows the progress of volumes until `isOver`. @returns them as they are then */
 async function follow(
   context: CliContext,
-  ids: readonly string[],
+  isMeant: (volume: StickyVolumeJson) => boolean,
   isOver: (volumes: readonly StickyVolumeJson[]) => boolean,
 ): Promise<readonly StickyVolumeJson[]> {
   const { clock, signal, stdout } = context
@@ -28,7 +30,7 @@ async function follow(
       })
     if (list === undefined) continue
     heardMs = clock.monotonicMs()
-    const volumes = list.Volumes.filter(({ ID }) => ids.includes(ID))
+    const volumes = list.Volumes.filter(isMeant)
     if (isOver(volumes)) {
       lines.show([])
       return volumes
@@ -45,13 +47,29 @@ async function follow(
   }
 }
 
+/** Waits until the nodes have put moved or restored data in place, so that the user's next command finds it. */
+export async function awaitInstalled(
+  context: CliContext,
+  isMeant: (volume: StickyVolumeJson) => boolean,
+): Promise<void> {
+  const endMs = context.clock.monotonicMs() + INSTALL_LIMIT_MS
+  const isInstalling = (volume: StickyVolumeJson): boolean => volume.Installing === true
+  const isOver = (volumes: readonly StickyVolumeJson[]): boolean =>
+    !volumes.some(isInstalling) || context.clock.monotonicMs() > endMs
+  for (const { Name, Node } of (await follow(context, isMeant, isOver)).filter(isInstalling))
+    context.stderr.write(`Warning: node ${Node} has not yet put the data of ${Name} in place; tasks wait for it\n`)
+}
+
 /** Waits for the end of the move that these volumes are in. @throws ShoalError `volume-transfer-failed` */
 export async function awaitMove(context: CliContext, begun: readonly StickyVolumeJson[]): Promise<void> {
   const moveId = begun[0]?.Move?.ID
   const ids = begun.map(({ ID }) => ID)
-  const ended = await follow(context, ids, volumes => volumes.every(({ Move }) => Move?.ID !== moveId))
+  const ended = await follow(context, withId(ids), volumes => volumes.every(({ Move }) => Move?.ID !== moveId))
   const stayed = ended.find(({ ID, Epoch }) => Epoch === begun.find(each => each.ID === ID)?.Epoch)
-  if (stayed === undefined) return print(context, ended.map(arrivalText).join('\n'))
+  if (stayed === undefined) {
+    await awaitInstalled(context, withId(ids))
+    return print(context, ended.map(arrivalText).join('\n'))
+  }
   const why = stayed.MoveFailure?.Message ?? 'the move was ended'
   throw failure(`volume ${stayed.Name} stays as it was on node ${stayed.Node}: ${why}`)
 }
@@ -59,11 +77,7 @@ export async function awaitMove(context: CliContext, begun: readonly StickyVolum
 /** Waits until the node has taken over the data that was chosen. @throws ShoalError `volume-transfer-failed` */
 export async function awaitUse(context: CliContext, chosen: readonly StickyVolumeJson[]): Promise<void> {
   const isOver = ({ Source, State }: StickyVolumeJson): boolean => Source === undefined || State !== 'here'
-  const ended = await follow(
-    context,
-    chosen.map(({ ID }) => ID),
-    volumes => volumes.every(isOver),
-  )
+  const ended = await follow(context, withId(chosen.map(({ ID }) => ID)), volumes => volumes.every(isOver))
   const failed = ended.find(({ Source }) => Source !== undefined)
   if (failed !== undefined) throw failure(failed.Problem ?? `volume ${failed.Name} is ${failed.State}`)
   print(context, ended.map(arrivalText).join('\n'))
@@ -78,7 +92,8 @@ export async function awaitDrain(context: CliContext, nodeId: string): Promise<v
   const ids = Volumes.filter(({ NodeID, Services }) => NodeID === nodeId && Services.length > 0).map(({ ID }) => ID)
   const isSettled = ({ NodeID, Stuck, State, Services }: StickyVolumeJson): boolean =>
     NodeID !== nodeId || Stuck !== undefined || State === 'away' || State === 'lost' || Services.length === 0
-  const ended = await follow(context, ids, volumes => volumes.every(isSettled))
+  const ended = await follow(context, withId(ids), volumes => volumes.every(isSettled))
+  await awaitInstalled(context, withId(ids))
   print(
     context,
     ended
@@ -93,6 +108,10 @@ export async function awaitDrain(context: CliContext, nodeId: string): Promise<v
     print(context, `These volumes have no service, and stay on the node unless you move them: ${idle.join(', ')}`)
   const left = ended.flatMap(({ NodeID, Problem }) => (NodeID === nodeId ? (Problem ?? []) : []))
   if (left.length > 0) throw failure(`the node is drained, but not empty: ${left.join('; ')}`)
+}
+
+function withId(ids: readonly string[]): (volume: StickyVolumeJson) => boolean {
+  return ({ ID }) => ids.includes(ID)
 }
 
 export function arrivalText({ Name, Node, Origin }: StickyVolumeJson): string {

@@ -5,6 +5,7 @@ import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
 import { LiveLines } from '../../output/live-lines.ts'
 import { timeText } from '../../output/time-text.ts'
+import { awaitInstalled } from './await-moves.ts'
 import { readRepository, REPOSITORY_FLAGS } from './backup-repository.ts'
 import { followJob, jobFailed, shortBackupId } from './backup-status.ts'
 
@@ -37,7 +38,10 @@ export const VOLUME_RESTORE = command({
       body = { ...body, Backup: plan.Backup.ID }
     }
     const plan = await post(body)
-    if (!flags.detach) await waitForRestore(context, name, plan.JobID)
+    if (!flags.detach) {
+      await waitForRestore(context, name, plan.JobID)
+      await awaitInstalled(context, ({ Name, Node }) => Node === plan.Node && plan.Volumes.includes(Name))
+    }
     const verb = flags.detach ? 'Restoring' : 'Restored'
     print(context, `${verb} ${plan.Volumes.join(', ')} on node ${plan.Node} from ${describe(plan)}`)
   },
