@@ -106,3 +106,25 @@ test('a host gets HTTPS and a redirect with its certificate, without a reload, a
   await eventually('plain HTTP alone', 10_000, async () => (await status(443)) === '000' || undefined)
   assert.equal(await status(80), '200')
 })
+
+test('a connection that was idle during a reload gets the new tasks, not those that its process knows', async () => {
+  const client = `
+    const agent = new (require('http').Agent)({ keepAlive: true })
+    const post = () => {
+      const options = { agent, method: 'POST', headers: { host: 'idle.test' } }
+      const sent = require('http').request('http://127.0.0.1/a//b?c=%2b', options, answer =>
+        answer.on('data', task => console.log(answer.statusCode, String(task), sent.reusedSocket)))
+      sent.on('error', error => console.log(error.message)).end('x')
+    }
+    post()
+    process.stdin.on('data', post)`
+  await world.serve({ 'idle.test': [ONE] })
+  const child = world.spawn(process.execPath, '-e', client)
+  const next = async (): Promise<string> => String((await once(child.stdout, 'data'))[0]).trim()
+  assert.equal(await next(), `200 ${ONE} false`)
+  const reloads = world.reloads()
+  await world.serve({ 'idle.test': [TWO], 'another.test': [ONE] })
+  assert.equal(world.reloads(), reloads + 1)
+  child.stdin.write('\n')
+  assert.equal(await next(), `200 ${TWO} true`)
+})

@@ -96,6 +96,30 @@ test('rolling updates and a drained host lose no request and no WebSocket', asyn
   })
 })
 
+test('an upload waits for a busy task, a download for a busy client, and an idle connection stays', async () => {
+  const script = `sleep 5; size=$(head -c $CONTENT_LENGTH | wc -c); echo; echo $size`
+  const server =
+    'mkdir -p /w/cgi-bin; head -c 30000000 /dev/zero >/w/large; echo up >/w/index.html; ' +
+    `printf '#!/bin/sh\\n%s\\n' "$SCRIPT" >/w/cgi-bin/x; chmod +x /w/cgi-bin/x; exec httpd -f -h /w`
+  const labels = ['shoal.http=busy.test', 'shoal.http.port=80', 'shoal.http.tls=off'].flatMap(each => ['-l', each])
+  const flags = ['-q', '--init', '--no-resolve-image', '--name', 'busy', '-e', `SCRIPT=${script}`, ...labels]
+  await lab.ok(1, 'service', 'create', ...flags, 'busybox', 'sh', '-c', server)
+  const client = async (command: string): Promise<string> =>
+    (await lab.lab('client', 'bash', '-c', command)).stdout.trim()
+  const curl = `curl -s -m 60 -H 'Host: busy.test' ${addressOf(1)}`
+  await eventually('it answers', SOON_MS, async () => (await client(curl)) === 'up' || undefined)
+  const ask = String.raw`printf 'GET / HTTP/1.1\r\nHost: busy.test\r\n%b\r\n'`
+  const results = await Promise.all([
+    client(`head -c 30000000 /dev/zero | ${curl}/cgi-bin/x -H Expect: --data-binary @-`),
+    client(`${curl}/large | { sleep 5; wc -c; }`),
+    client(
+      `exec 3<>/dev/tcp/${addressOf(1)}/80; { ${ask}; sleep 5; ${ask} 'Connection: close\\r\\n'; } >&3; grep -c ^up <&3`,
+    ),
+  ])
+  assert.deepEqual(results, ['30000000', '30000000', '2'])
+  await lab.ok(1, 'service', 'rm', 'busy')
+})
+
 /** Processes of a host's proxy. Old workers go on while they have WebSockets. */
 function proxyOf(host: number): { readonly keepers: readonly number[]; readonly masters: readonly number[] } {
   const config = join(lab.folder, `h${host}`, 'exec/http-ingress/haproxy.cfg')

@@ -5,12 +5,6 @@ export type SuiteName = 'unit' | 'simulation' | 'end-to-end' | 'long' | 'machine
 const SIMULATION = /^test\/simulation\/(cluster|core|cycles)\//
 /** Repeatable, so that a red run is about the change. */
 const FUZZ_SEED = '6'
-/** These take longest. Started last, they would run alone at the end. */
-const START_FIRST = /\/(cluster|services|service-updates)\.test\./
-
-const longestFirst = (files: readonly string[]): readonly string[] =>
-  files.toSorted((one, other) => Number(START_FIRST.test(other)) - Number(START_FIRST.test(one)))
-
 /** Sorts test files into suites. */
 export function suitesOf(files: readonly string[], fuzzSeed = FUZZ_SEED): Readonly<Record<SuiteName, Suite>> {
   const below = (folder: string): readonly string[] => files.filter(file => file.startsWith(`test/hosts/${folder}/`))
@@ -29,7 +23,7 @@ export function suitesOf(files: readonly string[], fuzzSeed = FUZZ_SEED): Readon
       lowPriority: true,
     },
     // Each file has hosts of its own, and waits more than it works.
-    'end-to-end': { name: 'end to end', files: longestFirst(below('end-to-end')), concurrency: 3, onHosts: true },
+    'end-to-end': { name: 'end to end', files: below('end-to-end'), concurrency: 3, onHosts: true },
     long: {
       name: 'long',
       files: below('long'),
