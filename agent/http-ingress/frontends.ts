@@ -50,7 +50,7 @@ export function frontends(
     ...handOver('http', parts, threads),
     ...REFUSE_MALFORMED,
     ...trustForwardedHeaders(state, parts),
-    ...challengeRules(state),
+    ...challengeRules(state, parts),
     ...findBackend(folder, 'http', state),
     ...PLAIN_ANSWERS,
     ...useBackend('http', 80),

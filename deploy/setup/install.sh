@@ -50,6 +50,9 @@ declare -A why=(
   [iptables]='is another firewall of the host in tests'
   [git]='serves the repositories that tests build from'
   [pebble]='is the certificate authority of tests'
+  [lego]='sets DNS records for wildcard certificates in tests'
+  [knot]='is the name server of the domain in tests of wildcard certificates'
+  [unbound]='is the resolver of the certificate authority of tests'
   [postgresql-15]='is the database whose volume tests move'
   [acl]='gives files of tests access control lists'
   [attr]='gives files of tests extended attributes'
@@ -69,6 +72,7 @@ packages=(
 if [ "$level" = list ]; then echo "${packages[@]}"; exit; fi
 [ "$level" != machine ] || packages=(mmdebstrap qemu-system-x86 qemu-utils openssh-client iproute2 tcpdump)
 [ "$level" = bench ] && packages+=(etcd-server openssl)
+[ "$level" != peer ] || packages+=(knot lego unbound)
 if [[ $level = test || $level = peer ]]; then
   packages+=(acl apparmor attr dnsutils docker-registry git iptables lua-check openssh-server pebble shellcheck skopeo)
   packages+=(wireguard-go)
@@ -100,6 +104,8 @@ if [ ${#missing[@]} -gt 0 ]; then
     { tail -20 "$log" >&2; echo "apt-get could not install: ${missing[*]}" >&2; exit 1; }
   rm -f "$log"
   # Debian enables it for the next boot; here it is only a program.
+  case " ${missing[*]} " in *' knot '*) systemctl --quiet disable knot >/dev/null 2>&1 || true ;; esac
+  case " ${missing[*]} " in *' unbound '*) systemctl --quiet disable unbound{,-resolvconf} &>/dev/null || true ;; esac
   case " ${missing[*]} " in *' etcd-server '*) systemctl --quiet disable etcd >/dev/null 2>&1 || true ;; esac
   case " ${missing[*]} " in *' openssh-server '*) systemctl --quiet disable ssh >/dev/null 2>&1 || true ;; esac
   case " ${missing[*]} " in *' postgresql-15 '*) systemctl --quiet disable postgresql >/dev/null 2>&1 || true ;; esac

@@ -30,5 +30,8 @@ export class HttpSecrets {
 
 /** Whether the secret has a certificate of the authority, or the answer to a challenge. */
 function isServed({ certificate, spec }: Secret): boolean {
-  return certificate !== undefined && ((spec?.data.length ?? 0) > 0 || certificate.challenge !== undefined)
+  return (
+    certificate !== undefined &&
+    ((spec?.data.length ?? 0) > 0 || (certificate.challenge ?? certificate.dnsChallenge) !== undefined)
+  )
 }

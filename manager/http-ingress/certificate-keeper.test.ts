@@ -22,6 +22,8 @@ const LABELS = { [HTTP_INGRESS]: 'true', [ACME_DIRECTORY]: 'https://ca.example.t
 class FakeAuthority implements CertificateAuthority {
   readonly orders: string[] = []
   readonly refused = new Set<string>()
+  /** Hosts whose orders never end. */
+  readonly hanging = new Set<string>()
   keys = 0
   underWay = 0
   most = 0
@@ -34,6 +36,7 @@ class FakeAuthority implements CertificateAuthority {
   }
   async order(_account: AcmeAccount, { host, presentTlsAlpn }: CertificateOrder): Promise<IssuedCertificate> {
     this.orders.push(host)
+    if (this.hanging.has(host)) await new Promise(() => {})
     await presentTlsAlpn?.(`challenge ${this.orders.length}`)
     this.most = Math.max(this.most, ++this.underWay)
     await this.#clock.sleep(1_000)
@@ -98,7 +101,7 @@ test('a new leader uses the account and the certificates of the last one', async
   await world.clock.advance(20_000)
   assert.deepEqual([world.authority.orders.length, world.authority.keys], [1, 1])
   await world.clock.advance(20_000)
-  assert.equal(dataOf(world, 'a.example.test'), 'PEM 2', 'renewed after two thirds of a minute')
+  assert.equal(dataOf(world, 'a.example.test'), 'PEM 2', 'renewed after half a minute')
 })
 
 test('at most four orders are under way, and each host gets its own', async () => {
@@ -115,7 +118,7 @@ test('a refusal keeps the certificate and its reason, and the next success clear
   await using _keeper = world.lead()
   await world.clock.advance(10_000)
   world.authority.refused.add('a.example.test')
-  await world.clock.advance(38_000)
+  await world.clock.advance(30_000)
   const refused = certificateOf(world, 'a.example.test')
   assert.deepEqual([refused?.certificate?.failures, refused?.certificate?.error], [1, 'no address'])
   assert.equal(dataOf(world, 'a.example.test'), 'PEM 1')
@@ -171,4 +174,35 @@ test('a new leader finishes an order by TLS-ALPN-01 that the last one began, and
   await using _next = world.lead()
   await world.clock.advance(10_000)
   assert.deepEqual([dataOf(world, 'a.example.test'), challenge()], ['PEM 2', undefined])
+})
+
+test('orders that hang hold up no renewal, and end after five minutes', async () => {
+  const world = await worldOf(['old.example.test'])
+  await using _keeper = world.lead()
+  await world.clock.advance(10_000)
+  await world.store.update(tx => {
+    const hosts = ['a', 'b', 'c', 'd', 'e'].map(name => `${name}.example.test`)
+    for (const host of hosts.slice(0, 4)) world.authority.hanging.add(host)
+    const labels = { 'shoal.http': hosts.join(','), 'shoal.http.port': '80' }
+    tx.create('service', make('Service', { id: 'new', spec: { annotations: { name: 'new', labels } } }))
+  })
+  await world.clock.advance(40_000)
+  assert.equal(world.authority.orders.filter(host => host === 'old.example.test').length, 2)
+  await world.clock.advance(266_000)
+  assert.match(certificateOf(world, 'a.example.test')?.certificate?.error ?? '', /did not finish within 5 minutes/)
+  assert.match(dataOf(world, 'e.example.test'), /^PEM/)
+})
+
+test('a wildcard is not ordered while the routing mesh has port 53, and at once afterwards', async () => {
+  const ports = [{ protocol: 'udp', publishedPort: 53, targetPort: 53, publishMode: 'ingress' } as const]
+  const world = await worldOf(['*.example.test'], {
+    service: { id: 'dns', spec: { annotations: { name: 'dns' }, endpoint: { ports } } },
+  })
+  await using _keeper = world.lead()
+  await world.clock.advance(60_000)
+  assert.match(certificateOf(world, '*.example.test')?.certificate?.error ?? '', /service dns publishes port 53/)
+  assert.deepEqual(world.authority.orders, [])
+  await world.store.update(tx => tx.remove('service', 'dns'))
+  await world.clock.advance(3_000)
+  assert.equal(dataOf(world, '*.example.test'), 'PEM 1')
 })

@@ -1,23 +1,32 @@
-import { make } from '../../src/api/codec/codec.ts'
-import { ACME_DIRECTORY, ACME_EMAIL, hasHttpIngress, usesTlsAlpn } from '../../src/api/swarm/http/ingress-settings.ts'
+import { acmeSettings } from '../../src/api/swarm/http/acme-settings.ts'
+import { challengeRecordOf } from '../../src/api/swarm/http/certificate-names.ts'
+import { hasHttpIngress } from '../../src/api/swarm/http/ingress-settings.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { HttpCertificate, Secret } from '../../src/api/swarm/objects.ts'
-import { abortable } from '../../src/base/abort.ts'
-import type { AcmeAccount, CertificateAuthority, IssuedCertificate } from '../../src/base/certificate-authority.ts'
 import { delayAfter } from '../../src/base/backoff.ts'
+import {
+  CertificateRefusal,
+  type CertificateAuthority,
+  type RenewalInfo,
+} from '../../src/base/certificate-authority.ts'
 import type { Clock } from '../../src/base/clock.ts'
-import { messageOf } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import { TaskGroup } from '../../src/base/task-group.ts'
-import type { ObjectStore } from '../store/object-store.ts'
-import { afterFailure, dueOrders, endedCertificates, type DueOrder } from './certificate-plan.ts'
+import type { ObjectStore, StoreView } from '../store/object-store.ts'
+import { afterInfo, dueInfos, dueOrders, endedCertificates, wantedHosts, type DueOrder } from './certificate-plan.ts'
+import { putCertificate, secretNamed } from './certificate-secrets.ts'
+import { orderCertificate, SETTLE_MS } from './order-certificate.ts'
+import { settingsVersion, textOf } from './order-settings.ts'
 
 const LOOK_MS = 1_000
 const IDLE_LOOK_MS = 5_000
-/** Time for all nodes to get what they answer challenges with: the account's thumbprint, a validation certificate. */
-const SETTLE_MS = 2_000
 const STORE_RETRY = { baseMs: 1_000, maxMs: 30_000 }
+/** For new names, and as many for renewals, so that neither waits for the other. */
 const SIDE_BY_SIDE_MAX = 4
+/** Renewal windows that are stored together: each change of a secret wakes all nodes. */
+const INFOS_MAX = 20
+/** After a request for a renewal window has failed. */
+const INFO_RETRY_MS = 3_600_000
 const ACCOUNT_NAME = 'shoal.acme-account'
 
 export interface CertificateKeeperOptions {
@@ -36,7 +45,8 @@ export class CertificateKeeper implements AsyncDisposable {
   readonly #options: CertificateKeeperOptions
   readonly #group: TaskGroup
   readonly #routes = new ServiceRoutes()
-  readonly #ordered = new Set<string>()
+  /** Orders under way, by their DNS record: a wildcard and its domain would overwrite each other's. */
+  readonly #ordered = new Map<string, DueOrder>()
 
   constructor(options: CertificateKeeperOptions) {
     this.#options = options
@@ -44,75 +54,53 @@ export class CertificateKeeper implements AsyncDisposable {
   }
 
   start(): void {
-    const { clock, logger } = this.#options
-    this.#group.run('certificates', async signal => {
-      for (;;) {
-        const directory = this.#directory()
-        await clock.sleep(directory === undefined ? IDLE_LOOK_MS : LOOK_MS, signal)
-        try {
-          if (directory !== undefined) await this.#look(directory, signal)
-          await this.#removeEnded(signal)
-        } catch (err) {
-          signal.throwIfAborted()
-          logger.warn('cannot look after the certificates, will try again', { err })
-          await clock.sleep(IDLE_LOOK_MS, signal)
-        }
-      }
+    this.#repeat('certificates', async signal => {
+      await this.#startOrders(signal)
+      await this.#tidy(signal)
     })
+    this.#repeat('renewal windows', signal => this.#askForWindows(signal))
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#group[Symbol.asyncDispose]()
   }
 
-  #directory(): string | undefined {
-    const cluster = this.#options.store.view().cluster()
-    return hasHttpIngress(cluster) ? cluster?.spec?.annotations?.labels[ACME_DIRECTORY] || undefined : undefined
+  #repeat(name: string, step: (signal: AbortSignal) => Promise<void>): void {
+    const { store, clock, logger } = this.#options
+    this.#group.run(name, async signal => {
+      for (;;) {
+        await clock.sleep(directoryOf(store.view()) === undefined ? IDLE_LOOK_MS : LOOK_MS, signal)
+        try {
+          await step(signal)
+        } catch (err) {
+          signal.throwIfAborted()
+          logger.warn(`cannot look after the ${name}, will try again`, { err })
+          await clock.sleep(IDLE_LOOK_MS, signal)
+        }
+      }
+    })
   }
 
-  async #look(directory: string, signal: AbortSignal): Promise<void> {
+  async #startOrders(signal: AbortSignal): Promise<void> {
     const { store, clock } = this.#options
-    const due = dueOrders(store.view(), this.#routes, directory, clock.nowMs()).filter(
-      ({ host }) => !this.#ordered.has(host),
-    )
-    if (due.length === 0 || this.#ordered.size >= SIDE_BY_SIDE_MAX) return
-    const account = await this.#account(directory, signal)
-    for (const order of due.slice(0, SIDE_BY_SIDE_MAX - this.#ordered.size)) {
-      this.#ordered.add(order.host)
+    const view = store.view()
+    const directory = directoryOf(view)
+    if (directory === undefined) return
+    const due = dueOrders(view, this.#routes, directory, clock.nowMs(), settingsVersion(view))
+    if (due.length === 0) return
+    const keyPem = textOf(view.findByName('secret', ACCOUNT_NAME))
+    if (keyPem === '') return this.#createAccount(signal)
+    const keep = (status: HttpCertificate, signal: AbortSignal): Promise<void> => this.#keep(status, undefined, signal)
+    for (const order of due) {
+      const record = challengeRecordOf(order.host)
+      const alike = [...this.#ordered.values()].filter(({ isRenewal }) => isRenewal === order.isRenewal)
+      if (this.#ordered.has(record) || alike.length >= SIDE_BY_SIDE_MAX) continue
+      this.#ordered.set(record, order)
       this.#group.run('order a certificate', async signal => {
-        const { status, pem } = await this.#order(account, order, signal)
+        const { status, pem } = await orderCertificate({ ...this.#options, view, keyPem, keep }, order, signal)
         await this.#keep(status, pem, signal)
-        this.#ordered.delete(order.host)
+        this.#ordered.delete(record)
       })
-    }
-  }
-
-  async #order(
-    account: AcmeAccount,
-    { host, secret }: DueOrder,
-    signal: AbortSignal,
-  ): Promise<{ readonly status: HttpCertificate; readonly pem: string | undefined }> {
-    const { store, authority, clock, logger } = this.#options
-    const { directory } = account
-    const present = async (challenge: string): Promise<void> => {
-      await this.#keep({ ...(secret?.certificate ?? make('HttpCertificate', { host })), challenge }, undefined, signal)
-      await clock.sleep(SETTLE_MS, signal)
-    }
-    const presentTlsAlpn = usesTlsAlpn(store.view().cluster()) ? present : undefined
-    try {
-      const issued: IssuedCertificate = await abortable(
-        authority.order(account, { host, presentTlsAlpn }, signal),
-        signal,
-      )
-      const { notBeforeMs, notAfterMs, pem } = issued
-      logger.info('a certificate was issued', { host, notAfterMs })
-      return { status: { host, notBeforeMs, notAfterMs, nextTryMs: 0, failures: 0, error: '', directory }, pem }
-    } catch (err) {
-      signal.throwIfAborted()
-      const failure = { directory, error: messageOf(err), nowMs: clock.nowMs() }
-      const status = afterFailure(host, secret?.certificate, failure)
-      logger.warn('a certificate was refused, will try again', { host, nextTryMs: status.nextTryMs, err })
-      return { status, pem: undefined }
     }
   }
 
@@ -122,19 +110,7 @@ export class CertificateKeeper implements AsyncDisposable {
     const id = createId()
     for (let failures = 1; ; failures++)
       try {
-        await store.update(tx => {
-          const present = tx.list('secret').find(({ certificate }) => certificate?.host === status.host)
-          const data = pem === undefined ? (present?.spec?.data ?? new Uint8Array()) : Buffer.from(pem)
-          if (present !== undefined) {
-            const { annotations } = present.spec ?? {}
-            tx.update('secret', { ...present, spec: make('SecretSpec', { annotations, data }), certificate: status })
-            return
-          }
-          const name = `certificate.${status.host}`
-          // A user may have a secret of this name.
-          const free = tx.findByName('secret', name) === undefined ? name : `${name}.${id}`
-          tx.create('secret', { ...secretNamed(id, free, data), certificate: status })
-        }, signal)
+        await store.update(tx => putCertificate(tx, status, pem, id), signal)
         return
       } catch (err) {
         signal.throwIfAborted()
@@ -143,22 +119,65 @@ export class CertificateKeeper implements AsyncDisposable {
       }
   }
 
-  async #removeEnded(signal: AbortSignal): Promise<void> {
+  async #askForWindows(signal: AbortSignal): Promise<void> {
     const { store, clock } = this.#options
-    const nowMs = clock.nowMs()
-    if (endedCertificates(store.view(), this.#routes, nowMs).length === 0) return
+    const directory = directoryOf(store.view())
+    if (directory === undefined) return
+    const asked: (readonly [Secret, Partial<RenewalInfo>])[] = []
+    for (const secret of dueInfos(store.view(), this.#routes, directory, clock.nowMs()).slice(0, INFOS_MAX))
+      asked.push([secret, await this.#windowOf(directory, secret, signal)])
+    if (asked.length === 0) return
     await store.update(tx => {
-      for (const { id } of endedCertificates(tx, this.#routes, nowMs)) tx.remove('secret', id)
+      for (const [before, info] of asked) {
+        const secret = tx.get('secret', before.id)
+        // It may have been renewed meanwhile.
+        if (secret?.certificate !== undefined && textOf(secret) === textOf(before))
+          tx.update('secret', { ...secret, certificate: afterInfo(secret.certificate, info, clock.nowMs()) })
+      }
     }, signal)
   }
 
-  /** The cluster's account, made with the first order. */
-  async #account(directory: string, signal: AbortSignal): Promise<AcmeAccount> {
+  async #windowOf(directory: string, secret: Secret, signal: AbortSignal): Promise<Partial<RenewalInfo>> {
+    const { authority, logger } = this.#options
+    const host = secret.certificate?.host
+    try {
+      const info = await authority.renewalInfo?.(directory, textOf(secret), signal)
+      if (info?.explanationUrl !== undefined) logger.warn('the authority has moved a renewal', { host, ...info })
+      return info ?? {}
+    } catch (err) {
+      signal.throwIfAborted()
+      logger.info('the authority gave no renewal window, will ask again', { host, err })
+      return { retryAfterMs: (err instanceof CertificateRefusal ? err.retryAfterMs : undefined) ?? INFO_RETRY_MS }
+    }
+  }
+
+  /** Removes certificates that have ended, and DNS records that no name waits for, so that the nodes close port 53. */
+  async #tidy(signal: AbortSignal): Promise<void> {
+    const { store, clock } = this.#options
+    const nowMs = clock.nowMs()
+    const directory = directoryOf(store.view())
+    const ended = (view: Pick<StoreView, 'list' | 'cluster'>): readonly Secret[] =>
+      endedCertificates(view, this.#routes, nowMs, directory)
+    const answered = (view: Pick<StoreView, 'list' | 'cluster'>): readonly Secret[] => {
+      const secrets = view.list('secret').filter(({ certificate }) => certificate?.dnsChallenge !== undefined)
+      if (secrets.length === 0 || directory === undefined) return secrets
+      const wanted = wantedHosts(view, this.#routes, nowMs)
+      return secrets.filter(({ certificate }) => !wanted.has(certificate?.host ?? ''))
+    }
+    if (ended(store.view()).length + answered(store.view()).length === 0) return
+    await store.update(tx => {
+      for (const { id } of ended(tx)) tx.remove('secret', id)
+      for (const secret of answered(tx)) {
+        if (secret.certificate === undefined) continue
+        const { dnsChallenge: _served, ...certificate } = secret.certificate
+        tx.update('secret', { ...secret, certificate })
+      }
+    }, signal)
+  }
+
+  /** Makes the key of the cluster's account, before the first order. */
+  async #createAccount(signal: AbortSignal): Promise<void> {
     const { store, clock, authority, createId } = this.#options
-    const view = store.view()
-    const email = view.cluster()?.spec?.annotations?.labels[ACME_EMAIL] ?? ''
-    const known = view.findByName('secret', ACCOUNT_NAME)?.spec?.data
-    if (known !== undefined) return { directory, email, keyPem: Buffer.from(known).toString() }
     const { keyPem, thumbprint } = await authority.createKey()
     const id = createId()
     await store.update(tx => {
@@ -167,11 +186,12 @@ export class CertificateKeeper implements AsyncDisposable {
       tx.create('secret', secretNamed(id, ACCOUNT_NAME, Buffer.from(keyPem)))
       tx.update('cluster', { ...cluster, acmeThumbprint: thumbprint })
     }, signal)
-    await clock.sleep(SETTLE_MS, signal)
-    return { directory, email, keyPem }
+    // The next look follows a second later.
+    await clock.sleep(SETTLE_MS - LOOK_MS, signal)
   }
 }
 
-function secretNamed(id: string, name: string, data: Uint8Array): Secret {
-  return make('Secret', { id, spec: make('SecretSpec', { annotations: { name, labels: {} }, data }) })
+/** Undefined while no certificates are ordered. */
+function directoryOf(view: StoreView): string | undefined {
+  return hasHttpIngress(view.cluster()) ? acmeSettings(view.cluster()).directory || undefined : undefined
 }

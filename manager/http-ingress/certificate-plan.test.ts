@@ -5,7 +5,7 @@ import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { HttpCertificate, StoreObject } from '../../src/api/swarm/objects.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { createTestStore } from '../store/test-store.ts'
-import { afterFailure, dueOrders, endedCertificates } from './certificate-plan.ts'
+import { afterFailure, afterInfo, dueOrders, endedCertificates } from './certificate-plan.ts'
 
 const NOW_MS = 1_700_000_000_000
 const MINUTE_MS = 60_000
@@ -37,16 +37,20 @@ test('a host is ordered once for all services that have it, and not while its ce
   assert.deepEqual(hostsDue(await viewOf(...services, valid)), [])
 })
 
-test('certificates are renewed after two thirds of any lifetime, not all at once', async () => {
+test('certificates are renewed after two thirds of their lifetime, short ones at half, not all at once', async () => {
   const hosts = ['a', 'b', 'c', 'd'].map(name => `${name}${name}${name}.example.test`)
-  for (const lifetimeMs of [90 * DAY_MS, 45 * DAY_MS, 6 * DAY_MS]) {
+  for (const [lifetimeMs, from] of [
+    [90 * DAY_MS, 0.66],
+    [10 * DAY_MS, 0.66],
+    [6 * DAY_MS, 0.495],
+  ] as const) {
     const view = await viewOf(
       ...hosts.map((host, at) => service(`s${at}`, host)),
       ...hosts.map(host => certificate(host, { notBeforeMs: NOW_MS, notAfterMs: NOW_MS + lifetimeMs })),
     )
     const dueAt = (part: number): number => hostsDue(view, NOW_MS + lifetimeMs * part).length
-    assert.deepEqual([dueAt(0.66), dueAt(0.72)], [0, hosts.length])
-    const counts = new Set([0.67, 0.68, 0.69, 0.7, 0.71].map(dueAt))
+    assert.deepEqual([dueAt(from), dueAt(from + 0.06)], [0, hosts.length])
+    const counts = new Set([0.01, 0.02, 0.03, 0.04, 0.05].map(later => dueAt(from + later)))
     assert.ok(counts.size > 1, `all ${hosts.length} become due at the same time`)
   }
 })
@@ -122,4 +126,66 @@ test('a certificate without a route is kept until it ends', async () => {
   assert.deepEqual(endedAfter(0), [])
   assert.deepEqual(endedAfter(1), ['gone.example.test'])
   assert.deepEqual(endedAfter(2), ['gone.example.test', 'refused.example.test'])
+})
+
+test('the limit of new orders stops no renewal', async () => {
+  const failure = { directory: DIRECTORY, error: 'too many new orders (300)', nowMs: NOW_MS, retryAfterMs: DAY_MS }
+  const view = await viewOf(
+    ...['a', 'b', 'old'].map(name => service(name, `${name}.example.test`)),
+    certificate('a.example.test', afterFailure('a.example.test', undefined, failure)),
+    certificate('old.example.test', { notBeforeMs: NOW_MS - 80 * DAY_MS, notAfterMs: NOW_MS + 10 * DAY_MS }),
+  )
+  assert.deepEqual(hostsDue(view), ['old.example.test'])
+  assert.equal(hostsDue(view, NOW_MS + DAY_MS).length, 3)
+})
+
+test('new settings end the pause after a failure, but not a rate limit', async () => {
+  const failure = { directory: DIRECTORY, error: 'no', nowMs: NOW_MS, settings: 'old' }
+  const view = await viewOf(
+    ...['a', 'b'].map(name => service(name, `${name}.example.test`)),
+    certificate('a.example.test', afterFailure('a.example.test', undefined, { ...failure, cause: 'email' })),
+    certificate('b.example.test', afterFailure('b.example.test', undefined, { ...failure, retryAfterMs: DAY_MS })),
+  )
+  const dueWith = (settings: string): readonly string[] =>
+    dueOrders(view, new ServiceRoutes(), DIRECTORY, NOW_MS, settings).map(({ host }) => host)
+  assert.deepEqual([dueWith('old'), dueWith('new')], [[], ['a.example.test']])
+})
+
+test("the authority's window decides, unless it would cause a loop or an expiry", async () => {
+  const host = 'a.example.test'
+  const issued = make('HttpCertificate', { host, notBeforeMs: NOW_MS, notAfterMs: NOW_MS + 90 * DAY_MS })
+  const firstDueDay = async (startDay: number, endDay: number): Promise<number> => {
+    const window = { startMs: NOW_MS + startDay * DAY_MS, endMs: NOW_MS + endDay * DAY_MS }
+    const view = await viewOf(service('a', host), certificate(host, afterInfo(issued, window, NOW_MS)))
+    return [...Array(100).keys()].findIndex(day => hostsDue(view, NOW_MS + day * DAY_MS).length > 0)
+  }
+  assert.deepEqual([await firstDueDay(20, 21), await firstDueDay(75, 76)], [21, 76])
+  assert.deepEqual([await firstDueDay(-2, -1), await firstDueDay(200, 201)], [1, 81])
+  const pauseOf = (retryAfterMs: number): number =>
+    (afterInfo(issued, { retryAfterMs }, NOW_MS).nextInfoMs ?? 0) - NOW_MS
+  assert.deepEqual([0, 90 * MINUTE_MS, 9 * DAY_MS].map(pauseOf), [MINUTE_MS, 90 * MINUTE_MS, DAY_MS])
+})
+
+test('names one level under a wildcard wait for it and use it, and order their own when it fails', async () => {
+  const [wildcard, under, deeper] = ['*.example.test', 'a.example.test', 'b.c.example.test']
+  const services = [service('a', under), service('b', deeper), service('w', wildcard)]
+  assert.deepEqual(hostsDue(await viewOf(...services)), [deeper, wildcard])
+  const failed = { failures: 1, nextTryMs: NOW_MS + 100 * DAY_MS }
+  assert.deepEqual(hostsDue(await viewOf(...services, certificate(wildcard, failed))), [under, deeper])
+  const valid = { notBeforeMs: NOW_MS, notAfterMs: NOW_MS + 90 * DAY_MS }
+  const unrenewed = await viewOf(...services, certificate(wildcard, { ...valid, ...failed }))
+  assert.deepEqual(hostsDue(unrenewed, NOW_MS + 70 * DAY_MS), [deeper])
+  assert.deepEqual(hostsDue(unrenewed, NOW_MS + 80 * DAY_MS), [under, deeper])
+})
+
+test("a name's own certificate gives way to the wildcard before it ends", async () => {
+  const view = await viewOf(
+    service('w', '*.example.test'),
+    service('a', 'a.example.test'),
+    certificate('*.example.test', { notBeforeMs: NOW_MS, notAfterMs: NOW_MS + 90 * DAY_MS }),
+    certificate('a.example.test', { notBeforeMs: NOW_MS - 50 * DAY_MS, notAfterMs: NOW_MS + 40 * DAY_MS }),
+  )
+  const endedAfter = (days: number): readonly string[] =>
+    endedCertificates(view, new ServiceRoutes(), NOW_MS + days * DAY_MS).map(({ id }) => id)
+  assert.deepEqual([endedAfter(0), endedAfter(20), hostsDue(view, NOW_MS + 20 * DAY_MS)], [[], ['a.example.test'], []])
 })

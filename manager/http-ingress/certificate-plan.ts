@@ -1,6 +1,16 @@
+import { isWildcard, wildcardOver } from '../../src/api/swarm/http/certificate-names.ts'
+import {
+  coversNames,
+  fractionOf,
+  isOfAnother,
+  newOrderLimit,
+  renewalTimeMs,
+  retryTimeOf,
+} from '../../src/api/swarm/http/certificate-status.ts'
 import type { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { HttpCertificate, Secret } from '../../src/api/swarm/objects.ts'
 import { delayAfter } from '../../src/base/backoff.ts'
+import type { RefusalCause, RenewalInfo } from '../../src/base/certificate-authority.ts'
 import type { StoreView } from '../store/object-store.ts'
 
 const SECOND_MS = 1_000
@@ -14,57 +24,157 @@ const PAUSE_MAX_MS = 12 * HOUR_MS
 /** So many failures take a week. After that, Let's Encrypt wants at most one a day. */
 const FAILURES_OF_A_WEEK = 23
 const LATE_PAUSE_MS = 24 * HOUR_MS
-/** Part of the lifetime after which a certificate is renewed, whatever the lifetime is. */
-const RENEW_AFTER = 2 / 3
-/** Spreads the renewals of certificates that were ordered together. */
-const SPREAD = 1 / 20
+/** The longest period of a limit of Let's Encrypt. */
+const RETRY_AFTER_MAX_MS = 7 * 24 * HOUR_MS
+/** Between two requests for the renewal window (RFC 9773, 4.3). */
+const INFO_PAUSE = { minMs: MINUTE_MS, defaultMs: 6 * HOUR_MS, maxMs: 24 * HOUR_MS }
+const ERROR_LENGTH_MAX = 1_000
 
-type Objects = Pick<StoreView, 'list'>
+type Objects = Pick<StoreView, 'list' | 'cluster'>
 
 /** An order that is due. */
 export interface DueOrder {
   readonly host: string
   /** Absent: the first order. */
   readonly secret: Secret | undefined
+  /** The host has had a certificate. */
+  readonly isRenewal: boolean
 }
 
-/** Hosts whose routes want a certificate of the cluster's authority. */
-export function wantedHosts(view: Objects, routes: ServiceRoutes): ReadonlySet<string> {
-  const hosts = new Set<string>()
-  for (const service of view.list('service'))
-    for (const { host, tls } of routes.of(service)) if (tls === 'auto' && !host.startsWith('*')) hosts.add(host)
-  return hosts
+export interface OrderFailure {
+  readonly directory: string
+  readonly error: string
+  readonly nowMs: number
+  readonly cause?: RefusalCause | undefined
+  readonly retryAfterMs?: number | undefined
+  /** See `settingsVersion`. */
+  readonly settings?: string
+}
+
+/** Hosts that need a certificate of their own from the cluster's authority. */
+export function wantedHosts(view: Objects, routes: ServiceRoutes, nowMs: number): ReadonlySet<string> {
+  const routed = routedHosts(view, routes)
+  const known = secretsByHost(view)
+  const isUnderWildcard = (host: string): boolean => {
+    const status = known.get(wildcardOver(host))?.certificate
+    // It also waits for the wildcard's first order.
+    return coversNames(status, nowMs) || (routed.has(wildcardOver(host)) && (status?.failures ?? 0) === 0)
+  }
+  return new Set([...routed].filter(host => isWildcard(host) || !isUnderWildcard(host)))
 }
 
 /**
- * Certificates that must be ordered now, those that serve nobody yet first.
+ * Certificates that must be ordered now: those that end first, and of new names those that have failed least.
  * @param directory of the authority; the certificates of another one are replaced
+ * @param settings see `settingsVersion`
  */
-export function dueOrders(view: Objects, routes: ServiceRoutes, directory: string, nowMs: number): readonly DueOrder[] {
-  const known = new Map<string, Secret>()
-  for (const secret of view.list('secret')) {
-    const { certificate } = secret
-    if (certificate === undefined) continue
-    if (isAccountPaused(certificate, directory, nowMs)) return []
-    known.set(certificate.host, secret)
-  }
+export function dueOrders(
+  view: Objects,
+  routes: ServiceRoutes,
+  directory: string,
+  nowMs: number,
+  settings?: string,
+): readonly DueOrder[] {
+  const known = secretsByHost(view)
+  const statuses = [...known.values()].flatMap(({ certificate }) => certificate ?? [])
+  const takesNewNames = newOrderLimit(statuses, directory, nowMs) === undefined
   const due: DueOrder[] = []
-  for (const host of wantedHosts(view, routes)) {
+  for (const host of wantedHosts(view, routes, nowMs)) {
     const secret = known.get(host)
-    if (secret?.certificate === undefined || isDue(secret.certificate, directory, nowMs)) due.push({ host, secret })
+    const status = secret?.certificate
+    const isRenewal = (status?.notAfterMs ?? 0) > 0
+    if ((isRenewal || takesNewNames) && (status === undefined || isDue(status, directory, nowMs, settings)))
+      due.push({ host, secret, isRenewal })
   }
-  const notAfter = ({ secret }: DueOrder): number => secret?.certificate?.notAfterMs ?? 0
-  return due.sort((a, b) => notAfter(a) - notAfter(b))
+  const of = ({ secret }: DueOrder, key: 'notAfterMs' | 'failures'): number => secret?.certificate?.[key] ?? 0
+  return due.sort((a, b) => of(a, 'notAfterMs') - of(b, 'notAfterMs') || of(a, 'failures') - of(b, 'failures'))
 }
 
-/** Certificates without a route that have ended. Until then a service that comes back finds its own again. */
-export function endedCertificates(view: Objects, routes: ServiceRoutes, nowMs: number): readonly Secret[] {
+/** Valid certificates in use whose renewal window must be asked for now. */
+export function dueInfos(view: Objects, routes: ServiceRoutes, directory: string, nowMs: number): readonly Secret[] {
+  const due = view.list('secret').filter(({ certificate: status }) => {
+    if (status === undefined || status.failures > 0 || isOfAnother(status, directory)) return false
+    return nowMs >= (status.nextInfoMs ?? 0) && nowMs < renewalTimeMs(status)
+  })
+  if (due.length === 0) return []
+  const wanted = wantedHosts(view, routes, nowMs)
+  return due.filter(({ certificate }) => wanted.has(certificate?.host ?? ''))
+}
+
+/**
+ * Certificates to remove. One without a route stays until it ends, so that a service that comes back finds it. One
+ * under an issued wildcard goes when it is due, since proxies would prefer it to the wildcard even after its end.
+ * @param directory of the authority; a wildcard of another one goes when no route renews it
+ */
+export function endedCertificates(
+  view: Objects,
+  routes: ServiceRoutes,
+  nowMs: number,
+  directory?: string,
+): readonly Secret[] {
+  const known = secretsByHost(view)
+  const isStale = (status: HttpCertificate): boolean => directory !== undefined && isOfAnother(status, directory)
+  const isReplaced = (status: HttpCertificate): boolean =>
+    isWildcard(status.host)
+      ? isStale(status)
+      : coversNames(known.get(wildcardOver(status.host))?.certificate, nowMs) &&
+        (isStale(status) || nowMs >= renewalTimeMs(status))
   const ended = view
     .list('secret')
-    .filter(({ certificate }) => certificate !== undefined && nowMs >= lastUseMs(certificate))
+    .filter(({ certificate: status }) => status !== undefined && (nowMs >= lastUseMs(status) || isReplaced(status)))
   if (ended.length === 0) return []
-  const wanted = wantedHosts(view, routes)
+  const wanted = wantedHosts(view, routes, nowMs)
   return ended.filter(({ certificate }) => !wanted.has(certificate?.host ?? ''))
+}
+
+/** Status after a failed order. Authorities count failures, so the pauses grow. */
+export function afterFailure(
+  host: string,
+  before: HttpCertificate | undefined,
+  failure: OrderFailure,
+): HttpCertificate {
+  const { directory, error, nowMs, retryAfterMs, settings } = failure
+  const isFirst = before === undefined || isOfAnother(before, directory) || hasNewSettings(before, settings)
+  const failures = isFirst ? 1 : before.failures + 1
+  const askedMs = retryAfterMs === undefined ? retryTimeOf(error) : nowMs + retryAfterMs
+  const limitedUntilMs = askedMs === undefined ? undefined : Math.min(askedMs, nowMs + RETRY_AFTER_MAX_MS)
+  const cause = limitedUntilMs === undefined ? failure.cause : 'limit'
+  return {
+    host,
+    notBeforeMs: before?.notBeforeMs ?? 0,
+    notAfterMs: before?.notAfterMs ?? 0,
+    nextTryMs: Math.max(nowMs + pauseAfter(failures), limitedUntilMs ?? 0),
+    failures,
+    error: error.slice(0, ERROR_LENGTH_MAX),
+    directory,
+    ...(cause === undefined ? {} : { cause }),
+    ...(settings === undefined ? {} : { settings }),
+    ...(limitedUntilMs === undefined ? {} : { limitedUntilMs }),
+  }
+}
+
+/** Status after a request for the renewal window. Without a window, the last one stays in force. */
+export function afterInfo(status: HttpCertificate, info: Partial<RenewalInfo>, nowMs: number): HttpCertificate {
+  const { startMs, endMs, retryAfterMs = INFO_PAUSE.defaultMs } = info
+  const nextInfoMs = nowMs + Math.min(Math.max(retryAfterMs, INFO_PAUSE.minMs), INFO_PAUSE.maxMs)
+  if (startMs === undefined || endMs === undefined) return { ...status, nextInfoMs }
+  // The same place for the same window: a new draw at each request would favour its start.
+  const place = fractionOf(`${status.notAfterMs} ${status.host}`)
+  return { ...status, nextInfoMs, renewAtMs: Math.round(startMs + (endMs - startMs) * place) }
+}
+
+function routedHosts(view: Objects, routes: ServiceRoutes): ReadonlySet<string> {
+  const hosts = new Set<string>()
+  for (const service of view.list('service'))
+    for (const { host, tls } of routes.served(service, view.cluster())) if (tls === 'auto') hosts.add(host)
+  return hosts
+}
+
+function secretsByHost(view: Objects): ReadonlyMap<string, Secret> {
+  const known = new Map<string, Secret>()
+  for (const secret of view.list('secret'))
+    if (secret.certificate !== undefined) known.set(secret.certificate.host, secret)
+  return known
 }
 
 /** The pause after a failure outlasts the route, or removing and creating a service would end it. */
@@ -72,50 +182,14 @@ function lastUseMs({ notAfterMs, nextTryMs }: HttpCertificate): number {
   return Math.max(notAfterMs, nextTryMs)
 }
 
-function isDue(certificate: HttpCertificate, directory: string, nowMs: number): boolean {
-  const { host, notBeforeMs, notAfterMs, nextTryMs, failures } = certificate
-  if (isOfAnother(certificate, directory)) return true
-  if (failures > 0) return nowMs >= nextTryMs
-  const age = (nowMs - notBeforeMs) / (notAfterMs - notBeforeMs)
-  return age >= RENEW_AFTER && age >= RENEW_AFTER + SPREAD * fraction(host)
+function isDue(status: HttpCertificate, directory: string, nowMs: number, settings: string | undefined): boolean {
+  if (isOfAnother(status, directory)) return true
+  if (status.failures === 0) return nowMs >= renewalTimeMs(status)
+  return nowMs >= status.nextTryMs || (status.cause !== 'limit' && hasNewSettings(status, settings))
 }
 
-function isOfAnother(certificate: HttpCertificate, directory: string): boolean {
-  return (certificate.directory ?? directory) !== directory
-}
-
-/** Whether the authority takes no order of the account before the next try, whatever the host. */
-function isAccountPaused(certificate: HttpCertificate, directory: string, nowMs: number): boolean {
-  if (nowMs >= certificate.nextTryMs || isOfAnother(certificate, directory)) return false
-  const { error } = certificate
-  return /too many new orders/i.test(error) && nowMs < (retryTimeOf(error) ?? 0)
-}
-
-/** A number from 0 to 1 that differs between hosts and is the same on every manager. */
-function fraction(text: string): number {
-  let sum = 0
-  for (const character of text) sum = (sum * 31 + (character.codePointAt(0) ?? 0)) % 1_000_003
-  return sum / 1_000_003
-}
-
-/** Status after a failed order. Authorities count failures, so the pauses grow. */
-export function afterFailure(
-  host: string,
-  before: HttpCertificate | undefined,
-  failure: { readonly directory: string; readonly error: string; readonly nowMs: number },
-): HttpCertificate {
-  const { directory, error, nowMs } = failure
-  const isFirst = before === undefined || isOfAnother(before, directory)
-  const failures = isFirst ? 1 : before.failures + 1
-  return {
-    host,
-    notBeforeMs: before?.notBeforeMs ?? 0,
-    notAfterMs: before?.notAfterMs ?? 0,
-    nextTryMs: Math.max(nowMs + pauseAfter(failures), retryTimeOf(error) ?? 0),
-    failures,
-    error,
-    directory,
-  }
+function hasNewSettings(status: HttpCertificate, settings: string | undefined): boolean {
+  return status.settings !== undefined && settings !== undefined && status.settings !== settings
 }
 
 function pauseAfter(failures: number): number {
@@ -123,10 +197,4 @@ function pauseAfter(failures: number): number {
   if (first !== undefined) return first
   if (failures > FAILURES_OF_A_WEEK) return LATE_PAUSE_MS
   return delayAfter(failures - FIRST_PAUSES_MS.length, { baseMs: NEXT_PAUSE_MS, maxMs: PAUSE_MAX_MS })
-}
-
-/** Let's Encrypt names the time in its message: "retry after 2026-12-24 20:00:00 UTC". */
-function retryTimeOf(error: string): number | undefined {
-  const [, day, time] = /retry after (\d{4}-\d\d-\d\d)[ T](\d\d:\d\d:\d\d)/i.exec(error) ?? []
-  return day === undefined ? undefined : Date.parse(`${day}T${time}Z`)
 }

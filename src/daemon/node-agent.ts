@@ -19,6 +19,7 @@ import type { Random } from '../base/random.ts'
 import type { RpcClient } from '../base/rpc.ts'
 import type { KvStore } from '../base/storage.ts'
 import type { Kernel } from '../../agent/kernel/kernel.ts'
+import { ChallengeServer } from '../../agent/network/dns/challenge-server.ts'
 import { toHost } from '../../agent/kernel/id-mapping.ts'
 import { FULL_VERSION } from '../base/version.ts'
 import { MemoryFiles } from '../platform/files/memory-files.ts'
@@ -26,6 +27,7 @@ import type { DaemonConfig } from './config/daemon-config.ts'
 import type { NodeAgent, NodeAgentOptions } from '../node/swarm-node-parts.ts'
 import type { AuditLog } from './access/audit-log.ts'
 import type { SelfCheck } from './doctor/self-check.ts'
+import { withDnsChallenges } from './http-ingress/dns-challenges.ts'
 import { ingressPlaces } from './http-ingress/ingress-places.ts'
 import { nodeIngressRoutes } from './http-ingress/node-routes.ts'
 import type { OwnIngress } from './http-ingress/own-ingress.ts'
@@ -74,6 +76,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
     ownerOnHost: owner => (engine.idMapping === undefined ? owner : toHost(engine.idMapping, owner)),
   })
   const proxy = createHttpIngress(config().execRoot, parts)
+  const challenges = new ChallengeServer({ clock })
   const { nodeId } = options.state
   const holders = { nodeId, dialer: options.dialer, blobs: parts.imageBlobs, random, logger }
   const puller: PushedImagePuller = new PushedImagePuller({
@@ -93,7 +96,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
   const executor = new EngineExecutor({
     wrapController: (task, controller) => csi.wrapController(task, controller),
     engine,
-    proxy: parts.ingress.observe(proxy),
+    proxy: withDnsChallenges(parts.ingress.observe(proxy), challenges),
     attachments,
     volumes,
     clock,
@@ -106,7 +109,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
           ...options,
           encryption: engine.networks.encryption?.(),
           httpProblem: proxy.problem,
-          httpFaults: proxy.faults,
+          httpFaults: [...proxy.faults, ...challenges.faults],
           diskProblem: parts.diskProblem() ?? agent.storeProblem,
         }),
       ),
@@ -190,6 +193,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
       await api[Symbol.asyncDispose]()
       await executor[Symbol.asyncDispose]()
       await proxy[Symbol.asyncDispose]()
+      challenges[Symbol.dispose]()
     },
   }
 }

@@ -123,7 +123,7 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
   [/^commander$/, ['src/daemon']],
   [/^yaml$/, ['src/compose', 'agent/engine/runtime']],
   [/^string-width$/, ['src/cli/output']],
-  [/^@peculiar\/(asn1-schema|asn1-x509|asn1-csr|utils\/pem)$/, ['src/ca']],
+  [/^@peculiar\/(asn1-schema|asn1-x509|asn1-csr|utils\/pem)$/, ['src/ca', 'src/platform/acme']],
   [/^dns-packet$/, ['agent/network']],
   [/^tar-stream$/, ['src/system']],
   [/^undici$/, ['agent/engine/registry']],

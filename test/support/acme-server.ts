@@ -16,6 +16,10 @@ export interface AcmeServerOptions {
   readonly validityS?: number
   /** Names for which it issues none. */
   readonly refused?: readonly string[]
+  /** Address and port of the resolver that it validates with; absent: its own. */
+  readonly resolver?: string
+  /** Keys of external account binding by their ids. Present: it requires one. */
+  readonly bindings?: Readonly<Record<string, string>>
 }
 
 /**
@@ -50,7 +54,7 @@ export class AcmeServer implements AsyncDisposable {
 
   /** @param host number of the host that all names lead to */
   async start(lab: Lab, host: number): Promise<void> {
-    const { validityS, refused = [] } = this.#options
+    const { validityS, refused = [], resolver, bindings } = this.#options
     const pebble = {
       listenAddress: `0.0.0.0:${PORT}`,
       managementListenAddress: `0.0.0.0:${MANAGEMENT_PORT}`,
@@ -59,13 +63,14 @@ export class AcmeServer implements AsyncDisposable {
       httpPort: 80,
       tlsPort: 443,
       domainBlocklist: refused,
+      ...(bindings === undefined ? {} : { externalAccountBindingRequired: true, externalAccountMACKeys: bindings }),
       ...(validityS === undefined ? {} : { certificateValidityPeriod: validityS }),
     }
     writeFileSync(this.#path('config.json'), JSON.stringify({ pebble }))
     const off = ['-http01', '', '-https01', '', '-tlsalpn01', '']
     const names = ['-defaultIPv4', `10.99.0.${host}`, '-defaultIPv6', '', '-dns01', `:${DNS_PORT}`]
-    this.#spawn(lab, 'pebble-challtestsrv', ...names, ...off, '-management', '')
-    this.#spawn(lab, 'pebble', '-config', this.#path('config.json'), '-dnsserver', `127.0.0.1:${DNS_PORT}`)
+    if (resolver === undefined) this.#spawn(lab, 'pebble-challtestsrv', ...names, ...off, '-management', '')
+    this.#spawn(lab, 'pebble', '-config', this.#path('config.json'), '-dnsserver', resolver ?? `127.0.0.1:${DNS_PORT}`)
     await eventually('the root certificate of the authority', START_LIMIT_MS, async () => {
       const root = await lab.lab('client', 'curl', '-sfk', `https://${ADDRESS}:${MANAGEMENT_PORT}/roots/0`)
       if (root.status !== 0) return undefined
@@ -105,7 +110,7 @@ export class AcmeServer implements AsyncDisposable {
       spawn('ip', ['netns', 'exec', `${lab.name}-lan`, program, ...args], {
         stdio: ['ignore', log, log],
         // By default it waits before each challenge and refuses some requests, to train clients.
-        env: { ...process.env, PEBBLE_VA_NOSLEEP: '1', PEBBLE_WFE_NONCEREJECT: '0' },
+        env: { ...process.env, PEBBLE_VA_NOSLEEP: '1', PEBBLE_WFE_NONCEREJECT: '0', PEBBLE_AUTHZREUSE: '0' },
       }),
     )
     closeSync(log)

@@ -5601,6 +5601,36 @@ export const SCHEMA = {
          "oneof": [
           "challenge"
          ]
+        },
+        "_cause": {
+         "oneof": [
+          "cause"
+         ]
+        },
+        "_settings": {
+         "oneof": [
+          "settings"
+         ]
+        },
+        "_limitedUntilMs": {
+         "oneof": [
+          "limitedUntilMs"
+         ]
+        },
+        "_renewAtMs": {
+         "oneof": [
+          "renewAtMs"
+         ]
+        },
+        "_nextInfoMs": {
+         "oneof": [
+          "nextInfoMs"
+         ]
+        },
+        "_dnsChallenge": {
+         "oneof": [
+          "dnsChallenge"
+         ]
         }
        },
        "fields": {
@@ -5638,6 +5668,48 @@ export const SCHEMA = {
         "challenge": {
          "type": "string",
          "id": 8,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "cause": {
+         "type": "string",
+         "id": 9,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "settings": {
+         "type": "string",
+         "id": 10,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "limitedUntilMs": {
+         "type": "int64",
+         "id": 11,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "renewAtMs": {
+         "type": "int64",
+         "id": 12,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "nextInfoMs": {
+         "type": "int64",
+         "id": 13,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "dnsChallenge": {
+         "type": "string",
+         "id": 14,
          "options": {
           "proto3_optional": true
          }

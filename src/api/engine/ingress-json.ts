@@ -41,6 +41,7 @@ export type IngressState =
   | 'no certificate'
   | 'ordering'
   | 'refused'
+  | 'limited'
   | 'expired'
 
 export interface IngressCertificate {
@@ -48,10 +49,14 @@ export interface IngressCertificate {
   /** Absent: none was issued yet. */
   readonly NotBefore?: string
   readonly NotAfter?: string
+  /** When its renewal is due; absent while orders fail. */
+  readonly RenewAt?: string
   /** Orders that failed since the last certificate, the authority's last message, and the time of the next order. */
   readonly Failures: number
   readonly Error: string
   readonly NextTry?: string
+  /** Kind of the last failure, such as `limit`; absent: the validation failed, or unknown. */
+  readonly Cause?: string
 }
 
 export interface IngressNode {

@@ -409,6 +409,18 @@ export interface HttpCertificate {
   readonly directory?: string
   /** during an order by TLS-ALPN-01: the validation certificate with its key, in PEM */
   readonly challenge?: string
+  /** of the last failure: a RefusalCause; absent: the validation, or unknown */
+  readonly cause?: string
+  /** with which the last order failed; others end the pause */
+  readonly settings?: string
+  /** the authority's Retry-After for the last order */
+  readonly limitedUntilMs?: number
+  /** chosen within the window that the authority suggests (ARI) */
+  readonly renewAtMs?: number
+  /** when to ask for that window again */
+  readonly nextInfoMs?: number
+  /** value of the TXT record that the ingress nodes serve for DNS-01 */
+  readonly dnsChallenge?: string
 }
 
 export interface Config {

@@ -1,12 +1,15 @@
 import {
   ACME_CHALLENGE,
   ACME_DIRECTORY,
+  ACME_DNS_PROVIDER,
+  ACME_DNS_RESOLVERS,
+  ACME_DNS_SECRET,
+  ACME_EAB_KID,
+  ACME_EAB_SECRET,
   ACME_EMAIL,
-  HTTP_INGRESS,
-  HTTP_NODES,
-  PROXY_PROTOCOL,
-  TRUSTED_PROXIES,
-} from '../../api/swarm/http/ingress-settings.ts'
+  ACME_PROFILE,
+} from '../../api/swarm/http/acme-settings.ts'
+import { HTTP_INGRESS, HTTP_NODES, PROXY_PROTOCOL, TRUSTED_PROXIES } from '../../api/swarm/http/ingress-settings.ts'
 import { LIMIT_LABELS } from '../../api/swarm/http/proxy-limits.ts'
 import { text, toggle, type FlagValues } from '../command/flag.ts'
 import { badUsage } from '../command/parse.ts'
@@ -27,8 +30,21 @@ export const HTTP_FLAGS = {
       'its terms of service. Turns on the HTTP ingress',
     { value: 'url' },
   ),
-  'acme-email': text('Contact e-mail address for the certificate authority', { value: 'address' }),
-  'acme-challenge': text('ACME challenge: http-01 (port 80, the default) or tls-alpn-01 (port 443)', { value: 'type' }),
+  'acme-email': text('Contact e-mail address, if the certificate authority requires one', { value: 'address' }),
+  'acme-challenge': text(
+    'ACME challenge: http-01 (port 80, the default), tls-alpn-01 (port 443) or dns-01. Wildcards always use dns-01',
+    { value: 'type' },
+  ),
+  'acme-profile': text('Certificate profile of the authority, such as shortlived', { value: 'name' }),
+  'acme-eab-kid': text('Key id for external account binding', { value: 'id' }),
+  'acme-eab-secret': text('Secret with the HMAC key for external account binding', { value: 'name' }),
+  'acme-dns-provider': text('DNS provider of lego that sets the records of dns-01; "": the ingress nodes serve them', {
+    value: 'code',
+  }),
+  'acme-dns-secret': text("Secret with the DNS provider's credentials, as lines of NAME=VALUE", { value: 'name' }),
+  'acme-dns-resolvers': text('Name servers that lego asks instead of those of the host, separated by commas', {
+    value: 'addresses',
+  }),
   'http-nodes': text('Serve the HTTP ingress only on nodes with this label, NAME or NAME=VALUE; "" for all nodes', {
     value: 'label',
   }),
@@ -56,6 +72,12 @@ export const HTTP_FLAGS = {
 const PLAIN_LABELS = [
   ['acme-email', ACME_EMAIL],
   ['acme-challenge', ACME_CHALLENGE],
+  ['acme-profile', ACME_PROFILE],
+  ['acme-eab-kid', ACME_EAB_KID],
+  ['acme-eab-secret', ACME_EAB_SECRET],
+  ['acme-dns-provider', ACME_DNS_PROVIDER],
+  ['acme-dns-secret', ACME_DNS_SECRET],
+  ['acme-dns-resolvers', ACME_DNS_RESOLVERS],
   ['http-nodes', HTTP_NODES],
   ['http-trusted-proxies', TRUSTED_PROXIES],
   ['http-proxy-protocol', PROXY_PROTOCOL],

@@ -1,6 +1,7 @@
 import type { IngressState } from '../../api/engine/ingress-json.ts'
 import type { HttpRoute } from '../../api/swarm/http/http-route.ts'
 import type { HttpCertificate } from '../../api/swarm/objects.ts'
+import { certificateFault } from './certificate-faults.ts'
 import { timeText } from './json-value.ts'
 
 /** Users' own certificates are theirs to renew. */
@@ -63,39 +64,5 @@ function ownCertificateFault(host: string, secret: string, { own, nowMs }: Route
     isHint: leftMs > 0,
     message: `the certificate in the secret ${secret} ${leftMs > 0 ? 'ends' : 'ended'} at ${timeText(notAfterMs)}`,
     remedy: `shoal secret update ${secret} FILE, with a new one`,
-  }
-}
-
-function certificateFault(
-  host: string,
-  { authority, challengePort, certificates, nowMs }: RouteState,
-): RouteFault | undefined {
-  const certificate = certificates.get(host)
-  const { notAfterMs = 0, failures = 0, error = '', nextTryMs = 0 } = certificate ?? {}
-  const isValid = notAfterMs > nowMs
-  if (failures > 0)
-    return {
-      state: 'refused',
-      isHint: isValid,
-      message:
-        `the authority refused a certificate for ${host}: ${error}; next try at ${timeText(nextTryMs)}` +
-        (isValid ? `, the present one ends at ${timeText(notAfterMs)}` : ''),
-      remedy:
-        `let ${host} and its port ${challengePort} lead from the internet to the nodes` +
-        (notAfterMs === 0 ? `; to try again at once: shoal secret rm certificate.${host}` : ''),
-    }
-  if (isValid) return undefined
-  if (authority === '')
-    return {
-      state: 'no certificate',
-      message: `${host} has no certificate, and the cluster no authority to order one from`,
-      remedy:
-        'set one with "shoal swarm update --acme-directory letsencrypt", or give the service the label ' +
-        'shoal.http.tls=off or shoal.http.tls=secret:NAME',
-    }
-  return {
-    state: notAfterMs === 0 ? 'ordering' : 'expired',
-    message: `the certificate of ${host} ${notAfterMs === 0 ? 'is being ordered' : 'has expired'}`,
-    remedy: 'wait some seconds, and look again',
   }
 }

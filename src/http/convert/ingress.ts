@@ -1,10 +1,4 @@
-import type {
-  HttpIngress,
-  IngressCertificate,
-  IngressNode,
-  IngressProblem,
-  IngressRoute,
-} from '../../api/engine/ingress-json.ts'
+import type { HttpIngress, IngressNode, IngressProblem, IngressRoute } from '../../api/engine/ingress-json.ts'
 import type { ServiceStatus } from '../../api/swarm/control.ts'
 import type { HttpRoute } from '../../api/swarm/http/http-route.ts'
 import {
@@ -19,9 +13,9 @@ import { isRouted, readHttpRoutes } from '../../api/swarm/http/read-http-routes.
 import { middlewareNames } from '../../api/swarm/http/route-parts.ts'
 import { findRouteConflict, type RoutedService } from '../../api/swarm/http/route-conflicts.ts'
 import { orReason } from '../../api/swarm/label-values.ts'
-import type { Cluster, HttpCertificate, Node, Secret, Service } from '../../api/swarm/objects.ts'
+import type { Cluster, Node, Secret, Service } from '../../api/swarm/objects.ts'
+import { certificateToJson } from './certificate-faults.ts'
 import { routeFault, type RouteFault, type RouteState } from './ingress-faults.ts'
-import { timeText } from './json-value.ts'
 
 /** What the managers know of the HTTP ingress, at one moment. */
 export interface IngressObjects {
@@ -156,17 +150,6 @@ function routeToJson(
     Redirect: redirect,
     // Names alone: their values may be hashes of passwords.
     Middlewares: middlewareNames({ middlewares }),
-  }
-}
-
-function certificateToJson(certificate: HttpCertificate): IngressCertificate {
-  const { host, notBeforeMs, notAfterMs, failures, error, nextTryMs } = certificate
-  return {
-    Host: host,
-    ...(notAfterMs === 0 ? {} : { NotBefore: timeText(notBeforeMs), NotAfter: timeText(notAfterMs) }),
-    Failures: failures,
-    Error: error,
-    ...(nextTryMs === 0 ? {} : { NextTry: timeText(nextTryMs) }),
   }
 }
 

@@ -1,26 +1,42 @@
-import { Agent } from 'node:https'
 import type * as Acme from 'acme-client'
-import type {
-  AcmeAccount,
-  CertificateAuthority,
-  CertificateOrder,
-  IssuedCertificate,
+import {
+  CertificateRefusal,
+  type AcmeAccount,
+  type CertificateAuthority,
+  type CertificateOrder,
+  type IssuedCertificate,
+  type RenewalInfo,
 } from '../../base/certificate-authority.ts'
-import { messageOf, ShoalError } from '../../base/errors.ts'
+import type { Clock } from '../../base/clock.ts'
+import { messageOf } from '../../base/errors.ts'
 import { sha256 } from '../../system/sha256.ts'
+import { SystemClock } from '../clock/system-clock.ts'
+import { loadAcmeLibrary, type AcmeLibrary } from './acme-library.ts'
+import { runOrder } from './acme-order.ts'
+import { orderByLego } from './lego.ts'
+import { certificateIdOf, fetchRenewalInfo } from './renewal-info.ts'
 
-const REQUEST_TIMEOUT_MS = 30_000
-/** Pauses between questions whether a challenge was checked: some two minutes in all. */
-const POLLING = { backoffAttempts: 16, backoffMin: 500, backoffMax: 10_000 }
+/** X.509 has no longer common names. */
+const COMMON_NAME_MAX = 64
 
-/** Orders certificates by ACME (RFC 8555) with HTTP-01 or TLS-ALPN-01 (RFC 8737) challenges. */
+/** The parts of a directory (RFC 8555, 7.1.1) that the library does not read. */
+interface Directory {
+  readonly renewalInfo?: string
+  readonly meta?: { readonly profiles?: object }
+}
+
+/** Orders certificates by ACME (RFC 8555) with HTTP-01, TLS-ALPN-01 (RFC 8737) or DNS-01 challenges. */
 export class AcmeAuthority implements CertificateAuthority {
   readonly #roots: () => Promise<string>
-  #client: Promise<typeof Acme> | undefined
+  readonly #clock: Clock
+  #library: Promise<AcmeLibrary> | undefined
+  /** Orders that start together share it, because a binding may be valid for one registration only. */
+  #opening: { readonly account: string; readonly client: Promise<Acme.Client> } | undefined
 
   /** @param roots certificates that this machine trusts, in PEM: a company's authority may be among them */
-  constructor(roots: () => Promise<string>) {
+  constructor(roots: () => Promise<string>, clock: Clock = new SystemClock()) {
     this.#roots = roots
+    this.#clock = clock
   }
 
   async createKey(): Promise<{ readonly keyPem: string; readonly thumbprint: string }> {
@@ -32,71 +48,94 @@ export class AcmeAuthority implements CertificateAuthority {
     return { keyPem: key.toString(), thumbprint }
   }
 
-  async order(
-    account: AcmeAccount,
-    { host, presentTlsAlpn }: CertificateOrder,
-    signal: AbortSignal,
-  ): Promise<IssuedCertificate> {
-    const { Client, crypto } = await this.#load()
-    const client = new Client({ directoryUrl: account.directory, accountKey: account.keyPem, ...POLLING })
+  async order(account: AcmeAccount, order: CertificateOrder, signal: AbortSignal): Promise<IssuedCertificate> {
+    const { crypto } = await this.#load()
+    const { host } = order
+    const [key, request] = await crypto.createCsr(
+      { ...(host.length > COMMON_NAME_MAX ? {} : { commonName: host }), altNames: [host] },
+      await crypto.createPrivateEcdsaKey('P-256'),
+    )
     try {
-      await openAccount(client, account.email)
-      const order = await client.createOrder({ identifiers: [{ type: 'dns', value: host }] })
-      for (const authorization of await client.getAuthorizations(order)) {
-        signal.throwIfAborted()
-        if (authorization.status === 'valid') continue
-        const wanted: string = presentTlsAlpn === undefined ? 'http-01' : 'tls-alpn-01'
-        const challenge = authorization.challenges.find(({ type }) => type === wanted)
-        if (challenge === undefined) throw new Error(`the authority offers no ${wanted} challenge`)
-        if (presentTlsAlpn !== undefined) {
-          const [key, certificate] = await crypto.createAlpnCertificate(
-            authorization,
-            await client.getChallengeKeyAuthorization(challenge),
-            await crypto.createPrivateEcdsaKey('P-256'),
-          )
-          await presentTlsAlpn(`${certificate.toString().trim()}\n${key.toString()}`)
-        }
-        await client.completeChallenge(challenge)
-        await client.waitForValidStatus(challenge)
-      }
-      const [key, request] = await crypto.createCsr(
-        { commonName: host, altNames: [host] },
-        await crypto.createPrivateEcdsaKey('P-256'),
-      )
-      const chain = await client.getCertificate(await client.finalizeOrder(order, request))
+      const chain = await this.#chain(account, order, request, signal)
       const { notBefore, notAfter } = crypto.readCertificateInfo(chain)
       return {
         pem: `${chain.trim()}\n${key.toString()}`,
         notBeforeMs: notBefore.getTime(),
         notAfterMs: notAfter.getTime(),
       }
-    } catch (cause) {
+    } catch (error) {
       signal.throwIfAborted()
-      throw new ShoalError('unavailable', 'certificate-refused', messageOf(cause), { cause })
+      throw error instanceof CertificateRefusal ? error : new CertificateRefusal(messageOf(error), 'unreachable')
+    }
+  }
+
+  async renewalInfo(directory: string, pem: string, signal: AbortSignal): Promise<RenewalInfo | undefined> {
+    const { renewalInfo: url } = await this.#directory(directory, signal)
+    const id = certificateIdOf(pem)
+    if (url === undefined || id === undefined) return undefined
+    return fetchRenewalInfo(await this.#load(), url, id, { nowMs: this.#clock.nowMs(), signal })
+  }
+
+  async #chain(account: AcmeAccount, order: CertificateOrder, request: Buffer, signal: AbortSignal): Promise<string> {
+    const { profile, replaces, dnsProvider: provider } = order
+    const { renewalInfo, meta } = await this.#directory(account.directory, signal)
+    // An authority without profiles would ignore the field.
+    const profiles = Object.keys(meta?.profiles ?? {})
+    if (profile !== undefined && !profiles.includes(profile))
+      throw new CertificateRefusal(`it has no profile ${profile}; it has ${profiles.join(', ') || 'none'}`, 'profile')
+    const client = await this.#open(account)
+    if (provider !== undefined) {
+      const roots = await this.#roots()
+      return orderByLego({ account, accountUrl: client.getAccountUrl(), provider, profile, request, roots }, signal)
+    }
+    const replacesId = renewalInfo === undefined || replaces === undefined ? undefined : certificateIdOf(replaces)
+    return runOrder({ library: await this.#load(), client, clock: this.#clock, signal }, order, request, replacesId)
+  }
+
+  async #directory(url: string, signal: AbortSignal): Promise<Directory> {
+    const { axios } = await this.#load()
+    return (await axios.get<Directory | null>(url, { signal, validateStatus: null })).data ?? {}
+  }
+
+  async #open(account: AcmeAccount): Promise<Acme.Client> {
+    const library = await this.#load()
+    const key = JSON.stringify(account)
+    if (this.#opening?.account !== key) this.#opening = { account: key, client: openAccount(library, account) }
+    try {
+      return await this.#opening.client
+    } finally {
+      this.#opening = undefined
     }
   }
 
   /** Loaded with the first order: most managers never make one. */
-  #load(): Promise<typeof Acme> {
-    return (this.#client ??= import('acme-client').then(async module => {
-      const client = module.default as unknown as typeof Acme
-      client.axios.defaults.httpsAgent = new Agent({ ca: await this.#roots() })
-      client.axios.defaults.timeout = REQUEST_TIMEOUT_MS
-      return client
-    }))
+  #load(): Promise<AcmeLibrary> {
+    return (this.#library ??= this.#roots().then(roots => loadAcmeLibrary(roots, this.#clock)))
   }
 }
 
 /** Creates or finds the account. The library updates one that exists, which authorities refuse if nothing changes. */
-async function openAccount(client: Acme.Client, email: string): Promise<void> {
+async function openAccount(
+  { Client }: AcmeLibrary,
+  { directory, email, keyPem, binding }: AcmeAccount,
+): Promise<Acme.Client> {
+  const client = new Client({
+    directoryUrl: directory,
+    accountKey: keyPem,
+    ...(binding === undefined ? {} : { externalAccountBinding: binding }),
+  })
   try {
     await client.createAccount({
       termsOfServiceAgreed: true,
       ...(email === '' ? {} : { contact: [`mailto:${email}`] }),
     })
   } catch (error) {
-    if (!hasAccount(client)) throw error
+    if (hasAccount(client)) return client
+    // A wrong binding has no problem type of its own.
+    const isBinding = binding !== undefined && error instanceof CertificateRefusal && error.reason === undefined
+    throw isBinding ? new CertificateRefusal(error.message, 'binding') : error
   }
+  return client
 }
 
 function hasAccount(client: Acme.Client): boolean {

@@ -134,7 +134,10 @@ test('a refused certificate is told with the message of the authority', async ()
 })
 
 test('a certificate is issued by TLS-ALPN-01 while port 80 is closed', async () => {
-  assert.match((await shoal('swarm', 'update', '--acme-challenge', 'dns-01')).stderr, /is not http-01 or tls-alpn-01/)
+  assert.match(
+    (await shoal('swarm', 'update', '--acme-challenge', 'dns')).stderr,
+    /is not http-01, tls-alpn-01 or dns-01/,
+  )
   const set = await shoal('swarm', 'update', '--acme-challenge', 'tls-alpn-01')
   assert.equal(set.status, 0, set.stderr)
   const closed = 'add table inet closed; add chain inet closed out { type filter hook output priority 0; };'

@@ -2,17 +2,14 @@ import type { HttpIngress } from '../dispatcher.ts'
 import { orReason, type Labels } from '../label-values.ts'
 import type { Cluster, Node } from '../objects.ts'
 import type { ServiceSpec } from '../specs.ts'
+import { ACME_CHALLENGE, ACME_LABELS, validateAcmeLabels } from './acme-settings.ts'
 import { badValue, listOf, readAddresses } from './http-values.ts'
 import { LIMIT_LABELS, readLimits } from './proxy-limits.ts'
 
+export { ACME_CHALLENGE, ACME_DIRECTORY } from './acme-settings.ts'
+
 /** Cluster labels of the HTTP ingress, set by `shoal swarm update`. */
 export const HTTP_INGRESS = 'shoal.http.ingress'
-/** URL of the directory of the ACME certificate authority, and the address that it writes to. */
-export const ACME_DIRECTORY = 'shoal.http.acme-directory'
-export const ACME_EMAIL = 'shoal.http.acme-email'
-/** One of ACME_CHALLENGES; absent: the first. */
-export const ACME_CHALLENGE = 'shoal.http.acme-challenge'
-export const ACME_CHALLENGES = ['http-01', 'tls-alpn-01'] as const
 /** `NAME` or `NAME=VALUE`: only nodes with this label serve the ingress and get its keys. Absent: all nodes. */
 export const HTTP_NODES = 'shoal.http.nodes'
 /** Addresses and subnets of load balancers that name the client in X-Forwarded-For, or by the PROXY protocol. */
@@ -20,7 +17,7 @@ export const TRUSTED_PROXIES = 'shoal.http.trusted-proxies'
 export const PROXY_PROTOCOL = 'shoal.http.proxy-protocol'
 
 export const CLUSTER_LABELS: readonly string[] = [
-  ...[HTTP_INGRESS, ACME_DIRECTORY, ACME_EMAIL, ACME_CHALLENGE],
+  ...[HTTP_INGRESS, ...ACME_LABELS],
   ...[HTTP_NODES, TRUSTED_PROXIES, PROXY_PROTOCOL],
   ...Object.values(LIMIT_LABELS),
 ]
@@ -57,11 +54,10 @@ export function proxySettings(cluster: Cluster | undefined): HttpIngress {
 /** An empty label is an absent one. @throws ShoalError `invalid-spec` */
 export function validateIngressLabels(labels: Labels = {}): void {
   readLimits(labels)
+  validateAcmeLabels(labels)
   for (const [name, value] of Object.entries(labels)) {
     if (value === '') continue
     if (name === TRUSTED_PROXIES || name === PROXY_PROTOCOL) readAddresses({ name, value })
-    if (name === ACME_CHALLENGE && !ACME_CHALLENGES.some(known => known === value))
-      throw badValue({ name, value }, ACME_CHALLENGES.join(' or '))
     if (name === HTTP_NODES && !/^[^\s=!]+(?:=(?!=).*)?$/.test(value))
       throw badValue({ name, value }, 'a node label such as edge or zone=dmz')
   }

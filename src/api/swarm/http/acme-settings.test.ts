@@ -1,0 +1,39 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { validateAcmeLabels } from './acme-settings.ts'
+import { readDnsCredentials } from './dns-providers.ts'
+
+function validate(settings: Readonly<Record<string, string>>): void {
+  validateAcmeLabels(
+    Object.fromEntries(Object.entries(settings).map(([name, value]) => [`shoal.http.acme-${name}`, value])),
+  )
+}
+
+test('settings that could have no effect are refused', () => {
+  const provider = { 'dns-provider': 'hetzner', 'dns-secret': 'dns' }
+  validate({ ...provider, 'dns-resolvers': '192.0.2.1, 192.0.2.2:5353,2001:db8::1,[2001:db8::1]:53', 'eab-kid': '' })
+  assert.throws(() => validate({ 'eab-kid': 'id' }), /needs --acme-eab-secret/)
+  assert.throws(() => validate({ 'dns-provider': 'hetzner' }), /needs --acme-dns-secret/)
+  assert.throws(() => validate({ ...provider, 'dns-resolvers': '--help' }), /a list of addresses/)
+  for (const name of ['exec', 'manual', 'constructor'])
+    assert.throws(() => validate({ ...provider, 'dns-provider': name }), /supported providers/)
+})
+
+test('credentials have only the variables of their provider, and errors quote none of them', () => {
+  assert.deepEqual(readDnsCredentials('hetzner', '# the token\r\nHETZNER_API_KEY="a=b"\r\n\nHETZNER_TTL=60\n'), {
+    HETZNER_API_KEY: 'a=b',
+    HETZNER_TTL: '60',
+  })
+  for (const line of [
+    'LD_PRELOAD=token',
+    'EXEC_PATH=token',
+    'HETZNER_API_KEY_FILE=token',
+    'OVH_ENDPOINT=token',
+    'token',
+  ]) {
+    const refusal = readDnsCredentials('hetzner', `HETZNER_TTL=60\n${line}`)
+    assert.ok(typeof refusal === 'string')
+    assert.match(refusal, /^line 2 is not NAME=VALUE with one of HETZNER_API_KEY/)
+    assert.doesNotMatch(refusal, /token/)
+  }
+})

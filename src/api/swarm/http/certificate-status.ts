@@ -1,0 +1,59 @@
+/** What the status of a certificate implies. The leader acts on it, and `shoal ingress` shows it. */
+import type { HttpCertificate } from '../objects.ts'
+
+/** Shorter lifetimes are renewed at half, as Let's Encrypt advises. */
+const SHORT_LIFETIME_MS = 10 * 24 * 3_600_000
+/** Part of the lifetime over which the renewals of certificates that were ordered together are spread. */
+const SPREAD = 1 / 20
+/** A wrong window of the authority causes neither a loop of orders nor an expiry. Authorities backdate by an hour. */
+const WINDOW_MARGIN = 1 / 10
+const AGE_MIN_MS = 2 * 3_600_000
+/** Later than any renewal, so that names order their own certificates before a wildcard that is not renewed ends. */
+const COVERS_UNTIL = 0.85
+
+/** The time in the authority's window, else after two thirds or half of the lifetime. */
+export function renewalTimeMs({ host, notBeforeMs, notAfterMs, renewAtMs }: HttpCertificate): number {
+  const lifetimeMs = notAfterMs - notBeforeMs
+  if (renewAtMs === undefined)
+    return notBeforeMs + lifetimeMs * ((lifetimeMs < SHORT_LIFETIME_MS ? 1 / 2 : 2 / 3) + SPREAD * fractionOf(host))
+  const marginMs = lifetimeMs * WINDOW_MARGIN
+  return Math.min(Math.max(renewAtMs, notBeforeMs + Math.min(marginMs, AGE_MIN_MS)), notAfterMs - marginMs)
+}
+
+/** Whether the names under this wildcard need no certificates of their own. */
+export function coversNames(wildcard: HttpCertificate | undefined, nowMs: number): boolean {
+  if (wildcard === undefined) return false
+  return nowMs < wildcard.notBeforeMs + (wildcard.notAfterMs - wildcard.notBeforeMs) * COVERS_UNTIL
+}
+
+export function isOfAnother(certificate: HttpCertificate, directory: string): boolean {
+  return (certificate.directory ?? directory) !== directory
+}
+
+/** A status whose limit is on all new names of the account, while it lasts. Renewals are exempt. */
+export function newOrderLimit(
+  certificates: Iterable<HttpCertificate>,
+  directory: string,
+  nowMs: number,
+): { readonly error: string; readonly untilMs: number } | undefined {
+  for (const certificate of certificates) {
+    const { error } = certificate
+    if (!/too many new orders/i.test(error) || isOfAnother(certificate, directory)) continue
+    const untilMs = certificate.limitedUntilMs ?? retryTimeOf(error) ?? 0
+    if (nowMs < untilMs) return { error, untilMs }
+  }
+  return undefined
+}
+
+/** Let's Encrypt also names the time in its message: "retry after 2026-12-24 20:00:00 UTC". */
+export function retryTimeOf(error: string): number | undefined {
+  const [, day, time] = /retry after (\d{4}-\d\d-\d\d)[ T](\d\d:\d\d:\d\d)/i.exec(error) ?? []
+  return Date.parse(`${day}T${time}Z`) || undefined
+}
+
+/** A number from 0 to 1 that differs between texts and is the same on every manager. */
+export function fractionOf(text: string): number {
+  let sum = 0
+  for (const character of text) sum = (sum * 31 + (character.codePointAt(0) ?? 0)) % 1_000_003
+  return sum / 1_000_003
+}

@@ -1,0 +1,31 @@
+import { Agent } from 'node:https'
+import type * as Acme from 'acme-client'
+import type { Clock } from '../../base/clock.ts'
+import { refusalOf, retryAfterMsOf, type Problem } from './acme-problem.ts'
+
+const REQUEST_TIMEOUT_MS = 30_000
+const RESPONSE_BYTES_MAX = 1024 * 1024
+
+export type AcmeLibrary = typeof Acme
+
+/**
+ * Loads acme-client, whose settings are global. By default it sleeps through every Retry-After inside the request, for
+ * days if need be, and reduces a problem document to its text.
+ * @param roots trusted certificates in PEM
+ */
+export async function loadAcmeLibrary(roots: string, clock: Clock): Promise<AcmeLibrary> {
+  const library = (await import('acme-client')).default as unknown as AcmeLibrary
+  const { defaults, interceptors } = library.axios
+  defaults.httpsAgent = new Agent({ ca: roots })
+  defaults.timeout = REQUEST_TIMEOUT_MS
+  defaults.maxContentLength = RESPONSE_BYTES_MAX
+  ;(defaults as unknown as { acmeSettings: { retryMaxAttempts: number } }).acmeSettings.retryMaxAttempts = 0
+  interceptors.response.use(response => {
+    const { status, headers } = response
+    const problem = (typeof response.data === 'object' ? (response.data ?? {}) : {}) as Problem
+    // The library repeats the request with the new nonce.
+    if (status < 400 || problem.type === 'urn:ietf:params:acme:error:badNonce') return response
+    throw refusalOf({ ...problem, status }, retryAfterMsOf(headers['retry-after'], clock.nowMs()))
+  })
+  return library
+}

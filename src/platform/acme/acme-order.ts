@@ -1,0 +1,120 @@
+import type * as Acme from 'acme-client'
+import { abortable } from '../../base/abort.ts'
+import { delayAfter } from '../../base/backoff.ts'
+import { CertificateRefusal, type CertificateOrder } from '../../base/certificate-authority.ts'
+import type { Clock } from '../../base/clock.ts'
+import type { AcmeLibrary } from './acme-library.ts'
+import { refusalOf, type Problem } from './acme-problem.ts'
+
+const POLLING = { baseMs: 500, maxMs: 10_000 }
+/** Failed polls in a row, and the longest Retry-After, that an order outlasts. */
+const POLL_FAILURES_MAX = 3
+const POLL_WAIT_MAX_MS = 60_000
+
+export interface OrderParts {
+  readonly library: AcmeLibrary
+  /** With an open account. */
+  readonly client: Acme.Client
+  readonly clock: Clock
+  /** Also the time limit. */
+  readonly signal: AbortSignal
+}
+
+/**
+ * Takes one order from its creation to the certificate (RFC 8555, 7.4).
+ * @param replacesId of the certificate that is renewed, if the authority has ARI
+ * @returns the chain in PEM
+ */
+export async function runOrder(
+  parts: OrderParts,
+  wanted: CertificateOrder,
+  request: Buffer,
+  replacesId: string | undefined,
+): Promise<string> {
+  const { client, signal } = parts
+  const order = await createOrder(client, wanted, replacesId)
+  for (const [at, authorization] of (await client.getAuthorizations(order)).entries()) {
+    signal.throwIfAborted()
+    if (authorization.status === 'valid') continue
+    const challenge = await prepare(parts, wanted, authorization)
+    await client.completeChallenge(challenge)
+    const checked = await settled(parts, async () => {
+      const now = (await client.getAuthorizations(order))[at]
+      const tried = now?.challenges.find(({ url }) => url === challenge.url)
+      // Some authorities leave the authorization pending after a failed challenge.
+      return tried?.status === 'invalid' || now?.status !== 'pending'
+        ? { error: tried?.error, status: now?.status }
+        : undefined
+    })
+    if (checked.status === 'valid') continue
+    const { message, reason } = refusalOf({ detail: 'the validation failed', ...checked.error, status: 0 })
+    throw new CertificateRefusal(message, reason ?? (wanted.presentDns && 'delegation'))
+  }
+  await orderAfter(parts, order, 'pending')
+  await client.finalizeOrder(order, request)
+  const issued = await orderAfter(parts, order, 'processing')
+  return settled(parts, () => client.getCertificate(issued))
+}
+
+async function createOrder(
+  client: Acme.Client,
+  { host, profile }: CertificateOrder,
+  replaces: string | undefined,
+): Promise<Acme.Order> {
+  const order = { identifiers: [{ type: 'dns', value: host }], ...(profile === undefined ? {} : { profile }) }
+  if (replaces === undefined) return client.createOrder(order)
+  const replacement = { ...order, replaces }
+  return client.createOrder(replacement).catch((error: unknown) => {
+    // An order that was cut off may have replaced it already, or it is of another account.
+    if (error instanceof CertificateRefusal && error.reason !== 'limit') return client.createOrder(order)
+    throw error
+  })
+}
+
+/** Chooses the challenge, and has the nodes answer it. */
+async function prepare(
+  { client, library: { crypto } }: OrderParts,
+  { presentTlsAlpn, presentDns }: CertificateOrder,
+  authorization: Acme.Authorization,
+): Promise<Acme.Authorization['challenges'][number]> {
+  const wanted: string = presentDns ? 'dns-01' : presentTlsAlpn ? 'tls-alpn-01' : 'http-01'
+  const challenge = authorization.challenges.find(({ type }) => type === wanted)
+  if (challenge === undefined) throw new CertificateRefusal(`the authority offers no ${wanted} challenge`)
+  const answer = await client.getChallengeKeyAuthorization(challenge)
+  if (presentDns !== undefined) await presentDns(answer)
+  else if (presentTlsAlpn !== undefined) {
+    const ownKey = await crypto.createPrivateEcdsaKey('P-256')
+    const [key, certificate] = await crypto.createAlpnCertificate(authorization, answer, ownKey)
+    await presentTlsAlpn(`${certificate.toString().trim()}\n${key.toString()}`)
+  }
+  return challenge
+}
+
+/** The order once it has left this status. */
+async function orderAfter(parts: OrderParts, order: Acme.Order, status: Acme.Order['status']): Promise<Acme.Order> {
+  const next = await settled(parts, async () => {
+    const now = await parts.client.getOrder(order)
+    return now.status === status ? undefined : now
+  })
+  if (next.status === 'invalid') throw refusalOf({ detail: 'the order failed', ...(next.error as Problem | undefined) })
+  return next
+}
+
+/** Asks until there is a result. Outlasts short faults, since a lost certificate counts against the rate limits. */
+async function settled<T>({ clock, signal }: OrderParts, ask: () => Promise<T | undefined>): Promise<T> {
+  for (let polls = 1, failures = 0; ; polls++) {
+    let waitMs = 0
+    try {
+      const result = await abortable(ask(), signal)
+      if (result !== undefined) return result
+      failures = 0
+    } catch (error) {
+      const { reason, retryAfterMs = 0 } =
+        error instanceof CertificateRefusal ? error : { reason: 'unreachable', retryAfterMs: 0 }
+      const isShort = (reason === 'unreachable' || reason === 'limit') && retryAfterMs <= POLL_WAIT_MAX_MS
+      if (!isShort || ++failures > POLL_FAILURES_MAX) throw error
+      waitMs = retryAfterMs
+    }
+    await clock.sleep(Math.max(waitMs, delayAfter(polls, POLLING)), signal)
+  }
+}

@@ -1,0 +1,126 @@
+/** DNS-01 through the API of a DNS provider. lego cannot only set a record, so it makes the whole order. */
+import { createPrivateKey } from 'node:crypto'
+import { existsSync } from 'node:fs'
+import { lstat, mkdir, mkdtemp, readdir, readFile, rm, statfs, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { CertificateRefusal, type AcmeAccount, type DnsProvider } from '../../base/certificate-authority.ts'
+import { isStartError, runProgram, STDERR_CHARACTERS_MAX } from '../../system/run-program.ts'
+import { refusalOf } from './acme-problem.ts'
+
+/** lego reads the account's key from a file, which must not reach a disk. */
+const MEMORY_FOLDER = '/dev/shm'
+const TMPFS_MAGIC = 0x01021994
+/** Only names the account's folder: the account is registered already. */
+const USER = 'shoal'
+/** Of the manager's environment. */
+const INHERITED = ['PATH', 'HTTPS_PROXY', 'HTTP_PROXY', 'NO_PROXY', 'https_proxy', 'http_proxy', 'no_proxy']
+/** Shorter values are numbers and switches. */
+const CREDENTIAL_LENGTH_MIN = 6
+
+export interface LegoOrder {
+  readonly account: AcmeAccount
+  readonly accountUrl: string
+  readonly provider: DnsProvider
+  readonly profile: string | undefined
+  /** The certificate request in PEM: lego never sees the certificate's key. */
+  readonly request: Buffer
+  readonly roots: string
+}
+
+/**
+ * @returns the chain in PEM
+ * @throws CertificateRefusal
+ */
+export async function orderByLego(order: LegoOrder, signal: AbortSignal): Promise<string> {
+  if ((await statfs(MEMORY_FOLDER).catch(() => undefined))?.type !== TMPFS_MAGIC)
+    throw new CertificateRefusal(`lego needs a tmpfs at ${MEMORY_FOLDER} on every manager`, 'provider')
+  await removeLeftovers()
+  const folder = await mkdtemp(join(MEMORY_FOLDER, `shoal-lego-${process.pid}-`))
+  try {
+    await writeFiles(folder, order)
+    const environment = environmentOf(folder, order.provider)
+    const { status, stderr } = await runProgram(commandOf(folder, order), { environment, signal })
+    if (status !== 0) throw refusalIn(stderr, order)
+    const names = await readdir(join(folder, 'certificates'))
+    const [chain = ''] = names.filter(name => name.endsWith('.crt')).sort((a, b) => a.length - b.length)
+    return await readFile(join(folder, 'certificates', chain), 'utf8')
+  } catch (error) {
+    if (!isStartError(error)) throw error
+    throw new CertificateRefusal('lego is not installed; run "apt-get install lego" on every manager', 'provider')
+  } finally {
+    await rm(folder, { recursive: true, force: true })
+  }
+}
+
+/** Folders of managers that were killed during an order. Those of other users are not ours to remove. */
+async function removeLeftovers(): Promise<void> {
+  for (const name of await readdir(MEMORY_FOLDER)) {
+    const pid = /^shoal-lego-(\d+)-/.exec(name)?.[1]
+    if (pid === undefined || existsSync(`/proc/${pid}`)) continue
+    const path = join(MEMORY_FOLDER, name)
+    const found = await lstat(path).catch(() => undefined)
+    if (found !== undefined && found.uid === process.getuid?.()) await rm(path, { recursive: true, force: true })
+  }
+}
+
+async function writeFiles(folder: string, { account, accountUrl, request, roots }: LegoOrder): Promise<void> {
+  const own = join(folder, 'accounts', new URL(account.directory).host.replaceAll(':', '_'), USER)
+  await mkdir(join(own, 'keys'), { recursive: true })
+  await writeFile(
+    join(own, 'keys', `${USER}.key`),
+    createPrivateKey(account.keyPem).export({ type: 'sec1', format: 'pem' }),
+  )
+  const registration = { body: { status: 'valid' }, uri: accountUrl }
+  await writeFile(join(own, 'account.json'), JSON.stringify({ email: USER, registration }))
+  await writeFile(join(folder, 'request.pem'), request)
+  await writeFile(join(folder, 'roots.pem'), roots)
+}
+
+function commandOf(folder: string, { account, provider, profile }: LegoOrder): readonly string[] {
+  return [
+    ...['lego', `--path=${folder}`, `--server=${account.directory}`, `--email=${USER}`, `--csr=${folder}/request.pem`],
+    // Without --eab it refuses an authority that requires a binding. It needs the key only to register.
+    ...['--eab', `--dns=${provider.name}`, ...provider.resolvers.map(server => `--dns.resolvers=${server}`)],
+    ...['run', ...(profile === undefined ? [] : [`--profile=${profile}`])],
+  ]
+}
+
+function environmentOf(folder: string, { variables }: DnsProvider): Readonly<Record<string, string | undefined>> {
+  return {
+    ...Object.fromEntries(INHERITED.map(name => [name, process.env[name]])),
+    HOME: folder,
+    SSL_CERT_FILE: join(folder, 'roots.pem'),
+    // It would follow a wildcard CNAME of the domain, and set the record at its target.
+    LEGO_DISABLE_CNAME_SUPPORT: 'true',
+    ...variables,
+  }
+}
+
+/** The reason is in the last entry of lego's log. Providers quote their requests, so credentials are taken out. */
+export function refusalIn(
+  log: string,
+  { provider, profile }: Pick<LegoOrder, 'provider' | 'profile'>,
+): CertificateRefusal {
+  // The start of a log that was cut may be the rest of a credential.
+  let said = log.length < STDERR_CHARACTERS_MAX - 2 ? log : log.replace(/^\S*/, '')
+  for (const [name, value] of Object.entries(provider.variables))
+    if (value.length >= CREDENTIAL_LENGTH_MIN)
+      for (const form of [value, encodeURIComponent(value), new URLSearchParams({ v: value }).toString().slice(2)])
+        said = said.replaceAll(form, () => `$${name}`)
+  said = (said.split(/^\d{4}\/\d\d\/\d\d [\d:]{8} /m).at(-1) ?? '').replaceAll(/\s+/g, ' ').trim()
+  said = said.replace(/^Could not obtain certificates: (?:error: one or more domains had a problem: )?/, '')
+  if (/unrecognized DNS provider/.test(said))
+    return new CertificateRefusal(
+      `the leader's lego is built without the provider ${provider.name}; install a lego 4 that has it on every manager`,
+      'provider',
+    )
+  if (profile !== undefined && /not defined: -profile/.test(said))
+    return new CertificateRefusal("the leader's lego is too old for profiles", 'profile')
+  const [, status, type, detail] = /acme: error: (\d+) ::.*? (urn:ietf:params:acme:error:\w+) :: (.*)/.exec(said) ?? []
+  if (type !== undefined) {
+    const refusal = refusalOf({ type, detail, status: Number(status) })
+    return refusal.reason === undefined ? new CertificateRefusal(refusal.message, 'propagation') : refusal
+  }
+  const isDns = /time limit exceeded|could not (?:find|determine) (?:the )?(?:zone|start of auth)/i.test(said)
+  return new CertificateRefusal(`lego: ${said}`, isDns ? 'propagation' : 'provider')
+}
