@@ -1,7 +1,6 @@
 /**
- * node deploy/package/bundle.mjs [cli]: joins each program of a built checkout with the packages that it uses into one
- * file, in bundle/ at the same place as in dist/. Only packages with machine code stay outside. "cli" makes only the
- * command line's.
+ * node deploy/package/bundle.mjs: joins each program of a built checkout with the packages that it uses into one
+ * file, in bundle/ at the same place as in dist/. Only packages with machine code stay outside.
  */
 import { createHash } from 'node:crypto'
 import { cpSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
@@ -111,11 +110,9 @@ function licences(files) {
   })
 }
 
-rmSync(join(root, 'bundle', process.argv[2] === 'cli' ? 'src/cli' : '.'), { recursive: true, force: true })
+rmSync(join(root, 'bundle'), { recursive: true, force: true })
 const files = await bundleCli()
-if (process.argv[2] !== 'cli') {
-  for (const program of PROGRAMS) files.push(...(await bundleProgram(program)))
-  cpSync(join(root, 'dist/dashboard/page'), join(root, 'bundle/dashboard/page'), { recursive: true })
-  files.push(...JSON.parse(readFileSync(join(root, 'dist/dashboard/inputs.json'), 'utf8')))
-  writeFileSync(join(root, 'bundle/LICENSES'), licences(files).join(`\n${'-'.repeat(80)}\n\n`))
-}
+for (const program of PROGRAMS) files.push(...(await bundleProgram(program)))
+cpSync(join(root, 'dist/dashboard/page'), join(root, 'bundle/dashboard/page'), { recursive: true })
+files.push(...JSON.parse(readFileSync(join(root, 'dist/dashboard/inputs.json'), 'utf8')))
+writeFileSync(join(root, 'bundle/LICENSES'), licences(files).join(`\n${'-'.repeat(80)}\n\n`))

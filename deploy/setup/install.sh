@@ -119,6 +119,6 @@ if [ ! -e node_modules/.package-lock.json ] || [ package-lock.json -nt node_modu
   npm ci --ignore-scripts --no-audit --no-fund --loglevel=error
 fi
 npm run --silent build
-# The command line starts faster from one file.
-node deploy/package/bundle.mjs cli
+# Programs start faster from one file.
+node deploy/package/bundle.mjs
 case $level in test | peer) node dist/test/support/unpack-tools-main.js "$level" ;; esac

@@ -23,7 +23,14 @@ export function suitesOf(files: readonly string[], fuzzSeed = FUZZ_SEED): Readon
       lowPriority: true,
     },
     // Each file has hosts of its own, and waits more than it works.
-    'end-to-end': { name: 'end to end', files: below('end-to-end'), concurrency: 3, onHosts: true },
+    'end-to-end': {
+      name: 'end to end',
+      files: below('end-to-end'),
+      concurrency: 3,
+      onHosts: true,
+      // As packages ship them. Each daemon then starts with a quarter of the processor time.
+      env: { SHOAL_BUNDLES: '1' },
+    },
     long: {
       name: 'long',
       files: below('long'),
