@@ -87,7 +87,7 @@ function findBackend(folder: string, protocol: 'http' | 'https', { trustedProxie
       mayBeSecure
         ? [
             // A load balancer has ended TLS: a redirect to HTTPS would never end.
-            ...lookUp(to, path, `${folder}/https`, `${condition} { var(txn.tls) -m found }`),
+            ...lookUp(to, path, `${folder}/offloaded`, `${condition} { var(txn.tls) -m found }`),
             ...lookUp(to, path, `${folder}/http`, `${condition} !{ var(${to}) -m found }`),
           ]
         : lookUp(to, path, `${folder}/${protocol}`, condition),

@@ -4,6 +4,7 @@ import type { IngressFiles } from './ingress-files.ts'
 import type { IngressState } from './ingress-state.ts'
 import { proxyFiles, type ProxyFiles, type ProxyPaths } from './proxy-config.ts'
 import type { ProxyServer } from './proxy-servers.ts'
+import { refuseOldProxy } from './proxy-version.ts'
 
 /** A check binds nothing, but has none of the keeper's sockets. */
 const UNBOUND = { http: '127.0.0.1:80', https: '127.0.0.1:443' }
@@ -72,7 +73,10 @@ export class ProxyTrials {
   async #judge(state: IngressState, ids: readonly string[]): Promise<void> {
     const refusal = await this.#try(state, ids)
     const general = refusal === undefined || ids.length === 0 ? refusal : await this.#try(state, [])
-    if (general !== undefined) throw proxyFailed(general.reason)
+    if (general !== undefined) {
+      await refuseOldProxy(this.#processes)
+      throw proxyFailed(general.reason)
+    }
     for (const id of refusal === undefined ? ids : await this.#search(state, [], ids, refusal)) this.#passed.add(id)
   }
 

@@ -5,10 +5,10 @@ import { toHttps } from './redirect-rules.ts'
 import { bareRedirect, type RouteGroup } from './route-groups.ts'
 import { lines } from './shared-parts.ts'
 
-/** Maps of hosts and paths to backends, for plain HTTP and for HTTPS. */
+/** Maps of hosts and paths to backends, for plain HTTP, for HTTPS, and for HTTPS that a load balancer has ended. */
 export function routeMaps(
   groups: readonly RouteGroup[],
-  { certificates }: IngressState,
+  { certificates, trustedProxies }: IngressState,
 ): Readonly<Record<string, string>> {
   const secured = new Set(certificates.keys())
   const isSecured = ({ host, tls }: HttpRoute): boolean => tls !== 'off' && hasCertificate(secured, host)
@@ -35,11 +35,13 @@ export function routeMaps(
       : `redirect-${bare.permanent ? 'permanent' : 'temporary'}`
   }
   const secure = ({ name, route }: RouteGroup): string | undefined => (isSecured(route) ? name : undefined)
+  const any = ({ name }: RouteGroup): string => name
   return {
     'http.map': map(false, plain),
     'http-exact.map': map(true, plain),
     'https.map': map(false, secure),
     'https-exact.map': map(true, secure),
+    ...(trustedProxies.length > 0 && { 'offloaded.map': map(false, any), 'offloaded-exact.map': map(true, any) }),
   }
 }
 

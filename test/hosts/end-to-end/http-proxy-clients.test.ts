@@ -1,5 +1,6 @@
 /** The client's address behind a load balancer, by the real HAProxy on the loopback interface. */
 import assert from 'node:assert/strict'
+import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { text } from 'node:stream/consumers'
@@ -78,3 +79,22 @@ for (const tlsAlpn of [false, true])
     assert.deepEqual(await seen(proxy.port + 1, { from: '127.0.0.8', isSecure: true }), ['127.0.0.8'])
     assert.deepEqual(await seen(proxy.port, { from: '127.0.0.8', first }), [])
   })
+
+test('HTTPS that a trusted proxy has ended is served without a redirect or a certificate, with its headers', async () => {
+  const secure = { tls: 'auto', redirect: true } as const
+  const users = [`ada:{SHA}${createHash('sha1').update('one').digest('base64')}`]
+  const backends = [task.serve(HOST, {}, secure), task.serve('login.test', { auth: { users } }, secure)]
+  const certificates = new Map([[HOST, certificatePair(HOST)]])
+  const headers = { 'x-forwarded-proto': 'https', 'x-forwarded-host': 'shop.test', 'x-forwarded-user': 'ada' }
+  await using trusting = await LoopbackProxy.start(stateOf(backends, { certificates, trustedProxies: ['127.0.0.1'] }))
+  const got = (await trusting.received(`http://${HOST}/`, { headers })).headers
+  assert.deepEqual(Object.fromEntries(Object.keys(headers).map(name => [name, got[name]])), headers)
+  assert.equal(await trusting.statusOf('http://login.test/', { headers }), 401)
+  assert.equal(await trusting.statusOf(`http://${HOST}/`), 308)
+  const withoutName = connectTls({ host: '127.0.0.1', port: trusting.port + 1, rejectUnauthorized: false })
+  withoutName.write(`GET / HTTP/1.1\r\nHost: ${HOST}\r\nConnection: close\r\n\r\n`)
+  assert.match(await text(withoutName), /^HTTP\/1.1 200/)
+  await using others = await LoopbackProxy.start(stateOf(backends, { certificates, trustedProxies: [BALANCER] }))
+  assert.equal(await others.statusOf(`http://${HOST}/`, { headers }), 308)
+  assert.equal((await others.received(`https://${HOST}/`, { headers })).headers['x-forwarded-user'], undefined)
+})

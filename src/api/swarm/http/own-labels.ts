@@ -49,7 +49,7 @@ function readSet(set: OwnLabelSet, port: number | undefined, room: number, repor
   const redirect = read('redirect', label => readChoice(label, ['https', 'off'])) !== 'off' && tls !== 'off'
   const common = { port: ownPort, protocol: read('protocol', readProtocol) ?? 'http', tls, redirect } as const
   const settings = readOwnSettings(set, report)
-  const transport = readOwnTransport(read)
+  const transport = readOwnTransport(read, common.protocol)
   const sticky = read('sticky', label => readSticky(label, redirect))
   const www = read<'add' | 'drop'>('www', label => readChoice(label, ['add', 'drop']))
   const names = withWww(hosts, www)

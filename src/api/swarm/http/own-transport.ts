@@ -1,7 +1,7 @@
 import { parseDurationWithDaysNs } from '../../../base/duration.ts'
 import { NS_PER_MS } from '../defaults.ts'
-import type { HttpTransport } from './http-route.ts'
-import { badValue, isAddress, readHost, type Label } from './http-values.ts'
+import type { HttpRoute, HttpTransport } from './http-route.ts'
+import { badLabelText, badValue, isAddress, readHost, type Label } from './http-values.ts'
 
 /** HAProxy counts milliseconds in 31 bits. */
 const TIMEOUT_DAYS_MAX = 24
@@ -13,12 +13,12 @@ export const TRANSPORT_NAMES = ['timeout', 'websocket-timeout', 'retry', 'server
 type Read = <T>(name: (typeof TRANSPORT_NAMES)[number], reader: (label: Label) => T) => T | undefined
 
 /** The labels for the connection to a task, as a part of a route. */
-export function readOwnTransport(read: Read): { readonly transport?: HttpTransport } {
+export function readOwnTransport(read: Read, protocol: HttpRoute['protocol']): { readonly transport?: HttpTransport } {
   const all: HttpTransport = {
     timeoutMs: read('timeout', readTimeout),
     tunnelTimeoutMs: read('websocket-timeout', readTimeout),
     retry: read('retry', readSwitch),
-    serverName: read('server-name', readServerName),
+    serverName: read('server-name', label => readServerName(label, protocol)),
   }
   const given = Object.entries(all).filter(([, value]) => value !== undefined)
   return given.length === 0 ? {} : { transport: Object.fromEntries(given) }
@@ -38,7 +38,8 @@ function readSwitch(label: Label): boolean {
   return text === 'true'
 }
 
-function readServerName(label: Label): string {
+function readServerName(label: Label, protocol: HttpRoute['protocol']): string {
+  if (protocol !== 'https') throw badLabelText(label, 'it is for tasks that speak TLS; add shoal.http.protocol=https')
   const name = readHost(label, label.value.trim())
   if (name.startsWith('*') || isAddress(name)) throw badValue(label, 'a host name such as app.internal')
   return name
