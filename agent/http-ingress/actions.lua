@@ -66,7 +66,9 @@ end
 
 -- The whole answer must fit into one buffer.
 local function refusal(answer, headers, options)
-  if answer.status == 401 and options.signin then return { status = 302, headers = { location = { options.signin } } } end
+  if answer.status == 401 and options.signin then
+    return { status = 302, headers = { location = { options.signin } } }
+  end
   if headers.location and options.base then headers.location = { resolved(headers.location[1], options.base) } end
   local room = tonumber(options.room)
   for name, values in pairs(headers) do
@@ -87,7 +89,9 @@ local function pass_headers(txn, given, options)
     local is_valid, pattern = Regex.new(source, true)
     patterns[source] = assert(is_valid and pattern)
   end
-  local function matches(name) return source and patterns[source]:exec((('-' .. name):gsub('%-%l', string.upper):sub(2))) end
+  local function matches(name)
+    return source and patterns[source]:exec(('-' .. name):gsub('%-%l', string.upper):sub(2))
+  end
   local function is_passed(name)
     local dashed = name:gsub('_', '-')
     return names[dashed] or matches(name) or matches(dashed)

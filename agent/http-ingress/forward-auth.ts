@@ -27,10 +27,11 @@ export function forwardAuthRules(auth: ForwardAuth, context: StepContext): StepR
   const decider = findDecider(url, serviceName, state)
   parts.deciders.set(decider.name, decider)
   const target = `http://${url.host}${url.pathname}${url.search}`
+  const options = optionsOf(auth, context)
   return {
     request: [
       'http-request set-var(txn.passed) str(no)',
-      `http-request lua.ask_decider ${parts.socket(decider.name)} ${quoted(target)} ${quoted(optionsOf(auth, context))}`,
+      `http-request lua.ask_decider ${parts.socket(decider.name)} ${quoted(target)} ${quoted(options)}`,
       ...answer(503, 'Nobody can decide about this request now.', '!{ var(txn.passed) -m str yes }', RETRY_LATER),
     ],
     response: (auth.cookies ?? []).flatMap((name, at) => cookieRules(name, `txn.cookie${number}_${at + 1}`)),

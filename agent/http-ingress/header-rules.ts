@@ -62,16 +62,15 @@ export function corsRules(cors: Cors, context: StepContext): StepRules {
     ['Headers', cors.headers, 'headers'],
   ] as const
   const has = (header: string): string => `{ req.fhdr(${header},1) -m len gt 0 }`
+  const isPreflight = `METH_OPTIONS ${has('origin')} ${has('access-control-request-method')}`
   return {
     request: [
       ...originRules(cors, origin, context),
-      `http-request set-var(${preflight}) bool(true) if METH_OPTIONS ${has('origin')} ${has('access-control-request-method')}`,
-      ...asked
-        .filter(([, allowed]) => allowed === 'asked')
-        .map(
-          ([, , name]) =>
-            `http-request set-var(${preflight}_${name}) req.fhdr(access-control-request-${name},1) if ${isSet(preflight)}`,
-        ),
+      `http-request set-var(${preflight}) bool(true) if ${isPreflight}`,
+      ...asked.flatMap(([, allowed, name]) => {
+        const fetch = `req.fhdr(access-control-request-${name},1)`
+        return allowed === 'asked' ? `http-request set-var(${preflight}_${name}) ${fetch} if ${isSet(preflight)}` : []
+      }),
       `http-request return status 200 if ${isSet(preflight)}`,
     ],
     response: [

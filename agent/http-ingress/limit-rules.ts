@@ -6,7 +6,7 @@ const TIME_MAX_MS = 2 ** 31 - 1
 const CLIENTS_MAX = 100_000
 /** Logins have counter 1. */
 const COUNTERS = [0, 2]
-/** A table stores times in 32 bits. A full bucket takes a small part of them, so that the past is told from the future. */
+/** A table stores times in 32 bits. A bucket takes a small part of them, to tell the past from the future. */
 const TICKS_MAX = 2 ** 28
 const TICKS_MASK = 2 ** 32 - 1
 /** How far the clocks of threads may differ. */
@@ -45,8 +45,8 @@ function sourceOf(per: RequestSource = { ipv6Prefix: 64 }): string {
 }
 
 /**
- * A token bucket, stored as the time at which it is full again (GCRA). Only requests that pass move that time: HAProxy's
- * own rates count refused ones too, and would shut out a client for as long as it is somewhat too fast.
+ * A token bucket, stored as the time at which it is full again (GCRA). Only requests that pass move that time.
+ * HAProxy's own rates count refused ones too, and would shut out a client for as long as it is somewhat too fast.
  */
 function bucketRules({ requests, periodMs, burst }: Rate, counter: number): readonly string[] {
   const intervalUs = Math.min(periodMs / requests, TIME_MAX_MS) * 1_000

@@ -37,6 +37,7 @@ test('invalid expressions, and those that cannot be translated, are none', () =>
     '\\v',
     '\\123',
     '^*',
+    '(a*)+',
     `${'('.repeat(22)}${')'.repeat(22)}`,
   ])
     assert.equal(toPcre(text), undefined, text)

@@ -99,6 +99,8 @@ function joined(choices: readonly (readonly Term[])[]): Pick<Term, 'source' | 'l
 /** In a group of its own: else PCRE's JIT skips ahead to the next literal, without counting that against its limit. */
 function repeated(term: Term | undefined, quantifier: string): Term | undefined {
   if (term === undefined || term.kind === 'anchor' || term.kind === 'flags') return undefined
+  // The two differ in what `(a*)*` captures.
+  if (term.lengthMin === 0 && !quantifier.startsWith('?')) return undefined
   const times = quantifier.startsWith('+') ? 1 : Number(/\d+/.exec(quantifier)?.[0] ?? 0)
   const isRun = term.source === '.' && (quantifier === '*' || quantifier === '+')
   return {

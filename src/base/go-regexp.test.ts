@@ -8,6 +8,7 @@ test('replacements are expanded as in Go', () => {
   assert.equal(replace('^http://www\\.(.*)', 'https://${1}'), 'https://a.example/b')
   assert.equal(replace('^http://(?P<sub>\\w+)\\.(.*)$', '$sub,${sub},$2,$$,$3,$0x,${4}'), 'www,www,a.example/b,$,,,')
   assert.equal(replace('[/.]', '-'), 'http:--www-a-example-b')
+  assert.equal(replace('.*', 'x'), 'x')
   assert.equal(replace('^https:', 'x'), undefined)
 })
 

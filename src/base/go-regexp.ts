@@ -21,9 +21,17 @@ export function parseGoRegexp(text: string): GoRegexp | undefined {
     test: subject => expression.test(subject),
     replaceAll(subject, template) {
       if (!expression.test(subject)) return undefined
-      const replaced = (...found: unknown[]): string =>
-        expand(template, found.slice(0, expression.groupCount() + 1), names)
-      return expression.matcher(subject).replaceAll(replaced)
+      const matcher = expression.matcher(subject)
+      let result = ''
+      let end: number | undefined
+      while (matcher.find()) {
+        // Unlike Java, Go skips an empty match right behind another match.
+        if (matcher.end() === end) continue
+        const groups = Array.from({ length: expression.groupCount() + 1 }, (_, at) => matcher.group(at))
+        result += subject.slice(end, matcher.start()) + expand(template, groups, names)
+        end = matcher.end()
+      }
+      return result + subject.slice(end)
     },
   }
 }

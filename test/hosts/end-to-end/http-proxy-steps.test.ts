@@ -6,6 +6,7 @@ import type { AddressInfo } from 'node:net'
 import { after, before, test } from 'node:test'
 import type { IngressBackend } from '../../../agent/http-ingress/ingress-state.ts'
 import { readHttpRoutes } from '../../../src/api/swarm/http/read-http-routes.ts'
+import { certificatePair } from '../../support/certificate-pair.ts'
 import { dispose } from '../../support/dispose.ts'
 import { traefikLabels } from '../../support/http-labels.ts'
 import { EchoTask, LoopbackProxy, stateOf } from '../../support/loopback-proxy.ts'
@@ -66,6 +67,16 @@ function routed(name: string, middlewares: readonly Options[], others: Options =
       ...others,
     }),
   )
+}
+
+/** The same for plain HTTP of `NAME.tls.test`, beside a router for HTTPS with a middleware of its own. */
+function paired(name: string, middlewares: readonly Options[]): readonly IngressBackend[] {
+  return routed(`${name}.tls`, middlewares, {
+    'routers.secure.rule': `Host(\`${name}.tls.test\`)`,
+    'routers.secure.tls': 'true',
+    'routers.secure.middlewares': 'strict',
+    'middlewares.strict.headers.stsseconds': '60',
+  })
 }
 
 function own(name: string, options: Options): readonly IngressBackend[] {
@@ -156,7 +167,10 @@ function traefikBackends(): readonly (readonly IngressBackend[])[] {
       'services.s.loadbalancer.sticky.cookie.samesite': 'lax',
       'services.s.loadbalancer.sticky.cookie.maxage': '60',
     }),
-    routed('plain', [mark('plain')], { 'routers.secure.rule': 'Host(`plain.test`)', 'routers.secure.tls': 'true' }),
+    paired('plain', [mark('plain')]),
+    paired('temporary', [{ 'redirectscheme.scheme': 'https' }]),
+    paired('permanent', [{ 'redirectscheme.scheme': 'https', 'redirectscheme.permanent': 'true' }]),
+    paired('marked', [mark('plain'), { 'redirectscheme.scheme': 'https' }]),
   ]
 }
 
@@ -177,7 +191,9 @@ before(async () => {
     own('ports', { 'headers.X-Set': 'all', 'routes.b.path': '/b', 'routes.b.port': String(second.port) }),
     own('tenants', { strip: prefixes.join(), body: '1024t' }),
   ].flat()
-  proxy = await LoopbackProxy.start(stateOf(backends))
+  proxy = await LoopbackProxy.start(
+    stateOf(backends, { certificates: new Map([['*.tls.test', certificatePair('*.tls.test')]]) }),
+  )
 })
 after(async () => {
   server.closeAllConnections()
@@ -374,7 +390,23 @@ test('a service may hide the host, and give its cookie attributes', async () => 
 })
 
 test('plain HTTP has the settings of its own router', async () => {
-  assert.equal((await proxy.received('http://plain.test/')).headers['x-mark'], 'plain')
+  const marks = async (url: string): Promise<readonly unknown[]> => {
+    const { status, headers } = await proxy.fetch(url)
+    return [status, headers['x-mark'], headers['strict-transport-security']]
+  }
+  assert.deepEqual(await marks('http://plain.tls.test/'), [200, 'plain', undefined])
+  assert.deepEqual(await marks('https://plain.tls.test/'), [200, undefined, 'max-age=60'])
+  assert.deepEqual(await marks('http://marked.tls.test/'), [302, 'plain', undefined])
+})
+
+test('a redirect to HTTPS has the status that Traefik chooses', async () => {
+  for (const [name, method, status] of [
+    ['temporary', 'GET', 302],
+    ['temporary', 'POST', 307],
+    ['permanent', 'GET', 301],
+    ['permanent', 'POST', 308],
+  ] as const)
+    assert.equal(await redirectOf(`http://${name}.tls.test:80/a?b`, method), `${status} https://${name}.tls.test/a?b`)
 })
 
 test('a maintenance page is for all but some addresses, and browsers of allowed origins can read it', async () => {

@@ -83,7 +83,7 @@ export function readPattern(label: Label, text = label.value.trim()): Pcre {
   if (pattern !== undefined) return pattern
   throw badValue(
     label,
-    String.raw`a regular expression of Go in ASCII, without \p, \Q, (?m), (?U), a count behind a group or above 99`,
+    String.raw`a regular expression of Go in ASCII, without \p, \Q, (?m), (?U), (a*)*, (ab){2} or a{100}`,
     text,
   )
 }

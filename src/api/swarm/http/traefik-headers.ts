@@ -29,7 +29,7 @@ const SWITCHES = [
   ['contenttypenosniff', 'X-Content-Type-Options', 'nosniff', undefined],
 ] as const
 
-/** The steps of Traefik's middleware `headers`. In a response, CORS goes before custom headers, and those before others. */
+/** The steps of Traefik's middleware `headers`. In a response CORS wins over custom headers, and those over others. */
 export function readTraefikHeaders(options: TraefikOptions): readonly HttpStep[] {
   const cors = readCors(options)
   const isDevelopment = options.flag('isdevelopment')

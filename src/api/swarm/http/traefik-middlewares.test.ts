@@ -138,7 +138,7 @@ test('middlewares keep their order, also twice and in chains; orders that 0.1.0 
   assert.deepEqual(read(limits), ['rate,rate', 1, 1])
 })
 
-test('what Traefik acts on and the ingress does not is unsupported by name, and keeps the route that 0.1.0 served', () => {
+test('what Traefik acts on and the ingress does not is unsupported by name, and keeps its route', () => {
   const middlewares = [
     ['errors.status', '500'],
     ['circuitbreaker.expression', 'x'],
