@@ -23,6 +23,7 @@ before(async () => {
   assert.match((await shoal('ingress', 'check')).stdout, /the HTTP ingress is off/)
   await lab.lab('exec', '2', 'mount', '--bind', '/dev/null', HAPROXY)
   await create('moved', {
+    'traefik.enable': 'true',
     'traefik.http.routers.moved.rule': 'Host(`moved.example.test`)',
     'traefik.http.routers.moved.tls': 'true',
     'traefik.http.services.moved.loadbalancer.server.port': '8080',
