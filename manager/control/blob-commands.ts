@@ -8,6 +8,7 @@ import { validateConfigSpec, validateSecretSpec } from '../../src/api/swarm/vali
 import { ShoalError } from '../../src/base/errors.ts'
 import { blobIdsOf, blobNameOf, versionsOf, type BlobKind } from '../store/blob-versions.ts'
 import type { StoreTx } from '../store/object-store.ts'
+import { checkNewUsers } from './check-proxy-load.ts'
 import { refuseSecretOfVolume } from './cluster-volume-commands.ts'
 import { findObject } from '../store/find-object.ts'
 import { updateBlob } from './update-blob.ts'
@@ -31,7 +32,16 @@ export function createConfig(tx: StoreTx, id: string, spec: ConfigSpec): void {
  * @throws see updateBlob()
  */
 export function updateSecret(tx: StoreTx, request: UpdateObjectRequest, newId: string): string {
-  return updateBlob(tx, { kind: 'secret', asked: request.spec?.secret, validate: validateSecretSpec, request, newId })
+  const before = findObject(tx, 'secret', request.id)
+  const id = updateBlob(tx, {
+    kind: 'secret',
+    asked: request.spec?.secret,
+    validate: validateSecretSpec,
+    request,
+    newId,
+  })
+  checkNewUsers(tx, before, tx.get('secret', id))
+  return id
 }
 
 export function updateConfig(tx: StoreTx, request: UpdateObjectRequest, newId: string): string {

@@ -13,6 +13,7 @@ import type { ClusterSpec, ServiceSpec } from '../../src/api/swarm/specs.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { ownCertificateFault } from './check-own-certificates.ts'
+import { loadFaults } from './check-proxy-load.ts'
 
 /** Ports that belong to the HTTP ingress on every node. */
 const OWN_PORTS = [80, 443]
@@ -103,6 +104,7 @@ function faults(view: StoreView, service: Service, known: ServiceRoutes, planned
     ...missing.map(name => `secret ${name} does not exist, which a label for HTTP names`),
     ...(isOnHost ? ['a service on the host network cannot have HTTP routes; give it a network of the cluster'] : []),
     ...[ownCertificateFault(view, read.routes) ?? []].flat(),
+    ...loadFaults(view, read.routes),
     ...conflicts(known.claimant(service, cluster), others),
     ...tooNew(view, [...read.newer, ...(takesFromLabel(spec.annotations?.labels ?? {}) ? [TAKES_ROUTES_FROM] : [])]),
   ]

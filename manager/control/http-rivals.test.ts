@@ -142,6 +142,7 @@ test('labels that 0.1.0 does not know are refused while a manager or a node of t
   const cluster = await RoutedCluster.create([node('h1', CAPABILITY, { edge: '' }), node('h2', 3)])
   const labels = { ...at('/', 'off'), 'shoal.takes-routes-from': 'old' }
   await assert.rejects(cluster.add('new', labels), /label shoal.takes-routes-from needs Shoal 0.2.0 .* h2 \(0.1.0\)$/)
+  await assert.rejects(cluster.add('new', { ...at('/', 'off'), 'shoal.http.compress': 'true' }), /compress needs Shoal/)
   await cluster.configure({ 'shoal.http.ingress': 'true', 'shoal.http.nodes': 'edge' })
   assert.match((await cluster.add('new', labels)).join(), /no service is called old/)
 })

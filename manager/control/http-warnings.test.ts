@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { proxyFiles } from '../../agent/http-ingress/proxy-config.ts'
 import { make } from '../../src/api/codec/codec.ts'
 import { HTTP_INGRESS } from '../../src/api/swarm/http/ingress-settings.ts'
 import { EXPOSED_BY_DEFAULT, isExposedByDefault, keepExposure } from '../../src/api/swarm/http/traefik-exposure.ts'
@@ -56,4 +57,38 @@ test('lines of a secret with users that let nobody in are told by number', async
   assert.match((await cluster.add('app', labels)).join(), /^secret users: nobody can log in by line 3;/)
   await cluster.putSecret('users', '#ada:$5$salt$x\n')
   assert.match((await cluster.update('app', { ...labels, more: '' })).join(), /has no user who can log in/)
+})
+
+test("Traefik's users may be a file of htpasswd, and who is commented out there has no login", async () => {
+  const cluster = await RoutedCluster.create()
+  const labels = (users: string): Readonly<Record<string, string>> => ({
+    ...ENABLED,
+    'traefik.http.routers.r.middlewares': 'm',
+    'traefik.http.middlewares.m.basicauth.users': users,
+  })
+  await cluster.add('app', ENABLED)
+  for (const users of [
+    '#bob:$5$s$b, ada:$5$s$a',
+    '\ufeff# left, bob:$5$s$b\r\n\r\nada:$$5$$s$$a\t\r\n#\tcarl:$5$s$c',
+  ]) {
+    await cluster.update('app', labels(users))
+    const { files } = proxyFiles(cluster.state(), { folder: '/', controlSocket: '' })
+    assert.deepEqual(files['haproxy.cfg']?.match(/user '.*/g), ["user 'ada' password '$5$s$a'"])
+  }
+})
+
+test('a label without effect is refused when it is new to a service, and only warned of otherwise', async () => {
+  const cluster = await RoutedCluster.create()
+  const ignored = {
+    ...ENABLED,
+    'traefik.http.routers.r.middlewares': 'm',
+    'traefik.http.middlewares.m.errors.status': '500',
+  }
+  await assert.rejects(cluster.add('app', ignored), /the ingress has no errors/)
+  await cluster.plant('app', ignored)
+  assert.match((await cluster.update('app', { ...ignored, more: '' })).join(), /the ingress has no errors/)
+  await assert.rejects(cluster.update('app', { ...ignored, 'traefik.http.middlewares.m.errors.query': '/' }), /query/)
+  await cluster.update('app', ENABLED)
+  await cluster.rollBack('app')
+  assert.deepEqual(cluster.servers('app.test'), ['app'])
 })

@@ -89,6 +89,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/host-network', 40, 'agent/network/dns agent/network agent/kernel'),
   row('long/hostile', 50, 'src/http src/platform src/node agent/engine'),
   row('long/http-access-log', 20, 'agent/http-ingress agent/monitor'),
+  row('long/http-any-labels', 45, 'agent/http-ingress src/api/swarm/http manager/control/check-http-routes.ts'),
   row('long/http-authority', 20, 'manager/http-ingress src/platform/acme'),
   row('long/http-certificates', 100, 'manager/http-ingress src/platform/acme src/api/swarm/http'),
   row('long/http-check', 40, 'src/daemon/http-ingress src/cli/commands/ingress agent/http-ingress agent/monitor'),
@@ -99,6 +100,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   ),
   row('long/http-leftovers', 60, 'agent/http-ingress agent/monitor agent/exec src/daemon'),
   row('long/http-probes', 10, 'src/daemon/http-ingress agent/http-ingress'),
+  row('long/http-routes', 45, 'agent/http-ingress src/api/swarm/http/settle-routes.ts manager/dispatcher'),
   row('long/http-wildcards', 80, 'manager/http-ingress src/platform/acme agent/network/dns'),
   row('long/hung-mounts', 15, 'agent/engine/volume agent/engine/container agent/kernel'),
   row('long/ipv6-hosts', 15, 'src/node agent/network manager/raft'),
@@ -210,6 +212,7 @@ export const LONG_TESTS: readonly LongTest[] = [
     60,
     'src/api/swarm/capability.ts proto manager/feature manager/store manager/volumes manager/pushed-images src/daemon',
   ),
+  row('upgrade/http-ingress', 65, 'agent/http-ingress agent/monitor/listen.c src/api/swarm/http manager/dispatcher'),
   row(
     'upgrade/mixed-cluster',
     120,

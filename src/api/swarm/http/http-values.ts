@@ -3,6 +3,7 @@ import { parseIp, parseIpSubnet } from '../../../base/ip-address.ts'
 import type { ShoalError } from '../../../base/errors.ts'
 import { invalidSpec } from '../validate-annotations.ts'
 import type { StickyCookie } from './http-route.ts'
+import { htpasswdLines, isComment } from './htpasswd.ts'
 import { BCRYPT_COST_MAX, isCheckable } from './password-hash.ts'
 
 /** A label with its value. */
@@ -138,9 +139,14 @@ export function readUrl(label: Label): string {
   return text
 }
 
-/** Lines of htpasswd. Dollar signs that are still doubled, as in a stack file, become single ones. */
+/** Lines of htpasswd without comments. Dollar signs that are still doubled, as in a stack file, become single ones. */
 export function readUsers(label: Label): readonly string[] {
-  const users = listOf(label.value).map(user => (user.includes(':$$') ? user.replaceAll('$$', () => '$') : user))
+  const lines = htpasswdLines(label.value.trim())
+  const users = lines
+    // In a single line, a comma ends a comment as it ends a user.
+    .flatMap(line => (lines.length > 1 && isComment(line) ? [] : listOf(line)))
+    .filter(user => !isComment(user))
+    .map(user => (user.includes(':$$') ? user.replaceAll('$$', () => '$') : user))
   const wrong = users.find(user => {
     const colon = user.indexOf(':')
     return colon < 1 || CONTROL.test(user) || !isCheckable(user.slice(colon + 1))

@@ -1,6 +1,7 @@
 /** One check must not take longer than HAProxy's watchdog allows a thread: a second. */
 export const BCRYPT_COST_MAX = 12
 const SHA_ROUNDS_MAX = 500_000
+const SHA_ROUNDS_DEFAULT = 5_000
 
 /** Whether the ingress can check a password by this hash, of htpasswd or of crypt(3), and in time. */
 export function isCheckable(hash: string): boolean {
@@ -11,4 +12,12 @@ export function isCheckable(hash: string): boolean {
     Number(cost ?? 0) <= BCRYPT_COST_MAX &&
     Number(rounds ?? 0) <= SHA_ROUNDS_MAX
   )
+}
+
+/** Time to compute a hash, where 1 is that of the highest cost. */
+export function effortOf(hash: string): number {
+  const cost = /^\$2[abxy]\$(\d\d)\$/.exec(hash)?.[1]
+  if (cost !== undefined) return 2 ** (Number(cost) - BCRYPT_COST_MAX)
+  const sha = /^\$[56]\$(?:rounds=(\d+)\$)?/.exec(hash)
+  return sha === null ? 0 : Number(sha[1] ?? SHA_ROUNDS_DEFAULT) / SHA_ROUNDS_MAX
 }

@@ -1,6 +1,7 @@
 import type { ForwardAuth, RequestSource } from './http-step.ts'
 import {
   badValue,
+  listOf,
   readAddresses,
   readHeaderName,
   readHeaderValue,
@@ -66,6 +67,8 @@ function readBasicAuth(options: TraefikOptions): Effect {
   const isHidden = options.flag('removeheader')
   // Without users, `finish` names the option that stands in their place.
   if (users === undefined && options.has('usersfile')) return { steps: [] }
+  // 0.1.0 takes a comment for a user, and needs commas between lines.
+  if (users !== undefined && listOf(users.value).some(user => /^#|[\r\n]/.test(user))) options.report.newer(users)
   const userHeader = options.added('headerfield', label => readHeaderName(label, label.value.trim()))
   const auth = {
     kind: 'auth',
