@@ -4,7 +4,7 @@ import type { LabelReport } from './label-report.ts'
 import { checkAddedHeaders } from './step-values.ts'
 import { ownName } from './traefik-config.ts'
 import { KINDS, REFUSED_KINDS, type Effect, type RegexRedirect } from './traefik-middlewares.ts'
-import type { TraefikOptions } from './traefik-options.ts'
+import type { TraefikOptions, Unread } from './traefik-options.ts'
 
 /** What all middlewares of a router do together. */
 export interface Combined {
@@ -98,7 +98,9 @@ export class TraefikMiddlewares {
       if (chains.includes(name)) return this.#report.unsupported(label, `the chain "${shown(name)}" contains itself`)
       if (++count > COUNT_MAX && seen.has(name)) return this.#report.unsupported(label, TOO_MANY)
       seen.add(name)
-      const members = this.#options.get(name)?.label('chain.middlewares')
+      const options = this.#options.get(name)
+      const members = options?.label('chain.middlewares')
+      if (members !== undefined) options?.finish(CHAIN)
       if (members === undefined) found.push({ name, label })
       else this.#effects.set(name, { steps: [] })
       for (const member of namesOf(members)) add(member, [...chains, name])
@@ -108,6 +110,9 @@ export class TraefikMiddlewares {
   }
 }
 
+const CHAIN: Unread = {
+  unsupported: { '*': 'a middleware is of one kind, and this one is a chain already; name it apart' },
+}
 const TOO_MANY = `a router has at most ${COUNT_MAX} middlewares`
 
 function namesOf(label: Label | undefined): readonly Named[] {

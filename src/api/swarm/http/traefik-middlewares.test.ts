@@ -27,6 +27,7 @@ test('each middleware that the ingress has is a step', () => {
       { kind: 'rate', requests: 6, burst: 1, periodMs: 30_000 },
     ],
     [{ 'm.ratelimit.average': '0' }],
+    [{ 'm.compress': 'false' }],
     [{ 'm.inflightreq.amount': '5' }, { kind: 'inFlight', max: 5, per: { header: 'host' } }],
     [{ 'm.compress.includedcontenttypes': 'Text/HTML; charset=utf-8' }, { kind: 'compress', types: ['text/html'] }],
     [
@@ -134,6 +135,7 @@ test('middlewares keep their order, also twice and in chains; orders that 0.1.0 
   ])
   assert.deepEqual(read({ 'm.chain.middlewares': 'n', 'n.addprefix.prefix': '/a' }), ['add,add', 1, 0])
   assert.deepEqual(read({ 'm.chain.middlewares': 'm,p', 'p.addprefix.prefix': '/a' }), ['add', 0, 1])
+  assert.deepEqual(read({ 'm.chain.middlewares': '', 'm.basicauth.users': `a:${HASH}` }), ['', 0, 1])
   const limits = { 'm.inflightreq.amount': '1', 'n.ratelimit.average': '1', 'o.ratelimit.average': '2' }
   assert.deepEqual(read(limits), ['rate,rate', 1, 1])
 })

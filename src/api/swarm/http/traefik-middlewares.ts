@@ -1,7 +1,15 @@
 import { parseGoRegexp, type GoRegexp } from '../../../base/go-regexp.ts'
 import type { HttpStep } from './http-step.ts'
 import { badLabelText, badValue, readPath, ROUTES_MAX, shown, type Label } from './http-values.ts'
-import { COMPRESSED_TYPES, readCount, readMediaTypes, readPatterns, readRewrite, replacementOf } from './step-values.ts'
+import {
+  COMPRESSED_TYPES,
+  readCount,
+  readFlag,
+  readMediaTypes,
+  readPatterns,
+  readRewrite,
+  replacementOf,
+} from './step-values.ts'
 import { GUARDS } from './traefik-guards.ts'
 import { readTraefikHeaders, UNREAD_HEADERS } from './traefik-headers.ts'
 import type { TraefikOptions, Unread } from './traefik-options.ts'
@@ -131,12 +139,12 @@ function readBuffering(options: TraefikOptions): Effect {
 
 function readCompress(options: TraefikOptions): Effect {
   options.report.newer(options.first)
-  options.accept('', /^true$/i)
+  const isOn = options.lenient('', readFlag) ?? true
   options.accept('encodings', /(?:^|,) *gzip *(?:,|$)/)
   const included = options.lenient('includedcontenttypes', readMediaTypes) ?? []
   const excluded = options.lenient('excludedcontenttypes', readMediaTypes) ?? []
   const types = (included.length > 0 ? included : COMPRESSED_TYPES).filter(type => !excluded.includes(type))
-  return types.length === 0 ? NOTHING : only({ kind: 'compress', types })
+  return isOn && types.length > 0 ? only({ kind: 'compress', types }) : NOTHING
 }
 
 function readSchemeRedirect(options: TraefikOptions): Effect {
