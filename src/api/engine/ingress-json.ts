@@ -34,6 +34,8 @@ export type IngressState =
   | 'off'
   | 'closed'
   | 'conflict'
+  /** The other service of a takeover serves it. */
+  | 'standby'
   | 'no task'
   /** The tasks refuse connections. Only with `connect=1`, and in a check. */
   | 'port closed'

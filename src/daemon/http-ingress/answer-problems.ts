@@ -4,6 +4,8 @@ import type { Service } from '../../api/swarm/objects.ts'
 import type { Listener } from './node-ingress.ts'
 
 const NAMES_SHOWN = 5
+/** Guards that can refuse with 404. */
+const MAY_HIDE = ['forwardAuth', 'allow']
 
 export interface Finding {
   readonly route: IngressRoute
@@ -19,6 +21,7 @@ export interface Surroundings {
 interface Fault {
   readonly message: string
   readonly remedy: string
+  readonly isHint?: boolean
 }
 
 /** The faults that requests have shown, each once, with the nodes that met it. */
@@ -28,7 +31,7 @@ export function answerProblems(findings: readonly Finding[], around: Surrounding
   for (const { route, answer } of findings) {
     const known = { labels: labels.get(route.Service) ?? {}, listeners: around.listeners.get(route.Service) }
     // A task that is too busy for the request is too busy for the other connections.
-    const tasks = answer.FaultyTasks.filter(({ Fault }) => Fault !== 'mute' || !answer.IsTimeout)
+    const tasks = faultyTasks({ route, answer }).filter(({ Fault }) => Fault !== 'mute' || !answer.IsTimeout)
     const faults =
       tasks.length > 0
         ? tasks.map(({ Name, Fault }) => [taskFault(Fault, route, known), Name] as const)
@@ -42,16 +45,23 @@ export function answerProblems(findings: readonly Finding[], around: Surrounding
       if (task !== undefined) same.tasks.add(task)
     }
   }
-  return [...found.values()].map(({ message, remedy, nodes, hosts, tasks }) => ({
-    Level: 'error',
+  return [...found.values()].map(({ message, remedy, isHint, nodes, hosts, tasks }) => ({
+    Level: isHint === true ? 'hint' : 'error',
     Message: `${message} (${tasks.size === 0 ? '' : `${listed([...tasks])}; `}through ${listed([...nodes])})`,
     Remedy: remedy,
     Hosts: [...hosts],
   }))
 }
 
-export function refusesAll({ answer: { FaultyTasks, TasksTried } }: Finding): boolean {
-  return TasksTried > 0 && FaultyTasks.filter(({ Fault }) => Fault === 'refuses').length === TasksTried
+export function refusesAll(finding: Finding): boolean {
+  const refusing = faultyTasks(finding).filter(({ Fault }) => Fault === 'refuses')
+  return refusing.length > 0 && refusing.length === finding.answer.TasksTried
+}
+
+/** A route that only redirects needs no task, and its port is often a dummy. */
+function faultyTasks({ route: { Middlewares }, answer: { Status, FaultyTasks } }: Finding): readonly FaultyTask[] {
+  const redirects = Middlewares.includes('www') || (Middlewares.includes('redirectRegex') && Status < 400)
+  return redirects ? [] : FaultyTasks
 }
 
 /** The first few, and the number of the others. */
@@ -149,8 +159,10 @@ function responseFault({ Host, Service, State, Middlewares }: IngressRoute, answ
     return {
       message: `${URL} redirects in a loop: ${[URL, ...Redirects.URLs.slice(0, 3)].join(' -> ')}`,
       remedy:
-        'tasks get plain HTTP from the proxy: let the application trust X-Forwarded-Proto, or turn off its own ' +
-        'redirect to HTTPS or to another name',
+        Task === ''
+          ? 'the labels of the route redirect to an address that leads back: change them, or the application'
+          : 'tasks get plain HTTP from the proxy: let the application trust X-Forwarded-Proto, or turn off its own ' +
+            'redirect to HTTPS or to another name',
     }
   if (Status >= 500 && Task !== '')
     return { message: `${URL} got ${Status} from the application`, remedy: `the ingress works; ${seeTasks}` }
@@ -172,12 +184,18 @@ function responseFault({ Host, Service, State, Middlewares }: IngressRoute, answ
       remedy: `see "shoal ingress inspect ${Host}"`,
     }
   if (Task !== '') return undefined
+  if (Status === 503 && Middlewares.includes('maintenance'))
+    return {
+      message: `${URL} shows its maintenance page`,
+      remedy: `remove the label shoal.http.maintenance of ${Service} when the work is done`,
+      isHint: true,
+    }
   if (Status >= 500)
     return {
       message: `${URL} got ${Status} from the proxy${answer.Message.startsWith('<') ? '' : `: ${answer.Message}`}`,
       remedy: `check again in some seconds if a task is new; else ${seeLog}, which says why`,
     }
-  if (Status === 404 && !Middlewares.includes('forwardAuth'))
+  if (Status === 404 && !Middlewares.some(name => MAY_HIDE.includes(name)))
     return {
       message: `${URL} got 404 from the proxy, which does not have the route`,
       remedy: 'check again in some seconds if the route is new; else see the log of the daemon on those nodes',

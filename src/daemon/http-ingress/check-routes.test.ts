@@ -82,3 +82,20 @@ test('the remedy for a service with labels of Traefik names its own label', asyn
     ['port closed', `shoal service update --label-add ${port}=3000 s0`],
   )
 })
+
+test('a maintenance page is a hint, and a route that only redirects needs no open port', async () => {
+  const paused = await check([{ ...own('a.test'), 'shoal.http.maintenance': 'true' }], ['ready'], () => ({
+    Status: 503,
+    Task: '',
+  }))
+  assert.deepEqual(
+    paused.Problems.map(({ Level }) => Level),
+    ['hint'],
+  )
+  const FaultyTasks = [{ Name: 't', NodeID: 'h0', Fault: 'refuses' }] as const
+  const { Routes } = await check([{ ...own('a.test'), 'shoal.http.www': 'add' }], ['ready'], () => ({ FaultyTasks }))
+  assert.deepEqual(
+    Routes.map(({ Host, State }) => `${Host} ${State}`),
+    ['a.test ready', 'www.a.test port closed'],
+  )
+})

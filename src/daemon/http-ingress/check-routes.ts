@@ -24,7 +24,7 @@ const LOOKUPS_MAX = 64
 const LOOKUP_TIMEOUT_MS = 5_000
 /** Takes the place of a wildcard's star. */
 const ANY_NAME = 'shoal-check'
-const NOT_SERVED: readonly IngressState[] = ['off', 'conflict', 'no task']
+const NOT_SERVED: readonly IngressState[] = ['off', 'conflict', 'standby', 'no task']
 
 export interface CheckParts {
   readonly ingressOf: IngressOf

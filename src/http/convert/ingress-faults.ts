@@ -20,8 +20,10 @@ export interface RouteState {
   readonly own: ReadonlyMap<string, HttpCertificate | undefined>
   readonly service: string
   readonly runningTasks: number
-  /** Text of findRouteConflict(). */
+  /** Why another service has the route, or the certificate of its host. */
   readonly conflict: string | undefined
+  /** Why the other service of a takeover serves it. */
+  readonly standby: string | undefined
 }
 
 export interface RouteFault {
@@ -34,11 +36,22 @@ export interface RouteFault {
 
 /** The first reason why a route does not answer. */
 export function routeFault(route: HttpRoute, state: RouteState): RouteFault | undefined {
-  const { isOn, conflict, runningTasks, service } = state
+  const { isOn, conflict, standby, runningTasks, service } = state
   const { tls } = route
   if (!isOn) return { state: 'off', message: 'the HTTP ingress is off', remedy: '' }
   if (conflict !== undefined)
-    return { state: 'conflict', message: `service ${service}: ${conflict}`, remedy: `shoal service update ${service}` }
+    return {
+      state: 'conflict',
+      message: `service ${service}: ${conflict}`,
+      remedy: `change the labels as the message says: shoal service update --label-add NAME=VALUE ${service}`,
+    }
+  if (standby !== undefined)
+    return {
+      state: 'standby',
+      isHint: true,
+      message: `service ${service}: ${standby}`,
+      remedy: 'remove the old service, or its labels, once the new one serves',
+    }
   if (runningTasks === 0)
     return {
       state: 'no task',

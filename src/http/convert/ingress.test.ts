@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { make, type Draft } from '../../api/codec/codec.ts'
 import type { HttpIngress } from '../../api/engine/ingress-json.ts'
 import { ACME_DIRECTORY, HTTP_INGRESS } from '../../api/swarm/http/ingress-settings.ts'
+import { EXPOSED_BY_DEFAULT } from '../../api/swarm/http/traefik-exposure.ts'
 import type { HttpCertificate, Node, Service } from '../../api/swarm/objects.ts'
 import { ingressToJson } from './ingress.ts'
 
@@ -101,7 +102,7 @@ test('invalid labels, labels without effect and taken routes are named with thei
   const { Problems, Routes } = ingressOf({
     services: [
       serviceOf('broken', { 'shoal.http': 'b.example.test' }),
-      app('one.example.test', { 'shoal.http.tls': 'off', 'traefik.http.routers.r.rule': 'Host(`x`)' }),
+      app('one.example.test', { 'shoal.http.tls': 'off', 'traefik.http.routers.r.rule': 'Host(`one.example.test`)' }),
       serviceOf('two', { 'shoal.http': 'one.example.test', 'shoal.http.port': '80', 'shoal.http.tls': 'off' }),
     ],
   })
@@ -153,4 +154,42 @@ test('a node that cannot serve is a problem of all names, unless it is down', ()
     Problem: 'install the package haproxy',
   })
   assert.deepEqual(ingressOf({ services: [], nodes: [nodeOf('down')] }).Problems, [])
+})
+
+const ROUTER = {
+  'traefik.http.routers.a.rule': 'Host(`app.example.test`)',
+  'traefik.http.routers.a.tls': 'true',
+  'traefik.http.services.a.loadbalancer.server.port': '80',
+}
+
+test('routers without traefik.enable get a hint, whether the cluster serves them or not', () => {
+  const world = { services: [serviceOf('app', ROUTER)], certificates: [VALID] }
+  assert.deepEqual(stateOf(world), [
+    'ready',
+    'hint: service app: its routers are served to everybody, although the label traefik.enable is missing',
+  ])
+  assert.deepEqual(stateOf({ ...world, labels: { ...ON, [EXPOSED_BY_DEFAULT]: 'false' } }), [
+    undefined,
+    'hint: service app: its routers are not served, because the label traefik.enable is missing',
+  ])
+})
+
+test('a stored label that the ingress does not honour is an error that names it', () => {
+  const name = 'traefik.tls.stores.default.defaultgeneratedcert.resolver'
+  const services = [serviceOf('app', { ...ROUTER, 'traefik.enable': 'true', [name]: 'le' })]
+  const { Routes, Problems } = ingressOf({ services, certificates: [VALID] })
+  assert.deepEqual([Routes[0]?.State, Problems.map(({ Level }) => Level)], ['ready', ['error']])
+  assert.ok(Problems[0]?.Remedy.endsWith(`shoal service update --label-rm ${name} app`))
+})
+
+test('the route that is taken over stands by, and a second certificate of a host is a conflict', () => {
+  const labels = { 'shoal.http': 'app.example.test', 'shoal.http.port': '80' }
+  const statesWith = (more: Readonly<Record<string, string>>): readonly string[] => {
+    const services = [app('app.example.test'), serviceOf('new', { ...labels, ...more })]
+    const { Routes, Problems } = ingressOf({ services, certificates: [VALID] })
+    return [...Routes.map(({ Service, State }) => `${Service} ${State}`), ...Problems.map(({ Level }) => Level)]
+  }
+  assert.deepEqual(statesWith({ 'shoal.takes-routes-from': 'app' }), ['app standby', 'new ready', 'hint'])
+  const other = { 'shoal.http.path': '/a', 'shoal.http.tls': 'secret:other' }
+  assert.deepEqual(statesWith(other), ['app ready', 'new conflict', 'error'])
 })

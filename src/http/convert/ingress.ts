@@ -6,16 +6,16 @@ import {
   hasHttpIngress,
   HTTP_NODES,
   isIngressNode,
-  targetPorts,
   usesTlsAlpn,
 } from '../../api/swarm/http/ingress-settings.ts'
-import { isRouted, readHttpRoutes } from '../../api/swarm/http/read-http-routes.ts'
+import { isRouted } from '../../api/swarm/http/read-http-routes.ts'
 import { middlewareNames } from '../../api/swarm/http/route-parts.ts'
-import { findRouteConflict, type RoutedService } from '../../api/swarm/http/route-conflicts.ts'
-import { orReason } from '../../api/swarm/label-values.ts'
+import { ServiceRoutes } from '../../api/swarm/http/service-routes.ts'
+import { settleRoutes } from '../../api/swarm/http/settle-routes.ts'
 import type { Cluster, Node, Secret, Service } from '../../api/swarm/objects.ts'
 import { certificateToJson } from './certificate-faults.ts'
 import { routeFault, type RouteFault, type RouteState } from './ingress-faults.ts'
+import { labelProblems } from './ingress-labels.ts'
 
 /** What the managers know of the HTTP ingress, at one moment. */
 export interface IngressObjects {
@@ -69,50 +69,33 @@ function noNodeProblem(cluster: Cluster | undefined): readonly IngressProblem[] 
 }
 
 function routesOf(
-  { services, statuses }: IngressObjects,
-  state: Omit<RouteState, 'service' | 'conflict' | 'runningTasks'>,
+  { cluster, services, statuses }: IngressObjects,
+  state: Omit<RouteState, 'service' | 'conflict' | 'standby' | 'runningTasks'>,
 ): { readonly routes: readonly IngressRoute[]; readonly problems: readonly IngressProblem[] } {
   const counts = new Map(statuses.map(status => [status.serviceId, status]))
-  // By host, since thousands of services would take seconds to compare with each other.
-  const earlier = new Map<string, RoutedService[]>()
+  const known = new ServiceRoutes()
+  const { lost, standby, overruled } = settleRoutes(
+    services.map(service => known.claimant(service, cluster, (counts.get(service.id)?.runningTasks ?? 0) > 0)),
+  )
   const problems: IngressProblem[] = []
   const routes = services.flatMap(({ id, spec }): readonly IngressRoute[] => {
     const { name = '', labels = {} } = spec?.annotations ?? {}
-    if (!isRouted(labels)) return []
-    const read = orReason(() => readHttpRoutes(labels, { ports: targetPorts(spec) }))
-    if (typeof read === 'string') {
-      problems.push(labelProblem('error', name, `service ${name} has no routes: ${read}`))
-      return []
-    }
-    const hosts = [...new Set(read.routes.map(({ host }) => host))]
-    for (const warning of read.warnings)
-      problems.push({ ...labelProblem('hint', name, `service ${name}: ${warning}`), Hosts: hosts })
+    if (spec === undefined || !isRouted(labels)) return []
+    problems.push(...labelProblems({ name, labels }, known.read(spec), cluster))
     const { runningTasks = 0, desiredTasks = 0 } = counts.get(id) ?? {}
-    const found = read.routes.map(route => {
-      const conflict = findRouteConflict([route], earlier.get(route.host) ?? [])
-      return { route, fault: routeFault(route, { ...state, service: name, conflict, runningTasks }) }
+    const found = known.served({ spec }, cluster).map(route => {
+      const rivals = { conflict: lost.get(route) ?? overruled.get(route), standby: standby.get(route) }
+      return { route, fault: routeFault(route, { ...state, ...rivals, service: name, runningTasks }) }
     })
-    for (const host of hosts) {
-      const routes = read.routes.filter(route => route.host === host)
-      earlier.set(host, [...(earlier.get(host) ?? []), { name, routes }])
-    }
     problems.push(...faultsToJson(found))
     return found.map(({ route, fault }) => ({
       ...routeToJson(route, name),
       RunningTasks: runningTasks,
       DesiredTasks: desiredTasks,
-      State: fault === undefined || fault.isHint === true ? 'ready' : fault.state,
+      State: fault === undefined || (fault.isHint === true && fault.state !== 'standby') ? 'ready' : fault.state,
     }))
   })
   return { routes: routes.sort((a, b) => keyOf(a).localeCompare(keyOf(b))), problems }
-}
-
-function labelProblem(level: IngressProblem['Level'], service: string, message: string): IngressProblem {
-  const remedy =
-    level === 'error'
-      ? `correct the label: shoal service update --label-add NAME=VALUE ${service}`
-      : 'nothing has to be done: the other labels are in effect'
-  return { Level: level, Service: service, Message: message, Remedy: remedy }
 }
 
 /** Paths of a host have the same fault: it is told once. */

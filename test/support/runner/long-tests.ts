@@ -213,6 +213,7 @@ export const LONG_TESTS: readonly LongTest[] = [
     'src/api/swarm/capability.ts proto manager/feature manager/store manager/volumes manager/pushed-images src/daemon',
   ),
   row('upgrade/http-ingress', 65, 'agent/http-ingress agent/monitor/listen.c src/api/swarm/http manager/dispatcher'),
+  row('upgrade/ingress-log', 40, 'src/daemon/http-ingress agent/http-ingress agent/monitor'),
   row(
     'upgrade/mixed-cluster',
     120,

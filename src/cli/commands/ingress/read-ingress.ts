@@ -1,5 +1,6 @@
 import { routesOfHost } from '../../../api/engine/ingress-check-json.ts'
 import type { HttpIngress } from '../../../api/engine/ingress-json.ts'
+import { wildcardOver } from '../../../api/swarm/http/certificate-names.ts'
 import { closest } from '../../../base/closest.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import type { CliContext } from '../../cli-context.ts'
@@ -24,13 +25,17 @@ export function isUnknownRoute(error: unknown): boolean {
 export function partOf(ingress: HttpIngress, host: string): HttpIngress {
   const found = routesOfHost(ingress.Routes, host)
   const served = found[0]?.Host
+  const own = ingress.Certificates.filter(({ Host }) => Host === served)
+  const shared = ingress.Certificates.filter(({ Host }) => Host === wildcardOver(served ?? ''))
   return {
     ...ingress,
     Routes: found,
-    Certificates: ingress.Certificates.filter(({ Host }) => Host === served),
+    Certificates: own.length > 0 ? own : shared,
     // Labels that cannot be read may be those of this name.
     Problems: ingress.Problems.filter(({ Hosts, Service }) =>
-      Hosts === undefined ? Service === undefined || served === undefined : Hosts.includes(served ?? ''),
+      Hosts === undefined
+        ? Service === undefined || served === undefined
+        : Hosts.includes(served ?? host.toLowerCase()),
     ),
   }
 }

@@ -1,0 +1,46 @@
+import type { IngressProblem } from '../../api/engine/ingress-json.ts'
+import type { HttpRoutes } from '../../api/swarm/http/http-route.ts'
+import { exposureNote, isHidden } from '../../api/swarm/http/traefik-exposure.ts'
+import type { Labels } from '../../api/swarm/label-values.ts'
+import type { Cluster } from '../../api/swarm/objects.ts'
+
+/**
+ * What is wrong with the HTTP labels of a service, or worth knowing.
+ * @param read a text says why they are invalid
+ */
+export function labelProblems(
+  { name, labels }: { readonly name: string; readonly labels: Labels },
+  read: HttpRoutes | string,
+  cluster: Cluster | undefined,
+): readonly IngressProblem[] {
+  const Hosts = typeof read === 'string' ? [] : [...new Set(read.routes.map(({ host }) => host))]
+  const problem = (Level: IngressProblem['Level'], text: string, Remedy: string): IngressProblem => ({
+    Level,
+    Service: name,
+    Message: `service ${name}: ${text}`,
+    Remedy,
+    Hosts,
+  })
+  const note = exposureNote(labels, cluster)
+  const exposure = note === undefined ? [] : [problem('hint', note.message, note.remedy)]
+  if (isHidden(labels, cluster)) return exposure
+  const change = `shoal service update --label-add NAME=VALUE ${name}`
+  if (typeof read === 'string') {
+    const Message = `service ${name} has no routes: ${read}`
+    return [{ Level: 'error', Service: name, Message, Remedy: `correct the label: ${change}` }]
+  }
+  return [
+    ...exposure,
+    ...read.unsupported.map(label =>
+      problem(
+        'error',
+        label.text,
+        `the routes are served without it; replace it as the message says, and remove it: ` +
+          `shoal service update --label-rm ${label.name} ${name}`,
+      ),
+    ),
+    ...read.warnings
+      .filter(warning => note === undefined || !warning.startsWith('label traefik.enable:'))
+      .map(warning => problem('hint', warning, `if that is not what you want, change the labels: ${change}`)),
+  ]
+}
