@@ -113,9 +113,10 @@ function refusal(route: IngressRoute, known: OfService): Fault {
       message: `${refuse}: they ${same.length > 0 ? 'have only just begun to listen' : 'listen on no port'}`,
       remedy: `see "shoal service logs ${Service}"; a health check keeps requests from tasks that are still starting`,
     }
+  const sockets = listeners.map(({ address, port }) => `${address} port ${port}`)
   if (ports.length === 0)
     return {
-      message: `${refuse}: they listen on ${listeners.map(each => `${each.address} port ${each.port}`).join(', ')} only`,
+      message: `${refuse}: they listen on ${sockets.join(', ')} only`,
       remedy: `configure the application to listen on all addresses, 0.0.0.0, and on port ${Port}`,
     }
   return {

@@ -58,8 +58,11 @@ export async function askProxy(url: URL, parts: ProxyProbeParts): Promise<ProxyA
   const URLs: string[] = []
   // Some applications set a cookie and redirect to the same address.
   const jars = new Map<string, Map<string, string>>()
-  const jarOf = ({ host }: URL): Map<string, string> =>
-    jars.get(host) ?? jars.set(host, new Map()).get(host) ?? new Map()
+  const jarOf = ({ host }: URL): Map<string, string> => {
+    const jar = jars.get(host) ?? new Map<string, string>()
+    jars.set(host, jar)
+    return jar
+  }
   const seen = new Set([`${url.href} `])
   let [at, hop] = [url, first]
   while (hop.location !== undefined) {

@@ -31,8 +31,8 @@ export async function secured(
 }
 
 /**
- * Node crashes if a TLS socket is destroyed while OpenSSL reports the end of the handshake, and promises continue within
- * that report. So callers go on, and sockets are closed, in a later turn.
+ * Node crashes if a TLS socket is destroyed while OpenSSL reports the end of the handshake, and promises continue
+ * within that report. So callers go on, and sockets are closed, in a later turn.
  */
 async function whileOpen<T>(socket: Socket, opened: Promise<T>, signal: AbortSignal): Promise<T> {
   const close = (): void => void setImmediate(() => socket.destroy())

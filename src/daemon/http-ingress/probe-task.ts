@@ -58,7 +58,7 @@ export async function protocolFault(
   const reply = (text: string): Promise<string> =>
     attempt((socket, inner) => abortable(firstReply(socket, text), inner))
   const speaksTls = async (): Promise<boolean> =>
-    (await attempt(async (socket, inner) => (await secured(socket, host, ['h2', 'http/1.1'], inner)) && 'yes')) !== ''
+    (await attempt((socket, inner) => secured(socket, host, ['h2', 'http/1.1'], inner).then(() => 'yes'))) !== ''
   const speaksH2 = async (): Promise<boolean> => H2_SETTINGS.test(await reply(H2_PREFACE))
   if (protocol === 'https' && (await speaksTls())) return undefined
   if (protocol === 'h2c' && (await speaksH2())) return undefined
