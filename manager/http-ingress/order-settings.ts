@@ -20,7 +20,7 @@ export function validationOf(host: string, { challenge, dnsProvider }: AcmeSetti
 export function settingsVersion(view: StoreView): string {
   const settings = acmeSettings(view.cluster())
   const secrets = [settings.eabSecret, settings.dnsSecret].map(name => view.findByName('secret', name))
-  return [...Object.values(settings), ...secrets.map(secret => secret?.meta?.version), dnsPortOwner(view)].join(' ')
+  return [JSON.stringify(settings), ...secrets.map(secret => secret?.meta?.version), dnsPortOwner(view)].join(' ')
 }
 
 /** Undefined without the secret: an account that is registered needs its binding no more. */

@@ -13,7 +13,7 @@ import { middlewareNames } from '../../api/swarm/http/route-parts.ts'
 import { ServiceRoutes } from '../../api/swarm/http/service-routes.ts'
 import { settleRoutes } from '../../api/swarm/http/settle-routes.ts'
 import type { Cluster, Node, Secret, Service } from '../../api/swarm/objects.ts'
-import { certificateToJson } from './certificate-faults.ts'
+import { certificateToJson, dnsFaultRemedy } from './certificate-faults.ts'
 import { routeFault, type RouteFault, type RouteState } from './ingress-faults.ts'
 import { labelProblems } from './ingress-labels.ts'
 
@@ -169,7 +169,7 @@ function faultProblem(fault: string, names: readonly string[], routes: readonly 
   return {
     Level: 'error',
     Message: `${fault} (on ${names.join(', ')})`,
-    Remedy: 'correct the label or the secret that it names',
+    Remedy: dnsFaultRemedy(fault) ?? 'correct the label or the secret that it names',
     ...(hosts.length === 0 ? {} : { Hosts: [...new Set(hosts)] }),
   }
 }

@@ -4,7 +4,7 @@ import { delayAfter } from '../../base/backoff.ts'
 import { CertificateRefusal, type CertificateOrder } from '../../base/certificate-authority.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { AcmeLibrary } from './acme-library.ts'
-import { refusalOf, type Problem } from './acme-problem.ts'
+import { refusalOf } from './acme-problem.ts'
 
 const POLLING = { baseMs: 500, maxMs: 10_000 }
 /** Failed polls in a row, and the longest Retry-After, that an order outlasts. */
@@ -96,7 +96,7 @@ async function orderAfter(parts: OrderParts, order: Acme.Order, status: Acme.Ord
     const now = await parts.client.getOrder(order)
     return now.status === status ? undefined : now
   })
-  if (next.status === 'invalid') throw refusalOf({ detail: 'the order failed', ...(next.error as Problem | undefined) })
+  if (next.status === 'invalid') throw refusalOf({ detail: 'the order failed', ...next.error })
   return next
 }
 

@@ -27,7 +27,7 @@ const CREDENTIALS = {
 let lab: Lab
 let authority: AcmeServer
 let dns: NameServers
-let stub: ChildProcess | undefined
+const holders: ChildProcess[] = []
 before(async () => {
   authority = await AcmeServer.create({ resolver: NameServers.RESOLVER, bindings: { 'kid-1': HMAC_KEY } })
   Object.assign(process.env, authority.environment)
@@ -40,19 +40,24 @@ before(async () => {
   ])
   await authority.start(lab, 1)
   await lab.form(2, 1)
-  // Holds the address of systemd-resolved, on the node that the authority asks.
-  const listen = `net.createServer().listen(53, '127.0.0.53'); dgram.createSocket('udp4').bind(53, '127.0.0.53')`
-  stub = spawn('bash', [lab.script, 'exec', '2', process.execPath, '-e', listen], {
-    env: { ...process.env, LAB: lab.name },
-    stdio: 'ignore',
-  })
+  // As systemd-resolved does, on the node that the authority asks.
+  await holdDnsPort(2, '127.0.0.53')
+  await holdDnsPort(1, '10.99.0.1')
   await putSecret('create', 'eab', HMAC_KEY)
   await set('--acme-directory', authority.directory, '--acme-eab-kid', 'kid-1', '--acme-eab-secret', 'eab')
 })
 after(async () => {
-  stub?.kill()
+  for (const holder of holders) holder.kill()
   await dispose(authority, dns, lab)
 })
+
+async function holdDnsPort(host: number, address: string): Promise<void> {
+  const listen = `dgram.createSocket('udp4').bind(53, '${address}', () => net.createServer().listen(53, '${address}'))`
+  const command = [lab.script, 'exec', `${host}`, process.execPath, '-e', listen]
+  holders.push(spawn('bash', command, { env: { ...process.env, LAB: lab.name }, stdio: 'ignore' }))
+  const sockets = (): Promise<Output> => lab.lab('exec', `${host}`, 'ss', '-Hlnt', 'src', `${address}:53`)
+  await eventually(`port 53 of ${address}`, LIMIT_MS, async () => (await sockets()).stdout || undefined)
+}
 
 /** Runs `shoal` on the first host, where no name server answers. */
 async function shoal(...args: readonly string[]): Promise<Output> {
@@ -119,8 +124,8 @@ test('a missing NS record is named, and with it the nodes prove a wildcard and c
     /refused a certificate for \*\.apps\.test.*next try at.*"_acme-challenge\.apps\.test\. NS acme\.apps\.test\."/,
   )
   assert.match((await shoal('ingress', 'check')).stdout, /NS\s+acme\.apps\.test/)
-  assert.match(await listeners(), /^udp.*\ntcp/)
-  assert.match((await lab.lab('exec', '2', 'ss', '-Hlnt')).stdout, /127\.0\.0\.53:53/)
+  await eventually('port 53 to be open', LIMIT_MS, async () => /^udp.*\ntcp/.test(await listeners()) || undefined)
+  await reported(/cannot answer DNS-01 challenges on port 53 of 10\.99\.0\.1.*h1\): stop the name server/)
   await dns.add('_acme-challenge.apps.test. 1 NS acme.apps.test.')
   // Ends the pause, unless the next try has succeeded already.
   await shoal('secret', 'rm', 'certificate._.apps.test')
@@ -134,6 +139,7 @@ test('a name under the wildcard uses it, and orders nothing', async () => {
     (await ingress()).Routes.find(({ Host, State }) => Host === 'shop.apps.test' && State === 'ready'),
   )
   assert.equal(await namesServedFor('shop.apps.test'), 'DNS:*.apps.test')
+  assert.match((await shoal('ingress', 'inspect', 'shop.apps.test')).stdout, /"Host": "\*\.apps\.test"/)
 })
 
 test('a provider that cannot be used is named with the reason', async () => {
