@@ -3,7 +3,7 @@ import type { ForwardAuth } from '../../src/api/swarm/http/http-step.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { parseIp } from '../../src/base/ip-address.ts'
 import { answer, RETRY_LATER } from './answers.ts'
-import type { IngressState } from './ingress-state.ts'
+import type { IngressBackend, IngressState } from './ingress-state.ts'
 import { search } from './pattern-rules.ts'
 import type { ServerMember } from './proxy-servers.ts'
 import { HEADER_LINES_MAX } from './proxy-settings.ts'
@@ -92,13 +92,22 @@ function findDecider(url: URL, serviceName: string, state: IngressState): Decide
   if (parseIp(host) !== undefined) return { name, protocol, members: [{ port, addresses: [host] }] }
   const addresses = findService(host, serviceName, state)
   if (addresses !== undefined) return { name, protocol, members: [{ port, addresses }] }
-  const own = state.backends.find(({ route }) => route.host === host)
+  const own = findRoute(host, url.pathname, state)
   if (own !== undefined) return { name, ...routeOf(own.route, own.addresses) }
   throw unknownDecider(`no service with a route or a published port is called ${host}`)
 }
 
 function unknownDecider(text: string): Error {
   return new ShoalError('failed-precondition', 'http-decider-unknown', `${text}, which is to decide about requests`)
+}
+
+/** The route that has the path, so that a service with another path of the host does not decide; else the oldest. */
+function findRoute(host: string, path: string, { backends }: IngressState): IngressBackend | undefined {
+  const all = backends.filter(({ route }) => route.host === host)
+  const [longest] = all
+    .filter(({ route }) => (route.exact === true ? path === route.path : path.startsWith(route.path)))
+    .sort((a, b) => b.route.path.length - a.route.path.length)
+  return longest ?? all[0]
 }
 
 /** A public name of this ingress: its tasks are asked directly. */

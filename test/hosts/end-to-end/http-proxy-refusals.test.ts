@@ -7,12 +7,13 @@ import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { IngressFiles } from '../../../agent/http-ingress/ingress-files.ts'
 import type { IngressBackend, IngressState } from '../../../agent/http-ingress/ingress-state.ts'
+import { liveCommands } from '../../../agent/http-ingress/live-changes.ts'
 import type { ProxyFiles } from '../../../agent/http-ingress/proxy-config.ts'
 import { ProxyTrials } from '../../../agent/http-ingress/proxy-trials.ts'
 import { createLinuxKernel } from '../../../agent/kernel/linux/linux-kernel.ts'
 import { serverCertificateFault } from '../../../src/ca/server-certificate.ts'
 import { certificatePair } from '../../support/certificate-pair.ts'
-import { EchoTask, stateOf } from '../../support/loopback-proxy.ts'
+import { DecidingTask, EchoTask, LoopbackProxy, stateOf } from '../../support/loopback-proxy.ts'
 
 const USERS = { users: ['ann:$1$saltsalt$9xy1btjgzLYfb7hivXtC//'] }
 const LONG_HOST = `${`${'a'.repeat(62)}.`.repeat(4)}a`
@@ -71,7 +72,12 @@ test('routes that HAProxy refuses are closed with its reason, and leave nothing 
   const judge = new Judge()
   const bad = [
     task.serve('size.test', { auth: USERS, bodyMax: 1e22 }),
-    task.serve('port.test', { forwardAuth: { address: 'http://127.0.0.1:0/', responseHeaders: [] } }),
+    // HAProxy names no line for this one.
+    task.serve(
+      'port.test',
+      { forwardAuth: { address: `http://127.0.0.1:${task.port}/`, responseHeaders: [] } },
+      { port: 0 },
+    ),
     task.serve('text.test', { auth: USERS, responseHeaders: { A: '\n' } }),
   ]
   const { faults, files, servers } = await judge.loaded(stateOf([...good(8), ...bad]))
@@ -114,4 +120,19 @@ test('a certificate that HAProxy refuses is left out, and hosts of any name get 
 test('a fault of no route closes none, and is told with its own reason', async () => {
   const state = stateOf(good(3), { trustedProxies: ['nonsense'] })
   await assert.rejects(new Judge().accepted(state), { code: 'http-proxy-failed', message: /'nonsense' is not/ })
+})
+
+test('a path of one service changes neither the entry of another in a map, nor who decides for a third', async t => {
+  const decider = await DecidingTask.start()
+  t.after(async () => decider[Symbol.asyncDispose]())
+  const backends = [
+    task.serve('auth.test', {}, { path: '/;x', service: 'beside' }),
+    task.serve('auth.test', {}, { port: decider.port }),
+    task.serve('asks.test', { forwardAuth: { address: 'http://auth.test/verify', responseHeaders: [] } }),
+  ]
+  await using proxy = await LoopbackProxy.start(stateOf(backends))
+  assert.equal(await proxy.statusOf('http://asks.test/'), 302)
+  for (const command of liveCommands(proxy.folder, new Map([['http.map', 'auth.test/;x any\n']]), { 'http.map': '' }))
+    assert.equal((await proxy.control(command)).trim(), '')
+  assert.equal(await proxy.statusOf('http://auth.test/;x'), 302)
 })

@@ -3,6 +3,8 @@ import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
+import { proxyFiles } from '../../../agent/http-ingress/proxy-config.ts'
+import { ProxyTrials } from '../../../agent/http-ingress/proxy-trials.ts'
 import { certificatePair } from '../../support/certificate-pair.ts'
 import { dispose } from '../../support/dispose.ts'
 import { echoService, underIngressLoad } from '../../support/ingress-load.ts'
@@ -71,7 +73,7 @@ test('a rollback does not take a name back that another service has by now', asy
   assert.match(stderr, /cannot roll back to the previous spec: service grey_web has the route app.test\/ already/)
 })
 
-test('beside a certificate that HAProxy refuses, routes go on changing and a killed HAProxy starts again', async () => {
+test('beside a certificate that HAProxy refuses, routes go on changing and a killed HAProxy starts again', async t => {
   await using world = await IngressWorld.start('shoalrefused')
   world.spawn(process.execPath, '-e', `require('http').createServer((_, answer) => answer.end('up')).listen(8080)`)
   const untilUp = async (host: string): Promise<unknown> =>
@@ -81,10 +83,19 @@ test('beside a certificate that HAProxy refuses, routes go on changing and a kil
     })
   const weakChain = certificatePair('ca.test', 'rsa:1024').replace(/-----BEGIN PRIVATE[^]*END PRIVATE KEY-----\n/, '')
   const certificates: Record<string, string> = {}
-  for (const host of ['first.test', 'weak.test', 'later.test']) {
-    certificates[host] = certificatePair(host) + (host === 'weak.test' ? weakChain : '')
+  const add = async (host: string, chain = ''): Promise<void> => {
+    certificates[host] = certificatePair(host) + chain
     await world.serve(Object.fromEntries(Object.keys(certificates).map(each => [each, ['127.0.0.1']])), certificates)
   }
+  await add('first.test')
+  // As if it had passed its trial.
+  const untried = t.mock.method(ProxyTrials.prototype, 'accepted', async (...args: Parameters<typeof proxyFiles>) =>
+    proxyFiles(...args),
+  )
+  await assert.rejects(add('weak.test', weakChain), { code: 'http-proxy-failed', message: /weak.test.pem/ })
+  untried.mock.restore()
+  assert.doesNotMatch(readFileSync(join(world.files, 'certificates.list'), 'utf8'), /weak/)
+  await add('later.test')
   assert.match(world.ingress.faults.join('\n'), /^weak.test has no HTTPS, .*HAProxy refuses it: .*weak.test.pem.*$/)
   await untilUp('later.test')
   const pidFile = join(world.files, 'haproxy.pid')

@@ -100,7 +100,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   ),
   row('long/http-leftovers', 60, 'agent/http-ingress agent/monitor agent/exec src/daemon'),
   row('long/http-probes', 10, 'src/daemon/http-ingress agent/http-ingress'),
-  row('long/http-routes', 45, 'agent/http-ingress src/api/swarm/http/settle-routes.ts manager/dispatcher'),
+  row('long/http-routes', 65, 'agent/http-ingress src/api/swarm/http/settle-routes.ts manager/dispatcher'),
   row('long/http-wildcards', 80, 'manager/http-ingress src/platform/acme agent/network/dns'),
   row('long/hung-mounts', 15, 'agent/engine/volume agent/engine/container agent/kernel'),
   row('long/ipv6-hosts', 15, 'src/node agent/network manager/raft'),
