@@ -98,12 +98,13 @@ function findBackend(folder: string, protocol: 'http' | 'https', { trustedProxie
 /** Headers by which a proxy tells of the client. Tasks trust them, so only a trusted proxy may send its own. */
 function useBackend(protocol: 'http' | 'https', port: number): readonly string[] {
   const isUnknown = '!{ var(txn.to) -m found }'
+  const isTrusted = '{ var(txn.trusted) -m found }'
   const lacks = (header: string): string => `!{ req.fhdr(${header}) -m found }`
   return [
     `http-request return status 200 content-type text/plain string "ok\\n" if ${isUnknown} { path ${HEALTH_PATH} }`,
     ...answer(404, 'No service has this address.', isUnknown),
-    "http-request del-header '^(x[-_]forwarded[-_].*|x[-_]real[-_]ip|forwarded)$' -m reg unless { var(txn.trusted) -m found }",
-    "http-request del-header '^x(_forwarded.|-forwarded_|_real.ip$|-real_ip$)' -m reg if { var(txn.trusted) -m found }",
+    "http-request del-header '^(x[-_]forwarded[-_].*|x[-_]real[-_]ip|forwarded)$' -m reg " + `unless ${isTrusted}`,
+    "http-request del-header '^x(_forwarded.|-forwarded_|_real.ip$|-real_ip$)' -m reg " + `if ${isTrusted}`,
     'http-request del-header keep-alive',
     'http-request del-header proxy-connection',
     // Within a connection that a task turns into HTTP/2, no request would be judged any more.

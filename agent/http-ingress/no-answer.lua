@@ -3,7 +3,8 @@
 core.register_action('no_answer', { 'tcp-res' }, function(txn, timeout_ms)
   local now = core.now()
   local waited_ms = now.sec * 1000 + now.usec // 1000 - txn:get_var('txn.began_ms')
-  local is_late = waited_ms >= tonumber(timeout_ms)
+  -- Timers run by another clock, which can be a little ahead.
+  local is_late = waited_ms >= tonumber(timeout_ms) * 0.9
   txn:done(txn:reply{
     status = is_late and 504 or 502,
     reason = is_late and 'Gateway Timeout' or 'Bad Gateway',

@@ -21,8 +21,8 @@ export const NAME_ROUTE = "unique-id-format '%[var(txn.to)] %[var(txn.sni)]'"
  * leaves either after a second. When no task is left, it comes to the relay, which waits for one.
  */
 export function toRelay(protocol: HttpRoute['protocol'], parts: SharedParts): readonly string[] {
-  const options = `backup send-proxy-v2 proxy-v2-options unique-id pool-max-conn 0${protocol === 'h2c' ? ' proto h2' : ''}`
-  return [`server ${RELAY} ${parts.socket(`relay-${protocol}`)} ${options}`]
+  const options = 'backup send-proxy-v2 proxy-v2-options unique-id pool-max-conn 0'
+  return [`server ${RELAY} ${parts.socket(`relay-${protocol}`)} ${options}${protocol === 'h2c' ? ' proto h2' : ''}`]
 }
 
 /** The route's own backend applies the other timeouts. */

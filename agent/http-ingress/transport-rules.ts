@@ -20,7 +20,7 @@ export function transportRules({ protocol, transport = {} }: HttpRoute, parts: S
     ...(retry ? ['http-request set-var(txn.attempts_left) int(2) if METH_GET !{ req.body_size gt 0 }'] : []),
     'http-request disable-l7-retry if { var(txn.attempts_left) -m int eq 1 }',
     'http-request set-var(txn.began_ms) date(0,ms)',
-    // These run for each attempt. HAProxy would repeat as often as it connects, and the request may be what kills tasks.
+    // These run for each attempt. HAProxy would retry as often as it connects, though the request may kill its tasks.
     `tcp-response inspect-delay ${TIMEOUT_MAX_MS}ms`,
     'tcp-response content set-var(txn.attempts_left) var(txn.attempts_left),sub(1)',
     'tcp-response content accept if { var(txn.attempts_left) -m int gt 0 } || { status -m found }',

@@ -80,7 +80,7 @@ for (const tlsAlpn of [false, true])
     assert.deepEqual(await seen(proxy.port, { from: '127.0.0.8', first }), [])
   })
 
-test('HTTPS that a trusted proxy has ended is served without a redirect or a certificate, with its headers', async () => {
+test('HTTPS that a trusted proxy has ended is served without a redirect, and with its headers', async () => {
   const secure = { tls: 'auto', redirect: true } as const
   const users = [`ada:{SHA}${createHash('sha1').update('one').digest('base64')}`]
   const backends = [task.serve(HOST, {}, secure), task.serve('login.test', { auth: { users } }, secure)]

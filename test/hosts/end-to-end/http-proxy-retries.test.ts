@@ -87,7 +87,7 @@ for (const [client, send] of Object.entries(CLIENTS)) {
     return [await send(host, method, own), arrivals.get(own)]
   }
   for (const ending of ['/close', '/reset'])
-    test(`${client} connection: after ${ending} without an answer, only a GET is sent again, and only once`, async () => {
+    test(`${client} connection: after ${ending}, only a GET is sent again, and only once`, async () => {
       assert.deepEqual(await outcome('a.test', 'GET', `${ending}-once`), [200, 2])
       assert.deepEqual(await outcome('a.test', 'GET', ending), [502, 2])
       assert.deepEqual(await outcome('a.test', 'POST', ending), [502, 1])

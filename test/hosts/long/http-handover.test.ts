@@ -109,12 +109,11 @@ test('an upload waits for a busy task, a download for a busy client, and an idle
   const curl = `curl -s -m 60 -H 'Host: busy.test' ${addressOf(1)}`
   await eventually('it answers', SOON_MS, async () => (await client(curl)) === 'up' || undefined)
   const ask = String.raw`printf 'GET / HTTP/1.1\r\nHost: busy.test\r\n%b\r\n'`
+  const askTwice = String.raw`${ask}; sleep 5; ${ask} 'Connection: close\r\n'`
   const results = await Promise.all([
     client(`head -c 30000000 /dev/zero | ${curl}/cgi-bin/x -H Expect: --data-binary @-`),
     client(`${curl}/large | { sleep 5; wc -c; }`),
-    client(
-      `exec 3<>/dev/tcp/${addressOf(1)}/80; { ${ask}; sleep 5; ${ask} 'Connection: close\\r\\n'; } >&3; grep -c ^up <&3`,
-    ),
+    client(`exec 3<>/dev/tcp/${addressOf(1)}/80; { ${askTwice}; } >&3; grep -c ^up <&3`),
   ])
   assert.deepEqual(results, ['30000000', '30000000', '2'])
   await lab.ok(1, 'service', 'rm', 'busy')
