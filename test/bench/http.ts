@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { Lab } from '../support/lab.ts'
+import { missingTraefik, TRAEFIK } from '../support/traefik.ts'
 import { eventually } from '../support/until.ts'
 import { quantile, type Row } from './measure.ts'
-import { installTraefik } from './traefik.ts'
 
 const LAB = 'shoalhttpbench'
 const ADDRESS = '10.99.0.1'
@@ -37,13 +37,14 @@ const ROUTES = JSON.stringify({
   },
 })
 const HAPROXY = 'haproxy -db -f '
-const TRAEFIK =
+const START_TRAEFIK =
   '/traefik --global.checkNewVersion=false --global.sendAnonymousUsage=false --entryPoints.web.address=:8080 ' +
   '--providers.file.filename='
 
 /** A small answer through the HTTP ingress, beside other ways to the same task. Medians of rounds in turn. */
 export async function http(rounds: number): Promise<readonly Row[]> {
-  const traefik = await installTraefik()
+  const missing = await missingTraefik()
+  if (missing !== false) throw new Error(`Traefik ${missing}`)
   await using lab = await Lab.up(LAB, 1)
   await lab.form(1, 1)
   const turnedOn = await lab.shoal(1, 'swarm', 'update', '--http-ingress')
@@ -57,8 +58,8 @@ export async function http(rounds: number): Promise<readonly Row[]> {
   ])
   await serve(lab, 'proxy', HAPROXY, 'proxy.cfg', PROXY, ['-p', '8081:8080'])
   await serve(lab, 'alone', HAPROXY, 'alone.cfg', PROXY, ['-p', 'mode=host,published=8082,target=8080'])
-  const program = ['--mount', `type=bind,src=${traefik},dst=/traefik,readonly`]
-  await serve(lab, 'traefik', TRAEFIK, 'routes.yml', ROUTES, ['-p', '8083:8080', ...program])
+  const program = ['--mount', `type=bind,src=${TRAEFIK},dst=/traefik,readonly`]
+  await serve(lab, 'traefik', START_TRAEFIK, 'routes.yml', ROUTES, ['-p', '8083:8080', ...program])
   for (const { name, port } of WAYS)
     await eventually(name, SOON_MS, async () => {
       const answer = await lab.lab('client', 'curl', '-sf', '-H', 'Host: web.test', `http://${ADDRESS}:${port}/`)

@@ -77,6 +77,7 @@ export const LONG_TESTS: readonly LongTest[] = [
     'manager/orchestrator manager/scheduler manager/control agent/exec src/http/convert',
   ),
   row('long/differential-swarm', 120, 'src/http/convert src/http/routes src/api/swarm manager/control'),
+  row('long/differential-traefik', 45, 'agent/http-ingress src/api/swarm/http src/base/go-regexp'),
   row('long/differential-volumes', 45, 'agent/engine/volume agent/engine/local-engine.ts src/http src/daemon/api'),
   row('long/disk-full', 35, 'agent/engine agent/build agent/disk src/daemon src/system/replace-file.ts'),
   row('long/dockerd-beside', 30, 'agent/network agent/engine src/daemon'),
