@@ -64,6 +64,10 @@ declare -A why=(
   [libclang-rt-dev]='has the sanitizers and libFuzzer'
   [llvm]='names the lines in reports of sanitizers, and measures coverage'
   [skopeo]='reads our images in tests, as one who knows only the specifications'
+  [apache2-bin]='serves git and WebDAV behind the HTTP ingress in tests'
+  [gunicorn]='is the application with one busy worker in tests of the HTTP ingress'
+  [litmus]='tests WebDAV through the HTTP ingress'
+  [rclone]='is the WebDAV client in tests of the HTTP ingress'
 )
 packages=(
   crun runc libnftables1 nftables busybox-static iproute2 curl xz-utils zstd gcc libc6-dev make ca-certificates procps
@@ -80,7 +84,7 @@ fi
 if [ "$level" = peer ] || { [ "$level" = test ] && ! command -v docker >/dev/null; }; then packages+=(docker.io); fi
 
 [ "$level" != peer ] || packages+=(chromium docker-compose fonts-inter golang-go iperf3 postgresql-15 wrk xfsprogs)
-[ "$level" != peer ] || packages+=(clang libclang-rt-dev llvm openssl)
+[ "$level" != peer ] || packages+=(clang libclang-rt-dev llvm openssl apache2-bin gunicorn litmus rclone)
 
 # An installed package has everything built.
 is_checkout=; [ ! -e tsconfig.json ] || is_checkout=1

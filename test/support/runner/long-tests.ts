@@ -92,6 +92,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/http-access-log', 20, 'agent/http-ingress agent/monitor'),
   row('long/http-any-labels', 45, 'agent/http-ingress src/api/swarm/http manager/control/check-http-routes.ts'),
   row('long/http-authority', 20, 'manager/http-ingress src/platform/acme'),
+  row('long/http-applications', 60, 'agent/http-ingress src/api/swarm/http agent/monitor/listen.c'),
   row('long/http-certificates', 100, 'manager/http-ingress src/platform/acme src/api/swarm/http'),
   row('long/http-check', 40, 'src/daemon/http-ingress src/cli/commands/ingress agent/http-ingress agent/monitor'),
   row(
