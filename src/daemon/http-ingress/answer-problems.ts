@@ -188,7 +188,7 @@ function responseFault({ Host, Service, State, Middlewares }: IngressRoute, answ
   if (Status === 503 && Middlewares.includes('maintenance'))
     return {
       message: `${URL} shows its maintenance page`,
-      remedy: `remove the label shoal.http.maintenance of ${Service} when the work is done`,
+      remedy: `when the work is done: shoal service update --label-rm shoal.http.maintenance ${Service}`,
       isHint: true,
     }
   if (Status >= 500)

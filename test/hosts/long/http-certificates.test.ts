@@ -70,6 +70,15 @@ async function makeOwn(name: string): Promise<{ readonly path: string; readonly 
   return { path, serial: new X509Certificate(pem).serialNumber }
 }
 
+/** A check makes requests, and each node gets a new task or certificate in its own time. */
+async function untilRight(host: string): Promise<string> {
+  return eventually(`a check of ${host} without faults`, LIMIT_MS, async () => {
+    const { status, stdout } = await shoal('ingress', 'check', host)
+    assert.equal(status, 0, stdout)
+    return stdout
+  })
+}
+
 test('a node without HAProxy is named until it has it', async () => {
   await serve('web', {})
   const warning = /node \S*h2 does not serve: .*install the package haproxy/i
@@ -96,9 +105,9 @@ test('a service with labels of Traefik is served once the ingress is turned on',
 test('a certificate is renewed before it ends, on each node', async () => {
   const first = await eventually('a certificate', LIMIT_MS, async () => serialOn(1, 'web.example.test'))
   assert.match((await shoal('ingress', 'ls')).stdout, /^web\.example\.test +\/ +web +1\/1 +auto +ready$/m)
-  const checked = await shoal('ingress', 'check', 'web.example.test')
-  assert.equal(checked.status, 0, checked.stdout)
-  assert.match(checked.stdout, /^Nothing is wrong: web\.example\.test on 2 node\(s\)\.\n$/m)
+  const checked = await untilRight('web.example.test')
+  assert.match(checked, /^https:\/\/web\.example\.test\/ +h1\S* +404 .* a task of web +Pebble .*, until 20/m)
+  assert.match(checked, /^Nothing is wrong: web\.example\.test on 2 node\(s\)\.\n$/m)
   for (const host of [1, 2])
     await eventually(`the next certificate on h${host}`, LIMIT_MS, async () => {
       const serial = await serialOn(host, 'web.example.test')
@@ -117,7 +126,7 @@ test('a certificate in a secret is served, and replaced with the secret', async 
   const updated = await shoal('secret', 'update', 'own', next.path)
   assert.equal(updated.status, 0, updated.stderr)
   await eventually('the next own certificate', LIMIT_MS, async () => servesOwn(next.serial))
-  assert.match((await shoal('ingress', 'check', 'own.example.test')).stdout, /Nothing is wrong/)
+  await untilRight('own.example.test')
   const { path } = await makeOwn('other.example.test')
   assert.match((await shoal('secret', 'update', 'own', path)).stderr, /not for own\.example\.test, but for other/)
 })

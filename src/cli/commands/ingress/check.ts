@@ -26,7 +26,10 @@ export const INGRESS_CHECK = command({
             {
               Level: 'error',
               Message: unknownHost(ingress, host).message,
-              Remedy: `give one the labels shoal.http=${host} and shoal.http.port=PORT`,
+              // Such as routers that the cluster keeps private.
+              Remedy: part.Problems.some(({ Hosts }) => Hosts !== undefined)
+                ? 'a service has labels for it: see below'
+                : `give one the labels shoal.http=${host} and shoal.http.port=PORT`,
             },
           ]
     const hosts = host === undefined ? part.Routes.map(({ Host }) => Host) : [host]
