@@ -7,8 +7,9 @@ import { terminationText } from './termination-state.ts'
 
 const ENTRIES_AT_ONCE = 1_000
 const FOLLOW_MS = 200
+const UNREADABLE = 'the request is not valid HTTP, or its headers are too large'
 /** A follower gets a part at least this often, so that it can tell a quiet node from a lost one. */
-export const QUIET_MS = 2_000
+const QUIET_MS = 2_000
 
 export interface LogFilter {
   /** A host name, `*.example.com` for all names one level below, or the name of a service; empty: all. */
@@ -131,7 +132,8 @@ function entryOf(line: LoggedRequest, names: LogSources['names']): Omit<AccessLo
     TaskAddr: address === '' ? '' : server,
     Retries: Number(line.retries) || 0,
     TerminationState: line.end,
-    Reason: terminationText(line.end, line.status, address !== ''),
+    Reason:
+      line.end === 'PR' && line.method === '-' ? UNREADABLE : terminationText(line.end, line.status, address !== ''),
   }
 }
 

@@ -64,14 +64,21 @@ function pidIn(file: string): number {
 
 test('a line has no query, is cut when it is long, and says why a request failed', async () => {
   await get('/first?token=secret')
-  await get(`/long${'"'.repeat(5_000)}`, `${'\\'.repeat(3_000)}.test`)
+  await get(`/long${'"'.repeat(5_000)}`, `${'h'.repeat(3_000)}.test`)
+  await get('/not a path')
   await get('/broken')
   await get('/dropped')
   await get('/refused', 'refusing.test')
   const { Path, Status, Service, TaskAddr, Reason } = await untilLogged('/first')
   assert.deepEqual([Path, Status, Service, TaskAddr, Reason], ['/first', 200, 'a.test', `${TASK}:8080`, ''])
+  await untilLogged('/refused')
   const long = await untilLogged('/long')
-  assert.equal(long.Path.length, 1_000)
+  assert.deepEqual([long.Host.length, long.Path.length], [253, 1_000])
+  const invalid = (await read()).flatMap(({ entries }) => entries).filter(entry => entry.Status === 400)
+  assert.deepEqual(
+    invalid.map(entry => entry.Reason),
+    ['the request is not valid HTTP, or its headers are too large'],
+  )
   assert.deepEqual([long.Service, long.TaskAddr], ['', ''])
   assert.match((await untilLogged('/broken')).Reason, /^the task closed the connection/)
   const dropped = await untilLogged('/dropped')

@@ -89,7 +89,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/host-firewall', 35, 'agent/network'),
   row('long/host-network', 40, 'agent/network/dns agent/network agent/kernel'),
   row('long/hostile', 50, 'src/http src/platform src/node agent/engine'),
-  row('long/http-access-log', 20, 'agent/http-ingress agent/monitor'),
+  row('long/http-access-log', 25, 'agent/http-ingress agent/monitor'),
   row('long/http-any-labels', 45, 'agent/http-ingress src/api/swarm/http manager/control/check-http-routes.ts'),
   row('long/http-authority', 20, 'manager/http-ingress src/platform/acme'),
   row('long/http-applications', 60, 'agent/http-ingress src/api/swarm/http agent/monitor/listen.c'),
