@@ -35,10 +35,10 @@ class Judge {
   readonly #trials: ProxyTrials
 
   constructor() {
-    const { processes, mounts } = createLinuxKernel()
+    const { processes } = createLinuxKernel()
     this.#files = new IngressFiles(this.#folder, {
-      mount: mounts.mount,
-      unmount: mounts.unmount,
+      mount: async () => {},
+      unmount: async () => {},
       under: path => [path],
     })
     const run: typeof processes.run = async argv => {
