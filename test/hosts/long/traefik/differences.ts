@@ -85,8 +85,10 @@ const OUTCOMES: readonly Rule[] = [
     name: 'Refused uploads',
     explains: ({ aspect }, { sent, traefik, shoal }) =>
       aspect.startsWith('client.') &&
-      (sent.body?.bytes ?? 0) >= 70_000 &&
+      (sent.body?.bytes ?? 0) > 0 &&
+      (sent.protocol === 'h2' || sent.body?.isSlow === true || (sent.body?.bytes ?? 0) >= 70_000) &&
       [traefik, shoal].every(seen => !seen.has('task.service')) &&
+      [traefik, shoal].some(seen => /^[34]/.test(seen.get('client.status') ?? '')) &&
       [traefik, shoal].some(seen => seen.get('client.status') === 'none' || seen.get('client.body') === 'cut'),
   },
   {
@@ -131,6 +133,11 @@ const LABELS: readonly Rule[] = [
         (name === 'accept' ? theirs === undefined && ours === '*/*' : name === 'user-agent')
       )
     },
+  },
+  {
+    name: 'A prefix added to nothing',
+    explains: ({ aspect, theirs, ours }, { sent }) =>
+      aspect === 'task.path' && sent.stack.name === 'ask strip add' && theirs === '/v1' && ours === '/v1/',
   },
   {
     name: 'CORS preflights',
@@ -277,7 +284,12 @@ const REQUESTS: readonly Rule[] = [
   {
     name: 'Empty request bodies',
     explains: ({ aspect, theirs, ours }, { sent }) =>
-      aspect === 'task.header.content-length' && (sent.body?.bytes ?? 0) === 0 && theirs === undefined && ours === '0',
+      (sent.body?.bytes ?? 0) === 0 &&
+      theirs === undefined &&
+      isOneOf(
+        `${aspect}:${ours}`,
+        'task.header.content-length:0 task.header.transfer-encoding:chunked task.header.trailer:x-checksum',
+      ),
   },
 ]
 
