@@ -2,6 +2,9 @@
 import { unpackNewerRestic } from './backup-targets.ts'
 import { unpackCurrentDocker } from './current-docker.ts'
 import { currentNft } from './current-nft.ts'
+import { unpackCurrentAcmeTools } from './loopback-authority.ts'
+import { NEWER_SUITES, newerHaproxy } from './newer-haproxy.ts'
 
 await unpackCurrentDocker()
-if (process.argv[2] === 'peer') await Promise.all([unpackNewerRestic(), currentNft()])
+if (process.argv[2] === 'peer')
+  await Promise.all([unpackNewerRestic(), currentNft(), unpackCurrentAcmeTools(), ...NEWER_SUITES.map(newerHaproxy)])

@@ -104,6 +104,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/http-probes', 10, 'src/daemon/http-ingress agent/http-ingress'),
   row('long/http-routes', 65, 'agent/http-ingress src/api/swarm/http/settle-routes.ts manager/dispatcher'),
   row('long/http-wildcards', 80, 'manager/http-ingress src/platform/acme agent/network/dns'),
+  row('long/http-proxy-versions', 60, 'agent/http-ingress src/api/swarm/http test/hosts/end-to-end/http-proxy'),
   row('long/hung-mounts', 15, 'agent/engine/volume agent/engine/container agent/kernel'),
   row('long/ipv6-hosts', 15, 'src/node agent/network manager/raft'),
   row('long/ipv6-overlays', 30, 'agent/network manager/allocator'),
