@@ -1,8 +1,8 @@
 -- HAProxy passes a task's hang-up on to the client, over HTTP/2 as "not processed", and clients then send the request
 -- again. Rules for responses cannot reply, so this does.
 core.register_action('no_answer', { 'tcp-res' }, function(txn, timeout_ms)
-  local now = core.now()
-  local waited_ms = now.sec * 1000 + now.usec // 1000 - txn:get_var('txn.began_ms')
+  -- Not core.now(), which lags behind the date in HAProxy 3.0.
+  local waited_ms = txn.f:date(0, 'ms') - txn:get_var('txn.began_ms')
   -- Timers run by another clock, which can be a little ahead.
   local is_late = waited_ms >= tonumber(timeout_ms) * 0.9
   txn:done(txn:reply{
