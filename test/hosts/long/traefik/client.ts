@@ -40,7 +40,7 @@ export async function exchange(recorder: Recorder, id: string, address: string, 
   recorder.exchanges.set(id, { seen, answer: sent.answer, arrived: new Promise<void>(resolve => (arrive = resolve)) })
   const socket = open(address, sent).on('error', () => socket.destroy())
   const limit = setTimeout(() => {
-    seen.set('client.timeout', 'yes')
+    seen.set('client.timeout', `after ${socket.bytesRead} bytes`)
     socket.destroy()
   }, LIMIT_MS)
   try {
@@ -122,7 +122,7 @@ async function overHttp2(call: Call): Promise<void> {
   })
   try {
     await readAnswer(call, (headers as Record<string, number>)[':status'], raw as string[], stream)
-    if ((stream.rstCode ?? 0) !== 0) throw new Error('the stream was reset')
+    if (stream.rstCode > 0) throw new Error('the stream was reset')
   } finally {
     session.destroy()
   }

@@ -37,7 +37,9 @@ const HTTP = ['http', 'https'] as const
 /** Lines of `NAME=VALUE`, named without `traefik.http.`, for a service that has `traefik.enable`. */
 export function enabled(...texts: readonly string[]): Labels {
   const lines = texts.flatMap(text => text.trim().split(/\n\s*/))
-  const pairs = lines.map(line => [`traefik.http.${line.split('=', 1).join()}`, line.slice(line.indexOf('=') + 1)])
+  const pairs = lines.map(
+    line => [`traefik.http.${line.split('=', 1).join()}`, line.slice(line.indexOf('=') + 1)] as const,
+  )
   return { 'traefik.enable': 'true', ...Object.fromEntries(pairs) }
 }
 
