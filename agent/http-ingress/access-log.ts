@@ -57,6 +57,8 @@ export interface LoggedRequest {
   readonly end: string
   /** With `+` if another task was tried. */
   readonly retries: string
+  /** `auth`: the authentication service did not answer. */
+  readonly cause?: string
 }
 
 const FIELDS: Readonly<Record<keyof LoggedRequest, string>> = {
@@ -74,6 +76,7 @@ const FIELDS: Readonly<Record<keyof LoggedRequest, string>> = {
   at: '%[date(0,ms)]',
   end: '"%ts"',
   retries: '"%rc"',
+  cause: '"%[var(txn.cause)]"',
 }
 
 /** Rules of a frontend: one line of JSON for each request, without the query, which may hold secrets. */

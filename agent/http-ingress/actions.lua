@@ -125,8 +125,10 @@ core.register_action('ask_decider', { 'http-req' }, function(txn, socket, url, w
   local client = core.httpclient()
   local answer = (options.method and txn.sf:method() == 'HEAD' and client.head or client.get)(client, request)
   if not answer or not answer.status or answer.status < 200 then return end
-  if options.max and #(answer.body or '') > tonumber(options.max) then return txn:done(txn:reply{ status = 401 }) end
   local given = copy(answer.headers or {})
+  if answer.status >= 500 and not given['x-shoal-decided'] then return end
+  given['x-shoal-decided'] = nil
+  if options.max and #(answer.body or '') > tonumber(options.max) then return txn:done(txn:reply{ status = 401 }) end
   if answer.status > 299 then return txn:done(txn:reply(refusal(answer, given, options))) end
   pass_headers(txn, given, options)
   keep_cookies(txn, given['set-cookie'] or {}, options)

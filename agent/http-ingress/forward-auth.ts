@@ -1,3 +1,4 @@
+import { AUTH_SILENT } from '../../src/api/engine/ingress-check-json.ts'
 import type { HttpRoute } from '../../src/api/swarm/http/http-route.ts'
 import type { ForwardAuth } from '../../src/api/swarm/http/http-step.ts'
 import { ShoalError } from '../../src/base/errors.ts'
@@ -15,6 +16,7 @@ const ANSWER_LIMIT = '30s'
 /** Header lines that Lua's client and the decider's section add to a question. */
 const ADDED_LINES = 16
 const METHOD = 'x-shoal-method'
+const UNDECIDED = '!{ var(txn.passed) -m str yes }'
 
 /**
  * Asks a service about each request, as Traefik does: an answer from 200 to 299 lets it pass, any other goes to the
@@ -32,7 +34,8 @@ export function forwardAuthRules(auth: ForwardAuth, context: StepContext): StepR
     request: [
       'http-request set-var(txn.passed) str(no)',
       `http-request lua.ask_decider ${parts.socket(decider.name)} ${quoted(target)} ${quoted(options)}`,
-      ...answer(503, 'Nobody can decide about this request now.', '!{ var(txn.passed) -m str yes }', RETRY_LATER),
+      `http-request set-var(txn.cause) str(auth) if ${UNDECIDED}`,
+      ...answer(503, `${AUTH_SILENT} Try again in a few seconds.`, UNDECIDED, RETRY_LATER),
     ],
     response: (auth.cookies ?? []).flatMap((name, at) => cookieRules(name, `txn.cookie${number}_${at + 1}`)),
   }
@@ -80,6 +83,8 @@ export function deciderSection({ name }: Decider, parts: SharedParts, threads: s
     // Lua's client has only some methods.
     `http-request set-method %[req.hdr(${METHOD})] if { req.hdr(${METHOD}) -m found }`,
     `http-request del-header ${METHOD}`,
+    // Tells the service's own errors from those of the proxy, to which this rule does not apply.
+    'http-response set-header x-shoal-decided 1 if { status ge 500 }',
   ]
 }
 

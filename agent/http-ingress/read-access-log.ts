@@ -132,9 +132,13 @@ function entryOf(line: LoggedRequest, names: LogSources['names']): Omit<AccessLo
     TaskAddr: address === '' ? '' : server,
     Retries: Number(line.retries) || 0,
     TerminationState: line.end,
-    Reason:
-      line.end === 'PR' && line.method === '-' ? UNREADABLE : terminationText(line.end, line.status, address !== ''),
+    Reason: reasonOf(line, address !== ''),
   }
+}
+
+function reasonOf({ cause, end, method, status }: LoggedRequest, hasTask: boolean): string {
+  if (cause === 'auth') return 'the authentication service does not answer'
+  return end === 'PR' && method === '-' ? UNREADABLE : terminationText(end, status, hasTask)
 }
 
 function known(text: string): string {

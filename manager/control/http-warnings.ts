@@ -1,6 +1,7 @@
 import { supports, withVersions } from '../../src/api/swarm/capability.ts'
 import { htpasswdLines, readHtpasswd, savedText, unusableLines } from '../../src/api/swarm/http/htpasswd.ts'
 import { hasHttpIngress } from '../../src/api/swarm/http/ingress-settings.ts'
+import { labelMistakes } from '../../src/api/swarm/http/label-mistakes.ts'
 import { TAKES_ROUTES_FROM } from '../../src/api/swarm/http/route-conflicts.ts'
 import { userSecretsOf } from '../../src/api/swarm/http/route-parts.ts'
 import type { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
@@ -18,10 +19,13 @@ export function httpWarnings(view: StoreView, service: Service, routes: ServiceR
   const { spec } = service
   if (spec === undefined || !hasHttpIngress(view.cluster())) return []
   const read = servedRoutes(view, spec, routes)
-  const exposure = exposureWarnings(view, spec.annotations?.labels ?? {})
-  if (typeof read !== 'object') return exposure
+  const ofLabels = [
+    ...exposureWarnings(view, spec.annotations?.labels ?? {}),
+    ...labelMistakes(spec).map(({ message, remedy }) => `${message}; ${remedy}`),
+  ]
+  if (typeof read !== 'object') return ofLabels
   return [
-    ...exposure,
+    ...ofLabels,
     ...read.unsupported.map(({ text }) => text),
     ...[...new Set(read.routes.flatMap(userSecretsOf))].flatMap(name => userWarnings(view, name)),
     ...rivalWarnings(view, service, routes),

@@ -57,3 +57,6 @@ export function routesOfHost(routes: readonly IngressRoute[], host: string): rea
   const own = routesFor(wanted)
   return own.length === 0 ? routesFor(wanted.replace(/^[^.]+/, '*')) : own
 }
+
+/** How the proxy's answer begins when the service of `forward-auth` gives none. */
+export const AUTH_SILENT = 'The authentication service does not answer.'

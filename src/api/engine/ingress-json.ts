@@ -31,6 +31,8 @@ export interface IngressRoute {
 
 export type IngressState =
   | 'ready'
+  /** Ready, and shows its maintenance page. */
+  | 'maintenance'
   | 'off'
   | 'closed'
   | 'conflict'

@@ -1,5 +1,7 @@
-import type { FaultyTask, IngressAnswer } from '../../api/engine/ingress-check-json.ts'
+import { AUTH_SILENT, type FaultyTask, type IngressAnswer } from '../../api/engine/ingress-check-json.ts'
 import type { IngressProblem, IngressRoute } from '../../api/engine/ingress-json.ts'
+import { hasOwnHost, readHttpRoutes } from '../../api/swarm/http/read-http-routes.ts'
+import { orReason } from '../../api/swarm/label-values.ts'
 import type { Service } from '../../api/swarm/objects.ts'
 import type { Listener } from './node-ingress.ts'
 
@@ -35,7 +37,7 @@ export function answerProblems(findings: readonly Finding[], around: Surrounding
     const faults =
       tasks.length > 0
         ? tasks.map(({ Name, Fault }) => [taskFault(Fault, route, known), Name] as const)
-        : [[responseFault(route, answer), undefined] as const]
+        : [[authFault(route, answer, known) ?? responseFault(route, answer), undefined] as const]
     for (const [fault, task] of faults) {
       if (fault === undefined) continue
       const same = found.get(fault.message) ?? { ...fault, nodes: new Set(), hosts: new Set(), tasks: new Set() }
@@ -129,7 +131,7 @@ function isLoopback(address: string): boolean {
   return address === '::1' || /^(?:::ffff:)?127\./.test(address)
 }
 
-/** In the service's own kind of labels: one of `shoal.http` would switch off those of Traefik. */
+/** In the service's own kind of labels: `shoal.http.port` is not for Traefik's routers. */
 function relabel(
   { Service, Port }: IngressRoute,
   { labels }: OfService,
@@ -137,13 +139,30 @@ function relabel(
   value: string,
 ): string {
   const names = Object.keys(labels)
-  const isOwn = names.some(name => /^shoal\.http(?:\.|$)/.test(name))
+  const isOwn = hasOwnHost(labels)
   const pattern = isOwn ? /^shoal\.http\.(?:.*\.)?port$/ : /^traefik\.http\.services\..*\.server\.port$/i
   const port =
     names.find(name => pattern.test(name) && Number(labels[name]) === Port) ??
     (isOwn ? 'shoal.http.port' : `traefik.http.services.${Service}.loadbalancer.server.port`)
   const name = what === 'port' ? port : port.replace(/port$/i, isOwn ? 'protocol' : 'scheme')
   return `shoal service update --label-add ${name}=${value} ${Service}`
+}
+
+function authFault(route: IngressRoute, answer: IngressAnswer, { labels }: OfService): Fault | undefined {
+  if (answer.Task !== '' || !answer.Message.startsWith(AUTH_SILENT)) return undefined
+  const read = orReason(() => readHttpRoutes(labels, { ports: [route.Port] }))
+  const origins = (typeof read === 'string' ? [] : read.routes)
+    .filter(({ host, path }) => host === route.Host && path === route.Path)
+    .flatMap(({ middlewares: { steps = [] } }) => steps)
+    // The rest of the address may hold a token.
+    .flatMap(step => (step.kind === 'forwardAuth' ? new URL(step.address).origin : []))
+  const which = origins.length === 0 ? '' : ` at ${[...new Set(origins)].join(' or ')}`
+  return {
+    message: `${answer.URL} got ${answer.Status}: the authentication service${which} does not answer`,
+    remedy:
+      'see with "shoal service ls" that it has a running task, and that it listens on that port; else correct the ' +
+      `forward-auth address in the labels of service ${route.Service}`,
+  }
 }
 
 /** Guards, redirects and a missing page are no faults. */
@@ -173,7 +192,7 @@ function responseFault({ Host, Service, State, Middlewares }: IngressRoute, answ
       remedy: seeLog,
     }
   // A route in another state has its problem already.
-  if (State !== 'ready') return undefined
+  if (State !== 'ready' && State !== 'maintenance') return undefined
   if (Status === 0)
     return {
       message: `${URL} got no response: ${answer.Error}`,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { make } from '../../api/codec/codec.ts'
-import type { IngressCheck } from '../../api/engine/ingress-check-json.ts'
+import { AUTH_SILENT, type IngressCheck } from '../../api/engine/ingress-check-json.ts'
 import { HTTP_INGRESS } from '../../api/swarm/http/ingress-settings.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { ingressToJson } from '../../http/convert/ingress.ts'
@@ -74,7 +74,12 @@ test('nodes that are down, silent or older are named, and a wildcard is asked by
 
 test('the remedy for a service with labels of Traefik names its own label', async () => {
   const port = 'traefik.http.services.app.loadbalancer.server.port'
-  const labels = { 'traefik.enable': 'true', 'traefik.http.routers.app.rule': 'Host(`a.test`)', [port]: '80' }
+  const labels = {
+    'traefik.enable': 'true',
+    'traefik.http.routers.app.rule': 'Host(`a.test`)',
+    [port]: '80',
+    'shoal.http.timeout': '5s',
+  }
   const FaultyTasks = [{ Name: 't', NodeID: 'h0', Fault: 'refuses' }] as const
   const { Routes, Problems } = await check([labels], ['ready'], () => ({ Status: 503, Task: '', FaultyTasks }))
   assert.deepEqual(
@@ -83,11 +88,19 @@ test('the remedy for a service with labels of Traefik names its own label', asyn
   )
 })
 
+test('an authentication service that does not answer is named, without its query', async () => {
+  const labels = { ...own('a.test'), 'shoal.http.forward-auth': 'http://auth:9091/verify?token=x' }
+  const { Problems } = await check([labels], ['ready'], () => ({ Status: 503, Task: '', Message: AUTH_SILENT }))
+  assert.match(Problems[0]?.Message ?? '', /the authentication service at http:\/\/auth:9091 does not answer/)
+  assert.match(Problems[0]?.Remedy ?? '', /running task.*labels of service s0/)
+})
+
 test('a maintenance page is a hint, and a route that only redirects needs no open port', async () => {
   const paused = await check([{ ...own('a.test'), 'shoal.http.maintenance': 'true' }], ['ready'], () => ({
     Status: 503,
     Task: '',
   }))
+  assert.equal(paused.Routes[0]?.State, 'maintenance')
   assert.deepEqual(
     paused.Problems.map(({ Level }) => Level),
     ['hint'],

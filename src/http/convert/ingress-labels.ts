@@ -1,8 +1,25 @@
 import type { IngressProblem } from '../../api/engine/ingress-json.ts'
-import type { HttpRoutes } from '../../api/swarm/http/http-route.ts'
+import type { HttpRoute, HttpRoutes } from '../../api/swarm/http/http-route.ts'
+import { labelMistakes, meantHosts } from '../../api/swarm/http/label-mistakes.ts'
 import { exposureNote, isHidden } from '../../api/swarm/http/traefik-exposure.ts'
 import type { Labels } from '../../api/swarm/label-values.ts'
 import type { Cluster } from '../../api/swarm/objects.ts'
+import type { ServiceSpec } from '../../api/swarm/specs.ts'
+
+/** Also for services without routes: a mistake may be why they have none. */
+export function mistakeProblems(spec: ServiceSpec, routes: readonly HttpRoute[]): readonly IngressProblem[] {
+  const mistakes = labelMistakes(spec)
+  if (mistakes.length === 0) return []
+  const Service = spec.annotations?.name ?? ''
+  const Hosts = [...new Set([...routes.map(({ host }) => host), ...meantHosts(spec)])]
+  return mistakes.map(({ message, remedy }) => ({
+    Level: 'hint',
+    Service,
+    Message: `service ${Service}: ${message}`,
+    Remedy: remedy,
+    Hosts,
+  }))
+}
 
 /**
  * What is wrong with the HTTP labels of a service, or worth knowing.

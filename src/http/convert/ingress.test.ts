@@ -108,7 +108,7 @@ test('invalid labels, labels without effect and taken routes are named with thei
   })
   const found = Problems.map(({ Level, Service, Message }) => [Level, Service, Message].join(' '))
   assert.match(found[0] ?? '', /^error broken service broken has no routes: .*shoal.http.port/)
-  assert.match(found[1] ?? '', /^hint one service one: labels traefik/)
+  assert.match(found[1] ?? '', /^hint one service one: shoal.http.host replaces all labels traefik/)
   assert.match(found[2] ?? '', /service two: service one has the route one.example.test\/ already/)
   assert.deepEqual(
     Routes.map(({ State }) => State),
@@ -192,4 +192,17 @@ test('the route that is taken over stands by, and a second certificate of a host
   assert.deepEqual(statesWith({ 'shoal.takes-routes-from': 'app' }), ['app standby', 'new ready', 'hint'])
   const other = { 'shoal.http.path': '/a', 'shoal.http.tls': 'secret:other' }
   assert.deepEqual(statesWith(other), ['app ready', 'new conflict', 'error'])
+})
+
+test('labels of the containers, and misspelled ones, are hints for the host that they name', () => {
+  const task = { container: { labels: { 'traefik.http.routers.r.rule': 'Host(`a.test`)' } } }
+  const misplaced = make('Service', { id: 'a', spec: { annotations: { name: 'a' }, task } })
+  const { Problems } = ingressOf({ services: [misplaced, serviceOf('b', { 'shoal.htpp': 'b.test' })] })
+  assert.deepEqual(
+    Problems.map(({ Level, Hosts }) => [Level, Hosts]),
+    [
+      ['hint', ['a.test']],
+      ['hint', ['b.test']],
+    ],
+  )
 })

@@ -15,7 +15,7 @@ import { settleRoutes } from '../../api/swarm/http/settle-routes.ts'
 import type { Cluster, Node, Secret, Service } from '../../api/swarm/objects.ts'
 import { certificateToJson, dnsFaultRemedy } from './certificate-faults.ts'
 import { routeFault, type RouteFault, type RouteState } from './ingress-faults.ts'
-import { labelProblems } from './ingress-labels.ts'
+import { labelProblems, mistakeProblems } from './ingress-labels.ts'
 
 /** What the managers know of the HTTP ingress, at one moment. */
 export interface IngressObjects {
@@ -80,7 +80,9 @@ function routesOf(
   const problems: IngressProblem[] = []
   const routes = services.flatMap(({ id, spec }): readonly IngressRoute[] => {
     const { name = '', labels = {} } = spec?.annotations ?? {}
-    if (spec === undefined || !isRouted(labels)) return []
+    if (spec === undefined) return []
+    problems.push(...mistakeProblems(spec, known.of({ spec })))
+    if (!isRouted(labels)) return []
     problems.push(...labelProblems({ name, labels }, known.read(spec), cluster))
     const { runningTasks = 0, desiredTasks = 0 } = counts.get(id) ?? {}
     const found = known.served({ spec }, cluster).map(route => {
@@ -92,10 +94,15 @@ function routesOf(
       ...routeToJson(route, name),
       RunningTasks: runningTasks,
       DesiredTasks: desiredTasks,
-      State: fault === undefined || (fault.isHint === true && fault.state !== 'standby') ? 'ready' : fault.state,
+      State: stateOf(route, fault),
     }))
   })
   return { routes: routes.sort((a, b) => keyOf(a).localeCompare(keyOf(b))), problems }
+}
+
+function stateOf(route: HttpRoute, fault: RouteFault | undefined): IngressRoute['State'] {
+  if (fault !== undefined && (fault.isHint !== true || fault.state === 'standby')) return fault.state
+  return middlewareNames(route).includes('maintenance') ? 'maintenance' : 'ready'
 }
 
 /** Paths of a host have the same fault: it is told once. */
@@ -175,7 +182,10 @@ function faultProblem(fault: string, names: readonly string[], routes: readonly 
 }
 
 function isClosed(route: IngressRoute, faults: ReadonlyMap<string, unknown>): boolean {
-  return route.State === 'ready' && [...faults.keys()].some(fault => fault.includes(`${keyOf(route)} is closed`))
+  return (
+    ['ready', 'maintenance'].includes(route.State) &&
+    [...faults.keys()].some(fault => fault.includes(`${keyOf(route)} is closed`))
+  )
 }
 
 function keyOf({ Host, Path }: IngressRoute): string {

@@ -1,5 +1,8 @@
 /** What keeps requests away from services of the HTTP ingress: by the real HAProxy on the loopback interface. */
 import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { after, before, test } from 'node:test'
 import { dispose } from '../../support/dispose.ts'
 import { DecidingTask, EchoTask, LoopbackProxy, stateOf } from '../../support/loopback-proxy.ts'
@@ -15,6 +18,7 @@ const HASHES = {
 }
 const USERS = Object.entries(HASHES).map(([name, hash]) => `${name}:${hash}`)
 
+const failing = createServer((_, response) => response.writeHead(503).end('no database'))
 let one: EchoTask
 let decider: DecidingTask
 let proxy: LoopbackProxy
@@ -22,6 +26,10 @@ let proxy: LoopbackProxy
 before(async () => {
   one = await EchoTask.start('one')
   decider = await DecidingTask.start()
+  await once(failing.listen(0, '127.0.0.1'), 'listening')
+  const failingPort = (failing.address() as AddressInfo).port
+  const gone = await DecidingTask.start()
+  const closedPort = gone.port
   const closed = { allow: ['192.0.2.1'] }
   const forwardAuth = {
     address: `http://auth:${decider.port}/check?a=b`,
@@ -40,6 +48,9 @@ before(async () => {
     one.serve('missing.test', { auth: { secret: 'none' } }),
     one.serve('forward.test', { forwardAuth, strip: ['/x'] }),
     one.serve('nobody.test', { forwardAuth: { address: 'http://unknown/', responseHeaders: [] } }),
+    one.serve('idle.test', { forwardAuth: { address: 'http://idle/', responseHeaders: [] } }),
+    one.serve('wrong-port.test', { forwardAuth: { address: `http://auth:${closedPort}/`, responseHeaders: [] } }),
+    one.serve('failing.test', { forwardAuth: { address: `http://auth:${failingPort}/`, responseHeaders: [] } }),
     one.serve('rate.test', { rate: { requests: 3, periodMs: 60_000, burst: 3 } }),
     one.serve('body.test', { bodyMax: 20_000 }),
     one.serve('allow.test', { allow: ['127.0.0.0/8'] }),
@@ -49,12 +60,16 @@ before(async () => {
   proxy = await LoopbackProxy.start(
     stateOf(backends, {
       secrets: new Map([['users', `# staff\nann:${HASHES.apr1}\r\n\nann:${HASHES.sha1}x\nbob:plain\n`]]),
-      services: [{ names: ['tools_auth'], group: 'tools', nameInGroup: 'auth', addresses: ['127.0.0.1'] }],
+      services: [
+        { names: ['tools_auth'], group: 'tools', nameInGroup: 'auth', addresses: ['127.0.0.1'] },
+        { names: ['tools_idle'], group: 'tools', nameInGroup: 'idle', addresses: [] },
+      ],
     }),
   )
+  await dispose(gone)
 })
 after(async () => {
-  await dispose(proxy, one, decider)
+  await dispose(proxy, one, decider, failing)
 })
 
 function login(name: string, password: string): { readonly headers: Readonly<Record<string, string>> } {
@@ -136,6 +151,16 @@ test('a service decides about requests', async () => {
   const refused = await proxy.fetch('http://forward.test/')
   assert.deepEqual([refused.status, refused.headers.location, refused.body], [302, 'http://auth.test/login', 'log in'])
   assert.equal(await proxy.statusOf('http://nobody.test/'), 503)
+})
+
+test('an authentication service without a task or on a wrong port has its own answer', async () => {
+  for (const host of ['idle.test', 'wrong-port.test']) {
+    const { status, body } = await proxy.fetch(`http://${host}/`)
+    assert.deepEqual([status, body], [503, 'The authentication service does not answer. Try again in a few seconds.\n'])
+  }
+  const { status, body, headers } = await proxy.fetch('http://failing.test/')
+  assert.match(await proxy.control('show events access'), /"host":"idle.test".*"cause":"auth"/)
+  assert.deepEqual([status, body, headers['x-shoal-decided']], [503, 'no database', undefined])
 })
 
 test('a client may make so many requests in a time', async () => {

@@ -200,6 +200,7 @@ test('requests are in the log, without their queries, and in the figures of thei
       at: 0,
       end: '--',
       retries: '0',
+      cause: '-',
     },
   )
   const { services } = parseFigures(await proxy.control('show stat -1 3 -1'))

@@ -88,6 +88,18 @@ export function readPath(label: Label, text: string): string {
   return text
 }
 
+/** Undefined for a value that is none of the usual words for on and off. */
+export function switchOf({ value }: Label): boolean | undefined {
+  if (/^(?:true|yes|on|1)$/i.test(value.trim())) return true
+  return /^(?:false|no|off|0)$/i.test(value.trim()) ? false : undefined
+}
+
+export function readSwitch(label: Label): boolean {
+  const isOn = switchOf(label)
+  if (isOn === undefined) throw badValue(label, 'true or false')
+  return isOn
+}
+
 export function readPort(label: Label): number {
   const text = label.value.trim()
   const port = /^\d{1,5}$/.test(text) ? Number(text) : 0
@@ -177,7 +189,7 @@ export function checkCertifiable(label: Label, host: string, report: { newer(lab
   if (isAddress(host))
     throw badLabelText(
       label,
-      `there are no automatic certificates for addresses such as ${host}; write shoal.http.host=${host} with ` +
+      `there are no automatic certificates for addresses such as ${host}; add the label ` +
         'shoal.http.tls=secret:NAME, or off',
     )
 }

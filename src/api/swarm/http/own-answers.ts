@@ -1,5 +1,5 @@
 import type { Maintenance, PathRedirect } from './http-step.ts'
-import { badLabelText, badValue, listOf, readAddresses, readPath, type Label } from './http-values.ts'
+import { badLabelText, badValue, listOf, readAddresses, readPath, switchOf, type Label } from './http-values.ts'
 import { normalPath } from './normal-path.ts'
 import type { OwnLabelSet } from './own-names.ts'
 
@@ -19,10 +19,10 @@ export function readMaintenance(set: OwnLabelSet): Maintenance | undefined {
 
 function readPage(label: Label): string | undefined {
   const text = label.value.trim()
-  if (/^(?:false|off|)$/i.test(text)) return undefined
+  if (text === '' || switchOf(label) === false) return undefined
   if (new TextEncoder().encode(text).length > PAGE_BYTES_MAX || /[^\P{Cc}\t\r\n]/u.test(text))
     throw badValue(label, `true, false, or a text or HTML page of at most ${PAGE_BYTES_MAX} bytes`)
-  return /^(?:true|on)$/i.test(text) ? DEFAULT_TEXT : text
+  return switchOf(label) === true ? DEFAULT_TEXT : text
 }
 
 /** `FROM TO`, or `FROM TO permanent`, separated by commas. */

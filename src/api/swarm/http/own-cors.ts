@@ -1,8 +1,8 @@
 import { parseDurationWithDaysNs } from '../../../base/duration.ts'
 import type { Cors } from './http-step.ts'
-import { badLabelText, badValue, type Label } from './http-values.ts'
+import { badLabelText, badValue, readSwitch, type Label } from './http-values.ts'
 import type { OwnLabelSet } from './own-names.ts'
-import { readFlag, readHeaderNames, readPattern, readWords } from './step-values.ts'
+import { readHeaderNames, readPattern, readWords } from './step-values.ts'
 
 const METHODS = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE']
 const MAX_AGE_S = 600
@@ -23,7 +23,7 @@ export function readOwnCors(set: OwnLabelSet): Cors | undefined {
   if (label === undefined) return undefined
   const origins = readOrigins(label)
   const anyOrigin = origins.includes('*')
-  const credentials = set.read('cors-credentials', readFlag) ?? false
+  const credentials = set.read('cors-credentials', readSwitch) ?? false
   if (anyOrigin && credentials)
     throw badLabelText(label, 'with credentials, * would let every site act as the user; list the origins')
   const wildcards = origins.filter(origin => origin.includes('*.'))

@@ -63,7 +63,7 @@ test('TLS comes from the authority, a secret, or not at all', () => {
   assert.equal(read({ host: '*.a.example', tls: 'secret:a' })?.host, '*.a.example')
   assert.deepEqual(readAll({ host: '*.a.example' }).newer, ['shoal.http.host'])
   assert.throws(() => read({ host: '192.0.2.1' }), /no automatic certificates for addresses/)
-  assert.throws(() => read({ tls: 'yes' }), /label shoal.http.tls: "yes" is not auto, off, or secret:NAME/)
+  assert.throws(() => read({ tls: 'own' }), /label shoal.http.tls: "own" is not auto, off, or secret:NAME/)
 })
 
 test('labels become steps in a fixed order', () => {
@@ -152,7 +152,7 @@ test('errors name the label and what to write', () => {
     [{ path: 'api' }, /label shoal.http.path: "api" is not a path such as \/api/],
     [{ path: '/a b' }, /%20/],
     [{ strip: '' }, /label shoal.http.strip: "" is not/],
-    [{ redirect: 'no' }, /"no" is not https or off/],
+    [{ redirect: 'never' }, /"never" is not https or off/],
     [{ www: 'yes' }, /"yes" is not add or drop/],
     [{ www: 'add', host: '*.a.example', tls: 'off' }, /shoal.http.www is not for wildcards/],
     [{ weight: '-1' }, /"-1" is not a whole number/],
@@ -196,13 +196,27 @@ test('own labels go before those of Traefik, but never without their protection'
   const router = { 'traefik.http.routers.r.rule': 'Host(`a.example`)' }
   const auth = { 'traefik.http.middlewares.m.basicAuth.users': 'a:$2y$05$x' }
   assert.deepEqual(placesOf(readHttpRoutes({ ...own, ...router })), ['a.example/ 80'])
-  assert.match(readHttpRoutes({ ...own, ...router }).warnings.join(), /labels traefik.*without effect/)
   const lost = readHttpRoutes({ ...own, 'traefik.http.routers.r.rule': 'Host(`b.example`)' })
   assert.match(textsOf(lost), /routers.r.rule: labels of shoal.http replace it, and lack b.example/)
   assert.throws(() => readHttpRoutes({ ...own, ...router, ...auth }), /basicAuth.users: .*add shoal.http.auth/)
   assert.deepEqual(readHttpRoutes({ ...own, ...auth, 'traefik.enable': 'false' }).warnings, [])
   const kept = { ...own, ...router, ...auth, 'shoal.http.auth': 'secret:users' }
   assert.deepEqual(stepsOf(readHttpRoutes(kept)), [{ kind: 'auth', users: { secret: 'users' } }])
+})
+
+test('every switch takes the usual words for on and off', () => {
+  const withCors = (name: string, value: string): unknown => read({ cors: 'https://b.example', [name]: value })
+  for (const name of ['maintenance', 'retry', 'compress', 'sticky', 'cors-credentials', 'redirect', 'tls']) {
+    assert.notDeepEqual(withCors(name, 'true'), withCors(name, 'false'), name)
+    for (const word of ['yes', 'On', '1', 'TRUE']) assert.deepEqual(withCors(name, word), withCors(name, 'true'), name)
+    for (const word of ['No', 'off', '0', 'FALSE'])
+      assert.deepEqual(withCors(name, word), withCors(name, 'false'), name)
+  }
+  assert.deepEqual(stepsOf(readAll({ maintenance: 'no' })), [])
+  assert.deepEqual(readAll({ sticky: 'no', tls: 'off', redirect: 'no' }).newer, [
+    'shoal.http.sticky',
+    'shoal.http.redirect',
+  ])
 })
 
 test('a service is routed if labels ask for it', () => {

@@ -15,7 +15,15 @@ import {
 } from './http-values.ts'
 import type { LabelReport } from './label-report.ts'
 import { normalPath } from './normal-path.ts'
-import { readChoice, readOwnSettings, readPaths, readProtocol, readSticky, readTls } from './own-middlewares.ts'
+import {
+  readChoice,
+  readOwnSettings,
+  readPaths,
+  readProtocol,
+  readRedirect,
+  readSticky,
+  readTls,
+} from './own-middlewares.ts'
 import { labelSets, PREFIX, type OwnLabelSet } from './own-names.ts'
 import { ownMiddlewares } from './own-steps.ts'
 import { readOwnTransport } from './own-transport.ts'
@@ -46,7 +54,7 @@ function readSet(set: OwnLabelSet, port: number | undefined, room: number, repor
     throw invalidSpec(
       `label ${set.prefix}port is missing; add it with the port on which the tasks listen, such as 8080`,
     )
-  const redirect = read('redirect', label => readChoice(label, ['https', 'off'])) !== 'off' && tls !== 'off'
+  const redirect = (read('redirect', readRedirect) ?? true) && tls !== 'off'
   const common = { port: ownPort, protocol: read('protocol', readProtocol) ?? 'http', tls, redirect } as const
   const settings = readOwnSettings(set, report)
   const transport = readOwnTransport(read, common.protocol)

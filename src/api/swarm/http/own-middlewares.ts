@@ -12,6 +12,7 @@ import {
   readHeaderValue,
   readPath,
   ROUTES_MAX,
+  switchOf,
   type Label,
   type StickyOptions,
 } from './http-values.ts'
@@ -70,10 +71,10 @@ function readHeaders(set: OwnLabelSet, group: HeaderGroup, report: LabelReport):
 }
 
 function readCompress(label: Label): readonly string[] | undefined {
-  const text = label.value.trim().toLowerCase()
-  if (/^(?:true|yes|on)$/.test(text)) return COMPRESSED_TYPES
-  if (/^(?:false|no|off)$/.test(text)) return undefined
-  if (!text.includes('/')) throw badValue(label, 'true, false, or media types such as text/html,application/json')
+  const isOn = switchOf(label)
+  if (isOn !== undefined) return isOn ? COMPRESSED_TYPES : undefined
+  if (!label.value.includes('/'))
+    throw badValue(label, 'true, false, or media types such as text/html,application/json')
   return readMediaTypes(label)
 }
 
@@ -89,13 +90,17 @@ export function readChoice<Choice extends string>(label: Label, choices: readonl
   return choice
 }
 
+export function readRedirect(label: Label): boolean {
+  return switchOf(label) ?? readChoice(label, ['https', 'off']) === 'https'
+}
+
 export function readProtocol(label: Label): HttpRoute['protocol'] {
   return readChoice(label, ['http', 'h2c', 'https'])
 }
 
 export function readTls(label: Label): HttpTls {
-  const text = label.value.trim()
-  if (text === 'auto' || text === 'off') return text
+  const isOn = label.value.trim() === 'auto' || switchOf(label)
+  if (isOn !== undefined) return isOn ? 'auto' : 'off'
   return { secret: readSecret(label, 'auto, off, or secret:NAME with a certificate and its key in PEM') }
 }
 
@@ -106,9 +111,9 @@ function readSecret(label: Label, expected: string): string {
 }
 
 export function readSticky(label: Label, secure: boolean): StickyOptions | undefined {
-  const text = label.value.trim().toLowerCase()
-  if (text === 'false') return undefined
-  return { secure, httpOnly: true, ...(text === 'true' ? {} : { name: readCookieName(label) }) }
+  const isOn = switchOf(label)
+  if (isOn === false) return undefined
+  return { secure, httpOnly: true, ...(isOn === true ? {} : { name: readCookieName(label) }) }
 }
 
 function readWeight(label: Label): number {

@@ -1,5 +1,5 @@
 import type { Labels } from '../label-values.ts'
-import { badLabelText, shown, unknownName, type Label } from './http-values.ts'
+import { badLabelText, shown, switchOf, unknownName, type Label } from './http-values.ts'
 import { CLUSTER_LABELS } from './ingress-settings.ts'
 import type { LabelReport } from './label-report.ts'
 import { TRANSPORT_NAMES } from './own-transport.ts'
@@ -20,6 +20,12 @@ export type Name = (typeof NAMES)[number]
 /** Groups of labels that end with the name of a header. */
 const HEADER_GROUPS = ['headers', 'request-headers'] as const
 export type HeaderGroup = (typeof HEADER_GROUPS)[number]
+/** The only words for on and off that 0.1.0 takes as such. */
+const FIRST_SWITCHES: ReadonlyMap<string, RegExp> = new Map([
+  ['tls', /^off$/],
+  ['redirect', /^off$/i],
+  ['sticky', /^(?:true|false)$/i],
+])
 const SETS_MAX = 50
 const SET_LABEL = /^routes\.([\w-]{1,63})\.(.*)$/s
 
@@ -74,6 +80,7 @@ export function labelSets(labels: Labels, report: LabelReport): readonly OwnLabe
     const [, set, rest = name.slice(PREFIX.length)] = SET_LABEL.exec(name.slice(PREFIX.length)) ?? []
     checkName(label, rest)
     if (set !== undefined || !(isHeader(rest) || FIRST_NAMES.some(known => known === rest))) report.newer(label)
+    if (switchOf(label) !== undefined && FIRST_SWITCHES.get(rest)?.test(value.trim()) === false) report.newer(label)
     if (set === undefined) common.set(rest, label)
     else named.set(set, (named.get(set) ?? new Map<string, Label>()).set(rest, label))
     if (named.size > SETS_MAX) throw badLabelText(label, `a service has at most ${SETS_MAX} named sets of routes`)
@@ -95,12 +102,21 @@ function addShortHost(labels: Labels, common: Map<string, Label>): void {
   common.set('host', label)
 }
 
+export function isOwnLabel(name: string): boolean {
+  return name === 'shoal.http' || name.startsWith(PREFIX)
+}
+
+/** @param rest what follows `shoal.http.` */
+export function isKnownName(rest: string): boolean {
+  return isHeader(rest) || NAMES.some(known => known === rest)
+}
+
 function isHeader(rest: string): boolean {
   return HEADER_GROUPS.some(group => rest.startsWith(`${group}.`))
 }
 
 function checkName(label: Label, rest: string): void {
-  if (isHeader(rest) || NAMES.some(known => known === rest)) return
+  if (isKnownName(rest)) return
   if (CLUSTER_LABELS.includes(label.name))
     throw badLabelText(label, 'it is for the cluster, not for a service; set it with shoal swarm update')
   const [first = ''] = rest.split('.', 1)

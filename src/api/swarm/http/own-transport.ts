@@ -1,7 +1,7 @@
 import { parseDurationWithDaysNs } from '../../../base/duration.ts'
 import { NS_PER_MS } from '../defaults.ts'
 import type { HttpRoute, HttpTransport } from './http-route.ts'
-import { badLabelText, badValue, isAddress, readHost, type Label } from './http-values.ts'
+import { badLabelText, badValue, isAddress, readHost, readSwitch, type Label } from './http-values.ts'
 
 /** HAProxy counts milliseconds in 31 bits. */
 const TIMEOUT_DAYS_MAX = 24
@@ -12,13 +12,20 @@ export const TRANSPORT_NAMES = ['timeout', 'websocket-timeout', 'retry', 'server
 
 type Read = <T>(name: (typeof TRANSPORT_NAMES)[number], reader: (label: Label) => T) => T | undefined
 
-/** The labels for the connection to a task, as a part of a route. */
-export function readOwnTransport(read: Read, protocol: HttpRoute['protocol']): { readonly transport?: HttpTransport } {
+/**
+ * The labels for the connection to a task, as a part of a route.
+ * @param protocolLabel what sets the protocol, for messages
+ */
+export function readOwnTransport(
+  read: Read,
+  protocol: HttpRoute['protocol'],
+  protocolLabel = 'shoal.http.protocol',
+): { readonly transport?: HttpTransport } {
   const all: HttpTransport = {
     timeoutMs: read('timeout', readTimeout),
     tunnelTimeoutMs: read('websocket-timeout', readTimeout),
     retry: read('retry', readSwitch),
-    serverName: read('server-name', label => readServerName(label, protocol)),
+    serverName: read('server-name', label => readServerName(label, protocol, protocolLabel)),
   }
   const given = Object.entries(all).filter(([, value]) => value !== undefined)
   return given.length === 0 ? {} : { transport: Object.fromEntries(given) }
@@ -32,14 +39,8 @@ export function readTimeout(label: Label): number {
   return ms
 }
 
-function readSwitch(label: Label): boolean {
-  const text = label.value.trim().toLowerCase()
-  if (text !== 'true' && text !== 'false') throw badValue(label, 'true or false')
-  return text === 'true'
-}
-
-function readServerName(label: Label, protocol: HttpRoute['protocol']): string {
-  if (protocol !== 'https') throw badLabelText(label, 'it is for tasks that speak TLS; add shoal.http.protocol=https')
+function readServerName(label: Label, protocol: HttpRoute['protocol'], protocolLabel: string): string {
+  if (protocol !== 'https') throw badLabelText(label, `it is for tasks that speak TLS; add ${protocolLabel}=https`)
   const name = readHost(label, label.value.trim())
   if (name.startsWith('*') || isAddress(name)) throw badValue(label, 'a host name such as app.internal')
   return name

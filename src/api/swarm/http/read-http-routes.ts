@@ -2,9 +2,11 @@ import { orReason, type Labels } from '../label-values.ts'
 import type { HttpRoute, HttpRoutes } from './http-route.ts'
 import { badLabelText } from './http-values.ts'
 import { LabelReport } from './label-report.ts'
+import { readWithAdditions } from './own-additions.ts'
 import { readOwnLabels } from './own-labels.ts'
+import { isOwnLabel } from './own-names.ts'
 import { labelsUnder } from './traefik-config.ts'
-import { hasTraefikRoutes, lacksTraefikEnable, readTraefikLabels } from './traefik-labels.ts'
+import { hasTraefikRouters, hasTraefikRoutes, lacksTraefikEnable, readTraefikLabels } from './traefik-labels.ts'
 import { readTraefikRule } from './traefik-rule.ts'
 
 /** Traefik's middlewares that protect a service, and the own labels that take their place. */
@@ -26,11 +28,11 @@ export function isRouted(labels: Labels): boolean {
 
 /** Whether the routes come from routers of Traefik without the label `traefik.enable`. */
 export function isRoutedByDefault(labels: Labels): boolean {
-  return !hasOwnLabels(labels) && lacksTraefikEnable(labels)
+  return !hasOwnHost(labels) && lacksTraefikEnable(labels)
 }
 
 /**
- * The routes that a service's labels ask for: those of `shoal.http`, else those of Traefik.
+ * The routes that a service's labels ask for: those of `shoal.http` if they have a host, else those of Traefik.
  * @throws ShoalError `invalid-spec` for an invalid label, or one that protects the service and could not take effect
  */
 export function readHttpRoutes(labels: Labels, { ports = [] }: RouteOptions = {}): HttpRoutes {
@@ -39,14 +41,23 @@ export function readHttpRoutes(labels: Labels, { ports = [] }: RouteOptions = {}
   const report = new LabelReport()
   if (!hasOwnLabels(labels))
     return report.with(hasTraefikRoutes(labels) ? readTraefikLabels(labels, onlyPort, report) : [])
+  if (!hasOwnHost(labels) && hasTraefikRouters(labels)) return report.with(readWithAdditions(labels, onlyPort, report))
   const routes = readOwnLabels(labels, onlyPort, report)
-  if (!hasTraefikRoutes(labels)) return report.with(routes)
-  checkReplaced(labels, routes, report)
-  return { ...report.with(routes), warnings: ['labels traefik.*: without effect beside those of shoal.http'] }
+  if (hasTraefikRoutes(labels)) checkReplaced(labels, routes, report)
+  return report.with(routes)
+}
+
+/** Whether Traefik's labels would make routes, but own labels take their place. */
+export function replacesTraefik(labels: Labels): boolean {
+  return hasOwnHost(labels) && hasTraefikRoutes(labels)
+}
+
+export function hasOwnHost(labels: Labels): boolean {
+  return Object.keys(labels).some(name => /^shoal\.http(?:(?:\.routes\.[^.]+)?\.host)?$/.test(name))
 }
 
 function hasOwnLabels(labels: Labels): boolean {
-  return Object.keys(labels).some(name => name === 'shoal.http' || name.startsWith('shoal.http.'))
+  return Object.keys(labels).some(isOwnLabel)
 }
 
 /** Own labels replace those of Traefik. Each host there, and what protected the service, must have its counterpart. */

@@ -21,6 +21,11 @@ export function hasTraefikRoutes(labels: Labels): boolean {
   return ['http', 'tcp', 'udp'].some(protocol => labelsUnder(labels, `traefik.${protocol}.routers.`).length > 0)
 }
 
+/** Whether the service has routers, be they switched off. */
+export function hasTraefikRouters(labels: Labels): boolean {
+  return labelsUnder(labels, 'traefik.http.routers.').length > 0
+}
+
 /** Whether the service has routers but no label `traefik.enable`: Traefik with `exposedByDefault=false` skips it. */
 export function lacksTraefikEnable(labels: Labels): boolean {
   return hasTraefikRoutes(labels) && !labelsUnder(labels, 'traefik.enable').some(([rest]) => rest === '')
@@ -31,14 +36,20 @@ export function lacksTraefikEnable(labels: Labels): boolean {
  * @param port the port that is taken when no label has one
  * @throws ShoalError `invalid-spec` for labels that are invalid, or protect the service as the ingress cannot
  */
-export function readTraefikLabels(labels: Labels, port: number | undefined, report: LabelReport): readonly HttpRoute[] {
+export function readTraefikLabels(
+  labels: Labels,
+  port: number | undefined,
+  report: LabelReport,
+  ordersCertificates = true,
+): readonly HttpRoute[] {
   checkOthers(labels, report)
   const config = readTraefikConfig(labels, report)
   const middlewares = new TraefikMiddlewares(config.middlewares, report)
   const services = new TraefikServices(config.services, port)
   const fronts: Front[] = []
   for (const [name, options] of config.routers) {
-    for (const front of readTraefikRouter(name, options, { services, middlewares })) fronts.push(front)
+    for (const front of readTraefikRouter(name, options, { services, middlewares, ordersCertificates }))
+      fronts.push(front)
     // Two routers make one route, and each may be for both plain HTTP and HTTPS.
     if (fronts.length > 4 * ROUTES_MAX) throw badLabelText(options.first, `a service has at most ${ROUTES_MAX} routes`)
   }

@@ -91,7 +91,7 @@ export const KINDS: ReadonlyMap<string, Kind> = new Map<string, Kind>([
   lacking('circuitbreaker', 'give the container a health check, or write a middleware inflightreq'),
   lacking('contenttype', 'let the service send Content-Type, or set it with headers.customresponseheaders'),
   lacking('encodedcharacters', 'it refuses the paths that would have another route once decoded; leave it out'),
-  lacking('errors', 'let the service send its error pages, or write shoal.http.maintenance with the labels shoal.http'),
+  lacking('errors', 'let the service send its error pages, or write shoal.http.maintenance for a maintenance page'),
   lacking('grpcweb', 'let the service speak gRPC-Web, or put a proxy for it in front'),
 ])
 

@@ -49,6 +49,8 @@ const UNREAD: Unread = {
 export interface RouterParts {
   readonly services: TraefikServices
   readonly middlewares: TraefikMiddlewares
+  /** False if `shoal.http.tls` takes the place of the authority. */
+  readonly ordersCertificates: boolean
 }
 
 /** @throws ShoalError `invalid-spec` for a router that the ingress cannot be */
@@ -77,7 +79,7 @@ export function readTraefikRouter(name: string, options: TraefikOptions, parts: 
     const steps = stepsFor(serves, all)
     const sticky = serves === 'redirect' ? undefined : service.sticky
     return matches.map(({ host, path, exact }): Front => {
-      if (serves === 'secure') checkCertifiable(rule, host, report)
+      if (serves === 'secure' && parts.ordersCertificates) checkCertifiable(rule, host, report)
       const middlewares = {
         ...(steps.length === 0 ? {} : { steps }),
         ...(sticky === undefined ? {} : { sticky: stickyCookie(sticky, path) }),

@@ -12,7 +12,10 @@ const DEPTH_MAX = 20
 
 /** Matchers that the ingress cannot do, and what to write instead. */
 const UNSUPPORTED: ReadonlyMap<string, string> = new Map([
-  ['hostregexp', 'name each host with Host(`…`), or write *.example.com into shoal.http.host'],
+  [
+    'hostregexp',
+    'name each host with Host(`…`), or write *.example.com into shoal.http.host, which replaces all labels of Traefik',
+  ],
   ['hostsni', 'it is for TCP; write Host(`…`)'],
   ['pathregexp', 'write PathPrefix(`…`)'],
   ['clientip', 'write a middleware ipallowlist'],
