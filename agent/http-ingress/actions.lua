@@ -141,10 +141,16 @@ function BodyLimit:new() return setmetatable({ size = 0 }, BodyLimit) end
 function BodyLimit:start_analyze(_, channel)
   if not channel:is_resp() then filter.register_data_filter(self, channel) end
 end
+function BodyLimit:http_headers(_, message)
+  if message:is_resp() then self.is_answered = true end
+end
 function BodyLimit:http_payload(txn, message)
   self.size = self.size + message:input()
   -- The end of a chunked body counts as a byte.
-  if self.size > txn:get_var('txn.body_max') + 1 then txn:done() end
+  if self.size <= txn:get_var('txn.body_max') + 1 then return end
+  if self.is_answered then txn:done() end
+  txn:done(txn:reply{ status = 413, reason = 'Content Too Large', headers = { ['content-type'] = { 'text/plain' } },
+    body = 'The request is too large.\n' })
 end
 core.register_filter('body_limit', BodyLimit, function(self) return self end)
 

@@ -81,6 +81,8 @@ export const httpDefaults = (limits: HttpLimits): readonly string[] => [
   '  mode http',
   '  option redispatch 1',
   '  option idle-close-on-response',
+  // Else tasks would work on for clients that have left, and get their requests again.
+  '  option abortonclose',
   // Else each part of a stream waits 200 ms for more.
   '  option http-no-delay',
   `  retries ${CONNECT_RETRIES}`,

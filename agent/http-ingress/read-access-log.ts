@@ -101,7 +101,7 @@ function select(
   for (const line of lines) {
     if (line.at < sinceMs || line.at > untilMs) continue
     if ('dropped' in line) dropped += line.dropped
-    else if (statuses.length === 0 || statuses.some(status => matchesStatus(status, Math.max(0, line.status)))) {
+    else if (statuses.length === 0 || statuses.some(status => matchesStatus(status, statusOf(line)))) {
       const entry = entryOf(line, names)
       if (target === '' || entry.Service === target || isHost(host, entry.Host)) entries.push(entry)
     }
@@ -123,7 +123,7 @@ function entryOf(line: LoggedRequest, names: LogSources['names']): Omit<AccessLo
     Method: known(line.method),
     Host: known(line.host),
     Path: known(line.path),
-    Status: Math.max(0, line.status),
+    Status: statusOf(line),
     Bytes: line.bytes,
     DurationMs: Math.max(0, line.ms),
     // A backend that services share has the name of the first.
@@ -143,4 +143,9 @@ function reasonOf({ cause, end, method, status }: LoggedRequest, hasTask: boolea
 
 function known(text: string): string {
   return text === '-' ? '' : text
+}
+
+/** 0 if the client got no response. HAProxy logs 400 or 503 for one that has left. */
+function statusOf({ status, end }: LoggedRequest): number {
+  return /^C[QCH]/.test(end) ? 0 : Math.max(0, status)
 }

@@ -169,7 +169,7 @@ test('a client may make so many requests in a time', async () => {
   assert.deepEqual([status, headers['retry-after']], [429, '20'])
 })
 
-test('a large body is refused, or cut when its length is unknown', async () => {
+test('a large body is refused, also when its length is unknown', async () => {
   const post = (size: number, headers = {}): Parameters<LoopbackProxy['fetch']> => [
     'http://body.test/',
     { method: 'POST', body: Buffer.alloc(size), headers },
@@ -177,6 +177,7 @@ test('a large body is refused, or cut when its length is unknown', async () => {
   const chunked = { 'Transfer-Encoding': 'chunked' }
   assert.deepEqual([await proxy.statusOf(...post(20_000)), await proxy.statusOf(...post(20_001))], [200, 413])
   assert.equal(await proxy.statusOf(...post(20_000, chunked)), 200)
+  assert.equal(await proxy.statusOf(...post(20_100, chunked)), 413)
   await assert.rejects(proxy.received(...post(2_000_000, chunked)))
 })
 

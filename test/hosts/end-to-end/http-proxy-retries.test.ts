@@ -10,6 +10,7 @@ import type { HttpRoute } from '../../../src/api/swarm/http/http-route.ts'
 import { dispose } from '../../support/dispose.ts'
 import { LoopbackProxy, route, stateOf } from '../../support/loopback-proxy.ts'
 import { overHttp2 } from '../../support/raw-requests.ts'
+import { eventually } from '../../support/until.ts'
 
 const TASKS = ['127.0.0.2', '127.0.0.3', '127.0.0.4', '127.0.0.5']
 /** How often each path has arrived. */
@@ -108,3 +109,15 @@ for (const [client, send] of Object.entries(CLIENTS)) {
     assert.equal(await send('refusing.test', 'POST', path), 503)
   })
 }
+
+test('a request ends at its task when the client leaves, and is not sent again', async () => {
+  const sent = request({ host: '127.0.0.1', port: proxy.port, path: '/hang/left', headers: { host: 'a.test' } })
+  sent.on('error', () => undefined).end()
+  const [{ socket }] = (await Promise.any(servers.map(server => once(server, 'request')))) as [IncomingMessage]
+  sent.destroy()
+  await eventually('the task notices', 20_000, async () => socket.destroyed || undefined)
+  await eventually('it is logged', 20_000, async () => {
+    return (await proxy.control('show events access')).includes(String.raw`hang\/left`) || undefined
+  })
+  assert.equal(arrivals.get('/hang/left'), 1)
+})
