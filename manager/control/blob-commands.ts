@@ -1,5 +1,6 @@
 import { make } from '../../src/api/codec/codec.ts'
 import type { UpdateObjectRequest } from '../../src/api/swarm/control.ts'
+import { acmeSettings } from '../../src/api/swarm/http/acme-settings.ts'
 import { secretsOf } from '../../src/api/swarm/http/route-parts.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { Secret, Service } from '../../src/api/swarm/objects.ts'
@@ -56,7 +57,10 @@ export function removeBlob(tx: StoreTx, kind: BlobKind, ref: string): void {
   const name = blobNameOf(findObject(tx, kind, ref))
   const ids = versionsOf(tx, kind, name).map(blob => blob.id)
   refuseUsed(tx, kind, name, ids)
-  if (kind === 'secret') refuseSecretOfVolume(tx, name)
+  if (kind === 'secret') {
+    refuseSecretOfVolume(tx, name)
+    refuseSecretOfAuthority(tx, name)
+  }
   for (const id of ids) tx.remove(kind, id)
 }
 
@@ -81,6 +85,22 @@ function refuseUsed(tx: StoreTx, kind: BlobKind, name: string, ids: readonly str
     'in-use',
     `${kind} '${name}' is in use by the following service${names.length === 1 ? '' : 's'}: ${names.join(', ')}`,
   )
+}
+
+function refuseSecretOfAuthority(tx: StoreTx, name: string): void {
+  const { eabSecret, dnsSecret } = acmeSettings(tx.cluster())
+  const settings = [
+    [eabSecret, '--acme-eab-secret', '--acme-eab-kid ""'],
+    [dnsSecret, '--acme-dns-secret', '--acme-dns-provider "" --acme-dns-resolvers ""'],
+  ] as const
+  for (const [secret, flag, others] of settings)
+    if (secret.toLowerCase() === name.toLowerCase())
+      throw new ShoalError(
+        'invalid-argument',
+        'in-use',
+        `secret '${name}' is in use by the cluster's ${flag}; name another, or run: ` +
+          `shoal swarm update ${flag} "" ${others}`,
+      )
 }
 
 /** Without data the secret only has the authority's refusal: removing it orders the certificate anew. */

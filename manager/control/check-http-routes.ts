@@ -10,6 +10,7 @@ import { settleRoutes, type Claimant } from '../../src/api/swarm/http/settle-rou
 import { EXPOSED_BY_DEFAULT, isExposedByDefault, isHidden } from '../../src/api/swarm/http/traefik-exposure.ts'
 import type { Cluster, Service } from '../../src/api/swarm/objects.ts'
 import type { ClusterSpec, ServiceSpec } from '../../src/api/swarm/specs.ts'
+import { STACK_LABEL } from '../../src/api/swarm/stack.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { ownCertificateFault } from './check-own-certificates.ts'
@@ -101,13 +102,21 @@ function faults(view: StoreView, service: Service, known: ServiceRoutes, planned
   const isOnHost = [...(spec.task?.networks ?? []), ...spec.networks].some(({ target }) => target === 'host')
   return [
     ...portFaults(spec),
-    ...missing.map(name => `secret ${name} does not exist, which a label for HTTP names`),
+    ...missing.map(name => missingSecret(view, spec, name)),
     ...(isOnHost ? ['a service on the host network cannot have HTTP routes; give it a network of the cluster'] : []),
     ...[ownCertificateFault(view, read.routes) ?? []].flat(),
     ...loadFaults(view, read.routes),
     ...conflicts(known.claimant(service, cluster), others),
     ...tooNew(view, [...read.newer, ...(takesFromLabel(spec.annotations?.labels ?? {}) ? [TAKES_ROUTES_FROM] : [])]),
   ]
+}
+
+/** Labels have a secret's name in the cluster, which for a stack's own secret is not that in the file. */
+function missingSecret(view: StoreView, spec: ServiceSpec, name: string): string {
+  const stack = spec.annotations?.labels[STACK_LABEL]
+  const isInStack = stack !== undefined && view.findByName('secret', `${stack}_${name}`) !== undefined
+  const hint = isInStack ? `; did you mean ${stack}_${name}?` : ''
+  return `secret ${name} does not exist, which a label for HTTP names${hint}`
 }
 
 /** Undefined if the ingress does not read the service's labels. */

@@ -1,8 +1,9 @@
+import { validityFault, type Validity } from '../../src/api/swarm/http/certificate-validity.ts'
 import type { HttpRoute } from '../../src/api/swarm/http/http-route.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { SecretSpec } from '../../src/api/swarm/specs.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
-import { serverCertificateFault } from '../../src/ca/server-certificate.ts'
+import { serverCertificateFault, serverCertificateValidity } from '../../src/ca/server-certificate.ts'
 import type { StoreView } from '../store/object-store.ts'
 
 /** Why a secret that routes name cannot be their certificate; undefined when each can. */
@@ -14,15 +15,35 @@ export function ownCertificateFault(view: StoreView, routes: readonly HttpRoute[
   return undefined
 }
 
+/** For secrets that routes name, and whose certificates are not valid now. */
+export function ownCertificateWarnings(
+  view: StoreView,
+  routes: readonly HttpRoute[],
+  nowMs: number,
+): readonly string[] {
+  return [...hostsOfSecrets(routes).keys()].flatMap(name => {
+    const validity = validityOf(view.findByName('secret', name)?.spec)
+    const fault = validity && validityFault(validity, nowMs)
+    return fault === undefined ? [] : [`the certificate in secret ${name} ${fault}, so clients refuse it`]
+  })
+}
+
 /**
  * Checks a secret with new data.
+ * @param before the secret before the change
  * @throws ShoalError `invalid-spec` when it is the certificate of a service's routes, and cannot be that any more
  */
-export function checkNewCertificate(view: StoreView, secretName: string): void {
+export function checkNewCertificate(
+  view: StoreView,
+  secretName: string,
+  before: SecretSpec | undefined,
+  nowMs: number,
+): void {
+  const spec = view.findByName('secret', secretName)?.spec
   const routes = new ServiceRoutes()
   for (const service of view.list('service')) {
     const hosts = hostsOfSecrets(routes.of(service)).get(secretName.toLowerCase())
-    const fault = hosts === undefined ? undefined : faultOf(view.findByName('secret', secretName)?.spec, hosts)
+    const fault = hosts === undefined ? undefined : (faultOf(spec, hosts) ?? replacementFault(before, spec, nowMs))
     if (fault !== undefined)
       throw invalidSpec(`service ${service.spec?.annotations?.name ?? ''} has this secret as its certificate: ${fault}`)
   }
@@ -31,6 +52,21 @@ export function checkNewCertificate(view: StoreView, secretName: string): void {
 function faultOf(spec: SecretSpec | undefined, hosts: readonly string[]): string | undefined {
   if (spec?.driver !== undefined) return 'its data comes from a plugin; create it from a file'
   return serverCertificateFault(Buffer.from(spec?.data ?? []).toString(), hosts)
+}
+
+function replacementFault(
+  before: SecretSpec | undefined,
+  next: SecretSpec | undefined,
+  nowMs: number,
+): string | undefined {
+  const [present, wanted] = [validityOf(before), validityOf(next)]
+  if (present === undefined || wanted === undefined || validityFault(present, nowMs) !== undefined) return undefined
+  const fault = validityFault(wanted, nowMs)
+  return fault && `the new certificate ${fault}, and would replace a valid one`
+}
+
+function validityOf(spec: SecretSpec | undefined): Validity | undefined {
+  return serverCertificateValidity(Buffer.from(spec?.data ?? []).toString())
 }
 
 function hostsOfSecrets(routes: readonly HttpRoute[]): ReadonlyMap<string, readonly string[]> {

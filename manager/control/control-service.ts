@@ -112,7 +112,10 @@ export class ControlService {
     const object = this.#stored(kind, id)
     return {
       object,
-      warnings: object.service === undefined ? [] : serviceWarnings(store.view(), object.service, this.#routes),
+      warnings:
+        object.service === undefined
+          ? []
+          : serviceWarnings(store.view(), object.service, this.#deps.clock.nowMs(), this.#routes),
     }
   }
 
@@ -124,7 +127,10 @@ export class ControlService {
     const changed = isWritten ? object.service : undefined
     return {
       object,
-      warnings: changed === undefined ? [] : serviceWarnings(this.#deps.store.view(), changed, this.#routes),
+      warnings:
+        changed === undefined
+          ? []
+          : serviceWarnings(this.#deps.store.view(), changed, this.#deps.clock.nowMs(), this.#routes),
     }
   }
 
@@ -153,8 +159,9 @@ export class ControlService {
           updateNode(tx, request, membership)
           return request.id
         case 'secret': {
+          const before = findObject(tx, 'secret', request.id).spec
           const id = updateSecret(tx, request, newId)
-          checkNewCertificate(tx, request.spec?.secret?.annotations?.name ?? '')
+          checkNewCertificate(tx, request.spec?.secret?.annotations?.name ?? '', before, nowMs)
           return id
         }
         case 'config':

@@ -11,11 +11,17 @@ import type { Labels } from '../../src/api/swarm/label-values.ts'
 import type { Service } from '../../src/api/swarm/objects.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { servedRoutes } from './check-http-routes.ts'
+import { ownCertificateWarnings } from './check-own-certificates.ts'
 
 const LINES_SHOWN = 5
 
 /** Where the HTTP ingress does not serve a stored service as its labels suggest. Told at every change. */
-export function httpWarnings(view: StoreView, service: Service, routes: ServiceRoutes): readonly string[] {
+export function httpWarnings(
+  view: StoreView,
+  service: Service,
+  routes: ServiceRoutes,
+  nowMs: number,
+): readonly string[] {
   const { spec } = service
   if (spec === undefined || !hasHttpIngress(view.cluster())) return []
   const read = servedRoutes(view, spec, routes)
@@ -28,6 +34,7 @@ export function httpWarnings(view: StoreView, service: Service, routes: ServiceR
     ...ofLabels,
     ...read.unsupported.map(({ text }) => text),
     ...[...new Set(read.routes.flatMap(userSecretsOf))].flatMap(name => userWarnings(view, name)),
+    ...ownCertificateWarnings(view, read.routes, nowMs),
     ...rivalWarnings(view, service, routes),
   ]
 }

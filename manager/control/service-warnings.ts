@@ -14,13 +14,18 @@ import { httpWarnings } from './http-warnings.ts'
 import { mayCollide, volumeUses, type VolumeUse } from './volume-sharing.ts'
 
 /** What a new or changed service will do that its author may not expect, without what its previous spec did too. */
-export function serviceWarnings(view: StoreView, service: Service, routes = new ServiceRoutes()): readonly string[] {
+export function serviceWarnings(
+  view: StoreView,
+  service: Service,
+  nowMs: number,
+  routes = new ServiceRoutes(),
+): readonly string[] {
   const { previousSpec } = service
   const before = previousSpec === undefined ? undefined : { ...service, spec: previousSpec }
   const known = before === undefined ? [] : warningsOf(view, before)
   const warnings = warningsOf(view, service).filter(warning => !known.includes(warning))
   const mounts = before === undefined ? [] : changedMounts(view, before, service)
-  return [...new Set([...warnings, ...mounts, ...httpWarnings(view, service, routes)])]
+  return [...new Set([...warnings, ...mounts, ...httpWarnings(view, service, routes, nowMs)])]
 }
 
 function warningsOf(view: StoreView, service: Service): readonly string[] {

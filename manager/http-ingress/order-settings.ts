@@ -2,6 +2,7 @@
 import { acmeSettings, type AcmeSettings } from '../../src/api/swarm/http/acme-settings.ts'
 import { isWildcard } from '../../src/api/swarm/http/certificate-names.ts'
 import { readDnsCredentials } from '../../src/api/swarm/http/dns-providers.ts'
+import { savedText } from '../../src/api/swarm/http/htpasswd.ts'
 import type { Secret } from '../../src/api/swarm/objects.ts'
 import { CertificateRefusal, type AcmeAccount, type DnsProvider } from '../../src/base/certificate-authority.ts'
 import type { StoreView } from '../store/object-store.ts'
@@ -25,14 +26,14 @@ export function settingsVersion(view: StoreView): string {
 
 /** Undefined without the secret: an account that is registered needs its binding no more. */
 export function bindingOf(view: StoreView, { eabKid, eabSecret }: AcmeSettings): AcmeAccount['binding'] {
-  const hmacKey = textOf(view.findByName('secret', eabSecret)).trim()
+  const hmacKey = savedText(view.findByName('secret', eabSecret)?.spec?.data).trim()
   return eabKid === '' || hmacKey === '' ? undefined : { kid: eabKid, hmacKey }
 }
 
 /** @throws CertificateRefusal */
 export function dnsProviderOf(view: StoreView, { dnsProvider, dnsSecret, dnsResolvers }: AcmeSettings): DnsProvider {
-  const text = textOf(view.findByName('secret', dnsSecret))
-  const variables = text === '' ? 'it does not exist, or has no data' : readDnsCredentials(dnsProvider, text)
+  const file = view.findByName('secret', dnsSecret)?.spec?.data ?? new Uint8Array()
+  const variables = file.length === 0 ? 'it does not exist, or has no data' : readDnsCredentials(dnsProvider, file)
   if (typeof variables === 'string') throw new CertificateRefusal(`secret ${dnsSecret}: ${variables}`, 'provider')
   return { name: dnsProvider, variables, resolvers: dnsResolvers }
 }

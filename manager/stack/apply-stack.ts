@@ -55,13 +55,17 @@ export function applyStack(
   })
   for (const { id } of removed) tx.remove('service', id)
   for (const spec of content.networks) changes.push(applyNetwork(tx, spec, nextId()))
+  const secretsBefore = new Map(
+    content.secrets.map(spec => [nameOf({ spec }).toLowerCase(), tx.findByName('secret', nameOf({ spec }))?.spec]),
+  )
   for (const spec of content.secrets) changes.push(applyBlob(tx, 'secret', spec, nextId()))
   for (const spec of content.configs) changes.push(applyBlob(tx, 'config', spec, nextId()))
   for (const spec of content.clusterVolumes) changes.push(applyClusterVolume(tx, spec, nextId()))
   changes.push(...applyServices(tx, content.services, services, nextId, nowMs))
   // Only now, since a service and its certificate may get another host name together.
   for (const { kind, action, name } of changes)
-    if (kind === 'secret' && action === 'update') about(`secret ${name}`, () => checkNewCertificate(tx, name))
+    if (kind === 'secret' && action === 'update')
+      about(`secret ${name}`, () => checkNewCertificate(tx, name, secretsBefore.get(name.toLowerCase()), nowMs))
   return {
     changes,
     message: revision === undefined ? '' : `rollback to ${revision.number}`,

@@ -52,6 +52,7 @@ export interface RenewalInfo {
 export type RefusalCause =
   | 'limit'
   | 'unreachable'
+  | 'directory'
   | 'email'
   | 'binding'
   | 'profile'

@@ -39,7 +39,8 @@ export class RoutedCluster {
     objects: readonly Draft<StoreObject>[] = [],
     labels: Labels = { [HTTP_INGRESS]: 'true' },
   ): Promise<RoutedCluster> {
-    const clock = { nowMs: 1_700_000_000_000 }
+    // Certificates that tests make are valid from now.
+    const clock = { nowMs: Date.now() }
     const cluster = { id: 'c', spec: { annotations: { name: 'default', labels } } }
     const all = [{ cluster }, { network: NETWORK }, ...objects]
     return new RoutedCluster((await createTestStore({ objects: all, nowMs: () => clock.nowMs })).store, clock)
@@ -59,7 +60,7 @@ export class RoutedCluster {
   /** @returns the warnings, as do `update` and `rollBack` */
   async add(name: string, labels: Labels, more: Draft<ServiceSpec> = {}): Promise<readonly string[]> {
     await this.write((tx, nowMs) => createService(tx, this.#id(), routedSpec(name, labels, more), nowMs))
-    return serviceWarnings(this.store.view(), this.service(name))
+    return serviceWarnings(this.store.view(), this.service(name), this.#clock.nowMs)
   }
 
   /** Stores a service without any check. */
@@ -82,12 +83,12 @@ export class RoutedCluster {
   /** Creates or updates it. */
   async putSecret(name: string, data: string | Uint8Array): Promise<void> {
     const secret = make('SecretSpec', { annotations: { name }, data: Buffer.from(data) })
-    await this.write(tx => {
+    await this.write((tx, nowMs) => {
       const old = tx.findByName('secret', name)
       if (old === undefined) return createSecret(tx, this.#id(), secret)
       const version = old.meta?.version ?? 0
       updateSecret(tx, make('UpdateObjectRequest', { id: old.id, version, spec: { secret } }), this.#id())
-      checkNewCertificate(tx, name)
+      checkNewCertificate(tx, name, old.spec, nowMs)
     })
   }
 
@@ -129,7 +130,7 @@ export class RoutedCluster {
     const { id, meta } = this.service(name)
     const request = make('UpdateObjectRequest', { kind: 'service', id, version: meta?.version ?? 0, ...change })
     await this.write((tx, nowMs) => updateService(tx, request, nowMs))
-    return serviceWarnings(this.store.view(), this.service(name))
+    return serviceWarnings(this.store.view(), this.service(name), this.#clock.nowMs)
   }
 
   #id(): string {

@@ -47,6 +47,7 @@ export type IngressState =
   | 'refused'
   | 'limited'
   | 'expired'
+  | 'not yet valid'
 
 export interface IngressCertificate {
   readonly Host: string
@@ -58,6 +59,7 @@ export interface IngressCertificate {
   /** Orders that failed since the last certificate, the authority's last message, and the time of the next order. */
   readonly Failures: number
   readonly Error: string
+  /** Absent after a failure: that order is under way. */
   readonly NextTry?: string
   /** Kind of the last failure, such as `limit`; absent: the validation failed, or unknown. */
   readonly Cause?: string

@@ -11,6 +11,7 @@ import {
 } from '../../api/swarm/http/acme-settings.ts'
 import { HTTP_INGRESS, HTTP_NODES, PROXY_PROTOCOL, TRUSTED_PROXIES } from '../../api/swarm/http/ingress-settings.ts'
 import { LIMIT_LABELS } from '../../api/swarm/http/proxy-limits.ts'
+import { EXPOSED_BY_DEFAULT } from '../../api/swarm/http/traefik-exposure.ts'
 import { text, toggle, type FlagValues } from '../command/flag.ts'
 import { badUsage } from '../command/parse.ts'
 
@@ -42,7 +43,7 @@ export const HTTP_FLAGS = {
     value: 'code',
   }),
   'acme-dns-secret': text("Secret with the DNS provider's credentials, as lines of NAME=VALUE", { value: 'name' }),
-  'acme-dns-resolvers': text('Name servers that lego asks instead of those of the host, separated by commas', {
+  'acme-dns-resolvers': text('Resolvers with which lego finds the zone and its name servers, separated by commas', {
     value: 'addresses',
   }),
   'http-nodes': text('Serve the HTTP ingress only on nodes with this label, NAME or NAME=VALUE; "" for all nodes', {
@@ -104,6 +105,17 @@ export function httpLabels(
       return value === undefined ? [] : [[label, value] as const]
     }),
   ]
+}
+
+/** Throws the managers' error with flags in place of the cluster labels that they set. */
+export function rethrowWithFlags(error: unknown): never {
+  const labels = [...PLAIN_LABELS, ['http-exposed-by-default', EXPOSED_BY_DEFAULT]]
+  if (error instanceof Error)
+    error.message = error.message.replaceAll(/(?:label )?(shoal\.http\.[\w-]+)/g, (whole, name: string) => {
+      const flag = labels.find(([, label]) => label === name)?.[0]
+      return flag === undefined ? whole : `--${flag}`
+    })
+  throw error
 }
 
 function directoryUrl(text: string): string {

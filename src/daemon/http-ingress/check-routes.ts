@@ -141,7 +141,7 @@ async function* findingsOf(
 }
 
 function urlOf({ Host, Path, TLS, State }: IngressRoute, asked: string): string {
-  const hasCertificate = TLS !== 'off' && ['ready', 'maintenance', 'expired', 'closed'].includes(State)
+  const hasCertificate = TLS !== 'off' && ['ready', 'maintenance', 'expired', 'not yet valid', 'closed'].includes(State)
   const label = /^[a-z0-9_-]+(?=\.)/.exec(asked.toLowerCase())?.[0] ?? ANY_NAME
   const host = Host.includes(':') && !Host.startsWith('[') ? `[${Host}]` : Host.replace('*', label)
   return `${hasCertificate ? 'https' : 'http'}://${host}${Path.replace(/[?#]/g, encodeURIComponent)}`

@@ -1,5 +1,6 @@
 /** The certificates of the cluster's authority, as `shoal ingress` shows them. */
 import type { IngressCertificate } from '../../api/engine/ingress-json.ts'
+import type { AcmeSettings } from '../../api/swarm/http/acme-settings.ts'
 import {
   certificateSecretName,
   challengeRecordOf,
@@ -12,18 +13,23 @@ import type { RefusalCause } from '../../base/certificate-authority.ts'
 import type { RouteFault, RouteState } from './ingress-faults.ts'
 import { timeText } from './json-value.ts'
 
-type State = Pick<RouteState, 'authority' | 'challengePort' | 'certificates' | 'nowMs'>
+type State = Pick<RouteState, 'acme' | 'certificates' | 'own' | 'nowMs'>
 
 const WAITS = 'waits for a rate limit of the authority'
-const REMEDIES: Readonly<Record<RefusalCause, (host: string) => string>> = {
+/** Causes that are not the authority's decision. */
+const FAILURES: readonly RefusalCause[] = ['unreachable', 'directory', 'dns-port', 'provider', 'propagation']
+const REMEDIES: Readonly<Record<RefusalCause, (host: string, acme: AcmeSettings) => string>> = {
   limit: () => 'wait: the order is repeated then. Many names of one domain can share a wildcard certificate',
   unreachable: () => 'check that the managers reach the URL of --acme-directory, and trust its certificate',
+  directory: () => 'correct the URL with "shoal swarm update --acme-directory URL"; it usually ends in /directory',
   email: () =>
     'the authority refuses the e-mail address: give another with "shoal swarm update --acme-email ADDRESS", or none ' +
     'with --acme-email ""',
-  binding: () =>
-    'the authority needs a valid external account binding: put its HMAC key into a secret, and run ' +
-    '"shoal swarm update --acme-eab-kid ID --acme-eab-secret NAME"',
+  binding: (_host, { eabSecret }) =>
+    eabSecret === ''
+      ? 'the authority needs an external account binding: put its HMAC key into a secret, and run ' +
+        '"shoal swarm update --acme-eab-kid ID --acme-eab-secret NAME"'
+      : `compare --acme-eab-kid and the HMAC key in the secret ${eabSecret} with those from the authority`,
   profile: () => 'choose another with "shoal swarm update --acme-profile NAME", or the default with --acme-profile ""',
   name: host => `use a name that the authority issues for, and let the CAA records of ${host} allow it`,
   delegation: host =>
@@ -33,22 +39,28 @@ const REMEDIES: Readonly<Record<RefusalCause, (host: string) => string>> = {
   'dns-port': () => 'publish another port, or use a DNS provider: shoal swarm update --acme-dns-provider',
   provider: () =>
     'correct what the message names: lego on the managers, --acme-dns-provider, or the secret of --acme-dns-secret',
-  propagation: host =>
-    `the TXT record ${challengeRecordOf(host)} or its zone was not found. If the managers see another DNS than the ` +
-    'authority (split DNS), set public name servers with "shoal swarm update --acme-dns-resolvers"; if the domain ' +
-    'has a wildcard CNAME, keep any TXT record at that name; for a slow provider, raise its PROPAGATION_TIMEOUT',
+  propagation: (host, { dnsResolvers }) =>
+    `the TXT record ${challengeRecordOf(host)} or its zone was not found. ` +
+    (dnsResolvers.length === 0
+      ? 'If the managers see another DNS than the authority (split DNS), set public resolvers with ' +
+        '"shoal swarm update --acme-dns-resolvers". '
+      : `Check that ${dnsResolvers.join(', ')} can resolve the zone. `) +
+    "The managers' own resolver must find the addresses of the zone's name servers. If the domain has a wildcard " +
+    'CNAME, keep any TXT record at that name; for a slow provider, raise its PROPAGATION_TIMEOUT',
 }
 
 /** Why a host with `tls=auto` has no certificate, or will not get its next one. */
 export function certificateFault(host: string, state: State): RouteFault | undefined {
-  const { authority, certificates, nowMs } = state
+  const { acme, certificates, nowMs } = state
+  const authority = acme.directory
   const wildcard = certificates.get(wildcardOver(host))
   const own = certificates.get(host)
   // The wildcard's own route tells of its failures.
   if (wildcard !== own && coversNames(wildcard, nowMs)) return undefined
   const endMs = Math.max(own?.notAfterMs ?? 0, own?.notAfterMs ? 0 : (wildcard?.notAfterMs ?? 0))
-  if (own !== undefined && own.failures > 0) return failureOf(own, endMs, state)
-  if (endMs > nowMs) return undefined
+  const failed = own !== undefined && own.failures > 0 ? own : undefined
+  if (failed !== undefined && failed.nextTryMs > nowMs) return failureOf(failed, endMs, state)
+  if (endMs > nowMs) return failed === undefined || authority === '' ? undefined : repeatedOrder(host, endMs, nowMs)
   if (authority === '')
     return {
       state: 'no certificate',
@@ -62,8 +74,9 @@ export function certificateFault(host: string, state: State): RouteFault | undef
     return {
       state: 'limited',
       message: `${host} ${WAITS}: ${limit.error}; next try at ${timeText(limit.untilMs)}`,
-      remedy: REMEDIES.limit(host),
+      remedy: REMEDIES.limit(host, acme),
     }
+  if (failed !== undefined) return repeatedOrder(host, endMs, nowMs)
   return {
     state: endMs === 0 ? 'ordering' : 'expired',
     message: `the certificate of ${host} ${endMs === 0 ? 'is being ordered' : 'has expired'}`,
@@ -78,7 +91,7 @@ export function dnsFaultRemedy(fault: string): string | undefined {
     : undefined
 }
 
-export function certificateToJson(certificate: HttpCertificate): IngressCertificate {
+export function certificateToJson(certificate: HttpCertificate, nowMs: number): IngressCertificate {
   const { host, notBeforeMs, notAfterMs, failures, error, nextTryMs, cause } = certificate
   return {
     Host: host,
@@ -87,25 +100,35 @@ export function certificateToJson(certificate: HttpCertificate): IngressCertific
     Failures: failures,
     Error: error,
     ...(cause === undefined ? {} : { Cause: cause }),
-    ...(nextTryMs === 0 ? {} : { NextTry: timeText(nextTryMs) }),
+    ...(nextTryMs <= nowMs ? {} : { NextTry: timeText(nextTryMs) }),
+  }
+}
+
+/** The pause after a failure is over. Its message is left out, since the user may have corrected the cause. */
+function repeatedOrder(host: string, endMs: number, nowMs: number): RouteFault {
+  const isValid = endMs > nowMs
+  return {
+    state: endMs === 0 || isValid ? 'ordering' : 'expired',
+    isHint: isValid,
+    message:
+      `a new order of a certificate for ${host} is under way, after one that failed` +
+      (endMs === 0 ? '' : `; the present one ${isValid ? 'ends' : 'ended'} at ${timeText(endMs)}`),
+    remedy: 'wait for its result; with a DNS provider, that can take minutes',
   }
 }
 
 /** @param endMs of the certificate that the host is served with */
-function failureOf(status: HttpCertificate, endMs: number, { challengePort, nowMs }: State): RouteFault {
-  const { host, error, nextTryMs, notAfterMs } = status
+function failureOf(status: HttpCertificate, endMs: number, state: State): RouteFault {
+  const { host, nextTryMs, notAfterMs } = status
   const cause = Object.keys(REMEDIES).find((known): known is RefusalCause => known === status.cause)
-  const isValid = endMs > nowMs
+  const isValid = endMs > state.nowMs
   const what =
     cause === 'limit'
       ? `${host} ${WAITS}`
-      : cause === 'unreachable' || cause === 'dns-port' || cause === 'provider' || cause === 'propagation'
+      : cause !== undefined && FAILURES.includes(cause)
         ? `the order of a certificate for ${host} failed`
         : `the authority refused a certificate for ${host}`
-  const remedy =
-    cause === undefined
-      ? `let ${host} and its port ${challengePort} lead from the internet to the nodes`
-      : REMEDIES[cause](host)
+  const { error, remedy } = explain(status, cause, state)
   const canRestart = notAfterMs === 0 && cause !== 'limit'
   return {
     state: cause === 'limit' ? 'limited' : 'refused',
@@ -115,4 +138,23 @@ function failureOf(status: HttpCertificate, endMs: number, { challengePort, nowM
       (isValid ? `, the present one ends at ${timeText(endMs)}` : ''),
     remedy: remedy + (canRestart ? `; to try again at once: shoal secret rm ${certificateSecretName(host)}` : ''),
   }
+}
+
+function explain(
+  { host, error }: HttpCertificate,
+  cause: RefusalCause | undefined,
+  { acme, own }: State,
+): { readonly error: string; readonly remedy: string } {
+  const { eabSecret, challenge } = acme
+  if (cause === undefined) {
+    const port = challenge === 'tls-alpn-01' ? 443 : 80
+    return { error, remedy: `point ${host} at the ingress nodes, and open port ${port} to the internet` }
+  }
+  const isNamed = (name: string): boolean => name.toLowerCase() === eabSecret.toLowerCase()
+  if (cause === 'binding' && eabSecret !== '' && ![...own.keys()].some(isNamed))
+    return {
+      error: `the secret ${eabSecret} of --acme-eab-secret does not exist`,
+      remedy: `create it from a file with the authority's HMAC key: shoal secret create ${eabSecret} FILE`,
+    }
+  return { error, remedy: REMEDIES[cause](host, acme) }
 }

@@ -1,4 +1,6 @@
 import type { IngressState } from '../../api/engine/ingress-json.ts'
+import type { AcmeSettings } from '../../api/swarm/http/acme-settings.ts'
+import { isNotYetValid } from '../../api/swarm/http/certificate-validity.ts'
 import type { HttpRoute } from '../../api/swarm/http/http-route.ts'
 import type { HttpCertificate } from '../../api/swarm/objects.ts'
 import { certificateFault } from './certificate-faults.ts'
@@ -10,9 +12,7 @@ const OWN_WARNING_MS = 14 * 24 * 3_600_000
 /** What a route needs to answer. */
 export interface RouteState {
   readonly isOn: boolean
-  readonly authority: string
-  /** Port on which the authority validates names. */
-  readonly challengePort: number
+  readonly acme: AcmeSettings
   readonly nowMs: number
   /** Of the authority, by host. */
   readonly certificates: ReadonlyMap<string, HttpCertificate>
@@ -70,6 +70,12 @@ function ownCertificateFault(host: string, secret: string, { own, nowMs }: Route
       remedy: `create it from a file with the certificate, its chain and its key: shoal secret create ${secret} FILE`,
     }
   const { notBeforeMs, notAfterMs } = own.get(secret) ?? { notBeforeMs: 0, notAfterMs: Infinity }
+  if (isNotYetValid({ notBeforeMs, notAfterMs }, nowMs))
+    return {
+      state: 'not yet valid',
+      message: `the certificate in the secret ${secret} is not valid before ${timeText(notBeforeMs)}`,
+      remedy: `shoal secret update ${secret} FILE, with one that is valid now`,
+    }
   const leftMs = notAfterMs - nowMs
   if (leftMs > Math.min(OWN_WARNING_MS, (notAfterMs - notBeforeMs) / 3)) return undefined
   return {

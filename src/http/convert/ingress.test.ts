@@ -98,6 +98,12 @@ test("a user's own certificate is a hint before it ends", () => {
   assert.match(stateAfter(-1).join(' '), /^expired error: .* ended at 2026-12-23/)
 })
 
+test("a user's own certificate that is not yet valid is an error", () => {
+  const services = [app('app.example.test', { 'shoal.http.tls': 'secret:certificate.' })]
+  const certificates = [{ notBeforeMs: NOW_MS + DAY_MS, notAfterMs: NOW_MS + 90 * DAY_MS }]
+  assert.match(stateOf({ services, certificates }).join(' '), /^not yet valid error: .* not valid before 2026-12-25/)
+})
+
 test('invalid labels, labels without effect and taken routes are named with their service', () => {
   const { Problems, Routes } = ingressOf({
     services: [

@@ -1,13 +1,8 @@
 import type { HttpIngress, IngressNode, IngressProblem, IngressRoute } from '../../api/engine/ingress-json.ts'
 import type { ServiceStatus } from '../../api/swarm/control.ts'
+import { acmeSettings } from '../../api/swarm/http/acme-settings.ts'
 import type { HttpRoute } from '../../api/swarm/http/http-route.ts'
-import {
-  ACME_DIRECTORY,
-  hasHttpIngress,
-  HTTP_NODES,
-  isIngressNode,
-  usesTlsAlpn,
-} from '../../api/swarm/http/ingress-settings.ts'
+import { hasHttpIngress, HTTP_NODES, isIngressNode } from '../../api/swarm/http/ingress-settings.ts'
 import { isRouted } from '../../api/swarm/http/read-http-routes.ts'
 import { middlewareNames } from '../../api/swarm/http/route-parts.ts'
 import { ServiceRoutes } from '../../api/swarm/http/service-routes.ts'
@@ -31,20 +26,19 @@ export function ingressToJson(objects: IngressObjects, nowMs: number): HttpIngre
   const { cluster, secrets } = objects
   const nodes = objects.nodes.filter(node => isIngressNode(cluster, node))
   const isOn = hasHttpIngress(cluster)
-  const authority = cluster?.spec?.annotations?.labels[ACME_DIRECTORY] ?? ''
+  const acme = acmeSettings(cluster)
   const certificates = secrets.flatMap(({ certificate }) => (certificate?.host ? [certificate] : []))
   const own = new Map(secrets.map(({ spec, certificate }) => [spec?.annotations?.name ?? '', certificate]))
   const byHost = new Map(certificates.map(certificate => [certificate.host, certificate]))
-  const challengePort = usesTlsAlpn(cluster) ? 443 : 80
-  const state = { isOn, authority, challengePort, nowMs, certificates: byHost, own }
+  const state = { isOn, acme, nowMs, certificates: byHost, own }
   const { routes, problems } = routesOf(objects, state)
   const ingressNodes = nodes.map(nodeToJson)
   const faults = faultsOfNodes(nodes, problems)
   return {
     IsOn: isOn,
-    Authority: authority,
+    Authority: acme.directory,
     Routes: routes.map(route => (isClosed(route, faults) ? { ...route, State: 'closed' } : route)),
-    Certificates: certificates.map(certificateToJson),
+    Certificates: certificates.map(certificate => certificateToJson(certificate, nowMs)),
     Nodes: ingressNodes,
     Problems: [
       ...(isOn ? ingressNodes.flatMap(nodeProblem) : [SWITCHED_OFF]),

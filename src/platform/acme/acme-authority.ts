@@ -19,8 +19,9 @@ import { certificateIdOf, fetchRenewalInfo } from './renewal-info.ts'
 /** X.509 has no longer common names. */
 const COMMON_NAME_MAX = 64
 
-/** The parts of a directory (RFC 8555, 7.1.1) that the library does not read. */
+/** The parts of a directory (RFC 8555, 7.1.1) that are read here. */
 interface Directory {
+  readonly newOrder?: string
   readonly renewalInfo?: string
   readonly meta?: { readonly profiles?: object }
 }
@@ -94,7 +95,15 @@ export class AcmeAuthority implements CertificateAuthority {
 
   async #directory(url: string, signal: AbortSignal): Promise<Directory> {
     const { axios } = await this.#load()
-    return (await axios.get<Directory | null>(url, { signal, validateStatus: null })).data ?? {}
+    const { data } = await axios
+      .get<Directory | null>(url, { signal, validateStatus: null })
+      .catch((error: unknown) => {
+        if (!(error instanceof CertificateRefusal) || error.reason !== undefined) throw error
+        const reason = error.message.replace(url, 'it')
+        throw new CertificateRefusal(`${url} is not an ACME directory: ${reason}`, 'directory')
+      })
+    if (typeof data?.newOrder !== 'string') throw new CertificateRefusal(`${url} is not an ACME directory`, 'directory')
+    return data
   }
 
   async #open(account: AcmeAccount): Promise<Acme.Client> {

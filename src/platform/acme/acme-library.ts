@@ -1,7 +1,7 @@
 import { Agent } from 'node:https'
 import type * as Acme from 'acme-client'
 import type { Clock } from '../../base/clock.ts'
-import { refusalOf, retryAfterMsOf, type Problem } from './acme-problem.ts'
+import { refusalOf, retryAfterMsOf, unreachable, type Problem, type RequestError } from './acme-problem.ts'
 
 const REQUEST_TIMEOUT_MS = 30_000
 const RESPONSE_BYTES_MAX = 1024 * 1024
@@ -19,13 +19,21 @@ export async function loadAcmeLibrary(roots: string, clock: Clock): Promise<Acme
   defaults.httpsAgent = new Agent({ ca: roots })
   defaults.timeout = REQUEST_TIMEOUT_MS
   defaults.maxContentLength = RESPONSE_BYTES_MAX
-  ;(defaults as unknown as { acmeSettings: { retryMaxAttempts: number } }).acmeSettings.retryMaxAttempts = 0
-  interceptors.response.use(response => {
-    const { status, headers } = response
-    const problem = (typeof response.data === 'object' ? (response.data ?? {}) : {}) as Problem
-    // The library repeats the request with the new nonce.
-    if (status < 400 || problem.type === 'urn:ietf:params:acme:error:badNonce') return response
-    throw refusalOf({ ...problem, status }, retryAfterMsOf(headers['retry-after'], clock.nowMs()))
-  })
+  // Its interceptors only repeat requests, and lose the error of one that gets no response.
+  interceptors.request.clear()
+  interceptors.response.clear()
+  interceptors.response.use(
+    response => {
+      const { status, headers } = response
+      const problem = (typeof response.data === 'object' ? (response.data ?? {}) : {}) as Problem
+      // The library repeats the request with the new nonce.
+      if (status < 400 || problem.type === 'urn:ietf:params:acme:error:badNonce') return response
+      const detail = `${response.config.url ?? ''} answers with HTTP status ${status}`
+      throw refusalOf({ detail, ...problem, status }, retryAfterMsOf(headers['retry-after'], clock.nowMs()))
+    },
+    (error: RequestError) => {
+      throw unreachable(error)
+    },
+  )
   return library
 }

@@ -19,6 +19,28 @@ const CAUSES: Readonly<Record<string, RefusalCause>> = {
   caa: 'name',
 }
 
+/** The error of axios for a request without a response. */
+export interface RequestError {
+  readonly message: string
+  readonly code?: string | undefined
+  readonly config?: { readonly url?: string | undefined } | undefined
+}
+
+const NETWORK_CAUSES: readonly (readonly [code: RegExp, text: string])[] = [
+  [/^ECONNREFUSED$/, 'connection refused'],
+  [/^(?:ENOTFOUND|EAI_AGAIN)$/, 'name not found'],
+  [/^(?:ECONNABORTED|ETIMEDOUT)$/, 'timed out'],
+  [/^E(?:HOST|NET)UNREACH$/, 'no route to host'],
+  [/^(?:ECONNRESET|EPIPE)$/, 'connection reset'],
+  [/^EPROTO$/, 'TLS handshake failed'],
+]
+
+export function unreachable({ message, code = '', config }: RequestError): CertificateRefusal {
+  const known = NETWORK_CAUSES.find(([pattern]) => pattern.test(code))?.[1]
+  const cause = known ?? (/CERT|SIGNATURE/.test(code) ? `certificate not trusted (${message})` : message || code)
+  return new CertificateRefusal(`cannot reach ${config?.url ?? 'the authority'}: ${cause}`, 'unreachable')
+}
+
 /** @param retryAfterMs of the response's header */
 export function refusalOf({ type, detail, status = 0 }: Problem, retryAfterMs?: number): CertificateRefusal {
   const message = typeof detail === 'string' ? detail : `HTTP status ${status}`

@@ -23,3 +23,7 @@ test('a rate limit that lego meets is one of the authority', () => {
   )
   assert.deepEqual([message, reason], ['too many', 'limit'])
 })
+
+test('an authority that lego cannot reach is not blamed on the provider', () => {
+  assert.equal(refusalAfter("get directory at 'https://ca.test/dir': connection refused").reason, 'unreachable')
+})

@@ -121,6 +121,7 @@ export function refusalIn(
     const refusal = refusalOf({ type, detail, status: Number(status) })
     return refusal.reason === undefined ? new CertificateRefusal(refusal.message, 'propagation') : refusal
   }
+  if (/get directory at/.test(said)) return new CertificateRefusal(`lego: ${said}`, 'unreachable')
   const isDns = /time limit exceeded|could not (?:find|determine) (?:the )?(?:zone|start of auth)/i.test(said)
   return new CertificateRefusal(`lego: ${said}`, isDns ? 'propagation' : 'provider')
 }

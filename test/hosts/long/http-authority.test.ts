@@ -1,6 +1,9 @@
 /** The leader's certificate keeper with its real ACME client and a current pebble. Only its time is sped up. */
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { test } from 'node:test'
 import { CertificateKeeper } from '../../../manager/http-ingress/certificate-keeper.ts'
 import { secretNamed } from '../../../manager/http-ingress/certificate-secrets.ts'
@@ -13,6 +16,7 @@ import { AcmeAuthority } from '../../../src/platform/acme/acme-authority.ts'
 import { SystemClock } from '../../../src/platform/clock/system-clock.ts'
 import { MemoryLogger } from '../../../src/platform/log/memory-logger.ts'
 import { LoopbackAuthority, type AcmePayload } from '../../support/loopback-authority.ts'
+import { certificatePair } from '../../support/certificate-pair.ts'
 import { eventually } from '../../support/until.ts'
 
 const LIMIT_MS = 60_000
@@ -209,4 +213,29 @@ test('a missing or wrong binding and a refused address are named, and each corre
   await cluster.set({ email: '' })
   await cluster.issued('a.test')
   assert.ok(!JSON.stringify([refused, cluster.logger.lines]).includes(HMAC_KEY))
+})
+
+test('an authority that cannot be reached, and a URL that is no directory, are named with the cause', async () => {
+  await using pebble = await LoopbackAuthority.start()
+  const refused = async (directory: string, roots: string, reason: string, text: string): Promise<void> => {
+    const authority = new AcmeAuthority(async () => roots)
+    const account = { directory, email: '', keyPem: (await authority.createKey()).keyPem }
+    for (const dnsProvider of [undefined, { name: 'desec', variables: {}, resolvers: [] }])
+      await assert.rejects(authority.order(account, { host: 'a.test', dnsProvider }, AbortSignal.timeout(LIMIT_MS)), {
+        reason,
+        message: new RegExp(text.replace('URL', directory)),
+      })
+  }
+  await refused(pebble.directory, certificatePair('other.test'), 'unreachable', 'URL: certificate not trusted')
+  await refused(`${pebble.directory}x`, pebble.root, 'directory', '^URL is not an ACME directory: .* status 404')
+  const site = createServer((_request, response) => response.end('<html>')).listen(0, '127.0.0.1')
+  await once(site, 'listening')
+  const address = `127.0.0.1:${(site.address() as AddressInfo).port}`
+  try {
+    await refused(`http://${address}/`, pebble.root, 'directory', '^URL is not an ACME directory$')
+    await refused(`https://${address}/`, pebble.root, 'unreachable', 'URL: TLS handshake failed')
+  } finally {
+    await site[Symbol.asyncDispose]()
+  }
+  await refused(`https://${address}/`, pebble.root, 'unreachable', '^cannot reach URL: connection refused$')
 })

@@ -20,10 +20,13 @@ test('settings that could have no effect are refused', () => {
 })
 
 test('credentials have only the variables of their provider, and errors quote none of them', () => {
-  assert.deepEqual(readDnsCredentials('hetzner', '# the token\r\nHETZNER_API_KEY="a=b"\r\n\nHETZNER_TTL=60\n'), {
-    HETZNER_API_KEY: 'a=b',
-    HETZNER_TTL: '60',
-  })
+  assert.deepEqual(
+    readDnsCredentials('hetzner', Buffer.from('# the token\r\nHETZNER_API_KEY="a=b"\r\n\nHETZNER_TTL=60\n')),
+    {
+      HETZNER_API_KEY: 'a=b',
+      HETZNER_TTL: '60',
+    },
+  )
   for (const line of [
     'LD_PRELOAD=token',
     'EXEC_PATH=token',
@@ -31,9 +34,21 @@ test('credentials have only the variables of their provider, and errors quote no
     'OVH_ENDPOINT=token',
     'token',
   ]) {
-    const refusal = readDnsCredentials('hetzner', `HETZNER_TTL=60\n${line}`)
+    const refusal = readDnsCredentials('hetzner', Buffer.from(`HETZNER_TTL=60\n${line}`))
     assert.ok(typeof refusal === 'string')
     assert.match(refusal, /^line 2 is not NAME=VALUE with one of HETZNER_API_KEY/)
     assert.doesNotMatch(refusal, /token/)
   }
+})
+
+test('credentials are read as people save environment files', () => {
+  for (const line of ['export HETZNER_API_KEY="a#b"', 'HETZNER_API_KEY = a#b', "HETZNER_API_KEY='a#b' # the token"])
+    for (const encoding of ['utf8', 'utf16le'] as const)
+      assert.deepEqual(readDnsCredentials('hetzner', Buffer.from(`\uFEFF${line}\r\n`, encoding)), {
+        HETZNER_API_KEY: 'a#b',
+      })
+  assert.equal(
+    readDnsCredentials('hetzner', Buffer.from('\nHETZNER_API_KEY="token')),
+    'line 2: the quotes of HETZNER_API_KEY are not closed, or text follows them',
+  )
 })

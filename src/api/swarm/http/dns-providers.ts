@@ -1,3 +1,6 @@
+import { decodeCommented } from '../../../base/decode-commented.ts'
+import { shellVariables } from '../../../base/shell-variables.ts'
+
 /**
  * DNS providers of lego 4 that may be used: the prefix of their variables, then the names. lego runs as root on the
  * leader, so providers and variables that run programs or read files of the host are left out.
@@ -91,19 +94,21 @@ const TIMINGS = ['TTL', 'POLLING_INTERVAL', 'PROPAGATION_TIMEOUT', 'HTTP_TIMEOUT
 export const DNS_PROVIDERS: readonly string[] = Object.keys(PROVIDERS)
 
 /**
- * Reads a provider's credentials from lines of NAME=VALUE.
+ * Reads a provider's credentials from an environment file.
  * @returns a text if they are invalid; it quotes nothing of them
  */
-export function readDnsCredentials(provider: string, text: string): Readonly<Record<string, string>> | string {
+export function readDnsCredentials(provider: string, file: Uint8Array): Readonly<Record<string, string>> | string {
   if (!DNS_PROVIDERS.includes(provider)) return `the DNS provider ${provider} is not supported`
   const [prefix = '', ...names] = (PROVIDERS[provider] ?? '').split(' ')
   const allowed = [...[...names, ...TIMINGS].map(name => prefix + name), 'LEGO_DISABLE_CNAME_SUPPORT']
+  const text = decodeCommented(file)
+  if (typeof text !== 'string') return `line ${text.line} is not UTF-8 or UTF-16; save the file as UTF-8`
   const variables: Record<string, string> = {}
-  for (const [at, line] of text.split('\n').entries()) {
-    if (/^\s*(?:#|$)/.test(line)) continue
-    const [, name = '', value = ''] = /^(\w+)=([^\0]*)$/.exec(line.trim()) ?? []
-    if (!allowed.includes(name)) return `line ${at + 1} is not NAME=VALUE with one of ${allowed.join(', ')}`
-    variables[name] = value.replace(/^(["'])(.*)\1$/, '$2')
+  for (const { line, name = '', value } of shellVariables(text)) {
+    if (!allowed.includes(name)) return `line ${line} is not NAME=VALUE with one of ${allowed.join(', ')}`
+    if (value === undefined) return `line ${line}: the quotes of ${name} are not closed, or text follows them`
+    if (value.includes('\0')) return `line ${line}: ${name} contains a zero byte`
+    variables[name] = value
   }
   return variables
 }

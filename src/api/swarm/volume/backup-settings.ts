@@ -1,4 +1,5 @@
 import { decodeText } from '../../../base/decode-text.ts'
+import { shellVariables } from '../../../base/shell-variables.ts'
 import { badSettings, parseRepository, type RepositoryPlace } from './backup-repository.ts'
 
 export type Variables = Readonly<Record<string, string>>
@@ -48,23 +49,16 @@ export function decodeSettings(bytes: Uint8Array): string {
  */
 export function parseVariables(source: string): Variables {
   if (source.length > SETTINGS_BYTES_MAX) throw badSettings(`they are longer than ${SETTINGS_BYTES_MAX / 1024} KiB`)
-  const text = source.replace(/^\uFEFF/, '').replace(/\r\n?/g, '\n')
-  const blank = /(?:\s|#[^\n]*)*/y
-  const assignment = /(?:export[ \t]+)?([A-Z][A-Z\d]*_[A-Z\d_]+)[ \t]*=[ \t]*/y
   const variables: Record<string, string> = {}
-  for (let at = 0; ;) {
-    at += matchAt(blank, text, at)?.[0].length ?? 0
-    if (at === text.length) return variables
-    const line = `line ${text.slice(0, at).split('\n').length}`
-    const [head, name = ''] = matchAt(assignment, text, at) ?? []
-    if (head === undefined) throw badSettings(`${line} is not NAME=VALUE; put a value of several lines in quotes`)
-    if (!KNOWN.includes(name)) throw badSettings(`${line}: ${unknownName(name)}`)
-    const value = readValue(text, at + head.length)
-    if (value === undefined) throw badSettings(`${line}: the quotes of ${name} are not closed, or text follows them`)
-    if (value.text.includes('\0')) throw badSettings(`${line}: ${name} contains a zero byte`)
-    variables[name] = value.text
-    at = value.end
+  for (const { line, name, value } of shellVariables(source)) {
+    if (name === undefined) throw badSettings(`line ${line} is not NAME=VALUE; put a value of several lines in quotes`)
+    if (!KNOWN.includes(name)) throw badSettings(`line ${line}: ${unknownName(name)}`)
+    if (value === undefined)
+      throw badSettings(`line ${line}: the quotes of ${name} are not closed, or text follows them`)
+    if (value.includes('\0')) throw badSettings(`line ${line}: ${name} contains a zero byte`)
+    variables[name] = value
   }
+  return variables
 }
 
 /** The inverse of parseVariables(). */
@@ -109,25 +103,4 @@ function unknownName(name: string): string {
   return replacement === undefined
     ? `${name} is unknown; the names are ${KNOWN.join(', ')}`
     : `${name} is not supported, because nodes get only these settings; put the value itself in ${replacement}`
-}
-
-function readValue(text: string, start: number): { readonly text: string; readonly end: number } | undefined {
-  if (text[start] !== "'" && text[start] !== '"') {
-    const rest = matchAt(/[^\n]*/y, text, start)?.[0] ?? ''
-    const comment = `${text[start - 1] ?? ''}${rest}`.search(/[ \t]#/)
-    return { text: (comment < 0 ? rest : rest.slice(0, comment)).trim(), end: start + rest.length }
-  }
-  const part = /'([^']*)'|"((?:[^"\\]|\\[^])*)"|\\(['"])/y
-  let value = ''
-  let end = start
-  for (let found = matchAt(part, text, end); found !== null; found = matchAt(part, text, end)) {
-    value += found[1] ?? found[3] ?? found[2]?.replace(/\\([$`"\\])|\\\n/g, '$1') ?? ''
-    end += found[0].length
-  }
-  return end > start && matchAt(/[ \t]+#|[ \t]*(?:\n|$)/y, text, end) !== null ? { text: value, end } : undefined
-}
-
-function matchAt(sticky: RegExp, text: string, at: number): RegExpExecArray | null {
-  sticky.lastIndex = at
-  return sticky.exec(text)
 }

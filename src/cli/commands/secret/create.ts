@@ -1,10 +1,11 @@
 import type { ConfigSpec, SecretSpec } from '../../../api/engine/swarm-json.ts'
-import { print, type CliContext } from '../../cli-context.ts'
+import { print, printError, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { pairs } from '../../command/flag-lists.ts'
 import { text } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
 import { openFile } from '../../files.ts'
+import { certificateWarning } from './certificate-warning.ts'
 
 /** Above the limit of the managers, whose error message names it. */
 const READ_BYTES_MAX = 2 * 1024 ** 2
@@ -44,7 +45,13 @@ export const CONFIG_CREATE = command({
 
 async function create(context: CliContext, kind: 'secrets' | 'configs', spec: SecretSpec | ConfigSpec): Promise<void> {
   const { ID } = await context.api().post<{ readonly ID: string }>(`/${kind}/create`, spec)
+  if (kind === 'secrets') warnOfCertificate(context, spec.Data ?? '')
   print(context, ID)
+}
+
+export function warnOfCertificate(context: CliContext, data: string): void {
+  const warning = certificateWarning(data, context.clock.nowMs())
+  if (warning !== undefined) printError(context, warning)
 }
 
 function templating(driver: string | undefined): Pick<ConfigSpec, 'Templating'> {

@@ -1,7 +1,7 @@
 import type { Config, Secret } from '../../../api/engine/swarm-json.ts'
 import { print } from '../../cli-context.ts'
 import { command, type Command } from '../../command/command.ts'
-import { readData } from './create.ts'
+import { readData, warnOfCertificate } from './create.ts'
 
 export const SECRET_UPDATE = updateCommand('secret')
 export const CONFIG_UPDATE = updateCommand('config')
@@ -20,6 +20,7 @@ function updateCommand(kind: 'secret' | 'config'): Command {
         query: { version: Version?.Index ?? 0 },
         body: { ...Spec, Data },
       })
+      if (kind === 'secret') warnOfCertificate(context, Data)
       print(context, name)
     },
   })

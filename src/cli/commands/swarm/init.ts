@@ -2,7 +2,7 @@ import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { count, texts, toggle } from '../../command/flag.ts'
 import { joinCommand } from '../../swarm/read-swarm.ts'
-import { HTTP_FLAGS, httpLabels } from '../../swarm/http-settings.ts'
+import { HTTP_FLAGS, httpLabels, rethrowWithFlags } from '../../swarm/http-settings.ts'
 import { SETTING_FLAGS, withSettings } from '../../swarm/settings.ts'
 import { printUnlockKey } from '../../swarm/unlock-key.ts'
 import { DEFAULT_LISTEN_ADDRESS, MEMBER_FLAGS } from './address-flags.ts'
@@ -24,18 +24,21 @@ export const SWARM_INIT = command({
   },
   run: async (context, { flags, given }) => {
     const pool = flags['default-addr-pool'].flatMap(text => text.split(','))
-    const nodeId = await context.api().post<string>('/swarm/init', {
-      ListenAddr: flags['listen-addr'] ?? DEFAULT_LISTEN_ADDRESS,
-      AdvertiseAddr: flags['advertise-addr'] ?? '',
-      DataPathAddr: flags['data-path-addr'] ?? '',
-      DataPathPort: flags['data-path-port'] ?? 0,
-      DefaultAddrPool: pool.length === 0 ? null : pool,
-      SubnetSize: flags['default-addr-pool-mask-length'] ?? 0,
-      ForceNewCluster: flags['force-new-cluster'],
-      Availability: flags.availability ?? 'active',
-      Spec: { ...withSettings({}, flags), Labels: Object.fromEntries(httpLabels(flags, given)) },
-      AutoLockManagers: flags.autolock,
-    })
+    const nodeId = await context
+      .api()
+      .post<string>('/swarm/init', {
+        ListenAddr: flags['listen-addr'] ?? DEFAULT_LISTEN_ADDRESS,
+        AdvertiseAddr: flags['advertise-addr'] ?? '',
+        DataPathAddr: flags['data-path-addr'] ?? '',
+        DataPathPort: flags['data-path-port'] ?? 0,
+        DefaultAddrPool: pool.length === 0 ? null : pool,
+        SubnetSize: flags['default-addr-pool-mask-length'] ?? 0,
+        ForceNewCluster: flags['force-new-cluster'],
+        Availability: flags.availability ?? 'active',
+        Spec: { ...withSettings({}, flags), Labels: Object.fromEntries(httpLabels(flags, given)) },
+        AutoLockManagers: flags.autolock,
+      })
+      .catch(rethrowWithFlags)
     print(
       context,
       `Swarm initialized: current node (${nodeId}) is now a manager.\n\nTo add a worker to this swarm, run the ` +

@@ -6,7 +6,7 @@ import { command } from '../../command/command.ts'
 import { texts, toggle } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
 import { readSwarm, updateSwarm } from '../../swarm/read-swarm.ts'
-import { HTTP_FLAGS, httpLabels } from '../../swarm/http-settings.ts'
+import { HTTP_FLAGS, httpLabels, rethrowWithFlags } from '../../swarm/http-settings.ts'
 import { SETTING_FLAGS, withSettings } from '../../swarm/settings.ts'
 import { printUnlockKey } from '../../swarm/unlock-key.ts'
 
@@ -50,7 +50,7 @@ export const SWARM_UPDATE = command({
       ...withSettings(before, flags),
       ...(given.has('autolock') ? { EncryptionConfig: { AutoLockManagers: flags.autolock } } : {}),
       Labels: { ...before.Labels, ...Object.fromEntries(labels) },
-    })
+    }).catch(rethrowWithFlags)
     print(context, 'Swarm updated.')
     if (flags.autolock && before.EncryptionConfig?.AutoLockManagers !== true) await printUnlockKey(context, false)
   },
