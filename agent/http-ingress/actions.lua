@@ -148,9 +148,12 @@ function BodyLimit:http_payload(txn, message)
   self.size = self.size + message:input()
   -- The end of a chunked body counts as a byte.
   if self.size <= txn:get_var('txn.body_max') + 1 then return end
-  if self.is_answered then txn:done() end
-  txn:done(txn:reply{ status = 413, reason = 'Content Too Large', headers = { ['content-type'] = { 'text/plain' } },
-    body = 'The request is too large.\n' })
+  local headers = { ['content-type'] = { 'text/plain' } }
+  local reply = txn:reply{ status = 413, headers = headers, body = 'The request is too large.\n' }
+  -- done() empties the buffer and does not return. HAProxy would then forward bytes that are gone, and spin.
+  pcall(txn.done, txn)
+  if not self.is_answered then pcall(txn.done, txn, reply) end
+  return 0
 end
 core.register_filter('body_limit', BodyLimit, function(self) return self end)
 

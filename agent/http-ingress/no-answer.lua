@@ -5,6 +5,8 @@ core.register_action('no_answer', { 'tcp-res' }, function(txn, timeout_ms)
   local waited_ms = txn.f:date(0, 'ms') - txn:get_var('txn.began_ms')
   -- Timers run by another clock, which can be a little ahead.
   local is_late = waited_ms >= tonumber(timeout_ms) * 0.9
+  -- A reply alone leaves the request waiting for ever on routes with a filter. pcall, because done() does not return.
+  pcall(txn.done, txn)
   txn:done(txn:reply{
     status = is_late and 504 or 502,
     reason = is_late and 'Gateway Timeout' or 'Bad Gateway',

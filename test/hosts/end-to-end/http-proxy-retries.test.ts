@@ -8,7 +8,7 @@ import { after, before, test } from 'node:test'
 import type { IngressBackend } from '../../../agent/http-ingress/ingress-state.ts'
 import type { HttpRoute } from '../../../src/api/swarm/http/http-route.ts'
 import { dispose } from '../../support/dispose.ts'
-import { LoopbackProxy, route, stateOf } from '../../support/loopback-proxy.ts'
+import { LoopbackProxy, middlewaresOf, route, stateOf } from '../../support/loopback-proxy.ts'
 import { overHttp2 } from '../../support/raw-requests.ts'
 import { eventually } from '../../support/until.ts'
 
@@ -45,6 +45,7 @@ before(async () => {
   proxy = await LoopbackProxy.start(
     stateOf([
       serve('a.test'),
+      serve('filtered.test', { middlewares: middlewaresOf({ bodyMax: 100_000 }) }),
       serve('never.test', { transport: { retry: false } }),
       serve('impatient.test', { transport: { timeoutMs: 200 } }),
       serve('refusing.test', {}, refusing),
@@ -120,4 +121,19 @@ test('a request ends at its task when the client leaves, and is not sent again',
     return (await proxy.control('show events access')).includes(String.raw`hang\/left`) || undefined
   })
   assert.equal(arrivals.get('/hang/left'), 1)
+})
+
+test('requests that the proxy ends on a route with a filter leave no stream behind, and are logged', async () => {
+  for (const method of ['GET', 'POST'])
+    assert.equal(await proxy.statusOf('http://filtered.test/close', { method }), 502)
+  const upload = { method: 'PUT', body: Buffer.alloc(300_000), headers: { 'transfer-encoding': 'chunked' } }
+  await assert.rejects(proxy.received('http://filtered.test/', upload))
+  await eventually('all have ended', 20_000, async () => {
+    return !(await proxy.control('show sess')).includes('be=filtered') || undefined
+  })
+  const log = (await proxy.control('show events access')).split('\n').filter(line => line.includes('"filtered.test"'))
+  assert.deepEqual(
+    log.map(line => (JSON.parse(line) as { status: number }).status).sort((a, b) => a - b),
+    [413, 502, 502],
+  )
 })
