@@ -200,8 +200,14 @@ function isOfCompression(difference: Difference, { sent, traefik, shoal }: Outco
 function isOfBuffering({ aspect, theirs, ours }: Difference, outcome: Outcome): boolean {
   const { sent, traefik, shoal } = outcome
   const isUnsized = sent.body !== undefined && sent.body.framing !== 'sized'
-  if (statuses(outcome) === '413 none')
-    return isUnsized && isOneOf(shoal.get('task.body') ?? 'incomplete', 'incomplete')
+  if (/^413 (413|none)$/.test(statuses(outcome)) && isUnsized && shoal.get('task.body') === 'incomplete')
+    return (
+      aspect.startsWith('task.') ||
+      isOneOf(aspect, 'client.header.x-mark client.header.x-frame-options') ||
+      isPartOfOwnAnswer({ aspect, theirs, ours }) ||
+      shoal.get('client.status') === 'none' ||
+      aspect === 'client.interim.100'
+    )
   if (sent.answer.startsWith('cut') && traefik.get('client.status') === '500') return statuses(outcome) === '500 200'
   if (aspect === 'client.beginning') return ours === 'passed on'
   if (aspect === 'client.interim.103') return theirs === undefined
@@ -254,9 +260,9 @@ const REQUESTS: readonly Rule[] = [
   {
     name: 'Default port',
     explains: (difference, { sent }) =>
-      isOneOf(requestHeader(difference), 'host x-forwarded-host') &&
+      (isOneOf(requestHeader(difference), 'host x-forwarded-host') || answerHeader(difference) === 'location') &&
       sent.protocol === 'h2' &&
-      difference.theirs === `${difference.ours}:443`,
+      difference.theirs?.replace('.test:443', '.test') === difference.ours,
   },
   {
     name: 'Hop-by-hop headers',
