@@ -51,9 +51,10 @@ export function frontends(
     ...REFUSE_MALFORMED,
     ...trustForwardedHeaders(state, parts),
     ...challengeRules(state, parts),
+    ...forwardingHeaders('http', 80),
     ...findBackend(folder, 'http', state),
     ...PLAIN_ANSWERS,
-    ...useBackend('http', 80),
+    ...useBackend('http'),
     'frontend https',
     ...(tlsAlpn
       ? [`bind ${parts.socket(HTTPS_SOCKET)} ${threads} accept-proxy ${certificates}`]
@@ -61,8 +62,9 @@ export function frontends(
     ...handOver('https', parts, threads),
     ...REFUSE_MALFORMED,
     ...trustForwardedHeaders(state, parts),
+    ...forwardingHeaders('https', 443),
     ...findBackend(folder, 'https', state),
-    ...useBackend('https', 443),
+    ...useBackend('https'),
   ].map(line => (/^(?:frontend| )/.test(line) ? line : `  ${line}`))
   return [
     ...(tlsAlpn ? tlsAlpnStage(listener(https), parts, threads) : []),
@@ -72,7 +74,7 @@ export function frontends(
   ]
 }
 
-/** Sets `txn.to` to the backend. */
+/** Sets `txn.to` to the backend. Most requests pass no rules after these. */
 function findBackend(folder: string, protocol: 'http' | 'https', { trustedProxies }: IngressState): readonly string[] {
   const mayBeSecure = protocol === 'http' && trustedProxies.length > 0
   return [
@@ -96,13 +98,10 @@ function findBackend(folder: string, protocol: 'http' | 'https', { trustedProxie
 }
 
 /** Headers by which a proxy tells of the client. Tasks trust them, so only a trusted proxy may send its own. */
-function useBackend(protocol: 'http' | 'https', port: number): readonly string[] {
-  const isUnknown = '!{ var(txn.to) -m found }'
+function forwardingHeaders(protocol: 'http' | 'https', port: number): readonly string[] {
   const isTrusted = '{ var(txn.trusted) -m found }'
   const lacks = (header: string): string => `!{ req.fhdr(${header}) -m found }`
   return [
-    `http-request return status 200 content-type text/plain string "ok\\n" if ${isUnknown} { path ${HEALTH_PATH} }`,
-    ...answer(404, 'No service has this address.', isUnknown),
     "http-request del-header '^(x[-_]forwarded[-_].*|x[-_]real[-_]ip|forwarded)$' -m reg " + `unless ${isTrusted}`,
     "http-request del-header '^x(_forwarded.|-forwarded_|_real.ip$|-real_ip$)' -m reg " + `if ${isTrusted}`,
     'http-request del-header keep-alive',
@@ -120,6 +119,14 @@ function useBackend(protocol: 'http' | 'https', port: number): readonly string[]
     `http-request set-header X-Forwarded-Port 443 if { var(txn.tls) -m found } ${lacks('x-forwarded-port')}`,
     `http-request set-header X-Forwarded-Port ${port} if ${lacks('x-forwarded-port')}`,
     `http-request set-header X-Forwarded-Host %[req.hdr(host)] if ${lacks('x-forwarded-host')}`,
+  ]
+}
+
+function useBackend(protocol: 'http' | 'https'): readonly string[] {
+  const isUnknown = '!{ var(txn.to) -m found }'
+  return [
+    `http-request return status 200 content-type text/plain string "ok\\n" if ${isUnknown} { path ${HEALTH_PATH} }`,
+    ...answer(404, 'No service has this address.', isUnknown),
     ...TYPE_OF_ANSWER,
     // It describes the connection to the task, not the client's.
     'http-after-response del-header keep-alive',

@@ -1,6 +1,7 @@
-/** Other URLs have one spelling. */
-const HAS_SPELLINGS = String.raw`{ path -m reg '//|/\.|[^\w.~!$&()*+,;=:@/-]' } || { query -m sub % }`
-const IS_RESPELLED = '{ var(txn.sent) -m found }'
+/** Other paths have one spelling and one reading. */
+const HAS_SPELLINGS = String.raw`{ path -m reg '//|/\.|[^\w.~!$&()*+,=:@/-]' }`
+/** `OPTIONS *` has none. */
+const HAS_PATH = '{ var(txn.sent) -m found }'
 const HAS_DOT_SEGMENT = String.raw`{ var(txn.sent) -m reg -i '/(\.|%2e){1,2}(/|$)' }`
 /** Escapes UTF-8 and the other characters that labels have only as escapes. */
 const ESCAPE = "url_enc,regsub('%(?=[89A-F]|22|3[CE]|5[BDE]|60|7[BCD])',%25,g),url_dec"
@@ -15,20 +16,31 @@ type LookUp = (to: string, path: string, condition?: string) => readonly string[
  * what protects it. `normalPath` does the same for paths of labels.
  */
 export function routeByPath(lookUp: LookUp): readonly string[] {
-  return [...NORMALIZE, ...lookUp('txn.to', 'txn.path'), ...refuseOtherReading(lookUp), ...restoreSpelling(lookUp)]
+  return [
+    'http-request set-var(txn.path) path',
+    ...lookUp('txn.to', 'txn.path'),
+    // The rest of the frontend is for odd paths and for the proxy's own answers, whose targets have no colon.
+    `http-request allow if { var(txn.to) -m sub : } !${HAS_SPELLINGS}`,
+    ...NORMALIZE,
+    'http-request unset-var(txn.to)',
+    ...lookUp('txn.to', 'txn.path'),
+    ...refuseOtherReading(lookUp),
+    ...restoreSpelling(lookUp),
+  ]
 }
 
 const NORMALIZE: readonly string[] = [
-  `http-request set-var(txn.sent) path if ${HAS_SPELLINGS}`,
-  `http-request set-var(txn.query) "pathq,regsub('^[^?]*',)" if ${IS_RESPELLED}`,
-  // These change the query too. With a condition, HAProxy 2.6 skips them.
-  'http-request normalize-uri percent-decode-unreserved',
-  'http-request normalize-uri percent-to-uppercase',
-  ...['path-merge-slashes', 'path-strip-dot', 'path-strip-dotdot full'].map(
-    normalizer => `http-request normalize-uri ${normalizer} if ${IS_RESPELLED}`,
-  ),
-  'http-request set-var(txn.path) path',
-  `http-request set-var(txn.path) "path,${ESCAPE}" if ${IS_RESPELLED}`,
+  'http-request set-var(txn.sent) path',
+  `http-request set-var(txn.query) "pathq,regsub('^[^?]*',)"`,
+  // The first two change the query too.
+  ...[
+    'percent-decode-unreserved',
+    'percent-to-uppercase',
+    'path-merge-slashes',
+    'path-strip-dot',
+    'path-strip-dotdot full',
+  ].map(normalizer => `http-request normalize-uri ${normalizer}`),
+  `http-request set-var(txn.path) "path,${ESCAPE}"`,
 ]
 
 /**
@@ -53,9 +65,9 @@ function refuseOtherReading(lookUp: LookUp): readonly string[] {
  */
 function restoreSpelling(lookUp: LookUp): readonly string[] {
   return [
-    ...lookUp('txn.literal', 'txn.sent', IS_RESPELLED),
-    `http-request set-var(txn.sent) var(txn.path) if ${IS_RESPELLED} ${HAS_DOT_SEGMENT}`,
-    `http-request set-var(txn.sent) var(txn.path) if ${IS_RESPELLED} !{ var(txn.literal),strcmp(txn.to) eq 0 }`,
-    `http-request set-uri %[var(txn.sent)]%[var(txn.query)] if ${IS_RESPELLED}`,
+    ...lookUp('txn.literal', 'txn.sent'),
+    `http-request set-var(txn.sent) var(txn.path) if ${HAS_DOT_SEGMENT}`,
+    `http-request set-var(txn.sent) var(txn.path) if !{ var(txn.literal),strcmp(txn.to) eq 0 }`,
+    `http-request set-uri %[var(txn.sent)]%[var(txn.query)] if ${HAS_PATH}`,
   ]
 }

@@ -30,7 +30,7 @@ export interface HttpTransport {
   readonly timeoutMs?: number
   /** How long a WebSocket may be silent. */
   readonly tunnelTimeoutMs?: number
-  /** Whether a GET without an answer is sent once more. */
+  /** Whether a GET without an answer is sent once more. Absent: unless the route is very busy. */
   readonly retry?: boolean
   /** SNI for `https`, instead of the request's host. */
   readonly serverName?: string

@@ -1,3 +1,4 @@
+import { groupBy } from '../../../base/group-by.ts'
 import type { RouteTimes } from '../objects.ts'
 import type { HttpRoute } from './http-route.ts'
 import { normalPath } from './normal-path.ts'
@@ -42,7 +43,7 @@ export function settleRoutes(services: readonly Claimant[]): Settlement {
   )
   const lost = new Map<HttpRoute, string>()
   const standby = new Map<HttpRoute, string>()
-  for (const rivals of groupBy(claims, routeKey).values()) {
+  for (const rivals of groupBy(claims, ({ route }) => routeKey(route)).values()) {
     if (rivals.length === 1) continue
     noteTakeovers(rivals, standby)
     const [first, ...others] = rivals.filter(({ route }) => !standby.has(route))
@@ -66,7 +67,7 @@ function noteTakeovers(rivals: readonly Claim[], standby: Map<HttpRoute, string>
 
 function settleCertificates(served: readonly Claim[]): Pick<Settlement, 'certificates' | 'overruled'> {
   const secured = served.filter(({ route }) => route.tls !== 'off')
-  const byHost = groupBy(oldestFirst(secured, certificateKey), ({ host }) => host)
+  const byHost = groupBy(oldestFirst(secured, certificateKey), ({ route }) => route.host)
   const certificates = new Map<string, HttpRoute>()
   const overruled = new Map<HttpRoute, string>()
   for (const [host, claims] of byHost) {
@@ -110,15 +111,4 @@ function oldestFirst(claims: readonly Claim[], keyOf: (route: HttpRoute) => stri
     .map(claim => ({ claim, id: claim.service.id, atMs: timeOf(claim.service.times, keyOf(claim.route)) }))
     .sort((a, b) => a.atMs - b.atMs || (a.id < b.id ? -1 : Number(a.id > b.id)))
     .map(({ claim }) => claim)
-}
-
-function groupBy(claims: readonly Claim[], keyOf: (route: HttpRoute) => string): ReadonlyMap<string, readonly Claim[]> {
-  const groups = new Map<string, Claim[]>()
-  for (const claim of claims) {
-    const key = keyOf(claim.route)
-    const group = groups.get(key)
-    if (group === undefined) groups.set(key, [claim])
-    else group.push(claim)
-  }
-  return groups
 }
