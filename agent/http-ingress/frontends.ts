@@ -125,6 +125,7 @@ function forwardingHeaders(protocol: 'http' | 'https', port: number): readonly s
 function useBackend(protocol: 'http' | 'https'): readonly string[] {
   const isUnknown = '!{ var(txn.to) -m found }'
   return [
+    `http-request set-log-level silent if ${isUnknown} { path ${HEALTH_PATH} }`,
     `http-request return status 200 content-type text/plain string "ok\\n" if ${isUnknown} { path ${HEALTH_PATH} }`,
     ...answer(404, 'No service has this address.', isUnknown),
     ...TYPE_OF_ANSWER,

@@ -122,4 +122,5 @@ test("tasks with HTTPS get the request's host as SNI, or the label's name", asyn
 test('a load balancer has a path for its health checks, which no service loses', async () => {
   assert.equal((await proxy.fetch('http://192.0.2.1/.well-known/shoal-health')).body, 'ok\n')
   assert.equal((await proxy.received('http://a.test/.well-known/shoal-health')).task, 'one')
+  assert.doesNotMatch(await proxy.control('show events access'), /"host":"192/)
 })
