@@ -150,6 +150,7 @@ function BodyLimit:http_payload(txn, message)
   if self.size <= txn:get_var('txn.body_max') + 1 then return end
   local headers = { ['content-type'] = { 'text/plain' } }
   local reply = txn:reply{ status = 413, headers = headers, body = 'The request is too large.\n' }
+  txn:set_var('txn.step', txn:get_var('txn.body_step'))
   -- done() empties the buffer and does not return. HAProxy would then forward bytes that are gone, and spin.
   pcall(txn.done, txn)
   if not self.is_answered then pcall(txn.done, txn, reply) end

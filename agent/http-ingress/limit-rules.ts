@@ -80,6 +80,10 @@ export function bodyFilter(limits: readonly StepOf<'bodyMax'>[]): readonly strin
   return ['filter lua.body_limit', `http-request set-var(txn.body_max) int(${max})`]
 }
 
-export function bodyRules({ bytes }: StepOf<'bodyMax'>): readonly string[] {
-  return answer(413, 'The request is too large.', `{ req.hdr_val(content-length) gt ${bytes} }`)
+export function bodyRules({ bytes }: StepOf<'bodyMax'>, number: number): readonly string[] {
+  return [
+    // The filter's answer passes only the steps before this one.
+    `http-request set-var(txn.body_step) int(${number}) if { var(txn.body_max) -m int eq ${bytes} }`,
+    ...answer(413, 'The request is too large.', `{ req.hdr_val(content-length) gt ${bytes} }`),
+  ]
 }

@@ -73,7 +73,7 @@ function rulesOf(
     case 'allowedHosts':
       return allowedHostRules(step, context)
     case 'bodyMax':
-      return bodyRules(step)
+      return bodyRules(step, context.number)
     case 'auth':
       return authRules(step, context)
     case 'forwardAuth':

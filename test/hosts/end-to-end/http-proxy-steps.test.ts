@@ -431,3 +431,12 @@ test('sets of routes lead to several ports, and inherit the common labels', asyn
   assert.equal((await proxy.received('http://ports.test/b')).task, 'two')
   assert.equal((await proxy.fetch('http://ports.test/b')).headers['x-set'], 'all')
 })
+
+test('the refusal of a streamed body passes only the steps before the limit', async () => {
+  const mark = (name: string): Options => ({ [`headers.customresponseheaders.${name}`]: '1' })
+  const backends = routed('small', [mark('x-before'), { 'buffering.maxrequestbodybytes': '100' }, mark('x-after')])
+  await using own = await LoopbackProxy.start(stateOf(backends))
+  const upload = { method: 'PUT', body: 'x'.repeat(200), headers: { 'transfer-encoding': 'chunked' } }
+  const { status, headers } = await own.fetch('http://small.test/', upload)
+  assert.deepEqual([status, headers['x-before'], headers['x-after']], [413, '1', undefined])
+})
