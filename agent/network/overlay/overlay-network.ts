@@ -38,7 +38,7 @@ const SANDBOX_SYSCTLS = {
   'ipv4/conf/all/promote_secondaries': '1',
   'ipv4/conf/all/send_redirects': '0',
   'ipv4/conf/default/send_redirects': '0',
-  // For the HTTP ingress: data that a lost task does not acknowledge fails after 3 s. TCP_USER_TIMEOUT would also cut
+  // For the HTTP ingress: data that a lost task does not acknowledge fails within 7 s. TCP_USER_TIMEOUT would cut
   // off a busy task that acknowledges but does not read.
   'ipv4/tcp_retries2': '3',
 }
