@@ -134,7 +134,8 @@ test('a manager starts only when the one before it has closed its store, however
   const program = fileURLToPath(new URL('../../test/support/lingering-process-main.js', import.meta.url))
   const outcomes = (): readonly string[] => {
     const path = join(execFolder, 'outcomes')
-    return existsSync(path) ? readFileSync(path, 'utf8').trimEnd().split('\n') : []
+    // Whole lines only: the file exists before its first one is written.
+    return existsSync(path) ? readFileSync(path, 'utf8').split('\n').slice(0, -1) : []
   }
   t.after(async () => {
     for (const line of outcomes()) signalProcess(parseInt(line, 10), 'SIGKILL')
