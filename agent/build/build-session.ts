@@ -2,10 +2,10 @@ import type { BuildRequest, KnownFiles } from '../../src/api/engine/build-reques
 import type { BuilderParts } from '../engine/builder-parts.ts'
 import type { ImageStore } from '../engine/image/image-store.ts'
 import type { BuildArguments } from '../dockerfile/build-arguments.ts'
-import type { BuildCache } from './build-cache.ts'
-import type { CacheMounts } from './cache-mounts.ts'
+import type { BuildCache } from './classic/build-cache.ts'
+import type { CacheMounts } from './run/cache-mounts.ts'
 import { StepRoot } from './step-root.ts'
-import type { LayerChecksums } from './layer-checksums.ts'
+import type { LayerChecksums } from './copy/layer-checksums.ts'
 
 /** State shared by all steps of one build. */
 export interface BuildSession {

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { expandDocument, expandWord, expandWords } from '../dockerfile/expand-word.ts'
 import type { Instruction } from '../dockerfile/instruction.ts'
 import { parseDockerfile } from '../dockerfile/parse-dockerfile.ts'
-import { planBuild } from './build-plan.ts'
+import { planBuild } from './classic/build-plan.ts'
 
 const plan = (
   text: string,

@@ -7,10 +7,10 @@ import { removeTree } from '../disk/remove-tree.ts'
 import { parseGitAddress, type GitAddress } from '../dockerfile/git-address.ts'
 import { resolveInRoot } from '../engine/runtime/path-in-root.ts'
 import { receiveContext, type BuildContext, type ContextParts } from './build-context.ts'
-import { download } from './download.ts'
+import { download } from './copy/download.ts'
 import { gitAuthorization } from './git-authorization.ts'
 import { checkOut } from './git-source.ts'
-import { isArchive } from './is-archive.ts'
+import { isArchive } from './copy/is-archive.ts'
 
 export interface RemoteContextParts extends ContextParts {
   /** The client's SSH agents, for repositories that need one. */

@@ -1,7 +1,7 @@
 import type { Instruction } from '../dockerfile/instruction.ts'
 import type { ImageConfig } from '../../src/api/engine/engine-json.ts'
-import type { CopyPlan } from './copy-step.ts'
-import type { RunPlan } from './run-step.ts'
+import type { CopyPlan } from './copy/copy-step.ts'
+import type { RunPlan } from './run/run-step.ts'
 import type { BuildSession } from './build-session.ts'
 import { keyOf, type Tree } from './solver/tree.ts'
 

@@ -4,7 +4,7 @@ import type { MappedFolders } from '../engine/files/mapped-folders.ts'
 import type { Graft } from '../engine/files/pack-arguments.ts'
 import type { Layer, LayerStore } from '../engine/image/layer-store.ts'
 import { ShoalError } from '../../src/base/errors.ts'
-import type { SharedFiles } from './shared-files.ts'
+import type { SharedFiles } from './copy/shared-files.ts'
 import type { BorrowedSnapshot, Snapshotter } from '../engine/snapshot/snapshotter.ts'
 
 export interface StepRootParts {

@@ -1,7 +1,7 @@
 import { ShoalError } from '../../../src/base/errors.ts'
 import type { StageConfig } from '../../dockerfile/metadata.ts'
 import type { BuildSession } from '../build-session.ts'
-import { addStepImage } from '../step-image.ts'
+import { addStepImage } from './step-image.ts'
 import type { Stage } from './stage.ts'
 
 /** The stage after a step that an image of an earlier build has the result of, and whether there is one. */

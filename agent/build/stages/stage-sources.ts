@@ -3,8 +3,8 @@ import type { Instruction } from '../../dockerfile/instruction.ts'
 import { visibleVariables, type StageConfig } from '../../dockerfile/metadata.ts'
 import { resolveInRoot } from '../../engine/runtime/path-in-root.ts'
 import type { BuildSession } from '../build-session.ts'
-import { parseRunMount } from '../mount-option.ts'
-import { treeChecksum } from '../tree-checksum.ts'
+import { parseRunMount } from '../run/mount-option.ts'
+import { treeChecksum } from '../copy/tree-checksum.ts'
 
 /** Files that a COPY --from or a RUN --mount reads: those of a stage, an image or a folder. */
 export interface SourceFiles {

@@ -1,5 +1,5 @@
 import { messageOf, ShoalError } from '../../../src/base/errors.ts'
-import { CommandFailed } from '../run-step.ts'
+import { CommandFailed } from '../run/run-step.ts'
 
 /** A failed instruction, with its place in the Dockerfile, which clients show. */
 export class StepError extends ShoalError {

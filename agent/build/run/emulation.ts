@@ -1,6 +1,6 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { ShoalError } from '../../src/base/errors.ts'
+import { ShoalError } from '../../../src/base/errors.ts'
 
 /** Programs that the kernel starts by an interpreter. */
 const BINFMT_FOLDER = '/proc/sys/fs/binfmt_misc'

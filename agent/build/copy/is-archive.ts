@@ -1,6 +1,6 @@
 import { createReadStream } from 'node:fs'
-import type { KernelProcesses } from '../kernel/kernel.ts'
-import { decompress } from '../engine/files/decompress.ts'
+import type { KernelProcesses } from '../../kernel/kernel.ts'
+import { decompress } from '../../engine/files/decompress.ts'
 
 const BLOCK = 512
 const CHECKSUM_AT = 148

@@ -1,9 +1,9 @@
 import { createReadStream, lstatSync, readFileSync, readlinkSync } from 'node:fs'
 import { lstat } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { KnownFiles } from '../../src/api/engine/build-request.ts'
-import { createSha256, sha256Hex } from '../../src/system/sha256.ts'
-import { nameOf, namesIn, pathOf } from '../engine/files/file-name.ts'
+import type { KnownFiles } from '../../../src/api/engine/build-request.ts'
+import { createSha256, sha256Hex } from '../../../src/system/sha256.ts'
+import { nameOf, namesIn, pathOf } from '../../engine/files/file-name.ts'
 
 /** Files up to this size are read in one piece. */
 const SMALL_BYTES = 1 << 18

@@ -1,7 +1,7 @@
-import { sha256Hex } from '../../src/system/sha256.ts'
-import type { ImageConfigFile } from '../engine/image/image-config.ts'
-import type { ImageStore, StoredImage } from '../engine/image/image-store.ts'
-import type { StageConfig } from '../dockerfile/metadata.ts'
+import { sha256Hex } from '../../../src/system/sha256.ts'
+import type { ImageConfigFile } from '../../engine/image/image-config.ts'
+import type { ImageStore, StoredImage } from '../../engine/image/image-store.ts'
+import type { StageConfig } from '../../dockerfile/metadata.ts'
 
 /** Result of one build step. */
 export interface StepResult {

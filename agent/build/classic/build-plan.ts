@@ -1,9 +1,9 @@
-import { ShoalError } from '../../src/base/errors.ts'
-import type { BuildRequest } from '../../src/api/engine/build-request.ts'
-import { dockerfileError } from '../dockerfile/dockerfile-error.ts'
-import type { Instruction } from '../dockerfile/instruction.ts'
-import type { ParsedDockerfile } from '../dockerfile/parse-dockerfile.ts'
-import { readInstruction } from '../dockerfile/read-instruction.ts'
+import { ShoalError } from '../../../src/base/errors.ts'
+import type { BuildRequest } from '../../../src/api/engine/build-request.ts'
+import { dockerfileError } from '../../dockerfile/dockerfile-error.ts'
+import type { Instruction } from '../../dockerfile/instruction.ts'
+import type { ParsedDockerfile } from '../../dockerfile/parse-dockerfile.ts'
+import { readInstruction } from '../../dockerfile/read-instruction.ts'
 
 /** Limit on steps: an image with more layers could not be mounted. */
 const STEPS_MAX = 2000

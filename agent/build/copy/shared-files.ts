@@ -1,9 +1,9 @@
 import { chmod, copyFile, lchown, link, lstat, lutimes, rm, writeFile } from 'node:fs/promises'
 import type { Stats } from 'node:fs'
 import { dirname, join } from 'node:path'
-import type { KernelProcesses } from '../kernel/kernel.ts'
-import { pathOf } from '../engine/files/file-name.ts'
-import type { Layer } from '../engine/image/layer-store.ts'
+import type { KernelProcesses } from '../../kernel/kernel.ts'
+import { pathOf } from '../../engine/files/file-name.ts'
+import type { Layer } from '../../engine/image/layer-store.ts'
 import { topmostWith } from './layer-checksums.ts'
 
 /** Smaller files are copied: that is as fast, and leaves them without a second link. */

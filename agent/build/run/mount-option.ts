@@ -1,5 +1,5 @@
-import { ShoalError } from '../../src/base/errors.ts'
-import { parseBinarySize } from '../../src/base/human-size.ts'
+import { ShoalError } from '../../../src/base/errors.ts'
+import { parseBinarySize } from '../../../src/base/human-size.ts'
 import type { CacheSharing } from './cache-mounts.ts'
 
 /** A parsed RUN --mount. Targets are absolute. */

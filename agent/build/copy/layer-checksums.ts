@@ -1,6 +1,6 @@
 import { lstat } from 'node:fs/promises'
 import { basename, join } from 'node:path'
-import { pathOf } from '../engine/files/file-name.ts'
+import { pathOf } from '../../engine/files/file-name.ts'
 import { contentChecksum } from './tree-checksum.ts'
 
 /** Limit on files whose checksums are kept. */

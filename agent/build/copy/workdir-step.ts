@@ -1,6 +1,6 @@
-import type { Layer } from '../engine/image/layer-store.ts'
-import { resolveInRoot } from '../engine/runtime/path-in-root.ts'
-import { openStep, type BuildSession } from './build-session.ts'
+import type { Layer } from '../../engine/image/layer-store.ts'
+import { resolveInRoot } from '../../engine/runtime/path-in-root.ts'
+import { openStep, type BuildSession } from '../build-session.ts'
 import { ownerOf } from './copy-owner.ts'
 import { makeDirectories } from './copy-tree.ts'
 

@@ -1,5 +1,5 @@
-import { ShoalError } from '../../src/base/errors.ts'
-import { readInRoot } from '../engine/runtime/path-in-root.ts'
+import { ShoalError } from '../../../src/base/errors.ts'
+import { readInRoot } from '../../engine/runtime/path-in-root.ts'
 import type { Owner } from './copy-tree.ts'
 
 /**

@@ -3,8 +3,8 @@ import { utimes } from 'node:fs/promises'
 import http from 'node:http'
 import https from 'node:https'
 import { pipeline } from 'node:stream/promises'
-import { ShoalError } from '../../src/base/errors.ts'
-import { unreachable } from '../engine/registry/registry-error.ts'
+import { ShoalError } from '../../../src/base/errors.ts'
+import { unreachable } from '../../engine/registry/registry-error.ts'
 
 /** Limit on redirects, as in Go's HTTP client. */
 const REDIRECTS_MAX = 10

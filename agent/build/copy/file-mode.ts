@@ -1,4 +1,4 @@
-import { ShoalError } from '../../src/base/errors.ts'
+import { ShoalError } from '../../../src/base/errors.ts'
 
 /** Computes new permissions from the present ones. */
 export type FileMode = (mode: number, isFolder: boolean) => number

@@ -1,5 +1,5 @@
-import type { ImageStore, StoredImage } from '../engine/image/image-store.ts'
-import type { StageConfig } from '../dockerfile/metadata.ts'
+import type { ImageStore, StoredImage } from '../../engine/image/image-store.ts'
+import type { StageConfig } from '../../dockerfile/metadata.ts'
 import { addStepImage, buildKeyOf } from './step-image.ts'
 
 export interface CacheProbe {

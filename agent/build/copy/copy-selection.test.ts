@@ -4,9 +4,9 @@ import { chmod, lstat, mkdir, mkdtemp, readdir, rm, symlink, writeFile } from 'n
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { test, type TestContext } from 'node:test'
-import type { CopyInstruction } from '../dockerfile/instruction.ts'
-import { parseDockerfile } from '../dockerfile/parse-dockerfile.ts'
-import { readInstruction } from '../dockerfile/read-instruction.ts'
+import type { CopyInstruction } from '../../dockerfile/instruction.ts'
+import { parseDockerfile } from '../../dockerfile/parse-dockerfile.ts'
+import { readInstruction } from '../../dockerfile/read-instruction.ts'
 import { findSources } from './copy-sources.ts'
 import { copyTree } from './copy-tree.ts'
 

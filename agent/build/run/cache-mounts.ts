@@ -1,13 +1,13 @@
 import { chmod, chown, mkdir, readdir, rename, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { BuildCacheRecord } from '../../src/api/engine/build-request.ts'
-import type { Clock } from '../../src/base/clock.ts'
-import { ShoalError } from '../../src/base/errors.ts'
-import { sha256Hex } from '../../src/system/sha256.ts'
-import { readJson, writeDurably } from '../disk/durable-file.ts'
-import { removeTree } from '../disk/remove-tree.ts'
-import { Mutex } from '../../src/base/mutex.ts'
-import { diskUsage } from '../engine/snapshot/disk-usage.ts'
+import type { BuildCacheRecord } from '../../../src/api/engine/build-request.ts'
+import type { Clock } from '../../../src/base/clock.ts'
+import { ShoalError } from '../../../src/base/errors.ts'
+import { sha256Hex } from '../../../src/system/sha256.ts'
+import { readJson, writeDurably } from '../../disk/durable-file.ts'
+import { removeTree } from '../../disk/remove-tree.ts'
+import { Mutex } from '../../../src/base/mutex.ts'
+import { diskUsage } from '../../engine/snapshot/disk-usage.ts'
 
 /** Limit on folders for RUN --mount=type=cache. */
 const CACHES_MAX = 1000
