@@ -33,14 +33,19 @@ export interface ClientFiles {
   readonly sent?: string[]
 }
 
+function isWithin(path: string, folder: string): boolean {
+  return path === folder || path.startsWith(`${folder}/`)
+}
+
 /** What a build asks its client for: a session's methods, with files in memory. Patterns are plain names. */
 function serveFiles(server: GrpcServer, { context, secrets = {}, sent = [] }: ClientFiles): void {
   server.handle(FILE_SYNC_RPC.diffCopy, async function* (packets, { metadata }) {
-    const wanted = metadata['include-patterns']?.split(', ')
+    const wanted = (metadata['followpaths'] ?? metadata['include-patterns'])?.split(', ')
     const excluded = metadata['exclude-patterns']?.split(', ') ?? []
     const files = Object.entries(context).filter(
       ([path]) =>
-        (wanted?.includes(path) ?? true) && !excluded.some(name => path === name || path.startsWith(`${name}/`)),
+        (wanted?.some(name => isWithin(path, name) || isWithin(name, path)) ?? true) &&
+        !excluded.some(name => isWithin(path, name)),
     )
     const packet = (value: Partial<FilePacket>): FilePacket => make('FilePacket', value)
     for (const [path, data] of files)

@@ -63,11 +63,16 @@ export async function openAddress(
   return receiveRemote(address, dockerfile, { ...contextParts(engine), openAgent, readSecret, keepsGitDir }, signal)
 }
 
-/** Fetches a source of a definition. @throws `not-supported`, those of openAddress() */
+/**
+ * Fetches a source of a definition.
+ * @param paths all that is read of it, if it is a folder of the client
+ * @throws `not-supported`, those of openAddress()
+ */
 export async function openSource(
   { identifier, attrs, isUnpacked }: Source,
   parts: FolderParts,
   signal: AbortSignal,
+  paths?: readonly string[],
 ): Promise<ContextFolder> {
   const context = contextParts(parts.engine)
   const [scheme = '', place = ''] = identifier.split(/:\/\/(.*)/s)
@@ -100,8 +105,11 @@ export async function openSource(
   }
   if (scheme !== 'local') throw notSupported(`a source ${scheme}:// (LLB)`)
   const patterns = (name: string): readonly string[] => JSON.parse(attrs[name] ?? '[]') as readonly string[]
-  const excludes = patterns('local.excludepatterns')
-  return openClientFolder({ folder: place, includes: patterns('local.includepattern'), excludes }, parts, signal)
+  const [includes, excludes] = [patterns('local.includepattern'), patterns('local.excludepatterns')]
+  const followed = patterns('local.followpaths')
+  // Paths would add to the files that the source itself selects.
+  const asked = followed.length > 0 ? followed : includes.length > 0 ? undefined : paths
+  return openClientFolder({ folder: place, includes, excludes, paths: asked }, parts, signal)
 }
 
 function contextParts({ store, kernel }: FolderParts['engine']): ContextParts {

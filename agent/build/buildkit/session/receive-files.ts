@@ -1,3 +1,4 @@
+import { posix } from 'node:path'
 import type { FilePacket, SentFile } from '../../../../src/api/buildkit/filesync.ts'
 import { FILE_SYNC_RPC } from '../../../../src/api/buildkit/methods.ts'
 import type { KnownList, Shards } from '../../../../src/api/engine/client-folders.ts'
@@ -17,6 +18,8 @@ export interface FilesRequest {
   readonly folder: string
   readonly includes?: readonly string[]
   readonly excludes?: readonly string[]
+  /** Only these and what their links lead to, as COPY writes them, with wildcards; undefined for the whole folder. */
+  readonly paths?: readonly string[] | undefined
 }
 
 export interface ReceivedFile {
@@ -28,8 +31,8 @@ export interface ReceivedFile {
 const NOTHING_KNOWN: KnownList = { isNext: () => false, has: () => false }
 
 /** Includes would add to those of a shard, and exceptions may make the client read excluded directories. */
-export function canShard({ includes = [], excludes = [] }: FilesRequest): boolean {
-  return includes.length === 0 && !excludes.some(pattern => pattern.trimStart().startsWith('!'))
+export function canShard({ includes = [], excludes = [], paths }: FilesRequest): boolean {
+  return includes.length + followedPaths(paths).length === 0 && !excludes.some(pattern => pattern.trimStart().startsWith('!'))
 }
 
 /**
@@ -38,11 +41,12 @@ export function canShard({ includes = [], excludes = [] }: FilesRequest): boolea
  */
 export async function* receiveFiles(
   client: BuildClient,
-  { folder, includes = [], excludes = [] }: FilesRequest,
+  { folder, includes = [], excludes = [], paths }: FilesRequest,
   signal: AbortSignal,
   known: KnownList = NOTHING_KNOWN,
   shards: Shards = [],
 ): AsyncGenerator<ReceivedFile, void, undefined> {
+  if (paths?.length === 0) return
   const total = { listed: 0 }
   const start = (included: readonly string[], excluded: readonly string[], repeated: ReadonlySet<string>) => {
     const transfer = new Transfer(known, repeated, total)
@@ -50,6 +54,7 @@ export async function* receiveFiles(
       'dir-name': folder,
       ...headers('include-patterns', included),
       ...headers('exclude-patterns', excluded),
+      ...headers('followpaths', followedPaths(paths)),
     }
     const reading = transfer.read(client.batches(FILE_SYNC_RPC.diffCopy, transfer.requests(), { metadata, signal }))
     reading.catch(() => undefined)
@@ -68,6 +73,12 @@ export async function* receiveFiles(
   } finally {
     for (const { transfer } of all) transfer.finish()
   }
+}
+
+/** Below the folder, sorted and each once. None if one of them is the folder itself. */
+function followedPaths(paths: readonly string[] = []): readonly string[] {
+  const clean = new Set(paths.map(path => posix.resolve('/', path).slice(1)))
+  return clean.has('') ? [] : [...clean].sort()
 }
 
 function directoriesAbove(paths: readonly string[]): ReadonlySet<string> {
