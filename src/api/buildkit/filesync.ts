@@ -11,6 +11,7 @@ export interface SentFile {
   readonly linkName: string
   readonly deviceMajor: number
   readonly deviceMinor: number
+  readonly xattrs: Readonly<Record<string, Uint8Array>>
 }
 
 /** type: 0 a file's stat, 1 request for a file's data, 2 data, 3 the end, 4 an error */

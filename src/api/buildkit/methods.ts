@@ -19,6 +19,7 @@ import type {
 } from '../buildkit/control.ts'
 import type { BytesMessage, CredentialsRequest, CredentialsResponse, FilePacket } from '../buildkit/filesync.ts'
 import type { CheckAgentRequest, CheckAgentResponse } from '../buildkit/ssh.ts'
+import type { CheckPolicyRequest, CheckPolicyResponse } from '../buildkit/policy.ts'
 import type {
   EvaluateRequest,
   EvaluateResponse,
@@ -190,6 +191,15 @@ export const HEALTH_RPC = {
     'unary',
     'HealthCheckRequest',
     'HealthCheckResponse',
+  ),
+}
+
+export const POLICY_VERIFIER_RPC = {
+  checkPolicy: rpcMethod<CheckPolicyRequest, CheckPolicyResponse>(
+    'moby.buildkit.v1.sourcepolicy.policysession.PolicyVerifier/CheckPolicy',
+    'unary',
+    'CheckPolicyRequest',
+    'CheckPolicyResponse',
   ),
 }
 

@@ -95,6 +95,20 @@ import type {
 } from '../buildkit/gateway.ts'
 import type { HealthCheckRequest, HealthCheckResponse } from '../buildkit/health.ts'
 import type { LlbCopy, LlbFileAction, LlbFileOperation, LlbInput, LlbOperation, LlbSource } from '../buildkit/llb.ts'
+import type {
+  CheckPolicyRequest,
+  CheckPolicyResponse,
+  PolicyDecision,
+  PolicyImageQuestion,
+  PolicyQuestion,
+  PolicyReason,
+  SourceConstraint,
+  SourceFacts,
+  SourceImageFacts,
+  SourceRule,
+  SourceRules,
+  SourceSelector,
+} from '../buildkit/policy.ts'
 import type { GetSecretRequest, GetSecretResponse } from '../buildkit/secrets.ts'
 import type { CheckAgentRequest, CheckAgentResponse } from '../buildkit/ssh.ts'
 import type {} from '../buildkit/upload.ts'
@@ -503,6 +517,8 @@ export interface MessageTypes {
   readonly ChangeStackResponse: ChangeStackResponse
   readonly CheckAgentRequest: CheckAgentRequest
   readonly CheckAgentResponse: CheckAgentResponse
+  readonly CheckPolicyRequest: CheckPolicyRequest
+  readonly CheckPolicyResponse: CheckPolicyResponse
   readonly ClaimBackupRequest: ClaimBackupRequest
   readonly ClaimBackupResponse: ClaimBackupResponse
   readonly ClientRequest: ClientRequest
@@ -691,6 +707,10 @@ export interface MessageTypes {
   readonly PlacementPreference: PlacementPreference
   readonly Platform: Platform
   readonly Plugin: Plugin
+  readonly PolicyDecision: PolicyDecision
+  readonly PolicyImageQuestion: PolicyImageQuestion
+  readonly PolicyQuestion: PolicyQuestion
+  readonly PolicyReason: PolicyReason
   readonly PollAssignmentsRequest: PollAssignmentsRequest
   readonly PollAssignmentsResponse: PollAssignmentsResponse
   readonly PortConfig: PortConfig
@@ -768,6 +788,12 @@ export interface MessageTypes {
   readonly SnapshotChunk: SnapshotChunk
   readonly SnapshotHeader: SnapshotHeader
   readonly SnapshotRecord: SnapshotRecord
+  readonly SourceConstraint: SourceConstraint
+  readonly SourceFacts: SourceFacts
+  readonly SourceImageFacts: SourceImageFacts
+  readonly SourceRule: SourceRule
+  readonly SourceRules: SourceRules
+  readonly SourceSelector: SourceSelector
   readonly Stack: Stack
   readonly StackBlob: StackBlob
   readonly StackChange: StackChange

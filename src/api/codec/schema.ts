@@ -472,6 +472,20 @@ export const SCHEMA = {
       },
       "BuildCacheOptions": {
        "fields": {
+        "oldExport": {
+         "type": "string",
+         "id": 1
+        },
+        "oldImports": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 2
+        },
+        "oldExportAttrs": {
+         "keyType": "string",
+         "type": "string",
+         "id": 3
+        },
         "exports": {
          "rule": "repeated",
          "type": "BuildExporter",
@@ -489,6 +503,10 @@ export const SCHEMA = {
         "ref": {
          "type": "string",
          "id": 1
+        },
+        "definition": {
+         "type": "BuildDefinition",
+         "id": 2
         },
         "oldExporter": {
          "type": "string",
@@ -521,14 +539,39 @@ export const SCHEMA = {
          "type": "string",
          "id": 9
         },
+        "frontendInputs": {
+         "keyType": "string",
+         "type": "BuildDefinition",
+         "id": 10
+        },
         "internal": {
          "type": "bool",
          "id": 11
+        },
+        "sourcePolicy": {
+         "type": "SourceRules",
+         "id": 12
         },
         "exporters": {
          "rule": "repeated",
          "type": "BuildExporter",
          "id": 13
+        },
+        "enableSessionExporter": {
+         "type": "bool",
+         "id": 14
+        },
+        "sourcePolicySession": {
+         "type": "string",
+         "id": 15
+        },
+        "compatibilityVersion": {
+         "type": "int64",
+         "id": 16
+        },
+        "proxyNetwork": {
+         "type": "bool",
+         "id": 17
         }
        }
       },
@@ -825,6 +868,10 @@ export const SCHEMA = {
          "rule": "repeated",
          "type": "string",
          "id": 1
+        },
+        "ageLimit": {
+         "type": "int64",
+         "id": 2
         }
        }
       },
@@ -903,6 +950,10 @@ export const SCHEMA = {
         "maxUsedSpace": {
          "type": "int64",
          "id": 5
+        },
+        "minFreeSpace": {
+         "type": "int64",
+         "id": 6
         }
        }
       },
@@ -919,6 +970,11 @@ export const SCHEMA = {
         "earlyExit": {
          "type": "bool",
          "id": 3
+        },
+        "filter": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 4
         },
         "limit": {
          "type": "int64",
@@ -1053,6 +1109,11 @@ export const SCHEMA = {
         "deviceMinor": {
          "type": "int64",
          "id": 9
+        },
+        "xattrs": {
+         "keyType": "string",
+         "type": "bytes",
+         "id": 10
         }
        }
       },
@@ -1142,10 +1203,32 @@ export const SCHEMA = {
          "type": "string",
          "id": 3
         },
+        "allowResultReturn": {
+         "type": "bool",
+         "id": 5
+        },
+        "allowResultArrayRef": {
+         "type": "bool",
+         "id": 6
+        },
+        "cacheImports": {
+         "rule": "repeated",
+         "type": "BuildExporter",
+         "id": 12
+        },
         "frontendInputs": {
          "keyType": "string",
          "type": "BuildDefinition",
          "id": 13
+        },
+        "evaluate": {
+         "type": "bool",
+         "id": 14
+        },
+        "sourcePolicies": {
+         "rule": "repeated",
+         "type": "SourceRules",
+         "id": 15
         }
        }
       },
@@ -1448,6 +1531,166 @@ export const SCHEMA = {
          "keyType": "string",
          "type": "string",
          "id": 2
+        }
+       }
+      },
+      "SourceRules": {
+       "fields": {
+        "version": {
+         "type": "int64",
+         "id": 1
+        },
+        "rules": {
+         "rule": "repeated",
+         "type": "SourceRule",
+         "id": 2
+        }
+       }
+      },
+      "SourceRule": {
+       "fields": {
+        "action": {
+         "type": "int64",
+         "id": 1
+        },
+        "selector": {
+         "type": "SourceSelector",
+         "id": 2
+        },
+        "updates": {
+         "type": "LlbSource",
+         "id": 3
+        }
+       }
+      },
+      "SourceSelector": {
+       "fields": {
+        "identifier": {
+         "type": "string",
+         "id": 1
+        },
+        "matchType": {
+         "type": "int64",
+         "id": 2
+        },
+        "constraints": {
+         "rule": "repeated",
+         "type": "SourceConstraint",
+         "id": 3
+        }
+       }
+      },
+      "SourceConstraint": {
+       "fields": {
+        "key": {
+         "type": "string",
+         "id": 1
+        },
+        "value": {
+         "type": "string",
+         "id": 2
+        },
+        "condition": {
+         "type": "int64",
+         "id": 3
+        }
+       }
+      },
+      "CheckPolicyRequest": {
+       "fields": {
+        "platform": {
+         "type": "BuildPlatform",
+         "id": 1
+        },
+        "source": {
+         "type": "SourceFacts",
+         "id": 2
+        }
+       }
+      },
+      "SourceFacts": {
+       "fields": {
+        "source": {
+         "type": "LlbSource",
+         "id": 1
+        },
+        "image": {
+         "type": "SourceImageFacts",
+         "id": 2
+        }
+       }
+      },
+      "SourceImageFacts": {
+       "fields": {
+        "digest": {
+         "type": "string",
+         "id": 1
+        },
+        "config": {
+         "type": "bytes",
+         "id": 2
+        }
+       }
+      },
+      "CheckPolicyResponse": {
+       "fields": {
+        "decision": {
+         "type": "PolicyDecision",
+         "id": 1
+        },
+        "question": {
+         "type": "PolicyQuestion",
+         "id": 2
+        }
+       }
+      },
+      "PolicyDecision": {
+       "fields": {
+        "action": {
+         "type": "int64",
+         "id": 1
+        },
+        "reasons": {
+         "rule": "repeated",
+         "type": "PolicyReason",
+         "id": 2
+        },
+        "update": {
+         "type": "LlbSource",
+         "id": 3
+        }
+       }
+      },
+      "PolicyReason": {
+       "fields": {
+        "message": {
+         "type": "string",
+         "id": 1
+        }
+       }
+      },
+      "PolicyQuestion": {
+       "fields": {
+        "source": {
+         "type": "LlbSource",
+         "id": 1
+        },
+        "image": {
+         "type": "PolicyImageQuestion",
+         "id": 6
+        }
+       }
+      },
+      "PolicyImageQuestion": {
+       "fields": {
+        "attestationChain": {
+         "type": "bool",
+         "id": 2
+        },
+        "attestations": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 3
         }
        }
       },

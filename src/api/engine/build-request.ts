@@ -49,6 +49,10 @@ export interface BuildRequest {
   readonly exchange?: StepExchange
   /** Called for each image that the build reads. */
   readonly noteImage?: (image: BuildMaterial) => void
+  /** Called with the build's SOURCE_DATE_EPOCH, wherever it came from. */
+  readonly noteSourceDate?: (ms: number) => void
+  /** The client's rules for images, repositories and downloads. Asked before any cache is. */
+  readonly policy?: SourcePolicy
   /** Id for cancelling the build; '' for none. */
   readonly buildId: string
 }
@@ -88,8 +92,25 @@ export interface IndexedFile {
   readonly content: string
 }
 
+/** Decides about what a build reads from elsewhere. Each method throws `source-denied` (permission-denied). */
+export interface SourcePolicy {
+  /** @param platform '' for this machine's. @returns the name of the image to use */
+  image(name: string, platform: string): Promise<string>
+  /** @returns the repository or download to use */
+  address(source: RemoteAddress): Promise<RemoteAddress>
+}
+
+export interface RemoteAddress {
+  /** As ADD takes it. */
+  readonly address: string
+  /** Of `--checksum`. */
+  readonly checksum: string | undefined
+}
+
 /** An image that a build has read. */
 export interface BuildMaterial {
+  /** Its id on this host. */
+  readonly imageId?: string
   readonly name: string
   /** "linux/amd64" */
   readonly platform: string

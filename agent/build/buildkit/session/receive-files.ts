@@ -32,7 +32,10 @@ const NOTHING_KNOWN: KnownList = { isNext: () => false, has: () => false }
 
 /** Includes would add to those of a shard, and exceptions may make the client read excluded directories. */
 export function canShard({ includes = [], excludes = [], paths }: FilesRequest): boolean {
-  return includes.length + followedPaths(paths).length === 0 && !excludes.some(pattern => pattern.trimStart().startsWith('!'))
+  return (
+    includes.length + followedPaths(paths).length === 0 &&
+    !excludes.some(pattern => pattern.trimStart().startsWith('!'))
+  )
 }
 
 /**
