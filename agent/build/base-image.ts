@@ -28,7 +28,8 @@ export async function* baseImage(
   if (local !== undefined && fits(local) && (!request.pull || isId(name))) return local.id
   if (images.pull === undefined) throw missing(name, local, platform)
   const reference = parseReference(name)
-  const auth = registryAuth(reference.repository, request.registryAuth)
+  const registry = reference.repository.slice(0, reference.repository.indexOf('/'))
+  const auth = registryAuth(registry, request.registryAuth) ?? (await request.readCredentials?.(registry))
   for await (const message of images.pull(
     {
       reference: name,
@@ -77,8 +78,7 @@ function missing(name: string, found: StoredImage | undefined, platform: string)
 }
 
 /** The docker CLI stores Docker Hub credentials under the Hub's old address. */
-function registryAuth(repository: string, known: Readonly<Record<string, string>>): string | undefined {
-  const host = repository.slice(0, repository.indexOf('/'))
+function registryAuth(host: string, known: Readonly<Record<string, string>>): string | undefined {
   return (
     known[host] ??
     (host === 'docker.io'

@@ -1,8 +1,7 @@
-import type { BuildRequest, KnownFiles } from '../../src/api/engine/build-request.ts'
+import type { BuildRequest } from '../../src/api/engine/build-request.ts'
+import type { MappedFolders } from '../engine/files/mapped-folders.ts'
 import type { BuilderParts } from '../engine/builder-parts.ts'
 import type { ImageStore } from '../engine/image/image-store.ts'
-import type { BuildArguments } from '../dockerfile/build-arguments.ts'
-import type { BuildCache } from './classic/build-cache.ts'
 import type { CacheMounts } from './run/cache-mounts.ts'
 import { StepRoot } from './step-root.ts'
 import type { LayerChecksums } from './copy/layer-checksums.ts'
@@ -12,13 +11,6 @@ export interface BuildSession {
   readonly parts: BuilderParts
   readonly request: BuildRequest
   readonly caches: CacheMounts
-  readonly cache: BuildCache
-  readonly args: BuildArguments
-  /** The escape character: "\\" or "`". */
-  readonly escape: string
-  /** Root of the unpacked build context. */
-  readonly contextRoot: string
-  readonly contextIndex: KnownFiles | undefined
   readonly layerChecksums: LayerChecksums
   /** Scratch directory on the host; each step may create its own folder in it. */
   readonly scratch: string
@@ -39,10 +31,15 @@ export function directoriesOf(store: ImageStore, layers: readonly string[]): rea
  * A writable root file system on top of layers (ids, bottom first), for steps that run no process. The caller disposes
  * it.
  */
-export async function openStep({ parts, token, next }: BuildSession, layers: readonly string[]): Promise<StepRoot> {
-  const { snapshotter, store } = parts
-  return await StepRoot.open(`${token}-${next()}`, directoriesOf(store, layers), {
-    snapshotter,
-    layers: store.layers,
-  })
+export function openStep(session: BuildSession, layers: readonly string[]): Promise<StepRoot> {
+  return openDirectories(session, directoriesOf(session.parts.store, layers))
+}
+
+/** The same on top of directories. @param mapped shows them with the owners that containers see */
+export function openDirectories(
+  { parts: { snapshotter, store }, token, next }: BuildSession,
+  directories: readonly string[],
+  mapped?: MappedFolders,
+): Promise<StepRoot> {
+  return StepRoot.open(`${token}-${next()}`, directories, { snapshotter, layers: store.layers }, mapped)
 }

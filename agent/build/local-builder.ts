@@ -1,7 +1,7 @@
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
-import type { BuildCacheRecord, BuildMessage, BuildRequest } from '../../src/api/engine/build-request.ts'
+import type { BuildCacheRecord, BuildMessage, BuildRequest, FolderSource } from '../../src/api/engine/build-request.ts'
 import { hasCode, messageOf, ShoalError } from '../../src/base/errors.ts'
 import { createHexId } from '../../src/base/ids.ts'
 import { familiarKey, parseReference, referenceKey } from '../../src/api/engine/image-reference.ts'
@@ -11,7 +11,6 @@ import { removeTree } from '../disk/remove-tree.ts'
 import { Build } from './classic/build.ts'
 import { BuildCaches, type PruneOptions } from './build-caches.ts'
 import { BuildArguments } from '../dockerfile/build-arguments.ts'
-import { BuildCache } from './classic/build-cache.ts'
 import { receiveContext, takeDockerfile, type BuildContext } from './build-context.ts'
 import { planBuild } from './classic/build-plan.ts'
 import type { BuilderParts, EngineBuilder } from '../engine/builder-parts.ts'
@@ -25,9 +24,9 @@ import { receiveRemote } from './remote-context.ts'
 import { CommandFailed } from './run/run-step.ts'
 import { Solver } from './solver/solver.ts'
 import { StepRecords } from './solver/step-records.ts'
-import { addStageImage } from './stages/add-stage-image.ts'
 import { readStages } from './stages/read-stages.ts'
-import { StagedBuild } from './stages/staged-build.ts'
+import { lentFolder } from './stages/source-folders.ts'
+import { buildStages } from './stages/build-stages.ts'
 
 /** Limit on concurrent builds, since each may hold a context and a container. Further ones are refused. */
 const BUILDS_MAX = 64
@@ -110,15 +109,11 @@ export class LocalBuilder implements EngineBuilder {
     using admitted = this.#admit(request, signal)
     const { token, signal: ending } = admitted
     try {
-      await using context = await this.#receive(request, body, ending)
-      const { stages, escape } = readRequested(await this.#textOf(request, context), request, dockerfile => ({
-        stages: readStages(dockerfile),
-        escape: dockerfile.escape,
-      }))
-      await using opened = await this.#open(request, { context, token, signal: ending, escape })
-      const { session } = opened
-      await using build = new StagedBuild(stages, { session, solver: this.#solver, steps })
-      const id = await addStageImage(await build.run(request.target), request.labels, this.#parts)
+      await using given = await this.#given(request, body, ending)
+      const { context } = given
+      const stages = readRequested(given.text, request, readStages)
+      await using opened = await this.#open(request, token, ending)
+      const id = await buildStages(stages, { ...opened, context, solver: this.#solver, steps })
       await this.#records.sync()
       await this.#caches.collectGarbage(this.#parts.root, this.#garbage)
       return id
@@ -170,10 +165,32 @@ export class LocalBuilder implements EngineBuilder {
   /** Returns the build context. The body is not read when the request names a remote context. */
   async #receive(request: BuildRequest, body: Readable, signal: AbortSignal): Promise<BuildContext> {
     const contextParts = { layers: this.#parts.store.layers, kernel: this.#parts.kernel }
-    if (request.folder !== undefined) return request.folder
     if (request.remote === undefined) return receiveContext(body, contextParts)
     body.resume()
     return receiveRemote(request.remote, request.dockerfile, contextParts, signal)
+  }
+
+  /** The Dockerfile and context of a request that has them, else of the archive in the body. */
+  async #given(
+    request: BuildRequest,
+    body: Readable,
+    signal: AbortSignal,
+  ): Promise<AsyncDisposable & { readonly text: string; readonly context: FolderSource }> {
+    const { context, dockerfileText: text } = request
+    if (context !== undefined && text !== undefined)
+      return { context, text, [Symbol.asyncDispose]: async () => undefined }
+    const received = await this.#receive(request, body, signal)
+    const dispose = async (): Promise<void> => received[Symbol.asyncDispose]()
+    try {
+      return {
+        context: lentFolder(received),
+        text: await this.#textOf(request, received),
+        [Symbol.asyncDispose]: dispose,
+      }
+    } catch (error) {
+      await dispose()
+      throw error
+    }
   }
 
   async *#messages(
@@ -190,12 +207,17 @@ export class LocalBuilder implements EngineBuilder {
       dockerfile: read,
       instructions: planBuild(read, request),
     }))
-    await using opened = await this.#open(request, { ...given, escape: dockerfile.escape })
-    const { session } = opened
-    const { args } = session
+    await using opened = await this.#open(request, given.token, given.signal)
+    const { session, args } = opened
     try {
       for (const warning of dockerfile.warnings) yield { stream: `\u001b[91m${warning}\u001b[0m` }
-      const build = new Build(session, this.#solver)
+      const build = new Build({
+        session,
+        args,
+        escape: dockerfile.escape,
+        context: given.context,
+        solver: this.#solver,
+      })
       this.#builds.set(given.token, build)
       yield* build.run(instructions)
       const unused = args.unused()
@@ -218,37 +240,34 @@ export class LocalBuilder implements EngineBuilder {
     }
   }
 
-  async #textOf({ dockerfile, dockerfileText }: BuildRequest, { root }: BuildContext): Promise<string> {
-    return dockerfileText ?? (await takeDockerfile(root, dockerfile))
+  async #textOf({ dockerfile, dockerfileText }: BuildRequest, context: BuildContext): Promise<string> {
+    return dockerfileText ?? (await takeDockerfile(context.root, dockerfile))
   }
 
   /** Dispose removes what the build keeps on disk while it runs. */
   async #open(
     request: BuildRequest,
-    given: Pick<BuildSession, 'token' | 'signal' | 'escape'> & { readonly context: BuildContext },
-  ): Promise<AsyncDisposable & { readonly session: BuildSession }> {
+    token: string,
+    signal: AbortSignal,
+  ): Promise<AsyncDisposable & { readonly session: BuildSession; readonly args: BuildArguments }> {
     const { store, architecture } = this.#parts
     const buildArgs = new Map(
       Object.entries(request.buildArgs).filter((entry): entry is [string, string] => entry[1] !== undefined),
     )
     const scratch = await store.layers.temporaryDirectory()
-    const marker = join(this.#markers, given.token)
+    const marker = join(this.#markers, token)
     await writeMarker(marker)
     let steps = 0
     return {
+      args: new BuildArguments(buildArgs, architecture),
       session: {
         parts: this.#parts,
         request,
-        args: new BuildArguments(buildArgs, architecture),
         scratch,
         caches: this.#mounts,
-        cache: new BuildCache(store, architecture, request.cacheFrom),
-        escape: given.escape,
-        contextRoot: given.context.root,
-        contextIndex: given.context.index,
         layerChecksums: this.#layerChecksums,
-        token: given.token,
-        signal: given.signal,
+        token,
+        signal,
         next: () => ++steps,
       },
       [Symbol.asyncDispose]: async () => {

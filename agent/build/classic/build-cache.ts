@@ -1,11 +1,10 @@
 import type { ImageStore, StoredImage } from '../../engine/image/image-store.ts'
 import type { StageConfig } from '../../dockerfile/metadata.ts'
-import { addStepImage, buildKeyOf } from './step-image.ts'
+import { addStepImage, buildKeyOf, type StepText } from './step-image.ts'
 
-export interface CacheProbe {
+export interface CacheProbe extends StepText {
   readonly parent: string
   readonly stage: StageConfig
-  readonly createdBy: string
 }
 
 /**
@@ -27,7 +26,7 @@ export class BuildCache {
 
   /** Id of the image that the step would make. */
   async find(probe: CacheProbe): Promise<string | undefined> {
-    const key = buildKeyOf(probe.createdBy, probe.stage)
+    const key = buildKeyOf(probe.createdBy, probe.stage, probe.untold)
     const local = this.#store
       .childrenOf(probe.parent)
       .filter(image => image.origin.buildKey === key)
@@ -46,9 +45,10 @@ export class BuildCache {
   }
 
   async #fromHistory(
-    { parent, stage, createdBy }: CacheProbe,
+    { parent, stage, createdBy, untold }: CacheProbe,
     sources: readonly StoredImage[],
   ): Promise<string | undefined> {
+    if (untold !== undefined) return undefined
     const before = parent === '' ? undefined : this.#store.get(parent)
     const past = before?.file.history ?? []
     for (const source of sources) {

@@ -1,51 +1,51 @@
-import type { BuildMessage } from '../../../src/api/engine/build-request.ts'
+import type { BuildMessage, ContextFolder } from '../../../src/api/engine/build-request.ts'
 import { createHexId } from '../../../src/base/ids.ts'
 import { Pipe } from '../../../src/base/pipe.ts'
-import type { Layer } from '../../engine/image/layer-store.ts'
+import type { BuildArguments } from '../../dockerfile/build-arguments.ts'
+import { expandWord } from '../../dockerfile/expand-word.ts'
+import type { Instruction } from '../../dockerfile/instruction.ts'
+import type { StageConfig } from '../../dockerfile/metadata.ts'
 import { baseImage } from '../base-image.ts'
 import { directoriesOf, type BuildSession } from '../build-session.ts'
-import { copyStep, planCopy } from '../copy/copy-step.ts'
-import { expandWord } from '../../dockerfile/expand-word.ts'
-import type { CopyInstruction, Instruction } from '../../dockerfile/instruction.ts'
-import {
-  applyMetadata,
-  DEFAULT_PATH,
-  environmentOf,
-  shellOf,
-  visibleVariables,
-  type MetadataInstruction,
-  type StageConfig,
-  workdirPath,
-} from '../../dockerfile/metadata.ts'
-import { readTrigger } from '../../dockerfile/read-instruction.ts'
-import { planRun, runStep } from '../run/run-step.ts'
-import type { OnMessage, Solver } from '../solver/solver.ts'
-import { findMountSources } from '../stages/stage-sources.ts'
-import { copyKey, runKey, workdirKey } from '../step-keys.ts'
-import { makeWorkdir } from '../copy/workdir-step.ts'
+import { CLASSIC } from '../dialect.ts'
+import { beginStage, interpret } from '../interpreter/interpret.ts'
+import type { Operation, PreparedStep, SourceFiles } from '../interpreter/operation.ts'
+import type { Solver } from '../solver/solver.ts'
+import { EMPTY_TREE, keyOf, treeOfImage, type Tree } from '../solver/tree.ts'
+import { BuildCache } from './build-cache.ts'
+import { sourceImage } from './source-image.ts'
 import { invalid, type Stage } from './stage.ts'
 import { commitStep, takeFromCache } from './step-images.ts'
-import { StepSources } from './step-sources.ts'
+import type { StepText } from './step-image.ts'
 
 type Steps = AsyncGenerator<BuildMessage, void>
 
 /** Messages of a step that wait for the client. */
 const MESSAGES_MAX = 64
 
+export interface BuildParts {
+  readonly session: BuildSession
+  readonly args: BuildArguments
+  readonly escape: string
+  readonly context: ContextFolder
+  readonly solver: Solver
+}
+
 /**
- * One build. Runs its steps in order, each on top of the previous step's image, with the messages of Docker's classic
- * builder.
+ * A build by the classic API. Runs its steps in order, each on top of the previous step's image, with the messages of
+ * Docker's classic builder.
  */
 export class Build {
+  readonly #parts: BuildParts
   readonly #session: BuildSession
-  readonly #solver: Solver
+  readonly #cache: BuildCache
   readonly #stages: Stage[] = []
-  readonly #sources: StepSources
 
-  constructor(session: BuildSession, solver: Solver) {
+  constructor(parts: BuildParts) {
+    const { session } = parts
+    this.#parts = parts
     this.#session = session
-    this.#sources = new StepSources(session, this.#stages)
-    this.#solver = solver
+    this.#cache = new BuildCache(session.parts.store, session.parts.architecture, session.request.cacheFrom)
   }
 
   /** Id of the built image; '' when there is none. */
@@ -59,7 +59,8 @@ export class Build {
   }
 
   async *run(instructions: readonly Instruction[]): Steps {
-    const { signal, args } = this.#session
+    const { signal } = this.#session
+    const { args } = this.#parts
     for (const [index, instruction] of instructions.entries()) {
       signal.throwIfAborted()
       if (instruction.kind === 'from' && this.imageId !== '') yield { aux: { ID: this.imageId } }
@@ -83,23 +84,33 @@ export class Build {
   }
 
   async *#step(instruction: Instruction): Steps {
-    switch (instruction.kind) {
-      case 'from':
-        return yield* this.#from(instruction)
-      case 'run':
-        return yield* this.#run(instruction)
-      case 'copy':
-      case 'add':
-        return yield* this.#copy(instruction)
-      case 'workdir':
-        return yield* this.#workdir(instruction)
-      default:
-        return yield* this.#metadata(instruction)
+    if (instruction.kind === 'from') return yield* this.#from(instruction)
+    const { args, escape } = this.#parts
+    const { request, parts } = this.#session
+    const stage = this.#stage
+    const test = stage.config.Healthcheck?.Test ?? []
+    if (instruction.kind === 'healthcheck' && test.length > 0 && test[0] !== 'NONE')
+      yield { stream: `Note: overriding previous HEALTHCHECK: [${test.join(' ')}]\n` }
+    const architecture = (stage.imageId && parts.store.get(stage.imageId).file.architecture) || parts.architecture
+    const effect = interpret(instruction, { stage, args, escape, dialect: CLASSIC, request, architecture })
+    if (effect.kind === 'config') return yield* this.#commit(effect.stage, { createdBy: effect.createdBy }, true)
+    await using prepared = yield* this.#prepare(effect.operation)
+    yield* this.#commit(effect.stage, textOf(prepared), instruction.kind === 'workdir', prepared)
+  }
+
+  /** Makes the image of a step, unless the cache has it. */
+  async *#commit(after: StageConfig, text: StepText, showsContainer: boolean, prepared?: PreparedStep): Steps {
+    if (await this.#takeFromCache(after, text)) {
+      yield { stream: ' ---> Using cache\n' }
+      return
     }
+    if (showsContainer) yield* this.#asContainer()
+    const layer = prepared === undefined ? undefined : yield* this.#solve(prepared)
+    this.#stage = await commitStep(this.#stage, after, { ...text, layer }, this.#session)
   }
 
   async *#from(instruction: Extract<Instruction, { readonly kind: 'from' }>): Steps {
-    const { args, parts, request } = this.#session
+    const { parts, request } = this.#session
     const name = this.#expandGlobal(instruction.image)
     if (name === '') throw invalid(`base name (${instruction.image}) should not be blank`)
     const platform = instruction.platform === undefined ? request.platform : this.#expandGlobal(instruction.platform)
@@ -111,121 +122,42 @@ export class Build {
           ? ''
           : yield* baseImage(name, platform, this.#session)
     const file = imageId === '' ? undefined : parts.store.get(imageId).file
-    const config = file?.config ?? {}
-    const triggers = config.OnBuild ?? []
-    args.startStage()
-    const env = environmentOf(config).has('PATH') ? (config.Env ?? []) : [...(config.Env ?? []), DEFAULT_PATH]
-    this.#stages.push({
-      name: instruction.name,
-      imageId,
-      tree: earlier?.tree ?? this.#sources.treeOf(imageId),
-      author: file?.author ?? '',
-      hasCmd: false,
-      isFresh: false,
-      config: {
-        ...config,
-        Env: env,
-        ...(triggers.length === 0 ? {} : { OnBuild: null }),
-      },
-    })
+    const { stage, triggers } = beginStage(
+      { config: file?.config ?? {}, author: file?.author ?? '' },
+      this.#parts.escape,
+    )
+    this.#parts.args.startStage()
+    this.#stages.push({ ...stage, name: instruction.name, imageId, isFresh: false })
     if (triggers.length > 0)
       yield { stream: `# Executing ${triggers.length} build trigger${triggers.length === 1 ? '' : 's'}\n` }
-    for (const trigger of triggers) yield* this.#step(readTrigger(trigger, this.#session.escape))
+    for (const trigger of triggers) yield* this.#step(trigger)
   }
 
-  async *#metadata(instruction: MetadataInstruction): Steps {
-    const test = this.#stage.config.Healthcheck?.Test ?? []
-    if (instruction.kind === 'healthcheck' && test.length > 0 && test[0] !== 'NONE')
-      yield { stream: `Note: overriding previous HEALTHCHECK: [${test.join(' ')}]\n` }
-    const { stage, comment } = applyMetadata(this.#stage, instruction, this.#session)
-    const createdBy = [...shellOf(stage.config), '#(nop) ', comment].join(' ')
-    if (await this.#takeFromCache(stage, createdBy)) {
-      yield { stream: ' ---> Using cache\n' }
-      return
+  async *#prepare(operation: Operation): AsyncGenerator<BuildMessage, PreparedStep> {
+    const { root, index } = this.#parts.context
+    const context = { directories: [root], key: undefined, index }
+    const sources = new Map<string | undefined, SourceFiles>()
+    for (const { from } of operation.inputs) {
+      if (from === undefined || from === '') continue
+      const { key, layers } = this.#treeOf(yield* sourceImage(from, this.#stages, this.#session))
+      sources.set(from, { directories: directoriesOf(this.#session.parts.store, layers), key })
     }
-    yield* this.#asContainer()
-    await this.#commit(stage, createdBy, undefined)
+    return operation.prepare(this.#session, async from => sources.get(from) ?? context)
   }
 
-  async *#workdir(instruction: Extract<Instruction, { readonly kind: 'workdir' }>): Steps {
-    const stage = this.#stage
-    const path = workdirPath(stage.config.WorkingDir, this.#expand(instruction.value))
-    const after = { ...stage, config: { ...stage.config, WorkingDir: path } }
-    const createdBy = [...shellOf(stage.config), '#(nop)', `WORKDIR ${path}`].join(' ')
-    const { tree } = stage
-    yield* this.#solve(after, createdBy, workdirKey(tree, path), async onMessage => {
-      for await (const message of this.#asContainer()) await onMessage(message)
-      return makeWorkdir(path, tree.layers, this.#session)
-    })
-  }
-
-  async *#run(instruction: Extract<Instruction, { readonly kind: 'run' }>): Steps {
-    const stage = this.#stage
-    const plan = planRun(instruction, stage, this.#session)
-    const { request } = this.#session
-    const mounts = await findMountSources(instruction, stage, this.#session, {
-      find: async from => {
-        if (from === undefined) return { directories: [this.#session.contextRoot], key: undefined }
-        const tree = await this.#sources.find(from)
-        return { directories: directoriesOf(this.#session.parts.store, tree.layers), key: tree.key }
-      },
-    })
-    const given = { config: stage.config, hostConfig: request.hostConfig, mounts: mounts.keys }
-    const key = runKey(stage.tree, instruction, plan, given)
-    yield* this.#solve(
-      stage,
-      plan.createdBy,
-      key,
-      async onMessage => {
-        const running = runStep(instruction, plan, { ...stage, layers: stage.tree.layers }, this.#session, from =>
-          this.#sources.open(mounts.of(from), this.#session.parts.mapped),
-        )
-        for (let next = await running.next(); ; next = await running.next()) {
-          if (next.done === true) return next.value
-          await onMessage(next.value)
-        }
-      },
-      mounts.keys.length > 0,
-    )
-  }
-
-  async *#copy(instruction: CopyInstruction): Steps {
-    const stage = this.#stage
-    const from = instruction.from === undefined ? undefined : this.#expand(instruction.from)
-    await using source =
-      from === undefined ? undefined : await this.#sources.openImage(yield* this.#sources.imageOf(from))
-    const plan = await planCopy(
-      { ...instruction, from },
-      stage,
-      source?.root ?? this.#session.contextRoot,
-      this.#session,
-    )
-    const { tree } = stage
-    yield* this.#solve(stage, plan.createdBy, copyKey(tree, plan), () => copyStep(plan, tree.layers, this.#session))
-  }
-
-  /**
-   * Runs a step that may change files, unless its result is known.
-   * @param hasMounts the text does not tell what the step depends on, so an image with the same text does not count
-   */
-  async *#solve(
-    after: StageConfig,
-    createdBy: string,
-    key: string,
-    run: (onMessage: OnMessage) => Promise<Layer | undefined>,
-    hasMounts = false,
-  ): Steps {
-    const { signal, request, parts } = this.#session
-    const parent = this.#stage.tree
-    if (!hasMounts && (await this.#takeFromCache(after, createdBy))) {
-      yield { stream: ' ---> Using cache\n' }
-      this.#stage = { ...this.#stage, tree: { key, layers: parts.store.get(this.#stage.imageId).diffIds } }
-      return
-    }
+  /** Runs a step, or follows another build that runs the same. @returns its layer */
+  async *#solve(prepared: PreparedStep): AsyncGenerator<BuildMessage, string | undefined> {
+    const { signal, request } = this.#session
+    const { imageId } = this.#stage
+    const { key, layers } = this.#treeOf(imageId)
     const messages = new Pipe<BuildMessage>(MESSAGES_MAX)
-    const solving = this.#solver
+    const solving = this.#parts.solver
       .solve(
-        { key, description: createdBy, parent, run },
+        {
+          key: keyOf(key, CLASSIC, ...prepared.facts),
+          description: prepared.createdBy,
+          run: onMessage => prepared.run({ layers, imageId }, onMessage),
+        },
         {
           signal,
           noCache: request.noCache,
@@ -234,12 +166,15 @@ export class Build {
         },
       )
       .finally(() => messages.close())
-    solving.catch(() => undefined)
-    yield* messages
-    const { tree, isCached } = await solving
-    if (isCached) yield { stream: ' ---> Using cache\n' }
-    await this.#commit(after, createdBy, tree.layers.length > parent.layers.length ? tree.layers.at(-1) : undefined)
-    this.#stage = { ...this.#stage, tree }
+    const ended = solving.catch(() => undefined)
+    try {
+      yield* messages
+    } finally {
+      // The step reads what `prepared` holds, also after the client has left.
+      messages.close()
+      await ended
+    }
+    return (await solving).layer ?? undefined
   }
 
   /**
@@ -253,14 +188,15 @@ export class Build {
     await Promise.resolve()
   }
 
-  async #takeFromCache(after: StageConfig, createdBy: string): Promise<boolean> {
-    const { stage, isFound } = await takeFromCache(this.#stage, after, createdBy, this.#session)
+  async #takeFromCache(after: StageConfig, text: StepText): Promise<boolean> {
+    if (this.#session.request.noCache) return false
+    const { stage, isFound } = await takeFromCache(this.#stage, after, text, this.#cache)
     this.#stage = stage
     return isFound
   }
 
-  async #commit(after: StageConfig, createdBy: string, layer: string | undefined): Promise<void> {
-    this.#stage = await commitStep(this.#stage, after, { createdBy, layer }, this.#session)
+  #treeOf(imageId: string): Tree {
+    return imageId === '' ? EMPTY_TREE : treeOfImage(this.#session.parts.store.get(imageId))
   }
 
   get #stage(): Stage {
@@ -273,10 +209,11 @@ export class Build {
     this.#stages[this.#stages.length - 1] = stage
   }
 
-  #expand(word: string): string {
-    return expandWord(word, visibleVariables(this.#stage.config, this.#session.args), this.#session.escape)
-  }
   #expandGlobal(word: string): string {
-    return expandWord(word, this.#session.args.globals(), this.#session.escape)
+    return expandWord(word, this.#parts.args.globals(), this.#parts.escape)
   }
+}
+
+function textOf({ createdBy, isToldByHistory, facts }: PreparedStep): StepText {
+  return isToldByHistory ? { createdBy } : { createdBy, untold: facts }
 }

@@ -1,14 +1,11 @@
 import { ShoalError } from '../../../src/base/errors.ts'
 import type { StageConfig } from '../../dockerfile/metadata.ts'
-import type { Tree } from '../solver/tree.ts'
 
 /** State of a stage during the build. */
 export interface Stage extends StageConfig {
   readonly name: string | undefined
   /** Image of the last step; '' before the first. */
   readonly imageId: string
-  /** Its file system. */
-  readonly tree: Tree
   /** A step missed the cache of step images, so the following steps are not looked up there. */
   readonly isFresh: boolean
 }

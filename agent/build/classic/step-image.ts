@@ -1,15 +1,21 @@
-import { sha256Hex } from '../../../src/system/sha256.ts'
 import type { ImageConfigFile } from '../../engine/image/image-config.ts'
 import type { ImageStore, StoredImage } from '../../engine/image/image-store.ts'
 import type { StageConfig } from '../../dockerfile/metadata.ts'
+import { keyOf } from '../solver/tree.ts'
+
+/** What a step is known by. */
+export interface StepText {
+  /** Text for the history. */
+  readonly createdBy: string
+  /** What else its result depends on, such as mounted files. */
+  readonly untold?: readonly unknown[]
+}
 
 /** Result of one build step. */
-export interface StepResult {
+export interface StepResult extends StepText {
   /** Id of the parent image; '' for none. */
   readonly parent: string
   readonly stage: StageConfig
-  /** Text for the history. */
-  readonly createdBy: string
   /** Digest of the layer that the step added. */
   readonly diffId: string | undefined
   /** RFC 3339 */
@@ -17,15 +23,15 @@ export interface StepResult {
 }
 
 /** Cache key of a step, used together with its parent image. */
-export function buildKeyOf(createdBy: string, stage: StageConfig): string {
-  return sha256Hex(JSON.stringify([createdBy, stage.author, sorted(stage.config)]))
+export function buildKeyOf(createdBy: string, stage: StageConfig, untold: readonly unknown[] = []): string {
+  return keyOf(createdBy, stage.author, sorted(stage.config), untold)
 }
 
 /** Adds the image of a build step to the store, without a name. */
 export async function addStepImage(
   store: ImageStore,
   architecture: string,
-  { parent, stage, createdBy, diffId, created }: StepResult,
+  { parent, stage, createdBy, untold, diffId, created }: StepResult,
 ): Promise<StoredImage> {
   const before = parent === '' ? undefined : store.get(parent)
   const file: ImageConfigFile = {
@@ -46,7 +52,7 @@ export async function addStepImage(
       },
     ],
   }
-  return store.add(Buffer.from(JSON.stringify(file)), { parent, buildKey: buildKeyOf(createdBy, stage) })
+  return store.add(Buffer.from(JSON.stringify(file)), { parent, buildKey: buildKeyOf(createdBy, stage, untold) })
 }
 
 /** The value with its object keys sorted, for a stable cache key. */

@@ -1,18 +1,19 @@
 import { ShoalError } from '../../../src/base/errors.ts'
 import type { StageConfig } from '../../dockerfile/metadata.ts'
 import type { BuildSession } from '../build-session.ts'
-import { addStepImage } from './step-image.ts'
+import type { BuildCache } from './build-cache.ts'
+import { addStepImage, type StepText } from './step-image.ts'
 import type { Stage } from './stage.ts'
 
 /** The stage after a step that an image of an earlier build has the result of, and whether there is one. */
 export async function takeFromCache(
   stage: Stage,
   after: StageConfig,
-  createdBy: string,
-  { cache, request }: BuildSession,
+  text: StepText,
+  cache: BuildCache,
 ): Promise<{ readonly stage: Stage; readonly isFound: boolean }> {
-  if (request.noCache || stage.isFresh) return { stage, isFound: false }
-  const found = await cache.find({ parent: stage.imageId, stage: configOf(after), createdBy })
+  if (stage.isFresh) return { stage, isFound: false }
+  const found = await cache.find({ parent: stage.imageId, stage: configOf(after), ...text })
   return found === undefined
     ? { stage: { ...stage, isFresh: true }, isFound: false }
     : { stage: { ...stage, ...configOf(after), imageId: found }, isFound: true }
@@ -22,7 +23,7 @@ export async function takeFromCache(
 export async function commitStep(
   stage: Stage,
   after: StageConfig,
-  { createdBy, layer }: { readonly createdBy: string; readonly layer: string | undefined },
+  { layer, ...text }: StepText & { readonly layer: string | undefined },
   { parts: { store, architecture, clock }, signal }: BuildSession,
 ): Promise<Stage> {
   signal.throwIfAborted()
@@ -38,7 +39,7 @@ export async function commitStep(
     const image = await addStepImage(store, architecture, {
       parent: stage.imageId,
       stage: configOf(after),
-      createdBy,
+      ...text,
       diffId: layer,
       created: new Date(clock.nowMs()).toISOString(),
     })

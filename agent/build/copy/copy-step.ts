@@ -15,13 +15,13 @@ import { ownerOf } from './copy-owner.ts'
 import { checksumOfAll, findSources, type CopySource } from './copy-sources.ts'
 import { copyTree, makeDirectories, ROOT, type Owner } from './copy-tree.ts'
 import { decompress } from '../../engine/files/decompress.ts'
-import { expandDocument, expandWord } from '../../dockerfile/expand-word.ts'
+import type { KnownFiles } from '../../../src/api/engine/build-request.ts'
 import { parseFileMode, type FileMode } from './file-mode.ts'
 import type { CopyInstruction } from '../../dockerfile/instruction.ts'
 import type { ContentChecksum } from './layer-checksums.ts'
 import { isArchive } from './is-archive.ts'
 import { SharedFiles, type SharedFilesParts } from './shared-files.ts'
-import { shellOf, visibleVariables, type StageConfig } from '../../dockerfile/metadata.ts'
+import { shellOf, type StageConfig } from '../../dockerfile/metadata.ts'
 
 export interface CopyPlan {
   readonly instruction: CopyInstruction
@@ -49,14 +49,19 @@ export async function planCopy(
   stage: StageConfig,
   root: string,
   session: BuildSession,
-  { isBuildkit = false, checksumOf }: { readonly isBuildkit?: boolean; readonly checksumOf?: ContentChecksum } = {},
+  {
+    isBuildkit,
+    index,
+    checksumOf,
+  }: {
+    readonly isBuildkit: boolean
+    readonly index: KnownFiles | undefined
+    readonly checksumOf: ContentChecksum | undefined
+  },
 ): Promise<CopyPlan> {
-  const variables = visibleVariables(stage.config, session.args)
-  const expand = (word: string): string => expandWord(word, variables, session.escape)
-  const expanded = instruction.sources.map(expand)
   const scratch = join(session.scratch, `copy-${session.next()}`)
   await mkdir(scratch)
-  const written = expand(instruction.destination)
+  const written = instruction.destination
   const destination = absoluteDestination(written, stage.config.WorkingDir)
   const keepsOwners = isBuildkit && instruction.from !== undefined && instruction.chown === undefined
   const sources = await findSources({
@@ -65,7 +70,7 @@ export async function planCopy(
     scratch,
     isBuildkit,
     keepsOwners,
-    index: session.contextIndex,
+    index,
     checksumOf,
     remote: {
       processes: session.parts.kernel.processes,
@@ -73,11 +78,8 @@ export async function planCopy(
       openAgent: () => session.request.openAgent?.('default') ?? Promise.resolve(undefined),
       readSecret: session.request.readSecret,
     },
-    sources: expanded,
-    documents: instruction.heredocs.map(({ name, content, expand: expands }) => ({
-      name,
-      content: expands ? expandDocument(content, variables, session.escape) : content,
-    })),
+    sources: instruction.sources,
+    documents: instruction.heredocs,
   })
   if (sources.length > 1 && !destination.endsWith('/') && !isBuildkit)
     throw new ShoalError(
@@ -86,9 +88,9 @@ export async function planCopy(
       `When using ${instruction.kind.toUpperCase()} with more than one source file, the destination must be a ` +
         'directory and end with a /',
     )
-  const chown = instruction.chown === undefined ? undefined : expand(instruction.chown)
+  const { chown } = instruction
   // With an empty variable the files keep their modes.
-  const chmod = instruction.chmod === undefined ? undefined : expand(instruction.chmod) || undefined
+  const chmod = instruction.chmod || undefined
   const checksum = await checksumOfAll(sources, texts => sha256Hex(texts.join(',')))
   const options = [
     ...(chown === undefined ? [] : [`--chown=${chown}`]),

@@ -7,11 +7,11 @@ import { ConfinedRoot } from '../../engine/files/confined-root.ts'
 import type { MappedFolders } from '../../engine/files/mapped-folders.ts'
 import type { Layer } from '../../engine/image/layer-store.ts'
 import { directoriesOf, type BuildSession } from '../build-session.ts'
-import { expandWord } from '../../dockerfile/expand-word.ts'
+import type { Scope } from '../interpreter/operation.ts'
 import type { Instruction } from '../../dockerfile/instruction.ts'
-import { commandWords, environmentOf, shellOf, visibleVariables, type StageConfig } from '../../dockerfile/metadata.ts'
+import { commandWords, environmentOf, shellOf, type StageConfig } from '../../dockerfile/metadata.ts'
 import type { Heredoc } from '../../dockerfile/parse-dockerfile.ts'
-import { parseRunMount } from './mount-option.ts'
+import type { RunMount } from './mount-option.ts'
 import type { PreparedMounts } from './run-mounts.ts'
 import { prepareMounts, removeMountPoints } from './run-mounts.ts'
 import { splitFrames } from './split-frames.ts'
@@ -65,7 +65,7 @@ function scriptPath(document: Heredoc): string {
 export function planRun(
   instruction: RunInstruction,
   stage: StageConfig,
-  session: Pick<BuildSession, 'args'> & Partial<Pick<BuildSession, 'request'>>,
+  session: Pick<Scope, 'args'> & Partial<Pick<Scope, 'request'>>,
 ): RunPlan {
   // Also for a step whose result is in the cache.
   if (instruction.security === 'insecure') checkInsecure(instruction, session.request)
@@ -110,6 +110,7 @@ function withoutLastNewline(word: string, heredocs: readonly Heredoc[]): string 
 export async function* runStep(
   instruction: RunInstruction,
   plan: RunPlan,
+  wanted: readonly RunMount[],
   stage: RunStage,
   session: BuildSession,
   openRoot: (from: string | undefined) => Promise<StepRoot>,
@@ -122,10 +123,6 @@ export async function* runStep(
       `dockerfile line ${instruction.line}: RUN needs a file system; copy one into the image before it, or use ` +
         'another base than scratch',
     )
-  const variables = visibleVariables(stage.config, session.args)
-  const wanted = instruction.mounts.map(text =>
-    parseRunMount(expandWord(text, variables, session.escape), workdirOf(stage)),
-  )
   await using mounts = await prepareMounts(wanted, {
     caches: session.caches,
     cacheNamespace: request.buildArgs['BUILDKIT_CACHE_MOUNT_NS'] ?? '',
@@ -274,11 +271,6 @@ function withDocuments(instruction: RunInstruction, stage: StageConfig): readonl
     ...shellOf(stage.config),
     `${text}\n${heredocs.map(document => `${document.content}${document.name}\n`).join('')}`,
   ]
-}
-
-function workdirOf(stage: StageConfig): string {
-  const { WorkingDir: workdir } = stage.config
-  return workdir === undefined || workdir === '' ? '/' : workdir
 }
 
 function networkMode({ network, line }: RunInstruction, { entitlements }: BuildRequest): string {

@@ -8,7 +8,7 @@ test("a build that follows another build's step leaves no listener on its signal
   const records = { find: () => undefined, add: async () => ({ layer: null, createdMs: 1 }) } as unknown as StepRecords
   const solver = new Solver(records)
   let runs = 0
-  const step: Step = { key: 'k', description: '', parent: { key: '', layers: [] }, run: async () => void runs++ }
+  const step: Step = { key: 'k', description: '', run: async () => void runs++ }
   const { signal } = new AbortController()
   const caller: StepCaller = { signal, noCache: false, keeps: true, onMessage: async () => undefined }
   await Promise.all([solver.solve(step, caller), solver.solve(step, caller)])

@@ -1,30 +1,25 @@
-import { availableParallelism } from 'node:os'
 import type { BuildMessage } from '../../../src/api/engine/build-request.ts'
 import { abortable } from '../../../src/base/abort.ts'
-import { Limiter } from '../../../src/base/limiter.ts'
+import type { Limiter } from '../../../src/base/limiter.ts'
 import type { Layer } from '../../engine/image/layer-store.ts'
+import type { OnMessage } from '../interpreter/operation.ts'
 import type { StepRecord, StepRecords } from './step-records.ts'
-import type { Tree } from './tree.ts'
 
 /** A step of a build that may change files. */
 export interface Step {
   /** Digest of everything that the result depends on, keyOf(). */
   readonly key: string
   readonly description: string
-  readonly parent: Tree
-  /** Layers after the same step in the cache of earlier versions. */
-  readonly earlier?: readonly string[]
   /** Asks beyond this host for the step's layer; null when it changed no file. */
   readonly find?: () => Promise<string | null | undefined>
   /** Runs the step. @returns its layer; undefined when no file changed */
-  readonly run: (onMessage: OnMessage, signal: AbortSignal) => Promise<Layer | undefined>
+  readonly run: (onMessage: OnMessage) => Promise<Layer | undefined>
 }
-
-/** Takes a message of a step. Resolves when there is room for the next one. */
-export type OnMessage = (message: BuildMessage) => Promise<void>
 
 export interface StepCaller {
   readonly signal: AbortSignal
+  /** Limits the steps of its build that run at once. Builds share none, so one that is stuck holds up no other. */
+  readonly places?: Limiter
   /** --no-cache: runs the step again. */
   readonly noCache: boolean
   /** Keeps new results for later builds. The classic builder keeps images instead. */
@@ -39,7 +34,8 @@ export interface StepCaller {
 }
 
 export interface StepResult {
-  readonly tree: Tree
+  /** Null when the step changed no file. */
+  readonly layer: string | null
   readonly createdMs: number
   readonly isCached: boolean
 }
@@ -62,13 +58,12 @@ const FOLLOWER_QUEUE_MAX = 1_000
 
 /**
  * Runs the steps of all builds: each once, also when several builds need it at the same time, and not at all when an
- * earlier result is known. Limits how many run at once.
+ * earlier result is known.
  */
 export class Solver {
   readonly #records: StepRecords
   /** By key, and by whether the result is kept. */
   readonly #running = new Map<string, Running>()
-  readonly #places = new Limiter(availableParallelism())
 
   constructor(records: StepRecords) {
     this.#records = records
@@ -85,7 +80,7 @@ export class Solver {
         if (release === undefined) continue
         caller.hold(release)
       }
-      return { ...resultOf(step, record), isCached }
+      return { layer: record.layer, createdMs: record.createdMs, isCached }
     }
   }
 
@@ -97,7 +92,6 @@ export class Solver {
     const running = `${step.key} ${caller.keeps}`
     const known = caller.noCache ? undefined : this.#records.find(step.key)
     if (known !== undefined) return { record: known, isCached: true }
-    if (step.earlier !== undefined) return { record: await this.#adopt(step, step.earlier), isCached: true }
     const layer = caller.noCache ? undefined : await step.find?.()
     if (layer !== undefined) {
       const { key, description } = step
@@ -109,11 +103,6 @@ export class Solver {
     return record === undefined ? undefined : { record, isCached: false }
   }
 
-  async #adopt({ key, description, parent }: Step, layers: readonly string[]): Promise<StepRecord> {
-    const layer = layers.length > parent.layers.length ? (layers.at(-1) ?? null) : null
-    return this.#records.add({ key, description, layer }, true)
-  }
-
   #start(name: string, step: Step, caller: StepCaller): Promise<StepRecord> {
     const messages: BuildMessage[] = []
     const followers = new Set<(message: BuildMessage) => void>()
@@ -122,13 +111,14 @@ export class Solver {
       for (const follower of followers) follower(message)
       await caller.onMessage(message)
     }
-    const result = this.#places.run(async () => {
+    const run = async (): Promise<StepRecord> => {
       caller.signal.throwIfAborted()
-      const layer = await step.run(tell, caller.signal)
+      const layer = await step.run(tell)
       caller.signal.throwIfAborted()
       const { key, description } = step
       return this.#records.add({ key, layer: layer?.diffId ?? null, description }, caller.keeps)
-    })
+    }
+    const result = caller.places?.run(run) ?? run()
     const running = { result, owner: caller.signal, messages, followers }
     this.#running.set(name, running)
     const end = (): void => {
@@ -158,9 +148,4 @@ export class Solver {
       running.followers.delete(follow)
     }
   }
-}
-
-function resultOf({ key, parent }: Step, { layer, createdMs }: StepRecord): Omit<StepResult, 'isCached'> {
-  const tree = layer === null ? { ...parent, key } : { key, layers: [...parent.layers, layer] }
-  return { tree, createdMs }
 }

@@ -1,7 +1,14 @@
 import { sha256Hex } from '../../../src/system/sha256.ts'
 
-/** A file system of a build: layers, and the cache key of what made them. */
+/**
+ * Part of every key. It rises when the same instruction gives another result than before, so that what earlier
+ * versions have cached is not found.
+ */
+const RULES_VERSION = 2
+
+/** A file system of a build. */
 export interface Tree {
+  /** Covers the steps that made it and their results: a step that ran again has another. */
   readonly key: string
   /** Ids, bottom first. */
   readonly layers: readonly string[]
@@ -15,7 +22,12 @@ export function treeOfImage({ diffIds }: { readonly diffIds: readonly string[] }
   return diffIds.length === 0 ? EMPTY_TREE : { key: keyOf('image', diffIds), layers: diffIds }
 }
 
-/** Cache key of a step: a digest of everything that its result depends on. */
+/** The file system after a step. @param layer null when the step changed no file */
+export function treeAfter(below: Tree, stepKey: string, layer: string | null): Tree {
+  return { key: keyOf(below.key, stepKey, layer), layers: layer === null ? below.layers : [...below.layers, layer] }
+}
+
+/** Cache key: a digest of everything that a result depends on. */
 export function keyOf(...facts: readonly unknown[]): string {
-  return sha256Hex(JSON.stringify(facts))
+  return sha256Hex(JSON.stringify([RULES_VERSION, ...facts]))
 }

@@ -1,23 +1,23 @@
+import type { BuildRequest } from '../../../src/api/engine/build-request.ts'
 import type { BuilderParts } from '../../engine/builder-parts.ts'
 import type { ImageConfigFile } from '../../engine/image/image-config.ts'
+import { parsePlatform } from '../../engine/image/platform.ts'
 import { datedHistory } from './image-history.ts'
-import type { StageResult } from './stage-build.ts'
+import type { StageFiles, StagePlan } from './stage-plan.ts'
 
-/**
- * Adds the image of a finished stage, without a name.
- * @param labels of --label
- * @returns its id
- */
+type Platform = StagePlan['platform'] & { readonly architecture: string }
+
+/** Adds the image of a finished stage, without a name. @returns its id */
 export async function addStageImage(
-  { tree, stage, history, platform }: StageResult,
-  labels: Readonly<Record<string, string>>,
+  { stage, platform }: StagePlan,
+  { tree, history }: StageFiles,
+  { labels, platform: wanted }: Pick<BuildRequest, 'labels' | 'platform'>,
   { store, architecture }: Pick<BuilderParts, 'store' | 'architecture'>,
 ): Promise<string> {
   const dated = datedHistory(history)
   const created = dated.at(-1)?.created
   const file: ImageConfigFile = {
-    architecture,
-    ...platform,
+    ...platformOf({ architecture, ...platform }, wanted),
     os: 'linux',
     ...(created === undefined ? {} : { created }),
     ...(stage.author === '' ? {} : { author: stage.author }),
@@ -26,6 +26,14 @@ export async function addStageImage(
     history: dated,
   }
   return (await store.add(Buffer.from(JSON.stringify(file)))).id
+}
+
+/** `--platform` names the image's platform also where its stage has another: cross-compilers end that way. */
+function platformOf(own: Platform, wanted: string): Platform {
+  if (wanted === '') return own
+  const { architecture, variant } = parsePlatform(wanted, { os: 'linux', architecture: own.architecture })
+  if (variant !== undefined) return { architecture, variant }
+  return architecture === own.architecture ? own : { architecture }
 }
 
 function withLabels(

@@ -1,5 +1,5 @@
 import type { BuildRequest } from '../../../src/api/engine/build-request.ts'
-import type { CopyInstruction } from '../../dockerfile/instruction.ts'
+import type { Instruction } from '../../dockerfile/instruction.ts'
 import { findNamedContext } from '../named-contexts.ts'
 import type { DockerfileStage } from './read-stages.ts'
 
@@ -15,10 +15,11 @@ export function withNamedContexts(
   )
 }
 
-/** The stage that a folder is as a base: its files, and no configuration. */
-export function stageOfFolder(name: string, { from, index }: DockerfileStage): DockerfileStage {
-  const original = `COPY --from=${name} . /`
-  const copy: CopyInstruction = {
+/** What makes a base of a folder: its files, and no configuration. */
+export function copyOfFolder(name: string, line: number): Instruction {
+  return {
+    original: `COPY --from=${name} . /`,
+    line,
     kind: 'copy',
     sources: ['.'],
     destination: '/',
@@ -33,6 +34,4 @@ export function stageOfFolder(name: string, { from, index }: DockerfileStage): D
     keepGitDir: undefined,
     unpack: undefined,
   }
-  const { line } = from
-  return { index, name: undefined, from, instructions: [{ ...copy, original, line }] }
 }

@@ -17,6 +17,7 @@ export interface DockerfileStage {
 }
 
 export interface DockerfileStages {
+  readonly escape: string
   /** ARG instructions before the first FROM. */
   readonly globals: readonly ArgInstruction[]
   readonly stages: readonly DockerfileStage[]
@@ -30,10 +31,8 @@ export function readStages(dockerfile: ParsedDockerfile): DockerfileStages {
   if (dockerfile.nodes.length > INSTRUCTIONS_MAX)
     throw dockerfileError(`${dockerfile.nodes.length} instructions are too many; ${INSTRUCTIONS_MAX} are allowed`)
   const { globals, stages } = readDockerfile(dockerfile)
-  const names = stages.flatMap(({ from }) => from.instruction.name ?? [])
-  const twice = names.find((name, at) => names.indexOf(name) < at)
-  if (twice !== undefined) throw new ShoalError('invalid-argument', 'bad-dockerfile', `duplicate name ${twice}`)
   return {
+    escape: dockerfile.escape,
     globals: globals.map(({ instruction }) => instruction),
     stages: stages.map(({ from, instructions }, index) => ({
       index,
@@ -53,6 +52,7 @@ export function targetStage(stages: readonly DockerfileStage[], target: string):
   return found
 }
 
+/** Of two stages with one name, the later one. */
 export function stageNamed(stages: readonly DockerfileStage[], name: string): DockerfileStage | undefined {
-  return stages.find(stage => stage.name === name.toLowerCase())
+  return stages.findLast(stage => stage.name === name.toLowerCase())
 }

@@ -12,6 +12,15 @@ export class StepError extends ShoalError {
   }
 }
 
+/** Gives a failure the line of its instruction, unless it has that of another. */
+export async function atLine<T>(line: number, work: () => T | Promise<T>): Promise<T> {
+  try {
+    return await work()
+  } catch (error) {
+    throw error instanceof StepError ? error : new StepError(error, line)
+  }
+}
+
 /** BuildKit's words, which tools look for. */
 function textOf(cause: unknown): string {
   return cause instanceof CommandFailed

@@ -10,8 +10,8 @@ export interface BuildRequest {
   readonly tags: readonly string[]
   /** URL of a Dockerfile or tar archive to use instead of the uploaded context. */
   readonly remote?: string
-  /** The context, where it is on this host already. The build disposes it. */
-  readonly folder?: ContextFolder
+  /** The context of `dockerfileText`. It is opened only if an instruction reads it. */
+  readonly context?: FolderSource
   /** Prints only the image id, or the full output if the build fails. */
   readonly quiet: boolean
   readonly noCache: boolean
@@ -35,6 +35,8 @@ export interface BuildRequest {
   readonly hostConfig: Partial<HostConfig>
   /** Credentials by registry, encoded as in X-Registry-Auth (base64url of JSON). */
   readonly registryAuth: Readonly<Record<string, string>>
+  /** Asks the client for its credentials when an image is pulled; undefined when it has none for the registry. */
+  readonly readCredentials?: (registry: string) => Promise<string | undefined>
   /** id -> contents, for RUN --mount=type=secret. */
   readonly secrets: ReadonlyMap<string, Uint8Array>
   /** Asks the client for a secret when a step or a repository needs it; undefined when it has none. */
@@ -57,14 +59,18 @@ export interface BuildRequest {
   readonly buildId: string
 }
 
-/**
- * What a name in FROM, COPY --from and RUN --mount=from stands for. `folder` has the files of a client, a repository or
- * a download, and is opened when a step needs it.
- */
+/** What a name in FROM, COPY --from and RUN --mount=from stands for. */
 export type NamedContext =
   | { readonly kind: 'image'; readonly reference: string }
   | { readonly kind: 'built'; readonly imageId: string }
-  | { readonly kind: 'folder'; readonly open: (signal: AbortSignal) => Promise<ContextFolder> }
+  | FolderSource
+
+/** Files of a client, a repository or a download. */
+export interface FolderSource {
+  readonly kind: 'folder'
+  /** @param paths those that the build reads, relative and maybe with wildcards; undefined for all */
+  readonly open: (paths: readonly string[] | undefined, signal: AbortSignal) => Promise<ContextFolder>
+}
 
 /** Dispose releases the folder, which then may change or be removed. */
 export interface ContextFolder extends AsyncDisposable {

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { hasCode } from '../../../../src/base/errors.ts'
-import { registriesOf } from './image-registries.ts'
 import { ignorePatterns } from './read-definition.ts'
 import { frontendRequest, type FrontendOptions } from './frontend-request.ts'
 
@@ -45,16 +44,6 @@ test('what the builder does not do is refused by the name of its flag', () => {
     () => request({ 'attest:sbom': 'generator=docker/scout-sbom-indexer' }),
     (error: Error) => hasCode(error, 'not-supported') && /--sbom/.test(error.message),
   )
-})
-
-test('a Dockerfile says which registries its build needs', () => {
-  const dockerfile = `
-ARG REGISTRY=registry.example.com
-FROM --platform=linux/amd64 \${REGISTRY}/base:1 AS build
-COPY --from=localhost:5000/tools /bin/tool /bin/
-FROM busybox
-`
-  assert.deepEqual(registriesOf(dockerfile, { REGISTRY: 'other:443' }), ['other:443', 'localhost:5000', 'docker.io'])
 })
 
 test('patterns of a .dockerignore reach the client cleaned', () => {

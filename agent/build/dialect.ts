@@ -1,0 +1,26 @@
+/**
+ * Where Docker's classic builder (`POST /build`) reads a Dockerfile differently from BuildKit. BuildKit's rules are the
+ * model, so each field names a deviation, and nothing else in the builder asks which API a build came by.
+ */
+export interface Dialect {
+  /** Copies belong to root, also those of `COPY --from`, and a user without a group has the group of the same name. */
+  readonly copiesAsRoot: boolean
+  /** COPY refuses a path above the context, a wildcard without a match, and several sources for a name without "/". */
+  readonly checksCopySources: boolean
+  /** `COPY --link` copies onto the files below, as any other COPY. */
+  readonly ignoresLink: boolean
+  /** WORKDIR creates a directory of root, not of the current USER. */
+  readonly workdirAsRoot: boolean
+  /** RUN has the image's volumes and labels, so what it writes to a VOLUME is lost. */
+  readonly runsWithVolumes: boolean
+}
+
+export const CLASSIC: Dialect = {
+  copiesAsRoot: true,
+  checksCopySources: true,
+  ignoresLink: true,
+  workdirAsRoot: true,
+  runsWithVolumes: true,
+}
+
+export const BUILDKIT = Object.fromEntries(Object.keys(CLASSIC).map(name => [name, false])) as unknown as Dialect

@@ -1,0 +1,56 @@
+import { ShoalError } from '../../../src/base/errors.ts'
+import type { Instruction } from '../../dockerfile/instruction.ts'
+import { applyMetadata, DEFAULT_PATH, environmentOf, shellOf, type StageConfig } from '../../dockerfile/metadata.ts'
+import { readTrigger } from '../../dockerfile/read-instruction.ts'
+import { copyOperation } from '../copy/copy-operation.ts'
+import { workdirOperation } from '../copy/workdir-operation.ts'
+import { runOperation } from '../run/run-operation.ts'
+import type { Operation, Scope } from './operation.ts'
+
+/** What an instruction does. `stage` is the configuration after it. */
+export type Effect =
+  | { readonly kind: 'files'; readonly stage: StageConfig; readonly operation: Operation }
+  | {
+      readonly kind: 'config'
+      readonly stage: StageConfig
+      /** Its entry in the history, in the classic builder's words. */
+      readonly createdBy: string
+      /** The same in BuildKit's words; undefined where it writes none. */
+      readonly history: string | undefined
+    }
+
+/** The meaning of an instruction within a stage, for both APIs. @throws `bad-substitution`, `bad-dockerfile` */
+export function interpret(instruction: Instruction, scope: Scope): Effect {
+  switch (instruction.kind) {
+    case 'from':
+      throw new ShoalError('invalid-argument', 'bad-dockerfile', 'FROM in a stage')
+    case 'run':
+      return { kind: 'files', stage: scope.stage, operation: runOperation(instruction, scope) }
+    case 'copy':
+    case 'add':
+      return { kind: 'files', stage: scope.stage, operation: copyOperation(instruction, scope) }
+    case 'workdir':
+      return { kind: 'files', ...workdirOperation(instruction.value, scope) }
+    default: {
+      const { stage, comment, history } = applyMetadata(scope.stage, instruction, scope)
+      return { kind: 'config', stage, createdBy: [...shellOf(stage.config), '#(nop) ', comment].join(' '), history }
+    }
+  }
+}
+
+/** The configuration that a stage inherits from its base, and the base's ONBUILD instructions, which it begins with. */
+export function beginStage(
+  { config, author }: Pick<StageConfig, 'config' | 'author'>,
+  escape: string,
+): { readonly stage: StageConfig; readonly triggers: readonly Instruction[] } {
+  const env = environmentOf(config).has('PATH') ? (config.Env ?? []) : [...(config.Env ?? []), DEFAULT_PATH]
+  const triggers = (config.OnBuild ?? []).map(text => readTrigger(text, escape))
+  return {
+    stage: {
+      author,
+      hasCmd: false,
+      config: { ...config, Env: env, ...(triggers.length === 0 ? {} : { OnBuild: null }) },
+    },
+    triggers,
+  }
+}

@@ -1,0 +1,173 @@
+import type { BuildRequest, FolderSource } from '../../../src/api/engine/build-request.ts'
+import { ShoalError } from '../../../src/base/errors.ts'
+import type { BuildArguments } from '../../dockerfile/build-arguments.ts'
+import { expandWord } from '../../dockerfile/expand-word.ts'
+import type { Instruction } from '../../dockerfile/instruction.ts'
+import { parsePlatform } from '../../engine/image/platform.ts'
+import { BUILDKIT } from '../dialect.ts'
+import { beginStage, interpret } from '../interpreter/interpret.ts'
+import type { Operation } from '../interpreter/operation.ts'
+import { findNamedContext } from '../named-contexts.ts'
+import type { BaseImages } from './base-images.ts'
+import { copyOfFolder, withNamedContexts } from './named-stages.ts'
+import { neededStages } from './needed-stages.ts'
+import { stageNamed, targetStage, type DockerfileStage, type DockerfileStages } from './read-stages.ts'
+import type { SourceFolders } from './source-folders.ts'
+import { SCRATCH, type FileStep, type StagePlan, type StageSteps } from './stage-plan.ts'
+import { atLine } from './step-error.ts'
+
+export interface PlannerParts {
+  readonly request: BuildRequest
+  readonly args: BuildArguments
+  /** Of this machine. */
+  readonly architecture: string
+  readonly context: FolderSource
+  readonly images: Pick<BaseImages, 'get'>
+  readonly folders: Pick<SourceFolders, 'want'>
+}
+
+/**
+ * Interprets the stages that a target needs, before any step runs. So a mistake in the last line costs no build, and
+ * the paths that the client must send are known.
+ */
+export class StagePlanner {
+  readonly #parts: PlannerParts
+  readonly #dockerfile: DockerfileStages
+  readonly #stages: readonly DockerfileStage[]
+  readonly #plans = new Map<DockerfileStage, Promise<StagePlan>>()
+
+  constructor(dockerfile: DockerfileStages, parts: PlannerParts) {
+    this.#parts = parts
+    this.#dockerfile = dockerfile
+    this.#stages = withNamedContexts(dockerfile.stages, parts.request.contexts)
+  }
+
+  /** @returns the target, and all stages that it needs, itself too */
+  async plan(): Promise<{ readonly target: StagePlan; readonly all: readonly StagePlan[] }> {
+    const { args, request } = this.#parts
+    const wanted = targetStage(this.#stages, request.target)
+    args.setTarget(request.platform, wanted.name ?? '')
+    for (const { args: declared, line } of this.#dockerfile.globals)
+      await atLine(line, () => {
+        for (const [name, value] of declared)
+          args.declareGlobal(name, value === undefined ? undefined : this.#expandGlobal(value))
+      })
+    // All at once, so that their images are pulled side by side.
+    const needed = neededStages(this.#stages, wanted, word => this.#expandGlobal(word))
+    await Promise.all([wanted, ...needed].map(stage => this.#stage(stage)))
+    return { target: await this.#stage(wanted), all: await Promise.all(this.#plans.values()) }
+  }
+
+  #stage(stage: DockerfileStage): Promise<StagePlan> {
+    const plan = this.#plans.get(stage) ?? this.#planStage(stage)
+    this.#plans.set(stage, plan)
+    return plan
+  }
+
+  async #planStage(stage: DockerfileStage): Promise<StagePlan> {
+    // Unwinds the stack: a chain of stages may be long.
+    await Promise.resolve()
+    const base = await atLine(stage.from.line, () => this.#baseOf(stage))
+    const label = this.#stages.length === 1 ? '' : `${stage.name ?? `stage-${stage.index}`} `
+    return this.#onTopOf(base, stage, stage.instructions, label)
+  }
+
+  async #onTopOf(
+    base: StagePlan,
+    within: DockerfileStage,
+    instructions: readonly Instruction[],
+    label: string,
+  ): Promise<StagePlan> {
+    const { request } = this.#parts
+    const { escape } = this.#dockerfile
+    const { from } = within
+    const begun = await atLine(from.line, () => beginStage(base.stage, escape))
+    const args = this.#parts.args.forStage(base.args)
+    const { architecture = this.#parts.architecture } = base.platform
+    const steps: StageSteps['steps'][number][] = []
+    let { stage } = begun
+    for (const instruction of [...begun.triggers.map(each => ({ ...each, line: from.line })), ...instructions])
+      await atLine(instruction.line, async () => {
+        const effect = interpret(instruction, { stage, args, escape, dialect: BUILDKIT, request, architecture })
+        stage = effect.stage
+        if (effect.kind === 'files') {
+          const { operation } = effect
+          steps.push({ instruction, operation, sources: await this.#sourcesOf(operation, within) })
+        } else if (effect.history !== undefined) steps.push({ history: effect.history })
+      })
+    const noCache = request.noCache || isListed(within, request.noCacheStages)
+    const isBaseRebuilt = 'steps' in base.files && isRebuilt(base.files)
+    const files = { base, title: from.original, label, noCache, isBaseRebuilt, steps }
+    return { stage, platform: base.platform, args, files }
+  }
+
+  async #baseOf(stage: DockerfileStage): Promise<StagePlan> {
+    const { from, index } = stage
+    const { request, images } = this.#parts
+    const name = this.#expandGlobal(from.image)
+    if (name === '') throw invalid(`base name (${from.image}) should not be blank`)
+    const platform = from.platform === undefined ? request.platform : this.#expandGlobal(from.platform)
+    if (from.platform !== undefined && platform === '')
+      throw invalid(`empty platform value from expression ${from.platform}`)
+    const earlier = stageNamed(this.#stages.slice(0, index), name)
+    const named = findNamedContext(request.contexts, name, platform)
+    if (named?.kind === 'image') return images.get(named.reference, platform)
+    if (named?.kind === 'built') return images.get(named.imageId, platform)
+    if (named !== undefined) {
+      const { files } = await this.#onTopOf(SCRATCH, stage, [copyOfFolder(name, from.line)], `context ${name} `)
+      return { ...this.#scratch(platform), files }
+    }
+    if (earlier !== undefined) return this.#stage(earlier)
+    return name === 'scratch' ? this.#scratch(request.platform) : images.get(name, platform)
+  }
+
+  /** @param platform '' for this machine's */
+  #scratch(platform: string): StagePlan {
+    if (platform === '') return SCRATCH
+    const { architecture, variant } = parsePlatform(platform, { os: 'linux', architecture: this.#parts.architecture })
+    return { ...SCRATCH, platform: { architecture, ...(variant === undefined ? {} : { variant }) } }
+  }
+
+  async #sourcesOf({ inputs }: Operation, within: DockerfileStage): Promise<FileStep['sources']> {
+    const sources = new Map<string | undefined, StagePlan | FolderSource>()
+    for (const { from, paths } of inputs) {
+      const source = await this.#sourceOf(from, within)
+      if ('open' in source) this.#parts.folders.want(source, paths)
+      sources.set(from, source)
+    }
+    return sources
+  }
+
+  async #sourceOf(from: string | undefined, within: DockerfileStage): Promise<StagePlan | FolderSource> {
+    const { request, context, images } = this.#parts
+    if (from === undefined || from === '') return context
+    const named = findNamedContext(request.contexts, from, request.platform)
+    if (named?.kind === 'folder') return named
+    if (named !== undefined)
+      return images.get(named.kind === 'image' ? named.reference : named.imageId, request.platform)
+    const isNumber = /^\d+$/.test(from)
+    const stage = isNumber ? this.#stages[Number(from)] : stageNamed(this.#stages, from)
+    if (stage === undefined && isNumber) throw invalid(`invalid stage index ${from}`)
+    if (stage === undefined) return from === 'scratch' ? SCRATCH : images.get(from, request.platform)
+    if (stage.index >= within.index)
+      throw invalid(`cannot copy from stage ${JSON.stringify(from)}, it needs to be defined before the current stage`)
+    return this.#stage(stage)
+  }
+
+  #expandGlobal(word: string): string {
+    return expandWord(word, this.#parts.args.globals(), this.#dockerfile.escape)
+  }
+}
+
+function isRebuilt({ noCache, isBaseRebuilt, steps }: StageSteps): boolean {
+  return isBaseRebuilt || (noCache && steps.some(step => 'operation' in step))
+}
+
+/** Whether a list has the stage's name or number. */
+function isListed({ name, index }: DockerfileStage, list: readonly string[] = []): boolean {
+  return list.some(each => each === String(index) || each.toLowerCase() === name?.toLowerCase())
+}
+
+function invalid(message: string): ShoalError {
+  return new ShoalError('invalid-argument', 'bad-dockerfile', message)
+}

@@ -1,0 +1,155 @@
+import { availableParallelism } from 'node:os'
+import type { BuildMessage, FolderSource } from '../../../src/api/engine/build-request.ts'
+import type { BuildStep, BuildSteps } from '../../../src/api/engine/build-steps.ts'
+import { messageOf } from '../../../src/base/errors.ts'
+import { Limiter } from '../../../src/base/limiter.ts'
+import { directoriesOf, type BuildSession } from '../build-session.ts'
+import type { SourceFiles } from '../interpreter/operation.ts'
+import type { Solver, StepResult } from '../solver/solver.ts'
+import { EMPTY_TREE, keyOf, treeAfter, type Tree } from '../solver/tree.ts'
+import { configEntry, filesEntry } from './image-history.ts'
+import type { SourceFolders } from './source-folders.ts'
+import type { FileStep, StageFiles, StagePlan, StageSteps } from './stage-plan.ts'
+import { StepError } from './step-error.ts'
+
+/** Steps of one build that run at once. Many wait for the network, so a small host has more than processors. */
+const STEPS_AT_ONCE_MAX = Math.max(4, availableParallelism())
+
+export interface RunnerParts {
+  readonly session: BuildSession
+  readonly solver: Solver
+  readonly steps: BuildSteps
+  readonly folders: Pick<SourceFolders, 'open'>
+  /** Time of all entries in the history, when the build sets one. */
+  readonly dateMs: number | undefined
+}
+
+/** Runs the steps of planned stages. Dispose waits for them, and lets others remove their layers again. */
+export class StageRunner implements AsyncDisposable {
+  readonly #parts: RunnerParts
+  readonly #stages = new Map<StageSteps, Promise<StageFiles>>()
+  /** By key: stages that begin alike share these steps, also with --no-cache. */
+  readonly #results = new Map<string, Promise<StepResult>>()
+  readonly #places = new Limiter(STEPS_AT_ONCE_MAX)
+  readonly #unpins: (() => Promise<void>)[] = []
+
+  constructor(parts: RunnerParts) {
+    this.#parts = parts
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    // A stage may still begin its base.
+    for (const stage of this.#stages.values()) await stage.catch(() => undefined)
+    for (const unpin of this.#unpins) await unpin()
+  }
+
+  async filesOf({ files }: StagePlan): Promise<StageFiles> {
+    if ('tree' in files) return files
+    const running = this.#stages.get(files) ?? Promise.resolve().then(() => this.#runStage(files))
+    this.#stages.set(files, running)
+    return running
+  }
+
+  async #runStage(stage: StageSteps): Promise<StageFiles> {
+    const { steps, session, dateMs } = this.#parts
+    const base = await this.filesOf(stage.base)
+    const count = 1 + stage.steps.filter(step => 'operation' in step).length
+    let number = 0
+    const begin = (title: string): BuildStep => steps.begin(`[${stage.label}${++number}/${count}] ${title}`)
+    const first = begin(stage.title)
+    if (base.tree.layers.length > 0) first.cached()
+    first.end()
+    let { tree } = base
+    const history = [...base.history]
+    for (const step of stage.steps) {
+      session.signal.throwIfAborted()
+      if ('history' in step) {
+        history.push(configEntry(step.history, dateMs))
+        continue
+      }
+      const { key, layer, createdMs } = await this.#shown(step, begin, shown => this.#runStep(step, tree, stage, shown))
+      tree = treeAfter(tree, key, layer)
+      history.push(filesEntry(step.operation.history, dateMs ?? createdMs, layer !== null))
+    }
+    return { tree, history }
+  }
+
+  /** Shows a step from when the stages that it reads are built, so that its time and its errors are its own. */
+  async #shown<T>(
+    { instruction, sources }: FileStep,
+    begin: (title: string) => BuildStep,
+    work: (shown: BuildStep) => Promise<T>,
+  ): Promise<T> {
+    await Promise.all([...sources.values()].flatMap(source => ('open' in source ? [] : [this.filesOf(source)])))
+    const [first = '', ...more] = instruction.original.trim().split('\n')
+    const shown = begin(more.length === 0 ? first : `${first}...`)
+    try {
+      const result = await work(shown)
+      shown.end()
+      return result
+    } catch (cause) {
+      const error = this.#parts.session.signal.aborted ? cause : new StepError(cause, instruction.line)
+      shown.end(messageOf(error))
+      throw error
+    }
+  }
+
+  async #runStep(
+    { operation, sources }: FileStep,
+    below: Tree,
+    stage: StageSteps,
+    shown: BuildStep,
+  ): Promise<StepResult & { readonly key: string }> {
+    const { session, solver } = this.#parts
+    const { signal, request } = session
+    const { exchange } = request
+    const own = { ...session, request: { ...request, noCache: stage.noCache } }
+    await using prepared = await operation.prepare(own, from => this.#sourceFiles(sources.get(from)))
+    const { key: parentKey, layers } = prepared.isLinked ? EMPTY_TREE : below
+    const key = keyOf(parentKey, ...prepared.facts)
+    const noCache = stage.noCache || (stage.isBaseRebuilt && !prepared.isLinked)
+    const solving =
+      this.#results.get(`${key} ${noCache}`) ??
+      solver.solve(
+        {
+          key,
+          description: operation.history,
+          run: onMessage => prepared.run({ layers, imageId: '' }, onMessage),
+          ...(exchange === undefined ? {} : { find: () => exchange.find(key) }),
+        },
+        {
+          signal,
+          places: this.#places,
+          noCache,
+          keeps: true,
+          hold: release => this.#unpins.push(release),
+          onMessage: async message => showMessage(message, shown),
+        },
+      )
+    this.#results.set(`${key} ${noCache}`, solving)
+    const result = await solving
+    if (result.isCached) shown.cached()
+    exchange?.used({ key, layer: result.layer })
+    return { ...result, key }
+  }
+
+  async #sourceFiles(source: StagePlan | FolderSource | undefined): Promise<SourceFiles> {
+    if (source === undefined) throw new Error('a step reads a source that is not among its inputs')
+    if ('open' in source) {
+      const { root, index } = await this.#parts.folders.open(source)
+      return { directories: [root], key: undefined, index }
+    }
+    const { tree } = await this.filesOf(source)
+    return { directories: directoriesOf(this.#parts.session.parts.store, tree.layers), key: tree.key }
+  }
+}
+
+/** Messages beside the output of commands. */
+const UNSHOWN = /^(\n$| ---> )/
+/** Colours around what a command writes to standard error. */
+const COLOURS = /^\u001b\[91m([^]*)\u001b\[0m$/
+
+function showMessage(message: BuildMessage, step: BuildStep): void {
+  const text = message['stream'] ?? message['status']
+  if (typeof text === 'string' && !UNSHOWN.test(text)) step.log(text.replace(COLOURS, '$1'))
+}
