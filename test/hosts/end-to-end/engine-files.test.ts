@@ -19,7 +19,7 @@ import { startApi } from '../../support/fake-api.ts'
 import { fakeBackends } from '../../support/fake-backends.ts'
 import { LIST_PAX_FILES, PAX_FILES, smallPaxTar } from '../../support/small-pax-tar.ts'
 import { tarOf, type TarMember } from '../../support/tar-of.ts'
-import { eventually } from '../../support/until.ts'
+import { eventually, until } from '../../support/until.ts'
 import {
   busyboxTar,
   canRunContainers,
@@ -271,17 +271,18 @@ test('docker cp stays inside a container that swaps a directory for a link all t
       ]),
     )
     let answers = 0
-    for (let round = 0; round < 100; round++) {
+    let rounds = 0
+    // On a busy machine the container may stand still for all of the first rounds.
+    await until(async () => {
       const read = await containers.readArchive(id, '/root/d/inner/secret').catch(() => undefined)
       if (read !== undefined) {
         answers++
         assert.notEqual((await membersOf(read.stream))['secret'], 'mine')
       }
       await containers.writeArchive(id, '/root/d', await streamOf(['inner/new', 'x']), INTO).catch(() => undefined)
-    }
-    assert.ok(answers > 0, 'nothing was ever read')
+      return ++rounds >= 100 && answers > 0
+    }).finally(() => containers.remove(id, { force: true }))
     assert.deepEqual(readdirSync(join(victim, 'inner')), ['secret'])
-    await containers.remove(id, { force: true })
   } finally {
     rmSync(victim, { recursive: true, force: true })
   }

@@ -68,7 +68,7 @@ export const UPDATE_CASES: readonly Scenario[] = [
       'service create -d --name ~any --restart-max-attempts 1 --restart-delay 100ms busybox true',
       untilTasks('~none', /Shutdown Complete <ago>/),
       untilTasks('~fail', /Shutdown Complete <ago>/),
-      untilTasks('~any', /(?:Complete <ago>[^]*){2}/),
+      untilTasks('~any', /(?:Shutdown Complete <ago>[^]*){2}/),
       { line: "service ls -f name=~ --format '{{.Name}} {{.Replicas}}'", sorted: true },
     ],
   },

@@ -1,9 +1,15 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
+import { eventually } from '../../../support/until.ts'
 import { words, type ApiStep, type Difference, type Scenario, type Step } from '../cases/case.ts'
 import { ABSENT_FIELDS, REWORDED } from '../cases/differences.ts'
 import type { Answer, Command, Place, Respondent } from './daemon.ts'
+
+const SETTLE_MS = 5_000
+const SETTLE_POLL_MS = 500
+
+type Pair = readonly [theirs: Answer, ours: Answer]
 
 export interface Daemons {
   readonly theirs: Respondent
@@ -34,10 +40,10 @@ export async function runScenario(
     const results: Compared[] = []
     for (const each of scenario.steps) {
       const step = typeof each === 'string' ? { line: each } : each
-      const ask = (name: 'theirs' | 'ours'): Promise<Answer> =>
-        daemons[name].ask(commandOf(step, place(name)), place(name))
-      const [theirs, ours] =
-        scenario.onlyShoal === true ? [undefined, await ask('ours')] : await Promise.all([ask('theirs'), ask('ours')])
+      const ask = (name: 'theirs' | 'ours', asked = step): Promise<Answer> =>
+        daemons[name].ask(commandOf(asked, place(name)), place(name))
+      const askBoth = (asked: typeof step): Promise<Pair> => Promise.all([ask('theirs', asked), ask('ours', asked)])
+      const [theirs, ours] = scenario.onlyShoal === true ? [undefined, await ask('ours')] : await settled(step, askBoth)
       const line = 'api' in step ? step.api : step.line
       results.push({
         scenario: scenario.name,
@@ -52,6 +58,19 @@ export async function runScenario(
     await Promise.all([daemons.theirs.clean(client.prefix), daemons.ours.clean(client.prefix)])
     rmSync(folder, { recursive: true, force: true })
   }
+}
+
+/** What a step waits for may come in a passing state, in which the two daemons need not be at the same point. */
+async function settled(step: Step | ApiStep, askBoth: (step: Step | ApiStep) => Promise<Pair>): Promise<Pair> {
+  const first = await askBoth(step)
+  const { until, ...once } = step
+  const isSame = ([theirs, ours]: Pair): boolean => reworded(theirs).stdout === ours.stdout
+  if (until === undefined || isSame(first)) return first
+  const again = async (): Promise<Pair | undefined> => {
+    const pair = await askBoth(once)
+    return isSame(pair) && until.test(pair[1].stdout) ? pair : undefined
+  }
+  return eventually('both answer alike', SETTLE_MS, again, SETTLE_POLL_MS).catch(() => first)
 }
 
 function commandOf(step: Step | ApiStep, place: Place): Command | ApiStep {
