@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict'
+import { availableParallelism } from 'node:os'
 import { Readable } from 'node:stream'
 import { after, before, test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import type { BuildRequest } from '../../../src/api/engine/build-request.ts'
 import type { BuildSteps } from '../../../src/api/engine/build-steps.ts'
 import { tarOf } from '../../support/tar-of.ts'
+import { until } from '../../support/until.ts'
 import { canRunContainers, createEngineFixture, type EngineFixture } from './engine-fixture.ts'
 
 const skip = canRunContainers() ? false : 'needs root, busybox-static, crun or runc, and agent/monitor built'
@@ -211,19 +213,37 @@ test('a large directory is copied as a small one is, also over other files', { s
   assert.equal(rest, 'root:40')
 })
 
-test('images of the classic builder serve as cache', { skip }, async () => {
-  const dockerfile = 'FROM busybox\nENV A=1\nCOPY a /a\nWORKDIR /w\nRUN echo $A > b'
-  const context = await tarOf([
-    ['Dockerfile', dockerfile],
-    ['a', 'classic'],
-  ])
-  for await (const message of fixture.engine.builder.build(
-    REQUEST,
-    Readable.from([context]),
-    AbortSignal.timeout(60_000),
-  ))
-    assert.equal(message['error'], undefined)
-  assert.deepEqual((await build(dockerfile, { a: 'classic' })).ran, [])
+test('a step that ran again never gets the old layers of later steps', { skip }, async () => {
+  const dockerfile = `FROM busybox AS fetch
+    RUN cat /proc/sys/kernel/random/uuid >/source
+    FROM fetch
+    RUN cp /source /program
+    ARG ROUND
+    RUN cmp /source /program`
+  await build(dockerfile)
+  await build(dockerfile, {}, { noCacheStages: ['fetch'], buildArgs: { ROUND: 'filter' } })
+  await build(dockerfile, {}, { noCache: true, target: 'fetch' })
+  assert.equal((await build(dockerfile, {}, { buildArgs: { ROUND: 'base' } })).ran.length, 2)
+})
+
+test('a step runs again after one that was rebuilt, also if that changed no file', { skip }, async () => {
+  const dockerfile = 'FROM busybox AS fetch\nRUN echo fetching\nFROM fetch\nRUN echo using'
+  await build(dockerfile)
+  assert.equal((await build(dockerfile, {}, { noCacheStages: ['fetch'] })).logs, 'fetching\nusing\n')
+})
+
+test('builds that are stuck hold up no other', { skip }, async () => {
+  const cancel = new AbortController()
+  const stuck = Array.from({ length: Math.min(availableParallelism() + 1, 9) }, (_, at) =>
+    assert.rejects(build(`FROM busybox\nRUN sleep 100${at}`, {}, {}, cancel.signal), /cancelled/),
+  )
+  try {
+    await until(async () => (await fixture.engine.containers.list({})).length === stuck.length)
+    assert.equal((await build('FROM busybox\nRUN echo beside')).logs, 'beside\n')
+  } finally {
+    cancel.abort(new Error('cancelled'))
+    await Promise.all(stuck)
+  }
 })
 
 test('the cache is listed and pruned, and takes its files with it', { skip }, async () => {

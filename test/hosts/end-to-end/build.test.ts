@@ -484,8 +484,8 @@ test(
       built.steps.map(step => step.slice(0, 20)),
       [
         '[internal] load buil',
-        '[internal] load buil',
         '[internal] load meta',
+        '[internal] load buil',
         '[1/3] FROM busybox C',
         '[2/3] COPY . /c',
         '[3/3] RUN --mount=ty',

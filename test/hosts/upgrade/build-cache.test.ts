@@ -1,11 +1,11 @@
-/** Images and cache of the classic builder, as a released build stored them, under the present one. */
+/** Images, cache and cache mounts, as released builds stored them, under the present one. */
 import assert from 'node:assert/strict'
-import { after, before, test } from 'node:test'
+import { after, before, describe, test } from 'node:test'
 import { BuildxUser } from '../../support/current-clients.ts'
 import { unpackCurrentDocker } from '../../support/current-docker.ts'
 import { dispose } from '../../support/dispose.ts'
 import { Lab } from '../../support/lab.ts'
-import { CLASSIC_BUILDER, releasedBuild, startBuild } from './released-build.ts'
+import { CLASSIC_BUILDER, releasedBuild, startBuild, STICKY_VOLUMES } from './released-build.ts'
 
 await unpackCurrentDocker()
 /** Each step that runs again gives other files. */
@@ -17,65 +17,76 @@ const DOCKERFILE = [
   'RUN --mount=type=cache,target=/kept cat /proc/sys/kernel/random/uuid | tee -a /kept/log >built && ' +
     'echo "hello $WHO" >greeting',
   'FROM busybox',
-  'LABEL kept=yes',
-  'ENV SHOWN=page',
   'COPY --from=made /src /site',
-  'RUN cat /proc/sys/kernel/random/uuid >/later',
-  'CMD cat /site/page /site/greeting /site/built /later',
+  'CMD cat /site/page /site/greeting /site/built',
 ]
-let lab: Lab
-let user: BuildxUser
-let printed = ''
+/** Version 0.1.0 builds this wrongly in three ways, and caches the results. */
+const MISBUILT = [
+  'FROM busybox AS fetch',
+  'RUN cat /proc/sys/kernel/random/uuid >/source',
+  'FROM fetch',
+  'RUN cp /source /program',
+  'COPY --chmod=777 storage /storage',
+  'ENV MODE=production',
+  'ARG MODE=staging',
+  'RUN echo $MODE >/mode',
+  'CMD cmp -s /source /program; echo $? $(stat -c %a /storage) $(cat /mode)',
+]
 
-before(async () => {
-  const released = await releasedBuild(CLASSIC_BUILDER)
-  lab = await Lab.up('shoaloldcache', 0, { idleHosts: 1, images: false })
-  await startBuild(lab, released, 1)
-  await lab.importBusybox([1])
-  user = new BuildxUser(lab)
-  user.write({ Dockerfile: DOCKERFILE, page: 'a page\n', 'other/Dockerfile': DOCKERFILE.slice(0, 5), 'other/page': '' })
-  await lab.ok(1, 'build', '-q', '-t', 'site', user.folder)
-  await lab.ok(1, 'build', '-q', '-t', 'other', `${user.folder}/other`)
-  printed = await lab.ok(1, 'run', '--rm', 'site')
-  await lab.lab('stop', '1')
-  await lab.start(1)
-})
-after(async () => {
-  await dispose(lab)
-})
+for (const commit of [CLASSIC_BUILDER, STICKY_VOLUMES])
+  describe(`after ${commit}`, () => {
+    let lab: Lab
+    let user: BuildxUser
+    let printed = ''
+    const buildClassic = async (tag: string): Promise<string> => {
+      const { status, stdout, stderr } = await user.sh('DOCKER_BUILDKIT=0 docker build -t "$1" .', tag)
+      assert.equal(status, 0, stderr)
+      return stdout
+    }
 
-test('an image of the released builder runs, and can be the base of a new one', async () => {
-  assert.match(printed, /^a page\nhello world\n[-0-9a-f]{36}\n[-0-9a-f]{36}$/)
-  assert.equal(await lab.ok(1, 'run', '--rm', 'site'), printed)
-  user.write({ 'next/Dockerfile': ['FROM site', 'RUN grep world /site/greeting >/found', 'CMD cat /found'] })
-  await user.ok('build', '-t', 'next', 'next')
-  assert.equal(await lab.ok(1, 'run', '--rm', 'next'), 'hello world')
-})
+    before(async () => {
+      const released = await releasedBuild(commit)
+      lab = await Lab.up('shoaloldcache', 0, { idleHosts: 1, images: false })
+      await startBuild(lab, released, 1)
+      await lab.importBusybox([1])
+      user = new BuildxUser(lab)
+      user.write({ Dockerfile: DOCKERFILE, page: 'a page\n', 'bad/Dockerfile': MISBUILT, 'bad/storage/file': '' })
+      await (commit === CLASSIC_BUILDER ? buildClassic('site') : user.ok('build', '-t', 'site', '.'))
+      printed = await lab.ok(1, 'run', '--rm', 'site')
+      if (commit === STICKY_VOLUMES) {
+        await user.ok('build', 'bad')
+        await user.ok('build', '--no-cache-filter', 'fetch', '-t', 'bad', 'bad')
+        assert.equal(await lab.ok(1, 'run', '--rm', 'bad'), '1 755 production')
+      }
+      await lab.lab('stop', '1')
+      await lab.start(1)
+    })
+    after(() => dispose(lab))
 
-test("today's docker build takes all steps of the released builder's cache", async () => {
-  const output = await user.ok('build', '-t', 'again', '.')
-  const steps = [...output.matchAll(/^#(\d+) \[(?!internal).* \d\/\d\] (?!FROM)/gm)].map(([, id]) => id)
-  assert.equal(new Set(steps).size, 5, output)
-  for (const id of steps) assert.match(output, new RegExp(`^#${id} CACHED$`, 'm'), output)
-  assert.equal(await lab.ok(1, 'run', '--rm', 'again'), printed)
-})
+    test('an image of the released builder runs, and can be the base of a new one', async () => {
+      assert.match(printed, /^a page\nhello world\n[-0-9a-f]{36}$/)
+      assert.equal(await lab.ok(1, 'run', '--rm', 'site'), printed)
+      user.write({ 'next/Dockerfile': ['FROM site', 'RUN grep world /site/greeting >/found', 'CMD cat /found'] })
+      await user.ok('build', '-t', 'next', 'next')
+      assert.equal(await lab.ok(1, 'run', '--rm', 'next'), 'hello world')
+    })
 
-test("a change runs the steps from there on, and the cache mount has the released builder's files", async () => {
-  user.write({ page: 'another page\n' })
-  const output = await user.ok('build', '-t', 'changed', '.')
-  const [, workdir] = /^#(\d+) \[made 2\/4\] WORKDIR \/src$/m.exec(output) ?? []
-  assert.match(output, new RegExp(`^#${workdir} CACHED$`, 'm'), output)
-  const [page, , built] = (await lab.ok(1, 'run', '--rm', 'changed')).split('\n')
-  assert.equal(page, 'another page')
-  assert(!printed.includes(built ?? ''), 'RUN has run again')
-  user.write({ 'log/Dockerfile': ['FROM busybox', 'RUN --mount=type=cache,target=/kept wc -l </kept/log >/lines'] })
-  await user.ok('build', '-t', 'log', 'log')
-  assert.equal(await lab.ok(1, 'run', '--rm', 'log', 'cat', '/lines'), '3')
-})
+    test('the released cache gives no wrong result', async () => {
+      await user.ok('build', '-t', 'good', 'bad')
+      assert.equal(await lab.ok(1, 'run', '--rm', 'good'), '0 777 staging')
+    })
 
-test('the classic builder of the present build takes the released cache too', async () => {
-  user.write({ page: 'a page\n' })
-  const output = await lab.ok(1, 'build', '-t', 'classic', user.folder)
-  assert.equal(output.match(/---> Using cache/g)?.length, 9, output)
-  assert.equal(await lab.ok(1, 'run', '--rm', 'classic'), printed)
-})
+    test("steps run once more by either API, and the cache mount has the released builder's files", async () => {
+      await user.ok('build', '-t', 'again', '.')
+      assert.doesNotMatch(await buildClassic('classic'), /Using cache/)
+      user.write({ 'log/Dockerfile': ['FROM busybox', 'RUN --mount=type=cache,target=/kept wc -l </kept/log >/lines'] })
+      await user.ok('build', '-t', 'log', 'log')
+      assert.equal(await lab.ok(1, 'run', '--rm', 'log', 'cat', '/lines'), '3')
+    })
+
+    test('a prune removes the released cache, and leaves the images', async () => {
+      await user.ok('builder', 'prune', '--all', '--force')
+      assert.match(await user.ok('buildx', 'du'), /^Total:\s+0B$/m)
+      assert.equal(await lab.ok(1, 'run', '--rm', 'site'), printed)
+    })
+  })

@@ -204,7 +204,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('machines/machine-commands', 240, 'src/machine src/cli/commands/machine src/client deploy'),
   row('machines/machine-origins', 60, 'src/machine src/cli/commands/machine deploy'),
   row('machines/shared-storage', 300, 'agent/engine/volume'),
-  row('upgrade/build-cache', 20, 'agent/build/solver agent/build agent/engine/image agent/engine/snapshot'),
+  row('upgrade/build-cache', 40, 'agent/build/solver agent/build agent/engine/image agent/engine/snapshot'),
   row(
     'upgrade/cluster-data',
     60,
