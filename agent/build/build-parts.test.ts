@@ -12,6 +12,7 @@ import { parseRunMount } from './run/mount-option.ts'
 import { nodeOf, parseDockerfile } from '../dockerfile/parse-dockerfile.ts'
 import { pathPattern } from './copy/path-pattern.ts'
 import { readInstruction } from '../dockerfile/read-instruction.ts'
+import { CLASSIC } from './dialect.ts'
 import { planRun } from './run/run-step.ts'
 import { splitFrames } from './run/split-frames.ts'
 import { buildKeyOf } from './classic/step-image.ts'
@@ -19,7 +20,7 @@ import { treeChecksum } from './copy/tree-checksum.ts'
 
 const EMPTY: StageConfig = { config: {}, author: '', hasCmd: false }
 const args = (given: Readonly<Record<string, string>> = {}): BuildArguments =>
-  new BuildArguments(new Map(Object.entries(given)), 'amd64')
+  new BuildArguments(new Map(Object.entries(given)), 'amd64', CLASSIC)
 const nothing = (): boolean => false
 
 /** The configuration of a stage after these lines, and the comment in its last history entry. */
@@ -84,29 +85,6 @@ test('an instruction with an invalid value is refused with that value in the err
   assert.throws(() => after('STOPSIGNAL FOO'), { message: 'invalid signal: FOO' })
 })
 
-test('ARG takes its value from the command line, then the stage, the global scope and the machine', () => {
-  const given = args({ A: 'given', UNUSED: '1' })
-  given.declareGlobal('A', 'global')
-  given.declareGlobal('B', 'global')
-  assert.equal(given.globals().get('A'), 'given')
-  for (const name of ['A', 'B', 'C', 'TARGETARCH']) given.declare(name, undefined)
-  given.declare('D', 'own')
-  assert.deepEqual(Object.fromEntries(given.visible(new Map())), {
-    A: 'given',
-    B: 'global',
-    D: 'own',
-    TARGETARCH: 'amd64',
-  })
-  assert.deepEqual(Object.fromEntries(given.visible(new Map([['A', 'env']]))), {
-    B: 'global',
-    D: 'own',
-    TARGETARCH: 'amd64',
-  })
-  given.startStage()
-  assert.deepEqual([...given.visible(new Map())], [])
-  assert.deepEqual(given.unused(), ['UNUSED'])
-})
-
 test('proxy arguments need no ARG and do not invalidate the cache', () => {
   const given = args({ HTTP_PROXY: 'http://p' })
   const run = readInstruction(nodeOf('RUN x', 1), '\\')
@@ -119,7 +97,7 @@ test('proxy arguments need no ARG and do not invalidate the cache', () => {
     history: '/bin/sh -c x',
     script: undefined,
   })
-  given.declare('HTTP_PROXY', undefined)
+  given.declare([['HTTP_PROXY', undefined]], {}, '\\')
   assert.equal(planRun(run, EMPTY, { args: given }).createdBy, '|1 HTTP_PROXY=http://p /bin/sh -c x')
 })
 

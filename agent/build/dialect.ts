@@ -1,8 +1,10 @@
+import { CLASSIC_LANGUAGE, type LanguageRules } from '../dockerfile/language-rules.ts'
+
 /**
  * Where Docker's classic builder (`POST /build`) reads a Dockerfile differently from BuildKit. BuildKit's rules are the
  * model, so each field names a deviation, and nothing else in the builder asks which API a build came by.
  */
-export interface Dialect {
+export interface Dialect extends LanguageRules {
   /** Copies belong to root, also those of `COPY --from`, and a user without a group has the group of the same name. */
   readonly copiesAsRoot: boolean
   /** COPY refuses a path above the context, a wildcard without a match, and several sources for a name without "/". */
@@ -16,6 +18,7 @@ export interface Dialect {
 }
 
 export const CLASSIC: Dialect = {
+  ...CLASSIC_LANGUAGE,
   copiesAsRoot: true,
   checksCopySources: true,
   ignoresLink: true,

@@ -15,6 +15,7 @@ import { receiveContext, takeDockerfile, type BuildContext } from './build-conte
 import { planBuild } from './classic/build-plan.ts'
 import type { BuilderParts, EngineBuilder } from '../engine/builder-parts.ts'
 import type { BuildSession } from './build-session.ts'
+import { BUILDKIT, CLASSIC, type Dialect } from './dialect.ts'
 import type { GarbageSettings } from './garbage.ts'
 import { KeptFolders } from './contexts/kept-folders.ts'
 import { CacheMounts } from './run/cache-mounts.ts'
@@ -112,7 +113,7 @@ export class LocalBuilder implements EngineBuilder {
       await using given = await this.#given(request, body, ending)
       const { context } = given
       const stages = readRequested(given.text, request, readStages)
-      await using opened = await this.#open(request, token, ending)
+      await using opened = await this.#open(request, token, ending, BUILDKIT)
       const id = await buildStages(stages, { ...opened, context, solver: this.#solver, steps })
       await this.#records.sync()
       await this.#caches.collectGarbage(this.#parts.root, this.#garbage)
@@ -207,7 +208,7 @@ export class LocalBuilder implements EngineBuilder {
       dockerfile: read,
       instructions: planBuild(read, request),
     }))
-    await using opened = await this.#open(request, given.token, given.signal)
+    await using opened = await this.#open(request, given.token, given.signal, CLASSIC)
     const { session, args } = opened
     try {
       for (const warning of dockerfile.warnings) yield { stream: `\u001b[91m${warning}\u001b[0m` }
@@ -249,6 +250,7 @@ export class LocalBuilder implements EngineBuilder {
     request: BuildRequest,
     token: string,
     signal: AbortSignal,
+    dialect: Dialect,
   ): Promise<AsyncDisposable & { readonly session: BuildSession; readonly args: BuildArguments }> {
     const { store, architecture } = this.#parts
     const buildArgs = new Map(
@@ -259,7 +261,7 @@ export class LocalBuilder implements EngineBuilder {
     await writeMarker(marker)
     let steps = 0
     return {
-      args: new BuildArguments(buildArgs, architecture),
+      args: new BuildArguments(buildArgs, architecture, dialect),
       session: {
         parts: this.#parts,
         request,

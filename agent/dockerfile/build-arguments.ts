@@ -1,6 +1,11 @@
+import type { ImageConfig } from '../../src/api/engine/engine-json.ts'
+import { environmentOf } from './environment.ts'
+import { expandWord, type Variables } from './expand-word.ts'
 import { platformArguments } from './global-arguments.ts'
+import type { ArgDeclaration } from './instruction.ts'
+import type { LanguageRules } from './language-rules.ts'
 
-/** Predefined proxy arguments: usable without an ARG, and part of the cache key only with one. */
+/** Predefined proxy arguments: RUN gets them without an ARG, and they are part of its cache key only with one. */
 const PROXIES: readonly string[] = ['HTTP_PROXY', 'HTTPS_PROXY', 'FTP_PROXY', 'NO_PROXY', 'ALL_PROXY'].flatMap(name => [
   name,
   name.toLowerCase(),
@@ -9,105 +14,174 @@ const PROXIES: readonly string[] = ['HTTP_PROXY', 'HTTPS_PROXY', 'FTP_PROXY', 'N
 /** Arguments that change how BuildKit builds. */
 const OF_BUILDS = /^(BUILDKIT_\w+|SOURCE_DATE_EPOCH)$/
 
-/** Build arguments: global ARGs before the first FROM, ARGs of the current stage, and the values of `--build-arg`. */
+/** Arguments that are declared for BuildKit's scanner alone, and become no variables. */
+const OF_SCANS: readonly string[] = ['BUILDKIT_SBOM_SCAN_CONTEXT', 'BUILDKIT_SBOM_SCAN_STAGE']
+
+/** The variables of a RUN, each as NAME=VALUE. */
+export interface RunVariables {
+  /** What its process sees. */
+  readonly env: readonly string[]
+  /** What belongs in its cache key: the same without the predefined proxy arguments. */
+  readonly keyed: readonly string[]
+  /** What precedes the command in its history entry, such as ["|1", "A=b"]. */
+  readonly history: readonly string[]
+}
+
+/** What all stages of a build have in common. */
+interface Shared {
+  readonly given: ReadonlyMap<string, string>
+  readonly architecture: string
+  readonly rules: LanguageRules
+  readonly consumed: Set<string>
+  readonly globals: Map<string, string>
+}
+
+/** Build arguments: global ARGs before the first FROM, ARGs of one stage, and the values of `--build-arg`. */
 export class BuildArguments {
-  readonly #given: ReadonlyMap<string, string>
-  readonly #architecture: string
-  #platform: ReadonlyMap<string, string>
-  #consumed: Set<string>
-  #global: Map<string, string | undefined>
-  readonly #stage = new Map<string, string | undefined>()
+  #shared: Shared
+  /** Last value of each ARG of this stage and its bases, in the order of their first declarations. */
+  #declared = new Map<string, string | undefined>()
+  /** Variables that this stage has set, the latest last. They win over the environment of its base. */
+  readonly #own = new Map<string, string>()
+  /** Those that its base stages have set. */
+  #inherited = new Map<string, string>()
 
   /** @param architecture of this machine, for which the image is unless setTarget() says otherwise */
-  constructor(given: ReadonlyMap<string, string>, architecture: string) {
-    this.#given = given
-    this.#architecture = architecture
-    this.#platform = this.#platformFor('', '')
-    this.#consumed = new Set(PROXIES)
-    this.#global = new Map()
+  constructor(given: ReadonlyMap<string, string>, architecture: string, rules: LanguageRules) {
+    this.#shared = { given, architecture, rules, consumed: new Set(PROXIES), globals: new Map() }
+    this.setTarget('', '')
+  }
+
+  get rules(): LanguageRules {
+    return this.#shared.rules
   }
 
   /** Sets the wanted platform ("linux/arm64", '' for this machine's) and stage ('' for a last one without a name). */
   setTarget(platform: string, stage: string): void {
-    this.#platform = this.#platformFor(platform, stage)
+    const { architecture, given, globals } = this.#shared
+    const buildPlatform = `linux/${architecture}`
+    for (const [name, value] of platformArguments({ buildPlatform, targetPlatform: platform || buildPlatform, stage }))
+      globals.set(name, given.get(name) ?? value)
   }
 
-  #platformFor(platform: string, stage: string): ReadonlyMap<string, string> {
-    const buildPlatform = `linux/${this.#architecture}`
-    return platformArguments({ buildPlatform, targetPlatform: platform || buildPlatform, stage })
+  /** Variables that a FROM can use. */
+  globals(): Variables {
+    return this.#shared.globals
   }
 
-  /** Declares an ARG before the first FROM. */
-  declareGlobal(name: string, fallback: string | undefined): void {
-    this.#global.set(name, fallback)
-    this.#consumed.add(name)
+  /** Applies an ARG before the first FROM. @throws `bad-substitution` */
+  declareGlobals(declarations: readonly ArgDeclaration[], escape: string): void {
+    const { globals, rules } = this.#shared
+    for (const [name, value] of this.#valuesOf(declarations, this.globals(), escape)) {
+      if (value !== undefined) globals.set(name, value)
+      else if (rules.resetsArg) globals.delete(name)
+    }
   }
 
-  /** Declares an ARG of the current stage. */
-  declare(name: string, fallback: string | undefined): void {
-    this.#stage.set(name, fallback)
-    this.#consumed.add(name)
+  /** Applies an ARG of the stage. @returns its names with their values @throws `bad-substitution` */
+  declare(declarations: readonly ArgDeclaration[], config: ImageConfig, escape: string): readonly ArgDeclaration[] {
+    const { globals, rules } = this.#shared
+    const values: ArgDeclaration[] = []
+    for (const [name, own] of this.#valuesOf(declarations, this.variables(config), escape)) {
+      const value = own ?? globals.get(name)
+      this.#declared.set(name, value)
+      if (value !== undefined && !OF_SCANS.includes(name)) setLast(this.#own, name, value)
+      else if (rules.resetsArg) this.#own.delete(name)
+      values.push([name, value])
+    }
+    return values
   }
 
+  /** Notes what an ENV sets, which replaces an earlier ARG. */
+  noteEnv(name: string, value: string): void {
+    setLast(this.#own, name, value)
+  }
+
+  /** Begins a stage that inherits no arguments. */
   startStage(): void {
-    this.#stage.clear()
+    for (const each of [this.#declared, this.#own, this.#inherited]) each.clear()
   }
 
   /** Arguments of a stage of its own, which inherits those of the stage that it is based on. */
   forStage(base?: BuildArguments): BuildArguments {
-    const own = new BuildArguments(this.#given, '')
-    own.#platform = this.#platform
-    own.#consumed = this.#consumed
-    own.#global = this.#global
-    if (base !== undefined) for (const [name, value] of base.#stage) own.#stage.set(name, value)
-    return own
+    const stage = new BuildArguments(new Map(), '', this.rules)
+    stage.#shared = this.#shared
+    if (base === undefined) return stage
+    stage.#declared = new Map(base.#declared)
+    stage.#inherited = new Map(base.#inherited)
+    for (const [name, value] of base.#own) setLast(stage.#inherited, name, value)
+    return stage
   }
 
-  /** Variables that a FROM can use. */
-  globals(): ReadonlyMap<string, string> {
-    const values = new Map(this.#platform)
-    for (const [name, fallback] of this.#global) {
-      const value = this.#given.get(name) ?? fallback
-      if (value !== undefined) values.set(name, value)
+  /** Variables that an instruction can use. They follow later ARG instructions. */
+  variables(config: ImageConfig): Variables {
+    const { rules, given } = this.#shared
+    const environment = environmentOf(config)
+    const [first, second] = rules.envBeatsArg ? [environment, this.#own] : [this.#own, environment]
+    return {
+      get: name =>
+        first.get(name) ??
+        second.get(name) ??
+        this.#inherited.get(name) ??
+        (rules.proxiesAreArguments && PROXIES.includes(name) ? given.get(name) : undefined),
     }
-    return values
   }
 
-  /** Arguments that steps of the stage see. Environment variables of the same name take precedence. */
-  visible(environment: ReadonlyMap<string, string>): ReadonlyMap<string, string> {
-    const values = new Map<string, string>()
-    for (const name of [...this.#stage.keys(), ...PROXIES]) {
-      const value = this.#value(name)
-      if (value !== undefined && !environment.has(name)) values.set(name, value)
+  forRun(config: ImageConfig): RunVariables {
+    const { rules, given } = this.#shared
+    const environment = environmentOf(config)
+    const values = new Map(this.#inherited)
+    for (const [name, value] of environment) setLast(values, name, value)
+    for (const [name, value] of this.#own)
+      if (!(rules.envBeatsArg && environment.has(name))) setLast(values, name, value)
+    const keyed = entriesOf(values)
+    const shown = rules.sortsRunArguments
+      ? entriesOf([...values].filter(([name]) => !environment.has(name))).sort()
+      : entriesOf([...this.#declared].map(([name, value]) => [name, values.get(name) ?? value ?? '']))
+    const proxies = rules.proxiesAreArguments
+      ? [...given].filter(([name]) => PROXIES.includes(name) && !values.has(name))
+      : proxiesInBothCases(given)
+    for (const [name, value] of proxies) values.set(name, value)
+    return {
+      env: proxies.length === 0 ? keyed : entriesOf(values),
+      keyed,
+      history: shown.length === 0 ? [] : [`|${shown.length}`, ...shown],
     }
-    return values
-  }
-
-  /** The visible arguments that are part of the cache key. */
-  relevant(environment: ReadonlyMap<string, string>): readonly string[] {
-    return [...this.visible(environment)]
-      .filter(([name]) => this.#stage.has(name) || !PROXIES.includes(name))
-      .map(([name, value]) => `${name}=${value}`)
-      .sort()
-  }
-
-  /** Arguments of the stage in the order of their ARGs, as BuildKit's history has them. */
-  declared(environment: ReadonlyMap<string, string>): readonly string[] {
-    return [...this.#stage.keys()].map(name => `${name}=${environment.get(name) ?? this.#value(name) ?? ''}`)
   }
 
   /** Names given with --build-arg that no ARG declares. Those that set up the build itself need none. */
   unused(): readonly string[] {
-    return [...this.#given.keys()].filter(name => !this.#consumed.has(name) && !OF_BUILDS.test(name)).sort()
+    const { given, consumed } = this.#shared
+    return [...given.keys()].filter(name => !consumed.has(name) && !OF_BUILDS.test(name)).sort()
   }
 
-  #value(name: string): string | undefined {
-    const given = this.#given.get(name)
-    if (given !== undefined) return given
-    const own = this.#stage.get(name)
-    if (own !== undefined) return own
-    const global = this.#global.get(name)
-    if (global !== undefined) return global
-    return this.#stage.has(name) ? this.#platform.get(name) : undefined
+  /** Lazy, so that a default sees the names before it on its line. One that is overridden is not expanded. */
+  *#valuesOf(declarations: readonly ArgDeclaration[], variables: Variables, escape: string): Iterable<ArgDeclaration> {
+    const { given, consumed, rules } = this.#shared
+    const expand = (word: string | undefined): string | undefined =>
+      word === undefined ? undefined : expandWord(word, variables, escape)
+    const early = rules.resetsArg ? declarations.map(([, fallback]) => expand(fallback)) : undefined
+    for (const [at, [name, fallback]] of declarations.entries()) {
+      consumed.add(name)
+      yield [name, given.get(name) ?? (early === undefined ? expand(fallback) : early[at])]
+    }
   }
+}
+
+function setLast(values: Map<string, string>, name: string, value: string): void {
+  values.delete(name)
+  values.set(name, value)
+}
+
+function entriesOf(values: Iterable<readonly [string, string]>): string[] {
+  return Array.from(values, ([name, value]) => `${name}=${value}`)
+}
+
+/** A proxy may be given in any case; lower case wins. An empty one is none. */
+function proxiesInBothCases(given: ReadonlyMap<string, string>): readonly (readonly [string, string])[] {
+  const names = [...given.keys()].sort()
+  return PROXIES.flatMap(proxy => {
+    const value = given.get(names.findLast(name => name.toLowerCase() === proxy.toLowerCase()) ?? proxy) ?? ''
+    return value === '' ? [] : [[proxy, value] as const]
+  })
 }

@@ -8,6 +8,8 @@ export interface CommandLine {
   readonly words: readonly string[]
 }
 
+export type ArgDeclaration = readonly [name: string, value: string | undefined]
+
 /** A parsed instruction, with variables not yet expanded. `original` is its text, `line` its first line. */
 export type Instruction = { readonly original: string; readonly line: number } & (
   | {
@@ -28,7 +30,7 @@ export type Instruction = { readonly original: string; readonly line: number } &
   | { readonly kind: 'cmd' | 'entrypoint'; readonly command: CommandLine }
   | { readonly kind: 'shell'; readonly words: readonly string[] }
   | { readonly kind: 'env' | 'label'; readonly pairs: readonly KeyValue[] }
-  | { readonly kind: 'arg'; readonly args: readonly (readonly [name: string, value: string | undefined])[] }
+  | { readonly kind: 'arg'; readonly args: readonly ArgDeclaration[] }
   | { readonly kind: 'expose' | 'volume'; readonly words: readonly string[] }
   | { readonly kind: 'user' | 'stopsignal' | 'maintainer'; readonly value: string }
   | { readonly kind: 'workdir'; readonly value: string }

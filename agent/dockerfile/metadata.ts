@@ -3,8 +3,9 @@ import { goDuration } from '../../src/base/duration.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { parseSignal } from '../kernel/signals.ts'
 import type { BuildArguments } from './build-arguments.ts'
-import { expandWord, expandWords } from './expand-word.ts'
-import type { CommandLine, Instruction } from './instruction.ts'
+import { environmentOf, mergedEnv } from './environment.ts'
+import { expandWord, expandWords, type Variables } from './expand-word.ts'
+import type { ArgDeclaration, CommandLine, Instruction } from './instruction.ts'
 
 export const DEFAULT_SHELL: readonly string[] = ['/bin/sh', '-c']
 export const DEFAULT_PATH = 'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
@@ -50,6 +51,7 @@ export function applyMetadata(
   switch (instruction.kind) {
     case 'env': {
       const pairs = instruction.pairs.map(([key, value]) => [expand(key), expand(value)] as const)
+      for (const [name, value] of pairs) args.noteEnv(name, value)
       return withConfig(
         { Env: mergedEnv(stage.config.Env ?? [], pairs) },
         `ENV ${pairs.map(pair => pair.join('=')).join(' ')}`,
@@ -63,14 +65,12 @@ export function applyMetadata(
       )
     }
     case 'arg': {
-      const declared = instruction.args.map(
-        ([name, value]) => [name, value === undefined ? undefined : expand(value)] as const,
-      )
-      for (const [name, value] of declared) args.declare(name, value)
-      const text = (pairs: readonly (readonly [string, string | undefined])[]): string =>
+      const text = (pairs: readonly ArgDeclaration[]): string =>
         `ARG ${pairs.map(pair => pair.filter(each => each !== undefined).join('=')).join(' ')}`
-      const values = args.visible(new Map())
-      return { stage, comment: text(declared), history: text(declared.map(([name]) => [name, values.get(name)])) }
+      const defaults = args.rules.resetsArg
+        ? instruction.args.map(([name, value]) => [name, value === undefined ? undefined : expand(value)] as const)
+        : []
+      return { stage, comment: text(defaults), history: text(args.declare(instruction.args, stage.config, escape)) }
     }
     case 'cmd': {
       const words = commandWords(instruction.command, stage.config)
@@ -124,29 +124,20 @@ export function applyMetadata(
       const triggers = [...(stage.config.OnBuild ?? []), instruction.trigger]
       return { ...withConfig({ OnBuild: triggers }, `ONBUILD ${instruction.trigger}`), history: undefined }
     }
-    // Options that the instruction omits keep their values.
     case 'healthcheck':
       return withConfig(
-        { Healthcheck: { ...stage.config.Healthcheck, ...instruction.health } },
+        { Healthcheck: { ...(args.rules.commitsConfig ? stage.config.Healthcheck : {}), ...instruction.health } },
         `HEALTHCHECK ${healthComment(instruction.health)}`,
         `HEALTHCHECK ${healthFields(instruction.health)}`,
       )
   }
 }
 
-/** Environment variables and build arguments that an instruction can use. */
-export function visibleVariables(config: ImageConfig, args: BuildArguments): ReadonlyMap<string, string> {
-  const environment = environmentOf(config)
-  return new Map([...args.visible(environment), ...environment])
-}
+export { environmentOf }
 
-export function environmentOf(config: ImageConfig): ReadonlyMap<string, string> {
-  return new Map(
-    (config.Env ?? []).map(entry => {
-      const at = entry.indexOf('=')
-      return at < 0 ? [entry, ''] : [entry.slice(0, at), entry.slice(at + 1)]
-    }),
-  )
+/** Environment variables and build arguments that an instruction can use. */
+export function visibleVariables(config: ImageConfig, args: BuildArguments): Variables {
+  return args.variables(config)
 }
 
 /** Resolves a WORKDIR against the previous one. An absolute path is kept as written, as in Docker. */
@@ -168,16 +159,6 @@ export function commandWords(command: CommandLine, config: ImageConfig): readonl
 export function shellOf(config: ImageConfig): readonly string[] {
   const own = config.Shell
   return own === undefined || own === null || own.length === 0 ? DEFAULT_SHELL : own
-}
-
-function mergedEnv(before: readonly string[], pairs: readonly (readonly [string, string])[]): readonly string[] {
-  const result = [...before]
-  for (const [key, value] of pairs) {
-    const at = result.findIndex(entry => entry.split('=', 1)[0] === key)
-    if (at < 0) result.push(`${key}=${value}`)
-    else result[at] = `${key}=${value}`
-  }
-  return result
 }
 
 /** Formats a list of strings as Go's %q does. */

@@ -73,8 +73,7 @@ export class Build {
       yield { stream: `Step ${index + 1}/${instructions.length} : ${instruction.original}` }
       yield { stream: '\n' }
       if (instruction.kind === 'arg' && this.#stages.length === 0) {
-        for (const [name, value] of instruction.args)
-          args.declareGlobal(name, value === undefined ? undefined : this.#expandGlobal(value))
+        args.declareGlobals(instruction.args, this.#parts.escape)
         continue
       }
       yield* this.#step(instruction)

@@ -13,6 +13,7 @@ import { planRun, runStep } from './run-step.ts'
 export function runOperation(instruction: Extract<Instruction, { readonly kind: 'run' }>, scope: Scope): Operation {
   const { stage, args, escape, dialect, request, architecture } = scope
   const plan = planRun(instruction, stage, scope)
+  const { keyed } = args.forRun(stage.config)
   const variables = visibleVariables(stage.config, args)
   const mounts = instruction.mounts.map(text =>
     parseRunMount(expandWord(text, variables, escape), stage.config.WorkingDir || '/'),
@@ -31,7 +32,7 @@ export function runOperation(instruction: Extract<Instruction, { readonly kind: 
           'run',
           plan.createdBy,
           plan.command,
-          config.Env ?? [],
+          keyed,
           config.User ?? '',
           config.WorkingDir ?? '',
           Object.keys(config.Volumes ?? {}),

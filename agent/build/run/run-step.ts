@@ -9,7 +9,7 @@ import type { Layer } from '../../engine/image/layer-store.ts'
 import { directoriesOf, type BuildSession } from '../build-session.ts'
 import type { Scope } from '../interpreter/operation.ts'
 import type { Instruction } from '../../dockerfile/instruction.ts'
-import { commandWords, environmentOf, shellOf, type StageConfig } from '../../dockerfile/metadata.ts'
+import { commandWords, shellOf, type StageConfig } from '../../dockerfile/metadata.ts'
 import type { Heredoc } from '../../dockerfile/parse-dockerfile.ts'
 import type { RunMount } from './mount-option.ts'
 import type { PreparedMounts } from './run-mounts.ts'
@@ -69,9 +69,7 @@ export function planRun(
 ): RunPlan {
   // Also for a step whose result is in the cache.
   if (instruction.security === 'insecure') checkInsecure(instruction, session.request)
-  const environment = environmentOf(stage.config)
-  const visible = [...session.args.visible(environment)].map(([name, value]) => `${name}=${value}`)
-  const relevant = session.args.relevant(environment)
+  const { env, history } = session.args.forRun(stage.config)
   const command = withDocuments(instruction, stage)
   const script = instruction.heredocs.find(document => command[0] === scriptPath(document))
   const options = [
@@ -79,20 +77,11 @@ export function planRun(
     ...(instruction.network === undefined ? [] : [`--network=${instruction.network}`]),
     ...(instruction.security === 'sandbox' ? [] : [`--security=${instruction.security}`]),
   ]
-  const declared = session.args.declared(environment)
   return {
     command,
-    env: [...(stage.config.Env ?? []), ...visible],
-    history: [
-      ...(declared.length === 0 ? [] : [`|${declared.length}`, ...declared]),
-      ...command.map(word => withoutLastNewline(word, instruction.heredocs)),
-    ].join(' '),
-    createdBy: [
-      ...(relevant.length === 0 ? [] : [`|${relevant.length}`, ...relevant]),
-      ...options,
-      ...command,
-      ...(script === undefined ? [] : [script.content]),
-    ].join(' '),
+    env,
+    history: [...history, ...command.map(word => withoutLastNewline(word, instruction.heredocs))].join(' '),
+    createdBy: [...history, ...options, ...command, ...(script === undefined ? [] : [script.content])].join(' '),
     script,
   }
 }

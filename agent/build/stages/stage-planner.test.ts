@@ -4,6 +4,7 @@ import type { BuildRequest, FolderSource } from '../../../src/api/engine/build-r
 import { BuildArguments } from '../../dockerfile/build-arguments.ts'
 import { parseDockerfile } from '../../dockerfile/parse-dockerfile.ts'
 import { frontendRequest } from '../buildkit/frontend/frontend-request.ts'
+import { BUILDKIT } from '../dialect.ts'
 import { readStages } from './read-stages.ts'
 import { SourceFolders } from './source-folders.ts'
 import { SCRATCH, type StagePlan } from './stage-plan.ts'
@@ -36,7 +37,7 @@ async function plan(
   await using folders = new SourceFolders(new AbortController().signal)
   const { target } = await new StagePlanner(readStages(parseDockerfile(lines.join('\n'))), {
     request: { ...frontendRequest({}, given), contexts: new Map([['docs', folder('docs')]]), ...more },
-    args: new BuildArguments(new Map(), 'amd64'),
+    args: new BuildArguments(new Map(), 'amd64', BUILDKIT),
     architecture: 'amd64',
     context: folder('context'),
     images: { get: async name => (images.push(name), base) },

@@ -48,10 +48,7 @@ export class StagePlanner {
     const wanted = targetStage(this.#stages, request.target)
     args.setTarget(request.platform, wanted.name ?? '')
     for (const { args: declared, line } of this.#dockerfile.globals)
-      await atLine(line, () => {
-        for (const [name, value] of declared)
-          args.declareGlobal(name, value === undefined ? undefined : this.#expandGlobal(value))
-      })
+      await atLine(line, () => args.declareGlobals(declared, this.#dockerfile.escape))
     // All at once, so that their images are pulled side by side.
     const needed = neededStages(this.#stages, wanted, word => this.#expandGlobal(word))
     await Promise.all([wanted, ...needed].map(stage => this.#stage(stage)))

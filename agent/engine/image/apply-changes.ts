@@ -10,6 +10,7 @@ import {
 } from '../../dockerfile/metadata.ts'
 import { expandWord } from '../../dockerfile/expand-word.ts'
 import type { Instruction } from '../../dockerfile/instruction.ts'
+import { CLASSIC_LANGUAGE } from '../../dockerfile/language-rules.ts'
 import { parseDockerfile } from '../../dockerfile/parse-dockerfile.ts'
 import { readInstruction } from '../../dockerfile/read-instruction.ts'
 
@@ -47,7 +48,10 @@ function applyChange(stage: StageConfig, change: Change, escape: string): StageC
     const path = expandWord(change.value, environmentOf(config), escape)
     return { ...stage, config: { ...config, WorkingDir: workdirPath(config.WorkingDir, path) } }
   }
-  const after = applyMetadata(stage, change, { args: new BuildArguments(new Map(), ''), escape }).stage
+  const after = applyMetadata(stage, change, {
+    args: new BuildArguments(new Map(), '', CLASSIC_LANGUAGE),
+    escape,
+  }).stage
   // An empty list resets the container's entrypoint, while null would keep it.
   const isReset = change.kind === 'entrypoint' && change.command.words.length === 0
   return isReset ? { ...after, config: { ...after.config, Entrypoint: [] } } : after
