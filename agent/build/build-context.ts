@@ -1,4 +1,4 @@
-import { readFile, rm, stat } from 'node:fs/promises'
+import { chmod, rm } from 'node:fs/promises'
 import ignore from '@balena/dockerignore'
 import { decodeCommented } from '../../src/base/decode-commented.ts'
 import { ShoalError } from '../../src/base/errors.ts'
@@ -7,12 +7,14 @@ import type { Kernel } from '../kernel/kernel.ts'
 import { ConfinedRoot } from '../engine/files/confined-root.ts'
 import type { LayerStore } from '../engine/image/layer-store.ts'
 import { resolveInRoot } from '../engine/runtime/path-in-root.ts'
+import { definitionText, readDefinitionFile } from './contexts/definition-files.ts'
 import { decompress } from '../engine/files/decompress.ts'
 
 /** Limit for an unpacked context; a larger one is a client's mistake or an attack. */
 export const CONTEXT_BYTES_MAX = 32 * 1024 ** 3
 const BLOCK_BYTES = 512
-const DOCKERFILE_BYTES_MAX = 1024 * 1024
+/** Of a context's own folder, which a step that mounts it sees as any user. */
+export const CONTEXT_MODE = 0o755
 
 /** The unpacked build context, in a directory of its own. Removed on dispose, or at the daemon's next start. */
 export interface BuildContext extends ContextFolder {
@@ -23,6 +25,19 @@ export interface BuildContext extends ContextFolder {
 export interface ContextParts {
   readonly layers: Pick<LayerStore, 'temporaryDirectory' | 'discard' | 'trees'>
   readonly kernel: Pick<Kernel, 'mounts' | 'processes'>
+  /** The files of an archive keep their owners; by default they are root's. */
+  readonly keepsOwners?: boolean
+}
+
+export async function emptyContext({ layers }: Pick<ContextParts, 'layers'>): Promise<BuildContext> {
+  const root = await layers.temporaryDirectory()
+  await chmod(root, CONTEXT_MODE)
+  let isRemovedLater = false
+  return {
+    root,
+    removeLater: () => (isRemovedLater = true),
+    [Symbol.asyncDispose]: () => (isRemovedLater ? layers.discard(root) : layers.trees.remove(root)),
+  }
 }
 
 /**
@@ -30,16 +45,9 @@ export interface ContextParts {
  * @throws `malformed-archive`, `path-outside`, `context-too-large` (all invalid-argument)
  */
 export async function receiveContext(body: AsyncIterable<Uint8Array>, parts: ContextParts): Promise<BuildContext> {
-  const { layers } = parts
-  const root = await layers.temporaryDirectory()
-  let isRemovedLater = false
-  const context: BuildContext = {
-    root,
-    removeLater: () => (isRemovedLater = true),
-    [Symbol.asyncDispose]: () => (isRemovedLater ? layers.discard(root) : layers.trees.remove(root)),
-  }
+  const context = await emptyContext(parts)
   try {
-    await unpackContext(decompress(body, parts.kernel.processes), root, parts)
+    await unpackContext(decompress(body, parts.kernel.processes), context.root, parts)
     return context
   } catch (error) {
     await context[Symbol.asyncDispose]()
@@ -51,14 +59,14 @@ export async function receiveContext(body: AsyncIterable<Uint8Array>, parts: Con
 export async function unpackContext(
   tar: AsyncIterable<Uint8Array>,
   root: string,
-  { layers }: ContextParts,
+  { layers, keepsOwners = false }: ContextParts,
 ): Promise<void> {
   await using confined = await ConfinedRoot.open(root, { writable: true })
   await using directory = await confined.find('/', { follow: true })
   await layers.trees.unpack(bounded(tar), directory, {
     root: confined,
     noOverwriteDirNonDir: false,
-    owner: { uid: 0, gid: 0 },
+    owner: keepsOwners ? undefined : { uid: 0, gid: 0 },
   })
 }
 
@@ -68,15 +76,15 @@ export async function unpackContext(
  */
 export async function takeDockerfile(root: string, asked: string): Promise<string> {
   const name = asked === '' ? 'Dockerfile' : asked
-  const bytes = (await readIn(root, name)) ?? (name === 'Dockerfile' ? await readIn(root, 'dockerfile') : undefined)
+  const bytes =
+    (await readDefinitionFile(root, name)) ??
+    (name === 'Dockerfile' ? await readDefinitionFile(root, 'dockerfile') : undefined)
   if (bytes === undefined)
     throw new ShoalError('unknown', 'no-dockerfile', `Cannot locate specified Dockerfile: ${name}`)
   if (bytes.length === 0)
     throw new ShoalError('invalid-argument', 'bad-dockerfile', `the Dockerfile (${name}) cannot be empty`)
-  const text = decodeCommented(bytes)
-  if (typeof text !== 'string')
-    throw new ShoalError('invalid-argument', 'bad-dockerfile', `${name}:${text.line}:${text.column}: ${text.message}`)
-  const ignored = await readIn(root, '.dockerignore')
+  const text = definitionText(name, bytes)
+  const ignored = await readDefinitionFile(root, '.dockerignore')
   if (ignored !== undefined) {
     const rules = decodeCommented(ignored)
     // The client has applied .dockerignore already, except to these two files.
@@ -87,29 +95,21 @@ export async function takeDockerfile(root: string, asked: string): Promise<strin
   return text
 }
 
-async function readIn(root: string, name: string): Promise<Buffer | undefined> {
-  const path = await resolveInRoot(root, name)
-  const found = await stat(path).catch(() => undefined)
-  if (found === undefined || !found.isFile()) return undefined
-  if (found.size > DOCKERFILE_BYTES_MAX)
-    throw new ShoalError(
-      'invalid-argument',
-      'bad-dockerfile',
-      `${name} has ${found.size} bytes; ${DOCKERFILE_BYTES_MAX} are allowed`,
-    )
-  return readFile(path)
+/** @throws `context-too-large` */
+export function checkContextBytes(bytes: number): void {
+  if (bytes > CONTEXT_BYTES_MAX) throw contextTooLarge(`is larger than ${CONTEXT_BYTES_MAX} bytes`)
+}
+
+export function contextTooLarge(how: string): ShoalError {
+  const message = `the build context ${how}; leave files out with .dockerignore`
+  return new ShoalError('invalid-argument', 'context-too-large', message)
 }
 
 async function* bounded(tar: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
   let bytes = 0
   for await (const chunk of tar) {
     bytes += chunk.length
-    if (bytes > CONTEXT_BYTES_MAX)
-      throw new ShoalError(
-        'invalid-argument',
-        'context-too-large',
-        `the build context is larger than ${CONTEXT_BYTES_MAX} bytes; leave files out with .dockerignore`,
-      )
+    checkContextBytes(bytes)
     yield chunk
   }
   // The docker CLI omits the padding and the end-of-archive blocks when it adds a Dockerfile from outside the context.

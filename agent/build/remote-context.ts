@@ -3,10 +3,9 @@ import { copyFile, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { BuildRequest } from '../../src/api/engine/build-request.ts'
 import { ShoalError } from '../../src/base/errors.ts'
-import { removeTree } from '../disk/remove-tree.ts'
 import { parseGitAddress, type GitAddress } from '../dockerfile/git-address.ts'
 import { resolveInRoot } from '../engine/runtime/path-in-root.ts'
-import { receiveContext, type BuildContext, type ContextParts } from './build-context.ts'
+import { emptyContext, receiveContext, type BuildContext, type ContextParts } from './build-context.ts'
 import { download } from './copy/download.ts'
 import { gitAuthorization } from './git-authorization.ts'
 import { checkOut } from './git-source.ts'
@@ -40,8 +39,8 @@ export async function receiveRemote(
   if (repository !== undefined) return receiveRepository(repository, parts, signal)
   if (!/^https?:\/\//.test(remote))
     throw new ShoalError('invalid-argument', 'unsupported-context', `${remote} is no address of a context`)
-  const root = await parts.layers.temporaryDirectory()
-  const context: BuildContext = { root, [Symbol.asyncDispose]: () => removeTree(root) }
+  const context = await emptyContext(parts)
+  const { root } = context
   const path = join(root, 'download')
   try {
     const { contentType } = await download(remote, path, signal)
@@ -77,8 +76,7 @@ export async function receiveRepository(
       'unsupported-context',
       `invalid repository ${address.remote}#${address.ref}`,
     )
-  const folder = await layers.temporaryDirectory()
-  const dispose = (): Promise<void> => removeTree(folder)
+  const { root: folder, [Symbol.asyncDispose]: dispose } = await emptyContext({ layers })
   try {
     await using agent = /^(https?|git):/.test(address.remote) ? undefined : await openAgent?.('default')
     await checkOut(address, folder, {

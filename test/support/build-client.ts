@@ -1,5 +1,6 @@
 import { once } from 'node:events'
 import { connect, createServer, type Socket } from 'node:net'
+import { comparePaths } from '../../agent/build/contexts/listed-file.ts'
 import type { FilePacket } from '../../src/api/buildkit/filesync.ts'
 import { CONTROL_RPC, FILE_SYNC_RPC, LLBBRIDGE_RPC, SECRETS_RPC } from '../../src/api/buildkit/methods.ts'
 import { make } from '../../src/api/codec/codec.ts'
@@ -24,7 +25,7 @@ async function connected(): Promise<readonly [Socket, Socket]> {
 }
 
 export interface ClientFiles {
-  /** Path -> contents; undefined for a directory. A directory stands before its files. */
+  /** Path -> contents; undefined for a directory. */
   readonly context: Readonly<Record<string, string | Buffer | undefined>>
   readonly secrets?: Readonly<Record<string, string>>
   /** The client's name for the folder with the files. */
@@ -42,11 +43,13 @@ function serveFiles(server: GrpcServer, { context, secrets = {}, sent = [] }: Cl
   server.handle(FILE_SYNC_RPC.diffCopy, async function* (packets, { metadata }) {
     const wanted = (metadata['followpaths'] ?? metadata['include-patterns'])?.split(', ')
     const excluded = metadata['exclude-patterns']?.split(', ') ?? []
-    const files = Object.entries(context).filter(
-      ([path]) =>
-        (wanted?.some(name => isWithin(path, name) || isWithin(name, path)) ?? true) &&
-        !excluded.some(name => isWithin(path, name)),
-    )
+    const files = Object.entries(context)
+      .sort(([a], [b]) => comparePaths(a, b))
+      .filter(
+        ([path]) =>
+          (wanted?.some(name => isWithin(path, name) || isWithin(name, path)) ?? true) &&
+          !excluded.some(name => isWithin(path, name)),
+      )
     const packet = (value: Partial<FilePacket>): FilePacket => make('FilePacket', value)
     for (const [path, data] of files)
       yield packet({

@@ -1,17 +1,26 @@
 import type { IndexedFile, KnownFiles } from '../../../src/api/engine/build-request.ts'
-import { bytesOfName } from '../../engine/files/file-name.ts'
-import type { FileList } from './file-list.ts'
+import type { ClientFile } from '../../../src/api/engine/client-folders.ts'
+import { CONTEXT_MODE } from '../build-context.ts'
+import { permissionsOfMode, typeOfMode } from '../buildkit/session/go-file-mode.ts'
+import { digestOf, type FileList, type KnownFile } from './file-list.ts'
+import { attributesOf, isBelow } from './listed-file.ts'
 
-const NOT_ASCII = /[^\x00-\x7f]/
+const TYPE_BITS = {
+  directory: 0o40000,
+  file: 0o100000,
+  symlink: 0o120000,
+  fifo: 0o10000,
+  character: 0o20000,
+  block: 0o60000,
+}
+/** The folder itself is not part of its list. */
+const FOLDER: IndexedFile = { path: '', mode: TYPE_BITS.directory | CONTEXT_MODE, content: '', attributes: new Map() }
 
-/** Files of a folder by their paths. Reads their list when it is first asked for one. */
+/** A list as the build cache sees it. */
 export class FileIndex implements KnownFiles {
   readonly checksums: Map<string, string>
   readonly #root: string
   readonly #list: FileList
-  /** By path below the root. */
-  #files: ReadonlyMap<string, IndexedFile> | undefined
-  #names: ReadonlyMap<string, readonly string[]> | undefined
 
   constructor(root: string, list: FileList, checksums: Map<string, string>) {
     this.#root = root
@@ -19,43 +28,38 @@ export class FileIndex implements KnownFiles {
     this.checksums = checksums
   }
 
-  pathOf(hostPath: string): string | undefined {
-    if (hostPath === this.#root) return ''
-    if (!hostPath.startsWith(`${this.#root}/`)) return undefined
-    const path = hostPath.slice(this.#root.length + 1)
-    return this.#byPath().has(path) ? path : undefined
+  walk(hostPath: string): Iterable<IndexedFile> | undefined {
+    if (hostPath === this.#root) return this.#walk(FOLDER, 0)
+    const file = isBelow(hostPath, this.#root) ? this.#list.find(hostPath.slice(this.#root.length + 1)) : undefined
+    return file === undefined ? undefined : this.#walk(indexed(file), file.at)
   }
 
-  get(path: string): IndexedFile | undefined {
-    return this.#byPath().get(path)
-  }
-
-  namesIn(path: string): readonly string[] {
-    this.#names ??= this.#byFolder()
-    return this.#names.get(path) ?? []
-  }
-
-  #byPath(): ReadonlyMap<string, IndexedFile> {
-    if (this.#files === undefined) {
-      const files = new Map<string, IndexedFile>()
-      for (const { stat, mode, content } of this.#list) files.set(stat.path, { mode, content })
-      this.#files = files
+  *#walk(top: IndexedFile, at: number): Iterable<IndexedFile> {
+    yield top
+    if (top.content !== '') return
+    for (const file of this.#list.files(at)) {
+      if (isBelow(file.stat.path, top.path)) yield indexed(file)
+      else if (file.at !== at) return
     }
-    return this.#files
   }
+}
 
-  #byFolder(): ReadonlyMap<string, readonly string[]> {
-    const names = new Map<string, string[]>()
-    for (const path of this.#byPath().keys()) {
-      const slash = path.lastIndexOf('/')
-      const folder = slash < 0 ? '' : path.slice(0, slash)
-      const known = names.get(folder)
-      if (known === undefined) names.set(folder, [path.slice(slash + 1)])
-      else known.push(path.slice(slash + 1))
-    }
-    for (const list of names.values())
-      if (list.some(name => NOT_ASCII.test(name))) list.sort((a, b) => Buffer.compare(bytesOfName(a), bytesOfName(b)))
-      else list.sort()
-    return names
-  }
+function indexed(file: KnownFile): IndexedFile {
+  const { stat } = file
+  const type = typeOfMode(stat.mode) ?? 'file'
+  const mode = TYPE_BITS[type] | (type === 'symlink' ? 0o777 : permissionsOfMode(stat.mode))
+  const content =
+    type === 'file'
+      ? digestOf(file).toString('hex')
+      : type === 'directory'
+        ? ''
+        : type === 'symlink'
+          ? stat.linkName
+          : `${numberOf(stat)}`
+  return { path: stat.path, mode, content, attributes: attributesOf(stat) }
+}
+
+/** dev_t of Linux, as lstat(2) gives it. */
+function numberOf({ deviceMajor, deviceMinor }: ClientFile): number {
+  return (((deviceMinor & 0xfff00) << 12) | (deviceMajor << 8) | (deviceMinor & 0xff)) >>> 0
 }

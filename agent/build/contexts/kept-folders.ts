@@ -1,52 +1,47 @@
-import { mkdir, readdir, readFile, rm } from 'node:fs/promises'
+import { mkdir, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { BuildCacheRecord, ContextFolder } from '../../../src/api/engine/build-request.ts'
-import type {
-  ClientFileContents,
-  ClientFolders,
-  FolderReceiver,
-  Shards,
-} from '../../../src/api/engine/client-folders.ts'
+import type { ClientFolder, ClientFolders } from '../../../src/api/engine/client-folders.ts'
 import type { Clock } from '../../../src/base/clock.ts'
-import { createSha256, sha256Hex } from '../../../src/system/sha256.ts'
+import { sha256Hex } from '../../../src/system/sha256.ts'
 import { readJson, writeDurably } from '../../disk/durable-file.ts'
-import { removeTree } from '../../disk/remove-tree.ts'
 import { readBootId } from '../boot-id.ts'
-import { pathOf } from '../../engine/files/file-name.ts'
-import { unpackContext, type ContextParts } from '../build-context.ts'
-import { filesAsTar } from '../buildkit/session/files-as-tar.ts'
+import type { ContextParts } from '../build-context.ts'
+import { chooseCopy, type CopyUse } from './choose-copy.ts'
 import { FileIndex } from './file-index.ts'
-import { FileList, FileListUpdate, removedFiles } from './file-list.ts'
-import { hasAllDirectories, inShardOrder, mayHideLinks, shardsOf } from './list-shards.ts'
+import { EMPTY_COPY, FolderCopy, type CopyState } from './folder-copy.ts'
 
 /** Length of the ids that clients see. */
 const ID_LENGTH = 25
-const CHECKSUMS_MAX = 100
+/** Raised when lists or checksums change their form. Copies of another format are deleted. */
+const FORMAT = 2
+/** Kept copies of one folder. Further builds at the same time get one that is removed at their end. */
+const COPIES_MAX = 8
+/** Of each of the lists in the facts. */
+const NOTED_MAX = 100
 
-interface FolderFacts {
-  readonly name: string
+interface Facts extends CopyUse, CopyState {
+  readonly format: number
   readonly bootId: string
-  readonly bytes: number
+  /** Digest of the client's key and the folder's name. */
+  readonly folder: string
+  readonly name: string
   readonly createdMs: number
-  readonly usedMs: number
   readonly uses: number
-  /** In which the next list is asked for. The kept one is in their order. */
-  readonly shards?: Shards
-  /** Checksums that builds have asked for, by file and name. */
-  readonly checksums?: readonly (readonly [file: string, checksum: string])[]
 }
 
 /**
  * Folders of clients as they were at their last build, so that the next one transfers only what has changed. One build
- * at a time uses a folder.
+ * at a time uses a copy.
  */
 export class KeptFolders implements ClientFolders {
   readonly #root: string
   readonly #parts: ContextParts
   readonly #clock: Clock
   readonly #inUse = new Set<string>()
-  readonly #records = new Map<string, FolderFacts>()
+  readonly #records = new Map<string, Facts>()
   #bootId = ''
+  #made = 0
 
   constructor(root: string, parts: ContextParts, clock: Clock) {
     this.#root = root
@@ -58,31 +53,29 @@ export class KeptFolders implements ClientFolders {
     this.#bootId = await readBootId()
     await mkdir(this.#root, { recursive: true, mode: 0o700 })
     for (const id of await readdir(this.#root)) {
-      const facts = await readJson<FolderFacts>(this.#factsPath(id)).catch(() => undefined)
-      if (facts?.bootId !== this.#bootId) await this.#delete(id)
+      const facts = await readJson<Facts>(this.#factsPath(id)).catch(() => undefined)
+      if (facts?.bootId !== this.#bootId || facts.format !== FORMAT) await this.#delete(id)
       else this.#records.set(id, facts)
     }
   }
 
-  async use(key: string, name: string, receiver: FolderReceiver): Promise<ContextFolder | undefined> {
-    const id = sha256Hex(`${key}\0${name}`).slice(0, ID_LENGTH)
-    if (this.#inUse.has(id)) return undefined
-    this.#inUse.add(id)
+  async use(folder: ClientFolder): Promise<ContextFolder> {
+    const { id, facts, isNew, isKept } = this.#take(folder)
+    let isIntact = !isNew
+    const copy = new FolderCopy(join(this.#root, id), this.#parts, async () => {
+      isIntact = false
+      // A daemon that ends in the middle leaves a copy without facts, which is deleted at its next start.
+      await rm(this.#factsPath(id), { force: true })
+    })
     try {
-      const { list, facts } = await this.#update(id, name, receiver)
-      const root = this.#filesPath(id)
-      const checksums = new Map(facts.checksums)
-      return {
-        root,
-        index: new FileIndex(root, list, checksums),
-        [Symbol.asyncDispose]: async () => {
-          if (checksums.size > (facts.checksums?.length ?? 0))
-            await this.#write(id, { ...facts, checksums: [...checksums].slice(-CHECKSUMS_MAX) })
-          this.#inUse.delete(id)
-        },
-      }
+      if (isNew) await copy.create()
+      const updated = { ...facts, ...(await copy.update(folder, facts)) }
+      if (isKept) await this.#write(id, updated)
+      return this.#lend(id, copy, updated, isKept)
     } catch (error) {
-      this.#inUse.delete(id)
+      // A list that is lost must not fail the next build too.
+      const isLost = (error as NodeJS.ErrnoException).syscall !== undefined
+      await this.#release(id, () => (isIntact && !isLost ? undefined : this.#delete(id)))
       throw error
     }
   }
@@ -105,62 +98,63 @@ export class KeptFolders implements ClientFolders {
     for (const id of [...this.#records.keys()]) if (ids.has(id) && !this.#inUse.has(id)) await this.#delete(id)
   }
 
-  async #update(
-    id: string,
-    name: string,
-    receiver: FolderReceiver,
-  ): Promise<{ readonly list: FileList; readonly facts: FolderFacts }> {
-    const facts = this.#records.get(id)
-    const bytes = facts === undefined ? undefined : await readFile(this.#listPath(id)).catch(() => undefined)
-    // Files that no list has would be part of the context.
-    if (bytes === undefined) await this.#delete(id)
-    const before = new FileList(bytes ?? Buffer.alloc(0))
-    const update = new FileListUpdate(before)
-    const shards = (receiver.canShard && bytes !== undefined ? facts?.shards : undefined) ?? []
-    const changed = receiver.receive(update, shards)[Symbol.asyncIterator]()
-    const first = await changed.next()
-    const nowMs = this.#clock.nowMs()
-    const used = { name, bootId: this.#bootId, usedMs: nowMs, uses: (facts?.uses ?? 0) + 1 }
-    if (facts !== undefined && first.done === true && update.finish() === before) {
-      const record = { ...facts, ...used }
-      await this.#write(id, record)
-      return { list: before, facts: record }
+  /** Marks a copy as used, before anything is awaited. @returns its facts for this use */
+  #take({ key, name, selection: asked }: ClientFolder): {
+    readonly id: string
+    readonly facts: Facts
+    readonly isNew: boolean
+    readonly isKept: boolean
+  } {
+    const folder = sha256Hex(JSON.stringify([key, name]))
+    const usedMs = this.#clock.nowMs()
+    const selection = sha256Hex(JSON.stringify(asked)).slice(0, ID_LENGTH)
+    const use = { selection, paths: asked.paths.slice(0, NOTED_MAX), usedMs }
+    const copies = [...this.#records]
+      .filter(([, facts]) => facts.folder === folder)
+      .map(([id, facts]) => ({ ...facts, id, isFree: !this.#inUse.has(id) }))
+    const canAdd = key !== '' && copies.length < COPIES_MAX
+    const id =
+      chooseCopy(copies, use, canAdd)?.id ?? sha256Hex(`${folder} ${usedMs} ${this.#made++}`).slice(0, ID_LENGTH)
+    this.#inUse.add(id)
+    const known = this.#records.get(id)
+    if (known === undefined) {
+      const origin = { format: FORMAT, bootId: this.#bootId, folder, name, createdMs: usedMs }
+      const facts = { ...origin, ...EMPTY_COPY, ...use, former: [], uses: 1 }
+      if (canAdd) this.#records.set(id, facts)
+      return { id, facts, isNew: true, isKept: canAdd }
     }
+    // Shards are only right for the selection that they were made for.
+    const other = { shards: [], former: [...known.former, known.selection].slice(-NOTED_MAX) }
+    const facts = { ...known, ...(known.selection === selection ? {} : other), ...use, uses: known.uses + 1 }
+    return { id, facts, isNew: false, isKept: true }
+  }
+
+  #lend(id: string, copy: FolderCopy, facts: Facts, isKept: boolean): ContextFolder {
+    const list = copy.openList()
+    const checksums = new Map(facts.checksums)
+    let released: Promise<void> | undefined
+    const end = async (): Promise<void> => {
+      list[Symbol.dispose]()
+      if (!isKept) await this.#delete(id)
+      else if (checksums.size > facts.checksums.length)
+        await this.#write(id, { ...facts, checksums: [...checksums].slice(-NOTED_MAX) })
+    }
+    return {
+      root: copy.root,
+      index: new FileIndex(copy.root, list, checksums),
+      [Symbol.asyncDispose]: () => (released ??= this.#release(id, end)),
+    }
+  }
+
+  async #release(id: string, last: () => Promise<void> | undefined): Promise<void> {
     try {
-      const after = await this.#change(id, before, update, startingWith(first, changed))
-      const isTorn = shards.length > 0 && !hasAllDirectories(after)
-      const isInDoubt = isTorn || (shards.length > 0 && mayHideLinks(after, update.changed))
-      const next = receiver.canShard && !isInDoubt ? shardsOf(after) : []
-      const list = inShardOrder(after, next)
-      const record = { ...used, bytes: after.fileBytes(), createdMs: facts?.createdMs ?? nowMs, shards: next }
-      await writeDurably(this.#listPath(id), list.bytes, { sync: false })
-      await (isTorn ? this.#delete(id) : this.#write(id, record))
-      // The second list comes in one piece.
-      return isInDoubt ? await this.#update(id, name, receiver) : { list, facts: record }
-    } catch (error) {
-      await this.#delete(id)
-      throw error
+      await last()
+    } finally {
+      this.#inUse.delete(id)
     }
   }
 
-  async #change(
-    id: string,
-    before: FileList,
-    update: FileListUpdate,
-    changed: AsyncIterable<ClientFileContents>,
-  ): Promise<FileList> {
-    const root = this.#filesPath(id)
-    await mkdir(root, { recursive: true, mode: 0o700 })
-    // A daemon that ends in the middle leaves a folder without facts, which is deleted at its next start.
-    await rm(this.#factsPath(id), { force: true })
-    await unpackContext(filesAsTar(hashed(changed, update)), root, this.#parts)
-    const after = update.finish()
-    const removed = update.hasSamePaths ? [] : removedFiles(before, after)
-    for (const path of removed) await removeTree(pathOf(join(root, path)))
-    return after
-  }
-
-  async #write(id: string, facts: FolderFacts): Promise<void> {
+  async #write(id: string, facts: Facts): Promise<void> {
     this.#records.set(id, facts)
     await writeDurably(this.#factsPath(id), JSON.stringify(facts), { sync: false })
   }
@@ -171,39 +165,7 @@ export class KeptFolders implements ClientFolders {
     await this.#parts.layers.trees.remove(join(this.#root, id))
   }
 
-  #filesPath(id: string): string {
-    return join(this.#root, id, 'files')
-  }
-  #listPath(id: string): string {
-    return join(this.#root, id, 'list')
-  }
   #factsPath(id: string): string {
     return join(this.#root, id, 'facts.json')
-  }
-}
-
-async function* startingWith<T>(first: IteratorResult<T, unknown>, rest: AsyncIterator<T>): AsyncIterable<T> {
-  try {
-    for (let next = first; next.done !== true; next = await rest.next()) yield next.value
-  } finally {
-    await rest.return?.()
-  }
-}
-
-/** Notes the checksums of files while they are read. */
-async function* hashed(
-  files: AsyncIterable<ClientFileContents>,
-  update: FileListUpdate,
-): AsyncIterable<ClientFileContents> {
-  for await (const { stat, contents } of files) {
-    const hash = createSha256()
-    const read = async function* (): AsyncIterable<Uint8Array> {
-      for await (const piece of contents) {
-        hash.update(piece)
-        yield piece
-      }
-    }
-    yield { stat, contents: read() }
-    update.setDigest(stat.path, hash.digest())
   }
 }

@@ -1,7 +1,8 @@
 import { createReadStream, lstatSync, readFileSync, readlinkSync } from 'node:fs'
 import { lstat } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { KnownFiles } from '../../../src/api/engine/build-request.ts'
+import { setImmediate } from 'node:timers/promises'
+import type { IndexedFile, KnownFiles } from '../../../src/api/engine/build-request.ts'
 import { createSha256, sha256Hex } from '../../../src/system/sha256.ts'
 import { nameOf, namesIn, pathOf } from '../../engine/files/file-name.ts'
 
@@ -12,9 +13,7 @@ const TURN_BYTES = 1 << 21
 const FILE_BYTES = 1 << 14
 const READ_BYTES = 1 << 18
 const TEXT_LENGTH = 1 << 16
-
-/** Mode of a build context's own folder. */
-const FOLDER_MODE = 0o40700
+const TURN_FILES = 2_000
 
 export interface ChecksumOptions {
   /** Whether something below a directory may not be excluded. */
@@ -47,12 +46,10 @@ export async function treeChecksum(
     const key = JSON.stringify([path, name])
     const kept = isWhole ? index.checksums.get(key) : undefined
     if (kept !== undefined) return kept
-    const known = index.pathOf(path)
-    if (known !== undefined) {
-      const lines = new KnownLines(index, choice)
-      lines.add(known, name, '')
-      const checksum = lines.digest()
-      if (isWhole) index.checksums.set(key, checksum)
+    const files = index.walk(path)
+    if (files !== undefined) {
+      const { checksum, count } = await knownChecksum(files, name, choice)
+      if (isWhole && count > 1) index.checksums.set(key, checksum)
       return checksum
     }
   }
@@ -61,36 +58,39 @@ export async function treeChecksum(
   return walk.digest()
 }
 
-/** The lines of ChecksumWalk, from an index. */
-class KnownLines {
-  readonly #hash = createSha256()
-  readonly #index: KnownFiles
-  readonly #choice: Choice
-  /** Collected, since each call of the hash costs more than a line. */
-  #text = ''
-
-  constructor(index: KnownFiles, choice: Choice) {
-    this.#index = index
-    this.#choice = choice
-  }
-
-  digest(): string {
-    return this.#hash.update(this.#text).digest('hex')
-  }
-
-  add(path: string, name: string, below: string): void {
-    const { isExcluded, isEntered } = this.#choice
-    // The folder itself is not part of its index.
-    const { mode, content } = this.#index.get(path) ?? { mode: FOLDER_MODE, content: '' }
-    if (below === '' || !isExcluded(below)) this.#text += lineOf(name, mode, content)
-    if (this.#text.length > TEXT_LENGTH) {
-      this.#hash.update(this.#text)
-      this.#text = ''
+/** The lines of ChecksumWalk, from an index. @returns also the number of files */
+async function knownChecksum(
+  files: Iterable<IndexedFile>,
+  name: string,
+  { isExcluded, isEntered }: Choice,
+): Promise<{ readonly checksum: string; readonly count: number }> {
+  const hash = createSha256()
+  // Collected, since each call of the hash costs more than a line.
+  let text = ''
+  let count = 0
+  let topLength = 0
+  let skipped: string | undefined
+  for (const { path, mode, content, attributes } of files) {
+    if (count++ === 0) topLength = path === '' ? 0 : path.length + 1
+    if (count % TURN_FILES === 0) await setImmediate()
+    if (skipped !== undefined && path.startsWith(skipped)) continue
+    const below = path.slice(topLength)
+    if (below === '' || !isExcluded(below))
+      text += lineOf(below === '' ? name : `${name}/${below}`, mode, content, attributesText(attributes))
+    if (content === '' && below !== '' && isEntered?.(below) === false) skipped = `${path}/`
+    if (text.length > TEXT_LENGTH) {
+      hash.update(text)
+      text = ''
     }
-    if (content !== '' || (below !== '' && isEntered?.(below) === false)) return
-    for (const entry of this.#index.namesIn(path))
-      this.add(path === '' ? entry : `${path}/${entry}`, `${name}/${entry}`, below === '' ? entry : `${below}/${entry}`)
   }
+  return { checksum: hash.update(text).digest('hex'), count }
+}
+
+/** @param attributes sorted by name */
+function attributesText(attributes: ReadonlyMap<string, Buffer>): string {
+  let text = ''
+  for (const [name, value] of attributes) text += ` ${JSON.stringify(name)}=${value.toString('hex')}`
+  return text
 }
 
 function lineOf(name: string, mode: number, content: string, owner = ''): string {

@@ -9,6 +9,8 @@ export interface TarMember {
   readonly gid: number
   readonly size: number
   readonly mtimeSeconds: number
+  /** What follows the second. It takes an extended header. */
+  readonly mtimeNanos?: number
   readonly linkName?: string
   readonly device?: { readonly major: number; readonly minor: number }
   /** Extended attributes; their values may be binary. */
@@ -16,6 +18,8 @@ export interface TarMember {
 }
 
 const BLOCK = 512
+/** The rest of a header, the prefix of the name, stays empty. */
+const USED_BYTES = 345
 const DIGIT_ZERO = 48
 const NO_PADDING = Buffer.alloc(0)
 const TYPE_FLAGS = {
@@ -49,7 +53,8 @@ export function tarHeader(member: TarMember): Buffer {
   if (member.uid > ID_MAX) record('uid', String(member.uid))
   if (member.gid > ID_MAX) record('gid', String(member.gid))
   if (member.size > SIZE_MAX) record('size', String(member.size))
-  if (member.mtimeSeconds > SIZE_MAX || member.mtimeSeconds < 0) record('mtime', String(member.mtimeSeconds))
+  const { mtimeSeconds, mtimeNanos = 0 } = member
+  if (mtimeSeconds > SIZE_MAX || mtimeSeconds < 0 || mtimeNanos > 0) record('mtime', timeText(mtimeSeconds, mtimeNanos))
   for (const [key, value] of member.attributes ?? []) records.push(paxRecord(`SCHILY.xattr.${key}`, value))
   const plain = block(member, name, link)
   if (records.length === 0) return plain
@@ -62,13 +67,21 @@ export function tarHeader(member: TarMember): Buffer {
   return Buffer.concat([extended, body, tarPadding(body.length), plain])
 }
 
+/** A decimal number of seconds. */
+function timeText(seconds: number, nanos: number): string {
+  if (nanos === 0) return String(seconds)
+  const [whole, fraction] = seconds < 0 ? [`-${-seconds - 1}`, 1e9 - nanos] : [seconds, nanos]
+  return `${whole}.${String(fraction).padStart(9, '0')}`
+}
+
 /** Padding after contents of this size. */
 export function tarPadding(size: number): Buffer {
   return size % BLOCK === 0 ? NO_PADDING : Buffer.alloc(BLOCK - (size % BLOCK))
 }
 
 function block(member: TarMember, name: Buffer, link: Buffer): Buffer {
-  const out = Buffer.alloc(BLOCK)
+  // From the pool: a buffer of its own costs more than the rest of a header.
+  const out = Buffer.allocUnsafe(BLOCK).fill(0)
   name.copy(out, 0, 0, NAME_MAX)
   octal(out, 100, 8, member.mode & 0o7777)
   octal(out, 108, 8, Math.min(member.uid, ID_MAX))
@@ -83,7 +96,7 @@ function block(member: TarMember, name: Buffer, link: Buffer): Buffer {
   octal(out, 337, 8, member.device?.minor ?? 0)
   out.fill(' ', 148, 156)
   let sum = 0
-  for (const byte of out) sum += byte
+  for (let at = 0; at < USED_BYTES; at++) sum += out[at] ?? 0
   octal(out, 148, 7, sum)
   return out
 }

@@ -81,21 +81,22 @@ export interface ContextFolder extends AsyncDisposable {
 
 /** What a folder contains, so that checksums of its files need no access to the disk. */
 export interface KnownFiles {
-  /** Checksums of whole files and directories for COPY, kept as long as nothing in the folder changes. */
+  /** Checksums of whole directories for COPY, kept as long as nothing in the folder changes. */
   readonly checksums: Map<string, string>
-  /** The path below the folder, '' for the folder itself; undefined for files elsewhere and unknown ones. */
-  pathOf(hostPath: string): string | undefined
-  get(path: string): IndexedFile | undefined
-  /** Names in a directory, in byte order. */
-  namesIn(path: string): readonly string[]
+  /** A file and all below it, depth first and by the bytes of the names; undefined for one that is not the folder's. */
+  walk(hostPath: string): Iterable<IndexedFile> | undefined
 }
 
 /** A file as the build cache sees it. */
 export interface IndexedFile {
+  /** Below the folder; '' for the folder itself. */
+  readonly path: string
   /** Type and permissions, as lstat(2) gives them. */
   readonly mode: number
   /** SHA-256 of a regular file, target of a link, number of a device; '' for a directory. */
   readonly content: string
+  /** Extended attributes, sorted by name. */
+  readonly attributes: ReadonlyMap<string, Buffer>
 }
 
 /** Decides about what a build reads from elsewhere. Each method throws `source-denied` (permission-denied). */

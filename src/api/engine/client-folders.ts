@@ -4,35 +4,46 @@ import type { ContextFolder } from './build-request.ts'
 /** A file of a client's folder, as BuildKit's clients describe it. */
 export type ClientFile = SentFile
 
-export interface ClientFileContents {
-  readonly stat: ClientFile
-  readonly contents: AsyncIterable<Uint8Array>
+/** The files of a folder that a build asks for. */
+export interface FileSelection {
+  readonly includes: readonly string[]
+  readonly excludes: readonly string[]
+  /** Only these, and what their links lead to: cleaned and sorted. None for the whole folder. */
+  readonly paths: readonly string[]
 }
 
-/** Files of a client's folder that need not be transferred. It gets the whole list, in order. */
-export interface KnownList {
-  /** Whether the next file of the list is the known one in the same bytes. @param message that lists the file */
-  isNext(message: Uint8Array): boolean
-  /** Asked for the others. */
-  has(file: ClientFile, message: Uint8Array): boolean
-}
-
-/** Groups of directories that a client lists side by side. Their lists follow that of all other files. */
+/** Groups of directories that a client lists side by side, and beside all other files. */
 export type Shards = readonly (readonly string[])[]
 
-export interface FolderReceiver {
-  /** Whether `receive` takes shards. */
-  readonly canShard: boolean
-  /** The files of the folder that are not known. */
-  receive(known: KnownList, shards: Shards): AsyncIterable<ClientFileContents>
+/** One call, in which a client lists files and then sends the contents of those that are asked for. */
+export interface FileTransfer extends Disposable {
+  /** Settles at the end of the list. */
+  readonly listed: Promise<void>
+  /**
+   * Asks for contents at once. They wait in memory until they are read; only a file that is being read may be large.
+   * @param id the file's place in the list
+   * @param bytesMax the rest is dropped
+   */
+  ask(id: number, bytesMax: number): AsyncIterable<Uint8Array>
+}
+
+/**
+ * Begins a transfer from a client's folder.
+ * @param onListed gets the message for each file, depth first and by the bytes of the names
+ */
+export type FolderSender = (selection: FileSelection, onListed: (message: Uint8Array) => void) => FileTransfer
+
+export interface ClientFolder {
+  /** The client's name for the folder, the same for each build; '' for none. */
+  readonly key: string
+  /** Its name in the build, such as "context". */
+  readonly name: string
+  readonly selection: FileSelection
+  readonly sender: FolderSender
 }
 
 /** Folders of clients, kept from build to build. */
 export interface ClientFolders {
-  /**
-   * Brings a folder up to date.
-   * @param key the client's name for its folder
-   * @returns undefined when another build uses the folder
-   */
-  use(key: string, name: string, receiver: FolderReceiver): Promise<ContextFolder | undefined>
+  /** A copy with the selected files and no others, which nothing else uses until its disposal. */
+  use(folder: ClientFolder): Promise<ContextFolder>
 }

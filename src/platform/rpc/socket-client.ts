@@ -14,6 +14,8 @@ import { WINDOW_BYTES } from './rpc-limits.ts'
 const HEADER_BYTES = 5
 /** Limit on what has arrived and was not taken: the sender waits then. */
 const HELD_BYTES_MAX = 1 << 20
+/** What gRPC's servers in Go take. The patterns of a .dockerignore travel as metadata. */
+const METADATA_BYTES_MAX = 16 << 20
 const { HTTP2_HEADER_METHOD, HTTP2_HEADER_PATH } = constants
 /** Statuses of gRPC that callers tell apart. */
 const KINDS: Readonly<Record<string, ErrorKind>> = {
@@ -43,6 +45,7 @@ export class SocketClient implements Disposable {
     this.#pace = new ReadPace(socket)
     this.#session = connect('http://client', {
       createConnection: () => socket,
+      maxSendHeaderBlockLength: METADATA_BYTES_MAX,
       settings: { initialWindowSize: WINDOW_BYTES, enablePush: false },
     })
     this.#session.once('connect', () => this.#session.setLocalWindowSize(WINDOW_BYTES))

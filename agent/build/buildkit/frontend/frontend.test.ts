@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { hasCode } from '../../../../src/base/errors.ts'
-import { ignorePatterns } from './read-definition.ts'
 import { frontendRequest, type FrontendOptions } from './frontend-request.ts'
 
 const request = (options: FrontendOptions) => frontendRequest(options, { registryAuth: {}, secrets: new Map() })
@@ -44,9 +43,4 @@ test('what the builder does not do is refused by the name of its flag', () => {
     () => request({ 'attest:sbom': 'generator=docker/scout-sbom-indexer' }),
     (error: Error) => hasCode(error, 'not-supported') && /--sbom/.test(error.message),
   )
-})
-
-test('patterns of a .dockerignore reach the client cleaned', () => {
-  const text = '# comment\n\n/node_modules/\r\n  ! /keep/me \n**/*.md\n./a/../b\n'
-  assert.deepEqual(ignorePatterns(text), ['node_modules', '!keep/me', '**/*.md', 'b'])
 })

@@ -1,12 +1,12 @@
 import type { BuildDefinition } from '../../../../src/api/buildkit/gateway.ts'
 import type { ContextFolder } from '../../../../src/api/engine/build-request.ts'
-import { takeDockerfile } from '../../build-context.ts'
+import { definitionText, readDefinitionFile } from '../../contexts/definition-files.ts'
 import type { ClientBuild } from '../control/client-builds.ts'
 import type { Definition } from './check-definition.ts'
 import { sourceOf } from './definition.ts'
 import type { FrontendOptions } from './frontend-request.ts'
 import { openAddress, openSource, type FolderParts } from './open-folder.ts'
-import { readDefinition } from './read-definition.ts'
+import { noDockerfile, readDefinition, spellingsOf } from './read-definition.ts'
 
 export interface MainContextParts extends FolderParts {
   readonly build: ClientBuild
@@ -36,12 +36,21 @@ export async function openMainContext(
     step.end()
     // The Dockerfile may be the client's also then (-f).
     if (dockerfilekey !== undefined) return { folder, definition: await readDefinition(name, parts, false, signal) }
-    return { folder, definition: { text: await takeDockerfile(folder.root, name), excludes: [], step } }
+    return { folder, definition: { text: await dockerfileIn(folder.root, name), excludes: [], step } }
   } catch (error) {
     step.end((error as Error).message)
     await folder?.[Symbol.asyncDispose]()
     throw error
   }
+}
+
+/** An archive or a repository is used as it is: a .dockerignore in it has no effect. */
+async function dockerfileIn(root: string, name: string): Promise<string> {
+  for (const spelling of spellingsOf(name)) {
+    const bytes = await readDefinitionFile(root, spelling)
+    if (bytes !== undefined) return definitionText(name, bytes)
+  }
+  throw noDockerfile(name)
 }
 
 export function keepsGitDir(options: FrontendOptions): boolean {

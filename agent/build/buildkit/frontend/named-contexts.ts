@@ -23,21 +23,24 @@ export function readNamedContexts(
   const contexts = new Map<string, NamedContext>()
   for (const [option, value] of Object.entries(options)) {
     if (!option.startsWith(OPTION)) continue
+    const name = option.slice(OPTION.length)
     const imageId = parts.layouts.get(option)
-    const context: NamedContext = imageId === undefined ? contextOf(value, options, parts) : { kind: 'built', imageId }
+    const context: NamedContext =
+      imageId === undefined ? contextOf(name, value, options, parts) : { kind: 'built', imageId }
     if (context.kind === 'image') parseReference(context.reference)
-    contexts.set(option.slice(OPTION.length), context)
+    contexts.set(name, context)
   }
   return contexts
 }
 
-function contextOf(value: string, options: FrontendOptions, parts: MainContextParts): NamedContext {
+function contextOf(context: string, value: string, options: FrontendOptions, parts: MainContextParts): NamedContext {
   if (value.startsWith(IMAGE)) return { kind: 'image', reference: value.slice(IMAGE.length) }
   const [, kind, name = ''] = /^(local|input):(.*)$/s.exec(value) ?? []
   if (kind === 'local')
     return folder(async (paths, signal) => {
+      const key = options[`sharedkey:localdir:${context}`]
       const excludes = await readIgnore(await parts.ownerOf(name), name, signal)
-      return openClientFolder({ folder: name, excludes, ...(paths === undefined ? {} : { paths }) }, parts, signal)
+      return openClientFolder({ folder: name, key, excludes, paths }, parts, signal)
     })
   if (kind === 'input') {
     const input = parts.inputs[name]
@@ -46,7 +49,7 @@ function contextOf(value: string, options: FrontendOptions, parts: MainContextPa
     const source = sourceOf(input)
     const imageId = builtImage(source)
     return imageId === undefined
-      ? folder((_paths, signal) => openSource(source, parts, signal))
+      ? folder((paths, signal) => openSource(source, parts, signal, paths))
       : { kind: 'built', imageId }
   }
   if (!/^(https?|git|ssh):\/\/|^git@/.test(value)) throw notSupported(`--build-context …=${value}`)

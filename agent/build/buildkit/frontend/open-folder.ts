@@ -1,16 +1,13 @@
 import { join } from 'node:path'
 import { UPLOAD_RPC } from '../../../../src/api/buildkit/methods.ts'
 import type { BuildRequest, ContextFolder } from '../../../../src/api/engine/build-request.ts'
-import type { FolderReceiver } from '../../../../src/api/engine/client-folders.ts'
-import { removeTree } from '../../../disk/remove-tree.ts'
 import type { BuilderParts } from '../../../engine/builder-parts.ts'
 import type { Builder } from '../../../engine/engine.ts'
-import { receiveContext, type ContextParts } from '../../build-context.ts'
+import { emptyContext, receiveContext, type ContextParts } from '../../build-context.ts'
 import { download } from '../../copy/download.ts'
 import { receiveRemote, receiveRepository } from '../../remote-context.ts'
 import type { BuildClient } from '../session/client-session.ts'
-import { filesAsTar } from '../session/files-as-tar.ts'
-import { canShard, receiveFiles, type FilesRequest } from '../session/receive-files.ts'
+import { folderSender, selectionOf, type FilesRequest } from '../session/receive-files.ts'
 import type { Source } from './definition.ts'
 import { notSupported } from './frontend-request.ts'
 
@@ -35,14 +32,11 @@ export async function openClientFolder(
   { ownerOf, engine, builder, folderKeyOf }: Pick<FolderParts, 'ownerOf' | 'engine' | 'builder' | 'folderKeyOf'>,
   signal: AbortSignal,
 ): Promise<ContextFolder> {
-  const client = await ownerOf(request.folder)
-  const key = folderKeyOf(client)
-  const receiver: FolderReceiver = {
-    canShard: canShard(request),
-    receive: (known, shards) => receiveFiles(client, request, signal, known, shards),
-  }
-  const kept = key === '' ? undefined : await builder.folders.use(key, request.folder, receiver)
-  return kept ?? receiveContext(filesAsTar(receiveFiles(client, request, signal)), contextParts(engine))
+  if (request.paths?.length === 0) return emptyContext(contextParts(engine))
+  const name = request.folder
+  const client = await ownerOf(name)
+  const key = [folderKeyOf(client), request.key ?? ''].filter(part => part !== '').join(' ')
+  return builder.folders.use({ key, name, selection: selectionOf(request), sender: folderSender(client, name, signal) })
 }
 
 /** Fetches what an address names: a repository, an archive, a single Dockerfile, or what the client reads. */
@@ -92,11 +86,10 @@ export async function openSource(
   }
   if (isUnpacked) return receiveRemote(identifier, '', context, signal)
   if (scheme === 'http' || scheme === 'https') {
-    const root = await context.layers.temporaryDirectory()
-    const folder = { root, [Symbol.asyncDispose]: () => removeTree(root) }
+    const folder = await emptyContext(context)
     try {
       const name = attrs['http.filename'] ?? 'index'
-      await download(identifier, join(root, name.replaceAll('/', '_')), signal)
+      await download(identifier, join(folder.root, name.replaceAll('/', '_')), signal)
       return folder
     } catch (error) {
       await folder[Symbol.asyncDispose]()
@@ -113,7 +106,7 @@ export async function openSource(
 }
 
 function contextParts({ store, kernel }: FolderParts['engine']): ContextParts {
-  return { layers: store.layers, kernel }
+  return { layers: store.layers, kernel, keepsOwners: true }
 }
 
 async function* nothing(): AsyncIterable<never> {

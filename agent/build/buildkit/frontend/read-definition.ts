@@ -1,14 +1,15 @@
 import { posix } from 'node:path'
-import { decodeCommented } from '../../../../src/base/decode-commented.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
+import { checkDefinitionSize, DEFINITION_BYTES_MAX, definitionText } from '../../contexts/definition-files.ts'
+import { ignorePatterns } from '../../contexts/ignore-file.ts'
 import type { ClientBuild } from '../control/client-builds.ts'
 import type { BuildClient } from '../session/client-session.ts'
-import { receiveFiles } from '../session/receive-files.ts'
+import { folderSender } from '../session/receive-files.ts'
+import { SmallFiles } from '../session/small-files.ts'
 import type { Definition } from './check-definition.ts'
 import type { FolderParts } from './open-folder.ts'
 
-/** Limit for a Dockerfile, and for a .dockerignore. */
-const DEFINITION_BYTES_MAX = 1024 * 1024
+const IGNORE_FILE = '.dockerignore'
 
 /** The Dockerfile, and the patterns of files that stay with the client: NAME.dockerignore goes before .dockerignore. */
 export async function readDefinition(
@@ -19,78 +20,41 @@ export async function readDefinition(
 ): Promise<Definition> {
   const step = build.progress.begin(`[internal] load build definition from ${name}`)
   try {
-    const ownIgnore = `${name}.dockerignore`
-    const files = await readSmallFiles(
-      await ownerOf('dockerfile'),
-      'dockerfile',
-      [name, name.toLowerCase(), ownIgnore],
-      signal,
-    )
-    const text = files.get(name) ?? (name === 'Dockerfile' ? files.get('dockerfile') : undefined)
-    if (text === undefined)
-      throw new ShoalError(
-        'unknown',
-        'no-dockerfile',
-        `failed to read dockerfile: open ${name}: no such file or directory`,
-      )
-    const ignore =
-      files.get(ownIgnore) ??
-      (hasContext
-        ? (await readSmallFiles(await ownerOf('context'), 'context', ['.dockerignore'], signal)).get('.dockerignore')
-        : undefined)
+    const [names, ownIgnore] = [spellingsOf(name), `${name}${IGNORE_FILE}`]
+    const sender = folderSender(await ownerOf('dockerfile'), 'dockerfile', signal)
+    using files = await SmallFiles.open(sender, [...names, ownIgnore])
+    const text = await readText(files, names.find(each => files.sizeOf(each) !== undefined) ?? name)
+    if (text === undefined) throw noDockerfile(name)
+    const own = hasContext ? await readText(files, ownIgnore) : ''
+    const excludes =
+      own === undefined ? await readIgnore(await ownerOf('context'), 'context', signal) : ignorePatterns(own)
     step.end()
-    return { text, excludes: ignorePatterns(ignore ?? ''), step }
+    return { text, excludes, step }
   } catch (error) {
     step.end((error as Error).message)
     throw error
   }
 }
 
-/** Texts of a client's folder by name; those that it does not have are left out. */
-async function readSmallFiles(
-  client: BuildClient,
-  folder: string,
-  names: readonly string[],
-  signal: AbortSignal,
-): Promise<ReadonlyMap<string, string>> {
-  const texts = new Map<string, string>()
-  for await (const { stat, contents } of receiveFiles(client, { folder, includes: names }, signal)) {
-    if (!names.includes(stat.path)) continue
-    if (stat.size > DEFINITION_BYTES_MAX)
-      throw new ShoalError(
-        'invalid-argument',
-        'bad-dockerfile',
-        `${stat.path} has ${stat.size} bytes; ${DEFINITION_BYTES_MAX} are allowed`,
-      )
-    const pieces: Uint8Array[] = []
-    for await (const piece of contents) pieces.push(piece)
-    const text = decodeCommented(Buffer.concat(pieces))
-    if (typeof text !== 'string')
-      throw new ShoalError(
-        'invalid-argument',
-        'bad-dockerfile',
-        `${stat.path}:${text.line}:${text.column}: ${text.message}`,
-      )
-    texts.set(stat.path, text)
-  }
-  return texts
-}
-
-/** As the client matches them: cleaned paths, from the context's root. */
-export function ignorePatterns(text: string): readonly string[] {
-  return text.split(/\r?\n/).flatMap(line => {
-    if (line.startsWith('#') || line.trim() === '') return []
-    const [, not = '', pattern = ''] = /^(!?)\s*(.*)$/.exec(line.trim()) ?? []
-    if (pattern === '') return []
-    const clean = posix
-      .normalize(pattern)
-      .replace(/(?<=.)\/$/, '')
-      .replace(/^\/(?=.)/, '')
-    return [`${not}${clean}`]
-  })
-}
-
-/** The .dockerignore of a folder that `--build-context` names. */
+/** The patterns in the .dockerignore of a client's folder. */
 export async function readIgnore(client: BuildClient, folder: string, signal: AbortSignal): Promise<readonly string[]> {
-  return ignorePatterns((await readSmallFiles(client, folder, ['.dockerignore'], signal)).get('.dockerignore') ?? '')
+  using files = await SmallFiles.open(folderSender(client, folder, signal), [IGNORE_FILE])
+  return ignorePatterns((await readText(files, IGNORE_FILE)) ?? '')
+}
+
+/** A "Dockerfile" may also be written in lower case. */
+export function spellingsOf(name: string): readonly string[] {
+  return posix.basename(name) === 'Dockerfile' ? [name, posix.join(posix.dirname(name), 'dockerfile')] : [name]
+}
+
+export function noDockerfile(name: string): ShoalError {
+  const message = `failed to read dockerfile: open ${name}: no such file or directory`
+  return new ShoalError('unknown', 'no-dockerfile', message)
+}
+
+async function readText(files: SmallFiles, name: string): Promise<string | undefined> {
+  const size = files.sizeOf(name)
+  if (size === undefined) return undefined
+  checkDefinitionSize(name, size)
+  return definitionText(name, await files.read(name, DEFINITION_BYTES_MAX))
 }

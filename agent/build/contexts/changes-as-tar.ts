@@ -1,0 +1,149 @@
+import { setImmediate } from 'node:timers/promises'
+import { ShoalError } from '../../../src/base/errors.ts'
+import { createSha256, sha256 } from '../../../src/system/sha256.ts'
+import { TAR_END, tarHeader, tarPadding } from '../../engine/files/tar-header.ts'
+import { permissionsOfMode, typeOfMode } from '../buildkit/session/go-file-mode.ts'
+import { digestOf, isInDoubt, type FileList } from './file-list.ts'
+import type { ChangedFile, ListChanges } from './list-changes.ts'
+import { attributesOf, badList, hasContents, isHardLink, modifiedNanosOf } from './listed-file.ts'
+import type { Listing } from './listing.ts'
+
+/** Contents are asked for ahead of their turn, up to these limits. A larger file is asked for alone. */
+const AHEAD_BYTES = 4 * 1024 * 1024
+const AHEAD_FILES = 512
+/** By so much a file that is held in memory may have grown since it was listed. */
+const GROWTH_BYTES = 32 * 1024
+/** Small pieces go to the unpacking program together. */
+const CHUNK_BYTES = 64 * 1024
+const SECOND_NANOS = 1_000_000_000n
+const EMPTY_DIGEST = sha256('')
+
+interface Awaited {
+  readonly file: ChangedFile
+  /** Undefined where there is nothing to fetch. */
+  readonly contents: AsyncIterable<Uint8Array> | undefined
+}
+
+/**
+ * Fetches the files that have to be written, and notes their checksums in the new list.
+ * @throws `build-files-failed`
+ */
+export async function* changesAsTar(changes: ListChanges, listing: Listing): AsyncIterable<Uint8Array> {
+  const { after } = changes
+  let chunk: Uint8Array[] = []
+  let chunkBytes = 0
+  for (const { file, contents } of askedAhead(changes.writes(), listing)) {
+    const isLarge = contents !== undefined && file.stat.size > AHEAD_BYTES
+    if (!isLarge)
+      for (const piece of contents === undefined ? bare(file, after) : await small(file, contents, after)) {
+        chunk.push(piece)
+        chunkBytes += piece.length
+      }
+    if (isLarge || chunkBytes >= CHUNK_BYTES) {
+      if (chunkBytes > 0) yield Buffer.concat(chunk, chunkBytes)
+      chunk = []
+      chunkBytes = 0
+      // Requests leave, and other work has its turn, also while the unpacking keeps up.
+      await setImmediate()
+    }
+    if (isLarge) yield* large(file, contents, after)
+  }
+  yield Buffer.concat([...chunk, TAR_END])
+}
+
+function* askedAhead(files: Iterator<ChangedFile, undefined>, listing: Listing): Iterable<Awaited> {
+  const bytesOf = ({ stat }: ChangedFile): number => (hasContents(stat) ? stat.size : 0)
+  const queue: Awaited[] = []
+  let aheadBytes = 0
+  for (let file = files.next().value; file !== undefined || queue.length > 0;) {
+    // In bursts, since each write to the client costs more than a request in it.
+    if (queue.length <= AHEAD_FILES / 2)
+      for (; file !== undefined && queue.length < AHEAD_FILES; file = files.next().value) {
+        const bytes = bytesOf(file)
+        if (queue.length > 0 && aheadBytes + bytes > AHEAD_BYTES) break
+        aheadBytes += bytes
+        const bytesMax = bytes > AHEAD_BYTES ? bytes : bytes + GROWTH_BYTES + 1
+        queue.push({ file, contents: bytes === 0 ? undefined : listing.ask(file, bytesMax) })
+      }
+    const next = queue.shift()
+    if (next === undefined) return
+    yield next
+    aheadBytes -= bytesOf(next.file)
+  }
+}
+
+/** A file without contents of its own. */
+function bare(file: ChangedFile, list: FileList): readonly Uint8Array[] {
+  const { stat, at } = file
+  if (hasContents(stat)) list.setContents(at, EMPTY_DIGEST, false)
+  if (isHardLink(stat)) {
+    const first = list.find(stat.linkName)
+    if (first === undefined || first.at >= at || !hasContents(first.stat))
+      throw badList(`"${stat.path}" is a hard link to no file before it`)
+    list.setContents(at, digestOf(first), isInDoubt(first))
+  }
+  return [headerOf(file, 0)]
+}
+
+/** As with BuildKit, what arrives counts, not the listed size: a file that the client cannot read arrives empty. */
+async function small(
+  file: ChangedFile,
+  contents: AsyncIterable<Uint8Array>,
+  list: FileList,
+): Promise<readonly Uint8Array[]> {
+  const pieces: Uint8Array[] = []
+  const hash = createSha256()
+  let size = 0
+  for await (const piece of contents) {
+    pieces.push(piece)
+    hash.update(piece)
+    size += piece.length
+  }
+  if (size > file.stat.size + GROWTH_BYTES) throw changedMeanwhile(file)
+  list.setContents(file.at, hash.digest(), size !== file.stat.size)
+  return [headerOf(file, size), ...pieces, tarPadding(size)]
+}
+
+/** Its header leaves before its end is known. So one that grows, such as a log, ends at its listed size. */
+async function* large(
+  file: ChangedFile,
+  contents: AsyncIterable<Uint8Array>,
+  list: FileList,
+): AsyncIterable<Uint8Array> {
+  const hash = createSha256()
+  let size = 0
+  for await (const piece of contents) {
+    if (size === 0) yield headerOf(file, file.stat.size)
+    hash.update(piece)
+    size += piece.length
+    yield piece
+  }
+  if (size > 0 && size < file.stat.size) throw changedMeanwhile(file)
+  list.setContents(file.at, hash.digest(), size === 0)
+  yield size === 0 ? headerOf(file, 0) : tarPadding(size)
+}
+
+function headerOf(file: ChangedFile, size: number): Buffer {
+  const { stat } = file
+  const type = isHardLink(stat) ? 'link' : (typeOfMode(stat.mode) ?? 'file')
+  const modified = modifiedNanosOf(file)
+  const nanos = ((modified % SECOND_NANOS) + SECOND_NANOS) % SECOND_NANOS
+  return tarHeader({
+    name: type === 'directory' ? `${stat.path}/` : stat.path,
+    type,
+    mode: permissionsOfMode(stat.mode),
+    uid: 0,
+    gid: 0,
+    size,
+    mtimeSeconds: Number((modified - nanos) / SECOND_NANOS),
+    mtimeNanos: Number(nanos),
+    linkName: stat.linkName,
+    device: { major: stat.deviceMajor, minor: stat.deviceMinor },
+    attributes: attributesOf(stat),
+  })
+}
+
+function changedMeanwhile({ stat }: ChangedFile): ShoalError {
+  const message = `${stat.path} changed while it was sent; build again, or leave it out with .dockerignore`
+  return new ShoalError('invalid-argument', 'build-files-failed', message)
+}

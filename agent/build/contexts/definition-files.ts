@@ -1,0 +1,33 @@
+import { readFile, stat } from 'node:fs/promises'
+import { decodeCommented } from '../../../src/base/decode-commented.ts'
+import { ShoalError } from '../../../src/base/errors.ts'
+import { resolveInRoot } from '../../engine/runtime/path-in-root.ts'
+
+/** Limit for a Dockerfile, and for a .dockerignore. */
+export const DEFINITION_BYTES_MAX = 1024 * 1024
+
+/** Reads a Dockerfile or a .dockerignore of a context on this host. Links stay within it. @throws `bad-dockerfile` */
+export async function readDefinitionFile(root: string, name: string): Promise<Buffer | undefined> {
+  const path = await resolveInRoot(root, name)
+  const found = await stat(path).catch(() => undefined)
+  if (found === undefined || !found.isFile()) return undefined
+  checkDefinitionSize(name, found.size)
+  return readFile(path)
+}
+
+/** @throws `bad-dockerfile` */
+export function checkDefinitionSize(name: string, bytes: number): void {
+  if (bytes > DEFINITION_BYTES_MAX)
+    throw badDefinition(`${name} has ${bytes} bytes; ${DEFINITION_BYTES_MAX} are allowed`)
+}
+
+/** @throws `bad-dockerfile` */
+export function definitionText(name: string, bytes: Uint8Array): string {
+  const text = decodeCommented(bytes)
+  if (typeof text !== 'string') throw badDefinition(`${name}:${text.line}:${text.column}: ${text.message}`)
+  return text
+}
+
+function badDefinition(message: string): ShoalError {
+  return new ShoalError('invalid-argument', 'bad-dockerfile', message)
+}

@@ -1,0 +1,100 @@
+import { chmod, mkdir, unlink } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { ClientFolder, Shards } from '../../../src/api/engine/client-folders.ts'
+import { hasCode } from '../../../src/base/errors.ts'
+import { CONTEXT_MODE, unpackContext, type ContextParts } from '../build-context.ts'
+import { changesAsTar } from './changes-as-tar.ts'
+import { FileList } from './file-list.ts'
+import { ListChanges } from './list-changes.ts'
+import { mayHideLinks, shardsOf } from './list-shards.ts'
+import { Listing } from './listing.ts'
+import { RecordFile } from './record-file.ts'
+
+/** What is known of a copy beside its list. */
+export interface CopyState {
+  /** Sum of the sizes of its files. */
+  readonly bytes: number
+  /** In which the next list is asked for. */
+  readonly shards: Shards
+  /** Digest of a listing that needs no change; '' for none. */
+  readonly listing: string
+  /** Checksums that builds have asked for, by file and name. */
+  readonly checksums: readonly (readonly [file: string, checksum: string])[]
+}
+
+export const EMPTY_COPY: CopyState = { bytes: 0, shards: [], listing: '', checksums: [] }
+
+/** The files of a client's folder on this host, and their list. Memory holds neither. */
+export class FolderCopy {
+  readonly root: string
+  readonly #directory: string
+  readonly #parts: ContextParts
+  readonly #beforeChange: () => Promise<void>
+
+  /** @param beforeChange called before files and list stop to agree */
+  constructor(directory: string, parts: ContextParts, beforeChange: () => Promise<void>) {
+    this.root = join(directory, 'files')
+    this.#directory = directory
+    this.#parts = parts
+    this.#beforeChange = beforeChange
+  }
+
+  /** Makes an empty one. */
+  async create(): Promise<void> {
+    await mkdir(this.#directory, { recursive: true, mode: 0o700 })
+    await mkdir(this.root)
+    await chmod(this.root, CONTEXT_MODE)
+    using list = new RecordFile(this.#listPath)
+    list.keepAs(this.#listPath)
+  }
+
+  openList(): FileList {
+    return new FileList(RecordFile.open(this.#listPath))
+  }
+
+  /**
+   * Lists the client's files, checks the limits, and only then fetches what differs.
+   * @throws `context-too-large`, `build-files-failed`, `build-client-left`
+   */
+  async update(folder: ClientFolder, state: CopyState): Promise<CopyState> {
+    const sharded = await this.#update(folder, state)
+    return sharded ?? this.update(folder, { ...state, shards: [] })
+  }
+
+  /** @returns undefined if the shards cannot be trusted */
+  async #update(folder: ClientFolder, state: CopyState): Promise<CopyState | undefined> {
+    using listing = new Listing(folder, state.shards, this.#directory)
+    const digest = await listing.complete()
+    if (digest === state.listing) return state
+    using before = this.openList()
+    using changes = new ListChanges(before, this.#directory)
+    const isSharded = state.shards.length > 0
+    try {
+      await changes.compare(listing.files())
+    } catch (error) {
+      // One shard may have seen a directory where another saw a file.
+      if (isSharded && hasCode(error, 'build-files-failed')) return undefined
+      throw error
+    }
+    if (isSharded && (await mayHideLinks(changes))) return undefined
+    const shards = isSharded && !changes.hasOtherPaths ? state.shards : await shardsOf(changes, folder.selection)
+    if (changes.isEmpty) return { ...state, shards, listing: digest }
+    await this.#beforeChange()
+    for (const path of changes.removals()) await this.#remove(join(this.root, path))
+    await unpackContext(changesAsTar(changes, listing), this.root, this.#parts)
+    changes.after.keepAs(this.#listPath)
+    return { bytes: changes.bytes, shards, listing: changes.after.hasDoubts ? '' : digest, checksums: [] }
+  }
+
+  /** A link is removed itself. */
+  async #remove(path: string): Promise<void> {
+    await unlink(path).catch(async (error: NodeJS.ErrnoException) => {
+      if (error.code === 'EISDIR') await this.#parts.layers.trees.remove(path)
+      else if (error.code !== 'ENOENT') throw error
+    })
+  }
+
+  get #listPath(): string {
+    return join(this.#directory, 'entries')
+  }
+}

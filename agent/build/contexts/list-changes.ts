@@ -1,0 +1,179 @@
+import { join } from 'node:path'
+import { setImmediate } from 'node:timers/promises'
+import { checkContextBytes } from '../build-context.ts'
+import { typeOfMode } from '../buildkit/session/go-file-mode.ts'
+import { FileList, isInDoubt, type KnownFile } from './file-list.ts'
+import {
+  attributesOf,
+  badList,
+  comparePaths,
+  FILES_PER_TURN,
+  hasContents,
+  isBelow,
+  isDirectory,
+  isHardLink,
+  isSameFile,
+  statOf,
+} from './listed-file.ts'
+import type { OfferedFile } from './listing.ts'
+import { RecordFile } from './record-file.ts'
+
+/** Before a message: the file's part, its id, and its place in the new list. */
+const HEAD = { part: 0, id: 1, at: 5, bytes: 11 } as const
+
+/** A file that has to be written. */
+export interface ChangedFile extends OfferedFile {
+  /** Its place in the new list. */
+  readonly at: number
+}
+
+/** A directory above the present file. */
+interface Level {
+  readonly file: OfferedFile
+  isWritten: boolean
+}
+
+/**
+ * Compares what a client lists with the list of a copy, both in their order, and notes on disk what has to be done to
+ * the copy: first removals, then writes.
+ */
+export class ListChanges implements Disposable {
+  readonly after: FileList
+  /** Sum of the sizes of the files. */
+  bytes = 0
+  entries = 0
+  /** Whether files have come or gone. */
+  hasOtherPaths = false
+  hasHardLinks = false
+
+  readonly #writes: RecordFile
+  readonly #removals: RecordFile
+  readonly #head = Buffer.alloc(HEAD.bytes)
+  readonly #levels: Level[] = []
+  readonly #before: Iterator<KnownFile, undefined>
+  /** The next file of the list before. */
+  #known: KnownFile | undefined
+  #lastPath = ''
+  /** What was in a removed directory went with it: its path may lead elsewhere now. */
+  #lastRemoved: string | undefined
+  #hasNewContents = false
+  #steps = 0
+
+  /** @param directory for the notes */
+  constructor(before: FileList, directory: string) {
+    this.#before = before.files()
+    this.#known = this.#before.next().value
+    this.after = new FileList(new RecordFile(join(directory, 'next-entries')))
+    this.#writes = new RecordFile(join(directory, 'writes'))
+    this.#removals = new RecordFile(join(directory, 'removals'))
+  }
+
+  [Symbol.dispose](): void {
+    for (const file of [this.after, this.#writes, this.#removals]) file[Symbol.dispose]()
+  }
+
+  get isEmpty(): boolean {
+    return this.#writes.end + this.#removals.end === 0
+  }
+
+  /** @throws `build-files-failed` for a list that no walk of a folder gives, `context-too-large` */
+  async compare(files: Iterable<OfferedFile>): Promise<void> {
+    for (const file of files) {
+      if (typeOfMode(file.stat.mode) === undefined) continue
+      while (this.#known !== undefined && comparePaths(this.#known.stat.path, file.stat.path) < 0) {
+        this.#remove(this.#known)
+        this.#known = this.#before.next().value
+        if (++this.#steps % FILES_PER_TURN === 0) await setImmediate()
+      }
+      this.#enter(file)
+      this.#take(file)
+      if (++this.#steps % FILES_PER_TURN === 0) await setImmediate()
+    }
+    for (; this.#known !== undefined; this.#known = this.#before.next().value) {
+      this.#remove(this.#known)
+      if (++this.#steps % FILES_PER_TURN === 0) await setImmediate()
+    }
+  }
+
+  /** Paths whose directories are real ones, as long as nothing is written. */
+  *removals(): Iterable<string> {
+    for (const path of this.#removals.records()) yield path.toString()
+  }
+
+  /** A directory stands before what is new in it. One that is only to get its time back may stand anywhere. */
+  *writes(): Generator<ChangedFile, undefined> {
+    for (const record of this.#writes.records()) {
+      const message = record.subarray(HEAD.bytes)
+      const [part, id] = [record.readUInt8(HEAD.part), record.readUInt32LE(HEAD.id)]
+      yield { stat: statOf(message), message, part, id, at: record.readUIntLE(HEAD.at, HEAD.bytes - HEAD.at) }
+    }
+  }
+
+  /** Checks the place of a file, and counts it. */
+  #enter({ stat }: OfferedFile): void {
+    const { path } = stat
+    if (comparePaths(this.#lastPath, path) >= 0) throw badList(`"${path}" is out of order`)
+    this.#lastPath = path
+    while (!isBelow(path, this.#levels.at(-1)?.file.stat.path ?? '')) this.#levels.pop()
+    const above = this.#levels.at(-1)?.file.stat.path
+    const name = above === undefined ? path : path.slice(above.length + 1)
+    if (/^\.{0,2}$|[/\0]/.test(name)) throw badList(`"${path}" is in no listed directory`)
+    if (stat.size < 0) throw badList(`"${path}" has a negative size`)
+    this.entries++
+    if (hasContents(stat)) checkContextBytes((this.bytes += stat.size))
+    else this.hasHardLinks ||= isHardLink(stat)
+  }
+
+  #take(file: OfferedFile): void {
+    const { stat } = file
+    let known = this.#known?.stat.path === stat.path ? this.#known : undefined
+    if (known !== undefined) this.#known = this.#before.next().value
+    if (known !== undefined && this.#isRemoved(known)) known = undefined
+    // A hard link would stay with the old contents of a file that is written again.
+    const isStale = isHardLink(stat) && this.#hasNewContents
+    const isKept = known !== undefined && isSameFile(known, file) && !isInDoubt(known) && !isStale
+    if (known !== undefined && isKept) this.after.keep(known)
+    else {
+      if (known === undefined) this.hasOtherPaths = true
+      else if (isInTheWay(known, file)) this.#remove(known)
+      this.#hasNewContents ||= hasContents(stat)
+      this.#restoreTimeAbove(stat.path)
+      this.#write(file, this.after.add(file))
+    }
+    if (isDirectory(stat)) this.#levels.push({ file, isWritten: !isKept })
+  }
+
+  #isRemoved({ stat }: KnownFile): boolean {
+    return this.#lastRemoved !== undefined && isBelow(stat.path, this.#lastRemoved)
+  }
+
+  #remove(known: KnownFile): void {
+    if (this.#isRemoved(known)) return
+    this.#lastRemoved = known.stat.path
+    this.hasOtherPaths = true
+    this.#removals.append(Buffer.from(known.stat.path))
+    this.#restoreTimeAbove(known.stat.path)
+  }
+
+  /** A change in a directory moves its time here, where the client's may be the same as before. */
+  #restoreTimeAbove(path: string): void {
+    const level = this.#levels.findLast(({ file }) => isBelow(path, file.stat.path))
+    if (level === undefined || level.isWritten) return
+    level.isWritten = true
+    this.#write(level.file, 0)
+  }
+
+  #write({ message, part, id }: OfferedFile, at: number): void {
+    this.#head.writeUInt8(part, HEAD.part)
+    this.#head.writeUInt32LE(id, HEAD.id)
+    this.#head.writeUIntLE(at, HEAD.at, HEAD.bytes - HEAD.at)
+    this.#writes.append(this.#head, message)
+  }
+}
+
+/** Other files are replaced when they are written. A directory stays, with all attributes that it had. */
+function isInTheWay({ stat: known }: KnownFile, { stat }: OfferedFile): boolean {
+  if (!isDirectory(known) || !isDirectory(stat)) return isDirectory(known) || isDirectory(stat)
+  const attributes = attributesOf(stat)
+  return [...attributesOf(known).keys()].some(name => !attributes.has(name))
+}

@@ -1,0 +1,98 @@
+import type { Hash } from 'node:crypto'
+import { join } from 'node:path'
+import type { ClientFolder, FileSelection, FileTransfer, Shards } from '../../../src/api/engine/client-folders.ts'
+import { createSha256, sha256Hex } from '../../../src/system/sha256.ts'
+import { checkContextBytes, contextTooLarge } from '../build-context.ts'
+import { comparePaths, statOf, type ListedFile } from './listed-file.ts'
+import { RecordFile } from './record-file.ts'
+
+const FILES_MAX = 1_000_000
+
+/** A file, and where its contents are asked for. */
+export interface OfferedFile extends ListedFile {
+  readonly part: number
+  readonly id: number
+}
+
+interface Part {
+  readonly messages: RecordFile
+  readonly hash: Hash
+  readonly transfer: FileTransfer
+}
+
+/** A part in a merge, at its next file. */
+interface Head {
+  file: OfferedFile
+  readonly rest: Iterator<OfferedFile, undefined>
+}
+
+/** What a client lists for one build: a part for each shard, and one for the other files. It waits on disk. */
+export class Listing implements Disposable {
+  readonly #parts: readonly Part[]
+  #files = 0
+  #bytes = 0
+
+  /** Begins all transfers. @param directory for the lists */
+  constructor({ selection, sender }: Pick<ClientFolder, 'selection' | 'sender'>, shards: Shards, directory: string) {
+    const { excludes } = selection
+    const selections: readonly FileSelection[] = [
+      { ...selection, excludes: [...excludes, ...shards.flat()] },
+      ...shards.map(includes => ({ includes, excludes, paths: [] })),
+    ]
+    this.#parts = selections.map((each, index) => {
+      const hash = createSha256()
+      const messages = new RecordFile(join(directory, `listing-${index}`), bytes => hash.update(bytes))
+      const transfer = sender(each, message => {
+        if (++this.#files > FILES_MAX) throw contextTooLarge(`has more than ${FILES_MAX} files`)
+        checkContextBytes((this.#bytes += message.length))
+        messages.append(message)
+      })
+      return { messages, hash, transfer }
+    })
+  }
+
+  [Symbol.dispose](): void {
+    for (const { transfer, messages } of this.#parts) {
+      transfer[Symbol.dispose]()
+      messages[Symbol.dispose]()
+    }
+  }
+
+  /** Waits for all lists. @returns their digest @throws `context-too-large`, `build-files-failed` */
+  async complete(): Promise<string> {
+    await Promise.all(this.#parts.map(({ transfer }) => transfer.listed))
+    return sha256Hex(this.#parts.map(({ hash, messages }) => hash.update(messages.tail).digest('hex')).join())
+  }
+
+  ask({ part, id }: Pick<OfferedFile, 'part' | 'id'>, bytesMax: number): AsyncIterable<Uint8Array> {
+    const transfer = this.#parts[part]?.transfer
+    if (transfer === undefined) throw new RangeError(`a listing has no part ${part}`)
+    return transfer.ask(id, bytesMax)
+  }
+
+  /** All parts as one list. Each part repeats the directories above its files. */
+  *files(): Iterable<OfferedFile> {
+    const heads = this.#parts.flatMap(({ messages }, part): Head[] => {
+      const rest = filesOf(messages, part)
+      const file = rest.next().value
+      return file === undefined ? [] : [{ file, rest }]
+    })
+    const compare = (a: Head, b: Head): number => comparePaths(a.file.stat.path, b.file.stat.path)
+    heads.sort(compare)
+    let last: OfferedFile | undefined
+    for (let head = heads[0]; head !== undefined; head = heads[0]) {
+      if (head.file.stat.path !== last?.stat.path) yield (last = head.file)
+      const file = head.rest.next().value
+      if (file === undefined) heads.shift()
+      else {
+        head.file = file
+        if (heads[1] !== undefined && compare(head, heads[1]) > 0) heads.sort(compare)
+      }
+    }
+  }
+}
+
+function* filesOf(messages: RecordFile, part: number): Generator<OfferedFile, undefined> {
+  let id = 0
+  for (const message of messages.records()) yield { stat: statOf(message), message, part, id: id++ }
+}
