@@ -116,10 +116,16 @@ export class LocalBuilder implements EngineBuilder {
       await using opened = await this.#open(request, token, ending, BUILDKIT)
       const id = await buildStages(stages, { ...opened, context, solver: this.#solver, steps })
       await this.#records.sync()
-      await this.#caches.collectGarbage(this.#parts.root, this.#garbage)
       return id
     } catch (error) {
       throw ending.aborted ? ending.reason : error
+    } finally {
+      // Failed builds fill the cache too, and a full disk may be why they fail.
+      await this.#caches.collectGarbage(this.#parts.root, this.#garbage).catch((error: unknown) => {
+        const step = steps.begin('[internal] collect garbage')
+        step.log(`WARNING: ${messageOf(error)}\n`)
+        step.end()
+      })
     }
   }
 
