@@ -5,6 +5,8 @@ import type { Builder, Containers, Images } from './engine.ts'
 import type { MappedFolders } from './files/mapped-folders.ts'
 import type { ImageStore } from './image/image-store.ts'
 import type { Snapshotter } from './snapshot/snapshotter.ts'
+import type { StepExecutor } from './step/step-executor.ts'
+import type { StepLimits } from './step/step-limits.ts'
 
 /** A builder on top of this engine. The engine keeps the images that it uses, and calls restore() after its own. */
 export interface EngineBuilder extends Builder {
@@ -17,6 +19,10 @@ export interface EngineBuilder extends Builder {
 /** The parts of the engine that a builder uses. */
 export interface BuilderParts {
   readonly containers: Containers
+  readonly steps: Pick<StepExecutor, 'run'>
+  readonly stepLimits: Pick<StepLimits, 'admit'>
+  /** Folders with CDI specifications. */
+  readonly deviceFolders: readonly string[]
   readonly images: Images
   readonly store: ImageStore
   readonly snapshotter: Snapshotter

@@ -28,8 +28,10 @@ import { NameLookup } from './registry/name-lookup.ts'
 import type { RegistryConfig } from './registry/registry-config.ts'
 import { RegistryImages } from './registry/registry-images.ts'
 import { AppArmor } from './runtime/app-armor.ts'
+import { CDI_FOLDERS } from './runtime/cdi.ts'
 import type { OciRuntime } from './runtime/oci-runtime.ts'
 import { Turns } from './start-limiter.ts'
+import type { StepResources } from './step/step-limits.ts'
 import type { KeptVolumes } from './volume/kept-volumes.ts'
 import type { PluginFolders } from './volume/volume-plugins.ts'
 import type { VolumeIndex } from './volume/volume-records.ts'
@@ -51,6 +53,8 @@ export interface LocalEngineOptions {
   /** Creates the network side. Without it only the modes none and host work. */
   readonly networks?: (parts: NetworkParts) => Promise<EngineNetworking> | EngineNetworking
   readonly builder: (parts: BuilderParts) => EngineBuilder
+  /** Limits of build steps; read when they are applied. */
+  readonly stepResources?: () => StepResources
   /** Default overlay. */
   readonly snapshotter?: 'overlay' | 'copy'
   /** Runtimes in order of preference; default crun, runc. */
@@ -214,6 +218,9 @@ function wireImages(options: LocalEngineOptions, parts: Parts) {
   })
   const buildParts: BuilderParts = {
     containers,
+    steps: parts.steps,
+    stepLimits: parts.stepLimits,
+    deviceFolders: options.deviceFolders ?? CDI_FOLDERS,
     images: localImages,
     store: images,
     snapshotter,
@@ -257,6 +264,7 @@ function lifetimeOf(
   return {
     restore: async ({ stopsRunning } = { stopsRunning: false }) => {
       await plugins.restore()
+      await parts.steps.restore()
       await restoreContainers({
         pluginIds: plugins.ids(),
         stopsRunning,
@@ -275,6 +283,7 @@ function lifetimeOf(
         execRoot: options.execRoot,
       })
       await builder.restore()
+      await parts.stepLimits.restore()
       // A container with an unreadable record may need any layer.
       if (table.damagedIds.size === 0) await images.sweep()
     },

@@ -1,4 +1,5 @@
 import { hostname } from 'node:os'
+import { join } from 'node:path'
 import { NoneNetworks } from '../network/none-networks.ts'
 import { createConnectableContainers, fixedAddressesOf } from './container/connectable-containers.ts'
 import { ContainerFiles } from './container/container-files.ts'
@@ -20,6 +21,8 @@ import { MountSources } from './container/run/mount-sources.ts'
 import type { LocalEngineOptions, EngineNetworking } from './local-engine.ts'
 import type { EngineStores } from './open-stores.ts'
 import { CDI_FOLDERS } from './runtime/cdi.ts'
+import { StepExecutor } from './step/step-executor.ts'
+import { StepLimits } from './step/step-limits.ts'
 
 /** The parts that create, run and remove containers. */
 export type ContainerParts = Awaited<ReturnType<typeof wireContainers>>
@@ -28,6 +31,8 @@ type Parts = EngineStores & {
   readonly networking: EngineNetworking
   readonly logs: ContainerLogs
   readonly roots: ContainerRoots
+  readonly namespaces: ContainerNamespaces
+  readonly processes: ContainerProcesses
 }
 
 export async function wireContainers(options: LocalEngineOptions, stores: EngineStores) {
@@ -45,14 +50,17 @@ export async function wireContainers(options: LocalEngineOptions, stores: Engine
   }
   const logs = new ContainerLogs({ table, launcher, kernel, clock, logger, tasks })
   const roots = new ContainerRoots({ snapshotter, layers: images.layers, mapped })
-  const parts = { ...stores, networking, logs, roots }
+  const namespaces = new ContainerNamespaces({ table, networks: networking.containers, roots, processes: kernel.processes })
+  const processes = createProcesses(options, stores, logs)
+  const parts = { ...stores, networking, logs, roots, namespaces, processes }
   const runner = createRunner(options, parts)
   const { execs, lifecycle } = createLifecycle(options, parts, runner)
   const runtimeNames = [
     runtimes.standard.name,
     ...[...runtimes.byName.keys()].filter(name => name !== runtimes.standard.name),
   ]
-  const creator = createCreator(options, parts, runtimeNames)
+  const facts = factsOf(options, parts, runtimeNames)
+  const creator = createCreator(options, parts, facts)
   const files = new ContainerFiles({ trees, table, roots, volumes, snapshotter, kernel, binds })
   const containers = new LocalContainers({
     files,
@@ -69,32 +77,13 @@ export async function wireContainers(options: LocalEngineOptions, stores: Engine
     creator,
     tasks,
   })
-  return { networking, logs, runner, execs, lifecycle, runtimeNames, files, containers }
+  return { networking, logs, runner, execs, lifecycle, runtimeNames, files, containers, ...createSteps(options, parts, facts) }
 }
 
-function createRunner(options: LocalEngineOptions, parts: Parts): ContainerRunner {
-  const { kernel, clock, logger, dataRoot } = options
-  const { table, roots, networking, images, volumes, subpaths, binds, logs } = parts
-  const { launcher, runtimes, appArmor, architecture, events, tasks } = parts
-  return new ContainerRunner({
-    roots,
-    namespaces: new ContainerNamespaces({
-      table,
-      networks: networking.containers,
-      roots,
-      processes: kernel.processes,
-    }),
-    mounts: new MountSources({
-      table,
-      roots,
-      layers: images.layers,
-      volumes,
-      subpaths,
-      mounts: kernel.mounts,
-      binds,
-      dataRoot,
-    }),
-    processes: new ContainerProcesses({
+function createProcesses(options: LocalEngineOptions, stores: EngineStores, logs: ContainerLogs): ContainerProcesses {
+  const { kernel } = options
+  const { table, launcher, runtimes, appArmor, architecture, binds } = stores
+  return new ContainerProcesses({
       table,
       launcher,
       runtimes,
@@ -105,7 +94,41 @@ function createRunner(options: LocalEngineOptions, parts: Parts): ContainerRunne
       architecture,
       deviceFolders: options.deviceFolders ?? CDI_FOLDERS,
       binds,
+    })
+}
+
+function createSteps(options: LocalEngineOptions, parts: Parts, facts: () => HostFacts) {
+  const { kernel, clock, random, logger } = options
+  const { tasks, launcher, snapshotter, networking, namespaces, processes, mapped, architecture } = parts
+  const cgroup = join('/', options.cgroupParent, 'builds')
+  const steps = new StepExecutor({
+    ...{ kernel, random, tasks, launcher, snapshotter, namespaces, processes, mapped, architecture, facts },
+    networks: networking.containers,
+    defaults: options.containerDefaults ?? (() => NO_DEFAULTS),
+    deviceFolders: options.deviceFolders ?? CDI_FOLDERS,
+    cgroupParent: cgroup,
+  })
+  const settings = options.stepResources ?? (() => ({}))
+  return { steps, stepLimits: new StepLimits({ kernel, clock, logger, tasks, cgroup, settings }) }
+}
+
+function createRunner(options: LocalEngineOptions, parts: Parts): ContainerRunner {
+  const { kernel, clock, logger, dataRoot } = options
+  const { table, roots, images, volumes, subpaths, binds, namespaces, processes, events, tasks } = parts
+  return new ContainerRunner({
+    roots,
+    namespaces,
+    mounts: new MountSources({
+      table,
+      roots,
+      layers: images.layers,
+      volumes,
+      subpaths,
+      mounts: kernel.mounts,
+      binds,
+      dataRoot,
     }),
+    processes,
     events,
     clock,
     logger,
@@ -154,16 +177,19 @@ function createLifecycle(
   return { execs, lifecycle }
 }
 
-function createCreator(options: LocalEngineOptions, parts: Parts, runtimeNames: readonly string[]): ContainerCreator {
-  const { kernel, clock, random, dataRoot } = options
-  const { table, images, volumes, snapshotter, networking, binds, mapped } = parts
-  const machine = readHostFacts(kernel, runtimeNames, mapped !== undefined)
-  const facts = (): HostFacts => ({
+function factsOf(options: LocalEngineOptions, { mapped }: Parts, runtimeNames: readonly string[]): () => HostFacts {
+  const machine = readHostFacts(options.kernel, runtimeNames, mapped !== undefined)
+  return () => ({
     ...machine,
     runtimes: [options.defaultRuntime?.() ?? '', ...runtimeNames].filter(
       (name, at, all) => runtimeNames.includes(name) && all.indexOf(name) === at,
     ),
   })
+}
+
+function createCreator(options: LocalEngineOptions, parts: Parts, facts: () => HostFacts): ContainerCreator {
+  const { clock, random, dataRoot } = options
+  const { table, images, volumes, snapshotter, networking, binds } = parts
   return new ContainerCreator({
     table,
     images,

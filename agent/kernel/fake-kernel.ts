@@ -40,6 +40,8 @@ export class FakeKernel implements Kernel {
     openFilesMax: 524_288,
     cpuCount: 4,
     memoryBytes: 8 * 2 ** 30,
+    availableMemoryBytes: () => 6 * 2 ** 30,
+    tasksMax: 32_768,
     release: '6.1.0',
     clockTicksPerSecond: 100,
     systemCpuNanos: () => 0,
@@ -140,6 +142,10 @@ export class FakeCgroups implements KernelCgroups {
     return []
   }
 
+  async writeSlowly(cgroup: string, controller: CgroupController, file: string, text: string): Promise<void> {
+    this.write(cgroup, controller, file, text)
+  }
+  create(): void {}
   async prepareMove(): Promise<void> {}
   async remove(cgroup: string): Promise<boolean> {
     for (const path of this.files.keys()) if (path.startsWith(`${CGROUP_ROOT}${cgroup}/`)) this.files.delete(path)

@@ -191,6 +191,10 @@ export interface KernelCgroups {
   read(cgroup: string, controller: CgroupController, file: string): string | undefined
   /** @throws `cgroup-write-failed` */
   write(cgroup: string, controller: CgroupController, file: string, text: string): void
+  /** As write(), on another thread: for a lower memory limit the kernel first frees memory. */
+  writeSlowly(cgroup: string, controller: CgroupController, file: string, text: string): Promise<void>
+  /** Creates a cgroup and its parents with these controllers. One that exists is fine. */
+  create(cgroup: string, controllers: readonly CgroupController[]): void
   /** Processes in the cgroup and its descendants, which a container may create. */
   pids(cgroup: string): readonly number[]
   /**
@@ -217,6 +221,10 @@ export interface KernelHost {
   readonly openFilesMax: number
   readonly cpuCount: number
   readonly memoryBytes: number
+  /** Memory that programs can get now without swapping. */
+  availableMemoryBytes(): number
+  /** Limit on processes and threads of the whole machine. */
+  readonly tasksMax: number
   /** Kernel release, such as "6.1.0". */
   readonly release: string
   readonly clockTicksPerSecond: number

@@ -44,6 +44,7 @@ export async function createEngine(
   }
   return createLocalEngine({
     builder: parts => new LocalBuilder(parts, config.builder.garbage),
+    stepResources: () => live.current.builder.resources,
     dataRoot: config.dataRoot,
     execRoot: config.execRoot,
     cgroupParent: config.cgroupParent,

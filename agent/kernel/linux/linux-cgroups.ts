@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, readFileSync, statfsSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, statfsSync, writeFileSync } from 'node:fs'
 import { readdir, rm, rmdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { messageOf, ShoalError } from '../../../src/base/errors.ts'
@@ -57,6 +57,21 @@ export class LinuxCgroups implements KernelCgroups {
         `cannot write ${text} to ${file} of cgroup ${cgroup}: ${messageOf(error)}`,
         { cause: error },
       )
+    }
+  }
+
+  async writeSlowly(cgroup: string, controller: CgroupController, file: string, text: string): Promise<void> {
+    await writeFile(this.filePath(cgroup, controller, file), text)
+  }
+
+  create(cgroup: string, controllers: readonly CgroupController[]): void {
+    for (const controller of controllers) mkdirSync(this.#directory(cgroup, controller), { recursive: true })
+    if (this.version === 1 || controllers.length === 0) return
+    // In version 2 a cgroup has the controllers that its parent hands down.
+    let parent = ROOT
+    for (const name of cgroup.split('/').filter(part => part !== '')) {
+      writeFileSync(join(parent, 'cgroup.subtree_control'), controllers.map(each => `+${each}`).join(' '))
+      parent = join(parent, name)
     }
   }
 

@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs'
-import { cpus, release, totalmem } from 'node:os'
+import { cpus, freemem, release, totalmem } from 'node:os'
 import { capabilityNames } from '../capabilities.ts'
 import type { Kernel, KernelHost } from '../kernel.ts'
 import { loadLibc } from './libc.ts'
@@ -38,6 +38,10 @@ function createHost(): KernelHost {
     openFilesMax: openFilesMax(readFileSync('/proc/self/limits', 'utf8')),
     cpuCount: cpus().length,
     memoryBytes: totalmem(),
+    availableMemoryBytes: freemem,
+    tasksMax: Math.min(
+      ...['pid_max', 'threads-max'].map(name => Number(readFileSync(`/proc/sys/kernel/${name}`, 'utf8'))),
+    ),
     release: release(),
     clockTicksPerSecond: CLOCK_TICKS_PER_SECOND,
     systemCpuNanos: () => {

@@ -58,7 +58,7 @@ export class ContainerProcesses {
   }
 
   /** The AppArmor profile for the record; undefined where the kernel has no AppArmor. */
-  async appArmorProfile({ hostConfig }: ContainerRecord): Promise<string | undefined> {
+  async appArmorProfile({ hostConfig }: Pick<ContainerRecord, 'hostConfig'>): Promise<string | undefined> {
     const { appArmor: asked } = securityOptions(hostConfig.SecurityOpt ?? [])
     const profile = await this.#options.appArmor.profileFor({ asked, privileged: hostConfig.Privileged === true })
     return profile === '' ? undefined : profile

@@ -26,7 +26,7 @@ export class ContainerRoots {
   }
 
   /** The engine's folders as this container sees them if it starts now; undefined for the host's user namespace. */
-  mapped({ hostConfig }: ContainerRecord): MappedFolders | undefined {
+  mapped({ hostConfig }: Pick<ContainerRecord, 'hostConfig'>): MappedFolders | undefined {
     return hostConfig.UsernsMode === 'host' ? undefined : this.#options.mapped
   }
 

@@ -48,10 +48,20 @@ export interface StartContext {
 export async function planStart(record: ContainerRecord, context: StartContext): Promise<SpecInput> {
   const { config, hostConfig } = record
   const user = await findUser(context.rootfs, config.User ?? '', hostConfig.GroupAdd ?? [])
-  const cwd = config.WorkingDir === undefined || config.WorkingDir === '' ? '/' : config.WorkingDir
+  const cwd = config.WorkingDir || '/'
   const owner = context.userns === undefined ? undefined : rootOf(context.userns.ids)
   if (cwd !== '/') await makeDirectoryInRoot(context.rootfs, cwd, owner)
   makeStandardFiles(context.rootfs, owner)
+  return specInput(record, user, context)
+}
+
+/** What a process is made from: a container, or a step of a build. */
+type ProcessRecord = Pick<ContainerRecord, 'config' | 'hostConfig' | 'appArmorProfile'>
+
+/** The part of planStart() that changes no file. */
+export function specInput(record: ProcessRecord, user: LookedUpUser, context: StartContext): SpecInput {
+  const { config, hostConfig } = record
+  const cwd = config.WorkingDir || '/'
   const edits = deviceEdits(hostConfig, context.deviceFolders, user)
   const security = securityOptions(hostConfig.SecurityOpt ?? [])
   const { granted } = chooseCapabilities(
@@ -170,14 +180,14 @@ export async function planExec(
 }
 
 /** AppArmor profile for a process; "" for none. Execs use the container's profile, also privileged ones. */
-function confinement({ appArmorProfile, hostConfig }: ContainerRecord, kernel: Kernel): string {
+function confinement({ appArmorProfile, hostConfig }: ProcessRecord, kernel: Kernel): string {
   // Containers that an earlier version started have no recorded profile.
   const profile =
     appArmorProfile ?? (hostConfig.Privileged === true ? '' : securityOptions(hostConfig.SecurityOpt ?? []).appArmor)
   return kernel.host.hasAppArmor && profile !== 'unconfined' ? profile : ''
 }
 
-async function findUser(rootfs: string, user: string, groups: readonly string[]): Promise<LookedUpUser> {
+export async function findUser(rootfs: string, user: string, groups: readonly string[]): Promise<LookedUpUser> {
   return lookUpUser(user, groups, {
     passwd: readInRoot(rootfs, '/etc/passwd'),
     group: readInRoot(rootfs, '/etc/group'),
@@ -204,7 +214,7 @@ async function findUserOf(pid: number, user: string, groups: readonly string[]):
 }
 
 /** Builds the environment. The container's own variables override `given`, those from devices and links. */
-function environment(record: ContainerRecord, user: LookedUpUser, given: readonly string[]): readonly string[] {
+function environment(record: ProcessRecord, user: LookedUpUser, given: readonly string[]): readonly string[] {
   const { config } = record
   return withHome(
     mergeEnv(

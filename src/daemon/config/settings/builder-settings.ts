@@ -1,5 +1,6 @@
 import type { GarbageSettings } from '../../../../agent/build/garbage.ts'
-import { badConfig, expectObject, BYTES, type SettingType } from './setting-types.ts'
+import type { StepResources } from '../../../../agent/engine/step/step-limits.ts'
+import { badConfig, expectObject, integerType, BYTES, type SettingType } from './setting-types.ts'
 
 /** What `docker build --allow` may grant, and the names in daemon.json. */
 const ENTITLEMENTS: Readonly<Record<string, string>> = {
@@ -10,10 +11,12 @@ const ENTITLEMENTS: Readonly<Record<string, string>> = {
 export interface BuilderSettings {
   readonly entitlements: readonly string[]
   readonly garbage: GarbageSettings
+  readonly resources: StepResources
 }
 export const DEFAULT_BUILDER: BuilderSettings = {
   entitlements: ['network.host', 'device'],
   garbage: { isEnabled: true },
+  resources: {},
 }
 /** Sizes of `builder.gc`, with their names up to dockerd 27. */
 const GARBAGE_SIZES = {
@@ -21,11 +24,18 @@ const GARBAGE_SIZES = {
   maxUsedBytes: ['defaultMaxUsedSpace'],
   minFreeBytes: ['defaultMinFreeSpace'],
 } as const
+/** Keys of `builder.resources`. */
+const RESOURCES = new Map<string, readonly [keyof StepResources, SettingType<number>]>([
+  ['memory', ['memoryBytes', BYTES]],
+  ['reservedMemory', ['reservedMemoryBytes', BYTES]],
+  ['cpuShares', ['cpuShares', integerType(2)]],
+  ['processes', ['processes', integerType(0)]],
+])
 export const BUILDER: SettingType<BuilderSettings> = {
   flagForm: 'words',
   fromFlag: () => DEFAULT_BUILDER,
   fromJson: value => {
-    const { entitlements = {}, gc = {} } = expectObject(value, 'builder')
+    const { entitlements = {}, gc = {}, resources = {} } = expectObject(value, 'builder')
     const given = new Map(Object.entries(expectObject(entitlements, 'builder.entitlements')))
     for (const [name, isAllowed] of given)
       if (!(name in ENTITLEMENTS) || typeof isAllowed !== 'boolean')
@@ -35,8 +45,20 @@ export const BUILDER: SettingType<BuilderSettings> = {
         (given.get(name) ?? DEFAULT_BUILDER.entitlements.includes(entitlement)) === true ? [entitlement] : [],
       ),
       garbage: garbageOf(expectObject(gc, 'builder.gc')),
+      resources: resourcesOf(expectObject(resources, 'builder.resources')),
     }
   },
+}
+
+function resourcesOf(given: Readonly<Record<string, unknown>>): StepResources {
+  return Object.fromEntries(
+    Object.entries(given).map(([name, value]) => {
+      const [field, type] = RESOURCES.get(name) ?? []
+      if (field === undefined || type === undefined)
+        throw badConfig(`builder.resources takes ${[...RESOURCES.keys()].join(', ')}`)
+      return [field, type.fromJson(value, `builder.resources.${name}`)]
+    }),
+  )
 }
 
 function garbageOf(given: Readonly<Record<string, unknown>>): GarbageSettings {

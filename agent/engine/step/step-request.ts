@@ -1,0 +1,34 @@
+import type { ContainerConfig, HostConfig } from '../../../src/api/engine/engine-json.ts'
+
+/** A command of a build, on top of layers. */
+export interface StepRequest {
+  /** Directories, bottom first. */
+  readonly layers: readonly string[]
+  readonly config: Pick<ContainerConfig, 'Cmd' | 'Env' | 'User' | 'WorkingDir' | 'Hostname'>
+  /** Variables that no file has once the command runs. They override those of `config`. */
+  readonly secretEnv: readonly string[]
+  /** Limits, network, extra hosts, privileges and devices. */
+  readonly hostConfig: HostConfig
+  readonly mounts: readonly StepMount[]
+  /** Reads the output to its end, framed as in Docker's API. The command waits while it does not read. */
+  readonly read: (output: AsyncIterable<Uint8Array>) => Promise<void>
+}
+
+export interface StepMount {
+  /** Absolute. */
+  readonly target: string
+  /** Path on this host, with the owners that the command sees; undefined for a new tmpfs. */
+  readonly source: string | undefined
+  readonly readOnly: boolean
+  /** Of a tmpfs; absent for half of the host's memory. */
+  readonly sizeBytes?: number
+}
+
+/** A command that has ended. Dispose removes what is left of its changes. */
+export interface EndedStep extends AsyncDisposable {
+  readonly exitCode: number
+  /** The kernel ended one of its processes for lack of memory. */
+  readonly oomKilled: boolean
+  /** The upper directory of its overlay, unmounted; undefined when the storage driver keeps none. */
+  readonly changes: string | undefined
+}
