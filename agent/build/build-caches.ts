@@ -48,7 +48,7 @@ export class BuildCaches {
   async #remove(records: readonly BuildCacheRecord[]): Promise<void> {
     if (records.length === 0) return
     const ids = records.map(({ ID }) => ID)
-    await this.#mounts.prune({ ids, keepBytes: 0, unusedSinceMs: Infinity })
+    await this.#mounts.remove(new Set(ids))
     await this.#steps.remove(new Set(ids))
     await this.#folders.remove(new Set(ids))
   }

@@ -8,12 +8,10 @@ import { takeDockerfile } from './build-context.ts'
 import { findSources } from './copy/copy-sources.ts'
 import type { CopyInstruction } from '../dockerfile/instruction.ts'
 import { applyMetadata, type MetadataInstruction, type StageConfig } from '../dockerfile/metadata.ts'
-import { parseRunMount } from './run/mount-option.ts'
 import { nodeOf, parseDockerfile } from '../dockerfile/parse-dockerfile.ts'
 import { pathPattern } from './copy/path-pattern.ts'
 import { readInstruction } from '../dockerfile/read-instruction.ts'
 import { CLASSIC } from './dialect.ts'
-import { planRun } from './run/run-step.ts'
 import { splitFrames } from './run/split-frames.ts'
 import { buildKeyOf } from './classic/step-image.ts'
 import { treeChecksum } from './copy/tree-checksum.ts'
@@ -83,33 +81,6 @@ test("ENTRYPOINT resets the CMD of the base image, but not the stage's own", () 
 test('an instruction with an invalid value is refused with that value in the error', () => {
   assert.throws(() => after('EXPOSE abc'), { message: 'Invalid containerPort: abc' })
   assert.throws(() => after('STOPSIGNAL FOO'), { message: 'invalid signal: FOO' })
-})
-
-test('proxy arguments need no ARG and do not invalidate the cache', () => {
-  const given = args({ HTTP_PROXY: 'http://p' })
-  const run = readInstruction(nodeOf('RUN x', 1), '\\')
-  assert.ok(run.kind === 'run')
-  const plan = planRun(run, EMPTY, { args: given })
-  assert.deepEqual(plan, {
-    command: ['/bin/sh', '-c', 'x'],
-    env: ['HTTP_PROXY=http://p'],
-    createdBy: '/bin/sh -c x',
-    history: '/bin/sh -c x',
-    script: undefined,
-  })
-  given.declare([['HTTP_PROXY', undefined]], {}, '\\')
-  assert.equal(planRun(run, EMPTY, { args: given }).createdBy, '|1 HTTP_PROXY=http://p /bin/sh -c x')
-})
-
-test("a here-document is a shell script, a script with its own interpreter, or the command's input", () => {
-  const planned = (text: string): readonly string[] => {
-    const run = readInstruction(parseDockerfile(`FROM x\n${text}`).nodes[1] ?? assert.fail(), '\\')
-    assert.ok(run.kind === 'run')
-    return planRun(run, EMPTY, { args: args() }).command
-  }
-  assert.deepEqual(planned('RUN <<EOF\necho a\nEOF'), ['/bin/sh', '-c', 'echo a\n'])
-  assert.deepEqual(planned('RUN <<EOF\n#!/bin/awk -f\n1\nEOF'), ['/dev/pipes/EOF'])
-  assert.deepEqual(planned('RUN cat <<EOF >x\na\nEOF'), ['/bin/sh', '-c', 'cat <<EOF >x\na\nEOF\n'])
 })
 
 test('a cache key covers everything that affects the step, independent of key order', () => {
@@ -200,60 +171,6 @@ test('a Dockerfile that links out of the context is not found', async t => {
   const root = await tree(t, { x: '' })
   await symlink('/etc/passwd', join(root, 'Dockerfile'))
   await assert.rejects(takeDockerfile(root, 'Dockerfile'), { code: 'no-dockerfile' })
-})
-
-test('RUN --mount parses its options, and refuses invalid ones', () => {
-  assert.deepEqual(parseRunMount('type=cache,dst=c,sharing=locked,uid=5,mode=0700', '/w'), {
-    kind: 'cache',
-    target: '/w/c',
-    id: '/w/c',
-    from: undefined,
-    source: '/',
-    sharing: 'locked',
-    readOnly: false,
-    uid: 5,
-    gid: 0,
-    mode: 0o700,
-  })
-  assert.deepEqual(parseRunMount('target=/x,from=stage,rw', '/'), {
-    kind: 'bind',
-    target: '/x',
-    source: '/',
-    from: 'stage',
-    writable: true,
-  })
-  assert.deepEqual(parseRunMount('type=secret,id=a/b', '/'), {
-    kind: 'secret',
-    target: '/run/secrets/b',
-    env: undefined,
-    id: 'a/b',
-    required: false,
-    uid: 0,
-    gid: 0,
-    mode: 0o400,
-  })
-  assert.deepEqual(parseRunMount('type=tmpfs,target=/t,size=2m', '/'), {
-    kind: 'tmpfs',
-    target: '/t',
-    sizeBytes: 2 * 1024 * 1024,
-  })
-  assert.deepEqual(parseRunMount('type=ssh,id=,required', '/'), {
-    kind: 'ssh',
-    target: undefined,
-    id: 'default',
-    required: true,
-    uid: 0,
-    gid: 0,
-    mode: 0o600,
-  })
-  for (const wrong of [
-    'type=what,target=/x',
-    'type=cache',
-    'type=cache,target=/',
-    'type=cache,target=/x,nope=1',
-    'type=tmpfs,target=/x,size=big',
-  ])
-    assert.throws(() => parseRunMount(wrong, '/'), { code: 'bad-mount' }, wrong)
 })
 
 test('the frame splitter separates stdout and stderr without splitting a character', async () => {

@@ -13,8 +13,11 @@ export interface Dialect extends LanguageRules {
   readonly ignoresLink: boolean
   /** WORKDIR creates a directory of root, not of the current USER. */
   readonly workdirAsRoot: boolean
-  /** RUN has the image's volumes and labels, so what it writes to a VOLUME is lost. */
-  readonly runsWithVolumes: boolean
+  /**
+   * RUN is an ordinary container with the image's volumes and labels, so what it writes to a VOLUME is lost. It has no
+   * layer if it changes nothing.
+   */
+  readonly runsInContainer: boolean
 }
 
 export const CLASSIC: Dialect = {
@@ -23,7 +26,7 @@ export const CLASSIC: Dialect = {
   checksCopySources: true,
   ignoresLink: true,
   workdirAsRoot: true,
-  runsWithVolumes: true,
+  runsInContainer: true,
 }
 
 export const BUILDKIT = Object.fromEntries(Object.keys(CLASSIC).map(name => [name, false])) as unknown as Dialect

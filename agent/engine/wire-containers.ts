@@ -50,7 +50,12 @@ export async function wireContainers(options: LocalEngineOptions, stores: Engine
   }
   const logs = new ContainerLogs({ table, launcher, kernel, clock, logger, tasks })
   const roots = new ContainerRoots({ snapshotter, layers: images.layers, mapped })
-  const namespaces = new ContainerNamespaces({ table, networks: networking.containers, roots, processes: kernel.processes })
+  const namespaces = new ContainerNamespaces({
+    table,
+    networks: networking.containers,
+    roots,
+    processes: kernel.processes,
+  })
   const processes = createProcesses(options, stores, logs)
   const parts = { ...stores, networking, logs, roots, namespaces, processes }
   const runner = createRunner(options, parts)
@@ -77,24 +82,34 @@ export async function wireContainers(options: LocalEngineOptions, stores: Engine
     creator,
     tasks,
   })
-  return { networking, logs, runner, execs, lifecycle, runtimeNames, files, containers, ...createSteps(options, parts, facts) }
+  return {
+    networking,
+    logs,
+    runner,
+    execs,
+    lifecycle,
+    runtimeNames,
+    files,
+    containers,
+    ...createSteps(options, parts, facts),
+  }
 }
 
 function createProcesses(options: LocalEngineOptions, stores: EngineStores, logs: ContainerLogs): ContainerProcesses {
   const { kernel } = options
   const { table, launcher, runtimes, appArmor, architecture, binds } = stores
   return new ContainerProcesses({
-      table,
-      launcher,
-      runtimes,
-      appArmor,
-      logs,
-      kernel,
-      cgroupParent: options.cgroupParent,
-      architecture,
-      deviceFolders: options.deviceFolders ?? CDI_FOLDERS,
-      binds,
-    })
+    table,
+    launcher,
+    runtimes,
+    appArmor,
+    logs,
+    kernel,
+    cgroupParent: options.cgroupParent,
+    architecture,
+    deviceFolders: options.deviceFolders ?? CDI_FOLDERS,
+    binds,
+  })
 }
 
 function createSteps(options: LocalEngineOptions, parts: Parts, facts: () => HostFacts) {

@@ -45,7 +45,7 @@ export const JOBS: readonly Job[] = [
     home: 'src/system/replace-file.ts',
     sign: /\.(new|next|tmp)['`](?=[^]*\brename(Sync)?\()|\brename(Sync)?\(.*(\.(new|tmp)['`]|UNFINISHED)/,
     exceptions: {
-      'agent/build/run/cache-mounts.ts': 'renames a folder',
+      'agent/build/run/cache-folders.ts': 'renames a folder',
       'agent/engine/snapshot/copy-snapshotter.ts': 'renames a folder',
       'src/platform/certificates/certificate-files.ts':
         'a key and its certificate are both written before either moves',

@@ -1,197 +1,140 @@
-import { chmod, chown, mkdir, readdir, rename, stat } from 'node:fs/promises'
-import { join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import type { BuildCacheRecord } from '../../../src/api/engine/build-request.ts'
 import type { Clock } from '../../../src/base/clock.ts'
-import { ShoalError } from '../../../src/base/errors.ts'
-import { sha256Hex } from '../../../src/system/sha256.ts'
-import { readJson, writeDurably } from '../../disk/durable-file.ts'
-import { removeTree } from '../../disk/remove-tree.ts'
-import { Mutex } from '../../../src/base/mutex.ts'
-import { diskUsage } from '../../engine/snapshot/disk-usage.ts'
+import { Wakeup } from '../../../src/base/wakeup.ts'
+import { CacheFolders, type CacheFolder, type CacheKey, type FillCache } from './cache-folders.ts'
+import type { CacheSharing } from './mount-fields.ts'
+import type { FileOwner } from './mount-option.ts'
 
-/** Limit on folders for RUN --mount=type=cache. */
-const CACHES_MAX = 1000
-
-interface CacheFacts {
+/** A cache that a step mounts. */
+export interface WantedCache {
+  readonly key: CacheKey
+  /** For people, and as versions up to 0.2 stored it. */
   readonly name: string
-  readonly createdMs: number
-  readonly usedMs: number
-  readonly uses: number
+  /** As the mount names it. Those versions kept one folder for all owners. */
+  readonly owner: FileOwner | undefined
+  readonly sharing: CacheSharing
+  readonly fill: FillCache
 }
 
-interface CacheFolder {
-  facts: CacheFacts
-  users: number
-  /** Settled when its directory exists with its first contents. */
-  made?: Promise<void>
-  /** Lock for sharing=locked: one build at a time. */
-  readonly exclusive: Mutex
-  /** Serializes writes of the facts. */
-  readonly writing: Mutex
+export interface CacheUser {
+  /** The same object for all steps of a build. */
+  readonly build: object
+  /** --no-cache: the build begins with empty caches. */
+  readonly beginsEmpty: boolean
+  readonly signal: AbortSignal
+  /** Called once, when the step has to wait for a locked cache. */
+  readonly onWait: (name: string) => Promise<void>
 }
 
-/** How concurrent builds use a cache folder: together, each a copy of its own, or one after the other. */
-export type CacheSharing = 'shared' | 'private' | 'locked'
-
-export interface CacheUse extends AsyncDisposable {
-  readonly path: string
+/** Dispose releases the caches. */
+export interface UsedCaches extends AsyncDisposable {
+  /** Directories, in the order of the wanted caches. */
+  readonly paths: readonly string[]
 }
 
-/** Folders of RUN --mount=type=cache, by name, with their records. A lost one only costs time, so nothing is synced. */
+/** Gives the folders of RUN --mount=type=cache to steps. */
 export class CacheMounts {
-  readonly #root: string
-  readonly #clock: Clock
-  readonly #folders = new Map<string, CacheFolder>()
+  readonly #folders: CacheFolders
+  readonly #released: Wakeup
+  /** For each build, the caches that it has emptied. */
+  readonly #emptied = new WeakMap<object, Set<string>>()
 
   constructor(root: string, clock: Clock) {
-    this.#root = root
-    this.#clock = clock
+    this.#folders = new CacheFolders(root, clock)
+    this.#released = new Wakeup(clock)
   }
 
-  async open(): Promise<void> {
-    await mkdir(this.#root, { recursive: true, mode: 0o711 })
-    for (const id of await readdir(this.#root)) {
-      const facts = await readJson<CacheFacts>(join(this.#root, id, 'facts.json')).catch(() => undefined)
-      if (facts === undefined) await removeTree(join(this.#root, id))
-      else this.#folders.set(id, { facts, users: 0, exclusive: new Mutex(), writing: new Mutex() })
-    }
+  open(): Promise<void> {
+    return this.#folders.open()
   }
 
   /**
-   * Returns the folder of this name and creates it if needed. Dispose releases it.
-   * @param fill copies the first contents into a new folder
+   * Takes all caches of a step at once or none, so that a step that waits holds nothing that another one needs.
    * @throws `too-many-caches`
    */
-  async use(
-    name: string,
-    sharing: CacheSharing,
-    owner: { readonly uid: number; readonly gid: number; readonly mode: number },
-    fill: (path: string) => Promise<void> = () => Promise.resolve(),
-  ): Promise<CacheUse> {
-    const id = await this.#choose(name, sharing)
-    const folder = this.#folders.get(id) ?? this.#add(id, name)
-    folder.users++
-    const unlock = sharing === 'locked' ? await lock(folder.exclusive) : () => undefined
+  async use(wanted: readonly WantedCache[], user: CacheUser): Promise<UsedCaches> {
+    if (user.beginsEmpty) await this.#empty(wanted, user.build)
+    const taken = new Map<string, CacheFolder>()
+    const release = async (): Promise<void> => {
+      const leaving = [...taken.values()].map(folder => this.#folders.leave(folder))
+      taken.clear()
+      this.#released.wake()
+      await Promise.all(leaving)
+    }
+    let isTold = false
+    for (let busy = this.#busy(wanted); busy !== undefined; busy = this.#busy(wanted)) {
+      await (isTold ? this.#released.wait(user.signal) : user.onWait(busy.name))
+      isTold = true
+    }
     try {
-      const path = join(this.#root, id, 'data')
-      await (folder.made ??= makeData(path, owner, fill).catch((error: unknown) => {
-        delete folder.made
-        throw error
-      }))
-      folder.facts = { ...folder.facts, usedMs: this.#clock.nowMs(), uses: folder.facts.uses + 1 }
-      const facts = join(this.#root, id, 'facts.json')
-      await folder.writing.run(() => writeDurably(facts, JSON.stringify(folder.facts), { sync: false }))
-      return {
-        path,
-        [Symbol.asyncDispose]: async () => {
-          folder.users--
-          unlock()
-          await Promise.resolve()
-        },
-      }
+      // A cache that the step mounts twice is one folder, and its lock counts for both.
+      const lockedFirst = wanted.toSorted((a, b) => Number(b.sharing === 'locked') - Number(a.sharing === 'locked'))
+      for (const cache of lockedFirst) if (!taken.has(textOf(cache))) taken.set(textOf(cache), this.#take(cache))
+      const paths: string[] = []
+      for (const cache of wanted)
+        paths.push(await this.#folders.enter(taken.get(textOf(cache)) as CacheFolder, cache.fill))
+      return { paths, [Symbol.asyncDispose]: release }
     } catch (error) {
-      folder.users--
-      unlock()
+      await release()
       throw error
     }
   }
 
-  async list(): Promise<readonly BuildCacheRecord[]> {
-    return Promise.all(
-      [...this.#folders].map(async ([id, { facts, users }]) => ({
-        ID: id,
-        Type: 'exec.cachemount',
-        Description: `cached mount ${facts.name}`,
-        InUse: users > 0,
-        Shared: false,
-        Size: await diskUsage(join(this.#root, id, 'data')),
-        CreatedAt: new Date(facts.createdMs).toISOString(),
-        LastUsedAt: new Date(facts.usedMs).toISOString(),
-        UsageCount: facts.uses,
-      })),
-    )
+  list(): Promise<readonly BuildCacheRecord[]> {
+    return this.#folders.list()
   }
 
-  /** Removes unused folders, least recently used first, until at most `keepBytes` remain. */
-  async prune(options: {
-    readonly unusedSinceMs: number
-    readonly keepBytes: number
-    readonly ids?: readonly string[]
-  }): Promise<{ readonly ids: readonly string[]; readonly bytes: number }> {
-    const records = [...(await this.list())].sort((a, b) => Date.parse(a.LastUsedAt) - Date.parse(b.LastUsedAt))
-    let left = records.reduce((sum, { Size }) => sum + Size, 0)
-    const ids: string[] = []
-    let bytes = 0
-    for (const { ID, InUse, Size, LastUsedAt } of records) {
-      if (options.keepBytes > 0 && left <= options.keepBytes) break
-      if (
-        InUse ||
-        Date.parse(LastUsedAt) > options.unusedSinceMs ||
-        (options.ids !== undefined && !options.ids.some(id => ID.startsWith(id)))
-      )
-        continue
-      this.#folders.delete(ID)
-      await removeTree(join(this.#root, ID))
-      ids.push(ID)
-      bytes += Size
-      left -= Size
-    }
-    return { ids, bytes }
+  /** Removes these folders, unless a step has taken them meanwhile. */
+  async remove(ids: ReadonlySet<string>): Promise<void> {
+    const unused = this.#folders.all().filter(({ id, users }) => ids.has(id) && users === 0)
+    await Promise.all(unused.map(folder => this.#folders.discard(folder)))
   }
 
-  /** Picks the folder for a name. With sharing=private, a folder in use is skipped for the next free one. */
-  async #choose(name: string, sharing: CacheSharing): Promise<string> {
-    for (let copy = 0; ; copy++) {
-      const id = sha256Hex(`${name}\0${copy}`).slice(0, 25)
-      if (sharing !== 'private' || (this.#folders.get(id)?.users ?? 0) === 0) return await Promise.resolve(id)
-    }
+  /** Discards the folders of each cache at the build's first use of it. */
+  async #empty(wanted: readonly WantedCache[], build: object): Promise<void> {
+    const emptied = this.#emptied.get(build) ?? new Set()
+    this.#emptied.set(build, emptied)
+    const stale = new Set(wanted.flatMap(cache => (emptied.has(textOf(cache)) ? [] : this.#foldersOf(cache))))
+    for (const cache of wanted) emptied.add(textOf(cache))
+    const discarding = [...stale].map(folder => this.#folders.discard(folder))
+    this.#released.wake()
+    await Promise.all(discarding)
   }
 
-  #add(id: string, name: string): CacheFolder {
-    if (this.#folders.size >= CACHES_MAX)
-      throw new ShoalError(
-        'resource-exhausted',
-        'too-many-caches',
-        `there are ${CACHES_MAX} folders of RUN --mount=type=cache already; remove some with docker builder prune`,
-      )
-    const nowMs = this.#clock.nowMs()
-    const folder = {
-      facts: { name, createdMs: nowMs, usedMs: nowMs, uses: 0 },
-      users: 0,
-      exclusive: new Mutex(),
-      writing: new Mutex(),
-    }
-    this.#folders.set(id, folder)
+  /** The first locked cache whose folders are all in use. */
+  #busy(wanted: readonly WantedCache[]): WantedCache | undefined {
+    return wanted.find(cache => {
+      const folders = cache.sharing === 'locked' ? this.#foldersOf(cache) : []
+      return folders.length > 0 && folders.every(({ users }) => users > 0)
+    })
+  }
+
+  /** The folder that others share, else a free one, else a new one. */
+  #take(cache: WantedCache): CacheFolder {
+    const isExclusive = cache.sharing !== 'shared'
+    const folders = this.#foldersOf(cache)
+    const folder =
+      folders.find(each => each.users > 0 && !each.isExclusive && !isExclusive) ??
+      folders.find(({ users }) => users === 0) ??
+      this.#folders.add(cache.key, cache.name)
+    folder.users++
+    folder.isExclusive = isExclusive
+    folder.facts = { ...folder.facts, key: cache.key }
     return folder
   }
-}
 
-/** Makes a cache's directory under another name first, so that one without its first contents is never used. */
-async function makeData(
-  path: string,
-  owner: { readonly uid: number; readonly gid: number; readonly mode: number },
-  fill: (path: string) => Promise<void>,
-): Promise<void> {
-  if ((await stat(path).catch(() => undefined)) !== undefined) return
-  const unfinished = `${path}.new`
-  await removeTree(unfinished)
-  await mkdir(unfinished, { recursive: true, mode: 0o711 })
-  await fill(unfinished)
-  await chown(unfinished, owner.uid, owner.gid)
-  await chmod(unfinished, owner.mode)
-  await rename(unfinished, path)
-}
-
-/** Acquires the mutex. Resolves with the function that releases it. */
-function lock(mutex: Mutex): Promise<() => void> {
-  return new Promise((resolve, reject) => {
-    mutex
-      .run(
-        () =>
-          new Promise<void>(done => {
-            resolve(done)
-          }),
+  #foldersOf({ key, name, owner }: WantedCache): readonly CacheFolder[] {
+    return this.#folders
+      .all()
+      .filter(({ facts, owner: found }) =>
+        facts.key === undefined
+          ? facts.name === name && (owner === undefined || isDeepStrictEqual(owner, found))
+          : facts.key.id === key.id && facts.key.base === key.base,
       )
-      .catch(reject)
-  })
+  }
+}
+
+function textOf({ key }: WantedCache): string {
+  return JSON.stringify([key.id, key.base])
 }

@@ -1,176 +1,133 @@
-import { ShoalError } from '../../../src/base/errors.ts'
-import { parseBinarySize } from '../../../src/base/human-size.ts'
-import type { CacheSharing } from './cache-mounts.ts'
+import { posix } from 'node:path'
+import { badMount, readMountFields, type CacheSharing, type MountFields } from './mount-fields.ts'
 
-/** A parsed RUN --mount. Targets are absolute. */
-export type RunMount =
-  | {
-      readonly kind: 'bind'
-      readonly target: string
-      readonly source: string
-      readonly from: string | undefined
-      readonly writable: boolean
-    }
-  | {
-      readonly kind: 'cache'
-      readonly target: string
-      readonly id: string
-      /** Stage or image whose files a new cache begins with; undefined for none. */
-      readonly from: string | undefined
-      /** Directory in it, or in the cache itself. */
-      readonly source: string
-      readonly sharing: CacheSharing
-      readonly readOnly: boolean
-      readonly uid: number
-      readonly gid: number
-      readonly mode: number
-    }
-  | { readonly kind: 'tmpfs'; readonly target: string; readonly sizeBytes: number }
-  | {
-      readonly kind: 'secret'
-      readonly target: string | undefined
-      readonly env: string | undefined
-      readonly id: string
-      readonly required: boolean
-      readonly uid: number
-      readonly gid: number
-      readonly mode: number
-    }
-  | {
-      /** Socket of the client's SSH agent with this id. */
-      readonly kind: 'ssh'
-      /** Undefined: a place of its own for each. */
-      readonly target: string | undefined
-      readonly id: string
-      readonly required: boolean
-      readonly uid: number
-      readonly gid: number
-      readonly mode: number
-    }
-
-const KEYS: Readonly<Record<string, string>> = {
-  dst: 'target',
-  destination: 'target',
-  src: 'source',
-  ro: 'readonly',
-  readwrite: 'rw',
+export interface FileOwner {
+  readonly uid: number
+  readonly gid: number
+  readonly mode: number
 }
-const ALLOWED: Readonly<Record<string, readonly string[]>> = {
-  bind: ['target', 'source', 'from', 'rw', 'readonly'],
-  cache: ['target', 'id', 'sharing', 'readonly', 'rw', 'uid', 'gid', 'mode', 'from', 'source'],
-  tmpfs: ['target', 'size'],
-  secret: ['target', 'id', 'required', 'uid', 'gid', 'mode', 'env', 'source'],
-  ssh: ['target', 'id', 'required', 'uid', 'gid', 'mode'],
+
+/** A RUN --mount with its defaults. Targets and sources are absolute. */
+export type RunMount = BindMount | CacheMount | TmpfsMount | SecretMount | AgentMount
+
+export interface BindMount {
+  readonly kind: 'bind'
+  readonly target: string
+  readonly source: string
+  /** Undefined for the build context. */
+  readonly from: string | undefined
+  readonly readOnly: boolean
+}
+
+export interface CacheMount {
+  readonly kind: 'cache'
+  readonly target: string
+  readonly id: string
+  /** Stage or image whose files a new cache begins with; undefined for none. */
+  readonly from: string | undefined
+  /** Directory in it, or in the cache itself. */
+  readonly source: string
+  readonly sharing: CacheSharing
+  readonly readOnly: boolean
+  /** With one, the cache begins as an empty directory of this owner. Each owner has a cache of its own. */
+  readonly owner: FileOwner | undefined
+  /** The id that versions up to 0.2 gave this mount. */
+  readonly formerId: string
+}
+
+export interface TmpfsMount {
+  readonly kind: 'tmpfs'
+  readonly target: string
+  /** 0 for the kernel's default. */
+  readonly sizeBytes: number
+  readonly readOnly: boolean
+}
+
+export interface SecretMount extends FileOwner {
+  readonly kind: 'secret'
+  /** Undefined for a variable only. */
+  readonly target: string | undefined
+  readonly env: string | undefined
+  readonly id: string
+  readonly required: boolean
+}
+
+/** Socket of the client's SSH agent with this id. */
+export interface AgentMount extends FileOwner {
+  readonly kind: 'ssh'
+  readonly target: string
+  readonly id: string
+  readonly required: boolean
 }
 
 /**
- * Parses the value of RUN --mount, such as "type=cache,target=/x".
- * @param workdir base of relative targets
+ * Parses the values of RUN --mount, such as "type=cache,target=/x".
+ * @param workdir base of relative targets, and the target of a mount without one
  * @throws `bad-mount` (invalid-argument)
  */
-export function parseRunMount(text: string, workdir: string): RunMount {
-  const fields = new Map(
-    text.split(',').map(field => {
-      const equals = field.indexOf('=')
-      const key = (equals < 0 ? field : field.slice(0, equals)).trim().toLowerCase()
-      return [KEYS[key] ?? key, equals < 0 ? 'true' : field.slice(equals + 1)] as const
-    }),
-  )
-  const kind = fields.get('type')?.toLowerCase() ?? 'bind'
-  const allowed = ALLOWED[kind]
-  if (allowed === undefined) throw bad(`unsupported mount type ${JSON.stringify(kind)}`)
-  for (const key of fields.keys())
-    if (key !== 'type' && !allowed.includes(key)) throw bad(`unexpected key '${key}' in '${text}'`)
-  const target = fields.get('target')
-  const absolute = target === undefined ? undefined : clean(target.startsWith('/') ? target : `${workdir}/${target}`)
-  if (kind === 'secret') return secret(fields, absolute)
-  if (kind === 'ssh')
-    return {
-      kind,
-      target: absolute,
-      id: fields.get('id') || 'default',
-      required: isOn(fields.get('required')),
-      uid: number(fields.get('uid'), 0, 10),
-      gid: number(fields.get('gid'), 0, 10),
-      mode: number(fields.get('mode'), 0o600, 8),
-    }
-  if (absolute === undefined || absolute === '/') throw bad(`${kind} mount requires a target that is not /`)
-  switch (kind) {
-    case 'bind':
-      return {
-        kind,
-        target: absolute,
-        source: fields.get('source') ?? '/',
-        from: fields.get('from'),
-        writable: isOn(fields.get('rw')) || fields.get('readonly') === 'false',
-      }
-    case 'tmpfs':
-      return { kind, target: absolute, sizeBytes: bytes(fields.get('size')) }
-    default:
-      return cache(fields, absolute)
+export function parseRunMounts(
+  options: readonly string[],
+  workdir: string,
+  expand: (word: string) => string,
+): readonly RunMount[] {
+  let agents = 0
+  return options.map(option => {
+    const fields = readMountFields(option, expand)
+    const { type, sharing } = fields
+    if (sharing !== undefined && type !== 'cache') throw badMount(`invalid cache sharing set for ${type} mount`)
+    if (type === 'secret') return secretMount(fields, workdir)
+    return type === 'ssh' ? agentMount(fields, workdir, agents++) : folderMount(fields, workdir)
+  })
+}
+
+function folderMount(fields: MountFields, workdir: string): RunMount {
+  const { type, sizeBytes, readOnly = type === 'bind' } = fields
+  const target = targetOf(fields.target, workdir)
+  const source = posix.resolve('/', fields.source)
+  const from = fields.from || undefined
+  const given = (['mode', 'uid', 'gid'] as const).find(key => fields[key] !== undefined)
+  if (type === 'cache') {
+    const owner = given !== undefined && source === '/' ? ownerOf(fields, 0o755, 0o7777) : undefined
+    const id = fields.id || clean(fields.target)
+    const formerId = clean(fields.id || target)
+    return { kind: type, target, id, from, source, sharing: fields.sharing ?? 'shared', readOnly, owner, formerId }
   }
+  if (given !== undefined) throw badMount(`${given} not allowed for "${type}" type mounts`)
+  return type === 'bind'
+    ? { kind: type, target, source, from, readOnly }
+    : { kind: 'tmpfs', target, sizeBytes, readOnly }
 }
 
-function cache(fields: ReadonlyMap<string, string>, target: string): RunMount {
-  const sharing = fields.get('sharing') ?? 'shared'
-  if (sharing !== 'shared' && sharing !== 'private' && sharing !== 'locked')
-    throw bad(`unsupported sharing value ${JSON.stringify(sharing)}`)
-  return {
-    kind: 'cache',
-    target,
-    sharing,
-    from: fields.get('from'),
-    source: fields.get('source') ?? '/',
-    id: clean(fields.get('id') ?? target),
-    readOnly: isOn(fields.get('readonly')),
-    uid: number(fields.get('uid'), 0, 10),
-    gid: number(fields.get('gid'), 0, 10),
-    mode: number(fields.get('mode'), 0o755, 8),
-  }
+function secretMount(fields: MountFields, workdir: string): SecretMount {
+  const { source, env, required } = fields
+  if (fields.from !== '') throw badMount('secret mount should not have a from')
+  if (source !== '' && fields.id !== '') throw badMount("both source and id can't be set")
+  // Unlike BuildKit, the variable's name serves as the id too.
+  const id = source || fields.id || posix.basename(fields.target) || env
+  if (!id) throw badMount('invalid secret mount. one of source, target required')
+  if (env === '' || env?.includes('=') === true) throw badMount(`invalid value for env: ${env}`)
+  const file = fields.target || (env === undefined ? `/run/secrets/${posix.basename(id)}` : undefined)
+  const target = file === undefined ? undefined : targetOf(file, workdir)
+  return { kind: 'secret', target, env, id, required, ...ownerOf(fields, 0o400, 0o777) }
 }
 
-function secret(fields: ReadonlyMap<string, string>, target: string | undefined): RunMount {
-  const env = fields.get('env')
-  const id = fields.get('id') ?? fields.get('source') ?? target?.slice(target.lastIndexOf('/') + 1) ?? env
-  if (id === undefined || id === '') throw bad('secret mount requires an id')
-  return {
-    kind: 'secret',
-    id,
-    env,
-    target: target ?? (env === undefined ? `/run/secrets/${id.slice(id.lastIndexOf('/') + 1)}` : undefined),
-    required: isOn(fields.get('required')),
-    uid: number(fields.get('uid'), 0, 10),
-    gid: number(fields.get('gid'), 0, 10),
-    mode: number(fields.get('mode'), 0o400, 8),
-  }
+function agentMount(fields: MountFields, workdir: string, index: number): AgentMount {
+  if (fields.source !== '') throw badMount('ssh does not support source')
+  const target = targetOf(fields.target || `/run/buildkit/ssh_agent.${index}`, workdir)
+  const { id, required } = fields
+  return { kind: 'ssh', target, id: id || 'default', required, ...ownerOf(fields, 0o600, 0o777) }
 }
 
-function isOn(text: string | undefined): boolean {
-  return text !== undefined && !['false', '0'].includes(text)
+function ownerOf({ uid = 0, gid = 0, mode }: MountFields, modeDefault: number, modeBits: number): FileOwner {
+  return { uid, gid, mode: (mode ?? modeDefault) & modeBits }
 }
 
-function number(text: string | undefined, fallback: number, radix: 8 | 10): number {
-  if (text === undefined) return fallback
-  if (!(radix === 8 ? /^[0-7]{1,5}$/ : /^\d{1,10}$/).test(text)) throw bad(`invalid value ${JSON.stringify(text)}`)
-  return Number.parseInt(text, radix)
-}
-
-function bytes(text: string | undefined): number {
-  if (text === undefined) return 0
-  const size = parseBinarySize(text)
-  if (size === undefined) throw bad(`invalid size ${JSON.stringify(text)}`)
-  return size
+function targetOf(path: string, workdir: string): string {
+  const target = posix.resolve('/', workdir, path)
+  if (target === '/') throw badMount('invalid mount target "/"')
+  return target
 }
 
 function clean(path: string): string {
-  const parts: string[] = []
-  for (const part of path.split('/')) {
-    if (part === '..') parts.pop()
-    else if (part !== '' && part !== '.') parts.push(part)
-  }
-  return `${path.startsWith('/') ? '/' : ''}${parts.join('/')}`
-}
-
-function bad(reason: string): ShoalError {
-  return new ShoalError('invalid-argument', 'bad-mount', `invalid --mount: ${reason}`)
+  return posix.normalize(path).replace(/(?<=.)\/$/, '')
 }

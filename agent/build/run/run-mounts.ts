@@ -1,252 +1,125 @@
-import { chmod, chown, mkdir, rm, rmdir, lstat, readdir, writeFile } from 'node:fs/promises'
+import { chmod, mkdir, rmdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { BuildRequest } from '../../../src/api/engine/build-request.ts'
-import type { Mount } from '../../../src/api/engine/engine-json.ts'
-import { ShoalError } from '../../../src/base/errors.ts'
-import type { KernelMounts } from '../../kernel/kernel.ts'
-import { toHost } from '../../kernel/id-mapping.ts'
-import type { MappedFolders } from '../../engine/files/mapped-folders.ts'
-import { MOUNT_POINTS } from '../../engine/files/overlay-changes.ts'
-import { resolveInRoot } from '../../engine/runtime/path-in-root.ts'
-import type { CacheMounts, CacheUse } from './cache-mounts.ts'
-import { TAKES_ALL } from '../copy/copy-filter.ts'
-import { copyTree } from '../copy/copy-tree.ts'
-import type { RunMount } from './mount-option.ts'
-import type { StepRoot } from '../step-root.ts'
-import { treeChecksum } from '../copy/tree-checksum.ts'
+import { ConfinedRoot } from '../../engine/files/confined-root.ts'
+import type { StepMount } from '../../engine/step/step-request.ts'
+import type { BuildSession } from '../build-session.ts'
+import type { OnMessage } from '../interpreter/operation.ts'
+import type { WantedCache } from './cache-mounts.ts'
+import { Cleanups } from './cleanups.ts'
+import { ClientMounts } from './client-mounts.ts'
+import { badMount } from './mount-fields.ts'
+import type { CacheMount, RunMount } from './mount-option.ts'
+import type { MountSources } from './mount-sources.ts'
+import { SCRIPT_FOLDER, type RunPlan, type Script } from './run-plan.ts'
 
 export interface RunMountParts {
-  readonly caches: CacheMounts
-  /** Separates this build's caches from others of the same id; '' for none (BUILDKIT_CACHE_MOUNT_NS). */
-  readonly cacheNamespace: string
-  readonly mounts: Pick<KernelMounts, 'mount' | 'unmount' | 'attribute' | 'setAttribute' | 'makeNode'>
-  /** Directory for the step's secrets; must not exist yet. */
-  readonly secretsDirectory: string
-  readonly readSecret: (id: string) => Promise<Uint8Array | undefined>
-  readonly openAgent: BuildRequest['openAgent']
-  /** Opens a writable source for this step: the context (undefined), a stage or an image. */
-  readonly openRoot: (from: string | undefined) => Promise<StepRoot>
-  readonly mapped: MappedFolders | undefined
+  readonly session: BuildSession
+  readonly sources: MountSources
+  /** Of the mounts that read files. */
+  readonly checksums: ReadonlyMap<RunMount, string>
+  readonly onMessage: OnMessage
 }
 
 /** Mounts of one RUN step. Dispose removes them. */
 export interface PreparedMounts extends AsyncDisposable {
-  readonly mounts: readonly Mount[]
-  readonly env: readonly string[]
+  readonly mounts: readonly StepMount[]
+  /** Secrets as variables. */
+  readonly secretEnv: readonly string[]
 }
 
 /** Digits of a base's checksum in the name of its cache. */
 const CHECKSUM_DIGITS = 12
-/** Options of the tmpfs for the secrets of one step. */
-const SECRETS_TMPFS = 'nosuid,nodev,mode=0700,size=4m'
+const ROOT = { uid: 0, gid: 0, mode: 0o755 }
 
-/** Prepares the sources of all mounts. @throws `no-such-secret`, `copy-failed` */
-export async function prepareMounts(wanted: readonly RunMount[], parts: RunMountParts): Promise<PreparedMounts> {
-  const undo: AsyncDisposable[] = []
-  const dispose = async (): Promise<void> => {
-    for (const one of undo.splice(0).reverse()) await one[Symbol.asyncDispose]()
+/** Prepares the sources of all mounts. Waits for locked caches. @throws `no-such-secret`, `bad-mount` */
+export async function prepareMounts(plan: RunPlan, parts: RunMountParts): Promise<PreparedMounts> {
+  const { session, sources } = parts
+  await using undo = new Cleanups()
+  const client = new ClientMounts(session, undo)
+  const caches = await useCaches(plan, parts, undo)
+  const prepare = async (mount: RunMount): Promise<StepMount | undefined> => {
+    if (mount.kind === 'secret') return client.secret(mount)
+    if (mount.kind === 'ssh') return client.agent(mount)
+    const { target, readOnly } = mount
+    if (mount.kind === 'tmpfs')
+      return { target, readOnly, source: undefined, ...(mount.sizeBytes > 0 ? { sizeBytes: mount.sizeBytes } : {}) }
+    const source = mount.kind === 'bind' ? await sources.open(mount, undo, session.parts.mapped) : caches.get(mount)
+    return { target, readOnly, source }
   }
-  const env: string[] = []
-  let agents = 0
-  const mounts: Mount[] = []
-  try {
-    for (const [index, mount] of wanted.entries()) {
-      switch (mount.kind) {
-        case 'tmpfs':
-          mounts.push({
-            Type: 'tmpfs',
-            Target: mount.target,
-            ...(mount.sizeBytes > 0 ? { TmpfsOptions: { SizeBytes: mount.sizeBytes } } : {}),
-          })
-          break
-        case 'cache': {
-          const use = await openCache(mount, parts)
-          undo.push(use)
-          const folder = mount.from === undefined ? await folderIn(use.path, mount.source) : use.path
-          mounts.push({
-            Type: 'bind',
-            Source: parts.mapped?.view(folder) ?? folder,
-            Target: mount.target,
-            ReadOnly: mount.readOnly,
-            BindOptions: { NonRecursive: true },
-          })
-          break
-        }
-        case 'bind': {
-          const root = await parts.openRoot(mount.from)
-          undo.push(root)
-          const source = await resolveInRoot(root.root, mount.source)
-          if ((await lstat(source).catch(() => undefined)) === undefined)
-            throw new ShoalError(
-              'invalid-argument',
-              'bad-mount',
-              `invalid --mount: ${mount.source} is not in ${mount.from ?? 'the build context'}`,
-            )
-          mounts.push({
-            Type: 'bind',
-            Source: source,
-            Target: mount.target,
-            ReadOnly: !mount.writable,
-            BindOptions: { NonRecursive: true },
-          })
-          break
-        }
-        case 'ssh': {
-          const agent = await parts.openAgent?.(mount.id)
-          if (agent === undefined) {
-            if (mount.required)
-              throw new ShoalError(
-                'invalid-argument',
-                'no-such-agent',
-                `no SSH key ${JSON.stringify(mount.id)} forwarded from the client; give it with: docker build --ssh ` +
-                  mount.id,
-              )
-            break
-          }
-          undo.push(agent)
-          const target = mount.target ?? `/run/buildkit/ssh_agent.${agents}`
-          const owner = parts.mapped === undefined ? mount : toHost(parts.mapped.ids, mount)
-          await chown(agent.path, owner.uid, owner.gid)
-          await chmod(agent.path, mount.mode)
-          if (agents++ === 0) env.push(`SSH_AUTH_SOCK=${target}`)
-          mounts.push({ Type: 'bind', Source: agent.path, Target: target, BindOptions: { NonRecursive: true } })
-          break
-        }
-        case 'secret': {
-          const contents = await parts.readSecret(mount.id)
-          if (contents === undefined) {
-            if (mount.required)
-              throw new ShoalError(
-                'invalid-argument',
-                'no-such-secret',
-                `secret ${mount.id}: not found; give it with: shoal build --secret id=${mount.id},src=FILE`,
-              )
-            break
-          }
-          if (mount.env !== undefined) env.push(`${mount.env}=${Buffer.from(contents).toString()}`)
-          if (mount.target === undefined) break
-          if (!undo.some(one => one instanceof SecretFolder)) undo.push(await SecretFolder.open(parts))
-          const path = join(parts.secretsDirectory, String(index))
-          await writeFile(path, contents, { mode: 0o600 })
-          const owner = parts.mapped === undefined ? mount : toHost(parts.mapped.ids, mount)
-          await chown(path, owner.uid, owner.gid)
-          await chmod(path, mount.mode)
-          mounts.push({
-            Type: 'bind',
-            Source: path,
-            Target: mount.target,
-            ReadOnly: true,
-            BindOptions: { NonRecursive: true },
-          })
-        }
-      }
-    }
-    return { mounts, env, [Symbol.asyncDispose]: dispose }
-  } catch (error) {
-    await dispose()
-    throw error
+  const mounts = plan.script === undefined ? [] : [await scriptMount(plan.script, session)]
+  for (const mount of plan.mounts) {
+    const prepared = await prepare(mount)
+    if (prepared !== undefined) mounts.push(prepared)
   }
+  const kept = undo.move()
+  return { mounts, secretEnv: client.env, [Symbol.asyncDispose]: () => kept[Symbol.asyncDispose]() }
 }
 
-/** The folder of a cache mount. A new one begins with the files that the mount names, and changes with them. */
-async function openCache(
-  mount: Extract<RunMount, { readonly kind: 'cache' }>,
+/** @returns the directory of each cache mount */
+async function useCaches(
+  plan: RunPlan,
   parts: RunMountParts,
-): Promise<CacheUse> {
-  const { id, sharing, from } = mount
-  const name = parts.cacheNamespace === '' ? id : `${parts.cacheNamespace}/${id}`
-  if (from === undefined) return parts.caches.use(name, sharing, mount)
-  await using base = await parts.openRoot(from)
-  const source = await resolveInRoot(base.root, mount.source)
-  const found = await lstat(source).catch(() => undefined)
-  if (found?.isDirectory() !== true)
-    throw new ShoalError('invalid-argument', 'bad-mount', `invalid --mount: ${mount.source} is no directory in ${from}`)
-  const checksum = (await treeChecksum(source, '', () => false)).slice(0, CHECKSUM_DIGITS)
-  const owner = { uid: found.uid, gid: found.gid, mode: found.mode & 0o7777 }
-  return await parts.caches.use(`${name} of ${from} ${checksum}`, sharing, owner, async path => {
-    await copyTree(source, path, { mounts: parts.mounts, owner: undefined, mode: undefined, filter: TAKES_ALL })
-  })
+  undo: Cleanups,
+): Promise<ReadonlyMap<CacheMount, string>> {
+  const { session, onMessage } = parts
+  const mounts = plan.mounts.filter(mount => mount.kind === 'cache')
+  const used = await session.caches.use(
+    mounts.map(mount => wantedCache(mount, plan.cacheNamespace, parts)),
+    {
+      // Stages have sessions of their own, but one counter.
+      build: session.next,
+      beginsEmpty: session.request.noCache,
+      signal: session.signal,
+      onWait: name => onMessage({ stream: `waiting for the locked cache ${name}, which another step uses\n` }),
+    },
+  )
+  undo.use(used)
+  const folders = new Map<CacheMount, string>()
+  for (const [at, mount] of mounts.entries()) {
+    const path = used.paths[at] ?? ''
+    const cache = session.parts.mapped?.view(path) ?? path
+    const isWhole = mount.from !== undefined || mount.source === '/'
+    folders.set(mount, isWhole ? cache : await folderIn(cache, mount.source, session, undo))
+  }
+  return folders
 }
 
-/** A directory in a cache: `source` of a mount without `from`. */
-async function folderIn(cache: string, source: string): Promise<string> {
-  const folder = await resolveInRoot(cache, source)
-  if ((await lstat(folder).catch(() => undefined))?.isDirectory() === true) return folder
-  throw new ShoalError('invalid-argument', 'bad-mount', `invalid --mount: ${source} is no directory in the cache`)
-}
-
-/** A tmpfs for secrets, so that they are never written to disk. */
-class SecretFolder implements AsyncDisposable {
-  readonly #parts: RunMountParts
-
-  private constructor(parts: RunMountParts) {
-    this.#parts = parts
-  }
-
-  static async open(parts: RunMountParts): Promise<SecretFolder> {
-    await mkdir(parts.secretsDirectory, { recursive: true, mode: 0o700 })
-    await parts.mounts.mount('tmpfs', parts.secretsDirectory, 'tmpfs', SECRETS_TMPFS)
-    return new SecretFolder(parts)
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    await this.#parts.mounts.unmount(this.#parts.secretsDirectory)
-    await rm(this.#parts.secretsDirectory, { recursive: true, force: true })
+/** A cache with `from` begins with the files that the mount names, and changes with them. */
+function wantedCache(mount: CacheMount, namespace: string, { sources, checksums }: RunMountParts): WantedCache {
+  const { id, formerId, from, owner, sharing } = mount
+  const checksum = checksums.get(mount) ?? ''
+  const name = namespace === '' ? formerId : `${namespace}/${formerId}`
+  return {
+    key: { id: `${namespace}/${id}`, base: owner ? `${owner.uid}:${owner.gid}:${owner.mode}${checksum}` : checksum },
+    name: from === undefined ? name : `${name} of ${from} ${checksum.slice(0, CHECKSUM_DIGITS)}`,
+    owner,
+    sharing,
+    fill: async path => owner ?? (from === undefined ? ROOT : sources.copy(mount, path)),
   }
 }
 
 /**
- * Removes the mount points that the runtime created from a step's changes: empty files and folders at these paths,
- * unless the image has them.
- * @param upper an overlay's upper directory, not mounted
- * @param layers directories below it, bottom first
+ * `source` of a mount without `from`. Another step may put a link in its place at any time, so the directory is opened
+ * within the cache and mounted by its descriptor.
  */
-export async function removeMountPoints(
-  upper: string,
-  layers: readonly string[],
-  targets: readonly string[],
-): Promise<void> {
-  const own = targets.flatMap(target => {
-    const parts = target.slice(1).split('/')
-    return parts.map((_part, at) => `/${parts.slice(0, at + 1).join('/')}`)
-  })
-  for (const path of [...new Set([...MOUNT_POINTS, ...own])].sort().reverse()) {
-    const place = join(upper, path)
-    if (await isThroughLink(upper, path)) continue
-    const stat = await lstat(place).catch(() => undefined)
-    if (
-      stat === undefined ||
-      (stat.isCharacterDevice() && stat.rdev === 0) ||
-      (await isBelow(layers, path, stat.isDirectory()))
-    )
-      continue
-    if (stat.isDirectory()) {
-      if ((await readdir(place)).length === 0) await rmdir(place)
-    } else if (
-      stat.isCharacterDevice() ||
-      (stat.isFile() && stat.size === 0) ||
-      (stat.isSymbolicLink() && path === '/etc/mtab')
-    )
-      await rm(place)
-  }
+async function folderIn(cache: string, source: string, session: BuildSession, undo: Cleanups): Promise<string> {
+  const { parts, token, next } = session
+  await using root = await ConfinedRoot.open(cache, { writable: false })
+  await using found = await root.find(source, { follow: true }).catch(() => undefined)
+  if (found?.stat.isDirectory() !== true) throw badMount(`${source} is no directory in the cache`)
+  // Among the secrets, which the daemon's next start unmounts.
+  const place = join(parts.root, 'secrets', `${token}-${next()}`)
+  await mkdir(place, { recursive: true, mode: 0o700 })
+  undo.defer(() => rmdir(place))
+  parts.kernel.mounts.bind(found.path, place)
+  undo.defer(() => parts.kernel.mounts.unmount(place))
+  return place
 }
 
-async function isThroughLink(upper: string, path: string): Promise<boolean> {
-  const parts = path.slice(1).split('/').slice(0, -1)
-  for (const [at] of parts.entries()) {
-    const stat = await lstat(join(upper, ...parts.slice(0, at + 1))).catch(() => undefined)
-    if (stat !== undefined && !stat.isDirectory()) return true
-  }
-  return false
-}
-
-/**
- * Whether the image has this path. Overlay copies a directory up when an entry in it changes, but never a file that is
- * only mounted over.
- */
-async function isBelow(layers: readonly string[], path: string, isDirectory: boolean): Promise<boolean> {
-  if (MOUNT_POINTS.includes(path) && !isDirectory) return false
-  for (const layer of layers)
-    if ((await lstat(join(layer, path)).catch(() => undefined))?.isDirectory() === isDirectory) return true
-  return false
+async function scriptMount({ name, content }: Script, { scratch, next, parts }: BuildSession): Promise<StepMount> {
+  const folder = join(scratch, `script-${next()}`)
+  await mkdir(folder)
+  await writeFile(join(folder, name), content)
+  for (const path of [folder, join(folder, name)]) await chmod(path, 0o755)
+  return { target: SCRIPT_FOLDER, source: parts.mapped?.view(folder) ?? folder, readOnly: true }
 }

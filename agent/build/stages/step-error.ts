@@ -1,5 +1,5 @@
 import { messageOf, ShoalError } from '../../../src/base/errors.ts'
-import { CommandFailed } from '../run/run-step.ts'
+import { CommandFailed } from '../run/command-failed.ts'
 
 /** A failed instruction, with its place in the Dockerfile, which clients show. */
 export class StepError extends ShoalError {
@@ -24,6 +24,7 @@ export async function atLine<T>(line: number, work: () => T | Promise<T>): Promi
 /** BuildKit's words, which tools look for. */
 function textOf(cause: unknown): string {
   return cause instanceof CommandFailed
-    ? `process ${JSON.stringify(cause.command.join(' '))} did not complete successfully: exit code: ${cause.exitCode}`
+    ? `process ${JSON.stringify(cause.command.join(' '))} did not complete successfully: exit code: ${cause.exitCode}` +
+        cause.reason
     : messageOf(cause)
 }

@@ -101,7 +101,7 @@ export class StepExecutor {
         signal,
       )
       await snapshotter.unmount(id)
-      return { exitCode: code, oomKilled, changes: snapshotter.changesDirectory(id), [Symbol.asyncDispose]: remove }
+      return { exitCode: code, oomKilled, snapshot: id, [Symbol.asyncDispose]: remove }
     } catch (error) {
       await remove()
       throw error instanceof RuntimeFailed ? error.failure : error
@@ -179,7 +179,7 @@ export class StepExecutor {
     if (cwd !== '/') await makeDirectoryInRoot(rootfs, cwd, mapped === undefined ? user : toHost(mapped.ids, user))
     // Beside the root, so that they go with the snapshot.
     const folder = join(dirname(rootfs), 'etc')
-    mkdirSync(folder)
+    mkdirSync(folder, { recursive: true })
     const names = writeNameFiles(mapped?.view(folder) ?? folder, step, sandbox)
     const appArmorProfile = await processes.appArmorProfile(step)
     // A name without a value unsets the variable that containers have.

@@ -29,6 +29,6 @@ export interface EndedStep extends AsyncDisposable {
   readonly exitCode: number
   /** The kernel ended one of its processes for lack of memory. */
   readonly oomKilled: boolean
-  /** The upper directory of its overlay, unmounted; undefined when the storage driver keeps none. */
-  readonly changes: string | undefined
+  /** Id of the snapshot with its changes, which is not mounted. */
+  readonly snapshot: string
 }

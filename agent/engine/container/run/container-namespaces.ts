@@ -56,7 +56,10 @@ export class ContainerNamespaces {
   }
 
   /** The user namespace that owns the network namespace; undefined for the host's. The caller closes it. */
-  userNamespace(record: Pick<ContainerRecord, 'name' | 'hostConfig'>, { netnsPath }: ContainerSandbox): HeldUserNamespace | undefined {
+  userNamespace(
+    record: Pick<ContainerRecord, 'name' | 'hostConfig'>,
+    { netnsPath }: ContainerSandbox,
+  ): HeldUserNamespace | undefined {
     const mapped = this.#options.roots.mapped(record)
     if (mapped === undefined) return undefined
     // Without networking, the runtime creates both namespaces.

@@ -1,0 +1,22 @@
+import { ShoalError } from '../../../src/base/errors.ts'
+
+/** A RUN command exited with a status other than 0. */
+export class CommandFailed extends ShoalError {
+  readonly command: readonly string[]
+  readonly exitCode: number
+  /** What follows the status in a message; '' unless the reason is known. */
+  readonly reason: string
+
+  /** @param memoryLimit describes the limit, when the kernel ended a process of the command for lack of memory */
+  constructor(command: readonly string[], exitCode: number, memoryLimit?: string) {
+    const reason = memoryLimit === undefined ? '' : `: out of memory: ${memoryLimit}`
+    super(
+      'failed-precondition',
+      'command-failed',
+      `The command '${command.join(' ')}' returned a non-zero code: ${exitCode}${reason}`,
+    )
+    this.command = command
+    this.exitCode = exitCode
+    this.reason = reason
+  }
+}

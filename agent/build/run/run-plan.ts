@@ -1,0 +1,102 @@
+import type { BuildRequest } from '../../../src/api/engine/build-request.ts'
+import type { ContainerConfig, HostConfig } from '../../../src/api/engine/engine-json.ts'
+import { ShoalError } from '../../../src/base/errors.ts'
+import { expandWord } from '../../dockerfile/expand-word.ts'
+import type { Instruction } from '../../dockerfile/instruction.ts'
+import { commandWords, shellOf, visibleVariables, type StageConfig } from '../../dockerfile/metadata.ts'
+import type { Scope } from '../interpreter/operation.ts'
+import { parseRunMounts, type RunMount } from './mount-option.ts'
+
+export type RunInstruction = Extract<Instruction, { readonly kind: 'run' }>
+
+/** A RUN with its variables expanded and its defaults filled in. */
+export interface RunPlan {
+  readonly command: readonly string[]
+  readonly config: Pick<ContainerConfig, 'Cmd' | 'Env' | 'User' | 'WorkingDir' | 'Hostname'>
+  /** The variables without the proxies, which are no part of the cache key. */
+  readonly keyedEnv: readonly string[]
+  readonly hostConfig: HostConfig
+  readonly mounts: readonly RunMount[]
+  /** Separates this build's caches from others of the same id; '' for none. */
+  readonly cacheNamespace: string
+  readonly script: Script | undefined
+  /** Text of the step in the classic builder's history, where it serves as the cache key. */
+  readonly createdBy: string
+  /** The same in BuildKit's history, which has no options. */
+  readonly history: string
+}
+
+/** A here-document that begins with "#!". */
+export interface Script {
+  readonly name: string
+  readonly content: string
+}
+
+export const SCRIPT_FOLDER = '/dev/pipes'
+const HOSTNAME = 'buildkitsandbox'
+const NETWORKS = ['default', 'none', 'host']
+
+/** Entitlements are checked here, so also for a step whose result is in the cache. @throws `entitlement-denied` */
+export function planRun(instruction: RunInstruction, { stage, args, escape, dialect, request }: Scope): RunPlan {
+  const { User = '', WorkingDir } = stage.config
+  const { env, keyed, history } = args.forRun(stage.config)
+  const { command, script } = commandOf(instruction, stage)
+  const variables = visibleVariables(stage.config, args)
+  const mounts = parseRunMounts(instruction.mounts, WorkingDir || '/', word => expandWord(word, variables, escape))
+  const agent = mounts.find(mount => mount.kind === 'ssh')
+  const options = [
+    ...instruction.mounts.map(mount => `--mount=${mount}`),
+    ...(instruction.network === undefined ? [] : [`--network=${instruction.network}`]),
+    ...(instruction.security === 'sandbox' ? [] : [`--security=${instruction.security}`]),
+  ]
+  return {
+    command,
+    config: {
+      Cmd: command,
+      // First, so that the stage's own variable wins.
+      Env: [...(agent === undefined ? [] : [`SSH_AUTH_SOCK=${agent.target}`]), ...env],
+      User,
+      WorkingDir: WorkingDir ?? '',
+      Hostname: request.buildArgs['BUILDKIT_SANDBOX_HOSTNAME'] || (dialect.runsInContainer ? '' : HOSTNAME),
+    },
+    keyedEnv: keyed,
+    hostConfig: hostConfigOf(instruction, request),
+    mounts,
+    cacheNamespace: request.buildArgs['BUILDKIT_CACHE_MOUNT_NS'] ?? '',
+    script,
+    history: `RUN ${[...history, ...command].join(' ')} # buildkit`,
+    createdBy: [...history, ...options, ...command, ...(script === undefined ? [] : [script.content])].join(' '),
+  }
+}
+
+/** Without a command the here-document is the script; otherwise it follows the command as its input. */
+function commandOf({ command, heredocs }: RunInstruction, stage: StageConfig): Pick<RunPlan, 'command' | 'script'> {
+  const [first] = heredocs
+  if (first === undefined) return { command: commandWords(command, stage.config), script: undefined }
+  const text = command.words[0] ?? ''
+  const inShell = (script: string) => ({ command: [...shellOf(stage.config), script], script: undefined })
+  if (!/^\d*<<-?\s*[^<\s]+$/.test(text))
+    return inShell([text, ...heredocs.map(({ content, name }) => `${content}${name}`)].join('\n'))
+  if (!first.content.startsWith('#!')) return inShell(first.content)
+  const { name, content } = first
+  if (name.includes('/') || /^\.\.?$/.test(name))
+    throw new ShoalError('invalid-argument', 'bad-dockerfile', `a script cannot have the name ${JSON.stringify(name)}`)
+  return { command: [`${SCRIPT_FOLDER}/${name}`], script: { name, content } }
+}
+
+function hostConfigOf({ network = 'default', security, line }: RunInstruction, request: BuildRequest): HostConfig {
+  const { entitlements } = request
+  if (!NETWORKS.includes(network))
+    throw new ShoalError('invalid-argument', 'bad-dockerfile', `invalid network mode ${JSON.stringify(network)}`)
+  const NetworkMode = network === 'default' ? request.hostConfig.NetworkMode || 'default' : network
+  const denied = (name: string): ShoalError =>
+    new ShoalError(
+      'permission-denied',
+      'entitlement-denied',
+      `dockerfile line ${line}: entitlement ${name} is not allowed; grant it with --allow ${name}`,
+    )
+  // Clients of the classic API grant nothing, and may use the host's network.
+  if (NetworkMode === 'host' && entitlements?.includes('network.host') === false) throw denied('network.host')
+  if (security === 'insecure' && entitlements?.includes('security.insecure') !== true) throw denied('security.insecure')
+  return { ...request.hostConfig, NetworkMode, Privileged: security === 'insecure' }
+}
