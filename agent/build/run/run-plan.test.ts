@@ -33,7 +33,7 @@ test("RUN --mount has BuildKit's defaults, and takes all that it takes", () => {
     'rw,ro=T': { readOnly: true },
     'TYPE=Cache,target=c/,sharing=Locked,id=$UNSET': { target: '/w/c', id: 'c', sharing: 'locked', owner: undefined },
     'type=$TYPE,target=$COMMA': { kind: 'cache', target: '/a,ro', readOnly: false },
-    'type=cache,\\"target=/a,b\\",rw=0': { target: '/a,b', readOnly: true },
+    [`type=cache,'"target=/a,b"',rw=0`]: { target: '/a,b', readOnly: true },
     'type=cache,uid=5': { id: '.', owner: { uid: 5, gid: 0, mode: 0o755 } },
     'type=cache,from=x,source=/s,uid=5': { owner: undefined },
     'type=tmpfs,rw,size=2m': { kind: 'tmpfs', sizeBytes: 2 * 1024 * 1024, readOnly: false },
