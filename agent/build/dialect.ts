@@ -13,10 +13,7 @@ export interface Dialect extends LanguageRules {
   readonly ignoresLink: boolean
   /** WORKDIR creates a directory of root, not of the current USER. */
   readonly workdirAsRoot: boolean
-  /**
-   * RUN is an ordinary container with the image's volumes and labels, so what it writes to a VOLUME is lost. It has no
-   * layer if it changes nothing.
-   */
+  /** RUN is an ordinary container with the image's volumes and labels, so what it writes to a VOLUME is lost. */
   readonly runsInContainer: boolean
 }
 

@@ -6,11 +6,15 @@ import { CommandFailed } from './command-failed.ts'
 import type { ReadyStep } from './ready-step.ts'
 import { clipped, stepOutput } from './step-output.ts'
 
-/** Digest of a tar without entries. */
-const EMPTY_LAYER = 'sha256:5f70bf18a086007016e948b04aed3b82103a36bea41755b6cddfaf10ace3c6ef'
-
-/** Runs a command as BuildKit does: it is no container of the host, and has a layer also if it changes nothing. */
-export async function runInSandbox({ plan, below, mounts, limits, session, onMessage }: ReadyStep): Promise<Layer> {
+/** Runs a command as BuildKit does: it is no container of the host. @returns its layer; undefined for no change */
+export async function runInSandbox({
+  plan,
+  below,
+  mounts,
+  limits,
+  session,
+  onMessage,
+}: ReadyStep): Promise<Layer | undefined> {
   const { steps, store, snapshotter, clock } = session.parts
   await using ended = await steps.run(
     {
@@ -30,9 +34,9 @@ export async function runInSandbox({ plan, below, mounts, limits, session, onMes
   return await layerOf(changesOf(snapshotter, ended.snapshot), store.layers)
 }
 
-async function layerOf(upper: string, layers: LayerStore): Promise<Layer> {
+async function layerOf(upper: string, layers: LayerStore): Promise<Layer | undefined> {
   const entries = opendirSync(upper)
   const isEmpty = entries.readSync() === null
   entries.closeSync()
-  return (isEmpty ? await layers.get(EMPTY_LAYER) : undefined) ?? takeLayer(upper, layers)
+  return isEmpty ? undefined : takeLayer(upper, layers)
 }

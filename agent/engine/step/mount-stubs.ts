@@ -3,33 +3,60 @@ import { dirname } from 'node:path'
 import { resolveInOwnRoot } from '../runtime/path-in-root.ts'
 
 /**
- * The files and directories that the runtime will create as mount points: each target that the root lacks, and its
- * missing parents. No process may run in the root.
- * @returns paths in the root, children before their parents
+ * The files and directories that the runtime creates as mount points: each target that the root lacks, and its missing
+ * parents. No process may run in the root during any call.
  */
-export function findStubs(root: string, targets: readonly string[]): readonly string[] {
-  const stubs = new Set<string>()
-  for (const target of targets)
-    for (let path = resolved(root, target); path !== root && statOf(path) === undefined; path = dirname(path))
-      stubs.add(path.slice(root.length))
-  return [...stubs].sort().reverse()
+export class MountStubs {
+  readonly #root: string
+  /** Paths in the root, children before their parents. */
+  readonly #stubs: readonly string[]
+  /** The directories above them that the root has, in the same order. */
+  readonly #parents: readonly (readonly [path: string, stat: Stats])[]
+
+  /** Before the start. */
+  constructor(root: string, targets: readonly string[]) {
+    const found = new Map<string, Stats | undefined>()
+    for (const target of targets.map(each => resolved(root, each)).filter(path => statOf(path) === undefined))
+      for (let path = target; path !== root; path = dirname(path)) found.set(path.slice(root.length), statOf(path))
+    const paths = [...found].sort(([a], [b]) => b.length - a.length)
+    this.#root = root
+    this.#stubs = paths.flatMap(([path, stat]) => (stat === undefined ? [path] : []))
+    this.#parents = paths.flatMap(([path, stat]) => (stat === undefined ? [] : [[path, stat] as const]))
+  }
+
+  /** Removes those that are still empty. Their parents keep their times. */
+  remove(): void {
+    for (const stub of this.#stubs) {
+      const [path, stat] = ownFile(this.#root, stub)
+      const parent = statOf(dirname(path))
+      if (stat === undefined || parent === undefined) continue
+      if (stat.isDirectory()) removeIfEmpty(path)
+      else if (stat.size === 0) unlinkSync(path)
+      lutimesSync(dirname(path), parent.atimeMs / 1000, parent.mtimeMs / 1000)
+    }
+  }
+
+  /** Removes the parents that an overlay copied up for the stubs alone. @param upper its upper directory, unmounted */
+  removeCopies(upper: string): void {
+    for (const [parent, { mode, uid, gid }] of this.#parents) {
+      const [path, stat] = ownFile(upper, parent)
+      if (stat?.isDirectory() === true && stat.mode === mode && stat.uid === uid && stat.gid === gid)
+        removeIfEmpty(path)
+    }
+  }
 }
 
-/** Removes those that are still empty. Their parents keep their times. No process may run in the root. */
-export function removeStubs(root: string, stubs: readonly string[]): void {
-  for (const stub of stubs) {
-    const path = `${root}${stub}`
-    // The command may have put a link in the place of a parent.
-    if (resolved(root, stub) !== path) continue
-    const [stat, parent] = [statOf(path), statOf(dirname(path))]
-    if (stat === undefined || parent === undefined) continue
-    try {
-      if (stat.isDirectory()) rmdirSync(path)
-      else if (stat.size === 0) unlinkSync(path)
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'ENOTEMPTY') throw error
-    }
-    lutimesSync(dirname(path), parent.atimeMs / 1000, parent.mtimeMs / 1000)
+/** Has no status where the command has put a link in the way. */
+function ownFile(root: string, name: string): readonly [path: string, stat: Stats | undefined] {
+  const path = `${root}${name}`
+  return [path, resolved(root, name) === path ? statOf(path) : undefined]
+}
+
+function removeIfEmpty(directory: string): void {
+  try {
+    rmdirSync(directory)
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOTEMPTY') throw error
   }
 }
 

@@ -22,7 +22,7 @@ import type { ExitStatus } from '../runtime/monitor-process.ts'
 import { buildSpec } from '../runtime/oci-spec.ts'
 import { makeDirectoryInRoot } from '../runtime/path-in-root.ts'
 import type { Snapshotter } from '../snapshot/snapshotter.ts'
-import { findStubs, removeStubs } from './mount-stubs.ts'
+import { MountStubs } from './mount-stubs.ts'
 import { ociMounts, writeNameFiles } from './step-mounts.ts'
 import type { EndedStep, StepRequest } from './step-request.ts'
 
@@ -96,11 +96,19 @@ export class StepExecutor {
     try {
       await snapshotter.prepare(id, request.layers)
       const rootfs = await snapshotter.mount(id, request.layers, mapped)
+      const stubs = new MountStubs(rootfs, [
+        '/etc/hosts',
+        '/etc/resolv.conf',
+        ...request.mounts.map(each => each.target),
+      ])
       const { code, oomKilled } = await this.#inNetwork(
         { ...request, hostConfig, id, name: id, cgroupPath, rootfs },
         signal,
       )
+      stubs.remove()
       await snapshotter.unmount(id)
+      const upper = snapshotter.changesDirectory(id)
+      if (upper !== undefined) stubs.removeCopies(mapped?.view(upper) ?? upper)
       return { exitCode: code, oomKilled, snapshot: id, [Symbol.asyncDispose]: remove }
     } catch (error) {
       await remove()
@@ -126,10 +134,7 @@ export class StepExecutor {
       mapped === undefined ? undefined : { ids: mapped.ids },
     )
     try {
-      const stubs = findStubs(step.rootfs, ['/etc/hosts', '/etc/resolv.conf', ...step.mounts.map(each => each.target)])
-      const exit = await this.#toEnd(step, sandbox, signal)
-      removeStubs(step.rootfs, stubs)
-      return exit
+      return await this.#toEnd(step, sandbox, signal)
     } finally {
       tasks.run('network of a build step', () => networks.detach(step.id))
     }
