@@ -63,6 +63,7 @@ async function bundleCli() {
     ...script,
     entryPoints: ['dist/src/cli/main.js'],
     outfile: 'bundle/src/cli/main.cjs',
+    external: ['koffi'],
     banner: { js: `/*${NO_HASH}*/(function(exports,require,module){` },
     footer: { js: '})' },
     plugins: [{ name: 'apart', setup: keepApart }],

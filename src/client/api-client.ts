@@ -21,7 +21,8 @@ export interface ApiRequest {
   readonly query?: Query
   /** JSON, unless it is a stream (then a tar). */
   readonly body?: unknown
-  readonly headers?: Readonly<Record<string, string>>
+  /** A list becomes one header for each value. */
+  readonly headers?: Readonly<Record<string, string | readonly string[]>>
   readonly signal?: AbortSignal
   /** Uses the daemon's own API version: dockerd before 28.2 refuses API_VERSION. */
   readonly isUnversioned?: boolean
@@ -78,11 +79,11 @@ export class ApiClient {
     return response
   }
 
-  /** Turns the connection into a raw two-way stream (attach, exec). */
-  async hijack(path: string, request: ApiRequest = {}): Promise<Duplex> {
+  /** Turns the connection into a raw two-way stream (attach, exec, BuildKit's API). */
+  async hijack(path: string, request: ApiRequest = {}, protocol = 'tcp'): Promise<Duplex> {
     const transport = await this.#transport()
     return new Promise((resolve, reject) => {
-      const outgoing = openRequest(transport, 'POST', path, request, { connection: 'Upgrade', upgrade: 'tcp' })
+      const outgoing = openRequest(transport, 'POST', path, request, { connection: 'Upgrade', upgrade: protocol })
       outgoing.once('upgrade', (_response, socket: Duplex, head: Buffer) => {
         if (head.length > 0) socket.unshift(head)
         resolve(socket)
@@ -181,7 +182,7 @@ function openRequest(
     ),
   )
   const text = query.toString()
-  const headers: Record<string, string> = { host: 'shoal', ...request.headers, ...extra }
+  const headers: http.OutgoingHttpHeaders = { host: 'shoal', ...request.headers, ...extra }
   if (request.body !== undefined)
     headers['content-type'] ??= isStream(request.body) ? 'application/x-tar' : 'application/json'
   return open({

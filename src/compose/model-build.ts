@@ -1,6 +1,6 @@
 import type { FileReferenceModel, HookModel, Named, Size, TextMap, Texts, UlimitModel } from './model-parts.ts'
 
-/** `build` of a service. A cluster does not build images: the keys are only read to report errors. */
+/** `build` of a service. A cluster does not build images: `stack deploy --build` does, before it deploys. */
 export interface BuildModel {
   readonly context?: string
   readonly dockerfile?: string

@@ -130,7 +130,7 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
   [/^@msgpack\/msgpack$/, ['agent/engine/log']],
   [/^@balena\/dockerignore$/, ['agent/build', 'src/cli']],
   [/^(preact|@xterm)(\/|$)/, ['src/dashboard/page']],
-  [/^koffi$/, ['agent/kernel/linux']],
+  [/^koffi$/, ['agent/kernel/linux', 'src/platform/files']],
   [/^node:(assert|assert\/strict|util)$/, ['']],
   [/^node:crypto$/, ['src/system', 'src/ca', 'src/platform', 'agent', 'manager/stack', 'src/machine']],
   [/^node:(crypto|fs|fs\/promises|http|https|net|path|stream|zlib)$/, ['src/dashboard/gate']],

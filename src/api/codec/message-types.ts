@@ -24,6 +24,16 @@ import type {
   WatchSearchesRequest,
 } from '../swarm/backups.ts'
 import type {
+  BlobInfo,
+  BlobInfoRequest,
+  BlobInfoResponse,
+  ClientFile,
+  ClientFilePacket,
+  ClientReturnRequest,
+  ClientSolveRequest,
+  ClientSolveResponse,
+} from '../buildkit/client.ts'
+import type {
   ReadContentRequest,
   ReadContentResponse,
   WriteContentRequest,
@@ -481,6 +491,9 @@ export interface MessageTypes {
   readonly BackupStatusResponse: BackupStatusResponse
   readonly BindOptions: BindOptions
   readonly BlobChunk: BlobChunk
+  readonly BlobInfo: BlobInfo
+  readonly BlobInfoRequest: BlobInfoRequest
+  readonly BlobInfoResponse: BlobInfoResponse
   readonly BuildCacheOptions: BuildCacheOptions
   readonly BuildCapability: BuildCapability
   readonly BuildDefinition: BuildDefinition
@@ -521,7 +534,12 @@ export interface MessageTypes {
   readonly CheckPolicyResponse: CheckPolicyResponse
   readonly ClaimBackupRequest: ClaimBackupRequest
   readonly ClaimBackupResponse: ClaimBackupResponse
+  readonly ClientFile: ClientFile
+  readonly ClientFilePacket: ClientFilePacket
   readonly ClientRequest: ClientRequest
+  readonly ClientReturnRequest: ClientReturnRequest
+  readonly ClientSolveRequest: ClientSolveRequest
+  readonly ClientSolveResponse: ClientSolveResponse
   readonly Cluster: Cluster
   readonly ClusterMount: ClusterMount
   readonly ClusterMounts: ClusterMounts

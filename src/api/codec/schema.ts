@@ -369,6 +369,150 @@ export const SCHEMA = {
         }
        }
       },
+      "ClientFile": {
+       "fields": {
+        "path": {
+         "type": "bytes",
+         "id": 1
+        },
+        "mode": {
+         "type": "uint64",
+         "id": 2
+        },
+        "size": {
+         "type": "int64",
+         "id": 5
+        },
+        "modifiedNanos": {
+         "type": "int64",
+         "id": 6
+        },
+        "linkName": {
+         "type": "bytes",
+         "id": 7
+        },
+        "deviceMajor": {
+         "type": "int64",
+         "id": 8
+        },
+        "deviceMinor": {
+         "type": "int64",
+         "id": 9
+        },
+        "xattrs": {
+         "keyType": "string",
+         "type": "bytes",
+         "id": 10
+        }
+       }
+      },
+      "ClientFilePacket": {
+       "fields": {
+        "type": {
+         "type": "uint64",
+         "id": 1
+        },
+        "stat": {
+         "type": "ClientFile",
+         "id": 2
+        },
+        "id": {
+         "type": "uint64",
+         "id": 3
+        },
+        "data": {
+         "type": "bytes",
+         "id": 4
+        }
+       }
+      },
+      "ClientSolveRequest": {
+       "fields": {
+        "frontend": {
+         "type": "string",
+         "id": 2
+        },
+        "frontendOpt": {
+         "keyType": "string",
+         "type": "string",
+         "id": 3
+        },
+        "allowResultReturn": {
+         "type": "bool",
+         "id": 5
+        },
+        "allowResultArrayRef": {
+         "type": "bool",
+         "id": 6
+        }
+       }
+      },
+      "ClientSolveResponse": {
+       "fields": {
+        "result": {
+         "type": "bytes",
+         "id": 3
+        }
+       }
+      },
+      "ClientReturnRequest": {
+       "oneofs": {
+        "_result": {
+         "oneof": [
+          "result"
+         ]
+        },
+        "_error": {
+         "oneof": [
+          "error"
+         ]
+        }
+       },
+       "fields": {
+        "result": {
+         "type": "bytes",
+         "id": 1,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "error": {
+         "type": "bytes",
+         "id": 2,
+         "options": {
+          "proto3_optional": true
+         }
+        }
+       }
+      },
+      "BlobInfoRequest": {
+       "fields": {
+        "digest": {
+         "type": "string",
+         "id": 1
+        }
+       }
+      },
+      "BlobInfo": {
+       "fields": {
+        "digest": {
+         "type": "string",
+         "id": 1
+        },
+        "size": {
+         "type": "int64",
+         "id": 2
+        }
+       }
+      },
+      "BlobInfoResponse": {
+       "fields": {
+        "info": {
+         "type": "BlobInfo",
+         "id": 1
+        }
+       }
+      },
       "ReadContentRequest": {
        "fields": {
         "digest": {

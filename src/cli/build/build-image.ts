@@ -1,22 +1,22 @@
-import { writeFile } from 'node:fs/promises'
+import { rm } from 'node:fs/promises'
+import { ShoalError } from '../../base/errors.ts'
+import { createId } from '../../base/ids.ts'
+import { CryptoRandom } from '../../platform/clock/crypto-random.ts'
 import { printError, type CliContext } from '../cli-context.ts'
-import { credentialStore } from '../registry/pull-image.ts'
-import { buildQuery, type BuildFlags } from './build-flags.ts'
-import { secretsHeader } from './build-secrets.ts'
-import { buildSource } from './build-source.ts'
-import { registryConfig } from './registry-config.ts'
+import { badValue } from '../container/values.ts'
+import { LIMIT_OPTIONS, type BuildFlags } from './build-flags.ts'
+import { buildWithSolver } from './build-with-solver.ts'
+import { connectBuilder, type Builder } from './connect-builder.ts'
+import { isFalse } from './request/attributes.ts'
+import { platformsOf } from './request/frontend-options.ts'
+import { refusePolicies } from './request/refuse-policies.ts'
+import { hasCapability } from './solve.ts'
 
-interface Message {
-  readonly stream?: string
-  readonly status?: string
-  readonly id?: string
-  readonly error?: string
-  readonly errorDetail?: { readonly code?: number }
-  readonly aux?: { readonly ID?: string }
-}
+const LIMITS_CAPABILITY = 'exec.meta.linux.resources'
 
 /**
- * Builds an image on the daemon and prints its progress.
+ * Builds an image on the daemon and prints its progress: by BuildKit's API, and by the classic one where the user, the
+ * daemon or a flag needs that.
  * @param path a folder, a URL, or "-" for `stdin`
  * @returns false, with the exit status set, when the build failed
  */
@@ -26,47 +26,65 @@ export async function buildImage(
   flags: BuildFlags,
   stdin: AsyncIterable<Uint8Array> = context.stdin,
 ): Promise<boolean> {
-  const { body, remote, dockerfile } = await buildSource(path, flags.file, stdin)
-  const credentials = await registryConfig(credentialStore(context))
-  const headers = {
-    ...(flags.secret.length === 0
-      ? {}
-      : { 'x-shoal-build-secrets': await secretsHeader(flags.secret, context.environment) }),
-    ...(credentials === undefined ? {} : { 'x-registry-config': credentials }),
+  if (![undefined, '', 'default'].includes(flags.builder))
+    throw badValue('builder', flags.builder ?? '', 'the daemon builds; choose another one with shoal --context or -H')
+  refusePolicies(path, flags, context.environment)
+  // A failed build must not leave the id of an earlier one.
+  if (flags.iidfile !== undefined && !flags.iidfile.startsWith('/dev/')) await rm(flags.iidfile, { force: true })
+  const [needsSolver] = solverFlags(flags, context)
+  const classic = async (reason: string): Promise<boolean> => {
+    if (needsSolver !== undefined)
+      throw new ShoalError('not-implemented', 'not-supported', `${needsSolver} needs BuildKit's API, but ${reason}`)
+    return (await import('./classic/build-classic.ts')).buildClassic(context, path, flags, stdin)
   }
-  const stream = await context.api().stream('POST', '/build', {
-    query: { ...buildQuery(flags, context.environment), dockerfile, remote },
-    headers,
-    body,
-    signal: context.signal,
-  })
-  return show(context, stream, flags)
+  if (isFalse(context.environment['DOCKER_BUILDKIT'])) return classic('DOCKER_BUILDKIT selects the classic one')
+  const connected = await connectBuilder(context)
+  if (typeof connected === 'string') return classic(`the daemon does not serve it (${connected})`)
+  using builder = connected
+  const needsClassic = await classicFlag(context, builder, flags)
+  if (needsClassic !== undefined) return await classic(`${needsClassic} needs the classic one`)
+  if (!flags.rm || flags['no-rm']) {
+    if (needsSolver === undefined) return await classic('')
+    printError(context, `WARNING: --rm=false has no effect together with ${needsSolver}`)
+  }
+  return await buildWithSolver(context, builder, path, flags, stdin)
 }
 
-async function show(context: CliContext, stream: AsyncIterable<unknown>, flags: BuildFlags): Promise<boolean> {
-  let id = ''
-  for await (const { stream: text, status, id: layer, error, errorDetail, aux } of messages(stream)) {
-    if (error !== undefined) {
-      printError(context, error)
-      context.setExitCode(errorDetail?.code ?? 1)
-      return false
-    }
-    if (text !== undefined) context.stdout.write(text)
-    else if (status !== undefined)
-      context.stdout.write(`${layer === undefined || layer === '' ? '' : `${layer}: `}${status}\n`)
-    id = aux?.ID ?? (flags.quiet && text !== undefined ? text.trim() : id)
+/** The given flags that the classic API has no field for. */
+function solverFlags(flags: BuildFlags, { environment }: CliContext): readonly string[] {
+  const lists = [
+    'allow',
+    'annotation',
+    'attest',
+    'build-context',
+    'cache-to',
+    'no-cache-filter',
+    'output',
+    'ssh',
+  ] as const
+  const given: Readonly<Record<string, boolean>> = {
+    ...Object.fromEntries(lists.map(name => [`--${name}`, flags[name].length > 0])),
+    '--push': flags.push,
+    '--check': flags.check,
+    '--call': (flags.call ?? 'build') !== 'build',
+    '--metadata-file': flags['metadata-file'] !== undefined,
+    '--provenance': flags.provenance !== undefined && !isFalse(flags.provenance),
+    '--sbom': flags.sbom !== undefined && !isFalse(flags.sbom),
+    '--progress rawjson': flags.progress === 'rawjson',
+    '--cache-from type=…': flags['cache-from'].some(text => text.includes('=')),
+    '--platform with several values': platformsOf(flags, environment).length > 1,
   }
-  if (flags.iidfile !== undefined) await writeFile(flags.iidfile, id)
-  return true
+  return Object.keys(given).filter(name => given[name])
 }
 
-async function* messages(stream: AsyncIterable<unknown>): AsyncIterable<Message> {
-  const decoder = new TextDecoder()
-  let rest = ''
-  for await (const chunk of stream) {
-    const lines = (rest + decoder.decode(chunk as Uint8Array, { stream: true })).split('\n')
-    rest = lines.pop() ?? ''
-    for (const line of lines) if (line.trim() !== '') yield JSON.parse(line) as Message
-  }
-  if (rest.trim() !== '') yield JSON.parse(rest) as Message
+/** A given flag that BuildKit's API has no field for, or that this daemon would not honour there. */
+async function classicFlag(context: CliContext, { client }: Builder, flags: BuildFlags): Promise<string | undefined> {
+  if (!['', 'default', 'host', 'none'].includes(flags.network ?? '')) return `--network ${flags.network ?? ''}`
+  if (flags.squash) return '--squash'
+  if (flags['security-opt'].length > 0) return '--security-opt'
+  const [limit] = LIMIT_OPTIONS.find(([flag]) => Boolean(flags[flag])) ?? []
+  if (limit === undefined) return undefined
+  const parts = { client, clock: context.clock, signal: context.signal }
+  const isHonoured = await hasCapability(parts, createId(new CryptoRandom()), LIMITS_CAPABILITY)
+  return isHonoured ? undefined : `with this daemon --${limit}`
 }

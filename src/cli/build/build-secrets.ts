@@ -1,36 +1,71 @@
+import { existsSync } from 'node:fs'
 import { ShoalError } from '../../base/errors.ts'
-import { badValue, splitFields, splitPair } from '../container/values.ts'
+import type { Environment } from '../../client/environment.ts'
+import { badValue, pairsOf } from '../container/values.ts'
 import { readNamedFile } from '../files.ts'
 
-/** Size limit of all secrets of a build, encoded: they travel in a header. */
+/** Size limit of all secrets of a classic build, encoded: they travel in a header. */
 export const SECRETS_BYTES_MAX = 8 * 1024
+/** BuildKit's limit. */
+export const SECRET_BYTES_MAX = 500 * 1024
+const KEYS: readonly string[] = ['id', 'type', 'src', 'source', 'env']
 
 /**
- * The header with the secrets of flags such as "id=x,src=file" or "id=x,env=NAME".
+ * The secrets of flags such as "id=x,src=file" or "id=x,env=NAME". An id alone names a variable, or else a file.
+ * @param onUnset called for a variable that is not set, whose secret is empty if it returns
  * @throws `bad-usage`, `secrets-too-large`
  */
-export async function secretsHeader(
-  secrets: readonly string[],
-  environment: Readonly<Record<string, string | undefined>>,
-): Promise<string> {
-  const found: Record<string, string> = {}
-  for (const text of secrets) {
-    const fields = new Map(splitFields('secret', text).map(splitPair))
-    const source = fields.get('src') ?? fields.get('source')
-    const id = fields.get('id') ?? source
-    const name = fields.get('env') ?? (source === undefined && fields.get('type') !== 'file' ? id : undefined)
-    if (id === undefined || id === '') throw badValue('secret', text, 'id is missing, as in id=token,src=./token')
-    const value = source !== undefined ? readNamedFile(source) : environment[name ?? '']
-    if (value === undefined)
-      throw badValue('secret', text, `the environment has no ${name ?? ''}; use src=FILE or env=NAME`)
-    found[id] = Buffer.from(value).toString('base64')
+export function readSecrets(
+  texts: readonly string[],
+  environment: Environment,
+  onUnset: (text: string, name: string) => void,
+): ReadonlyMap<string, Buffer> {
+  const found = new Map<string, Buffer>()
+  for (const text of texts.filter(text => text !== '')) {
+    const { id, file, variable = '' } = readSecret(text, environment)
+    if (file === undefined && environment[variable] === undefined) onUnset(text, variable)
+    const value = file === undefined ? Buffer.from(environment[variable] ?? '') : readNamedFile(file)
+    if (value.length > SECRET_BYTES_MAX) throw tooLarge(`the secret ${id} has more than ${SECRET_BYTES_MAX} bytes`)
+    found.set(id, value)
   }
+  return found
+}
+
+function readSecret(
+  text: string,
+  environment: Environment,
+): { readonly id: string; readonly file?: string; readonly variable?: string } {
+  const fields = new Map(pairsOf('secret', text))
+  const [type, source] = [fields.get('type'), fields.get('src') ?? fields.get('source')]
+  const id = fields.get('id') ?? source ?? ''
+  if (id === '') throw badValue('secret', text, 'id is missing, as in id=token,src=./token')
+  if ([...fields.keys()].some(key => !KEYS.includes(key)) || ![undefined, 'file', 'env'].includes(type))
+    throw badValue('secret', text, 'it is id=NAME,src=FILE or id=NAME,env=NAME')
+  if (fields.has('env') || type === 'env') return { id, variable: fields.get('env') ?? source ?? id }
+  if (source !== undefined || type === 'file') return { id, file: source ?? id }
+  if (environment[id] !== undefined) return { id, variable: id }
+  if (!existsSync(id)) throw unset(text, id)
+  return { id, file: id }
+}
+
+/** The secrets as a header of the classic API. @throws `bad-usage`, `secrets-too-large` */
+export function secretsHeader(texts: readonly string[], environment: Environment): string {
+  const secrets = readSecrets(texts, environment, (text, name) => {
+    throw unset(text, name)
+  })
+  const found = Object.fromEntries([...secrets].map(([id, value]) => [id, value.toString('base64')]))
   const header = Buffer.from(JSON.stringify(found)).toString('base64')
   if (header.length > SECRETS_BYTES_MAX)
-    throw new ShoalError(
-      'invalid-argument',
-      'secrets-too-large',
-      `the secrets of a build may have ${SECRETS_BYTES_MAX} bytes in all, encoded; these have ${header.length}`,
+    throw tooLarge(
+      `the secrets of a classic build may have ${SECRETS_BYTES_MAX} bytes in all, encoded; these have ${header.length}`,
     )
   return header
+}
+
+function unset(text: string, name: string): Error {
+  return badValue('secret', text, `the environment has no ${name}; use src=FILE or env=NAME`)
+}
+
+function tooLarge(message: string): ShoalError {
+  return new ShoalError('invalid-argument', 'secrets-too-large', message)
 }

@@ -19,7 +19,7 @@ async function usersOf(words: readonly string[], input = ''): Promise<readonly s
     get: async (path: string) => (path.startsWith('/services/') ? SERVICE : []),
     post: async () => ({ ID: 'n1' }),
     json: async (_method: string, path: string, { headers = {} }: ApiRequest) => {
-      const auth = Buffer.from(headers['x-registry-auth'] ?? '', 'base64url').toString()
+      const auth = Buffer.from(String(headers['x-registry-auth'] ?? ''), 'base64url').toString()
       if (path.startsWith('/services')) users.push((JSON.parse(auth || '{}') as { username?: string }).username ?? '')
       return { ID: 's1' }
     },

@@ -1,5 +1,8 @@
-import { dirname } from 'node:path'
+import { homedir } from 'node:os'
+import { dirname, resolve } from 'node:path'
 import type { BuildFlags } from '../build/build-flags.ts'
+import { isAddress } from '../build/context-kinds.ts'
+import type { BuildModel } from '../../compose/model-build.ts'
 import { faultAt, type Scope } from '../../compose/convert/scope.ts'
 
 /** An image that `stack deploy --build` builds before the deployment. */
@@ -13,49 +16,65 @@ export interface StackBuild {
   readonly dockerfile?: string
 }
 
+const SERVICE = 'service:'
+
+/** The builds of a stack, each after those whose images it has as contexts. */
 export function convertBuilds(scope: Scope): readonly StackBuild[] {
-  return Object.entries(scope.model.services).flatMap(([name, { build, image = '' }]) => {
-    if (build === undefined || image === '') return []
-    const folder = dirname(scope.model.placeOf(['services', name, 'build'])?.file ?? '.')
-    const { dockerfile_inline: text, context = folder } = build
-    return [
-      {
-        image,
-        context,
-        ...(text === undefined ? {} : { dockerfile: text }),
-        flags: {
-          tag: [image, ...(build.tags ?? [])],
-          file: text === undefined ? build.dockerfile : '-',
-          'build-arg': Object.entries(build.args ?? {}).map(([key, value]) =>
-            value === null ? key : `${key}=${value}`,
-          ),
-          label: pairs(build.labels),
-          target: build.target,
-          'no-cache': build.no_cache === true,
-          pull: build.pull === true,
-          network: build.network,
-          platform: onePlatform(scope, name, build.platforms ?? []),
-          'cache-from': build.cache_from ?? [],
-          'add-host': build.extra_hosts ?? [],
-          'shm-size': build.shm_size,
-          ulimit: Object.entries(build.ulimits ?? {}).map(([name, { soft, hard }]) => `${name}=${soft}:${hard}`),
-          secret: (build.secrets ?? []).map(({ source = '', target }, at) =>
-            secretOf(scope, [name, at], source, target),
-          ),
-        },
-      },
-    ]
-  })
+  const builds = new Map<string, StackBuild>()
+  const add = (name: string, users: readonly string[]): void => {
+    const { build, image = '' } = scope.model.services[name] ?? {}
+    if (build === undefined || image === '' || builds.has(name)) return
+    for (const [key, value] of Object.entries(build.additional_contexts ?? {})) {
+      if (!value.startsWith(SERVICE)) continue
+      const other = value.slice(SERVICE.length)
+      const place = ['services', name, 'build', 'additional_contexts', key]
+      if (!scope.model.services[other]?.image) throw faultAt(scope, place, `"${other}" is not a service with an image`)
+      if ([...users, name].includes(other)) throw faultAt(scope, place, `the build of "${other}" would need itself`)
+      add(other, [...users, name])
+    }
+    builds.set(name, convertBuild(scope, name, image, build))
+  }
+  for (const name of Object.keys(scope.model.services)) add(name, [])
+  return [...builds.values()]
 }
 
-function onePlatform(scope: Scope, name: string, platforms: readonly string[]): string | undefined {
-  if (platforms.length > 1)
-    throw faultAt(
-      scope,
-      ['services', name, 'build', 'platforms'],
-      'multi-platform builds are not supported; use a single platform, or build elsewhere and omit "build"',
-    )
-  return platforms[0]
+function convertBuild(scope: Scope, name: string, image: string, build: BuildModel): StackBuild {
+  const folder = dirname(scope.model.placeOf(['services', name, 'build'])?.file ?? '.')
+  const { dockerfile_inline: text, context = folder, dockerfile } = build
+  const contextOf = (value: string): string =>
+    value.startsWith(SERVICE)
+      ? `docker-image://${scope.model.services[value.slice(SERVICE.length)]?.image ?? ''}`
+      : value
+  const keyOf = (path: string): string => resolve(folder, path.replace(/^~(?=\/)/, homedir()))
+  const file = dockerfile === undefined || isAddress(context) ? dockerfile : resolve(context, dockerfile)
+  const flags = {
+    tag: [image, ...(build.tags ?? [])],
+    file: text === undefined ? file : '-',
+    'build-arg': Object.entries(build.args ?? {}).map(([key, value]) => (value === null ? key : `${key}=${value}`)),
+    'build-context': Object.entries(build.additional_contexts ?? {}).map(
+      ([key, value]) => `${key}=${contextOf(value)}`,
+    ),
+    label: pairs(build.labels),
+    target: build.target,
+    'no-cache': build.no_cache === true,
+    'no-cache-filter': build.no_cache === true ? [] : (build.no_cache_filter ?? []),
+    pull: build.pull === true,
+    network: build.network,
+    platform: build.platforms ?? [],
+    'cache-from': build.cache_from ?? [],
+    'cache-to': build.cache_to ?? [],
+    allow: [...(build.entitlements ?? []), ...(build.privileged === true ? ['security.insecure'] : [])],
+    provenance: build.provenance,
+    sbom: build.sbom,
+    'add-host': build.extra_hosts ?? [],
+    'shm-size': build.shm_size,
+    ulimit: Object.entries(build.ulimits ?? {}).map(([name, { soft, hard }]) => `${name}=${soft}:${hard}`),
+    secret: (build.secrets ?? []).map(({ source = '', target }, at) => secretOf(scope, [name, at], source, target)),
+    ssh: Object.entries(build.ssh ?? {}).map(([id, paths]) =>
+      paths === '' ? id : `${id}=${paths.split(',').map(keyOf).join(',')}`,
+    ),
+  }
+  return { image, context, ...(text === undefined ? {} : { dockerfile: text }), flags }
 }
 
 /** A secret in the format of --secret. */

@@ -215,15 +215,16 @@ const SERVICE_KEYS: readonly Group[] = [
     'build build.context build.dockerfile build.dockerfile_inline build.args build.labels build.target build.tags ' +
       'build.no_cache build.pull build.network build.extra_hosts build.cache_from build.platforms build.shm_size ' +
       'build.ulimits build.ulimits.<name>.soft build.ulimits.<name>.hard build.secrets build.secrets[].source ' +
-      'build.secrets[].target',
+      'build.secrets[].target build.additional_contexts build.cache_to build.entitlements build.privileged ' +
+      'build.provenance build.no_cache_filter build.sbom build.ssh',
     'with --build, which builds the image and pushes it for the other nodes',
   ],
   [
     'warned',
-    'build.additional_contexts build.cache_to build.entitlements build.isolation build.privileged build.provenance ' +
-      'build.no_cache_filter build.sbom build.ssh build.secrets[].uid build.secrets[].gid build.secrets[].mode',
-    '--build uses the classic build API; build with docker buildx bake instead',
+    'build.secrets[].uid build.secrets[].gid build.secrets[].mode',
+    'the Dockerfile sets them, as in RUN --mount=type=secret,uid=1000',
   ],
+  ['warned', 'build.isolation', 'isolation modes are for Windows'],
   [
     'warned',
     'develop develop.watch develop.watch[].path develop.watch[].action develop.watch[].target develop.watch[].ignore ' +

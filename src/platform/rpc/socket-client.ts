@@ -6,6 +6,7 @@ import {
   type IncomingHttpHeaders,
 } from 'node:http2'
 import type { Duplex } from 'node:stream'
+import { DetailedError } from '../../base/detailed-error.ts'
 import { ShoalError, type ErrorKind } from '../../base/errors.ts'
 import type { RpcMethod } from '../../base/rpc.ts'
 import { ReadPace } from './read-pace.ts'
@@ -101,10 +102,11 @@ export class SocketClient implements Disposable {
       },
       { signal },
     )
-    let status: { readonly code: string; readonly message: string } | undefined
+    let status: { readonly code: string; readonly message: string; readonly details?: string } | undefined
     const note = (headers: IncomingHttpHeaders): void => {
-      const { 'grpc-status': code, 'grpc-message': message = '' } = headers
-      if (code !== undefined) status = { code: code.toString(), message: readMessage(message.toString()) }
+      const { 'grpc-status': code, 'grpc-message': message = '', 'grpc-status-details-bin': details } = headers
+      if (code === undefined) return
+      status = { code: code.toString(), message: readMessage(message.toString()), details: details?.toString() }
     }
     // Reported by the reader below. Without a listener, the error would crash the process.
     call.on('error', () => undefined)
@@ -119,7 +121,8 @@ export class SocketClient implements Disposable {
     } finally {
       if (!call.closed) call.close(constants.NGHTTP2_CANCEL)
     }
-    if (status !== undefined && status.code !== '0') throw failure(method.path, status.code, status.message)
+    if (status !== undefined && status.code !== '0')
+      throw failure(method.path, status.code, status.message, status.details)
   }
 }
 
@@ -227,6 +230,12 @@ function readMessage(text: string): string {
   }
 }
 
-function failure(path: string, code: string, message: string): ShoalError {
-  return new ShoalError(KINDS[code] ?? 'unavailable', 'peer-call-failed', `${path}: ${message}`)
+/** @param details base64 of a google.rpc.Status */
+function failure(path: string, code: string, message: string, details?: string): ShoalError {
+  const [kind, text] = [KINDS[code] ?? 'unavailable', `${path}: ${message}`]
+  if (details === undefined) return new ShoalError(kind, 'peer-call-failed', text)
+  return new DetailedError(kind, 'peer-call-failed', text, {
+    code: Number(code),
+    bytes: Buffer.from(details, 'base64'),
+  })
 }

@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import ignore from '@balena/dockerignore'
-import { decodeCommented } from '../../base/decode-commented.ts'
-import { ShoalError } from '../../base/errors.ts'
+import { decodeCommented } from '../../../base/decode-commented.ts'
+import { ShoalError } from '../../../base/errors.ts'
 
 /** The rules of a .dockerignore file. Paths are relative to the context, with slashes. */
 export interface IgnoreFile {

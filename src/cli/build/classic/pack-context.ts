@@ -2,7 +2,7 @@ import { createReadStream } from 'node:fs'
 import { lstat, readdir, readlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Readable } from 'node:stream'
-import { packTar, type TarWriter } from '../../system/tar.ts'
+import { packTar, type TarWriter } from '../../../system/tar.ts'
 import type { IgnoreFile } from './ignore-file.ts'
 
 export interface ExtraFile {

@@ -5,12 +5,13 @@ import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { gzipSync } from 'node:zlib'
 import { extract } from 'tar-stream'
-import type { Input } from '../command/command.ts'
-import { parseInput } from '../command/parse.ts'
-import { buildQuery, BUILD_FLAGS } from './build-flags.ts'
-import { secretsHeader } from './build-secrets.ts'
+import type { Input } from '../../command/command.ts'
+import { parseInput } from '../../command/parse.ts'
+import { BUILD_FLAGS } from '../build-flags.ts'
+import { buildQuery } from './build-query.ts'
+import { secretsHeader } from '../build-secrets.ts'
 import { buildSource, type BuildSource } from './build-source.ts'
-import { CredentialStore } from '../registry/credential-store.ts'
+import { CredentialStore } from '../../registry/credential-store.ts'
 import { registryConfig } from './registry-config.ts'
 
 async function tree(t: TestContext, files: Readonly<Record<string, string>>): Promise<string> {
@@ -146,7 +147,7 @@ test('build secrets come from files or the environment, up to a size limit', asy
   const root = await tree(t, { token: 'hush', large: 'x'.repeat(9000) })
   const decoded = JSON.parse(
     Buffer.from(
-      await secretsHeader([`id=a,src=${root}/token`, 'id=b,env=B', 'id=C'], { B: '1', C: '2' }),
+      secretsHeader([`id=a,src=${root}/token`, 'id=b,env=B', 'id=C'], { B: '1', C: '2' }),
       'base64',
     ).toString(),
   ) as Readonly<Record<string, string>>
@@ -154,8 +155,8 @@ test('build secrets come from files or the environment, up to a size limit', asy
     Object.fromEntries(Object.entries(decoded).map(([id, text]) => [id, Buffer.from(text, 'base64').toString()])),
     { a: 'hush', b: '1', C: '2' },
   )
-  await assert.rejects(secretsHeader([`id=a,src=${root}/large`], {}), { code: 'secrets-too-large' })
-  await assert.rejects(secretsHeader(['id=a,env=NONE'], {}), { code: 'bad-usage' })
+  assert.throws(() => secretsHeader([`id=a,src=${root}/large`], {}), { code: 'secrets-too-large' })
+  assert.throws(() => secretsHeader(['id=a,env=NONE'], {}), { code: 'bad-usage' })
 })
 
 test('a build sends the credentials of docker login', async t => {

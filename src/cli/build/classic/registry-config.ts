@@ -1,4 +1,4 @@
-import type { CredentialStore } from '../registry/credential-store.ts'
+import type { CredentialStore } from '../../registry/credential-store.ts'
 
 /**
  * The credentials of all registries as the header X-Registry-Config, since only the daemon knows which images a build

@@ -1,9 +1,10 @@
 import { realpath, stat } from 'node:fs/promises'
 import { relative, resolve } from 'node:path'
 import { Readable } from 'node:stream'
-import { ShoalError } from '../../base/errors.ts'
-import { packTar } from '../../system/tar.ts'
-import { readNamedFile } from '../files.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { packTar } from '../../../system/tar.ts'
+import { readNamedFile } from '../../files.ts'
+import { isAddress, peekInput, readInput } from '../context-kinds.ts'
 import { readIgnoreFile } from './ignore-file.ts'
 import { packContext } from './pack-context.ts'
 
@@ -16,8 +17,6 @@ export interface BuildSource {
 
 /** Name in the tar for a Dockerfile from outside the context. */
 const OUTSIDE_NAME = '.dockerfile.shoal'
-const MAGIC: readonly string[] = ['1f8b', '425a68', 'fd377a58', '28b52ffd']
-const TAR_MAGIC_AT = 257
 
 /**
  * @param path directory, URL, or "-" for a tar or Dockerfile on standard input @param file of -f @throws `bad-context`
@@ -27,8 +26,7 @@ export async function buildSource(
   file: string | undefined,
   stdin: AsyncIterable<Uint8Array>,
 ): Promise<BuildSource> {
-  if (/^(https?|git|ssh):\/\/|^git@|^github\.com\//.test(path))
-    return { body: undefined, remote: path, dockerfile: file ?? '' }
+  if (isAddress(path)) return { body: undefined, remote: path, dockerfile: file ?? '' }
   if (path === '-') {
     if (file === '-') throw bad('standard input cannot be both the context and the Dockerfile')
     return fromStdin(stdin, file ?? '')
@@ -37,7 +35,7 @@ export async function buildSource(
   if (root === undefined || !(await stat(root)).isDirectory())
     throw bad(`unable to prepare context: path ${JSON.stringify(path)} not found, or not a directory`)
   if (file === '-') {
-    const data = Buffer.concat(await collected(stdin))
+    const data = await readInput(stdin)
     return {
       body: packContext(root, await readIgnoreFile(root, undefined), [{ name: OUTSIDE_NAME, data }]),
       remote: undefined,
@@ -75,33 +73,14 @@ async function defaultName(root: string): Promise<string> {
 }
 
 async function fromStdin(stdin: AsyncIterable<Uint8Array>, dockerfile: string): Promise<BuildSource> {
-  const iterator = stdin[Symbol.asyncIterator]()
-  let head = Buffer.alloc(0)
-  while (head.length < TAR_MAGIC_AT + 5) {
-    const next = await iterator.next()
-    if (next.done === true) break
-    head = Buffer.concat([head, next.value])
-  }
-  const rest = async function* (): AsyncIterable<Uint8Array> {
-    yield head
-    for (let next = await iterator.next(); next.done !== true; next = await iterator.next()) yield next.value
-  }
-  const isTar =
-    MAGIC.some(magic => head.toString('hex', 0, 6).startsWith(magic)) ||
-    head.toString('latin1', TAR_MAGIC_AT, TAR_MAGIC_AT + 5) === 'ustar'
-  if (isTar) return { body: Readable.from(rest(), { objectMode: false }), remote: undefined, dockerfile }
-  const text = Buffer.concat(await collected(rest()))
+  const { isArchive, bytes } = await peekInput(stdin)
+  if (isArchive) return { body: Readable.from(bytes, { objectMode: false }), remote: undefined, dockerfile }
+  const text = await readInput(bytes)
   return {
     body: packTar(tar => tar.add({ name: 'Dockerfile', mode: 0o600 }, text)),
     remote: undefined,
     dockerfile: 'Dockerfile',
   }
-}
-
-async function collected(stream: AsyncIterable<Uint8Array>): Promise<readonly Uint8Array[]> {
-  const chunks: Uint8Array[] = []
-  for await (const chunk of stream) chunks.push(chunk)
-  return chunks
 }
 
 function bad(message: string): ShoalError {

@@ -1,0 +1,187 @@
+import { writeFile } from 'node:fs/promises'
+import { hostname } from 'node:os'
+import { parseReference, referenceKey } from '../../api/engine/image-reference.ts'
+import { hasCode } from '../../base/errors.ts'
+import { createId } from '../../base/ids.ts'
+import { CryptoRandom } from '../../platform/clock/crypto-random.ts'
+import { SocketServer } from '../../platform/rpc/socket-server.ts'
+import { sha256Hex } from '../../system/sha256.ts'
+import { print, printError, type CliContext } from '../cli-context.ts'
+import { badValue } from '../container/values.ts'
+import { pushImage } from '../registry/push-image.ts'
+import type { BuildFlags } from './build-flags.ts'
+import { readSecrets } from './build-secrets.ts'
+import type { Builder, BuildWorker } from './connect-builder.ts'
+import { openProgress } from './progress/open-progress.ts'
+import { printCallResult, readCall, type Call } from './progress/call-result.ts'
+import { reportFailure } from './progress/report-failure.ts'
+import { isTrue } from './request/attributes.ts'
+import { indexCaches, readCaches, type Caches } from './request/caches.ts'
+import { frontendOptions } from './request/frontend-options.ts'
+import { readInputs, type BuildInputs } from './request/inputs.ts'
+import { readOutputs, type BuildOutput } from './request/outputs.ts'
+import { OciLayout, type Descriptor } from './session/oci-layout.ts'
+import { serveSession, type Offers } from './session/serve-session.ts'
+import { SshAgents } from './session/ssh-agents.ts'
+import { failureOf, solve, type Solved } from './solve.ts'
+
+type Texts = Readonly<Record<string, string>>
+
+interface Plan extends Offers {
+  readonly options: Texts
+  readonly caches: Caches
+  readonly call: Call | undefined
+}
+
+/** Builds as a client of BuildKit's API. @returns false, with the exit status set, when the build failed */
+export async function buildWithSolver(
+  context: CliContext,
+  { client, worker }: Builder,
+  path: string,
+  flags: BuildFlags,
+  stdin: AsyncIterable<Uint8Array>,
+): Promise<boolean> {
+  const progress = openProgress(context, flags)
+  const plan = await planBuild(context, worker, path, flags, stdin)
+  const { options, outputs, caches, call } = plan
+  await using agents = new SshAgents(context)
+  for (const text of agentsOf(path, flags, context)) await agents.add(text)
+  using server = new SocketServer()
+  agents.serve(server)
+  await serveSession(server, context, plan)
+  const ref = createId(new CryptoRandom())
+  const request = {
+    ref,
+    session: await openSession(context, server, plan.inputs),
+    frontendAttrs: options,
+    exporters: outputs.map(output => exporterOf(output, worker)),
+    cache: { imports: caches.imports, exports: caches.exports },
+    entitlements: [...flags.allow.filter(text => text !== ''), ...(flags.network === 'host' ? ['network.host'] : [])],
+    internal: call !== undefined,
+  }
+  let solved: Solved
+  try {
+    const parts = { client, clock: context.clock, signal: context.signal }
+    solved = await solve(parts, request, frontendOf(options), status => progress.show(status))
+  } catch (error) {
+    progress.end()
+    if (context.signal.aborted || !hasCode(error, 'peer-call-failed')) throw error
+    reportFailure(context, failureOf(error), progress.steps)
+    return false
+  }
+  progress.end()
+  if (call !== undefined) return printCallResult(context, call, solved.metadata)
+  await finishOutputs(context, plan, solved.answer, { worker, isQuiet: progress.isQuiet })
+  await reportResult(context, flags, solved.answer, {
+    printsId: progress.printsId && !outputs.some(({ target }) => target?.kind === 'stdout'),
+    ref,
+  })
+  return true
+}
+
+async function planBuild(
+  context: CliContext,
+  worker: BuildWorker,
+  path: string,
+  flags: BuildFlags,
+  stdin: AsyncIterable<Uint8Array>,
+): Promise<Plan> {
+  const call = readCall(flags)
+  const given = frontendOptions(flags, context.environment, worker)
+  const outputs = call === undefined ? readOutputs(context, flags) : []
+  const caches = readCaches(context, flags, isTrue(given['build-arg:BUILDKIT_INLINE_CACHE']))
+  const secrets = readSecrets(flags.secret, context.environment, (_text, name) =>
+    printError(context, `WARNING: the environment has no ${name}, so its secret is empty`),
+  )
+  const inputs = await readInputs(path, flags, stdin)
+  const imports = caches.imports.map(({ type, attrs }) => ({ Type: type, Attrs: attrs }))
+  const options = {
+    ...given,
+    ...inputs.options,
+    ...(imports.length === 0 ? {} : { 'cache-imports': JSON.stringify(imports) }),
+    ...(call === undefined ? {} : { requestid: `frontend.${call.name}` }),
+  }
+  const exported = outputs.flatMap(({ target }) =>
+    target?.kind === 'layout' ? [{ id: 'export', layout: new OciLayout(target.path), isWritable: true }] : [],
+  )
+  const layouts = [...inputs.layouts, ...caches.layouts, ...exported]
+  return { options, inputs, outputs, caches, secrets, layouts, call }
+}
+
+/** A context in a repository over SSH gets the user's agent without being asked. */
+function agentsOf(path: string, { ssh }: BuildFlags, { environment }: CliContext): readonly string[] {
+  const isOverSsh = /^ssh:\/\/|^[\w.-]+@[\w.-]+:/.test(path)
+  return ssh.length === 0 && isOverSsh && environment['SSH_AUTH_SOCK'] ? ['default'] : ssh.filter(text => text !== '')
+}
+
+function frontendOf(options: Texts): { readonly frontend: string; readonly frontendOpt: Texts } {
+  const cmdline = options['build-arg:BUILDKIT_SYNTAX']
+  if (cmdline === undefined) return { frontend: 'dockerfile.v0', frontendOpt: options }
+  const [source = ''] = cmdline.trim().split(' ')
+  if (source === '') throw badValue('build-arg', 'BUILDKIT_SYNTAX=', 'it names the image of a frontend')
+  return { frontend: 'gateway.v0', frontendOpt: { ...options, source, cmdline } }
+}
+
+/** @returns the session's id */
+async function openSession({ api, signal }: CliContext, server: SocketServer, inputs: BuildInputs): Promise<string> {
+  const id = createId(new CryptoRandom())
+  const headers = {
+    'x-docker-expose-session-uuid': id,
+    // Under this name the daemon keeps the folders, and asks only for changed files the next time.
+    'x-docker-expose-session-sharedkey': sha256Hex(JSON.stringify([hostname(), ...inputs.folders])),
+    'x-docker-expose-session-grpc-method': server.paths,
+  }
+  server.serve(await api().hijack('/session', { headers, isUnversioned: true, signal }, 'h2c'))
+  return id
+}
+
+function exporterOf({ type, attrs }: BuildOutput, { hasManifests, isShoal }: BuildWorker): BuildOutput {
+  if (type !== 'image') return { type, attrs }
+  // containerd's store knows an image by the digest of its manifest.
+  return { type: 'moby', attrs: hasManifests && !isShoal ? { ...attrs, 'prefer-image-digest': 'true' } : attrs }
+}
+
+/** What the daemon leaves to its client. */
+async function finishOutputs(
+  context: CliContext,
+  { outputs, caches }: Plan,
+  answer: Texts,
+  { worker, isQuiet }: { readonly worker: BuildWorker; readonly isQuiet: boolean },
+): Promise<void> {
+  indexCaches(caches, answer)
+  for (const { attrs, target } of outputs) {
+    const names = (attrs['name'] ?? '').split(',').filter(name => name !== '')
+    if (isTrue(attrs['push']) && !worker.hasManifests)
+      for (const name of names) await pushImage({ ...context, stdout: context.stderr }, name, { isQuiet })
+    if (target?.kind !== 'layout') continue
+    const descriptor = decoded(answer['containerimage.descriptor'] ?? '') as Descriptor
+    const layout = new OciLayout(target.path)
+    if (names.length === 0) layout.put(descriptor, 'latest')
+    for (const name of names.map(parseReference)) layout.put(descriptor, name.tag ?? 'latest', referenceKey(name))
+  }
+}
+
+async function reportResult(
+  context: CliContext,
+  { iidfile, 'metadata-file': metadataFile }: BuildFlags,
+  answer: Texts,
+  { printsId, ref }: { readonly printsId: boolean; readonly ref: string },
+): Promise<void> {
+  const id = answer['containerimage.config.digest'] ?? answer['containerimage.digest'] ?? ''
+  if (printsId) print(context, id)
+  if (iidfile !== undefined) await writeFile(iidfile, id)
+  if (metadataFile === undefined) return
+  const entries = Object.entries({ 'buildx.build.ref': `default/default/${ref}`, ...answer })
+  const metadata = Object.fromEntries(entries.map(([name, text]) => [name, decoded(text) ?? text]))
+  await writeFile(metadataFile, JSON.stringify(metadata, undefined, 2))
+}
+
+/** Objects are in the daemon's answer as base64 of JSON. Undefined for other texts. */
+function decoded(text: string): object | undefined {
+  try {
+    const value: unknown = JSON.parse(Buffer.from(text, 'base64').toString())
+    return typeof value === 'object' && value !== null ? value : undefined
+  } catch {
+    return undefined
+  }
+}

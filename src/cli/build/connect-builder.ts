@@ -1,0 +1,45 @@
+import { CONTROL_RPC } from '../../api/buildkit/methods.ts'
+import { hasCode, messageOf } from '../../base/errors.ts'
+import { SocketClient } from '../../platform/rpc/socket-client.ts'
+import type { CliContext } from '../cli-context.ts'
+
+const LABEL = 'org.mobyproject.buildkit.worker'
+
+/** What a daemon says of its builder. */
+export interface BuildWorker {
+  /** It pushes images by itself, with indexes and attestations. dockerd does so only with containerd's image store. */
+  readonly hasManifests: boolean
+  readonly isShoal: boolean
+  /** What stands for "host-gateway" in --add-host. A daemon that does not say may know the word itself. */
+  readonly hostGateway: string
+}
+
+/** A connection to BuildKit's API of the daemon. */
+export interface Builder extends Disposable {
+  readonly client: SocketClient
+  readonly worker: BuildWorker
+}
+
+/** @returns the daemon's answer if it has no such API, or if a proxy before it does not pass it on */
+export async function connectBuilder({ api, signal }: CliContext): Promise<Builder | string> {
+  let client: SocketClient
+  try {
+    client = new SocketClient(await api().hijack('/grpc', { isUnversioned: true, signal }, 'h2c'))
+  } catch (error) {
+    if (hasCode(error, 'api-error')) return messageOf(error)
+    throw error
+  }
+  try {
+    const { record } = await client.unary(CONTROL_RPC.listWorkers, { filter: [] }, { signal })
+    const { labels = {}, version } = record[0] ?? {}
+    const worker = {
+      hasManifests: labels[`${LABEL}.snapshotter`] !== undefined,
+      isShoal: version?.package === 'shoal',
+      hostGateway: labels[`${LABEL}.moby.host-gateway-ip`] ?? 'host-gateway',
+    }
+    return { client, worker, [Symbol.dispose]: () => client[Symbol.dispose]() }
+  } catch (error) {
+    client[Symbol.dispose]()
+    throw error
+  }
+}

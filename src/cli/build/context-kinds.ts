@@ -1,0 +1,34 @@
+const MAGIC: readonly string[] = ['1f8b', '425a68', 'fd377a58', '28b52ffd']
+const TAR_MAGIC_AT = 257
+
+/** Tells by its first bytes whether the input is an archive, and not a Dockerfile. @returns also all of its bytes */
+export async function peekInput(
+  stdin: AsyncIterable<Uint8Array>,
+): Promise<{ readonly isArchive: boolean; readonly bytes: AsyncIterable<Uint8Array> }> {
+  const iterator = stdin[Symbol.asyncIterator]()
+  let head = Buffer.alloc(0)
+  while (head.length < TAR_MAGIC_AT + 5) {
+    const next = await iterator.next()
+    if (next.done === true) break
+    head = Buffer.concat([head, next.value])
+  }
+  const all = async function* (): AsyncIterable<Uint8Array> {
+    yield head
+    for (let next = await iterator.next(); next.done !== true; next = await iterator.next()) yield next.value
+  }
+  const isArchive =
+    MAGIC.some(magic => head.toString('hex', 0, 6).startsWith(magic)) ||
+    head.toString('latin1', TAR_MAGIC_AT, TAR_MAGIC_AT + 5) === 'ustar'
+  return { isArchive, bytes: all() }
+}
+
+export async function readInput(stream: AsyncIterable<Uint8Array>): Promise<Buffer> {
+  const chunks: Uint8Array[] = []
+  for await (const chunk of stream) chunks.push(chunk)
+  return Buffer.concat(chunks)
+}
+
+/** Whether the daemon fetches a context, from a repository or a web server. */
+export function isAddress(path: string): boolean {
+  return /^(https?|git|ssh):\/\/|^[\w.-]+@[\w.-]+:|^github\.com\//.test(path)
+}

@@ -1,0 +1,115 @@
+import type { BuildStatus, BuildTime, BuildVertex, VertexProgress } from '../../../api/buildkit/control.ts'
+import { humanSize } from '../../../base/human-size.ts'
+
+/** Lines of a step that are kept, to be shown when it fails. */
+const TAIL_LINES = 10
+/** Output without line ends is shown in pieces of this length. */
+const LINE_CHARACTERS_MAX = 64 * 1024
+
+export interface Step {
+  /** From 1, in the order of their starts. */
+  readonly number: number
+  vertex: BuildVertex
+  /** Parts of its work, such as the layers of a pull. */
+  readonly tasks: Map<string, VertexProgress>
+  /** The last lines of its output. */
+  readonly tail: string[]
+}
+
+/** What has happened, for a display that only adds lines. */
+export interface StepListener {
+  started(step: Step): void
+  /** A line of output, a warning, or a finished task. */
+  said(step: Step, line: string): void
+  ended(step: Step): void
+}
+
+/** The steps of a build, from the daemon's reports, which repeat each other and cut lines anywhere. */
+export class BuildSteps {
+  readonly warnings: string[] = []
+  readonly #steps = new Map<string, Step>()
+  readonly #unfinished = new Map<Step, { readonly decoder: InstanceType<typeof TextDecoder>; text: string }>()
+  readonly #listener: StepListener | undefined
+
+  constructor(listener?: StepListener) {
+    this.#listener = listener
+  }
+
+  get all(): readonly Step[] {
+    return [...this.#steps.values()]
+  }
+
+  take({ vertexes, statuses, logs, warnings }: BuildStatus): void {
+    const ended = new Set(vertexes.flatMap(vertex => this.#update(vertex)))
+    for (const task of statuses) {
+      const step = this.#steps.get(task.vertex)
+      if (step === undefined) continue
+      const isNews = task.completed !== undefined && step.tasks.get(task.id)?.completed === undefined
+      step.tasks.set(task.id, task)
+      if (isNews) this.#listener?.said(step, `${taskText(task)} done`)
+    }
+    for (const { vertex, data, timestamp } of logs) {
+      const step = this.#steps.get(vertex)
+      if (step !== undefined) this.#log(step, data, timestamp)
+    }
+    for (const { vertex, short } of warnings) {
+      const [step, text] = [this.#steps.get(vertex), Buffer.from(short).toString()]
+      if (this.warnings.includes(text)) continue
+      this.warnings.push(text)
+      if (step !== undefined) this.#listener?.said(step, `WARN: ${text}`)
+    }
+    for (const step of ended) {
+      if (this.#unfinished.get(step)?.text) this.#log(step, Buffer.from('\n'), step.vertex.completed)
+      this.#listener?.ended(step)
+    }
+  }
+
+  /** @returns the step, if it has just ended */
+  #update(vertex: BuildVertex): readonly Step[] {
+    if (vertex.started === undefined && vertex.completed === undefined) return []
+    const known = this.#steps.get(vertex.digest)
+    const wasOver = known?.vertex.completed !== undefined && known.vertex.error === vertex.error
+    const step = known ?? { number: this.#steps.size + 1, vertex, tasks: new Map(), tail: [] }
+    step.vertex = vertex
+    this.#steps.set(vertex.digest, step)
+    if (known === undefined && vertex.completed === undefined) this.#listener?.started(step)
+    return vertex.completed === undefined || wasOver ? [] : [step]
+  }
+
+  #log(step: Step, data: Uint8Array, time: BuildTime | undefined): void {
+    const rest = this.#unfinished.get(step) ?? { decoder: new TextDecoder(), text: '' }
+    this.#unfinished.set(step, rest)
+    const lines = `${rest.text}${rest.decoder.decode(data, { stream: true })}`.split('\n')
+    rest.text = (lines.at(-1) ?? '').length > LINE_CHARACTERS_MAX ? '' : (lines.pop() ?? '')
+    const seconds = Math.max(0, msOf(time) - msOf(step.vertex.started)) / 1000
+    const stamp = seconds.toFixed(seconds < 10 ? 3 : seconds < 100 ? 2 : 1)
+    for (const text of lines) {
+      // Of a line that a program has written again and again, the last form counts.
+      const line = `${stamp} ${text.replace(/\r+$/, '').split('\r').at(-1) ?? ''}`
+      step.tail.push(line)
+      if (step.tail.length > TAIL_LINES) step.tail.shift()
+      this.#listener?.said(step, line)
+    }
+  }
+}
+
+export function msOf(time: BuildTime | undefined): number {
+  return time === undefined ? 0 : time.seconds * 1000 + time.nanos / 1e6
+}
+
+/** "0.3s". @param nowMs the end of what still runs */
+export function timeText({ started, completed }: Pick<BuildVertex, 'started' | 'completed'>, nowMs = 0): string {
+  const ms = (completed === undefined ? nowMs : msOf(completed)) - msOf(started ?? completed)
+  return `${(Math.max(0, ms) / 1000).toFixed(1)}s`
+}
+
+export function taskText({ id, current, total }: VertexProgress): string {
+  if (total > 0) return `${id} ${humanSize(current, 4)} / ${humanSize(total, 4)}`
+  return current > 0 ? `${id} ${humanSize(current, 4)}` : id
+}
+
+/** Steps that were stopped because another one has failed are no failures themselves. */
+export function outcomeOf({ error, cached }: BuildVertex): 'CANCELED' | 'ERROR' | 'CACHED' | 'DONE' {
+  if (error !== '') return /context canceled$/.test(error) ? 'CANCELED' : 'ERROR'
+  return cached ? 'CACHED' : 'DONE'
+}

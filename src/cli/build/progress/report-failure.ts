@@ -1,0 +1,25 @@
+import type { BuildError } from '../../../api/buildkit/gateway.ts'
+import { printError, type CliContext } from '../../cli-context.ts'
+import { outcomeOf, type BuildSteps } from './build-steps.ts'
+import { withColours } from './plain-progress.ts'
+import { sourceExcerpt, type Ranges, type Source } from './source-excerpt.ts'
+
+const SOURCE_TYPE = 'errdefs.Source+json'
+const RULE = '------'
+
+/** Prints the last output of failed steps, the place in the Dockerfile and the error. A failed RUN gives its status. */
+export function reportFailure(context: CliContext, { message, details }: BuildError, steps: BuildSteps): void {
+  for (const { vertex, tail } of steps.all)
+    if (outcomeOf(vertex) === 'ERROR')
+      context.stderr.write(`${withColours([RULE, ` > ${vertex.name}:`, ...tail, RULE].join('\n'))}\n`)
+  const excerpts = details
+    .filter(({ typeUrl }) => typeUrl.endsWith(SOURCE_TYPE))
+    .map(
+      ({ value }) => JSON.parse(Buffer.from(value).toString()) as { readonly info?: Source; readonly ranges?: Ranges },
+    )
+    .map(({ info, ranges }) => sourceExcerpt(info, ranges).join('\n'))
+  for (const excerpt of new Set(excerpts)) if (excerpt !== '') printError(context, excerpt)
+  printError(context, `ERROR: failed to build: failed to solve: ${message}`)
+  const status = Number(/did not complete successfully: exit code: (\d+)/.exec(message)?.[1] ?? 1)
+  context.setExitCode(status % 256 || 1)
+}

@@ -1,0 +1,89 @@
+import { statSync } from 'node:fs'
+import { parseReference } from '../../../api/engine/image-reference.ts'
+import { printError, type CliContext } from '../../cli-context.ts'
+import { badUsage } from '../../command/parse.ts'
+import { badValue, splitPair } from '../../container/values.ts'
+import type { BuildFlags } from '../build-flags.ts'
+import { isFalse, isTrue, readTyped, type Attributes } from './attributes.ts'
+
+/** What a build makes of its result. */
+export interface BuildOutput {
+  /** "image" is the daemon's store, and with the attribute "push" a registry. */
+  readonly type: string
+  readonly attrs: Attributes
+  /** Where on this host it goes. */
+  readonly target?: { readonly kind: 'folder' | 'file' | 'stdout' | 'layout'; readonly path: string }
+}
+
+const IMAGE_TYPES: readonly string[] = ['image', 'oci', 'docker']
+const ANNOTATED = /^(manifest|index)(-descriptor)?(\[[\w/-]+\])?$/
+
+/** The outputs of --output, --push and --load; without any, the image. @throws `bad-usage`, `invalid-reference` */
+export function readOutputs(context: Pick<CliContext, 'stdout' | 'stderr'>, flags: BuildFlags): readonly BuildOutput[] {
+  const outputs = flags.output.filter(text => text !== '').map(readOutput)
+  const hasImage = (): boolean => outputs.some(({ type }) => type === 'image')
+  if ((flags.push || flags.load || outputs.length === 0) && !hasImage()) outputs.push({ type: 'image', attrs: {} })
+  for (const tag of flags.tag) parseReference(tag)
+  const annotations = Object.fromEntries(flags.annotation.filter(text => text !== '').flatMap(readAnnotation))
+  // The image store has no manifests, which would carry them.
+  const isAnnotated = flags.push || flags.output.length > 0
+  if (!isAnnotated && flags.annotation.length > 0)
+    printError(context, 'WARNING: --annotation only counts with --push or --output')
+  for (const { type, attrs } of outputs.filter(({ type }) => IMAGE_TYPES.includes(type))) {
+    if (flags.tag.length > 0) attrs['name'] = flags.tag.join(',')
+    if (flags.push && type === 'image') attrs['push'] = 'true'
+    if (isAnnotated) Object.assign(attrs, annotations)
+    if (isTrue(attrs['push']) && !attrs['name']) throw badUsage('tag is needed when pushing to registry')
+  }
+  const count = (kind: string): number => outputs.filter(({ target }) => target?.kind === kind).length
+  if (count('stdout') > 1) throw badUsage('only one output can go to standard output')
+  if (count('layout') > 1) throw badUsage('only one output can have tar=false')
+  if (count('stdout') > 0 && context.stdout.isTTY === true)
+    throw badUsage('refusing to write an archive to a terminal; add dest=FILE to --output, or redirect it')
+  if (flags.iidfile !== undefined && outputs.some(({ type }) => type === 'local' || type === 'tar'))
+    throw badUsage('local and tar exporters are incompatible with image ID file')
+  return outputs.filter(({ type }) => type !== 'cacheonly')
+}
+
+function readOutput(text: string): BuildOutput {
+  const isPath = !text.startsWith('type=') && !text.includes(',')
+  const { type, attrs: all } = isPath
+    ? { type: text === '-' ? 'tar' : 'local', attrs: { dest: text } }
+    : readTyped('output', text)
+  const { dest: path = '', ...attrs }: Attributes = all
+  if (type === 'local' && attrs['mode'] === 'delete')
+    throw badValue('output', text, 'mode=delete is not supported; remove the folder before the build')
+  const isLayout = (type === 'oci' || type === 'docker') && isFalse(attrs['tar'])
+  const found = path === '' ? undefined : statSync(path, { throwIfNoEntry: false })
+  if (type === 'local' || isLayout) {
+    if (path === '' || path === '-') throw badValue('output', text, 'dest=FOLDER is missing')
+    if (found?.isDirectory() === false) throw badValue('output', text, `${path} is not a folder`)
+    return { type, attrs, target: { kind: isLayout ? 'layout' : 'folder', path } }
+  }
+  if (type === 'tar' || type === 'oci' || (type === 'docker' && path !== '')) {
+    if (path === '' || path === '-') return { type, attrs, target: { kind: 'stdout', path } }
+    if (found?.isDirectory() === true) throw badValue('output', text, `${path} is a folder; name a file`)
+    return { type, attrs, target: { kind: 'file', path } }
+  }
+  if (!['registry', 'docker', 'image', 'cacheonly'].includes(type))
+    throw badValue('output', text, 'the type is one of local, tar, oci, docker, image, registry, cacheonly')
+  if (path !== '') throw badValue('output', text, `type=${type} has no dest`)
+  if (type === 'cacheonly') return { type, attrs }
+  return { type: 'image', attrs: type === 'registry' ? { ...attrs, push: 'true' } : attrs }
+}
+
+/** "KEY=VALUE" or "index,manifest[linux/amd64]:KEY=VALUE", as attributes of an output. */
+function readAnnotation(text: string): readonly (readonly [string, string])[] {
+  const [name, value] = splitPair(text)
+  if (value === undefined) throw badValue('annotation', text, 'it is [LEVEL:]KEY=VALUE')
+  const colon = name.indexOf(':')
+  if (colon < 0) return [[`annotation.${name}`, value]]
+  return name
+    .slice(0, colon)
+    .split(',')
+    .map(level => {
+      if (!ANNOTATED.test(level))
+        throw badValue('annotation', text, 'the level is one of manifest, index, manifest-descriptor, index-descriptor')
+      return [`annotation-${level}.${name.slice(colon + 1)}`, value]
+    })
+}

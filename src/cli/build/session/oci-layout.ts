@@ -1,0 +1,64 @@
+import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { hasCode, ShoalError } from '../../../base/errors.ts'
+import { replaceFileSync } from '../../../system/replace-file.ts'
+
+const TAG = 'org.opencontainers.image.ref.name'
+const NAME = 'io.containerd.image.name'
+
+export interface Descriptor {
+  readonly digest: string
+  readonly annotations?: Readonly<Record<string, string>>
+}
+
+/** A folder of blobs with an index.json, as caches of type local and `oci-layout://` contexts are. */
+export class OciLayout {
+  readonly folder: string
+
+  constructor(folder: string) {
+    this.folder = folder
+  }
+
+  /** @throws `bad-parameter` for a text that is no digest, and so could name another file */
+  pathOf(digest: string): string {
+    if (!/^(sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})$/.test(digest))
+      throw new ShoalError('invalid-argument', 'bad-parameter', `invalid digest ${JSON.stringify(digest)}`)
+    return join(this.folder, 'blobs', ...digest.split(':'))
+  }
+
+  /** Undefined for a blob that is not there. */
+  sizeOf(digest: string): number | undefined {
+    return statSync(this.pathOf(digest), { throwIfNoEntry: false })?.size
+  }
+
+  manifests(): readonly Descriptor[] {
+    const path = join(this.folder, 'index.json')
+    try {
+      return (JSON.parse(readFileSync(path, 'utf8')) as { readonly manifests?: readonly Descriptor[] }).manifests ?? []
+    } catch (error) {
+      if (hasCode(error, 'ENOENT')) return []
+      throw error instanceof SyntaxError ? new ShoalError('invalid-argument', 'bad-context', `${path}: no JSON`) : error
+    }
+  }
+
+  /** The digest of a tag or a whole name. */
+  find(name: string): string | undefined {
+    return this.manifests().find(({ annotations = {} }) => [annotations[NAME], annotations[TAG]].includes(name))?.digest
+  }
+
+  /** Lists a manifest in place of the one that had this tag and name. */
+  put(descriptor: Descriptor, tag: string, name?: string): void {
+    const others = this.manifests().filter(
+      ({ annotations = {} }) => annotations[TAG] !== tag || annotations[NAME] !== name,
+    )
+    const annotations = { ...descriptor.annotations, [TAG]: tag, [NAME]: name }
+    const index = {
+      schemaVersion: 2,
+      mediaType: 'application/vnd.oci.image.index.v1+json',
+      manifests: [...others, { ...descriptor, annotations }],
+    }
+    mkdirSync(this.folder, { recursive: true })
+    writeFileSync(join(this.folder, 'oci-layout'), '{"imageLayoutVersion":"1.0.0"}')
+    replaceFileSync(join(this.folder, 'index.json'), JSON.stringify(index), { sync: false, mode: 0o644 })
+  }
+}

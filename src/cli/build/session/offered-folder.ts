@@ -1,0 +1,159 @@
+import { closeSync, constants, lstatSync, openSync, readdirSync, readlinkSync, readSync, type Stats } from 'node:fs'
+import type { ClientFile } from '../../../api/buildkit/client.ts'
+import type { Draft } from '../../../api/codec/codec.ts'
+import { hasCode } from '../../../base/errors.ts'
+import type { ExtendedAttributes } from '../../../platform/files/extended-attributes.ts'
+import { bytePathOf, goModeOf, placeOf, textOfPath, type BytePath } from './file-packets.ts'
+import { followPaths } from './follow-paths.ts'
+import { PathPatterns, type Match } from './path-patterns.ts'
+
+const PIECE_BYTES = 256 * 1024
+const NANOS_PER_MS = 1e6
+
+/** Which files of a folder a daemon asks for. */
+export interface Selection {
+  readonly includes: readonly string[]
+  readonly excludes: readonly string[]
+  /** Included too, with the links on the way and their targets. */
+  readonly follows: readonly string[]
+}
+
+export interface ListedFile {
+  /** Without owners: everything in a context is root's. */
+  readonly stat: Draft<ClientFile>
+  /** Only of regular files. A piece is valid until the next one is read. */
+  readonly read: (() => Iterable<Uint8Array>) | undefined
+}
+
+/** Lists files in byte order, each folder before its contents. Undefined stands for an entry that is left out. */
+export type OfferedFolder = (selection: Selection) => Iterable<ListedFile | undefined>
+
+/** Files in memory. Their times are new for each build, since daemons take equal size and time for equal contents. */
+export function offerFiles(files: ReadonlyMap<string, Uint8Array>, nowMs: number): OfferedFolder {
+  return ({ includes, excludes, follows }) => {
+    const [wanted, unwanted] = [new PathPatterns([...includes, ...follows]), new PathPatterns(excludes)]
+    return [...files]
+      .filter(([name]) => wanted.isEmpty || follows.includes(name) || wanted.match(name, undefined).isMatched)
+      .filter(([name]) => !unwanted.match(name, undefined).isMatched)
+      .sort(([one], [other]) => (one < other ? -1 : 1))
+      .map(([name, data]) => ({
+        stat: { path: Buffer.from(name), mode: 0o644, size: data.length, modifiedNanos: nowMs * NANOS_PER_MS },
+        read: () => (data.length === 0 ? [] : [data]),
+      }))
+  }
+}
+
+/** A folder of this host. No link is followed, so nothing outside of it is listed or read. */
+export function offerFolder(folder: string, attributes: ExtendedAttributes): OfferedFolder {
+  const root = bytePathOf(folder)
+  return ({ includes, excludes, follows }) => {
+    const included = [...includes, ...(follows.length === 0 ? [] : (followPaths(root, follows) ?? []))]
+    return new Listing(root, new PathPatterns(included), new PathPatterns(excludes), attributes).below('', {})
+  }
+}
+
+/** Synchronous: a change of threads for each file would take several times as long as the call itself. */
+class Listing {
+  readonly #root: BytePath
+  readonly #includes: PathPatterns
+  readonly #excludes: PathPatterns
+  readonly #attributes: ExtendedAttributes
+  /** Folders above the present entry that are not selected: they are listed once something in them is. */
+  readonly #unlisted: BytePath[] = []
+  /** The first listed name of each file that has several. */
+  readonly #firstNames = new Map<string, BytePath>()
+
+  constructor(root: BytePath, includes: PathPatterns, excludes: PathPatterns, attributes: ExtendedAttributes) {
+    this.#root = root
+    this.#includes = includes
+    this.#excludes = excludes
+    this.#attributes = attributes
+  }
+
+  *below(
+    folder: BytePath,
+    above: { readonly included?: Match; readonly excluded?: Match; readonly isLeftOut?: boolean },
+  ): Iterable<ListedFile | undefined> {
+    for (const name of this.#namesIn(folder, above.isLeftOut === true)) {
+      const path = folder === '' ? name : `${folder}/${name}`
+      const text = textOfPath(path)
+      const included = this.#includes.match(text, above.included)
+      const excluded = this.#excludes.match(text, above.excluded)
+      const isIncluded = included.isMatched || this.#includes.isEmpty
+      const isLeftOut = !isIncluded || excluded.isMatched
+      const isPruned =
+        (!isIncluded && !this.#includes.mayDifferBelow(text, included)) ||
+        (excluded.isMatched && !this.#excludes.mayDifferBelow(text, excluded))
+      const stats = isPruned ? undefined : this.#statOf(path, isLeftOut)
+      if (stats === undefined || isLeftOut) yield undefined
+      else {
+        for (const parent of this.#unlisted.splice(0)) yield this.#listed(parent, lstatSync(this.#place(parent)))
+        yield this.#listed(path, stats)
+      }
+      if (stats?.isDirectory() !== true) continue
+      if (isLeftOut) this.#unlisted.push(path)
+      yield* this.below(path, { included, excluded, isLeftOut })
+      if (this.#unlisted.at(-1) === path) this.#unlisted.pop()
+    }
+  }
+
+  #place(path: BytePath): string | Buffer {
+    return placeOf(this.#root, path)
+  }
+
+  #namesIn(folder: BytePath, isLeftOut: boolean): readonly BytePath[] {
+    return unlessGone(() => readdirSync(this.#place(folder), 'latin1').sort(), isLeftOut) ?? []
+  }
+
+  #statOf(path: BytePath, isLeftOut: boolean): Stats | undefined {
+    return unlessGone(() => lstatSync(this.#place(path)), isLeftOut)
+  }
+
+  #listed(path: BytePath, stats: Stats): ListedFile {
+    const place = this.#place(path)
+    const linkName = stats.isSymbolicLink() ? readlinkSync(place, 'buffer') : this.#earlierName(path, stats)
+    const stat = {
+      path: Buffer.from(path, 'latin1'),
+      mode: goModeOf(stats.mode),
+      size: stats.isDirectory() ? 0 : stats.size,
+      modifiedNanos: Math.round(stats.mtimeMs * NANOS_PER_MS),
+      linkName,
+      deviceMajor: (stats.rdev >>> 8) & 0xfff,
+      deviceMinor: (stats.rdev & 0xff) | ((stats.rdev >>> 12) & 0xfff00),
+      xattrs: this.#attributes.read(place),
+    }
+    return { stat, read: stats.isFile() ? () => contentsOf(place) : stats.isSocket() ? () => [] : undefined }
+  }
+
+  #earlierName(path: BytePath, stats: Stats): Buffer | undefined {
+    if (stats.nlink < 2 || stats.isDirectory()) return undefined
+    // Numbers of inodes can exceed those that JavaScript has exactly.
+    const { dev, ino } = lstatSync(this.#place(path), { bigint: true })
+    const first = this.#firstNames.get(`${dev} ${ino}`)
+    if (first === undefined) this.#firstNames.set(`${dev} ${ino}`, path)
+    return first === undefined ? undefined : Buffer.from(first, 'latin1')
+  }
+}
+
+/** Files may vanish during a listing, and what is left out need not be readable. */
+function unlessGone<T>(read: () => T, isLeftOut: boolean): T | undefined {
+  try {
+    return read()
+  } catch (error) {
+    if (hasCode(error, 'ENOENT') || hasCode(error, 'ENOTDIR') || (isLeftOut && hasCode(error, 'EACCES')))
+      return undefined
+    throw error
+  }
+}
+
+const PIECE = Buffer.allocUnsafeSlow(PIECE_BYTES)
+
+function* contentsOf(place: string | Buffer): Iterable<Uint8Array> {
+  // The file may have been replaced by a link or a pipe since it was listed.
+  const file = openSync(place, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK)
+  try {
+    for (let bytes = readSync(file, PIECE); bytes > 0; bytes = readSync(file, PIECE)) yield PIECE.subarray(0, bytes)
+  } finally {
+    closeSync(file)
+  }
+}

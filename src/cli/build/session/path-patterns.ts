@@ -1,0 +1,90 @@
+import { posix } from 'node:path'
+import { ShoalError } from '../../../base/errors.ts'
+
+interface Pattern {
+  readonly isException: boolean
+  readonly matches: (path: string) => boolean
+  /** The folder or file that all matches are, or lie in; undefined when wildcards decide that. */
+  readonly place: string | undefined
+}
+
+/** Whether a path is selected, and which patterns have matched it or a folder above it. */
+export interface Match {
+  readonly isMatched: boolean
+  readonly byPattern: readonly boolean[]
+}
+
+const WILDCARD = /[*?[\]\\]/
+const TOKEN = /\*\*\/?|\[\^?(?:\\.|[^\\\]])+\]|\\.|./gsu
+
+/** Patterns as in .dockerignore: the last one that matches a path or a folder above it decides. */
+export class PathPatterns {
+  readonly #patterns: readonly Pattern[]
+
+  /** @throws `bad-context` */
+  constructor(texts: readonly string[]) {
+    this.#patterns = texts.flatMap(text => (text.trim() === '' ? [] : [readPattern(text.trim())]))
+  }
+
+  get isEmpty(): boolean {
+    return this.#patterns.length === 0
+  }
+
+  /** @param above the match of the path's folder */
+  match(path: string, above: Match | undefined): Match {
+    let isMatched = false
+    const byPattern = this.#patterns.map(({ isException, matches }, at) => {
+      // As in Docker, a pattern that could not change the outcome is not tried, and so not handed down either.
+      const isHit = above?.byPattern[at] === true || (isException === isMatched && matches(path))
+      if (isHit) isMatched = !isException
+      return isHit
+    })
+    return { isMatched, byPattern }
+  }
+
+  /** Whether something in a folder may have another outcome than the folder. */
+  mayDifferBelow(folder: string, { isMatched }: Match): boolean {
+    return this.#patterns.some(
+      ({ isException, place }) =>
+        isException === isMatched && (place === undefined || `${place}/`.startsWith(`${folder}/`)),
+    )
+  }
+}
+
+function readPattern(given: string): Pattern {
+  const clean = posix.normalize(given).replace(/(?<=.)\/$/, '')
+  const isException = clean.startsWith('!')
+  const text = isException ? clean.slice(1) : clean
+  if (text === '') throw badPattern(given)
+  const place = text.replace(/\/\*\*$/, '').replace(/\/\*$/, '')
+  return { isException, matches: matcherOf(text), place: WILDCARD.test(place) ? undefined : place }
+}
+
+/** @throws `bad-context` */
+export function matcherOf(pattern: string): (path: string) => boolean {
+  if (!WILDCARD.test(pattern)) return path => path === pattern
+  // Before a plain text, Docker lets "**" end within a name.
+  if (/^\*\*[^/]/.test(pattern) && !WILDCARD.test(pattern.slice(2))) return path => path.endsWith(pattern.slice(2))
+  const source = pattern.replace(TOKEN, (token, at: number) => {
+    if (token.startsWith('**')) return at + token.length === pattern.length ? '.*' : '(?:.*/)?'
+    if (token === '*') return '[^/]*'
+    if (token === '?') return '[^/]'
+    if (token === '[' || token === '\\') throw badPattern(pattern)
+    if (!token.startsWith('[')) return literal(token.replace(/^\\/, ''))
+    return token.replace(/\\(.)/gsu, (_all, character: string) => literal(character))
+  })
+  try {
+    const expression = new RegExp(`^${source}$`, 'su')
+    return path => expression.test(path)
+  } catch {
+    throw badPattern(pattern)
+  }
+}
+
+function literal(character: string): string {
+  return `\\u{${(character.codePointAt(0) ?? 0).toString(16)}}`
+}
+
+function badPattern(pattern: string): ShoalError {
+  return new ShoalError('invalid-argument', 'bad-context', `syntax error in pattern ${JSON.stringify(pattern)}`)
+}

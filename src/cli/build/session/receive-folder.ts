@@ -1,0 +1,144 @@
+import * as fs from 'node:fs'
+import { posix } from 'node:path'
+import type { ClientFile } from '../../../api/buildkit/client.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import type { ExtendedAttributes } from '../../../platform/files/extended-attributes.ts'
+import { bytePathOf, GO_TYPE, goTypeOf, PACKET, permissionsOf, placeOf, textOfPath } from './file-packets.ts'
+import type { BytePath, FileCall } from './file-packets.ts'
+
+const NANOS_PER_SECOND = 1e9
+
+export interface ReceiveParts {
+  readonly attributes: ExtendedAttributes
+  readonly warn: (text: string) => void
+}
+
+/**
+ * Writes the files of a result into a folder, for the user who runs the command. Other files there stay.
+ * @throws `build-files-failed`
+ */
+export async function receiveFolder(call: FileCall, folder: string, parts: ReceiveParts): Promise<void> {
+  fs.mkdirSync(folder, { recursive: true })
+  using writer = new FolderWriter(bytePathOf(fs.realpathSync(folder)), parts)
+  let count = 0
+  let isListed = false
+  let isWhole = false
+  for await (const { type, stat, id, data } of call.requests) {
+    if (type === PACKET.error) throw refused(`error from sender: ${Buffer.from(data).toString()}`)
+    if (type === PACKET.end) break
+    if (type === PACKET.data) writer.write(id, data)
+    else if (stat === undefined) isListed = true
+    else if (writer.add(count++, stat)) call.send({ type: PACKET.request, id: count - 1 })
+    if (isWhole || !isListed || writer.isWaiting) continue
+    writer.finish()
+    isWhole = true
+    call.send({ type: PACKET.end })
+  }
+  if (!isWhole) throw refused('the daemon ended the transfer before its last file')
+}
+
+/**
+ * The Dockerfile decides what arrives. Nothing is written outside of the root, because each entry must lie in a folder
+ * of this transfer, such a folder is never replaced, and files are made anew instead of being written through a link.
+ */
+class FolderWriter implements Disposable {
+  readonly #root: BytePath
+  readonly #parts: ReceiveParts
+  readonly #folders = new Map<BytePath, ClientFile>()
+  /** Inodes of the folders: some file systems have several spellings for one name. */
+  readonly #folderInodes = new Set<bigint>()
+  readonly #files = new Set<BytePath>()
+  readonly #hardLinks: (readonly [path: BytePath, target: BytePath])[] = []
+  readonly #awaited = new Map<number, { readonly path: BytePath; readonly stat: ClientFile; file?: number }>()
+
+  constructor(root: BytePath, parts: ReceiveParts) {
+    this.#root = root
+    this.#parts = parts
+  }
+
+  get isWaiting(): boolean {
+    return this.#awaited.size > 0
+  }
+
+  /** @returns whether its contents are needed */
+  add(id: number, stat: ClientFile): boolean {
+    const path = bytePathOf(stat.path)
+    const parent = posix.dirname(path)
+    if (path.split('/').some(part => ['', '.', '..'].includes(part)) || (parent !== '.' && !this.#folders.has(parent)))
+      throw refused(`the result has a file outside of its folders: ${textOfPath(path)}`)
+    const type = goTypeOf(stat.mode)
+    if (type === GO_TYPE.directory) this.#addFolder(path, stat)
+    else if (type === GO_TYPE.link) {
+      const place = this.#cleared(path)
+      fs.symlinkSync(Buffer.from(stat.linkName), place)
+      fs.lutimesSync(place, timeOf(stat), timeOf(stat))
+    } else if (type !== GO_TYPE.file) this.#parts.warn(`skipped ${textOfPath(path)}: type=tar keeps devices and pipes`)
+    else if (stat.linkName.length > 0) this.#hardLinks.push([path, bytePathOf(stat.linkName)])
+    else this.#awaited.set(id, { path, stat })
+    return this.#awaited.has(id)
+  }
+
+  /** @param data empty at the end of the file */
+  write(id: number, data: Uint8Array): void {
+    const awaited = this.#awaited.get(id)
+    if (awaited === undefined) throw refused(`invalid file id ${id}`)
+    const { path, stat } = awaited
+    const file = (awaited.file ??= fs.openSync(this.#cleared(path), 'wx', 0o600))
+    if (data.length > 0) return fs.writeFileSync(file, data)
+    this.#parts.attributes.write(placeOf(this.#root, path), stat.xattrs)
+    fs.fchmodSync(file, permissionsOf(stat.mode))
+    fs.futimesSync(file, timeOf(stat), timeOf(stat))
+    this.#awaited.delete(id)
+    fs.closeSync(file)
+    this.#files.add(path)
+  }
+
+  finish(): void {
+    for (const [path, target] of this.#hardLinks) {
+      const source = placeOf(this.#root, target)
+      if (!this.#files.has(target) || !fs.lstatSync(source).isFile())
+        throw refused(`the result links ${textOfPath(path)} to an unknown file: ${textOfPath(target)}`)
+      fs.linkSync(source, this.#cleared(path))
+    }
+    // The innermost first: a folder may be read-only, and each new file changes its time.
+    for (const [path, stat] of [...this.#folders].reverse()) {
+      const place = placeOf(this.#root, path)
+      this.#parts.attributes.write(place, stat.xattrs)
+      fs.chmodSync(place, permissionsOf(stat.mode))
+      fs.utimesSync(place, timeOf(stat), timeOf(stat))
+    }
+  }
+
+  [Symbol.dispose](): void {
+    for (const { file } of this.#awaited.values()) if (file !== undefined) fs.closeSync(file)
+  }
+
+  #addFolder(path: BytePath, stat: ClientFile): void {
+    const place = placeOf(this.#root, path)
+    const before = fs.lstatSync(place, { throwIfNoEntry: false })
+    if (before?.isDirectory() === true) fs.chmodSync(place, before.mode | 0o700)
+    else fs.mkdirSync(this.#cleared(path), 0o700)
+    this.#folderInodes.add(fs.lstatSync(place, { bigint: true }).ino)
+    this.#folders.set(path, stat)
+  }
+
+  /** Removes what has this name. */
+  #cleared(path: BytePath): string | Buffer {
+    const place = placeOf(this.#root, path)
+    const before = fs.lstatSync(place, { throwIfNoEntry: false, bigint: true })
+    if (before === undefined) return place
+    if (!before.isDirectory()) fs.unlinkSync(place)
+    else if (!this.#folderInodes.has(before.ino)) fs.rmSync(place, { recursive: true })
+    else throw refused(`the result has ${textOfPath(path)} as a folder and as a file`)
+    return place
+  }
+}
+
+/** Node takes a negative number for the present, but not a Date before 1970. */
+function timeOf({ modifiedNanos }: ClientFile): number | Date {
+  return modifiedNanos < 0 ? new Date(modifiedNanos / 1e6) : modifiedNanos / NANOS_PER_SECOND
+}
+
+function refused(message: string): ShoalError {
+  return new ShoalError('invalid-argument', 'build-files-failed', message)
+}

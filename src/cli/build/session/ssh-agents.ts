@@ -1,0 +1,131 @@
+import { existsSync, statSync } from 'node:fs'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { connect } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { PassThrough } from 'node:stream'
+import type { BytesMessage } from '../../../api/buildkit/filesync.ts'
+import { SSH_RPC } from '../../../api/buildkit/methods.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { poll } from '../../../base/poll.ts'
+import { frameOf, FrameReader } from '../../../platform/rpc/frames.ts'
+import type { SocketCall, SocketServer } from '../../../platform/rpc/socket-server.ts'
+import { isStartError, runProgram } from '../../../system/run-program.ts'
+import type { CliContext } from '../../cli-context.ts'
+import { badValue, splitPair } from '../../container/values.ts'
+
+/** Requests to list keys and to sign. A build may not add, remove or lock keys. */
+const ALLOWED: readonly number[] = [11, 13]
+const FAILURE = frameOf(Buffer.of(5))
+/** OpenSSH's limit. */
+const MESSAGE_BYTES_MAX = 256 * 1024
+const START = { intervalMs: 10, timeoutMs: 20_000 }
+
+/** The agents of `--ssh`. Key files get an agent of their own, so that no key leaves this host. */
+export class SshAgents implements AsyncDisposable {
+  readonly #context: CliContext
+  readonly #sockets = new Map<string, string>()
+  readonly #ends: (() => Promise<void>)[] = []
+
+  constructor(context: CliContext) {
+    this.#context = context
+  }
+
+  /** @param text "default", "NAME=SOCKET" or "NAME=KEY,KEY" @throws `bad-usage` */
+  async add(text: string): Promise<void> {
+    const [name, list = ''] = splitPair(text)
+    const id = name || 'default'
+    const paths = (list || (this.#context.environment['SSH_AUTH_SOCK'] ?? '')).split(',')
+    if (this.#sockets.has(id)) throw badValue('ssh', text, `${id} is given twice`)
+    if (paths[0] === '')
+      throw badValue('ssh', text, `SSH_AUTH_SOCK is not set; start ssh-agent, or name a key as in ${id}=KEYFILE`)
+    const missing = paths.find(path => !existsSync(path))
+    if (missing !== undefined) throw badValue('ssh', text, `${missing} does not exist`)
+    const socket = paths.find(path => statSync(path).isSocket())
+    if (socket !== undefined && paths.length > 1) throw badValue('ssh', text, 'name one socket, or only key files')
+    this.#sockets.set(id, socket ?? (await this.#startAgent(text, paths)))
+  }
+
+  serve(server: SocketServer): void {
+    server.handleUnary(SSH_RPC.checkAgent, async ({ id }) => {
+      this.#socketOf(id)
+      return {}
+    })
+    server.handle(SSH_RPC.forwardAgent, call => forward(call, this.#socketOf(call.header('buildkit.ssh.id')[0] ?? '')))
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const end of this.#ends) await end()
+  }
+
+  #socketOf(given: string): string {
+    const id = given || 'default'
+    const socket = this.#sockets.get(id)
+    if (socket === undefined) throw new ShoalError('not-found', 'build-files-failed', `unset ssh forward key ${id}`)
+    return socket
+  }
+
+  async #startAgent(text: string, keys: readonly string[]): Promise<string> {
+    const { clock, environment, signal } = this.#context
+    const folder = await mkdtemp(join(tmpdir(), 'shoal-ssh-'))
+    const socket = join(folder, 'agent')
+    // The agent ends after `cat`, which ends with this process, also if that is killed.
+    const input = new PassThrough()
+    let isOver = false
+    const agent = runProgram(['ssh-agent', '-a', socket, 'cat'], { input, stdio: ['pipe', 'ignore', 'ignore'] })
+      .catch((error: unknown) => {
+        if (!isStartError(error)) throw error
+      })
+      .finally(() => (isOver = true))
+    this.#ends.push(async () => {
+      input.end()
+      await agent
+      await rm(folder, { recursive: true, force: true })
+    })
+    await poll(() => isOver || existsSync(socket), { ...START, clock, signal })
+    if (!existsSync(socket))
+      throw badValue('ssh', text, 'key files need ssh-agent, which did not start; install OpenSSH, or name a socket')
+    const added = await runProgram(['ssh-add', '--', ...keys], {
+      environment: { ...environment, SSH_AUTH_SOCK: socket },
+      signal,
+    })
+    if (added.status === 0) return socket
+    const reason = added.stderr || 'a key needs its passphrase'
+    throw badValue('ssh', text, `${reason}; load the key with ssh-add, and build with --ssh default`)
+  }
+}
+
+/** One connection of a step. An agent answers each request before it reads the next. */
+async function forward(call: SocketCall<BytesMessage, BytesMessage>, path: string): Promise<void> {
+  const agent = connect(path)
+  // Reported by the reader below.
+  agent.on('error', () => undefined)
+  const answers = framesOf(agent)
+  try {
+    for await (const request of framesOf(dataOf(call.requests))) {
+      if (!ALLOWED.includes(request[0] ?? 0)) {
+        call.send({ data: FAILURE })
+        continue
+      }
+      agent.write(frameOf(request))
+      const answer = await answers.next()
+      if (answer.done === true) return
+      call.send({ data: frameOf(answer.value) })
+    }
+  } finally {
+    agent.destroy()
+  }
+}
+
+export async function* dataOf(messages: AsyncIterable<BytesMessage>): AsyncIterable<Uint8Array> {
+  for await (const { data } of messages) yield data
+}
+
+async function* framesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, undefined> {
+  const frames: Uint8Array[] = []
+  const reader = new FrameReader(MESSAGE_BYTES_MAX, frame => frames.push(frame))
+  for await (const chunk of chunks) {
+    reader.read(Buffer.from(chunk))
+    yield* frames.splice(0)
+  }
+}

@@ -1,0 +1,102 @@
+import type { ClientReturnRequest, ClientSolveRequest, ClientSolveResponse } from '../../api/buildkit/client.ts'
+import type { BuildStatus, ControlSolveRequest } from '../../api/buildkit/control.ts'
+import type { BuildError, FrontendPongResponse } from '../../api/buildkit/gateway.ts'
+import { CONTROL_RPC, LLBBRIDGE_RPC } from '../../api/buildkit/methods.ts'
+import { decode, encode, make, type Draft } from '../../api/codec/codec.ts'
+import { rpcMethod } from '../../api/codec/rpc-method.ts'
+import type { Clock } from '../../base/clock.ts'
+import { DetailedError } from '../../base/detailed-error.ts'
+import { messageOf } from '../../base/errors.ts'
+import { streamOf } from '../../base/rpc.ts'
+import type { SocketClient } from '../../platform/rpc/socket-client.ts'
+
+const BUILD_HEADER = 'buildkit-controlapi-buildid'
+const UNKNOWN = 2
+/** How long the last progress may take after the result. */
+const STATUS_WAIT_MS = 5000
+const SOLVE = rpcMethod<ClientSolveRequest, ClientSolveResponse>(
+  LLBBRIDGE_RPC.solve.path,
+  'unary',
+  'ClientSolveRequest',
+  'ClientSolveResponse',
+)
+const RETURN = rpcMethod<ClientReturnRequest, unknown>(
+  LLBBRIDGE_RPC.return.path,
+  'unary',
+  'ClientReturnRequest',
+  'ReturnResultResponse',
+)
+
+export interface SolveParts {
+  readonly client: SocketClient
+  readonly clock: Clock
+  readonly signal: AbortSignal
+}
+
+export interface Solved {
+  /** Of the outputs, such as "containerimage.digest". */
+  readonly answer: Readonly<Record<string, string>>
+  /** Of the frontend: the answer to --call. */
+  readonly metadata: Readonly<Record<string, Uint8Array>>
+}
+
+/**
+ * Runs one build: `Control.Solve` stays open while the frontend is called and its result is returned. Unlike a frontend
+ * named in `Control.Solve`, every daemon with BuildKit's API serves this way.
+ * @throws `peer-call-failed`, see `failureOf`
+ */
+export async function solve(
+  { client, clock, signal }: SolveParts,
+  request: Draft<ControlSolveRequest> & { readonly ref: string },
+  frontend: Pick<ClientSolveRequest, 'frontend' | 'frontendOpt'>,
+  onStatus: (status: BuildStatus) => void,
+): Promise<Solved> {
+  const { ref } = request
+  const ended = new AbortController()
+  const options = { metadata: { [BUILD_HEADER]: ref }, signal: AbortSignal.any([signal, ended.signal]) }
+  const solving = client.unary(CONTROL_RPC.solve, make('ControlSolveRequest', request), { signal })
+  const watching = (async () => {
+    for await (const status of client.stream(CONTROL_RPC.status, streamOf({ ref }), options)) onStatus(status)
+  })().catch(() => undefined)
+  const building = client
+    .unary(SOLVE, { ...frontend, allowResultReturn: true, allowResultArrayRef: true }, options)
+    .then(
+      ({ result }): ClientReturnRequest => ({ result }),
+      (error: unknown): ClientReturnRequest => ({ error: statusOf(error) }),
+    )
+  // A call that fails here is no news: the daemon has ended the build, and says why in its answer.
+  void building.then(outcome => client.unary(RETURN, outcome, options)).catch(() => undefined)
+  try {
+    const { exporterResponse: answer } = await solving
+    const { result = new Uint8Array() } = await building
+    return { answer, metadata: decode('BuildResult', result).metadata }
+  } finally {
+    const limit = clock.after(STATUS_WAIT_MS, () => ended.abort())
+    await watching
+    limit.cancel()
+    ended.abort()
+  }
+}
+
+/** Whether the daemon announces a capability of operations. It only tells within a build, so an empty one is made. */
+export async function hasCapability({ client, signal }: SolveParts, ref: string, id: string): Promise<boolean> {
+  const options = { metadata: { [BUILD_HEADER]: ref }, signal }
+  const ask = async (): Promise<FrontendPongResponse> => {
+    const pong = await client.unary(LLBBRIDGE_RPC.ping, {}, options)
+    await client.unary(RETURN, { result: new Uint8Array() }, options)
+    return pong
+  }
+  const request = make('ControlSolveRequest', { ref, internal: true })
+  const [, { operationCapabilities }] = await Promise.all([client.unary(CONTROL_RPC.solve, request, { signal }), ask()])
+  return operationCapabilities.some(capability => capability.id === id && capability.enabled)
+}
+
+/** The daemon's own words for a failed call, and its details, such as the place in the Dockerfile. */
+export function failureOf(error: unknown): BuildError {
+  return decode('BuildError', statusOf(error))
+}
+
+function statusOf(error: unknown): Uint8Array {
+  if (error instanceof DetailedError) return error.status.bytes
+  return encode('BuildError', { code: UNKNOWN, message: messageOf(error).replace(/^moby\.[\w.]+\/\w+: /, '') })
+}
