@@ -21,3 +21,8 @@ export function withPath(error: unknown, path: string): unknown {
   named.message = explainFileError(named)
   return named
 }
+
+/** The code of a failed system call, such as "ENOENT"; empty for other errors. */
+export function errnoOf(error: unknown): string {
+  return (error as NodeJS.ErrnoException | undefined)?.code ?? ''
+}

@@ -1,4 +1,5 @@
 import type { BuildStatus, BuildTime, BuildVertex, VertexProgress } from '../../../api/buildkit/control.ts'
+import { groupBy } from '../../../base/group-by.ts'
 import { humanSize } from '../../../base/human-size.ts'
 
 /** Lines of a step that are kept, to be shown when it fails. */
@@ -39,41 +40,47 @@ export class BuildSteps {
     return [...this.#steps.values()]
   }
 
+  /** One report may tell of many steps. Each is told to its end before the next. */
   take({ vertexes, statuses, logs, warnings }: BuildStatus): void {
-    const ended = new Set(vertexes.flatMap(vertex => this.#update(vertex)))
-    for (const task of statuses) {
-      const step = this.#steps.get(task.vertex)
+    const latest = new Map(vertexes.map(vertex => [vertex.digest, vertex]))
+    const [tasksOf, logsOf] = [groupBy(statuses, ({ vertex }) => vertex), groupBy(logs, ({ vertex }) => vertex)]
+    const warningsOf = groupBy(warnings, ({ vertex }) => vertex)
+    const digests = [...new Set([...latest.keys(), ...tasksOf.keys(), ...logsOf.keys(), ...warningsOf.keys()])]
+    const numberOf = (digest: string): number => this.#steps.get(digest)?.number ?? this.#steps.size + 1
+    for (const digest of digests.sort((one, other) => numberOf(one) - numberOf(other))) {
+      const before = this.#steps.get(digest)?.vertex
+      const step = this.#update(latest.get(digest) ?? before)
+      for (const { short } of warningsOf.get(digest) ?? []) this.#warn(step, Buffer.from(short).toString())
       if (step === undefined) continue
-      const isNews = task.completed !== undefined && step.tasks.get(task.id)?.completed === undefined
-      step.tasks.set(task.id, task)
-      if (isNews) this.#listener?.said(step, `${taskText(task)} done`)
-    }
-    for (const { vertex, data, timestamp } of logs) {
-      const step = this.#steps.get(vertex)
-      if (step !== undefined) this.#log(step, data, timestamp)
-    }
-    for (const { vertex, short } of warnings) {
-      const [step, text] = [this.#steps.get(vertex), Buffer.from(short).toString()]
-      if (this.warnings.includes(text)) continue
-      this.warnings.push(text)
-      if (step !== undefined) this.#listener?.said(step, `WARN: ${text}`)
-    }
-    for (const step of ended) {
-      if (this.#unfinished.get(step)?.text) this.#log(step, Buffer.from('\n'), step.vertex.completed)
+      if (before === undefined) this.#listener?.started(step)
+      for (const task of tasksOf.get(digest) ?? []) this.#noteTask(step, task)
+      for (const { data, timestamp } of logsOf.get(digest) ?? []) this.#log(step, data, timestamp)
+      const { completed, error } = step.vertex
+      if (completed === undefined || (before?.completed !== undefined && before.error === error)) continue
+      if (this.#unfinished.get(step)?.text) this.#log(step, Buffer.from('\n'), completed)
       this.#listener?.ended(step)
     }
   }
 
-  /** @returns the step, if it has just ended */
-  #update(vertex: BuildVertex): readonly Step[] {
-    if (vertex.started === undefined && vertex.completed === undefined) return []
-    const known = this.#steps.get(vertex.digest)
-    const wasOver = known?.vertex.completed !== undefined && known.vertex.error === vertex.error
-    const step = known ?? { number: this.#steps.size + 1, vertex, tasks: new Map(), tail: [] }
+  /** Undefined for a step that has not begun. */
+  #update(vertex: BuildVertex | undefined): Step | undefined {
+    if (vertex === undefined || (vertex.started ?? vertex.completed) === undefined) return undefined
+    const step = this.#steps.get(vertex.digest) ?? { number: this.#steps.size + 1, vertex, tasks: new Map(), tail: [] }
     step.vertex = vertex
     this.#steps.set(vertex.digest, step)
-    if (known === undefined && vertex.completed === undefined) this.#listener?.started(step)
-    return vertex.completed === undefined || wasOver ? [] : [step]
+    return step
+  }
+
+  #warn(step: Step | undefined, text: string): void {
+    if (this.warnings.includes(text)) return
+    this.warnings.push(text)
+    if (step !== undefined) this.#listener?.said(step, `WARN: ${text}`)
+  }
+
+  #noteTask(step: Step, task: VertexProgress): void {
+    const isNews = task.completed !== undefined && step.tasks.get(task.id)?.completed === undefined
+    step.tasks.set(task.id, task)
+    if (isNews) this.#listener?.said(step, `${taskText(task)} done`)
   }
 
   #log(step: Step, data: Uint8Array, time: BuildTime | undefined): void {

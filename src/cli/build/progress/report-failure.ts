@@ -10,7 +10,7 @@ const RULE = '------'
 /** Prints the last output of failed steps, the place in the Dockerfile and the error. A failed RUN gives its status. */
 export function reportFailure(context: CliContext, { message, details }: BuildError, steps: BuildSteps): void {
   for (const { vertex, tail } of steps.all)
-    if (outcomeOf(vertex) === 'ERROR')
+    if (outcomeOf(vertex) === 'ERROR' && tail.length > 0)
       context.stderr.write(`${withColours([RULE, ` > ${vertex.name}:`, ...tail, RULE].join('\n'))}\n`)
   const excerpts = details
     .filter(({ typeUrl }) => typeUrl.endsWith(SOURCE_TYPE))

@@ -1,6 +1,6 @@
 import { readdirSync, readlinkSync } from 'node:fs'
 import { posix } from 'node:path'
-import { hasCode } from '../../../base/errors.ts'
+import { errnoOf } from '../../file-error.ts'
 import { bytePathOf, placeOf, textOfPath, type BytePath } from './file-packets.ts'
 import { matcherOf } from './path-patterns.ts'
 
@@ -64,7 +64,7 @@ function unlessMissing<T>(read: () => T): T | undefined {
   try {
     return read()
   } catch (error) {
-    if (['ENOENT', 'ENOTDIR', 'EINVAL', 'EACCES', 'ENAMETOOLONG'].some(code => hasCode(error, code))) return undefined
+    if (['ENOENT', 'ENOTDIR', 'EINVAL', 'EACCES', 'ENAMETOOLONG'].includes(errnoOf(error))) return undefined
     throw error
   }
 }

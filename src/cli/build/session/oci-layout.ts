@@ -1,7 +1,8 @@
 import { mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { hasCode, ShoalError } from '../../../base/errors.ts'
+import { ShoalError } from '../../../base/errors.ts'
 import { replaceFileSync } from '../../../system/replace-file.ts'
+import { errnoOf } from '../../file-error.ts'
 
 const TAG = 'org.opencontainers.image.ref.name'
 const NAME = 'io.containerd.image.name'
@@ -36,7 +37,7 @@ export class OciLayout {
     try {
       return (JSON.parse(readFileSync(path, 'utf8')) as { readonly manifests?: readonly Descriptor[] }).manifests ?? []
     } catch (error) {
-      if (hasCode(error, 'ENOENT')) return []
+      if (errnoOf(error) === 'ENOENT') return []
       throw error instanceof SyntaxError ? new ShoalError('invalid-argument', 'bad-context', `${path}: no JSON`) : error
     }
   }

@@ -1,8 +1,8 @@
 import { closeSync, constants, lstatSync, openSync, readdirSync, readlinkSync, readSync, type Stats } from 'node:fs'
 import type { ClientFile } from '../../../api/buildkit/client.ts'
 import type { Draft } from '../../../api/codec/codec.ts'
-import { hasCode } from '../../../base/errors.ts'
 import type { ExtendedAttributes } from '../../../platform/files/extended-attributes.ts'
+import { errnoOf } from '../../file-error.ts'
 import { bytePathOf, goModeOf, placeOf, textOfPath, type BytePath } from './file-packets.ts'
 import { followPaths } from './follow-paths.ts'
 import { PathPatterns, type Match } from './path-patterns.ts'
@@ -140,8 +140,7 @@ function unlessGone<T>(read: () => T, isLeftOut: boolean): T | undefined {
   try {
     return read()
   } catch (error) {
-    if (hasCode(error, 'ENOENT') || hasCode(error, 'ENOTDIR') || (isLeftOut && hasCode(error, 'EACCES')))
-      return undefined
+    if (['ENOENT', 'ENOTDIR', ...(isLeftOut ? ['EACCES'] : [])].includes(errnoOf(error))) return undefined
     throw error
   }
 }
