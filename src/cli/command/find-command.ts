@@ -27,7 +27,9 @@ export function findCommand(program: string, entries: readonly Entry[], words: r
     if (entry !== undefined) return { kind: 'command', entry, name, rest: words.slice(name.split(' ').length) }
   }
   if (Object.hasOwn(PLUGINS, group))
-    throw badUsage(`unknown command: ${program} ${words.slice(0, 2).join(' ')}; ${PLUGINS[group] ?? ''}`)
+    throw badUsage(
+      `unknown command: ${program} ${group}${second?.startsWith('-') === false ? ` ${second}` : ''}; ${PLUGINS[group] ?? ''}`,
+    )
   const isGroup = entries.some(({ names }) => names.some(name => name.startsWith(`${group} `)))
   if (group === '' || group.startsWith('-')) return { kind: 'group', group: '' }
   if (isGroup && (second === undefined || second.startsWith('-'))) return { kind: 'group', group }

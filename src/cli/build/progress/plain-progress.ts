@@ -1,9 +1,5 @@
 import type { Writable } from 'node:stream'
-import { printable } from '../../../base/printable.ts'
 import { outcomeOf, timeText, type Step, type StepListener } from './build-steps.ts'
-
-/** Colours of a step's output stay. Other control sequences could hide or forge lines of the log. */
-const COLOUR = /(\x1b\[[\d;]*m)/
 
 /** Progress for logs, in the format of `docker build --progress=plain`: each line begins with its step's number. */
 export class PlainProgress implements StepListener {
@@ -36,13 +32,6 @@ export class PlainProgress implements StepListener {
   }
 
   #line({ number }: Step, text: string): void {
-    this.#out.write(`#${number} ${withColours(text)}\n`)
+    this.#out.write(`#${number} ${text}\n`)
   }
-}
-
-export function withColours(text: string): string {
-  return text
-    .split(COLOUR)
-    .map((part, at) => (at % 2 === 0 ? printable(part) : part))
-    .join('')
 }

@@ -1,7 +1,6 @@
 import type { BuildError } from '../../../api/buildkit/gateway.ts'
 import { printError, type CliContext } from '../../cli-context.ts'
 import { outcomeOf, type BuildSteps } from './build-steps.ts'
-import { withColours } from './plain-progress.ts'
 import { sourceExcerpt, type Ranges, type Source } from './source-excerpt.ts'
 
 const SOURCE_TYPE = 'errdefs.Source+json'
@@ -11,7 +10,7 @@ const RULE = '------'
 export function reportFailure(context: CliContext, { message, details }: BuildError, steps: BuildSteps): void {
   for (const { vertex, tail } of steps.all)
     if (outcomeOf(vertex) === 'ERROR' && tail.length > 0)
-      context.stderr.write(`${withColours([RULE, ` > ${vertex.name}:`, ...tail, RULE].join('\n'))}\n`)
+      context.stderr.write(`${[RULE, ` > ${vertex.name}:`, ...tail, RULE].join('\n')}\n`)
   const excerpts = details
     .filter(({ typeUrl }) => typeUrl.endsWith(SOURCE_TYPE))
     .map(
