@@ -11,8 +11,12 @@ import type { StepRecords } from './solver/step-records.ts'
 export interface PruneOptions {
   /** Also removes results of steps whose layers belong to an image. */
   readonly all: boolean
-  /** Keeps the most recently used records up to this size. */
+  /** Keeps the most recently used records up to this size, whatever the other sizes say; 0 for none. */
   readonly keepBytes: number
+  /** Removes only what is beyond this size. */
+  readonly maxUsedBytes?: number
+  /** Removes only until so much of the disk is free. */
+  readonly minFreeBytes?: number
   readonly filters: Filters
 }
 
@@ -53,7 +57,9 @@ export class BuildCaches {
     await this.#folders.remove(new Set(ids))
   }
 
+  /** @param folder any on the cache's disk */
   async prune(
+    folder: string,
     options: PruneOptions,
   ): Promise<{ readonly CachesDeleted: readonly string[] | null; readonly SpaceReclaimed: number }> {
     const { filters } = options
@@ -62,7 +68,9 @@ export class BuildCaches {
     if (filters['label'] !== undefined) return { CachesDeleted: null, SpaceReclaimed: 0 }
     const until = filters['until']?.[0] ?? filters['unused-for']?.[0]
     const unusedSinceMs = until === undefined ? Infinity : untilMs(until, this.#clock.nowMs())
-    const removed = chooseCaches(await this.list(), { ...options, ids: filters['id'], unusedSinceMs })
+    const { bsize, bavail } = await statfs(folder)
+    const given = { ...options, ids: filters['id'], unusedSinceMs, freeBytes: bavail * bsize }
+    const removed = chooseCaches(await this.list(), given)
     await this.#remove(removed)
     return {
       CachesDeleted: removed.length === 0 ? null : removed.map(({ ID }) => ID),
@@ -71,24 +79,37 @@ export class BuildCaches {
   }
 }
 
+interface Choice extends Omit<PruneOptions, 'filters'> {
+  /** Ids, or their beginnings; undefined for all. */
+  readonly ids: readonly string[] | undefined
+  readonly unusedSinceMs: number
+  readonly freeBytes: number
+}
+
 /** The records to remove, least recently used first. */
-export function chooseCaches(
-  records: readonly BuildCacheRecord[],
-  {
-    all,
-    keepBytes,
-    ids,
-    unusedSinceMs,
-  }: Omit<PruneOptions, 'filters'> & { readonly ids: readonly string[] | undefined; readonly unusedSinceMs: number },
-): readonly BuildCacheRecord[] {
-  let left = records.reduce((sum, { Size }) => sum + Size, 0)
+export function chooseCaches(records: readonly BuildCacheRecord[], choice: Choice): readonly BuildCacheRecord[] {
+  const { all, unusedSinceMs } = choice
+  const ids = choice.ids === undefined ? undefined : new Set(choice.ids)
+  // Layers of images stay on the disk without their records, too.
+  const sizeOf = ({ Shared, Size }: BuildCacheRecord): number => (Shared ? 0 : Size)
+  let usedBytes = records.reduce((sum, record) => sum + sizeOf(record), 0)
+  const targetBytes = targetOf(usedBytes, choice)
   const chosen: BuildCacheRecord[] = []
   for (const record of [...records].sort((a, b) => Date.parse(a.LastUsedAt) - Date.parse(b.LastUsedAt))) {
-    if (keepBytes > 0 && left <= keepBytes) break
+    if (usedBytes <= targetBytes) break
     if (record.InUse || (record.Shared && !all) || Date.parse(record.LastUsedAt) > unusedSinceMs) continue
-    if (ids !== undefined && !ids.some(id => record.ID.startsWith(id))) continue
+    if (ids !== undefined && !ids.has(record.ID) && choice.ids?.some(id => record.ID.startsWith(id)) !== true) continue
     chosen.push(record)
-    left -= record.Size
+    usedBytes -= sizeOf(record)
   }
   return chosen
+}
+
+/** The size at which a prune stops; below 0 for none. */
+function targetOf(usedBytes: number, { keepBytes, maxUsedBytes = 0, minFreeBytes = 0, freeBytes }: Choice): number {
+  const limits = [
+    ...(maxUsedBytes > 0 ? [maxUsedBytes] : []),
+    ...(minFreeBytes > 0 ? [usedBytes - Math.max(0, minFreeBytes - freeBytes)] : []),
+  ]
+  return Math.max(keepBytes > 0 ? keepBytes : -1, limits.length === 0 ? -1 : Math.min(...limits))
 }

@@ -162,7 +162,7 @@ export class LocalBuilder implements EngineBuilder {
   async prune(
     options: PruneOptions,
   ): Promise<{ readonly CachesDeleted: readonly string[] | null; readonly SpaceReclaimed: number }> {
-    return this.#caches.prune(options)
+    return this.#caches.prune(this.#parts.root, options)
   }
 
   usage(): Promise<readonly BuildCacheRecord[]> {

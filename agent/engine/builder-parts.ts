@@ -4,6 +4,7 @@ import type { Kernel } from '../kernel/kernel.ts'
 import type { Builder, Containers, Images } from './engine.ts'
 import type { MappedFolders } from './files/mapped-folders.ts'
 import type { ImageStore } from './image/image-store.ts'
+import type { Repositories } from './registry/repositories.ts'
 import type { Snapshotter } from './snapshot/snapshotter.ts'
 import type { StepExecutor } from './step/step-executor.ts'
 import type { StepLimits } from './step/step-limits.ts'
@@ -24,6 +25,7 @@ export interface BuilderParts {
   /** Folders with CDI specifications. */
   readonly deviceFolders: readonly string[]
   readonly images: Images
+  readonly registry: Repositories
   readonly store: ImageStore
   readonly snapshotter: Snapshotter
   readonly kernel: Pick<Kernel, 'mounts' | 'processes'>

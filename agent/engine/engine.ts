@@ -19,7 +19,6 @@ import type { BuildCacheRecord, BuildMessage, BuildRequest } from '../../src/api
 import type { BuildSteps } from '../../src/api/engine/build-steps.ts'
 import type { ClientFolders } from '../../src/api/engine/client-folders.ts'
 import type { Networks } from '../network/networks.ts'
-import type { PushedIndex } from './registry/push-index.ts'
 import type { Filters } from '../../src/api/engine/filters.ts'
 
 /**
@@ -241,8 +240,6 @@ export interface Images {
       readonly tag?: string
       readonly platform?: string
       readonly registryAuth?: string
-      /** What the tag gets in the registry, instead of the image that has it here. */
-      readonly index?: PushedIndex
     },
     signal?: AbortSignal,
   ): AsyncIterable<Readonly<Record<string, unknown>>>
@@ -303,6 +300,8 @@ export interface Builder {
   prune(options: {
     readonly all: boolean
     readonly keepBytes: number
+    readonly maxUsedBytes?: number
+    readonly minFreeBytes?: number
     readonly filters: Filters
   }): Promise<{ readonly CachesDeleted: readonly string[] | null; readonly SpaceReclaimed: number }>
   /** Lists results of steps, and folders of RUN --mount=type=cache. */

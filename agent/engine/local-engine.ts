@@ -27,6 +27,7 @@ import { LocalPlugins } from './plugin/local-plugins.ts'
 import { NameLookup } from './registry/name-lookup.ts'
 import type { RegistryConfig } from './registry/registry-config.ts'
 import { RegistryImages } from './registry/registry-images.ts'
+import { Repositories } from './registry/repositories.ts'
 import { AppArmor } from './runtime/app-armor.ts'
 import { CDI_FOLDERS } from './runtime/cdi.ts'
 import type { OciRuntime } from './runtime/oci-runtime.ts'
@@ -197,14 +198,15 @@ function wireImages(options: LocalEngineOptions, parts: Parts) {
   const { kernel, clock, random, dataRoot } = options
   const { snapshotter, images, downloads, registries, events, architecture, mapped } = parts
   const { table, files, lifecycle, containers } = parts
-  const registry = new RegistryImages({
+  const registryOptions = {
     store: images,
     downloads,
     registries,
     events,
     clock,
     platform: { os: 'linux', architecture },
-  })
+  }
+  const registry = new RegistryImages(registryOptions)
   const localImages: LocalImages = new LocalImages({
     store: images,
     events,
@@ -222,6 +224,7 @@ function wireImages(options: LocalEngineOptions, parts: Parts) {
     stepLimits: parts.stepLimits,
     deviceFolders: options.deviceFolders ?? CDI_FOLDERS,
     images: localImages,
+    registry: new Repositories(registryOptions),
     store: images,
     snapshotter,
     kernel,

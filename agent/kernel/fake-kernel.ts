@@ -98,12 +98,17 @@ export class FakeMounts implements KernelMounts {
     this.synced.push(path)
   }
   /** Path and name of an attribute -> its value. */
-  readonly attributes = new Map<string, Buffer>()
+  readonly #attributes = new Map<string, Buffer>()
   attribute(path: string, name: string): Buffer | undefined {
-    return this.attributes.get(`${path} ${name}`)
+    return this.#attributes.get(`${path} ${name}`)
+  }
+  attributes(path: string | Buffer): ReadonlyMap<string, Buffer> {
+    const prefix = `${path.toString()} `
+    const own = [...this.#attributes].filter(([key]) => key.startsWith(prefix))
+    return new Map(own.map(([key, value]) => [key.slice(prefix.length), value] as const).sort())
   }
   setAttribute(path: string, name: string, value: Buffer): void {
-    this.attributes.set(`${path} ${name}`, value)
+    this.#attributes.set(`${path} ${name}`, value)
   }
   makeNode(path: string, mode: number, device: { readonly major: number; readonly minor: number }): void {
     this.table.set(path, `node:${mode.toString(8)}:${device.major}:${device.minor}`)

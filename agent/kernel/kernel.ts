@@ -62,6 +62,8 @@ export interface KernelMounts {
    * work.
    */
   attribute(path: string, name: string): Buffer | undefined
+  /** All extended attributes of a file, in order of names. Follows no link at the path's end. */
+  attributes(path: string | Buffer): ReadonlyMap<string, Buffer>
   /** @throws `attribute-failed` */
   setAttribute(path: string, name: string, value: Buffer): void
   /** mknod(2); `mode` with the type's bits. @throws `mknod-failed` */

@@ -15,6 +15,7 @@ import { Staleness } from './api/staleness.ts'
 import { createSwarmBackend } from './api/swarm-backend.ts'
 import { createSystemBackend } from './api/system-backend.ts'
 import { deviceFolders } from './config/device-folders.ts'
+import { hostGatewaysOf } from './config/network-options.ts'
 import { createDoctorBackend } from './doctor/doctor-backend.ts'
 import { createFeatures } from './features.ts'
 import type { Host } from './host.ts'
@@ -113,7 +114,8 @@ export function createSystem(host: Host, { swarm, backups }: Member): SystemBack
 }
 
 function engineBackends({ live, engine, metrics, audit, clock, logger, own }: Host) {
-  const builds = createBuildBackend(engine, { clock, logger, ...live.current.builder })
+  const hostGateways = hostGatewaysOf(live.current)
+  const builds = createBuildBackend(engine, { clock, logger, hostGateways, ...live.current.builder })
   own(builds.server)
   return {
     containers: metrics?.timedContainers(engine.containers) ?? engine.containers,

@@ -18,6 +18,7 @@ export interface RemoteOptions {
   /** The client's SSH agent. */
   readonly openAgent: (() => Promise<AgentSocket | undefined>) | undefined
   readonly readSecret?: BuildRequest['readSecret']
+  readonly policy?: BuildRequest['policy']
 }
 
 export interface RemoteSource {
@@ -48,12 +49,15 @@ export async function fetchRemote(
   instruction: CopyInstruction,
   options: RemoteOptions,
 ): Promise<RemoteSource | undefined> {
-  const git = parseGitAddress(source)
-  if (git === undefined && !isUrl(source)) return undefined
+  if (parseGitAddress(source) === undefined && !isUrl(source)) return undefined
+  const asked = { address: source, checksum: instruction.checksum }
+  const { address, checksum } = (await options.policy?.address(asked)) ?? asked
+  const allowed = { ...instruction, checksum }
+  const git = parseGitAddress(address)
   try {
     return await (git === undefined
-      ? fetchFile(source, folder, instruction, options)
-      : fetchRepository(git, folder, instruction, options))
+      ? fetchFile(address, folder, allowed, options)
+      : fetchRepository(git, folder, allowed, options))
   } catch (error) {
     throw options.signal.aborted || (error as { code?: string }).code === 'copy-failed'
       ? error

@@ -77,6 +77,7 @@ export async function planCopy(
       signal: session.signal,
       openAgent: () => session.request.openAgent?.('default') ?? Promise.resolve(undefined),
       readSecret: session.request.readSecret,
+      policy: session.request.policy,
     },
     sources: instruction.sources,
     documents: instruction.heredocs,

@@ -1,60 +1,43 @@
 import { ShoalError } from '../../../src/base/errors.ts'
+import { ClientStore } from '../buildkit/session/client-store.ts'
 import { sendBytes } from '../buildkit/session/send-files.ts'
+import { ownImage, type BuiltImages } from './built-images.ts'
 import { imageAnswer, type ExportAnswer, type ExportParts } from './export-parts.ts'
-import { imageArchive, type ArchiveContent } from './image-archive.ts'
-import { blobOf, openImageBlobs, type ImageBlobs } from './image-blobs.ts'
-import { completeIndex, needsIndex, platformOf, type BuiltImages } from './image-index.ts'
+import { imageArchive } from './image-archive.ts'
+import { layOut, shapeOf } from './image-layout.ts'
+import { openLayers } from './layer-blobs.ts'
 import type { ArchiveOutput } from './output.ts'
 
-/** Writes a tar with the images, of type oci or docker, to the client. */
+/** The client's name for the folder of `tar=false`. It writes index.json there by itself. */
+const FOLDER_STORE = 'export'
+
+/** Writes an OCI layout with the images to the client: as a tar, or into a folder. */
 export async function exportArchive(
   images: BuiltImages,
-  output: ArchiveOutput & { readonly id: number },
+  output: ArchiveOutput,
   parts: ExportParts,
   signal: AbortSignal,
 ): Promise<ExportAnswer> {
-  const { client, store, architecture } = parts
-  const { processes } = parts.kernel
-  const { format, names } = output
-  if (format === 'docker' && images.all.length > 1)
+  const { client, architecture, clock } = parts
+  const { format, names, epoch } = output
+  if (shapeOf(images, output).hasIndex && format === 'docker')
     throw new ShoalError(
       'not-implemented',
       'not-supported',
       'docker exporter does not currently support exporting manifest lists; use -o type=oci',
     )
-  const opened: ImageBlobs[] = []
-  try {
-    for (const image of images.all) opened.push(await openImageBlobs(image, store, { ...output, processes }, signal))
-    const platforms = images.all.map(image => platformOf(image, architecture))
-    const content =
-      format === 'oci' && needsIndex(images)
-        ? indexed(opened, platforms, names, images.provenance)
-        : single(opened[0] as ImageBlobs, format)
-    await sendBytes(client, output.id, imageArchive(content, names), signal)
-    return imageAnswer(images, names, content.top.descriptor)
-  } finally {
-    for (const blobs of opened) await blobs[Symbol.asyncDispose]()
-  }
-}
-
-function single({ manifest, config, layers }: ImageBlobs, format: ArchiveOutput['format']): ArchiveContent {
-  const content = { top: manifest, blobs: [...layers, config] }
-  return format === 'docker' ? { ...content, forDocker: { config, layers } } : content
-}
-
-function indexed(
-  images: readonly ImageBlobs[],
-  platforms: readonly ReturnType<typeof platformOf>[],
-  names: readonly string[],
-  provenance: BuiltImages['provenance'],
-): ArchiveContent {
-  const entries = images.flatMap(({ manifest: { descriptor } }, at) => {
-    const platform = platforms[at]
-    return platform === undefined ? [] : [{ ...descriptor, platform }]
-  })
-  const { blobs, manifests } = completeIndex(entries, names, provenance)
-  const documents = manifests.map(({ bytes, mediaType }) => blobOf(bytes, mediaType))
-  const own = images.flatMap(({ manifest, config, layers }) => [...layers, config, manifest])
-  const attached = blobs.map(bytes => blobOf(bytes, 'application/octet-stream'))
-  return { top: documents.at(-1) as (typeof documents)[0], blobs: [...own, ...attached, ...documents.slice(0, -1)] }
+  const own = ownImage(images, architecture)
+  const diffIds = images.all.flatMap(image => image.diffIds)
+  await using layers = await openLayers(diffIds, output.compression, parts, signal)
+  const layout = layOut(images, output, layers.packed)
+  const blobs = [...layers.blobs, ...layout.blobs, ...layout.manifests, layout.top]
+  const created = new Date(epoch === undefined ? clock.nowMs() : epoch * 1000).toISOString().replace(/\.\d+/, '')
+  const { descriptor } = layout.top
+  const top = { ...descriptor, annotations: { 'org.opencontainers.image.created': created, ...descriptor.annotations } }
+  if (output.isTar) {
+    const forDocker = { config: own.id, layers: own.diffIds.map(diffId => layers.packed.get(diffId)?.digest ?? '') }
+    const archive = imageArchive({ top, blobs, ...(format === 'docker' ? { forDocker } : {}) }, names)
+    await sendBytes(client, output.id, archive, signal)
+  } else for (const blob of blobs) await new ClientStore(client, FOLDER_STORE, signal).write(blob)
+  return imageAnswer(own.id, names, top)
 }

@@ -1,57 +1,147 @@
+import { rm, writeFile } from 'node:fs/promises'
+import { extname, join } from 'node:path'
+import type { SentFile } from '../../../src/api/buildkit/filesync.ts'
+import { make } from '../../../src/api/codec/codec.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 import { createHexId } from '../../../src/base/ids.ts'
-import { ConfinedRoot } from '../../engine/files/confined-root.ts'
-import type { StoredImage } from '../../engine/image/image-store.ts'
+import { createSha256 } from '../../../src/system/sha256.ts'
+import { bytesOfName, isText } from '../../engine/files/file-name.ts'
+import { TAR_END, tarHeader, tarPadding } from '../../engine/files/tar-header.ts'
 import { platformText } from '../../engine/image/platform.ts'
-import { sendBytes, sendFiles } from '../buildkit/session/send-files.ts'
+import { goMode } from '../buildkit/session/go-file-mode.ts'
+import { sendBytes, sendFiles, type FilesToSend } from '../buildkit/session/send-files.ts'
 import { StepRoot } from '../step-root.ts'
+import type { BuiltImage, BuiltImages } from './built-images.ts'
 import type { ExportAnswer, ExportParts } from './export-parts.ts'
-import { filesBelow, filesInFolders } from './image-files.ts'
-import { platformOf, type BuiltImages } from './image-index.ts'
-import type { Output } from './output.ts'
+import { contentsOf, filesOf, type ExportedFile, type FilesOptions } from './image-files.ts'
+import type { FilesOutput } from './output.ts'
+import type { Provenance } from './provenance.ts'
 
-/** Writes the files of the result into a folder of the client: of several platforms, each into one of its own. */
-export async function exportFolder(
-  { all }: BuiltImages,
-  { id, isSplit }: Extract<Output, { readonly kind: 'folder' }>,
+/** Small files are sent together up to this size. */
+const MESSAGE_BYTES = 1 << 18
+/** Promises the client one transfer for all platforms, without which it deletes nothing. */
+const WHOLE_TRANSFER = { 'buildkit-exporter-multi-platform': '1' }
+
+/** Writes the files of the result into a folder of the client, or as a tar: of several platforms, each in a folder. */
+export async function exportFiles(
+  { all, isByPlatform, provenance }: BuiltImages,
+  output: FilesOutput,
   parts: ExportParts,
   signal: AbortSignal,
 ): Promise<ExportAnswer> {
-  if (all.length > 1 && !isSplit) throw notSupported('platform-split=false of an output for several platforms is')
+  const { id, epoch, isSplit = isByPlatform } = output
+  const options = { mounts: parts.kernel.mounts, epoch }
   const roots = new Map<string, StepRoot>()
   try {
-    for (const image of all)
-      roots.set(platformText(platformOf(image, parts.architecture)).replaceAll('/', '_'), await rootOf(image, parts))
-    const [first] = roots.values()
-    const files = all.length === 1 && first !== undefined ? filesBelow(first.root) : filesInFolders(roots)
-    await sendFiles(parts.client, id, files, signal)
+    for (const image of all) {
+      const folder = platformText(image.platform).replaceAll('/', '_')
+      const opened = await rootOf(image, parts)
+      roots.set(folder, opened)
+      if (provenance === undefined || provenance.isInlineOnly) continue
+      const name = `${output.attestationPrefix}${provenance.filename}`
+      const ending = extname(name)
+      const own = isByPlatform && !isSplit ? `${name.slice(0, name.length - ending.length)}.${folder}${ending}` : name
+      await addProvenance(image, { root: opened.root, name: own, provenance }, options, signal)
+    }
+    const paths = [...roots.values()].map(({ root }) => root)
+    const files = isSplit ? inFolders(roots, options) : filesOf(paths, '', options)
+    if (output.kind === 'tar') await sendBytes(parts.client, id, inMessages(tarOf(files)), signal)
+    else await sendFiles(parts.client, id, toSend(files), signal, output.deletes ? WHOLE_TRANSFER : {})
     return {}
   } finally {
     for (const root of roots.values()) await root[Symbol.asyncDispose]()
   }
 }
 
-/** Writes the files of the result as a tar. @throws `not-supported` for several platforms */
-export async function exportTar(
-  { all, own }: BuiltImages,
-  output: number,
-  parts: ExportParts,
-  signal: AbortSignal,
-): Promise<ExportAnswer> {
-  if (all.length > 1) throw notSupported('an output of type tar for several platforms (use type=local or type=oci) is')
-  await using root = await rootOf(own, parts)
-  await using confined = await ConfinedRoot.open(root.root, { writable: false })
-  const start = await confined.find('/', { follow: true })
-  await sendBytes(parts.client, output, parts.store.layers.trees.pack(start, { root: confined, name: '' }), signal)
-  return {}
-}
-
-function notSupported(what: string): ShoalError {
-  return new ShoalError('not-implemented', 'not-supported', `${what} not supported by shoal`)
-}
-
-/** The image's files as containers see them. */
-async function rootOf({ diffIds }: StoredImage, { snapshotter, store, random }: ExportParts): Promise<StepRoot> {
+/** The image's files as containers see them. Changes are discarded. */
+async function rootOf({ diffIds }: BuiltImage, { snapshotter, store, random }: ExportParts): Promise<StepRoot> {
   const layers = diffIds.map(diffId => store.layers.directory(diffId))
   return StepRoot.open(`export-${createHexId(random).slice(0, 12)}`, layers, { snapshotter, layers: store.layers })
+}
+
+/** A statement about all regular files, beside them. */
+async function addProvenance(
+  { platform }: BuiltImage,
+  { root, name, provenance }: { readonly root: string; readonly name: string; readonly provenance: Provenance },
+  options: FilesOptions,
+  signal: AbortSignal,
+): Promise<void> {
+  const digests = new Map<string, string>()
+  for await (const file of filesOf([root], '', options)) {
+    signal.throwIfAborted()
+    if (file.type !== 'file') continue
+    const hash = createSha256()
+    for await (const data of contentsOf(file)) hash.update(data)
+    digests.set(file.name, digests.get(file.firstName ?? '') ?? `sha256:${hash.digest('hex')}`)
+  }
+  const subjects = [...digests].map(([path, digest]) => ({ name: path, digest }))
+  const text = JSON.stringify(provenance.statementOf(platform, subjects), null, 2)
+  // The image may have a link of this name.
+  await rm(join(root, name), { force: true })
+  await writeFile(join(root, name), text, { flag: 'wx', mode: 0o600 })
+}
+
+async function* inFolders(roots: ReadonlyMap<string, StepRoot>, options: FilesOptions): AsyncIterable<ExportedFile> {
+  const folder = { type: 'directory', mode: 0o755, uid: 0, gid: 0, size: 0, firstName: undefined } as const
+  for (const [name, { root }] of [...roots].sort(([a], [b]) => (a < b ? -1 : 1))) {
+    yield { ...folder, name, source: root, mtimeSeconds: options.epoch ?? 0 }
+    yield* filesOf([root], `${name}/`, options)
+  }
+}
+
+async function* tarOf(files: AsyncIterable<ExportedFile>): AsyncIterable<Uint8Array> {
+  for await (const file of files) {
+    if (file.firstName !== undefined) yield tarHeader({ ...file, type: 'link', linkName: file.firstName })
+    else yield tarHeader(file.type === 'directory' ? { ...file, name: `${file.name}/` } : file)
+    yield* contentsOf(file)
+    yield tarPadding(file.size)
+  }
+  yield TAR_END
+}
+
+async function* inMessages(pieces: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
+  let waiting: Uint8Array[] = []
+  let bytes = 0
+  for await (const piece of pieces) {
+    waiting.push(piece)
+    bytes += piece.length
+    if (bytes < MESSAGE_BYTES) continue
+    yield waiting.length === 1 ? piece : Buffer.concat(waiting)
+    ;[waiting, bytes] = [[], 0]
+  }
+  yield Buffer.concat(waiting)
+}
+
+function toSend(files: AsyncIterable<ExportedFile>): FilesToSend {
+  const regular = new Map<string, Pick<ExportedFile, 'source' | 'size'>>()
+  const stats = async function* (): AsyncIterable<SentFile> {
+    for await (const file of files) {
+      if (file.type === 'file') regular.set(file.name, { source: file.source, size: file.size })
+      yield statOf(file)
+    }
+  }
+  return { stats: stats(), read: path => contentsOf(regular.get(path) ?? { source: '', size: 0 }) }
+}
+
+/** @throws `bad-file-name` (invalid-argument) */
+function statOf(file: ExportedFile): SentFile {
+  const linkName = file.type === 'file' ? (file.firstName ?? '') : (file.linkName ?? '')
+  if (!isText(bytesOfName(`${file.name} ${linkName}`)))
+    throw new ShoalError(
+      'invalid-argument',
+      'bad-file-name',
+      `${JSON.stringify(file.name)}: the name is not UTF-8, so the file cannot be sent; use --output type=tar`,
+    )
+  return make('SentFile', {
+    path: file.name,
+    mode: goMode(file.type, file.mode),
+    uid: file.uid,
+    gid: file.gid,
+    size: file.size,
+    modifiedNanos: file.mtimeSeconds * 1e9,
+    linkName,
+    deviceMajor: file.device?.major,
+    deviceMinor: file.device?.minor,
+    xattrs: Object.fromEntries(file.attributes ?? []),
+  })
 }

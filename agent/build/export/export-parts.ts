@@ -1,11 +1,11 @@
 import type { BuilderParts } from '../../engine/builder-parts.ts'
 import type { BuildProgress } from '../buildkit/control/build-progress.ts'
 import type { BuildClient } from '../buildkit/session/client-session.ts'
-import type { BuiltImages } from './image-index.ts'
+import type { Descriptor } from './layer-blobs.ts'
 
 export interface ExportParts extends Pick<
   BuilderParts,
-  'images' | 'store' | 'snapshotter' | 'random' | 'architecture' | 'kernel'
+  'images' | 'registry' | 'store' | 'snapshotter' | 'random' | 'architecture' | 'kernel' | 'clock'
 > {
   readonly progress: BuildProgress
   readonly client: BuildClient
@@ -14,14 +14,10 @@ export interface ExportParts extends Pick<
 export type ExportAnswer = Readonly<Record<string, string>>
 
 /** What clients read of an image, whatever output it went to. */
-export function imageAnswer(
-  { own }: BuiltImages,
-  names: readonly string[],
-  descriptor: { readonly digest: string } | undefined,
-): ExportAnswer {
+export function imageAnswer(id: string, names: readonly string[], descriptor: Descriptor | undefined): ExportAnswer {
   return {
-    'containerimage.digest': descriptor?.digest ?? own.id,
-    'containerimage.config.digest': own.id,
+    'containerimage.digest': descriptor?.digest ?? id,
+    'containerimage.config.digest': id,
     ...(descriptor === undefined
       ? {}
       : { 'containerimage.descriptor': Buffer.from(JSON.stringify(descriptor)).toString('base64') }),

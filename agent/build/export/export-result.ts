@@ -1,24 +1,34 @@
 import type { ProgressStep } from '../buildkit/control/build-progress.ts'
+import type { BuiltImage, BuiltImages } from './built-images.ts'
+import { dateImage } from './date-image.ts'
 import { exportArchive } from './export-archive.ts'
-import { exportFolder, exportTar } from './export-files.ts'
+import { exportFiles } from './export-files.ts'
 import type { ExportAnswer, ExportParts } from './export-parts.ts'
 import { exportToStore } from './export-to-store.ts'
-import type { BuiltImages } from './image-index.ts'
 import type { Output } from './output.ts'
 
 const TITLES = { image: 'exporting to image', folder: 'exporting to client directory', tar: 'exporting to client tar' }
+
+export interface ResultParts extends ExportParts {
+  /** The build's SOURCE_DATE_EPOCH. */
+  readonly epoch: number | undefined
+  /** Gets what releases a new layer when the build has ended. */
+  readonly hold: (release: () => Promise<void>) => void
+  /** Gets the id of an image that stays in the store. */
+  readonly keep: (imageId: string) => void
+}
 
 /** Gives the result of a build to one output of its client. */
 export async function exportResult(
   images: BuiltImages,
   output: Output,
-  parts: ExportParts,
+  parts: ResultParts,
   signal: AbortSignal,
 ): Promise<ExportAnswer> {
   const title = output.kind === 'archive' ? `exporting to ${output.format} image format` : TITLES[output.kind]
   const step = parts.progress.begin(title)
   try {
-    const answer = await exportAs(output, images, step, parts, signal)
+    const answer = await exportAs({ ...output, epoch: output.epoch ?? parts.epoch }, images, step, parts, signal)
     step.end()
     return answer
   } catch (error) {
@@ -27,21 +37,21 @@ export async function exportResult(
   }
 }
 
-function exportAs(
+async function exportAs(
   output: Output,
-  images: BuiltImages,
+  built: BuiltImages,
   step: ProgressStep,
-  parts: ExportParts,
+  parts: ResultParts,
   signal: AbortSignal,
 ): Promise<ExportAnswer> {
-  switch (output.kind) {
-    case 'image':
-      return exportToStore(images, output, step, parts, signal)
-    case 'archive':
-      return exportArchive(images, output, parts, signal)
-    case 'folder':
-      return exportFolder(images, output, parts, signal)
-    case 'tar':
-      return exportTar(images, output.id, parts, signal)
-  }
+  if (output.kind !== 'image' && output.kind !== 'archive') return exportFiles(built, output, parts, signal)
+  const { epoch, rewritesTimes } = output
+  if (rewritesTimes && epoch === undefined) step.log('rewrite-timestamp changes nothing without SOURCE_DATE_EPOCH\n')
+  const all: BuiltImage[] = []
+  for (const image of built.all)
+    all.push(epoch === undefined ? image : await dateImage(image, { epoch, rewritesTimes }, parts, signal))
+  const images = { ...built, all }
+  return output.kind === 'image'
+    ? exportToStore(images, output, step, parts, signal)
+    : exportArchive(images, output, parts, signal)
 }

@@ -1,16 +1,15 @@
 import { familiarKey } from '../../../src/api/engine/image-reference.ts'
 import { TAR_END, tarHeader, tarPadding } from '../../engine/files/tar-header.ts'
 import { MEDIA } from '../../engine/registry/manifest.ts'
-import { blobOf, type Blob, type ImageBlobs } from './image-blobs.ts'
+import { documentOf, type Blob, type Descriptor } from './layer-blobs.ts'
 
 /** An image, or several with an index above them. */
 export interface ArchiveContent {
   /** Manifest or index, which gets the names. */
-  readonly top: Blob
-  /** All that it refers to. */
+  readonly top: Descriptor
   readonly blobs: readonly Blob[]
-  /** Adds manifest.json for this image, which `docker load` of any age reads. */
-  readonly forDocker?: Pick<ImageBlobs, 'config' | 'layers'>
+  /** Adds manifest.json with these digests, which `docker load` of any age reads. */
+  readonly forDocker?: { readonly config: string; readonly layers: readonly string[] }
 }
 
 /** A tar with an OCI image layout. */
@@ -21,13 +20,9 @@ export async function* imageArchive(
   const folder = (name: string): Buffer => tarHeader({ ...MEMBER, name, type: 'directory', mode: 0o755, size: 0 })
   yield folder('blobs/')
   yield folder('blobs/sha256/')
-  const sent = new Set<string>()
-  for (const blob of [...blobs, top]) {
-    if (sent.has(blob.descriptor.digest)) continue
-    sent.add(blob.descriptor.digest)
-    yield* member(pathOf(blob), blob)
-  }
-  const entry = names.length === 0 ? [top.descriptor] : names.map(name => named(top, name))
+  for (const [digest, blob] of new Map(blobs.map(each => [each.descriptor.digest, each])))
+    yield* member(pathOf(digest), blob)
+  const entry = names.length === 0 ? [top] : names.map(name => named(top, name))
   yield* member('index.json', json({ schemaVersion: 2, mediaType: MEDIA.ociIndex, manifests: entry }))
   if (forDocker !== undefined) {
     const { config, layers } = forDocker
@@ -48,18 +43,16 @@ async function* member(name: string, { descriptor: { size }, read }: Blob): Asyn
   yield tarPadding(size)
 }
 
-function named({ descriptor }: Blob, name: string): unknown {
+function named(descriptor: Descriptor, name: string): Descriptor {
   const tag = name.slice(name.lastIndexOf(':') + 1)
-  return {
-    ...descriptor,
-    annotations: { 'io.containerd.image.name': name, 'org.opencontainers.image.ref.name': tag },
-  }
+  const names = { 'io.containerd.image.name': name, 'org.opencontainers.image.ref.name': tag }
+  return { ...descriptor, annotations: { ...descriptor.annotations, ...names } }
 }
 
 function json(value: unknown): Blob {
-  return blobOf(Buffer.from(JSON.stringify(value)), 'application/json')
+  return documentOf(Buffer.from(JSON.stringify(value)), 'application/json')
 }
 
-function pathOf({ descriptor }: Blob): string {
-  return `blobs/${descriptor.digest.replace(':', '/')}`
+function pathOf(digest: string): string {
+  return `blobs/${digest.replace(':', '/')}`
 }

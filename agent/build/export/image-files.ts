@@ -1,89 +1,101 @@
-import { createReadStream } from 'node:fs'
-import { lstat, readlink } from 'node:fs/promises'
-import { join } from 'node:path'
-import type { SentFile } from '../../../src/api/buildkit/filesync.ts'
-import { make } from '../../../src/api/codec/codec.ts'
+import { createReadStream, lstatSync, readFileSync, type BigIntStats } from 'node:fs'
 import { ShoalError } from '../../../src/base/errors.ts'
-import { bytesOfName, isText, namesIn } from '../../engine/files/file-name.ts'
-import { goMode, isRegularMode, type FileType } from '../buildkit/session/go-file-mode.ts'
-import type { FilesToSend } from '../buildkit/session/send-files.ts'
+import { bytesOfName, linkTextOf, namesIn, pathOf } from '../../engine/files/file-name.ts'
+import type { TarMember } from '../../engine/files/tar-header.ts'
+import type { KernelMounts } from '../../kernel/kernel.ts'
+import type { FileType } from '../buildkit/session/go-file-mode.ts'
 
 const READ_BYTES = 1 << 18
 
-/** All files below a folder that nobody changes meanwhile, as clients take them. */
-export function filesBelow(root: string): FilesToSend {
-  return {
-    stats: statsBelow(root, '', new Map()),
-    read: path => createReadStream(join(root, path), { highWaterMark: READ_BYTES }) as AsyncIterable<Uint8Array>,
-  }
+/** A file of a build's result. Names of directories end without a slash. */
+export interface ExportedFile extends TarMember {
+  readonly type: FileType
+  /** Its path on this host. */
+  readonly source: string
+  /** The first name of a file that has several. */
+  readonly firstName: string | undefined
 }
 
-/** The same for several folders, each below its name. */
-export function filesInFolders(folders: ReadonlyMap<string, { readonly root: string }>): FilesToSend {
-  const names = [...folders.keys()].sort()
-  const rootOf = (name: string): string => folders.get(name)?.root ?? ''
-  const stats = async function* (): AsyncIterable<SentFile> {
-    for (const name of names) {
-      yield make('SentFile', { path: name, mode: goMode('directory', 0o755) })
-      for await (const stat of statsBelow(rootOf(name), '', new Map()))
-        yield {
-          ...stat,
-          path: `${name}/${stat.path}`,
-          // A hard link names the first file; the target of a symbolic one stays as it is.
-          linkName: isRegularMode(stat.mode) && stat.linkName !== '' ? `${name}/${stat.linkName}` : stat.linkName,
-        }
-    }
-  }
-  const read = (path: string): AsyncIterable<Uint8Array> => {
-    const slash = path.indexOf('/')
-    return filesBelow(rootOf(path.slice(0, slash))).read(path.slice(slash + 1))
-  }
-  return { stats: stats(), read }
+export interface FilesOptions {
+  readonly mounts: Pick<KernelMounts, 'attributes'>
+  /** The time of all files, in seconds; undefined keeps theirs. */
+  readonly epoch: number | undefined
+}
+
+/**
+ * All files of folders that nobody changes meanwhile, as one tree: a directory before its files, names in byte order.
+ * @param prefix of all names, with its slash
+ * @throws `bad-parameter` (invalid-argument) when several folders have the same file
+ */
+export function filesOf(roots: readonly string[], prefix: string, options: FilesOptions): AsyncIterable<ExportedFile> {
+  return filesBelow(roots, prefix, options, new Map())
 }
 
 /** @param seen inodes of files with several names, and the first of these names */
-async function* statsBelow(root: string, folder: string, seen: Map<number, string>): AsyncIterable<SentFile> {
-  for (const name of await namesIn(join(root, folder))) {
-    const path = folder === '' ? name : `${folder}/${name}`
-    if (!isText(bytesOfName(name)))
+async function* filesBelow(
+  folders: readonly string[],
+  prefix: string,
+  options: FilesOptions,
+  seen: Map<string, string>,
+): AsyncIterable<ExportedFile> {
+  for (const [own, sources] of await entriesOf(folders)) {
+    const name = `${prefix}${own}`
+    // At once: calls through libuv's pool take many times as long.
+    const stats = sources.map(path => lstatSync(pathOf(path), { bigint: true }))
+    if (sources.length > 1 && !stats.every(each => each.isDirectory()))
       throw new ShoalError(
         'invalid-argument',
-        'bad-file-name',
-        `${JSON.stringify(path)}: the name is not UTF-8, so the file cannot be sent; use --output type=tar`,
+        'bad-parameter',
+        `cannot overwrite ${name} of one platform with that of another when split option is disabled`,
       )
-    const found = await lstat(join(root, path))
-    const type: FileType | undefined = found.isDirectory()
-      ? 'directory'
-      : found.isSymbolicLink()
-        ? 'symlink'
-        : found.isFile()
-          ? 'file'
-          : found.isFIFO()
-            ? 'fifo'
-            : found.isCharacterDevice()
-              ? 'character'
-              : found.isBlockDevice()
-                ? 'block'
-                : undefined
+    const [source, stat] = [sources[0] as string, stats[0] as BigIntStats]
+    const type = typeOf(stat)
     if (type === undefined) continue
-    const first = type === 'file' && found.nlink > 1 ? seen.get(found.ino) : undefined
-    if (type === 'file' && found.nlink > 1 && first === undefined) seen.set(found.ino, path)
-    yield make('SentFile', {
-      path,
-      mode: goMode(type, found.mode),
-      uid: found.uid,
-      gid: found.gid,
-      size: type === 'file' && first === undefined ? found.size : 0,
-      // Layers keep whole seconds, and only these fit into a number.
-      modifiedNanos: Math.floor(found.mtimeMs / 1000) * 1e9,
-      linkName: type === 'symlink' ? await readlink(join(root, path)) : (first ?? ''),
-      ...(type === 'character' || type === 'block' ? deviceOf(found.rdev) : {}),
-    })
-    if (type === 'directory') yield* statsBelow(root, path, seen)
+    const inode = type !== 'directory' && type !== 'symlink' && stat.nlink > 1 ? `${stat.dev} ${stat.ino}` : undefined
+    const firstName = inode === undefined ? undefined : seen.get(inode)
+    if (inode !== undefined && firstName === undefined) seen.set(inode, name)
+    yield {
+      name,
+      type,
+      source,
+      firstName,
+      mode: Number(stat.mode) & 0o7777,
+      uid: Number(stat.uid),
+      gid: Number(stat.gid),
+      size: type === 'file' && firstName === undefined ? Number(stat.size) : 0,
+      // Layers keep whole seconds.
+      mtimeSeconds: options.epoch ?? Math.floor(Number(stat.mtimeMs) / 1000),
+      linkName: type === 'symlink' ? await linkTextOf(source) : '',
+      device: deviceOf(Number(stat.rdev)),
+      attributes: options.mounts.attributes(pathOf(source)),
+    }
+    if (type === 'directory') yield* filesBelow(sources, `${name}/`, options, seen)
   }
 }
 
+/** Names in byte order, each with its path in the folders that have it. */
+async function entriesOf(folders: readonly string[]): Promise<Iterable<readonly [string, readonly string[]]>> {
+  const entries = new Map<string, string[]>()
+  for (const folder of folders)
+    for (const name of await namesIn(folder)) entries.set(name, [...(entries.get(name) ?? []), `${folder}/${name}`])
+  return folders.length === 1 ? entries : [...entries].sort(([a], [b]) => bytesOfName(a).compare(bytesOfName(b)))
+}
+
+export async function* contentsOf({ source, size }: Pick<ExportedFile, 'source' | 'size'>): AsyncIterable<Uint8Array> {
+  if (size > READ_BYTES) yield* createReadStream(pathOf(source), { highWaterMark: READ_BYTES })
+  else if (size > 0) yield readFileSync(pathOf(source))
+}
+
+/** Undefined for a socket. */
+function typeOf(stat: BigIntStats): FileType | undefined {
+  if (stat.isFile()) return 'file'
+  if (stat.isDirectory()) return 'directory'
+  if (stat.isSymbolicLink()) return 'symlink'
+  if (stat.isFIFO()) return 'fifo'
+  return stat.isCharacterDevice() ? 'character' : stat.isBlockDevice() ? 'block' : undefined
+}
+
 /** dev_t of Linux: 12 bits of the minor number are split around the major. */
-function deviceOf(rdev: number): { readonly deviceMajor: number; readonly deviceMinor: number } {
-  return { deviceMajor: (rdev >> 8) & 0xfff, deviceMinor: (rdev & 0xff) | ((rdev >> 12) & 0xfff00) }
+function deviceOf(rdev: number): { readonly major: number; readonly minor: number } {
+  return { major: (rdev >> 8) & 0xfff, minor: (rdev & 0xff) | ((rdev >> 12) & 0xfff00) }
 }

@@ -1,109 +1,176 @@
 import type { BuildExporter } from '../../../src/api/buildkit/control.ts'
 import { parseReference, referenceKey } from '../../../src/api/engine/image-reference.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
+import {
+  badOption,
+  checkOptions,
+  integerOf,
+  notSupported,
+  switchOf,
+  type OptionTable,
+} from '../buildkit/control/option-table.ts'
+import { readAnnotations, type Annotation } from './annotations.ts'
+import { COMPRESSION_OPTIONS, readCompression, type Compression } from './layer-blobs.ts'
 
-/** What a build makes of its result. `id` is its place among the client's outputs. */
-export type Output = { readonly id: number } & (
-  | { readonly kind: 'image'; readonly names: readonly string[]; readonly isPushed: boolean }
-  /** isSplit: of several platforms, each gets a folder of its own. */
-  | { readonly kind: 'folder'; readonly isSplit: boolean }
-  | { readonly kind: 'tar' }
-  | ArchiveOutput
-)
-const COMPRESSIONS = ['gzip', 'zstd', 'uncompressed'] as const
-/** How an archive has its layers. */
-export type Compression = (typeof COMPRESSIONS)[number]
-export interface ArchiveOutput {
-  readonly kind: 'archive'
-  readonly format: 'oci' | 'docker'
+/** What a build makes of its result. */
+export type Output = StoreOutput | ArchiveOutput | FilesOutput
+
+interface AnyOutput {
+  /** Its place among the client's outputs. */
+  readonly id: number
+  /** Seconds since 1970, instead of the build's SOURCE_DATE_EPOCH. */
+  readonly epoch: number | undefined
+}
+
+/** How registries and archives get an image. */
+export interface ImageFormat extends AnyOutput {
+  /** Full names: "docker.io/library/site:latest". */
   readonly names: readonly string[]
   readonly compression: Compression
-  readonly hasOciTypes: boolean
-  readonly annotations: Readonly<Record<string, string>>
+  /** Undefined: where the image needs them. */
+  readonly hasOciTypes: boolean | undefined
+  readonly annotations: readonly Annotation[]
+  /** Also has the provenance that clients ask for by default. */
+  readonly hasInlineAttestations: boolean
+  /** Attestations are OCI artifacts, not images. */
+  readonly hasArtifacts: boolean
+  /** Files of the build's own layers are not newer than the epoch. */
+  readonly rewritesTimes: boolean
 }
 
-/** Attributes that ask for nothing: they repeat what happens anyway, or are about how clients read the answer. */
-const WITHOUT_EFFECT = ['unpack', 'store', 'prefer-image-digest', 'buildinfo-attrs', 'force-compression']
-/** The image store of the daemon, and what some clients call it. */
-const IMAGE_TYPES = ['moby', 'image', '']
+export interface StoreOutput extends ImageFormat {
+  readonly kind: 'image'
+  readonly isStored: boolean
+  readonly isPushed: boolean
+  /** The registry gets no tag. */
+  readonly isByDigest: boolean
+  /** The client expects a registry without a valid certificate. */
+  readonly isInsecure: boolean
+}
+
+export interface ArchiveOutput extends ImageFormat {
+  readonly kind: 'archive'
+  readonly format: 'oci' | 'docker'
+  /** False: its files go into a folder of the client. */
+  readonly isTar: boolean
+}
+
+export interface FilesOutput extends AnyOutput {
+  readonly kind: 'folder' | 'tar'
+  /** Each platform gets a folder of its own. Undefined: if there are several. */
+  readonly isSplit: boolean | undefined
+  /** The client removes other files from its folder. */
+  readonly deletes: boolean
+  /** Before the names of attestations. */
+  readonly attestationPrefix: string
+}
+
+const FILES_OPTIONS: OptionTable = {
+  'source-date-epoch': 'integer',
+  'platform-split': 'switch',
+  'attestation-prefix': 'text',
+}
+const FORMAT_OPTIONS: OptionTable = {
+  ...COMPRESSION_OPTIONS,
+  name: 'text',
+  'annotation*': 'text',
+  'oci-mediatypes': 'switch',
+  'oci-artifact': 'switch',
+  'attestation-inline': 'switch',
+  'source-date-epoch': 'integer',
+  'rewrite-timestamp': 'switch',
+  // No image here has foreign layers.
+  'prefer-nondist-layers': 'switch',
+  // BuildKit has dropped these, and old clients still send them.
+  buildinfo: 'text',
+  'buildinfo-attrs': 'text',
+  // The client's own.
+  'prefer-image-digest': 'switch',
+  context: 'text',
+  load: 'switch',
+}
+const STORE_OPTIONS: OptionTable = {
+  ...FORMAT_OPTIONS,
+  push: 'switch',
+  'push-by-digest': 'switch',
+  'registry.insecure': 'switch',
+  store: 'switch',
+  // The store unpacks every image, and knows a pushed one by its digest.
+  unpack: 'switch',
+  'name-canonical': 'switch',
+  'dangling-name-prefix': 'refused',
+}
+const ARCHIVE_OPTIONS: OptionTable = { ...FORMAT_OPTIONS, tar: 'switch', unpack: 'switch', store: 'switch' }
+
+/** By the type of the output. Clients call the daemon's store "moby" or "image". */
+const OPTIONS = new Map<string, OptionTable>([
+  ['image', STORE_OPTIONS],
+  ['oci', ARCHIVE_OPTIONS],
+  ['docker', ARCHIVE_OPTIONS],
+  ['local', { ...FILES_OPTIONS, mode: ['copy', 'delete'] }],
+  ['tar', FILES_OPTIONS],
+])
 
 /**
- * Reads the outputs that a client asks for. @throws `not-supported` (not-implemented), naming the attribute,
+ * Reads an output that a client asks for. @throws `not-supported` (not-implemented), naming the attribute,
  * `invalid-reference`, `bad-parameter` (invalid-argument)
  */
-export function readOutput({ type, attrs }: BuildExporter, id: number): Output {
-  const left = new Map(Object.entries(attrs))
-  const take = (name: string): string => {
-    const value = left.get(name) ?? ''
-    left.delete(name)
-    return value
-  }
-  const output = outputOf(type, id, take, left)
-  for (const name of WITHOUT_EFFECT) left.delete(name)
-  for (const [name, value] of left)
-    if (!isOff(value)) throw notSupported(`${name}=${value} of an output of type ${type === 'moby' ? 'image' : type}`)
-  return output
-}
-
-function outputOf(type: string, id: number, take: (name: string) => string, left: Map<string, string>): Output {
-  if (IMAGE_TYPES.includes(type)) {
-    const isPushed = isOn(take('push'), 'push')
-    const names = namesOf(take('name'))
-    if (isPushed && names.length === 0)
-      throw new ShoalError('invalid-argument', 'bad-parameter', 'tag is needed when pushing to registry')
-    return { id, kind: 'image', names, isPushed }
-  }
-  if (type === 'local' || type === 'tar') {
-    const split = take('platform-split')
-    if (take('mode') === 'delete') throw notSupported('mode=delete of an output of type local')
-    return type === 'tar' ? { id, kind: 'tar' } : { id, kind: 'folder', isSplit: split === '' || !isOff(split) }
-  }
-  if (type !== 'oci' && type !== 'docker') throw notSupported(`output type ${type}`)
-  const compression = take('compression')
-  const known = COMPRESSIONS.find(name => name === (compression === '' ? 'gzip' : compression))
-  if (known === undefined) throw notSupported(`compression=${compression} of an output`)
-  const ociTypes = take('oci-mediatypes')
-  if (take('tar') === 'false') throw notSupported(`tar=false of an output of type ${type}`)
+export function readOutput({ type: given, attrs }: BuildExporter, id: number): Output {
+  const type = given === 'moby' || given === '' ? 'image' : given
+  const table = OPTIONS.get(type)
+  if (table === undefined) throw notSupported(`output type ${type}`)
+  checkOptions(attrs, table, `an output of type ${type}`)
+  const any = { id, epoch: integerOf(attrs['source-date-epoch']) }
+  if (any.epoch !== undefined && !(any.epoch >= 0 && any.epoch < 8 ** 11))
+    throw badOption('source-date-epoch', String(any.epoch), 'seconds since 1970')
+  if (type === 'local' || type === 'tar') return readFiles(type, attrs, any)
+  const format = readFormat(type, attrs, any)
+  if (type === 'oci' || type === 'docker')
+    return { ...format, kind: 'archive', format: type, isTar: switchOf(attrs['tar']) ?? true }
+  const isPushed = switchOf(attrs['push']) ?? false
+  if (isPushed && format.names.length === 0)
+    throw new ShoalError('invalid-argument', 'bad-parameter', 'tag is needed when pushing to registry')
   return {
-    id,
-    kind: 'archive',
-    format: type,
-    names: namesOf(take('name')),
-    compression: known,
-    hasOciTypes: ociTypes === '' ? type === 'oci' : isOn(ociTypes, 'oci-mediatypes'),
-    annotations: annotationsOf(left),
+    ...format,
+    kind: 'image',
+    isPushed,
+    isStored: switchOf(attrs['store']) ?? true,
+    isByDigest: isPushed && switchOf(attrs['push-by-digest']) === true,
+    isInsecure: switchOf(attrs['registry.insecure']) ?? false,
   }
 }
 
-/** "annotation.KEY" and "annotation-manifest.KEY", which are the same for one platform. */
-function annotationsOf(left: Map<string, string>): Readonly<Record<string, string>> {
-  const found: Record<string, string> = {}
-  for (const [name, value] of left) {
-    const key = /^annotation(?:-manifest)?(?:\[[^\]]*\])?\.(.+)$/.exec(name)?.[1]
-    if (key === undefined) continue
-    found[key] = value
-    left.delete(name)
+function readFiles(type: 'local' | 'tar', attrs: BuildExporter['attrs'], any: AnyOutput): FilesOutput {
+  const attestationPrefix = attrs['attestation-prefix'] ?? ''
+  if (/[/\0]/.test(attestationPrefix)) throw badOption('attestation-prefix', attestationPrefix, 'no folder in it')
+  return {
+    ...any,
+    kind: type === 'tar' ? 'tar' : 'folder',
+    isSplit: switchOf(attrs['platform-split']),
+    deletes: attrs['mode'] === 'delete',
+    attestationPrefix,
   }
-  return found
 }
 
-/** Full names: "docker.io/library/site:latest". */
-function namesOf(text: string): readonly string[] {
-  const names = text.split(',').filter(name => name !== '')
-  return [...new Set(names.map(name => referenceKey(parseReference(name))))]
-}
-
-function isOn(text: string, name: string): boolean {
-  if (isOff(text)) return false
-  if (!/^(1|t|true)$/i.test(text))
-    throw new ShoalError('invalid-argument', 'bad-parameter', `${name}=${JSON.stringify(text)}: expected true or false`)
-  return true
-}
-
-function isOff(text: string): boolean {
-  return /^(0|f|false)?$/i.test(text)
-}
-
-function notSupported(what: string): ShoalError {
-  return new ShoalError('not-implemented', 'not-supported', `${what} is not supported by shoal`)
+function readFormat(type: string, attrs: BuildExporter['attrs'], any: AnyOutput): ImageFormat {
+  const names = (attrs['name'] ?? '').split(',').filter(name => name !== '')
+  const pinned = names.find(name => name.includes('@'))
+  if (pinned !== undefined) throw badOption('name', pinned, 'a tag, not a digest')
+  const format = {
+    ...any,
+    names: [...new Set(names.map(name => referenceKey(parseReference(name))))],
+    compression: readCompression(attrs),
+    hasOciTypes: switchOf(attrs['oci-mediatypes']) ?? (type === 'oci' ? true : undefined),
+    annotations: readAnnotations(attrs),
+    hasInlineAttestations: switchOf(attrs['attestation-inline']) ?? type === 'image',
+    hasArtifacts: switchOf(attrs['oci-artifact']) ?? false,
+    rewritesTimes: switchOf(attrs['rewrite-timestamp']) ?? false,
+  }
+  if (format.hasOciTypes === false && (format.hasArtifacts || format.annotations.some(a => a.level !== 'manifest')))
+    throw new ShoalError(
+      'invalid-argument',
+      'bad-parameter',
+      `cannot export ${format.hasArtifacts ? 'OCI artifacts' : 'annotations'} with "oci-mediatypes=false"`,
+    )
+  return format
 }

@@ -1,12 +1,28 @@
 import type { BuildMaterial } from '../../../src/api/engine/build-request.ts'
-import { parseReference, referenceKey } from '../../../src/api/engine/image-reference.ts'
-import { ShoalError } from '../../../src/base/errors.ts'
-import { packageUrl } from './image-index.ts'
+import { familiarRepository, parseReference } from '../../../src/api/engine/image-reference.ts'
+import { platformText, type Platform } from '../../engine/image/platform.ts'
+import { checkOptions, notSupported, switchOf, type OptionTable } from '../buildkit/control/option-table.ts'
 
-const OPTION = 'attest:provenance'
+export const PREDICATE_TYPE = 'https://slsa.dev/provenance/v1'
 const BUILD_TYPE = 'https://github.com/moby/buildkit/blob/master/docs/attestations/slsa-definitions.md'
 /** Left out of the minimal form, since they may be confidential. */
 const DETAILS = /^(build-arg|label):/
+/** Options that say nothing about the result, and may have tokens of caches. */
+const UNRELATED = /^(attest:|frontend\.caps$|cache-imports$)/
+const ATTESTATION = /^(?:attest:|build-arg:BUILDKIT_ATTEST_)(.*)/
+
+const PARAMETERS: OptionTable = {
+  type: ['provenance'],
+  disabled: 'switch',
+  mode: ['min', 'max', 'full', 'disabled'],
+  version: ['v1'],
+  'builder-id': 'text',
+  'inline-only': 'switch',
+  reproducible: 'switch',
+  filename: 'text',
+  'capture-usage': 'refused',
+  'complete-materials': 'refused',
+}
 
 export interface BuildFacts {
   readonly ref: string
@@ -23,39 +39,64 @@ export interface ProvenanceRequest {
   /** mode=max */
   readonly isDetailed: boolean
   readonly builderId: string
+  readonly isReproducible: boolean
+  /** What clients ask for by default: only for images in registries and indexes. */
+  readonly isInlineOnly: boolean
+  /** Among exported files. */
+  readonly filename: string
 }
 
-/** Reads `--provenance`. @throws `not-supported` (not-implemented), naming the parameter */
+/** How images were built. */
+export interface Provenance extends Pick<ProvenanceRequest, 'isInlineOnly' | 'filename'> {
+  /** An in-toto statement about images or files. */
+  statementOf(platform: Platform, subjects: readonly { readonly name: string; readonly digest: string }[]): unknown
+}
+
+/** Reads `--provenance` and refuses other attestations. @throws `not-supported` (not-implemented), `bad-parameter` */
 export function readProvenance(options: Readonly<Record<string, string>>): ProvenanceRequest | undefined {
-  const text = options[OPTION]
-  if (text === undefined) return undefined
-  const given = new Map(
-    text
-      .split(',')
-      .filter(field => field !== '')
-      .map(field => [field.split('=', 1)[0] ?? '', field.slice(field.indexOf('=') + 1)] as const),
-  )
-  const { mode = 'min', version = 'v1' } = Object.fromEntries(given)
-  if (given.get('disabled') === 'true' || mode === 'disabled') return undefined
-  for (const [name, value, known] of [
-    ['mode', mode, ['min', 'max']],
-    ['version', version, ['v1']],
-  ] as const)
-    if (!(known as readonly string[]).includes(value))
-      throw new ShoalError(
-        'not-implemented',
-        'not-supported',
-        `--provenance ${name}=${value} is not supported by shoal`,
+  let request: ProvenanceRequest | undefined
+  for (const [name, text] of Object.entries(options)) {
+    const type = ATTESTATION.exec(name)?.[1]?.toLowerCase()
+    if (type === undefined) continue
+    const fields = text.split(',').filter(field => field !== '')
+    const given = Object.fromEntries(fields.map(field => field.split(/=(.*)/s)).map(([k = '', v = '']) => [k, v]))
+    if (switchOf(given['disabled']) === true || given['mode'] === 'disabled') continue
+    if (type !== 'provenance') throw notSupported(type === 'sbom' ? '--sbom' : `--attest type=${type}`)
+    // The build argument takes "1".
+    if (switchOf(text) === false) continue
+    if (switchOf(text) === undefined) checkOptions(given, PARAMETERS, '--provenance')
+    request = {
+      isDetailed: given['mode'] === 'max' || given['mode'] === 'full',
+      builderId: given['builder-id'] ?? '',
+      isReproducible: switchOf(given['reproducible']) ?? false,
+      isInlineOnly: switchOf(given['inline-only']) ?? false,
+      filename: /[^/]*$/.exec(given['filename'] ?? '')?.[0].replace(/^\.\.?$/, '') || 'provenance.json',
+    }
+  }
+  return request
+}
+
+export function provenanceOf(facts: BuildFacts, request: ProvenanceRequest): Provenance {
+  return {
+    ...request,
+    statementOf: ({ os, architecture }, subjects) => {
+      const materials = facts.materials.filter(({ platform }) =>
+        `${platform}/`.startsWith(`${platformText({ os, architecture })}/`),
       )
-  return { isDetailed: mode === 'max', builderId: given.get('builder-id') ?? '' }
+      return {
+        _type: 'https://in-toto.io/Statement/v0.1',
+        predicateType: PREDICATE_TYPE,
+        subject: subjects.map(({ name, digest }) => ({ name, digest: digestSet(digest) })),
+        predicate: predicateOf({ ...facts, materials }, request),
+      }
+    },
+  }
 }
 
 /** The predicate of SLSA provenance v1, with BuildKit's definitions of what a client may choose. */
-export function provenanceOf(facts: BuildFacts, { isDetailed, builderId }: ProvenanceRequest): unknown {
+function predicateOf(facts: BuildFacts, { isDetailed, builderId, isReproducible }: ProvenanceRequest): unknown {
   const { options, ref, materials, startedMs, endedMs, builderPlatform } = facts
-  const args = Object.entries(options).filter(
-    ([name]) => !name.startsWith('attest:') && name !== 'frontend.caps' && (isDetailed || !DETAILS.test(name)),
-  )
+  const args = Object.entries(options).filter(([name]) => !UNRELATED.test(name) && (isDetailed || !DETAILS.test(name)))
   const { context = '', filename = 'Dockerfile' } = options
   const locals = context === '' ? [{ name: 'context' }, { name: 'dockerfile' }] : []
   return {
@@ -67,8 +108,8 @@ export function provenanceOf(facts: BuildFacts, { isDetailed, builderId }: Prove
       },
       internalParameters: { builderPlatform },
       resolvedDependencies: materials.map(({ name, platform, digest }) => ({
-        uri: `${packageUrl(referenceKey(parseReference(name)))}?platform=${encodeURIComponent(platform)}`,
-        ...(digest === undefined ? {} : { digest: { sha256: digest.replace('sha256:', '') } }),
+        uri: `${packageUrl(name)}?platform=${encodeURIComponent(platform)}`,
+        ...(digest === undefined ? {} : { digest: digestSet(digest) }),
       })),
     },
     runDetails: {
@@ -80,7 +121,19 @@ export function provenanceOf(facts: BuildFacts, { isDetailed, builderId }: Prove
         buildkit_metadata: {},
         // Local files are no dependencies that a digest could name.
         buildkit_completeness: { request: isDetailed, resolvedDependencies: locals.length === 0 },
+        ...(isReproducible ? { buildkit_reproducible: true } : {}),
       },
     },
   }
+}
+
+/** "docker.io/library/busybox:1" -> "pkg:docker/busybox@1" */
+export function packageUrl(name: string): string {
+  const { repository, tag, digest } = parseReference(name)
+  return `pkg:docker/${familiarRepository(repository)}@${tag ?? digest ?? 'latest'}`
+}
+
+function digestSet(digest: string): Readonly<Record<string, string>> {
+  const [algorithm = '', hex = ''] = digest.split(':')
+  return { [algorithm]: hex }
 }

@@ -31,10 +31,12 @@ export class BaseImages implements AsyncDisposable {
     return image
   }
 
-  async #load(name: string, platform: string): Promise<StagePlan> {
+  async #load(given: string, platform: string): Promise<StagePlan> {
     const { parts, request } = this.#session
-    const step = this.#steps.begin(`[internal] load metadata for ${name}`)
+    const step = this.#steps.begin(`[internal] load metadata for ${given}`)
     try {
+      const isBuilt = [...(request.contexts?.values() ?? [])].some(each => 'imageId' in each && each.imageId === given)
+      const name = isBuilt ? given : ((await request.policy?.image(given, platform)) ?? given)
       const messages = baseImage(name, platform, this.#session)
       let next = await messages.next()
       for (; next.done !== true; next = await messages.next()) {
@@ -47,6 +49,7 @@ export class BaseImages implements AsyncDisposable {
       const { architecture, variant, config = {}, author = '', history } = image.file
       request.noteImage?.({
         name,
+        imageId: image.id,
         platform: platformText({ os: 'linux', architecture: architecture ?? parts.architecture }),
         digest: parts.store.digestsOf(image.id)[0]?.replace(/^.*@/, ''),
       })

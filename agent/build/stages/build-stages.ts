@@ -39,6 +39,7 @@ export async function buildStages(dockerfile: DockerfileStages, parts: StagedBui
   const planner = new StagePlanner(dockerfile, { request, args, architecture, context, images, folders })
   const { target, all } = await orEndOthers(planner.plan())
   const dateMs = sourceDateMs(request.buildArgs[SOURCE_DATE] ?? args.globals().get(SOURCE_DATE))
+  if (dateMs !== undefined) request.noteSourceDate?.(dateMs)
   await using runner = new StageRunner({ session, solver, steps, folders, dateMs })
   folders.prefetch()
   await orEndOthers(Promise.all(all.map(stage => runner.filesOf(stage))))

@@ -35,15 +35,24 @@ export async function compressedLayer(
   return writeLayer(layers, pipe => pipeline(layers.tar(diffId), createGzip(), ...pipe, { signal }))
 }
 
-/** A layer compressed by the program zstd. @throws `tool-failed` */
-export function zstdLayer(
+/** A layer in another form than a push gives it. zstd is a program. @throws `tool-failed` */
+export function recompressedLayer(
   layers: LayerStore,
   diffId: string,
-  processes: Pick<KernelProcesses, 'filter'>,
+  how: {
+    readonly type: 'gzip' | 'zstd' | 'uncompressed'
+    readonly level: number | undefined
+    readonly processes: Pick<KernelProcesses, 'filter'>
+  },
   signal: AbortSignal,
 ): Promise<CompressedLayer> {
-  const packed = Readable.from(processes.filter(['zstd', '-q', '-c'], layers.tar(diffId)))
-  return writeLayer(layers, pipe => pipeline(packed, ...pipe, { signal }))
+  const { type, level, processes } = how
+  return writeLayer(layers, pipe => {
+    const tar = layers.tar(diffId)
+    if (type === 'gzip') return pipeline(tar, createGzip({ level }), ...pipe, { signal })
+    const zstd = ['zstd', '-q', '-c', ...(level === undefined ? [] : ['--ultra', `-${level}`])]
+    return pipeline(Readable.from(type === 'zstd' ? processes.filter(zstd, tar) : tar), ...pipe, { signal })
+  })
 }
 
 /** Writes what `run` sends through the given streams to a temporary file. */

@@ -1,5 +1,5 @@
 import { hasCode, ShoalError } from '../../../src/base/errors.ts'
-import { parseImageConfig, type ImageConfigFile } from '../image/image-config.ts'
+import { parseImageConfig } from '../image/image-config.ts'
 import { referenceKey, type ImageReference } from '../../../src/api/engine/image-reference.ts'
 import type { ImageStore, StoredImage } from '../image/image-store.ts'
 import { Limiter } from '../../../src/base/limiter.ts'
@@ -89,7 +89,7 @@ async function fetchImage(
     throw new RegistryRefusal(200, 'ROOTFS', "layers from manifest don't match image configuration")
   const unpin = await store.pin(diffIds)
   try {
-    await fetchLayers(manifest.layers, config, reference.repository, around)
+    await fetchLayers(manifest.layers, diffIds, reference.repository, around)
     return await store.add(bytes)
   } finally {
     await unpin()
@@ -116,14 +116,13 @@ async function imageManifest(
 }
 
 /** Downloads several layers at once, and unpacks them one after another from the bottom up. */
-async function fetchLayers(
+export async function fetchLayers(
   layers: readonly Descriptor[],
-  config: ImageConfigFile,
+  diffIds: readonly string[],
   repository: string,
   around: PullSurroundings,
 ): Promise<void> {
   const { store, downloads, progress, signal } = around
-  const diffIds = config.rootfs?.diff_ids ?? []
   const missing = new Map<string, Descriptor>()
   for (const [at, layer] of layers.entries()) {
     const diffId = diffIds[at] ?? ''

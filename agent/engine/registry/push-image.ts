@@ -5,8 +5,8 @@ import { splitRepository } from '../../../src/api/engine/image-reference.ts'
 import type { ImageStore, StoredImage } from '../image/image-store.ts'
 import type { LayerBlob } from '../image/layer-store.ts'
 import { Limiter } from '../../../src/base/limiter.ts'
-import { compressedLayer } from './compressed-layer.ts'
-import { MEDIA } from './manifest.ts'
+import { compressedLayer, type CompressedLayer } from './compressed-layer.ts'
+import { MEDIA, type Descriptor } from './manifest.ts'
 import { shortDigest, type Progress } from '../image/progress.ts'
 import { digestOf } from './digest.ts'
 import type { RepositoryClient, Upload } from './repository-client.ts'
@@ -33,7 +33,15 @@ export interface PushSurroundings {
  */
 export async function pushImage(image: StoredImage, tag: string, around: PushSurroundings): Promise<void> {
   const { store, client, progress, repository, signal } = around
-  const { bytes, mediaType } = await pushContents(image, { ...around, hasOciTypes: false })
+  for (const diffId of [...new Set(image.diffIds)].toReversed()) progress.update(shortDigest(diffId), 'Preparing')
+  const blobs = await pushEach(image.diffIds, around, pushLayer)
+  const config = await store.configBytes(image.id)
+  await pushSmall(config, around)
+  const layers = image.diffIds
+    .map(diffId => blobs.get(diffId) as Blob)
+    .map(({ digest, sizeBytes }) => ({ mediaType: MEDIA.dockerLayer, size: sizeBytes, digest }))
+  const mediaType = MEDIA.dockerManifest
+  const bytes = manifestOf(mediaType, { mediaType: MEDIA.dockerConfig, size: config.length, digest: image.id }, layers)
   const digest = digestOf(bytes)
   await client.putManifest(tag, bytes, mediaType, signal)
   await store.name(`${repository}@${digest}`, image.id)
@@ -41,37 +49,26 @@ export async function pushImage(image: StoredImage, tag: string, around: PushSur
   progress.aux({ Tag: tag, Digest: digest, Size: bytes.length })
 }
 
-/** Pushes layers and configuration. @returns the manifest, which is the caller's to push */
-export async function pushContents(
-  image: StoredImage,
-  around: PushSurroundings & { readonly hasOciTypes: boolean },
-): Promise<{ readonly bytes: Buffer; readonly mediaType: string }> {
-  const { store, progress, hasOciTypes } = around
-  const diffIds = [...new Set(image.diffIds)]
-  for (const diffId of diffIds.toReversed()) progress.update(shortDigest(diffId), 'Preparing')
-  const blobs = await pushLayers(diffIds, around)
-  const config = await store.configBytes(image.id)
-  await pushSmall(config, around)
-  const layers = image.diffIds.map(diffId => blobs.get(diffId) as Blob)
-  const mediaType = hasOciTypes ? MEDIA.ociManifest : MEDIA.dockerManifest
-  return { mediaType, bytes: manifestOf({ digest: image.id, size: config.length }, layers, mediaType) }
-}
-
 type Blob = Omit<LayerBlob, 'repositories'>
 
-async function pushLayers(diffIds: readonly string[], around: PushSurroundings): Promise<ReadonlyMap<string, Blob>> {
+/** Pushes several layers at once, the top one first. The first failure ends the others. */
+export async function pushEach<T>(
+  diffIds: readonly string[],
+  around: PushSurroundings,
+  push: (diffId: string, around: PushSurroundings) => Promise<T>,
+): Promise<ReadonlyMap<string, T>> {
   const { progress, uploadsMax, signal } = around
   const failed = new AbortController()
   const stop = AbortSignal.any([signal, failed.signal])
   const places = new Limiter(uploadsMax)
-  const going = diffIds.toReversed().map(async diffId => {
+  const going = [...new Set(diffIds)].toReversed().map(async diffId => {
     if (places.isFull) progress.update(shortDigest(diffId), 'Waiting')
     try {
       return [
         diffId,
         await places.run(async () => {
           stop.throwIfAborted()
-          return pushLayer(diffId, { ...around, signal: stop })
+          return push(diffId, { ...around, signal: stop })
         }),
       ] as const
     } catch (error) {
@@ -85,7 +82,7 @@ async function pushLayers(diffIds: readonly string[], around: PushSurroundings):
   return new Map(await Promise.all(going))
 }
 
-async function pushLayer(diffId: string, around: PushSurroundings): Promise<Blob> {
+export async function pushLayer(diffId: string, around: PushSurroundings): Promise<Blob> {
   const { store, client, progress, repository, signal } = around
   const id = shortDigest(diffId)
   const known = (await store.layers.get(diffId))?.blob
@@ -100,6 +97,19 @@ async function pushLayer(diffId: string, around: PushSurroundings): Promise<Blob
   await using layer = await compressedLayer(store.layers, diffId, signal)
   if (layer.digest !== known?.digest && (await client.hasBlob(layer.digest, signal)))
     return await noted(layer, 'Layer already exists')
+  await pushFile(layer, diffId, around, begun)
+  return await noted(layer, 'Pushed')
+}
+
+/** @param begun an upload that the registry has begun already */
+export async function pushFile(
+  layer: CompressedLayer,
+  diffId: string,
+  around: PushSurroundings,
+  begun?: Upload,
+): Promise<void> {
+  const { progress } = around
+  const id = shortDigest(diffId)
   const source = {
     ...layer,
     read: (fromByte: number) =>
@@ -117,7 +127,6 @@ async function pushLayer(diffId: string, around: PushSurroundings): Promise<Blob
     },
     begun,
   )
-  return await noted(layer, 'Pushed')
 }
 
 /** Mounts the blob from another repository of the registry. If the registry begins an upload instead, returns that. */
@@ -164,23 +173,13 @@ export async function pushSmall(bytes: Buffer, { client, signal }: PushSurroundi
 }
 
 /** Serializes the manifest exactly as dockerd does, so that both push an image with the same digest. */
-function manifestOf(
-  config: { readonly digest: string; readonly size: number },
-  layers: readonly Blob[],
+export function manifestOf(
   mediaType: string,
+  config: Descriptor,
+  layers: readonly Descriptor[],
+  annotations?: Readonly<Record<string, string>>,
 ): Buffer {
-  const isOci = mediaType === MEDIA.ociManifest
-  const layerType = isOci ? MEDIA.ociLayer : MEDIA.dockerLayer
-  return Buffer.from(
-    JSON.stringify(
-      {
-        schemaVersion: 2,
-        mediaType,
-        config: { mediaType: isOci ? MEDIA.ociConfig : MEDIA.dockerConfig, size: config.size, digest: config.digest },
-        layers: layers.map(({ digest, sizeBytes }) => ({ mediaType: layerType, size: sizeBytes, digest })),
-      },
-      null,
-      3,
-    ),
-  )
+  const entry = (blob: Descriptor): Descriptor => ({ mediaType: blob.mediaType, size: blob.size, digest: blob.digest })
+  const manifest = { schemaVersion: 2, mediaType, config: entry(config), layers: layers.map(entry), annotations }
+  return Buffer.from(JSON.stringify(manifest, null, 3))
 }

@@ -20,7 +20,6 @@ import { withProgress, type Progress, type ProgressLine } from '../image/progres
 import { pullError } from './pull-error.ts'
 import { pullImage, type PullSource } from './pull-image.ts'
 import { pushImage } from './push-image.ts'
-import { pushIndex } from './push-index.ts'
 import type { Registries } from './registries.ts'
 import { decodeRegistryAuth, type RegistryCredentials } from './registry-config.ts'
 import { HUB_DOMAIN } from './registry-endpoints.ts'
@@ -261,7 +260,7 @@ export class RegistryImages {
 
   async #push(
     reference: ImageReference,
-    { registryAuth, index }: PushRequest,
+    { registryAuth }: PushRequest,
     progress: Progress,
     signal: AbortSignal,
   ): Promise<void> {
@@ -290,8 +289,7 @@ export class RegistryImages {
       const client = new RepositoryClient(session, path, 'pull,push')
       for (const tag of reference.tag === undefined ? tags : [reference.tag]) {
         const around = { store, client, progress, repository, uploadsMax, attemptsMax, clock, signal }
-        if (index === undefined) await pushImage(store.get(`${repository}:${tag}`), tag, around)
-        else await pushIndex(index, tag, around)
+        await pushImage(store.get(`${repository}:${tag}`), tag, around)
       }
     })
     const shown = reference.tag === undefined ? familiarRepository(repository) : familiarKey(referenceKey(reference))

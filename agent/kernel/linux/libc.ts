@@ -24,6 +24,8 @@ export interface Libc {
   mknod(path: string, mode: number, device: number): number
   statvfs(path: string, result: Uint8Array): number
   getxattr(path: string, name: string, value: Uint8Array, size: number): number
+  llistxattr(path: Uint8Array, names: Uint8Array, size: number): number
+  lgetxattr(path: Uint8Array, name: string, value: Uint8Array, size: number): number
   setxattr(path: string, name: string, value: Uint8Array, size: number, flags: number): number
   socketpair(domain: number, type: number, protocol: number, fds: Int32Array): number
   socket(domain: number, type: number, protocol: number): number
@@ -98,6 +100,8 @@ export function loadLibc(): Libc {
     statvfs: lib.func('int statvfs(const char *path, uint8_t *result)'),
     mknod: lib.func('int mknod(const char *path, unsigned int mode, unsigned long device)'),
     getxattr: lib.func('intptr_t getxattr(const char *path, const char *name, uint8_t *value, size_t size)'),
+    llistxattr: lib.func('intptr_t llistxattr(const uint8_t *path, uint8_t *names, size_t size)'),
+    lgetxattr: lib.func('intptr_t lgetxattr(const uint8_t *path, const char *name, uint8_t *value, size_t size)'),
     setxattr: lib.func(
       'int setxattr(const char *path, const char *name, const uint8_t *value, size_t size, int flags)',
     ),

@@ -39,6 +39,8 @@ const RESTRICTIONS: readonly (readonly [name: MountRestriction, bit: number])[] 
 const ESCAPED_IN_MOUNTINFO = /[\s\\#]/
 /** Maximum size: file capabilities take 24 bytes, overlay attributes one. */
 const ATTRIBUTE_MAX = 256
+/** The kernel's limit on a value, and on the list of names. */
+const ATTRIBUTES_MAX = 65_536
 /** mount(8) options that are flags. All others are passed to the file system as data. */
 const FLAGS: Readonly<Record<string, number>> = {
   ro: 0x1,
@@ -68,6 +70,7 @@ const FLAGS: Readonly<Record<string, number>> = {
 export class LinuxMounts implements KernelMounts {
   /** Read into here: most files have no attribute, and thousands are asked. */
   readonly #attribute = Buffer.alloc(ATTRIBUTE_MAX)
+  #attributes: Buffer | undefined
   readonly #libc: Libc
   readonly #userNamespaces: UserNamespaces
   readonly #timed: TimedMounts
@@ -225,6 +228,18 @@ export class LinuxMounts implements KernelMounts {
   attribute(path: string, name: string): Buffer | undefined {
     const size = this.#libc.getxattr(path, name, this.#attribute, ATTRIBUTE_MAX)
     return size < 0 ? undefined : Buffer.from(this.#attribute.subarray(0, size))
+  }
+
+  attributes(path: string | Buffer): ReadonlyMap<string, Buffer> {
+    const file = Buffer.concat([Buffer.from(path), Buffer.alloc(1)])
+    const room = (this.#attributes ??= Buffer.alloc(ATTRIBUTES_MAX))
+    const names = room.toString('utf8', 0, Math.max(0, this.#libc.llistxattr(file, room, room.length)))
+    const found = new Map<string, Buffer>()
+    for (const name of names.split('\0').slice(0, -1).sort()) {
+      const size = this.#libc.lgetxattr(file, name, room, room.length)
+      if (size >= 0) found.set(name, Buffer.from(room.subarray(0, size)))
+    }
+    return found
   }
 
   setAttribute(path: string, name: string, value: Buffer): void {

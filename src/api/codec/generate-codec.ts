@@ -404,6 +404,11 @@ function skip(reader: KeepingReader, tag: number, unknown: UnknownFields | undef
   return unknown === undefined ? [field] : [...unknown, field]
 }
 
+/** Numbers of the fields that decodeStored() has kept of a message. */
+export function unknownFieldNumbers(message: object): readonly number[] {
+  return ((message as { readonly [UNKNOWN]?: UnknownFields })[UNKNOWN] ?? []).map(([tag]) => tag >>> 3)
+}
+
 function writeUnknown(unknown: UnknownFields, writer: WireWriter): void {
   for (const [tag, bytes] of unknown.toReversed()) writer.raw(tag, bytes)
 }

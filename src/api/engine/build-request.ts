@@ -117,7 +117,7 @@ export interface RemoteAddress {
 /** An image that a build has read. */
 export interface BuildMaterial {
   /** Its id on this host. */
-  readonly imageId?: string
+  readonly imageId: string
   readonly name: string
   /** "linux/amd64" */
   readonly platform: string

@@ -1,4 +1,4 @@
-import type { Socket } from 'node:net'
+import { isIPv4, type Socket } from 'node:net'
 import { BuildkitService } from '../../../agent/build/buildkit/control/buildkit-service.ts'
 import type { LocalEngine } from '../../../agent/engine/local-engine.ts'
 import type { Clock } from '../../base/clock.ts'
@@ -11,10 +11,16 @@ import { goArch } from './machine-facts.ts'
 
 /** Builds by both ways that clients know: POST /build, and BuildKit's API. The server is the caller's to dispose. */
 export function createBuildBackend(
-  { builder, buildParts }: Pick<LocalEngine, 'builder' | 'buildParts'>,
-  options: { readonly clock: Clock; readonly logger: Logger; readonly entitlements?: readonly string[] },
+  { builder, buildParts, networks }: Pick<LocalEngine, 'builder' | 'buildParts' | 'networks'>,
+  options: {
+    readonly clock: Clock
+    readonly logger: Logger
+    readonly entitlements?: readonly string[]
+    /** Of the daemon's configuration. */
+    readonly hostGateways?: readonly string[]
+  },
 ): { readonly backend: Required<BuildBackend>; readonly server: GrpcServer } {
-  const { clock, logger, entitlements = ['network.host'] } = options
+  const { clock, logger, entitlements = ['network.host'], hostGateways = [] } = options
   const server = new GrpcServer({ credentials: fixedCredentials({ rootCertsPem: '' }), logger })
   const service = new BuildkitService({
     builder,
@@ -22,6 +28,8 @@ export function createBuildBackend(
     clock,
     entitlements,
     architecture: goArch(),
+    hostGateway: async () =>
+      hostGateways.find(address => isIPv4(address)) ?? hostGateways[0] ?? bridgeAddress(networks),
     callOver: connection => new SocketClient(connection),
   })
   service.register(server)
@@ -36,4 +44,10 @@ export function createBuildBackend(
       addSession: (id, connection, folderKey) => service.addSession(id, connection, folderKey),
     },
   }
+}
+
+/** Undefined without a default bridge. */
+async function bridgeAddress(networks: LocalEngine['networks']): Promise<string | undefined> {
+  const bridge = (await networks.list({ name: ['bridge'] })).find(({ Name }) => Name === 'bridge')
+  return bridge?.IPAM?.Config?.map(({ Gateway = '' }) => Gateway).find(address => isIPv4(address))
 }

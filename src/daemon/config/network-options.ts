@@ -32,8 +32,6 @@ export function networkOptions(config: DaemonConfig): NetworkOptions {
     throw badConfig('you specified --bridge and --bip, mutually exclusive options; please specify only one')
   if (parseIp(ip) === undefined) throw badConfig(`invalid IP address: ${ip}`)
   const given = <T>(list: readonly T[]): readonly T[] | undefined => (list.length === 0 ? undefined : list)
-  const hostGateways =
-    config.hostGatewayIps.length > 0 ? config.hostGatewayIps : [config.hostGatewayIp].filter(address => address !== '')
   return {
     defaultBridge: {
       bridge,
@@ -52,7 +50,7 @@ export function networkOptions(config: DaemonConfig): NetworkOptions {
       outlivesPools: config.givenLiveRestore === true,
     },
     networkOptions: config.defaultNetworkOptions,
-    hostGateways,
+    hostGateways: hostGatewaysOf(config),
     ...optional('dnsUpstreams', given(dns)),
     ...optional('dnsSearch', given(dnsSearch)),
     ...optional('dnsOptions', given(dnsOptions)),
@@ -76,4 +74,9 @@ function poolsOf(texts: readonly string[]): LocalNetworksOptions['addressPools']
   })
   if (pools.length === 0) return undefined
   return pools.some(pool => familyOf(pool.base) === 4) ? pools : [...DEFAULT_ADDRESS_POOLS, ...pools]
+}
+
+/** Addresses for "host-gateway"; none: those of the default bridge. */
+export function hostGatewaysOf(config: Pick<DaemonConfig, 'hostGatewayIp' | 'hostGatewayIps'>): readonly string[] {
+  return config.hostGatewayIps.length > 0 ? config.hostGatewayIps : [config.hostGatewayIp].filter(ip => ip !== '')
 }

@@ -231,7 +231,9 @@ test('the build cache can be listed and pruned', async () => {
       .body,
     { CachesDeleted: null, SpaceReclaimed: 0 },
   )
-  assert.deepEqual(builder.pruned, [{ all: true, keepBytes: 10, filters: { until: ['24h'] } }])
+  assert.deepEqual(builder.pruned, [
+    { all: true, keepBytes: 10, maxUsedBytes: 0, minFreeBytes: 0, filters: { until: ['24h'] } },
+  ])
   assert.equal((await api.call('POST', '/build/cancel?id=x')).status, 200)
 })
 
@@ -249,8 +251,13 @@ test('a cache prune respects its filters and the space to keep', async () => {
   assert.deepEqual(await ids({ 'label!': ['keep'], private: [] }), ['c'])
   for (const filters of [{ type: ['regular'] }, { label: ['a=b'] }, { shared: [] }, { id: ['^x'] }])
     assert.deepEqual(await ids(filters), [], JSON.stringify(filters))
-  assert.deepEqual(await pruned('max-used-space=9&reserved-space=5'), { all: false, keepBytes: 9, filters: {} })
-  assert.equal((await api.call('POST', '/build/prune?min-free-space=1')).status, 501)
+  assert.deepEqual(await pruned('max-used-space=9&reserved-space=5&min-free-space=7'), {
+    all: false,
+    keepBytes: 5,
+    maxUsedBytes: 9,
+    minFreeBytes: 7,
+    filters: {},
+  })
 })
 
 test('without a builder, a build request is refused with an alternative', async () => {

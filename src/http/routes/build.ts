@@ -22,6 +22,8 @@ export interface BuildBackend {
   prune(options: {
     readonly all: boolean
     readonly keepBytes: number
+    readonly maxUsedBytes: number
+    readonly minFreeBytes: number
     readonly filters: Filters
   }): Promise<{ readonly CachesDeleted: readonly string[] | null; readonly SpaceReclaimed: number }>
   usage(): Promise<readonly BuildCacheRecord[]>
@@ -82,15 +84,15 @@ export function buildRoutes(backend: BuildBackend | undefined): readonly Route[]
 async function prune(builder: BuildBackend, request: ApiRequest): Promise<Reply> {
   const { query } = request
   const filters = parseFilters(query.text('filters'), [...CACHE_FILTERS, 'until', 'unused-for'])
-  if ((query.integer('min-free-space') ?? 0) > 0)
-    throw notSupported('"min-free-space"', 'say how much may stay with "max-used-space"')
   const { until, 'unused-for': unusedFor, ...wanted } = filters
   const caches = Object.keys(wanted).length === 0 ? undefined : await builder.usage()
   const reservedBytes = query.integer('reserved-space') ?? query.integer('keep-storage') ?? 0
   return pruneReply(request, async onDeleted => {
     const report = await builder.prune({
       all: query.flag('all'),
-      keepBytes: Math.max(reservedBytes, query.integer('max-used-space') ?? 0),
+      keepBytes: reservedBytes,
+      maxUsedBytes: query.integer('max-used-space') ?? 0,
+      minFreeBytes: query.integer('min-free-space') ?? 0,
       filters: {
         ...(until === undefined ? {} : { until }),
         ...(unusedFor === undefined ? {} : { 'unused-for': unusedFor }),

@@ -26,6 +26,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/build-cache', 40, 'agent/build'),
   row('long/build-contexts', 35, 'agent/build/contexts agent/build src/api/buildkit'),
   row('long/build-history', 20, 'agent/build/buildkit src/api/buildkit'),
+  row('long/build-outputs', 40, 'agent/build/export agent/build/buildkit agent/build src/api/buildkit'),
   row('long/build-platforms', 25, 'agent/build'),
   row('long/build-session', 30, 'agent/build/buildkit agent/build src/api/buildkit'),
   row('long/bursts', 25, 'agent/engine agent/exec agent/worker.ts'),

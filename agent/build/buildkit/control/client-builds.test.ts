@@ -1,18 +1,38 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { untilAborted } from '../../../../src/base/abort.ts'
 import { FakeClock } from '../../../../src/platform/clock/fake-clock.ts'
-import { ClientBuilds } from './client-builds.ts'
+import { ClientBuilds, workFor } from './client-builds.ts'
 
 test('calls about a build that never starts end after a while, and nothing is kept of it', async () => {
   const clock = new FakeClock()
   const builds = new ClientBuilds(clock)
   const asked = builds.get('none')
-  const started = builds.get('one')
-  started.startLimit.cancel()
+  const started = builds.start('one')
   await clock.advance(30_000)
   assert.match(String(asked.stop.signal.reason), /no such job none/)
   assert.equal(started.stop.signal.aborted, false)
   await clock.advance(30_000)
   assert.notEqual(builds.get('none'), asked)
   assert.equal(builds.get('one'), started)
+  assert.throws(() => builds.start('one'), /job ID one exists/)
+})
+
+test('the end of a build releases what its calls take while they stop, also when one release fails', async () => {
+  const builds = new ClientBuilds(new FakeClock())
+  const build = builds.start('one')
+  const released: string[] = []
+  build.held.push(() => Promise.reject(new Error('busy')))
+  const call = workFor(build, async () => {
+    await untilAborted(build.stop.signal)
+    await new Promise(setImmediate)
+    build.held.push(async () => void released.push('folder'))
+  })
+  await builds.end('one', new Error('cancelled'))
+  assert.deepEqual(released, ['folder'])
+  await call
+  await assert.rejects(
+    workFor(build, () => Promise.resolve()),
+    /cancelled/,
+  )
 })

@@ -1,13 +1,14 @@
-import type { BuildExporter } from '../../../../src/api/buildkit/control.ts'
 import type { ReturnResultRequest } from '../../../../src/api/buildkit/gateway.ts'
 import type { BuildMaterial, ContextFolder } from '../../../../src/api/engine/build-request.ts'
 import type { Clock, Timer } from '../../../../src/base/clock.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import { createDeferred, type Deferred } from '../../../engine/runtime/deferred.ts'
+import type { BuiltImage } from '../../export/built-images.ts'
 import type { CacheExchange } from '../../export/cache/cache-exchange.ts'
-import type { Output } from '../../export/output.ts'
 import type { FrontendOptions } from '../frontend/frontend-request.ts'
+import type { BuildPolicy } from '../policy/build-policy.ts'
 import { BuildProgress } from './build-progress.ts'
+import type { BuildTerms } from './solve-request.ts'
 
 /** A client may ask for the progress a moment after the build has ended. */
 const FORGET_MS = 30_000
@@ -17,34 +18,35 @@ const START_LIMIT_MS = 30_000
 /** One build of a client, which has several calls open for it: they name it by an id that the client chose. */
 export interface ClientBuild {
   readonly progress: BuildProgress
-  /** Ends the build if Control.Solve does not come, which cancels it. */
-  startLimit: Timer
   /** Resolved by Control.Solve, which may come after calls that need what it says. */
-  readonly opened: Deferred<void>
-  /** Session that has the client's files. */
-  session: string
+  readonly opened: Deferred<BuildTerms>
   /** What its client last asked for, which the history shows. */
   frontend: string
   options: FrontendOptions
-  outputs: readonly Output[]
-  /** --cache-from and --cache-to. */
-  cacheFrom: readonly BuildExporter[]
-  cacheTo: readonly BuildExporter[]
   exchange: CacheExchange | undefined
+  policy: BuildPolicy | undefined
   /** What the client grants the build with --allow. */
   entitlements: readonly string[]
+  /** Its SOURCE_DATE_EPOCH. */
+  sourceDateMs: number | undefined
   /** Images that the build has read. */
   readonly materials: Map<string, BuildMaterial>
   /** Images that were not here before the build. */
   readonly fresh: Set<string>
+  /** Images that its outputs leave in the store. */
+  readonly kept: Set<string>
   readonly startedMs: number
   /** Images by the reference that the client got for them. */
-  readonly images: Map<string, string>
+  readonly images: Map<string, BuiltImage>
   /** Sources that the client looks into, by reference. */
   readonly folders: Map<string, ContextFolder>
+  /** Calls that work for it. */
+  readonly calls: Set<Promise<unknown>>
+  /** Each releases something that it needs until its end. */
+  readonly held: (() => PromiseLike<void>)[]
   /** What the client has made of the results: only now they are exported. */
   readonly returned: Deferred<ReturnResultRequest>
-  /** Aborted when Control.Solve fails: the client's other calls then wait for nothing. */
+  /** Aborted when Control.Solve ends: the client's other calls then wait for nothing. */
   readonly stop: AbortController
 }
 
@@ -52,6 +54,8 @@ export interface ClientBuild {
 export class ClientBuilds {
   readonly #clock: Clock
   readonly #builds = new Map<string, ClientBuild>()
+  /** Each ends a build whose Control.Solve does not come. */
+  readonly #unstarted = new Map<string, Timer>()
   /** When builds have ended, by their ids. */
   readonly #ended = new Map<string, number>()
 
@@ -61,41 +65,46 @@ export class ClientBuilds {
 
   get(ref: string): ClientBuild {
     this.#forget()
-    let build = this.#builds.get(ref)
-    if (build === undefined) {
-      build = {
-        progress: new BuildProgress(ref, this.#clock),
-        startLimit: this.#clock.after(START_LIMIT_MS, () => this.#refuse(ref)),
-        opened: createDeferred<void>(),
-        session: '',
-        frontend: '',
-        options: {},
-        outputs: [],
-        cacheFrom: [],
-        cacheTo: [],
-        exchange: undefined,
-        entitlements: [],
-        materials: new Map(),
-        fresh: new Set(),
-        startedMs: this.#clock.nowMs(),
-        images: new Map(),
-        folders: new Map(),
-        returned: createDeferred<ReturnResultRequest>(),
-        stop: new AbortController(),
-      }
-      this.#builds.set(ref, build)
-    }
+    const known = this.#builds.get(ref)
+    if (known !== undefined) return known
+    const build = createBuild(ref, this.#clock)
+    this.#builds.set(ref, build)
+    const refuse = (): void =>
+      void this.end(ref, new ShoalError('failed-precondition', 'no-such-build', `no such job ${ref}`))
+    this.#unstarted.set(ref, this.#clock.after(START_LIMIT_MS, refuse))
+    return build
+  }
+
+  /** For Control.Solve, which must call end(). @throws `bad-parameter` when a build has had this id */
+  start(ref: string): ClientBuild {
+    const build = this.get(ref)
+    const limit = this.#unstarted.get(ref)
+    if (limit === undefined) throw new ShoalError('invalid-argument', 'bad-parameter', `job ID ${ref} exists`)
+    limit.cancel()
+    this.#unstarted.delete(ref)
     return build
   }
 
   /** Whether another build, running or just ended, keeps this image. */
   isUsedElsewhere(imageId: string, build: ClientBuild): boolean {
-    return [...this.#builds.values()].some(each => each !== build && [...each.images.values()].includes(imageId))
+    const uses = ({ kept, images }: ClientBuild): boolean =>
+      kept.has(imageId) || [...images.values()].some(({ id }) => id === imageId)
+    return [...this.#builds.values()].some(each => each !== build && uses(each))
   }
 
-  #refuse(ref: string): void {
-    this.#builds.get(ref)?.stop.abort(new ShoalError('failed-precondition', 'no-such-build', `no such job ${ref}`))
-    void this.end(ref)
+  /** Stops the build's calls, and releases all that it holds when they have ended: until then they may add to it. */
+  async end(ref: string, reason: unknown): Promise<void> {
+    const build = this.#builds.get(ref)
+    if (build === undefined) return
+    this.#unstarted.delete(ref)
+    build.stop.abort(reason)
+    await Promise.allSettled(build.calls)
+    build.progress.end()
+    build.images.clear()
+    build.folders.clear()
+    this.#ended.set(ref, this.#clock.nowMs())
+    // What cannot be removed now goes at the daemon's next start.
+    for (const release of build.held.splice(0)) await Promise.allSettled([release()])
   }
 
   #forget(): void {
@@ -106,13 +115,39 @@ export class ClientBuilds {
       this.#builds.delete(ref)
     }
   }
+}
 
-  /** The build is over; its folders are removed. */
-  async end(ref: string): Promise<void> {
-    const build = this.#builds.get(ref)
-    build?.progress.end()
-    this.#ended.set(ref, this.#clock.nowMs())
-    await build?.exchange?.[Symbol.asyncDispose]()
-    for (const folder of build?.folders.values() ?? []) await folder[Symbol.asyncDispose]()
+/** Runs a call for a build, whose end waits for it. @throws why the build has ended, if it has */
+export async function workFor<T>(build: ClientBuild, work: () => Promise<T>): Promise<T> {
+  build.stop.signal.throwIfAborted()
+  const call = work()
+  build.calls.add(call)
+  try {
+    return await call
+  } finally {
+    build.calls.delete(call)
+  }
+}
+
+function createBuild(ref: string, clock: Clock): ClientBuild {
+  return {
+    progress: new BuildProgress(ref, clock),
+    opened: createDeferred<BuildTerms>(),
+    frontend: '',
+    options: {},
+    exchange: undefined,
+    policy: undefined,
+    entitlements: [],
+    sourceDateMs: undefined,
+    materials: new Map(),
+    fresh: new Set(),
+    kept: new Set(),
+    startedMs: clock.nowMs(),
+    images: new Map(),
+    folders: new Map(),
+    calls: new Set(),
+    held: [],
+    returned: createDeferred<ReturnResultRequest>(),
+    stop: new AbortController(),
   }
 }

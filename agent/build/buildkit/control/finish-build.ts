@@ -1,101 +1,115 @@
+import type { BuildResult } from '../../../../src/api/buildkit/gateway.ts'
 import { encode } from '../../../../src/api/codec/codec.ts'
 import { abortable } from '../../../../src/base/abort.ts'
-import type { Clock } from '../../../../src/base/clock.ts'
 import { DetailedError } from '../../../../src/base/detailed-error.ts'
 import type { BuilderParts } from '../../../engine/builder-parts.ts'
-import type { StoredImage } from '../../../engine/image/image-store.ts'
-import { dropCarrier } from '../../export/cache/borrowed-name.ts'
+import type { ImageStore } from '../../../engine/image/image-store.ts'
+import type { BuiltImage } from '../../export/built-images.ts'
 import { withSteps } from '../../export/cache/cache-image.ts'
 import { exportCache } from '../../export/cache/export-cache.ts'
 import type { ExportAnswer } from '../../export/export-parts.ts'
-import { exportResult } from '../../export/export-result.ts'
-import type { BuiltImages } from '../../export/image-index.ts'
+import { exportResult, type ResultParts } from '../../export/export-result.ts'
+import type { Output } from '../../export/output.ts'
 import { provenanceOf, readProvenance } from '../../export/provenance.ts'
-import { imagesOf } from '../frontend/build-platforms.ts'
 import type { ClientSessions } from '../session/client-session.ts'
 import type { ClientBuild, ClientBuilds } from './client-builds.ts'
+import { checkFields } from './known-fields.ts'
+import { notSupported } from './option-table.ts'
+import type { BuildTerms } from './solve-request.ts'
+
+/** Metadata by which a client would change the images of a result. */
+const IMAGE_METADATA = /^(containerimage\.|annotation|source\.date\.epoch)/
 
 export interface FinishParts {
   readonly engine: BuilderParts
-  readonly builds: ClientBuilds
   readonly sessions: ClientSessions
-  readonly clock: Clock
-  /** "amd64" */
-  readonly architecture: string
 }
 
 /** Exports what the client returns, or throws what it reports. */
 export async function finishBuild(
   ref: string,
   build: ClientBuild,
-  parts: FinishParts,
+  { engine, sessions }: FinishParts,
   signal: AbortSignal,
 ): Promise<ExportAnswer> {
-  const kept = new Set<string>()
-  try {
-    const { error, result } = await abortable(build.returned.promise, signal)
-    if (error !== undefined)
-      throw new DetailedError('unknown', 'build-step-failed', error.message, {
-        code: error.code,
-        bytes: encode('BuildError', error),
-      })
-    const ids = imagesOf(result, build)
-    if (ids.length === 0 || build.outputs.length + build.cacheTo.length === 0) return {}
-    return await exportAll(ref, build, { ...parts, ids, kept }, signal)
-  } finally {
-    await dropUnused(build, kept, parts)
+  const terms = await build.opened.promise
+  const { error, result } = await abortable(build.returned.promise, signal)
+  if (error !== undefined)
+    throw new DetailedError('unknown', 'build-step-failed', error.message, {
+      code: error.code,
+      bytes: encode('BuildError', error),
+    })
+  if (result === undefined || terms.outputs.length + terms.cacheTo.length === 0) return {}
+  const built = imagesOf(result, build)
+  if (built.length === 0) return {}
+  const parts = {
+    ...engine,
+    progress: build.progress,
+    client: await sessions.find(terms.session, signal),
+    epoch: build.sourceDateMs === undefined ? undefined : Math.floor(build.sourceDateMs / 1000),
+    hold: (release: () => Promise<void>) => void build.held.push(release),
+    keep: (imageId: string) => void build.kept.add(imageId),
   }
+  return exportAll({ ref, build, terms, built, isByPlatform: result.refs !== undefined }, parts, signal)
+}
+
+/** Sorted by their platforms: the client keeps no order. @throws `not-supported` (not-implemented) */
+function imagesOf(result: BuildResult, build: ClientBuild): readonly BuiltImage[] {
+  checkFields(result, 'Result')
+  const changed = Object.keys(result.metadata).find(name => IMAGE_METADATA.test(name))
+  if (changed !== undefined) throw notSupported(`the metadata ${changed} of a client's result`)
+  const refs = Object.entries(result.refs?.refs ?? {}).sort(([a], [b]) => (a < b ? -1 : 1))
+  return [result.ref, ...refs.map(([, ref]) => ref)].flatMap(ref => {
+    if (ref === undefined || ref.id === '') return []
+    const image = build.images.get(ref.id)
+    if (image === undefined) throw notSupported('exporting a result that no Dockerfile of this build has made')
+    return [image]
+  })
 }
 
 async function exportAll(
-  ref: string,
-  build: ClientBuild,
-  given: FinishParts & { readonly ids: readonly string[]; readonly kept: Set<string> },
+  given: {
+    readonly ref: string
+    readonly build: ClientBuild
+    readonly terms: BuildTerms
+    readonly built: readonly BuiltImage[]
+    readonly isByPlatform: boolean
+  },
+  parts: ResultParts,
   signal: AbortSignal,
 ): Promise<ExportAnswer> {
-  const { engine, sessions, clock, architecture, ids, kept } = given
-  const { store } = engine
-  const parts = { ...engine, progress: build.progress, client: await sessions.find(build.session, signal) }
+  const { ref, build, terms, built, isByPlatform } = given
+  const { options, startedMs } = build
   const steps = [...(build.exchange?.steps.values() ?? [])]
-  const built = ids.map(id => store.get(id))
-  const isInline = build.cacheTo.some(({ type }) => type === 'inline')
-  const all: StoredImage[] = []
-  for (const image of built) all.push(isInline ? await withSteps(image, steps, store) : image)
-  const own = all.find(({ file }) => (file.architecture ?? architecture) === architecture) ?? all[0]
-  if (own === undefined) return {}
-  if (isInline) for (const { id } of all) build.fresh.add(id)
-  if (build.outputs.some(({ kind }) => kind === 'image')) kept.add(own.id)
-  const request = readProvenance(build.options)
-  const facts = {
-    ref,
-    options: build.options,
-    startedMs: build.startedMs,
-    endedMs: clock.nowMs(),
-    builderPlatform: `linux/${architecture}`,
+  const isInline = terms.cacheTo.some(({ type }) => type === 'inline')
+  const request = readProvenance(options)
+  const facts = { ref, options, startedMs, endedMs: parts.clock.nowMs(), materials: [...build.materials.values()] }
+  const images = {
+    all: isInline ? built.map(image => withSteps(image, steps)) : built,
+    isByPlatform,
+    provenance: request && provenanceOf({ ...facts, builderPlatform: `linux/${parts.architecture}` }, request),
   }
-  const provenance: BuiltImages['provenance'] =
-    request === undefined
-      ? undefined
-      : platform => {
-          const materials = [...build.materials.values()].filter(material => material.platform === platform)
-          return provenanceOf({ ...facts, materials }, request)
-        }
   const answers: ExportAnswer[] = []
-  for (const output of build.outputs) answers.push(await exportResult({ all, own, provenance }, output, parts, signal))
-  const layers = { diffIds: built.flatMap(({ diffIds }) => diffIds) }
-  for (const place of build.cacheTo)
-    if (place.type !== 'inline') answers.push(await exportCache(place, steps, layers, parts, signal))
+  for (const output of terms.outputs.toSorted((a, b) => rankOf(a) - rankOf(b)))
+    answers.push(await exportResult(images, output, parts, signal))
+  const layers = built.flatMap(({ diffIds }) => diffIds)
+  for (const target of terms.cacheTo)
+    if ('name' in target) answers.push(await exportCache(target, steps, layers, parts, signal))
   return Object.assign({}, ...answers) as ExportAnswer
 }
 
+/**
+ * All outputs share one answer, in which the last one counts. A client writes the index of a layout in a folder from
+ * it, and people want the digest of what was pushed.
+ */
+function rankOf(output: Output): number {
+  if (output.kind === 'archive') return output.isTar ? 1 : 3
+  return output.kind === 'image' && output.isPushed ? 2 : 0
+}
+
 /** Removes images that only an output elsewhere needed, unless another build has made the same. */
-async function dropUnused(
-  build: ClientBuild,
-  kept: ReadonlySet<string>,
-  { engine: { store }, builds }: FinishParts,
-): Promise<void> {
-  for (const [ref, id] of build.images) if (!kept.has(id)) build.images.delete(ref)
+export async function dropUnused(build: ClientBuild, builds: ClientBuilds, store: ImageStore): Promise<void> {
   for (const id of build.fresh)
-    if (!kept.has(id) && store.find(id) !== undefined && !builds.isUsedElsewhere(id, build))
-      await dropCarrier(id, store)
+    if (!build.kept.has(id) && store.namesOf(id).length === 0 && !builds.isUsedElsewhere(id, build))
+      await store.remove(id)
 }

@@ -1,8 +1,9 @@
 import type { BuildResult } from '../../../../src/api/buildkit/gateway.ts'
 import type { BuildSteps } from '../../../../src/api/engine/build-steps.ts'
+import type { StoredImage } from '../../../engine/image/image-store.ts'
 import { parsePlatform, platformText } from '../../../engine/image/platform.ts'
-import { readProvenance } from '../../export/provenance.ts'
-import type { ClientBuild } from '../control/client-builds.ts'
+import type { BuiltImage } from '../../export/built-images.ts'
+import { badOption, switchOf } from '../control/option-table.ts'
 import { definitionOf } from './definition.ts'
 import { buildDockerfile, type FrontendParts } from './frontend.ts'
 import type { FrontendOptions } from './frontend-request.ts'
@@ -20,34 +21,63 @@ export async function buildPlatforms(
   signal: AbortSignal,
 ): Promise<BuildResult> {
   const { build, architecture, engine } = parts
-  // Refused before anything is built.
-  readProvenance(options)
   const before = new Set(engine.store.all().map(({ id }) => id))
-  const refOf = (imageId: string): NonNullable<BuildResult['ref']> => {
+  const refOf = async (imageId: string): Promise<NonNullable<BuildResult['ref']>> => {
     if (!before.has(imageId)) build.fresh.add(imageId)
+    const image = await holdImage(imageId, parts)
     const id = `image-${build.images.size}`
-    build.images.set(id, imageId)
+    build.images.set(id, image)
     return { id, def: definitionOf(imageId) }
   }
   const own = { os: 'linux', architecture }
   const names = (options['platform'] ?? '').split(',').filter(name => name !== '')
-  const platforms = [...new Map(names.map(name => [platformText(parsePlatform(name, own)), name])).keys()]
-  if (platforms.length < 2) return { ref: refOf(await buildDockerfile(options, parts, signal)), metadata: {} }
+  const platforms = [...new Set(names.map(name => platformText(parsePlatform(name, own))))]
+  if (!isByPlatform(options, platforms.length))
+    return { ref: await refOf(await buildDockerfile(options, parts, signal)), metadata: {} }
+  if (platforms.length === 0) platforms.push(platformText(own))
   const refs: Record<string, NonNullable<BuildResult['ref']>> = {}
   for (const platform of platforms) {
     const steps = labelled(build.progress, platform)
-    const imageId = await buildDockerfile({ ...options, platform }, { ...parts, steps }, signal)
-    refs[platform] = refOf(imageId)
+    refs[platform] = await refOf(await buildDockerfile({ ...options, platform }, { ...parts, steps }, signal))
   }
   const described = platforms.map(platform => ({ ID: platform, Platform: parsePlatform(platform, own) }))
   const metadata = { [PLATFORMS_KEY]: Buffer.from(JSON.stringify({ Platforms: described })) }
   return { refs: { refs }, metadata }
 }
 
-/** Images of the result that a client returns, sorted by their platforms: the client keeps no order. */
-export function imagesOf(result: BuildResult | undefined, build: ClientBuild): readonly string[] {
-  const refs = Object.entries(result?.refs?.refs ?? {}).sort(([a], [b]) => (a < b ? -1 : 1))
-  return [result?.ref, ...refs.map(([, ref]) => ref)].flatMap(ref => build.images.get(ref?.id ?? '') ?? [])
+/** A client may want an index or a folder for the platform also of a single image. @throws `bad-parameter` */
+function isByPlatform(options: FrontendOptions, platforms: number): boolean {
+  const text = options['build-arg:BUILDKIT_MULTI_PLATFORM'] || options['multi-platform'] || ''
+  const wanted = switchOf(text)
+  if (text !== '' && wanted === undefined) throw badOption('multi-platform', text, 'true or false')
+  if (wanted === false && platforms > 1) throw badOption('multi-platform', text, 'true for several platforms')
+  return wanted ?? platforms > 1
+}
+
+/** Keeps all that outputs need of an image until the build has ended. */
+async function holdImage(id: string, { build, architecture, engine: { store } }: FrontendParts): Promise<BuiltImage> {
+  const image = store.get(id)
+  const [release, config] = [store.pin(image.diffIds), store.configBytes(id)]
+  build.held.push(async () => (await release)())
+  // Results of other builds, which go by their ids, are as new as this one's own steps.
+  const bases = [...build.materials.values()]
+    .flatMap(({ name, imageId }) => (name === imageId ? [] : (store.find(imageId) ?? [])))
+    .filter(base => isBaseOf(base, image))
+  const most = (count: (base: StoredImage) => number): number => Math.max(0, ...bases.map(count))
+  const { variant } = image.file
+  return {
+    ...image,
+    config: await config,
+    platform: { os: 'linux', architecture: image.file.architecture ?? architecture, ...(variant ? { variant } : {}) },
+    base: { layers: most(base => base.diffIds.length), history: most(base => base.file.history?.length ?? 0) },
+  }
+}
+
+function isBaseOf({ diffIds, file: { history = [] } }: StoredImage, image: StoredImage): boolean {
+  return (
+    diffIds.every((diffId, at) => image.diffIds[at] === diffId) &&
+    history.every((entry, at) => image.file.history?.[at]?.created_by === entry.created_by)
+  )
 }
 
 /** Steps whose names tell the platform: "[linux/arm64 build 2/5] RUN make". */

@@ -1,20 +1,28 @@
 import type { BuildRequest } from '../../../../src/api/engine/build-request.ts'
 import type { HostConfig } from '../../../../src/api/engine/engine-json.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
+import { badOption } from '../control/option-table.ts'
 
 /** Options of a build as BuildKit's clients send them to the frontend dockerfile.v0: "target", "build-arg:NAME", … */
 export type FrontendOptions = Readonly<Record<string, string>>
 
-/** Options that are refused unless they are empty, and the client's flags that send them. */
-const REFUSED: readonly (readonly [name: RegExp, what: string])[] = [[/^attest:sbom$/, '--sbom']]
+export { notSupported } from '../control/option-table.ts'
 
-/** @throws `not-supported` (not-implemented), naming the client's flag; `bad-parameter` (invalid-argument) */
+/** Limits of RUN's containers, by their options. */
+const LIMITS = {
+  memory: 'Memory',
+  memswap: 'MemorySwap',
+  cpushares: 'CpuShares',
+  cpuperiod: 'CpuPeriod',
+  cpuquota: 'CpuQuota',
+} as const
+
+/** @param options checked by checkFrontendOptions(). @throws `bad-parameter` (invalid-argument) */
 export function frontendRequest(
   options: FrontendOptions,
   given: Pick<BuildRequest, 'dockerfileText' | 'registryAuth' | 'secrets'>,
 ): BuildRequest {
-  for (const [pattern, what] of REFUSED)
-    if (Object.entries(options).some(([name, value]) => pattern.test(name) && value !== '')) throw notSupported(what)
+  const { hostname } = options
   // Of several, each has a request of its own; what only reads the Dockerfile takes the first.
   const [platform = ''] = (options['platform'] ?? '').split(',')
   return {
@@ -28,7 +36,7 @@ export function frontendRequest(
     pull: options['image-resolve-mode'] === 'pull',
     removeContainers: true,
     alwaysRemoveContainers: true,
-    buildArgs: withPrefix(options, 'build-arg:'),
+    buildArgs: { ...(hostname ? { BUILDKIT_SANDBOX_HOSTNAME: hostname } : {}), ...withPrefix(options, 'build-arg:') },
     labels: withPrefix(options, 'label:'),
     target: options['target'] ?? '',
     platform,
@@ -36,10 +44,6 @@ export function frontendRequest(
     buildId: '',
     ...given,
   }
-}
-
-export function notSupported(what: string): ShoalError {
-  return new ShoalError('not-implemented', 'not-supported', `${what} is not supported by shoal`)
 }
 
 function withPrefix(options: FrontendOptions, prefix: string): Readonly<Record<string, string>> {
@@ -62,7 +66,21 @@ function hostConfigOf(options: FrontendOptions): Partial<HostConfig> {
     ...(ulimits.length === 0 ? {} : { Ulimits: ulimits }),
     ...(shmBytes > 0 ? { ShmSize: shmBytes } : {}),
     ...(options['cgroup-parent'] ? { CgroupParent: options['cgroup-parent'] } : {}),
+    ...(options['cpusetcpus'] ? { CpusetCpus: options['cpusetcpus'] } : {}),
+    ...(options['cpusetmems'] ? { CpusetMems: options['cpusetmems'] } : {}),
+    ...limitsOf(options),
   }
+}
+
+function limitsOf(options: FrontendOptions): Partial<HostConfig> {
+  const given = Object.entries(LIMITS).flatMap(([name, field]) => {
+    const text = options[name] ?? ''
+    if (text === '') return []
+    const isUnlimited = name === 'memswap' && text === '-1'
+    if (!(Number(text) > 0) && !isUnlimited) throw badOption(name, text, 'a number above 0')
+    return [[field, Number(text)] as const]
+  })
+  return Object.fromEntries(given)
 }
 
 function readUlimit(text: string): { readonly Name: string; readonly Soft: number; readonly Hard: number } {

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { hasCode } from '../../../../src/base/errors.ts'
 import { frontendRequest, type FrontendOptions } from './frontend-request.ts'
 
 const request = (options: FrontendOptions) => frontendRequest(options, { registryAuth: {}, secrets: new Map() })
@@ -38,9 +37,9 @@ test("flags of docker build arrive as the builder's parameters", () => {
   })
 })
 
-test('what the builder does not do is refused by the name of its flag', () => {
-  assert.throws(
-    () => request({ 'attest:sbom': 'generator=docker/scout-sbom-indexer' }),
-    (error: Error) => hasCode(error, 'not-supported') && /--sbom/.test(error.message),
-  )
+test('limits and the host name arrive as settings of the steps', () => {
+  const { hostConfig, buildArgs } = request({ memory: '67108864', memswap: '-1', cpusetcpus: '0', hostname: 'box' })
+  assert.deepEqual(hostConfig, { CpusetCpus: '0', Memory: 67_108_864, MemorySwap: -1 })
+  assert.deepEqual(buildArgs, { BUILDKIT_SANDBOX_HOSTNAME: 'box' })
+  assert.throws(() => request({ cpuquota: '-1' }), /cpuquota="-1": expected a number above 0/)
 })

@@ -55,6 +55,8 @@ export async function buildDockerfile(
       contexts,
       entitlements: build.entitlements,
       noteImage: material => build.materials.set(`${material.name} ${material.platform}`, material),
+      noteSourceDate: ms => (build.sourceDateMs = ms),
+      ...(build.policy === undefined ? {} : { policy: build.policy }),
       ...lent,
       ...(build.exchange === undefined ? {} : { exchange: build.exchange }),
       readCredentials: registry => credentialsFor(client, registry, signal),

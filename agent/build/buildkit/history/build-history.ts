@@ -15,6 +15,8 @@ import type { ProgressQueue } from '../control/progress-queue.ts'
 
 /** Builds that are kept, as dockerd does; older ones are forgotten. */
 const BUILDS_MAX = 50
+/** A reader that stalls misses older events. */
+const UNREAD_EVENTS_MAX = 1000
 const STARTED = 0
 const COMPLETE = 1
 const DELETED = 2
@@ -79,19 +81,25 @@ export class BuildHistory {
   }
 
   /** The builds that run, the latest ones before, and what happens from then on. */
-  async *listen(request: BuildHistoryRequest, signal: AbortSignal): AsyncIterable<BuildHistoryEvent> {
+  async *listen(
+    request: BuildHistoryRequest,
+    matches: (record: BuildRecord) => boolean,
+    signal: AbortSignal,
+  ): AsyncIterable<BuildHistoryEvent> {
     const { activeOnly, ref, earlyExit, limit } = request
     await this.#open()
-    const isWanted = ({ record }: BuildHistoryEvent): boolean => ref === '' || record?.ref === ref
+    const isWanted = ({ record }: BuildHistoryEvent): boolean =>
+      record !== undefined && (ref === '' || record.ref === ref) && matches(record)
     const waiting: BuildHistoryEvent[] = []
     let wake = (): void => undefined
     const listener = (event: BuildHistoryEvent): void => {
       if (isWanted(event) && !(activeOnly && event.type !== STARTED)) waiting.push(event)
+      if (waiting.length > UNREAD_EVENTS_MAX) waiting.shift()
       wake()
     }
     const ended = activeOnly ? [] : [...this.#ended.values()].reverse()
     const known = [
-      ...[...this.#running.values()].map(describe => ({ type: STARTED, record: describe() })),
+      ...[...this.#running.values()].reverse().map(describe => ({ type: STARTED, record: describe() })),
       ...ended.map(record => ({ type: COMPLETE, record })),
     ].filter(isWanted)
     if (!earlyExit) this.#listeners.add(listener)

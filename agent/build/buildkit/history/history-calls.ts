@@ -6,8 +6,10 @@ import { messageOf, ShoalError } from '../../../../src/base/errors.ts'
 import { unaryHandler, type RpcServer } from '../../../../src/base/rpc.ts'
 import { timeOf } from '../control/build-progress.ts'
 import type { ClientBuild } from '../control/client-builds.ts'
-import { notSupported } from '../frontend/frontend-request.ts'
+import { notSupported } from '../control/option-table.ts'
+import { shownOptions } from '../control/solve-frontend.ts'
 import type { BuildHistory } from './build-history.ts'
+import { readHistoryFilter } from './history-filter.ts'
 
 /** Header by which clients know how long a build has been running. */
 const NOW_HEADER = 'buildkit-current-timestamp'
@@ -20,7 +22,7 @@ export function serveHistory(server: RpcServer, history: BuildHistory, clock: Cl
   server.handle(CONTROL_RPC.listenBuildHistory, async function* (requests, { signal, sendMetadata }) {
     sendMetadata?.({ [NOW_HEADER]: new Date(clock.nowMs()).toISOString() })
     for await (const request of requests) {
-      yield* history.listen(request, signal)
+      yield* history.listen(request, readHistoryFilter(request.filter, clock.nowMs()), signal)
       return
     }
   })
@@ -46,7 +48,7 @@ export function noteBuild(
     make('BuildRecord', {
       ref: request.ref,
       frontend: build.frontend,
-      frontendAttrs: { ...request.frontendAttrs, ...build.options },
+      frontendAttrs: { ...shownOptions(request.frontendAttrs), ...build.options },
       exporters: request.exporters,
       createdAt,
       ...build.progress.record.counts(),

@@ -2,7 +2,7 @@ import type { WriteContentRequest } from '../../../../src/api/buildkit/content.t
 import { CONTENT_RPC } from '../../../../src/api/buildkit/methods.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
-import type { Blob } from '../../export/image-blobs.ts'
+import type { Blob } from '../../export/layer-blobs.ts'
 import type { BuildClient } from './client-session.ts'
 
 /** Tells the client which of its stores is meant. */

@@ -24,6 +24,7 @@ export async function sendFiles(
   output: number,
   { stats, read }: FilesToSend,
   signal: AbortSignal,
+  headers: Readonly<Record<string, string>> = {},
 ): Promise<void> {
   const regular = new Map<number, string>()
   const asked: number[] = []
@@ -51,7 +52,7 @@ export async function sendFiles(
       } else await new Promise<void>(resolve => (wake = resolve))
     }
   }
-  const metadata = { [OUTPUT_HEADER]: String(output) }
+  const metadata = { ...headers, [OUTPUT_HEADER]: String(output) }
   try {
     for await (const { type, id, data } of client.stream(SEND_FILES, packets(), { metadata, signal })) {
       if (type === PACKET.error)

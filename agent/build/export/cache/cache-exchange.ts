@@ -1,125 +1,100 @@
-import type { BuildExporter } from '../../../../src/api/buildkit/control.ts'
 import type { StepExchange, UsedStep } from '../../../../src/api/engine/build-request.ts'
-import { parseReference } from '../../../../src/api/engine/image-reference.ts'
-import { messageOf, ShoalError } from '../../../../src/base/errors.ts'
-import { ClientStore } from '../../buildkit/session/client-store.ts'
-import { credentialsFor } from '../../buildkit/session/credentials.ts'
+import { messageOf } from '../../../../src/base/errors.ts'
 import type { ExportParts } from '../export-parts.ts'
-import { dropCarrier, withBorrowedName } from './borrowed-name.ts'
-import { stepsIn } from './cache-image.ts'
+import type { CacheSource } from './cache-place.ts'
+import { openCache, type OpenCache } from './open-cache.ts'
 
-const JSON_BYTES_MAX = 8 * 1024 * 1024
-
-/** Steps from one place, and how their layers come here. */
-interface Source {
-  readonly steps: ReadonlyMap<string, string | null>
-  /** Brings a layer to this host, if it is not there. */
-  readonly fetch: (layer: string) => Promise<void>
+export interface ExchangeOptions {
+  readonly sources: readonly CacheSource[]
+  /** Layers of all steps are needed after the build, when garbage collection or a prune may have had their records. */
+  readonly keepsLayers: boolean
+  readonly open?: typeof openCache
 }
 
 /**
  * Steps of a build from where `--cache-from` says, and for where `--cache-to` does. A place is asked when the first
- * step is missing on this host.
+ * step is missing on this host. Whatever is wrong with it is shown, and is a miss.
  */
 export class CacheExchange implements StepExchange, AsyncDisposable {
   /** All that the build has used. */
   readonly steps = new Map<string, UsedStep>()
-  readonly #places: readonly BuildExporter[]
+  readonly #options: ExchangeOptions
   readonly #parts: ExportParts
   readonly #signal: AbortSignal
-  readonly #undo: (() => Promise<void>)[] = []
-  #sources: Promise<readonly Source[]> | undefined
+  readonly #pins = new Map<string, Promise<() => Promise<void>>>()
+  #caches: Promise<readonly (OpenCache & { readonly name: string })[]> | undefined
+  /** By cache and layer. */
+  readonly #fetched = new Map<string, Promise<boolean>>()
 
-  constructor(places: readonly BuildExporter[], parts: ExportParts, signal: AbortSignal) {
-    this.#places = places
+  constructor(options: ExchangeOptions, parts: ExportParts, signal: AbortSignal) {
+    this.#options = options
     this.#parts = parts
     this.#signal = signal
   }
 
   /** The layer of a step's result, which is here now. Null: it changed no file. Undefined: the step is unknown. */
   async find(key: string): Promise<string | null | undefined> {
-    if (this.#places.length === 0) return undefined
-    this.#sources ??= Promise.all(this.#places.map(place => this.#open(place)))
-    for (const { steps, fetch } of await this.#sources) {
-      const layer = steps.get(key)
+    if (this.#options.sources.length === 0) return undefined
+    this.#caches ??= Promise.all(this.#options.sources.map(source => this.#open(source))).then(all => all.flat())
+    for (const [at, cache] of (await this.#caches).entries()) {
+      const layer = cache.steps.get(key)
+      if (layer === null) return null
       if (layer === undefined) continue
-      if (layer !== null) {
-        this.#undo.push(await this.#parts.store.pin([layer]))
-        await fetch(layer)
-      }
-      return layer
+      const fetched = this.#fetched.get(`${at} ${layer}`) ?? this.#fetch(cache, layer)
+      this.#fetched.set(`${at} ${layer}`, fetched)
+      if (await fetched) return layer
     }
     return undefined
   }
 
   used(step: UsedStep): void {
     this.steps.set(step.key, step)
+    if (this.#options.keepsLayers && step.layer !== null) void this.#pin(step.layer)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    for (const undo of this.#undo.splice(0)) await undo()
+    // A layer that arrived after its release would stay.
+    await Promise.allSettled(this.#fetched.values())
+    const pins = [...this.#pins.values()]
+    this.#pins.clear()
+    for (const pin of pins) await (await pin)()
   }
 
-  /** A place that cannot be read is shown, and no reason for the build to fail. */
-  async #open({ type, attrs }: BuildExporter): Promise<Source> {
-    const name = (type === 'local' ? attrs['src'] : attrs['ref']) ?? ''
+  #pin(layer: string): Promise<unknown> {
+    const pin = this.#pins.get(layer) ?? this.#parts.store.pin([layer])
+    this.#pins.set(layer, pin)
+    return pin
+  }
+
+  async #open(source: CacheSource): Promise<readonly (OpenCache & { readonly name: string })[]> {
+    if (source.type === 'skipped') return []
+    const { name } = source
     const step = this.#parts.progress.begin(`importing cache manifest from ${name}`)
     try {
-      const source = await (type === 'local' ? this.#fromClient(name, attrs['digest'] ?? '') : this.#fromImage(name))
+      const caches = await (this.#options.open ?? openCache)(source, this.#parts, this.#signal)
+      if (caches.every(({ steps }) => steps.size === 0)) step.log('it has no steps of this version of shoal\n')
       step.end()
-      return source
+      return caches.map(cache => ({ ...cache, name }))
     } catch (error) {
-      this.#signal.throwIfAborted()
       step.end(messageOf(error))
-      return { steps: new Map(), fetch: () => Promise.resolve() }
+      this.#signal.throwIfAborted()
+      return []
     }
   }
 
-  async #fromImage(name: string): Promise<Source> {
-    const { store, images, client } = this.#parts
-    const fetch = (): Promise<void> => Promise.resolve()
-    const local = store.find(name)
-    const own = local === undefined ? new Map<string, null>() : stepsIn(await store.configBytes(local.id))
-    if (own.size > 0) return { steps: own, fetch }
-    const { repository } = parseReference(name)
-    const registryAuth = await credentialsFor(client, repository.slice(0, repository.indexOf('/')), this.#signal)
-    const known = new Set(store.all().map(({ id }) => id))
-    const id = await withBorrowedName(name, store, async () => {
-      const request = { reference: name, allTags: false, registryAuth }
-      for await (const { error } of images.pull?.(request, this.#signal) ?? [])
-        if (typeof error === 'string') throw new ShoalError('unavailable', 'pull-failed', error)
-      return store.get(name).id
-    })
-    // It keeps the layers until the build has ended.
-    if (!known.has(id)) this.#undo.push(() => dropCarrier(id, store))
-    return { steps: stepsIn(await store.configBytes(id)), fetch }
-  }
-
-  async #fromClient(folder: string, digest: string): Promise<Source> {
-    const { layers } = this.#parts.store
-    const source = new ClientStore(this.#parts.client, `local:${folder}`, this.#signal)
-    const read = async <T>(blob: string): Promise<T> =>
-      JSON.parse((await source.readSmall(blob, JSON_BYTES_MAX)).toString()) as T
-    const manifest = await read<Manifest>(digest)
-    const config = await source.readSmall(manifest.config.digest, JSON_BYTES_MAX)
-    const { rootfs } = JSON.parse(config.toString()) as Config
-    return {
-      steps: stepsIn(config),
-      fetch: async layer => {
-        if ((await layers.get(layer)) !== undefined) return
-        const blob = manifest.layers[rootfs.diff_ids.indexOf(layer)]?.digest ?? ''
-        const { diffId } = await layers.add(source.read(blob))
-        if (diffId !== layer)
-          throw new ShoalError('invalid-argument', 'malformed-image', `${blob} in ${folder} is ${diffId}, not ${layer}`)
-      },
+  async #fetch({ name, fetch }: OpenCache & { readonly name: string }, layer: string): Promise<boolean> {
+    this.#signal.throwIfAborted()
+    await this.#pin(layer)
+    if ((await this.#parts.store.layers.get(layer)) !== undefined) return true
+    const step = this.#parts.progress.begin(`importing cache layer ${layer.slice(7, 19)} from ${name}`)
+    try {
+      await fetch(layer)
+      step.end()
+      return true
+    } catch (error) {
+      step.end(messageOf(error))
+      this.#signal.throwIfAborted()
+      return false
     }
   }
-}
-
-interface Manifest {
-  readonly config: { readonly digest: string }
-  readonly layers: readonly { readonly digest: string }[]
-}
-interface Config {
-  readonly rootfs: { readonly diff_ids: readonly string[] }
 }

@@ -1,0 +1,53 @@
+import type { BuildCapability } from '../../../../src/api/buildkit/gateway.ts'
+
+/** What clients may use: each is a promise (docs/architecture/images-and-build.md). */
+export const FRONTEND_CAPABILITIES = enabled([
+  'solve.base',
+  'return',
+  'returnmap',
+  'proto.refarray',
+  'gateway.solve.metadata',
+  'gateway.evaluate',
+  'reference.output',
+  'frontend.inputs',
+  'frontend.caps',
+  'importcaches',
+  'readfile',
+  'readdir',
+  'statfile',
+])
+
+export const OPERATION_CAPABILITIES = enabled([
+  'source.local',
+  'source.local.includepatterns',
+  'source.local.excludepatterns',
+  'source.image',
+  'source.git',
+  'source.git.fullurl',
+  'source.git.keepgitdir',
+  'source.git.subdir',
+  'source.git.checksum',
+  'source.git.skipsubmodules',
+  'source.git.mountsshsock',
+  'source.git.knownsshhosts',
+  'source.http',
+  'source.policy',
+  'source.policy.session',
+  // Only to unpack a source.
+  'file.base',
+  'exec.meta.base',
+  'exec.meta.linux.resources',
+  'platform',
+  'meta.description',
+  'constraints',
+  'exporter.multiple',
+  'exporter.image.attestations',
+  'gc.freespacefilter',
+  // Only so that they can be refused: otherwise buildx drops such caches without a word.
+  'cache.gha',
+  'cache.s3',
+])
+
+function enabled(ids: readonly string[]): readonly BuildCapability[] {
+  return ids.map(id => ({ id, enabled: true }))
+}

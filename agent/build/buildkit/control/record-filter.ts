@@ -1,0 +1,38 @@
+import { parseGoRegexp } from '../../../../src/base/go-regexp.ts'
+import { badOption, notSupported } from './option-table.ts'
+
+/** The fields of records by name. Undefined: this record lacks it. */
+export type FilterFields<T> = Readonly<Record<string, (record: T) => string | undefined>>
+type Test<T> = (record: T) => boolean
+
+/**
+ * Filters as clients send them: "id~=4f2,type==exec.cachemount,inuse". A record must match all terms of any text.
+ * @param readOther reads terms of another form
+ * @throws `not-supported` (not-implemented), `bad-parameter`: an ignored filter would delete what it protects
+ */
+export function readFilter<T>(
+  texts: readonly string[],
+  fields: FilterFields<T>,
+  readOther: (term: string) => Test<T> | undefined = () => undefined,
+): Test<T> {
+  const all = texts.map(text => termsOf(text).map(term => readOther(term) ?? readTerm(term, fields)))
+  return record => all.length === 0 || all.some(terms => terms.every(test => test(record)))
+}
+
+/** Quotes keep commas in a value. */
+function termsOf(text: string): readonly string[] {
+  return text.match(/(?:"(?:\\.|[^"\\])*"|[^,])+/g) ?? []
+}
+
+function readTerm<T>(term: string, fields: FilterFields<T>): Test<T> {
+  const [, name = '', sign, given = ''] = /^(\w+)(?:([=!~])=(.*))?$/s.exec(term) ?? []
+  const field = Object.hasOwn(fields, name) ? fields[name] : undefined
+  if (field === undefined) throw notSupported(`filter ${term}`)
+  const value = /^"(.*)"$/s.exec(given)?.[1]?.replace(/\\(["\\])/g, '$1') ?? given
+  if (sign === undefined) return record => field(record) !== undefined
+  if (sign === '!') return record => field(record) !== value
+  if (sign === '=') return record => field(record) === value
+  const pattern = parseGoRegexp(value)
+  if (pattern === undefined) throw badOption(name, value, 'a regular expression')
+  return record => pattern.test(field(record) ?? '')
+}

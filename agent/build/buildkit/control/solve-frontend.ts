@@ -1,0 +1,124 @@
+import type { FrontendSolveRequest, FrontendSolveResponse } from '../../../../src/api/buildkit/gateway.ts'
+import { make } from '../../../../src/api/codec/codec.ts'
+import { abortable } from '../../../../src/base/abort.ts'
+import { checkSyntax } from '../../../dockerfile/syntax.ts'
+import type { BuilderParts } from '../../../engine/builder-parts.ts'
+import type { Builder } from '../../../engine/engine.ts'
+import { CacheExchange } from '../../export/cache/cache-exchange.ts'
+import { readCacheSource } from '../../export/cache/cache-place.ts'
+import { readProvenance } from '../../export/provenance.ts'
+import { buildPlatforms } from '../frontend/build-platforms.ts'
+import { sourceOf } from '../frontend/definition.ts'
+import { describeDockerfile } from '../frontend/describe-dockerfile.ts'
+import { checkFrontendOptions } from '../frontend/frontend-options.ts'
+import type { FrontendOptions } from '../frontend/frontend-request.ts'
+import { lentBy } from '../frontend/frontend.ts'
+import { openSource } from '../frontend/open-folder.ts'
+import { BuildPolicy } from '../policy/build-policy.ts'
+import { checkDefinition, policedContexts } from '../policy/policed-contexts.ts'
+import { resolveImage } from '../policy/resolve-image.ts'
+import type { BuildClient, ClientSessions } from '../session/client-session.ts'
+import type { ClientBuild } from './client-builds.ts'
+import { checkFields } from './known-fields.ts'
+import { notSupported } from './option-table.ts'
+import { cacheImportsOf, type BuildTerms } from './solve-request.ts'
+
+export interface SolveParts {
+  readonly builder: Builder
+  readonly engine: BuilderParts
+  readonly sessions: ClientSessions
+}
+/** With the build that a call is for. */
+type CallParts = SolveParts & { readonly build: ClientBuild; readonly terms: BuildTerms; readonly client: BuildClient }
+
+/** Builds a Dockerfile, answers a question about it, or opens a source that the client wants to look into. */
+export async function solveFrontend(
+  request: FrontendSolveRequest,
+  build: ClientBuild,
+  given: SolveParts,
+  signal: AbortSignal,
+): Promise<FrontendSolveResponse> {
+  const { frontend, frontendOpt, frontendInputs: inputs, definition } = request
+  const { builder, engine, sessions } = given
+  checkFields(request, "frontend's SolveRequest")
+  const terms = await abortable(build.opened.promise, signal)
+  const client = await sessions.find(terms.session, signal)
+  const call = { ...given, build, terms, client }
+  const policy = await policyOf(request, call)
+  const ownerOf = async (folder: string): Promise<BuildClient> => {
+    await policy?.check({ identifier: `local://${folder}`, attrs: {} })
+    const id = frontendOpt[`local-sessionid:${folder}`]
+    return id === undefined ? client : sessions.find(id, signal)
+  }
+  const folderKeyOf = (owner: BuildClient): string => sessions.folderKeyOf(owner)
+  const { store, architecture } = engine
+  const steps = build.progress
+  const parts = { build, steps, client, ownerOf, folderKeyOf, builder, engine, store, architecture, inputs }
+  if (frontend === '') {
+    if (definition === undefined) return {}
+    if (policy !== undefined) await checkDefinition(definition, policy)
+    const folder = await openSource(sourceOf(definition), { ...parts, ...lentBy(parts, signal) }, signal)
+    const id = `folder-${build.folders.size}`
+    build.folders.set(id, folder)
+    build.held.push(() => folder[Symbol.asyncDispose]())
+    return { result: { ref: { id, def: definition }, metadata: {} } }
+  }
+  Object.assign(build, { frontend, options: shownOptions(frontendOpt) })
+  if (frontend !== 'dockerfile.v0') checkSyntax(frontendOpt['source'] ?? frontend)
+  // Refused before anything is read.
+  checkFrontendOptions(frontendOpt)
+  readProvenance(frontendOpt)
+  const options = policy === undefined ? frontendOpt : await policedContexts(frontendOpt, inputs, policy)
+  if (options['requestid'] !== undefined) {
+    const answer = Object.entries(await describeDockerfile(options, parts, signal))
+    return { result: { metadata: Object.fromEntries(answer.map(([name, text]) => [name, Buffer.from(text)])) } }
+  }
+  build.exchange ??= openExchange(request, call)
+  return { result: await buildPlatforms(options, parts, signal) }
+}
+
+/** Undefined when the client has none. */
+async function policyOf(
+  { sourcePolicies, frontendOpt }: FrontendSolveRequest,
+  { build, terms, client, engine, sessions }: CallParts,
+): Promise<BuildPolicy | undefined> {
+  if (sourcePolicies.some(({ rules }) => rules.length > 0))
+    throw notSupported('a source policy of a single call (SourcePolicies)')
+  const { sourceRules: rules, policySession } = terms
+  if (policySession === '' && rules.every(each => each.rules.length === 0)) return undefined
+  const { signal } = build.stop
+  const verifier = policySession === '' ? undefined : await sessions.find(policySession, signal)
+  const pulls = frontendOpt['image-resolve-mode'] === 'pull'
+  build.policy = new BuildPolicy(
+    {
+      rules,
+      verifier,
+      architecture: engine.architecture,
+      resolve: (name, platform) => resolveImage({ name, platform, pulls }, engine, client, signal),
+    },
+    signal,
+  )
+  return build.policy
+}
+
+/** Also warns of the caches that are left out. */
+function openExchange(request: FrontendSolveRequest, { build, terms, client, engine }: CallParts): CacheExchange {
+  const { progress } = build
+  const places = cacheImportsOf([...terms.cacheFrom, ...request.cacheImports], request.frontendOpt)
+  const sources = places.map(readCacheSource)
+  for (const reason of new Set([...sources, ...terms.cacheTo].flatMap(each => ('reason' in each ? each.reason : [])))) {
+    const step = progress.begin('[internal] skipping a cache')
+    step.warn([make('BuildWarning', { level: 1, short: Buffer.from(`${reason}; the build goes on without it`) })])
+    step.end()
+  }
+  const keepsLayers = terms.cacheTo.some(target => 'name' in target)
+  const exchange = new CacheExchange({ sources, keepsLayers }, { ...engine, progress, client }, build.stop.signal)
+  build.held.push(() => exchange[Symbol.asyncDispose]())
+  return exchange
+}
+
+/** The history and attestations show the options, but no password in an address and no token of a cache. */
+export function shownOptions(options: FrontendOptions): FrontendOptions {
+  const entries = Object.entries(options).filter(([name]) => name !== 'cache-imports')
+  return Object.fromEntries(entries.map(([name, value]) => [name, value.replace(/^(\w+:\/\/)[^/@]*@/, '$1')]))
+}

@@ -1,0 +1,82 @@
+import type { BuildExporter, ControlSolveRequest } from '../../../../src/api/buildkit/control.ts'
+import type { SourceRules } from '../../../../src/api/buildkit/policy.ts'
+import { readCacheTarget, type CacheTarget } from '../../export/cache/cache-place.ts'
+import { readOutput, type Output } from '../../export/output.ts'
+import type { FrontendOptions } from '../frontend/frontend-request.ts'
+import { readEntitlements } from './entitlements.ts'
+import { checkFields } from './known-fields.ts'
+import { badOption, notSupported } from './option-table.ts'
+
+/** The newest form of images that BuildKit has a number for. Older ones promise the bytes of old releases. */
+const COMPATIBILITY_VERSION = 30
+
+/** What Control.Solve says about a build. */
+export interface BuildTerms {
+  /** Session that has the client's files. */
+  readonly session: string
+  readonly outputs: readonly Output[]
+  readonly cacheFrom: readonly BuildExporter[]
+  readonly cacheTo: readonly CacheTarget[]
+  /** What the client grants the build with --allow. */
+  readonly entitlements: readonly string[]
+  readonly sourceRules: readonly SourceRules[]
+  /** Session whose client decides about each source; '' for none. */
+  readonly policySession: string
+}
+
+/**
+ * @param allowed entitlements that the daemon's configuration lets clients grant
+ * @throws `not-supported` (not-implemented), naming the field; `bad-parameter`, `entitlement-denied` and more
+ */
+export function readSolveRequest(request: ControlSolveRequest, allowed: readonly string[]): BuildTerms {
+  const { cache, compatibilityVersion, oldExporter, sourcePolicy } = request
+  checkFields(request, 'SolveRequest')
+  checkFields(cache, 'CacheOptions')
+  if ((request.definition?.def.length ?? 0) > 0) throw notSupported('a graph of operations (LLB)')
+  if (request.enableSessionExporter) throw notSupported('an exporter in the client (EnableSessionExporter)')
+  if (request.proxyNetwork) throw notSupported('a proxy for the network of steps (ProxyNetwork)')
+  if (compatibilityVersion !== 0 && compatibilityVersion !== COMPATIBILITY_VERSION)
+    throw notSupported(`compatibility-version ${compatibilityVersion}`)
+  const exporters =
+    request.exporters.length > 0 || oldExporter === ''
+      ? request.exporters
+      : [{ type: oldExporter, attrs: request.oldExporterAttrs }]
+  const oldExports = cache?.oldExport ? [inRegistry(cache.oldExport, cache.oldExportAttrs)] : []
+  return {
+    session: request.session,
+    outputs: exporters.map(readOutput),
+    cacheFrom: [...(cache?.imports ?? []), ...(cache?.oldImports ?? []).map(ref => inRegistry(ref))],
+    cacheTo: distinct([...(cache?.exports ?? []), ...oldExports]).map(readCacheTarget),
+    entitlements: readEntitlements(request.entitlements, allowed),
+    sourceRules: sourcePolicy === undefined ? [] : [sourcePolicy],
+    policySession: request.sourcePolicySession,
+  }
+}
+
+/** Clients name the places of `--cache-from` in up to three ways at once. @throws `bad-parameter` */
+export function cacheImportsOf(given: readonly BuildExporter[], options: FrontendOptions): readonly BuildExporter[] {
+  const names = (options['cache-from'] ?? '').split(',').filter(ref => ref !== '')
+  const all = distinct([...given, ...readImports(options['cache-imports'] || '[]')])
+  return [...all, ...names.filter(ref => all.every(({ attrs }) => attrs['ref'] !== ref)).map(ref => inRegistry(ref))]
+}
+
+function readImports(text: string): readonly BuildExporter[] {
+  try {
+    const entries = JSON.parse(text) as readonly { readonly Type: unknown; readonly Attrs?: object }[]
+    return entries.map(({ Type, Attrs }) => ({
+      type: String(Type),
+      attrs: Object.fromEntries(Object.entries(Attrs ?? {}).map(([name, value]) => [name, String(value)])),
+    }))
+  } catch {
+    throw badOption('cache-imports', '…', 'a list in JSON')
+  }
+}
+
+function inRegistry(ref: string, attrs: BuildExporter['attrs'] = {}): BuildExporter {
+  return { type: 'registry', attrs: { ...attrs, ref } }
+}
+
+function distinct(places: readonly BuildExporter[]): readonly BuildExporter[] {
+  const keyOf = ({ type, attrs }: BuildExporter): string => JSON.stringify([type, Object.entries(attrs).sort()])
+  return [...new Map(places.map(place => [keyOf(place), place])).values()]
+}

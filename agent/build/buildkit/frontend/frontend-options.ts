@@ -1,0 +1,63 @@
+import { checkOptions, notSupported, type OptionTable } from '../control/option-table.ts'
+import type { FrontendOptions } from './frontend-request.ts'
+
+/** All options of the frontend dockerfile.v0. */
+const OPTIONS: OptionTable = {
+  // What is built.
+  filename: 'text',
+  target: 'text',
+  platform: 'text',
+  'multi-platform': 'switch',
+  'build-arg:*': 'text',
+  'label:*': 'text',
+  'attest:*': 'text',
+  'image-resolve-mode': ['default', 'local', 'pull'],
+  // Contexts.
+  context: 'text',
+  'context:*': 'text',
+  contextkey: ['context'],
+  dockerfilekey: ['dockerfile'],
+  contextsubdir: 'refused',
+  'local-sessionid:*': 'text',
+  // Caches.
+  'no-cache': 'text',
+  'cache-from': 'text',
+  'cache-imports': 'text',
+  // Containers of RUN.
+  'force-network-mode': ['sandbox', 'host', 'none'],
+  'add-hosts': 'text',
+  hostname: 'text',
+  'shm-size': 'integer',
+  ulimit: 'text',
+  'cgroup-parent': 'text',
+  memory: 'integer',
+  memswap: 'integer',
+  cpushares: 'integer',
+  cpuperiod: 'integer',
+  cpuquota: 'integer',
+  cpusetcpus: 'text',
+  cpusetmems: 'text',
+  // Which frontend, and what is asked of it.
+  source: 'text',
+  cmdline: 'text',
+  requestid: 'text',
+  'frontend.caps': 'text',
+  // Only for the history and the provenance.
+  'vcs:*': 'text',
+  'input:*': 'text',
+  // A hint for reusing a folder, and the configuration of an image that is here already.
+  'sharedkey:localdir:*': 'text',
+  'input-metadata:*': 'text',
+}
+
+/** What `frontend.caps` may demand. */
+const CAPABILITIES = ['inputs', 'subrequests', 'contexts', 'gitquerystring'].map(id => `moby.buildkit.frontend.${id}`)
+
+/** @throws `not-supported` (not-implemented), `bad-parameter` (invalid-argument), both naming the option */
+export function checkFrontendOptions(options: FrontendOptions): void {
+  checkOptions(options, OPTIONS, 'a build')
+  for (const demand of (options['frontend.caps'] ?? '').split(',')) {
+    const [id = ''] = demand.split('+')
+    if (id !== '' && !CAPABILITIES.includes(id)) throw notSupported(`the frontend capability ${id}`)
+  }
+}

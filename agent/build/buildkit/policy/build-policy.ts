@@ -1,0 +1,121 @@
+import type { LlbSource } from '../../../../src/api/buildkit/llb.ts'
+import { POLICY_VERIFIER_RPC } from '../../../../src/api/buildkit/methods.ts'
+import type { PolicyQuestion, SourceImageFacts, SourceRules } from '../../../../src/api/buildkit/policy.ts'
+import { make } from '../../../../src/api/codec/codec.ts'
+import type { RemoteAddress, SourcePolicy } from '../../../../src/api/engine/build-request.ts'
+import { parseReference } from '../../../../src/api/engine/image-reference.ts'
+import { parsePlatform, platformText, type Platform } from '../../../engine/image/platform.ts'
+import { notSupported } from '../control/option-table.ts'
+import type { BuildClient } from '../session/client-session.ts'
+import type { ResolvedImage } from './resolve-image.ts'
+import { checkConversion, convertedAddress, sourceOfAddress } from './source-address.ts'
+import { ACTION, badPolicy, denied, isSame, readSourceRules } from './source-rules.ts'
+
+const IMAGE = 'docker-image://'
+/** Questions and conversions of a client for one source. */
+const ROUNDS_MAX = 10
+
+export interface PolicyParts {
+  readonly rules: readonly SourceRules[]
+  /** Decides after the rules: buildx with a Dockerfile.rego. */
+  readonly verifier: Pick<BuildClient, 'unary'> | undefined
+  readonly resolve: (name: string, platform: Platform) => Promise<ResolvedImage>
+  /** "amd64" */
+  readonly architecture: string
+}
+
+/** What a client allows its build to read. Each source is decided once. */
+export class BuildPolicy implements SourcePolicy {
+  readonly #parts: PolicyParts
+  readonly #signal: AbortSignal
+  readonly #applyRules: (source: LlbSource) => LlbSource
+  readonly #decided = new Map<string, Promise<LlbSource>>()
+  readonly #resolved = new Map<string, Promise<ResolvedImage>>()
+
+  /** @throws `bad-parameter` (invalid-argument) */
+  constructor(parts: PolicyParts, signal: AbortSignal) {
+    this.#parts = parts
+    this.#signal = signal
+    this.#applyRules = readSourceRules(parts.rules)
+  }
+
+  /** Decides by the name, and again with the digest behind it. What is pulled then is what was decided about. */
+  async image(name: string, platformName: string): Promise<string> {
+    const platform = parsePlatform(platformName || 'linux', { os: 'linux', architecture: this.#parts.architecture })
+    const named = await this.#decideImage(name, platform)
+    if (named.includes('@')) return named
+    const { isLocal, digest } = await this.#resolve(named, platform)
+    if (digest === undefined) return named
+    const pinned = await this.#decideImage(`${fullName(named)}@${digest}`, platform)
+    return isLocal && pinned === `${fullName(named)}@${digest}` ? named : pinned
+  }
+
+  async address(given: RemoteAddress): Promise<RemoteAddress> {
+    const source = sourceOfAddress(given)
+    const decided = await this.#decide(source)
+    return isSame(source, decided) ? given : convertedAddress(source, decided)
+  }
+
+  /** For a source that can only be allowed or denied. @throws also `not-supported` */
+  async check(source: LlbSource): Promise<void> {
+    checkConversion(source, await this.#decide(source), undefined)
+  }
+
+  async #decideImage(name: string, platform: Platform): Promise<string> {
+    const source = { identifier: `${IMAGE}${fullName(name)}`, attrs: {} }
+    const decided = await this.#decide(source, platform)
+    checkConversion(source, decided, /^docker-image:\/\//)
+    return isSame(source, decided) ? name : decided.identifier.slice(IMAGE.length)
+  }
+
+  #decide(source: LlbSource, platform?: Platform): Promise<LlbSource> {
+    return once(this.#decided, JSON.stringify([source, platform]), () => this.#ask(source, platform))
+  }
+
+  async #ask(given: LlbSource, platform: Platform | undefined): Promise<LlbSource> {
+    const { verifier } = this.#parts
+    let source = this.#applyRules(given)
+    if (verifier === undefined) return source
+    let image: SourceImageFacts | undefined
+    for (let round = 0; round < ROUNDS_MAX; round++) {
+      const request = make('CheckPolicyRequest', { platform, source: { source, image } })
+      const answer = await verifier.unary(POLICY_VERIFIER_RPC.checkPolicy, request, { signal: this.#signal })
+      const { decision, question } = answer
+      if (question !== undefined) image = await this.#answer(question, source, platform)
+      else if (decision === undefined) throw badPolicy('the client has sent no decision')
+      else if (decision.action === ACTION.allow) return source
+      else if (decision.action === ACTION.convert && decision.update !== undefined)
+        [source, image] = [this.#applyRules(decision.update), undefined]
+      else
+        throw denied(source, ['not allowed by policy: action DENY', ...decision.reasons.map(r => r.message)].join('; '))
+    }
+    throw badPolicy(`too many requests about ${given.identifier}`)
+  }
+
+  async #answer(question: PolicyQuestion, { identifier }: LlbSource, platform?: Platform): Promise<SourceImageFacts> {
+    if (platform === undefined || !identifier.startsWith(IMAGE))
+      throw notSupported(`a policy that reads checksums, commits or signatures of ${identifier}`)
+    if (question.image?.attestationChain === true || (question.image?.attestations.length ?? 0) > 0)
+      throw notSupported(`a policy that reads provenance or signatures of ${identifier}`)
+    const { digest, configDigest, config } = await this.#resolve(identifier.slice(IMAGE.length), platform)
+    return { digest: digest ?? configDigest, config }
+  }
+
+  #resolve(name: string, platform: Platform): Promise<ResolvedImage> {
+    return once(this.#resolved, `${fullName(name)} ${platformText(platform)}`, () =>
+      this.#parts.resolve(name, platform),
+    )
+  }
+}
+
+/** "busybox" -> "docker.io/library/busybox:latest" */
+function fullName(name: string): string {
+  const { repository, digest, tag = digest === undefined ? 'latest' : undefined } = parseReference(name)
+  return `${repository}${tag === undefined ? '' : `:${tag}`}${digest === undefined ? '' : `@${digest}`}`
+}
+
+function once<T>(known: Map<string, Promise<T>>, key: string, work: () => Promise<T>): Promise<T> {
+  const result = known.get(key) ?? work()
+  known.set(key, result)
+  return result
+}

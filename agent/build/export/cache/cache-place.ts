@@ -1,0 +1,88 @@
+import type { BuildExporter } from '../../../../src/api/buildkit/control.ts'
+import { parseReference, referenceKey } from '../../../../src/api/engine/image-reference.ts'
+import { messageOf, ShoalError } from '../../../../src/base/errors.ts'
+import {
+  badOption,
+  checkOptions,
+  notSupported,
+  switchOf,
+  type OptionTable,
+} from '../../buildkit/control/option-table.ts'
+import { COMPRESSION_OPTIONS, readCompression, type Compression } from '../layer-blobs.ts'
+
+/** One table for all types and both directions, since people pass the same text to both flags. */
+const OPTIONS: OptionTable = {
+  ...COMPRESSION_OPTIONS,
+  ref: 'text',
+  src: 'text',
+  dest: 'text',
+  digest: 'text',
+  mode: ['min', 'max'],
+  'ignore-error': 'switch',
+  'oci-mediatypes': 'switch',
+  'registry.insecure': 'switch',
+  // A cache always has the manifest of an image, which every registry takes.
+  'image-manifest': 'switch',
+  // The client's own.
+  tag: 'text',
+  reset: 'switch',
+}
+
+/** Where `--cache-to` says. */
+export type CacheTarget =
+  | { readonly type: 'inline' }
+  /** A type that is not supported, with ignore-error. */
+  | { readonly type: 'skipped'; readonly reason: string }
+  | {
+      readonly type: 'registry' | 'local'
+      /** A full name in a registry, or a folder of the client. */
+      readonly name: string
+      /** mode=max: also steps whose layers the result lacks. */
+      readonly isAll: boolean
+      readonly ignoresErrors: boolean
+      readonly compression: Compression
+      readonly hasOciTypes: boolean
+      readonly isInsecure: boolean
+    }
+
+/** Where `--cache-from` says. */
+export type CacheSource =
+  | { readonly type: 'registry'; readonly name: string }
+  | { readonly type: 'local'; readonly name: string; readonly digest: string }
+  | { readonly type: 'skipped'; readonly reason: string }
+
+/** @throws `not-supported` (not-implemented), `bad-parameter`, `invalid-reference` (invalid-argument) */
+export function readCacheTarget({ type, attrs }: BuildExporter): CacheTarget {
+  const ignoresErrors = switchOf(attrs['ignore-error']) ?? false
+  if (type !== 'registry' && type !== 'local' && type !== 'inline') {
+    const reason = messageOf(notSupported(`--cache-to type=${type}`))
+    if (ignoresErrors) return { type: 'skipped', reason }
+    const remedy = 'use type=registry, local or inline, or add ignore-error=true'
+    throw new ShoalError('not-implemented', 'not-supported', `${reason}; ${remedy}`)
+  }
+  checkOptions(attrs, OPTIONS, `--cache-to type=${type}`)
+  if (type === 'inline') return { type }
+  const ref = attrs['ref'] ?? ''
+  if (type === 'registry' && ref.includes('@')) throw badOption('ref', ref, 'a tag, not a digest')
+  return {
+    type,
+    name: type === 'local' ? (attrs['dest'] ?? '') : referenceKey(parseReference(ref)),
+    isAll: attrs['mode'] === 'max',
+    ignoresErrors,
+    compression: readCompression(attrs),
+    hasOciTypes: switchOf(attrs['oci-mediatypes']) ?? true,
+    isInsecure: switchOf(attrs['registry.insecure']) ?? false,
+  }
+}
+
+/** A cache that cannot be used never fails a build. */
+export function readCacheSource({ type, attrs }: BuildExporter): CacheSource {
+  try {
+    if (type !== 'registry' && type !== 'local') throw notSupported(`--cache-from type=${type}`)
+    checkOptions(attrs, OPTIONS, `--cache-from type=${type}`)
+  } catch (error) {
+    return { type: 'skipped', reason: messageOf(error) }
+  }
+  const { ref = '', src = '', digest = '' } = attrs
+  return type === 'local' ? { type, name: src, digest } : { type, name: ref }
+}

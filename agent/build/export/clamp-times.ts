@@ -1,0 +1,65 @@
+const BLOCK = 512
+/** Fields of a tar header: first byte, and the one after the last. */
+const SIZE = [124, 136] as const
+const MTIME = [136, 148] as const
+const CHECKSUM = [148, 156] as const
+const TYPE_AT = 156
+const EXTENDED = 'x'.charCodeAt(0)
+
+/**
+ * The same tar, byte for byte, except that no entry is newer than the epoch. For the layers of builds: their numbers
+ * are octal or in pax records.
+ * @param epoch seconds since 1970
+ */
+export async function* clampTimes(tar: AsyncIterable<Uint8Array>, epoch: number): AsyncIterable<Uint8Array> {
+  let rest: Buffer = Buffer.alloc(0)
+  /** Contents that pass as they are. */
+  let passing = 0
+  /** Of the next entry, from its extended header. */
+  let largeSize: number | undefined
+  for await (const chunk of tar) {
+    const bytes = Buffer.concat([rest, chunk])
+    let at = 0
+    for (;;) {
+      const passed = Math.min(passing, bytes.length - at)
+      passing -= passed
+      at += passed
+      if (passing > 0 || bytes.length - at < BLOCK) break
+      const header = bytes.subarray(at, at + BLOCK)
+      let size = octalAt(header, SIZE)
+      if (header[TYPE_AT] === EXTENDED) {
+        if (bytes.length - at < BLOCK + size) break
+        largeSize = clampRecords(bytes.subarray(at + BLOCK, at + BLOCK + size), epoch)
+      } else [size, largeSize] = [largeSize ?? size, undefined]
+      clampHeader(header, epoch)
+      passing = BLOCK + Math.ceil(size / BLOCK) * BLOCK
+    }
+    if (at > 0) yield bytes.subarray(0, at)
+    rest = bytes.subarray(at)
+  }
+  if (rest.length > 0) yield rest
+}
+
+function octalAt(header: Buffer, [from, to]: readonly [number, number]): number {
+  return Number.parseInt(header.toString('latin1', from, to), 8) || 0
+}
+
+function clampHeader(header: Buffer, epoch: number): void {
+  if (octalAt(header, MTIME) <= epoch) return
+  header.write(`${epoch.toString(8).padStart(11, '0')}\0`, MTIME[0], 'latin1')
+  header.fill(' ', ...CHECKSUM)
+  const sum = header.reduce((all, byte) => all + byte, 0)
+  header.write(`${sum.toString(8).padStart(6, '0')}\0`, CHECKSUM[0], 'latin1')
+}
+
+/** Changes times in place, filled up with zeros. @returns the entry's size, if a record has it */
+function clampRecords(records: Buffer, epoch: number): number | undefined {
+  const text = records.toString('latin1')
+  let size: number | undefined
+  for (let at = 0, length; (length = Number.parseInt(text.slice(at, at + 12), 10)) > 0; at += length) {
+    const [, head = '', key, value = ''] = /^(\d+ (size|[acm]time)=)(.*)\n$/.exec(text.slice(at, at + length)) ?? []
+    if (key === 'size') size = Number(value)
+    else if (Number(value) > epoch) records.write(String(epoch).padStart(value.length, '0'), at + head.length, 'latin1')
+  }
+  return size
+}

@@ -1,0 +1,45 @@
+import type { ImageStore } from '../../engine/image/image-store.ts'
+import { withMembers, type BuiltImage } from './built-images.ts'
+import { clampTimes } from './clamp-times.ts'
+
+interface DateParts {
+  readonly store: ImageStore
+  readonly hold: (release: () => Promise<void>) => void
+}
+
+/**
+ * The image with no time after the epoch in its history and, with `rewritesTimes`, in its layers. What it has of its
+ * base stays as it is, so that registries and hosts still share those layers.
+ * @param epoch seconds since 1970
+ */
+export async function dateImage(
+  image: BuiltImage,
+  { epoch, rewritesTimes }: { readonly epoch: number; readonly rewritesTimes: boolean },
+  parts: DateParts,
+  signal: AbortSignal,
+): Promise<BuiltImage> {
+  const { file, base } = image
+  const limit = new Date(epoch * 1000).toISOString().replace('.000', '')
+  const clamp = (time: string | undefined): string => (Date.parse(time ?? '') <= epoch * 1000 ? (time ?? '') : limit)
+  const diffIds: string[] = []
+  for (const [at, diffId] of image.diffIds.entries())
+    diffIds.push(rewritesTimes && at >= base.layers ? await rewriteLayer(diffId, epoch, parts, signal) : diffId)
+  return withMembers(image, {
+    created: clamp(file.created),
+    history: file.history?.map((entry, at) =>
+      at < base.history ? entry : { ...entry, created: clamp(entry.created) },
+    ),
+    rootfs: { ...file.rootfs, diff_ids: diffIds },
+  })
+}
+
+async function rewriteLayer(
+  diffId: string,
+  epoch: number,
+  { store, hold }: DateParts,
+  signal: AbortSignal,
+): Promise<string> {
+  await using unpacked = await store.layers.unpack(clampTimes(store.layers.tar(diffId), epoch), signal)
+  hold(await store.pin([unpacked.diffId]))
+  return (await store.layers.keep(unpacked)).diffId
+}

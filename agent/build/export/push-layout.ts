@@ -1,0 +1,73 @@
+import { familiarKey, parseReference, splitRepository } from '../../../src/api/engine/image-reference.ts'
+import { messageOf, ShoalError } from '../../../src/base/errors.ts'
+import { pushEach, pushFile, pushLayer, pushSmall, type PushSurroundings } from '../../engine/registry/push-image.ts'
+import { credentialsFor } from '../buildkit/session/credentials.ts'
+import type { ExportParts } from './export-parts.ts'
+import type { ImageLayout } from './image-layout.ts'
+import { isAsUsual, openLayer, type Compression, type Descriptor, type PackedLayer } from './layer-blobs.ts'
+
+export interface PushTarget {
+  /** "docker.io/library/site:latest" */
+  readonly name: string
+  readonly diffIds: readonly string[]
+  readonly compression: Compression
+  readonly isByDigest: boolean
+  readonly isInsecure: boolean
+}
+
+/**
+ * Pushes layers, and then the documents that describe them, with the client's credentials. It reads no name of this
+ * host's store, which another build may give to another image meanwhile.
+ * @returns what the name has in the registry now
+ * @throws `push-failed`
+ */
+export async function pushLayout(
+  { name, diffIds, compression, isByDigest, isInsecure }: PushTarget,
+  describe: (layers: ReadonlyMap<string, PackedLayer>) => ImageLayout,
+  parts: ExportParts,
+  signal: AbortSignal,
+): Promise<Descriptor> {
+  const reference = parseReference(name)
+  const { domain } = splitRepository(reference.repository)
+  try {
+    if (isInsecure) await checkInsecure(domain, parts, signal)
+    const registryAuth = await credentialsFor(parts.client, domain, signal)
+    return await parts.registry.writing(reference, registryAuth, signal, async around => {
+      const layers = await pushEach(diffIds, around, (diffId, own) => pushPacked(diffId, compression, own, parts))
+      const { top, manifests, blobs } = describe(layers)
+      for (const { bytes } of blobs) await pushSmall(bytes, around)
+      for (const { bytes, descriptor } of manifests)
+        await around.client.putManifest(descriptor.digest, bytes, descriptor.mediaType, signal)
+      const place = isByDigest ? top.descriptor.digest : (reference.tag ?? 'latest')
+      await around.client.putManifest(place, top.bytes, top.descriptor.mediaType, signal)
+      return top.descriptor
+    })
+  } catch (error) {
+    signal.throwIfAborted()
+    const kind = error instanceof ShoalError ? error.kind : 'unavailable'
+    const message = `failed to push ${familiarKey(name)}: ${messageOf(error)}`
+    throw new ShoalError(kind, 'push-failed', message, { cause: error })
+  }
+}
+
+async function pushPacked(
+  diffId: string,
+  compression: Compression,
+  around: PushSurroundings,
+  parts: ExportParts,
+): Promise<PackedLayer> {
+  if (await isAsUsual(diffId, compression, parts)) return { ...(await pushLayer(diffId, around)), compression: 'gzip' }
+  await using layer = await openLayer(diffId, compression, parts, around.signal)
+  if (!(await around.client.hasBlob(layer.digest, around.signal))) await pushFile(layer, diffId, around)
+  return layer
+}
+
+/** Only the daemon's configuration makes a registry insecure. @throws `not-supported` (not-implemented) */
+async function checkInsecure(domain: string, { registry }: ExportParts, signal: AbortSignal): Promise<void> {
+  if (await registry.isInsecure(domain, signal)) return
+  throw new ShoalError(
+    'not-implemented',
+    'not-supported',
+    `registry.insecure is not supported by shoal; add ${domain} to insecure-registries in daemon.json`,
+  )
+}

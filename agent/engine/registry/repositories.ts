@@ -1,0 +1,95 @@
+import {
+  familiarKey,
+  familiarRepository,
+  referenceKey,
+  type ImageReference,
+} from '../../../src/api/engine/image-reference.ts'
+import { Progress } from '../image/progress.ts'
+import type { Descriptor } from './manifest.ts'
+import { pullError } from './pull-error.ts'
+import { fetchLayers } from './pull-image.ts'
+import type { PushSurroundings } from './push-image.ts'
+import { decodeRegistryAuth } from './registry-config.ts'
+import { clientError } from './registry-error.ts'
+import type { RegistryImagesOptions } from './registry-images.ts'
+import { RepositoryClient } from './repository-client.ts'
+
+/** Repositories in registries, for builds: they read and write documents that are no images of this host's store. */
+export class Repositories {
+  readonly #options: RegistryImagesOptions
+
+  constructor(options: RegistryImagesOptions) {
+    this.#options = options
+  }
+
+  /** @param auth as in X-Registry-Auth. @throws as a pull does */
+  async reading<T>(
+    reference: ImageReference,
+    auth: string | undefined,
+    signal: AbortSignal,
+    work: (client: RepositoryClient) => Promise<T>,
+  ): Promise<T> {
+    try {
+      return await this.#options.registries.atRepository(
+        reference.repository,
+        decodeRegistryAuth(auth),
+        { mirrors: true, signal },
+        (session, path) => work(new RepositoryClient(session, path)),
+      )
+    } catch (error) {
+      signal.throwIfAborted()
+      throw pullError(error, reference)
+    }
+  }
+
+  /** Adds a layer to the store, verified by both digests. The caller has pinned it. */
+  pullLayer(
+    reference: ImageReference,
+    auth: string | undefined,
+    { blob, diffId }: { readonly blob: Descriptor; readonly diffId: string },
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { store, downloads, registries, platform } = this.#options
+    const { downloadsMax, attemptsMax } = registries.config
+    const around = { store, downloads, platform, isPlatformAsked: false, downloadsMax, attemptsMax, signal }
+    return this.reading(reference, auth, signal, client =>
+      fetchLayers([blob], [diffId], reference.repository, { ...around, client, progress: this.#unread() }),
+    )
+  }
+
+  /** @throws as a push does */
+  async writing<T>(
+    reference: ImageReference,
+    auth: string | undefined,
+    signal: AbortSignal,
+    work: (around: PushSurroundings) => Promise<T>,
+  ): Promise<T> {
+    const { store, registries, clock, events } = this.#options
+    const { repository } = reference
+    const { uploadsMax, attemptsMax } = registries.config
+    const around = { store, repository, uploadsMax, attemptsMax, clock, signal, progress: this.#unread() }
+    try {
+      const result = await registries.atRepository(
+        repository,
+        decodeRegistryAuth(auth),
+        { mirrors: false, signal },
+        (session, path) => work({ ...around, client: new RepositoryClient(session, path, 'pull,push') }),
+      )
+      events.publish('image', 'push', familiarKey(referenceKey(reference)), { name: familiarRepository(repository) })
+      return result
+    } catch (error) {
+      signal.throwIfAborted()
+      throw clientError(error)
+    }
+  }
+
+  /** Whether the daemon's configuration lets a registry do without a valid certificate. */
+  async isInsecure(domain: string, signal: AbortSignal): Promise<boolean> {
+    const endpoints = await this.#options.registries.endpoints(domain, signal)
+    return endpoints.some(({ isMirror, isInsecure }) => isInsecure && !isMirror)
+  }
+
+  #unread(): Progress {
+    return new Progress(() => this.#options.clock.monotonicMs())
+  }
+}
