@@ -1,25 +1,20 @@
 import assert from 'node:assert/strict'
-import { mkdir, mkdtemp, rm, symlink, utimes, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
 import { BuildArguments } from '../dockerfile/build-arguments.ts'
 import { takeDockerfile } from './build-context.ts'
-import { findSources } from './copy/copy-sources.ts'
-import type { CopyInstruction } from '../dockerfile/instruction.ts'
 import { applyMetadata, type MetadataInstruction, type StageConfig } from '../dockerfile/metadata.ts'
 import { nodeOf, parseDockerfile } from '../dockerfile/parse-dockerfile.ts'
-import { pathPattern } from './copy/path-pattern.ts'
 import { readInstruction } from '../dockerfile/read-instruction.ts'
 import { CLASSIC } from './dialect.ts'
 import { splitFrames } from './run/split-frames.ts'
 import { buildKeyOf } from './classic/step-image.ts'
-import { treeChecksum } from './copy/tree-checksum.ts'
 
 const EMPTY: StageConfig = { config: {}, author: '', hasCmd: false }
 const args = (given: Readonly<Record<string, string>> = {}): BuildArguments =>
   new BuildArguments(new Map(Object.entries(given)), 'amd64', CLASSIC)
-const nothing = (): boolean => false
 
 /** The configuration of a stage after these lines, and the comment in its last history entry. */
 function after(
@@ -89,76 +84,6 @@ test('a cache key covers everything that affects the step, independent of key or
   assert.notEqual(key({ config: { Env: ['a', 'b'] } }), key({ config: { Env: ['b', 'a'] } }))
   assert.notEqual(key({}), key({ author: 'me' }))
   assert.notEqual(key({}), key({}, 'y'))
-})
-
-test('the checksum of copied files covers names, modes and contents, not times', async t => {
-  const one = await tree(t, { 'd/a': '1', 'd/b': '2' })
-  const other = await tree(t, { 'd/a': '1', 'd/b': '2' })
-  const sum = (root: string): Promise<string> => treeChecksum(join(root, 'd'), '', nothing)
-  await utimes(join(other, 'd/a'), 1, 1)
-  assert.equal(await sum(one), await sum(other))
-  await writeFile(join(other, 'd/a'), '3')
-  assert.notEqual(await sum(one), await sum(other))
-})
-
-const COPY: CopyInstruction & { readonly original: string; readonly line: number } = {
-  kind: 'copy',
-  original: '',
-  line: 1,
-  sources: [],
-  destination: '/',
-  heredocs: [],
-  from: undefined,
-  chown: undefined,
-  chmod: undefined,
-  checksum: undefined,
-  exclude: [],
-  parents: false,
-  link: false,
-  keepGitDir: undefined,
-  unpack: undefined,
-}
-async function found(
-  root: string,
-  sources: readonly string[],
-  more: Partial<CopyInstruction> = {},
-): Promise<readonly string[]> {
-  const result = await findSources({
-    instruction: { ...COPY, ...more },
-    sources,
-    documents: [],
-    root,
-    scratch: root,
-    remote: {
-      processes: { run: () => Promise.reject(new Error('no process')) },
-      signal: new AbortController().signal,
-      openAgent: undefined,
-    },
-  })
-  return result.map(({ path }) => path.slice(root.length))
-}
-
-test('COPY resolves links inside the context only', async t => {
-  const root = await tree(t, { 'in/a': '1', etc: 'mine' })
-  await symlink('/etc', join(root, 'link'))
-  await symlink('../../../../../../etc', join(root, 'in/up'))
-  assert.deepEqual(await found(root, ['link', 'in/up', '/in/a']), ['/etc', '/etc', '/in/a'])
-  await assert.rejects(found(root, ['link/passwd']), {
-    message: /^COPY failed: file not found in build context or excluded by .dockerignore: stat link\/passwd/,
-  })
-  await assert.rejects(found(root, ['../x']), {
-    message: 'COPY failed: forbidden path outside the build context: ../x ()',
-  })
-  await assert.rejects(found(root, ['in/../../x']), /forbidden path outside/)
-})
-
-test('wildcards in COPY do not cross a slash, and --exclude skips files', async t => {
-  const root = await tree(t, { 'a.txt': '', 'b.txt': '', 'd/c.txt': '', 'd/e.md': '' })
-  assert.deepEqual(await found(root, ['*.txt']), ['/a.txt', '/b.txt'])
-  assert.deepEqual(await found(root, ['*/*.txt', '[^a]*']), ['/d/c.txt', '/b.txt', '/d'])
-  assert.deepEqual(await found(root, ['*.txt'], { exclude: ['b*'] }), ['/a.txt'])
-  await assert.rejects(found(root, ['nope*']), { message: 'COPY failed: no source files were specified' })
-  assert.equal(pathPattern('a['), undefined)
 })
 
 test('.dockerignore can remove the Dockerfile from the context', async t => {

@@ -4,6 +4,7 @@ import type { BuilderParts } from '../engine/builder-parts.ts'
 import type { ImageStore } from '../engine/image/image-store.ts'
 import type { CacheMounts } from './run/cache-mounts.ts'
 import { StepRoot } from './step-root.ts'
+import type { KeptDownloads } from './copy/kept-downloads.ts'
 import type { LayerChecksums } from './copy/layer-checksums.ts'
 
 /** State shared by all steps of one build. */
@@ -12,6 +13,7 @@ export interface BuildSession {
   readonly request: BuildRequest
   readonly caches: CacheMounts
   readonly layerChecksums: LayerChecksums
+  readonly downloads: KeptDownloads
   /** Scratch directory on the host; each step may create its own folder in it. */
   readonly scratch: string
   /** Prefix of the names of the build's containers and snapshots. */

@@ -5,10 +5,20 @@ import { CLASSIC_LANGUAGE, type LanguageRules } from '../dockerfile/language-rul
  * model, so each field names a deviation, and nothing else in the builder asks which API a build came by.
  */
 export interface Dialect extends LanguageRules {
-  /** Copies belong to root, also those of `COPY --from`, and a user without a group has the group of the same name. */
+  /**
+   * Copies from the context and new directories belong to root. `--chown` needs names that exist, takes the group of
+   * the user's name, and does not apply to an archive.
+   */
   readonly copiesAsRoot: boolean
-  /** COPY refuses a path above the context, a wildcard without a match, and several sources for a name without "/". */
+  /**
+   * COPY refuses a path above the context, sources without a match, and several for a name without "/". Wildcards match
+   * nothing below a link.
+   */
   readonly checksCopySources: boolean
+  /** COPY works as unpacking a tar: directories and files replace each other, and `user.*` attributes are lost. */
+  readonly copiesByArchive: boolean
+  /** ADD downloads at every build, and takes the server's name for the file where the URL has none. */
+  readonly downloadsAnew: boolean
   /** `COPY --link` copies onto the files below, as any other COPY. */
   readonly ignoresLink: boolean
   /** WORKDIR creates a directory of root, not of the current USER. */
@@ -21,6 +31,8 @@ export const CLASSIC: Dialect = {
   ...CLASSIC_LANGUAGE,
   copiesAsRoot: true,
   checksCopySources: true,
+  copiesByArchive: true,
+  downloadsAnew: true,
   ignoresLink: true,
   workdirAsRoot: true,
   runsInContainer: true,

@@ -19,9 +19,9 @@ export async function gitAuthorization(
   const { origin, host } = new URL(remote)
   const setting = `http.${origin}/.extraHeader`
   for (const end of [`.${host}`, '']) {
-    const header = textOf(await readSecret(`GIT_AUTH_HEADER${end}`))
+    const header = secretLine(await readSecret(`GIT_AUTH_HEADER${end}`))
     if (header !== '') return { setting, header: `Authorization: ${header}` }
-    const token = textOf(await readSecret(`GIT_AUTH_TOKEN${end}`))
+    const token = secretLine(await readSecret(`GIT_AUTH_TOKEN${end}`))
     if (token !== '')
       return { setting, header: `Authorization: basic ${Buffer.from(`x-access-token:${token}`).toString('base64')}` }
   }
@@ -29,7 +29,7 @@ export async function gitAuthorization(
 }
 
 /** The first line: files with a token often end with a line break. */
-function textOf(secret: Uint8Array | undefined): string {
+export function secretLine(secret: Uint8Array | undefined): string {
   const [line = ''] = Buffer.from(secret ?? [])
     .toString()
     .split(/\r?\n/)

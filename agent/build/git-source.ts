@@ -2,6 +2,7 @@ import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { GitAddress } from '../dockerfile/git-address.ts'
+import { withoutPassword } from './copy/download.ts'
 import type { GitAuthorization } from './git-authorization.ts'
 import type { KernelProcesses } from '../kernel/kernel.ts'
 import { TEXT as WITH_HEADER } from './with-git-header.sh.js'
@@ -19,6 +20,11 @@ export interface GitOptions {
 /** Transports that git may use, also for submodules: none that reads files of this host or runs commands. */
 const TRANSPORTS = 'http:https:ssh:git'
 const COMMIT = /^(?:[0-9a-f]{40}|[0-9a-f]{64})$/
+
+/** Whether a text is the whole id of a commit. */
+export function isCommit(text: string): boolean {
+  return COMMIT.test(text)
+}
 
 /**
  * Checks a repository out into a new folder.
@@ -43,13 +49,28 @@ export async function checkOut(address: GitAddress, folder: string, options: Git
     throw failed(remote, `expected checksum to match ${checksum}, got ${commit}`)
   await git.run('checkout', '-q', '--detach', commit)
   if (submodules) await git.run('submodule', 'update', '-q', '--init', '--recursive', '--depth=1')
-  if (!options.keepsGitDir) {
+  if (options.keepsGitDir) await tidyGitDir(git, folder, address, { commit, object })
+  else {
     const list = ['submodule', 'foreach', '-q', '--recursive', 'echo "$toplevel/$sm_path"']
     const nested = submodules ? await git.run(...list) : ''
     for (const path of [folder, ...nested.split('\n').filter(each => each.startsWith(`${folder}/`))])
       await rm(join(path, '.git'), { recursive: true, force: true })
   }
   return commit
+}
+
+/** Leaves the name of what was checked out in `.git`, for `git describe`, and no password. */
+async function tidyGitDir(
+  git: Git,
+  folder: string,
+  { remote, ref }: GitAddress,
+  { commit, object }: { readonly commit: string; readonly object: string },
+): Promise<void> {
+  const name = ref.startsWith('refs/') ? ref : `refs/${object === commit ? 'heads' : 'tags'}/${ref}`
+  if (ref !== '' && ref !== 'HEAD' && !isCommit(ref)) await git.run('update-ref', name, object)
+  await git.run('remote', 'set-url', 'origin', /^https?:/i.test(remote) ? withoutPassword(remote) : remote)
+  await git.run('reflog', 'expire', '--all', '--expire=now')
+  await rm(join(folder, '.git', 'FETCH_HEAD'), { force: true })
 }
 
 /** git in one folder: it reads no configuration of this host, asks nobody and runs no hooks. */
@@ -127,5 +148,5 @@ async function* lineOf(text: string): AsyncIterable<Uint8Array> {
 }
 
 function failed(what: string, output: string): ShoalError {
-  return new ShoalError('unavailable', 'git-failed', `git ${what}: ${output}`)
+  return new ShoalError('unavailable', 'git-failed', `git ${what.split(' ').map(withoutPassword).join(' ')}: ${output}`)
 }

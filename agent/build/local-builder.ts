@@ -19,6 +19,7 @@ import { BUILDKIT, CLASSIC, type Dialect } from './dialect.ts'
 import type { GarbageSettings } from './garbage.ts'
 import { KeptFolders } from './contexts/kept-folders.ts'
 import { CacheMounts } from './run/cache-mounts.ts'
+import { KeptDownloads } from './copy/kept-downloads.ts'
 import { LayerChecksums } from './copy/layer-checksums.ts'
 import { parseDockerfile, type ParsedDockerfile } from '../dockerfile/parse-dockerfile.ts'
 import { receiveRemote } from './remote-context.ts'
@@ -274,6 +275,7 @@ export class LocalBuilder implements EngineBuilder {
         scratch,
         caches: this.#mounts,
         layerChecksums: this.#layerChecksums,
+        downloads: new KeptDownloads(this.#records, this.#parts.store.layers),
         token,
         signal,
         next: () => ++steps,

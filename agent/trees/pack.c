@@ -39,6 +39,7 @@ struct member {
     dev_t device;
     const char *capability;
     size_t capability_length;
+    char attributes[65];            /* digest of further extended attributes; "" for none */
 };
 
 /* ---- headers: POSIX.1-2001 (pax), with an extended header where the old fields do not suffice ---- */
@@ -121,6 +122,7 @@ static void put_header(const struct member *m) {
     if (m->mtime > SIZE_MAX_OCTAL || m->mtime < 0) add_number(&records, "mtime", m->mtime);
     if (m->capability_length > 0)
         add_record(&records, "SCHILY.xattr." CAPABILITY, m->capability, m->capability_length);
+    if (*m->attributes != 0) add_record(&records, "comment", m->attributes, strlen(m->attributes));
     size_t n = buffer_length(&records);
     if (n > 0) {
         put_block(&(struct member){
@@ -160,6 +162,26 @@ static const char *first_name(const struct stat *s, const char *name) {
     return NULL;
 }
 
+/* Docker's layers carry no attributes but capabilities, while the files on disk keep all. Layers of the same digest
+ * share their files, so the tar of a build's step gets a comment that tells them apart. */
+static void note_attributes(int fd, struct member *m) {
+    static char names[65536], value[65536];
+    ssize_t length = is_layer && !skips_mount_points ? flistxattr(fd, names, sizeof names) : 0;
+    struct sha256 h;
+    bool has_any = false;
+    for (const char *name = names; name - names < length; name += strlen(name) + 1) {
+        if (strncmp(name, "security.", 9) == 0 || strncmp(name, "trusted.overlay.", 16) == 0) continue;
+        ssize_t n = fgetxattr(fd, name, value, sizeof value);
+        if (n < 0) continue;
+        if (!has_any) sha256_start(&h);
+        has_any = true;
+        sha256_add(&h, name, strlen(name) + 1);
+        sha256_add(&h, &n, sizeof n);
+        sha256_add(&h, value, (size_t)n);
+    }
+    if (has_any) sha256_text(&h, m->attributes);
+}
+
 static void put_file(int pinned, struct member *m) {
     int fd = open_pinned(pinned, O_RDONLY);
     if (fd < 0) die(m->name);
@@ -167,6 +189,7 @@ static void put_file(int pinned, struct member *m) {
     ssize_t n = fgetxattr(fd, CAPABILITY, capability, sizeof capability);
     m->capability = capability;
     m->capability_length = n > 0 ? (size_t)n : 0;
+    note_attributes(fd, m);
     put_header(m);
     put_contents(fd, 0, m->size);
     put_zeros(padding(m->size));
@@ -219,11 +242,12 @@ static char **graft_at(const char *path) {
 static void put_directory(int pinned, struct member *m, const char *path, bool is_mapped) {
     char *prefix = joined(m->name, *m->name == 0 || m->name[strlen(m->name) - 1] == '/' ? "" : "/", "");
     m->name = prefix;
-    if (*prefix != 0) put_header(m);
     char **graft = graft_at(path);
     int flags = O_RDONLY | O_DIRECTORY | O_CLOEXEC;
     int fd = graft == NULL ? open_pinned(pinned, flags) : open(graft[1], flags);
     if (fd < 0) die(path);
+    note_attributes(fd, m);
+    if (*prefix != 0) put_header(m);
     if (graft != NULL) has_owner = sscanf(graft[2], "g%u:%u", &owner_uid, &owner_gid) == 2;
     if (is_layer && is_opaque(fd)) put_empty(prefix, ".wh..wh..opq", "", m->mtime);
     struct names names = names_in(fd);

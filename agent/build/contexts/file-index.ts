@@ -56,7 +56,8 @@ function indexed(file: KnownFile): IndexedFile {
         : type === 'symlink'
           ? stat.linkName
           : `${numberOf(stat)}`
-  return { path: stat.path, mode, content, attributes: attributesOf(stat) }
+  const linkedTo = type === 'file' && stat.linkName !== '' ? stat.linkName : undefined
+  return { path: stat.path, mode, content, attributes: attributesOf(stat), linkedTo }
 }
 
 /** dev_t of Linux, as lstat(2) gives it. */

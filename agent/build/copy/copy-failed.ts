@@ -1,6 +1,17 @@
 import { ShoalError } from '../../../src/base/errors.ts'
 import type { CopyInstruction } from '../../dockerfile/instruction.ts'
+import type { Dialect } from '../dialect.ts'
 
-export function copyFailed({ kind }: Pick<CopyInstruction, 'kind'>, message: string, cause?: unknown): ShoalError {
-  return new ShoalError('invalid-argument', 'copy-failed', `${kind.toUpperCase()} failed: ${message}`, { cause })
+export function copyFailed(message: string, cause?: unknown): ShoalError {
+  return new ShoalError('invalid-argument', 'copy-failed', message, { cause })
+}
+
+/** A COPY or ADD with its variables expanded. */
+export interface Copy extends CopyInstruction {
+  readonly dialect: Dialect
+}
+
+/** An error about a source, in the words of the builder that the client expects. */
+export function sourceFailed({ kind, dialect }: Copy, message: string, classic = message, cause?: unknown): ShoalError {
+  return copyFailed(dialect.checksCopySources ? `${kind.toUpperCase()} failed: ${classic}` : message, cause)
 }

@@ -1,5 +1,6 @@
-import ignore from '@balena/dockerignore'
-import { isPattern, pathPattern } from './path-pattern.ts'
+import { posix } from 'node:path'
+import { copyFailed } from './copy-failed.ts'
+import { pathPattern } from './path-pattern.ts'
 
 /** Chooses files and directories below the source of a COPY, by their paths relative to it. */
 export interface CopyFilter {
@@ -13,33 +14,68 @@ export const TAKES_ALL: CopyFilter = { takes: () => true, enters: () => true }
 /**
  * @param exclude patterns of --exclude; a directory that matches is left out whole, except for what a later "!" takes
  * @param include pattern of --parents, where "**" stands for any directories; undefined for everything
+ * @throws `copy-failed` for a malformed pattern
  */
 export function copyFilter(exclude: readonly string[], include?: string): CopyFilter {
   if (exclude.length === 0 && include === undefined) return TAKES_ALL
-  const excluded = ignore.default({ ignorecase: false }).add([...exclude])
-  const included = include === undefined ? undefined : ignore.default({ ignorecase: false }).add([include])
-  const hasExceptions = exclude.some(pattern => pattern.startsWith('!'))
+  const excluded = new Patterns(exclude, 'exclude')
+  const included = include === undefined ? undefined : new Patterns([include], 'include')
   const leadsThere = include === undefined ? () => true : prefixMatcher(include.split('/'))
-  const isIncluded = (path: string): boolean => included?.ignores(path) ?? true
-  const isExcluded = (path: string): boolean => exclude.length > 0 && excluded.ignores(path)
+  const isIncluded = (path: string): boolean => included?.matches(path) ?? true
   return {
-    takes: path => isIncluded(path) && !isExcluded(path),
-    enters: path => (hasExceptions || !isExcluded(path)) && (isIncluded(path) || leadsThere(path)),
+    takes: path => isIncluded(path) && !excluded.matches(path),
+    enters: path => (excluded.hasExceptions || !excluded.matches(path)) && (isIncluded(path) || leadsThere(path)),
+  }
+}
+
+/** Patterns as in .dockerignore, but a leading slash matches nothing. The last one that matches decides. */
+class Patterns {
+  readonly hasExceptions: boolean
+  readonly #patterns: readonly { readonly regexp: RegExp; readonly isException: boolean }[]
+  /** Which patterns matched the directory that was asked for last, since a walk asks for its entries in a row. */
+  #last: { readonly path: string; readonly hits: readonly boolean[] } = { path: '', hits: [] }
+
+  constructor(texts: readonly string[], kind: 'include' | 'exclude') {
+    this.#patterns = texts
+      .map(text => text.trim())
+      .filter(text => text !== '')
+      .map(text => {
+        const clean = posix.normalize(text).replace(/(?<=.)\/$/, '')
+        const isException = clean.startsWith('!')
+        const regexp = pathPattern(clean.slice(isException ? 1 : 0), { hasGlobstar: true })
+        if (regexp !== undefined && clean !== '!') return { regexp, isException }
+        const problem = regexp === undefined ? 'syntax error in pattern' : 'illegal exclusion pattern: "!"'
+        throw copyFailed(`invalid ${kind}patterns: [${texts.join(' ')}]: ${problem}`)
+      })
+    this.hasExceptions = this.#patterns.some(({ isException }) => isException)
+  }
+
+  matches(path: string): boolean {
+    return this.#patterns[this.#hitsOf(path).lastIndexOf(true)]?.isException === false
+  }
+
+  /** A path inherits the hits of its directory. A pattern that would change nothing is not tried. */
+  #hitsOf(path: string): readonly boolean[] {
+    if (path === '' || this.#patterns.length === 0) return []
+    const parent = path.slice(0, Math.max(0, path.lastIndexOf('/')))
+    if (this.#last.path !== parent) this.#last = { path: parent, hits: this.#hitsOf(parent) }
+    const inherited = this.#last.hits
+    let isMatched = false
+    return this.#patterns.map(({ regexp, isException }, at) => {
+      const isHit = inherited[at] === true || (isException === isMatched && regexp.test(path))
+      if (isHit) isMatched = !isException
+      return isHit
+    })
   }
 }
 
 /** Whether a directory may be above what the pattern matches. */
 function prefixMatcher(parts: readonly string[]): (path: string) => boolean {
-  const depth = parts.indexOf('**')
-  const patterns = (depth < 0 ? parts.slice(0, -1) : parts.slice(0, depth)).map(part =>
-    isPattern(part) ? pathPattern(part) : part,
-  )
+  const depth = parts.findIndex(part => part.includes('**'))
+  const patterns = parts.slice(0, depth).map(part => pathPattern(part))
   return path => {
     const names = path.split('/')
     if (depth < 0 && names.length > patterns.length) return false
-    return names.every((name, at) => {
-      const pattern = patterns[at]
-      return pattern === undefined || (typeof pattern === 'string' ? pattern === name : pattern.test(name))
-    })
+    return names.every((name, at) => patterns[at]?.test(name) ?? true)
   }
 }

@@ -1,21 +1,38 @@
 import { ShoalError } from '../../../src/base/errors.ts'
 import { readInRoot } from '../../engine/runtime/path-in-root.ts'
-import type { Owner } from './copy-tree.ts'
+import type { Dialect } from '../dialect.ts'
+
+export interface Owner {
+  readonly uid: number
+  readonly gid: number
+}
+
+export const ROOT: Owner = { uid: 0, gid: 0 }
 
 /**
- * Reads "user" or "user:group", names or numbers, with the files of an image. For a number alone the group is the same.
- * @param isBuildkit a name alone has its own group, and unknown names are root, as with BuildKit
- * @throws `unknown-owner`
+ * Reads "user" or "user:group", names or numbers, with the files of an image. A number alone is also the group, and a
+ * name alone has its own. An unknown user is root, and an unknown group is left out.
+ * @throws `unknown-owner` for unknown names where `copiesAsRoot`
  */
-export async function ownerOf(text: string, root: string, isBuildkit: boolean): Promise<Owner> {
-  const [user = '', group] = text.split(':')
-  const passwd = readInRoot(root, '/etc/passwd')
-  const groups = readInRoot(root, '/etc/group')
-  if (!isBuildkit) return { uid: idOf(user, passwd, 'user'), gid: idOf(group ?? user, groups, 'group') }
-  const account = rowOf(user, passwd)
-  const uid = numberIn(user) ?? Number(account?.[2] ?? 0)
-  if (group === undefined) return { uid, gid: numberIn(user) ?? Number(account?.[3] ?? 0) }
-  return { uid, gid: numberIn(group) ?? Number(rowOf(group, groups)?.[2] ?? 0) }
+export function ownerOf(text: string, root: string, { copiesAsRoot }: Pick<Dialect, 'copiesAsRoot'>): Owner {
+  const [user = '', group] = text.split(/:(.*)/s)
+  const read = (name: string): string => readInRoot(root, `/etc/${name}`)
+  if (copiesAsRoot) return { uid: idOf(user, read('passwd'), 'user'), gid: idOf(group ?? user, read('group'), 'group') }
+  const id = fixedId(user)
+  const account = id === undefined ? rowOf(user, read('passwd')) : undefined
+  const uid = id ?? numberIn(account?.[2] ?? '') ?? 0
+  const ownGid = id ?? numberIn(account?.[3] ?? '') ?? 0
+  if (group === undefined) return { uid, gid: ownGid }
+  return { uid, gid: fixedId(group) ?? numberIn(rowOf(group, read('group'))?.[2] ?? '') ?? ownGid }
+}
+
+/** Whether ownerOf() reads files of the image. */
+export function hasNames(text: string): boolean {
+  return text.split(/:(.*)/s, 2).some(name => fixedId(name) === undefined)
+}
+
+function fixedId(name: string): number | undefined {
+  return name === 'root' ? 0 : numberIn(name)
 }
 
 function idOf(name: string, file: string, what: 'user' | 'group'): number {
@@ -35,7 +52,7 @@ function idOf(name: string, file: string, what: 'user' | 'group'): number {
 function rowOf(name: string, file: string): readonly string[] | undefined {
   return file
     .split('\n')
-    .map(line => line.split(':'))
+    .map(line => line.trim().split(':'))
     .find(fields => fields[0] === name && fields.length > 2)
 }
 

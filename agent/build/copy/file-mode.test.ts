@@ -17,13 +17,13 @@ test('--chmod sets the same modes as chmod(1)', () => {
     mkdirSync(folder)
     for (const text of MODES)
       for (const before of [0o644, 0o750, 0o600, 0o4711])
-        for (const path of [file, folder]) {
+        for (const path of before > 0o777 ? [file] : [file, folder]) {
           chmodSync(path, before)
           execFileSync('chmod', [text, path])
-          // chmod(1) keeps the set-id bits of a folder when it gets octal digits.
-          const kept = path === folder && /^\d/.test(text) ? before & 0o6000 : 0
           assert.equal(
-            (parseFileMode(text)(before, path === folder) | kept).toString(8),
+            parseFileMode(text)
+              .apply(before, path === folder)
+              .toString(8),
             (statSync(path).mode & 0o7777).toString(8),
             `${text} on ${before.toString(8)} ${path}`,
           )
@@ -32,6 +32,17 @@ test('--chmod sets the same modes as chmod(1)', () => {
     process.umask(umask)
     rmSync(root, { recursive: true })
   }
+})
+
+test("--chmod follows BSD's chmod where that differs from GNU's", () => {
+  const after = (text: string, mode: number, isFolder = false): string =>
+    parseFileMode(text).apply(mode, isFolder).toString(8)
+  assert.equal(after('a-x,a+X', 0o744), '755')
+  assert.equal(after('g=rx', 0o2775, true), '755')
+  assert.equal(after('a=rwx', 0o1755, true), '1777')
+  assert.equal(after('o+t', 0o777, true), '777')
+  assert.equal(after('u+t', 0o777, true), '1777')
+  assert.equal(after('000644', 0o777), '644')
 })
 
 test('an invalid --chmod is refused', () => {

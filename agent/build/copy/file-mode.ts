@@ -1,61 +1,65 @@
-import { ShoalError } from '../../../src/base/errors.ts'
+import { copyFailed } from './copy-failed.ts'
 
-/** Computes new permissions from the present ones. */
-export type FileMode = (mode: number, isFolder: boolean) => number
+/** What --chmod says. */
+export interface FileMode {
+  /** Computes new permissions from the present ones. */
+  readonly apply: (mode: number, isFolder: boolean) => number
+  /** Undefined for a symbolic mode, which leaves the directories alone that a copy makes for its destination. */
+  readonly octal: number | undefined
+}
 
-const SET_UID = 0o4000
-const SET_GID = 0o2000
 const STICKY = 0o1000
-/** Bit offset of each class. */
-const SHIFT = { u: 6, g: 3, o: 0 } as const
-type Class = keyof typeof SHIFT
-const BITS: Readonly<Record<string, number>> = { r: 4, w: 2, x: 1 }
+/** The bits of each class, with its set-id bit. */
+const CLASSES: Readonly<Record<string, number>> = { u: 0o4700, g: 0o2070, o: 0o7, a: 0o6777 }
+const BITS: Readonly<Record<string, number>> = { r: 0o444, w: 0o222, x: 0o111, s: 0o6000 }
+const SHIFTS: Readonly<Record<string, number>> = { u: 6, g: 3, o: 0 }
 
 interface Change {
-  readonly classes: readonly Class[]
+  /** The bits that it may touch. */
+  readonly mask: number
   readonly action: string
   readonly permissions: string
 }
 
-/** Reads --chmod: octal ("0755"), or symbolic as in chmod(1) ("u=rwX,go=rX"). @throws `copy-failed` */
+/** Reads --chmod: octal ("0755"), or symbolic as in BSD's chmod(1) ("u=rwX,go=rX"). @throws `copy-failed` */
 export function parseFileMode(text: string): FileMode {
-  if (/^[0-7]{1,4}$/.test(text)) return () => Number.parseInt(text, 8)
+  if (/^0*[0-7]{1,4}$/.test(text)) {
+    const octal = Number.parseInt(text, 8)
+    return { apply: () => octal, octal }
+  }
   const changes = text.split(',').flatMap(clause => {
     const [, names = '', actions] = /^([ugoa]*)((?:[-+=](?:[rwxXst]*|[ugo]))+)$/.exec(clause) ?? []
     if (actions === undefined)
-      throw new ShoalError(
-        'invalid-argument',
-        'copy-failed',
-        `invalid chmod parameter: '${text}'. it should be octal between 0 and 07777, or symbolic as in u=rwX,go=rX`,
+      throw copyFailed(
+        `invalid chmod parameter: '${text}'. it should be octal string and between 0 and 07777, or symbolic as in ` +
+          'u=rwX,go=rX',
       )
-    const classes = (['u', 'g', 'o'] as const).filter(
-      each => names === '' || names.includes('a') || names.includes(each),
-    )
+    const mask = [...(names || 'a')].reduce((sum, name) => sum | (CLASSES[name] ?? 0), 0)
     return [...actions.matchAll(/([-+=])([rwxXstugo]*)/g)].map(([, action = '', permissions = '']): Change => ({
-      classes,
+      mask,
       action,
       permissions,
     }))
   })
-  return (mode, isFolder) => changes.reduce((now, change) => applyChange(now, change, isFolder), mode)
+  return {
+    apply: (mode, isFolder) =>
+      changes.reduce((now, change) => applyChange(now, change, isFolder || (mode & 0o111) !== 0), mode),
+    octal: undefined,
+  }
 }
 
-function applyChange(mode: number, { classes, action, permissions }: Change, isFolder: boolean): number {
-  const given = bitsOf(mode, permissions, isFolder)
-  let bits = classes.reduce((sum, each) => sum | (given << SHIFT[each]), 0)
-  if (permissions.includes('s')) bits |= (classes.includes('u') ? SET_UID : 0) | (classes.includes('g') ? SET_GID : 0)
-  if (permissions.includes('t') && classes.includes('o')) bits |= STICKY
-  if (action === '+') return mode | bits
-  if (action === '-') return mode & ~bits
-  const own = classes.reduce((sum, each) => sum | (7 << SHIFT[each]), 0)
-  // As chmod(1): "=" leaves the set-id bits of a folder.
-  const special = isFolder ? 0 : (classes.includes('u') ? SET_UID : 0) | (classes.includes('g') ? SET_GID : 0)
-  return (mode & ~(own | special | (classes.includes('o') ? STICKY : 0))) | bits
+/** @param isExecutable what "X" asks for: of the file before any change */
+function applyChange(mode: number, { mask, action, permissions }: Change, isExecutable: boolean): number {
+  const shift = SHIFTS[permissions]
+  if (shift !== undefined) return withBits(mode, action, mask & 0o777, ((mode >> shift) & 7) * 0o111)
+  const letters = permissions.replaceAll('X', isExecutable || action === '-' ? 'x' : '')
+  // "o+t" does nothing.
+  const sticky = letters.includes('t') && mask > 0o7 ? STICKY : 0
+  const bits = [...letters].reduce((sum, letter) => sum | (BITS[letter] ?? 0), sticky)
+  return withBits(mode, action, mask | sticky, bits)
 }
 
-/** Permission bits for letters such as "rwX", or copied from another class. */
-function bitsOf(mode: number, permissions: string, isFolder: boolean): number {
-  if (/^[ugo]$/.test(permissions)) return (mode >> SHIFT[permissions as Class]) & 7
-  const searchable = permissions.includes('X') && (isFolder || (mode & 0o111) !== 0) ? 1 : 0
-  return [...permissions].reduce((sum, each) => sum | (BITS[each] ?? 0), searchable)
+function withBits(mode: number, action: string, mask: number, bits: number): number {
+  if (action === '-') return mode & ~(bits & mask)
+  return (action === '=' ? mode & ~mask : mode) | (bits & mask)
 }

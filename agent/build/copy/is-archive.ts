@@ -1,5 +1,6 @@
 import { createReadStream } from 'node:fs'
 import type { KernelProcesses } from '../../kernel/kernel.ts'
+import { pathOf } from '../../engine/files/file-name.ts'
 import { decompress } from '../../engine/files/decompress.ts'
 
 const BLOCK = 512
@@ -11,7 +12,7 @@ export async function isArchive(path: string, processes: Pick<KernelProcesses, '
   const head: Uint8Array[] = []
   let bytes = 0
   try {
-    for await (const chunk of decompress(createReadStream(path), processes)) {
+    for await (const chunk of decompress(createReadStream(pathOf(path)), processes)) {
       head.push(chunk)
       bytes += chunk.length
       if (bytes >= BLOCK) break

@@ -1,9 +1,10 @@
 import { chmod, copyFile, lchown, link, lstat, lutimes, rm, writeFile } from 'node:fs/promises'
 import type { Stats } from 'node:fs'
 import { dirname, join } from 'node:path'
-import type { KernelProcesses } from '../../kernel/kernel.ts'
+import type { KernelMounts, KernelProcesses } from '../../kernel/kernel.ts'
 import { pathOf } from '../../engine/files/file-name.ts'
 import type { Layer } from '../../engine/image/layer-store.ts'
+import { carriedAttributes } from './carried-attributes.ts'
 import { topmostWith } from './layer-checksums.ts'
 
 /** Smaller files are copied: that is as fast, and leaves them without a second link. */
@@ -23,6 +24,7 @@ export interface SharedFilesParts {
   /** Layers below the new one. */
   readonly below: readonly { readonly directory: string; readonly layer: Layer }[]
   readonly processes: Pick<KernelProcesses, 'run'>
+  readonly mounts: Pick<KernelMounts, 'attributes' | 'setAttribute'>
 }
 
 /**
@@ -65,7 +67,7 @@ export class SharedFiles {
       const folder = pathOf(dirname(path))
       const { atime, mtime } = await lstat(folder)
       await rm(pathOf(path))
-      await link(pathOf(source), pathOf(path)).catch(() => copyWhole(source, path))
+      await link(pathOf(source), pathOf(path)).catch(() => copyWhole(source, path, this.#parts.mounts))
       await lutimes(folder, atime, mtime)
     }
   }
@@ -89,10 +91,11 @@ export class SharedFiles {
 }
 
 /** Where the file system allows no link, or no further one. */
-async function copyWhole(source: string, target: string): Promise<void> {
+async function copyWhole(source: string, target: string, mounts: SharedFilesParts['mounts']): Promise<void> {
   const stat = await lstat(pathOf(source))
   await copyFile(pathOf(source), pathOf(target))
   await lchown(pathOf(target), stat.uid, stat.gid)
   await chmod(pathOf(target), stat.mode & 0o7777)
+  for (const [name, value] of carriedAttributes(mounts, source)) mounts.setAttribute(target, name, value)
   await lutimes(pathOf(target), stat.atime, stat.mtime)
 }

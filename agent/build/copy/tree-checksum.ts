@@ -1,141 +1,142 @@
-import { createReadStream, lstatSync, readFileSync, readlinkSync } from 'node:fs'
-import { lstat } from 'node:fs/promises'
-import { join } from 'node:path'
-import { setImmediate } from 'node:timers/promises'
-import type { IndexedFile, KnownFiles } from '../../../src/api/engine/build-request.ts'
+import { constants, createReadStream, lstatSync, readFileSync, readlinkSync, type Stats } from 'node:fs'
+import type { KnownFiles } from '../../../src/api/engine/build-request.ts'
 import { createSha256, sha256Hex } from '../../../src/system/sha256.ts'
 import { nameOf, namesIn, pathOf } from '../../engine/files/file-name.ts'
+import { KEPT_ATTRIBUTE } from '../../engine/files/pack-tree.ts'
+import type { KernelMounts } from '../../kernel/kernel.ts'
+import { carriedAttributes, type Attributes } from './carried-attributes.ts'
+import { TAKES_ALL, type CopyFilter } from './copy-filter.ts'
+import { FILE_BYTES, Turns } from './turns.ts'
 
 /** Files up to this size are read in one piece. */
 const SMALL_BYTES = 1 << 18
-/** Bytes to read in one turn of the event loop, some 3 ms, with FILE_BYTES for the calls that a file takes. */
-const TURN_BYTES = 1 << 21
-const FILE_BYTES = 1 << 14
 const READ_BYTES = 1 << 18
 const TEXT_LENGTH = 1 << 16
-const TURN_FILES = 2_000
+/** What an entry of an index counts in a turn. */
+const KNOWN_BYTES = 1 << 10
+/** Begins every checksum. Images of versions that covered less have other ones in their history. */
+const VERSION = 'tree 2\n'
+
+/** All that a copy carries of a file, but its times. */
+interface TreeEntry {
+  /** Below the start of the walk; '' for that itself. */
+  readonly path: string
+  /** Type and permissions. */
+  readonly mode: number
+  /** SHA-256 of a regular file, target of a link, number of a device; '' for a directory. */
+  readonly content: string
+  /** "UID:GID"; root's by default. */
+  readonly owner?: string
+  readonly attributes?: Attributes | undefined
+  /** Of a hard link: what tells the first name of the file. */
+  readonly linkedTo?: string | number | undefined
+}
 
 export interface ChecksumOptions {
-  /** Whether something below a directory may not be excluded. */
-  readonly isEntered?: (path: string) => boolean
-  /** Counts owners other than root, for copies that keep them. */
-  readonly countsOwners?: boolean
-  /** Files that are known without reading them. Their owner is root. */
+  readonly mounts: Pick<KernelMounts, 'attributes'>
+  readonly signal?: AbortSignal
+  /** Files that are known without reading them. */
   readonly index?: KnownFiles | undefined
   /** For large files that are not in the index; contentChecksum() by default. */
   readonly checksumOf?: ((path: string, sizeBytes: number) => Promise<string>) | undefined
-  /** Nothing is excluded. */
-  readonly isWhole?: boolean
 }
 
-type Choice = ChecksumOptions & { readonly isExcluded: (path: string) => boolean }
-
-/**
- * Checksum of a file or directory for the build cache: names, types, permissions and contents. Times do not count.
- * @param name name in the destination, where it differs from the destination's own
- */
-export async function treeChecksum(
-  path: string,
-  name: string,
-  isExcluded: (path: string) => boolean,
-  options: ChecksumOptions = {},
-): Promise<string> {
-  const choice = { ...options, isExcluded }
-  const { index, isWhole = false } = options
-  if (index !== undefined) {
-    const key = JSON.stringify([path, name])
-    const kept = isWhole ? index.checksums.get(key) : undefined
-    if (kept !== undefined) return kept
-    const files = index.walk(path)
-    if (files !== undefined) {
-      const { checksum, count } = await knownChecksum(files, name, choice)
-      if (isWhole && count > 1) index.checksums.set(key, checksum)
-      return checksum
-    }
-  }
-  const walk = new ChecksumWalk(choice)
-  await walk.add(path, name, '')
-  return walk.digest()
-}
-
-/** The lines of ChecksumWalk, from an index. @returns also the number of files */
-async function knownChecksum(
-  files: Iterable<IndexedFile>,
-  name: string,
-  { isExcluded, isEntered }: Choice,
-): Promise<{ readonly checksum: string; readonly count: number }> {
-  const hash = createSha256()
-  // Collected, since each call of the hash costs more than a line.
-  let text = ''
-  let count = 0
-  let topLength = 0
-  let skipped: string | undefined
-  for (const { path, mode, content, attributes } of files) {
-    if (count++ === 0) topLength = path === '' ? 0 : path.length + 1
-    if (count % TURN_FILES === 0) await setImmediate()
-    if (skipped !== undefined && path.startsWith(skipped)) continue
-    const below = path.slice(topLength)
-    if (below === '' || !isExcluded(below))
-      text += lineOf(below === '' ? name : `${name}/${below}`, mode, content, attributesText(attributes))
-    if (content === '' && below !== '' && isEntered?.(below) === false) skipped = `${path}/`
-    if (text.length > TEXT_LENGTH) {
-      hash.update(text)
-      text = ''
-    }
-  }
-  return { checksum: hash.update(text).digest('hex'), count }
-}
-
-/** @param attributes sorted by name */
-function attributesText(attributes: ReadonlyMap<string, Buffer>): string {
-  let text = ''
-  for (const [name, value] of attributes) text += ` ${JSON.stringify(name)}=${value.toString('hex')}`
-  return text
-}
-
-function lineOf(name: string, mode: number, content: string, owner = ''): string {
-  return `${JSON.stringify(name)} ${mode.toString(8)} ${JSON.stringify(content)}${owner}\n`
-}
-
-/**
- * Contexts and layers are the daemon's own files, so calls may block here, for a short time: through libuv's pool each
- * takes 20 times as much processor time.
- */
-class ChecksumWalk {
+/** Checksum of files and directories for the build cache. */
+export class TreeChecksum {
+  readonly #options: ChecksumOptions
   readonly #hash = createSha256()
-  readonly #choice: Choice
-  #turnBytes = 0
+  readonly #turns: Turns
+  /** Collected, since each call of the hash costs more than a line. */
+  #text = VERSION
+  #lines = 0
+  #filter = TAKES_ALL
+  /** Directories that count only if something below them does. */
+  #pending: TreeEntry[] = []
+  /** Files with several names: inode -> line of the first. */
+  readonly #linked = new Map<number, number>()
+  #fitsTar = true
 
-  constructor(choice: Choice) {
-    this.#choice = choice
+  constructor(options: ChecksumOptions) {
+    this.#options = options
+    this.#turns = new Turns(options.signal)
+  }
+
+  /** Whether a tar would carry everything so far: it has no sockets, and no attributes but capabilities of files. */
+  get fitsTar(): boolean {
+    return this.#fitsTar
   }
 
   digest(): string {
-    return this.#hash.digest('hex')
+    return this.#hash.update(this.#text).digest('hex')
   }
 
-  async add(path: string, name: string, below: string): Promise<void> {
-    const { isExcluded, isEntered, countsOwners } = this.#choice
-    const isLong = this.#turnBytes > TURN_BYTES
-    if (isLong) this.#turnBytes = 0
-    const stat = isLong ? await lstat(pathOf(path)) : lstatSync(pathOf(path))
-    if (below === '' || !isExcluded(below)) {
-      const what = stat.isFile()
-        ? stat.size <= SMALL_BYTES
-          ? sha256Hex(readFileSync(pathOf(path)))
-          : await (this.#choice.checksumOf ?? contentChecksum)(path, stat.size)
-        : stat.isSymbolicLink()
-          ? nameOf(readlinkSync(pathOf(path), { encoding: 'buffer' }))
-          : stat.isDirectory()
-            ? ''
-            : `${stat.rdev}`
-      const owner = countsOwners === true && stat.uid + stat.gid > 0 ? ` ${stat.uid}:${stat.gid}` : ''
-      this.#hash.update(lineOf(name, stat.mode, what, owner))
+  /** @param name what it is called in the destination; '' where that does not depend on the source */
+  async add(path: string, name: string, filter: CopyFilter = TAKES_ALL): Promise<void> {
+    this.#text += `${JSON.stringify(name)}\n`
+    this.#filter = filter
+    this.#pending = []
+    this.#linked.clear()
+    const known = this.#options.index?.walk(path)
+    if (known === undefined) return this.#read(path, '')
+    let start: number | undefined
+    for (const file of known) {
+      start ??= file.path === '' ? 0 : file.path.length + 1
+      const entry = start === 0 ? file : { ...file, path: file.path.slice(start) }
+      this.#note(entry, this.#takes(entry.path))
+      if (this.#turns.isOver(KNOWN_BYTES)) await this.#turns.next()
     }
-    this.#turnBytes += FILE_BYTES + (stat.size <= SMALL_BYTES ? stat.size : 0)
-    if (!stat.isDirectory() || (below !== '' && isEntered?.(below) === false)) return
-    for (const entry of await namesIn(path))
-      await this.add(join(path, entry), `${name}/${entry}`, below === '' ? entry : `${below}/${entry}`)
+  }
+
+  #takes(path: string): boolean {
+    return path === '' || this.#filter.takes(path)
+  }
+
+  async #read(file: string, path: string): Promise<void> {
+    if (this.#turns.isOver()) await this.#turns.next()
+    const stat = lstatSync(pathOf(file))
+    const isTaken = this.#takes(path)
+    if (!isTaken && !stat.isDirectory()) return
+    const isLinked = stat.isFile() && stat.nlink > 1
+    const linkedTo = isLinked ? this.#linked.get(stat.ino) : undefined
+    if (isLinked && linkedTo === undefined) this.#linked.set(stat.ino, this.#lines)
+    const content = linkedTo === undefined ? await this.#contentOf(file, stat) : ''
+    const attributes = carriedAttributes(this.#options.mounts, file)
+    this.#note({ path, mode: stat.mode, content, owner: `${stat.uid}:${stat.gid}`, attributes, linkedTo }, isTaken)
+    if (!stat.isDirectory() || (path !== '' && !this.#filter.enters(path))) return
+    for (const name of await namesIn(file)) await this.#read(`${file}/${name}`, path === '' ? name : `${path}/${name}`)
+  }
+
+  async #contentOf(file: string, stat: Stats): Promise<string> {
+    if (stat.isDirectory()) return ''
+    if (stat.isSymbolicLink()) return nameOf(readlinkSync(pathOf(file), { encoding: 'buffer' }))
+    if (!stat.isFile()) return `${stat.rdev}`
+    if (stat.size > SMALL_BYTES) return (this.#options.checksumOf ?? contentChecksum)(file, stat.size)
+    if (stat.size > FILE_BYTES && this.#turns.isOver(stat.size)) await this.#turns.next()
+    return sha256Hex(readFileSync(pathOf(file)))
+  }
+
+  #note(entry: TreeEntry, isTaken: boolean): void {
+    if (this.#pending.length > 0) this.#pending = this.#pending.filter(({ path }) => entry.path.startsWith(`${path}/`))
+    if (isTaken) {
+      for (const above of this.#pending.splice(0)) this.#write(above)
+      this.#write(entry)
+    } else if ((entry.mode & constants.S_IFMT) === constants.S_IFDIR) this.#pending.push(entry)
+  }
+
+  #write({ path, mode, content, owner = '0:0', attributes, linkedTo }: TreeEntry): void {
+    const type = mode & constants.S_IFMT
+    if (type === constants.S_IFSOCK) this.#fitsTar = false
+    this.#text += `${JSON.stringify(path)} ${mode.toString(8)} ${owner} ${JSON.stringify(content)}`
+    if (linkedTo !== undefined) this.#text += ` ${JSON.stringify(linkedTo)}`
+    for (const [name, value] of attributes ?? []) {
+      if (name !== KEPT_ATTRIBUTE || type !== constants.S_IFREG) this.#fitsTar = false
+      this.#text += ` ${JSON.stringify(name)}=${value.toString('hex')}`
+    }
+    this.#text += '\n'
+    this.#lines++
+    if (this.#text.length < TEXT_LENGTH) return
+    this.#hash.update(this.#text)
+    this.#text = ''
   }
 }
 

@@ -1,44 +1,67 @@
+import { lutimes } from 'node:fs/promises'
+import { posix } from 'node:path'
+import { messageOf, hasCode, ShoalError } from '../../../src/base/errors.ts'
 import { expandWord } from '../../dockerfile/expand-word.ts'
 import { shellOf, visibleVariables, workdirPath, type StageConfig } from '../../dockerfile/metadata.ts'
+import { SOURCE_DATE, sourceDateMs } from '../../dockerfile/source-date.ts'
+import { pathOf } from '../../engine/files/file-name.ts'
 import type { Layer } from '../../engine/image/layer-store.ts'
-import { resolveInRoot } from '../../engine/runtime/path-in-root.ts'
+import { resolveInOwnRoot } from '../../engine/runtime/path-in-root.ts'
 import { openStep, type BuildSession } from '../build-session.ts'
 import type { Operation, Scope } from '../interpreter/operation.ts'
 import { ownerOf } from './copy-owner.ts'
-import { makeDirectories } from './copy-tree.ts'
+import { makeDirectories } from './make-directories.ts'
+
+interface Workdir {
+  readonly path: string
+  /** Owner of new directories; '' leaves it to the kernel. */
+  readonly user: string
+  /** Time of new directories, when the build sets one. */
+  readonly dateMs: number | undefined
+}
 
 /** WORKDIR: sets the working directory, and creates it if the layers lack it. */
 export function workdirOperation(
   written: string,
-  { stage, args, escape, dialect }: Scope,
+  { stage, args, escape, dialect, request }: Scope,
 ): { readonly stage: StageConfig; readonly operation: Operation } {
   const { config } = stage
   const path = workdirPath(config.WorkingDir, expandWord(written, visibleVariables(config, args), escape))
-  const user = dialect.workdirAsRoot ? '' : (config.User ?? '')
+  const workdir: Workdir = dialect.workdirAsRoot
+    ? { path, user: 'root', dateMs: undefined }
+    : {
+        path,
+        user: config.User ?? '',
+        dateMs: sourceDateMs(request.buildArgs[SOURCE_DATE] ?? args.globals().get(SOURCE_DATE)),
+      }
   const operation: Operation = {
     history: `WORKDIR ${path}`,
     inputs: [],
     prepare: async session => ({
-      facts: ['workdir', path, user],
+      facts: ['workdir', workdir],
       isLinked: false,
       createdBy: [...shellOf(config), '#(nop)', `WORKDIR ${path}`].join(' '),
       isToldByHistory: true,
-      run: ({ layers }) => makeWorkdir(path, layers, session, user),
+      run: async ({ layers }) => (path === '/' ? undefined : makeWorkdir(workdir, layers, session)),
       [Symbol.asyncDispose]: async () => undefined,
     }),
   }
   return { stage: { ...stage, config: { ...config, WorkingDir: path } }, operation }
 }
 
-/** @param user owner of new directories; '' for root */
 async function makeWorkdir(
-  path: string,
+  { path, user, dateMs }: Workdir,
   layers: readonly string[],
   session: BuildSession,
-  user: string,
 ): Promise<Layer | undefined> {
   await using step = await openStep(session, layers)
-  const owner = user === '' ? { uid: 0, gid: 0 } : await ownerOf(user, step.root, true)
-  await makeDirectories(await resolveInRoot(step.root, path), owner)
+  const owner = user === '' ? undefined : ownerOf(user, step.root, { copiesAsRoot: false })
+  const made = await makeDirectories(resolveInOwnRoot(step.root, posix.resolve(path)), { owner }).catch(
+    (cause: unknown) => {
+      if (!hasCode(cause, 'not-a-directory')) throw cause
+      throw new ShoalError('invalid-argument', 'not-a-directory', messageOf(cause).replace(step.root, ''), { cause })
+    },
+  )
+  if (dateMs !== undefined) for (const each of made) await lutimes(pathOf(each), new Date(dateMs), new Date(dateMs))
   return await step.keep()
 }

@@ -4,8 +4,8 @@ import { resolveInRoot } from '../../engine/runtime/path-in-root.ts'
 import { openDirectories, type BuildSession } from '../build-session.ts'
 import { TAKES_ALL } from '../copy/copy-filter.ts'
 import { copyTree } from '../copy/copy-tree.ts'
-import { treeChecksum } from '../copy/tree-checksum.ts'
-import type { Input, SourceFiles, Sources } from '../interpreter/operation.ts'
+import { sourceChecksum } from '../copy/source-tree.ts'
+import type { Input, Sources } from '../interpreter/operation.ts'
 import { ownerOf } from './cache-folders.ts'
 import { Cleanups } from './cleanups.ts'
 import { badMount } from './mount-fields.ts'
@@ -34,11 +34,9 @@ export class MountSources {
 
   /** Covers the contents of what is mounted, and nothing else of its stage. @throws `bad-mount` */
   async checksum(mount: ReadingMount): Promise<string> {
-    const files = await this.#sources(mount.from)
-    const [folder = ''] = files.directories
-    if (files.key === undefined)
-      return treeChecksum(await pathIn(folder, mount), '', () => false, { index: files.index, isWhole: true })
-    return remembered(`${files.key} ${mount.source}`, () => this.#layersChecksum(files, mount))
+    const checksum = await sourceChecksum(this.#session, await this.#sources(mount.from), mount.source)
+    if (checksum === undefined) throw notFound(mount)
+    return checksum
   }
 
   /** Mounts the files apart from all other steps, which never see what this one writes there. */
@@ -58,30 +56,14 @@ export class MountSources {
     await copyTree(source, destination, { mounts, owner: undefined, mode: undefined, filter: TAKES_ALL })
     return owner
   }
-
-  async #layersChecksum({ directories }: SourceFiles, mount: ReadingMount): Promise<string> {
-    await using mounted = await openDirectories(this.#session, directories)
-    return await treeChecksum(await pathIn(mounted.root, mount), '', () => false, {
-      countsOwners: true,
-      checksumOf: this.#session.layerChecksums.of(mounted.root, directories),
-    })
-  }
 }
 
-/** Limit on the checksums of stages and images that are kept. */
-const REMEMBERED_MAX = 1000
-/** By the key of the layers, which never change. Reading a whole toolchain at each build would take seconds. */
-const checksums = new Map<string, string>()
-
-async function remembered(key: string, compute: () => Promise<string>): Promise<string> {
-  const checksum = checksums.get(key) ?? (await compute())
-  if (checksums.size >= REMEMBERED_MAX) checksums.clear()
-  checksums.set(key, checksum)
-  return checksum
-}
-
-async function pathIn(root: string, { source, from }: ReadingMount): Promise<string> {
-  const path = await resolveInRoot(root, source)
+async function pathIn(root: string, mount: ReadingMount): Promise<string> {
+  const path = await resolveInRoot(root, mount.source)
   if ((await lstat(path).catch(() => undefined)) !== undefined) return path
-  throw badMount(`"${source}": not found in ${from ?? 'the build context'}`)
+  throw notFound(mount)
+}
+
+function notFound({ source, from }: ReadingMount): Error {
+  return badMount(`"${source}": not found in ${from ?? 'the build context'}`)
 }

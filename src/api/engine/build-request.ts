@@ -97,6 +97,8 @@ export interface IndexedFile {
   readonly content: string
   /** Extended attributes, sorted by name. */
   readonly attributes: ReadonlyMap<string, Buffer>
+  /** Of a hard link: the first name of the file. */
+  readonly linkedTo?: string | undefined
 }
 
 /** Decides about what a build reads from elsewhere. Each method throws `source-denied` (permission-denied). */

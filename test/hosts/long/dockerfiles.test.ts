@@ -22,11 +22,6 @@ const SERVER = '127.0.0.1:8123'
 const HISTORY = '{{.CreatedBy}}|{{.Comment}}'
 /** Known differences: for a Dockerfile, lines of dockerd's image and what Shoal's has instead. */
 const DIFFERENCES: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  // COPY --chmod does not give its mode to the folders that it makes for the destination.
-  'links-and-modes': {
-    'modes directory 700 0:0': 'modes directory 755 0:0',
-    'modes/deep directory 700 0:0': 'modes/deep directory 755 0:0',
-  },
   // The history shows a document of `<<-` without its indentation.
   'script-documents': {
     ' echo one > /one': 'echo one > /one',

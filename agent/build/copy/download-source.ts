@@ -1,0 +1,61 @@
+import { unescape } from 'node:querystring'
+import type { BuildRequest } from '../../../src/api/engine/build-request.ts'
+import { sha256Hex } from '../../../src/system/sha256.ts'
+import type { BuildSession } from '../build-session.ts'
+import { secretLine } from '../git-authorization.ts'
+import { sourceFailed, type Copy } from './copy-failed.ts'
+import { TAKES_ALL } from './copy-filter.ts'
+import type { CopySource } from './copy-source.ts'
+import { withoutPassword } from './download.ts'
+import type { DownloadedFile } from './kept-downloads.ts'
+import { safeName, UNNAMED } from './local-sources.ts'
+
+export interface DownloadAddress {
+  /** As in the Dockerfile; it names the file. */
+  readonly written: string
+  readonly url: string
+  /** "sha256:…" */
+  readonly checksum: string | undefined
+}
+
+/** The file of a URL. It has mode 600, and the server's Last-Modified as its time. */
+export async function downloadSource(
+  { written, url, checksum }: DownloadAddress,
+  copy: Copy,
+  { downloads, request, signal }: BuildSession,
+  hold: (held: AsyncDisposable) => void,
+): Promise<CopySource> {
+  const { downloadsAnew } = copy.dialect
+  const wanted = checksum?.replace(/^sha256:/, '')
+  const fetch = async (): Promise<DownloadedFile> => {
+    const authorization = (): Promise<string | undefined> => authorizationFor(url, request.readSecret)
+    const file = await downloads.get({ url, digest: wanted, authorization, isKept: !downloadsAnew, signal })
+    hold(file)
+    if (wanted === undefined || wanted === file.digest) return file
+    const shown = withoutPassword(url)
+    throw sourceFailed(copy, `digest mismatch for ${shown}: sha256:${file.digest} (expected: sha256:${wanted})`)
+  }
+  const early = wanted === undefined || downloadsAnew ? await fetch() : undefined
+  const path = unescape(/^[^/]*\/\/[^/?#]*([^?#]*)/.exec(written)?.[1] ?? '')
+  const isServers = downloadsAnew && (path === '' || path.endsWith('/'))
+  const name = safeName(isServers ? (early?.suggestedName ?? '') : path)
+  const unpacks = copy.unpack === true
+  if (isServers && name === UNNAMED && copy.destination.endsWith('/') && !unpacks)
+    throw sourceFailed(copy, `cannot determine filename for source ${withoutPassword(written)}`)
+  return {
+    checksum: sha256Hex(JSON.stringify(['download', name, early?.digest ?? wanted])),
+    count: 1,
+    isDirectory: false,
+    fitsTar: true,
+    async *items() {
+      yield { path: (early ?? (await fetch())).path, name, isDirectory: false, unpacks, filter: TAKES_ALL }
+    },
+  }
+}
+
+/** From the client's secrets HTTP_AUTH_TOKEN_HOST, else HTTP_AUTH_HEADER_HOST. */
+async function authorizationFor(url: string, readSecret: BuildRequest['readSecret']): Promise<string | undefined> {
+  const host = new URL(url).hostname.replace(/^\[|\]$/g, '')
+  const token = secretLine(await readSecret?.(`HTTP_AUTH_TOKEN_${host}`))
+  return token === '' ? secretLine(await readSecret?.(`HTTP_AUTH_HEADER_${host}`)) || undefined : `Bearer ${token}`
+}

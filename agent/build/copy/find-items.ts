@@ -1,0 +1,90 @@
+import { join, posix } from 'node:path'
+import type { ShoalError } from '../../../src/base/errors.ts'
+import { namesIn } from '../../engine/files/file-name.ts'
+import { resolveInOwnRoot } from '../../engine/runtime/path-in-root.ts'
+import { sourceFailed, type Copy } from './copy-failed.ts'
+import { copyFilter } from './copy-filter.ts'
+import type { CopyItem } from './copy-source.ts'
+import { isPattern, pathPattern } from './path-pattern.ts'
+import { statOf } from './source-tree.ts'
+import { Turns } from './turns.ts'
+
+/**
+ * What a path of a COPY or ADD names below `root`. Links are followed, and stay in it. `--exclude` applies to what is
+ * in a directory, never to what the path itself names.
+ * @throws `copy-failed`
+ */
+export async function* findItems(source: string, root: string, copy: Copy): AsyncIterable<CopyItem> {
+  const { path, include } = splitSource(source, copy)
+  const filter = copyFilter(copy.exclude, include)
+  if (include !== undefined && !isPattern(path) && !isPattern(include)) {
+    const isThere = filter.takes(include) && hasWithoutLinks(root, path, include)
+    if (!isThere) throw notFound(posix.join(path, include), source, copy)
+  }
+  const unpacks = copy.unpack ?? copy.kind === 'add'
+  for await (const match of isPattern(path) ? matchesOf(path, root, copy) : [path]) {
+    const resolved = resolveInOwnRoot(root, match)
+    const stat = statOf(resolved)
+    if (stat === undefined) throw notFound(match, isPattern(path) ? match.slice(1) : source, copy)
+    const name = posix.basename(match)
+    yield { path: resolved, name, isDirectory: stat.isDirectory(), unpacks: unpacks && stat.isFile(), filter }
+  }
+}
+
+/** With --parents the source is the root, or the directory before "/./", and the rest selects from it. */
+function splitSource(source: string, copy: Copy): { readonly path: string; readonly include: string | undefined } {
+  const isAbove = /^\.\.(\/|$)/.test(posix.normalize(source.replace(/^\/+/, '')))
+  if (isAbove && copy.from === undefined && copy.dialect.checksCopySources)
+    throw sourceFailed(copy, `forbidden path outside the build context: ${source} ()`)
+  if (!copy.parents) return { path: posix.resolve('/', source), include: undefined }
+  const [, above = '', rest = source] = /^(.*?)\/\.\/(.*)$/s.exec(source) ?? []
+  return { path: posix.resolve('/', above), include: posix.resolve('/', rest).slice(1) || undefined }
+}
+
+/** --parents copies links as they are, so nothing behind one is found. */
+function hasWithoutLinks(root: string, folder: string, path: string): boolean {
+  let at = resolveInOwnRoot(root, folder)
+  for (const name of path.split('/')) {
+    if (statOf(at)?.isDirectory() !== true) return false
+    at = join(at, name)
+  }
+  return statOf(at) !== undefined
+}
+
+/** Links are followed up to the first part with a wildcard, and that directory must exist. */
+async function* matchesOf(path: string, root: string, copy: Copy): AsyncIterable<string> {
+  const parts = path.split('/')
+  const first = parts.findIndex(isPattern)
+  const prefix = parts.slice(0, first).join('/')
+  const patterns = parts.slice(first).map(part => {
+    const pattern = pathPattern(part)
+    if (pattern === undefined) throw sourceFailed(copy, 'syntax error in pattern')
+    return pattern
+  })
+  const folder = resolveInOwnRoot(root, prefix)
+  if (copy.dialect.checksCopySources) {
+    if (folder !== join(root, prefix)) return
+  } else if (statOf(folder) === undefined)
+    throw sourceFailed(copy, `lstat ${folder.slice(root.length)}: no such file or directory`)
+  const turns = new Turns(undefined)
+  async function* below(directory: string, written: string, depth: number): AsyncIterable<string> {
+    if (statOf(directory)?.isDirectory() !== true) return
+    for (const name of await namesIn(directory)) {
+      if (patterns[depth]?.test(name) !== true) continue
+      if (turns.isOver()) await turns.next()
+      if (depth === patterns.length - 1) yield `${written}/${name}`
+      else yield* below(join(directory, name), `${written}/${name}`, depth + 1)
+    }
+  }
+  yield* below(folder, prefix, 0)
+}
+
+function notFound(path: string, written: string, copy: Copy): ShoalError {
+  const where = copy.from === undefined ? 'file not found in build context or excluded by .dockerignore: ' : ''
+  return sourceFailed(
+    copy,
+    `failed to compute cache key: failed to calculate checksum of ${copy.from ?? 'the build context'}: ` +
+      `${JSON.stringify(path)}: not found`,
+    `${where}stat ${written}: file does not exist`,
+  )
+}

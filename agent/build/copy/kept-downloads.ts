@@ -1,0 +1,94 @@
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { LayerStore } from '../../engine/image/layer-store.ts'
+import type { StepRecords } from '../solver/step-records.ts'
+import { keyOf } from '../solver/tree.ts'
+import { takeLayer } from '../step-root.ts'
+import { download, withoutPassword, type Downloaded } from './download.ts'
+
+const FILE = 'file'
+const ABOUT = 'about.json'
+
+/** Dispose releases the file. */
+export interface DownloadedFile extends AsyncDisposable, Pick<Downloaded, 'digest' | 'etag' | 'suggestedName'> {
+  readonly path: string
+}
+
+export interface DownloadRequest {
+  readonly url: string
+  /** The file must have it. A kept file with it is taken without the server. */
+  readonly digest: string | undefined
+  readonly authorization: () => Promise<string | undefined>
+  /** Whether the cache is used at all. */
+  readonly isKept: boolean
+  readonly signal: AbortSignal
+}
+
+/**
+ * Downloads of ADD. One that can be recognized later, by its checksum or its ETag, is kept as a layer with a record of
+ * the build cache, and goes as those do.
+ */
+export class KeptDownloads {
+  readonly #records: Pick<StepRecords, 'find' | 'add' | 'pin'>
+  readonly #layers: LayerStore
+
+  constructor(records: Pick<StepRecords, 'find' | 'add' | 'pin'>, layers: LayerStore) {
+    this.#records = records
+    this.#layers = layers
+  }
+
+  /** The caller compares the digest. @throws `download-failed` */
+  async get(request: DownloadRequest): Promise<DownloadedFile> {
+    const key = keyOf('download', request.url)
+    const kept = request.isKept ? await this.#open(this.#records.find(key)?.layer) : undefined
+    if (kept !== undefined && kept.digest === request.digest) return kept
+    let fresh: DownloadedFile | undefined
+    try {
+      fresh = await this.#fetch(key, request, request.digest === undefined ? kept?.etag : undefined)
+    } catch (error) {
+      await kept?.[Symbol.asyncDispose]()
+      throw error
+    }
+    if (fresh !== undefined) await kept?.[Symbol.asyncDispose]()
+    return fresh ?? kept ?? this.get({ ...request, isKept: false })
+  }
+
+  /** Undefined when the file with this ETag is still the server's. */
+  async #fetch(key: string, request: DownloadRequest, known: string | undefined): Promise<DownloadedFile | undefined> {
+    const { url, signal } = request
+    const work = await this.#layers.temporaryDirectory()
+    const discard = (): Promise<void> => this.#layers.discard(work)
+    const contents = join(work, 'contents')
+    const path = join(contents, FILE)
+    let isInUse = false
+    try {
+      await mkdir(contents, { mode: 0o755 })
+      const got = await download(url, path, signal, { authorization: await request.authorization(), etag: known })
+      if (got.isUnchanged) return undefined
+      const about = { digest: got.digest, etag: got.etag, suggestedName: got.suggestedName }
+      const isRecognized = request.digest === undefined ? got.etag !== undefined : got.digest === request.digest
+      isInUse = !request.isKept || !isRecognized
+      if (isInUse) return { ...about, path, [Symbol.asyncDispose]: discard }
+      await writeFile(join(contents, ABOUT), JSON.stringify(about))
+      const { diffId } = await takeLayer(contents, this.#layers)
+      await this.#records.add({ key, layer: diffId, description: `http url ${withoutPassword(url)}` }, true)
+      return (await this.#open(diffId)) ?? (await this.get({ ...request, isKept: false }))
+    } finally {
+      if (!isInUse) await discard()
+    }
+  }
+
+  async #open(layer: string | null | undefined): Promise<DownloadedFile | undefined> {
+    if (layer === undefined || layer === null) return undefined
+    const release = await this.#records.pin(layer)
+    if (release === undefined) return undefined
+    const folder = this.#layers.directory(layer)
+    try {
+      const about = JSON.parse(await readFile(join(folder, ABOUT), 'utf8')) as Downloaded
+      return { ...about, path: join(folder, FILE), [Symbol.asyncDispose]: release }
+    } catch {
+      await release()
+      return undefined
+    }
+  }
+}

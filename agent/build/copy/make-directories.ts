@@ -1,0 +1,35 @@
+import { constants, lstatSync } from 'node:fs'
+import { chmod, lchown, mkdir } from 'node:fs/promises'
+import { dirname } from 'node:path'
+import { ShoalError } from '../../../src/base/errors.ts'
+import { pathOf } from '../../engine/files/file-name.ts'
+import type { Owner } from './copy-owner.ts'
+import { statOf } from './source-tree.ts'
+
+const SET_GID = 0o2000
+
+export interface NewDirectories {
+  /** Undefined: root, with the group of a parent that has the set-group-id bit. */
+  readonly owner: Owner | undefined
+  /** 755 by default. Only the nine plain bits count. */
+  readonly permissions?: number | undefined
+}
+
+/**
+ * Creates a directory and its parents; existing ones stay unchanged.
+ * @returns those that it made
+ * @throws `not-a-directory`
+ */
+export async function makeDirectories(path: string, how: NewDirectories): Promise<readonly string[]> {
+  const found = statOf(path)
+  if (found?.isDirectory() === true) return []
+  if (found !== undefined) throw new ShoalError('invalid-argument', 'not-a-directory', `mkdir ${path}: not a directory`)
+  const above = await makeDirectories(dirname(path), how)
+  const permissions = (how.permissions ?? 0o755) & 0o777
+  await mkdir(pathOf(path), { mode: permissions })
+  const mode = lstatSync(pathOf(path)).mode & ~constants.S_IFMT
+  // mkdir(2) applies the umask.
+  if ((mode & 0o777) !== permissions) await chmod(pathOf(path), permissions | (mode & SET_GID))
+  if (how.owner !== undefined) await lchown(pathOf(path), how.owner.uid, how.owner.gid)
+  return [...above, path]
+}

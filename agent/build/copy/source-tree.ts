@@ -1,0 +1,80 @@
+import { lstatSync, type Stats } from 'node:fs'
+import { pathOf } from '../../engine/files/file-name.ts'
+import { resolveInOwnRoot } from '../../engine/runtime/path-in-root.ts'
+import { openDirectories, type BuildSession } from '../build-session.ts'
+import type { SourceFiles } from '../interpreter/operation.ts'
+import type { StepRoot } from '../step-root.ts'
+import { TreeChecksum } from './tree-checksum.ts'
+
+/** Checksum of a file or directory of a source. Follows links within it. Undefined when there is none. */
+export async function sourceChecksum(
+  session: BuildSession,
+  source: SourceFiles,
+  path: string,
+): Promise<string | undefined> {
+  await using tree = new SourceTree(session, source)
+  const found = await tree.remember(['path', path], async root => {
+    const resolved = resolveInOwnRoot(root, path)
+    if (statOf(resolved) === undefined) return ''
+    const checksum = await tree.newChecksum()
+    await checksum.add(resolved, '')
+    return checksum.digest()
+  })
+  return found === '' ? undefined : found
+}
+
+/** Files that a step reads. Layers are mounted only when a file is needed; dispose unmounts them. */
+export class SourceTree implements AsyncDisposable {
+  readonly #session: BuildSession
+  readonly #source: SourceFiles
+  #mounted: Promise<StepRoot> | undefined
+
+  constructor(session: BuildSession, source: SourceFiles) {
+    this.#session = session
+    this.#source = source
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await (await this.#mounted?.catch(() => undefined))?.[Symbol.asyncDispose]()
+  }
+
+  /** Directories of its layers; undefined for a folder. */
+  get layers(): readonly string[] | undefined {
+    return this.#source.key === undefined ? undefined : this.#source.directories
+  }
+
+  async root(): Promise<string> {
+    const { layers } = this
+    if (layers === undefined) return this.#source.directories[0] ?? ''
+    this.#mounted ??= openDirectories(this.#session, layers)
+    return (await this.#mounted).root
+  }
+
+  async newChecksum(): Promise<TreeChecksum> {
+    const { parts, signal, layerChecksums } = this.#session
+    const checksumOf = this.layers === undefined ? undefined : layerChecksums.of(await this.root(), this.layers)
+    return new TreeChecksum({ mounts: parts.kernel.mounts, signal, index: this.#source.index, checksumOf })
+  }
+
+  /** Answers a question about the files once, for as long as they stay the same. */
+  async remember(question: readonly unknown[], answer: (root: string) => Promise<string>): Promise<string> {
+    const key = JSON.stringify(question)
+    const compute = async (): Promise<string> => answer(await this.root())
+    if (this.layers !== undefined) return this.#session.layerChecksums.remember(this.layers, key, compute)
+    const kept = this.#source.index?.checksums
+    const ownKey = JSON.stringify([await this.root(), key])
+    const known = kept?.get(ownKey) ?? (await compute())
+    kept?.set(ownKey, known)
+    return known
+  }
+}
+
+/** Of the file itself, also of a link. Undefined when it is missing. */
+export function statOf(path: string): Stats | undefined {
+  try {
+    return lstatSync(pathOf(path), { throwIfNoEntry: false })
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOTDIR') return undefined
+    throw error
+  }
+}
