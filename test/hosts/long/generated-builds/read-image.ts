@@ -72,7 +72,7 @@ function applyLayer(tree: Map<string, Inode>, members: readonly Member[]): void 
     const { name, type, linkname } = member.header
     const path = absolute(name)
     if (type !== 'directory' && tree.get(path)?.description.startsWith('directory') === true) removeBelow(path)
-    tree.set(path, (type === 'link' ? tree.get(absolute(linkname ?? '')) : undefined) ?? inodeOf(member))
+    tree.set(path, (type === 'link' ? tree.get(absolute(linkname)) : undefined) ?? inodeOf(member))
   }
   tree.delete('/')
 }
