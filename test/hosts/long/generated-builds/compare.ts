@@ -107,7 +107,9 @@ class Trial {
       if (dockerd === undefined) continue
       this.events.push(
         'compared with dockerd',
-        dockerd.error === '' ? 'succeeded on dockerd' : `error: ${dockerd.error}`,
+        dockerd.error === ''
+          ? 'succeeded on dockerd'
+          : `error: ${dockerd.error.replace(/ ref \S+|\/\S+\/merged/g, '')}`,
       )
       let differences = this.#unexplained(dockerd, shoal, build)
       // BuildKit's cache does not notice everything, such as a new hard link. Then its build without the cache counts.

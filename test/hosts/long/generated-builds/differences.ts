@@ -16,6 +16,11 @@ interface Accepted {
 
 export const ACCEPTED: readonly Accepted[] = [
   {
+    row: 'steps of a build that change no file',
+    applies: ({ subject, expected, actual }) =>
+      subject.startsWith('layer') && expected?.replace('one', 'none') === actual,
+  },
+  {
     row: 'the history of `HEALTHCHECK` and `EXPOSE`',
     applies: ({ subject, expected = '', actual = '' }) =>
       subject.startsWith('history') &&

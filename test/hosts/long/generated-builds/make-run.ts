@@ -25,7 +25,8 @@ function makeOwnership(dice: Dice, modes: readonly string[]): string[] {
 
 function makeBind({ dice, context, named, sources }: Scope): Mount {
   const fromSource = (): string[] => {
-    const { name, paths } = dice.pick(sources)
+    // To a mount, a number is no stage but an image, which would be looked for in a registry.
+    const { name, paths } = dice.pick(sources.filter(each => !/^\d/.test(each.name)))
     return [`from=${name}`, `source=${dice.pick(paths).replace(/\/[^/]*\*.*/, '')}`]
   }
   const within = (tree: typeof context): string[] =>
