@@ -45,6 +45,7 @@ export class LocalBuilder implements EngineBuilder {
   readonly folders: KeptFolders
   readonly #running = new Map<string, AbortController>()
   readonly #builds = new Map<string, Build>()
+  readonly #heldImages = new Set<{ readonly imageId: string }>()
 
   constructor(parts: BuilderParts, garbage: GarbageSettings = { isEnabled: true }) {
     this.#garbage = garbage
@@ -151,7 +152,14 @@ export class LocalBuilder implements EngineBuilder {
     }
   }
 
+  holdImage(imageId: string): () => void {
+    const hold = { imageId }
+    this.#heldImages.add(hold)
+    return () => void this.#heldImages.delete(hold)
+  }
+
   userOf(imageId: string): string | undefined {
+    if ([...this.#heldImages].some(hold => hold.imageId === imageId)) return 'build'
     return [...this.#builds].find(([, build]) => build.isUsing(imageId))?.[0]
   }
 

@@ -292,6 +292,8 @@ export interface Builder {
    * @throws as build(); also `command-failed`
    */
   solve(request: BuildRequest, context: Readable, steps: BuildSteps, signal: AbortSignal): Promise<string>
+  /** Counts an image as used by a running build, so that nobody removes it. @returns what ends that */
+  holdImage(imageId: string): () => void
   /** Folders of clients, kept from build to build. */
   readonly folders: ClientFolders
   /** Cancels a build by the id of its request. Unknown ids are ignored. */

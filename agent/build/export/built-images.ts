@@ -4,7 +4,7 @@ import type { StoredImage } from '../../engine/image/image-store.ts'
 import type { Platform } from '../../engine/image/platform.ts'
 import type { Provenance } from './provenance.ts'
 
-/** A result of a build. It needs only its layers of the store, since anyone may remove an image without a name. */
+/** A result of a build, or what an output makes of it: the store has its layers, but maybe not the image. */
 export interface BuiltImage extends Pick<StoredImage, 'id' | 'file' | 'diffIds' | 'origin'> {
   readonly config: Buffer
   readonly platform: Platform

@@ -1,4 +1,5 @@
 import type { BuildRequest } from '../../../src/api/engine/build-request.ts'
+import { sha256Digest } from '../../../src/system/sha256.ts'
 import type { BuilderParts } from '../../engine/builder-parts.ts'
 import type { ImageConfigFile } from '../../engine/image/image-config.ts'
 import { parsePlatform } from '../../engine/image/platform.ts'
@@ -11,7 +12,7 @@ type Platform = StagePlan['platform'] & { readonly architecture: string }
 export async function addStageImage(
   { stage, platform }: StagePlan,
   { tree, history }: StageFiles,
-  { labels, platform: wanted }: Pick<BuildRequest, 'labels' | 'platform'>,
+  { labels, platform: wanted, noteResult }: Pick<BuildRequest, 'labels' | 'platform' | 'noteResult'>,
   { store, architecture }: Pick<BuilderParts, 'store' | 'architecture'>,
 ): Promise<string> {
   const dated = datedHistory(history)
@@ -25,7 +26,9 @@ export async function addStageImage(
     rootfs: { type: 'layers', diff_ids: tree.layers },
     history: dated,
   }
-  return (await store.add(Buffer.from(JSON.stringify(file)))).id
+  const bytes = Buffer.from(JSON.stringify(file))
+  noteResult?.(sha256Digest(bytes))
+  return (await store.add(bytes)).id
 }
 
 /** `--platform` names the image's platform also where its stage has another: cross-compilers end that way. */

@@ -51,6 +51,8 @@ export interface BuildRequest {
   readonly exchange?: StepExchange
   /** Called for each image that the build reads. */
   readonly noteImage?: (image: BuildMaterial) => void
+  /** Called with the id of the result before the store has it, where a prune would take it. */
+  readonly noteResult?: (imageId: string) => void
   /** Called with the build's SOURCE_DATE_EPOCH, wherever it came from. */
   readonly noteSourceDate?: (ms: number) => void
   /** The client's rules for images, repositories and downloads. Asked before any cache is. */

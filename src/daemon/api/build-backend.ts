@@ -9,6 +9,9 @@ import { GrpcServer } from '../../platform/rpc/grpc-server.ts'
 import { SocketClient } from '../../platform/rpc/socket-client.ts'
 import { goArch } from './machine-facts.ts'
 
+/** A client may be on a busy machine, or stopped for a moment (Ctrl-Z). After this time its builds end. */
+const CLIENT_PATIENCE_MS = 30_000
+
 /** Builds by both ways that clients know: POST /build, and BuildKit's API. The server is the caller's to dispose. */
 export function createBuildBackend(
   { builder, buildParts, networks }: Pick<LocalEngine, 'builder' | 'buildParts' | 'networks'>,
@@ -21,7 +24,11 @@ export function createBuildBackend(
   },
 ): { readonly backend: Required<BuildBackend>; readonly server: GrpcServer } {
   const { clock, logger, entitlements = ['network.host'], hostGateways = [] } = options
-  const server = new GrpcServer({ credentials: fixedCredentials({ rootCertsPem: '' }), logger })
+  const server = new GrpcServer({
+    credentials: fixedCredentials({ rootCertsPem: '' }),
+    logger,
+    keepaliveTimeoutMs: CLIENT_PATIENCE_MS,
+  })
   const service = new BuildkitService({
     builder,
     engine: buildParts,

@@ -75,7 +75,15 @@ export class GrpcServer implements MessageServer, FrameLinkServer {
   /** Created once: an error for each call, with its stack trace, would cost as much as a small call. */
   readonly #gone = new ShoalError('cancelled', 'cancelled', 'the caller went away')
 
-  constructor(options: { readonly credentials: CredentialsSource; readonly logger: Logger }) {
+  readonly #keepaliveTimeoutMs: number
+
+  constructor(options: {
+    readonly credentials: CredentialsSource
+    readonly logger: Logger
+    /** How long a caller may answer no ping. */
+    readonly keepaliveTimeoutMs?: number
+  }) {
+    this.#keepaliveTimeoutMs = options.keepaliveTimeoutMs ?? KEEPALIVE_TIMEOUT_MS
     this.#credentials = options.credentials
     this.#logger = options.logger
     this.#messages = new MessageReceiver({ logger: options.logger })
@@ -199,7 +207,7 @@ export class GrpcServer implements MessageServer, FrameLinkServer {
       'grpc.max_receive_message_length': kind === 'anonymous' ? ANONYMOUS_BYTES_MAX : MESSAGE_BYTES_MAX,
       'grpc.max_send_message_length': MESSAGE_BYTES_MAX,
       'grpc.keepalive_time_ms': KEEPALIVE_TIME_MS,
-      'grpc.keepalive_timeout_ms': KEEPALIVE_TIMEOUT_MS,
+      'grpc.keepalive_timeout_ms': this.#keepaliveTimeoutMs,
     })
     for (const registration of this.#registrations.values())
       this.#register(grpc, registration, { isLocal, isReadFirst: kind === 'manager' })

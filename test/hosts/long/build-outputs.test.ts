@@ -4,9 +4,10 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { BuildxUser } from '../../support/current-clients.ts'
-import { unpackCurrentDocker } from '../../support/current-docker.ts'
+import { CURRENT_DOCKER, unpackCurrentDocker } from '../../support/current-docker.ts'
 import { DebianRegistry, hasRegistry } from '../../support/debian-registry.ts'
 import { Lab } from '../../support/lab.ts'
+import { eventually } from '../../support/until.ts'
 import { canRunContainers } from '../end-to-end/engine-fixture.ts'
 
 await unpackCurrentDocker()
@@ -182,6 +183,23 @@ test('a source policy denies and replaces images and downloads, also those of a 
   const download = convert('http://localhost:5000/none', 'http://localhost:5000/v2/')
   assert.match(await sh(`${under([download], '-q -f Download -o got')}; cat got/answer`), /\{\}$/)
   assert.match(await fails(under([deny('http://*')], '-f Download')), /5000\/none" denied by policy/)
+})
+
+test('prunes during an export take nothing that it needs, and a killed client leaves nothing', { skip }, async () => {
+  user.write({
+    Slow: ['FROM busybox AS a', 'RUN date >/a', 'FROM busybox', 'COPY --from=a /a /', 'RUN yes | head -c 60000000 >/b'],
+  })
+  // The export waits for its reader, which takes one byte and then runs the action.
+  const exporting = (flags: string, action: string): Promise<string> =>
+    sh(`rm -f pipe; mkfifo pipe; ${CURRENT_DOCKER.buildx} build -f Slow -o - ${flags} . >pipe 2>log &
+      { head -c 1 >/dev/null; ${action}; cat >/dev/null; } <pipe; wait $! || cat log`)
+  const prune = 'docker builder prune -af >/dev/null; docker image prune -f >/dev/null'
+  const layers = (): Promise<string> => sh(`${prune}; ls ${lab.folder}/h1/data/layers ${lab.folder}/h1/data/snapshots`)
+  const before = await layers()
+  assert.equal(await exporting('-o type=image,name=slow --cache-to type=local,dest=all,mode=max', prune), '')
+  await sh('docker run --rm slow cat /a; docker rmi slow')
+  await exporting('', 'kill -9 $!')
+  await eventually('its layers and snapshots are gone', 30_000, async () => (await layers()) === before || undefined)
 })
 
 test('host-gateway is the address that containers have for it', { skip }, async () => {

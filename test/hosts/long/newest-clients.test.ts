@@ -47,6 +47,19 @@ test('the newest Compose builds a project with buildx, runs it and takes it down
   assert.equal(await ok('ps -aq'), '')
 })
 
+test("the newest buildx decides about a build's sources by its Dockerfile.rego", { skip }, async () => {
+  const allowing = (condition: string): void => {
+    const rules = ['default allow := false', 'allow if input.local', `allow if ${condition}`]
+    const lines = ['package docker', ...rules, 'decision := {"allow": allow}']
+    writeFileSync(join(lab.folder, 'shop/Ruled.rego'), `${lines.join('\n')}\n`)
+  }
+  writeFileSync(join(lab.folder, 'shop/Ruled'), 'FROM busybox\n')
+  allowing('startswith(input.image.checksum, "sha256:")')
+  await ok('build -f Ruled .')
+  allowing('input.image.repo == "alpine"')
+  await assert.rejects(ok('build -f Ruled .'), /busybox:latest" not allowed by policy/)
+})
+
 test('the newest docker CLI sets the swap of a service, and shows the addresses of a network', { skip }, async () => {
   await ok('swarm init --advertise-addr 10.99.0.1')
   await ok('network create -d overlay office')

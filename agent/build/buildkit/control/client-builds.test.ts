@@ -36,3 +36,15 @@ test('the end of a build releases what its calls take while they stop, also when
     /cancelled/,
   )
 })
+
+test('an image that two builds have made is unused after the second, unless one keeps it', async () => {
+  const builds = new ClientBuilds(new FakeClock())
+  const [first, second] = [builds.start('first'), builds.start('second')]
+  for (const id of ['own', 'both', 'kept']) first.fresh.add(id)
+  for (const id of ['both', 'kept']) second.results.add(id)
+  second.kept.add('kept')
+  await builds.end('first', undefined)
+  assert.deepEqual(builds.unusedOf(first), ['own'])
+  await builds.end('second', undefined)
+  assert.deepEqual(builds.unusedOf(second), ['both'])
+})

@@ -2,6 +2,8 @@ import type { ReturnResultRequest } from '../../../../src/api/buildkit/gateway.t
 import type { BuildMaterial, ContextFolder } from '../../../../src/api/engine/build-request.ts'
 import type { Clock, Timer } from '../../../../src/base/clock.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
+import type { BuilderParts } from '../../../engine/builder-parts.ts'
+import type { Builder } from '../../../engine/engine.ts'
 import { createDeferred, type Deferred } from '../../../engine/runtime/deferred.ts'
 import type { BuiltImage } from '../../export/built-images.ts'
 import type { CacheExchange } from '../../export/cache/cache-exchange.ts'
@@ -33,6 +35,8 @@ export interface ClientBuild {
   readonly materials: Map<string, BuildMaterial>
   /** Images that were not here before the build. */
   readonly fresh: Set<string>
+  /** Images that it has made, while it runs. */
+  readonly results: Set<string>
   /** Images that its outputs leave in the store. */
   readonly kept: Set<string>
   readonly startedMs: number
@@ -85,11 +89,17 @@ export class ClientBuilds {
     return build
   }
 
-  /** Whether another build, running or just ended, keeps this image. */
-  isUsedElsewhere(imageId: string, build: ClientBuild): boolean {
-    const uses = ({ kept, images }: ClientBuild): boolean =>
-      kept.has(imageId) || [...images.values()].some(({ id }) => id === imageId)
-    return [...this.#builds.values()].some(each => each !== build && uses(each))
+  /**
+   * Images that an ended build has brought here and nobody needs. One that another build has made too is left to that
+   * build.
+   */
+  unusedOf(build: ClientBuild): readonly string[] {
+    const all = [build, ...this.#builds.values()]
+    return [...build.fresh].filter(id => {
+      const user = all.find(({ results }) => results.has(id))
+      user?.fresh.add(id)
+      return user === undefined && !all.some(({ kept }) => kept.has(id))
+    })
   }
 
   /** Stops the build's calls, and releases all that it holds when they have ended: until then they may add to it. */
@@ -100,6 +110,7 @@ export class ClientBuilds {
     build.stop.abort(reason)
     await Promise.allSettled(build.calls)
     build.progress.end()
+    build.results.clear()
     build.images.clear()
     build.folders.clear()
     this.#ended.set(ref, this.#clock.nowMs())
@@ -129,6 +140,18 @@ export async function workFor<T>(build: ClientBuild, work: () => Promise<T>): Pr
   }
 }
 
+/** Keeps an image that a build has made, or is about to add, until the build's end. */
+export function holdResult(
+  imageId: string,
+  build: ClientBuild,
+  { builder, engine }: { readonly builder: Builder; readonly engine: Pick<BuilderParts, 'store'> },
+): void {
+  if (engine.store.find(imageId) === undefined) build.fresh.add(imageId)
+  build.results.add(imageId)
+  const release = builder.holdImage(imageId)
+  build.held.push(async () => release())
+}
+
 function createBuild(ref: string, clock: Clock): ClientBuild {
   return {
     progress: new BuildProgress(ref, clock),
@@ -141,6 +164,7 @@ function createBuild(ref: string, clock: Clock): ClientBuild {
     sourceDateMs: undefined,
     materials: new Map(),
     fresh: new Set(),
+    results: new Set(),
     kept: new Set(),
     startedMs: clock.nowMs(),
     images: new Map(),

@@ -2,7 +2,6 @@ import type { BuildResult } from '../../../../src/api/buildkit/gateway.ts'
 import { encode } from '../../../../src/api/codec/codec.ts'
 import { abortable } from '../../../../src/base/abort.ts'
 import { DetailedError } from '../../../../src/base/detailed-error.ts'
-import type { BuilderParts } from '../../../engine/builder-parts.ts'
 import type { ImageStore } from '../../../engine/image/image-store.ts'
 import type { BuiltImage } from '../../export/built-images.ts'
 import { withSteps } from '../../export/cache/cache-image.ts'
@@ -11,25 +10,20 @@ import type { ExportAnswer } from '../../export/export-parts.ts'
 import { exportResult, type ResultParts } from '../../export/export-result.ts'
 import type { Output } from '../../export/output.ts'
 import { provenanceOf, readProvenance } from '../../export/provenance.ts'
-import type { ClientSessions } from '../session/client-session.ts'
-import type { ClientBuild, ClientBuilds } from './client-builds.ts'
+import { holdResult, type ClientBuild, type ClientBuilds } from './client-builds.ts'
 import { checkFields } from './known-fields.ts'
 import { notSupported } from './option-table.ts'
+import type { SolveParts } from './solve-frontend.ts'
 import type { BuildTerms } from './solve-request.ts'
 
 /** Metadata by which a client would change the images of a result. */
 const IMAGE_METADATA = /^(containerimage\.|annotation|source\.date\.epoch)/
 
-export interface FinishParts {
-  readonly engine: BuilderParts
-  readonly sessions: ClientSessions
-}
-
 /** Exports what the client returns, or throws what it reports. */
 export async function finishBuild(
   ref: string,
   build: ClientBuild,
-  { engine, sessions }: FinishParts,
+  { builder, engine, sessions }: SolveParts,
   signal: AbortSignal,
 ): Promise<ExportAnswer> {
   const terms = await build.opened.promise
@@ -48,7 +42,10 @@ export async function finishBuild(
     client: await sessions.find(terms.session, signal),
     epoch: build.sourceDateMs === undefined ? undefined : Math.floor(build.sourceDateMs / 1000),
     hold: (release: () => Promise<void>) => void build.held.push(release),
-    keep: (imageId: string) => void build.kept.add(imageId),
+    keep: (imageId: string) => {
+      holdResult(imageId, build, { builder, engine })
+      build.kept.add(imageId)
+    },
   }
   return exportAll({ ref, build, terms, built, isByPlatform: result.refs !== undefined }, parts, signal)
 }
@@ -107,9 +104,7 @@ function rankOf(output: Output): number {
   return output.kind === 'image' && output.isPushed ? 2 : 0
 }
 
-/** Removes images that only an output elsewhere needed, unless another build has made the same. */
+/** Removes images that only an output elsewhere needed. */
 export async function dropUnused(build: ClientBuild, builds: ClientBuilds, store: ImageStore): Promise<void> {
-  for (const id of build.fresh)
-    if (!build.kept.has(id) && store.namesOf(id).length === 0 && !builds.isUsedElsewhere(id, build))
-      await store.remove(id)
+  for (const id of builds.unusedOf(build)) if (store.namesOf(id).length === 0) await store.remove(id)
 }

@@ -20,11 +20,9 @@ export async function buildPlatforms(
   parts: FrontendParts,
   signal: AbortSignal,
 ): Promise<BuildResult> {
-  const { build, architecture, engine } = parts
-  const before = new Set(engine.store.all().map(({ id }) => id))
+  const { build, architecture } = parts
   const refOf = async (imageId: string): Promise<NonNullable<BuildResult['ref']>> => {
-    if (!before.has(imageId)) build.fresh.add(imageId)
-    const image = await holdImage(imageId, parts)
+    const image = await builtImageOf(imageId, parts)
     const id = `image-${build.images.size}`
     build.images.set(id, image)
     return { id, def: definitionOf(imageId) }
@@ -54,11 +52,11 @@ function isByPlatform(options: FrontendOptions, platforms: number): boolean {
   return wanted ?? platforms > 1
 }
 
-/** Keeps all that outputs need of an image until the build has ended. */
-async function holdImage(id: string, { build, architecture, engine: { store } }: FrontendParts): Promise<BuiltImage> {
+async function builtImageOf(
+  id: string,
+  { build, architecture, engine: { store } }: FrontendParts,
+): Promise<BuiltImage> {
   const image = store.get(id)
-  const [release, config] = [store.pin(image.diffIds), store.configBytes(id)]
-  build.held.push(async () => (await release)())
   // Results of other builds, which go by their ids, are as new as this one's own steps.
   const bases = [...build.materials.values()]
     .flatMap(({ name, imageId }) => (name === imageId ? [] : (store.find(imageId) ?? [])))
@@ -67,7 +65,7 @@ async function holdImage(id: string, { build, architecture, engine: { store } }:
   const { variant } = image.file
   return {
     ...image,
-    config: await config,
+    config: await store.configBytes(id),
     platform: { os: 'linux', architecture: image.file.architecture ?? architecture, ...(variant ? { variant } : {}) },
     base: { layers: most(base => base.diffIds.length), history: most(base => base.file.history?.length ?? 0) },
   }

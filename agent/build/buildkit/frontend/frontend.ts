@@ -7,7 +7,7 @@ import type { BuildSteps } from '../../../../src/api/engine/build-steps.ts'
 import { createHexId } from '../../../../src/base/ids.ts'
 import type { BuilderParts } from '../../../engine/builder-parts.ts'
 import type { Builder } from '../../../engine/engine.ts'
-import type { ClientBuild } from '../control/client-builds.ts'
+import { holdResult, type ClientBuild } from '../control/client-builds.ts'
 import { openAgentSocket } from '../session/agent-socket.ts'
 import { credentialsFor } from '../session/credentials.ts'
 import { unlessMissing } from '../session/unless-missing.ts'
@@ -55,6 +55,7 @@ export async function buildDockerfile(
       contexts,
       entitlements: build.entitlements,
       noteImage: material => build.materials.set(`${material.name} ${material.platform}`, material),
+      noteResult: id => holdResult(id, build, parts),
       noteSourceDate: ms => (build.sourceDateMs = ms),
       ...(build.policy === undefined ? {} : { policy: build.policy }),
       ...lent,

@@ -1,8 +1,10 @@
 import { ShoalError } from '../../../../src/base/errors.ts'
+import { sha256Digest } from '../../../../src/system/sha256.ts'
+import type { Builder } from '../../../engine/engine.ts'
 import type { ImageStore } from '../../../engine/image/image-store.ts'
 import { choosePlatform, parsePlatform } from '../../../engine/image/platform.ts'
 import { MANIFEST_BYTES_MAX, parseManifest } from '../../../engine/registry/manifest.ts'
-import type { ClientBuild } from '../control/client-builds.ts'
+import { holdResult, type ClientBuild } from '../control/client-builds.ts'
 import type { BuildClient } from '../session/client-session.ts'
 import { ClientStore } from '../session/client-store.ts'
 import type { FrontendOptions } from './frontend-request.ts'
@@ -13,6 +15,7 @@ const CONFIG_BYTES_MAX = 8 * 1024 * 1024
 export interface LayoutParts {
   readonly client: BuildClient
   readonly build: ClientBuild
+  readonly builder: Builder
   readonly store: ImageStore
   /** "amd64" */
   readonly architecture: string
@@ -51,7 +54,7 @@ async function importImage(
   platform: string,
   parts: Omit<LayoutParts, 'client'>,
 ): Promise<string> {
-  const { build, store, architecture } = parts
+  const { build, builder, store, architecture } = parts
   const manifest = parseManifest(await source.readSmall(digest, MANIFEST_BYTES_MAX), '')
   const own = { os: 'linux', architecture }
   if (manifest.kind === 'index') {
@@ -67,19 +70,14 @@ async function importImage(
     for (const [at, diffId] of rootfs.diff_ids.entries()) {
       if ((await store.layers.get(diffId)) !== undefined) continue
       const blob = manifest.layers[at]?.digest ?? ''
-      const added = await store.layers.add(source.read(blob))
-      if (added.diffId !== diffId)
-        throw new ShoalError(
-          'invalid-argument',
-          'malformed-image',
-          `${blob} is the layer ${added.diffId}, not ${diffId}`,
-        )
+      await using unpacked = await store.layers.unpack(source.read(blob))
+      await store.layers.keep(unpacked, diffId)
     }
-    const isNew = store.find(manifest.config.digest) === undefined
-    const { id } = await store.add(config)
+    const id = sha256Digest(config)
     if (id !== manifest.config.digest)
       throw new ShoalError('invalid-argument', 'malformed-image', `${manifest.config.digest} is the image ${id}`)
-    if (isNew) build.fresh.add(id)
+    holdResult(id, build, { builder, engine: { store } })
+    await store.add(config)
     return id
   } finally {
     await unpin()
