@@ -57,7 +57,7 @@ test('a build writes the configuration and history of the classic builder', () =
   assert.equal(after('ENV A=1 B="two words"').comment, 'ENV A=1 B=two words')
   assert.equal(
     after('HEALTHCHECK --interval=90s --retries=3 CMD true').comment,
-    'HEALTHCHECK &{["CMD-SHELL" "true"] "1m30s" "0s" "0s" \'\\x03\'}',
+    'HEALTHCHECK &{[CMD-SHELL true] 1m30s 0s 0s 0s 3}',
   )
 })
 
@@ -74,7 +74,7 @@ test("ENTRYPOINT resets the CMD of the base image, but not the stage's own", () 
 })
 
 test('an instruction with an invalid value is refused with that value in the error', () => {
-  assert.throws(() => after('EXPOSE abc'), { message: 'Invalid containerPort: abc' })
+  assert.throws(() => after('EXPOSE abc'), { message: 'invalid containerPort: abc' })
   assert.throws(() => after('STOPSIGNAL FOO'), { message: 'invalid signal: FOO' })
 })
 

@@ -41,10 +41,10 @@ test('a here-document follows the instruction that announces it', () => {
     [
       [],
       [
-        { name: 'A', content: 'one $x\n', expand: false },
-        { name: 'B', content: 'two\n', expand: true },
+        { name: 'A', content: 'one $x\n', raw: '\tone $x\n', expand: false },
+        { name: 'B', content: 'two\n', raw: 'two\n', expand: true },
       ],
-      [{ name: 'f', content: 'z\n', expand: true }],
+      [{ name: 'f', content: 'z\n', raw: 'z\n', expand: true }],
       [],
     ],
   )
@@ -92,10 +92,6 @@ test("the parser reports errors in Docker's words", () => {
     ['# escape=x\nFROM y\n', "failed to parse Dockerfile: invalid escape token 'x' does not match ` or \\"],
   ]
   for (const [text, message] of mistakes) assert.throws(() => plan(text), { message }, text)
-})
-
-test('an unsupported instruction is refused with the reason', () => {
-  assert.throws(() => only('RUN --device=vendor.com/gpu=all x'), { code: 'unsupported-instruction' })
 })
 
 test('a command is a list of words in JSON form, else one string for the shell', () => {
@@ -160,7 +156,7 @@ for (const [word, value] of expansions)
 
 test('an invalid substitution is refused with its text', () => {
   assert.throws(() => expandWord('${b', variables, '\\'), {
-    message: 'failed to process "${b": missing \':\' in substitution',
+    message: 'failed to process "${b": syntax error: missing \'}\'',
   })
   assert.throws(() => expandWord('${none:?gone}', variables, '\\'), {
     message: 'failed to process "${none:?gone}": none: gone',
@@ -176,8 +172,8 @@ test('a variable expands to several words in EXPOSE unless it is quoted', () => 
   assert.deepEqual(expandWords('$none', variables, '\\'), [])
 })
 
-test('quotes have no meaning in a here-document', () => {
-  assert.equal(expandDocument('"$p" \'${empty:-z}\' \\$p \\n', variables, '\\'), '"/usr/local/bin" \'z\' $p \\n')
+test('in a here-document quotes have no meaning, and a backslash escapes any character', () => {
+  assert.equal(expandDocument('"$p" \'${empty:-z}\' \\$p \\n \\\\.', variables), '"/usr/local/bin" \'z\' $p n \\.')
 })
 
 test('the parser throws only its documented errors on random input', () => {
@@ -216,9 +212,7 @@ test('the parser throws only its documented errors on random input', () => {
         if (instruction.kind === 'env') for (const [, value] of instruction.pairs) expandWord(value, variables, '\\')
     } catch (error) {
       assert.ok(
-        ['bad-dockerfile', 'bad-substitution', 'unsupported-instruction'].includes(
-          (error as { code?: string }).code ?? '',
-        ),
+        ['bad-dockerfile', 'bad-substitution'].includes((error as { code?: string }).code ?? ''),
         `seed 7 round ${round}: ${JSON.stringify(text)}: ${String(error)}`,
       )
     }

@@ -1,9 +1,10 @@
 import type { ImageConfig } from '../../src/api/engine/engine-json.ts'
+import { Budget, STAGE_BYTES_MAX, STEPS, tooManyBytes } from './budget.ts'
 import { environmentOf } from './environment.ts'
 import { expandWord, type Variables } from './expand-word.ts'
-import { platformArguments } from './global-arguments.ts'
 import type { ArgDeclaration } from './instruction.ts'
 import type { LanguageRules } from './language-rules.ts'
+import { platformArguments } from './platform-arguments.ts'
 
 /** Predefined proxy arguments: RUN gets them without an ARG, and they are part of its cache key only with one. */
 const PROXIES: readonly string[] = ['HTTP_PROXY', 'HTTPS_PROXY', 'FTP_PROXY', 'NO_PROXY', 'ALL_PROXY'].flatMap(name => [
@@ -34,6 +35,7 @@ interface Shared {
   readonly rules: LanguageRules
   readonly consumed: Set<string>
   readonly globals: Map<string, string>
+  readonly budget: Budget
 }
 
 /** Build arguments: global ARGs before the first FROM, ARGs of one stage, and the values of `--build-arg`. */
@@ -45,15 +47,20 @@ export class BuildArguments {
   readonly #own = new Map<string, string>()
   /** Those that its base stages have set. */
   #inherited = new Map<string, string>()
+  #historyBytes = 0
 
   /** @param architecture of this machine, for which the image is unless setTarget() says otherwise */
   constructor(given: ReadonlyMap<string, string>, architecture: string, rules: LanguageRules) {
-    this.#shared = { given, architecture, rules, consumed: new Set(PROXIES), globals: new Map() }
+    this.#shared = { given, architecture, rules, consumed: new Set(PROXIES), globals: new Map(), budget: new Budget() }
     this.setTarget('', '')
   }
 
   get rules(): LanguageRules {
     return this.#shared.rules
+  }
+
+  get budget(): Budget {
+    return this.#shared.budget
   }
 
   /** Sets the wanted platform ("linux/arm64", '' for this machine's) and stage ('' for a last one without a name). */
@@ -66,23 +73,28 @@ export class BuildArguments {
 
   /** Variables that a FROM can use. */
   globals(): Variables {
-    return this.#shared.globals
+    const { globals, budget } = this.#shared
+    return { get: name => globals.get(name), budget }
+  }
+
+  globalNames(): Iterable<string> {
+    return this.#shared.globals.keys()
   }
 
   /** Applies an ARG before the first FROM. @throws `bad-substitution` */
-  declareGlobals(declarations: readonly ArgDeclaration[], escape: string): void {
+  declareGlobals(declarations: readonly ArgDeclaration[], escape: string, variables = this.globals()): void {
     const { globals, rules } = this.#shared
-    for (const [name, value] of this.#valuesOf(declarations, this.globals(), escape)) {
+    for (const [name, value] of this.#valuesOf(declarations, variables, escape)) {
       if (value !== undefined) globals.set(name, value)
       else if (rules.resetsArg) globals.delete(name)
     }
   }
 
   /** Applies an ARG of the stage. @returns its names with their values @throws `bad-substitution` */
-  declare(declarations: readonly ArgDeclaration[], config: ImageConfig, escape: string): readonly ArgDeclaration[] {
+  declare(declarations: readonly ArgDeclaration[], variables: Variables, escape: string): readonly ArgDeclaration[] {
     const { globals, rules } = this.#shared
     const values: ArgDeclaration[] = []
-    for (const [name, own] of this.#valuesOf(declarations, this.variables(config), escape)) {
+    for (const [name, own] of this.#valuesOf(declarations, variables, escape)) {
       const value = own ?? globals.get(name)
       this.#declared.set(name, value)
       if (value !== undefined && !OF_SCANS.includes(name)) setLast(this.#own, name, value)
@@ -97,6 +109,26 @@ export class BuildArguments {
     setLast(this.#own, name, value)
   }
 
+  /** Counts an instruction by its entry in the history. @throws `dockerfile-too-large` */
+  noteHistory(entry: string): void {
+    this.budget.work(STEPS.instruction)
+    this.#historyBytes += entry.length
+    if (this.#historyBytes > STAGE_BYTES_MAX)
+      throw tooManyBytes('the variables, configuration and history of a stage take', STAGE_BYTES_MAX)
+    // Each commit stores all of it again.
+    this.budget.keep(this.rules.commitsConfig ? this.#historyBytes : entry.length)
+  }
+
+  /** Whether an ARG of the stage or its bases has this name, also without a value. */
+  isDeclared(name: string): boolean {
+    return this.#declared.has(name) || OF_SCANS.includes(name)
+  }
+
+  /** Names of the variables that an instruction can use; some may come twice. */
+  *names(config: ImageConfig): Iterable<string> {
+    for (const values of [this.#inherited, environmentOf(config), this.#own]) yield* values.keys()
+  }
+
   /** Begins a stage that inherits no arguments. */
   startStage(): void {
     for (const each of [this.#declared, this.#own, this.#inherited]) each.clear()
@@ -107,6 +139,8 @@ export class BuildArguments {
     const stage = new BuildArguments(new Map(), '', this.rules)
     stage.#shared = this.#shared
     if (base === undefined) return stage
+    this.budget.work((base.#declared.size + base.#inherited.size + base.#own.size) * STEPS.entry)
+    stage.#historyBytes = base.#historyBytes
     stage.#declared = new Map(base.#declared)
     stage.#inherited = new Map(base.#inherited)
     for (const [name, value] of base.#own) setLast(stage.#inherited, name, value)
@@ -119,6 +153,7 @@ export class BuildArguments {
     const environment = environmentOf(config)
     const [first, second] = rules.envBeatsArg ? [environment, this.#own] : [this.#own, environment]
     return {
+      budget: this.budget,
       get: name =>
         first.get(name) ??
         second.get(name) ??
@@ -130,11 +165,13 @@ export class BuildArguments {
   forRun(config: ImageConfig): RunVariables {
     const { rules, given } = this.#shared
     const environment = environmentOf(config)
+    this.budget.work((this.#declared.size + this.#inherited.size + environment.size + this.#own.size) * STEPS.entry)
     const values = new Map(this.#inherited)
     for (const [name, value] of environment) setLast(values, name, value)
     for (const [name, value] of this.#own)
       if (!(rules.envBeatsArg && environment.has(name))) setLast(values, name, value)
     const keyed = entriesOf(values)
+    this.budget.keep(keyed.reduce((sum, entry) => sum + entry.length, 0))
     const shown = rules.sortsRunArguments
       ? entriesOf([...values].filter(([name]) => !environment.has(name))).sort()
       : entriesOf([...this.#declared].map(([name, value]) => [name, values.get(name) ?? value ?? '']))
@@ -160,6 +197,7 @@ export class BuildArguments {
     const { given, consumed, rules } = this.#shared
     const expand = (word: string | undefined): string | undefined =>
       word === undefined ? undefined : expandWord(word, variables, escape)
+    this.budget.work(declarations.length * STEPS.word)
     const early = rules.resetsArg ? declarations.map(([, fallback]) => expand(fallback)) : undefined
     for (const [at, [name, fallback]] of declarations.entries()) {
       consumed.add(name)

@@ -1,29 +1,14 @@
+import { STEPS } from './budget.ts'
+import { BuildArguments } from './build-arguments.ts'
 import type { ArgNode } from './dockerfile-stages.ts'
-import { expandWord, type Variables } from './expand-word.ts'
+import { watched } from './expand-word.ts'
+import { BUILDKIT_LANGUAGE } from './language-rules.ts'
+import type { DockerfileNode } from './parse-dockerfile.ts'
+import type { BuildTarget } from './platform-arguments.ts'
 
-/** Platforms and target of a build, as far as a Dockerfile sees them. */
-export interface BuildTarget {
-  /** "linux/amd64" of the machine that builds. */
-  readonly buildPlatform: string
-  /** The same for the image. */
-  readonly targetPlatform: string
-  /** Name of the wanted stage; '' for a last one without a name. */
-  readonly stage: string
-}
-
-/** Variables that BuildKit defines for FROM, and for stages that declare them. */
-export function platformArguments({ buildPlatform, targetPlatform, stage }: BuildTarget): ReadonlyMap<string, string> {
-  const of = (side: string, platform: string): readonly (readonly [string, string])[] => {
-    const [os = 'linux', architecture = '', variant = ''] = platform.split('/')
-    return [
-      [`${side}PLATFORM`, platform],
-      [`${side}OS`, os],
-      [`${side}OSVERSION`, ''],
-      [`${side}ARCH`, architecture],
-      [`${side}VARIANT`, variant],
-    ]
-  }
-  return new Map([...of('BUILD', buildPlatform), ...of('TARGET', targetPlatform), ['TARGETSTAGE', stage || 'default']])
+/** What a Dockerfile is described for. */
+export interface DescribedBuild extends BuildTarget {
+  readonly buildArgs: Readonly<Record<string, string | undefined>>
 }
 
 /** An ARG before the first FROM. */
@@ -34,45 +19,34 @@ export interface GlobalArgument {
   readonly declared: ArgNode
 }
 
-/** Values of all variables that a FROM can use, and the declared ones with their places. */
+/** The arguments before any stage, and the declared ones with their places. */
 export interface GlobalArguments {
-  readonly values: ReadonlyMap<string, string>
+  readonly args: BuildArguments
   readonly declared: ReadonlyMap<string, GlobalArgument>
 }
 
-/** @throws `bad-substitution` */
+/** @param onNode is told each instruction before it may fail @throws `bad-substitution`, `dockerfile-too-large` */
 export function globalArguments(
   globals: readonly ArgNode[],
-  predefined: ReadonlyMap<string, string>,
-  given: Readonly<Record<string, string | undefined>>,
+  build: DescribedBuild,
   escape: string,
+  onNode?: (node: DockerfileNode) => void,
 ): GlobalArguments {
-  const values = new Map([...predefined].map(([name, value]) => [name, given[name] ?? value]))
+  const given = Object.entries(build.buildArgs).filter((entry): entry is [string, string] => entry[1] !== undefined)
+  const args = new BuildArguments(new Map(given), build.buildPlatform.replace(/^linux\//, ''), BUILDKIT_LANGUAGE)
+  args.setTarget(build.targetPlatform, build.stage)
   const declared = new Map<string, GlobalArgument>()
   for (const node of globals)
     for (const [name, fallback] of node.instruction.args) {
-      const used = new UsedVariables(values)
-      const value = given[name] ?? (fallback === undefined ? undefined : expandWord(fallback, used, escape))
-      if (value !== undefined) values.set(name, value)
-      declared.set(name, { value, uses: used.known, declared: node })
+      onNode?.(node.node)
+      const uses = new Set<string>()
+      const variables = watched(args.globals(), (used, value) => value !== undefined && uses.add(used))
+      args.declareGlobals([[name, fallback]], escape, variables)
+      // What its earlier value used counts for it.
+      const earlier = uses.has(name) ? [...(declared.get(name)?.uses ?? [])] : []
+      args.budget.work(earlier.length * STEPS.entry)
+      const value = (build.buildArgs[name] ?? fallback) === undefined ? undefined : args.globals().get(name)
+      declared.set(name, { value, uses: new Set([...uses, ...earlier]), declared: node })
     }
-  return { values, declared }
-}
-
-/** Notes which variables an expansion uses. */
-export class UsedVariables implements Variables {
-  readonly known = new Set<string>()
-  readonly unknown = new Set<string>()
-  readonly #values: Variables
-
-  constructor(values: Variables) {
-    this.#values = values
-  }
-
-  get(name: string): string | undefined {
-    const value = this.#values.get(name)
-    if (value === undefined) this.unknown.add(name)
-    else this.known.add(name)
-    return value
-  }
+  return { args, declared }
 }

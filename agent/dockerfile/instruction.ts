@@ -1,5 +1,5 @@
 import type { HealthConfig } from '../../src/api/engine/engine-json.ts'
-import type { Heredoc } from './parse-dockerfile.ts'
+import type { Heredoc } from './heredoc.ts'
 import type { KeyValue } from './split-instruction.ts'
 
 /** A command line in exec form (words) or shell form (one string). */
@@ -23,6 +23,7 @@ export type Instruction = { readonly original: string; readonly line: number } &
       readonly command: CommandLine
       readonly heredocs: readonly Heredoc[]
       readonly mounts: readonly string[]
+      readonly devices: readonly string[]
       readonly network: string | undefined
       /** "insecure" runs privileged, which needs the entitlement security.insecure. */
       readonly security: 'sandbox' | 'insecure'

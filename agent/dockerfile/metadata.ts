@@ -1,14 +1,22 @@
-import type { HealthConfig, ImageConfig } from '../../src/api/engine/engine-json.ts'
-import { goDuration } from '../../src/base/duration.ts'
+import type { ImageConfig } from '../../src/api/engine/engine-json.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { parseSignal } from '../kernel/signals.ts'
+import { STEPS, type Budget } from './budget.ts'
 import type { BuildArguments } from './build-arguments.ts'
 import { environmentOf, mergedEnv } from './environment.ts'
 import { expandWord, expandWords, type Variables } from './expand-word.ts'
+import { exposedPorts } from './exposed-ports.ts'
+import { goQuotedList } from './go-quote.ts'
+import { healthComment, healthFields } from './healthcheck.ts'
 import type { ArgDeclaration, CommandLine, Instruction } from './instruction.ts'
+import { BUILDKIT_LANGUAGE } from './language-rules.ts'
+import { readTriggers, type ReadNode } from './read-instruction.ts'
 
 export const DEFAULT_SHELL: readonly string[] = ['/bin/sh', '-c']
 export const DEFAULT_PATH = 'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
+
+/** The value of each port and volume. */
+const EMPTY = {}
 
 /** State of a stage: the image configuration that the next step starts from. */
 export interface StageConfig {
@@ -24,6 +32,8 @@ export type MetadataInstruction = Exclude<Instruction, { readonly kind: 'from' |
 export interface MetadataContext {
   readonly args: BuildArguments
   readonly escape: string
+  /** Those of the stage, for a caller that watches their use. */
+  readonly variables?: Variables
 }
 
 /** What a metadata instruction does. */
@@ -35,13 +45,33 @@ export interface AppliedMetadata {
   readonly history: string | undefined
 }
 
+/** The configuration that a stage inherits from its base, and the base's ONBUILD instructions, which it begins with. */
+export function beginStage({ config, author }: Pick<StageConfig, 'config' | 'author'>): {
+  readonly stage: StageConfig
+  readonly triggers: readonly ReadNode[]
+} {
+  const env = environmentOf(config).has('PATH') ? (config.Env ?? []) : [...(config.Env ?? []), DEFAULT_PATH]
+  const triggers = readTriggers(config.OnBuild ?? [])
+  return {
+    stage: {
+      author,
+      hasCmd: false,
+      config: { ...config, Env: env, ...(triggers.length === 0 ? {} : { OnBuild: null }) },
+    },
+    triggers,
+  }
+}
+
 /** Applies a metadata instruction. @throws `bad-substitution`, `bad-dockerfile` */
 export function applyMetadata(
   stage: StageConfig,
   instruction: MetadataInstruction,
-  { args, escape }: MetadataContext,
+  { args, escape, variables = args.variables(stage.config) }: MetadataContext,
 ): AppliedMetadata {
-  const variables = visibleVariables(stage.config, args)
+  const { budget } = args
+  const { commitsConfig } = args.rules
+  const wordsOf = (command: CommandLine): readonly string[] =>
+    commitsConfig && command.shell ? [...shellOf(stage.config), ...command.words] : commandWords(command, stage.config)
   const expand = (word: string): string => expandWord(word, variables, escape)
   const withConfig = (
     change: ImageConfig,
@@ -51,6 +81,7 @@ export function applyMetadata(
   switch (instruction.kind) {
     case 'env': {
       const pairs = instruction.pairs.map(([key, value]) => [expand(key), expand(value)] as const)
+      budget.work((stage.config.Env?.length ?? 0) * STEPS.entry)
       for (const [name, value] of pairs) args.noteEnv(name, value)
       return withConfig(
         { Env: mergedEnv(stage.config.Env ?? [], pairs) },
@@ -60,7 +91,7 @@ export function applyMetadata(
     case 'label': {
       const pairs = instruction.pairs.map(([key, value]) => [expand(key), expand(value)] as const)
       return withConfig(
-        { Labels: { ...stage.config.Labels, ...Object.fromEntries(pairs) } },
+        { Labels: merged(stage.config.Labels, pairs, budget) },
         `LABEL ${pairs.map(pair => pair.join('=')).join(' ')}`,
       )
     }
@@ -70,40 +101,50 @@ export function applyMetadata(
       const defaults = args.rules.resetsArg
         ? instruction.args.map(([name, value]) => [name, value === undefined ? undefined : expand(value)] as const)
         : []
-      return { stage, comment: text(defaults), history: text(args.declare(instruction.args, stage.config, escape)) }
+      return { stage, comment: text(defaults), history: text(args.declare(instruction.args, variables, escape)) }
     }
     case 'cmd': {
-      const words = commandWords(instruction.command, stage.config)
-      const changed = withConfig({ Cmd: words }, `CMD ${quotedList(words)}`)
+      const words = wordsOf(instruction.command)
+      const change = commitsConfig ? { Cmd: words } : { Cmd: words.length === 0 ? null : words, ArgsEscaped: true }
+      const changed = withConfig(change, `CMD ${goQuotedList(words)}`)
       return { ...changed, stage: { ...changed.stage, hasCmd: words.length > 0 } }
     }
     case 'entrypoint': {
-      const words = commandWords(instruction.command, stage.config)
+      const words = wordsOf(instruction.command)
       return withConfig(
-        {
-          Entrypoint: words.length === 0 ? null : words,
-          ...(stage.hasCmd ? {} : { Cmd: null }),
-        },
-        `ENTRYPOINT ${quotedList(words)}`,
+        { Entrypoint: words.length === 0 ? null : words, ...(stage.hasCmd ? {} : { Cmd: null }) },
+        `ENTRYPOINT ${goQuotedList(words)}`,
       )
     }
     case 'shell':
       return withConfig({ Shell: instruction.words }, `SHELL [${instruction.words.join(' ')}]`)
     case 'expose': {
       const words = instruction.words.flatMap(word => expandWords(word, variables, escape))
-      const ports = words.flatMap(exposedPorts)
+      const ports = words.flatMap(word => exposedPorts(word, budget))
       return withConfig(
-        { ExposedPorts: { ...stage.config.ExposedPorts, ...Object.fromEntries(ports.map(port => [port, {}])) } },
+        {
+          ExposedPorts: merged(
+            stage.config.ExposedPorts,
+            ports.map(port => [port, EMPTY]),
+            budget,
+          ),
+        },
         `EXPOSE ${words.join(' ')}`,
         `EXPOSE [${ports.join(' ')}]`,
       )
     }
     case 'volume': {
       const words = instruction.words.map(expand)
-      if (words.some(word => word.trim() === ''))
+      if (words.includes(''))
         throw new ShoalError('invalid-argument', 'bad-dockerfile', 'VOLUME specified can not be an empty string')
       return withConfig(
-        { Volumes: { ...stage.config.Volumes, ...Object.fromEntries(words.map(word => [word, {}])) } },
+        {
+          Volumes: merged(
+            stage.config.Volumes,
+            words.map(word => [word, EMPTY]),
+            budget,
+          ),
+        },
         `VOLUME [${words.join(' ')}]`,
       )
     }
@@ -126,25 +167,24 @@ export function applyMetadata(
     }
     case 'healthcheck':
       return withConfig(
-        { Healthcheck: { ...(args.rules.commitsConfig ? stage.config.Healthcheck : {}), ...instruction.health } },
+        { Healthcheck: { ...(commitsConfig ? stage.config.Healthcheck : {}), ...instruction.health } },
         `HEALTHCHECK ${healthComment(instruction.health)}`,
         `HEALTHCHECK ${healthFields(instruction.health)}`,
       )
   }
 }
 
-export { environmentOf }
-
 /** Environment variables and build arguments that an instruction can use. */
 export function visibleVariables(config: ImageConfig, args: BuildArguments): Variables {
   return args.variables(config)
 }
 
-/** Resolves a WORKDIR against the previous one. An absolute path is kept as written, as in Docker. */
-export function workdirPath(before: string | undefined, path: string): string {
-  if (path.startsWith('/')) return path
+/** Resolves a WORKDIR against the previous one. BuildKit keeps an absolute path as it is written. */
+export function workdirPath(before: string | undefined, path: string, rules = BUILDKIT_LANGUAGE): string {
+  if (path === '' && before?.startsWith('/') === true) return before
+  if (path.startsWith('/') && !rules.commitsConfig) return path
   const parts: string[] = []
-  for (const part of `${before ?? ''}/${path}`.split('/')) {
+  for (const part of (path.startsWith('/') ? path : `${before ?? ''}/${path}`).split('/')) {
     if (part === '..') parts.pop()
     else if (part !== '' && part !== '.') parts.push(part)
   }
@@ -153,7 +193,7 @@ export function workdirPath(before: string | undefined, path: string): string {
 
 /** The words of a command; the shell form is passed to the image's shell. */
 export function commandWords(command: CommandLine, config: ImageConfig): readonly string[] {
-  return command.shell ? [...shellOf(config), ...command.words] : command.words
+  return command.shell ? [...shellOf(config), command.words.join(' ')] : command.words
 }
 
 export function shellOf(config: ImageConfig): readonly string[] {
@@ -161,46 +201,20 @@ export function shellOf(config: ImageConfig): readonly string[] {
   return own === undefined || own === null || own.length === 0 ? DEFAULT_SHELL : own
 }
 
-/** Formats a list of strings as Go's %q does. */
-function quotedList(words: readonly string[]): string {
-  return `[${words.map(word => JSON.stringify(word)).join(' ')}]`
-}
-
-function healthComment(health: HealthConfig): string {
-  const seconds = (nanos: number | undefined): string => `"${goDuration(nanos ?? 0)}"`
-  return (
-    `&{${quotedList(health.Test ?? [])} ${seconds(health.Interval)} ${seconds(health.Timeout)} ` +
-    `${seconds(health.StartPeriod)} '\\x${(health.Retries ?? 0).toString(16).padStart(2, '0')}'}`
-  )
-}
-
-/** As Go prints the struct with the names of its fields. */
-function healthFields(health: HealthConfig): string {
-  const times = (['Interval', 'Timeout', 'StartPeriod', 'StartInterval'] as const).map(
-    name => `${name}:${goDuration(health[name] ?? 0)}`,
-  )
-  return `{Test:[${(health.Test ?? []).join(' ')}] ${times.join(' ')} Retries:${health.Retries ?? 0}}`
-}
-
-/** The container ports of an EXPOSE word such as "80", "80-82/udp" or "8080:80/tcp". */
-function exposedPorts(word: string): readonly string[] {
-  const [, ports = '', protocol = 'tcp'] = /^(.*?)(?:\/([^/]*))?$/.exec(word) ?? []
-  if (!/^(tcp|udp|sctp)$/i.test(protocol)) throw badPort(`Invalid proto: ${protocol}`)
-  const own = ports.slice(ports.lastIndexOf(':') + 1)
-  const [, first = '', last = first] = /^(\d{1,5})(?:-(\d{1,5}))?$/.exec(own) ?? []
-  if (first === '' || Number(last) > 65_535 || Number(first) > Number(last))
-    throw badPort(`Invalid containerPort: ${own}`)
-  return Array.from(
-    { length: Number(last) - Number(first) + 1 },
-    (_none, at) => `${Number(first) + at}/${protocol.toLowerCase()}`,
-  )
-}
-
-function badPort(message: string): ShoalError {
-  return new ShoalError('invalid-argument', 'bad-dockerfile', message)
+/** The entries of a record with others added. */
+function merged<T>(
+  before: Readonly<Record<string, T>> | null | undefined,
+  added: readonly (readonly [string, T])[],
+  budget: Budget,
+): Readonly<Record<string, T>> {
+  const entries = Object.entries(before ?? {})
+  budget.work((entries.length + added.length) * STEPS.entry)
+  return Object.fromEntries([...entries, ...added])
 }
 
 function checkSignal(signal: string): void {
+  // Any number is taken, since the image may be for another system.
+  if (/^[+-]?\d+$/.test(signal) && Number(signal) !== 0) return
   try {
     parseSignal(signal)
   } catch (cause) {

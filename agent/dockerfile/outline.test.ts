@@ -32,6 +32,7 @@ const CONTEXT = {
   buildArgs: { VERSION: '7' },
   stage: 'site',
   allStages: true,
+  readPlatform: () => assert.fail(),
   filename: 'Dockerfile',
 }
 

@@ -1,16 +1,14 @@
-import { ShoalError } from '../../src/base/errors.ts'
-import { reachableStages, readStages, stageIndex, type ReadNode, type ReadStage } from './dockerfile-stages.ts'
-import { expandWord } from './expand-word.ts'
-import {
-  globalArguments,
-  platformArguments,
-  UsedVariables,
-  type BuildTarget,
-  type GlobalArguments,
-} from './global-arguments.ts'
-import type { Instruction } from './instruction.ts'
-import { parseDockerfile } from './parse-dockerfile.ts'
+import { posix } from 'node:path'
+import { STEPS } from './budget.ts'
+import type { BuildArguments } from './build-arguments.ts'
+import { readStages, type ReadStage } from './dockerfile-stages.ts'
+import { expandWord, watched, type Variables } from './expand-word.ts'
+import { globalArguments, type DescribedBuild, type GlobalArguments } from './global-arguments.ts'
+import { applyMetadata, beginStage, type StageConfig } from './metadata.ts'
+import { mountValues } from './mount-values.ts'
+import { parseDockerfile, type DockerfileNode } from './parse-dockerfile.ts'
 import { locationOf, type SourceLocation } from './source-location.ts'
+import { baseIndexes, reachableStages, targetIndex } from './stage-graph.ts'
 
 /** What a build of a target takes, in the JSON of BuildKit's clients (`docker build --call outline`). */
 export interface Outline {
@@ -45,25 +43,25 @@ export interface Target {
   readonly location: SourceLocation
 }
 
-/** @throws `bad-dockerfile`, `bad-substitution`, `unknown-target` */
-export function outlineDockerfile(
-  text: string,
-  context: BuildTarget & { readonly buildArgs: Readonly<Record<string, string | undefined>> },
-): Outline {
+/** @throws `bad-dockerfile`, `bad-substitution`, `dockerfile-too-large`, `unknown-target` */
+export function outlineDockerfile(text: string, build: DescribedBuild): Outline {
   const parsed = parseDockerfile(text)
+  const { escape } = parsed
   const { globals, stages } = readStages(parsed)
-  const index = context.stage === '' ? stages.length - 1 : stageIndex(stages, context.stage)
-  const target = stages[index]
-  if (target === undefined)
-    throw new ShoalError('invalid-argument', 'unknown-target', `target stage "${context.stage}" could not be found`)
-  const values = globalArguments(globals, platformArguments(context), context.buildArgs, parsed.escape)
-  const outlining = new Outlining(values, context.buildArgs, parsed.escape)
-  const reachable = reachableStages(stages, index, stage =>
-    expandWord(stage.from.instruction.image, values.values, parsed.escape),
+  const wanted = targetIndex(stages, build.stage)
+  const target = stages[wanted]?.from
+  const name = target?.instruction.name
+  const values = globalArguments(globals, { ...build, stage: build.stage || (name ?? '') }, escape)
+  const bases = baseIndexes(
+    stages,
+    stages.map(({ from }) => expandWord(from.instruction.image, values.args.globals(), escape)),
   )
-  for (const [at, stage] of stages.entries()) if (reachable.has(at)) outlining.add(stage, stages.slice(0, at))
-  const { name } = target.from.instruction
-  return { ...named(name), ...described(target.from, name), ...outlining.result() }
+  const reachable = reachableStages(stages, wanted, bases)
+  const outlining = new Outlining(values, build.buildArgs, escape)
+  const results = new Map<number | undefined, Outlined>()
+  for (const [index, stage] of stages.entries())
+    if (reachable.has(index)) results.set(index, outlining.add(stage, results.get(bases[index])))
+  return { ...named(name), ...described(target?.node, name), ...outlining.result() }
 }
 
 /** @throws `bad-dockerfile` */
@@ -72,95 +70,107 @@ export function listTargets(text: string): readonly Target[] {
   return stages.map(({ from }, index) => ({
     ...named(from.instruction.name),
     ...(index === stages.length - 1 ? { default: true } : {}),
-    ...described(from, from.instruction.name),
+    ...described(from.node, from.instruction.name),
     base: from.instruction.image,
     ...(from.instruction.platform === undefined ? {} : { platform: from.instruction.platform }),
     location: locationOf(from.node),
   }))
 }
 
-/** Collects what stages use. Each name is listed once, where it is first needed. */
+/** What a stage leaves to those on top of it. */
+interface Outlined {
+  readonly stage: StageConfig
+  readonly args: BuildArguments
+}
+
+/** Collects what stages use. Each name is listed once, as the stage nearest to the target has it. */
 class Outlining {
   readonly #globals: GlobalArguments
-  readonly #given: Readonly<Record<string, string | undefined>>
+  readonly #given: DescribedBuild['buildArgs']
   readonly #escape: string
   readonly #args = new Map<string, OutlineArgument>()
-  readonly #secrets = new Map<string, OutlineMount>()
-  readonly #ssh = new Map<string, OutlineMount>()
-  readonly #variables = new Map<ReadStage, Map<string, string>>()
+  readonly #usedGlobals = new Set<string>()
+  readonly #mounts = { secret: new Map<string, OutlineMount>(), ssh: new Map<string, OutlineMount>() }
 
-  constructor(globals: GlobalArguments, given: Readonly<Record<string, string | undefined>>, escape: string) {
+  constructor(globals: GlobalArguments, given: DescribedBuild['buildArgs'], escape: string) {
     this.#globals = globals
     this.#given = given
     this.#escape = escape
   }
 
   result(): Pick<Outline, 'args' | 'secrets' | 'ssh'> {
+    // Also goes through the arguments in defaults, which are added meanwhile.
+    for (const name of this.#usedGlobals) {
+      const argument = this.#globals.declared.get(name)
+      if (argument === undefined) continue
+      if (!this.#args.has(name)) this.#addArgument(name, argument.value, argument.declared.node)
+      for (const other of argument.uses) this.#usedGlobals.add(other)
+    }
     const sorted = <T extends { readonly location: SourceLocation }>(found: ReadonlyMap<string, T>): readonly T[] =>
       [...found.values()].sort((a, b) => lineOf(a) - lineOf(b))
-    return { args: sorted(this.#args), secrets: sorted(this.#secrets), ssh: sorted(this.#ssh) }
+    return { args: sorted(this.#args), secrets: sorted(this.#mounts.secret), ssh: sorted(this.#mounts.ssh) }
   }
 
-  add(stage: ReadStage, earlier: readonly ReadStage[]): void {
-    const { image, platform = '' } = stage.from.instruction
-    const used = new UsedVariables(this.#globals.values)
-    const base = expandWord(image, used, this.#escape)
-    expandWord(platform, used, this.#escape)
-    used.known.forEach(name => this.#useGlobal(name))
-    const variables = new Map(this.#variables.get(earlier[stageIndex(earlier, base)] ?? stage))
-    this.#variables.set(stage, variables)
-    for (const node of stage.instructions) this.#addInstruction(node, variables)
-  }
-
-  /** Lists a global argument that is used, and those in its default. */
-  #useGlobal(name: string): void {
-    const argument = this.#globals.declared.get(name)
-    if (argument === undefined || this.#args.has(name)) return
-    this.#args.set(name, {
-      name,
-      ...valued(argument.value),
-      ...described(argument.declared, name),
-      location: locationOf(argument.declared.node),
-    })
-    argument.uses.forEach(other => this.#useGlobal(other))
-  }
-
-  #addInstruction({ node, instruction }: ReadNode, variables: Map<string, string>): void {
-    const location = locationOf(node)
-    if (instruction.kind === 'env')
-      for (const [name, value] of instruction.pairs) variables.set(name, expandWord(value, variables, this.#escape))
-    if (instruction.kind === 'arg')
-      for (const [name, fallback] of instruction.args) {
-        const inherited = this.#given[name] === undefined && fallback === undefined
-        const value =
-          this.#given[name] ??
-          (fallback === undefined ? this.#globals.values.get(name) : expandWord(fallback, variables, this.#escape))
-        if (value !== undefined) variables.set(name, value)
-        if (inherited && this.#globals.values.has(name)) this.#useGlobal(name)
-        else if (!this.#args.has(name))
-          this.#args.set(name, { name, ...valued(value), ...described({ node }, name), location })
+  add({ from, instructions }: ReadStage, base: Outlined | undefined): Outlined {
+    const escape = this.#escape
+    const { image, platform = '' } = from.instruction
+    const globals = this.#globals.args.globals()
+    const noting = watched(globals, (name, value) => value !== undefined && this.#usedGlobals.add(name))
+    for (const word of [image, platform]) expandWord(word, noting, escape)
+    const args = this.#globals.args.forStage(base?.args)
+    const begun = beginStage(base?.stage ?? { config: {}, author: '' })
+    let { stage } = begun
+    const triggers = begun.triggers.map(({ instruction }) => ({ node: from.node, instruction }))
+    const mounted = new Set<string>()
+    for (const { node, instruction } of [...triggers, ...instructions]) {
+      const variables = args.variables(stage.config)
+      args.budget.work(STEPS.instruction + instruction.original.length * STEPS.character)
+      if (instruction.kind === 'run')
+        for (const option of instruction.mounts) this.#addMount(option, variables, node, mounted)
+      if (instruction.kind === 'env' || instruction.kind === 'onbuild') {
+        const applied = applyMetadata(stage, instruction, { args, escape })
+        args.noteHistory(applied.comment)
+        stage = applied.stage
       }
-    if (instruction.kind === 'run') this.#addMounts(instruction, variables, location)
+      if (instruction.kind !== 'arg') continue
+      for (const [at, [name, value]] of args.declare(instruction.args, variables, escape).entries()) {
+        const isInherited = (this.#given[name] ?? instruction.args[at]?.[1]) === undefined && value !== undefined
+        if (isInherited) this.#usedGlobals.add(name)
+        else this.#addArgument(name, value, node)
+      }
+    }
+    return { stage, args }
   }
 
-  #addMounts(
-    { mounts }: Extract<Instruction, { readonly kind: 'run' }>,
-    variables: ReadonlyMap<string, string>,
-    location: SourceLocation,
-  ): void {
-    for (const text of mounts) {
-      const fields = expandWord(text, variables, this.#escape).split(',')
-      const field = (...names: readonly string[]): string | undefined =>
-        fields.find(each => names.includes(each.split('=', 1)[0] ?? ''))?.replace(/^[^=]*=?/, '')
-      const required = ['', 'true', '1'].includes(field('required') ?? 'false')
-      const mount = { ...(required ? ({ required: true } as const) : {}), location }
-      const target = field('target', 'dst', 'destination') ?? ''
-      const type = field('type')
-      const name = field('id') ?? field('source', 'src') ?? target.slice(target.lastIndexOf('/') + 1)
-      if (type === 'secret' && !this.#secrets.has(name)) this.#secrets.set(name, { name, ...mount })
-      const agent = field('id') ?? 'default'
-      if (type === 'ssh' && !this.#ssh.has(agent)) this.#ssh.set(agent, { name: agent, ...mount })
-    }
+  #addArgument(name: string, value: string | undefined, node: DockerfileNode): void {
+    const { budget } = this.#globals.args
+    budget.work(node.comments.length * STEPS.character)
+    const argument = { name, ...valued(value), ...described(node, name), location: this.#placeOf(node) }
+    budget.keep((value?.length ?? 0) + (argument.description?.length ?? 0))
+    this.#args.set(name, argument)
+  }
+
+  /** @param mounted what the stage has mounted before */
+  #addMount(option: string, variables: Variables, node: DockerfileNode, mounted: Set<string>): void {
+    const values = mountValues(option)
+    const field = (...keys: readonly string[]): string =>
+      expandWord(keys.map(key => values.get(key)).find(value => value !== undefined) ?? '', variables, this.#escape)
+    const type = field('type').toLowerCase()
+    if (type !== 'secret' && type !== 'ssh') return
+    const name =
+      type === 'ssh'
+        ? field('id') || 'default'
+        : field('source', 'src') || field('id') || posix.basename(field('target', 'dst', 'destination'))
+    if (mounted.has(`${type} ${name}`)) return
+    mounted.add(`${type} ${name}`)
+    const required = /^(1|t|true)$/i.test(field('required')) ? ({ required: true } as const) : {}
+    this.#mounts[type].set(name, { name, ...required, location: this.#placeOf(node) })
+  }
+
+  #placeOf(node: DockerfileNode): SourceLocation {
+    const location = locationOf(node)
+    this.#globals.args.budget.work(location.ranges.length * STEPS.word * 4)
+    return location
   }
 }
 
@@ -177,7 +187,8 @@ function valued(value: string | undefined): { readonly value?: string } {
 }
 
 /** From a comment before the instruction: "# NAME what it is". */
-function described({ node }: Pick<ReadNode, 'node'>, name: string | undefined): { readonly description?: string } {
-  const comment = node.comments.find(each => name !== undefined && each.startsWith(`${name} `))
+function described(node: DockerfileNode | undefined, name: string | undefined): { readonly description?: string } {
+  const comment =
+    name === undefined ? undefined : node?.comments.find(each => each.startsWith(name) && each[name.length] === ' ')
   return comment === undefined ? {} : { description: comment.slice((name ?? '').length + 1) }
 }

@@ -1,12 +1,10 @@
+import { directivesOf } from './directives.ts'
 import { dockerfileError } from './dockerfile-error.ts'
+import { splitFlags } from './flags.ts'
+import { heredocMarkers, heredocOf, type Heredoc } from './heredoc.ts'
+import { jsonWords, splitFirstWord } from './split-instruction.ts'
 
-/** A here-document: <<EOF … EOF. */
-export interface Heredoc {
-  readonly name: string
-  readonly content: string
-  /** Whether variables are expanded: false when the delimiter is quoted. */
-  readonly expand: boolean
-}
+export type { Heredoc }
 
 /** One instruction with its lines joined, before its arguments are parsed. */
 export interface DockerfileNode {
@@ -22,6 +20,8 @@ export interface DockerfileNode {
   readonly lastTextLine: number
   /** Text as shown in "Step 1/2 : …". */
   readonly original: string
+  /** The same with the blanks at its end. */
+  readonly text: string
   /** The instruction's name in upper case. */
   readonly keyword: string
   /** Flags such as "--from=x". */
@@ -35,179 +35,120 @@ export interface ParsedDockerfile {
   readonly nodes: readonly DockerfileNode[]
   /** The escape character: "\\" or "`". */
   readonly escape: string
-  /** Value of the directive `# check=`; '' for none. */
-  readonly check: string
   readonly warnings: readonly string[]
 }
+
+/** Limit on instructions: an image with more layers could not be mounted. */
+const INSTRUCTIONS_MAX = 2000
 
 /** Instructions that support here-documents; elsewhere "<<" is plain text. */
 const WITH_HEREDOCS: readonly string[] = ['RUN', 'COPY', 'ADD']
 
 /**
  * Splits a Dockerfile into instructions; handles parser directives, comments, continued lines, here-documents and
- * flags.
- * @throws `bad-dockerfile` (invalid-argument)
+ * flags. Takes time in proportion to the text, and all that reads a Dockerfile begins here, with the count.
+ * @throws `bad-dockerfile`, `dockerfile-too-large` (both invalid-argument)
  */
 export function parseDockerfile(text: string): ParsedDockerfile {
-  const lines = linesOf(text)
-  const directives = directivesOf(lines)
-  const escape = escapeOf(directives)
+  const lines = text.replace(/^\ufeff/, '').split('\n')
+  if (lines.at(-1) === '') lines.pop()
+  const directives = directivesOf(lines.slice(0, 4).map(line => withoutReturns(line).trimStart()))
+  const escape = directives.get('escape') ?? '\\'
+  if (escape !== '\\' && escape !== '`')
+    throw dockerfileError(`invalid escape token '${escape}' does not match \` or \\`)
   const nodes: DockerfileNode[] = []
-  const empties: string[] = []
   let comments: string[] = []
-  for (let at = 0; at < lines.length;) {
-    const first = at
-    let line = (lines[at++] ?? '').trimStart()
-    if (line.startsWith('#') && first >= directives.size) {
+  for (let at = directives.size; at < lines.length;) {
+    const line = lines[at] ?? ''
+    if (isComment(line)) {
       const comment = line.slice(1).trim()
-      comments = comment === '' ? [] : [...comments, comment]
+      if (comment === '') comments = []
+      else comments.push(comment)
     }
-    if (line === '' || line.startsWith('#')) continue
-    let sawEmpty = false
-    for (
-      let joined = withoutContinuation(line, escape);
-      joined !== undefined && at < lines.length;
-      joined = withoutContinuation(line, escape)
-    ) {
-      line = joined
-      while (at < lines.length && isSkipped(lines[at] ?? '')) {
-        sawEmpty ||= (lines[at] ?? '').trim() === ''
-        at++
-      }
-      if (at >= lines.length) break
-      line += lines[at++] ?? ''
+    if (isComment(line) || line.trim() === '') {
+      at++
+      continue
     }
-    line = withoutContinuation(line, escape) ?? line
-    const node = nodeOf(line, first + 1)
-    const lastTextLine = at
-    if (sawEmpty) empties.push(`    ${line}`)
-    const { heredocs, next } =
-      WITH_HEREDOCS.includes(node.keyword) || /^ONBUILD\s+(RUN|COPY|ADD)\s/i.test(line)
-        ? readHeredocs(node, lines, at)
-        : { heredocs: [], next: at }
-    at = next
-    nodes.push({ ...node, heredocs, endLine: next, lastTextLine, comments, hasEmptyLine: sawEmpty })
+    if (nodes.length === INSTRUCTIONS_MAX)
+      throw dockerfileError(`its instructions are too many; ${INSTRUCTIONS_MAX} are allowed`)
+    const node = readNode(lines, at, escape)
+    nodes.push({ ...node, comments })
     comments = []
+    at = node.endLine
   }
   if (nodes.length === 0) throw dockerfileError('file with no instructions')
-  return {
-    nodes,
-    escape,
-    check: directives.get('check') ?? '',
-    warnings:
-      empties.length === 0
-        ? []
-        : [
-            `[WARNING]: Empty continuation line found in:\n${empties.join('\n')}\n[WARNING]: Empty continuation ` +
-              'lines will become errors in a future release.\n',
-          ],
-  }
+  return { nodes, escape, warnings: warningsOf(nodes) }
 }
 
-/** Parses a single instruction, such as the argument of ONBUILD. */
-export function nodeOf(line: string, lineNumber: number): DockerfileNode {
-  const [, keyword = '', tail = ''] = /^(\S+)\s*([\s\S]*)$/.exec(line.trim()) ?? []
-  const { flags, rest } = splitFlags(tail.trim())
+/** Parses a single line, such as the argument of ONBUILD. */
+export function nodeOf(text: string, line: number, escape = '\\'): DockerfileNode {
+  const original = text.trim()
+  const [keyword, tail] = splitFirstWord(original)
   return {
-    line: lineNumber,
-    endLine: lineNumber,
+    line,
+    endLine: line,
     comments: [],
     hasEmptyLine: false,
-    lastTextLine: lineNumber,
-    original: line.trim(),
+    lastTextLine: line,
+    original,
+    text,
     keyword: keyword.toUpperCase(),
-    flags,
-    rest,
+    ...splitFlags(tail, escape),
     heredocs: [],
   }
 }
 
-/** Value of the directive `# syntax=`, the frontend for this text; '' for none. */
-export function syntaxOf(text: string): string {
-  return directivesOf(linesOf(text)).get('syntax') ?? ''
-}
-
-function linesOf(text: string): readonly string[] {
-  return text
-    .replace(/^\ufeff/, '')
-    .split('\n')
-    .map(line => line.replace(/\r$/, ''))
-}
-
-const DIRECTIVES: readonly string[] = ['syntax', 'escape', 'check']
-
-/** Directives such as "# check=skip=all", which stand before anything else, one a line. @throws `bad-dockerfile` */
-function directivesOf(lines: readonly string[]): ReadonlyMap<string, string> {
-  const found = new Map<string, string>()
-  for (const line of lines) {
-    const [, word = '', value = ''] = /^#\s*([a-zA-Z][a-zA-Z0-9]*)\s*=\s*(.+?)\s*$/.exec(line.trim()) ?? []
-    const key = word.toLowerCase()
-    if (!DIRECTIVES.includes(key)) break
-    if (found.has(key)) throw dockerfileError(`only one ${key} parser directive can be used`)
-    found.set(key, value)
+/** Reads the instruction that begins at an index of the lines, with its continued lines and here-documents. */
+function readNode(lines: readonly string[], first: number, escape: string): DockerfileNode {
+  let at = first
+  let text = ''
+  let hasEmptyLine = false
+  for (let continues = true; continues && at < lines.length; at++) {
+    const line = withoutReturns(at === first ? (lines[at] ?? '').trimStart() : (lines[at] ?? ''))
+    hasEmptyLine ||= line.trim() === ''
+    if (isComment(line) || line.trim() === '') continue
+    const end = endWithout(line, ' \t')
+    continues = line[end - 1] === escape && line[end - 2] !== escape
+    text += continues ? line.slice(0, end - 1) : line
   }
-  return found
-}
-
-function escapeOf(directives: ReadonlyMap<string, string>): string {
-  const escape = directives.get('escape') ?? '\\'
-  if (escape !== '\\' && escape !== '`')
-    throw dockerfileError(`invalid escape token '${escape}' does not match \` or \\`)
-  return escape
-}
-
-function isSkipped(line: string): boolean {
-  return /^\s*(#|$)/.test(line)
-}
-
-/** Strips the escape character from the end of a continued line; undefined when the line does not continue. */
-function withoutContinuation(line: string, escape: string): string | undefined {
-  const trimmed = line.replace(/[ \t]+$/, '')
-  if (!trimmed.endsWith(escape) || trimmed.endsWith(escape + escape)) return undefined
-  return trimmed.slice(0, -1)
-}
-
-function splitFlags(tail: string): { readonly flags: readonly string[]; readonly rest: string } {
-  const flags: string[] = []
-  let rest = tail
-  for (let match = FLAG.exec(rest); match !== null; match = FLAG.exec(rest)) {
-    const [all, word = ''] = match
-    rest = rest.slice(all.length).trimStart()
-    if (word === '--') break
-    flags.push(
-      word.replace(
-        /"([^"]*)"|'([^']*)'/g,
-        (_all, double: string | undefined, single: string | undefined) => double ?? single ?? '',
-      ),
-    )
-  }
-  return { flags, rest }
-}
-
-const FLAG = /^(--(?:[^\s"'\\]|\\.|"[^"]*"|'[^']*')*)(?=\s|$)/
-
-const HEREDOC = /(?:^|\s)(\d*)<<(-?)(?:"([^"\s<]+)"|'([^'\s<]+)'|([^\s<"']+))/g
-
-/** Reads the here-documents that an instruction announces from the following lines, in order. */
-function readHeredocs(
-  node: DockerfileNode,
-  lines: readonly string[],
-  from: number,
-): { readonly heredocs: readonly Heredoc[]; readonly next: number } {
-  const heredocs: Heredoc[] = []
-  let at = from
-  if (node.rest.startsWith('[')) return { heredocs, next: at }
-  for (const [, , dash = '', double, single, plain] of node.rest.matchAll(HEREDOC)) {
-    const name = double ?? single ?? plain ?? ''
-    const content: string[] = []
-    for (;;) {
-      const line = lines[at++]
-      if (line === undefined) throw dockerfileError(`unterminated heredoc`, node.line)
-      const text = dash === '' ? line : line.replace(/^\t+/, '')
-      if (text === name) break
-      content.push(`${text}\n`)
+  const node = { ...nodeOf(text, first + 1, escape), hasEmptyLine, lastTextLine: at }
+  const heredocs = (takesHeredocs(node, escape) ? heredocMarkers(text) : []).map(marker => {
+    const start = at
+    for (; ; at++) {
+      const line = lines[at]
+      if (line === undefined) throw dockerfileError('unterminated heredoc', node.line)
+      if (withoutReturns(marker.stripsTabs ? line.replace(/^\t+/, '') : line) === marker.name) break
     }
-    heredocs.push({ name, content: content.join(''), expand: plain !== undefined })
-  }
-  return { heredocs, next: at }
+    return heredocOf(marker, [...lines.slice(start, at++), ''].join('\n'))
+  })
+  return { ...node, heredocs, endLine: at }
+}
+
+function takesHeredocs(node: DockerfileNode, escape: string): boolean {
+  const { keyword, rest } = node.keyword === 'ONBUILD' ? nodeOf(node.rest, node.line, escape) : node
+  return WITH_HEREDOCS.includes(keyword) && jsonWords(rest) === undefined
+}
+
+function warningsOf(nodes: readonly DockerfileNode[]): readonly string[] {
+  const texts = nodes.filter(node => node.hasEmptyLine).map(({ text }) => `    ${text}\n`)
+  if (texts.length === 0) return []
+  return [
+    `[WARNING]: Empty continuation line found in:\n${texts.join('')}[WARNING]: Empty continuation lines will become ` +
+      'errors in a future release.\n',
+  ]
+}
+
+function isComment(line: string): boolean {
+  return /^\s*#/.test(line)
+}
+
+function withoutReturns(line: string): string {
+  return line.slice(0, endWithout(line, '\r'))
+}
+
+/** The length of a line without these characters at its end. A regular expression would take quadratic time. */
+function endWithout(line: string, chars: string): number {
+  let end = line.length
+  while (end > 0 && chars.includes(line.charAt(end - 1))) end--
+  return end
 }

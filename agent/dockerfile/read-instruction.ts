@@ -1,30 +1,54 @@
-import type { HealthConfig } from '../../src/api/engine/engine-json.ts'
-import { parseDurationNs } from '../../src/base/duration.ts'
-import { ShoalError } from '../../src/base/errors.ts'
+import type { ShoalError } from '../../src/base/errors.ts'
+import { Budget, STEPS } from './budget.ts'
 import { dockerfileError } from './dockerfile-error.ts'
+import { Flags, type FlagKinds } from './flags.ts'
+import { readHealthcheck } from './healthcheck.ts'
+import { heredocMarker, heredocOf, type Heredoc, type HeredocMarker } from './heredoc.ts'
 import type { CommandLine, Instruction } from './instruction.ts'
 import { nodeOf, parseDockerfile, type DockerfileNode } from './parse-dockerfile.ts'
-import { jsonWords, keyValues, plainWords, quotedWords } from './split-instruction.ts'
+import { jsonWords, keyValues, plainWords, quotedWords, splitFirstWord } from './split-instruction.ts'
 
 type Reader = (node: DockerfileNode, escape: string) => Instruction
 
-/** Parses the arguments of an instruction. @throws `bad-dockerfile`, `unsupported-instruction` */
+/** An instruction with the lines that it was read from. */
+export interface ReadNode<Kind extends Instruction = Instruction> {
+  readonly node: DockerfileNode
+  readonly instruction: Kind
+}
+
+/** Parses the arguments of an instruction. @throws `bad-dockerfile` */
 export function readInstruction(node: DockerfileNode, escape: string): Instruction {
   const read = READERS[node.keyword]
-  if (read === undefined) throw dockerfileError(`unknown instruction: ${node.keyword}`, node.line)
+  if (read === undefined) throw dockerfileError(`unknown instruction: ${splitFirstWord(node.original)[0]}`, node.line)
   return read(node, escape)
 }
 
-/** Parses an ONBUILD trigger of a base image. FROM, ONBUILD and MAINTAINER are not allowed. @throws `bad-dockerfile` */
-export function readTrigger(trigger: string, escape: string): Instruction {
-  const [node = nodeOf(trigger, 1)] = trigger.includes('\n') ? parseDockerfile(trigger).nodes : []
-  checkTrigger(node)
-  return readInstruction(node, escape)
+/** Each stage on top of a base asks for its triggers. */
+const TRIGGERS = new WeakMap<readonly string[], readonly ReadNode[]>()
+
+/** Parses the ONBUILD triggers of a base, each as a Dockerfile of its own. @throws `bad-dockerfile` */
+export function readTriggers(triggers: readonly string[]): readonly ReadNode[] {
+  const read =
+    TRIGGERS.get(triggers) ??
+    triggers.map(trigger => {
+      const {
+        nodes: [node, other],
+        escape,
+      } = parseDockerfile(trigger)
+      if (node === undefined || other !== undefined)
+        throw dockerfileError('onbuild trigger should be a single expression')
+      checkTrigger(node)
+      return { node, instruction: readInstruction(node, escape) }
+    })
+  TRIGGERS.set(triggers, read)
+  return read
 }
+
+const OF_COPIES: FlagKinds = { chown: 'value', chmod: 'value', link: 'switch', exclude: 'values' }
 
 const READERS: Readonly<Record<string, Reader>> = {
   FROM: node => {
-    const flags = new Flags(node, ['platform'])
+    const flags = new Flags(node, { platform: 'value' })
     const words = plainWords(node.rest)
     const [image = '', as = '', name] = words
     if (!(words.length === 1 || (words.length === 3 && as.toLowerCase() === 'as')))
@@ -37,21 +61,21 @@ const READERS: Readonly<Record<string, Reader>> = {
     return { ...at(node), kind: 'from', image, name: name?.toLowerCase(), platform: flags.one('platform') }
   },
   RUN: node => {
-    const flags = new Flags(node, ['mount', 'network', 'security', 'device'])
-    const security = flags.one('security') ?? 'sandbox'
+    const flags = new Flags(node, { mount: 'values', network: 'value', security: 'value', device: 'values' })
+    const [security = 'sandbox'] = flags.all('security')
     if (security !== 'sandbox' && security !== 'insecure')
-      throw dockerfileError(
-        `security mode ${JSON.stringify(security)} is not valid; use sandbox or insecure`,
-        node.line,
-      )
-    if (flags.one('device') !== undefined) throw unsupported(node, 'RUN --device', 'build steps get no devices')
+      throw dockerfileError(`security ${JSON.stringify(security)} is not valid; use sandbox or insecure`, node.line)
+    const [network] = flags.all('network')
+    if (network !== undefined && !['default', 'none', 'host'].includes(network))
+      throw dockerfileError(`invalid network mode ${JSON.stringify(network)}; use default, none or host`, node.line)
     return {
       ...at(node),
       kind: 'run',
       command: command(node),
       heredocs: node.heredocs,
       mounts: flags.all('mount'),
-      network: flags.one('network'),
+      devices: flags.all('device'),
+      network,
       security,
     }
   },
@@ -78,7 +102,6 @@ const READERS: Readonly<Record<string, Reader>> = {
   ENV: (node, escape) => ({ ...at(node), kind: 'env', pairs: pairs(node, escape) }),
   LABEL: (node, escape) => ({ ...at(node), kind: 'label', pairs: pairs(node, escape) }),
   ARG: (node, escape) => {
-    noFlags(node)
     const words = quotedWords(node.rest, escape)
     if (words.length === 0) throw dockerfileError('ARG requires at least one argument', node.line)
     const args = words.map(word => {
@@ -98,56 +121,37 @@ const READERS: Readonly<Record<string, Reader>> = {
   },
   VOLUME: node => {
     noFlags(node)
-    const words = jsonWords(node.rest) ?? plainWords(node.rest)
+    const words = (jsonWords(node.rest) ?? plainWords(node.rest)).map(word => word.trim())
     if (words.length === 0) throw atLeastOne(node)
-    if (words.some(word => word.trim() === ''))
-      throw dockerfileError('VOLUME specified can not be an empty string', node.line)
+    if (words.includes('')) throw dockerfileError('VOLUME specified can not be an empty string', node.line)
     return { ...at(node), kind: 'volume', words }
   },
   USER: node => ({ ...at(node), kind: 'user', value: single(node) }),
   WORKDIR: node => ({ ...at(node), kind: 'workdir', value: single(node) }),
-  STOPSIGNAL: node => ({ ...at(node), kind: 'stopsignal', value: single(node) }),
+  STOPSIGNAL: node => ({ ...at(node), kind: 'stopsignal', value: single({ ...node, flags: [] }) }),
   MAINTAINER: node => ({ ...at(node), kind: 'maintainer', value: single(node) }),
   ONBUILD: (node, escape) => {
     noFlags(node)
     if (node.rest === '') throw atLeastOne(node)
-    const trigger = nodeOf(node.rest, node.line)
+    // Its arguments are read by the build that runs it; only their form is checked here.
+    const trigger = nodeOf(node.rest, node.line, escape)
     checkTrigger(trigger)
-    // Parses the trigger now, so that an error fails this build and not a later one based on the image.
-    readInstruction({ ...trigger, heredocs: node.heredocs }, escape)
-    const documents = node.heredocs.map(({ content, name }) => `\n${content}${name}`)
-    return { ...at(node), kind: 'onbuild', trigger: [node.rest, ...documents].join('') }
+    if (['ENV', 'LABEL'].includes(trigger.keyword)) keyValues(trigger.rest, trigger.keyword, escape)
+    if (['ADD', 'CMD', 'COPY', 'ENTRYPOINT', 'RUN', 'SHELL', 'VOLUME'].includes(trigger.keyword))
+      jsonWords(trigger.rest)
+    const documents = node.heredocs.map(({ raw, name }) => `\n${raw}${name}`)
+    return { ...at(node), kind: 'onbuild', trigger: node.text.replace(/^\s*ONBUILD\s*/i, '') + documents.join('') }
   },
-  HEALTHCHECK: node => ({ ...at(node), kind: 'healthcheck', health: healthcheck(node) }),
-  COPY: node => copy(node, 'copy', ['from', 'chown', 'chmod', 'link', 'exclude', 'parents']),
-  ADD: node => copy(node, 'add', ['chown', 'chmod', 'link', 'exclude', 'checksum', 'keep-git-dir', 'unpack']),
-}
-
-/** Flags of an instruction, "--name=value" or "--name", checked against the supported ones. */
-class Flags {
-  readonly #values: readonly (readonly [name: string, value: string])[]
-
-  constructor(node: DockerfileNode, known: readonly string[]) {
-    this.#values = node.flags.map(flag => {
-      const [, name = '', value = 'true'] = /^--([^=]*)(?:=([\s\S]*))?$/.exec(flag) ?? []
-      if (!known.includes(name)) throw dockerfileError(`unknown flag: --${name}`, node.line)
-      return [name, value] as const
-    })
-  }
-
-  all(name: string): readonly string[] {
-    return this.#values.filter(([key]) => key === name).map(([, value]) => value)
-  }
-  one(name: string): string | undefined {
-    return this.all(name).at(-1)
-  }
+  HEALTHCHECK: node => ({ ...at(node), kind: 'healthcheck', health: readHealthcheck(node) }),
+  COPY: node => copy(node, 'copy', { ...OF_COPIES, from: 'value', parents: 'switch' }),
+  ADD: node => copy(node, 'add', { ...OF_COPIES, checksum: 'value', 'keep-git-dir': 'switch', unpack: 'switch' }),
 }
 
 function at(node: DockerfileNode): { readonly original: string; readonly line: number } {
   return { original: node.original, line: node.line }
 }
 function noFlags(node: DockerfileNode): void {
-  new Flags(node, [])
+  new Flags(node, {})
 }
 function atLeastOne(node: DockerfileNode): ShoalError {
   return dockerfileError(`${node.keyword} requires at least one argument`, node.line)
@@ -160,8 +164,8 @@ function command(node: DockerfileNode): CommandLine {
 
 function pairs(node: DockerfileNode, escape: string): ReturnType<typeof keyValues> {
   noFlags(node)
-  if (node.rest === '') throw atLeastOne(node)
   const found = keyValues(node.rest, node.keyword, escape)
+  if (found.length === 0) throw atLeastOne(node)
   if (found.some(([key]) => key === '')) throw dockerfileError(`${node.keyword} names can not be blank`, node.line)
   return found
 }
@@ -179,7 +183,7 @@ function checkTrigger(node: DockerfileNode): void {
     throw dockerfileError(`${node.keyword} isn't allowed as an ONBUILD trigger`, node.line)
 }
 
-function copy(node: DockerfileNode, kind: 'copy' | 'add', known: readonly string[]): Instruction {
+function copy(node: DockerfileNode, kind: 'copy' | 'add', known: FlagKinds): Instruction {
   const flags = new Flags(node, known)
   const words = jsonWords(node.rest) ?? plainWords(node.rest)
   if (words.length < 2) {
@@ -189,75 +193,38 @@ function copy(node: DockerfileNode, kind: 'copy' | 'add', known: readonly string
       node.line,
     )
   }
-  const names = node.heredocs.map(document => document.name)
-  const sources = words
-    .slice(0, -1)
-    .filter(word => !names.some(name => new RegExp(`^\\d*<<-?["']?${name.replace(/[^\w]/g, '\\$&')}["']?$`).test(word)))
+  const destination = words.at(-1) ?? ''
+  if (heredocMarker(destination) !== undefined)
+    throw dockerfileError(`${node.keyword} cannot accept a heredoc as a destination`, node.line)
+  const sources = words.slice(0, -1).map(word => heredocMarker(word) ?? word)
   return {
     ...at(node),
     kind,
-    sources,
-    destination: words.at(-1) ?? '',
-    heredocs: node.heredocs,
+    sources: sources.filter(source => typeof source === 'string'),
+    destination,
+    heredocs: documentsOf(
+      sources.filter(source => typeof source !== 'string'),
+      node,
+    ),
     from: flags.one('from'),
     chown: flags.one('chown'),
     chmod: flags.one('chmod'),
     checksum: flags.one('checksum'),
     exclude: flags.all('exclude'),
-    parents: isTrue(flags.one('parents')) === true,
-    link: isTrue(flags.one('link')) === true,
-    keepGitDir: isTrue(flags.one('keep-git-dir')),
-    unpack: isTrue(flags.one('unpack')),
+    parents: flags.isOn('parents') === true,
+    link: flags.isOn('link') === true,
+    keepGitDir: flags.isOn('keep-git-dir'),
+    unpack: flags.isOn('unpack'),
   }
 }
 
-function isTrue(flag: string | undefined): boolean | undefined {
-  return flag === undefined ? undefined : flag !== 'false'
-}
-
-function healthcheck(node: DockerfileNode): HealthConfig {
-  const flags = new Flags(node, ['interval', 'timeout', 'start-period', 'start-interval', 'retries'])
-  const [, type = '', rest = ''] = /^(\S*)\s*([\s\S]*)$/.exec(node.rest) ?? []
-  if (type === '') throw atLeastOne(node)
-  if (type.toUpperCase() === 'NONE') {
-    if (rest !== '') throw dockerfileError('HEALTHCHECK NONE takes no arguments', node.line)
-    return { Test: ['NONE'] }
-  }
-  if (type.toUpperCase() !== 'CMD')
-    throw dockerfileError(`Unknown type ${JSON.stringify(type.toUpperCase())} in HEALTHCHECK (try CMD)`, node.line)
-  const words = jsonWords(rest)
-  if ((words ?? [rest]).every(word => word === ''))
-    throw dockerfileError('Missing command after HEALTHCHECK CMD', node.line)
-  const retries = flags.one('retries')
-  if (retries !== undefined && !/^\d+$/.test(retries))
-    throw dockerfileError(`--retries must be a whole number and at least 0, not ${retries}`, node.line)
-  const set = {
-    Interval: nanos(flags.one('interval'), node.line),
-    Timeout: nanos(flags.one('timeout'), node.line),
-    StartPeriod: nanos(flags.one('start-period'), node.line),
-    StartInterval: nanos(flags.one('start-interval'), node.line),
-    Retries: retries === undefined || Number(retries) === 0 ? undefined : Number(retries),
-  }
-  return {
-    Test: words === undefined ? ['CMD-SHELL', rest] : ['CMD', ...words],
-    ...Object.fromEntries(Object.entries(set).filter(([, value]) => value !== undefined && value !== 0)),
-  }
-}
-
-/** Parses a Go duration to nanoseconds. */
-function nanos(text: string | undefined, line: number): number | undefined {
-  if (text === undefined) return undefined
-  const ns = parseDurationNs(text)
-  if (ns !== undefined && ns >= 0) return ns
-  const problem = /^[\d.]+$/.test(text) ? 'missing unit in' : 'invalid'
-  throw dockerfileError(`time: ${problem} duration ${JSON.stringify(text)}`, line)
-}
-
-/** The error for an instruction or flag that is deliberately unsupported. */
-export function unsupported(node: { readonly line: number }, what: string, reason: string): ShoalError {
-  return new ShoalError(
-    'not-implemented',
-    'unsupported-instruction',
-    `dockerfile line ${node.line}: ${what} is not supported by shoal: ${reason}`,
-  )
+/** Sources find their documents by name: of two with one name, both get the later one. */
+function documentsOf(markers: readonly HeredocMarker[], { heredocs }: DockerfileNode): readonly Heredoc[] {
+  const texts = new Map(heredocs.map(({ name, raw }) => [name, raw]))
+  const budget = new Budget()
+  return markers.map(marker => {
+    const raw = texts.get(marker.name) ?? ''
+    budget.work(raw.length * STEPS.entry)
+    return heredocOf(marker, raw)
+  })
 }

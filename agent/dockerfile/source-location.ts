@@ -12,7 +12,11 @@ export interface SourceRange {
   readonly end: { readonly line: number }
 }
 
+/** An instruction with more lines has one range for all, since each finding and argument repeats its place. */
+const RANGES_MAX = 100
+
 export function locationOf({ line, endLine }: Pick<DockerfileNode, 'line' | 'endLine'>): SourceLocation {
+  if (endLine - line >= RANGES_MAX) return { ranges: [{ start: { line }, end: { line: endLine } }] }
   return {
     ranges: Array.from({ length: Math.max(endLine - line, 0) + 1 }, (_none, at) => ({
       start: { line: line + at },

@@ -20,6 +20,12 @@ export function jsonWords(text: string): readonly string[] | undefined {
   return value
 }
 
+/** The first word, and what follows the blanks after it. */
+export function splitFirstWord(text: string): readonly [word: string, rest: string] {
+  const blanks = /[\t\v\f\r ]+/.exec(text)
+  return blanks === null ? [text, ''] : [text.slice(0, blanks.index), text.slice(blanks.index + blanks[0].length)]
+}
+
 /** Splits at blanks. */
 export function plainWords(text: string): readonly string[] {
   return text.split(/[\t\v\f\r ]+/).filter(word => word !== '')
@@ -37,11 +43,12 @@ export function quotedWords(text: string, escape: string): readonly string[] {
       word = undefined
       continue
     }
-    word = (word ?? '') + char
-    if (char === escape && quote !== "'" && at + 1 < text.length) {
-      word += text[++at] ?? ''
+    if (char === escape && quote !== "'") {
+      // At the very end it is dropped.
+      if (++at < text.length) word = (word ?? '') + char + text.charAt(at)
       continue
     }
+    word = (word ?? '') + char
     if (quote === char) quote = ''
     else if (quote === '' && (char === '"' || char === "'")) quote = char
   }
@@ -53,8 +60,8 @@ export function quotedWords(text: string, escape: string): readonly string[] {
 export function keyValues(text: string, keyword: string, escape: string): readonly KeyValue[] {
   const words = quotedWords(text, escape)
   if (words[0] !== undefined && !words[0].includes('=')) {
-    const [, key = '', value = ''] = /^(\S+)\s+([\s\S]+)$/.exec(text) ?? []
-    if (key === '') throw dockerfileError(`${keyword} must have two arguments`)
+    const [key, value] = splitFirstWord(text)
+    if (value === '') throw dockerfileError(`${keyword} must have two arguments`)
     return [[key, value]]
   }
   return words.map(word => {

@@ -4,7 +4,7 @@
  */
 export function csvFields(text: string): readonly string[] | undefined {
   const fields: string[] = []
-  const field = /\s*(?:"((?:[^"]|"")*)"|([^",]*))(,|$)/y
+  const field = /\s*(?!\s)(?:"((?:[^"]|"")*)"|([^",]*))(,|$)/y
   for (;;) {
     const match = field.exec(text)
     if (match === null) return undefined

@@ -1,12 +1,8 @@
 import { ShoalError } from '../../../src/base/errors.ts'
 import type { BuildRequest } from '../../../src/api/engine/build-request.ts'
-import { dockerfileError } from '../../dockerfile/dockerfile-error.ts'
 import type { Instruction } from '../../dockerfile/instruction.ts'
 import type { ParsedDockerfile } from '../../dockerfile/parse-dockerfile.ts'
 import { readInstruction } from '../../dockerfile/read-instruction.ts'
-
-/** Limit on steps: an image with more layers could not be mounted. */
-const STEPS_MAX = 2000
 
 /**
  * All steps of a build in order, up to the target stage, followed by the labels of the command line.
@@ -16,8 +12,6 @@ export function planBuild(
   dockerfile: ParsedDockerfile,
   { target, labels }: Pick<BuildRequest, 'target' | 'labels'>,
 ): readonly Instruction[] {
-  if (dockerfile.nodes.length > STEPS_MAX)
-    throw dockerfileError(`${dockerfile.nodes.length} instructions are too many; ${STEPS_MAX} are allowed`)
   const instructions = dockerfile.nodes.map(node => readInstruction(node, dockerfile.escape))
   const first = instructions.findIndex(instruction => instruction.kind !== 'arg')
   if (first < 0 || instructions[first]?.kind !== 'from')

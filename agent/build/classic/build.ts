@@ -4,11 +4,11 @@ import { Pipe } from '../../../src/base/pipe.ts'
 import type { BuildArguments } from '../../dockerfile/build-arguments.ts'
 import { expandWord } from '../../dockerfile/expand-word.ts'
 import type { Instruction } from '../../dockerfile/instruction.ts'
-import type { StageConfig } from '../../dockerfile/metadata.ts'
+import { beginStage, type StageConfig } from '../../dockerfile/metadata.ts'
 import { baseImage } from '../base-image.ts'
 import { directoriesOf, type BuildSession } from '../build-session.ts'
 import { CLASSIC } from '../dialect.ts'
-import { beginStage, interpret } from '../interpreter/interpret.ts'
+import { interpret } from '../interpreter/interpret.ts'
 import type { Operation, PreparedStep, SourceFiles } from '../interpreter/operation.ts'
 import type { Solver } from '../solver/solver.ts'
 import { EMPTY_TREE, keyOf, treeOfImage, type Tree } from '../solver/tree.ts'
@@ -121,15 +121,12 @@ export class Build {
           ? ''
           : yield* baseImage(name, platform, this.#session)
     const file = imageId === '' ? undefined : parts.store.get(imageId).file
-    const { stage, triggers } = beginStage(
-      { config: file?.config ?? {}, author: file?.author ?? '' },
-      this.#parts.escape,
-    )
+    const { stage, triggers } = beginStage({ config: file?.config ?? {}, author: file?.author ?? '' })
     this.#parts.args.startStage()
     this.#stages.push({ ...stage, name: instruction.name, imageId, isFresh: false })
     if (triggers.length > 0)
       yield { stream: `# Executing ${triggers.length} build trigger${triggers.length === 1 ? '' : 's'}\n` }
-    for (const trigger of triggers) yield* this.#step(trigger)
+    for (const trigger of triggers) yield* this.#step(trigger.instruction)
   }
 
   async *#prepare(operation: Operation): AsyncGenerator<BuildMessage, PreparedStep> {

@@ -75,7 +75,7 @@ function expanded(instruction: CopyInstruction, { stage, args, escape, dialect }
     chmod: optional(instruction.chmod),
     checksum: optional(instruction.checksum),
     heredocs: instruction.heredocs.map(document =>
-      document.expand ? { ...document, content: expandDocument(document.content, variables, escape) } : document,
+      document.expand ? { ...document, content: expandDocument(document.content, variables) } : document,
     ),
   }
 }

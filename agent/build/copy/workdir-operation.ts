@@ -26,7 +26,7 @@ export function workdirOperation(
   { stage, args, escape, dialect, request }: Scope,
 ): { readonly stage: StageConfig; readonly operation: Operation } {
   const { config } = stage
-  const path = workdirPath(config.WorkingDir, expandWord(written, visibleVariables(config, args), escape))
+  const path = workdirPath(config.WorkingDir, expandWord(written, visibleVariables(config, args), escape), args.rules)
   const workdir: Workdir = dialect.workdirAsRoot
     ? { path, user: 'root', dateMs: undefined }
     : {

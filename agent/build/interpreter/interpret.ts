@@ -1,7 +1,6 @@
 import { ShoalError } from '../../../src/base/errors.ts'
 import type { Instruction } from '../../dockerfile/instruction.ts'
-import { applyMetadata, DEFAULT_PATH, environmentOf, shellOf, type StageConfig } from '../../dockerfile/metadata.ts'
-import { readTrigger } from '../../dockerfile/read-instruction.ts'
+import { applyMetadata, shellOf, type StageConfig } from '../../dockerfile/metadata.ts'
 import { copyOperation } from '../copy/copy-operation.ts'
 import { workdirOperation } from '../copy/workdir-operation.ts'
 import { runOperation } from '../run/run-operation.ts'
@@ -19,8 +18,17 @@ export type Effect =
       readonly history: string | undefined
     }
 
-/** The meaning of an instruction within a stage, for both APIs. @throws `bad-substitution`, `bad-dockerfile` */
+/**
+ * The meaning of an instruction within a stage, for both APIs.
+ * @throws `bad-substitution`, `bad-dockerfile`, `dockerfile-too-large`
+ */
 export function interpret(instruction: Instruction, scope: Scope): Effect {
+  const effect = effectOf(instruction, scope)
+  scope.args.noteHistory(effect.kind === 'files' ? effect.operation.history : (effect.history ?? effect.createdBy))
+  return effect
+}
+
+function effectOf(instruction: Instruction, scope: Scope): Effect {
   switch (instruction.kind) {
     case 'from':
       throw new ShoalError('invalid-argument', 'bad-dockerfile', 'FROM in a stage')
@@ -35,22 +43,5 @@ export function interpret(instruction: Instruction, scope: Scope): Effect {
       const { stage, comment, history } = applyMetadata(scope.stage, instruction, scope)
       return { kind: 'config', stage, createdBy: [...shellOf(stage.config), '#(nop) ', comment].join(' '), history }
     }
-  }
-}
-
-/** The configuration that a stage inherits from its base, and the base's ONBUILD instructions, which it begins with. */
-export function beginStage(
-  { config, author }: Pick<StageConfig, 'config' | 'author'>,
-  escape: string,
-): { readonly stage: StageConfig; readonly triggers: readonly Instruction[] } {
-  const env = environmentOf(config).has('PATH') ? (config.Env ?? []) : [...(config.Env ?? []), DEFAULT_PATH]
-  const triggers = (config.OnBuild ?? []).map(text => readTrigger(text, escape))
-  return {
-    stage: {
-      author,
-      hasCmd: false,
-      config: { ...config, Env: env, ...(triggers.length === 0 ? {} : { OnBuild: null }) },
-    },
-    triggers,
   }
 }

@@ -2,6 +2,7 @@ import type { BuildRequest } from '../../../src/api/engine/build-request.ts'
 import type { ContainerConfig, HostConfig } from '../../../src/api/engine/engine-json.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 import { expandWord } from '../../dockerfile/expand-word.ts'
+import { heredocMarker } from '../../dockerfile/heredoc.ts'
 import type { Instruction } from '../../dockerfile/instruction.ts'
 import { commandWords, shellOf, visibleVariables, type StageConfig } from '../../dockerfile/metadata.ts'
 import type { Scope } from '../interpreter/operation.ts'
@@ -34,7 +35,6 @@ export interface Script {
 
 export const SCRIPT_FOLDER = '/dev/pipes'
 const HOSTNAME = 'buildkitsandbox'
-const NETWORKS = ['default', 'none', 'host']
 
 /** Entitlements are checked here, so also for a step whose result is in the cache. @throws `entitlement-denied` */
 export function planRun(instruction: RunInstruction, { stage, args, escape, dialect, request }: Scope): RunPlan {
@@ -75,8 +75,8 @@ function commandOf({ command, heredocs }: RunInstruction, stage: StageConfig): P
   if (first === undefined) return { command: commandWords(command, stage.config), script: undefined }
   const text = command.words[0] ?? ''
   const inShell = (script: string) => ({ command: [...shellOf(stage.config), script], script: undefined })
-  if (!/^\d*<<-?\s*[^<\s]+$/.test(text))
-    return inShell([text, ...heredocs.map(({ content, name }) => `${content}${name}`)].join('\n'))
+  if (heredocMarker(text) === undefined)
+    return inShell([text, ...heredocs.map(({ raw, name }) => `${raw}${name}`)].join('\n'))
   if (!first.content.startsWith('#!')) return inShell(first.content)
   const { name, content } = first
   if (name.includes('/') || /^\.\.?$/.test(name))
@@ -84,10 +84,17 @@ function commandOf({ command, heredocs }: RunInstruction, stage: StageConfig): P
   return { command: [`${SCRIPT_FOLDER}/${name}`], script: { name, content } }
 }
 
-function hostConfigOf({ network = 'default', security, line }: RunInstruction, request: BuildRequest): HostConfig {
+function hostConfigOf(
+  { network = 'default', security, devices, line }: RunInstruction,
+  request: BuildRequest,
+): HostConfig {
   const { entitlements } = request
-  if (!NETWORKS.includes(network))
-    throw new ShoalError('invalid-argument', 'bad-dockerfile', `invalid network mode ${JSON.stringify(network)}`)
+  if (devices.length > 0)
+    throw new ShoalError(
+      'not-implemented',
+      'unsupported-instruction',
+      `dockerfile line ${line}: RUN --device is not supported by shoal: build steps get no devices`,
+    )
   const NetworkMode = network === 'default' ? request.hostConfig.NetworkMode || 'default' : network
   const denied = (name: string): ShoalError =>
     new ShoalError(

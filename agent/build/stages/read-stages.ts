@@ -1,5 +1,4 @@
 import { ShoalError } from '../../../src/base/errors.ts'
-import { dockerfileError } from '../../dockerfile/dockerfile-error.ts'
 import { readStages as readDockerfile } from '../../dockerfile/dockerfile-stages.ts'
 import type { Instruction } from '../../dockerfile/instruction.ts'
 import type { ParsedDockerfile } from '../../dockerfile/parse-dockerfile.ts'
@@ -23,13 +22,8 @@ export interface DockerfileStages {
   readonly stages: readonly DockerfileStage[]
 }
 
-/** Limit on instructions. */
-const INSTRUCTIONS_MAX = 2000
-
 /** @throws `bad-dockerfile` (invalid-argument) */
 export function readStages(dockerfile: ParsedDockerfile): DockerfileStages {
-  if (dockerfile.nodes.length > INSTRUCTIONS_MAX)
-    throw dockerfileError(`${dockerfile.nodes.length} instructions are too many; ${INSTRUCTIONS_MAX} are allowed`)
   const { globals, stages } = readDockerfile(dockerfile)
   return {
     escape: dockerfile.escape,
@@ -54,5 +48,6 @@ export function targetStage(stages: readonly DockerfileStage[], target: string):
 
 /** Of two stages with one name, the later one. */
 export function stageNamed(stages: readonly DockerfileStage[], name: string): DockerfileStage | undefined {
-  return stages.findLast(stage => stage.name === name.toLowerCase())
+  const wanted = name.toLowerCase()
+  return stages.findLast(stage => stage.name === wanted)
 }

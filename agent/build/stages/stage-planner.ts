@@ -3,9 +3,10 @@ import { ShoalError } from '../../../src/base/errors.ts'
 import type { BuildArguments } from '../../dockerfile/build-arguments.ts'
 import { expandWord } from '../../dockerfile/expand-word.ts'
 import type { Instruction } from '../../dockerfile/instruction.ts'
+import { beginStage } from '../../dockerfile/metadata.ts'
 import { parsePlatform } from '../../engine/image/platform.ts'
 import { BUILDKIT } from '../dialect.ts'
-import { beginStage, interpret } from '../interpreter/interpret.ts'
+import { interpret } from '../interpreter/interpret.ts'
 import type { Operation } from '../interpreter/operation.ts'
 import { findNamedContext } from '../named-contexts.ts'
 import type { BaseImages } from './base-images.ts'
@@ -15,6 +16,7 @@ import { stageNamed, targetStage, type DockerfileStage, type DockerfileStages } 
 import type { SourceFolders } from './source-folders.ts'
 import { SCRATCH, type FileStep, type StagePlan, type StageSteps } from './stage-plan.ts'
 import { atLine } from './step-error.ts'
+import { targetPlatform } from './target-platform.ts'
 
 export interface PlannerParts {
   readonly request: BuildRequest
@@ -46,7 +48,7 @@ export class StagePlanner {
   async plan(): Promise<{ readonly target: StagePlan; readonly all: readonly StagePlan[] }> {
     const { args, request } = this.#parts
     const wanted = targetStage(this.#stages, request.target)
-    args.setTarget(request.platform, wanted.name ?? '')
+    args.setTarget(targetPlatform(request.platform, this.#parts.architecture), request.target || (wanted.name ?? ''))
     for (const { args: declared, line } of this.#dockerfile.globals)
       await atLine(line, () => args.declareGlobals(declared, this.#dockerfile.escape))
     // All at once, so that their images are pulled side by side.
@@ -78,12 +80,15 @@ export class StagePlanner {
     const { request } = this.#parts
     const { escape } = this.#dockerfile
     const { from } = within
-    const begun = await atLine(from.line, () => beginStage(base.stage, escape))
+    const begun = await atLine(from.line, () => beginStage(base.stage))
     const args = this.#parts.args.forStage(base.args)
     const { architecture = this.#parts.architecture } = base.platform
     const steps: StageSteps['steps'][number][] = []
     let { stage } = begun
-    for (const instruction of [...begun.triggers.map(each => ({ ...each, line: from.line })), ...instructions])
+    for (const instruction of [
+      ...begun.triggers.map(each => ({ ...each.instruction, line: from.line })),
+      ...instructions,
+    ])
       await atLine(instruction.line, async () => {
         const effect = interpret(instruction, { stage, args, escape, dialect: BUILDKIT, request, architecture })
         stage = effect.stage

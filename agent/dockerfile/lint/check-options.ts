@@ -12,13 +12,19 @@ export interface CheckOptions {
 export function readCheckOptions(text: string): CheckOptions {
   const options = { skip: [] as readonly string[], experimental: [] as readonly string[], isError: false }
   for (const part of text.trim() === '' ? [] : text.split(';')) {
-    const [, key = '', value = ''] = /^\s*(\w+)\s*=(.*)$/.exec(part) ?? []
-    if (key === 'skip' || key === 'experimental') options[key] = value.split(',').map(name => name.trim())
+    const [, key = '', value = ''] = /^(\w+)\s*=(.*)$/s.exec(part.trim()) ?? []
+    if (key === 'skip' || key === 'experimental') options[key] = knownNames(value)
     else if (key === 'error' && /^(1|t|true|0|f|false)$/i.test(value.trim()))
       options.isError = /^(1|t)/i.test(value.trim())
     else throw dockerfileError(`failed to parse check options: invalid check option ${JSON.stringify(part.trim())}`)
   }
   return options
+}
+
+/** Names of rules that do not exist are taken, since a newer BuildKit may have them. */
+function knownNames(list: string): readonly string[] {
+  const names = new Set(list.split(',').map(name => name.trim()))
+  return ['all', ...Object.keys(RULES)].filter(name => names.has(name))
 }
 
 /** The options for an instruction: a comment `# check=skip=…` before it adds to those of the file. */

@@ -1,3 +1,4 @@
+import { similar } from '../../../src/base/closest.ts'
 import type { DockerfileNode } from '../parse-dockerfile.ts'
 import type { SourceLocation } from '../source-location.ts'
 import type { RuleName } from './rules.ts'
@@ -11,11 +12,24 @@ export interface Finding {
   readonly location: SourceLocation
 }
 
-/** Reports a finding; `lines` are those of an instruction. */
-export type Report = (rule: RuleName, node: DockerfileNode, detail: string) => void
+/** Reports a finding. A detail that takes work is a function, which is not called for one that is left out. */
+export type Report = (rule: RuleName, node: DockerfileNode, detail: string | (() => string)) => void
 
 /** A word with this many other letters is taken for a typing mistake. */
-export const MISTYPED_LETTERS = 2
+const MISTYPED_LETTERS = 2
+/** Limits on the search for one: comparing two names takes the product of their lengths. */
+const CANDIDATES_MAX = 1000
+const NAME_LENGTH_MAX = 100
+
+/** " (did you mean NAME?)" or ''. @param prefix stands before the name */
+export function hintFor(name: string, names: Iterable<string>, prefix: string): string {
+  if (name.length > NAME_LENGTH_MAX) return ''
+  const candidates: string[] = []
+  for (const each of names) if (candidates.push(each) === CANDIDATES_MAX) break
+  const near = candidates.filter(({ length }) => Math.abs(length - name.length) <= MISTYPED_LETTERS)
+  const hint = similar(name, near, MISTYPED_LETTERS)
+  return hint === undefined ? '' : ` (did you mean ${prefix}${hint}?)`
+}
 
 /** The instruction's name as it is written. */
 export function commandOf({ original }: DockerfileNode): string {

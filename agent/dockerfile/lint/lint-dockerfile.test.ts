@@ -10,6 +10,11 @@ const lint = (text: string, more: Partial<LintContext> = {}): LintResult =>
     stage: '',
     buildArgs: {},
     allStages: true,
+    readPlatform: text => {
+      const [os = '', architecture = ''] = text.split('/')
+      if (architecture === '') throw new Error('no architecture')
+      return { os, architecture }
+    },
     isIgnored: path => path === 'secret.txt',
     baseImage: name => (name === 'unknown' ? undefined : { config: {}, platform: `linux/${name.replace(/:.*/, '')}` }),
     ...more,

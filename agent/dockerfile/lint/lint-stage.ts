@@ -1,200 +1,213 @@
+import { posix } from 'node:path'
 import type { ImageConfig } from '../../../src/api/engine/engine-json.ts'
-import { similar } from '../../../src/base/closest.ts'
-import type { ReadNode, ReadStage } from '../dockerfile-stages.ts'
-import { expandDocument, expandWord } from '../expand-word.ts'
-import { UsedVariables, type GlobalArguments } from '../global-arguments.ts'
+import { hasCode, ShoalError } from '../../../src/base/errors.ts'
+import { STEPS } from '../budget.ts'
+import type { BuildArguments } from '../build-arguments.ts'
+import type { ReadStage } from '../dockerfile-stages.ts'
+import { expandDocument, expandWord, expandWords, watched, type Variables } from '../expand-word.ts'
+import { splitPort } from '../exposed-ports.ts'
 import type { CopyInstruction, Instruction } from '../instruction.ts'
-import { DEFAULT_PATH, environmentOf } from '../metadata.ts'
+import { applyMetadata, beginStage, type StageConfig } from '../metadata.ts'
+import { mountValues } from '../mount-values.ts'
 import type { DockerfileNode } from '../parse-dockerfile.ts'
+import type { ReadNode } from '../read-instruction.ts'
 import { quotedWords } from '../split-instruction.ts'
-import { commandOf, MISTYPED_LETTERS, type Report } from './finding.ts'
+import { commandOf, hintFor, type Report } from './finding.ts'
 
 /** What later stages take over from a stage, or from its base image. */
 export interface LintedStage {
-  readonly config: ImageConfig | undefined
+  readonly config: ImageConfig
   /** The configuration of its base image is not known, so neither are all variables. */
   readonly isUnknown: boolean
-  readonly variables?: ReadonlyMap<string, string>
-  readonly declared?: ReadonlySet<string>
+  /** It has used such a variable, so what looks like a mistake may be none. */
+  readonly isGuessed?: boolean
+  readonly args?: BuildArguments
   readonly hasWorkdir?: boolean
-  readonly hasShell?: boolean
 }
 
 export interface StageLint {
-  readonly globals: GlobalArguments
-  readonly given: Readonly<Record<string, string | undefined>>
+  /** The global ones. */
+  readonly args: BuildArguments
   readonly escape: string
-  readonly isIgnored: ((path: string) => boolean) | undefined
-  readonly reportFor: (node: DockerfileNode) => Report
+  /** Whether a .dockerignore without exceptions ("!") leaves this path of the context out. */
+  readonly isIgnored?: (path: string) => boolean
+  /** @throws for a RUN --mount that the builder would refuse */
+  readonly checkMount?: (option: string, expand: (word: string) => string) => unknown
+  /** Is told each instruction before it is checked. */
+  readonly at: (node: DockerfileNode) => Report
 }
 
-/** Checks the instructions of a stage in order, with the variables that each of them sees. */
-export function lintStage({ instructions }: ReadStage, base: LintedStage, lint: StageLint): LintedStage {
-  const walk = new StageWalk(base, lint)
+/** Checks the instructions of a stage in order. They change its variables and configuration as in a build. */
+export function lintStage({ from, instructions }: ReadStage, base: LintedStage, lint: StageLint): LintedStage {
+  lint.at(from.node)
+  const { stage, triggers } = beginStage({ config: base.config, author: '' })
+  const walk = new StageWalk(stage, base, lint)
+  const { line, endLine } = from.node
+  for (const { node, instruction } of triggers) walk.step({ node: { ...node, line, endLine }, instruction })
   for (const each of instructions) walk.step(each)
   return walk.result()
 }
 
 class StageWalk {
-  readonly #base: LintedStage
   readonly #lint: StageLint
-  readonly #variables: Map<string, string>
-  readonly #declared: Set<string>
+  readonly #args: BuildArguments
+  readonly #isUnknown: boolean
   /** The last CMD, ENTRYPOINT and HEALTHCHECK: a later one replaces it. */
   readonly #single = new Map<Instruction['kind'], DockerfileNode>()
+  #stage: StageConfig
+  #isGuessed: boolean
   #hasWorkdir: boolean
-  #hasShell: boolean
 
-  constructor(base: LintedStage, lint: StageLint) {
-    this.#base = base
+  constructor(stage: StageConfig, base: LintedStage, lint: StageLint) {
     this.#lint = lint
-    const path = DEFAULT_PATH.split('=') as [string, string]
-    this.#variables = new Map(base.variables ?? [path, ...environmentOf(base.config ?? {})])
-    this.#declared = new Set(base.declared)
+    this.#args = lint.args.forStage(base.args)
+    this.#stage = stage
+    this.#isUnknown = base.isUnknown
+    this.#isGuessed = base.isGuessed === true
     this.#hasWorkdir = base.hasWorkdir === true
-    this.#hasShell = base.hasShell ?? (base.config?.Shell ?? []).length > 0
   }
 
   result(): LintedStage {
+    const { config } = this.#stage
     return {
-      ...this.#base,
-      variables: this.#variables,
-      declared: this.#declared,
+      config,
+      isUnknown: this.#isUnknown,
+      isGuessed: this.#isGuessed,
+      args: this.#args,
       hasWorkdir: this.#hasWorkdir,
-      hasShell: this.#hasShell,
     }
   }
 
   step({ node, instruction }: ReadNode): void {
-    const report = this.#lint.reportFor(node)
-    const expand = (word: string): string => this.#expand(word, node, report)
-    switch (instruction.kind) {
-      case 'env':
-      case 'label': {
-        const [first] = quotedWords(node.rest, this.#lint.escape)
-        const command = commandOf(node)
-        const pairs = instruction.pairs.map(([name, value]) => [expand(name), expand(value)] as const)
-        if (first?.includes('=') === false)
-          report(
-            'LegacyKeyValueFormat',
-            node,
-            `"${command} key=value" should be used instead of legacy "${command} key value" format`,
-          )
-        if (instruction.kind === 'label') return
-        for (const [name] of pairs) lintSecret('ENV', name, node, report)
-        for (const [name, value] of pairs) this.#variables.set(name, value)
-        return
-      }
-      case 'arg':
-        for (const [name, fallback] of instruction.args) {
-          lintSecret('ARG', name, node, report)
-          const given = this.#lint.given[name]
-          const value = given ?? (fallback === undefined ? this.#lint.globals.values.get(name) : expand(fallback))
-          if (value !== undefined) this.#variables.set(name, value)
-          this.#declared.add(name)
-        }
-        return
-      case 'workdir': {
-        const path = expand(instruction.value)
-        if (!this.#hasWorkdir && !path.startsWith('/'))
-          report(
-            'WorkdirRelativePath',
-            node,
-            `Relative workdir ${JSON.stringify(path)} can have unexpected results if the base image changes`,
-          )
-        this.#hasWorkdir = true
-        return
-      }
-      case 'cmd':
-      case 'entrypoint':
-        this.#once(instruction.kind, node)
-        // The shell of an unknown base image may be its own, but hardly one is.
-        if (instruction.command.shell && !this.#hasShell)
-          report(
-            'JSONArgsRecommended',
-            node,
-            `JSON arguments recommended for ${commandOf(node)} to prevent unintended behavior related to OS signals`,
-          )
-        return
-      case 'healthcheck':
-        this.#once(instruction.kind, node)
-        return
-      case 'shell':
-        this.#hasShell = true
-        return
-      case 'expose':
-        for (const word of instruction.words) lintPort(word, node, report)
-        return
-      case 'user':
-      case 'stopsignal':
-        expand(instruction.value)
-        return
-      case 'volume':
-        instruction.words.forEach(expand)
-        return
-      case 'run':
-        instruction.mounts.forEach(expand)
-        return
-      case 'copy':
-      case 'add':
-        this.#copy(instruction, node, report)
-        return
-      default:
+    const report = this.#lint.at(node)
+    try {
+      this.#check(instruction, node, report)
+      this.#apply(instruction, this.#variables(node, instruction.kind === 'expose' ? undefined : report), node, report)
+    } catch (error) {
+      if (!this.#isGuessed || !(error instanceof ShoalError) || hasCode(error, 'dockerfile-too-large')) throw error
     }
   }
 
-  #copy(instruction: CopyInstruction, node: DockerfileNode, report: Report): void {
+  #check(instruction: Instruction, node: DockerfileNode, report: Report): void {
+    const { escape } = this.#lint
+    const variables = this.#variables(node, undefined)
+    const command = commandOf(node)
+    const { kind } = instruction
+    if (kind === 'cmd' || kind === 'entrypoint' || kind === 'healthcheck') this.#once(kind, node, report)
+    // The shell of an unknown base image may be its own, but hardly one is.
+    if ((kind === 'cmd' || kind === 'entrypoint') && instruction.command.shell && !this.#stage.config.Shell?.length)
+      report(
+        'JSONArgsRecommended',
+        node,
+        `JSON arguments recommended for ${command} to prevent unintended behavior related to OS signals`,
+      )
+    if ((kind === 'env' || kind === 'label') && quotedWords(node.rest, escape)[0]?.includes('=') === false)
+      report(
+        'LegacyKeyValueFormat',
+        node,
+        `"${command} key=value" should be used instead of legacy "${command} key value" format`,
+      )
+    if (kind === 'env')
+      for (const [name] of instruction.pairs) lintSecret('ENV', expandWord(name, variables, escape), node, report)
+    if (kind === 'arg') for (const [name] of instruction.args) lintSecret('ARG', name, node, report)
+    if (kind === 'expose')
+      for (const word of instruction.words.flatMap(each => expandWords(each, variables, escape)))
+        lintPort(word, node, report)
+  }
+
+  #apply(instruction: Instruction, variables: Variables, node: DockerfileNode, report: Report): void {
+    const { escape, checkMount } = this.#lint
+    const expand = (word: string): string => expandWord(word, variables, escape)
+    this.#args.budget.work(node.text.length * STEPS.character)
+    let history = ''
+    switch (instruction.kind) {
+      case 'from':
+        return
+      case 'workdir':
+        this.#workdir(expand(instruction.value), node, report)
+        break
+      case 'run':
+        for (const option of instruction.mounts) {
+          mountValues(option).forEach(value => expand(value))
+          checkMount?.(option, expand)
+        }
+        break
+      case 'copy':
+      case 'add':
+        this.#copy(instruction, variables, node, report)
+        break
+      default: {
+        const applied = applyMetadata(this.#stage, instruction, { args: this.#args, escape, variables })
+        this.#stage = applied.stage
+        history = applied.history ?? applied.comment
+      }
+    }
+    this.#args.noteHistory(history)
+  }
+
+  #workdir(path: string, node: DockerfileNode, report: Report): void {
+    // A variable of an unknown base image may well be absolute.
+    if (!this.#hasWorkdir && !path.startsWith('/') && !(this.#isGuessed && node.rest.includes('$')))
+      report(
+        'WorkdirRelativePath',
+        node,
+        `Relative workdir ${JSON.stringify(path)} can have unexpected results if the base image changes`,
+      )
+    this.#hasWorkdir = true
+  }
+
+  #copy(instruction: CopyInstruction, variables: Variables, node: DockerfileNode, report: Report): void {
     const { chown = '', chmod = '', checksum = '', sources, destination, heredocs, from, kind } = instruction
-    const expand = (word: string): string => this.#expand(word, node, report)
+    const expand = (word: string): string => expandWord(word, variables, this.#lint.escape)
     const expanded = sources.map(expand)
     ;[chown, chmod, checksum, destination].forEach(expand)
-    for (const { content, expand: expands } of heredocs)
-      if (expands) this.#noting(node, report, used => expandDocument(content, used, '\\'))
+    for (const document of heredocs) if (document.expand) expandDocument(document.content, variables)
     if (from !== undefined) return
     for (const source of expanded) {
-      if (/^[a-z]+:\/\/|^[\w.-]+@[\w.-]+:/i.test(source)) continue
-      const path = source.split('/').filter(part => part !== '' && part !== '.')
-      if (this.#lint.isIgnored?.(path.join('/') || '.') !== true) continue
+      if (/^[a-z]+:\/\/|^[\w.-]+@[\w.-]+:/i.test(source) || source.length > PATH_LENGTH_MAX) continue
+      const path = posix.normalize(`/${source}/`).slice(1, -1) || '.'
+      this.#args.budget.work(STEPS.instruction)
+      if (this.#lint.isIgnored?.(path) !== true) continue
       report(
         'CopyIgnoredFile',
         node,
-        `Attempting to ${kind === 'copy' ? 'Copy' : 'Add'} file ${JSON.stringify(path.join('/') || '.')} that is ` +
-          'excluded by .dockerignore',
+        `Attempting to ${kind === 'copy' ? 'Copy' : 'Add'} file ${JSON.stringify(path)} that is excluded by .dockerignore`,
       )
     }
   }
 
-  #expand(word: string, node: DockerfileNode, report: Report): string {
-    return this.#noting(node, report, used => expandWord(word, used, this.#lint.escape))
-  }
-
-  #noting(node: DockerfileNode, report: Report, expand: (variables: UsedVariables) => string): string {
-    const used = new UsedVariables(this.#variables)
-    const text = expand(used)
-    for (const name of used.unknown) {
-      if (this.#declared.has(name) || this.#base.isUnknown) continue
-      const hint = similar(name, [...this.#variables.keys()], MISTYPED_LETTERS)
-      report(
+  /** @param report is told undefined variables, each once */
+  #variables(node: DockerfileNode, report: Report | undefined): Variables {
+    const { config } = this.#stage
+    const told = new Set<string>()
+    return watched(this.#args.variables(config), (name, value) => {
+      if (value !== undefined) return
+      this.#isGuessed ||= this.#isUnknown
+      if (this.#isUnknown || this.#args.isDeclared(name) || told.has(name)) return
+      told.add(name)
+      report?.(
         'UndefinedVar',
         node,
-        `Usage of undefined variable '$${name}'${hint === undefined ? '' : ` (did you mean $${hint}?)`}`,
+        () => `Usage of undefined variable '$${name}'${hintFor(name, this.#args.names(config), '$')}`,
       )
-    }
-    return text
+    })
   }
 
-  #once(kind: Instruction['kind'], node: DockerfileNode): void {
+  #once(kind: Instruction['kind'], node: DockerfileNode, report: Report): void {
     const earlier = this.#single.get(kind)
     this.#single.set(kind, node)
     if (earlier === undefined) return
     const command = commandOf(node)
-    this.#lint.reportFor(node)(
+    report(
       'MultipleInstructionsDisallowed',
       earlier,
       `Multiple ${command} instructions should not be used in the same stage because only the last one will be used`,
     )
   }
 }
+
+/** Of Linux. */
+const PATH_LENGTH_MAX = 4096
 
 const SECRET = /(?:_|^)(?:apikey|auth|credentials?|key|password|pword|passwd|secret|token)(?:_|$)/i
 const PUBLIC = /(?:_|^)(?:public|file|version)(?:_|$)/i
@@ -209,10 +222,10 @@ function lintSecret(keyword: string, name: string, node: DockerfileNode, report:
 }
 
 function lintPort(word: string, node: DockerfileNode, report: Report): void {
-  const [ports = '', protocol = ''] = word.split('/')
+  const { address, host, protocol } = splitPort(word)
   if (protocol !== protocol.toLowerCase())
     report('ExposeProtoCasing', node, `Defined protocol '${word}' in EXPOSE instruction should be lowercase`)
-  if (ports.includes(':'))
+  if (address !== '' || host !== '')
     report(
       'ExposeInvalidFormat',
       node,

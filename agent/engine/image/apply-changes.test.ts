@@ -56,8 +56,8 @@ test('--change expands variables as a Dockerfile does', () => {
 test('--change refuses an invalid instruction with the reason', () => {
   for (const [change, message] of [
     ['ENV', /ENV requires at least one argument/],
-    ['ENV A=${B', /matching }|substitution/],
-    ['EXPOSE many', /Invalid containerPort: many/],
+    ['ENV A=${B', /missing '}'/],
+    ['EXPOSE many', /invalid containerPort: many/],
     ['HEALTHCHECK --interval=5 CMD true', /missing unit in duration/],
     ['ARG A=1', /ARG is not a valid change command/],
   ] as const)

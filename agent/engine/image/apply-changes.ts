@@ -1,13 +1,8 @@
 import type { ImageConfig } from '../../../src/api/engine/engine-json.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 import { BuildArguments } from '../../dockerfile/build-arguments.ts'
-import {
-  applyMetadata,
-  environmentOf,
-  workdirPath,
-  type MetadataInstruction,
-  type StageConfig,
-} from '../../dockerfile/metadata.ts'
+import { applyMetadata, workdirPath, type MetadataInstruction, type StageConfig } from '../../dockerfile/metadata.ts'
+import { environmentOf } from '../../dockerfile/environment.ts'
 import { expandWord } from '../../dockerfile/expand-word.ts'
 import type { Instruction } from '../../dockerfile/instruction.ts'
 import { CLASSIC_LANGUAGE } from '../../dockerfile/language-rules.ts'
@@ -46,7 +41,7 @@ function applyChange(stage: StageConfig, change: Change, escape: string): StageC
   const { config } = stage
   if (change.kind === 'workdir') {
     const path = expandWord(change.value, environmentOf(config), escape)
-    return { ...stage, config: { ...config, WorkingDir: workdirPath(config.WorkingDir, path) } }
+    return { ...stage, config: { ...config, WorkingDir: workdirPath(config.WorkingDir, path, CLASSIC_LANGUAGE) } }
   }
   const after = applyMetadata(stage, change, {
     args: new BuildArguments(new Map(), '', CLASSIC_LANGUAGE),

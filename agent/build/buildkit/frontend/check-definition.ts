@@ -1,11 +1,17 @@
 import ignore from '@balena/dockerignore'
 import type { BuildRequest } from '../../../../src/api/engine/build-request.ts'
-import { ShoalError } from '../../../../src/base/errors.ts'
+import { directiveOf } from '../../../dockerfile/directives.ts'
 import { lintDockerfile, type BaseImage, type LintContext } from '../../../dockerfile/lint/lint-dockerfile.ts'
-import { syntaxOf } from '../../../dockerfile/parse-dockerfile.ts'
 import { checkSyntax } from '../../../dockerfile/syntax.ts'
 import type { ImageStore } from '../../../engine/image/image-store.ts'
+import { parsePlatform } from '../../../engine/image/platform.ts'
+import { readMountFields } from '../../run/mount-fields.ts'
+import { StepError } from '../../stages/step-error.ts'
+import { targetPlatform } from '../../stages/target-platform.ts'
 import type { ProgressStep } from '../control/build-progress.ts'
+
+/** Each warning carries the whole Dockerfile, for `docker --debug build`. Those beyond this much come without. */
+const SOURCES_BYTES_MAX = 1024 * 1024
 
 /** What tells about base images. */
 export interface HostImages {
@@ -25,30 +31,35 @@ export interface Definition {
 
 /**
  * Lists the findings in a Dockerfile after its build, as far as the build needs its stages.
- * @throws `bad-dockerfile` when it has `# check=error=true` and there are some, `not-supported` for other languages
+ * @throws `bad-dockerfile` for a wrong FROM in any stage and for findings with `# check=error=true`, `not-supported` for
+ * other languages
  */
 export function checkDefinition(definition: Definition, request: BuildRequest, images: HostImages): void {
   const { text, step } = definition
-  checkSyntax(syntaxOf(text))
-  const { findings, error } = lintDockerfile(text, { ...lintContext(definition, request, images), allStages: false })
+  checkSyntax(directiveOf('syntax', text))
+  const { findings, error, refusal } = lintDockerfile(text, {
+    ...lintContext(definition, request, images),
+    allStages: false,
+  })
   const filename = request.dockerfile === '' ? 'Dockerfile' : request.dockerfile
   const info = { filename, data: Buffer.from(text), language: 'Dockerfile' }
   step.warn(
-    findings.map(({ ruleName, detail, description, url, location: { ranges } }) => ({
+    findings.map(({ ruleName, detail, description, url, location: { ranges } }, index) => ({
       level: 1,
       short: Buffer.from(`${ruleName}: ${detail} (line ${ranges[0]?.start.line ?? 0})`),
       detail: [Buffer.from(description)],
       url,
-      info,
+      ...(index * info.data.length < SOURCES_BYTES_MAX ? { info } : {}),
       ranges: ranges.map(({ start, end }) => ({
         start: { ...start, character: 0 },
         end: { ...end, character: 0 },
       })),
     })),
   )
-  // The builder finds other mistakes itself, with its own words.
-  if (error?.message.startsWith('lint violation') === true)
-    throw new ShoalError('invalid-argument', 'bad-dockerfile', error.message)
+  // The builder finds mistakes within stages itself, when it has their base images.
+  if (refusal === undefined) return
+  const line = refusal.message === error?.message ? error.location.ranges[0]?.start.line : undefined
+  throw line === undefined ? refusal : new StepError(refusal, line)
 }
 
 export function lintContext(
@@ -60,8 +71,10 @@ export function lintContext(
   return {
     buildArgs,
     buildPlatform,
-    targetPlatform: platform === '' ? buildPlatform : platform,
+    targetPlatform: targetPlatform(platform, architecture) || buildPlatform,
     stage: target,
+    readPlatform: text => parsePlatform(text, { os: 'linux', architecture }),
+    checkMount: readMountFields,
     isIgnored: ignoredBy(excludes),
     baseImage: name => imageOf(name, store, architecture),
   }

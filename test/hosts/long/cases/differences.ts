@@ -22,21 +22,9 @@ export const SWARM_DIFFERENCES: readonly Difference[] = [
 const BUILDS: readonly Difference[] = [
   {
     line: "history --no-trunc --format '{{.CreatedBy}}|{{.Size}}' ~b",
-    scenario: 'every instruction that changes the configuration',
-    reason: 'the history has HEALTHCHECK as dockerd 20.10 wrote it; that text is part of the key of stored caches',
-    ours: /HEALTHCHECK &\{\["CMD" "x" "y"\] "0s" "1m0s" "0s" '\\x00'\}/,
-  },
-  {
-    line: "history --no-trunc --format '{{.CreatedBy}}|{{.Size}}' ~b",
     scenario: 'files are copied where Docker copies them',
     reason: LINK_SIZES,
     ours: /ln -s \/etc \/link\|0B/,
-  },
-  {
-    line: 'build --no-cache --force-rm --network none -f ~dir/D13 ~dir',
-    scenario: 'mistakes that a step finds',
-    reason: CLEARER,
-    ours: /failed to process "\$\{b": missing ':' in substitution/,
   },
 ]
 

@@ -1,0 +1,45 @@
+import { ShoalError } from '../../src/base/errors.ts'
+
+const MIB = 1024 * 1024
+
+/** Limit on a word or here-document with its variables expanded. Linux passes no variable above 128 KiB to a program. */
+export const WORD_BYTES_MAX = 1024 * 1024
+/** Limit on the history of a stage and its bases. It repeats all variables and configuration, so it bounds them too. */
+export const STAGE_BYTES_MAX = 4 * 1024 * 1024
+/** Limit on all text that a Dockerfile expands to. */
+const EXPANDED_BYTES_MAX = 64 * 1024 * 1024
+/** Limit on the steps of interpreting a Dockerfile, during which the daemon does nothing else. */
+const STEPS_MAX = 100_000_000
+
+/** Steps that things take, by their rough times. */
+export const STEPS = { character: 4, entry: 32, word: 128, instruction: 4096 } as const
+
+/**
+ * What interpreting one Dockerfile may cost. Variables can double with each line and are repeated by each stage and
+ * RUN, so the size of the file bounds neither memory nor time.
+ */
+export class Budget {
+  #bytes = 0
+  #steps = 0
+
+  /** Counts text that is kept. @throws `dockerfile-too-large` */
+  keep(bytes: number): void {
+    this.#bytes += bytes
+    if (this.#bytes > EXPANDED_BYTES_MAX) throw tooManyBytes('the Dockerfile expands to', EXPANDED_BYTES_MAX)
+  }
+
+  /** Counts work before it is done. @throws `dockerfile-too-large` */
+  work(steps: number): void {
+    this.#steps += steps
+    if (this.#steps > STEPS_MAX)
+      throw tooLarge('the Dockerfile takes too long to interpret: it repeats too many variables, ports or patterns')
+  }
+}
+
+export function tooManyBytes(subject: string, bytesMax: number): ShoalError {
+  return tooLarge(`${subject} more than the ${bytesMax / MIB} MiB that are allowed`)
+}
+
+export function tooLarge(message: string): ShoalError {
+  return new ShoalError('invalid-argument', 'dockerfile-too-large', message)
+}

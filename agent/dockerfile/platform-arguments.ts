@@ -1,0 +1,24 @@
+/** Platforms and target of a build, as far as a Dockerfile sees them. */
+export interface BuildTarget {
+  /** "linux/amd64" of the machine that builds. */
+  readonly buildPlatform: string
+  /** The same for the image. */
+  readonly targetPlatform: string
+  /** Name of the wanted stage; '' for a last one without a name. */
+  readonly stage: string
+}
+
+/** Variables that BuildKit defines for FROM, and for stages that declare them. */
+export function platformArguments({ buildPlatform, targetPlatform, stage }: BuildTarget): ReadonlyMap<string, string> {
+  const of = (side: string, platform: string): readonly (readonly [string, string])[] => {
+    const [os = 'linux', architecture = '', variant = ''] = platform.split('/')
+    return [
+      [`${side}PLATFORM`, platform],
+      [`${side}OS`, os],
+      [`${side}OSVERSION`, ''],
+      [`${side}ARCH`, architecture],
+      [`${side}VARIANT`, variant],
+    ]
+  }
+  return new Map([...of('BUILD', buildPlatform), ...of('TARGET', targetPlatform), ['TARGETSTAGE', stage || 'default']])
+}

@@ -1,0 +1,61 @@
+import { ShoalError } from '../../src/base/errors.ts'
+import { sourcesOf, type ReadStage } from './dockerfile-stages.ts'
+import { nodeOf } from './parse-dockerfile.ts'
+import { mountValues } from './mount-values.ts'
+
+/** Positions of stages by their names. Of two with one name, the later one counts. */
+function byName(stages: readonly ReadStage[]): ReadonlyMap<string | undefined, number> {
+  return new Map(stages.map(({ from }, index) => [from.instruction.name, index]))
+}
+
+/** The position of a target, by name or number; the last stage for ''. @throws `unknown-target` (invalid-argument) */
+export function targetIndex(stages: readonly ReadStage[], target: string): number {
+  const index = target === '' ? stages.length - 1 : indexIn(byName(stages), target)
+  if (index === undefined || index >= stages.length)
+    throw new ShoalError('invalid-argument', 'unknown-target', `target stage "${target}" could not be found`)
+  return index
+}
+
+/** For each stage the earlier one that it is based on, if any. @param names of the bases, expanded */
+export function baseIndexes(stages: readonly ReadStage[], names: readonly string[]): readonly (number | undefined)[] {
+  const earlier = new Map<string | undefined, number>()
+  return stages.map(({ from }, index) => {
+    const base = earlier.get((names[index] ?? '').toLowerCase())
+    earlier.set(from.instruction.name, index)
+    return base
+  })
+}
+
+/** The stages that one is based on or copies from, and itself. */
+export function reachableStages(
+  stages: readonly ReadStage[],
+  wanted: number,
+  bases: readonly (number | undefined)[],
+): ReadonlySet<number> {
+  const names = byName(stages)
+  const found = new Set([wanted])
+  const asBase = new Set<number>()
+  const add = (sources: readonly string[]): void => {
+    for (const source of sources) found.add(indexIn(names, source) ?? wanted)
+  }
+  // A Set also goes through what is added meanwhile.
+  for (const index of found) {
+    for (const { instruction } of stages[index]?.instructions ?? []) add(sourcesOf(instruction))
+    const base = bases[index]
+    if (base === undefined || asBase.has(base)) continue
+    asBase.add(base)
+    found.add(base)
+    for (const { instruction } of stages[base]?.instructions ?? [])
+      if (instruction.kind === 'onbuild') add(sourcesOfTrigger(instruction.trigger))
+  }
+  return found
+}
+
+/** Its mistakes are left to the stage that runs it. */
+function sourcesOfTrigger(trigger: string): readonly string[] {
+  return nodeOf(trigger, 0).flags.flatMap(flag => mountValues(flag.replace(/^--(mount=)?/, '')).get('from') ?? [])
+}
+
+function indexIn(names: ReadonlyMap<string | undefined, number>, name: string): number | undefined {
+  return /^\d+$/.test(name) ? Number(name) : names.get(name.toLowerCase())
+}
