@@ -39,7 +39,7 @@ export class StepRoot implements AsyncDisposable {
     parts: StepRootParts,
     mapped?: MappedFolders,
   ): Promise<StepRoot> {
-    await parts.snapshotter.prepare(id, layers)
+    await parts.snapshotter.prepare(id, layers, { isVolatile: true })
     return new StepRoot(id, await parts.snapshotter.borrow(id, layers, mapped), parts)
   }
 

@@ -23,6 +23,7 @@ import type { EngineStores } from './open-stores.ts'
 import { CDI_FOLDERS } from './runtime/cdi.ts'
 import { StepExecutor } from './step/step-executor.ts'
 import { StepLimits } from './step/step-limits.ts'
+import { StepNetworks } from './step/step-networks.ts'
 
 /** The parts that create, run and remove containers. */
 export type ContainerParts = Awaited<ReturnType<typeof wireContainers>>
@@ -118,7 +119,7 @@ function createSteps(options: LocalEngineOptions, parts: Parts, facts: () => Hos
   const cgroup = join('/', options.cgroupParent, 'builds')
   const steps = new StepExecutor({
     ...{ kernel, random, tasks, launcher, snapshotter, namespaces, processes, mapped, architecture, facts },
-    networks: networking.containers,
+    networks: new StepNetworks({ networks: networking.containers, layers: parts.images.layers, mapped, clock, tasks }),
     defaults: options.containerDefaults ?? (() => NO_DEFAULTS),
     deviceFolders: options.deviceFolders ?? CDI_FOLDERS,
     cgroupParent: cgroup,

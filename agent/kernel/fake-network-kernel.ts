@@ -64,6 +64,7 @@ export class FakeNetworkKernel implements NetworkKernel {
     bound: (): readonly string[] => [...this.#namespaces.keys()].flatMap(path => path ?? []),
     readSysctl: (netns: NetnsPath, key: string): string => this.sysctls.get(`${netns ?? ''}:${key}`) ?? '0',
     wrongChecksums: (): number => 0,
+    tcpOpens: (): number => 0,
     writeSysctl: (netns: NetnsPath, key: string, value: string): void => {
       this.sysctls.set(`${netns ?? ''}:${key}`, value)
     },

@@ -15,6 +15,8 @@ export interface OverlayMount {
   readonly upper: string
   readonly work: string
   readonly target: string
+  /** Never flushes, which its unmount would do for the whole file system. It cannot be mounted a second time. */
+  readonly isVolatile?: boolean
 }
 
 export interface KernelMounts {

@@ -33,6 +33,8 @@ export interface Netns {
   readSysctl(netns: NetnsPath, key: string): string
   /** Number of TCP segments and UDP datagrams that arrived with a wrong checksum. */
   wrongChecksums(netns: NetnsPath): number
+  /** Number of TCP connections that were begun, from either side. */
+  tcpOpens(netns: NetnsPath): number
   /** Writes /proc/sys/net/<key> in the namespace, e.g. "ipv4/ip_forward". @throws `sysctl-failed` */
   writeSysctl(netns: NetnsPath, key: string, value: string): void
   /**

@@ -75,6 +75,10 @@ export class ContainerAttachments implements AsyncDisposable {
   has(containerId: string): boolean {
     return this.#parts.sandboxes.get(containerId) !== undefined
   }
+  hasOpenedTcp(containerId: string): boolean {
+    const record = this.#parts.sandboxes.get(containerId)
+    return record === undefined || this.#parts.kernel.netns.tcpOpens(record.netnsPath) > 0
+  }
   /** Resolves when the interfaces of detached containers are gone: all, or those of one network or container. */
   async departed(id?: string): Promise<void> {
     await this.#parts.sandboxes.departed(id)

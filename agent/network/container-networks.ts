@@ -68,6 +68,8 @@ export interface ContainerNetworks {
   attach(container: NetworkedContainer, userns?: UserNamespace): Promise<ContainerSandbox>
   /** Reverts attach(); idempotent. Resolves when ports and names are free; the interfaces go in the background. */
   detach(containerId: string): Promise<void>
+  /** Whether a TCP connection was ever begun in the container's namespace; true if it has none of its own. */
+  hasOpenedTcp?(containerId: string): boolean
   /** Resolves when the interfaces of detached containers are gone. */
   departed?(): Promise<void>
   /**

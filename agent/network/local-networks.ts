@@ -244,6 +244,10 @@ export class LocalNetworks implements Networks, ContainerNetworks, AsyncDisposab
       this.#parts.emit('disconnect', { id: networkId, name: networkName, type: driver, container: containerId })
   }
 
+  hasOpenedTcp(containerId: string): boolean {
+    return this.#parts.attachments.hasOpenedTcp(containerId)
+  }
+
   async departed(): Promise<void> {
     await this.#parts.attachments.departed()
   }

@@ -16,6 +16,7 @@ export class OverlaySnapshotter implements Snapshotter {
   readonly #mounted = new Set<string>()
   /** Snapshots mounted for a run, not only borrowed. */
   readonly #running = new Set<string>()
+  readonly #volatile = new Set<string>()
   readonly #borrowers = new Map<string, number>()
   /** Starts that need a mount of their own, until the last borrower has left. */
   readonly #waiting = new Map<string, readonly (() => void)[]>()
@@ -28,7 +29,8 @@ export class OverlaySnapshotter implements Snapshotter {
     this.#mounts = mounts
   }
 
-  async prepare(id: string): Promise<void> {
+  async prepare(id: string, _layers?: readonly string[], options?: { readonly isVolatile: boolean }): Promise<void> {
+    if (options?.isVolatile === true) this.#volatile.add(id)
     const base = join(this.#root, id)
     await makeDirectory(join(base, 'upper'), 0o755)
     await Promise.all([makeDirectory(join(base, 'work')), makeDirectory(join(base, 'merged'))])
@@ -86,6 +88,7 @@ export class OverlaySnapshotter implements Snapshotter {
       upper: view(join(base, 'upper')),
       work: view(join(base, 'work')),
       target,
+      isVolatile: this.#volatile.has(id),
     })
     this.#mounted.add(id)
     return target
@@ -107,6 +110,7 @@ export class OverlaySnapshotter implements Snapshotter {
   }
 
   async remove(id: string): Promise<void> {
+    this.#volatile.delete(id)
     this.#running.delete(id)
     await this.#unmount(id)
     await this.#unmounting.get(id)

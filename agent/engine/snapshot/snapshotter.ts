@@ -6,8 +6,11 @@ import type { MappedFolders } from '../files/mapped-folders.ts'
  */
 export interface Snapshotter {
   readonly driver: string
-  /** Creates a snapshot on top of these layer directories (bottom first); durable. No-op if it exists. */
-  prepare(id: string, layers: readonly string[]): Promise<void>
+  /**
+   * Creates a snapshot on top of these layer directories (bottom first); durable. No-op if it exists.
+   * @param options.isVolatile it is mounted once, and its writes need not survive a power failure
+   */
+  prepare(id: string, layers: readonly string[], options?: { readonly isVolatile: boolean }): Promise<void>
   /**
    * Mounts the root file system and returns its path, with owners as `mapped` shows them. No-op if it is mounted.
    * @param options.isMappedAnew the last run had other owners: waits until its mount is no longer borrowed

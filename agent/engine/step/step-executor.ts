@@ -1,4 +1,3 @@
-import { mkdirSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { HostConfig } from '../../../src/api/engine/engine-json.ts'
@@ -7,11 +6,9 @@ import type { Random } from '../../../src/base/random.ts'
 import type { TaskGroup } from '../../../src/base/task-group.ts'
 import { rootOf, toHost } from '../../kernel/id-mapping.ts'
 import type { Kernel } from '../../kernel/kernel.ts'
-import type { ContainerNetworks, ContainerSandbox } from '../../network/container-networks.ts'
 import { completeHostConfig, validateCreate } from '../container/create/container-create.ts'
 import { withDefaults, type ContainerDefaults } from '../container/create/container-defaults.ts'
 import type { HostFacts } from '../container/create/host-facts.ts'
-import { networkedContainer } from '../container/record/networked-container.ts'
 import type { ContainerNamespaces } from '../container/run/container-namespaces.ts'
 import type { ContainerProcesses } from '../container/run/container-processes.ts'
 import { findUser, specInput } from '../container/run/start-plan.ts'
@@ -23,7 +20,8 @@ import { buildSpec } from '../runtime/oci-spec.ts'
 import { makeDirectoryInRoot } from '../runtime/path-in-root.ts'
 import type { Snapshotter } from '../snapshot/snapshotter.ts'
 import { MountStubs } from './mount-stubs.ts'
-import { ociMounts, writeNameFiles } from './step-mounts.ts'
+import { ociMounts } from './step-mounts.ts'
+import type { StepNetwork, StepNetworks } from './step-networks.ts'
 import type { EndedStep, StepRequest } from './step-request.ts'
 
 /** Begins the id of each step. No container's id has such letters. */
@@ -38,7 +36,7 @@ export interface StepExecutorOptions {
   readonly tasks: TaskGroup
   readonly launcher: Launcher
   readonly snapshotter: Snapshotter
-  readonly networks: ContainerNetworks
+  readonly networks: StepNetworks
   readonly namespaces: Pick<ContainerNamespaces, 'userNamespace'>
   readonly processes: Pick<ContainerProcesses, 'appArmorProfile' | 'prepare'>
   readonly mapped: MappedFolders | undefined
@@ -85,7 +83,7 @@ export class StepExecutor {
 
   /** An abort kills the command. When this settles, no process of the step is left. @throws `runtime-failed` */
   async run(request: StepRequest, cancel: AbortSignal): Promise<EndedStep> {
-    const { snapshotter, random, mapped, tasks, processes, cgroupParent } = this.#options
+    const { snapshotter, random, mapped, tasks, processes, networks, cgroupParent } = this.#options
     const signal = AbortSignal.any([cancel, tasks.signal])
     signal.throwIfAborted()
     const hostConfig = this.#hostConfig(request)
@@ -94,17 +92,15 @@ export class StepExecutor {
     const remove = (): Promise<void> => snapshotter.remove(id)
     processes.prepare()
     try {
-      await snapshotter.prepare(id, request.layers)
+      await snapshotter.prepare(id, request.layers, { isVolatile: true })
       const rootfs = await snapshotter.mount(id, request.layers, mapped)
       const stubs = new MountStubs(rootfs, [
         '/etc/hosts',
         '/etc/resolv.conf',
         ...request.mounts.map(each => each.target),
       ])
-      const { code, oomKilled } = await this.#inNetwork(
-        { ...request, hostConfig, id, name: id, cgroupPath, rootfs },
-        signal,
-      )
+      const step = { ...request, hostConfig, id, name: id, cgroupPath, rootfs }
+      const { code, oomKilled } = await networks.use(step, network => this.#toEnd(step, network, signal))
       stubs.remove()
       await snapshotter.unmount(id)
       const upper = snapshotter.changesDirectory(id)
@@ -127,20 +123,7 @@ export class StepExecutor {
     return validateCreate(config, completeHostConfig({ ...host, Ulimits }, facts), facts).host
   }
 
-  async #inNetwork(step: Step, signal: AbortSignal): Promise<ExitStatus> {
-    const { networks, mapped, tasks } = this.#options
-    const sandbox = await networks.attach(
-      networkedContainer({ ...step, endpoints: {} }),
-      mapped === undefined ? undefined : { ids: mapped.ids },
-    )
-    try {
-      return await this.#toEnd(step, sandbox, signal)
-    } finally {
-      tasks.run('network of a build step', () => networks.detach(step.id))
-    }
-  }
-
-  async #toEnd(step: Step, sandbox: ContainerSandbox, signal: AbortSignal): Promise<ExitStatus> {
+  async #toEnd(step: Step, network: StepNetwork, signal: AbortSignal): Promise<ExitStatus> {
     const { launcher } = this.#options
     const output = new AttachStream({
       stdin: false,
@@ -156,7 +139,7 @@ export class StepExecutor {
       output.destroy()
     }
     try {
-      launched = await this.#launch(step, sandbox, output)
+      launched = await this.#launch(step, network, output)
       signal.addEventListener('abort', kill)
       signal.throwIfAborted()
       await step.read(output)
@@ -176,16 +159,12 @@ export class StepExecutor {
     }
   }
 
-  async #launch(step: Step, sandbox: ContainerSandbox, output: AttachStream): Promise<Launched> {
+  async #launch(step: Step, { sandbox, files }: StepNetwork, output: AttachStream): Promise<Launched> {
     const { kernel, launcher, mapped, namespaces, processes, architecture, deviceFolders } = this.#options
     const { id, rootfs, cgroupPath, hostConfig, secretEnv } = step
     const user = await findUser(rootfs, step.config.User ?? '', [])
     const cwd = step.config.WorkingDir || '/'
     if (cwd !== '/') await makeDirectoryInRoot(rootfs, cwd, mapped === undefined ? user : toHost(mapped.ids, user))
-    // Beside the root, so that they go with the snapshot.
-    const folder = join(dirname(rootfs), 'etc')
-    mkdirSync(folder, { recursive: true })
-    const names = writeNameFiles(mapped?.view(folder) ?? folder, step, sandbox)
     const appArmorProfile = await processes.appArmorProfile(step)
     // A name without a value unsets the variable that containers have.
     const config = { ...step.config, Env: ['HOSTNAME', ...(step.config.Env ?? []), ...secretEnv] }
@@ -193,7 +172,7 @@ export class StepExecutor {
     try {
       const input = specInput({ config, hostConfig, appArmorProfile }, user, {
         ...{ kernel, rootfs, sandbox, userns, cgroupPath, architecture, deviceFolders },
-        mounts: ociMounts([...names, ...step.mounts], kernel.mounts),
+        mounts: ociMounts([...files, ...step.mounts], kernel.mounts),
         initPath: '',
         shm: { kind: 'own' },
         linkEnv: [],

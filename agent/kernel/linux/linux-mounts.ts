@@ -82,9 +82,15 @@ export class LinuxMounts implements KernelMounts {
   }
 
   overlay(mount: OverlayMount): void {
-    withOverlayOptions(mount, this, data => {
-      this.#mount('overlay', mount.target, 'overlay', 0, data)
-    })
+    try {
+      withOverlayOptions(mount, this, data => {
+        this.#mount('overlay', mount.target, 'overlay', 0, data)
+      })
+    } catch (error) {
+      if (mount.isVolatile !== true) throw error
+      // Linux knows the option since 5.10.
+      this.overlay({ ...mount, isVolatile: false })
+    }
   }
 
   bind(source: string, target: string): void {

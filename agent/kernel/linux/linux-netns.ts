@@ -100,11 +100,20 @@ export class LinuxNetns implements Netns {
   }
 
   wrongChecksums(netns: NetnsPath): number {
+    return this.#sum(netns, ['Tcp: InCsumErrors', 'Udp: InCsumErrors'])
+  }
+
+  tcpOpens(netns: NetnsPath): number {
+    return this.#sum(netns, ['Tcp: ActiveOpens', 'Tcp: PassiveOpens'])
+  }
+
+  #sum(netns: NetnsPath, counters: readonly string[]): number {
     // proc_pid_net(5): two lines for each protocol, names and values.
     const lines = this.#libc.inside(netns, () => readFileSync('/proc/self/net/snmp', 'utf8')).split('\n')
-    return ['Tcp:', 'Udp:'].reduce((sum, protocol) => {
+    return counters.reduce((sum, counter) => {
+      const [protocol = '', name = ''] = counter.split(' ')
       const [names = [], values = []] = lines.filter(line => line.startsWith(protocol)).map(line => line.split(' '))
-      return sum + Number(values[names.indexOf('InCsumErrors')] ?? 0)
+      return sum + Number(values[names.indexOf(name)] ?? 0)
     }, 0)
   }
 

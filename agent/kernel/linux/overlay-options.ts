@@ -32,9 +32,9 @@ export function withOverlayOptions(
   parameters = PARAMETERS,
 ): void {
   const { lower, upper, work } = overlay
-  const off = referencesOff(overlay, attributes, parameters)
+  const more = [...referencesOff(overlay, attributes, parameters), ...(overlay.isVolatile === true ? ['volatile'] : [])]
   const dataOf = (layers: readonly string[]): string =>
-    [`lowerdir=${layers.join(':')}`, `upperdir=${upper}`, `workdir=${work}`, ...off].join(',')
+    [`lowerdir=${layers.join(':')}`, `upperdir=${upper}`, `workdir=${work}`, ...more].join(',')
   const data = dataOf(lower)
   if (isShort(data)) return mount(data)
   const opened: number[] = []

@@ -116,8 +116,12 @@ test("a step sees the client's SSH agent as a socket, and leaves nothing of it",
   assert.match(output, /ls: \/run\/buildkit: No such file/)
   assert.deepEqual(closed, ['default'])
   assert.match(
-    await build('RUN --mount=type=ssh,id=none echo "without: $SSH_AUTH_SOCK"', {}, { openAgent }),
-    /without: \n/,
+    await build(
+      'RUN --mount=type=ssh,id=none [ -e "$SSH_AUTH_SOCK" ] || echo "without: $SSH_AUTH_SOCK"',
+      {},
+      { openAgent },
+    ),
+    /^without: \/run\/buildkit\/ssh_agent.0\n/m,
   )
   await assert.rejects(build('RUN --mount=type=ssh,required true'), { code: 'no-such-agent' })
 })

@@ -50,6 +50,7 @@ async function build(
   files: Readonly<Record<string, string>> = {},
   more: Partial<BuildRequest> = {},
   signal = new AbortController().signal,
+  onLog: () => unknown = () => undefined,
 ): Promise<Built> {
   const ran: string[] = []
   let logs = ''
@@ -57,7 +58,10 @@ async function build(
     begin: name => {
       let isCached = false
       return {
-        log: text => (logs += text),
+        log: text => {
+          logs += text
+          onLog()
+        },
         cached: () => (isCached = true),
         end: error => {
           if (!isCached && /^\[(?!internal)/.test(name)) ran.push(name + (error === undefined ? '' : ' FAILED'))
@@ -234,11 +238,15 @@ test('a step runs again after one that was rebuilt, also if that changed no file
 
 test('builds that are stuck hold up no other', { skip }, async () => {
   const cancel = new AbortController()
+  let sleeping = 0
   const stuck = Array.from({ length: Math.min(availableParallelism() + 1, 9) }, (_, at) =>
-    assert.rejects(build(`FROM busybox\nRUN sleep 100${at}`, {}, {}, cancel.signal), /cancelled/),
+    assert.rejects(
+      build(`FROM busybox\nRUN echo && sleep 100${at}`, {}, {}, cancel.signal, () => sleeping++),
+      /cancelled/,
+    ),
   )
   try {
-    await until(async () => (await fixture.engine.containers.list({})).length === stuck.length)
+    await until(() => sleeping === stuck.length)
     assert.equal((await build('FROM busybox\nRUN echo beside')).logs, 'beside\n')
   } finally {
     cancel.abort(new Error('cancelled'))

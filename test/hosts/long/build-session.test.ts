@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { BuildxUser } from '../../support/current-clients.ts'
@@ -151,19 +151,18 @@ function startBuild(onOutput: (text: string) => void = () => undefined): ChildPr
   child.stderr.on('data', data => onOutput(String(data)))
   return child
 }
-const containers = async (): Promise<string> => (await user.ok('ps', '-aq')).trim()
+/** The runtime's folders of the steps that run. */
+const steps = (): readonly string[] => readdirSync(join(lab.folder, 'h1/exec/c'))
 
 test('a step ends with its client, be it interrupted or killed', { skip }, async () => {
   user.write({ Dockerfile: ['FROM busybox', 'RUN sleep 1000'] })
   for (const signal of ['SIGINT', 'SIGKILL'] as const) {
     const child = startBuild()
     const closed = once(child, 'close')
-    await eventually('the step runs', 20_000, async () => ((await containers()) === '' ? undefined : true))
+    await eventually('the step runs', 20_000, async () => (steps().length === 0 ? undefined : true))
     child.kill(signal)
     await closed
-    await eventually(`nothing is left after ${signal}`, 20_000, async () =>
-      (await containers()) === '' ? true : undefined,
-    )
+    await eventually(`nothing is left after ${signal}`, 20_000, async () => (steps().length === 0 ? true : undefined))
   }
 })
 
@@ -172,17 +171,15 @@ test(
   { skip },
   async () => {
     const first = 'RUN echo finished >/first'
-    user.write({ Dockerfile: ['FROM busybox', first, 'RUN sleep 1000'] })
-    const child = startBuild()
+    user.write({ Dockerfile: ['FROM busybox', first, 'RUN echo sleeping; sleep 1000'] })
+    let text = ''
+    const child = startBuild(output => (text += output))
     const closed = once(child, 'close')
-    await eventually('the second step runs', 30_000, async () => {
-      const id = await containers()
-      return id !== '' && (await user.ok('inspect', '-f', '{{.Config.Cmd}}', id)).includes('sleep') ? true : undefined
-    })
+    await eventually('the second step runs', 30_000, async () => /\d sleeping/.test(text) || undefined)
     await lab.lab('kill', '1')
     await closed
     await lab.lab('start', '1')
-    await eventually('nothing is left', 20_000, async () => ((await containers()) === '' ? true : undefined))
+    await eventually('nothing is left', 20_000, async () => (steps().length === 0 ? true : undefined))
     user.write({ Dockerfile: ['FROM busybox', first, 'RUN cat /first'] })
     const { stderr } = await user.docker('build', '--progress', 'plain', '.')
     assert.match(stderr, /RUN echo finished >\/first\n#\d+ CACHED/)
@@ -205,7 +202,7 @@ test(
     })
     const closed = once(child, 'close')
     await eventually('the client has begun to read', 30_000, async () => isStopped || undefined)
-    await eventually('the step ends meanwhile', 30_000, async () => ((await containers()) === '' ? true : undefined))
+    await eventually('the step ends meanwhile', 30_000, async () => (steps().length === 0 ? true : undefined))
     child.kill('SIGCONT')
     const [status] = (await closed) as [number]
     assert.equal(status, 0, text.slice(-500))
