@@ -241,7 +241,7 @@ test('builds that are stuck hold up no other', { skip }, async () => {
   let sleeping = 0
   const stuck = Array.from({ length: Math.min(availableParallelism() + 1, 9) }, (_, at) =>
     assert.rejects(
-      build(`FROM busybox\nRUN echo && sleep 100${at}`, {}, {}, cancel.signal, () => sleeping++),
+      build(`FROM busybox\nRUN echo begun && sleep 100${at}`, {}, {}, cancel.signal, () => sleeping++),
       /cancelled/,
     ),
   )
