@@ -1,0 +1,137 @@
+import { chmodSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Clock } from '../../../src/base/clock.ts'
+import type { TaskGroup } from '../../../src/base/task-group.ts'
+import { extraHostLines } from '../../network/container-files.ts'
+import type { ContainerNetworks, ContainerSandbox } from '../../network/container-networks.ts'
+import { networkedContainer } from '../container/record/networked-container.ts'
+import type { MappedFolders } from '../files/mapped-folders.ts'
+import type { LayerStore } from '../image/layer-store.ts'
+import type { StepMount, StepRequest } from './step-request.ts'
+
+/** How long a network waits for another step. */
+const IDLE_MS = 500
+/** No step gets an older one, so that changes of the host's name servers arrive. */
+const AGE_MS_MAX = 30_000
+
+export interface StepNetworksOptions {
+  readonly networks: ContainerNetworks
+  readonly layers: Pick<LayerStore, 'temporaryDirectory' | 'discard'>
+  readonly mapped: MappedFolders | undefined
+  readonly clock: Clock
+  readonly tasks: TaskGroup
+}
+
+export interface StepNetwork {
+  readonly sandbox: ContainerSandbox
+  /** /etc/hosts and /etc/resolv.conf, read-only as with BuildKit. */
+  readonly files: readonly StepMount[]
+}
+
+interface Attached extends StepNetwork {
+  readonly id: string
+  /** What it was made of. */
+  readonly key: string
+  readonly folder: string
+  readonly sinceMs: number
+}
+
+type Wanted = Pick<StepRequest, 'config' | 'hostConfig'> & { readonly id: string }
+
+/**
+ * The network namespaces of steps. Making and removing one costs as much as a short step, so the next step gets the
+ * same, unless it could tell: after privileges, or after a TCP connection, whose port stays taken for a while.
+ */
+export class StepNetworks {
+  readonly #options: StepNetworksOptions
+  /** With what ends the wait of each. */
+  readonly #idle = new Map<Attached, AbortController>()
+
+  constructor(options: StepNetworksOptions) {
+    this.#options = options
+  }
+
+  /** @param work leaves no process in the namespace */
+  async use<T>(step: Wanted, work: (network: StepNetwork) => Promise<T>): Promise<T> {
+    const { networks, clock } = this.#options
+    const { NetworkMode, ExtraHosts, Privileged } = step.hostConfig
+    const key = JSON.stringify([step.config.Hostname, NetworkMode, ExtraHosts])
+    const attached = this.#takeIdle(key) ?? (await this.#attach(step, key))
+    let isClean = false
+    try {
+      const result = await work(attached)
+      isClean =
+        Privileged !== true &&
+        clock.monotonicMs() - attached.sinceMs < AGE_MS_MAX &&
+        networks.hasOpenedTcp?.(attached.id) === false
+      return result
+    } finally {
+      this.#release(attached, isClean)
+    }
+  }
+
+  #takeIdle(key: string): Attached | undefined {
+    const [attached, waiting] = [...this.#idle].find(([each]) => each.key === key) ?? []
+    if (attached !== undefined) this.#idle.delete(attached)
+    waiting?.abort()
+    return attached
+  }
+
+  #release(attached: Attached, isClean: boolean): void {
+    const { networks, layers, clock, tasks } = this.#options
+    tasks.run('network of a build step', async ending => {
+      if (isClean) {
+        const taken = new AbortController()
+        const end = (): void => taken.abort()
+        this.#idle.set(attached, taken)
+        ending.addEventListener('abort', end)
+        await clock.sleep(IDLE_MS, taken.signal).catch(() => undefined)
+        ending.removeEventListener('abort', end)
+        if (this.#idle.get(attached) !== taken) return
+        this.#idle.delete(attached)
+      }
+      await networks.detach(attached.id)
+      await layers.discard(attached.folder)
+    })
+  }
+
+  async #attach(step: Wanted, key: string): Promise<Attached> {
+    const { networks, layers, mapped, clock } = this.#options
+    const { id, config, hostConfig } = step
+    const folder = await layers.temporaryDirectory()
+    try {
+      const sandbox = await networks.attach(
+        networkedContainer({ ...step, name: id, endpoints: {} }),
+        mapped === undefined ? undefined : { ids: mapped.ids },
+      )
+      const hosts = stepHosts(config.Hostname ?? '', hostConfig.ExtraHosts ?? [], sandbox.hosts)
+      const files = Object.entries({ hosts, 'resolv.conf': sandbox.resolvConf }).map(([name, text]) => {
+        const path = join(folder, name)
+        writeFileSync(path, text)
+        chmodSync(path, 0o644)
+        return { target: `/etc/${name}`, source: mapped?.view(path) ?? path, readOnly: true }
+      })
+      return { id, key, folder, sandbox, files, sinceMs: clock.monotonicMs() }
+    } catch (error) {
+      await networks.detach(id)
+      await layers.discard(folder)
+      throw error
+    }
+  }
+}
+
+/**
+ * Has no address of the step's own, so that nothing of this host gets into an image by it.
+ * @param ofContainer what a container would get, where "host-gateway" is resolved
+ */
+function stepHosts(hostname: string, extraHosts: readonly string[], ofContainer: string): string {
+  const known = ofContainer.split('\n').map(line => line.split('\t'))
+  const extra = extraHosts.flatMap(entry => {
+    const [name] = entry.split(/[:=]/, 1)
+    return extraHostLines(
+      entry,
+      known.flatMap(([address = '', names]) => (names === name ? [address] : [])),
+    )
+  })
+  return [`127.0.0.1\tlocalhost ${hostname}`, '::1\tlocalhost ip6-localhost ip6-loopback', ...extra, ''].join('\n')
+}
