@@ -9,11 +9,13 @@ const SPEC_BYTES_MAX = 4 * 1024 * 1024
 /** A specification file of the Container Device Interface, 0.3 to 1.1. */
 export interface CdiSpec {
   readonly kind?: string
+  readonly annotations?: Readonly<Record<string, string>>
   readonly containerEdits?: CdiEdits
   readonly devices?: readonly CdiDevice[]
 }
 export interface CdiDevice {
   readonly name?: string
+  readonly annotations?: Readonly<Record<string, string>>
   readonly containerEdits?: CdiEdits
 }
 export interface CdiEdits {

@@ -29,7 +29,12 @@ before(async () => {
   const isFirst = cgroups.version === 1
   cgroups.write(HOST, 'memory', isFirst ? 'memory.limit_in_bytes' : 'memory.max', String(HOST_BYTES))
   if (cgroups.hasSwapLimit)
-    cgroups.write(HOST, 'memory', isFirst ? 'memory.memsw.limit_in_bytes' : 'memory.swap.max', isFirst ? `${HOST_BYTES}` : '0')
+    cgroups.write(
+      HOST,
+      'memory',
+      isFirst ? 'memory.memsw.limit_in_bytes' : 'memory.swap.max',
+      isFirst ? `${HOST_BYTES}` : '0',
+    )
 })
 after(async () => {
   if (skip === false) await lab[Symbol.asyncDispose]()

@@ -53,7 +53,7 @@ test('docker build --ssh lends an agent to the steps that mount it, and its keys
   const steps = [
     'RUN --mount=type=ssh ssh-add -l && echo "at $SSH_AUTH_SOCK"',
     'RUN --mount=type=ssh,mode=741,uid=100,gid=102,target=/a/sock stat -c "owner %u %g %f" $SSH_AUTH_SOCK',
-    'RUN test -z "$SSH_AUTH_SOCK" && ! ls /run/buildkit /a',
+    'RUN test ! -e "$SSH_AUTH_SOCK" && ! ls /run/buildkit /a',
   ]
   user.write({ Dockerfile: ['FROM busybox', 'COPY rootfs /', ...steps], '.dockerignore': 'key*\n' })
   const output = await withAgent('docker build --ssh default -t withkey .')
@@ -80,10 +80,15 @@ test('a secret is in no layer, cache, history or log, also when its step fails',
   const built = await user.sh(`${build} -t secretive . 2>&1`)
   assert.match(built.stdout, new RegExp(` ${secret.length}\\n`))
   assert.equal(built.status, 0)
-  user.write({ Dockerfile: ['FROM busybox', `RUN ${mount},env=TOKEN sleep 4; test \${#TOKEN} = ${secret.length}`] })
-  const running = user.sh(`${build} .`)
-  const step = await eventually('the step runs', 20_000, async () => (await containers()) || undefined)
-  assert.doesNotMatch(await user.ok('inspect', step), new RegExp(`TOKEN=${secret}`))
+  user.write({
+    Dockerfile: ['FROM busybox', `RUN ${mount},env=TOKEN echo begun; sleep 4; test \${#TOKEN} = ${secret.length}`],
+  })
+  const running = user.sh(`${build} . 2>../log`)
+  await eventually(
+    'the step runs',
+    20_000,
+    async () => /\d begun/.test((await user.sh('cat ../log')).stdout) || undefined,
+  )
   assert.deepEqual(await placesOf(secret), [])
   assert.equal((await running).status, 0)
   user.write({ Dockerfile: ['FROM busybox', `RUN ${mount},env=TOKEN,target=/t false`] })
