@@ -2,7 +2,7 @@ import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { GitAddress } from '../dockerfile/git-address.ts'
-import { withoutPassword } from './copy/download.ts'
+import { withoutPassword, type Web } from './copy/download.ts'
 import type { GitAuthorization } from './git-authorization.ts'
 import type { KernelProcesses } from '../kernel/kernel.ts'
 import { TEXT as WITH_HEADER } from './with-git-header.sh.js'
@@ -15,6 +15,7 @@ export interface GitOptions {
   /** Socket of an SSH agent, for repositories that need one. */
   readonly agentSocket?: string | undefined
   readonly authorization?: GitAuthorization | undefined
+  readonly proxies: Web['proxies']
 }
 
 /** Transports that git may use, also for submodules: none that reads files of this host or runs commands. */
@@ -131,16 +132,21 @@ class Git {
     ]
     const settings = ['core.hooksPath=/dev/null', 'advice.detachedHead=false', 'init.defaultBranch=master']
     const command = ['env', ...environment, 'git', ...settings.flatMap(setting => ['-c', setting]), ...args]
+    const how = { cwd: this.#folder, signal, env: proxyVariables(this.#options.proxies) }
     const { code, stdout, stderr } = await (authorization === undefined
-      ? processes.run(command, { cwd: this.#folder, signal })
+      ? processes.run(command, how)
       : processes.run(['sh', '-c', WITH_HEADER, 'sh', ...command], {
-          cwd: this.#folder,
-          signal,
+          ...how,
           input: lineOf(authorization.header),
         }))
     signal.throwIfAborted()
     return { code, stdout: stdout.toString().trim(), stderr: stderr.toString().trim() }
   }
+}
+
+/** As for the daemon's own requests, loopback needs no proxy. */
+function proxyVariables({ http = '', https = '', none = '' }: GitOptions['proxies'] = {}): Record<string, string> {
+  return { http_proxy: http, https_proxy: https || http, no_proxy: `localhost,127.0.0.0/8,::1,${none}` }
 }
 
 async function* lineOf(text: string): AsyncIterable<Uint8Array> {

@@ -183,7 +183,7 @@ export class LocalBuilder implements EngineBuilder {
     const contextParts = { layers: this.#parts.store.layers, kernel: this.#parts.kernel }
     if (request.remote === undefined) return receiveContext(body, contextParts)
     body.resume()
-    return receiveRemote(request.remote, request.dockerfile, contextParts, signal)
+    return receiveRemote(request.remote, request.dockerfile, { ...contextParts, web: this.#parts.registry }, signal)
   }
 
   /** The Dockerfile and context of a request that has them, else of the archive in the body. */

@@ -6,12 +6,13 @@ import { ShoalError } from '../../src/base/errors.ts'
 import { parseGitAddress, type GitAddress } from '../dockerfile/git-address.ts'
 import { resolveInRoot } from '../engine/runtime/path-in-root.ts'
 import { emptyContext, receiveContext, type BuildContext, type ContextParts } from './build-context.ts'
-import { download } from './copy/download.ts'
+import { download, type Web } from './copy/download.ts'
 import { gitAuthorization } from './git-authorization.ts'
 import { checkOut } from './git-source.ts'
 import { isArchive } from './copy/is-archive.ts'
 
 export interface RemoteContextParts extends ContextParts {
+  readonly web: Web
   /** The client's SSH agents, for repositories that need one. */
   readonly openAgent?: BuildRequest['openAgent']
   readonly readSecret?: BuildRequest['readSecret']
@@ -43,7 +44,7 @@ export async function receiveRemote(
   const { root } = context
   const path = join(root, 'download')
   try {
-    const { contentType } = await download(remote, path, signal)
+    const { contentType } = await download(remote, path, { web: parts.web, signal })
     if (await isArchive(path, parts.kernel.processes)) {
       await using _downloaded = context
       return await receiveContext(createReadStream(path), parts)
@@ -66,7 +67,7 @@ export async function receiveRemote(
 /** Checks a repository out. The context is the directory that the address names. @throws `git-failed`, `git-missing` */
 export async function receiveRepository(
   address: GitAddress,
-  { layers, kernel, openAgent, readSecret, keepsGitDir = false }: RemoteContextParts,
+  { layers, kernel, web, openAgent, readSecret, keepsGitDir = false }: RemoteContextParts,
   signal: AbortSignal,
 ): Promise<BuildContext> {
   // git would take them for options.
@@ -80,6 +81,7 @@ export async function receiveRepository(
   try {
     await using agent = /^(https?|git):/.test(address.remote) ? undefined : await openAgent?.('default')
     await checkOut(address, folder, {
+      proxies: web.proxies,
       processes: kernel.processes,
       signal,
       keepsGitDir: address.keepGitDir ?? keepsGitDir,

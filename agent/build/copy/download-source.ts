@@ -22,14 +22,14 @@ export interface DownloadAddress {
 export async function downloadSource(
   { written, url, checksum }: DownloadAddress,
   copy: Copy,
-  { downloads, request, signal }: BuildSession,
+  { downloads, request, signal, parts: { registry: web } }: BuildSession,
   hold: (held: AsyncDisposable) => void,
 ): Promise<CopySource> {
   const { downloadsAnew } = copy.dialect
   const wanted = checksum?.replace(/^sha256:/, '')
   const fetch = async (): Promise<DownloadedFile> => {
     const authorization = (): Promise<string | undefined> => authorizationFor(url, request.readSecret)
-    const file = await downloads.get({ url, digest: wanted, authorization, isKept: !downloadsAnew, signal })
+    const file = await downloads.get({ url, digest: wanted, authorization, isKept: !downloadsAnew, web, signal })
     hold(file)
     if (wanted === undefined || wanted === file.digest) return file
     const shown = withoutPassword(url)

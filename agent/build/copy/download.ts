@@ -1,12 +1,13 @@
 import { createWriteStream } from 'node:fs'
 import { utimes } from 'node:fs/promises'
-import http from 'node:http'
-import https from 'node:https'
+import { STATUS_CODES } from 'node:http'
+import { unescape } from 'node:querystring'
 import { pipeline } from 'node:stream/promises'
 import { createGunzip } from 'node:zlib'
-import { ShoalError } from '../../../src/base/errors.ts'
+import { messageOf, ShoalError } from '../../../src/base/errors.ts'
 import { createSha256 } from '../../../src/system/sha256.ts'
-import { unreachable } from '../../engine/registry/registry-error.ts'
+import { discard, type HttpConnections, type HttpReply } from '../../engine/registry/http-connections.ts'
+import type { Repositories } from '../../engine/registry/repositories.ts'
 
 /** Limit on redirects, as in Go's HTTP client. */
 const REDIRECTS_MAX = 10
@@ -26,7 +27,12 @@ export interface Downloaded {
   readonly contentType: string
 }
 
+/** How the daemon reaches other servers. */
+export type Web = Pick<Repositories, 'connections' | 'proxies'>
+
 export interface DownloadOptions {
+  readonly web: Web
+  readonly signal: AbortSignal
   /** Value of the header. After a redirect only the same host and those below it get it. */
   readonly authorization?: string | undefined
   /** Of a copy that is here. */
@@ -37,8 +43,12 @@ export interface DownloadOptions {
 export class RefusedDownload extends ShoalError {
   readonly statusCode: number
 
-  constructor(url: string, { statusCode = 0, statusMessage = '' }: http.IncomingMessage) {
-    super('unavailable', 'download-failed', `failed to GET ${url} with status ${statusCode} ${statusMessage}`)
+  constructor(url: string, statusCode: number) {
+    super(
+      'unavailable',
+      'download-failed',
+      `failed to GET ${url} with status ${statusCode} ${STATUS_CODES[statusCode] ?? ''}`,
+    )
     this.statusCode = statusCode
   }
 }
@@ -47,28 +57,23 @@ export class RefusedDownload extends ShoalError {
  * Downloads a file; its modification time is the server's Last-Modified, else 0.
  * @throws `download-failed` (unavailable) in Go's words
  */
-export async function download(
-  url: string,
-  path: string,
-  signal: AbortSignal,
-  options: DownloadOptions = {},
-): Promise<Downloaded> {
-  const response = await followed(url, signal, options)
-  const { statusCode = 0, headers } = response
-  const etag = headers.etag?.replace(/^W\//, '')
-  const [, quoted, plain] = /filename=(?:"([^"]+)"|([^;\s]+))/i.exec(headers['content-disposition'] ?? '') ?? []
-  const contentType = (headers['content-type'] ?? '').split(';')[0]?.trim() ?? ''
+export async function download(url: string, path: string, options: DownloadOptions): Promise<Downloaded> {
+  await using connections = await options.web.connections(IDLE_MS)
+  const response = await followed(url, connections, options)
+  const { status, headers } = response
+  const etag = headers.get('etag')?.replace(/^W\//, '')
+  const [, quoted, plain] = /filename=(?:"([^"]+)"|([^;\s]+))/i.exec(headers.get('content-disposition') ?? '') ?? []
+  const contentType = (headers.get('content-type') ?? '').split(';')[0]?.trim() ?? ''
   const about = { etag, suggestedName: quoted ?? plain ?? '', contentType }
   // Some servers give an ETag and ignore If-None-Match.
-  const isUnchanged =
-    options.etag !== undefined && (statusCode === 304 || (statusCode === 200 && etag === options.etag))
-  if (isUnchanged || statusCode === 304 || statusCode >= 400) {
-    response.destroy()
-    if (!isUnchanged) throw new RefusedDownload(withoutPassword(url), response)
+  const isUnchanged = options.etag !== undefined && (status === 304 || (status === 200 && etag === options.etag))
+  if (isUnchanged || status === 304 || status >= 400) {
+    response.body.on('error', () => undefined).destroy()
+    if (!isUnchanged) throw new RefusedDownload(withoutPassword(url), status)
     return { ...about, isUnchanged, digest: '' }
   }
-  const digest = await save(response, path, signal)
-  const modifiedMs = Date.parse(headers['last-modified'] ?? '')
+  const digest = await save(response, path, options.signal)
+  const modifiedMs = Date.parse(headers.get('last-modified') ?? '')
   const modified = new Date(Number.isNaN(modifiedMs) ? 0 : modifiedMs)
   await utimes(path, modified, modified)
   return { ...about, isUnchanged, digest }
@@ -79,48 +84,42 @@ export function withoutPassword(url: string): string {
   return url.replace(/^(\w+:\/\/)[^/?#]*@/, '$1xxxxx@')
 }
 
-async function followed(
-  url: string,
-  signal: AbortSignal,
-  { authorization, etag }: DownloadOptions,
-): Promise<http.IncomingMessage> {
+async function followed(url: string, connections: HttpConnections, options: DownloadOptions): Promise<HttpReply> {
+  const { signal, etag } = options
   const first = new URL(url)
   let at = first
   let isTrusted = true
   for (let redirects = 0; ; redirects++) {
     isTrusted &&= `.${at.hostname}`.endsWith(`.${first.hostname}`)
-    const response = await get(at, signal, {
-      'user-agent': 'shoal',
+    const authorization = (isTrusted ? options.authorization : undefined) ?? basicOf(at)
+    const headers = {
       'accept-encoding': 'gzip',
-      ...(authorization === undefined || !isTrusted ? {} : { authorization }),
+      ...(authorization === undefined ? {} : { authorization }),
       ...(etag === undefined ? {} : { 'if-none-match': etag }),
-    })
-    const { statusCode = 0, headers } = response
-    if (![301, 302, 303, 307, 308].includes(statusCode) || headers.location === undefined) return response
-    response.resume()
+    }
+    const response = await connections
+      .send('GET', `${at.origin}${at.pathname}${at.search}`, { headers, signal })
+      .catch((error: unknown) => {
+        throw signal.aborted ? error : failed(messageOf(error), error)
+      })
+    const location = response.headers.get('location')
+    if (![301, 302, 303, 307, 308].includes(response.status) || location === undefined) return response
+    await discard(response)
     const what = `Get "${withoutPassword(url)}"`
     if (redirects >= REDIRECTS_MAX) throw failed(`${what}: stopped after ${REDIRECTS_MAX} redirects`)
-    at = new URL(headers.location, at)
+    at = new URL(location, at)
     if (at.protocol !== 'http:' && at.protocol !== 'https:')
       throw failed(`${what}: redirected to ${at.protocol}, which is not http`)
   }
 }
 
-function get(url: URL, signal: AbortSignal, headers: http.OutgoingHttpHeaders): Promise<http.IncomingMessage> {
-  return new Promise((resolve, reject) => {
-    const request = (url.protocol === 'https:' ? https : http).get(url, { signal, timeout: IDLE_MS, headers }, resolve)
-    request.once('timeout', () => {
-      request.destroy(new Error(`no answer for ${IDLE_MS / 1000} s`))
-    })
-    request.on('error', error => {
-      const { message } = unreachable('GET', withoutPassword(url.href), error)
-      reject(signal.aborted ? (signal.reason as Error) : failed(message, error))
-    })
-  })
+function basicOf({ username, password }: URL): string | undefined {
+  if (username === '' && password === '') return undefined
+  return `Basic ${Buffer.from(`${unescape(username)}:${unescape(password)}`).toString('base64')}`
 }
 
 /** @returns the digest */
-async function save(response: http.IncomingMessage, path: string, signal: AbortSignal): Promise<string> {
+async function save(response: HttpReply, path: string, signal: AbortSignal): Promise<string> {
   const hash = createSha256()
   async function* bounded(body: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
     let bytes = 0
@@ -132,9 +131,9 @@ async function save(response: http.IncomingMessage, path: string, signal: AbortS
     }
   }
   const file = createWriteStream(path, { mode: 0o600 })
-  await (response.headers['content-encoding']?.toLowerCase() === 'gzip'
-    ? pipeline(response, createGunzip(), bounded, file, { signal })
-    : pipeline(response, bounded, file, { signal }))
+  await (response.headers.get('content-encoding')?.toLowerCase() === 'gzip'
+    ? pipeline(response.body, createGunzip(), bounded, file, { signal })
+    : pipeline(response.body, bounded, file, { signal }))
   return hash.digest('hex')
 }
 

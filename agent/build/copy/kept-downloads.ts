@@ -4,7 +4,7 @@ import type { LayerStore } from '../../engine/image/layer-store.ts'
 import type { StepRecords } from '../solver/step-records.ts'
 import { keyOf } from '../solver/tree.ts'
 import { takeLayer } from '../step-root.ts'
-import { download, withoutPassword, type Downloaded } from './download.ts'
+import { download, withoutPassword, type Downloaded, type Web } from './download.ts'
 
 const FILE = 'file'
 const ABOUT = 'about.json'
@@ -21,6 +21,7 @@ export interface DownloadRequest {
   readonly authorization: () => Promise<string | undefined>
   /** Whether the cache is used at all. */
   readonly isKept: boolean
+  readonly web: Web
   readonly signal: AbortSignal
 }
 
@@ -55,7 +56,7 @@ export class KeptDownloads {
 
   /** Undefined when the file with this ETag is still the server's. */
   async #fetch(key: string, request: DownloadRequest, known: string | undefined): Promise<DownloadedFile | undefined> {
-    const { url, signal } = request
+    const { url, web, signal } = request
     const work = await this.#layers.temporaryDirectory()
     const discard = (): Promise<void> => this.#layers.discard(work)
     const contents = join(work, 'contents')
@@ -63,7 +64,7 @@ export class KeptDownloads {
     let isInUse = false
     try {
       await mkdir(contents, { mode: 0o755 })
-      const got = await download(url, path, signal, { authorization: await request.authorization(), etag: known })
+      const got = await download(url, path, { web, signal, authorization: await request.authorization(), etag: known })
       if (got.isUnchanged) return undefined
       const about = { digest: got.digest, etag: got.etag, suggestedName: got.suggestedName }
       const isRecognized = request.digest === undefined ? got.etag !== undefined : got.digest === request.digest

@@ -56,6 +56,7 @@ async function fetchRepository(
     processes: parts.kernel.processes,
     signal,
     keepsGitDir,
+    proxies: parts.registry.proxies,
     agentSocket: agent?.path,
     authorization: await gitAuthorization(address.remote, request.readSecret),
   })

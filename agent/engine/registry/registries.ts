@@ -3,7 +3,7 @@ import { isIP } from 'node:net'
 import type { Readable } from 'node:stream'
 import type { Clock } from '../../../src/base/clock.ts'
 import { splitRepository } from '../../../src/api/engine/image-reference.ts'
-import { smallText } from './http-connections.ts'
+import { HttpConnections, smallText } from './http-connections.ts'
 import type { NameLookup } from './name-lookup.ts'
 import type { RegistryConfig, RegistryCredentials } from './registry-config.ts'
 import { endpointsOf, HUB_DOMAIN, HUB_URL, type RegistryEndpoint } from './registry-endpoints.ts'
@@ -121,6 +121,13 @@ export class Registries {
           `${(await smallText(reply)).trim()}`,
       )
     return await use(reply.body, Number(reply.headers.get('content-length') ?? 0))
+  }
+
+  /** A client for other servers than registries, with the daemon's proxies and the host's certificate authorities. */
+  async connections(silenceTimeoutMs: number): Promise<HttpConnections> {
+    const { lookup } = this.#options
+    const tls = await registryTls('', [])
+    return new HttpConnections({ isInsecure: false, tls, lookup, proxies: this.config.proxies, silenceTimeoutMs })
   }
 
   /** Whether any endpoint's host name resolves within the limit. True behind a proxy, which resolves names itself. */

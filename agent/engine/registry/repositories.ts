@@ -5,11 +5,12 @@ import {
   type ImageReference,
 } from '../../../src/api/engine/image-reference.ts'
 import { Progress } from '../image/progress.ts'
+import type { HttpConnections } from './http-connections.ts'
 import type { Descriptor } from './manifest.ts'
 import { pullError } from './pull-error.ts'
 import { fetchLayers } from './pull-image.ts'
 import type { PushSurroundings } from './push-image.ts'
-import { decodeRegistryAuth } from './registry-config.ts'
+import { decodeRegistryAuth, type RegistryConfig } from './registry-config.ts'
 import { clientError } from './registry-error.ts'
 import type { RegistryImagesOptions } from './registry-images.ts'
 import { RepositoryClient } from './repository-client.ts'
@@ -81,6 +82,15 @@ export class Repositories {
       signal.throwIfAborted()
       throw clientError(error)
     }
+  }
+
+  get proxies(): RegistryConfig['proxies'] {
+    return this.#options.registries.config.proxies
+  }
+
+  /** As Registries.connections(). */
+  connections(silenceTimeoutMs: number): Promise<HttpConnections> {
+    return this.#options.registries.connections(silenceTimeoutMs)
   }
 
   /** Whether the daemon's configuration lets a registry do without a valid certificate. */

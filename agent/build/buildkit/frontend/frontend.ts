@@ -25,7 +25,7 @@ export interface FrontendParts extends HostImages, Pick<FolderParts, 'client' | 
   /** Shows the steps of the Dockerfile. */
   readonly steps: BuildSteps
   readonly builder: Builder
-  readonly engine: Pick<BuilderParts, 'root' | 'random' | 'store' | 'kernel'>
+  readonly engine: Pick<BuilderParts, 'root' | 'random' | 'store' | 'kernel' | 'registry'>
   /** Definitions of contexts that the client has from elsewhere, by name. */
   readonly inputs: Readonly<Record<string, BuildDefinition>>
 }

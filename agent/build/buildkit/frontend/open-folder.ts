@@ -3,9 +3,9 @@ import { UPLOAD_RPC } from '../../../../src/api/buildkit/methods.ts'
 import type { BuildRequest, ContextFolder } from '../../../../src/api/engine/build-request.ts'
 import type { BuilderParts } from '../../../engine/builder-parts.ts'
 import type { Builder } from '../../../engine/engine.ts'
-import { emptyContext, receiveContext, type ContextParts } from '../../build-context.ts'
+import { emptyContext, receiveContext } from '../../build-context.ts'
 import { download } from '../../copy/download.ts'
-import { receiveRemote, receiveRepository } from '../../remote-context.ts'
+import { receiveRemote, receiveRepository, type RemoteContextParts } from '../../remote-context.ts'
 import type { BuildClient } from '../session/client-session.ts'
 import { folderSender, selectionOf, type FilesRequest } from '../session/receive-files.ts'
 import type { Source } from './definition.ts'
@@ -18,7 +18,7 @@ export interface FolderParts {
   readonly client: BuildClient
   /** Who has a folder of this name: a client may share it between builds, over a session of its own. */
   readonly ownerOf: (folder: string) => Promise<BuildClient>
-  readonly engine: Pick<BuilderParts, 'store' | 'kernel'>
+  readonly engine: Pick<BuilderParts, 'store' | 'kernel' | 'registry'>
   readonly builder: Pick<Builder, 'folders'>
   /** The client's name for its folder, the same for each build; '' for none. */
   readonly folderKeyOf: (client: BuildClient) => string
@@ -89,7 +89,7 @@ export async function openSource(
     const folder = await emptyContext(context)
     try {
       const name = attrs['http.filename'] ?? 'index'
-      await download(identifier, join(folder.root, name.replaceAll('/', '_')), signal)
+      await download(identifier, join(folder.root, name.replaceAll('/', '_')), { web: context.web, signal })
       return folder
     } catch (error) {
       await folder[Symbol.asyncDispose]()
@@ -105,8 +105,8 @@ export async function openSource(
   return openClientFolder({ folder: place, includes, excludes, paths: asked }, parts, signal)
 }
 
-function contextParts({ store, kernel }: FolderParts['engine']): ContextParts {
-  return { layers: store.layers, kernel, keepsOwners: true }
+function contextParts({ store, kernel, registry }: FolderParts['engine']): RemoteContextParts {
+  return { layers: store.layers, kernel, web: registry, keepsOwners: true }
 }
 
 async function* nothing(): AsyncIterable<never> {
