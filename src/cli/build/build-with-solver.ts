@@ -19,7 +19,7 @@ import { isTrue } from './request/attributes.ts'
 import { indexCaches, readCaches, type Caches } from './request/caches.ts'
 import { frontendOptions } from './request/frontend-options.ts'
 import { readInputs, type BuildInputs } from './request/inputs.ts'
-import { readOutputs, type BuildOutput } from './request/outputs.ts'
+import { LOCAL_DELETE, readOutputs, type BuildOutput } from './request/outputs.ts'
 import { OciLayout, type Descriptor } from './session/oci-layout.ts'
 import { serveSession, type Offers } from './session/serve-session.ts'
 import { SshAgents } from './session/ssh-agents.ts'
@@ -56,7 +56,10 @@ export async function buildWithSolver(
     frontendAttrs: options,
     exporters: outputs.map(output => exporterOf(output, worker)),
     cache: { imports: caches.imports, exports: caches.exports },
-    entitlements: [...flags.allow.filter(text => text !== ''), ...(flags.network === 'host' ? ['network.host'] : [])],
+    entitlements: [
+      ...flags.allow.filter(text => text !== '' && text !== LOCAL_DELETE),
+      ...(flags.network === 'host' ? ['network.host'] : []),
+    ],
     internal: call !== undefined,
   }
   let solved: Solved

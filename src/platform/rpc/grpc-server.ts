@@ -139,6 +139,8 @@ export class GrpcServer implements MessageServer, FrameLinkServer {
     this.#upgraded.add(socket)
     socket.on('close', () => this.#upgraded.delete(socket))
     socket.on('error', err => this.#logger.debug('connection failed', { err }))
+    // The protocol was agreed on by the upgrade. Node would turn away a TLS connection that has not named it.
+    Object.assign(socket, { alpnProtocol: 'h2' })
     this.#doorOf(this.#upgradedDoors, { kind: 'manager', isLocal: true }).enter(socket)
   }
 

@@ -87,6 +87,8 @@ test('a context arrives as buildx sends it, and -o writes the same files as buil
   const [one, other] = ['ours', 'theirs'].map(name => attributes.read(join(user.folder, name, 'all/b')))
   assert.deepEqual(one, other)
   assert.equal(await ok('echo new >app/b; shoal build -q -o ours app; cat ours/all/b'), 'new')
+  assert.equal(await ok('rm app/b; shoal build -q -o ours app; cat ours/all/b'), 'new')
+  await ok('shoal build -o type=local,dest=ours,mode=delete app; test -e ours/all/a; test ! -e ours/all/b')
 })
 
 test('the Dockerfile and the context come from links, pipes, standard input and URLs', async t => {
@@ -104,7 +106,7 @@ test('the Dockerfile and the context come from links, pipes, standard input and 
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const { port } = server.address() as { readonly port: number }
   assert.equal(await files(`shoal build -f http://127.0.0.1:${port}/recipe app`), all)
-  const serve = `require('http').createServer((q, s) => s.end(require('fs').readFileSync('app.tgz'))).listen(8080)`
+  const serve = `require('http').createServer((q, s) => s.end(require('fs').readFileSync('$PWD/app.tgz'))).listen(8080)`
   const inHost = `LAB=${lab.name} ${lab.script} exec 1`
   const url = 'http://127.0.0.1:8080/app.tgz'
   const script = `${inHost} node -e "${serve}" & trap "kill $!" EXIT; until ${inHost} curl -so /dev/null ${url}; do :; done
@@ -119,12 +121,16 @@ test('archives go to files and to standard output, and serve as contexts like fo
   await ok(
     'shoal build -o type=docker,dest=new/d.tar -o type=oci,dest=o.tar -t packed .; mkdir oci; tar xf o.tar -C oci',
   )
+  await ok('shoal build -o type=oci,dest=unpacked,tar=false -t packed:2 .')
+  await ok(
+    'echo FROM packed | shoal build --build-context packed=oci-layout://unpacked:2 -o again -; cmp file again/file',
+  )
   assert.doesNotMatch(await ok('shoal build -o type=cacheonly -t packed .; shoal images'), /packed/)
   assert.match(await ok('shoal load -i new/d.tar'), /packed/)
   user.write({
-    Dockerfile: ['FROM base', 'COPY --from=layout file a', 'COPY --from=context file b', 'CMD cat a b'],
+    Dockerfile: ['FROM base', 'COPY --from=layout file a', 'COPY --from=dockerfile file b', 'CMD cat a b'],
   })
-  const contexts = 'base=docker-image://busybox layout=oci-layout://oci context=more'.replace(
+  const contexts = 'base=docker-image://busybox layout=oci-layout://oci dockerfile=more'.replace(
     /\S+/g,
     '--build-context $&',
   )
@@ -213,7 +219,7 @@ test('a terminal shows the steps in place, and ctrl-C ends the step', async () =
   await using terminal = await Terminal.open(`exec ${SHOAL} build ${user.folder}`, { rows: 24, columns: 80, env })
   await terminal.shows(/\[\+\] Building [^]* => => # [\d.]+ begun/)
   terminal.type('\x03')
-  assert.equal(await terminal.status(), 130)
+  assert.equal(await terminal.ended(), 130)
   await eventually('the step has ended', WAIT_MS, async () =>
     (await run('pgrep', ['-xf', 'sleep 4321'])).status === 1 ? true : undefined,
   )
@@ -253,6 +259,9 @@ test('it builds over TLS, over ssh and through a context', async () => {
     'unset DOCKER_HOST; PATH=$PWD/bin:$PATH shoal --context far',
   ])
     await ok(`head -c 9000000 /dev/urandom >large; ${shoal} build -o "$PWD/out" "$PWD"; cmp large out/large`)
+  const certificates = 'mkdir tls; cp ../ca.pem tls; cp ../client.pem tls/cert.pem; cp ../client.key tls/key.pem'
+  const tls = 'DOCKER_HOST=tcp://10.99.0.1:2376 DOCKER_TLS_VERIFY=1 DOCKER_CERT_PATH="$PWD/tls"'
+  await ok(`${certificates}; LAB=${lab.name} ${lab.script} client env ${tls} docker build "$PWD"`)
 })
 
 test('the classic API serves DOCKER_BUILDKIT=0, its own flags, and daemons that have no other', async t => {

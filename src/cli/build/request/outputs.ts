@@ -1,4 +1,5 @@
-import { statSync } from 'node:fs'
+import { existsSync, realpathSync, statSync } from 'node:fs'
+import { basename, dirname, join, relative } from 'node:path'
 import { parseReference } from '../../../api/engine/image-reference.ts'
 import { printError, type CliContext } from '../../cli-context.ts'
 import { badUsage } from '../../command/parse.ts'
@@ -11,10 +12,12 @@ export interface BuildOutput {
   /** "image" is the daemon's store, and with the attribute "push" a registry. */
   readonly type: string
   readonly attrs: Attributes
-  /** Where on this host it goes. */
-  readonly target?: { readonly kind: 'folder' | 'file' | 'stdout' | 'layout'; readonly path: string }
+  /** Where on this host it goes. A mirror is a folder that loses its other files. */
+  readonly target?: { readonly kind: 'folder' | 'mirror' | 'file' | 'stdout' | 'layout'; readonly path: string }
 }
 
+/** An entitlement that the client grants itself. */
+export const LOCAL_DELETE = 'buildx.local.delete'
 const IMAGE_TYPES: readonly string[] = ['image', 'oci', 'docker']
 const ANNOTATED = /^(manifest|index)(-descriptor)?(\[[\w/-]+\])?$/
 
@@ -42,7 +45,16 @@ export function readOutputs(context: Pick<CliContext, 'stdout' | 'stderr'>, flag
     throw badUsage('refusing to write an archive to a terminal; add dest=FILE to --output, or redirect it')
   if (flags.iidfile !== undefined && outputs.some(({ type }) => type === 'local' || type === 'tar'))
     throw badUsage('local and tar exporters are incompatible with image ID file')
+  for (const { target } of outputs)
+    if (target?.kind === 'mirror' && !flags.allow.includes(LOCAL_DELETE) && !isBelowHere(target.path))
+      throw badUsage(`mode=delete for ${target.path}, which is not below this folder, needs --allow ${LOCAL_DELETE}`)
   return outputs.filter(({ type }) => type !== 'cacheonly')
+}
+
+function isBelowHere(path: string): boolean {
+  const real = (each: string): string =>
+    existsSync(each) ? realpathSync.native(each) : join(real(dirname(each)), basename(each))
+  return !/^(\.\.(\/|$)|$)/.test(relative(process.cwd(), real(path)))
 }
 
 function readOutput(text: string): BuildOutput {
@@ -51,14 +63,16 @@ function readOutput(text: string): BuildOutput {
     ? { type: text === '-' ? 'tar' : 'local', attrs: { dest: text } }
     : readTyped('output', text)
   const { dest: path = '', ...attrs }: Attributes = all
-  if (type === 'local' && attrs['mode'] === 'delete')
-    throw badValue('output', text, 'mode=delete is not supported; remove the folder before the build')
   const isLayout = (type === 'oci' || type === 'docker') && isFalse(attrs['tar'])
   const found = path === '' ? undefined : statSync(path, { throwIfNoEntry: false })
   if (type === 'local' || isLayout) {
     if (path === '' || path === '-') throw badValue('output', text, 'dest=FOLDER is missing')
     if (found?.isDirectory() === false) throw badValue('output', text, `${path} is not a folder`)
-    return { type, attrs, target: { kind: isLayout ? 'layout' : 'folder', path } }
+    return {
+      type,
+      attrs,
+      target: { kind: isLayout ? 'layout' : attrs['mode'] === 'delete' ? 'mirror' : 'folder', path },
+    }
   }
   if (type === 'tar' || type === 'oci' || (type === 'docker' && path !== '')) {
     if (path === '' || path === '-') return { type, attrs, target: { kind: 'stdout', path } }

@@ -11,15 +11,17 @@ const NANOS_PER_SECOND = 1e9
 export interface ReceiveParts {
   readonly attributes: ExtendedAttributes
   readonly warn: (text: string) => void
+  /** Removes from the folder what the result does not have. */
+  readonly isMirror?: boolean
 }
 
 /**
- * Writes the files of a result into a folder, for the user who runs the command. Other files there stay.
+ * Writes the files of a result into a folder, for the user who runs the command.
  * @throws `build-files-failed`
  */
 export async function receiveFolder(call: FileCall, folder: string, parts: ReceiveParts): Promise<void> {
   fs.mkdirSync(folder, { recursive: true })
-  using writer = new FolderWriter(bytePathOf(fs.realpathSync(folder)), parts)
+  using writer = new FolderWriter(bytePathOf(fs.realpathSync.native(folder)), parts)
   let count = 0
   let isListed = false
   let isWhole = false
@@ -47,6 +49,7 @@ class FolderWriter implements Disposable {
   readonly #folders = new Map<BytePath, ClientFile>()
   /** Inodes of the folders: some file systems have several spellings for one name. */
   readonly #folderInodes = new Set<bigint>()
+  readonly #listed = new Set<BytePath>()
   readonly #files = new Set<BytePath>()
   readonly #hardLinks: (readonly [path: BytePath, target: BytePath])[] = []
   readonly #awaited = new Map<number, { readonly path: BytePath; readonly stat: ClientFile; file?: number }>()
@@ -66,6 +69,7 @@ class FolderWriter implements Disposable {
     const parent = posix.dirname(path)
     if (path.split('/').some(part => ['', '.', '..'].includes(part)) || (parent !== '.' && !this.#folders.has(parent)))
       throw refused(`the result has a file outside of its folders: ${textOfPath(path)}`)
+    this.#listed.add(path)
     const type = goTypeOf(stat.mode)
     if (type === GO_TYPE.directory) this.#addFolder(path, stat)
     else if (type === GO_TYPE.link) {
@@ -100,6 +104,7 @@ class FolderWriter implements Disposable {
         throw refused(`the result links ${textOfPath(path)} to an unknown file: ${textOfPath(target)}`)
       fs.linkSync(source, this.#cleared(path))
     }
+    if (this.#parts.isMirror === true) this.#removeOthers()
     // The innermost first: a folder may be read-only, and each new file changes its time.
     for (const [path, stat] of [...this.#folders].reverse()) {
       const place = placeOf(this.#root, path)
@@ -120,6 +125,12 @@ class FolderWriter implements Disposable {
     else fs.mkdirSync(this.#cleared(path), 0o700)
     this.#folderInodes.add(fs.lstatSync(place, { bigint: true }).ino)
     this.#folders.set(path, stat)
+  }
+
+  #removeOthers(): void {
+    for (const folder of ['', ...this.#folders.keys()])
+      for (const name of fs.readdirSync(placeOf(this.#root, folder), 'latin1'))
+        if (!this.#listed.has(posix.join(folder, name))) this.#cleared(posix.join(folder, name))
   }
 
   /** Removes what has this name. */

@@ -22,6 +22,8 @@ import { dataOf } from './ssh-agents.ts'
 
 const SERVING = 1
 const OUTPUT_HEADER = 'buildkit-attachable-exporter-id'
+/** All platforms come in one transfer. Otherwise a mirror of each would remove the others. */
+const WHOLE_HEADER = 'buildkit-exporter-multi-platform'
 /** Daemons know Docker Hub by the name of its server. */
 const HUB_SERVER = 'registry-1.docker.io'
 const same = (bytes: Uint8Array): Uint8Array => bytes
@@ -82,6 +84,11 @@ async function receiveOutput(
   const [id = '0'] = call.header(OUTPUT_HEADER)
   const { kind, path = '' } = outputs[Number(id)]?.target ?? {}
   if (kind === 'folder') return receiveFolder(typed(call, WRITE_FOLDER), path, parts)
+  if (kind === 'mirror') {
+    if (!call.header(WHOLE_HEADER).includes('1'))
+      throw new ShoalError('not-implemented', 'not-supported', 'mode=delete of an output needs a newer daemon')
+    return receiveFolder(typed(call, WRITE_FOLDER), path, { ...parts, isMirror: true })
+  }
   const bytes = dataOf(typed<BytesMessage, BytesMessage>(call, FILE_SEND_RPC.diffCopy).requests)
   if (kind === 'stdout') return pipeline(bytes, stdout, { end: false })
   if (kind !== 'file') throw new ShoalError('not-found', 'build-files-failed', `exporter ${id} not found`)
