@@ -32,8 +32,13 @@ export function upgrade(incoming: IncomingMessage, { protocol, take }: Reply & {
     throw new ShoalError('invalid-argument', 'bad-header', `a request that switches to ${protocol} cannot have a body`)
   const socket = takeSocket(incoming)
   if (socket.destroyed) return
-  socket.write(`HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${protocol}\r\n\r\n`)
-  take(socket)
+  const head = `HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${protocol}\r\n\r\n`
+  // Node's HTTP/2 aborts the process when it takes over a connection with an unfinished write, as those of TLS are.
+  if ('encrypted' in socket) socket.pause().write(head, () => void (socket.destroyed || take(socket)))
+  else {
+    socket.write(head)
+    take(socket)
+  }
 }
 
 /**

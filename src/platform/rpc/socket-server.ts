@@ -1,5 +1,5 @@
 import { createServer, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2'
-import type { Duplex } from 'node:stream'
+import { Duplex } from 'node:stream'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { messageOf, ShoalError, type ErrorKind } from '../../base/errors.ts'
 import type { RpcMethod } from '../../base/rpc.ts'
@@ -95,14 +95,34 @@ export class SocketServer implements Disposable {
       else new CallWriter(stream).end({ 'grpc-status': STATUSES['not-implemented'], 'grpc-message': 'unknown method' })
     })
     this.#socket = socket
-    // The protocol was agreed on by an upgrade. Node would turn away a TLS connection that has not named it.
-    server.emit('connection', Object.assign(socket, { alpnProtocol: 'h2' }))
+    server.emit('connection', neverBlocked(socket))
   }
 
   [Symbol.dispose](): void {
     this.#session?.destroy()
     this.#socket?.destroy()
   }
+}
+
+/**
+ * A connection whose writes end at once. Node's HTTP/2 does not read during a write, so two such peers that both send
+ * much would wait for each other. The peer's window limits what piles up.
+ */
+function neverBlocked(socket: Duplex): Duplex {
+  const connection = new Duplex({
+    read: () => socket.resume(),
+    write: (chunk: Buffer, _encoding, done) => {
+      socket.write(chunk)
+      done()
+    },
+    writev: (chunks, done) => {
+      socket.write(Buffer.concat(chunks.map(({ chunk }) => chunk as Buffer)))
+      done()
+    },
+  })
+  socket.on('data', (chunk: Buffer) => connection.push(chunk) || socket.pause())
+  for (const event of ['end', 'error', 'close']) socket.on(event, () => connection.destroy())
+  return connection.on('close', () => socket.destroy())
 }
 
 type Status = Readonly<Record<string, string | number | undefined>>

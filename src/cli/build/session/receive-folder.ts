@@ -20,7 +20,7 @@ export interface ReceiveParts {
  * @throws `build-files-failed`
  */
 export async function receiveFolder(call: FileCall, folder: string, parts: ReceiveParts): Promise<void> {
-  fs.mkdirSync(folder, { recursive: true })
+  fs.mkdirSync(folder, { recursive: true, mode: 0o700 })
   using writer = new FolderWriter(bytePathOf(fs.realpathSync.native(folder)), parts)
   let count = 0
   let isListed = false
