@@ -117,3 +117,11 @@ test('what an output cannot do is refused by name, before anything is built', { 
     assert.doesNotMatch(stderr, /FROM busybox/)
   }
 })
+
+test('shoal build writes the files of the result into a folder', { skip }, async () => {
+  const folder = join(lab.folder, 'own')
+  user.write({ '../own/Dockerfile': ['FROM scratch', 'COPY file /'], '../own/file': 'sent' })
+  const { status, stderr } = await lab.shoal(1, 'build', '-o', join(folder, 'out'), folder)
+  assert.equal(status, 0, stderr)
+  assert.equal(fileOf('../own/out/file'), 'sent')
+})

@@ -162,6 +162,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/sdk-dockerode', 15, 'src/http src/daemon/api agent/engine src/client'),
   row('long/sdk-go', 20, 'src/http src/daemon/api agent/engine agent/build'),
   row('long/security', 30, 'agent/engine agent/kernel agent/monitor agent/trees'),
+  row('long/shoal-build', 60, 'src/cli/build src/cli/stack src/platform/rpc src/http/server/hijack.ts agent/build'),
   row(
     'long/simulation',
     100,
