@@ -9,7 +9,7 @@ export const BUILD_FLAGS = {
   'build-arg': texts('Set a build argument (ARG): NAME=VALUE, or NAME to pass on its value from here'),
   'build-context': texts('Further context: NAME=FOLDER, NAME=URL, NAME=docker-image://IMAGE or NAME=oci-layout://DIR'),
   builder: text('Accepted for compatibility: only "default", the daemon', { isHidden: true }),
-  'cache-from': texts('Cache to read: IMAGE, type=registry,ref=IMAGE or type=local,src=FOLDER'),
+  'cache-from': texts('Cache to read: IMAGE, type=registry,ref=IMAGE or type=local,src=FOLDER', { value: 'strings' }),
   'cache-to': texts('Cache to write: type=inline, type=registry,ref=IMAGE or type=local,dest=FOLDER'),
   call: text('Examine the Dockerfile instead of building: check, outline or targets'),
   'cgroup-parent': text('Parent cgroup for RUN instructions'),
@@ -37,7 +37,7 @@ export const BUILD_FLAGS = {
   output: texts('Where the result goes: FOLDER, - for a tar, or type=local|tar|oci|docker|image|registry|cacheonly,…', {
     short: 'o',
   }),
-  platform: commas('Platforms of the image, such as linux/amd64,linux/arm64'),
+  platform: { ...commas('Platforms of the image, such as linux/amd64,linux/arm64'), value: 'string' },
   policy: texts('Only disabled=true: build although a Dockerfile.rego is there'),
   progress: text('Form of the progress: auto, tty, plain, quiet, none or rawjson'),
   provenance: text('Provenance attestation: true, false or mode=max'),

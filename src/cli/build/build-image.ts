@@ -1,7 +1,5 @@
 import { rm } from 'node:fs/promises'
 import { ShoalError } from '../../base/errors.ts'
-import { createId } from '../../base/ids.ts'
-import { CryptoRandom } from '../../platform/clock/crypto-random.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 import { badValue } from '../container/values.ts'
 import { LIMIT_OPTIONS, type BuildFlags } from './build-flags.ts'
@@ -9,7 +7,7 @@ import { buildWithSolver } from './build-with-solver.ts'
 import { connectBuilder, type Builder } from './connect-builder.ts'
 import { isFalse } from './request/attributes.ts'
 import { platformsOf } from './request/frontend-options.ts'
-import { refusePolicies } from './request/refuse-policies.ts'
+import { refuseRego, SOURCE_POLICY } from './request/policies.ts'
 import { hasCapability } from './solve.ts'
 
 const LIMITS_CAPABILITY = 'exec.meta.linux.resources'
@@ -28,7 +26,7 @@ export async function buildImage(
 ): Promise<boolean> {
   if (![undefined, '', 'default'].includes(flags.builder))
     throw badValue('builder', flags.builder ?? '', 'the daemon builds; choose another one with shoal --context or -H')
-  refusePolicies(path, flags, context.environment)
+  refuseRego(path, flags)
   // A failed build must not leave the id of an earlier one.
   if (flags.iidfile !== undefined && !flags.iidfile.startsWith('/dev/')) await rm(flags.iidfile, { force: true })
   const [needsSolver] = solverFlags(flags, context)
@@ -64,6 +62,7 @@ function solverFlags(flags: BuildFlags, { environment }: CliContext): readonly s
   ] as const
   const given: Readonly<Record<string, boolean>> = {
     ...Object.fromEntries(lists.map(name => [`--${name}`, flags[name].length > 0])),
+    [SOURCE_POLICY]: Boolean(environment[SOURCE_POLICY]),
     '--push': flags.push,
     '--check': flags.check,
     '--call': (flags.call ?? 'build') !== 'build',
@@ -78,13 +77,15 @@ function solverFlags(flags: BuildFlags, { environment }: CliContext): readonly s
 }
 
 /** A given flag that BuildKit's API has no field for, or that this daemon would not honour there. */
-async function classicFlag(context: CliContext, { client }: Builder, flags: BuildFlags): Promise<string | undefined> {
+async function classicFlag(
+  { signal }: CliContext,
+  { client }: Builder,
+  flags: BuildFlags,
+): Promise<string | undefined> {
   if (!['', 'default', 'host', 'none'].includes(flags.network ?? '')) return `--network ${flags.network ?? ''}`
   if (flags.squash) return '--squash'
   if (flags['security-opt'].length > 0) return '--security-opt'
   const [limit] = LIMIT_OPTIONS.find(([flag]) => Boolean(flags[flag])) ?? []
   if (limit === undefined) return undefined
-  const parts = { client, clock: context.clock, signal: context.signal }
-  const isHonoured = await hasCapability(parts, createId(new CryptoRandom()), LIMITS_CAPABILITY)
-  return isHonoured ? undefined : `with this daemon --${limit}`
+  return (await hasCapability(client, signal, LIMITS_CAPABILITY)) ? undefined : `with this daemon --${limit}`
 }

@@ -1,7 +1,8 @@
 import { writeFile } from 'node:fs/promises'
 import { hostname } from 'node:os'
+import type { SourceRules } from '../../api/buildkit/policy.ts'
 import { parseReference, referenceKey } from '../../api/engine/image-reference.ts'
-import { hasCode } from '../../base/errors.ts'
+import { hasCode, ShoalError } from '../../base/errors.ts'
 import { createId } from '../../base/ids.ts'
 import { CryptoRandom } from '../../platform/clock/crypto-random.ts'
 import { SocketServer } from '../../platform/rpc/socket-server.ts'
@@ -20,10 +21,11 @@ import { indexCaches, readCaches, type Caches } from './request/caches.ts'
 import { frontendOptions } from './request/frontend-options.ts'
 import { readInputs, type BuildInputs } from './request/inputs.ts'
 import { LOCAL_DELETE, readOutputs, type BuildOutput } from './request/outputs.ts'
+import { readSourcePolicy, SOURCE_POLICY } from './request/policies.ts'
 import { OciLayout, type Descriptor } from './session/oci-layout.ts'
 import { serveSession, type Offers } from './session/serve-session.ts'
 import { SshAgents } from './session/ssh-agents.ts'
-import { failureOf, solve, type Solved } from './solve.ts'
+import { failureOf, hasCapability, solve, type Solved } from './solve.ts'
 
 type Texts = Readonly<Record<string, string>>
 
@@ -54,6 +56,7 @@ export async function buildWithSolver(
     ref,
     session: await openSession(context, server, plan.inputs),
     frontendAttrs: options,
+    sourcePolicy: await sourcePolicyFor(context, client),
     exporters: outputs.map(output => exporterOf(output, worker)),
     cache: { imports: caches.imports, exports: caches.exports },
     entitlements: [
@@ -109,6 +112,13 @@ async function planBuild(
   )
   const layouts = [...inputs.layouts, ...caches.layouts, ...exported]
   return { options, inputs, outputs, caches, secrets, layouts, call }
+}
+
+/** A daemon that does not know policies would drop the field. */
+async function sourcePolicyFor(context: CliContext, client: Builder['client']): Promise<SourceRules | undefined> {
+  const policy = readSourcePolicy(context.environment)
+  if (policy === undefined || (await hasCapability(client, context.signal, 'source.policy'))) return policy
+  throw new ShoalError('not-implemented', 'not-supported', `${SOURCE_POLICY} needs a newer daemon`)
 }
 
 /** A context in a repository over SSH gets the user's agent without being asked. */

@@ -7,7 +7,9 @@ import { rpcMethod } from '../../api/codec/rpc-method.ts'
 import type { Clock } from '../../base/clock.ts'
 import { DetailedError } from '../../base/detailed-error.ts'
 import { messageOf } from '../../base/errors.ts'
+import { createId } from '../../base/ids.ts'
 import { streamOf } from '../../base/rpc.ts'
+import { CryptoRandom } from '../../platform/clock/crypto-random.ts'
 import type { SocketClient } from '../../platform/rpc/socket-client.ts'
 
 const BUILD_HEADER = 'buildkit-controlapi-buildid'
@@ -79,7 +81,8 @@ export async function solve(
 }
 
 /** Whether the daemon announces a capability of operations. It only tells within a build, so an empty one is made. */
-export async function hasCapability({ client, signal }: SolveParts, ref: string, id: string): Promise<boolean> {
+export async function hasCapability(client: SocketClient, signal: AbortSignal, id: string): Promise<boolean> {
+  const ref = createId(new CryptoRandom())
   const options = { metadata: { [BUILD_HEADER]: ref }, signal }
   const ask = async (): Promise<FrontendPongResponse> => {
     const pong = await client.unary(LLBBRIDGE_RPC.ping, {}, options)

@@ -57,7 +57,7 @@ function convertBuild(scope: Scope, name: string, image: string, build: BuildMod
     label: pairs(build.labels),
     target: build.target,
     'no-cache': build.no_cache === true,
-    'no-cache-filter': build.no_cache === true ? [] : (build.no_cache_filter ?? []),
+    'no-cache-filter': build.no_cache_filter ?? [],
     pull: build.pull === true,
     network: build.network,
     platform: build.platforms ?? [],

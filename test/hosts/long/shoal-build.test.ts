@@ -237,11 +237,15 @@ test('--check and --call print what buildx prints', async () => {
   }
 })
 
-test('policies and the other commands of docker plugins are refused with the way on', async () => {
+test('source policies apply; Rego and the other commands of docker plugins are refused with the way on', async () => {
   user.write({ Dockerfile: ['FROM busybox'], 'Dockerfile.rego': 'package docker' })
   assert.match(await ends(1, 'shoal build .'), /Dockerfile\.rego.*--policy disabled=true/)
   await ok('shoal build --policy disabled=true .; rm Dockerfile.rego')
-  assert.match(await ends(1, 'EXPERIMENTAL_BUILDKIT_SOURCE_POLICY=p.json shoal build .'), /SOURCE_POLICY/)
+  const rules = (key: string): string =>
+    JSON.stringify({ rules: [{ [key]: 'DENY', selector: { identifier: 'docker-image://*/busybox:*' } }] })
+  user.write({ right: rules('action'), misspelled: rules('acton') })
+  assert.match(await ends(1, 'EXPERIMENTAL_BUILDKIT_SOURCE_POLICY=right shoal build .'), /denied by policy/)
+  assert.match(await ends(125, 'EXPERIMENTAL_BUILDKIT_SOURCE_POLICY=misspelled shoal build .'), /unknown field "acton"/)
   assert.match(await ends(125, 'shoal buildx bake'), /use the docker CLI/)
   assert.match(await ends(125, 'shoal compose -f a.yaml up'), /shoal stack deploy/)
 })

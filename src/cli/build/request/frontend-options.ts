@@ -1,6 +1,5 @@
 import { parseIp } from '../../../base/ip-address.ts'
 import type { Environment } from '../../../client/environment.ts'
-import { badUsage } from '../../command/parse.ts'
 import { ulimitOf } from '../../container/ulimit.ts'
 import { withProxies } from '../../container/user-settings.ts'
 import { badValue, objectOf, splitFields, splitPair } from '../../container/values.ts'
@@ -14,7 +13,6 @@ type Entries = readonly (readonly [string, string | number | undefined])[]
 /** The options of the Dockerfile frontend, but those for inputs and caches. @throws `bad-usage` */
 export function frontendOptions(flags: BuildFlags, environment: Environment, worker: BuildWorker): Options {
   const stages = flags['no-cache-filter'].join(',')
-  if (flags['no-cache'] && stages !== '') throw badUsage('--no-cache and --no-cache-filter cannot be used together')
   const list = (items: readonly string[]): string | undefined => items.join(',') || undefined
   const args = buildArguments(flags['build-arg'], environment)
   const entries: Entries = [

@@ -54,7 +54,7 @@ test('wrong values of flags are refused before the build', () => {
     ...['--push', '-o type=local', '-o type=zip', '-o - -o type=oci', '-o out --iidfile id', '-o type=image,dest=x'],
     ...['--annotation layer:k=v', '--cache-to type=local', '--cache-from ref=a', '--add-host a:b', '--add-host a'],
     ...['-o type=local,dest=.,mode=delete', '-o type=local,dest=../new,mode=delete'],
-    ...['--no-cache --no-cache-filter a', '--attest type=sbom --sbom true', '--build-arg =1'],
+    ...['--attest type=sbom --sbom true', '--build-arg =1'],
   ])
     assert.throws(
       () => [optionsOf(line), readOutputs(streams, flagsOf(line)), readCaches(streams, flagsOf(line), false)],
