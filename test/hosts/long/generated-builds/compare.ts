@@ -96,6 +96,8 @@ class Trial {
   /** Only after all builds with the cache, whose records these builds replace. */
   async compareWithoutCache(): Promise<void> {
     for (const [at, { build, shoal }] of this.#results.entries()) {
+      // These had no cache in the first place.
+      if (at === 0 || build.flags.includes('--no-cache')) continue
       const fresh = await this.#buildAfresh(this.#bench.shoal, build, at)
       this.events.push('compared without the cache')
       this.#note(at, 'no cache', differencesOf(fresh, shoal, this.salt))
@@ -111,13 +113,14 @@ class Trial {
           ? 'succeeded on dockerd'
           : `error: ${dockerd.error.replace(/ ref \S+|\/\S+\/merged/g, '')}`,
       )
-      let differences = this.#unexplained(dockerd, shoal, build)
+      let differences = this.#unexplained(at, differencesOf(dockerd, shoal, this.salt))
       // BuildKit's cache does not notice everything, such as a new hard link. Then its build without the cache counts.
       if (differences.length > 0 && at > 0) {
-        differences = this.#unexplained(await this.#buildAfresh(this.#bench.dockerd, build, at), shoal, build)
+        const fresh = await this.#buildAfresh(this.#bench.dockerd, build, at)
+        differences = this.#unexplained(at, differencesOf(fresh, shoal, this.salt))
         if (differences.length === 0) this.events.push('equal only to dockerd without its cache')
       }
-      this.#note(at, 'dockerd', differences.length > 0 ? differences : this.#wrongHits(at))
+      this.#note(at, 'dockerd', [...differences, ...this.#unexplained(at, this.#wrongHits(at))])
     }
   }
 
@@ -141,10 +144,12 @@ class Trial {
     return engine.build(folder, withoutCache(build), this.salt)
   }
 
-  #unexplained(expected: Result, actual: Result, build: Build): Difference[] {
-    const judged = differencesOf(expected, actual, this.salt).map(difference => ({
+  #unexplained(at: number, differences: readonly Difference[]): Difference[] {
+    const earlier = this.#results.slice(0, at + 1).map(({ build }) => build)
+    const build = earlier.pop() as Build
+    const judged = differences.map(difference => ({
       difference,
-      row: ACCEPTED.find(each => each.applies(difference, build))?.row,
+      row: ACCEPTED.find(each => each.applies(difference, build, earlier))?.row,
     }))
     this.events.push(...new Set(judged.flatMap(({ row }) => (row === undefined ? [] : [`accepted: ${row}`]))))
     return judged.filter(({ row }) => row === undefined).map(({ difference }) => difference)

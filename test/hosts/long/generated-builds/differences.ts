@@ -1,5 +1,6 @@
 /** The accepted differences from dockerd 28. Each has a row in docs/reference/compatibility.md. */
-import type { Build } from './build.ts'
+import { basename } from 'node:path'
+import type { Build, Sequence } from './build.ts'
 
 export interface Difference {
   /** That of a fact. */
@@ -11,7 +12,21 @@ export interface Difference {
 interface Accepted {
   /** The first cell of its row in the manual. */
   readonly row: string
-  applies(difference: Difference, build: Build): boolean
+  /** @param earlier the builds before this one */
+  applies(difference: Difference, build: Build, earlier: Sequence): boolean
+}
+
+function has({ dockerfile }: Build, pattern: RegExp): boolean {
+  return dockerfile.some(text => pattern.test(text))
+}
+
+function capabilitiesOf({ files }: Build): string {
+  return files.map(({ path, attributes }) => attributes?.['security.capability']?.concat(path) ?? '').join('')
+}
+
+/** A folder's mode in a description, as a process with the umask 022 would have made it. */
+function masked(text: string): string {
+  return text.replace(/(?<=directory )\d+/g, mode => (Number.parseInt(mode, 8) & ~0o022).toString(8))
 }
 
 export const ACCEPTED: readonly Accepted[] = [
@@ -26,14 +41,30 @@ export const ACCEPTED: readonly Accepted[] = [
       subject.startsWith('history') &&
       ['HEALTHCHECK ', 'EXPOSE '].some(keyword => expected.startsWith(keyword) && actual.startsWith(keyword)),
   },
+  {
+    row: 'folders that `COPY --chmod` creates for its destination',
+    applies: ({ expected = '', actual = '' }, build) =>
+      has(build, /--chmod=1?777/) && masked(expected) === masked(actual),
+  },
+  {
+    row: '`COPY --exclude` of a whole context that has a dangling link at its top',
+    applies: ({ subject, expected = '', actual }, build) =>
+      subject === 'outcome' &&
+      actual === 'success' &&
+      has(build, /--exclude/) &&
+      build.files.some(({ type, path }) => type === 'symlink' && expected.endsWith(`"/${basename(path)}": not found`)),
+  },
+  {
+    row: 'capabilities of files in a build context',
+    applies: ({ subject }, build, earlier) =>
+      subject.startsWith('step') && earlier.some(other => capabilitiesOf(other) !== capabilitiesOf(build)),
+  },
 ]
 
 /**
  * Such a build is only compared with one without the cache. dockerd 28 refuses --parents. With its classic image store
  * it ignores --link, which shows at any destination but a new one (`/dN`).
  */
-export function isBeyondDockerd({ dockerfile }: Build): boolean {
-  return dockerfile.some(
-    text => text.includes('--parents') || (/--link(=true)? /.test(text) && !/[ \t"]\/d\d+[^ ]*( b\/"])?$/m.test(text)),
-  )
+export function isBeyondDockerd(build: Build): boolean {
+  return has(build, /--parents/) || has(build, /--link(=true)? (?!.*[\s"]\/d\d+\S*( b\/"])?$)/ms)
 }

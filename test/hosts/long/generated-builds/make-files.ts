@@ -49,7 +49,7 @@ export function makeTarget(dice: Dice, root: string, path: string, entries: read
 }
 
 export function makeEntry(dice: Dice, root: string, entries: readonly Entry[]): Entry {
-  const files = entries.filter(({ type, path }) => type === 'file' && path.startsWith(`${root}/`))
+  const files = entries.filter(({ type, path, members }) => type === 'file' && !members && path.startsWith(`${root}/`))
   const owner = dice.chance(0.15) ? { owner: [dice.pick([1000, 7]), dice.pick([50, 7])] as const } : {}
   const file = (): Entry => ({
     path: makePath(dice, root, entries),
@@ -67,14 +67,16 @@ export function makeEntry(dice: Dice, root: string, entries: readonly Entry[]): 
     const path = makePath(dice, root, entries, ['current', 'link', 'l.txt'])
     return { path, type: 'symlink', text: makeTarget(dice, root, path, entries) }
   }
+  // An archive repeats the mode, owner and attributes of a file for each of its names.
+  const hardLink = (): Entry => {
+    const target = dice.pick(files)
+    return { ...target, path: makePath(dice, root, entries), type: 'link', text: target.path }
+  }
   return dice.weighted<Entry>([
     [10, file],
     [entries.length < 3 ? 15 : 3, folder],
     [2.5, symlink],
-    [
-      files.length > 0 ? 0.7 : 0,
-      () => ({ path: makePath(dice, root, entries), type: 'link', text: dice.pick(files).path }),
-    ],
+    [files.length > 0 ? 0.7 : 0, hardLink],
     [0.1, () => ({ path: makePath(dice, root, entries, ['pipe']), type: 'fifo' })],
   ])
 }

@@ -80,5 +80,5 @@ export async function writeBuild(folder: string, build: Build, salt: string, rev
   const others = build.files.filter(({ type }) => type !== 'link')
   for (const entry of [...others, ...hardLinks, dockerfile]) await writeEntry(folder, entry, salt)
   fs.writeFileSync(join(folder, 'secret'), 'a secret')
-  writeAttributes(folder, build.files)
+  writeAttributes(folder, others)
 }
