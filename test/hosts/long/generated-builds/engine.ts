@@ -45,6 +45,9 @@ export class Engine {
           DOCKER_HOST: `unix://${this.#socketPath}`,
           DOCKER_CONFIG: join(folder, '..', `${this.#name}-config`),
           BUILDX_GIT_INFO: 'false',
+          // buildx lives for a moment, and its start is a good part of the cost of a build.
+          GOGC: 'off',
+          GOMAXPROCS: '1',
         },
       },
     )

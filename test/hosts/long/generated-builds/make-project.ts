@@ -34,8 +34,8 @@ export function makeInstruction(scope: Scope): Instruction {
   return { ...made, text: restyle(scope, made.text) }
 }
 
-export function makeBuildArgument(dice: Dice): string {
-  return `--build-arg=${makeName(dice)}=${dice.pick([...VALUES, '$B', '"q"'])}`
+export function makeBuildArgument(dice: Dice, name: string): string {
+  return `--build-arg=${name}=${dice.pick([...VALUES, '$B', '"q"'])}`
 }
 
 export function makeLabel(dice: Dice): string {
@@ -107,7 +107,7 @@ export function makeProject(dice: Dice): Project {
       ...file,
       ...(named.length > 0 ? [NAMED_FOLDER] : []),
       ...dice.maybe(0.1, () => NAMED_IMAGE),
-      ...dice.several(0, 2, () => makeBuildArgument(dice)),
+      ...dice.several(0, 2, () => makeBuildArgument(dice, makeName(dice))),
       ...dice.maybe(0.15, () => makeLabel(dice)),
       ...dice.maybe(0.1, () => TAR_OUTPUT),
     ],

@@ -52,7 +52,7 @@ function makeCache({ dice }: Scope): Mount {
   const id = dice.maybe(0.5, () => `id=${dice.pick(['one', 'two'])}-${SALT}`)
   const sharing = dice.maybe(0.4, () => `sharing=${dice.pick(['shared', 'locked', 'private'])}`)
   return {
-    options: ['type=cache', `target=${target}`, ...id, ...sharing, ...makeOwnership(dice, ['0777', '0700'])],
+    options: ['type=cache', `target=${target}`, ...id, ...sharing, ...makeOwnership(dice, ['0750', '0700'])],
     use: name => `stat -c '%a %u:%g' ${target} >/out/${name}; touch ${target}/${name}`,
   }
 }

@@ -4,6 +4,7 @@ import type { Build, Entry, Sequence } from './build.ts'
 import { Dice } from './dice.ts'
 import * as make from './make-files.ts'
 import { makeBuildArgument, makeInstruction, makeLabel, makeProject } from './make-project.ts'
+import { VARIABLES } from './make-words.ts'
 import { buildOf, scopeOf, visibleFiles, type Project } from './project.ts'
 
 /** `revision` is the number of the build that it is made for. Undefined: there is nothing to edit in this way. */
@@ -75,6 +76,16 @@ function editFlag(start: string, makeFlags: (dice: Dice, project: Project) => re
   })
 }
 
+/** Never a proxy: BuildKit leaves those out of the cache's keys, so a cached step would rightly show the old value. */
+const editArgument: Edit = (dice, project, revision) => {
+  const name = dice.pick(VARIABLES)
+  return editFlag(`--build-arg=${name}=`, () => dice.maybe(0.8, () => makeBuildArgument(dice, name)))(
+    dice,
+    project,
+    revision,
+  )
+}
+
 const isFile = ({ type }: Entry): boolean => type === 'file'
 const rootOf = ({ path }: Entry): string => path.split('/')[0] ?? ''
 
@@ -124,7 +135,7 @@ const EDITS: readonly (readonly [weight: number, name: string, edit: Edit])[] = 
   ],
   [2.5, 'ignore file', editIgnoreFile],
   [6, 'instruction', editInstruction],
-  [3, 'argument', editFlag('--build-arg', dice => dice.several(0, 3, () => makeBuildArgument(dice)))],
+  [3, 'argument', editArgument],
   [0.5, 'label', editFlag('--label', dice => [makeLabel(dice)])],
   [
     1.5,
