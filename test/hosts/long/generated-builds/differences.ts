@@ -61,10 +61,14 @@ export const ACCEPTED: readonly Accepted[] = [
   },
 ]
 
-/**
- * Such a build is only compared with one without the cache. dockerd 28 refuses --parents. With its classic image store
- * it ignores --link, which shows at any destination but a new one (`/dN`).
- */
+/** What dockerd 28 cannot be asked about. Builds with it are only compared with builds without the cache. */
+export const BEYOND_DOCKERD: readonly { readonly row: string; readonly pattern: RegExp }[] = [
+  { row: '`COPY --parents`', pattern: /--parents/ },
+  // Generated destinations of the form /dN are new, and there --link changes nothing.
+  { row: '`COPY --link`', pattern: /--link(=true)? (?!.*[\s"]\/d\d+\S*( b\/"])?$)/ms },
+  { row: '`RUN <<-EOF` with an indented `#!` line', pattern: /<<-\S+\n\t#!/ },
+]
+
 export function isBeyondDockerd(build: Build): boolean {
-  return has(build, /--parents/) || has(build, /--link(=true)? (?!.*[\s"]\/d\d+\S*( b\/"])?$)/ms)
+  return BEYOND_DOCKERD.some(({ pattern }) => has(build, pattern))
 }

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { CURRENT_DOCKER } from '../../../support/current-docker.ts'
-import { EngineClient, Refused } from '../../../support/engine-client.ts'
+import { EngineClient, Refused, type Json } from '../../../support/engine-client.ts'
 import { run } from '../../../support/lab.ts'
 import { BASE_IMAGES } from './base-images.ts'
 import { SALT, TAR_OUTPUT } from './build.ts'
-import { describeArchive, describeImage, type Facts } from './read-image.ts'
+import { describeArchive, describeConfig, describeImage, type Facts } from './read-image.ts'
 
 export interface Result {
   /** Of a failed build only that it failed. */
@@ -56,9 +56,28 @@ export class Engine {
       return { facts: new Map([['outcome', status === 1 ? 'failure' : 'no end']]), error }
     }
     if (output.length === 0) return { facts: await describeArchive(readFileSync(archive)), error: '' }
-    const { body } = await this.#client.call('GET', `/images/${tag}/get`)
+    const facts = await this.#client.call('GET', `/images/${tag}/get`).then(
+      async ({ body }) => describeImage(body),
+      async (error: unknown) => {
+        if (!String(error).includes('empty export')) throw error
+        return this.#describeWithoutLayers(tag)
+      },
+    )
     await this.#remove(tag)
-    return { facts: await describeImage(body), error: '' }
+    return { facts, error: '' }
+  }
+
+  /** dockerd cannot save such an image. */
+  async #describeWithoutLayers(tag: string): Promise<Facts> {
+    const image = await this.#client.get(`/images/${tag}/json`)
+    const steps = await this.#client.get<{ CreatedBy: string; Comment: string }[]>(`/images/${tag}/history`)
+    return describeConfig({
+      config: image['Config'] as Json,
+      author: image['Author'],
+      architecture: image['Architecture'],
+      os: image['Os'],
+      history: steps.reverse().map(step => ({ created_by: step.CreatedBy, comment: step.Comment, empty_layer: true })),
+    })
   }
 
   async removeBaseImages(salt: string): Promise<void> {

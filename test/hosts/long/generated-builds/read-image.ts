@@ -93,7 +93,7 @@ async function describeFiles(layers: readonly Buffer[]): Promise<Map<string, str
   return facts
 }
 
-/** JSON with sorted keys and without empty fields, which Go leaves out or not by the version of a type. */
+/** JSON with sorted keys. */
 function canonical(value: unknown): string {
   return JSON.stringify(value, (_key, each: unknown) =>
     typeof each === 'object' && each !== null && !Array.isArray(each)
@@ -112,8 +112,12 @@ export async function describeImage(archive: Buffer): Promise<Facts> {
   const blobs = new Map((await membersOf(archive)).map(({ header, data }) => [header.name, data]))
   const read = (name: string): Buffer => blobs.get(name) ?? Buffer.alloc(0)
   const [manifest] = JSON.parse(read('manifest.json').toString()) as [{ Config: string; Layers: string[] | null }]
-  const { config = {}, history = [], ...image } = JSON.parse(read(manifest.Config).toString()) as ImageConfig
-  const facts = await describeFiles((manifest.Layers ?? []).map(read))
+  const files = await describeFiles((manifest.Layers ?? []).map(read))
+  return new Map([...files, ...describeConfig(JSON.parse(read(manifest.Config).toString()) as ImageConfig)])
+}
+
+export function describeConfig({ config = {}, history = [], ...image }: ImageConfig): Facts {
+  const facts = new Map<string, string>()
   const { author, architecture, os, variant } = image
   for (const [name, value] of Object.entries({ ...config, author, architecture, os, variant })) {
     const text = canonical(value ?? null)
