@@ -42,7 +42,7 @@ export const ACCEPTED: readonly Accepted[] = [
       ['HEALTHCHECK ', 'EXPOSE '].some(keyword => expected.startsWith(keyword) && actual.startsWith(keyword)),
   },
   {
-    row: 'folders that `COPY --chmod` creates for its destination',
+    row: '`COPY --chmod`',
     applies: ({ expected = '', actual = '' }, build) =>
       has(build, /--chmod=1?777/) && masked(expected) === masked(actual),
   },
