@@ -12,7 +12,7 @@ const EXPANDED_BYTES_MAX = 64 * 1024 * 1024
 const STEPS_MAX = 100_000_000
 
 /** Steps that things take, by their rough times. */
-export const STEPS = { character: 4, entry: 32, word: 128, instruction: 4096 } as const
+export const STEPS = { character: 4, entry: 32, word: 128, property: 192, instruction: 4096 } as const
 
 /**
  * What interpreting one Dockerfile may cost. Variables can double with each line and are repeated by each stage and

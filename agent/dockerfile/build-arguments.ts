@@ -96,6 +96,7 @@ export class BuildArguments {
     const values: ArgDeclaration[] = []
     for (const [name, own] of this.#valuesOf(declarations, variables, escape)) {
       const value = own ?? globals.get(name)
+      this.budget.keep(value?.length ?? 0)
       this.#declared.set(name, value)
       if (value !== undefined && !OF_SCANS.includes(name)) setLast(this.#own, name, value)
       else if (rules.resetsArg) this.#own.delete(name)
@@ -111,7 +112,7 @@ export class BuildArguments {
 
   /** Counts an instruction by its entry in the history. @throws `dockerfile-too-large` */
   noteHistory(entry: string): void {
-    this.budget.work(STEPS.instruction)
+    this.budget.work(STEPS.instruction + entry.length * STEPS.character)
     this.#historyBytes += entry.length
     if (this.#historyBytes > STAGE_BYTES_MAX)
       throw tooManyBytes('the variables, configuration and history of a stage take', STAGE_BYTES_MAX)

@@ -9,11 +9,14 @@ import { exposedPorts } from './exposed-ports.ts'
 import { goQuotedList } from './go-quote.ts'
 import { healthComment, healthFields } from './healthcheck.ts'
 import type { ArgDeclaration, CommandLine, Instruction } from './instruction.ts'
-import { BUILDKIT_LANGUAGE } from './language-rules.ts'
+import type { LanguageRules } from './language-rules.ts'
 import { readTriggers, type ReadNode } from './read-instruction.ts'
 
 export const DEFAULT_SHELL: readonly string[] = ['/bin/sh', '-c']
-export const DEFAULT_PATH = 'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
+const DEFAULT_PATH = 'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
+
+/** Of Linux. */
+export const PATH_LENGTH_MAX = 4096
 
 /** The value of each port and volume. */
 const EMPTY = {}
@@ -83,10 +86,7 @@ export function applyMetadata(
       const pairs = instruction.pairs.map(([key, value]) => [expand(key), expand(value)] as const)
       budget.work((stage.config.Env?.length ?? 0) * STEPS.entry)
       for (const [name, value] of pairs) args.noteEnv(name, value)
-      return withConfig(
-        { Env: mergedEnv(stage.config.Env ?? [], pairs) },
-        `ENV ${pairs.map(pair => pair.join('=')).join(' ')}`,
-      )
+      return withConfig({ Env: mergedEnv(stage.config, pairs) }, `ENV ${pairs.map(pair => pair.join('=')).join(' ')}`)
     }
     case 'label': {
       const pairs = instruction.pairs.map(([key, value]) => [expand(key), expand(value)] as const)
@@ -180,7 +180,15 @@ export function visibleVariables(config: ImageConfig, args: BuildArguments): Var
 }
 
 /** Resolves a WORKDIR against the previous one. BuildKit keeps an absolute path as it is written. */
-export function workdirPath(before: string | undefined, path: string, rules = BUILDKIT_LANGUAGE): string {
+export function workdirPath(before: string | undefined, path: string, rules: LanguageRules): string {
+  const resolved = resolvedPath(before, path, rules)
+  // Each later path is resolved against it.
+  if (resolved.length > PATH_LENGTH_MAX)
+    throw new ShoalError('invalid-argument', 'bad-dockerfile', 'WORKDIR: file name too long')
+  return resolved
+}
+
+function resolvedPath(before: string | undefined, path: string, rules: LanguageRules): string {
   if (path === '' && before?.startsWith('/') === true) return before
   if (path.startsWith('/') && !rules.commitsConfig) return path
   const parts: string[] = []
@@ -208,7 +216,7 @@ function merged<T>(
   budget: Budget,
 ): Readonly<Record<string, T>> {
   const entries = Object.entries(before ?? {})
-  budget.work((entries.length + added.length) * STEPS.entry)
+  budget.work((entries.length + added.length) * STEPS.property)
   return Object.fromEntries([...entries, ...added])
 }
 

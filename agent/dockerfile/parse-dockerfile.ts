@@ -93,7 +93,7 @@ export function nodeOf(text: string, line: number, escape = '\\'): DockerfileNod
     original,
     text,
     keyword: keyword.toUpperCase(),
-    ...splitFlags(tail, escape),
+    ...splitFlags(tail.trimStart(), escape),
     heredocs: [],
   }
 }

@@ -22,5 +22,5 @@ function named(name: string): number | undefined {
   if (up !== null) return Number(up[1] ?? 0) <= FROM_RTMIN_MAX ? RTMIN + Number(up[1] ?? 0) : undefined
   const down = /^RTMAX(?:-(\d{1,2}))?$/.exec(name)
   if (down !== null) return Number(down[1] ?? 0) <= FROM_RTMAX_MAX ? SIGNAL_MAX - Number(down[1] ?? 0) : undefined
-  return (constants.signals as Readonly<Record<string, number>>)[`SIG${name}`]
+  return (constants.signals as Readonly<Record<string, number>>)[name === 'CLD' ? 'SIGCHLD' : `SIG${name}`]
 }

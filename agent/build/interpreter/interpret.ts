@@ -24,7 +24,8 @@ export type Effect =
  */
 export function interpret(instruction: Instruction, scope: Scope): Effect {
   const effect = effectOf(instruction, scope)
-  scope.args.noteHistory(effect.kind === 'files' ? effect.operation.history : (effect.history ?? effect.createdBy))
+  const entries = effect.kind === 'files' ? [effect.operation.history] : [effect.history ?? '', effect.createdBy]
+  scope.args.noteHistory(entries.reduce((longest, entry) => (entry.length > longest.length ? entry : longest)))
   return effect
 }
 

@@ -71,7 +71,7 @@ test('RUN --mount refuses what BuildKit refuses', () => {
 
 test("a here-document is a shell script, a script with its own interpreter, or the command's input", () => {
   assert.equal(plan('<<EOF\necho a\nEOF').history, 'RUN /bin/sh -c echo a\n # buildkit')
-  assert.deepEqual(plan('<<EOF\n#!/bin/awk -f\n1\nEOF').command, ['/dev/pipes/EOF'])
+  assert.deepEqual(plan('<<EOF\n#!/bin/awk -f\n1\nEOF').command, ['/bin/sh', '-c', '/dev/pipes/EOF'])
   assert.deepEqual(plan('cat <<EOF >x\na\nEOF').command, ['/bin/sh', '-c', 'cat <<EOF >x\na\nEOF'])
 })
 

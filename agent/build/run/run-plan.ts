@@ -41,6 +41,7 @@ export function planRun(instruction: RunInstruction, { stage, args, escape, dial
   const { User = '', WorkingDir } = stage.config
   const { env, keyed, history } = args.forRun(stage.config)
   const { command, script } = commandOf(instruction, stage)
+  if (command.length === 0) throw new ShoalError('invalid-argument', 'bad-dockerfile', 'RUN: arguments are required')
   const variables = visibleVariables(stage.config, args)
   const mounts = parseRunMounts(instruction.mounts, WorkingDir || '/', word => expandWord(word, variables, escape))
   const agent = mounts.find(mount => mount.kind === 'ssh')
@@ -81,7 +82,7 @@ function commandOf({ command, heredocs }: RunInstruction, stage: StageConfig): P
   const { name, content } = first
   if (name.includes('/') || /^\.\.?$/.test(name))
     throw new ShoalError('invalid-argument', 'bad-dockerfile', `a script cannot have the name ${JSON.stringify(name)}`)
-  return { command: [`${SCRIPT_FOLDER}/${name}`], script: { name, content } }
+  return { ...inShell(`${SCRIPT_FOLDER}/${name}`), script: { name, content } }
 }
 
 function hostConfigOf(

@@ -156,3 +156,22 @@ test('only stages that the build needs are checked, unless all are asked for', (
   assert.deepEqual(lines(lint(dockerfile, { allStages: false })), ['2'])
   assert.deepEqual(lines(lint(dockerfile, { allStages: false, stage: 'b' })), ['4'])
 })
+
+test('a FROM that is no image name refuses the build, also in a stage that it does not need', () => {
+  const { error, refusal } = lint('ARG TAG\nFROM kibana:$TAG\nFROM scratch', { allStages: false })
+  assert.equal(error?.message, 'failed to parse stage name "kibana:": invalid reference format')
+  assert.equal(error.location.ranges[0]?.start.line, 2)
+  assert.equal(refusal?.code, 'bad-dockerfile')
+})
+
+test('a mistake within a stage has its line, unless a variable of an unknown base may explain it', () => {
+  const { error, refusal } = lint('FROM scratch\nENV P=$PORT\nEXPOSE $P/tcp')
+  assert.deepEqual([error?.location.ranges[0]?.start.line, refusal], [3, undefined])
+  assert.equal(lint('FROM unknown\nENV P=$PORT\nEXPOSE $P/tcp').error, undefined)
+  assert.equal(lint('FROM scratch\nUSER ${A:?}\nFROM scratch', { allStages: false }).error, undefined)
+})
+
+test('triggers of a base define variables, and an overridden default may fail', () => {
+  assert.deepEqual(lint('FROM scratch AS a\nONBUILD ARG U=1\nFROM a\nUSER $U'), { findings: [] })
+  assert.deepEqual(lint('ARG B=${NONE:?}\nFROM $B', { buildArgs: { B: 'amd64' } }), { findings: [] })
+})

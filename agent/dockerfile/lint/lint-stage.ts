@@ -7,7 +7,7 @@ import type { ReadStage } from '../dockerfile-stages.ts'
 import { expandDocument, expandWord, expandWords, watched, type Variables } from '../expand-word.ts'
 import { splitPort } from '../exposed-ports.ts'
 import type { CopyInstruction, Instruction } from '../instruction.ts'
-import { applyMetadata, beginStage, type StageConfig } from '../metadata.ts'
+import { applyMetadata, beginStage, PATH_LENGTH_MAX, type StageConfig } from '../metadata.ts'
 import { mountValues } from '../mount-values.ts'
 import type { DockerfileNode } from '../parse-dockerfile.ts'
 import type { ReadNode } from '../read-instruction.ts'
@@ -205,9 +205,6 @@ class StageWalk {
     )
   }
 }
-
-/** Of Linux. */
-const PATH_LENGTH_MAX = 4096
 
 const SECRET = /(?:_|^)(?:apikey|auth|credentials?|key|password|pword|passwd|secret|token)(?:_|$)/i
 const PUBLIC = /(?:_|^)(?:public|file|version)(?:_|$)/i
