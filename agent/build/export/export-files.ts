@@ -10,6 +10,7 @@ import { TAR_END, tarHeader, tarPadding } from '../../engine/files/tar-header.ts
 import { platformText } from '../../engine/image/platform.ts'
 import { goMode } from '../buildkit/session/go-file-mode.ts'
 import { sendBytes, sendFiles, type FilesToSend } from '../buildkit/session/send-files.ts'
+import { Turns } from '../copy/turns.ts'
 import { StepRoot } from '../step-root.ts'
 import type { BuiltImage, BuiltImages } from './built-images.ts'
 import type { ExportAnswer, ExportParts } from './export-parts.ts'
@@ -30,7 +31,7 @@ export async function exportFiles(
   signal: AbortSignal,
 ): Promise<ExportAnswer> {
   const { id, epoch, isSplit = isByPlatform } = output
-  const options = { mounts: parts.kernel.mounts, epoch }
+  const options = { mounts: parts.kernel.mounts, epoch, turns: new Turns(signal) }
   const roots = new Map<string, StepRoot>()
   try {
     for (const image of all) {
@@ -41,11 +42,11 @@ export async function exportFiles(
       const name = `${output.attestationPrefix}${provenance.filename}`
       const ending = extname(name)
       const own = isByPlatform && !isSplit ? `${name.slice(0, name.length - ending.length)}.${folder}${ending}` : name
-      await addProvenance(image, { root: opened.root, name: own, provenance }, options, signal)
+      await addProvenance(image, { root: opened.root, name: own, provenance }, options)
     }
     const paths = [...roots.values()].map(({ root }) => root)
     const files = isSplit ? inFolders(roots, options) : filesOf(paths, '', options)
-    if (output.kind === 'tar') await sendBytes(parts.client, id, inMessages(tarOf(files)), signal)
+    if (output.kind === 'tar') await sendBytes(parts.client, id, tarOf(files), signal)
     else await sendFiles(parts.client, id, toSend(files), signal, output.deletes ? WHOLE_TRANSFER : {})
     return {}
   } finally {
@@ -64,11 +65,9 @@ async function addProvenance(
   { platform }: BuiltImage,
   { root, name, provenance }: { readonly root: string; readonly name: string; readonly provenance: Provenance },
   options: FilesOptions,
-  signal: AbortSignal,
 ): Promise<void> {
   const digests = new Map<string, string>()
   for await (const file of filesOf([root], '', options)) {
-    signal.throwIfAborted()
     if (file.type !== 'file') continue
     const hash = createSha256()
     for await (const data of contentsOf(file)) hash.update(data)
@@ -90,26 +89,25 @@ async function* inFolders(roots: ReadonlyMap<string, StepRoot>, options: FilesOp
 }
 
 async function* tarOf(files: AsyncIterable<ExportedFile>): AsyncIterable<Uint8Array> {
-  for await (const file of files) {
-    if (file.firstName !== undefined) yield tarHeader({ ...file, type: 'link', linkName: file.firstName })
-    else yield tarHeader(file.type === 'directory' ? { ...file, name: `${file.name}/` } : file)
-    yield* contentsOf(file)
-    yield tarPadding(file.size)
-  }
-  yield TAR_END
-}
-
-async function* inMessages(pieces: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
-  let waiting: Uint8Array[] = []
+  const waiting: Buffer[] = []
   let bytes = 0
-  for await (const piece of pieces) {
-    waiting.push(piece)
-    bytes += piece.length
-    if (bytes < MESSAGE_BYTES) continue
-    yield waiting.length === 1 ? piece : Buffer.concat(waiting)
-    ;[waiting, bytes] = [[], 0]
+  for await (const file of files) {
+    const member = file.type === 'directory' ? { ...file, name: `${file.name}/` } : file
+    const header = tarHeader(
+      file.firstName === undefined ? member : { ...file, type: 'link', linkName: file.firstName },
+    )
+    const contents = contentsOf(file)
+    const isSmall = Array.isArray(contents)
+    waiting.push(header, ...(isSmall ? contents : []))
+    bytes += header.length + file.size
+    if (!isSmall || bytes >= MESSAGE_BYTES) {
+      yield Buffer.concat(waiting.splice(0))
+      bytes = 0
+    }
+    if (!isSmall) yield* contents
+    waiting.push(tarPadding(file.size))
   }
-  yield Buffer.concat(waiting)
+  yield Buffer.concat([...waiting, TAR_END])
 }
 
 function toSend(files: AsyncIterable<ExportedFile>): FilesToSend {
@@ -120,7 +118,10 @@ function toSend(files: AsyncIterable<ExportedFile>): FilesToSend {
       yield statOf(file)
     }
   }
-  return { stats: stats(), read: path => contentsOf(regular.get(path) ?? { source: '', size: 0 }) }
+  const read = async function* (path: string): AsyncIterable<Uint8Array> {
+    yield* contentsOf(regular.get(path) ?? { source: '', size: 0 })
+  }
+  return { stats: stats(), read }
 }
 
 /** @throws `bad-file-name` (invalid-argument) */

@@ -4,6 +4,7 @@ import { bytesOfName, linkTextOf, namesIn, pathOf } from '../../engine/files/fil
 import type { TarMember } from '../../engine/files/tar-header.ts'
 import type { KernelMounts } from '../../kernel/kernel.ts'
 import type { FileType } from '../buildkit/session/go-file-mode.ts'
+import type { Turns } from '../copy/turns.ts'
 
 const READ_BYTES = 1 << 18
 
@@ -20,6 +21,7 @@ export interface FilesOptions {
   readonly mounts: Pick<KernelMounts, 'attributes'>
   /** The time of all files, in seconds; undefined keeps theirs. */
   readonly epoch: number | undefined
+  readonly turns: Turns
 }
 
 /**
@@ -40,7 +42,7 @@ async function* filesBelow(
 ): AsyncIterable<ExportedFile> {
   for (const [own, sources] of await entriesOf(folders)) {
     const name = `${prefix}${own}`
-    // At once: calls through libuv's pool take many times as long.
+    if (options.turns.isOver()) await options.turns.next()
     const stats = sources.map(path => lstatSync(pathOf(path), { bigint: true }))
     if (sources.length > 1 && !stats.every(each => each.isDirectory()))
       throw new ShoalError(
@@ -81,9 +83,11 @@ async function entriesOf(folders: readonly string[]): Promise<Iterable<readonly 
   return folders.length === 1 ? entries : [...entries].sort(([a], [b]) => bytesOfName(a).compare(bytesOfName(b)))
 }
 
-export async function* contentsOf({ source, size }: Pick<ExportedFile, 'source' | 'size'>): AsyncIterable<Uint8Array> {
-  if (size > READ_BYTES) yield* createReadStream(pathOf(source), { highWaterMark: READ_BYTES })
-  else if (size > 0) yield readFileSync(pathOf(source))
+/** A small file is read at once. */
+export function contentsOf({ source, size }: Pick<ExportedFile, 'source' | 'size'>): Buffer[] | AsyncIterable<Buffer> {
+  if (size <= READ_BYTES) return size === 0 ? [] : [readFileSync(pathOf(source))]
+  // Opened only when it is read, which closes it again.
+  return { [Symbol.asyncIterator]: () => createReadStream(pathOf(source), { highWaterMark: READ_BYTES }).iterator() }
 }
 
 /** Undefined for a socket. */

@@ -238,9 +238,11 @@ export class LinuxMounts implements KernelMounts {
 
   attributes(path: string | Buffer): ReadonlyMap<string, Buffer> {
     const file = Buffer.concat([Buffer.from(path), Buffer.alloc(1)])
+    const found = new Map<string, Buffer>()
+    // Few files have any, and the kernel allocates as much as it is offered.
+    if (this.#libc.llistxattr(file, this.#attribute, 0) <= 0) return found
     const room = (this.#attributes ??= Buffer.alloc(ATTRIBUTES_MAX))
     const names = room.toString('utf8', 0, Math.max(0, this.#libc.llistxattr(file, room, room.length)))
-    const found = new Map<string, Buffer>()
     for (const name of names.split('\0').slice(0, -1).sort()) {
       const size = this.#libc.lgetxattr(file, name, room, room.length)
       if (size >= 0) found.set(name, Buffer.from(room.subarray(0, size)))
