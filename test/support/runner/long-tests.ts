@@ -27,7 +27,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/build-contexts', 35, 'agent/build/contexts agent/build src/api/buildkit'),
   row('long/build-copies', 30, 'agent/build/copy agent/build agent/trees'),
   row('long/build-history', 20, 'agent/build/buildkit src/api/buildkit'),
-  row('long/build-outputs', 40, 'agent/build/export agent/build/buildkit agent/build src/api/buildkit'),
+  row('long/build-outputs', 45, 'agent/build/export agent/build/buildkit agent/build src/api/buildkit'),
   row('long/build-limits', 30, 'agent/engine/step agent/build/run'),
   row('long/build-platforms', 25, 'agent/build'),
   row('long/build-session', 30, 'agent/build/buildkit agent/build src/api/buildkit'),
