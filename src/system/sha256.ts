@@ -1,17 +1,17 @@
-import { createHash, type Hash } from 'node:crypto'
+import { createHash, hash, type Hash } from 'node:crypto'
 
 /** A hash for data that arrives in pieces. */
 export function createSha256(): Hash {
   return createHash('sha256')
 }
 
-/** Text is hashed as UTF-8. */
+/** Text is hashed as UTF-8. Without an object for the hash, which would outlive the young generation. */
 export function sha256(data: string | Uint8Array): Buffer {
-  return createSha256().update(data).digest()
+  return hash('sha256', data, 'buffer')
 }
 
 export function sha256Hex(data: string | Uint8Array): string {
-  return createSha256().update(data).digest('hex')
+  return hash('sha256', data)
 }
 
 /** "sha256:…", as the OCI image specification names content. */

@@ -1,28 +1,24 @@
 import { setImmediate } from 'node:timers/promises'
+import type { FileContents } from '../../../src/api/engine/client-folders.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 import { createSha256, sha256 } from '../../../src/system/sha256.ts'
 import { TAR_END, tarHeader, tarPadding } from '../../engine/files/tar-header.ts'
 import { permissionsOfMode, typeOfMode } from '../buildkit/session/go-file-mode.ts'
 import { digestOf, isInDoubt, type FileList } from './file-list.ts'
-import type { ChangedFile, ListChanges } from './list-changes.ts'
+import type { ChangedFile, Fetch, ListChanges } from './list-changes.ts'
 import { attributesOf, badList, hasContents, isHardLink, modifiedNanosOf } from './listed-file.ts'
 import type { Listing } from './listing.ts'
 
 /** Contents are asked for ahead of their turn, up to these limits. A larger file is asked for alone. */
 const AHEAD_BYTES = 4 * 1024 * 1024
-const AHEAD_FILES = 512
+const AHEAD_FILES = 256
+const BURST_FILES = 64
 /** By so much a file that is held in memory may have grown since it was listed. */
 const GROWTH_BYTES = 32 * 1024
 /** Small pieces go to the unpacking program together. */
 const CHUNK_BYTES = 64 * 1024
 const SECOND_NANOS = 1_000_000_000n
 const EMPTY_DIGEST = sha256('')
-
-interface Awaited {
-  readonly file: ChangedFile
-  /** Undefined where there is nothing to fetch. */
-  readonly contents: AsyncIterable<Uint8Array> | undefined
-}
 
 /**
  * Fetches the files that have to be written, and notes their checksums in the new list.
@@ -32,10 +28,12 @@ export async function* changesAsTar(changes: ListChanges, listing: Listing): Asy
   const { after } = changes
   let chunk: Uint8Array[] = []
   let chunkBytes = 0
-  for (const { file, contents } of askedAhead(changes.writes(), listing)) {
+  const asked = askedAhead(changes.fetches(), listing)
+  for (const file of changes.writes()) {
+    const contents = hasContents(file.stat) && file.stat.size > 0 ? asked.next().value : undefined
     const isLarge = contents !== undefined && file.stat.size > AHEAD_BYTES
     if (!isLarge)
-      for (const piece of contents === undefined ? bare(file, after) : await small(file, contents, after)) {
+      for (const piece of contents === undefined ? bare(file, after) : small(file, await contents.whole(), after)) {
         chunk.push(piece)
         chunkBytes += piece.length
       }
@@ -51,24 +49,24 @@ export async function* changesAsTar(changes: ListChanges, listing: Listing): Asy
   yield Buffer.concat([...chunk, TAR_END])
 }
 
-function* askedAhead(files: Iterator<ChangedFile, undefined>, listing: Listing): Iterable<Awaited> {
-  const bytesOf = ({ stat }: ChangedFile): number => (hasContents(stat) ? stat.size : 0)
-  const queue: Awaited[] = []
+/** Holds little for each file: what waits here outlives the young generation, and makes the heap grow. */
+function* askedAhead(fetches: Iterator<Fetch, undefined>, listing: Listing): Generator<FileContents, undefined> {
+  const queue: FileContents[] = []
+  const sizes: number[] = []
   let aheadBytes = 0
-  for (let file = files.next().value; file !== undefined || queue.length > 0;) {
+  for (let fetch = fetches.next().value; ; aheadBytes -= sizes.shift() ?? 0) {
     // In bursts, since each write to the client costs more than a request in it.
-    if (queue.length <= AHEAD_FILES / 2)
-      for (; file !== undefined && queue.length < AHEAD_FILES; file = files.next().value) {
-        const bytes = bytesOf(file)
-        if (queue.length > 0 && aheadBytes + bytes > AHEAD_BYTES) break
-        aheadBytes += bytes
-        const bytesMax = bytes > AHEAD_BYTES ? bytes : bytes + GROWTH_BYTES + 1
-        queue.push({ file, contents: bytes === 0 ? undefined : listing.ask(file, bytesMax) })
+    if (queue.length <= AHEAD_FILES - BURST_FILES)
+      for (; fetch !== undefined && queue.length < AHEAD_FILES; fetch = fetches.next().value) {
+        const { size } = fetch
+        if (queue.length > 0 && aheadBytes + size > AHEAD_BYTES) break
+        aheadBytes += size
+        sizes.push(size)
+        queue.push(listing.ask(fetch, size > AHEAD_BYTES ? size : size + GROWTH_BYTES + 1))
       }
     const next = queue.shift()
     if (next === undefined) return
     yield next
-    aheadBytes -= bytesOf(next.file)
   }
 }
 
@@ -86,38 +84,23 @@ function bare(file: ChangedFile, list: FileList): readonly Uint8Array[] {
 }
 
 /** As with BuildKit, what arrives counts, not the listed size: a file that the client cannot read arrives empty. */
-async function small(
-  file: ChangedFile,
-  contents: AsyncIterable<Uint8Array>,
-  list: FileList,
-): Promise<readonly Uint8Array[]> {
-  const pieces: Uint8Array[] = []
-  const hash = createSha256()
-  let size = 0
-  for await (const piece of contents) {
-    pieces.push(piece)
-    hash.update(piece)
-    size += piece.length
-  }
-  if (size > file.stat.size + GROWTH_BYTES) throw changedMeanwhile(file)
-  list.setContents(file.at, hash.digest(), size !== file.stat.size)
-  return [headerOf(file, size), ...pieces, tarPadding(size)]
+function small(file: ChangedFile, bytes: Uint8Array, list: FileList): readonly Uint8Array[] {
+  if (bytes.length > file.stat.size + GROWTH_BYTES) throw changedMeanwhile(file)
+  list.setContents(file.at, sha256(bytes), bytes.length !== file.stat.size)
+  return [headerOf(file, bytes.length), bytes, tarPadding(bytes.length)]
 }
 
 /** Its header leaves before its end is known. So one that grows, such as a log, ends at its listed size. */
-async function* large(
-  file: ChangedFile,
-  contents: AsyncIterable<Uint8Array>,
-  list: FileList,
-): AsyncIterable<Uint8Array> {
+async function* large(file: ChangedFile, contents: FileContents, list: FileList): AsyncIterable<Uint8Array> {
   const hash = createSha256()
   let size = 0
-  for await (const piece of contents) {
-    if (size === 0) yield headerOf(file, file.stat.size)
-    hash.update(piece)
-    size += piece.length
-    yield piece
-  }
+  for (let pieces = await contents.next(); pieces !== undefined; pieces = await contents.next())
+    for (const piece of pieces) {
+      if (size === 0) yield headerOf(file, file.stat.size)
+      hash.update(piece)
+      size += piece.length
+      yield piece
+    }
   if (size > 0 && size < file.stat.size) throw changedMeanwhile(file)
   list.setContents(file.at, hash.digest(), size === 0)
   yield size === 0 ? headerOf(file, 0) : tarPadding(size)

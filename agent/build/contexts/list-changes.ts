@@ -14,17 +14,24 @@ import {
   isHardLink,
   isSameFile,
   statOf,
+  type ListedFile,
 } from './listed-file.ts'
 import type { OfferedFile } from './listing.ts'
 import { RecordFile } from './record-file.ts'
 
-/** Before a message: the file's part, its id, and its place in the new list. */
-const HEAD = { part: 0, id: 1, at: 5, bytes: 11 } as const
+/** Offsets in what precedes a message: a Fetch, and the file's place in the new list. */
+const HEAD = { part: 0, id: 1, size: 5, at: 11, bytes: 17 } as const
+const NUMBER_BYTES = 6
 
 /** A file that has to be written. */
-export interface ChangedFile extends OfferedFile {
+export interface ChangedFile extends ListedFile {
   /** Its place in the new list. */
   readonly at: number
+}
+
+/** Contents that have to be asked for. */
+export interface Fetch extends Pick<OfferedFile, 'part' | 'id'> {
+  readonly size: number
 }
 
 /** A directory above the present file. */
@@ -104,8 +111,15 @@ export class ListChanges implements Disposable {
   *writes(): Generator<ChangedFile, undefined> {
     for (const record of this.#writes.records()) {
       const message = record.subarray(HEAD.bytes)
-      const [part, id] = [record.readUInt8(HEAD.part), record.readUInt32LE(HEAD.id)]
-      yield { stat: statOf(message), message, part, id, at: record.readUIntLE(HEAD.at, HEAD.bytes - HEAD.at) }
+      yield { stat: statOf(message), message, at: record.readUIntLE(HEAD.at, NUMBER_BYTES) }
+    }
+  }
+
+  /** One for each of the writes whose contents are not empty. */
+  *fetches(): Generator<Fetch, undefined> {
+    for (const record of this.#writes.records()) {
+      const size = record.readUIntLE(HEAD.size, NUMBER_BYTES)
+      if (size > 0) yield { part: record.readUInt8(HEAD.part), id: record.readUInt32LE(HEAD.id), size }
     }
   }
 
@@ -163,10 +177,11 @@ export class ListChanges implements Disposable {
     this.#write(level.file, 0)
   }
 
-  #write({ message, part, id }: OfferedFile, at: number): void {
+  #write({ stat, message, part, id }: OfferedFile, at: number): void {
     this.#head.writeUInt8(part, HEAD.part)
     this.#head.writeUInt32LE(id, HEAD.id)
-    this.#head.writeUIntLE(at, HEAD.at, HEAD.bytes - HEAD.at)
+    this.#head.writeUIntLE(hasContents(stat) ? stat.size : 0, HEAD.size, NUMBER_BYTES)
+    this.#head.writeUIntLE(at, HEAD.at, NUMBER_BYTES)
     this.#writes.append(this.#head, message)
   }
 }

@@ -1,6 +1,12 @@
 import type { Hash } from 'node:crypto'
 import { join } from 'node:path'
-import type { ClientFolder, FileSelection, FileTransfer, Shards } from '../../../src/api/engine/client-folders.ts'
+import type {
+  ClientFolder,
+  FileContents,
+  FileSelection,
+  FileTransfer,
+  Shards,
+} from '../../../src/api/engine/client-folders.ts'
 import { createSha256, sha256Hex } from '../../../src/system/sha256.ts'
 import { checkContextBytes, contextTooLarge } from '../build-context.ts'
 import { comparePaths, statOf, type ListedFile } from './listed-file.ts'
@@ -64,7 +70,7 @@ export class Listing implements Disposable {
     return sha256Hex(this.#parts.map(({ hash, messages }) => hash.update(messages.tail).digest('hex')).join())
   }
 
-  ask({ part, id }: Pick<OfferedFile, 'part' | 'id'>, bytesMax: number): AsyncIterable<Uint8Array> {
+  ask({ part, id }: Pick<OfferedFile, 'part' | 'id'>, bytesMax: number): FileContents {
     const transfer = this.#parts[part]?.transfer
     if (transfer === undefined) throw new RangeError(`a listing has no part ${part}`)
     return transfer.ask(id, bytesMax)

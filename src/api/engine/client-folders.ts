@@ -15,6 +15,14 @@ export interface FileSelection {
 /** Groups of directories that a client lists side by side, and beside all other files. */
 export type Shards = readonly (readonly string[])[]
 
+/** Contents of a file on their way. */
+export interface FileContents {
+  /** Waits for more of them. Undefined after the last piece. */
+  next(): Promise<readonly Uint8Array[] | undefined>
+  /** Waits for all of them. */
+  whole(): Promise<Uint8Array>
+}
+
 /** One call, in which a client lists files and then sends the contents of those that are asked for. */
 export interface FileTransfer extends Disposable {
   /** Settles at the end of the list. */
@@ -24,7 +32,7 @@ export interface FileTransfer extends Disposable {
    * @param id the file's place in the list
    * @param bytesMax the rest is dropped
    */
-  ask(id: number, bytesMax: number): AsyncIterable<Uint8Array>
+  ask(id: number, bytesMax: number): FileContents
 }
 
 /**

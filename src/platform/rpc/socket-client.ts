@@ -17,6 +17,7 @@ const HEADER_BYTES = 5
 const HELD_BYTES_MAX = 1 << 20
 /** What gRPC's servers in Go take. The patterns of a .dockerignore travel as metadata. */
 const METADATA_BYTES_MAX = 16 << 20
+const FIRST_BUFFER_BYTES = 1024
 const { HTTP2_HEADER_METHOD, HTTP2_HEADER_PATH } = constants
 /** Statuses of gRPC that callers tell apart. */
 const KINDS: Readonly<Record<string, ErrorKind>> = {
@@ -81,16 +82,19 @@ export class SocketClient implements Disposable {
     requests: AsyncIterable<Req>,
     options: SocketCallOptions = {},
   ): AsyncGenerator<Res, void, undefined> {
-    for await (const messages of this.batches(method, requests, options))
+    const singly = async function* (): AsyncIterable<readonly Req[]> {
+      for await (const request of requests) yield [request]
+    }
+    for await (const messages of this.batches(method, singly(), options))
       for (const message of messages) yield method.decodeResponse(message)
   }
 
-  /** As `stream`, for many small messages: those that arrive together, still encoded. */
+  /** As `stream`, for many small messages: those that leave together, and those that arrive so, still encoded. */
   async *batches<Req>(
     method: RpcMethod<Req, unknown>,
-    requests: AsyncIterable<Req>,
+    requests: AsyncIterable<readonly Req[]>,
     { metadata = {}, signal }: SocketCallOptions = {},
-  ): AsyncGenerator<readonly Uint8Array[], void, undefined> {
+  ): AsyncGenerator<Iterable<Uint8Array>, void, undefined> {
     if (this.#session.destroyed) throw failure(method.path, '14', 'the connection has ended')
     const call = this.#session.request(
       {
@@ -129,18 +133,22 @@ export class SocketClient implements Disposable {
 async function send<Req>(
   call: ClientHttp2Stream,
   method: RpcMethod<Req, unknown>,
-  requests: AsyncIterable<Req>,
+  batches: AsyncIterable<readonly Req[]>,
   pace: ReadPace,
 ): Promise<void> {
-  for await (const request of requests) {
+  for await (const requests of batches) {
     if (call.destroyed) return
-    const body = method.encodeRequest(request)
-    const frame = Buffer.allocUnsafe(HEADER_BYTES + body.length)
-    frame.writeUInt8(0, 0)
-    frame.writeUInt32BE(body.length, 1)
-    frame.set(body, HEADER_BYTES)
+    const bodies = requests.map(request => method.encodeRequest(request))
+    const frames = Buffer.allocUnsafe(bodies.reduce((sum, body) => sum + HEADER_BYTES + body.length, 0))
+    let at = 0
+    for (const body of bodies) {
+      frames.writeUInt8(0, at)
+      frames.writeUInt32BE(body.length, at + 1)
+      frames.set(body, at + HEADER_BYTES)
+      at += HEADER_BYTES + body.length
+    }
     pace.sent()
-    if (!call.write(frame)) await drained(call)
+    if (!call.write(frames)) await drained(call)
   }
   if (!call.destroyed) call.end()
 }
@@ -158,31 +166,36 @@ async function drained(call: ClientHttp2Stream): Promise<void> {
 }
 
 /** Messages stand behind a byte for compression, which is not used, and their length. */
-async function* messagesOf(call: ClientHttp2Stream, pace: ReadPace): AsyncIterable<readonly Uint8Array[]> {
+async function* messagesOf(call: ClientHttp2Stream, pace: ReadPace): AsyncIterable<Iterable<Uint8Array>> {
   let rest: Buffer = Buffer.alloc(0)
-  for await (const chunks of arrivals(call)) {
-    rest = Buffer.concat([rest, ...chunks])
+  for await (const bytes of arrivals(call)) {
+    rest = rest.length === 0 ? bytes : Buffer.concat([rest, bytes])
     pace.arrived(rest.length)
-    const messages: Uint8Array[] = []
     let at = 0
-    while (rest.length >= at + HEADER_BYTES) {
-      const end = at + HEADER_BYTES + rest.readUInt32BE(at + 1)
-      if (rest.length < end) break
-      messages.push(rest.subarray(at + HEADER_BYTES, end))
-      at = end
-    }
+    while (rest.length >= at + HEADER_BYTES && rest.length >= endOfMessage(rest, at)) at = endOfMessage(rest, at)
+    const whole = rest.subarray(0, at)
     rest = rest.subarray(at)
-    if (messages.length > 0) yield messages
+    if (at > 0) yield splitMessages(whole)
   }
+}
+
+/** One at a time: thousands of them at once would outlive the young generation, and make the heap grow. */
+function* splitMessages(bytes: Buffer): Iterable<Uint8Array> {
+  for (let at = 0; at < bytes.length; at = endOfMessage(bytes, at))
+    yield bytes.subarray(at + HEADER_BYTES, endOfMessage(bytes, at))
+}
+
+function endOfMessage(bytes: Buffer, at: number): number {
+  return at + HEADER_BYTES + bytes.readUInt32BE(at + 1)
 }
 
 /**
  * What arrives in one turn of the event loop. The stream's own iterator runs promises for each frame, and most messages
  * have a frame of their own.
  */
-async function* arrivals(call: ClientHttp2Stream): AsyncIterable<readonly Buffer[]> {
+async function* arrivals(call: ClientHttp2Stream): AsyncIterable<Buffer> {
   const arrived = {
-    chunks: [] as Buffer[],
+    buffer: Buffer.alloc(0),
     bytes: 0,
     end: undefined as { readonly error?: Error } | undefined,
     isWaking: false,
@@ -201,7 +214,13 @@ async function* arrivals(call: ClientHttp2Stream): AsyncIterable<readonly Buffer
     changed()
   }
   call.on('data', (chunk: Buffer) => {
-    arrived.chunks.push(chunk)
+    // Copied at once, for the same reason as in splitMessages().
+    const { buffer, bytes } = arrived
+    if (bytes + chunk.length > buffer.length) {
+      arrived.buffer = Buffer.allocUnsafe(Math.max(2 * buffer.length, bytes + chunk.length, FIRST_BUFFER_BYTES))
+      buffer.copy(arrived.buffer, 0, 0, bytes)
+    }
+    arrived.buffer.set(chunk, bytes)
     arrived.bytes += chunk.length
     if (arrived.bytes >= HELD_BYTES_MAX) call.pause()
     changed()
@@ -210,9 +229,8 @@ async function* arrivals(call: ClientHttp2Stream): AsyncIterable<readonly Buffer
   call.on('error', end)
   call.on('close', () => end(new Error('the connection has ended')))
   for (;;) {
-    if (arrived.chunks.length > 0) {
-      const taken = arrived.chunks
-      arrived.chunks = []
+    if (arrived.bytes > 0) {
+      const taken = Buffer.from(arrived.buffer.subarray(0, arrived.bytes))
       arrived.bytes = 0
       call.resume()
       yield taken

@@ -15,12 +15,12 @@ interface CallOptions {
 export interface BuildClient {
   unary<Req, Res>(method: RpcMethod<Req, Res>, request: Req, options?: CallOptions): Promise<Res>
   stream<Req, Res>(method: RpcMethod<Req, Res>, requests: AsyncIterable<Req>, options?: CallOptions): AsyncIterable<Res>
-  /** As `stream`, for many small messages: those that arrive together, still encoded. */
+  /** As `stream`, for many small messages: those that leave together, and those that arrive so, still encoded. */
   batches<Req>(
     method: RpcMethod<Req, unknown>,
-    requests: AsyncIterable<Req>,
+    requests: AsyncIterable<readonly Req[]>,
     options?: CallOptions,
-  ): AsyncIterable<readonly Uint8Array[]>
+  ): AsyncIterable<Iterable<Uint8Array>>
   /** Called once, when the connection has ended. */
   onClose(action: () => void): void
 }

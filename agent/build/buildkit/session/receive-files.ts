@@ -1,7 +1,12 @@
 import { posix } from 'node:path'
 import type { FilePacket } from '../../../../src/api/buildkit/filesync.ts'
 import { FILE_SYNC_RPC } from '../../../../src/api/buildkit/methods.ts'
-import type { FileSelection, FileTransfer, FolderSender } from '../../../../src/api/engine/client-folders.ts'
+import type {
+  FileContents,
+  FileSelection,
+  FileTransfer,
+  FolderSender,
+} from '../../../../src/api/engine/client-folders.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import type { BuildClient } from './client-session.ts'
@@ -50,25 +55,55 @@ function headers(name: string, values: readonly string[]): Readonly<Record<strin
   return { [name]: values.map(value => encodeURIComponent(value)), [`${name}-encoded`]: '1' }
 }
 
-type Call = (requests: AsyncIterable<FilePacket>, givenUp: AbortSignal) => AsyncIterable<readonly Uint8Array[]>
+type Call = (
+  requests: AsyncIterable<readonly FilePacket[]>,
+  givenUp: AbortSignal,
+) => AsyncIterable<Iterable<Uint8Array>>
 
-/** Contents of a file on their way. Those of several files arrive mixed. */
-interface Download {
-  readonly pieces: Uint8Array[]
-  unreadBytes: number
+/** Those of several files arrive mixed. */
+class Download implements FileContents {
+  readonly pieces: Uint8Array[] = []
+  unreadBytes = 0
   /** What may still be taken. */
   leftBytes: number
-  isWhole: boolean
+  isWhole = false
+  readonly #transfer: Transfer
+
+  constructor(transfer: Transfer, bytesMax: number) {
+    this.#transfer = transfer
+    this.leftBytes = bytesMax
+  }
+
+  add(data: Uint8Array): void {
+    const piece = data.length > this.leftBytes ? data.subarray(0, this.leftBytes) : data
+    if (piece.length > 0) this.pieces.push(piece)
+    this.unreadBytes += piece.length
+    this.leftBytes -= piece.length
+  }
+
+  async next(): Promise<readonly Uint8Array[] | undefined> {
+    this.#transfer.streamed = this
+    await this.#transfer.until(() => this.pieces.length > 0 || this.isWhole)
+    this.unreadBytes = 0
+    this.#transfer.changed()
+    return this.pieces.length === 0 ? undefined : this.pieces.splice(0)
+  }
+
+  async whole(): Promise<Uint8Array> {
+    if (!this.isWhole) await this.#transfer.until(() => this.isWhole)
+    return (this.pieces.length === 1 ? this.pieces[0] : undefined) ?? Buffer.concat(this.pieces)
+  }
 }
 
 class Transfer implements FileTransfer {
   readonly listed: Promise<void>
+  /** The file that is read piece by piece. */
+  streamed: Download | undefined
   readonly #onListed: (message: Uint8Array) => void
   readonly #downloads = new Map<number, Download>()
   readonly #out: FilePacket[] = []
   readonly #givingUp = new AbortController()
   readonly #wake: (() => void)[] = []
-  #beingRead: Download | undefined
   #isListed = false
   #isOver = false
   #failure: { readonly reason: unknown } | undefined
@@ -77,19 +112,19 @@ class Transfer implements FileTransfer {
     this.#onListed = onListed
     this.#read(call(this.#requests(), this.#givingUp.signal)).catch((reason: unknown) => {
       this.#failure = { reason }
-      this.#changed()
+      this.changed()
     })
-    this.listed = this.#until(() => this.#isListed)
+    this.listed = this.until(() => this.#isListed)
     // Of several transfers only the first failure is awaited.
     this.listed.catch(() => undefined)
   }
 
-  ask(id: number, bytesMax: number): AsyncIterable<Uint8Array> {
-    const download = { pieces: [], unreadBytes: 0, leftBytes: bytesMax, isWhole: false }
+  ask(id: number, bytesMax: number): FileContents {
+    const download = new Download(this, bytesMax)
     this.#downloads.set(id, download)
     this.#out.push(make('FilePacket', { type: PACKET.request, id }))
-    this.#changed()
-    return this.#contentsOf(download)
+    this.changed()
+    return download
   }
 
   [Symbol.dispose](): void {
@@ -97,15 +132,15 @@ class Transfer implements FileTransfer {
     if (!this.#isListed || this.#downloads.size > 0) this.#givingUp.abort()
     else if (!this.#isOver) this.#out.push(make('FilePacket', { type: PACKET.end }))
     this.#isOver = true
-    this.#changed()
+    this.changed()
   }
 
-  async #read(batches: AsyncIterable<readonly Uint8Array[]>): Promise<void> {
+  async #read(batches: AsyncIterable<Iterable<Uint8Array>>): Promise<void> {
     for await (const messages of batches) {
       if (this.#isOver) continue
       for (const message of messages) this.#take(message)
-      if (this.#isListed) this.#changed()
-      await this.#until(() => this.#isOver || (this.#beingRead?.unreadBytes ?? 0) <= UNREAD_BYTES_MAX)
+      if (this.#isListed) this.changed()
+      await this.until(() => this.#isOver || (this.streamed?.unreadBytes ?? 0) <= UNREAD_BYTES_MAX)
     }
     throw new ShoalError('unavailable', 'build-client-left', 'the client ended the transfer of files')
   }
@@ -128,38 +163,22 @@ class Transfer implements FileTransfer {
     if (data.length === 0) {
       download.isWhole = true
       this.#downloads.delete(id)
-    } else if (download.leftBytes > 0) {
-      const piece = data.length > download.leftBytes ? data.subarray(0, download.leftBytes) : data
-      download.pieces.push(piece)
-      download.unreadBytes += piece.length
-      download.leftBytes -= piece.length
-    }
+    } else download.add(data)
   }
 
-  async *#requests(): AsyncIterable<FilePacket> {
+  async *#requests(): AsyncIterable<readonly FilePacket[]> {
     const hasEnded = (): boolean => this.#isOver || this.#failure !== undefined
     while (this.#out.length > 0 || !hasEnded()) {
-      await this.#until(() => this.#out.length > 0 || hasEnded())
-      yield* this.#out.splice(0)
+      await this.until(() => this.#out.length > 0 || hasEnded())
+      if (this.#out.length > 0) yield this.#out.splice(0)
     }
   }
 
-  async *#contentsOf(download: Download): AsyncIterable<Uint8Array> {
-    this.#beingRead = download
-    while (download.pieces.length > 0 || !download.isWhole) {
-      await this.#until(() => download.pieces.length > 0 || download.isWhole)
-      const wasFull = download.unreadBytes > UNREAD_BYTES_MAX
-      download.unreadBytes = 0
-      if (wasFull) this.#changed()
-      for (const piece of download.pieces.splice(0)) yield piece
-    }
+  changed(): void {
+    while (this.#wake.length > 0) this.#wake.pop()?.()
   }
 
-  #changed(): void {
-    for (const wake of this.#wake.splice(0)) wake()
-  }
-
-  async #until(isMet: () => boolean): Promise<void> {
+  async until(isMet: () => boolean): Promise<void> {
     while (!isMet()) {
       if (this.#failure !== undefined) throw this.#failure.reason
       await new Promise<void>(resolve => this.#wake.push(resolve))

@@ -39,22 +39,15 @@ export class SmallFiles implements Disposable {
     this.#transfer[Symbol.dispose]()
   }
 
-  /** Whether the name is a link that leads to no file of the folder. */
-  isDangling(path: string): boolean {
-    return typeOfMode(this.#listed.get(path)?.mode ?? 0) === 'symlink' && this.#find(path) === undefined
-  }
-
   /** @returns the size of a regular file; undefined for anything else */
   sizeOf(path: string): number | undefined {
     return this.#find(path)?.size
   }
 
   /** Each path can be read once. */
-  async read(path: string, bytesMax: number): Promise<Buffer> {
+  async read(path: string, bytesMax: number): Promise<Uint8Array> {
     const file = this.#find(path)
-    const pieces: Uint8Array[] = []
-    if (file !== undefined) for await (const piece of this.#transfer.ask(file.id, bytesMax)) pieces.push(piece)
-    return Buffer.concat(pieces)
+    return file === undefined ? new Uint8Array() : await this.#transfer.ask(file.id, bytesMax).whole()
   }
 
   #find(path: string): (ClientFile & { readonly id: number }) | undefined {
