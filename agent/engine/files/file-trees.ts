@@ -1,3 +1,4 @@
+import { opendir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { ShoalError } from '../../../src/base/errors.ts'
@@ -8,7 +9,7 @@ import { removeTree } from '../../disk/remove-tree.ts'
 import { malformedImage } from '../image/malformed-image.ts'
 import { diskUsage, smallUsage } from '../snapshot/disk-usage.ts'
 import type { ConfinedRoot, PinnedFile } from './confined-root.ts'
-import { entriesIn, nameOfLatin1 } from './file-name.ts'
+import { nameOfLatin1, pathOf } from './file-name.ts'
 import { layerSelection } from './layer-selection.ts'
 import { lookInto } from './look-into.ts'
 import {
@@ -231,9 +232,13 @@ export class FileTrees {
 }
 
 async function countEntries(directory: string, onEntry: () => void): Promise<void> {
-  const entries = await entriesIn(directory).catch(() => [])
-  entries.forEach(onEntry)
-  for (const entry of entries) if (entry.isDirectory()) await countEntries(join(directory, entry.name), onEntry)
+  const directories: string[] = []
+  // Not the whole list at once: `onEntry` ends the count long before that of a huge directory.
+  for await (const entry of await opendir(pathOf(directory), { encoding: 'latin1' }).catch(() => [])) {
+    onEntry()
+    if (entry.isDirectory()) directories.push(nameOfLatin1(entry.name))
+  }
+  for (const name of directories) await countEntries(join(directory, name), onEntry)
 }
 
 const KINDS = { A: 'added', C: 'modified', D: 'deleted' } as const

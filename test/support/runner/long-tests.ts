@@ -32,6 +32,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/build-platforms', 25, 'agent/build'),
   row('long/build-session', 30, 'agent/build/buildkit agent/build src/api/buildkit'),
   row('long/build-steps', 30, 'agent/engine/step agent/build/run'),
+  row('long/build-transfers', 50, 'agent/build/contexts agent/build/buildkit src/platform/rpc/socket-client.ts'),
   row('long/bursts', 25, 'agent/engine agent/exec agent/worker.ts'),
   row('long/c-fuzz', 40, 'agent/trees agent/monitor'),
   row('long/changed-secrets', 25, 'manager/stack src/compose'),

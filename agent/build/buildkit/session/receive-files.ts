@@ -62,6 +62,7 @@ type Call = (
 
 /** Those of several files arrive mixed. */
 class Download implements FileContents {
+  readonly id: number
   readonly pieces: Uint8Array[] = []
   unreadBytes = 0
   /** What may still be taken. */
@@ -69,7 +70,8 @@ class Download implements FileContents {
   isWhole = false
   readonly #transfer: Transfer
 
-  constructor(transfer: Transfer, bytesMax: number) {
+  constructor(transfer: Transfer, id: number, bytesMax: number) {
+    this.id = id
     this.#transfer = transfer
     this.leftBytes = bytesMax
   }
@@ -100,7 +102,8 @@ class Transfer implements FileTransfer {
   /** The file that is read piece by piece. */
   streamed: Download | undefined
   readonly #onListed: (message: Uint8Array) => void
-  readonly #downloads = new Map<number, Download>()
+  /** Answered about in this order. A Map's outgrown tables would keep each entry until the next full collection. */
+  readonly #downloads: Download[] = []
   readonly #out: FilePacket[] = []
   readonly #givingUp = new AbortController()
   readonly #wake: (() => void)[] = []
@@ -120,8 +123,8 @@ class Transfer implements FileTransfer {
   }
 
   ask(id: number, bytesMax: number): FileContents {
-    const download = new Download(this, bytesMax)
-    this.#downloads.set(id, download)
+    const download = new Download(this, id, bytesMax)
+    this.#downloads.push(download)
     this.#out.push(make('FilePacket', { type: PACKET.request, id }))
     this.changed()
     return download
@@ -129,7 +132,7 @@ class Transfer implements FileTransfer {
 
   [Symbol.dispose](): void {
     // A client reads the last packet only when it has sent all that it began.
-    if (!this.#isListed || this.#downloads.size > 0) this.#givingUp.abort()
+    if (!this.#isListed || this.#downloads.length > 0) this.#givingUp.abort()
     else if (!this.#isOver) this.#out.push(make('FilePacket', { type: PACKET.end }))
     this.#isOver = true
     this.changed()
@@ -158,11 +161,11 @@ class Transfer implements FileTransfer {
       if (stat === undefined) this.#isListed = true
       else this.#onListed(message)
     }
-    const download = type === PACKET.data ? this.#downloads.get(id) : undefined
+    const download = type === PACKET.data ? this.#downloads.find(each => each.id === id) : undefined
     if (download === undefined) return
     if (data.length === 0) {
       download.isWhole = true
-      this.#downloads.delete(id)
+      this.#downloads.splice(this.#downloads.indexOf(download), 1)
     } else download.add(data)
   }
 
