@@ -129,7 +129,8 @@ export class CacheMounts {
       .all()
       .filter(({ facts, owner: found }) =>
         facts.key === undefined
-          ? facts.name === name && (owner === undefined || isDeepStrictEqual(owner, found))
+          ? facts.name === name &&
+            (owner === undefined || isDeepStrictEqual(owner, found && { ...found, mode: found.mode & 0o777 }))
           : facts.key.id === key.id && facts.key.base === key.base,
       )
   }

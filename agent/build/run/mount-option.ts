@@ -87,7 +87,7 @@ function folderMount(fields: MountFields, workdir: string): RunMount {
   const from = fields.from || undefined
   const given = (['mode', 'uid', 'gid'] as const).find(key => fields[key] !== undefined)
   if (type === 'cache') {
-    const owner = given !== undefined && source === '/' ? ownerOf(fields, 0o755, 0o7777) : undefined
+    const owner = given !== undefined && source === '/' ? ownerOf(fields, 0o755) : undefined
     const id = fields.id || clean(fields.target)
     const formerId = clean(fields.id || target)
     return { kind: type, target, id, from, source, sharing: fields.sharing ?? 'shared', readOnly, owner, formerId }
@@ -108,18 +108,18 @@ function secretMount(fields: MountFields, workdir: string): SecretMount {
   if (env === '' || env?.includes('=') === true) throw badMount(`invalid value for env: ${env}`)
   const file = fields.target || (env === undefined ? `/run/secrets/${posix.basename(id)}` : undefined)
   const target = file === undefined ? undefined : targetOf(file, workdir)
-  return { kind: 'secret', target, env, id, required, ...ownerOf(fields, 0o400, 0o777) }
+  return { kind: 'secret', target, env, id, required, ...ownerOf(fields, 0o400) }
 }
 
 function agentMount(fields: MountFields, workdir: string, index: number): AgentMount {
   if (fields.source !== '') throw badMount('ssh does not support source')
   const target = targetOf(fields.target || `/run/buildkit/ssh_agent.${index}`, workdir)
   const { id, required } = fields
-  return { kind: 'ssh', target, id: id || 'default', required, ...ownerOf(fields, 0o600, 0o777) }
+  return { kind: 'ssh', target, id: id || 'default', required, ...ownerOf(fields, 0o600) }
 }
 
-function ownerOf({ uid = 0, gid = 0, mode }: MountFields, modeDefault: number, modeBits: number): FileOwner {
-  return { uid, gid, mode: (mode ?? modeDefault) & modeBits }
+function ownerOf({ uid = 0, gid = 0, mode }: MountFields, modeDefault: number): FileOwner {
+  return { uid, gid, mode: (mode ?? modeDefault) & 0o777 }
 }
 
 function targetOf(path: string, workdir: string): string {

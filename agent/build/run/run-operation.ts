@@ -1,7 +1,9 @@
+import { readSpecs } from '../../engine/runtime/cdi-specs.ts'
 import type { Operation, Scope } from '../interpreter/operation.ts'
 import { checkRunnable } from './emulation.ts'
 import type { RunMount } from './mount-option.ts'
 import { inputOf, isReading, MountSources } from './mount-sources.ts'
+import { grantedDevices } from './run-devices.ts'
 import { runFacts } from './run-facts.ts'
 import { runInContainer } from './run-in-container.ts'
 import { runInSandbox } from './run-in-sandbox.ts'
@@ -18,18 +20,26 @@ export function runOperation(instruction: RunInstruction, scope: Scope): Operati
     history: plan.history,
     inputs: reading.map(inputOf),
     prepare: async (session, files) => {
+      const { parts, request } = session
+      const devices =
+        plan.devices.length === 0
+          ? []
+          : grantedDevices(plan.devices, request.entitlements ?? [], readSpecs(parts.deviceFolders))
       const sources = new MountSources(session, files)
       const checksums = new Map<RunMount, string>()
       for (const mount of reading) checksums.set(mount, await sources.checksum(mount))
       return {
-        facts: ['run', ...runFacts(plan, checksums), volumes, architecture],
+        facts: ['run', ...runFacts(plan, checksums), devices, volumes, architecture],
         isLinked: false,
         createdBy: plan.createdBy,
-        isToldByHistory: reading.length === 0,
+        isToldByHistory: reading.length + plan.devices.length === 0,
         run: async (below, onMessage) => {
-          await checkRunnable(architecture, session.parts.architecture)
+          await checkRunnable(architecture, parts.architecture)
           await using mounts = await prepareMounts(plan, { session, sources, checksums, onMessage })
-          using limits = await session.parts.stepLimits.admit(plan.hostConfig)
+          using limits = await parts.stepLimits.admit({
+            ...plan.hostConfig,
+            ...(devices.length === 0 ? {} : { DeviceRequests: [{ Driver: 'cdi', DeviceIDs: devices }] }),
+          })
           const step = { plan, below, mounts, limits, session, onMessage }
           return await (dialect.runsInContainer ? runInContainer(step, stage.config) : runInSandbox(step))
         },

@@ -7,6 +7,7 @@ import { BuildArguments } from '../../dockerfile/build-arguments.ts'
 import { parseDockerfile } from '../../dockerfile/parse-dockerfile.ts'
 import { readInstruction } from '../../dockerfile/read-instruction.ts'
 import { BUILDKIT } from '../dialect.ts'
+import { grantedDevices } from './run-devices.ts'
 import { runFacts } from './run-facts.ts'
 import { planRun, type RunPlan } from './run-plan.ts'
 import { clipped, stepOutput } from './step-output.ts'
@@ -81,6 +82,29 @@ test("the host's network and privileges need their entitlements, and --network=d
     assert.throws(run, { code: 'entitlement-denied' })
   assert.equal(plan('--network=none x', host).hostConfig.NetworkMode, 'none')
   assert.equal(plan('--network=default x', { hostConfig: { NetworkMode: 'none' } }).hostConfig.NetworkMode, 'none')
+})
+
+test('RUN --device gets the devices that the client or the host allows', () => {
+  const label = (name: string, value: string) => ({ [`org.mobyproject.buildkit.device.${name}`]: value })
+  const devices = [
+    { name: 'b', annotations: label('class', 'fast') },
+    { name: 'a' },
+    { name: 'free', annotations: label('autoallow', 'true') },
+  ]
+  const specs = [{ path: '', priority: 0, spec: { kind: 'v.test/k', devices } }]
+  const granted = (option: string, ...allowed: readonly string[]): string =>
+    grantedDevices(plan(`--device=${option} x`).devices, allowed, specs)
+      .join(' ')
+      .replaceAll('v.test/k=', '')
+  assert.equal(granted('v.test/k=*', 'device'), 'a b free')
+  assert.equal(granted('name=v.test/k,required', 'device=v.test/k=a'), 'a')
+  assert.equal(granted('fast', 'device=v.test/k=*'), 'b')
+  assert.equal(granted('mine', 'device=v.test/k=b,alias=mine'), 'b')
+  assert.equal(granted('v.test/k=free'), 'free')
+  assert.equal(granted('v.test/k=none'), '')
+  assert.throws(() => granted('v.test/k=none,required'), { code: 'no-such-device' })
+  assert.throws(() => granted('v.test/k=b', 'device=v.test/k=a'), { code: 'entitlement-denied' })
+  assert.throws(() => granted('a,b'), { code: 'bad-dockerfile' })
 })
 
 test('the cache key covers what a step can see, and no more', () => {

@@ -7,6 +7,7 @@ import type { Instruction } from '../../dockerfile/instruction.ts'
 import { commandWords, shellOf, visibleVariables, type StageConfig } from '../../dockerfile/metadata.ts'
 import type { Scope } from '../interpreter/operation.ts'
 import { parseRunMounts, type RunMount } from './mount-option.ts'
+import { parseDevice, type WantedDevice } from './run-devices.ts'
 
 export type RunInstruction = Extract<Instruction, { readonly kind: 'run' }>
 
@@ -18,6 +19,7 @@ export interface RunPlan {
   readonly keyedEnv: readonly string[]
   readonly hostConfig: HostConfig
   readonly mounts: readonly RunMount[]
+  readonly devices: readonly WantedDevice[]
   /** Separates this build's caches from others of the same id; '' for none. */
   readonly cacheNamespace: string
   readonly script: Script | undefined
@@ -47,6 +49,7 @@ export function planRun(instruction: RunInstruction, { stage, args, escape, dial
   const agent = mounts.find(mount => mount.kind === 'ssh')
   const options = [
     ...instruction.mounts.map(mount => `--mount=${mount}`),
+    ...instruction.devices.map(device => `--device=${device}`),
     ...(instruction.network === undefined ? [] : [`--network=${instruction.network}`]),
     ...(instruction.security === 'sandbox' ? [] : [`--security=${instruction.security}`]),
   ]
@@ -63,6 +66,7 @@ export function planRun(instruction: RunInstruction, { stage, args, escape, dial
     keyedEnv: keyed,
     hostConfig: hostConfigOf(instruction, request),
     mounts,
+    devices: instruction.devices.map(parseDevice),
     cacheNamespace: request.buildArgs['BUILDKIT_CACHE_MOUNT_NS'] ?? '',
     script,
     history: `RUN ${[...history, ...command].join(' ')} # buildkit`,
@@ -85,17 +89,8 @@ function commandOf({ command, heredocs }: RunInstruction, stage: StageConfig): P
   return { ...inShell(`${SCRIPT_FOLDER}/${name}`), script: { name, content } }
 }
 
-function hostConfigOf(
-  { network = 'default', security, devices, line }: RunInstruction,
-  request: BuildRequest,
-): HostConfig {
+function hostConfigOf({ network = 'default', security, line }: RunInstruction, request: BuildRequest): HostConfig {
   const { entitlements } = request
-  if (devices.length > 0)
-    throw new ShoalError(
-      'not-implemented',
-      'unsupported-instruction',
-      `dockerfile line ${line}: RUN --device is not supported by shoal: build steps get no devices`,
-    )
   const NetworkMode = network === 'default' ? request.hostConfig.NetworkMode || 'default' : network
   const denied = (name: string): ShoalError =>
     new ShoalError(

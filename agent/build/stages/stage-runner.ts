@@ -144,12 +144,7 @@ export class StageRunner implements AsyncDisposable {
   }
 }
 
-/** Messages beside the output of commands. */
-const UNSHOWN = /^(\n$| ---> )/
-/** Colours around what a command writes to standard error. */
-const COLOURS = /^\u001b\[91m([^]*)\u001b\[0m$/
-
 function showMessage(message: BuildMessage, step: BuildStep): void {
   const text = message['stream'] ?? message['status']
-  if (typeof text === 'string' && !UNSHOWN.test(text)) step.log(text.replace(COLOURS, '$1'))
+  if (typeof text === 'string') step.log(text)
 }

@@ -1,5 +1,6 @@
-import { lstatSync, lutimesSync, rmdirSync, unlinkSync, type Stats } from 'node:fs'
+import { chmodSync, lchownSync, lstatSync, lutimesSync, mkdirSync, rmdirSync, unlinkSync, type Stats } from 'node:fs'
 import { dirname } from 'node:path'
+import type { Owner } from '../../kernel/id-mapping.ts'
 import { resolveInOwnRoot } from '../runtime/path-in-root.ts'
 
 /**
@@ -24,6 +25,19 @@ export class MountStubs {
     this.#parents = paths.flatMap(([path, stat]) => (stat === undefined ? [] : [[path, stat] as const]))
   }
 
+  /** Makes the directories that may stay, which crun would make sticky. @param owner root, as the command sees it */
+  makeParents(owner: Owner | undefined): void {
+    const parents = new Set(this.#stubs.map(stub => dirname(stub)))
+    for (const name of ['/dev', ...this.#stubs.filter(stub => parents.has(stub)).reverse()]) {
+      const path = `${this.#root}${name}`
+      // Below a file the runtime fails, with its own message.
+      if (statOf(path) !== undefined || statOf(dirname(path))?.isDirectory() !== true) continue
+      mkdirSync(path)
+      chmodSync(path, 0o755)
+      if (owner !== undefined) lchownSync(path, owner.uid, owner.gid)
+    }
+  }
+
   /** Removes those that are still empty. Their parents keep their times. */
   remove(): void {
     for (const stub of this.#stubs) {
@@ -44,6 +58,12 @@ export class MountStubs {
         removeIfEmpty(path)
     }
   }
+}
+
+/** The permissions of a directory in the root, which a tmpfs on it gets; undefined when there is none. */
+export function modeAt(root: string, target: string): number | undefined {
+  const stat = statOf(resolved(root, target))
+  return stat?.isDirectory() === true ? stat.mode & 0o7777 : undefined
 }
 
 /** Has no status where the command has put a link in the way. */

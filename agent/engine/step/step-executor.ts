@@ -54,6 +54,7 @@ interface Step extends StepRequest {
   readonly name: string
   readonly cgroupPath: string
   readonly rootfs: string
+  readonly stubs: MountStubs
 }
 
 /**
@@ -99,7 +100,7 @@ export class StepExecutor {
         '/etc/resolv.conf',
         ...request.mounts.map(each => each.target),
       ])
-      const step = { ...request, hostConfig, id, name: id, cgroupPath, rootfs }
+      const step = { ...request, hostConfig, id, name: id, cgroupPath, rootfs, stubs }
       const { code, oomKilled } = await networks.use(step, network => this.#toEnd(step, network, signal))
       stubs.remove()
       await snapshotter.unmount(id)
@@ -165,6 +166,8 @@ export class StepExecutor {
     const user = await findUser(rootfs, step.config.User ?? '', [])
     const cwd = step.config.WorkingDir || '/'
     if (cwd !== '/') await makeDirectoryInRoot(rootfs, cwd, mapped === undefined ? user : toHost(mapped.ids, user))
+    const mounts = ociMounts([...files, ...step.mounts], rootfs, kernel.mounts)
+    step.stubs.makeParents(mapped === undefined ? undefined : rootOf(mapped.ids))
     const appArmorProfile = await processes.appArmorProfile(step)
     // A name without a value unsets the variable that containers have.
     const config = { ...step.config, Env: ['HOSTNAME', ...(step.config.Env ?? []), ...secretEnv] }
@@ -172,7 +175,7 @@ export class StepExecutor {
     try {
       const input = specInput({ config, hostConfig, appArmorProfile }, user, {
         ...{ kernel, rootfs, sandbox, userns, cgroupPath, architecture, deviceFolders },
-        mounts: ociMounts([...files, ...step.mounts], kernel.mounts),
+        mounts,
         initPath: '',
         shm: { kind: 'own' },
         linkEnv: [],

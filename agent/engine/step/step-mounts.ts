@@ -1,10 +1,12 @@
 import type { KernelMounts } from '../../kernel/kernel.ts'
 import type { OciMount } from '../runtime/oci-spec.ts'
+import { modeAt } from './mount-stubs.ts'
 import type { StepMount } from './step-request.ts'
 
 /** Of several mounts on one target the last counts. */
 export function ociMounts(
   mounts: readonly StepMount[],
+  rootfs: string,
   kernel: Pick<KernelMounts, 'restrictions'>,
 ): readonly OciMount[] {
   const byTarget = new Map(mounts.map(mount => [mount.target, mount]))
@@ -12,7 +14,12 @@ export function ociMounts(
     const access = readOnly ? ['ro'] : []
     if (source === undefined) {
       const size = sizeBytes === undefined ? [] : [`size=${sizeBytes}`]
-      return { destination, type: 'tmpfs', source: 'tmpfs', options: ['nosuid', ...access, ...size] }
+      return {
+        destination,
+        type: 'tmpfs',
+        source: 'tmpfs',
+        options: ['nosuid', ...access, ...size, `mode=${(modeAt(rootfs, destination) ?? 0o1777).toString(8)}`],
+      }
     }
     // crun remounts binds with the given options only (D-343).
     const options = ['bind', 'private', ...new Set([...kernel.restrictions(source), ...access])]

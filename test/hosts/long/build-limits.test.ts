@@ -90,13 +90,13 @@ test('the limits of a build and of daemon.json hold', { skip }, async () => {
 })
 
 test('processes in the background end with their step, and an endless output with its client', { skip }, async () => {
-  const left = await build('(setsid sleep 1000 &) ; yes >&2 & sleep 0.2')
+  const left = await build('(setsid sleep 1000 &) ; yes $(seq 1000) >&2 & sleep 0.2')
   assert.equal(left.status, 0, left.stdout.slice(-500))
-  const failed = await build('seq 1000000; echo the reason; false')
+  const failed = await build('yes $(seq 1000) | head -n 2000; echo the reason; false')
   assert.match(failed.stdout, /output clipped[^]* the reason\n/)
   const locked = '--mount=type=cache,target=/c,sharing=locked --mount=from=busybox,target=/b'
   const cut = await user.sh(
-    `printf 'FROM busybox\\nRUN ${locked} yes\\n' >Dockerfile; docker build . >log 2>&1 & ` +
+    `printf 'FROM busybox\\nRUN ${locked} yes $(seq 1000)\\n' >Dockerfile; docker build . >log 2>&1 & ` +
       'until grep -qs "output clipped" log; do sleep 0.1; done; docker version; kill -INT $!; kill $!; wait',
   )
   assert.match(cut.stdout, /Server/)

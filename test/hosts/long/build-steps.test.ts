@@ -33,9 +33,10 @@ const CASES: Readonly<Record<string, readonly string[]>> = {
     'WORKDIR /w',
     'RUN --mount=type=bind (cat file; touch new || echo read-only) >/out',
     'RUN --mount=rw,id=x touch new && rm file',
-    'RUN --mount=target=a --mount=type=cache,target=a/sub,uid=3,mode=2770 stat -c "%n %u %g %a" a/* >>/out',
+    'RUN --mount=target=a --mount=type=cache,target=a/sub,uid=3,mode=2750 stat -c "%n %u %g %a" a/* >>/out',
     'RUN --mount=type=tmpfs,size=1m,rw cp /bin/busybox . || true; df /w | grep -c 1024 >>/out; stat -c %a . >>/out',
     'RUN --mount=type=tmpfs cp /bin/busybox . && ./busybox echo executable >>/out',
+    'RUN --mount=type=tmpfs,target=/new/t stat -c %a /new /new/t >>/out',
     'RUN --mount=type=tmpfs,ro touch x || echo read-only >>/out',
     'RUN --mount=type=secret,id=s,target=s,uid=4,mode=440 (cat s; stat -c "%u %g %a" s) >>/out',
     'RUN --mount=type=secret,id=none,env=A --mount=type=secret,id=s,env=B --mount=type=ssh env | sort >>/out',
@@ -52,7 +53,7 @@ const CASES: Readonly<Record<string, readonly string[]>> = {
   ],
   'a step finds no port taken by the one before': [
     'RUN httpd -p 81 -h /etc && wget -qO /out http://localhost:81/passwd',
-    'RUN wc -l </proc/net/tcp >>/out; wc -l </proc/net/tcp6 >>/out || true',
+    'RUN cat /proc/net/tcp* | grep -c ":0051 " >>/out || true',
   ],
 }
 
