@@ -89,7 +89,7 @@ test('a build without the cache empties a cache once, and a step that has it kee
   assert.equal(await pathOf(caches, cache('x')), fresh)
 })
 
-test('caches that earlier versions stored by their name are found, by a mount with an owner if they have it', async t => {
+test('caches that earlier versions stored are found, by a mount with an owner only if they have it', async t => {
   const caches = await open(t, async root => {
     for (const name of ['x', 'y']) {
       await mkdir(join(root, name, 'data'), { recursive: true, mode: 0o700 })

@@ -189,7 +189,7 @@ export const SERVICE_SETTINGS = {
     key: 'builder',
     type: BUILDER,
     fallback: DEFAULT_BUILDER,
-    help: 'What builds may do (entitlements), and how much build cache is kept (gc, without policy)',
+    help: 'What builds may do (entitlements) and use (resources), and how much cache is kept (gc, without policy)',
   }),
   containerd: accepted({
     flag: '--containerd <address>',
