@@ -84,12 +84,16 @@ export interface BuildApi {
   addSession(id: string, connection: Socket, folderKey: string): void
 }
 
-/** A build by BuildKit's API, call by call as buildx makes it. @returns the steps with their logs, and the answer */
+/**
+ * A build by BuildKit's API: call by call as buildx makes it, or in one call as other programs do.
+ * @returns the steps with their logs, and the answer
+ */
 export async function buildAsClient(
   api: BuildApi,
   files: ClientFiles,
   options: Readonly<Record<string, string>>,
   tag: string,
+  { isOneCall } = { isOneCall: false },
 ): Promise<{
   readonly steps: readonly string[]
   readonly logs: string
@@ -118,18 +122,16 @@ export async function buildAsClient(
         for (const { data } of lines) logs += Buffer.from(data).toString()
       }
     })()
-    const solved = client.unary(
-      CONTROL_RPC.solve,
-      make('ControlSolveRequest', { ref, session: 'session 1', exporters: [{ type: 'moby', attrs: { name: tag } }] }),
-    )
+    const request = { ref, session: 'session 1', exporters: [{ type: 'moby', attrs: { name: tag } }] }
+    const frontend = isOneCall ? { frontend: 'dockerfile.v0', frontendAttrs: options } : {}
+    const solved = client.unary(CONTROL_RPC.solve, make('ControlSolveRequest', { ...request, ...frontend }))
     solved.catch(() => undefined)
-    const solve = make('FrontendSolveRequest', { frontend: 'dockerfile.v0', frontendOpt: options })
-    const answer = await client.unary(LLBBRIDGE_RPC.solve, solve, { metadata }).catch((error: Error) => error)
-    await client.unary(
-      LLBBRIDGE_RPC.return,
-      make('ReturnResultRequest', answer instanceof Error ? { error: { code: 2, message: answer.message } } : answer),
-      { metadata },
-    )
+    if (!isOneCall) {
+      const solve = make('FrontendSolveRequest', { frontend: 'dockerfile.v0', frontendOpt: options })
+      const answer = await client.unary(LLBBRIDGE_RPC.solve, solve, { metadata }).catch((error: Error) => error)
+      const result = answer instanceof Error ? { error: { code: 2, message: answer.message } } : answer
+      await client.unary(LLBBRIDGE_RPC.return, make('ReturnResultRequest', result), { metadata })
+    }
     const { exporterResponse } = await solved
     await watching
     return { steps: [...names.values()], logs, response: exporterResponse }

@@ -493,7 +493,8 @@ test(
       ],
     )
     assert.equal((await engine.images.inspect('kit:1')).Id, built.response['containerimage.digest'])
-    const again = await buildAsClient(backend, files, { ...PLAIN, 'build-arg:WHO': 'me' }, 'kit:2')
+    const again = await buildAsClient(backend, files, { ...PLAIN, 'build-arg:WHO': 'me' }, 'kit:2', { isOneCall: true })
+    assert.deepEqual(again.response, { ...built.response, 'image.name': 'docker.io/library/kit:2' })
     assert.match(again.steps.join(), /COPY \. \/c CACHED/)
     await assert.rejects(
       buildAsClient(backend, { context: { Dockerfile: 'FROM busybox\nRUN exit 3' } }, PLAIN, 'kit:3'),
