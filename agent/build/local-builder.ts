@@ -47,13 +47,18 @@ export class LocalBuilder implements EngineBuilder {
   readonly #builds = new Map<string, Build>()
   readonly #heldImages = new Set<{ readonly imageId: string }>()
 
-  constructor(parts: BuilderParts, garbage: GarbageSettings = { isEnabled: true }) {
+  /** @param collectHeap a full collection of this process's heap */
+  constructor(
+    parts: BuilderParts,
+    garbage: GarbageSettings = { isEnabled: true },
+    collectHeap = (): void => undefined,
+  ) {
     this.#garbage = garbage
     this.#parts = parts
     this.#mounts = new CacheMounts(join(parts.root, 'cache'), parts.clock)
     this.#records = new StepRecords(join(parts.root, 'steps'), parts.store, parts.clock)
     const contextParts = { layers: parts.store.layers, kernel: parts.kernel }
-    this.folders = new KeptFolders(join(parts.root, 'contexts'), contextParts, parts.clock)
+    this.folders = new KeptFolders(join(parts.root, 'contexts'), contextParts, parts.clock, collectHeap)
     this.#caches = new BuildCaches(this.#mounts, this.#records, this.folders, parts.clock)
     this.#solver = new Solver(this.#records)
   }

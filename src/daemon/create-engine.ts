@@ -11,6 +11,7 @@ import { createLocalNetworks } from '../../agent/network/create-local-networks.t
 import type { Logger } from '../base/logger.ts'
 import { CryptoRandom } from '../platform/clock/crypto-random.ts'
 import { SystemClock } from '../platform/clock/system-clock.ts'
+import { smallHeapCollector } from '../platform/processes/idle-collector.ts'
 import { containerDefaults } from './config/container-defaults.ts'
 import type { DaemonConfig } from './config/daemon-config.ts'
 import { deviceFolders } from './config/device-folders.ts'
@@ -43,7 +44,7 @@ export async function createEngine(
     return known.defaults
   }
   return createLocalEngine({
-    builder: parts => new LocalBuilder(parts, config.builder.garbage),
+    builder: parts => new LocalBuilder(parts, config.builder.garbage, smallHeapCollector()),
     stepResources: () => live.current.builder.resources,
     dataRoot: config.dataRoot,
     execRoot: config.execRoot,

@@ -1,4 +1,3 @@
-import { setImmediate } from 'node:timers/promises'
 import type { FileContents } from '../../../src/api/engine/client-folders.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 import { createSha256, sha256 } from '../../../src/system/sha256.ts'
@@ -8,10 +7,11 @@ import { digestOf, isInDoubt, type FileList } from './file-list.ts'
 import type { ChangedFile, Fetch, ListChanges } from './list-changes.ts'
 import { attributesOf, badList, hasContents, isHardLink, modifiedNanosOf } from './listed-file.ts'
 import type { Listing } from './listing.ts'
+import type { Pace } from './pace.ts'
 
 /** Contents are asked for ahead of their turn, up to these limits. A larger file is asked for alone. */
 const AHEAD_BYTES = 4 * 1024 * 1024
-const AHEAD_FILES = 256
+const AHEAD_FILES = 1_024
 const BURST_FILES = 64
 /** By so much a file that is held in memory may have grown since it was listed. */
 const GROWTH_BYTES = 32 * 1024
@@ -24,7 +24,7 @@ const EMPTY_DIGEST = sha256('')
  * Fetches the files that have to be written, and notes their checksums in the new list.
  * @throws `build-files-failed`
  */
-export async function* changesAsTar(changes: ListChanges, listing: Listing): AsyncIterable<Uint8Array> {
+export async function* changesAsTar(changes: ListChanges, listing: Listing, pace: Pace): AsyncIterable<Uint8Array> {
   const { after } = changes
   let chunk: Uint8Array[] = []
   let chunkBytes = 0
@@ -41,10 +41,10 @@ export async function* changesAsTar(changes: ListChanges, listing: Listing): Asy
       if (chunkBytes > 0) yield Buffer.concat(chunk, chunkBytes)
       chunk = []
       chunkBytes = 0
-      // Requests leave, and other work has its turn, also while the unpacking keeps up.
-      await setImmediate()
     }
     if (isLarge) yield* large(file, contents, after)
+    if (contents !== undefined) pace.fetched()
+    if (pace.isTurnOver()) await pace.nextTurn()
   }
   yield Buffer.concat([...chunk, TAR_END])
 }

@@ -8,6 +8,7 @@ import { FileList } from './file-list.ts'
 import { ListChanges } from './list-changes.ts'
 import { mayHideLinks, shardsOf } from './list-shards.ts'
 import { Listing } from './listing.ts'
+import type { Pace } from './pace.ts'
 import { RecordFile } from './record-file.ts'
 
 /** What is known of a copy beside its list. */
@@ -29,13 +30,15 @@ export class FolderCopy {
   readonly root: string
   readonly #directory: string
   readonly #parts: ContextParts
+  readonly #pace: Pace
   readonly #beforeChange: () => Promise<void>
 
   /** @param beforeChange called before files and list stop to agree */
-  constructor(directory: string, parts: ContextParts, beforeChange: () => Promise<void>) {
+  constructor(directory: string, parts: ContextParts, pace: Pace, beforeChange: () => Promise<void>) {
     this.root = join(directory, 'files')
     this.#directory = directory
     this.#parts = parts
+    this.#pace = pace
     this.#beforeChange = beforeChange
   }
 
@@ -70,18 +73,19 @@ export class FolderCopy {
     using changes = new ListChanges(before, this.#directory)
     const isSharded = state.shards.length > 0
     try {
-      await changes.compare(listing.files())
+      await changes.compare(listing.files(), this.#pace)
     } catch (error) {
       // One shard may have seen a directory where another saw a file.
       if (isSharded && hasCode(error, 'build-files-failed')) return undefined
       throw error
     }
-    if (isSharded && (await mayHideLinks(changes))) return undefined
-    const shards = isSharded && !changes.hasOtherPaths ? state.shards : await shardsOf(changes, folder.selection)
+    if (isSharded && (await mayHideLinks(changes, this.#pace))) return undefined
+    const shards =
+      isSharded && !changes.hasOtherPaths ? state.shards : await shardsOf(changes, folder.selection, this.#pace)
     if (changes.isEmpty) return { ...state, shards, listing: digest }
     await this.#beforeChange()
     for (const path of changes.removals()) await this.#remove(join(this.root, path))
-    await unpackContext(changesAsTar(changes, listing), this.root, this.#parts)
+    await unpackContext(changesAsTar(changes, listing, this.#pace), this.root, this.#parts)
     changes.after.keepAs(this.#listPath)
     return { bytes: changes.bytes, shards, listing: changes.after.hasDoubts ? '' : digest, checksums: [] }
   }

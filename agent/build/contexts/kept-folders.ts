@@ -10,6 +10,7 @@ import type { ContextParts } from '../build-context.ts'
 import { chooseCopy, type CopyUse } from './choose-copy.ts'
 import { FileIndex } from './file-index.ts'
 import { EMPTY_COPY, FolderCopy, type CopyState } from './folder-copy.ts'
+import { Pace } from './pace.ts'
 
 /** Length of the ids that clients see. */
 const ID_LENGTH = 25
@@ -38,15 +39,17 @@ export class KeptFolders implements ClientFolders {
   readonly #root: string
   readonly #parts: ContextParts
   readonly #clock: Clock
+  readonly #pace: Pace
   readonly #inUse = new Set<string>()
   readonly #records = new Map<string, Facts>()
   #bootId = ''
   #made = 0
 
-  constructor(root: string, parts: ContextParts, clock: Clock) {
+  constructor(root: string, parts: ContextParts, clock: Clock, collectHeap: () => void) {
     this.#root = root
     this.#parts = parts
     this.#clock = clock
+    this.#pace = new Pace(clock, collectHeap)
   }
 
   async open(): Promise<void> {
@@ -62,7 +65,7 @@ export class KeptFolders implements ClientFolders {
   async use(folder: ClientFolder): Promise<ContextFolder> {
     const { id, facts, isNew, isKept } = this.#take(folder)
     let isIntact = !isNew
-    const copy = new FolderCopy(join(this.#root, id), this.#parts, async () => {
+    const copy = new FolderCopy(join(this.#root, id), this.#parts, this.#pace, async () => {
       isIntact = false
       // A daemon that ends in the middle leaves a copy without facts, which is deleted at its next start.
       await rm(this.#factsPath(id), { force: true })

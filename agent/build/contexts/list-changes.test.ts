@@ -8,7 +8,7 @@ import { test, type TestContext } from 'node:test'
 import type { FileSelection, Shards } from '../../../src/api/engine/client-folders.ts'
 import { sha256Hex } from '../../../src/system/sha256.ts'
 import { createTarParser } from '../../../src/system/tar.ts'
-import { DIRECTORY, senderOf, symlinkTo, type FakeFolder } from '../../../test/support/listed-folder.ts'
+import { DIRECTORY, senderOf, symlinkTo, type FakeFile, type FakeFolder } from '../../../test/support/listed-folder.ts'
 import { changesAsTar } from './changes-as-tar.ts'
 import { FileIndex } from './file-index.ts'
 import { FileList } from './file-list.ts'
@@ -16,9 +16,11 @@ import { ListChanges } from './list-changes.ts'
 import { mayHideLinks, shardsOf } from './list-shards.ts'
 import { comparePaths, modifiedNanosOf, statOf } from './listed-file.ts'
 import { Listing } from './listing.ts'
+import { Pace } from './pace.ts'
 import { RecordFile } from './record-file.ts'
 
 const ALL: FileSelection = { includes: [], excludes: [], paths: [] }
+const PACE = new Pace({ sleep: async () => undefined }, () => undefined)
 
 interface Update {
   readonly changes: ListChanges
@@ -41,9 +43,9 @@ function updater(t: TestContext): (folder: FakeFolder, shards?: Shards, isSorted
     const sent: string[] = []
     using listing = new Listing({ selection: ALL, sender: senderOf(folder, { sent, isSorted }) }, shards, directory)
     await listing.complete()
-    await changes.compare(listing.files())
+    await changes.compare(listing.files(), PACE)
     const chunks: Uint8Array[] = []
-    for await (const chunk of changesAsTar(changes, listing)) chunks.push(chunk)
+    for await (const chunk of changesAsTar(changes, listing, PACE)) chunks.push(chunk)
     const written: string[] = []
     for await (const entry of Readable.from(chunks).pipe(createTarParser()))
       written.push([entry.header.name, await text(entry)].filter(part => part !== '').join('='))
@@ -145,11 +147,11 @@ test('paths are ordered by the bytes of their names, and times are exact', () =>
 })
 
 const PACKAGES = Array.from({ length: 40 }, (_, at) => `modules/p${10 + at}`)
-const PROJECT: FakeFolder = Object.fromEntries([
+const PROJECT: FakeFolder = Object.fromEntries<FakeFile>([
   ['modules', DIRECTORY],
-  ...['a*', ...PACKAGES].flatMap((path, at) => [
+  ...['a*', ...PACKAGES].flatMap((path, at): [string, FakeFile][] => [
     [path, DIRECTORY],
-    ...Array.from({ length: 100 }, (_, file) => [
+    ...Array.from({ length: 100 }, (_, file): [string, FakeFile] => [
       `${path}/${'f'.repeat(40)}${file}`,
       { modifiedNanos: at * 100 + file },
     ]),
@@ -159,19 +161,25 @@ const PROJECT: FakeFolder = Object.fromEntries([
 test('a large folder is listed in shards, of directories that are wholly selected', async t => {
   const update = updater(t)
   const { changes } = await update(PROJECT)
-  const shards = await shardsOf(changes, ALL)
+  const shards = await shardsOf(changes, ALL, PACE)
   assert.deepEqual([shards.flat().sort(), shards.length], [PACKAGES, 8])
   const selected = async (selection: Partial<FileSelection>): Promise<number> =>
-    (await shardsOf(changes, { ...ALL, ...selection })).flat().length
+    (await shardsOf(changes, { ...ALL, ...selection }, PACE)).flat().length
   assert.equal(await selected({ paths: PACKAGES.slice(10) }), 30)
   assert.equal(await selected({ paths: ['modules'], excludes: ['x', '!x/y'] }), 40)
   assert.equal(await selected({ paths: ['modules/*/f*'] }), 0)
   assert.equal(await selected({ excludes: ['x', '!**/y'] }), 0)
-  assert.deepEqual(await shardsOf({ ...changes, hasHardLinks: true }, ALL), [])
+  assert.deepEqual(await shardsOf({ ...changes, hasHardLinks: true }, ALL, PACE), [])
 
   assert.equal((await update(PROJECT, shards)).changes.isEmpty, true)
   const added = await update({ ...PROJECT, 'modules/p20/x': { text: 'x', modifiedNanos: 1e9 } }, shards)
-  assert.deepEqual([added.written, await mayHideLinks(added.changes)], [['modules/p20/', 'modules/p20/x=x'], false])
+  assert.deepEqual(
+    [added.written, await mayHideLinks(added.changes, PACE)],
+    [['modules/p20/', 'modules/p20/x=x'], false],
+  )
   assert.equal(indexOf(added, 'modules/p20').length, 102)
-  assert.equal(await mayHideLinks((await update({ ...PROJECT, twin: { modifiedNanos: 777 } }, shards)).changes), true)
+  assert.equal(
+    await mayHideLinks((await update({ ...PROJECT, twin: { modifiedNanos: 777 } }, shards)).changes, PACE),
+    true,
+  )
 })

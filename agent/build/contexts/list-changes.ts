@@ -1,5 +1,4 @@
 import { join } from 'node:path'
-import { setImmediate } from 'node:timers/promises'
 import { checkContextBytes } from '../build-context.ts'
 import { typeOfMode } from '../buildkit/session/go-file-mode.ts'
 import { FileList, isInDoubt, type KnownFile } from './file-list.ts'
@@ -7,7 +6,6 @@ import {
   attributesOf,
   badList,
   comparePaths,
-  FILES_PER_TURN,
   hasContents,
   isBelow,
   isDirectory,
@@ -17,6 +15,7 @@ import {
   type ListedFile,
 } from './listed-file.ts'
 import type { OfferedFile } from './listing.ts'
+import type { Pace } from './pace.ts'
 import { RecordFile } from './record-file.ts'
 
 /** Offsets in what precedes a message: a Fetch, and the file's place in the new list. */
@@ -64,7 +63,6 @@ export class ListChanges implements Disposable {
   /** What was in a removed directory went with it: its path may lead elsewhere now. */
   #lastRemoved: string | undefined
   #hasNewContents = false
-  #steps = 0
 
   /** @param directory for the notes */
   constructor(before: FileList, directory: string) {
@@ -84,21 +82,21 @@ export class ListChanges implements Disposable {
   }
 
   /** @throws `build-files-failed` for a list that no walk of a folder gives, `context-too-large` */
-  async compare(files: Iterable<OfferedFile>): Promise<void> {
+  async compare(files: Iterable<OfferedFile>, pace: Pace): Promise<void> {
     for (const file of files) {
       if (typeOfMode(file.stat.mode) === undefined) continue
       while (this.#known !== undefined && comparePaths(this.#known.stat.path, file.stat.path) < 0) {
         this.#remove(this.#known)
         this.#known = this.#before.next().value
-        if (++this.#steps % FILES_PER_TURN === 0) await setImmediate()
+        if (pace.isTurnOver()) await pace.nextTurn()
       }
       this.#enter(file)
       this.#take(file)
-      if (++this.#steps % FILES_PER_TURN === 0) await setImmediate()
+      if (pace.isTurnOver()) await pace.nextTurn()
     }
     for (; this.#known !== undefined; this.#known = this.#before.next().value) {
       this.#remove(this.#known)
-      if (++this.#steps % FILES_PER_TURN === 0) await setImmediate()
+      if (pace.isTurnOver()) await pace.nextTurn()
     }
   }
 

@@ -2,11 +2,11 @@
  * A client lists a folder on one thread, at some 25 µs for each file, which is most of a cached build. So a large
  * folder is asked for in shards at once: groups of directories from the last list, and the rest.
  */
-import { setImmediate } from 'node:timers/promises'
 import type { FileSelection, Shards } from '../../../src/api/engine/client-folders.ts'
 import type { FileList } from './file-list.ts'
 import type { ListChanges } from './list-changes.ts'
-import { FILES_PER_TURN, hasContents, isBelow, isDirectory, isHardLink, type ListedFile } from './listed-file.ts'
+import { hasContents, isBelow, isDirectory, isHardLink, type ListedFile } from './listed-file.ts'
+import type { Pace } from './pace.ts'
 
 const SHARDS = 8
 const ENTRIES_MIN = 4_000
@@ -29,11 +29,16 @@ interface Directory {
 export async function shardsOf(
   { after, entries, hasHardLinks }: Pick<ListChanges, 'after' | 'entries' | 'hasHardLinks'>,
   selection: FileSelection,
+  pace: Pace,
 ): Promise<Shards> {
   if (entries < ENTRIES_MIN || hasHardLinks || !canShard(selection)) return []
   const isWhole = (path: string): boolean =>
     selection.paths.length === 0 || selection.paths.some(asked => path === asked || isBelow(path, asked))
-  const directories = await largestDirectories(after, ({ path, size }) => size <= entries / SHARDS && isWhole(path))
+  const directories = await largestDirectories(
+    after,
+    pace,
+    ({ path, size }) => size <= entries / SHARDS && isWhole(path),
+  )
   if (directories.reduce((sum, { size }) => sum + size, 0) < entries / 2) return []
   const shards = Array.from({ length: SHARDS }, () => ({ paths: [] as string[], size: 0 }))
   for (const { path, size } of directories) {
@@ -56,6 +61,7 @@ function canShard({ includes, excludes, paths }: FileSelection): boolean {
 /** Of those that fit and are in none that does. */
 async function largestDirectories(
   list: FileList,
+  pace: Pace,
   fits: (directory: Directory) => boolean,
 ): Promise<readonly Directory[]> {
   const largest = (some: Directory[]): Directory[] => some.sort((a, b) => b.size - a.size).slice(0, DIRECTORIES_MAX)
@@ -69,7 +75,6 @@ async function largestDirectories(
     else here.inside.push(...left.inside)
     if (here.inside.length > 2 * DIRECTORIES_MAX) here.inside = largest(here.inside)
   }
-  let count = 0
   for (const { stat } of list.files()) {
     while (!isBelow(stat.path, here.path)) leave()
     here.size++
@@ -77,14 +82,14 @@ async function largestDirectories(
       above.push(here)
       here = { path: stat.path, size: 0, inside: [] }
     }
-    if (++count % FILES_PER_TURN === 0) await setImmediate()
+    if (pace.isTurnOver()) await pace.nextTurn()
   }
   while (above.length > 0) leave()
   return largest(here.inside)
 }
 
 /** Whether a changed file may be a hard link of one in another shard. The client reports links only within each. */
-export async function mayHideLinks(changes: Pick<ListChanges, 'after' | 'writes'>): Promise<boolean> {
+export async function mayHideLinks(changes: Pick<ListChanges, 'after' | 'writes'>, pace: Pace): Promise<boolean> {
   const changed = new Map<number, string>()
   // Equal sums of other times and sizes only cost a second list.
   const keyOf = ({ stat }: ListedFile): number => (stat.modifiedNanos % 2 ** 52) + stat.size
@@ -93,11 +98,10 @@ export async function mayHideLinks(changes: Pick<ListChanges, 'after' | 'writes'
     if (hasContents(file.stat)) changed.set(keyOf(file), file.stat.path)
   }
   if (changed.size === 0) return false
-  let count = 0
   for (const file of changes.after.files()) {
     const { path } = file.stat
     if (hasContents(file.stat) && (changed.get(keyOf(file)) ?? path) !== path) return true
-    if (++count % FILES_PER_TURN === 0) await setImmediate()
+    if (pace.isTurnOver()) await pace.nextTurn()
   }
   return false
 }

@@ -9,8 +9,6 @@ const SLASH = 0x2f
 const STAT_TAG = (2 << 3) | 2
 const MODIFIED_TAG = 6 << 3
 const NO_ATTRIBUTES: ReadonlyMap<string, Buffer> = new Map()
-/** Files that are handled in one turn of the event loop: a few milliseconds. */
-export const FILES_PER_TURN = 2_000
 
 /** A file as a client has listed it. */
 export interface ListedFile {

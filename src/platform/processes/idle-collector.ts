@@ -56,6 +56,13 @@ export class IdleCollector implements AsyncDisposable {
   }
 }
 
+/** For work that knows when it has left much garbage. Leaves a large heap to V8, which collects it in steps. */
+export function smallHeapCollector(memory: ProcessMemory = ownMemory()): () => void {
+  return () => {
+    if (memory.heapBytes() <= 3 * HEAP_BYTES_MAX) memory.collectAll()
+  }
+}
+
 function ownMemory(): ProcessMemory {
   let collect: (() => void) | undefined
   let last = performance.eventLoopUtilization()

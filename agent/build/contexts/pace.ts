@@ -1,0 +1,35 @@
+import type { Clock } from '../../../src/base/clock.ts'
+
+/** Files that are handled in one turn of the event loop: a few milliseconds. */
+const FILES_PER_TURN = 1_000
+/**
+ * What waits for a file's contents outlives the young generation, about 1 KiB, and V8 lets a busy process's heap grow
+ * to four times its size before it collects that.
+ */
+const FETCHES_PER_COLLECTION = 20_000
+
+/** Keeps the work on large folders from taking the daemon's time and memory. */
+export class Pace {
+  readonly #clock: Pick<Clock, 'sleep'>
+  readonly #collectHeap: () => void
+  #files = 0
+  #fetches = 0
+
+  constructor(clock: Pick<Clock, 'sleep'>, collectHeap: () => void) {
+    this.#clock = clock
+    this.#collectHeap = collectHeap
+  }
+
+  /** Counts a file. @returns whether the caller must await nextTurn() now */
+  isTurnOver(): boolean {
+    return ++this.#files % FILES_PER_TURN === 0
+  }
+
+  async nextTurn(): Promise<void> {
+    await this.#clock.sleep(0)
+  }
+
+  fetched(): void {
+    if (++this.#fetches % FETCHES_PER_COLLECTION === 0) this.#collectHeap()
+  }
+}
