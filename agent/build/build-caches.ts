@@ -5,7 +5,14 @@ import type { Clock } from '../../src/base/clock.ts'
 import { checkFilters } from '../engine/filters.ts'
 import type { CacheMounts } from './run/cache-mounts.ts'
 import type { KeptFolders } from './contexts/kept-folders.ts'
-import { chooseGarbage, limitsOf, type GarbageSettings } from './garbage.ts'
+import {
+  byLastUse,
+  chooseGarbage,
+  isCollectionDue,
+  limitsOf,
+  type Collection,
+  type GarbageSettings,
+} from './garbage.ts'
 import type { StepRecords } from './solver/step-records.ts'
 
 export interface PruneOptions {
@@ -26,6 +33,7 @@ export class BuildCaches {
   readonly #steps: StepRecords
   readonly #folders: KeptFolders
   readonly #clock: Clock
+  #collected: Collection | undefined
 
   constructor(mounts: CacheMounts, steps: StepRecords, folders: KeptFolders, clock: Clock) {
     this.#mounts = mounts
@@ -42,11 +50,11 @@ export class BuildCaches {
   async collectGarbage(folder: string, settings: GarbageSettings): Promise<void> {
     if (!settings.isEnabled) return
     const { bsize, blocks, bavail } = await statfs(folder)
-    const garbage = chooseGarbage(await this.list(), limitsOf(blocks * bsize, settings), {
-      nowMs: this.#clock.nowMs(),
-      freeBytes: bavail * bsize,
-    })
-    await this.#remove(garbage)
+    const now = { nowMs: this.#clock.nowMs(), freeBytes: bavail * bsize }
+    if (!isCollectionDue(this.#collected, now)) return
+    const records = await this.list()
+    this.#collected = { ...now, records: records.length }
+    await this.#remove(chooseGarbage(records, limitsOf(blocks * bsize, settings), now))
   }
 
   async #remove(records: readonly BuildCacheRecord[]): Promise<void> {
@@ -95,7 +103,7 @@ export function chooseCaches(records: readonly BuildCacheRecord[], choice: Choic
   let usedBytes = records.reduce((sum, record) => sum + sizeOf(record), 0)
   const targetBytes = targetOf(usedBytes, choice)
   const chosen: BuildCacheRecord[] = []
-  for (const record of [...records].sort((a, b) => Date.parse(a.LastUsedAt) - Date.parse(b.LastUsedAt))) {
+  for (const record of byLastUse(records)) {
     if (usedBytes <= targetBytes) break
     if (record.InUse || (record.Shared && !all) || Date.parse(record.LastUsedAt) > unusedSinceMs) continue
     if (ids !== undefined && !ids.has(record.ID) && choice.ids?.some(id => record.ID.startsWith(id)) !== true) continue

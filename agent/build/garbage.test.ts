@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { BuildCacheRecord } from '../../src/api/engine/build-request.ts'
-import { chooseGarbage, limitsOf } from './garbage.ts'
+import { chooseGarbage, isCollectionDue, limitsOf } from './garbage.ts'
 
 const GIB = 1024 ** 3
 const NOW = Date.parse('2026-12-24T00:00:00Z')
@@ -33,4 +33,12 @@ test('the least recently used go while the cache is too large or the disk too fu
   assert.equal(chosen([record('a', 10, 1), record('b', 10, 2), record('c', 10, 3)], 8), 'cb')
   assert.equal(chosen([record('a', 5, 1), record('b', 4, 2)], 0), '', 'the reserved size stays')
   assert.equal(chosen([record('a', 10, 1), record('b', 50, 9, { Shared: true })], 0), '')
+})
+
+test('a large cache is collected again after a pause or when the disk has filled, and a small one always', () => {
+  const last = { records: 5000, nowMs: NOW, freeBytes: 9 * GIB }
+  assert.equal(isCollectionDue(last, { ...last, nowMs: NOW + 1000 }), false)
+  assert.equal(isCollectionDue(last, { ...last, nowMs: NOW + 10_000 }), true)
+  assert.equal(isCollectionDue(last, { ...last, freeBytes: 8 * GIB }), true)
+  assert.equal(isCollectionDue({ ...last, records: 50 }, last), true)
 })

@@ -19,6 +19,9 @@ const TEMPORARY_TYPES: readonly string[] = ['source.local', 'exec.cachemount']
 const TEMPORARY_KEEP_MS = 48 * HOUR_MS
 const TEMPORARY_BYTES_MAX = 512 * 1024 ** 2
 const KEEP_MS = 60 * 24 * HOUR_MS
+const LARGE_CACHE_RECORDS = 500
+const PAUSE_MS = 10_000
+const PAUSE_BYTES = 256 * 1024 ** 2
 
 /** dockerd's defaults, by the size of the disk. */
 export function limitsOf(diskBytes: number, given: Partial<CacheLimits>): CacheLimits {
@@ -29,15 +32,32 @@ export function limitsOf(diskBytes: number, given: Partial<CacheLimits>): CacheL
   }
 }
 
+/** A collection of garbage that has happened. */
+export interface Collection {
+  readonly records: number
+  readonly nowMs: number
+  readonly freeBytes: number
+}
+
+/** Listing a large cache takes longer than a cached build, so it is not repeated while little can have changed. */
+export function isCollectionDue(last: Collection | undefined, now: Omit<Collection, 'records'>): boolean {
+  if (last === undefined || last.records <= LARGE_CACHE_RECORDS) return true
+  return Math.abs(now.nowMs - last.nowMs) >= PAUSE_MS || last.freeBytes - now.freeBytes >= PAUSE_BYTES
+}
+
+/** Least recently used first. */
+export function byLastUse(records: readonly BuildCacheRecord[]): readonly BuildCacheRecord[] {
+  const dated = records.map(record => ({ record, usedMs: Date.parse(record.LastUsedAt) }))
+  return dated.sort((a, b) => a.usedMs - b.usedMs).map(({ record }) => record)
+}
+
 /** What to remove after a build, least recently used first. */
 export function chooseGarbage(
   records: readonly BuildCacheRecord[],
   limits: CacheLimits,
   { nowMs, freeBytes }: { readonly nowMs: number; readonly freeBytes: number },
 ): readonly BuildCacheRecord[] {
-  const left = new Set(
-    records.filter(({ InUse }) => !InUse).sort((a, b) => Date.parse(a.LastUsedAt) - Date.parse(b.LastUsedAt)),
-  )
+  const left = new Set(byLastUse(records.filter(({ InUse }) => !InUse)))
   const chosen: BuildCacheRecord[] = []
   // Layers of images stay on the disk without their records, too.
   const sizeOf = ({ Shared, Size }: BuildCacheRecord): number => (Shared ? 0 : Size)
