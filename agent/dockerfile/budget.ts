@@ -2,7 +2,7 @@ import { ShoalError } from '../../src/base/errors.ts'
 
 const MIB = 1024 * 1024
 
-/** Limit on a word or here-document with its variables expanded. Linux passes no variable above 128 KiB to a program. */
+/** Limit on a word or here-document with its variables expanded. Linux allows a variable 128 KiB. */
 export const WORD_BYTES_MAX = 1024 * 1024
 /** Limit on the history of a stage and its bases. It repeats all variables and configuration, so it bounds them too. */
 export const STAGE_BYTES_MAX = 4 * 1024 * 1024

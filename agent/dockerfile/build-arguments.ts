@@ -48,6 +48,7 @@ export class BuildArguments {
   /** Those that its base stages have set. */
   #inherited = new Map<string, string>()
   #historyBytes = 0
+  #split: { readonly from: ImageConfig['Env']; readonly environment: ReadonlyMap<string, string> } | undefined
 
   /** @param architecture of this machine, for which the image is unless setTarget() says otherwise */
   constructor(given: ReadonlyMap<string, string>, architecture: string, rules: LanguageRules) {
@@ -127,7 +128,7 @@ export class BuildArguments {
 
   /** Names of the variables that an instruction can use; some may come twice. */
   *names(config: ImageConfig): Iterable<string> {
-    for (const values of [this.#inherited, environmentOf(config), this.#own]) yield* values.keys()
+    for (const values of [this.#inherited, this.#environmentOf(config), this.#own]) yield* values.keys()
   }
 
   /** Begins a stage that inherits no arguments. */
@@ -151,7 +152,7 @@ export class BuildArguments {
   /** Variables that an instruction can use. They follow later ARG instructions. */
   variables(config: ImageConfig): Variables {
     const { rules, given } = this.#shared
-    const environment = environmentOf(config)
+    const environment = this.#environmentOf(config)
     const [first, second] = rules.envBeatsArg ? [environment, this.#own] : [this.#own, environment]
     return {
       budget: this.budget,
@@ -165,7 +166,7 @@ export class BuildArguments {
 
   forRun(config: ImageConfig): RunVariables {
     const { rules, given } = this.#shared
-    const environment = environmentOf(config)
+    const environment = this.#environmentOf(config)
     this.budget.work((this.#declared.size + this.#inherited.size + environment.size + this.#own.size) * STEPS.entry)
     const values = new Map(this.#inherited)
     for (const [name, value] of environment) setLast(values, name, value)
@@ -191,6 +192,13 @@ export class BuildArguments {
   unused(): readonly string[] {
     const { given, consumed } = this.#shared
     return [...given.keys()].filter(name => !consumed.has(name) && !OF_BUILDS.test(name)).sort()
+  }
+
+  /** Most instructions leave the list as it is, so it is split once. */
+  #environmentOf(config: ImageConfig): ReadonlyMap<string, string> {
+    if (this.#split === undefined || this.#split.from !== config.Env)
+      this.#split = { from: config.Env, environment: environmentOf(config) }
+    return this.#split.environment
   }
 
   /** Lazy, so that a default sees the names before it on its line. One that is overridden is not expanded. */

@@ -1,5 +1,5 @@
-import { isIP } from 'node:net'
 import { ShoalError } from '../../src/base/errors.ts'
+import { parseIp } from '../../src/base/ip-address.ts'
 import { STEPS, type Budget } from './budget.ts'
 
 const PORT_MAX = 65_535
@@ -19,7 +19,7 @@ export function exposedPorts(word: string, budget: Budget): readonly string[] {
   if (!/^(tcp|udp|sctp|)$/i.test(protocol))
     throw invalid(`invalid port: ${JSON.stringify(word)}: invalid proto: ${protocol}`)
   const bare = address.replace(/^\[(.*)\]$/, '$1')
-  if (bare !== '' && (isIP(bare) === 0 || bare.includes('%'))) throw invalid(`invalid IP address: ${bare}`)
+  if (bare !== '' && parseIp(bare) === undefined) throw invalid(`invalid IP address: ${bare}`)
   const { first, count } = rangeOf(ports, 'containerPort')
   if (host !== '' && rangeOf(host, 'hostPort').count !== count && count > 1)
     throw invalid(`invalid ranges specified for container and host Ports: ${ports} and ${host}`)

@@ -1,4 +1,5 @@
 import { ShoalError } from '../../src/base/errors.ts'
+import { pathNames } from './path-names.ts'
 
 /** A git repository as ADD and build contexts name it: "https://example.com/site.git#v1:docs". */
 export interface GitAddress {
@@ -52,7 +53,7 @@ function withOptions(remote: string, query: string, fragment: string): GitAddres
   const address = {
     remote,
     ref: one('ref', refs),
-    directory: inside(one('subdir', [directory, take('subdir')])),
+    directory: pathNames(one('subdir', [directory, take('subdir')])).join('/'),
     checksum: one('checksum', [take('checksum'), take('commit')]),
     keepGitDir: switches.get('keep-git-dir'),
     submodules: switches.get('submodules') ?? true,
@@ -75,16 +76,6 @@ function withOptions(remote: string, query: string, fragment: string): GitAddres
 
 function prefixed(prefix: string, name: string): string {
   return name === '' || name.startsWith(prefix) ? name : `${prefix}${name}`
-}
-
-/** The directory without "." and "..", which never leads out of the repository. */
-function inside(path: string): string {
-  const parts: string[] = []
-  for (const part of path.split('/')) {
-    if (part === '..') parts.pop()
-    else if (part !== '' && part !== '.') parts.push(part)
-  }
-  return parts.join('/')
 }
 
 function bad(remote: string, problem: string): ShoalError {

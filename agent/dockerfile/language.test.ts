@@ -21,7 +21,7 @@ function after(text: string, given: Readonly<Record<string, string>> = {}, rules
   let history: string | undefined
   for (const { instructions } of stages) {
     args = args.forStage(args)
-    stage = beginStage(stage).stage
+    stage = beginStage(stage, args.budget).stage
     for (const { instruction } of instructions)
       ({ stage, history } = applyMetadata(stage, instruction as MetadataInstruction, { args, escape: '\\' }))
   }

@@ -3,13 +3,14 @@ import { ShoalError } from '../../src/base/errors.ts'
 import { parseSignal } from '../kernel/signals.ts'
 import { STEPS, type Budget } from './budget.ts'
 import type { BuildArguments } from './build-arguments.ts'
-import { environmentOf, mergedEnv } from './environment.ts'
+import { mergedEnv } from './environment.ts'
 import { expandWord, expandWords, type Variables } from './expand-word.ts'
 import { exposedPorts } from './exposed-ports.ts'
 import { goQuotedList } from './go-quote.ts'
 import { healthComment, healthFields } from './healthcheck.ts'
 import type { ArgDeclaration, CommandLine, Instruction } from './instruction.ts'
 import type { LanguageRules } from './language-rules.ts'
+import { pathNames } from './path-names.ts'
 import { readTriggers, type ReadNode } from './read-instruction.ts'
 
 export const DEFAULT_SHELL: readonly string[] = ['/bin/sh', '-c']
@@ -49,11 +50,16 @@ export interface AppliedMetadata {
 }
 
 /** The configuration that a stage inherits from its base, and the base's ONBUILD instructions, which it begins with. */
-export function beginStage({ config, author }: Pick<StageConfig, 'config' | 'author'>): {
+export function beginStage(
+  { config, author }: Pick<StageConfig, 'config' | 'author'>,
+  budget: Budget,
+): {
   readonly stage: StageConfig
   readonly triggers: readonly ReadNode[]
 } {
-  const env = environmentOf(config).has('PATH') ? (config.Env ?? []) : [...(config.Env ?? []), DEFAULT_PATH]
+  const env =
+    config.Env?.some(entry => /^PATH(=|$)/.test(entry)) === true ? config.Env : [...(config.Env ?? []), DEFAULT_PATH]
+  for (const { length } of config.OnBuild ?? []) budget.work(STEPS.word + length * STEPS.entry)
   const triggers = readTriggers(config.OnBuild ?? [])
   return {
     stage: {
@@ -191,12 +197,7 @@ export function workdirPath(before: string | undefined, path: string, rules: Lan
 function resolvedPath(before: string | undefined, path: string, rules: LanguageRules): string {
   if (path === '' && before?.startsWith('/') === true) return before
   if (path.startsWith('/') && !rules.commitsConfig) return path
-  const parts: string[] = []
-  for (const part of (path.startsWith('/') ? path : `${before ?? ''}/${path}`).split('/')) {
-    if (part === '..') parts.pop()
-    else if (part !== '' && part !== '.') parts.push(part)
-  }
-  return `/${parts.join('/')}`
+  return `/${pathNames(path.startsWith('/') ? path : `${before ?? ''}/${path}`).join('/')}`
 }
 
 /** The words of a command; the shell form is passed to the image's shell. */

@@ -1,4 +1,3 @@
-import { posix } from 'node:path'
 import { STEPS } from './budget.ts'
 import type { BuildArguments } from './build-arguments.ts'
 import { readStages, type ReadStage } from './dockerfile-stages.ts'
@@ -7,6 +6,7 @@ import { globalArguments, type DescribedBuild, type GlobalArguments } from './gl
 import { applyMetadata, beginStage, type StageConfig } from './metadata.ts'
 import { mountValues } from './mount-values.ts'
 import { parseDockerfile, type DockerfileNode } from './parse-dockerfile.ts'
+import { pathNames } from './path-names.ts'
 import { locationOf, type SourceLocation } from './source-location.ts'
 import { baseIndexes, reachableStages, targetIndex } from './stage-graph.ts'
 
@@ -118,7 +118,7 @@ class Outlining {
     const noting = watched(globals, (name, value) => value !== undefined && this.#usedGlobals.add(name))
     for (const word of [image, platform]) expandWord(word, noting, escape)
     const args = this.#globals.args.forStage(base?.args)
-    const begun = beginStage(base?.stage ?? { config: {}, author: '' })
+    const begun = beginStage(base?.stage ?? { config: {}, author: '' }, args.budget)
     let { stage } = begun
     const triggers = begun.triggers.map(({ instruction }) => ({ node: from.node, instruction }))
     const mounted = new Set<string>()
@@ -160,7 +160,7 @@ class Outlining {
     const name =
       type === 'ssh'
         ? field('id') || 'default'
-        : field('source', 'src') || field('id') || posix.basename(field('target', 'dst', 'destination'))
+        : field('source', 'src') || field('id') || (pathNames(field('target', 'dst', 'destination')).at(-1) ?? '')
     if (mounted.has(`${type} ${name}`)) return
     mounted.add(`${type} ${name}`)
     const required = /^(1|t|true)$/i.test(field('required')) ? ({ required: true } as const) : {}

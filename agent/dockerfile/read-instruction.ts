@@ -23,25 +23,18 @@ export function readInstruction(node: DockerfileNode, escape: string): Instructi
   return read(node, escape)
 }
 
-/** Each stage on top of a base asks for its triggers. */
-const TRIGGERS = new WeakMap<readonly string[], readonly ReadNode[]>()
-
 /** Parses the ONBUILD triggers of a base, each as a Dockerfile of its own. @throws `bad-dockerfile` */
 export function readTriggers(triggers: readonly string[]): readonly ReadNode[] {
-  const read =
-    TRIGGERS.get(triggers) ??
-    triggers.map(trigger => {
-      const {
-        nodes: [node, other],
-        escape,
-      } = parseDockerfile(trigger)
-      if (node === undefined || other !== undefined)
-        throw dockerfileError('onbuild trigger should be a single expression')
-      checkTrigger(node)
-      return { node, instruction: readInstruction(node, escape) }
-    })
-  TRIGGERS.set(triggers, read)
-  return read
+  return triggers.map(trigger => {
+    const {
+      nodes: [node, other],
+      escape,
+    } = parseDockerfile(trigger)
+    if (node === undefined || other !== undefined)
+      throw dockerfileError('onbuild trigger should be a single expression')
+    checkTrigger(node)
+    return { node, instruction: readInstruction(node, escape) }
+  })
 }
 
 const OF_COPIES: FlagKinds = { chown: 'value', chmod: 'value', link: 'switch', exclude: 'values' }

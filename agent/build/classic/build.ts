@@ -121,7 +121,10 @@ export class Build {
           ? ''
           : yield* baseImage(name, platform, this.#session)
     const file = imageId === '' ? undefined : parts.store.get(imageId).file
-    const { stage, triggers } = beginStage({ config: file?.config ?? {}, author: file?.author ?? '' })
+    const { stage, triggers } = beginStage(
+      { config: file?.config ?? {}, author: file?.author ?? '' },
+      this.#parts.args.budget,
+    )
     this.#parts.args.startStage()
     this.#stages.push({ ...stage, name: instruction.name, imageId, isFresh: false })
     if (triggers.length > 0)

@@ -80,7 +80,7 @@ export class StagePlanner {
     const { request } = this.#parts
     const { escape } = this.#dockerfile
     const { from } = within
-    const begun = await atLine(from.line, () => beginStage(base.stage))
+    const begun = await atLine(from.line, () => beginStage(base.stage, this.#parts.args.budget))
     const args = this.#parts.args.forStage(base.args)
     const { architecture = this.#parts.architecture } = base.platform
     const steps: StageSteps['steps'][number][] = []

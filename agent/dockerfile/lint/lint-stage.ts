@@ -1,4 +1,3 @@
-import { posix } from 'node:path'
 import type { ImageConfig } from '../../../src/api/engine/engine-json.ts'
 import { hasCode, ShoalError } from '../../../src/base/errors.ts'
 import { STEPS } from '../budget.ts'
@@ -10,6 +9,7 @@ import type { CopyInstruction, Instruction } from '../instruction.ts'
 import { applyMetadata, beginStage, PATH_LENGTH_MAX, type StageConfig } from '../metadata.ts'
 import { mountValues } from '../mount-values.ts'
 import type { DockerfileNode } from '../parse-dockerfile.ts'
+import { pathNames } from '../path-names.ts'
 import type { ReadNode } from '../read-instruction.ts'
 import { quotedWords } from '../split-instruction.ts'
 import { commandOf, hintFor, type Report } from './finding.ts'
@@ -40,7 +40,7 @@ export interface StageLint {
 /** Checks the instructions of a stage in order. They change its variables and configuration as in a build. */
 export function lintStage({ from, instructions }: ReadStage, base: LintedStage, lint: StageLint): LintedStage {
   lint.at(from.node)
-  const { stage, triggers } = beginStage({ config: base.config, author: '' })
+  const { stage, triggers } = beginStage({ config: base.config, author: '' }, lint.args.budget)
   const walk = new StageWalk(stage, base, lint)
   const { line, endLine } = from.node
   for (const { node, instruction } of triggers) walk.step({ node: { ...node, line, endLine }, instruction })
@@ -165,13 +165,14 @@ class StageWalk {
     if (from !== undefined) return
     for (const source of expanded) {
       if (/^[a-z]+:\/\/|^[\w.-]+@[\w.-]+:/i.test(source) || source.length > PATH_LENGTH_MAX) continue
-      const path = posix.normalize(`/${source}/`).slice(1, -1) || '.'
+      const path = pathNames(source).join('/') || '.'
       this.#args.budget.work(STEPS.instruction)
       if (this.#lint.isIgnored?.(path) !== true) continue
       report(
         'CopyIgnoredFile',
         node,
-        `Attempting to ${kind === 'copy' ? 'Copy' : 'Add'} file ${JSON.stringify(path)} that is excluded by .dockerignore`,
+        `Attempting to ${kind === 'copy' ? 'Copy' : 'Add'} file ${JSON.stringify(path)} that is ` +
+          'excluded by .dockerignore',
       )
     }
   }

@@ -31,8 +31,8 @@ export interface Definition {
 
 /**
  * Lists the findings in a Dockerfile after its build, as far as the build needs its stages.
- * @throws `bad-dockerfile` for a wrong FROM in any stage and for findings with `# check=error=true`, `not-supported` for
- * other languages
+ * @throws `bad-dockerfile` for a wrong FROM in any stage and for findings with `# check=error=true`, `not-supported`
+ * for other languages
  */
 export function checkDefinition(definition: Definition, request: BuildRequest, images: HostImages): void {
   const { text, step } = definition
