@@ -10,7 +10,7 @@ import { SocketClient } from '../../platform/rpc/socket-client.ts'
 import { goArch } from './machine-facts.ts'
 
 /** A client may be on a busy machine, or stopped for a moment (Ctrl-Z). After this time its builds end. */
-const CLIENT_PATIENCE_MS = 30_000
+const CLIENT_PATIENCE_SECONDS = 30
 
 /** Builds by both ways that clients know: POST /build, and BuildKit's API. The server is the caller's to dispose. */
 export function createBuildBackend(
@@ -27,7 +27,7 @@ export function createBuildBackend(
   const server = new GrpcServer({
     credentials: fixedCredentials({ rootCertsPem: '' }),
     logger,
-    keepaliveTimeoutMs: CLIENT_PATIENCE_MS,
+    keepaliveTimeoutMs: CLIENT_PATIENCE_SECONDS * 1000,
   })
   const service = new BuildkitService({
     builder,
