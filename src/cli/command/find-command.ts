@@ -26,10 +26,10 @@ export function findCommand(program: string, entries: readonly Entry[], words: r
     const entry = entries.find(({ names }) => names.includes(name))
     if (entry !== undefined) return { kind: 'command', entry, name, rest: words.slice(name.split(' ').length) }
   }
-  if (Object.hasOwn(PLUGINS, group))
-    throw badUsage(
-      `unknown command: ${program} ${group}${second?.startsWith('-') === false ? ` ${second}` : ''}; ${PLUGINS[group] ?? ''}`,
-    )
+  if (Object.hasOwn(PLUGINS, group)) {
+    const said = second?.startsWith('-') === false ? `${group} ${second}` : group
+    throw badUsage(`unknown command: ${program} ${said}; ${PLUGINS[group] ?? ''}`)
+  }
   const isGroup = entries.some(({ names }) => names.some(name => name.startsWith(`${group} `)))
   if (group === '' || group.startsWith('-')) return { kind: 'group', group: '' }
   if (isGroup && (second === undefined || second.startsWith('-'))) return { kind: 'group', group }

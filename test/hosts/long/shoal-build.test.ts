@@ -109,7 +109,8 @@ test('the Dockerfile and the context come from links, pipes, standard input and 
   const serve = `require('http').createServer((q, s) => s.end(require('fs').readFileSync('$PWD/app.tgz'))).listen(8080)`
   const inHost = `LAB=${lab.name} ${lab.script} exec 1`
   const url = 'http://127.0.0.1:8080/app.tgz'
-  const script = `${inHost} node -e "${serve}" & trap "kill $!" EXIT; until ${inHost} curl -so /dev/null ${url}; do :; done
+  const script = `${inHost} node -e "${serve}" & trap "kill $!" EXIT
+    until ${inHost} curl -so /dev/null ${url}; do :; done
     shoal build -q -f recipe -o one ${url}
     printf 'FROM scratch\\nCOPY --from=web / /' | shoal build -q --build-context web=${url} -o two -; ls one/* two/*`
   assert.equal(await ok(script), 'one/recipe\ntwo/recipe')
