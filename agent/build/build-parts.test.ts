@@ -74,7 +74,7 @@ test("ENTRYPOINT resets the CMD of the base image, but not the stage's own", () 
 })
 
 test('an instruction with an invalid value is refused with that value in the error', () => {
-  assert.throws(() => after('EXPOSE abc'), { message: 'invalid containerPort: abc' })
+  assert.throws(() => after('EXPOSE abc'), { message: 'Invalid containerPort: abc' })
   assert.throws(() => after('STOPSIGNAL FOO'), { message: 'invalid signal: FOO' })
 })
 

@@ -29,7 +29,7 @@ export function exposedPorts(word: string, budget: Budget): readonly string[] {
 
 function rangeOf(text: string, what: string): { readonly first: number; readonly count: number } {
   const [, first = '', last = first] = /^\+?(\d+)(?:-\+?(\d+))?$/.exec(text) ?? []
-  if (first === '' || Number(last) > PORT_MAX || Number(first) > Number(last)) throw invalid(`invalid ${what}: ${text}`)
+  if (first === '' || Number(last) > PORT_MAX || Number(first) > Number(last)) throw invalid(`Invalid ${what}: ${text}`)
   return { first: Number(first), count: Number(last) - Number(first) + 1 }
 }
 

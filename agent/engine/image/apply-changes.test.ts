@@ -57,7 +57,7 @@ test('--change refuses an invalid instruction with the reason', () => {
   for (const [change, message] of [
     ['ENV', /ENV requires at least one argument/],
     ['ENV A=${B', /missing '}'/],
-    ['EXPOSE many', /invalid containerPort: many/],
+    ['EXPOSE many', /Invalid containerPort: many/],
     ['HEALTHCHECK --interval=5 CMD true', /missing unit in duration/],
     ['ARG A=1', /ARG is not a valid change command/],
   ] as const)

@@ -26,6 +26,12 @@ const BUILDS: readonly Difference[] = [
     reason: LINK_SIZES,
     ours: /ln -s \/etc \/link\|0B/,
   },
+  {
+    line: 'build --no-cache --force-rm --network none -f ~dir/D13 ~dir',
+    scenario: 'mistakes that a step finds',
+    reason: CLEARER,
+    ours: /failed to process "\$\{b": syntax error: missing '\}'/,
+  },
 ]
 
 const CONTAINERS: readonly Difference[] = [
