@@ -1,12 +1,13 @@
 /* `shoal-monitor --pack START NAME SELECTION UIDS GIDS [DESTINATION SOURCE IDS]...`: writes a tar of a directory to
- * standard output, as agent/engine/files/pack-tree.ts does, at a tenth of the processor time.
+ * standard output, as agent/engine/files/pack-tree.ts does, at a tenth of the processor time. Only this
+ * one notes attributes in the layers of builds.
  *   START        the directory; no link below it is followed
  *   NAME         path of the first entry; empty: only what is in it
  *   SELECTION    all, layer or layer-without-mount-points (layer-selection.ts)
  *   UIDS, GIDS   ids of a user namespace, CONTAINER:HOST:SIZE,…; empty: none
  *   DESTINATION  a path below START where SOURCE is mounted. IDS: 1 when its owners are those of the namespace; the
- *                first such argument group, with an empty DESTINATION, is about START itself. IDS g or gUID:GID
- *                grafts instead: the empty directory DESTINATION gets the entries of SOURCE, with that owner */
+ *                first such argument group, with an empty DESTINATION, is about START itself. IDS g[UID:GID][/MODE]
+ *                grafts instead: the empty directory DESTINATION gets the entries of SOURCE, with that owner and mode */
 #define _GNU_SOURCE
 #include "trees.h"
 #include <errno.h>
@@ -27,8 +28,8 @@ static bool is_layer, skips_mount_points;
 static const char *uid_map, *gid_map;
 static char **mounts;               /* groups of three */
 static int mount_count;
-static bool has_owner;              /* within a graft */
-static unsigned owner_uid, owner_gid;
+static bool has_owner, has_mode;    /* within a graft */
+static unsigned owner_uid, owner_gid, graft_mode;
 
 struct member {
     const char *name, *link;        /* link: "" for none */
@@ -249,10 +250,11 @@ static void put_directory(int pinned, struct member *m, const char *path, bool i
     note_attributes(fd, m);
     if (*prefix != 0) put_header(m);
     if (graft != NULL) has_owner = sscanf(graft[2], "g%u:%u", &owner_uid, &owner_gid) == 2;
+    if (graft != NULL) has_mode = sscanf(graft[2], "%*[^/]/%o", &graft_mode) == 1;
     if (is_layer && is_opaque(fd)) put_empty(prefix, ".wh..wh..opq", "", m->mtime);
     struct names names = names_in(fd);
     for (size_t i = 0; i < names.count; i++) put_entry(fd, names.list[i], prefix, path, is_mapped, m->mtime);
-    if (graft != NULL) has_owner = false;
+    if (graft != NULL) has_owner = has_mode = false;
     names_free(names);
     close(fd);
     free(prefix);
@@ -263,7 +265,7 @@ static void put_tree(int pinned, const struct stat *s, char *name, const char *p
     struct member m = {
         .name = name,
         .link = "",
-        .mode = s->st_mode,
+        .mode = has_mode && !S_ISLNK(s->st_mode) ? graft_mode : s->st_mode,
         .uid = has_owner ? owner_uid : is_mapped ? container_id(uid_map, s->st_uid) : s->st_uid,
         .gid = has_owner ? owner_gid : is_mapped ? container_id(gid_map, s->st_gid) : s->st_gid,
         .mtime = s->st_mtim.tv_sec,

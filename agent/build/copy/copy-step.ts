@@ -90,7 +90,13 @@ class CopyWriter {
     const isInto = item.isDirectory || destination.endsWith('/') || found?.isDirectory() === true
     await makeDirectories(isInto ? target : dirname(target), this.#made)
     if (isInto && !item.isDirectory) target = join(target, item.name)
-    if (fitsTar && (await this.#isLargeTree(item, target))) return this.#copyLargeTree(item.path, target, isAlone)
+    const graft = isAlone ? this.#graftOf(item.path, target) : undefined
+    if (fitsTar && (graft !== undefined || mode === undefined) && (await this.#isLargeTree(item, target))) {
+      if (graft === undefined) await this.#copyAsArchive(item.path, target)
+      // Also brings a directory of the image into the step's changes.
+      await copyTimes(lstatSync(pathOf(item.path)), target)
+      return graft
+    }
     await copyTree(item.path, target, {
       mounts: parts.kernel.mounts,
       owner: this.#owner,
@@ -105,28 +111,26 @@ class CopyWriter {
 
   /** Whether the programs for archives give the same result, faster. They replace whatever is in the way. */
   async #isLargeTree({ path, isDirectory, filter }: CopyItem, target: string): Promise<boolean> {
-    const { mode, copy } = this.#plan
-    if (!isDirectory || filter !== TAKES_ALL || mode !== undefined) return false
+    if (!isDirectory || filter !== TAKES_ALL) return false
     if (!(await this.#session.parts.store.layers.trees.isLarge(path))) return false
-    return copy.dialect.copiesByArchive || hasSameKinds(path, target)
+    return this.#plan.copy.dialect.copiesByArchive || hasSameKinds(path, target)
   }
 
   /**
    * One large directory, as in `COPY . .`, goes straight into its layer. Through the overlay each file costs more, and
    * is read a second time for the layer's digest.
    */
-  async #copyLargeTree(source: string, target: string, isAlone: boolean): Promise<Graft | undefined> {
-    const graft = { destination: relative(this.#root, target), source, owner: this.#owner }
-    const isGrafted = isAlone && canGraft(graft)
-    if (!isGrafted) {
-      await using from = await ConfinedRoot.open(source, { writable: false })
-      const { trees } = this.#session.parts.store.layers
-      const tar = trees.pack(await from.find('/', { follow: true }), { root: from, name: '' })
-      await this.#extract(tar, target, this.#owner)
-    }
-    // Also brings a directory of the image into the step's changes.
-    await copyTimes(lstatSync(pathOf(source)), target)
-    return isGrafted ? graft : undefined
+  #graftOf(source: string, target: string): Graft | undefined {
+    const { mode } = this.#plan
+    const graft = { destination: relative(this.#root, target), source, owner: this.#owner, mode: mode?.octal }
+    return canGraft(graft) && (mode === undefined || mode.octal !== undefined) ? graft : undefined
+  }
+
+  async #copyAsArchive(source: string, target: string): Promise<void> {
+    await using from = await ConfinedRoot.open(source, { writable: false })
+    const { trees } = this.#session.parts.store.layers
+    const tar = trees.pack(await from.find('/', { follow: true }), { root: from, name: '' })
+    await this.#extract(tar, target, this.#owner)
   }
 
   /** Neither --chmod nor --exclude applies to an archive. */

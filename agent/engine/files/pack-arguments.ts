@@ -43,6 +43,8 @@ export interface Graft {
   readonly source: string
   /** Of all these entries; undefined keeps theirs. */
   readonly owner: { readonly uid: number; readonly gid: number } | undefined
+  /** Permissions of all these entries; undefined keeps theirs. */
+  readonly mode?: number | undefined
 }
 
 /** Whether the paths can be arguments of a process. */
@@ -51,9 +53,19 @@ export function canGraft({ destination, source }: Graft): boolean {
 }
 
 /** Arguments of agent/trees/pack.c for all that is in a directory of the daemon. */
-export function graftArguments(start: string, { destination, source, owner }: Graft): readonly string[] {
+export function graftArguments(start: string, { destination, source, owner, mode }: Graft): readonly string[] {
   const ids = owner === undefined ? 'g' : `g${owner.uid}:${owner.gid}`
-  return [start, '', 'all', '', '', ...['', '', '0'], destination, source, ids]
+  return [
+    start,
+    '',
+    'all',
+    '',
+    '',
+    ...['', '', '0'],
+    destination,
+    source,
+    mode === undefined ? ids : `${ids}/${mode.toString(8)}`,
+  ]
 }
 
 /** See KIND in agent/trees/unpack.c. */

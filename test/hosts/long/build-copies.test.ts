@@ -101,6 +101,19 @@ test('a large directory replaces no link and no directory, alone or with other s
   assert.equal(await must('cat out/7 && ls out/sub'), '7\nlib\nold')
 })
 
+test('--chmod and --chown reach all of a large directory, and nothing beside it', { skip }, async () => {
+  await must(`mkdir -p context/modes/sub && cd context/modes && ln -s 7 link && ${MANY}`)
+  for (const [flags, seen] of [
+    ['--chmod=2770 --chown=3:4', '770 3 2770 3 2770 3 777 3'],
+    ['--chmod=500', '500 0 500 0 500 0 777 0'],
+    ['--chmod=a=rX', '755 0 444 0 555 0 777 0'],
+  ] as const) {
+    const list = "RUN mkdir /out && stat -c '%a %u' /srv/m /srv/m/7 /srv/m/sub /srv/m/link /srv | xargs >/out/seen"
+    await build(['RUN mkdir -m 711 /srv', `COPY ${flags} modes /srv/m`, list])
+    assert.equal(await must('cat out/seen'), `${seen} 711 0`)
+  }
+})
+
 test('a large file of another stage replaces no directory', { skip }, async () => {
   const lines = ['RUN truncate -s 33M /large', 'FROM busybox AS other', 'RUN mkdir -p /out/large']
   await assert.rejects(build([...lines, 'COPY --from=built /large /out/'], '--target=other'), {

@@ -25,7 +25,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/backup-repositories', 200, 'src/api/swarm/volume agent/volumes/backup'),
   row('long/build-cache', 40, 'agent/build'),
   row('long/build-contexts', 35, 'agent/build/contexts agent/build src/api/buildkit'),
-  row('long/build-copies', 30, 'agent/build/copy agent/build agent/trees'),
+  row('long/build-copies', 35, 'agent/build/copy agent/build agent/trees'),
   row('long/build-history', 20, 'agent/build/buildkit src/api/buildkit'),
   row('long/build-limits', 35, 'agent/engine/step agent/build/run'),
   row('long/build-outputs', 45, 'agent/build/export agent/build/buildkit agent/build src/api/buildkit'),
