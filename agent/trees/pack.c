@@ -7,7 +7,8 @@
  *   UIDS, GIDS   ids of a user namespace, CONTAINER:HOST:SIZE,…; empty: none
  *   DESTINATION  a path below START where SOURCE is mounted. IDS: 1 when its owners are those of the namespace; the
  *                first such argument group, with an empty DESTINATION, is about START itself. IDS g[UID:GID][/MODE]
- *                grafts instead: the empty directory DESTINATION gets the entries of SOURCE, with that owner and mode */
+ *                grafts instead: the empty directory DESTINATION gets the entries of SOURCE, with that owner
+ *                and mode */
 #define _GNU_SOURCE
 #include "trees.h"
 #include <errno.h>

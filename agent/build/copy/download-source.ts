@@ -1,4 +1,3 @@
-import { unescape } from 'node:querystring'
 import type { BuildRequest } from '../../../src/api/engine/build-request.ts'
 import { sha256Hex } from '../../../src/system/sha256.ts'
 import type { BuildSession } from '../build-session.ts'
@@ -6,7 +5,7 @@ import { secretLine } from '../git-authorization.ts'
 import { sourceFailed, type Copy } from './copy-failed.ts'
 import { TAKES_ALL } from './copy-filter.ts'
 import type { CopySource } from './copy-source.ts'
-import { withoutPassword } from './download.ts'
+import { percentDecoded, withoutPassword } from './download.ts'
 import type { DownloadedFile } from './kept-downloads.ts'
 import { safeName, UNNAMED } from './local-sources.ts'
 
@@ -36,7 +35,7 @@ export async function downloadSource(
     throw sourceFailed(copy, `digest mismatch for ${shown}: sha256:${file.digest} (expected: sha256:${wanted})`)
   }
   const early = wanted === undefined || downloadsAnew ? await fetch() : undefined
-  const path = unescape(/^[^/]*\/\/[^/?#]*([^?#]*)/.exec(written)?.[1] ?? '')
+  const path = percentDecoded(/^[^/]*\/\/[^/?#]*([^?#]*)/.exec(written)?.[1] ?? '')
   const isServers = downloadsAnew && (path === '' || path.endsWith('/'))
   const name = safeName(isServers ? (early?.suggestedName ?? '') : path)
   const unpacks = copy.unpack === true

@@ -1,7 +1,6 @@
 import { createWriteStream } from 'node:fs'
 import { utimes } from 'node:fs/promises'
 import { STATUS_CODES } from 'node:http'
-import { unescape } from 'node:querystring'
 import { pipeline } from 'node:stream/promises'
 import { createGunzip } from 'node:zlib'
 import { messageOf, ShoalError } from '../../../src/base/errors.ts'
@@ -79,6 +78,15 @@ export async function download(url: string, path: string, options: DownloadOptio
   return { ...about, isUnchanged, digest }
 }
 
+/** A part of a URL as text; one with malformed escapes stays as it is. */
+export function percentDecoded(text: string): string {
+  try {
+    return decodeURIComponent(text)
+  } catch {
+    return text
+  }
+}
+
 /** For messages and records. */
 export function withoutPassword(url: string): string {
   return url.replace(/^(\w+:\/\/)[^/?#]*@/, '$1xxxxx@')
@@ -115,7 +123,7 @@ async function followed(url: string, connections: HttpConnections, options: Down
 
 function basicOf({ username, password }: URL): string | undefined {
   if (username === '' && password === '') return undefined
-  return `Basic ${Buffer.from(`${unescape(username)}:${unescape(password)}`).toString('base64')}`
+  return `Basic ${Buffer.from(`${percentDecoded(username)}:${percentDecoded(password)}`).toString('base64')}`
 }
 
 /** @returns the digest */

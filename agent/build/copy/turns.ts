@@ -1,4 +1,4 @@
-import { setImmediate } from 'node:timers/promises'
+import { access } from 'node:fs/promises'
 
 /** Work for one turn of the event loop, some 3 ms, as bytes that are read. */
 const TURN_BYTES = 1 << 21
@@ -25,7 +25,8 @@ export class Turns {
 
   async next(): Promise<void> {
     this.#bytes = 0
-    await setImmediate()
+    // Any call on another thread ends the turn, and sooner than a timer.
+    await access('/')
     this.#signal?.throwIfAborted()
   }
 }

@@ -273,8 +273,9 @@ test('ADD keeps all that a small pax archive says, and COPY --from the modes of 
   assert.equal(said(await build(`${added}RUN cd /a; ${LIST_PAX_FILES}`, files)), PAX_FILES)
   const copied = `${added}FROM busybox\nCOPY --from=added /a /b\nRUN busybox stat -c %a /b/fifo /b/device`
   assert.equal(said(await build(copied, files)), '666\n666\n')
+  // dockerd's classic builder leaves an archive its owners.
   const owned = 'FROM busybox\nADD --chown=3:4 implied.tar /\nRUN busybox stat -c %u:%g /implied /implied/file'
-  assert.equal(said(await build(owned, files)), '0:0\n3:4\n')
+  assert.equal(said(await build(owned, files)), '0:0\n0:0\n')
 })
 
 test('the builder refuses an invalid context before the first step', { skip }, async () => {
@@ -338,7 +339,7 @@ test('ADD of a URL keeps Last-Modified, checks a checksum, and follows redirects
   const base = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
   const sum = '3d1ee6df36f9bb8a3ce81fa1cb71e7d68f4d50fdc9d03ff1c6f2ce2b7cd67ee3'
   assert.match(
-    said(await build(`FROM busybox\nADD ${base}/moved /d/\nRUN cat /d/file.txt; ls -l /d/file.txt`)),
+    said(await build(`FROM busybox\nADD ${base}/moved /d/\nRUN cat /d/moved; ls -l /d/moved`)),
     /^fetched\n-rw------- +1 root +root +8 Feb +3 +2001 /,
   )
   const unpacked = `ADD --unpack ${base}/tools.tgz /u/\nADD ${base}/tools.tgz /p/\nADD --unpack=false a.tgz /n/`

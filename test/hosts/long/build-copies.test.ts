@@ -144,6 +144,13 @@ test('new directories get the group of a parent with the set-group-id bit, or th
   assert.equal(await must('cat out/seen'), '0:9 2755 3:4 2755 5:5 2755 0:9 2755')
 })
 
+test('--chown applies to what an archive has, not to the directories that it implies', { skip }, async () => {
+  await must('tar -cf context/site.tar site/page')
+  const list = 'RUN mkdir /out && stat -c %u:%g /a /a/site /a/site/page | xargs >/out/seen'
+  await build(['ADD --chown=3:4 site.tar /a', list])
+  assert.equal(await must('cat out/seen'), '3:4 0:0 3:4')
+})
+
 test('a download is named by the URL as written, and its token stays with its host', { skip }, async () => {
   user.write({ token: 'secret\n' })
   const lines = [`ADD ${SERVER}/v%201.tgz?x ${SERVER}/v2.tgz ${SERVER} /out/`]
