@@ -53,7 +53,7 @@ test('docker build --ssh lends an agent to the steps that mount it, and its keys
   const steps = [
     'RUN --mount=type=ssh ssh-add -l && echo "at $SSH_AUTH_SOCK"',
     'RUN --mount=type=ssh,mode=741,uid=100,gid=102,target=/a/sock stat -c "owner %u %g %f" $SSH_AUTH_SOCK',
-    'RUN test ! -e "$SSH_AUTH_SOCK" && ! ls /run/buildkit /a',
+    'RUN test -z "$SSH_AUTH_SOCK" && ! ls /run/buildkit /a',
   ]
   user.write({ Dockerfile: ['FROM busybox', 'COPY rootfs /', ...steps], '.dockerignore': 'key*\n' })
   const output = await withAgent('docker build --ssh default -t withkey .')
@@ -67,7 +67,7 @@ test('docker build --ssh lends an agent to the steps that mount it, and its keys
   user.write({ Dockerfile: required })
   const refused = await user.docker('build', '.')
   assert.match(refused.stderr, /unset ssh forward key default|no SSH key "default" forwarded/)
-  user.write({ Dockerfile: ['FROM busybox', 'RUN --mount=type=ssh test -z "$SSH_AUTH_SOCK"'] })
+  user.write({ Dockerfile: ['FROM busybox', 'RUN --mount=type=ssh test ! -e "$SSH_AUTH_SOCK"'] })
   await user.ok('build', '.')
 })
 
