@@ -47,6 +47,8 @@ export function listHistory(output: string): readonly string[] {
     .split('\n')
     .map(line =>
       line
+        // Older ones strip the tabs of a here-document after "<<-", which newer ones leave to the shell.
+        .trimStart()
         .replace(/^EXPOSE .*?(\d[^:\]|]*).*/, (_all, ports: string) => `EXPOSE ${ports.split(' ')[0] ?? ''}`)
         .replace(/ --(chown|chmod)=\S+/g, '')
         .replace(/^(HEALTHCHECK) .*/, '$1')
