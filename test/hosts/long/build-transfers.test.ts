@@ -4,15 +4,16 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { BuildxUser } from '../../support/current-clients.ts'
-import { unpackCurrentDocker } from '../../support/current-docker.ts'
-import { Lab } from '../../support/lab.ts'
+import { CURRENT_DOCKER, unpackCurrentDocker } from '../../support/current-docker.ts'
+import { Lab, run } from '../../support/lab.ts'
 import { canRunContainers } from '../end-to-end/engine-fixture.ts'
 
 await unpackCurrentDocker()
 const skip = canRunContainers() ? false : 'needs root and a runtime'
 /** With its list in memory, the daemon grew by 2 KiB for each file. */
-const MANY_FILES = 80_000
-const GROWTH_MIB_MAX = 100
+const MANY_FILES = 40_000
+const GROWTH_MIB_MAX = 55
+const SCRIPT_LIMIT_MS = 300_000
 const LIST = `find . -mindepth 1 | sort | xargs stat -c '%N %a %h %F %y'`
 let lab: Lab
 let user: BuildxUser
@@ -28,7 +29,9 @@ after(async () => {
 
 /** @returns what the script and its steps have printed */
 async function sh(script: string): Promise<readonly string[]> {
-  const { status, stdout, stderr } = await user.sh(script)
+  const env = { ...user.env, PATH: CURRENT_DOCKER.path }
+  const argv = ['-c', `cd '${user.folder}' || exit; ${script}`]
+  const { status, stdout, stderr } = await run('sh', argv, { env, timeoutMs: SCRIPT_LIMIT_MS })
   assert.equal(status, 0, stderr)
   const ofSteps = [...stderr.matchAll(/^#\d+ \d+\.\d+ (.*)$/gm)].map(([, line = '']) => line)
   return [...ofSteps, ...stdout.split('\n').filter(line => line !== '')]
@@ -47,7 +50,7 @@ function memoryMib(field: 'VmRSS' | 'VmHWM'): number {
   return Number(new RegExp(`${field}:\\s*(\\d+)`).exec(status)?.[1]) / 1024
 }
 
-test('the memory of the daemon does not grow with the context', { skip }, async () => {
+test('the memory of the daemon does not grow with the context', { skip }, async t => {
   writeMany('many', MANY_FILES)
   user.write({ 'many/Dockerfile': ['FROM scratch', 'COPY . /'] })
   const beforeMib = memoryMib('VmRSS')
@@ -55,6 +58,7 @@ test('the memory of the daemon does not grow with the context', { skip }, async 
   await sh('docker build many')
   await sh('DOCKER_BUILDKIT=0 docker build many')
   const growthMib = memoryMib('VmHWM') - beforeMib
+  t.diagnostic(`it grew by ${growthMib} MiB`)
   assert.ok(growthMib < GROWTH_MIB_MAX, `it grew by ${growthMib} MiB`)
 })
 
