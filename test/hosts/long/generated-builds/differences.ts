@@ -55,6 +55,11 @@ export const ACCEPTED: readonly Accepted[] = [
       build.files.some(({ type, path }) => type === 'symlink' && expected.endsWith(`"/${basename(path)}": not found`)),
   },
   {
+    row: 'folders that an archive of `ADD` does not list',
+    applies: ({ expected, actual }, build) =>
+      has(build, /pack/) && expected === actual?.replace('directory 2755', 'directory 755'),
+  },
+  {
     row: 'capabilities of files in a build context',
     applies: ({ subject }, build, earlier) =>
       subject.startsWith('step') && earlier.some(other => capabilitiesOf(other) !== capabilitiesOf(build)),

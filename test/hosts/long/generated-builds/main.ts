@@ -48,7 +48,7 @@ if (values.help || (shoal === undefined) !== (dockerd === undefined)) {
   process.exitCode = values.help ? 0 : 2
 } else if (shoal !== undefined && dockerd !== undefined) await trySeeds({ shoal, dockerd })
 else {
-  const daemons = await startDaemons('shoalgenerated')
+  const daemons = await startDaemons('shoalseeds')
   await using _peer = daemons.peer
   await trySeeds(daemons)
 }
