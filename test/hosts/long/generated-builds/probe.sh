@@ -13,6 +13,8 @@ fi
 for path in "$@"; do
   [ -e "$path" ] || echo "no $path"
   find "$path" -exec stat -c '%N %F %a %u:%g' {} + | sort
-  find "$path" -type f -size -8 -exec md5sum {} + | sort
+  # What steps wrote may have nonces, which the comparison must be able to recognise.
+  find "$path" -type f -name '*[rm][0-9]*' -exec grep -H '' {} + | sort
+  find "$path" -type f ! -name '*[rm][0-9]*' -size -8 -exec md5sum {} + | sort
 done
 exit 0
