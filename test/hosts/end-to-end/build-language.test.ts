@@ -207,5 +207,5 @@ test('ADD checks a repository out, at a tag, a directory or a commit', { skip: s
   )
   await assert.rejects(build(`ADD --checksum=${'0'.repeat(40)} ${address} /x`), /expected checksum to match/)
   await assert.rejects(build(`ADD ${address}#nobody /x`), /does not contain ref nobody/)
-  await assert.rejects(build(`COPY ${address} /x`), /source can't be a URL for COPY/)
+  await assert.rejects(build(`COPY ${address} /x`), /source can't be a git ref for COPY/)
 })

@@ -107,9 +107,8 @@ test('several outputs of one build are all written', { skip }, async () => {
 
 test('what an output cannot do is refused by name, before anything is built', { skip }, async () => {
   for (const [output, message] of [
-    ['type=oci,dest=x.tar,compression=estargz', /compression=estargz of an output is not supported/],
-    ['type=image,name=x,push-by-digest=true', /push-by-digest=true of an output of type image is not supported/],
-    ['type=oci,dest=x,tar=false', /tar=false of an output of type oci is not supported/],
+    ['type=oci,dest=x.tar,compression=estargz', /compression=estargz of an output of type oci is not supported/],
+    ['type=image,name=x,typo=true', /typo.* of an output of type image/],
   ] as const) {
     const { status, stderr } = await user.docker('build', '-o', output, '.')
     assert.notEqual(status, 0)

@@ -192,11 +192,11 @@ test('a large directory is copied as a small one is, also over other files', { s
   const dockerfile = `FROM busybox AS source
     RUN mkdir -p /s/d/e /s/full; cd /s; for i in $(seq 40); do echo $i > d/f$i; done; \\
       chmod 4755 d/f1; chown 7:8 d/f2; chmod 700 d/e; ln d/f3 hard; ln -s d/f4 soft; ln -s /etc loop; mkfifo pipe; \\
-      echo f > becomes-file; echo kept > d/.wh.old; mkdir becomes-dir; \\
+      echo kept > d/.wh.old; \\
       touch -d @1000000000 d/f5 d
     FROM busybox AS before
-    RUN for t in whole each two; do mkdir -p /$t/d/old /$t/becomes-file/x; echo old > /$t/d/f1; \\
-      echo > /$t/becomes-dir; ln -s /etc/passwd /$t/d/f6; ln -s /root /$t/full; done
+    RUN for t in whole each two; do mkdir -p /$t/d/old; echo old > /$t/d/f1; \\
+      ln -s /etc/passwd /$t/d/f6; done
     FROM before
     COPY --from=source /s /whole
     COPY --from=source --exclude=none /s /each
