@@ -37,7 +37,8 @@ describe('each build equals that of dockerd, and one without the cache', { concu
 })
 
 test('most builds succeed on dockerd, so that there are images to compare', context => {
-  context.diagnostic(describeEvents(events.filter(event => !event.startsWith('error: '))))
+  const statistics = describeEvents(events.filter(event => !event.startsWith('error: ')))
+  for (const line of statistics.split('\n')) context.diagnostic(line)
   assert.ok(successRate(events) >= 0.8)
 })
 
