@@ -20,6 +20,7 @@ export const BUILD_FLAGS = {
   'cpu-shares': integer('CPU shares relative to other containers (default 1024)', { short: 'c' }),
   'cpuset-cpus': text('CPUs to run on, such as 0-3 or 0,1'),
   'cpuset-mems': text('NUMA memory nodes to use, such as 0-3 or 0,1'),
+  debug: toggle("Accepted for compatibility: buildx's own debug log", { short: 'D', isHidden: true }),
   'disable-content-trust': toggle('Accepted for compatibility: image signatures are not verified', { initial: true }),
   file: text('Path of the Dockerfile, or - for standard input (default PATH/Dockerfile)', { short: 'f' }),
   'force-rm': toggle('Remove intermediate containers also after a failed build'),

@@ -1,3 +1,4 @@
+import type { ImageInspect } from '../../api/engine/engine-json.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { BUILD_FLAGS, type BuildFlags } from '../build/build-flags.ts'
 import { print, type CliContext } from '../cli-context.ts'
@@ -6,10 +7,15 @@ import type { StackBuild } from './convert-builds.ts'
 
 /**
  * Builds the images of a stack on the daemon's host. If the cluster has several nodes, pushes them to their registries.
+ * @returns the ids of the images that were not pushed, by their names
  * @throws ShoalError `build-failed`
  */
-export async function buildImages(context: CliContext, builds: readonly StackBuild[]): Promise<void> {
-  if (builds.length === 0) return
+export async function buildImages(
+  context: CliContext,
+  builds: readonly StackBuild[],
+): Promise<ReadonlyMap<string, string>> {
+  const local = new Map<string, string>()
+  if (builds.length === 0) return local
   // A deployment without builds does not load BuildKit's client.
   const { buildImage } = await import('../build/build-image.ts')
   const nodes = await context.api().get<readonly unknown[]>('/nodes')
@@ -31,7 +37,9 @@ export async function buildImages(context: CliContext, builds: readonly StackBui
         `building the image ${image} failed; nothing was deployed`,
       )
     if (nodes.length > 1 && !isPushedByBuild) await pushImage(context, image)
+    if (nodes.length === 1) local.set(image, (await context.api().get<ImageInspect>(`/images/${image}/json`)).Id ?? '')
   }
+  return local
 }
 
 export function tellUnbuilt(context: CliContext, builds: readonly StackBuild[]): void {

@@ -29,7 +29,7 @@ export function convertService(scope: Scope, name: string, service: ServiceModel
       ['services', name],
       service.build === undefined
         ? 'no image specified'
-        : 'no image specified; build one with "shoal build", push it where all nodes can get it, and name it as image',
+        : 'no image specified; add "image:" with a name for the result of "build:", and deploy with --build',
     )
   return {
     Name: `${scope.stack}_${name}`,

@@ -216,9 +216,10 @@ const SERVICE_KEYS: readonly Group[] = [
       'build.no_cache build.pull build.network build.extra_hosts build.cache_from build.platforms build.shm_size ' +
       'build.ulimits build.ulimits.<name>.soft build.ulimits.<name>.hard build.secrets build.secrets[].source ' +
       'build.secrets[].target build.additional_contexts build.cache_to build.entitlements build.privileged ' +
-      'build.provenance build.no_cache_filter build.sbom build.ssh',
-    'with --build, which builds the image and pushes it for the other nodes',
+      'build.provenance build.no_cache_filter build.ssh',
+    'with --build, which builds the image and pushes it if there are other nodes',
   ],
+  ['shoal', 'build.sbom', 'only false; otherwise --build fails'],
   [
     'warned',
     'build.secrets[].uid build.secrets[].gid build.secrets[].mode',

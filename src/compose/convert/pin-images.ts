@@ -37,7 +37,7 @@ export async function pinImage(
 }
 
 /** Keeps platforms from the file. */
-function withImage(
+export function withImage(
   spec: ServiceSpec,
   image: string,
   platforms: NonNullable<NonNullable<ServiceSpec['TaskTemplate']>['Placement']>['Platforms'],

@@ -25,7 +25,8 @@ before(async () => {
   user.write({
     Dockerfile: [
       'FROM busybox AS made',
-      'RUN echo made >/made',
+      // With a second file its layer is not that of the COPY.
+      'RUN echo made | tee /other >/made',
       'FROM busybox',
       'COPY --from=made /made /',
       'RUN cat /made >/own',

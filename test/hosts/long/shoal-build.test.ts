@@ -198,6 +198,7 @@ test('--ssh lends an agent or a key file, which a step can sign with but not cha
   for (const script of [
     `ssh-agent sh -c 'ssh-add -q key && ${SHOAL} build --no-cache --ssh default app'`,
     'shoal build --no-cache --ssh default=key app',
+    `printf %s "$(sed 's/$/\\r/' key)" >pasted; chmod 644 pasted; shoal build --no-cache --ssh default=pasted app`,
   ])
     assert.match(await ok(script), /key of a test \(ED25519\)/)
   assert.match(await ends(125, 'SSH_AUTH_SOCK= shoal build --ssh default app'), /start ssh-agent/)
@@ -291,6 +292,28 @@ test('the classic API serves DOCKER_BUILDKIT=0, its own flags, and daemons that 
   }
 })
 
+test('on one node, stack deploy --build rolls out each changed image, whatever its registry has', async () => {
+  const service = (image: string): object => ({ image, build: 'web', stop_grace_period: '0s' })
+  user.write({
+    'web/Dockerfile': ['FROM busybox', 'COPY page /', 'CMD sleep 1000'],
+    'web/page': 'pushed',
+    'compose.yaml': JSON.stringify({ services: { own: service('own'), named: service(`${REGISTRY}/named`) } }),
+  })
+  await lab.ok(1, 'swarm', 'init', '--advertise-addr', '10.99.0.1')
+  await ok(`shoal build --push -t ${REGISTRY}/named web`)
+  const deploy = 'shoal stack deploy -d --build --with-registry-auth -c compose.yaml one'
+  for (const page of ['first', 'second']) {
+    user.write({ 'web/page': page })
+    assert.doesNotMatch(await ok(deploy), /Unchanged|Could not resolve/)
+    await eventually(`both tasks have the page ${page}`, WAIT_MS, async () => {
+      const pages = await ok('for id in $(shoal ps -q -f name=one_); do shoal exec $id cat /page; done')
+      return pages === page.repeat(2) || undefined
+    })
+  }
+  assert.match(await ok(deploy), /Unchanged service one_\w+\n[^]*Unchanged service/)
+  await ok('shoal stack rm one')
+})
+
 test('stack deploy --build builds the services in order, with their contexts, secrets and caches', async () => {
   user.write({
     'stack/app/Own': ['FROM base', 'COPY --from=more file /', 'RUN --mount=type=secret,id=s cp /run/secrets/s /s'],
@@ -325,7 +348,6 @@ test('stack deploy --build builds the services in order, with their contexts, se
     }),
   })
   await lab.start(2)
-  await lab.ok(1, 'swarm', 'init', '--advertise-addr', '10.99.0.1')
   await lab.ok(2, 'swarm', 'join', '--token', await lab.ok(1, 'swarm', 'join-token', '-q', 'worker'), '10.99.0.1:2377')
   await ok(`ssh-keygen -q -t ed25519 -N '' -f key; shoal stack deploy -d --build -c stack/compose.yaml site`)
   assert.equal(await ok('shoal run --rm other cat /base /file /s'), 'base more token')

@@ -4,6 +4,8 @@ import { outcomeOf, type BuildSteps } from './build-steps.ts'
 import { sourceExcerpt, type Ranges, type Source } from './source-excerpt.ts'
 
 const SOURCE_TYPE = 'errdefs.Source+json'
+/** How a call ends whose connection breaks. */
+const LOST = /^(it ended without an answer|the connection has ended)$/
 const RULE = '------'
 
 /** Prints the last output of failed steps, the place in the Dockerfile and the error. A failed RUN gives its status. */
@@ -18,7 +20,8 @@ export function reportFailure(context: CliContext, { message, details }: BuildEr
     )
     .map(({ info, ranges }) => sourceExcerpt(info, ranges).join('\n'))
   for (const excerpt of new Set(excerpts)) if (excerpt !== '') printError(context, excerpt)
-  printError(context, `ERROR: failed to build: failed to solve: ${message}`)
+  const reason = LOST.test(message) ? 'the connection to the daemon was lost' : `failed to solve: ${message}`
+  printError(context, `ERROR: failed to build: ${reason}`)
   const status = Number(/did not complete successfully: exit code: (\d+)/.exec(message)?.[1] ?? 1)
   context.setExitCode(status % 256 || 1)
 }

@@ -1,5 +1,5 @@
 import { existsSync, statSync } from 'node:fs'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -85,13 +85,19 @@ export class SshAgents implements AsyncDisposable {
     await poll(() => isOver || existsSync(socket), { ...START, clock, signal })
     if (!existsSync(socket))
       throw badValue('ssh', text, 'key files need ssh-agent, which did not start; install OpenSSH, or name a socket')
-    const added = await runProgram(['ssh-add', '--', ...keys], {
-      environment: { ...environment, SSH_AUTH_SOCK: socket },
-      signal,
-    })
-    if (added.status === 0) return socket
-    const reason = added.stderr || 'a key needs its passphrase'
-    throw badValue('ssh', text, `${reason}; load the key with ssh-add, and build with --ssh default`)
+    for (const key of keys) {
+      // On its input ssh-add takes a key with any permissions. CI systems also lose or change line ends.
+      const input = `${(await readFile(key, 'utf8')).replaceAll('\r\n', '\n').trim()}\n`
+      const added = await runProgram(['ssh-add', '-'], {
+        input,
+        environment: { ...environment, SSH_AUTH_SOCK: socket },
+        signal,
+      })
+      if (added.status === 0) continue
+      const reason = `${key} is not a private key, or needs its passphrase`
+      throw badValue('ssh', text, `${reason}; load the key with ssh-add, and build with --ssh default`)
+    }
+    return socket
   }
 }
 

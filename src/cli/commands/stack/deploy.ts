@@ -60,9 +60,9 @@ export const STACK_DEPLOY = command({
     const stack = await readStack(context, name, flags)
     const resolveImage = resolveImageOf(flags['resolve-image'])
     if (options.rollbackOnFailure && !stack.isShoal) await needStacks(context)
-    if (flags.build) await buildImages(context, stack.builds)
-    else tellUnbuilt(context, stack.builds)
-    const request = await pinRequest(context, name, stack, { ...options, resolveImage })
+    const built = flags.build ? await buildImages(context, stack.builds) : undefined
+    if (!flags.build) tellUnbuilt(context, stack.builds)
+    const request = await pinRequest(context, name, stack, { ...options, resolveImage, built })
     if (stack.isShoal) return deployRequest(context, name, request, options)
     const before = options.wait ? await stackServices(context, name) : []
     await deployStack(context, name, request, options)
