@@ -54,7 +54,7 @@ test('a here-document follows the instruction that announces it', () => {
 test("the parser reports errors in Docker's words", () => {
   const mistakes: readonly (readonly [string, string])[] = [
     ['# nothing\n', 'failed to parse Dockerfile: file with no instructions'],
-    ['FROM x\nFOO bar\n', 'dockerfile parse error on line 2: unknown instruction: FOO'],
+    ['FROM x\nFOO bar\n', 'dockerfile parse error on line 2: unknown instruction: FOO (did you mean FROM?)'],
     ['RUN x\n', 'no build stage in current context'],
     ['FROM\n', 'dockerfile parse error on line 1: FROM requires either one or three arguments'],
     [

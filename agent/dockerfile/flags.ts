@@ -1,4 +1,4 @@
-import { dockerfileError } from './dockerfile-error.ts'
+import { dockerfileError, typoHint } from './dockerfile-error.ts'
 
 /** The flags that an instruction takes: "--name=value" once or several times, or "--name[=false]". */
 export type FlagKinds = Readonly<Record<string, 'value' | 'values' | 'switch'>>
@@ -11,7 +11,8 @@ export class Flags {
   constructor({ flags, line }: { readonly flags: readonly string[]; readonly line: number }, kinds: FlagKinds) {
     for (const flag of flags) {
       const [, name = '', value] = /^--([^=]*)(?:=(.*))?$/s.exec(flag) ?? []
-      if (!Object.hasOwn(kinds, name)) throw dockerfileError(`unknown flag: --${name}`, line)
+      if (!Object.hasOwn(kinds, name))
+        throw dockerfileError(`unknown flag: --${name}${typoHint(name, Object.keys(kinds))}`, line)
       const kind = kinds[name]
       const values = this.#values.get(name) ?? []
       if (values.length > 0 && kind !== 'values') throw dockerfileError(`duplicate flag specified: --${name}`, line)

@@ -1,6 +1,6 @@
 import type { ShoalError } from '../../src/base/errors.ts'
 import { Budget, STEPS } from './budget.ts'
-import { dockerfileError } from './dockerfile-error.ts'
+import { DockerfileError, dockerfileError, typoHint } from './dockerfile-error.ts'
 import { Flags, type FlagKinds } from './flags.ts'
 import { readHealthcheck } from './healthcheck.ts'
 import { heredocMarker, heredocOf, type Heredoc, type HeredocMarker } from './heredoc.ts'
@@ -19,8 +19,19 @@ export interface ReadNode<Kind extends Instruction = Instruction> {
 /** Parses the arguments of an instruction. @throws `bad-dockerfile` */
 export function readInstruction(node: DockerfileNode, escape: string): Instruction {
   const read = READERS[node.keyword]
-  if (read === undefined) throw dockerfileError(`unknown instruction: ${splitFirstWord(node.original)[0]}`, node.line)
-  return read(node, escape)
+  if (read === undefined) {
+    const [word] = splitFirstWord(node.original)
+    const hint = typoHint(
+      word.toUpperCase(),
+      Object.keys(READERS).map(name => name.toUpperCase()),
+    )
+    throw dockerfileError(`unknown instruction: ${word}${hint}`, node.line)
+  }
+  try {
+    return read(node, escape)
+  } catch (error) {
+    throw error instanceof DockerfileError ? new DockerfileError(error.message, error.line ?? node.line) : error
+  }
 }
 
 /** Parses the ONBUILD triggers of a base, each as a Dockerfile of its own. @throws `bad-dockerfile` */

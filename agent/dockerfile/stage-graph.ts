@@ -1,4 +1,4 @@
-import { ShoalError } from '../../src/base/errors.ts'
+import { unknownTarget } from './dockerfile-error.ts'
 import { sourcesOf, type ReadStage } from './dockerfile-stages.ts'
 import { nodeOf } from './parse-dockerfile.ts'
 import { mountValues } from './mount-values.ts'
@@ -12,7 +12,10 @@ function byName(stages: readonly ReadStage[]): ReadonlyMap<string | undefined, n
 export function targetIndex(stages: readonly ReadStage[], target: string): number {
   const index = target === '' ? stages.length - 1 : indexIn(byName(stages), target)
   if (index === undefined || index >= stages.length)
-    throw new ShoalError('invalid-argument', 'unknown-target', `target stage "${target}" could not be found`)
+    throw unknownTarget(
+      target,
+      stages.flatMap(({ from }) => from.instruction.name ?? []),
+    )
   return index
 }
 

@@ -32,7 +32,7 @@ export class ClientMounts {
       throw new ShoalError(
         'invalid-argument',
         'no-such-secret',
-        `secret ${id}: not found; give it with: shoal build --secret id=${id},src=FILE`,
+        `secret ${id}: not found; give it with --secret id=${id},src=FILE`,
       )
     if (env !== undefined && contents?.includes(0) === true)
       throw new ShoalError('invalid-argument', 'bad-secret', `secret ${id} has a zero byte, so it cannot be $${env}`)
@@ -52,7 +52,7 @@ export class ClientMounts {
       throw new ShoalError(
         'invalid-argument',
         'no-such-agent',
-        `no SSH key ${JSON.stringify(id)} forwarded from the client; give it with: docker build --ssh ${id}`,
+        `no SSH key ${JSON.stringify(id)} forwarded from the client; give it with --ssh ${id}`,
       )
     if (agent === undefined) return undefined
     await this.#give(agent.path, mount)

@@ -43,5 +43,7 @@ function withLabels(
   config: NonNullable<ImageConfigFile['config']>,
   labels: Readonly<Record<string, string>>,
 ): ImageConfigFile['config'] {
-  return { ...config, Labels: { ...config.Labels, ...labels } }
+  // Clients send them in any order, which must not change the image's id.
+  const sorted = Object.entries(labels).sort(([a], [b]) => (a < b ? -1 : 1))
+  return { ...config, Labels: { ...config.Labels, ...Object.fromEntries(sorted) } }
 }

@@ -1,5 +1,5 @@
 import type { BuildSteps } from '../../../src/api/engine/build-steps.ts'
-import { messageOf } from '../../../src/base/errors.ts'
+import { messageOf, ShoalError } from '../../../src/base/errors.ts'
 import { platformText } from '../../engine/image/platform.ts'
 import { baseImage } from '../base-image.ts'
 import type { BuildSession } from '../build-session.ts'
@@ -63,7 +63,9 @@ export class BaseImages implements AsyncDisposable {
       }
     } catch (error) {
       step.end(messageOf(error))
-      throw error
+      // A mistyped stage is taken for an image, and a network's error names only the registry.
+      if (!(error instanceof ShoalError) || this.#session.signal.aborted || error.message.includes(given)) throw error
+      throw new ShoalError(error.kind, error.code, `${given}: ${error.message}`, { cause: error })
     }
   }
 }

@@ -1,4 +1,4 @@
-import { ShoalError } from '../../../src/base/errors.ts'
+import { unknownTarget } from '../../dockerfile/dockerfile-error.ts'
 import { readStages as readDockerfile } from '../../dockerfile/dockerfile-stages.ts'
 import type { Instruction } from '../../dockerfile/instruction.ts'
 import type { ParsedDockerfile } from '../../dockerfile/parse-dockerfile.ts'
@@ -42,7 +42,10 @@ export function targetStage(stages: readonly DockerfileStage[], target: string):
   const found =
     target === '' ? stages.at(-1) : (stageNamed(stages, target) ?? stages.find(({ index }) => String(index) === target))
   if (found === undefined)
-    throw new ShoalError('invalid-argument', 'unknown-target', `target stage "${target}" could not be found`)
+    throw unknownTarget(
+      target,
+      stages.flatMap(({ name }) => name ?? []),
+    )
   return found
 }
 

@@ -95,6 +95,13 @@ test('a mistake is found before any step runs, with its line', async () => {
   })
 })
 
+test('a typo gets its line and a hint', async () => {
+  await assert.rejects(plan(['FROM base', 'ENV A=b c']), { line: 2, message: /can't find = in "c"/ })
+  await assert.rejects(plan(['FROM base', 'coppy a b']), { line: 2, message: /coppy \(did you mean COPY\?\)$/ })
+  await assert.rejects(plan(['FROM base', 'COPY --form=a a b']), /--form \(did you mean from\?\)$/)
+  await assert.rejects(plan(['FROM base AS prod'], { target: 'prd' }), /found \(did you mean prod\?\)$/)
+})
+
 test('the longest chain of stages is planned', async () => {
   const chain = Array.from({ length: 1998 }, (_, at) => `FROM s${at} AS s${at + 1}`)
   const { target } = await plan(['FROM base AS s0', 'USER first', ...chain])

@@ -140,7 +140,7 @@ test('a mistake in the Dockerfile ends the check, with its line and the findings
   const { findings, error } = lint('FROM scratch AS A\nFOO')
   assert.equal(findings.length, 1)
   assert.deepEqual(error, {
-    message: 'dockerfile parse error on line 2: unknown instruction: FOO',
+    message: 'dockerfile parse error on line 2: unknown instruction: FOO (did you mean FROM?)',
     location: { ranges: [{ start: { line: 2 }, end: { line: 2 } }] },
   })
 })

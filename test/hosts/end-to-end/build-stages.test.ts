@@ -236,6 +236,11 @@ test('a step runs again after one that was rebuilt, also if that changed no file
   assert.equal((await build(dockerfile, {}, { noCacheStages: ['fetch'] })).logs, 'fetching\nusing\n')
 })
 
+test('the order in which a client sends labels does not change the image', { skip }, async () => {
+  const idWith = async (labels: Record<string, string>) => (await build('FROM busybox', {}, { labels })).id
+  assert.equal(await idWith({ a: '1', b: '2' }), await idWith({ b: '2', a: '1' }))
+})
+
 test('builds that are stuck hold up no other', { skip }, async () => {
   const cancel = new AbortController()
   let sleeping = 0

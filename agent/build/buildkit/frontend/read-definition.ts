@@ -24,7 +24,7 @@ export async function readDefinition(
     const sender = folderSender(await ownerOf('dockerfile'), 'dockerfile', signal)
     using files = await SmallFiles.open(sender, [...names, ownIgnore])
     const text = await readText(files, names.find(each => files.sizeOf(each) !== undefined) ?? name)
-    if (text === undefined) throw noDockerfile(name)
+    if (text === undefined) throw noDockerfile(name, files.isDirectory(name) ? 'is a directory' : undefined)
     const own = hasContext ? await readText(files, ownIgnore) : ''
     const excludes =
       own === undefined ? await readIgnore(await ownerOf('context'), 'context', signal) : ignorePatterns(own)
@@ -47,8 +47,8 @@ export function spellingsOf(name: string): readonly string[] {
   return posix.basename(name) === 'Dockerfile' ? [name, posix.join(posix.dirname(name), 'dockerfile')] : [name]
 }
 
-export function noDockerfile(name: string): ShoalError {
-  const message = `failed to read dockerfile: open ${name}: no such file or directory`
+export function noDockerfile(name: string, reason = 'no such file or directory'): ShoalError {
+  const message = `failed to read dockerfile: open ${name}: ${reason}`
   return new ShoalError('unknown', 'no-dockerfile', message)
 }
 

@@ -1,6 +1,7 @@
 import { encode } from '../../../../src/api/codec/codec.ts'
 import { DetailedError } from '../../../../src/base/detailed-error.ts'
 import { hasCode, messageOf, ShoalError } from '../../../../src/base/errors.ts'
+import { DockerfileError } from '../../../dockerfile/dockerfile-error.ts'
 import { StepError } from '../../stages/step-error.ts'
 
 /** gRPC's status "unknown", which BuildKit gives failed steps. */
@@ -25,7 +26,7 @@ export function showPlace(error: unknown, file: { readonly name: string; readonl
 }
 
 function lineOf(error: unknown): number | undefined {
-  if (error instanceof StepError) return error.line
+  if (error instanceof StepError || error instanceof DockerfileError) return error.line
   const [, line] = hasCode(error, 'bad-dockerfile') ? (/ line (\d+):/.exec(messageOf(error)) ?? []) : []
   return line === undefined ? undefined : Number(line)
 }

@@ -44,6 +44,11 @@ export class SmallFiles implements Disposable {
     return this.#find(path)?.size
   }
 
+  isDirectory(path: string): boolean {
+    const file = this.#listed.get(path)
+    return file !== undefined && typeOfMode(file.mode) === 'directory'
+  }
+
   /** Each path can be read once. */
   async read(path: string, bytesMax: number): Promise<Uint8Array> {
     const file = this.#find(path)
