@@ -143,7 +143,10 @@ test('the client shows the line of the Dockerfile that failed', { skip }, async 
   assert.match(failed, /Dockerfile:3\n-+\n {3}1 \| .*FROM busybox\n.*\n {3}3 \| >>> RUN exit 3\n/)
   assert.match(failed, /process "\/bin\/sh -c exit 3" did not complete successfully: exit code: 3\n/)
   user.write({ Dockerfile: ['FROM busybox', 'COPPY a b'] })
-  assert.match((await user.docker('build', '.')).stderr, />>> COPPY a b\n[^]*unknown instruction: COPPY \(did you mean COPY\?\)\n/)
+  assert.match(
+    (await user.docker('build', '.')).stderr,
+    />>> COPPY a b\n[^]*unknown instruction: COPPY \(did you mean COPY\?\)\n/,
+  )
 })
 
 /** A build that goes on; its process is that of buildx, which signals are meant for. */

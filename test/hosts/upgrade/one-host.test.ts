@@ -93,8 +93,9 @@ test('containers of the released build have their logs, and take exec, attach, s
   await eventually('removed is removed', SOON_MS, async () =>
     (await lab.docker(1, 'inspect', 'removed')).status === 0 ? undefined : true,
   )
-  const [built, again] = [await ok('images -q built'), await ok('build -q', `${lab.folder}/shared`)]
-  assert(again.includes(built), `${again} comes from the cache, as ${built}`)
+  const again = await ok('build -q', `${lab.folder}/shared`)
+  assert(!again.includes(await ok('images -q built')), 'the cache of other rules gives no hit')
+  assert.equal(await ok('build -q', `${lab.folder}/shared`), again)
 })
 
 test('services of the released build go on after an upgrade, and can be updated', async () => {

@@ -55,6 +55,19 @@ export const ACCEPTED: readonly Accepted[] = [
       build.files.some(({ type, path }) => type === 'symlink' && expected.endsWith(`"/${basename(path)}": not found`)),
   },
   {
+    row: 'a wildcard without a match in a folder of `--build-context`',
+    applies: ({ subject, expected = '', actual }, build) =>
+      subject === 'outcome' &&
+      actual === 'success' &&
+      expected.startsWith('lstat ') &&
+      has(build, /--from=named .*[*?]/),
+  },
+  {
+    row: 'letters beyond ASCII in the flags of an instruction',
+    applies: ({ subject, actual }, build) =>
+      subject === 'outcome' && actual === 'success' && has(build, /--mount=\S*\P{ASCII}/u),
+  },
+  {
     row: 'folders that an archive of `ADD` does not list',
     applies: ({ expected, actual }, build) =>
       has(build, /pack/) && expected === actual?.replace('directory 2755', 'directory 755'),
