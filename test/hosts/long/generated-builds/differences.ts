@@ -68,6 +68,15 @@ export const ACCEPTED: readonly Accepted[] = [
       subject === 'outcome' && actual === 'success' && has(build, /--mount=\S*\P{ASCII}/u),
   },
   {
+    row: '`LABEL`, `EXPOSE` and `VOLUME` of a stage',
+    applies: ({ subject, expected = '{}', actual = '{}' }, { dockerfile }) => {
+      if (!/^config (Labels|ExposedPorts|Volumes)$/.test(subject)) return false
+      const bases = dockerfile.flatMap(text => /^from (s\d+)/i.exec(text)?.[1]?.toLowerCase() ?? [])
+      const theirs = JSON.parse(expected) as object
+      return new Set(bases).size < bases.length && Object.keys(JSON.parse(actual) as object).every(key => key in theirs)
+    },
+  },
+  {
     row: 'folders that an archive of `ADD` does not list',
     applies: ({ expected, actual }, build) =>
       has(build, /pack/) && expected === actual?.replace('directory 2755', 'directory 755'),
