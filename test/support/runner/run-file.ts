@@ -2,17 +2,13 @@ import { spawn } from 'node:child_process'
 import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { builtFile } from './test-files.ts'
 import type { FileRun } from './test-result.ts'
 
 const REPORTER = new URL('./reporter.js', import.meta.url).href
-const IMPORT_FILES = fileURLToPath(new URL('./import-files.js', import.meta.url))
 const KILL_AFTER_MS = 10_000
 
 export interface RunFileOptions {
-  /** The files to run, when the name stands for several. */
-  readonly files?: readonly string[] | undefined
   readonly lowPriority?: boolean
   readonly env?: Readonly<Record<string, string>>
   /** Ends the process; what it left on the machine is the caller's. */
@@ -27,7 +23,7 @@ export async function runFile(file: string, options: RunFileOptions): Promise<Fi
   const [results, output] = [join(folder, 'results'), join(folder, 'output')]
   const beganMs = performance.now()
   try {
-    const fault = await runToEnd((options.files ?? [file]).map(builtFile), results, output, options)
+    const fault = await runToEnd(builtFile(file), results, output, options)
     return {
       file,
       seconds: (performance.now() - beganMs) / 1000,
@@ -42,13 +38,12 @@ export async function runFile(file: string, options: RunFileOptions): Promise<Fi
 
 /** The output goes to a file, because daemons that a test leaves running would hold a pipe open. */
 async function runToEnd(
-  built: readonly string[],
+  built: string,
   results: string,
   output: string,
   { lowPriority = false, env = {}, signal, onStart }: RunFileOptions,
 ): Promise<string | undefined> {
-  const reporting = [`--test-reporter=${REPORTER}`, `--test-reporter-destination=${results}`]
-  const node = [process.execPath, ...reporting, ...(built.length > 1 ? [IMPORT_FILES] : []), ...built]
+  const node = [process.execPath, `--test-reporter=${REPORTER}`, `--test-reporter-destination=${results}`, built]
   const [program = '', ...args] = lowPriority ? ['nice', '-n', '19', ...node] : node
   const descriptor = openSync(output, 'w')
   const child = spawn(program, args, {

@@ -13,8 +13,6 @@ export interface Suite {
   readonly concurrency: number
   /** Its tests use real hosts. They take long, so each file is reported when it ends. */
   readonly onHosts?: boolean
-  /** Several files run in one process. */
-  readonly sharesProcesses?: boolean
   readonly lowPriority?: boolean
   readonly env?: Readonly<Record<string, string>>
 }

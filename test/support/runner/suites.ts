@@ -14,7 +14,6 @@ export function suitesOf(files: readonly string[], fuzzSeed = FUZZ_SEED): Readon
       name: 'unit tests',
       files: files.filter(file => !file.startsWith('test/hosts/') && !SIMULATION.test(file)),
       concurrency: 2,
-      sharesProcesses: true,
     },
     // Simulated time does not pass while others work, so it gets what they leave of the processor.
     simulation: {

@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs'
 import { check, outcomeOfCheck, type CheckOptions } from './check.ts'
 import { nameOf } from './choose-long-tests.ts'
 import { LONG_TESTS_END_SECONDS, planLanding } from './ci.ts'
@@ -7,7 +6,6 @@ import { findWrongSeconds, longTestOf } from './long-tests.ts'
 import type { Step } from './plans.ts'
 import { runFile } from './run-file.ts'
 import { runSuite, type Suite } from './run-suite.ts'
-import { shareProcesses } from './share-processes.ts'
 import { narrow, suitesOf } from './suites.ts'
 import { describeCheck, describeFileRun, describeRun, describeSuite, outcomeOfSuite, type Outcome } from './summary.ts'
 import { listTestFiles } from './test-files.ts'
@@ -104,18 +102,10 @@ export class TestRun {
     const { id, words, print } = this.#options
     const suite = narrow(whole, words)
     if (suite.files.length === 0) return []
-    const groups =
-      suite.sharesProcesses === true ? shareProcesses(suite.files, file => readFileSync(file, 'utf8')) : undefined
-    const files = groups === undefined ? suite.files : [...groups.keys()]
     const result = await runSuite(
-      {
-        ...suite,
-        files,
-        concurrency: this.#options.concurrency ?? suite.concurrency,
-        env: { ...suite.env, [MARK]: id },
-      },
+      { ...suite, concurrency: this.#options.concurrency ?? suite.concurrency, env: { ...suite.env, [MARK]: id } },
       async (file, options) => {
-        const run = await runFile(file, { ...options, files: groups?.get(file), onStart: pid => this.#pids.push(pid) })
+        const run = await runFile(file, { ...options, onStart: pid => this.#pids.push(pid) })
         // Minutes pass between them.
         if (suite.onHosts === true) print([describeFileRun(run)])
         return run
