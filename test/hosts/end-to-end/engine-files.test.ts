@@ -265,9 +265,9 @@ test('docker cp stays inside a container that swaps a directory for a link all t
       request([
         'sh',
         '-c',
-        `cd /root; mkdir -p real/inner; echo own > real/inner/secret; busybox ln -s ${victim} link; busybox cp ` +
-          '-a real d; touch ready; while true; do busybox mv d real2; busybox mv link d; busybox mv d link; ' +
-          'busybox mv real2 d; done',
+        // Each round starts from nothing, because an upload creates its directory again if that has just gone.
+        'cd /root; echo own > secret; while true; do busybox mkdir -p d/inner; busybox ln secret d/inner/secret; ' +
+          `busybox sleep 0.002; busybox rm -rf d; busybox ln -s ${victim} d; busybox rm -rf d; done`,
       ]),
     )
     let answers = 0

@@ -48,7 +48,8 @@ function makeBind({ dice, context, named, sources }: Scope): Mount {
 
 /** Which earlier steps have filled a cache depends on what was cached, so a step looks only at the folder itself. */
 function makeCache({ dice }: Scope): Mount {
-  const target = `${makeTarget(dice)}-${SALT}`
+  // Commands change the owner of /srv and all below it, which would outlast the build in a cache.
+  const target = `${makeTarget(dice).replace(/^\/srv\//, '/mnt/')}-${SALT}`
   const id = dice.maybe(0.5, () => `id=${dice.pick(['one', 'two'])}-${SALT}`)
   const sharing = dice.maybe(0.4, () => `sharing=${dice.pick(['shared', 'locked', 'private'])}`)
   return {
