@@ -63,6 +63,18 @@ export const ACCEPTED: readonly Accepted[] = [
       has(build, /--from=named .*[*?]/),
   },
   {
+    row: 'a wildcard without a match in a folder that no other instruction reads',
+    applies: ({ subject, expected, actual = '' }, _build, earlier) => {
+      const folder = /^lstat \/(.+): no such file/.exec(actual)?.[1]
+      return (
+        subject === 'outcome' &&
+        expected === 'success' &&
+        folder !== undefined &&
+        earlier.some(({ dockerfile }) => dockerfile.some(text => text.includes(`${folder}/*`)))
+      )
+    },
+  },
+  {
     row: 'letters beyond ASCII in the flags of an instruction',
     applies: ({ subject, actual }, build) =>
       subject === 'outcome' && actual === 'success' && has(build, /--mount=\S*\P{ASCII}/u),
