@@ -1,5 +1,6 @@
 import type { ImageInspect } from '../../src/api/engine/engine-json.ts'
 import type { Task } from '../../src/api/swarm/objects.ts'
+import { imagesOfTask } from '../../src/api/swarm/task-images.ts'
 import { abortable } from '../../src/base/abort.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { hasCode, messageOf, ShoalError } from '../../src/base/errors.ts'
@@ -66,11 +67,15 @@ export class TaskImages {
   }
 
   /**
-   * A failed pull from a registry is only logged: creating the container fails if the image is missing.
+   * Brings the task's image and those that it mounts. A failed pull from a registry is only logged: creating the
+   * container fails if the image is missing.
    * @throws ShoalError `pushed-image-unavailable`
    */
   async bring(task: Task, signal: AbortSignal): Promise<void> {
-    const image = task.spec?.container?.image ?? ''
+    await Promise.all(imagesOfTask(task.spec).map(image => this.#bring(task, image, signal)))
+  }
+
+  async #bring(task: Task, image: string, signal: AbortSignal): Promise<void> {
     const here = await this.#inspect(image)
     if (here?.Id !== undefined) await this.#cleaning?.noteUse(here.Id)
     if (here !== undefined && !mayHaveMoved(image, here)) return
@@ -94,7 +99,7 @@ export class TaskImages {
     const known = this.#pulls.get(key)
     // A prune may have removed the result of a finished pull.
     if (known !== undefined && (isHere || !known.isOver)) return known.done
-    const done = this.#pullWithRoom(image, task.spec?.container?.registryAuth ?? '', isHere)
+    const done = this.#pullWithRoom(image, credentialsFor(image, task), isHere)
       .catch((err: unknown) => {
         this.#logger.warn('cannot pull image', { image, isHere, err })
         if (isHere) return
@@ -144,6 +149,19 @@ export class TaskImages {
     } finally {
       timer?.cancel()
     }
+  }
+}
+
+/** A task's credentials are those of its own image's registry, and a mounted image may be at another. */
+function credentialsFor(image: string, { spec }: Task): string {
+  const { image: own = '', registryAuth = '' } = spec?.container ?? {}
+  if (image === own || registryAuth === '') return registryAuth
+  const domainOf = (name: string): string => splitRepository(parseReference(name).repository).domain
+  try {
+    return domainOf(image) === domainOf(own) ? registryAuth : ''
+  } catch {
+    // An image id has no registry.
+    return ''
   }
 }
 

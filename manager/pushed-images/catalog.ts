@@ -1,6 +1,12 @@
-import { familiarRepository, parseReference, type ImageReference } from '../../src/api/engine/image-reference.ts'
+import {
+  familiarRepository,
+  parseReference,
+  referenceKey,
+  type ImageReference,
+} from '../../src/api/engine/image-reference.ts'
 import type { PushedImage } from '../../src/api/swarm/objects.ts'
 import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
+import { imagesOfTask } from '../../src/api/swarm/task-images.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 
@@ -29,12 +35,17 @@ export function recordImage(tx: StoreTx, pushed: PushedImage): void {
   const before = imagesOf(tx)
   const isOfTag = ({ repository, tag }: PushedImage): boolean => repository === pushed.repository && tag === pushed.tag
   const same = before.filter(({ digest }) => digest === pushed.digest)
-  if (same.some(image => isOfTag(image) && !image.superseded)) return
+  const specs = reachableSpecs(tx)
+  const known = same.find(isOfTag)
+  // What a user has pushed stays the user's.
+  const owner = known !== undefined && known.owner === undefined ? undefined : pushed.owner
+  if (known?.superseded === false && !isOutdated(known, owner, specs)) return
   const others = before
     .filter(image => !isOfTag(image) || image.digest !== pushed.digest)
     .map(image => (isOfTag(image) ? { ...image, superseded: true } : image))
-  const specs = reachableSpecs(tx)
-  const expired = others.filter(image => isOfTag(image) && usersOf(image, specs).length === 0).slice(0, -SUPERSEDED_MAX)
+  // The versions of a stack crowd out none that a user has pushed.
+  const isRival = (image: PushedImage): boolean => isOfTag(image) && (owner === undefined || image.owner !== undefined)
+  const expired = others.filter(image => isRival(image) && usersOf(image, specs).length === 0).slice(0, -SUPERSEDED_MAX)
   const kept = others.filter(image => !expired.includes(image))
   if (kept.length >= IMAGES_MAX)
     throw new ShoalError(
@@ -43,7 +54,13 @@ export function recordImage(tx: StoreTx, pushed: PushedImage): void {
       `the swarm has ${IMAGES_MAX} pushed images; remove some with "shoal machine rmi"`,
     )
   const holders = [...new Set([...pushed.holders, ...same.flatMap(image => image.holders)])]
-  write(tx, [...kept, { ...pushed, superseded: false, holders }])
+  write(tx, [...kept, { ...pushed, superseded: false, holders, owner }])
+}
+
+/** Whether the record of a stack's image must be written again. That of an unused one is, to renew its time. */
+function isOutdated(known: PushedImage, owner: PushedImage['owner'], specs: readonly ServiceSpec[]): boolean {
+  if (known.owner === undefined) return false
+  return known.owner.inputs !== owner?.inputs || usersOf(known, specs).length === 0
 }
 
 /**
@@ -143,14 +160,22 @@ export function reachableSpecs(view: StoreView): readonly ServiceSpec[] {
   return [...serviceSpecs(view), ...revisions.flatMap(({ services }) => services)]
 }
 
+/** Tells for many images whether a spec refers to them, reading the specs once. */
+export function usedBy(specs: readonly ServiceSpec[]): (image: PushedImage) => boolean {
+  const texts = new Set(specs.flatMap(({ task }) => imagesOfTask(task)))
+  const keys = new Set([...texts].flatMap(text => tryParse(text) ?? []).map(referenceKey))
+  return ({ repository, tag, digest, superseded }) =>
+    keys.has(`${repository}@${digest}`) || (!superseded && keys.has(`${repository}:${tag}`))
+}
+
 /** Names of the services whose spec refers to the image. */
 function usersOf(image: PushedImage, specs: readonly ServiceSpec[]): readonly string[] {
   const name = familiarRepository(image.repository)
-  return specs.flatMap(({ task, annotations }) => {
-    const text = task?.container?.image ?? ''
+  const isOfImage = (text: string): boolean => {
     const parsed = text.includes(name) ? tryParse(text) : undefined
-    return parsed !== undefined && isMeant(image, parsed) ? [annotations?.name ?? ''] : []
-  })
+    return parsed !== undefined && isMeant(image, parsed)
+  }
+  return specs.flatMap(({ task, annotations }) => (imagesOfTask(task).some(isOfImage) ? [annotations?.name ?? ''] : []))
 }
 
 /** Undefined for an image id, which a service may have instead of a name. */

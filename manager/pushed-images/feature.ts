@@ -7,9 +7,11 @@ import { BlobServer } from './blob-server.ts'
 import { dropSpareImages, recordImage, removeImage, reportImages, resolveImage } from './catalog.ts'
 import { holdersOf, listImages, watchCatalog } from './image-service.ts'
 import { neededImages } from './needed-images.ts'
+import { STACK_IMAGES } from './stack-images.ts'
 
 /** Images without a registry. Their catalog is stored in the cluster object, and their blobs on each manager's disk. */
 export const PUSHED_IMAGES: ManagerFeature = {
+  lead: () => ({ reconcilers: [STACK_IMAGES] }),
   rpcs: parts => {
     const { store, clock, managers } = parts
     const { list, resolve, record, remove, report, watch, readBlob } = PUSHED_IMAGES_RPC

@@ -1,3 +1,5 @@
+import { BUILDER_LABEL } from '../../src/api/engine/pushed-image-json.ts'
+import { normalizeArchitecture } from '../../src/api/swarm/architecture.ts'
 import { supports } from '../../src/api/swarm/capability.ts'
 import type { WeightedPeer } from '../../src/api/swarm/dispatcher.ts'
 import type { ImageHolder, ImagesChanged, ListImagesResponse } from '../../src/api/swarm/images.ts'
@@ -20,6 +22,15 @@ export function listImages(view: StoreView, managers: readonly WeightedPeer[]): 
     outdatedManagers: outdated.filter(isManager).map(hostnameOf),
     outdatedNodes: outdated.map(hostnameOf),
     architectures: [...new Set(nodes.flatMap(({ description }) => description?.platform?.architecture ?? []))],
+    nodes: nodes.map(node => ({
+      nodeId: node.id,
+      hostname: hostnameOf(node),
+      architecture: normalizeArchitecture(node.description?.platform?.architecture ?? ''),
+      manager: isManager(node),
+      capable: supports(node, 'cluster-builds'),
+      available: node.status?.state === 'ready' && node.spec?.availability !== 'drain',
+      labelled: ['', 'true'].includes(node.spec?.annotations?.labels[BUILDER_LABEL] ?? 'false'),
+    })),
   }
 }
 

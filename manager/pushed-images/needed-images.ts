@@ -1,4 +1,5 @@
 import type { NeededImagesResponse } from '../../src/api/swarm/disks.ts'
+import { imagesOfTask } from '../../src/api/swarm/task-images.ts'
 import { isTerminal, stateOf } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { imagesOf, reachableSpecs, spareImages } from './catalog.ts'
@@ -14,7 +15,7 @@ export function neededImages(view: StoreView, nodeId: string): NeededImagesRespo
     superseded ? [] : `${repository}@${digest}`,
   )
   return {
-    references: [...new Set([...specs.flatMap(spec => spec?.container?.image || []), ...pushed])],
+    references: [...new Set([...specs.flatMap(imagesOfTask), ...pushed])],
     sparePushedBytes: spareImages(view).reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
   }
 }

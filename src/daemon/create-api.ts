@@ -9,14 +9,12 @@ import type { SystemBackend } from '../http/routes/system.ts'
 import type { HttpServer } from '../http/server/http-server.ts'
 import type { TaskAccessBackend } from '../http/task-access/task-access-backend.ts'
 import { createInvitationsBackend } from './access/invitations-backend.ts'
-import { createBuildBackend } from './api/build-backend.ts'
 import { createControlBackend } from './api/control-client.ts'
 import { createLiveBackend } from './api/live-backend.ts'
 import { Staleness } from './api/staleness.ts'
 import { createSwarmBackend } from './api/swarm-backend.ts'
 import { createSystemBackend } from './api/system-backend.ts'
 import { deviceFolders } from './config/device-folders.ts'
-import { hostGatewaysOf } from './config/network-options.ts'
 import { otherUsage } from './disks/other-usage.ts'
 import { createDoctorBackend } from './doctor/doctor-backend.ts'
 import { createFeatures } from './features.ts'
@@ -121,10 +119,7 @@ export function createSystem(host: Host, { swarm, backups, diskState }: Member):
   })
 }
 
-function engineBackends({ live, engine, metrics, audit, clock, logger, own }: Host) {
-  const hostGateways = hostGatewaysOf(live.current)
-  const builds = createBuildBackend(engine, { clock, logger, hostGateways, ...live.current.builder })
-  own(builds.server)
+function engineBackends({ live, engine, builds, metrics, audit }: Host) {
   return {
     containers: metrics?.timedContainers(engine.containers) ?? engine.containers,
     execs: engine.execs,

@@ -35,6 +35,7 @@ import type { LoadSampler } from './load/load-sampler.ts'
 import { OwnLogs } from './logs/own-logs.ts'
 import type { DaemonMetrics } from './metrics/daemon-metrics.ts'
 import { MetricsServer } from './metrics/metrics-server.ts'
+import { HostBuilds } from './pushed-images/host-builds.ts'
 import { ImageBlobs } from './pushed-images/image-blobs.ts'
 
 /** The parts of a daemon that it has with or without a cluster. */
@@ -57,6 +58,7 @@ export interface Host {
   readonly disks: DiskWatch
   readonly sampler: LoadSampler
   readonly imageBlobs: ImageBlobs
+  readonly builds: HostBuilds
   readonly ingress: OwnIngress
   readonly ownLogs: OwnLogs
   /** Hands a part to the daemon, which disposes all in reverse order. */
@@ -114,7 +116,8 @@ export async function openHost(
     logger,
   })
   const ownLogs = new OwnLogs({ kept: engine.keptLogs, processes: kernel.processes, folder: config.execRoot, clock })
-  const base = { ...given, ownLogs, clock, random, kernel, sockets, kv, id }
+  const builds = own(new HostBuilds(engine, { config, clock, logger }))
+  const base = { ...given, builds, ownLogs, clock, random, kernel, sockets, kv, id }
   return { ...base, engine, attachments, metrics, audit, selfCheck, work, disks, sampler, imageBlobs, ingress }
 }
 

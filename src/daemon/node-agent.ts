@@ -39,8 +39,10 @@ import type { LoadSampler } from './load/load-sampler.ts'
 import type { NodeLogs } from './logs/node-logs.ts'
 import { nodeLogRoutes } from './logs/node-routes.ts'
 import { createNodeCsi } from './node-csi.ts'
+import type { HostBuilds } from './pushed-images/host-builds.ts'
 import type { ImageBlobs } from './pushed-images/image-blobs.ts'
 import { ImageReplicator } from './pushed-images/image-replicator.ts'
+import { nodeBuildRoutes } from './pushed-images/node-routes.ts'
 import { PushedImagePuller } from './pushed-images/pushed-image-puller.ts'
 import { createTaskApi } from './task-access/task-api.ts'
 import { startNodeReporter } from './troubles/node-reporter.ts'
@@ -62,6 +64,7 @@ export interface NodeAgentParts {
   readonly attachments: PlainAttachments
   readonly selfCheck: SelfCheck
   readonly imageBlobs: ImageBlobs
+  readonly builds: HostBuilds
   readonly ingress: OwnIngress
   readonly ownLogs: NodeLogs
   readonly sampler: Pick<LoadSampler, 'latest' | 'history'>
@@ -148,7 +151,11 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
     isOfTask: id => agent.hasContainer(id),
     isAllowed: () => config().swarmTaskAccess,
     ownLoad: (keys, range) => parts.sampler.history(keys, range),
-    routes: guard => [...nodeIngressRoutes(parts.ingress, guard), ...nodeLogRoutes(parts.ownLogs)],
+    routes: guard => [
+      ...nodeIngressRoutes(parts.ingress, guard),
+      ...nodeLogRoutes(parts.ownLogs),
+      ...nodeBuildRoutes(parts.builds.backend, engine.imageStore, guard),
+    ],
     examine: engine.networks.examine?.bind(engine.networks),
     clock,
     logger,
@@ -183,6 +190,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
     },
   })
   attachments.connect(agent)
+  parts.builds.connect(puller)
   parts.onAgent?.(agent)
   return {
     start: async () => {
@@ -217,6 +225,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
       await replicator[Symbol.asyncDispose]()
       await volumes[Symbol.asyncDispose]()
       attachments.connect(undefined)
+      parts.builds.connect(undefined)
       parts.onAgent?.(undefined)
       await agent[Symbol.asyncDispose]()
       await csi[Symbol.asyncDispose]()

@@ -37,7 +37,7 @@ export class BaseImages implements AsyncDisposable {
     try {
       const isBuilt = [...(request.contexts?.values() ?? [])].some(each => 'imageId' in each && each.imageId === given)
       const name = isBuilt ? given : ((await request.policy?.image(given, platform)) ?? given)
-      const messages = baseImage(name, platform, this.#session)
+      const messages = baseImage((await request.findImage?.(name, platform)) ?? name, platform, this.#session)
       let next = await messages.next()
       for (; next.done !== true; next = await messages.next()) {
         const { status, progressDetail } = next.value
@@ -47,6 +47,7 @@ export class BaseImages implements AsyncDisposable {
       this.#unpins.push(await parts.store.pin(image.diffIds))
       step.end()
       const { architecture, variant, config = {}, author = '', history } = image.file
+      request.noteInput?.([given, platform, image.diffIds, config])
       request.noteImage?.({
         name,
         imageId: image.id,

@@ -95,7 +95,7 @@ export class StageRunner implements AsyncDisposable {
   }
 
   async #runStep(
-    { operation, sources }: FileStep,
+    { instruction, operation, sources }: FileStep,
     below: Tree,
     stage: StageSteps,
     shown: BuildStep,
@@ -105,6 +105,9 @@ export class StageRunner implements AsyncDisposable {
     const { exchange } = request
     const own = { ...session, request: { ...request, noCache: stage.noCache } }
     await using prepared = await operation.prepare(own, from => this.#sourceFiles(sources.get(from)))
+    // The files of another stage may differ from run to run. What they are made of is noted there.
+    const readsStages = sources.size > 0 && [...sources.values()].every(source => !('open' in source))
+    request.noteInput?.([stage.label, instruction.line, operation.history, readsStages ? [] : prepared.facts])
     const { key: parentKey, layers } = prepared.isLinked ? EMPTY_TREE : below
     const key = keyOf(parentKey, ...prepared.facts)
     const noCache = stage.noCache || (stage.isBaseRebuilt && !prepared.isLinked)

@@ -292,6 +292,7 @@ import type {
 } from '../swarm/dispatcher.ts'
 import type {
   BlobChunk,
+  BuildNode,
   ImageHolder,
   ImagesChanged,
   ListImagesRequest,
@@ -334,6 +335,7 @@ import type {
   Endpoint,
   HttpCertificate,
   ImageCatalog,
+  ImageOwner,
   IssuedCertificate,
   JobStatus,
   JoinTokens,
@@ -558,6 +560,7 @@ export interface MessageTypes {
   readonly BuildHistoryRequest: BuildHistoryRequest
   readonly BuildInfoRequest: BuildInfoRequest
   readonly BuildInfoResponse: BuildInfoResponse
+  readonly BuildNode: BuildNode
   readonly BuildPlatform: BuildPlatform
   readonly BuildRecord: BuildRecord
   readonly BuildRef: BuildRef
@@ -707,6 +710,7 @@ export interface MessageTypes {
   readonly HttpLimits: HttpLimits
   readonly ImageCatalog: ImageCatalog
   readonly ImageHolder: ImageHolder
+  readonly ImageOwner: ImageOwner
   readonly ImagesChanged: ImagesChanged
   readonly IpamConfig: IpamConfig
   readonly IpamOptions: IpamOptions

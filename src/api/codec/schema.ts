@@ -4891,6 +4891,38 @@ export const SCHEMA = {
         }
        }
       },
+      "BuildNode": {
+       "fields": {
+        "nodeId": {
+         "type": "string",
+         "id": 1
+        },
+        "hostname": {
+         "type": "string",
+         "id": 2
+        },
+        "architecture": {
+         "type": "string",
+         "id": 3
+        },
+        "manager": {
+         "type": "bool",
+         "id": 4
+        },
+        "capable": {
+         "type": "bool",
+         "id": 5
+        },
+        "available": {
+         "type": "bool",
+         "id": 6
+        },
+        "labelled": {
+         "type": "bool",
+         "id": 7
+        }
+       }
+      },
       "ListImagesRequest": {
        "fields": {}
       },
@@ -4920,6 +4952,11 @@ export const SCHEMA = {
          "rule": "repeated",
          "type": "string",
          "id": 5
+        },
+        "nodes": {
+         "rule": "repeated",
+         "type": "BuildNode",
+         "id": 6
         }
        }
       },
@@ -7235,6 +7272,31 @@ export const SCHEMA = {
          "rule": "repeated",
          "type": "string",
          "id": 9
+        },
+        "platforms": {
+         "rule": "repeated",
+         "type": "Platform",
+         "id": 10
+        },
+        "owner": {
+         "type": "ImageOwner",
+         "id": 11
+        }
+       }
+      },
+      "ImageOwner": {
+       "fields": {
+        "stack": {
+         "type": "string",
+         "id": 1
+        },
+        "inputs": {
+         "type": "string",
+         "id": 2
+        },
+        "stackSeen": {
+         "type": "bool",
+         "id": 3
         }
        }
       },

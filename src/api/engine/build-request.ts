@@ -57,6 +57,10 @@ export interface BuildRequest {
   readonly noteSourceDate?: (ms: number) => void
   /** The client's rules for images, repositories and downloads. Asked before any cache is. */
   readonly policy?: SourcePolicy
+  /** Gets, in any order, the images and files that the result is made of, but nothing that a step has produced. */
+  readonly noteInput?: (facts: readonly unknown[]) => void
+  /** Asked first for each base image. @returns the id of an image on this host; undefined to look as usual */
+  readonly findImage?: (name: string, platform: string) => Promise<string | undefined>
   /** Id for cancelling the build; '' for none. */
   readonly buildId: string
 }

@@ -8,8 +8,10 @@ export interface PushedImageJson {
   readonly Digest: string
   /** Bytes of the uncompressed layers. */
   readonly Size: number
-  /** "linux/amd64" */
+  /** "linux/amd64"; several with commas. */
   readonly Platform: string
+  /** The stack that it was made for, and goes with. */
+  readonly Stack?: string
   readonly PushedAt: string
   /** The tag has a newer version. */
   readonly Superseded: boolean
@@ -31,4 +33,59 @@ export interface PushImageRequest {
 export interface PushImageResponse {
   readonly Digest: string
   readonly Warnings: readonly string[]
+}
+
+/** The label of nodes that build for the cluster. */
+export const BUILDER_LABEL = 'shoal.builder'
+/** The frontend option of a build for the cluster: the name of its image. Its FROM finds pushed images. */
+export const CLUSTER_IMAGE_OPTION = 'shoal.image'
+/** In the answer of such a build: the digest of all that it has read. */
+export const INPUTS_ANSWER = 'shoal.inputs'
+
+/** GET /swarm/builders: an entry for each node. */
+export interface BuilderJson {
+  readonly ID: string
+  readonly Hostname: string
+  /** "amd64" */
+  readonly Architecture: string
+  /** The manager that answers. */
+  readonly Self: boolean
+  readonly Manager: boolean
+  /** It has the label of a builder. */
+  readonly Labelled: boolean
+  /** It is up, not drained, and of a version that builds for the cluster. */
+  readonly Available: boolean
+}
+
+/** POST /swarm/builds: makes the results of builds, one for each platform, a pushed image of a stack. */
+export interface StoreBuildRequest {
+  readonly Name: string
+  readonly Stack: string
+  readonly Results: readonly BuildResultJson[]
+  /** Also if an earlier version was built from the same inputs. */
+  readonly Fresh: boolean
+}
+export interface BuildResultJson {
+  /** Id of the node whose engine has the image. */
+  readonly Node: string
+  /** Id of the image. */
+  readonly Image: string
+  /** As the build has answered; empty if it did not. */
+  readonly Inputs: string
+}
+
+/** POST /swarm/folders: makes a tar a pushed image of a stack. Answers 204 while the tar is not stored as a blob. */
+export interface StoreFolderRequest {
+  readonly Name: string
+  readonly Stack: string
+  /** Digest of the tar. */
+  readonly Layer: string
+}
+
+/** The answer to both. */
+export interface StoredImageJson extends PushImageResponse {
+  /** None for a folder. */
+  readonly Platforms: readonly { readonly Architecture: string; readonly OS: string }[]
+  /** Those of EXPOSE: "8000/tcp". */
+  readonly Ports: readonly string[]
 }

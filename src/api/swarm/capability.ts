@@ -9,7 +9,11 @@ const CAPABILITIES = [
   { number: 1, version: '0.1.0-pre.1', adds: ['services'] },
   { number: 2, version: '0.1.0-pre.2', adds: ['root-rotation', 'stacks', 'encrypted-networks'] },
   { number: 3, version: '0.1.0', adds: ['sticky-volumes', 'cluster-volumes', 'pushed-images'] },
-  { number: 4, version: '0.2.0', adds: ['resources', 'http-labels', 'log-search', 'ingress-dashboard'] },
+  {
+    number: 4,
+    version: '0.2.0',
+    adds: ['resources', 'http-labels', 'log-search', 'ingress-dashboard', 'cluster-builds'],
+  },
 ] as const
 
 export type Ability = (typeof CAPABILITIES)[number]['adds'][number]

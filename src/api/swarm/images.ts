@@ -9,6 +9,20 @@ export interface ImageHolder {
   readonly ready: boolean
 }
 
+/**
+ * architecture: as images name it. capable: its version builds for the cluster, and fetches indexes and mounted images.
+ * available: ready and not drained. labelled: as a builder.
+ */
+export interface BuildNode {
+  readonly nodeId: string
+  readonly hostname: string
+  readonly architecture: string
+  readonly manager: boolean
+  readonly capable: boolean
+  readonly available: boolean
+  readonly labelled: boolean
+}
+
 export interface ListImagesRequest {}
 
 /** outdated_nodes: host names of nodes whose build cannot fetch pushed images. architectures: of all nodes. */
@@ -18,6 +32,8 @@ export interface ListImagesResponse {
   readonly outdatedManagers: readonly string[]
   readonly outdatedNodes: readonly string[]
   readonly architectures: readonly string[]
+  /** empty from a leader of 0.1.0 */
+  readonly nodes: readonly BuildNode[]
 }
 
 export interface ResolveImageRequest {

@@ -692,6 +692,19 @@ export interface PushedImage {
   readonly superseded: boolean
   /** ids of the managers that have all of its blobs */
   readonly holders: readonly string[]
+  /** of an index, whose digest `digest` is; else empty */
+  readonly platforms: readonly Platform[]
+  /** absent: a user pushed it, and only a user removes it */
+  readonly owner?: ImageOwner
+}
+
+/** The stack that an image was made for. */
+export interface ImageOwner {
+  readonly stack: string
+  /** digest of all that its build has read; empty for a folder */
+  readonly inputs: string
+  /** the stack has existed since the image was recorded */
+  readonly stackSeen: boolean
 }
 
 /** images: oldest first. */

@@ -45,7 +45,7 @@ export async function buildImage(
     if (needsSolver === undefined) return await classic('')
     printError(context, `WARNING: --rm=false has no effect together with ${needsSolver}`)
   }
-  return await buildWithSolver(context, builder, path, flags, stdin)
+  return await buildWithSolver(context, builder, { path, flags, stdin })
 }
 
 /** The given flags that the classic API has no field for. */

@@ -1,5 +1,6 @@
 import { writeFile } from 'node:fs/promises'
 import { hostname } from 'node:os'
+import type { BuildStatus } from '../../api/buildkit/control.ts'
 import type { SourceRules } from '../../api/buildkit/policy.ts'
 import { parseReference, referenceKey } from '../../api/engine/image-reference.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
@@ -35,16 +36,47 @@ interface Plan extends Offers {
   readonly call: Call | undefined
 }
 
+/** What to build. */
+export interface BuildOrder {
+  /** A folder, a URL, or "-" for `stdin`. */
+  readonly path: string
+  readonly flags: BuildFlags
+  readonly stdin: AsyncIterable<Uint8Array>
+  /** Options of the frontend that no flag gives. */
+  readonly options?: Texts
+}
+
 /** Builds as a client of BuildKit's API. @returns false, with the exit status set, when the build failed */
-export async function buildWithSolver(
-  context: CliContext,
-  { client, worker }: Builder,
-  path: string,
-  flags: BuildFlags,
-  stdin: AsyncIterable<Uint8Array>,
-): Promise<boolean> {
+export async function buildWithSolver(context: CliContext, builder: Builder, order: BuildOrder): Promise<boolean> {
+  const { flags } = order
   const progress = openProgress(context, flags)
-  const plan = await planBuild(context, worker, path, flags, stdin)
+  const built = await runBuild(context, builder, order, status => progress.show(status)).catch((error: unknown) => {
+    if (progress.steps.all.length > 0) progress.end()
+    if (context.signal.aborted || !hasCode(error, 'peer-call-failed')) throw error
+    reportFailure(context, failureOf(error), progress.steps)
+    return undefined
+  })
+  if (built === undefined) return false
+  progress.end()
+  const { plan, ref, answer, metadata } = built
+  if (plan.call !== undefined) return printCallResult(context, plan.call, metadata)
+  await finishOutputs(context, plan, answer, { worker: builder.worker, isQuiet: progress.isQuiet })
+  await reportResult(context, flags, answer, {
+    printsId: progress.printsId && !plan.outputs.some(({ target }) => target?.kind === 'stdout'),
+    ref,
+  })
+  return true
+}
+
+/** Serves the build's files, secrets and agents until it ends. @throws `peer-call-failed`, see `failureOf` */
+export async function runBuild(
+  context: CliContext,
+  { client, worker, prefix }: Builder,
+  order: BuildOrder,
+  onStatus: (status: BuildStatus) => void,
+): Promise<Solved & { readonly plan: Plan; readonly ref: string }> {
+  const { path, flags } = order
+  const plan = await planBuild(context, worker, order)
   const { options, outputs, caches, call } = plan
   await using agents = new SshAgents(context)
   for (const text of agentsOf(path, flags, context)) await agents.add(text)
@@ -54,7 +86,7 @@ export async function buildWithSolver(
   const ref = createId(new CryptoRandom())
   const request = {
     ref,
-    session: await openSession(context, server, plan.inputs),
+    session: await openSession(context, `${prefix}/session`, server, plan.inputs),
     frontendAttrs: options,
     sourcePolicy: await sourcePolicyFor(context, client),
     exporters: outputs.map(output => exporterOf(output, worker)),
@@ -65,32 +97,16 @@ export async function buildWithSolver(
     ],
     internal: call !== undefined,
   }
-  let solved: Solved
-  try {
-    const parts = { client, clock: context.clock, signal: context.signal }
-    solved = await solve(parts, request, frontendOf(options), status => progress.show(status))
-  } catch (error) {
-    progress.end()
-    if (context.signal.aborted || !hasCode(error, 'peer-call-failed')) throw error
-    reportFailure(context, failureOf(error), progress.steps)
-    return false
-  }
-  progress.end()
-  if (call !== undefined) return printCallResult(context, call, solved.metadata)
-  await finishOutputs(context, plan, solved.answer, { worker, isQuiet: progress.isQuiet })
-  await reportResult(context, flags, solved.answer, {
-    printsId: progress.printsId && !outputs.some(({ target }) => target?.kind === 'stdout'),
-    ref,
-  })
-  return true
+  const parts = { client, clock: context.clock, signal: context.signal }
+  const solved = await solve(parts, request, frontendOf(options), onStatus)
+  indexCaches(caches, solved.answer)
+  return { ...solved, plan, ref }
 }
 
 async function planBuild(
   context: CliContext,
   worker: BuildWorker,
-  path: string,
-  flags: BuildFlags,
-  stdin: AsyncIterable<Uint8Array>,
+  { path, flags, stdin, options: own }: BuildOrder,
 ): Promise<Plan> {
   const call = readCall(flags)
   const given = frontendOptions(flags, context.environment, worker)
@@ -104,6 +120,7 @@ async function planBuild(
   const options = {
     ...given,
     ...inputs.options,
+    ...own,
     ...(imports.length === 0 ? {} : { 'cache-imports': JSON.stringify(imports) }),
     ...(call === undefined ? {} : { requestid: `frontend.${call.name}` }),
   }
@@ -136,7 +153,12 @@ function frontendOf(options: Texts): { readonly frontend: string; readonly front
 }
 
 /** @returns the session's id */
-async function openSession({ api, signal }: CliContext, server: SocketServer, inputs: BuildInputs): Promise<string> {
+async function openSession(
+  { api, signal }: CliContext,
+  path: string,
+  server: SocketServer,
+  inputs: BuildInputs,
+): Promise<string> {
   const id = createId(new CryptoRandom())
   const headers = {
     'x-docker-expose-session-uuid': id,
@@ -144,7 +166,7 @@ async function openSession({ api, signal }: CliContext, server: SocketServer, in
     'x-docker-expose-session-sharedkey': sha256Hex(JSON.stringify([hostname(), ...inputs.folders])),
     'x-docker-expose-session-grpc-method': server.paths,
   }
-  server.serve(await api().hijack('/session', { headers, isUnversioned: true, signal }, 'h2c'))
+  server.serve(await api().hijack(path, { headers, isUnversioned: true, signal }, 'h2c'))
   return id
 }
 
@@ -157,11 +179,10 @@ function exporterOf({ type, attrs }: BuildOutput, { hasManifests, isShoal }: Bui
 /** What the daemon leaves to its client. */
 async function finishOutputs(
   context: CliContext,
-  { outputs, caches }: Plan,
+  { outputs }: Plan,
   answer: Texts,
   { worker, isQuiet }: { readonly worker: BuildWorker; readonly isQuiet: boolean },
 ): Promise<void> {
-  indexCaches(caches, answer)
   for (const { attrs, target } of outputs) {
     const names = (attrs['name'] ?? '').split(',').filter(name => name !== '')
     if (isTrue(attrs['push']) && !worker.hasManifests)

@@ -18,13 +18,19 @@ export interface BuildWorker {
 export interface Builder extends Disposable {
   readonly client: SocketClient
   readonly worker: BuildWorker
+  /** What the paths of its connections begin with. */
+  readonly prefix: string
 }
 
-/** @returns the daemon's answer if it has no such API, or if a proxy before it does not pass it on */
-export async function connectBuilder({ api, signal }: CliContext): Promise<Builder | string> {
+/**
+ * @param nodeId another node of the cluster, which the daemon connects to
+ * @returns the daemon's answer if it has no such API, or if a proxy before it does not pass it on
+ */
+export async function connectBuilder({ api, signal }: CliContext, nodeId?: string): Promise<Builder | string> {
+  const prefix = nodeId === undefined ? '' : `/swarm/builders/${nodeId}`
   let client: SocketClient
   try {
-    client = new SocketClient(await api().hijack('/grpc', { isUnversioned: true, signal }, 'h2c'))
+    client = new SocketClient(await api().hijack(`${prefix}/grpc`, { isUnversioned: true, signal }, 'h2c'))
   } catch (error) {
     if (hasCode(error, 'api-error')) return messageOf(error)
     throw error
@@ -37,7 +43,7 @@ export async function connectBuilder({ api, signal }: CliContext): Promise<Build
       isShoal: version?.package === 'shoal',
       hostGateway: labels[`${LABEL}.moby.host-gateway-ip`] ?? 'host-gateway',
     }
-    return { client, worker, [Symbol.dispose]: () => client[Symbol.dispose]() }
+    return { client, worker, prefix, [Symbol.dispose]: () => client[Symbol.dispose]() }
   } catch (error) {
     client[Symbol.dispose]()
     throw error

@@ -1,45 +1,32 @@
-import type { ImageInspect } from '../../api/engine/engine-json.ts'
-import { ShoalError } from '../../base/errors.ts'
-import { BUILD_FLAGS, type BuildFlags } from '../build/build-flags.ts'
-import { print, type CliContext } from '../cli-context.ts'
-import { pushImage } from '../registry/push-image.ts'
+import { parseReference } from '../../api/engine/image-reference.ts'
+import type { PushedImageJson } from '../../api/engine/pushed-image-json.ts'
+import { hasCode } from '../../base/errors.ts'
+import type { CliContext } from '../cli-context.ts'
 import type { StackBuild } from './convert-builds.ts'
+import { askCluster } from './images/ask-cluster.ts'
+import type { StoredImage } from './images/stored-image.ts'
 
 /**
- * Builds the images of a stack on the daemon's host. If the cluster has several nodes, pushes them to their registries.
- * @returns the ids of the images that were not pushed, by their names
+ * The builds of `stack deploy --build`. With several nodes, names with a host also go to their registries.
+ * @returns the images that services are pinned to, by their names
  * @throws ShoalError `build-failed`
  */
 export async function buildImages(
   context: CliContext,
+  stack: string,
   builds: readonly StackBuild[],
-): Promise<ReadonlyMap<string, string>> {
-  const local = new Map<string, string>()
-  if (builds.length === 0) return local
+): Promise<ReadonlyMap<string, StoredImage>> {
+  if (builds.length === 0) return new Map()
   // A deployment without builds does not load BuildKit's client.
-  const { buildImage } = await import('../build/build-image.ts')
-  const nodes = await context.api().get<readonly unknown[]>('/nodes')
-  const initial = Object.fromEntries(
-    Object.entries(BUILD_FLAGS).map(([name, flag]) => [name, flag.initial]),
-  ) as unknown as BuildFlags
-  for (const { image, context: path, flags, dockerfile } of builds) {
-    print(context, `Building image ${image}`)
-    const all = { ...initial, ...flags }
-    // The daemon's store has one platform and no attestations, so only the build itself can push those.
-    const isPushedByBuild = nodes.length > 1 && (all.platform.length > 1 || [all.provenance, all.sbom].some(isAsked))
-    const output = [`type=image,"name=${all.tag.join(',')}"`, `type=registry,name=${image}`]
-    const given = isPushedByBuild ? { ...all, tag: [], output } : all
-    const isBuilt = await buildImage(context, path, given, textOf(dockerfile ?? ''))
-    if (!isBuilt)
-      throw new ShoalError(
-        'failed-precondition',
-        'build-failed',
-        `building the image ${image} failed; nothing was deployed`,
-      )
-    if (nodes.length > 1 && !isPushedByBuild) await pushImage(context, image)
-    if (nodes.length === 1) local.set(image, (await context.api().get<ImageInspect>(`/images/${image}/json`)).Id ?? '')
+  const { buildInCluster } = await import('./images/build-in-cluster.ts')
+  const hasOtherNodes = (await context.api().get<readonly unknown[]>('/nodes')).length > 1
+  try {
+    const push = hasOtherNodes && (await withRegistry(context, builds))
+    return await buildInCluster(context, stack, builds, { push, isTagged: true })
+  } catch (error) {
+    if (!hasCode(error, 'managers-outdated')) throw error
+    return (await import('./images/build-on-host.ts')).buildOnHost(context, builds, hasOtherNodes)
   }
-  return local
 }
 
 export function tellUnbuilt(context: CliContext, builds: readonly StackBuild[]): void {
@@ -48,10 +35,10 @@ export function tellUnbuilt(context: CliContext, builds: readonly StackBuild[]):
   context.stderr.write(`Using existing images for ${images}; build them with --build\n`)
 }
 
-function isAsked(attestation = 'false'): boolean {
-  return attestation !== 'false'
-}
-
-async function* textOf(text: string): AsyncIterable<Uint8Array> {
-  yield Buffer.from(text)
+/** Who sends an image with `machine push` has no registry for it, whatever its name. */
+async function withRegistry(context: CliContext, builds: readonly StackBuild[]): Promise<readonly string[]> {
+  const pushed = await askCluster<readonly PushedImageJson[]>(context, 'GET', '/swarm/images')
+  const repositoryOf = (name: string): string => parseReference(name).repository
+  const sent = new Set(pushed.flatMap(({ Stack, Repository }) => (Stack === undefined ? repositoryOf(Repository) : [])))
+  return builds.map(({ image }) => image).filter(image => !sent.has(repositoryOf(image)))
 }

@@ -7,13 +7,14 @@ import { IMAGE_LABEL } from '../../compose/convert/convert-service.ts'
 import type { ConvertedStack } from '../../compose/convert/convert-stack.ts'
 import { pinImage, withImage, type ResolveImage } from '../../compose/convert/pin-images.ts'
 import { stackServices } from './deploy/stack-services.ts'
+import type { StoredImage } from './images/stored-image.ts'
 
 export interface PinOptions {
   /** When undefined, the stack file decides; the default is always. */
   readonly resolveImage: ResolveImage | undefined
   readonly withRegistryAuth: boolean
-  /** Ids of images that were just built on the only node, by their names. */
-  readonly built?: ReadonlyMap<string, string> | undefined
+  /** Images that were just built, by their names. */
+  readonly built?: ReadonlyMap<string, StoredImage> | undefined
 }
 
 /** Pins the images of a request to the current digests of their tags, as far as registries answer. */
@@ -27,9 +28,9 @@ export async function pinRequest(
   const unknown = new Set<string>()
   const pin = async (wanted: ServiceSpec): Promise<ServiceSpec> => {
     const { Name = '', Labels } = wanted
-    const id = options.built?.get(Labels?.[IMAGE_LABEL] ?? '')
+    const built = options.built?.get(Labels?.[IMAGE_LABEL] ?? '')
     // The tag would leave the service unchanged, or bring what a registry has under that name.
-    if (id !== undefined) return withImage(wanted, id, [])
+    if (built !== undefined) return withImage(wanted, built.reference, built.platforms)
     const auth = options.withRegistryAuth ? await registryAuth(context, Labels?.[IMAGE_LABEL] ?? '') : {}
     const resolve = options.resolveImage ?? resolveImage[Name] ?? 'always'
     const pinned = await pinImage(wanted, existing.get(Name), resolve, async image =>

@@ -1,5 +1,6 @@
 import { isIPv4, type Socket } from 'node:net'
 import { BuildkitService } from '../../../agent/build/buildkit/control/buildkit-service.ts'
+import type { FindClusterImage } from '../../../agent/build/buildkit/control/cluster-build.ts'
 import type { LocalEngine } from '../../../agent/engine/local-engine.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -21,6 +22,7 @@ export function createBuildBackend(
     readonly entitlements?: readonly string[]
     /** Of the daemon's configuration. */
     readonly hostGateways?: readonly string[]
+    readonly findClusterImage?: FindClusterImage
   },
 ): { readonly backend: Required<BuildBackend>; readonly server: GrpcServer } {
   const { clock, logger, entitlements = ['network.host'], hostGateways = [] } = options
@@ -34,6 +36,7 @@ export function createBuildBackend(
     engine: buildParts,
     clock,
     entitlements,
+    findClusterImage: options.findClusterImage,
     architecture: goArch(),
     hostGateway: async () =>
       hostGateways.find(address => isIPv4(address)) ?? hostGateways[0] ?? bridgeAddress(networks),

@@ -1,6 +1,6 @@
 import { parseImageConfig } from '../../../agent/engine/image/image-config.ts'
 import { digestOf } from '../../../agent/engine/registry/digest.ts'
-import { MEDIA, parseManifest, type Descriptor } from '../../../agent/engine/registry/manifest.ts'
+import { MEDIA, parseManifest, type Descriptor, type Manifest } from '../../../agent/engine/registry/manifest.ts'
 import type { PushedImage } from '../../api/swarm/objects.ts'
 import type { Clock } from '../../base/clock.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
@@ -14,7 +14,13 @@ const JSON_BYTES_MAX = 8 * 1024 * 1024
 const LEASE_MS = 6 * 60 * 60_000
 
 /** What the catalog records of an image's content. */
-export type ImageContent = Pick<PushedImage, 'digest' | 'manifestBytes' | 'sizeBytes' | 'platform'>
+export type ImageContent = Pick<PushedImage, 'digest' | 'manifestBytes' | 'sizeBytes' | 'platform' | 'platforms'>
+
+/** The image of one platform. */
+interface Written {
+  readonly manifest: Required<Descriptor>
+  readonly layers: readonly Descriptor[]
+}
 
 /**
  * This manager's copies of pushed images: manifests, configurations and uncompressed layers. They are apart from the
@@ -39,35 +45,39 @@ export class ImageBlobs {
   }
 
   /**
-   * Writes the manifest for a configuration, and lets `record` add the image to the catalog. The manifest depends on
-   * the configuration alone, so an image has the same digest whichever engine it came from.
+   * Writes the manifest for each configuration, and an index for several, and lets `record` add the image to the
+   * catalog. These depend on the configurations alone, so an image has the same digest whichever engine it came from.
    * @throws ShoalError `push-incomplete` (failed-precondition), `malformed-image` (invalid-argument)
    */
-  async commit(configDigest: string, record: (content: ImageContent) => Promise<void>): Promise<ImageContent> {
+  async commit(configs: readonly string[], record: (content: ImageContent) => Promise<void>): Promise<ImageContent> {
     return this.#catalog.run(async () => {
-      const config = await this.#describe(configDigest, MEDIA.ociConfig)
-      const {
-        rootfs,
-        os = 'linux',
-        architecture = '',
-      } = parseImageConfig(await readJsonBlob(this.folder.read(configDigest)))
-      const layers: Descriptor[] = []
-      for (const diffId of rootfs?.diff_ids ?? []) layers.push(await this.#describe(diffId, LAYER_MEDIA_TYPE))
-      const manifest = Buffer.from(JSON.stringify({ schemaVersion: 2, mediaType: MEDIA.ociManifest, config, layers }))
-      const [digest, parts] = [digestOf(manifest), partsOf(manifest)]
-      this.lease(digest)
-      await this.folder.write(digest, [manifest])
-      const sizeBytes = layers.reduce((sum, { size }) => sum + size, 0)
-      const content = { digest, manifestBytes: manifest.length, sizeBytes, platform: { os, architecture } }
+      const images: Written[] = []
+      for (const config of configs) images.push(await this.#writeManifest(config))
+      const manifests = images.map(({ manifest }) => manifest)
+      const [first, second] = manifests
+      const top = first !== undefined && second === undefined ? first : await this.#write(MEDIA.ociIndex, { manifests })
+      const layers = new Map(images.flatMap(image => image.layers).map(({ digest, size }) => [digest, size]))
+      const platforms = manifests.map(({ platform: { os, architecture } }) => ({ os, architecture }))
+      const content = {
+        digest: top.digest,
+        manifestBytes: top.size,
+        sizeBytes: [...layers.values()].reduce((sum, size) => sum + size, 0),
+        platform: platforms[0],
+        platforms: second === undefined ? [] : platforms,
+      }
       await record(content)
-      for (const each of [digest, ...parts.map(part => part.digest)]) this.#leases.delete(each)
+      for (const each of [top, ...manifests].map(({ digest }) => digest)) this.#leases.delete(each)
+      for (const each of [...configs, ...layers.keys()]) this.#leases.delete(each)
       return content
     })
   }
 
-  /** The configuration and layers of an image; undefined without its manifest. */
-  async partsOf(digest: string): Promise<readonly Descriptor[] | undefined> {
-    return (await this.folder.verify(digest)) ? partsOf(await readJsonBlob(this.folder.read(digest))) : undefined
+  /** The blobs of an image that this manager lacks, as far as its manifests are here to name them. */
+  async missingOf(digest: string): Promise<readonly string[]> {
+    const { parts, unread } = await this.#partsOf(digest)
+    const missing = new Set(unread)
+    for (const part of parts) if ((await this.folder.sizeOf(part.digest)) !== part.size) missing.add(part.digest)
+    return [...missing]
   }
 
   /** Deletes the blobs that neither an image nor a push needs. @param list reads the leader's catalog */
@@ -75,14 +85,44 @@ export class ImageBlobs {
     await this.#catalog.run(async () => {
       const needed = new Set<string>()
       for (const { digest } of await list()) {
-        const parts = await this.partsOf(digest)
+        const { parts, unread } = await this.#partsOf(digest)
         // Any blob might belong to this image.
-        if (parts === undefined) return
+        if (unread.length > 0) return
         for (const each of [digest, ...parts.map(part => part.digest)]) needed.add(each)
       }
       for (const [digest, endMs] of this.#leases) if (endMs < this.#clock.monotonicMs()) this.#leases.delete(digest)
       await this.folder.keepOnly(digest => needed.has(digest) || this.#leases.has(digest))
     })
+  }
+
+  /** All that a manifest or index names. `unread`: the manifests that are missing or damaged. */
+  async #partsOf(digest: string): Promise<{ readonly parts: Descriptor[]; readonly unread: string[] }> {
+    if (!(await this.folder.verify(digest))) return { parts: [], unread: [digest] }
+    const manifest = readManifest(await readJsonBlob(this.folder.read(digest)))
+    if (manifest.kind === 'image') return { parts: [manifest.config, ...manifest.layers], unread: [] }
+    const each = await Promise.all(manifest.manifests.map(inner => this.#partsOf(inner.digest)))
+    return {
+      parts: [...manifest.manifests, ...each.flatMap(({ parts }) => parts)],
+      unread: each.flatMap(({ unread }) => unread),
+    }
+  }
+
+  async #writeManifest(configDigest: string): Promise<Written> {
+    const config = await this.#describe(configDigest, MEDIA.ociConfig)
+    const file = parseImageConfig(await readJsonBlob(this.folder.read(configDigest)))
+    const { rootfs, os = 'linux', architecture = '', variant } = file
+    const layers: Descriptor[] = []
+    for (const diffId of rootfs?.diff_ids ?? []) layers.push(await this.#describe(diffId, LAYER_MEDIA_TYPE))
+    const manifest = await this.#write(MEDIA.ociManifest, { config, layers })
+    return { manifest: { ...manifest, platform: { os, architecture, ...(variant ? { variant } : {}) } }, layers }
+  }
+
+  async #write(mediaType: string, members: object): Promise<Descriptor> {
+    const bytes = Buffer.from(JSON.stringify({ schemaVersion: 2, mediaType, ...members }))
+    const digest = digestOf(bytes)
+    this.lease(digest)
+    if (!(await this.folder.verify(digest))) await this.folder.write(digest, [bytes])
+    return { mediaType, digest, size: bytes.length }
   }
 
   async #describe(digest: string, mediaType: string): Promise<Descriptor> {
@@ -91,6 +131,10 @@ export class ImageBlobs {
       throw new ShoalError('failed-precondition', 'push-incomplete', `blob ${digest} is missing; push the image again`)
     return { mediaType, digest, size }
   }
+}
+
+export function platformsOf({ platform, platforms }: ImageContent): ImageContent['platforms'] {
+  return platforms.length > 0 ? platforms : [platform ?? { os: '', architecture: '' }]
 }
 
 /** Reads a manifest or configuration. @throws ShoalError `malformed-image` (invalid-argument) */
@@ -110,10 +154,10 @@ export async function readJsonBlob(chunks: AsyncIterable<Uint8Array>): Promise<B
   return Buffer.concat(all)
 }
 
-function partsOf(bytes: Uint8Array): readonly Descriptor[] {
+/** @throws ShoalError `malformed-image` (invalid-argument) */
+export function readManifest(bytes: Uint8Array): Manifest {
   try {
-    const manifest = parseManifest(bytes, MEDIA.ociManifest)
-    return manifest.kind === 'image' ? [manifest.config, ...manifest.layers] : []
+    return parseManifest(bytes, MEDIA.ociManifest)
   } catch (cause) {
     throw new ShoalError('invalid-argument', 'malformed-image', messageOf(cause), { cause })
   }

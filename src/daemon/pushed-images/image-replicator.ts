@@ -13,6 +13,8 @@ const RECONNECT_MS = 2_000
 const RETRY_MS = 15_000
 /** Interval between rounds without a change: they find deleted files, and end leases. */
 const REVIEW_MS = 10 * 60_000
+/** An index names manifests, and these name the layers. */
+const LEVELS = 3
 
 export interface ImageReplicatorParts extends HolderParts {
   readonly clock: Clock
@@ -103,22 +105,12 @@ export class ImageReplicator implements AsyncDisposable {
   /** Fetches the blobs of an image that this manager lacks. */
   async #complete(image: PushedImage, managers: readonly ImageHolder[], signal: AbortSignal): Promise<void> {
     const { blobs, nodeId } = this.#parts
-    if ((await this.#missing(image)).length === 0) return
+    if ((await blobs.missingOf(image.digest)).length === 0) return
     const copy = async (read: ReadFromHolder): Promise<void> => {
-      if ((await blobs.partsOf(image.digest)) === undefined)
-        await blobs.folder.write(image.digest, read(image.digest, 0))
-      for (const digest of await this.#missing(image)) await blobs.folder.write(digest, read(digest, 0))
+      for (let level = 0; level < LEVELS; level++)
+        for (const digest of await blobs.missingOf(image.digest)) await blobs.folder.write(digest, read(digest, 0))
     }
     const others = managers.filter(manager => manager.nodeId !== nodeId)
     await fetchFromHolders(this.#parts, { image, managers: others }, copy, signal)
-  }
-
-  async #missing({ digest }: PushedImage): Promise<readonly string[]> {
-    const { blobs } = this.#parts
-    const parts = await blobs.partsOf(digest)
-    if (parts === undefined) return [digest]
-    const missing = new Set<string>()
-    for (const part of parts) if ((await blobs.folder.sizeOf(part.digest)) !== part.size) missing.add(part.digest)
-    return [...missing]
   }
 }

@@ -1,5 +1,6 @@
 import { Readable } from 'node:stream'
 import type { Agent } from '../../../agent/agent.ts'
+import { choosePlatform, platformText, type Platform } from '../../../agent/engine/image/platform.ts'
 import type { LocalEngine } from '../../../agent/engine/local-engine.ts'
 import { digestOf } from '../../../agent/engine/registry/digest.ts'
 import { MEDIA } from '../../../agent/engine/registry/manifest.ts'
@@ -8,9 +9,10 @@ import { PUSHED_IMAGES_RPC } from '../../api/codec/methods.ts'
 import { parseReference, splitRepository } from '../../api/engine/image-reference.ts'
 import type { ResolveImageResponse } from '../../api/swarm/images.ts'
 import type { PushedImage } from '../../api/swarm/objects.ts'
+import { abortable } from '../../base/abort.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { fetchFromHolders, type HolderParts, type ReadFromHolder } from './holders.ts'
-import { readJsonBlob } from './image-blobs.ts'
+import { readJsonBlob, readManifest } from './image-blobs.ts'
 
 /** Time for the managers to resolve a name, if this node has a version of the image, and if it has none. */
 const RESOLVE_MS = { here: 2_000, missing: 30_000 }
@@ -40,6 +42,30 @@ export class PushedImagePuller implements Disposable {
     return true
   }
 
+  /**
+   * Fetches the image of one platform, for a build. It is named by the digest of its own manifest, since that of an
+   * index stands for the image that runs here.
+   * @returns that name; undefined if no image was pushed under `name`
+   * @throws ShoalError `no-matching-manifest` (not-found), `pushed-image-unavailable`
+   */
+  async pullBase(name: string, platform: Platform, cancel: AbortSignal): Promise<string | undefined> {
+    const signal = AbortSignal.any([this.#life.signal, cancel])
+    const { image, managers } = await abortable(this.#resolve(name, false), signal)
+    if (image === undefined) return undefined
+    let digest: string | undefined
+    const pull = async (read: ReadFromHolder): Promise<void> => {
+      const source = sourceOf(image, read)
+      const top = readManifest((await source.manifest(image.digest, signal)).bytes)
+      digest = top.kind === 'image' ? image.digest : choosePlatform(top.manifests, platform)?.digest
+      if (digest === undefined) return
+      await this.#parts.pullFrom(source, { repository: image.repository, tag: undefined, digest }, signal)
+    }
+    await fetchFromHolders(this.#parts, { image, managers }, pull, signal)
+    if (digest !== undefined) return `${image.repository}@${digest}`
+    const message = `the pushed image ${name} was not built for ${platformText(platform)}`
+    throw new ShoalError('not-found', 'no-matching-manifest', message)
+  }
+
   [Symbol.dispose](): void {
     this.#life.abort(new Error('stopped'))
   }
@@ -67,10 +93,10 @@ function sourceOf({ repository, digest }: PushedImage, read: ReadFromHolder): Pu
   return {
     path: splitRepository(repository).path,
     manifestDigest: async () => digest,
-    manifest: async (_, signal) => ({
-      bytes: await readVerified(digest, signal),
+    manifest: async (wanted, signal) => ({
+      bytes: await readVerified(wanted, signal),
       mediaType: MEDIA.ociManifest,
-      digest,
+      digest: wanted,
     }),
     smallBlob: (wanted, _bytesMax, signal) => readVerified(wanted, signal),
     blob: async (wanted, startByte, signal) => ({

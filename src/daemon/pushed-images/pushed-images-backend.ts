@@ -14,7 +14,7 @@ import type { Logger } from '../../base/logger.ts'
 import type { SwarmNode } from '../../node/swarm-node.ts'
 import { managerCaller } from '../api/call-manager.ts'
 import { nameOf } from './holders.ts'
-import type { ImageBlobs, ImageContent } from './image-blobs.ts'
+import { platformsOf, type ImageBlobs, type ImageContent } from './image-blobs.ts'
 import type { PushedImagesBackend } from './routes.ts'
 
 export interface PushedImagesParts {
@@ -76,7 +76,7 @@ export function createPushedImagesBackend(parts: PushedImagesParts): PushedImage
           'cannot push a digest reference; give the image a tag',
         )
       const cluster = await listForPush(signal)
-      const content = await blobs.commit(Config, async stored => {
+      const content = await blobs.commit([Config], async stored => {
         await call(PUSHED_IMAGES_RPC.record, { image: make('PushedImage', { ...stored, repository, tag }) }, signal)
       })
       return { Digest: content.digest, Warnings: warningsOf(content, cluster) }
@@ -94,7 +94,7 @@ async function copyFromEngine({ blobs, engineImages, logger }: PushedImagesParts
     if (engineImages.find(digest) !== undefined)
       await blobs.folder.write(digest, [await engineImages.configBytes(digest)])
     else if ((await engineImages.layers.get(digest)) === undefined) return false
-    else await blobs.folder.write(digest, engineImages.layers.tar(digest))
+    else await blobs.folder.write(digest, engineImages.layers.tar(digest), { isVerified: true })
     return true
   } catch (err) {
     if (hasCode(err, 'no-space-for-image')) throw err
@@ -125,10 +125,11 @@ function warningsOf({ platform }: ImageContent, { outdatedNodes, architectures }
   return warnings
 }
 
-function distributionOf({ digest, manifestBytes, platform }: PushedImage): DistributionInspect {
+function distributionOf(image: PushedImage): DistributionInspect {
+  const { digest, manifestBytes, platforms } = image
   return {
-    Descriptor: { mediaType: MEDIA.ociManifest, digest, size: manifestBytes },
-    Platforms: [{ architecture: platform?.architecture ?? '', os: platform?.os ?? '' }],
+    Descriptor: { mediaType: platforms.length > 0 ? MEDIA.ociIndex : MEDIA.ociManifest, digest, size: manifestBytes },
+    Platforms: platformsOf(image),
   }
 }
 
@@ -138,7 +139,10 @@ function imageToJson(image: PushedImage, managers: readonly ImageHolder[]): Push
     Tag: image.tag,
     Digest: image.digest,
     Size: image.sizeBytes,
-    Platform: `${image.platform?.os ?? ''}/${image.platform?.architecture ?? ''}`,
+    Platform: platformsOf(image)
+      .map(({ os, architecture }) => `${os}/${architecture}`)
+      .join(','),
+    ...(image.owner === undefined ? {} : { Stack: image.owner.stack }),
     PushedAt: new Date(image.pushedAtMs).toISOString(),
     Superseded: image.superseded,
     Managers: managers

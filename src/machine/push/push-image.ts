@@ -70,10 +70,10 @@ export async function pushImage(reference: string, parts: PushParts): Promise<Pu
 }
 
 /** @returns the compressed size */
-async function sendBlob(
+export async function sendBlob(
   digest: string,
   content: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
-  { target, signal }: PushParts,
+  { target, signal }: Pick<PushParts, 'target' | 'signal'>,
 ): Promise<number> {
   const gzip = createGzip(GZIP)
   // A failure destroys `gzip`, and with it the request.

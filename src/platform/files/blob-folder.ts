@@ -13,6 +13,8 @@ const RESERVE_BYTES = 256 * 1024 * 1024
 /** Interval for checking the free space and flushing: a large backlog of dirty pages would delay the log's flushes. */
 const FLUSH_BYTES = 16 * 1024 * 1024
 
+type Chunks = AsyncIterable<Uint8Array> | Iterable<Uint8Array>
+
 /** Files named by their SHA-256 digest. A file with such a name is complete and flushed. One process writes. */
 export class BlobFolder {
   readonly #root: string
@@ -51,15 +53,20 @@ export class BlobFolder {
     return false
   }
 
-  /** @throws ShoalError `blob-mismatch` (invalid-argument), `no-space-for-image` (resource-exhausted) */
-  async write(digest: string, chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<void> {
+  /**
+   * @param isVerified the source fails at its end unless it has the digest, so it is not hashed again
+   * @throws ShoalError `blob-mismatch` (invalid-argument), `no-space-for-image` (resource-exhausted)
+   */
+  async write(digest: string, chunks: Chunks, { isVerified = false } = {}): Promise<void> {
     const path = this.#pathOf(digest)
     const name = `${randomUUID()}.part`
     const part = join(this.#root, name)
     this.#writing.add(name)
     try {
       await mkdir(this.#root, { recursive: true, mode: 0o700 })
-      const found = await this.#writePart(part, chunks)
+      const hash = isVerified ? undefined : createSha256()
+      await this.#writePart(part, chunks, chunk => void hash?.update(chunk))
+      const found = hash === undefined ? digest : `sha256:${hash.digest('hex')}`
       if (found !== digest)
         throw new ShoalError('invalid-argument', 'blob-mismatch', `the content sent for ${digest} has digest ${found}`)
       await rename(part, path)
@@ -77,15 +84,13 @@ export class BlobFolder {
       if (!this.#writing.has(name) && !isKept(`sha256:${name}`)) await rm(join(this.#root, name), { force: true })
   }
 
-  /** @returns the digest of the content */
-  async #writePart(path: string, chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<string> {
-    const hash = createSha256()
+  async #writePart(path: string, chunks: Chunks, onChunk: (chunk: Uint8Array) => void): Promise<void> {
     await this.#checkSpace()
     const file = await open(path, 'ax', 0o600)
     try {
       let unflushed = 0
       for await (const chunk of chunks) {
-        hash.update(chunk)
+        onChunk(chunk)
         await file.appendFile(chunk)
         unflushed += chunk.length
         if (unflushed < FLUSH_BYTES) continue
@@ -97,7 +102,6 @@ export class BlobFolder {
     } finally {
       await file.close()
     }
-    return `sha256:${hash.digest('hex')}`
   }
 
   async #checkSpace(): Promise<void> {

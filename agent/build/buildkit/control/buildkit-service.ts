@@ -17,6 +17,7 @@ import { ClientSessions, type BuildClient } from '../session/client-session.ts'
 import { connectionOver } from '../session/connection-over.ts'
 import { serveCache } from './cache-calls.ts'
 import { ClientBuilds, workFor, type ClientBuild } from './client-builds.ts'
+import type { FindClusterImage } from './cluster-build.ts'
 import { dropUnused, finishBuild } from './finish-build.ts'
 import { keepingFields } from './known-fields.ts'
 import { LlbBridge } from './llb-bridge.ts'
@@ -40,6 +41,7 @@ export interface BuildkitParts {
   readonly architecture: string
   /** The address that containers have for "host-gateway". */
   readonly hostGateway: () => Promise<string | undefined>
+  readonly findClusterImage?: FindClusterImage | undefined
   /** Makes a connection that a client has opened one on which it is called. */
   readonly callOver: (connection: Duplex) => BuildClient & Disposable
 }

@@ -33,6 +33,8 @@ export interface ClientBuild {
   sourceDateMs: number | undefined
   /** Images that the build has read. */
   readonly materials: Map<string, BuildMaterial>
+  /** Of a build for the cluster: digests of all that it has read. */
+  readonly inputs: string[]
   /** Images that were not here before the build. */
   readonly fresh: Set<string>
   /** Images that it has made, while it runs. */
@@ -155,6 +157,7 @@ export function holdResult(
 function createBuild(ref: string, clock: Clock): ClientBuild {
   return {
     progress: new BuildProgress(ref, clock),
+    inputs: [],
     opened: createDeferred<BuildTerms>(),
     frontend: '',
     options: {},

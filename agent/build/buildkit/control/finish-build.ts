@@ -11,6 +11,7 @@ import { exportResult, type ResultParts } from '../../export/export-result.ts'
 import type { Output } from '../../export/output.ts'
 import { provenanceOf, readProvenance } from '../../export/provenance.ts'
 import { holdResult, type ClientBuild, type ClientBuilds } from './client-builds.ts'
+import { finishForCluster } from './cluster-build.ts'
 import { checkFields } from './known-fields.ts'
 import { notSupported } from './option-table.ts'
 import type { SolveParts } from './solve-frontend.ts'
@@ -47,7 +48,8 @@ export async function finishBuild(
       build.kept.add(imageId)
     },
   }
-  return exportAll({ ref, build, terms, built, isByPlatform: result.refs !== undefined }, parts, signal)
+  const answer = await exportAll({ ref, build, terms, built, isByPlatform: result.refs !== undefined }, parts, signal)
+  return { ...answer, ...(await finishForCluster(build, engine.store)) }
 }
 
 /** Sorted by their platforms: the client keeps no order. @throws `not-supported` (not-implemented) */

@@ -19,6 +19,7 @@ import { checkDefinition, policedContexts } from '../policy/policed-contexts.ts'
 import { resolveImage } from '../policy/resolve-image.ts'
 import type { BuildClient, ClientSessions } from '../session/client-session.ts'
 import type { ClientBuild } from './client-builds.ts'
+import type { FindClusterImage } from './cluster-build.ts'
 import { checkFields } from './known-fields.ts'
 import { notSupported } from './option-table.ts'
 import { cacheImportsOf, type BuildTerms } from './solve-request.ts'
@@ -27,6 +28,7 @@ export interface SolveParts {
   readonly builder: Builder
   readonly engine: BuilderParts
   readonly sessions: ClientSessions
+  readonly findClusterImage?: FindClusterImage | undefined
 }
 /** With the build that a call is for. */
 type CallParts = SolveParts & { readonly build: ClientBuild; readonly terms: BuildTerms; readonly client: BuildClient }
@@ -74,7 +76,7 @@ export async function solveFrontend(
     return { result: { metadata: Object.fromEntries(answer.map(([name, text]) => [name, Buffer.from(text)])) } }
   }
   build.exchange ??= openExchange(request, call)
-  return { result: await buildPlatforms(options, parts, signal) }
+  return { result: await buildPlatforms(options, { ...parts, findClusterImage: given.findClusterImage }, signal) }
 }
 
 /** Undefined when the client has none. */

@@ -1,3 +1,4 @@
+import { CLUSTER_IMAGE_OPTION } from '../../../../src/api/engine/pushed-image-json.ts'
 import { checkOptions, notSupported, type OptionTable } from '../control/option-table.ts'
 import type { FrontendOptions } from './frontend-request.ts'
 
@@ -12,6 +13,7 @@ const OPTIONS: OptionTable = {
   'label:*': 'text',
   'attest:*': 'text',
   'image-resolve-mode': ['default', 'local', 'pull'],
+  [CLUSTER_IMAGE_OPTION]: 'text',
   // Contexts.
   context: 'text',
   'context:*': 'text',

@@ -60,7 +60,7 @@ export const STACK_DEPLOY = command({
     const stack = await readStack(context, name, flags)
     const resolveImage = resolveImageOf(flags['resolve-image'])
     if (options.rollbackOnFailure && !stack.isShoal) await needStacks(context)
-    const built = flags.build ? await buildImages(context, stack.builds) : undefined
+    const built = flags.build ? await buildImages(context, name, stack.builds) : undefined
     if (!flags.build) tellUnbuilt(context, stack.builds)
     const request = await pinRequest(context, name, stack, { ...options, resolveImage, built })
     if (stack.isShoal) return deployRequest(context, name, request, options)

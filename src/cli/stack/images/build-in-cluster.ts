@@ -1,0 +1,96 @@
+import { parseReference } from '../../../api/engine/image-reference.ts'
+import type { BuilderJson, StoredImageJson } from '../../../api/engine/pushed-image-json.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { Limiter } from '../../../base/limiter.ts'
+import { printError, type CliContext } from '../../cli-context.ts'
+import type { StackBuild } from '../convert-builds.ts'
+import { askCluster } from './ask-cluster.ts'
+import { keyOf, orderBuilds } from './build-order.ts'
+import { builderWarning } from './choose-builder.ts'
+import { BuildFailed, ClusterBuilds } from './cluster-builds.ts'
+import { StackProgress } from './stack-progress.ts'
+import { storedImage, type StoredImage } from './stored-image.ts'
+
+const BUILDS_AT_ONCE = 4
+
+export interface ClusterBuildOptions {
+  readonly quiet?: boolean
+  readonly noCache?: boolean
+  readonly pull?: boolean
+  /** Also pushes the images whose names have a host to their registries: all, or these. */
+  readonly push?: boolean | readonly string[]
+  /** The builder also knows each image by its name, for `run`. */
+  readonly isTagged?: boolean
+}
+
+/**
+ * Builds the images of a stack in the cluster, for its nodes' processors, and makes them pushed images.
+ * @returns them by the names of their builds
+ * @throws ShoalError `build-failed`, `no-builder`, `managers-outdated`
+ */
+export async function buildInCluster(
+  context: CliContext,
+  stack: string,
+  given: readonly StackBuild[],
+  options: ClusterBuildOptions = {},
+): Promise<ReadonlyMap<string, StoredImage>> {
+  if (given.length === 0) return new Map()
+  const builds = given.map(build => withOptions(build, options))
+  const nodes = await askCluster<readonly BuilderJson[]>(context, 'GET', '/swarm/builders')
+  const warning = builderWarning(nodes)
+  if (warning !== undefined) printError(context, `WARNING: ${warning}`)
+  const answers = await buildAll({ context, stack, nodes }, builds, options)
+  const answerOf = (image: string): StoredImageJson => answers.get(keyOf(image) ?? '') as StoredImageJson
+  const names = new Set(builds.map(({ image }) => image))
+  return new Map([...names].map(image => [image, storedImage(context, image, answerOf(image))]))
+}
+
+/** Whether a name says which registry it is for. "team/app" does not. */
+export function hasHost(image: string): boolean {
+  return /^([^/]*[.:][^/]*|localhost)\//.test(image)
+}
+
+/** The first failure stops the other builds. */
+async function buildAll(
+  {
+    context,
+    ...parts
+  }: { readonly context: CliContext; readonly stack: string; readonly nodes: readonly BuilderJson[] },
+  builds: readonly StackBuild[],
+  { quiet = false, push = false }: ClusterBuildOptions,
+): Promise<ReadonlyMap<string, StoredImageJson>> {
+  const failed = new AbortController()
+  const signal = AbortSignal.any([context.signal, failed.signal])
+  using progress = new StackProgress(context, quiet)
+  await using cluster = new ClusterBuilds({ ...parts, context: { ...context, signal }, progress })
+  const places = new Limiter(BUILDS_AT_ONCE)
+  const answers = new Map<string, StoredImageJson>()
+  const run = async (build: StackBuild): Promise<void> => {
+    signal.throwIfAborted()
+    const { image } = build
+    answers.set(keyOf(image) ?? '', await cluster.store(build))
+    if (hasHost(image) && (typeof push === 'boolean' ? push : push.includes(image))) await cluster.push(build)
+  }
+  const ends = new Map<StackBuild, Promise<void>>()
+  for (const { build, after } of orderBuilds(builds)) {
+    const turn = Promise.all(after.flatMap(other => ends.get(other) ?? []))
+    ends.set(
+      build,
+      turn.then(() => places.run(() => run(build))).catch((error: unknown) => failed.abort(error)),
+    )
+  }
+  await Promise.all(ends.values())
+  const error: unknown = signal.reason
+  if (error instanceof BuildFailed && error.cause !== undefined) progress.fail(error.cause)
+  signal.throwIfAborted()
+  return answers
+}
+
+/** @throws ShoalError `invalid-reference`, before anything is built */
+function withOptions(build: StackBuild, { noCache, pull, isTagged }: ClusterBuildOptions): StackBuild {
+  const { image, flags } = build
+  if (parseReference(image).digest !== undefined)
+    throw new ShoalError('invalid-argument', 'invalid-reference', `cannot build ${image}: give it a tag, not a digest`)
+  const tag = (flags.tag ?? []).filter(name => isTagged === true || name !== image)
+  return { ...build, flags: { ...flags, tag, ...(noCache ? { 'no-cache': true } : {}), ...(pull ? { pull } : {}) } }
+}

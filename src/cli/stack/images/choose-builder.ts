@@ -1,0 +1,32 @@
+import { BUILDER_LABEL, type BuilderJson } from '../../../api/engine/pushed-image-json.ts'
+import { ShoalError } from '../../../base/errors.ts'
+
+/** The platforms of all nodes. Those that are down count too: else the digest would change with their state. */
+export function platformsOfNodes(nodes: readonly BuilderJson[]): readonly string[] {
+  const known = nodes.filter(({ Architecture }) => Architecture !== '')
+  return [...new Set(known.map(({ Architecture }) => `linux/${Architecture}`))].sort()
+}
+
+/**
+ * The node that builds for a platform: always the same one, since it has the cache. Labelled nodes are the only ones
+ * while one of them is up. Among the candidates, one with that processor needs no emulation.
+ * @throws ShoalError `no-builder` (unavailable)
+ */
+export function chooseBuilder(nodes: readonly BuilderJson[], platform: string): BuilderJson {
+  const labelled = nodes.filter(({ Labelled, Available }) => Labelled && Available)
+  // A drained manager runs no tasks, but still builds.
+  const candidates = labelled.length > 0 ? labelled : nodes.filter(({ Self, Available }) => Self || Available)
+  const rankOf = ({ Self, Manager }: BuilderJson): number => (labelled.length > 0 || Self ? 0 : Manager ? 1 : 2)
+  const ordered = candidates.toSorted((a, b) => rankOf(a) - rankOf(b) || (a.ID < b.ID ? -1 : 1))
+  const chosen = ordered.find(({ Architecture }) => Architecture === platform.split('/')[1]) ?? ordered[0]
+  if (chosen !== undefined) return chosen
+  throw new ShoalError('unavailable', 'no-builder', 'no node is ready to build; "shoal node ls" shows their state')
+}
+
+/** What to tell the user if the labelled nodes cannot build. */
+export function builderWarning(nodes: readonly BuilderJson[]): string | undefined {
+  const labelled = nodes.filter(({ Labelled }) => Labelled)
+  if (labelled.length === 0 || labelled.some(({ Available }) => Available)) return undefined
+  const names = labelled.map(({ Hostname }) => Hostname).join(', ')
+  return `the nodes with the label ${BUILDER_LABEL} are down, drained or too old (${names}); building without them`
+}

@@ -1,0 +1,27 @@
+import { withTag } from '../../../api/engine/image-reference.ts'
+import type { StoredImageJson } from '../../../api/engine/pushed-image-json.ts'
+import { printError, type CliContext } from '../../cli-context.ts'
+
+/** An image that the cluster's nodes can fetch. */
+export interface StoredImage {
+  /** "shop_web:latest@sha256:…" */
+  readonly reference: string
+  /** For the placement of its service. */
+  readonly platforms: StoredImageJson['Platforms']
+  /** Those of EXPOSE: "8000/tcp". */
+  readonly ports: readonly string[]
+}
+
+/** STACK_SERVICE, in the letters that the name of an image may have. */
+export function stackImageName(stack: string, service: string): string {
+  return `${stack}_${service}`
+    .toLowerCase()
+    .replace(/[^a-z0-9]+/g, signs => (/^(\.|__?|-+)$/.test(signs) ? signs : '-'))
+    .replace(/^[^a-z0-9]+|[^a-z0-9]+$/g, '')
+}
+
+/** Prints the warnings of a manager's answer. */
+export function storedImage(context: CliContext, name: string, answer: StoredImageJson): StoredImage {
+  for (const warning of answer.Warnings) printError(context, `WARNING: ${name}: ${warning}`)
+  return { reference: `${withTag(name)}@${answer.Digest}`, platforms: answer.Platforms, ports: answer.Ports }
+}

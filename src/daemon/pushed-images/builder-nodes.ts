@@ -1,0 +1,70 @@
+import type { Duplex } from 'node:stream'
+import { abortable } from '../../base/abort.ts'
+import { ShoalError } from '../../base/errors.ts'
+import { forwardRequest, type Forwarded, type ForwardedRequest } from '../../http/server/forward-request.ts'
+import { readText } from '../../http/server/json-body.ts'
+import type { Headers, Reply } from '../../http/server/reply.ts'
+import type { TaskAccessBackend } from '../../http/task-access/task-access-backend.ts'
+import { NODE_BLOBS } from './node-routes.ts'
+
+const PROTOCOL = 'h2c'
+
+/** The builders of other nodes, over the connections of task access. Methods throw `node-unreachable`. */
+export class BuilderNodes {
+  readonly #taskAccess: Pick<TaskAccessBackend, 'find'>
+
+  constructor(taskAccess: Pick<TaskAccessBackend, 'find'>) {
+    this.#taskAccess = taskAccess
+  }
+
+  /** Joins a client's connection with one to BuildKit's API of a node. */
+  async connect(nodeId: string, path: string, given: Headers, signal: AbortSignal): Promise<Reply> {
+    const headers = { ...given, connection: 'Upgrade', upgrade: PROTOCOL }
+    const { stream } = await this.#ask(nodeId, { method: 'POST', path, headers, body: undefined }, signal)
+    return { kind: 'upgrade', protocol: PROTOCOL, take: client => join(client, stream as Duplex) }
+  }
+
+  /** A configuration or layer of the node's engine. The caller verifies the digest. */
+  async *read(nodeId: string, digest: string, signal: AbortSignal): AsyncIterable<Uint8Array> {
+    const request = { method: 'GET', path: `${NODE_BLOBS}/${digest}`, headers: {}, body: undefined }
+    const { stream, connection, hostname } = await this.#ask(nodeId, request, signal)
+    try {
+      yield* stream
+    } catch (cause) {
+      signal.throwIfAborted()
+      throw unreachable(hostname, 'the connection to it broke', cause)
+    } finally {
+      connection.destroy()
+    }
+  }
+
+  /** The connection ends with the signal. */
+  async #ask(nodeId: string, request: ForwardedRequest, signal: AbortSignal) {
+    const { connection, hostname = nodeId } = (await this.#taskAccess.find({ nodeId }, signal)) ?? {}
+    if (connection === undefined) throw unreachable(hostname, 'it is no other node of this cluster')
+    try {
+      const answer: Forwarded = await abortable(forwardRequest(connection, request), signal)
+      if (answer.kind === 'upgraded' || answer.status === 200) return { stream: answer.stream, connection, hostname }
+      throw unreachable(hostname, (JSON.parse(await readText(answer.stream)) as { readonly message: string }).message)
+    } catch (error) {
+      connection.destroy()
+      signal.throwIfAborted()
+      throw error instanceof ShoalError ? error : unreachable(hostname, 'the connection to it broke', error)
+    }
+  }
+}
+
+/** HTTP/2 has no use for a half-closed connection, so the end of either side ends both. */
+function join(one: Duplex, other: Duplex): void {
+  const end = (): void => {
+    one.destroy()
+    other.destroy()
+  }
+  for (const side of [one, other]) side.on('error', end).on('close', end).on('finish', end)
+  if (one.destroyed || other.destroyed) end()
+  else one.pipe(other).pipe(one)
+}
+
+function unreachable(hostname: string, why: string, cause?: unknown): ShoalError {
+  return new ShoalError('unavailable', 'node-unreachable', `cannot build on ${hostname}: ${why}`, { cause })
+}
