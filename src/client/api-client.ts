@@ -51,6 +51,10 @@ export class ApiClient {
     return client
   }
 
+  async endpoint(): Promise<Endpoint> {
+    return (await this.#transport()).endpoint
+  }
+
   async get<T>(path: string, query?: Query): Promise<T> {
     return this.json<T>('GET', path, query === undefined ? {} : { query })
   }

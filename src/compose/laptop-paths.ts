@@ -12,3 +12,8 @@ export function macPathWarning(source: string): string | undefined {
     ? `${source} looks like a path of macOS, and is not sent to the nodes. ${REMEDY}`
     : undefined
 }
+
+export function relativePathWarning(written: string, source: string): string {
+  const path = written === source ? source : `${written} becomes ${source}, which`
+  return `${path} each node must have: nothing is sent there. \`shoal up\` and --build send the files`
+}

@@ -171,6 +171,16 @@ export interface MountModel {
   readonly volume?: { readonly nocopy?: boolean; readonly subpath?: string; readonly labels?: TextMap }
   readonly tmpfs?: { readonly size?: Size; readonly mode?: number }
   readonly image?: { readonly subpath?: string }
+  /** Set for a bind mount whose source depends on where the client is; not part of the canonical file. */
+  readonly relative?: RelativeSource
+}
+
+/** A source such as `./site`, `~/site` or `$PWD/site`. */
+export interface RelativeSource {
+  /** As the file has it, with variables replaced. */
+  readonly path: string
+  /** The file says `rw` or `read_only: false`, in place of saying nothing. */
+  readonly asksToWrite: boolean
 }
 
 export interface HealthcheckModel {

@@ -87,16 +87,18 @@ export interface ClusterVolumeModel {
   readonly capacity_range?: { readonly required_bytes?: Size; readonly limit_bytes?: Size }
 }
 
-/** Exactly one of `file`, `environment`, `content` and `driver` is set, unless the object is external. */
+/** Exactly one of `file`, `environment`, `content`, `x-command` and `driver` gives the data, unless it is external. */
 export interface SecretModel extends ExternalModel {
   /** Absolute path on the client. The loader has checked that it is readable. */
   readonly file?: string
   /** Name of a variable in the client's environment. */
   readonly environment?: string
+  /** A program on the client, with its arguments. It counts before `file` and `environment`, which Compose needs. */
+  readonly 'x-command'?: Texts
   readonly driver?: string
   readonly driver_opts?: TextMap
   readonly template_driver?: string
-  /** The data from `file`, `environment` or `content`; not part of the canonical file. */
+  /** The data from `file`, `environment`, `content` or `x-command`; not part of the canonical file. */
   readonly data?: Uint8Array
 }
 export interface ConfigModel extends ExternalModel {

@@ -7,6 +7,12 @@ export const STDERR_CHARACTERS_MAX = 4_000
 export interface ProgramOptions {
   /** Absent: that of this process. */
   readonly environment?: Readonly<Record<string, string | undefined>>
+  /** Absent: that of this process. */
+  readonly folder?: string
+  /** More output ends the program with SIGTERM. What is kept of it is longer than this. */
+  readonly stdoutBytesMax?: number
+  /** Default: UTF-8. */
+  readonly stdoutEncoding?: BufferEncoding
   /** Ends the program with SIGTERM. */
   readonly signal?: AbortSignal
   /** Absent: the program reads from /dev/null. */
@@ -32,13 +38,16 @@ export async function runProgram(
   [program = '', ...args]: readonly string[],
   {
     environment,
+    folder,
+    stdoutBytesMax = Infinity,
+    stdoutEncoding,
     signal,
     input,
     stdio = [input === undefined ? 'ignore' : 'pipe', 'pipe', 'pipe'],
   }: ProgramOptions = {},
 ): Promise<ProgramResult> {
   signal?.throwIfAborted()
-  const child = spawn(program, args, { env: environment, stdio })
+  const child = spawn(program, args, { env: environment, cwd: folder, stdio })
   const stop = (): void => {
     if (child.pid !== undefined) child.kill()
     // Its own children may keep the pipes open.
@@ -48,7 +57,11 @@ export async function runProgram(
   const source = typeof input === 'string' ? Readable.from([input]) : input
   const chunks: Buffer[] = []
   let stderr = ''
-  child.stdout?.on('data', (chunk: Buffer) => chunks.push(chunk))
+  let stdoutBytes = 0
+  child.stdout?.on('data', (chunk: Buffer) => {
+    chunks.push(chunk)
+    if ((stdoutBytes += chunk.length) > stdoutBytesMax) stop()
+  })
   child.stderr?.on('data', (chunk: Buffer) => (stderr = (stderr + chunk.toString()).slice(-STDERR_CHARACTERS_MAX)))
   // A program that ends early explains that by its status.
   child.stdin?.on('error', () => source?.destroy())
@@ -61,7 +74,7 @@ export async function runProgram(
       child.once('close', (code, endedBy) => resolve({ status: code ?? 1, endedBy: endedBy ?? undefined }))
     })
     signal?.throwIfAborted()
-    return { ...end, stdout: Buffer.concat(chunks).toString(), stderr: stderr.trim() }
+    return { ...end, stdout: Buffer.concat(chunks).toString(stdoutEncoding), stderr: stderr.trim() }
   } finally {
     signal?.removeEventListener('abort', stop)
     stop()

@@ -3,8 +3,8 @@ import { checkPayload } from './payload-template.ts'
 import { invalidSpec, validatePlainName } from './validate-annotations.ts'
 import type { ConfigSpec, SecretSpec } from './specs.ts'
 
-const SECRET_BYTES_MAX = 500 * 1024
-const CONFIG_BYTES_MAX = 1000 * 1024
+export const SECRET_BYTES_MAX = 500 * 1024
+export const CONFIG_BYTES_MAX = 1000 * 1024
 
 /** @throws ShoalError `invalid-spec`: name, size 1..511999 bytes or 0 with a driver, a template that always fails */
 export function validateSecretSpec(spec: SecretSpec): void {

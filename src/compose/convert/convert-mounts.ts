@@ -1,6 +1,6 @@
 import type { Mount } from '../../api/engine/engine-json.ts'
 import { GROUP_PREFIX } from '../../api/swarm/validate-cluster-volume.ts'
-import { macPathWarning, windowsPathFault } from '../laptop-paths.ts'
+import { macPathWarning, relativePathWarning, windowsPathFault } from '../laptop-paths.ts'
 import type { VolumeModel } from '../model.ts'
 import type { MountModel, ServiceModel } from '../model-service.ts'
 import { faultAt, keyText, nameOf, placeText, withNamespace, type Scope } from './scope.ts'
@@ -20,8 +20,9 @@ export function convertMounts(scope: Scope, name: string, service: ServiceModel)
 
 export function mountWarnings({ model, isShoal }: Scope): readonly string[] {
   return Object.entries(isShoal ? model.services : {}).flatMap(([name, { volumes = [] }]) =>
-    volumes.flatMap(({ source = '' }, at) => {
-      const [warning, path] = [macPathWarning(source), ['services', name, 'volumes', at]]
+    volumes.flatMap(({ source = '', relative }, at) => {
+      const path = ['services', name, 'volumes', at]
+      const warning = relative === undefined ? macPathWarning(source) : relativePathWarning(relative.path, source)
       return warning === undefined ? [] : [`${placeText(model, path)}${keyText(path)}: ${warning}`]
     }),
   )

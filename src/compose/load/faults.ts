@@ -20,6 +20,10 @@ export class Faults {
     if (this.#faults.size < KEPT_MAX) this.#faults.add(lineOf(place, path, message))
     else this.#dropped.faults++
   }
+  /** An error whose message has its position already. */
+  addLine(line: string): void {
+    this.add(undefined, [], line)
+  }
   warn(place: Place | undefined, path: KeyPath, message: string): void {
     if (this.#warnings.size < KEPT_MAX) this.#warnings.add(lineOf(place, path, message))
     else this.#dropped.warnings++

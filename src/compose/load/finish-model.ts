@@ -170,12 +170,15 @@ function contentOf(
   object: SecretModel & Pick<ConfigModel, 'content'>,
   host: Environment,
 ): Uint8Array | undefined {
-  if (object.external === true || object.driver !== undefined) return undefined
+  const [isElsewhere, command] = [object.external === true || object.driver !== undefined, object['x-command']]
+  if (isElsewhere && command === undefined) return undefined
   const place = scope.places.find(source, path)
   const fault = (message: string): undefined => {
     scope.faults.add(place, path, message)
     return undefined
   }
+  if (isElsewhere) return fault('x-command cannot give the data of a secret that is external or has a driver')
+  if (command !== undefined) return (command[0] ?? '') === '' ? fault('x-command names no program') : undefined
   if (object.content === undefined && object.environment === undefined && (object.file ?? '') === '')
     return fault('it needs a file, or "external: true" when the cluster has it already')
   if (scope.omitsData) return undefined

@@ -2,6 +2,7 @@ import { basename, dirname, resolve } from 'node:path'
 import { ShoalError } from '../../base/errors.ts'
 import type { ConfigModel, KeyPath, Place, SecretModel, StackModel } from '../model.ts'
 import { Budget } from './budget.ts'
+import { withCommandSecrets, type RunCommand } from './command-secrets.ts'
 import { withEnvFiles, type Environment, type EnvSources } from './environment.ts'
 import { Faults } from './faults.ts'
 import { finishContents, finishServices } from './finish-model.ts'
@@ -28,6 +29,10 @@ export interface LoadOptions {
   readonly keepsVariables?: boolean
   /** Leaves out the data of secrets and configs, which may be missing then. */
   readonly omitsData?: boolean
+  /** Reads the files as Compose does, also those that `docker stack deploy` accepts. */
+  readonly dialect?: 'compose'
+  /** Runs `x-command` of secrets. Absent: files that need it are refused. */
+  readonly runCommand?: RunCommand
 }
 
 /**
@@ -36,7 +41,13 @@ export interface LoadOptions {
  * @throws ShoalError `bad-stack-file` with all errors of all files
  */
 export async function loadStack(options: LoadOptions): Promise<StackModel> {
-  return loadFrom(new TextFiles(options.folder, options.stdin ?? new Uint8Array()), options)
+  const model = await loadFrom(new TextFiles(options.folder, options.stdin ?? new Uint8Array()), options)
+  return options.omitsData === true ? model : withCommandSecrets(model, projectFolder(options), options.runCommand)
+}
+
+/** The folder of the first file, where relative paths start. */
+export function projectFolder({ files: [first = '-'], folder }: Pick<LoadOptions, 'files' | 'folder'>): string {
+  return first === '-' ? folder : dirname(resolve(folder, first))
 }
 
 /**
@@ -54,6 +65,12 @@ export async function loadStackText(text: string): Promise<StackModel> {
 }
 
 async function loadFrom(files: TextFiles, options: LoadOptions): Promise<StackModel> {
+  if (options.dialect === 'compose') {
+    const attempt = new Attempt(options, files, 'compose')
+    const model = attempt.load()
+    attempt.faults.throwAny()
+    return model
+  }
   const asStack = new Attempt(options, files, 'stack')
   const stackModel = asStack.load()
   if (!asStack.isBeyondVersion3 && asStack.faults.count === 0) return Promise.resolve(stackModel)
@@ -82,8 +99,7 @@ class Attempt {
   }
 
   load(): StackModel {
-    const [first = '-'] = this.#options.files
-    const folder = first === '-' ? this.#options.folder : dirname(resolve(this.#options.folder, first))
+    const folder = projectFolder(this.#options)
     const dotEnv = this.#dotEnv(folder)
     const environment = this.#environment(dotEnv)
     const beside = dotEnv === undefined ? {} : withEnvFiles({}, [dotEnv], this.#sources(new Faults()))

@@ -28,7 +28,8 @@ export function refuseOutside(source: FileSource, places: Places): void {
   for (const kind of ['secrets', 'configs'] as const) {
     const remedy = `create it first and say "external: true"${kind === 'configs' ? ', or use "content"' : ''}`
     for (const [name, object] of Object.entries(source[kind] ?? {}))
-      for (const key of ['file', 'environment'] as const) if (key in object) refuse([kind, name, key], remedy)
+      for (const key of ['file', 'environment', 'x-command'] as const)
+        if (key in object) refuse([kind, name, key], remedy)
   }
   faults.throwAny()
 }

@@ -16,6 +16,7 @@ import { localPath } from './mounts.ts'
 import { size, text, whole, yesNo } from './scalars.ts'
 import { service, type ServiceSource } from './service-keys.ts'
 import { orNothing, since, type Shape } from './shape.ts'
+import { command } from './words.ts'
 
 /** An entry of `include`. */
 export interface IncludeSource {
@@ -132,6 +133,7 @@ const secretOrConfig = { name: text, external: yesNo, labels: textMap, file: loc
 const secret: Shape<SecretModel> = externalOr<Omit<SecretModel, 'data'>>({
   ...secretOrConfig,
   environment: since(text),
+  'x-command': command,
   driver: text,
   driver_opts: options,
 })

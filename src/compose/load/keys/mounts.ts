@@ -10,9 +10,10 @@ import { refuse, since, type Reader, type Shape } from './shape.ts'
 const PROPAGATIONS = ['rprivate', 'private', 'rshared', 'shared', 'rslave', 'slave']
 /** A part between colons. A colon after a single letter belongs to a Windows path. */
 const PART = /(?:^|:)((?:[a-z]:)?[^:]*)/gi
+const FROM_PWD = /^\$\{?PWD\b/
 const TYPES = ['volume', 'bind', 'tmpfs', 'cluster', 'npipe', 'image']
 
-const longMount = object<MountModel>({
+const longMount = object<Omit<MountModel, 'relative'>>({
   type: choice(TYPES, true),
   source: text,
   target: text,
@@ -71,7 +72,14 @@ function mountOf(tree: Tree, path: KeyPath, reader: Reader): MountModel | undefi
     reader.fault(tree.place, path, 'a mount of type bind needs a source: a path of the hosts')
     return undefined
   }
-  return reader.places.keep({ ...mount, source: hostPath(mount.source, reader) }, reader.places.of(mount))
+  const source = hostPath(mount.source, reader)
+  const written = tree.kind === 'map' ? tree.entries.find(({ key }) => key === 'source')?.value : tree
+  const isRelative = source !== mount.source || (written?.kind === 'scalar' && FROM_PWD.test(written.source))
+  const asksToWrite = mount.read_only === false || (tree.kind === 'scalar' && /[:,]rw(,[^:]*)?$/.test(tree.source))
+  return reader.places.keep(
+    { ...mount, source, ...(isRelative && { relative: { path: mount.source, asksToWrite } }) },
+    reader.places.of(mount),
+  )
 }
 
 /** A path on the client, made absolute. */

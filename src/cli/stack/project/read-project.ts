@@ -1,0 +1,35 @@
+import { hostname } from 'node:os'
+import type { SystemInfo } from '../../../api/engine/engine-json.ts'
+import { adaptProject, type Project } from '../../../compose/project/adapt-project.ts'
+import type { StackModel } from '../../../compose/model.ts'
+import { printError, type CliContext } from '../../cli-context.ts'
+
+export interface ReadOptions {
+  /** The folder of the first file. */
+  readonly folder: string
+  /** False: writable relative mounts are refused also if the cluster is this computer. */
+  readonly mayBind?: boolean
+  /** Only the mounts change; everything else means what it does for `stack deploy`. */
+  readonly keepsMeanings?: boolean
+}
+
+/**
+ * Prepares a loaded model for this cluster, and prints the warnings. Nothing is sent yet.
+ * @throws ShoalError `bad-stack-file` with all that must be changed
+ */
+export async function readProject(
+  context: CliContext,
+  stack: string,
+  model: StackModel,
+  { folder, mayBind = true, keepsMeanings }: ReadOptions,
+): Promise<Project> {
+  const api = context.api()
+  const { Name, Swarm } = await api.get<SystemInfo>('/info')
+  const nodeCount = Swarm?.Nodes ?? 1
+  // A socket alone proves nothing: ssh forwards them, and virtual machines offer theirs.
+  const isHere = (await api.endpoint()).kind === 'unix' && process.platform === 'linux' && Name === hostname()
+  const localNode = mayBind && isHere && nodeCount === 1 ? Swarm?.NodeID : undefined
+  const project = adaptProject(model, { stack, folder, nodeCount, localNode, keepsMeanings })
+  for (const warning of project.warnings) printError(context, warning)
+  return project
+}

@@ -1,0 +1,37 @@
+import type { Faults } from '../load/faults.ts'
+import type { ServiceModel } from '../model-service.ts'
+import type { NetworkModel, StackModel } from '../model.ts'
+import { findingsAt, type Findings } from './findings.ts'
+
+const BRIDGE_OPTION = 'com.docker.network.bridge.'
+const DEFAULT_ADDRESS = `${BRIDGE_OPTION}host_binding_ipv4`
+
+/** Under Compose a bridge connects all services. In a cluster it would end at each node, so it becomes an overlay. */
+export function withOverlays(model: StackModel, faults: Faults): StackModel {
+  const networks = Object.entries(model.networks).map(
+    ([name, network]) => [name, asOverlay(network, findingsAt(model, faults, ['networks', name]))] as const,
+  )
+  const services = Object.entries(model.services).map(
+    ([name, service]) => [name, withDefaultAddress(service, model)] as const,
+  )
+  return { ...model, networks: Object.fromEntries(networks), services: Object.fromEntries(services) }
+}
+
+function asOverlay(network: NetworkModel, findings: Findings): NetworkModel {
+  const { driver = 'bridge', driver_opts: given = {}, ...rest } = network
+  if (network.external === true || driver !== 'bridge') return network
+  const options = Object.entries(given).filter(([key]) => !key.startsWith(BRIDGE_OPTION))
+  for (const key of Object.keys(given).filter(each => each.startsWith(BRIDGE_OPTION) && each !== DEFAULT_ADDRESS))
+    findings.warn(['driver_opts', key], 'has no effect: the network is an overlay, which reaches all nodes')
+  return options.length === 0 ? rest : { ...rest, driver_opts: Object.fromEntries(options) }
+}
+
+/** A bridge can keep all published ports on one address. They must not become public without it. */
+function withDefaultAddress(service: ServiceModel, { networks }: StackModel): ServiceModel {
+  const joined = Object.keys(service.networks ?? {})
+  const address = (joined.length === 0 ? ['default'] : joined)
+    .map(name => networks[name]?.driver_opts?.[DEFAULT_ADDRESS])
+    .find(each => each !== undefined)
+  if (address === undefined || service.ports === undefined) return service
+  return { ...service, ports: service.ports.map(port => ({ ...port, host_ip: port.host_ip || address })) }
+}

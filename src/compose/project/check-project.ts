@@ -1,0 +1,110 @@
+import { isAbsolute } from 'node:path'
+import { ShoalError } from '../../base/errors.ts'
+import { convertService } from '../convert/convert-service.ts'
+import { findKeys } from '../convert/find-keys.ts'
+import type { Faults } from '../load/faults.ts'
+import type { ServiceModel } from '../model-service.ts'
+import type { StackModel } from '../model.ts'
+import { isSingle } from './adapt-services.ts'
+import { findingsAt, type Findings } from './findings.ts'
+import { isWithin } from './local-tree.ts'
+
+const NAMESPACES = ['network_mode', 'pid', 'ipc'] as const
+/** Servers that development files publish for convenience, often with a well-known password or none. */
+const DATABASE_PORTS = new Set([1433, 3306, 5432, 5672, 6379, 9200, 11211, 27017])
+
+export interface ClusterFacts {
+  readonly nodeCount: number
+  /** The id of the only node, if that is this computer. */
+  readonly localNode?: string | undefined
+}
+
+/** Reports what works under Compose and would fail, or mean something else, on this cluster. */
+export function checkMeanings(model: StackModel, root: string, cluster: ClusterFacts, faults: Faults): void {
+  for (const [name, service] of Object.entries(model.services)) {
+    const findings = findingsAt(model, faults, ['services', name])
+    checkNamespaces(service, findings)
+    checkSecretReferences(service, findings)
+    if (cluster.localNode === undefined) checkPorts(service, findings)
+    if (cluster.nodeCount > 1) checkNodeData(service, model, findings)
+  }
+  if (cluster.localNode !== undefined) return
+  for (const [name, { driver_opts: { o = '', device = '' } = {} }] of Object.entries(model.volumes))
+    if (/\br?bind\b/.test(o) && (!isAbsolute(device) || isWithin(root, device)))
+      findingsAt(model, faults, ['volumes', name]).fault(
+        ['driver_opts', 'device'],
+        `${device} is a folder of this computer, which the nodes do not have; remove driver_opts, and the cluster keeps the data`,
+      )
+}
+
+/** Reports each error that converting the stack would stop at. */
+export function checkConversion(model: StackModel, stack: string, faults: Faults): void {
+  for (const { rule, paths } of findKeys(model, ({ verdict }) => verdict === 'refused'))
+    for (const path of paths) faults.add(model.placeOf(path), path, `is not possible here: ${rule.note}`)
+  for (const [name, service] of Object.entries(model.services))
+    try {
+      convertService({ stack, model, isShoal: true }, name, asBuilt(name, service))
+    } catch (error) {
+      if (!(error instanceof ShoalError)) throw error
+      faults.addLine(error.message)
+    }
+}
+
+/** The build gives a service its image, and the port for its host names if it has none. */
+function asBuilt(name: string, service: ServiceModel): ServiceModel {
+  if (service.build === undefined) return service
+  return { image: name, ...service, ...((service.ports ?? []).length === 0 && { ports: [{ target: 80 }] }) }
+}
+
+function checkNamespaces(service: ServiceModel, findings: Findings): void {
+  for (const key of NAMESPACES) {
+    const [, other] = /^(?:service|container):(.*)$/.exec(service[key] ?? '') ?? []
+    const remedy = key === 'network_mode' ? `remove it, and connect to "${other}" in place of localhost` : 'remove it'
+    if (other !== undefined)
+      findings.fault([key], `two services can be on different nodes: ${remedy}, or run both programs in one container`)
+  }
+}
+
+/** Uncloud replaces such values. Here the text itself would become the password. */
+function checkSecretReferences({ environment = {} }: ServiceModel, findings: Findings): void {
+  for (const [variable, value] of Object.entries(environment)) {
+    const [, name] = /^secret:\/\/([\w.-]+)$/.exec(value ?? '') ?? []
+    if (name !== undefined)
+      findings.fault(
+        ['environment', variable],
+        `secrets are files, not variables: add "secrets: [${name}]" to the service, and read /run/secrets/${name}`,
+      )
+  }
+}
+
+function checkPorts({ ports = [] }: ServiceModel, findings: Findings): void {
+  for (const [at, { target = 0, host_ip: address = '' }] of ports.entries())
+    if (DATABASE_PORTS.has(target) && ['', '0.0.0.0', '::'].includes(address))
+      findings.warn(
+        ['ports', at],
+        `port ${target} is open to everyone who reaches a node. Other services need no published port: ` +
+          'remove it, or put 127.0.0.1: before it',
+      )
+}
+
+/** What is one place under Compose is one on each node. */
+function checkNodeData(service: ServiceModel, model: StackModel, findings: Findings): void {
+  const { volumes = [], deploy } = service
+  if (deploy?.mode === 'global' || (deploy?.placement?.constraints ?? []).length > 0) return
+  for (const [at, { type, source = '', read_only: isReadOnly, relative }] of volumes.entries()) {
+    const warn = (message: string): void => findings.warn(['volumes', at], message)
+    const definition = type === 'volume' ? model.volumes[source] : undefined
+    if (type === 'bind' && source.endsWith('/docker.sock'))
+      warn("the socket shows the containers of the task's node only; for host names and HTTPS there is x-shoal-http")
+    else if (type === 'bind' && relative === undefined && isReadOnly !== true)
+      warn(
+        `each node has its own ${source}, and the task may move: use a named volume, or deploy.placement.constraints`,
+      )
+    else if (definition !== undefined && !isSingle(service) && isReadOnly !== true && isPlain(definition))
+      warn(`replicas on different nodes do not share ${source}, unless another service mounts it too`)
+  }
+}
+
+function isPlain({ driver, driver_opts: options, external, name = '' }: StackModel['volumes'][string]): boolean {
+  return (driver ?? 'local') === 'local' && options === undefined && external !== true && !name.includes('{{')
+}

@@ -1,0 +1,15 @@
+import type { Faults } from '../load/faults.ts'
+import type { KeyPath, StackModel } from '../model.ts'
+
+/** Takes what is wrong or worth knowing about one part of the files. Paths start at that part. */
+export interface Findings {
+  fault(path: KeyPath, message: string): void
+  warn(path: KeyPath, message: string): void
+}
+
+export function findingsAt(model: StackModel, faults: Faults, base: KeyPath): Findings {
+  return {
+    fault: (path, message) => faults.add(model.placeOf([...base, ...path]), [...base, ...path], message),
+    warn: (path, message) => faults.warn(model.placeOf([...base, ...path]), [...base, ...path], message),
+  }
+}

@@ -1,0 +1,88 @@
+import { accessSync, constants, lstatSync, readdirSync, readlinkSync, type Stats } from 'node:fs'
+import path, { type PlatformPath } from 'node:path'
+
+/** Limits of one mounted folder or file. Each change sends all of it again, to each node that runs the service. */
+export const TREE_BYTES_MAX = 256 * 2 ** 20
+export const TREE_ENTRIES_MAX = 20_000
+
+/** Permissions and owner that a file has in containers. */
+export interface Access {
+  readonly mode: number
+  readonly uid: number
+  readonly gid: number
+}
+export interface TreeEntry extends Access {
+  /** Below the source, with slashes; empty for the source itself. */
+  readonly name: string
+  readonly type: 'file' | 'directory' | 'symlink'
+  readonly size: number
+  /** Of a symbolic link. */
+  readonly target?: string
+  /** On this computer. Absent for an empty mount point. */
+  readonly path?: string
+}
+export interface LocalTree {
+  /** Parents first, in an order that is the same on all computers. */
+  readonly entries: readonly TreeEntry[]
+  /** Sockets, pipes and devices. */
+  readonly skipped: readonly string[]
+}
+
+/**
+ * Lists a file or folder without `.git`, which changes with each commit. Symbolic links in it are not followed.
+ * @returns a text if it is beyond a limit
+ * @throws the errors of the file system
+ */
+export function listTree(source: string): LocalTree | string {
+  const entries: TreeEntry[] = []
+  const skipped: string[] = []
+  let bytes = 0
+  const waiting = ['']
+  for (let name = waiting.pop(); name !== undefined; name = waiting.pop()) {
+    const entry = entryOf(path.join(source, name), name)
+    if (entry === undefined) skipped.push(name)
+    else entries.push(entry)
+    if ((bytes += entry?.size ?? 0) > TREE_BYTES_MAX) return `it is larger than ${TREE_BYTES_MAX / 2 ** 20} MiB`
+    if (entry?.type !== 'directory') continue
+    const names = readdirSync(path.join(source, name)).filter(each => each !== '.git')
+    if (entries.length + skipped.length + waiting.length + names.length > TREE_ENTRIES_MAX)
+      return `it has more than ${TREE_ENTRIES_MAX} files and folders`
+    for (const each of names.sort().reverse()) waiting.push(path.posix.join(name, each))
+  }
+  return { entries, skipped }
+}
+
+function entryOf(place: string, name: string): TreeEntry | undefined {
+  const stats = lstatSync(place)
+  const common = { name, size: 0, ...accessOf(stats) }
+  if (stats.isDirectory()) return { ...common, type: 'directory' }
+  if (stats.isSymbolicLink())
+    return { ...common, mode: 0o777, type: 'symlink', target: readlinkSync(place).replaceAll(path.sep, '/') }
+  if (!stats.isFile()) return undefined
+  accessSync(place, constants.R_OK)
+  return { ...common, type: 'file', size: stats.size, path: place }
+}
+
+/**
+ * What everyone may read belongs to root and has one of git's two modes, so that a checkout by another user or with
+ * another umask replaces no task. Private files keep mode and owner, as in a bind mount. Windows has neither: as in
+ * builds, all its files can be run.
+ */
+export function accessOf(
+  { mode, uid, gid }: Pick<Stats, 'mode' | 'uid' | 'gid'>,
+  { sep }: Pick<PlatformPath, 'sep'> = path,
+): Access {
+  if (sep !== '/') return { mode: 0o755, uid: 0, gid: 0 }
+  if (isPrivate(mode)) return { mode: mode & 0o777, uid, gid }
+  return { mode: (mode & 0o100) === 0 ? 0o644 : 0o755, uid: 0, gid: 0 }
+}
+
+export function isPrivate(mode: number): boolean {
+  return (mode & 0o004) === 0
+}
+
+/** Whether a path of this computer is a folder or lies in it. */
+export function isWithin(folder: string, inner: string): boolean {
+  const way = path.relative(folder, inner)
+  return !path.isAbsolute(way) && way.split(path.sep)[0] !== '..'
+}

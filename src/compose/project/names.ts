@@ -1,0 +1,15 @@
+import { sha256Hex } from '../../system/sha256.ts'
+
+const HASH_LENGTH = 8
+
+/** Lower-case words of a text, joined by dashes. */
+export function slug(text: string): string {
+  return (text.toLowerCase().match(/[a-z0-9]+/g) ?? []).join('-')
+}
+
+/** A readable name for a path, which differs from that of other paths, and stays when the content changes. */
+export function nameForPath(path: string, lengthMax: number): string {
+  const room = lengthMax - HASH_LENGTH - 1
+  const words = room > 0 ? slug(slug(path).slice(-room)) : ''
+  return [words, sha256Hex(path.normalize()).slice(0, HASH_LENGTH)].filter(part => part !== '').join('-')
+}

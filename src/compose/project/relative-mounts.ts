@@ -1,0 +1,99 @@
+import { existsSync, lstatSync, realpathSync } from 'node:fs'
+import { basename, posix, relative as pathFrom, sep } from 'node:path'
+import { messageOf } from '../../base/errors.ts'
+import type { MountModel, ServiceModel } from '../model-service.ts'
+import type { Findings } from './findings.ts'
+import { isWithin, listTree, type LocalTree } from './local-tree.ts'
+import { purposeOf, remedyFor } from './mount-purpose.ts'
+import { slug } from './names.ts'
+
+export interface MountRules {
+  /** The folder of the first file. */
+  readonly folder: string
+  /** Only what lies in this folder is sent; a path without symbolic links. */
+  readonly root: string
+  /** The cluster is this computer alone, so mounts that cannot travel may stay bind mounts. */
+  readonly mayBind: boolean
+}
+/** A source that travels. */
+export interface Shipment {
+  /** From the project's folder, with slashes: the same on each computer. */
+  readonly path: string
+  readonly tree: LocalTree
+}
+
+const NODE_PATH = 'or give an absolute path that the nodes have'
+
+/** Decides what becomes of a relative mount, and reports why. Undefined: it is refused. */
+export function decideMount(
+  [name, service]: readonly [string, ServiceModel],
+  mount: MountModel,
+  rules: MountRules,
+  findings: Findings,
+): Shipment | 'bind' | undefined {
+  const shown = mount.relative?.path ?? ''
+  try {
+    const found = examine(name, service, mount, rules)
+    if (typeof found !== 'string') {
+      for (const warning of warningsOf(mount, found.tree, rules)) findings.warn([], `${shown} ${warning}`)
+      return found
+    }
+    // An empty folder in place of a configuration file helps nobody.
+    if (rules.mayBind && (mount.read_only !== true || existsSync(mount.source ?? ''))) {
+      findings.warn([], `${shown} stays a bind mount on this computer, the only node: rollbacks do not restore it`)
+      return 'bind'
+    }
+    findings.fault([], `${shown} ${found}`)
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).syscall === undefined) throw error
+    const remedy = 'make it readable, or use a named volume if it is data that a container wrote'
+    if (rules.mayBind && mount.read_only !== true) return 'bind'
+    findings.fault([], `${shown} cannot be read (${messageOf(error)}): ${remedy}`)
+  }
+  return undefined
+}
+
+/** @returns a text if the source cannot travel */
+function examine(name: string, service: ServiceModel, mount: MountModel, rules: MountRules): Shipment | string {
+  const { source = '', target = '' } = mount
+  const volume = slug(`${name} ${slug(basename(source)) === slug(name) ? 'data' : basename(source)}`)
+  const exists = existsSync(source)
+  if (!exists && lstatSync(source, { throwIfNoEntry: false }) !== undefined) return 'is a symbolic link to nothing'
+  if (
+    !exists &&
+    (mount.read_only === true || /\.(conf|cnf|cfg|ini|ya?ml|toml|xml|env|sh|sql|pem|key|crt)$/.test(target))
+  )
+    return `does not exist (${source}): create it, or remove the mount`
+  const purpose = mount.read_only === true ? 'configuration' : purposeOf(mount, service)
+  if (purpose !== 'configuration')
+    return `is writable, and what a node writes cannot come back to this folder. ${remedyFor(purpose, mount, service, volume)}`
+  const real = realpathSync.native(source)
+  if (!isWithin(rules.root, real))
+    return (
+      `is outside the project (${real} is not in ${rules.root}), so it is not sent. Copy it into the project, ` +
+      `name a file under "secrets" or "configs", ${NODE_PATH}`
+    )
+  const tree = listTree(real)
+  if (typeof tree === 'string')
+    return `is not sent: ${tree}. Mount only the part that is needed, COPY it in a Dockerfile, ${NODE_PATH}`
+  if (tree.entries.length === 0) return `is a socket, a pipe or a device, which cannot be sent: remove it, ${NODE_PATH}`
+  return { path: pathFrom(rules.folder, source).replaceAll(sep, '/'), tree }
+}
+
+function warningsOf({ read_only: isReadOnly }: MountModel, tree: LocalTree, { root }: MountRules): readonly string[] {
+  const lost = tree.entries.filter(({ name, target }) => {
+    if (target === undefined) return false
+    // Other absolute targets are paths in the container.
+    if (/^(\/|[a-z]:)/i.test(target)) return isWithin(root, target)
+    return posix.join(posix.dirname(name), target).split('/')[0] === '..'
+  })
+  const some = ([first, ...others]: readonly string[]): string =>
+    others.length === 0 ? `${first}` : `${first} and ${others.length} more`
+  return [
+    ...(isReadOnly === true ? [] : ['is sent as a read-only copy, so writes to it fail; add :ro to confirm that']),
+    ...(tree.skipped.length === 0 ? [] : [`is sent without its sockets, pipes and devices: ${some(tree.skipped)}`]),
+    ...(lost.length === 0
+      ? []
+      : [`has symbolic links that lead out of it, whose targets are not sent: ${some(lost.map(({ name }) => name))}`]),
+  ]
+}

@@ -1,0 +1,132 @@
+import { readFileSync } from 'node:fs'
+import { posix } from 'node:path'
+import { CONFIG_BYTES_MAX, SECRET_BYTES_MAX } from '../../api/swarm/validate-blob-spec.ts'
+import type { Faults } from '../load/faults.ts'
+import type { FileReferenceModel } from '../model-parts.ts'
+import type { MountModel, ServiceModel } from '../model-service.ts'
+import type { ConfigModel, StackModel } from '../model.ts'
+import { findingsAt, type Findings } from './findings.ts'
+import { isPrivate, type TreeEntry } from './local-tree.ts'
+import { withMountPoints } from './mount-points.ts'
+import { nameForPath } from './names.ts'
+import { decideMount, type MountRules, type Shipment } from './relative-mounts.ts'
+
+/** The name of the mounted file or folder in its image. */
+export const TOP_ENTRY = 'files'
+const OBJECT_NAME_MAX = 64
+const IMAGE_NAME_MAX = 40
+/** Configs and secrets are in the managers' memory, and in each request. Further files become images. */
+const INLINE_BYTES_MAX = 8 * 2 ** 20
+const CONFIDENTIAL_NAME = /(^|\.)(env|htpasswd|key|p12|pfx|jks)(\.|$)|secret|password|credential/i
+
+/** Files that must be stored as an image. Until then, mounts have `name` as their source. */
+export interface ShippedFolder {
+  readonly name: string
+  readonly entries: readonly TreeEntry[]
+}
+export interface ShipOptions extends Omit<MountRules, 'mayBind'> {
+  readonly stack: string
+  /** The id of the only node, if that is this computer. */
+  readonly localNode?: string | undefined
+}
+
+/** Replaces relative bind mounts by configs, secrets and mounts of images. */
+export class MountShipper {
+  readonly #folders = new Map<string, ShippedFolder>()
+  readonly #objects = { configs: new Map<string, ConfigModel>(), secrets: new Map<string, ConfigModel>() }
+  #inlineBytes = 0
+  readonly #options: ShipOptions
+  readonly #faults: Faults
+  constructor(options: ShipOptions, faults: Faults) {
+    this.#options = options
+    this.#faults = faults
+  }
+
+  get folders(): readonly ShippedFolder[] {
+    return [...this.#folders.values()]
+  }
+
+  /** Refused mounts are left out. */
+  ship(model: StackModel): StackModel {
+    const services = Object.entries(model.services).map(entry => [entry[0], this.#service(model, entry)] as const)
+    return {
+      ...model,
+      services: Object.fromEntries(services),
+      configs: { ...model.configs, ...Object.fromEntries(this.#objects.configs) },
+      secrets: { ...model.secrets, ...Object.fromEntries(this.#objects.secrets) },
+    }
+  }
+
+  #service(model: StackModel, entry: readonly [string, ServiceModel]): ServiceModel {
+    const [name, service] = entry
+    if (service.volumes?.some(({ relative }) => relative !== undefined) !== true) return service
+    const { localNode } = this.#options
+    const rules = { ...this.#options, mayBind: localNode !== undefined }
+    const volumes: MountModel[] = []
+    let result = service
+    for (const [at, mount] of service.volumes.entries()) {
+      const findings = findingsAt(model, this.#faults, ['services', name, 'volumes', at])
+      const decided = mount.relative === undefined ? 'keep' : decideMount(entry, mount, rules, findings)
+      if (decided === 'keep') volumes.push(mount)
+      else if (decided === 'bind') {
+        const { relative: _, ...bind } = mount
+        volumes.push({ ...bind, bind: { create_host_path: true, ...bind.bind } })
+        result = withConstraint(result, `node.id==${localNode}`)
+      } else if (decided !== undefined) {
+        const inline = this.#inline(decided, mount, findings)
+        if (inline === undefined) volumes.push(this.#image(decided, mount, service))
+        else result = { ...result, [inline.kind]: [...(result[inline.kind] ?? []), inline.reference] }
+      }
+    }
+    return { ...result, volumes }
+  }
+
+  /** A file as a config, or as a secret if plans and users who may read configs should not see it. */
+  #inline(
+    { path, tree }: Shipment,
+    { target = '' }: MountModel,
+    findings: Findings,
+  ): { readonly kind: 'configs' | 'secrets'; readonly reference: FileReferenceModel } | undefined {
+    const [{ path: file, size = 0, mode = 0, uid, gid } = {}] = tree.entries
+    if (file === undefined || size === 0 || size >= CONFIG_BYTES_MAX) return undefined
+    const data = readFileSync(file)
+    if (/^#!.*\r\n/.test(data.toString('latin1', 0, 256)))
+      findings.warn([], `${path} is a script with line ends of Windows, which Linux cannot run; save it with LF`)
+    const isSecret =
+      isPrivate(mode) || CONFIDENTIAL_NAME.test(posix.basename(path)) || data.includes('PRIVATE KEY-----')
+    const kind = isSecret ? 'secrets' : 'configs'
+    const source = nameForPath(path, OBJECT_NAME_MAX - this.#options.stack.length - 1)
+    if (!this.#objects[kind].has(source)) {
+      if ((isSecret && size >= SECRET_BYTES_MAX) || this.#inlineBytes + size > INLINE_BYTES_MAX) return undefined
+      this.#inlineBytes += size
+      this.#objects[kind].set(source, { file, data })
+    }
+    return { kind, reference: { source, target, uid: String(uid), gid: String(gid), mode } }
+  }
+
+  #image({ path, tree }: Shipment, { target = '' }: MountModel, service: ServiceModel): MountModel {
+    const { entries, added } = withMountPoints(tree.entries, target, service)
+    const name = nameForPath([path, ...added].join(' '), IMAGE_NAME_MAX)
+    this.#folders.set(name, { name, entries })
+    return { type: 'image', source: name, target, read_only: true, image: { subpath: TOP_ENTRY } }
+  }
+}
+
+function withConstraint(service: ServiceModel, constraint: string): ServiceModel {
+  const { placement } = service.deploy ?? {}
+  const constraints = [...new Set([...(placement?.constraints ?? []), constraint])]
+  return { ...service, deploy: { ...service.deploy, placement: { ...placement, constraints } } }
+}
+
+/** Puts the references of stored images in place of the names of `ShippedFolder`s. */
+export function withStoredFolders(model: StackModel, references: ReadonlyMap<string, string>): StackModel {
+  const stored = (mount: MountModel): MountModel => {
+    const source = mount.type === 'image' ? references.get(mount.source ?? '') : undefined
+    return source === undefined ? mount : { ...mount, source }
+  }
+  const services = Object.entries(model.services).map(
+    ([name, service]) =>
+      [name, service.volumes === undefined ? service : { ...service, volumes: service.volumes.map(stored) }] as const,
+  )
+  return { ...model, services: Object.fromEntries(services) }
+}
