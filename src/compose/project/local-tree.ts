@@ -16,6 +16,7 @@ export interface TreeEntry extends Access {
   readonly name: string
   readonly type: 'file' | 'directory' | 'symlink'
   readonly size: number
+  readonly mtimeMs: number
   /** Of a symbolic link. */
   readonly target?: string
   /** On this computer. Absent for an empty mount point. */
@@ -54,7 +55,7 @@ export function listTree(source: string): LocalTree | string {
 
 function entryOf(place: string, name: string): TreeEntry | undefined {
   const stats = lstatSync(place)
-  const common = { name, size: 0, ...accessOf(stats) }
+  const common = { name, size: 0, mtimeMs: Math.max(0, stats.mtimeMs), ...accessOf(stats) }
   if (stats.isDirectory()) return { ...common, type: 'directory' }
   if (stats.isSymbolicLink())
     return { ...common, mode: 0o777, type: 'symlink', target: readlinkSync(place).replaceAll(path.sep, '/') }

@@ -21,7 +21,7 @@ export function withMountPoints(
       const [parent, name] = [parts.slice(0, depth).join('/'), parts.slice(0, depth + 1).join('/')]
       if (known.has(name) || known.get(parent)?.type !== 'directory') continue
       const type = isFile && depth === parts.length - 1 ? 'file' : 'directory'
-      known.set(name, { name, type, size: 0, mode: 0o755, uid: 0, gid: 0 })
+      known.set(name, { name, type, size: 0, mtimeMs: 0, mode: 0o755, uid: 0, gid: 0 })
       added.push(name)
     }
   }

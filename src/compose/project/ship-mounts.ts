@@ -11,8 +11,6 @@ import { withMountPoints } from './mount-points.ts'
 import { nameForPath } from './names.ts'
 import { decideMount, type MountRules, type Shipment } from './relative-mounts.ts'
 
-/** The name of the mounted file or folder in its image. */
-export const TOP_ENTRY = 'files'
 const OBJECT_NAME_MAX = 64
 const IMAGE_NAME_MAX = 40
 /** Configs and secrets are in the managers' memory, and in each request. Further files become images. */
@@ -23,6 +21,12 @@ const CONFIDENTIAL_NAME = /(^|\.)(env|htpasswd|key|p12|pfx|jks)(\.|$)|secret|pas
 export interface ShippedFolder {
   readonly name: string
   readonly entries: readonly TreeEntry[]
+}
+export interface StoredFolder {
+  /** Of the image. */
+  readonly reference: string
+  /** Where the mounted file or folder is in it. */
+  readonly subpath: string
 }
 export interface ShipOptions extends Omit<MountRules, 'mayBind'> {
   readonly stack: string
@@ -108,7 +112,7 @@ export class MountShipper {
     const { entries, added } = withMountPoints(tree.entries, target, service)
     const name = nameForPath([path, ...added].join(' '), IMAGE_NAME_MAX)
     this.#folders.set(name, { name, entries })
-    return { type: 'image', source: name, target, read_only: true, image: { subpath: TOP_ENTRY } }
+    return { type: 'image', source: name, target, read_only: true }
   }
 }
 
@@ -119,10 +123,10 @@ function withConstraint(service: ServiceModel, constraint: string): ServiceModel
 }
 
 /** Puts the references of stored images in place of the names of `ShippedFolder`s. */
-export function withStoredFolders(model: StackModel, references: ReadonlyMap<string, string>): StackModel {
+export function withStoredFolders(model: StackModel, byName: ReadonlyMap<string, StoredFolder>): StackModel {
   const stored = (mount: MountModel): MountModel => {
-    const source = mount.type === 'image' ? references.get(mount.source ?? '') : undefined
-    return source === undefined ? mount : { ...mount, source }
+    const found = mount.type === 'image' ? byName.get(mount.source ?? '') : undefined
+    return found === undefined ? mount : { ...mount, source: found.reference, image: { subpath: found.subpath } }
   }
   const services = Object.entries(model.services).map(
     ([name, service]) =>
