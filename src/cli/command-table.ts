@@ -18,6 +18,7 @@ import { STACK_ENTRIES } from './commands/stack/entries.ts'
 import { SWARM_ENTRIES } from './commands/swarm/entries.ts'
 import { SYSTEM_ENTRIES } from './commands/system/entries.ts'
 import { TASK_ENTRIES } from './commands/task/entries.ts'
+import { UP_ENTRIES } from './commands/up/entries.ts'
 import { VOLUME_ENTRIES } from './commands/volume/entries.ts'
 import { CONNECTION_FLAGS } from './context/connection-flags.ts'
 import type { Entry, Table } from './command/command.ts'
@@ -56,6 +57,7 @@ export const ENTRIES: readonly Entry[] = [
   ...SWARM_ENTRIES,
   ...SYSTEM_ENTRIES,
   ...TASK_ENTRIES,
+  ...UP_ENTRIES,
   ...VOLUME_ENTRIES,
 ]
 
@@ -86,7 +88,7 @@ export const GROUPS: Readonly<Record<string, string>> = {
 /** The commands that a new user needs first. */
 const COMMON: Table['common'] = [
   ['Common commands:', ['run', 'ps', 'logs', 'exec', 'stop', 'build', 'images']],
-  ['Swarm commands:', ['machine', 'swarm', 'node', 'service', 'stack', 'status', 'dashboard']],
+  ['Swarm commands:', ['up', 'machine', 'swarm', 'node', 'service', 'stack', 'status', 'dashboard']],
 ]
 
 const TOPICS: Table['topics'] = [

@@ -11,6 +11,7 @@ export function needWholeShoal(command: string): void {
     'not-implemented',
     'not-supported',
     `"shoal ${command}" needs Linux and Shoal's package for hosts; this is the command line alone. ` +
-      'Set up a host with "shoal machine add USER@HOST", or run the command there',
+      'Set up a host with "shoal machine add USER@HOST", or run the command there' +
+      (command === 'down' ? '\nTo remove what "shoal up" has deployed: shoal stack rm NAME' : ''),
   )
 }

@@ -10,6 +10,7 @@ import { nameSourceLines } from '../platform/log/source-lines.ts'
 import { BufferCollector, V8Heap } from '../platform/processes/buffer-collector.ts'
 import { daemonConfig } from './config/daemon-config.ts'
 import { Daemon } from './daemon.ts'
+import { confirmDown } from './down-guard.ts'
 import { down } from './down.ts'
 import { stopLeftovers } from './stop-leftovers.ts'
 import { LiveConfig } from './config/live-config.ts'
@@ -34,6 +35,7 @@ async function main(): Promise<void> {
     process.stdout.write(`${flags.answer}\n`)
     return
   }
+  if (isDown && !flags.force && !flags.validate) await confirmDown()
   const config = daemonConfig(flags)
   if (flags.validate) {
     process.stdout.write('configuration OK\n')

@@ -73,7 +73,7 @@ if shoal daemon --validate >/dev/null; then timeout 30 shoal ps >/dev/null 2>&1 
 %preun
 # rpm runs this at an upgrade too. After a removal nobody could reach the containers.
 if [ "$1" = 0 ]; then
-  shoal down >/dev/null || echo 'Some containers could not be stopped; "ps -ef | grep shoal-monitor" shows them.' >&2
+  shoal down --force >/dev/null || echo 'Some containers could not be stopped; "ps -ef | grep shoal-monitor" shows them.' >&2
   systemctl -q disable shoal.socket shoal.service || true
 fi
 # Code that Node compiled for this version.

@@ -1,5 +1,5 @@
 import type { StackRequest } from '../../api/engine/stack-json.ts'
-import type { ServiceSpec } from '../../api/engine/swarm-json.ts'
+import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
 import type { CliContext } from '../cli-context.ts'
 import { describeImage } from '../registry/describe-image.ts'
 import { registryAuth } from '../registry/pull-image.ts'
@@ -10,8 +10,11 @@ import { stackServices } from './deploy/stack-services.ts'
 import type { StoredImage } from './images/stored-image.ts'
 
 export interface PinOptions {
-  /** When undefined, the stack file decides; the default is always. */
+  /** When undefined, the stack file decides; then `byDefault`, which is always. */
   readonly resolveImage: ResolveImage | undefined
+  readonly byDefault?: ResolveImage
+  /** The stack's services, if the caller has them. */
+  readonly running?: readonly Service[]
   readonly withRegistryAuth: boolean
   /** Images that were just built, by their names. */
   readonly built?: ReadonlyMap<string, StoredImage> | undefined
@@ -24,7 +27,8 @@ export async function pinRequest(
   { request, resolveImage }: Pick<ConvertedStack, 'request' | 'resolveImage'>,
   options: PinOptions,
 ): Promise<StackRequest> {
-  const existing = new Map((await stackServices(context, stack)).map(service => [service.Spec?.Name, service]))
+  const running = options.running ?? (await stackServices(context, stack))
+  const existing = new Map(running.map(service => [service.Spec?.Name, service]))
   const unknown = new Set<string>()
   const pin = async (wanted: ServiceSpec): Promise<ServiceSpec> => {
     const { Name = '', Labels } = wanted
@@ -32,7 +36,7 @@ export async function pinRequest(
     // The tag would leave the service unchanged, or bring what a registry has under that name.
     if (built !== undefined) return withImage(wanted, built.reference, built.platforms)
     const auth = options.withRegistryAuth ? await registryAuth(context, Labels?.[IMAGE_LABEL] ?? '') : {}
-    const resolve = options.resolveImage ?? resolveImage[Name] ?? 'always'
+    const resolve = options.resolveImage ?? resolveImage[Name] ?? options.byDefault ?? 'always'
     const pinned = await pinImage(wanted, existing.get(Name), resolve, async image =>
       describeImage(context, image, auth),
     )

@@ -120,6 +120,15 @@ export function httpLabels(
   ]
 }
 
+/** Cluster labels that turn the ingress on with this certificate authority. @throws ShoalError `bad-usage` */
+export function authorityLabels(directory: string): readonly (readonly [string, string])[] {
+  if (directory === '') throw badUsage('--acme-directory is empty')
+  return [
+    [HTTP_INGRESS, 'true'],
+    [ACME_DIRECTORY, directoryUrl(directory)],
+  ]
+}
+
 /** Throws the managers' error with flags in place of the cluster labels that they set. */
 export function rethrowWithFlags(error: unknown): never {
   const labels = [...PLAIN_LABELS, ['http-exposed-by-default', EXPOSED_BY_DEFAULT]]

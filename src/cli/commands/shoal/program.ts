@@ -1,6 +1,9 @@
 import { ShoalError } from '../../../base/errors.ts'
 import { command, type Command } from '../../command/command.ts'
 
+const DOWN_TEXT =
+  'down must be the first argument, and stops everything on this host. To remove an application: shoal stack rm NAME'
+
 /** Help entry of a command that deploy/bin/shoal runs as another program when its name comes first. */
 export function programCommand(name: string): Command {
   return command({
@@ -8,7 +11,11 @@ export function programCommand(name: string): Command {
     words: [0],
     flags: {},
     run: async () => {
-      throw new ShoalError('invalid-argument', 'bad-usage', `${name} must be the first argument: shoal ${name}`)
+      throw new ShoalError(
+        'invalid-argument',
+        'bad-usage',
+        name === 'down' ? DOWN_TEXT : `${name} must be the first argument: shoal ${name}`,
+      )
     },
   })
 }

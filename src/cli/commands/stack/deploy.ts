@@ -1,10 +1,10 @@
 import { ShoalError } from '../../../base/errors.ts'
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
-import { buildImages, tellUnbuilt } from '../../stack/build-images.ts'
+import { tellUnbuilt } from '../../stack/build-images.ts'
 import { deployRequest } from '../../stack/deploy/deploy-to-shoal.ts'
 import { readPlan } from '../../stack/deploy/plan-file.ts'
-import { needStacks, stackServices } from '../../stack/deploy/stack-services.ts'
+import { keepsStacks, needStacks, stackServices } from '../../stack/deploy/stack-services.ts'
 import { watchStack } from '../../stack/deploy/watch-stack.ts'
 import { deployStack } from '../../stack/deploy/deploy-to-docker.ts'
 import { pinRequest } from '../../stack/pin-request.ts'
@@ -24,7 +24,7 @@ export const STACK_DEPLOY = command({
   flags: {
     ...FILE_FLAGS,
     ...DETACH_FLAG,
-    build: toggle('Build the images of services with a build section, and push them if the swarm has several nodes'),
+    build: toggle('Build images in the cluster, and send files that are mounted from beside the stack file'),
     plan: text("Deploy only if the changes are those of this plan: a file from 'stack plan --out', or a plan ID", {
       value: 'file|id',
     }),
@@ -57,12 +57,13 @@ export const STACK_DEPLOY = command({
       const prune = isSaved ? plan.Prune : flags.prune
       return deployRequest(context, name, request, { ...options, prune, planId: plan.PlanID })
     }
-    const stack = await readStack(context, name, flags)
     const resolveImage = resolveImageOf(flags['resolve-image'])
+    if (flags.build && (await keepsStacks(context)))
+      return (await import('./deploy-built.ts')).buildAndDeploy(context, name, flags, { ...options, resolveImage })
+    const stack = await readStack(context, name, flags)
     if (options.rollbackOnFailure && !stack.isShoal) await needStacks(context)
-    const built = flags.build ? await buildImages(context, name, stack.builds) : undefined
-    if (!flags.build) tellUnbuilt(context, stack.builds)
-    const request = await pinRequest(context, name, stack, { ...options, resolveImage, built })
+    tellUnbuilt(context, stack.builds)
+    const request = await pinRequest(context, name, stack, { ...options, resolveImage })
     if (stack.isShoal) return deployRequest(context, name, request, options)
     const before = options.wait ? await stackServices(context, name) : []
     await deployStack(context, name, request, options)

@@ -6,9 +6,11 @@ import { convertStack, type ConvertedStack } from '../../../compose/convert/conv
 import type { ResolveImage } from '../../../compose/convert/pin-images.ts'
 import { convertBuilds, type StackBuild } from '../../stack/convert-builds.ts'
 import { countChanges, showChanges } from '../../stack/deploy/show-changes.ts'
-import { keepsStacks } from '../../stack/deploy/stack-services.ts'
+import { keepsStacks, needStacks } from '../../stack/deploy/stack-services.ts'
 import { loadForCommand, STACK_FILE_FLAGS } from '../../stack/load-for-command.ts'
 import { writeStack } from '../../../compose/load/write-stack.ts'
+import { PAUSE_FLAG, withPauseAfter } from '../../stack/pause-after.ts'
+import type { StackModel } from '../../../compose/model.ts'
 import { pinRequest } from '../../stack/pin-request.ts'
 
 /** Exit status when there are changes; 0 is for none, 1 for an error. */
@@ -16,6 +18,7 @@ const EXIT_CHANGES = 2
 export const TEXT_FORMAT = 'Output format: text or json'
 export const FILE_FLAGS = {
   ...STACK_FILE_FLAGS,
+  ...PAUSE_FLAG,
   'resolve-image': text('When to resolve image tags to digests at the registry: always, changed or never'),
 }
 export const DETACH_FLAG = {
@@ -24,15 +27,22 @@ export const DETACH_FLAG = {
   }),
 }
 
-/** The request for the stack files of the flags. @throws ShoalError `bad-flag` without a file, `bad-stack-file` */
+/**
+ * The request for the stack files of the flags.
+ * @param prepare changes the loaded model
+ * @throws ShoalError `bad-flag` without a file, `bad-stack-file`
+ */
 export async function readStack(
   context: CliContext,
   name: string,
   flags: FlagValues<typeof FILE_FLAGS>,
+  prepare?: (model: StackModel) => Promise<StackModel>,
 ): Promise<ConvertedStack & { readonly isShoal: boolean; readonly builds: readonly StackBuild[] }> {
   const stack = checkedName(name)
-  const model = await loadForCommand(context, flags)
+  const loaded = await loadForCommand(context, flags)
   const isShoal = await keepsStacks(context)
+  if (!isShoal && flags['pause-after'] !== undefined) await needStacks(context)
+  const model = (await prepare?.(loaded)) ?? loaded
   const scope = { stack, model, isShoal }
   const converted = convertStack(scope)
   for (const warning of converted.warnings) printError(context, warning)
@@ -40,7 +50,7 @@ export async function readStack(
     ...converted,
     isShoal,
     builds: isShoal ? convertBuilds(scope) : [],
-    request: { ...converted.request, File: writeStack(model) },
+    request: { ...withPauseAfter(converted.request, flags['pause-after']), File: writeStack(model) },
   }
 }
 

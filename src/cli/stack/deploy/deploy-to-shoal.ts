@@ -44,9 +44,8 @@ export async function deployRequest(
   options: DeployOptions,
 ): Promise<void> {
   const isWatched = options.wait || options.rollbackOnFailure
-  const body = await bodyOf(context, request, options)
   const before = isWatched ? await stackServices(context, name) : []
-  const deployed = await context.api().json<StackDeployed>('POST', pathOf(name, 'deploy'), { body, headers: HEADERS })
+  const deployed = await sendRequest(context, name, request, options)
   tellChanges(context, deployed)
   if (!isWatched) return
   try {
@@ -59,14 +58,25 @@ export async function deployRequest(
   }
 }
 
+/** @param options.isWatched the caller reports on the rollout */
+export async function sendRequest(
+  context: CliContext,
+  name: string,
+  request: StackRequest,
+  options: Pick<DeployOptions, 'prune' | 'withRegistryAuth' | 'planId'> & { readonly isWatched?: true },
+): Promise<StackDeployed> {
+  const body = { ...(await bodyOf(context, request, options)), ...(options.isWatched && { Watched: true }) }
+  return context.api().json<StackDeployed>('POST', pathOf(name, 'deploy'), { body, headers: HEADERS })
+}
+
 /** The changes that a deployment would make. */
 export async function planRequest(
   context: CliContext,
   name: string,
   request: StackRequest,
-  options: { readonly prune: boolean },
+  { prune, withRegistryAuth = false }: { readonly prune: boolean; readonly withRegistryAuth?: boolean },
 ): Promise<StackPlan> {
-  const body = await bodyOf(context, request, { ...options, withRegistryAuth: false })
+  const body = await bodyOf(context, request, { prune, withRegistryAuth })
   return context.api().post<StackPlan>(pathOf(name, 'plan'), body)
 }
 
@@ -75,11 +85,12 @@ export async function rollbackStack(
   context: CliContext,
   name: string,
   revision: number | undefined,
-  options: Pick<DeployOptions, 'wait' | 'quiet'> & { readonly isAfterFailure?: true },
+  options: Pick<DeployOptions, 'wait' | 'quiet' | 'planId'> & { readonly isAfterFailure?: true },
 ): Promise<void> {
   const body = {
     ...(revision !== undefined && { Revision: revision }),
     ...(options.isAfterFailure && { AfterFailure: true }),
+    ...(options.planId !== undefined && { PlanID: options.planId }),
   }
   const before = options.wait ? await stackServices(context, name) : []
   const deployed = await context.api().json<StackDeployed>('POST', pathOf(name, 'rollback'), { body, headers: HEADERS })

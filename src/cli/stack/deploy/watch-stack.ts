@@ -30,6 +30,8 @@ export interface Deployment {
   readonly services: readonly string[]
   /** The services of the stack before the deployment. */
   readonly before: readonly Service[]
+  /** Other services of the stack are not waited for. */
+  readonly isPartial?: boolean
 }
 
 export interface Watched {
@@ -56,7 +58,10 @@ export async function watchStack(
   let movedMs = clock.monotonicMs()
   let stableMs: number | undefined
   for (;;) {
-    const [services, tasks] = await Promise.all([stackServices(context, stack), tasksOf(context, stack)])
+    const [found, tasks] = await Promise.all([stackServices(context, stack), tasksOf(context, stack)])
+    const services = found.filter(
+      ({ Spec }) => deployment.isPartial !== true || deployment.services.includes(Spec?.Name ?? ''),
+    )
     ended ??= endedBefore(services, tasks)
     const all = progressOfAll(deployment, services, tasks, ended)
     const nowMs = clock.monotonicMs()
@@ -147,7 +152,7 @@ function removed(name: string): ServiceProgress {
 }
 
 /** The tasks of the services' current specs. */
-async function tasksOf(context: CliContext, stack: string): Promise<readonly Task[]> {
+export async function tasksOf(context: CliContext, stack: string): Promise<readonly Task[]> {
   return context.api().get<readonly Task[]>('/tasks', {
     filters: JSON.stringify({ label: [`${STACK_LABEL}=${stack}`], '_up-to-date': ['true'] }),
   })

@@ -17,6 +17,8 @@ export interface ParsedFlags {
   readonly validate: boolean
   /** `--stop-containers`: stop what a stopped daemon left running, at a machine shutdown. */
   readonly stopContainers: boolean
+  /** `shoal down --force` */
+  readonly force: boolean
   /** The answer to `--help` or `--version`, to print instead of running. */
   readonly answer?: string
 }
@@ -50,6 +52,11 @@ export const DAEMON_FLAGS: Flags = {
   ...OWN_FLAGS,
 }
 
+const FLAGS: Readonly<Record<Program, Flags>> = {
+  daemon: DAEMON_FLAGS,
+  down: { ...DAEMON_FLAGS, force: toggle("Do not ask, and do not refuse in a project's folder") },
+}
+
 /**
  * @param name `down` takes the flags of the daemon, to find what that one runs
  * @throws ShoalError `bad-daemon-config` on unknown flags
@@ -68,6 +75,7 @@ export function parseFlags(argv: readonly string[], name: Program = 'daemon'): P
     ),
     configFile: own['config-file'] ?? '',
     validate: own.validate,
+    force: flags['force'] === true,
     stopContainers: own['stop-containers'],
     ...(answer === undefined ? {} : { answer }),
   }
@@ -80,18 +88,19 @@ export function longName(flag: string): string {
 
 function parseArguments(argv: readonly string[], name: Program): ReturnType<typeof parseInput> {
   try {
-    return parseInput({ flags: DAEMON_FLAGS }, argv)
+    return parseInput({ flags: FLAGS[name] }, argv)
   } catch (error) {
     throw badUsage(messageOf(error), name)
   }
 }
 
 function badUsage(message: string, name: Program): Error {
-  return badConfig(`${message}; see shoal ${name} --help`)
+  const hint = name === 'down' ? '. It stops this whole host; an application is removed by shoal stack rm NAME' : ''
+  return badConfig(`${message}; see shoal ${name} --help${hint}`)
 }
 
 function helpOf(name: Program): string {
-  const command = { usage: '[OPTIONS]', flags: DAEMON_FLAGS }
+  const command = { usage: '[OPTIONS]', flags: FLAGS[name] }
   const entry = { names: [name], summary: SUMMARIES[name] } as const
   return `${commandHelp('shoal', entry, command, process.stdout.columns)}\n\n${NOTE}`
 }

@@ -1,0 +1,35 @@
+import type { ResolveImage } from '../../../compose/convert/pin-images.ts'
+import { projectFolder } from '../../../compose/load/load-stack.ts'
+import type { CliContext } from '../../cli-context.ts'
+import type { FlagValues } from '../../command/flag.ts'
+import { buildImages } from '../../stack/build-images.ts'
+import { deployRequest, type DeployOptions } from '../../stack/deploy/deploy-to-shoal.ts'
+import { stackFiles } from '../../stack/load-for-command.ts'
+import { withImageNames } from '../../stack/name-images.ts'
+import { pinRequest } from '../../stack/pin-request.ts'
+import { readProject } from '../../stack/project/read-project.ts'
+import { storeProject } from '../../stack/project/store-project.ts'
+import { planInTurn, replanning } from '../../up/take-turns.ts'
+import { readState } from '../../up/stack-state.ts'
+import { readStack, type FILE_FLAGS } from './stack-input.ts'
+
+/** `stack deploy --build`: images and files travel as for `up`; the file and the flags keep their meanings. */
+export async function buildAndDeploy(
+  context: CliContext,
+  name: string,
+  flags: FlagValues<typeof FILE_FLAGS>,
+  options: DeployOptions & { readonly resolveImage: ResolveImage | undefined },
+): Promise<void> {
+  const folder = projectFolder({ files: stackFiles(context, flags), folder: process.cwd() })
+  const start = await readState(context, name)
+  const stack = await readStack(context, name, flags, async model => {
+    const project = await readProject(context, name, withImageNames(name, model), { folder, keepsMeanings: true })
+    return storeProject(context, project)
+  })
+  const built = await buildImages(context, name, stack.builds)
+  const request = await pinRequest(context, name, stack, { ...options, built })
+  await replanning(async () => {
+    const { plan } = await planInTurn(context, name, request, start, options)
+    await deployRequest(context, name, request, { ...options, planId: plan.ID })
+  })
+}

@@ -1,0 +1,136 @@
+import { relative } from 'node:path'
+import type { SystemInfo } from '../../../api/engine/engine-json.ts'
+import type { StackRequest } from '../../../api/engine/stack-json.ts'
+import { abortable } from '../../../base/abort.ts'
+import type { LoadOptions } from '../../../compose/load/load-stack.ts'
+import { print, printError, type CliContext } from '../../cli-context.ts'
+import { command } from '../../command/command.ts'
+import { badUsage } from '../../command/parse.ts'
+import { needStacks, stackServices } from '../../stack/deploy/stack-services.ts'
+import { withImageNames } from '../../stack/name-images.ts'
+import { withPauseAfter } from '../../stack/pause-after.ts'
+import { readProject } from '../../stack/project/read-project.ts'
+import { secretCommands } from '../../stack/project/secret-commands.ts'
+import { authorityLabels } from '../../swarm/http-settings.ts'
+import {
+  askForAuthority,
+  awaitCertificates,
+  hostOf,
+  readIngress,
+  tellAddresses,
+  useAuthority,
+} from '../../up/addresses.ts'
+import { openCluster, type Cluster } from '../../up/choose-cluster.ts'
+import { findSource, type Source } from '../../up/find-source.ts'
+import { withHostNames } from '../../up/host-names.ts'
+import { loadOptionsOf, loadSource } from '../../up/load-source.ts'
+import { makeRequest } from '../../up/make-request.ts'
+import { connectionLost, isOutage, reconnecting } from '../../up/reconnect.ts'
+import { rollOut, type Outcome } from '../../up/roll-out.ts'
+import { readState, type StackState } from '../../up/stack-state.ts'
+import { UP_FLAGS, type UpFlags } from './up-flags.ts'
+
+const EXIT_CHANGES = 2
+
+export const UP = command({
+  usage: '[OPTIONS]',
+  words: [0, 0],
+  flags: UP_FLAGS,
+  run: async (given, { flags }) => {
+    if (!flags.build) throw badUsage('--build=false is not possible: shoal stack deploy uses existing images')
+    if (flags['acme-directory'] !== undefined) authorityLabels(flags['acme-directory'])
+    const files = [...flags.file, ...flags['compose-file']]
+    const source = findSource(process.cwd(), given.environment, { files, envFiles: flags['env-file'] })
+    using cluster = await openCluster(given)
+    // Alone, since further connections share the login of the first.
+    await abortable(needStacks(cluster.context), given.signal)
+    try {
+      await abortable(up(cluster, source, flags), given.signal)
+    } catch (error) {
+      if (given.signal.aborted)
+        printError(
+          given,
+          '\nInterrupted. The cluster goes on with what it has received; run the command again to finish.',
+        )
+      throw isOutage(error) ? connectionLost(error) : error
+    }
+  },
+})
+
+async function up(cluster: Cluster, source: Source, flags: UpFlags): Promise<void> {
+  const { context } = cluster
+  const { stack, model, start } = await load(context, source, flags)
+  const from = source.files.map(file => (file === '-' ? 'standard input' : relative(process.cwd(), file))).join(' and ')
+  print(context, `Deploying ${from} as the stack ${stack} to ${cluster.title}`)
+  for (const warning of [...source.warnings, ...model.warnings]) printError(context, warning)
+  const project = await readProject(context, stack, withImageNames(stack, model), source)
+  const common = { quiet: flags.quiet, withRegistryAuth: flags['with-registry-auth'] }
+  const made = await makeRequest(context, project, start.services, {
+    ...common,
+    noCache: flags['no-cache'],
+    pull: flags.pull,
+    push: flags.push && !flags['dry-run'],
+    publishesExposed: source.isDockerfile,
+  })
+  const request = withPauseAfter(made, flags['pause-after'])
+  const outcome = await rollOut(context, stack, request, start, {
+    ...common,
+    prune: flags.prune || flags['remove-orphans'],
+    isAgreed: flags.yes,
+    isDryRun: flags['dry-run'],
+    wait: !flags.detach,
+    rollback: !flags['no-rollback'],
+    beforeDeploy: async () => prepareIngress(context, request, flags),
+  })
+  if (!flags['dry-run']) return reconnecting(context, async () => tellOutcome(cluster, stack, outcome, flags))
+  if (outcome.hasChanges) context.setExitCode(EXIT_CHANGES)
+  else print(context, `No changes to the stack ${stack}`)
+}
+
+/** The stack is read before anything is built, so that what others deploy meanwhile is noticed. */
+async function load(context: CliContext, source: Source, flags: UpFlags) {
+  const options = await loadOptionsOf(context, source, {
+    ...secretCommands(context, flags),
+    envFiles: flags['env-file'],
+    profiles: flags.profile,
+    name: flags['project-name'],
+  })
+  const states = new Map<string, StackState>()
+  const stateOf = async (stack: string): Promise<StackState> => {
+    const state = states.get(stack) ?? (await reconnecting(context, async () => readState(context, stack)))
+    states.set(stack, state)
+    return state
+  }
+  const loadWith = async (adjust: (options: LoadOptions) => LoadOptions) => {
+    const { stack, model } = await loadSource(adjust(options))
+    return { stack, model: withHostNames(model, flags.host, { stack, running: (await stateOf(stack)).services }) }
+  }
+  const { stack, model } = await loadWith(same => same)
+  return { stack, model, start: await stateOf(stack) }
+}
+
+/** Before the deployment, since turning the ingress on replaces the tasks of services with host names. */
+async function prepareIngress(context: CliContext, request: StackRequest, flags: UpFlags): Promise<void> {
+  const labels = (request.Services ?? []).flatMap(({ Labels }) => Object.keys(Labels ?? {}))
+  const mayAsk = !flags.yes && labels.some(name => /^shoal\.http(\.|$)/.test(name))
+  const authority = flags['acme-directory'] ?? (mayAsk ? await askForAuthority(context) : undefined)
+  if (authority !== undefined) await useAuthority(context, authorityLabels(authority))
+}
+
+async function tellOutcome(cluster: Cluster, stack: string, outcome: Outcome, flags: UpFlags): Promise<void> {
+  const { context, endpoint, unselected } = cluster
+  const isNew = outcome.hasChanges || flags['acme-directory'] !== undefined
+  const [services, ingress, info] = await Promise.all([
+    stackServices(context, stack),
+    isNew && !flags.detach ? awaitCertificates(context, outcome.services) : readIngress(context),
+    context.api().get<SystemInfo>('/info'),
+  ])
+  const state = outcome.paused.length > 0 ? 'is paused' : outcome.hasChanges ? 'is up' : 'is up to date'
+  print(
+    context,
+    `${stack} ${flags.detach && outcome.hasChanges ? 'is being deployed' : state} (revision ${outcome.revision})`,
+  )
+  tellAddresses(context, services, ingress, hostOf(endpoint, info.Swarm?.NodeAddr ?? ''))
+  if (unselected !== undefined && outcome.hasChanges)
+    printError(context, `To send all other commands to this cluster too: shoal context use ${unselected}`)
+}

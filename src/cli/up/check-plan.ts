@@ -1,0 +1,104 @@
+import type { ContainerInspectResponse } from '../../api/engine/engine-json.ts'
+import type { StackChange, StackPlan, StackRequest } from '../../api/engine/stack-json.ts'
+import type { Service, ServiceSpec, Task } from '../../api/engine/swarm-json.ts'
+import { hasCode, ShoalError } from '../../base/errors.ts'
+import { confirm } from '../ask.ts'
+import { printError, type CliContext } from '../cli-context.ts'
+
+type Mount = NonNullable<NonNullable<NonNullable<ServiceSpec['TaskTemplate']>['ContainerSpec']>['Mounts']>[number]
+
+/** The names of the stack's services that the request does not have. */
+export function orphansOf(request: StackRequest, running: readonly Service[]): readonly string[] {
+  const wanted = new Set((request.Services ?? []).map(({ Name = '' }) => Name.toLowerCase()))
+  return running.map(({ Spec }) => Spec?.Name ?? '').filter(name => !wanted.has(name.toLowerCase()))
+}
+
+/** What a person should agree to first, a sentence each: mostly that a service is parted from its data. */
+export async function risksOf(
+  context: CliContext,
+  plan: StackPlan,
+  request: StackRequest,
+  running: readonly Service[],
+): Promise<readonly string[]> {
+  const isForeign = running.length > 0 && orphansOf(request, running).length === running.length
+  const ofServices = plan.Changes.filter(({ Kind }) => Kind === 'service').map(async change => {
+    const service = running.find(({ Spec }) => Spec?.Name === change.Name)
+    if (service === undefined || change.Action === 'none') return []
+    const wanted = request.Services?.find(({ Name }) => Name === change.Name)
+    const lost = (change.Restarts ?? 0) > 0 ? await unnamedVolumes(context, service) : []
+    return [
+      ...partedMounts(change, service.Spec, wanted),
+      ...lost.map(
+        path =>
+          `${change.Name} has ${path} in a volume without a name, whose data ends with its task. To keep such data ` +
+          'from now on, mount a named volume there',
+      ),
+    ]
+  })
+  return [
+    ...(isForeign ? [`the stack ${plan.Name} has none of these services: it may be another project's (see -p)`] : []),
+    ...(await Promise.all(ofServices)).flat(),
+  ]
+}
+
+/** @throws ShoalError `not-confirmed` */
+export async function confirmRisks(context: CliContext, risks: readonly string[], isAgreed: boolean): Promise<void> {
+  if (risks.length === 0) return
+  for (const risk of risks) printError(context, `Warning: ${risk}`)
+  if (isAgreed || (isAttended(context) && (await confirm(context, 'Deploy anyway?')))) return
+  throw new ShoalError('failed-precondition', 'not-confirmed', 'nothing was deployed; if this is intended, add --yes')
+}
+
+export function isAttended({ stdin, stdout }: CliContext): boolean {
+  return stdout.isTTY === true && stdin.isTTY === true
+}
+
+export function partedMounts(
+  { Name, Volumes = [] }: Pick<StackChange, 'Name' | 'Volumes'>,
+  before: Service['Spec'],
+  after: ServiceSpec | undefined,
+): readonly string[] {
+  const isKept = (old: Mount): boolean =>
+    mountsOf(after).some(
+      ({ Type, Source, Target, VolumeOptions }) =>
+        Type === old.Type &&
+        Source === old.Source &&
+        pathOf(Target) === pathOf(old.Target) &&
+        (VolumeOptions?.Subpath ?? '') === (old.VolumeOptions?.Subpath ?? ''),
+    )
+  const parted = mountsOf(before)
+    .filter(({ Type, Source, ReadOnly }) => ['volume', 'cluster', 'bind'].includes(Type ?? '') && Source && !ReadOnly)
+    .filter(mount => !isKept(mount))
+    .map(({ Source, Target }) => `${Name} would no longer have ${Source} at ${Target}; the data is not deleted`)
+  // The same mounts, but fewer replicas or another node.
+  return parted.length > 0
+    ? parted
+    : Volumes.filter(line => line.includes('left behind')).map(line => `${Name}: ${line}`)
+}
+
+function mountsOf(spec: Service['Spec']): readonly Mount[] {
+  return spec?.TaskTemplate?.ContainerSpec?.Mounts ?? []
+}
+
+function pathOf(target: Mount['Target']): string {
+  return (target ?? '').replace(/\/+$/, '')
+}
+
+/** Paths of an image's VOLUME that nothing is mounted on. Compose hands them to the next container; tasks do not. */
+async function unnamedVolumes(context: CliContext, { ID, Spec }: Service): Promise<readonly string[]> {
+  const filters = JSON.stringify({ service: [ID], 'desired-state': ['running'] })
+  const tasks = await context.api().get<readonly Task[]>('/tasks', { filters })
+  const id = tasks.find(({ Status }) => Status?.State === 'running')?.Status?.ContainerStatus?.ContainerID
+  if (id === undefined) return []
+  try {
+    const { Mounts } = await context.api().get<ContainerInspectResponse>(`/containers/${id}/json`)
+    const declared = new Set(mountsOf(Spec).map(({ Target }) => pathOf(Target)))
+    return (Mounts ?? [])
+      .filter(({ Type, Destination }) => Type === 'volume' && !declared.has(pathOf(Destination)))
+      .map(({ Destination }) => Destination ?? '')
+  } catch (error) {
+    // The task has just ended, or its node is down.
+    if (hasCode(error, 'api-error')) return []
+    throw error
+  }
+}

@@ -1,0 +1,64 @@
+import { existsSync } from 'node:fs'
+import { ShoalError } from '../../base/errors.ts'
+import { ApiClient } from '../../client/api-client.ts'
+import { DEFAULT_CONTEXT } from '../../client/context-store.ts'
+import { DEFAULT_HOST, describeEndpoint, type Endpoint } from '../../client/endpoint.ts'
+import { variable } from '../../client/environment.ts'
+import { currentContext, hostVariable, resolveEndpoint, type Surroundings } from '../../client/resolve-endpoint.ts'
+import { shareLogin } from '../../client/shared-login.ts'
+import { KnownMachines } from '../../machine/known-machines.ts'
+import type { CliContext } from '../cli-context.ts'
+
+/** Where a deployment goes. */
+export interface Cluster extends Disposable {
+  /** Talks to this cluster. */
+  readonly context: CliContext
+  readonly endpoint: Endpoint
+  /** For people: the context's name and its address. */
+  readonly title: string
+  /** Set if nothing selects this context, so that other commands would not use it. */
+  readonly unselected: string | undefined
+}
+
+/** @throws ShoalError `no-cluster-chosen` */
+export async function openCluster(given: CliContext): Promise<Cluster> {
+  const unselected = onlyCluster(given, () => existsSync(DEFAULT_HOST.replace('unix://', '')))
+  const connection = { ...given.connection, ...(unselected !== undefined && { context: unselected }) }
+  const surroundings = { environment: given.environment, connection }
+  const login = await shareLogin(await resolveEndpoint(surroundings))
+  const api = new ApiClient(login.endpoint)
+  const [name, address] = [currentContext(surroundings), describeEndpoint(login.endpoint)]
+  return {
+    ...login,
+    context: changedContext(given, { api: () => api, connection }),
+    title: name === DEFAULT_CONTEXT ? address : `${name} (${address})`,
+    unselected,
+  }
+}
+
+/**
+ * The context of the only known cluster, if no flag, variable or `context use` selects a daemon.
+ * @throws ShoalError `no-cluster-chosen` if there are several places that could be meant
+ */
+export function onlyCluster(surroundings: Surroundings, hasOwnDaemon: () => boolean): string | undefined {
+  const { environment, connection = {} } = surroundings
+  const named = connection.context ?? connection.host ?? hostVariable(environment)
+  if ((named ?? variable(environment, 'DOCKER_CONTEXT')) !== undefined) return undefined
+  if (currentContext(surroundings) !== DEFAULT_CONTEXT) return undefined
+  const names = new KnownMachines(environment).clusters().map(({ name }) => name)
+  if (names.length === 0) return undefined
+  const places = hasOwnDaemon() ? [...names, `${DEFAULT_CONTEXT} (this computer)`] : names
+  if (places.length === 1) return names[0]
+  throw new ShoalError(
+    'failed-precondition',
+    'no-cluster-chosen',
+    `no context is selected, and there are several places to deploy to: ${places.join(', ')}\n` +
+      `Choose one: shoal --context ${names[0]} up, or for all commands: shoal context use ${names[0]}`,
+  )
+}
+
+/** Copies the getter of standard input without calling it. */
+export function changedContext(context: CliContext, changes: Partial<CliContext>): CliContext {
+  const descriptors = { ...Object.getOwnPropertyDescriptors(context), ...Object.getOwnPropertyDescriptors(changes) }
+  return Object.defineProperties({}, descriptors) as CliContext
+}

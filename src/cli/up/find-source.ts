@@ -1,0 +1,63 @@
+import { basename, dirname, relative, resolve } from 'node:path'
+import { ShoalError } from '../../base/errors.ts'
+import { composeVariables, findComposeFiles, findDockerfile } from '../../compose/load/find-files.ts'
+import type { Environment } from '../../compose/load/environment.ts'
+
+/** The service of a folder that has only a Dockerfile. */
+export const LONE_SERVICE = 'web'
+const DOCKERFILE = /^(docker|container)file(\.(?!ya?ml$)[^.]+)?$|\.dockerfile$/i
+
+/** What is deployed: Compose files, or else a Dockerfile. */
+export interface Source {
+  /** Absolute paths, or "-". */
+  readonly files: readonly string[]
+  readonly isDockerfile: boolean
+  /** Where relative paths start. */
+  readonly folder: string
+  readonly warnings: readonly string[]
+}
+
+/** @throws ShoalError `nothing-to-deploy` */
+export function findSource(
+  here: string,
+  environment: Environment,
+  given: { readonly files: readonly string[]; readonly envFiles: readonly string[] },
+): Source {
+  if (given.files.length > 0) return sourceOf(here, given.files)
+  const variables = composeVariables(here, environment, given.envFiles)
+  const { files, ignored } = findComposeFiles(here, variables)
+  const dockerfile = findDockerfile(here)
+  const [first] = files
+  if (first === undefined && dockerfile !== undefined) return sourceOf(here, [dockerfile])
+  if (first === undefined)
+    throw nothing(`there is no compose.yaml and no Dockerfile in ${here}; name a file with -f, or change the folder`)
+  if (dockerfile !== undefined && dirname(first) !== here && !variables['COMPOSE_FILE'])
+    throw nothing(
+      'this folder has a Dockerfile, and one above it a Compose file. Say which to deploy: ' +
+        `shoal up -f ${basename(dockerfile)}, or shoal up -f ${relative(here, first)}`,
+    )
+  const warnings = ignored.map(file => `${relative(here, file)} is not read, since another file takes precedence`)
+  return { ...sourceOf(here, files), warnings }
+}
+
+/** The Compose file that stands for a lone Dockerfile. Its port is known after the build. */
+export function composeTextOf(dockerfile: string): string {
+  const rollout = { order: 'start-first' }
+  const service = {
+    build: { context: '.', dockerfile: basename(dockerfile).replaceAll('$', '$$$$') },
+    init: true,
+    deploy: { update_config: rollout, rollback_config: rollout },
+  }
+  return JSON.stringify({ services: { [LONE_SERVICE]: service } })
+}
+
+function sourceOf(here: string, given: readonly string[]): Source {
+  const files = given.map(file => (file === '-' ? file : resolve(here, file)))
+  const [first = '-'] = files
+  const isDockerfile = files.length === 1 && DOCKERFILE.test(basename(first))
+  return { files, isDockerfile, folder: first === '-' ? here : dirname(first), warnings: [] }
+}
+
+function nothing(message: string): ShoalError {
+  return new ShoalError('not-found', 'nothing-to-deploy', message)
+}

@@ -1,0 +1,117 @@
+import type { RolloutAnswer, RolloutReport, StackPlan } from '../../api/engine/stack-json.ts'
+import { ROLLOUT_LEASE_MS } from '../../api/swarm/stack.ts'
+import { hasCode, messageOf, ShoalError } from '../../base/errors.ts'
+import { poll } from '../../base/poll.ts'
+import { printError, type CliContext } from '../cli-context.ts'
+import { isUnknownRoute } from '../commands/ingress/read-ingress.ts'
+import { rollbackStack } from '../stack/deploy/deploy-to-shoal.ts'
+import { pathOf } from '../stack/deploy/stack-services.ts'
+import { watchStack, type Deployment, type Watched } from '../stack/deploy/watch-stack.ts'
+import { changedContext } from './choose-cluster.ts'
+import { reconnecting } from './reconnect.ts'
+import { fallbackOf, readRevisions } from './stack-state.ts'
+
+const REPORT_MS = ROLLOUT_LEASE_MS / 4
+
+export interface Rollout extends Deployment {
+  readonly stack: string
+  readonly revision: number
+}
+export interface FollowOptions {
+  readonly quiet: boolean
+  readonly rollback: boolean
+}
+
+/**
+ * Waits for a revision and confirms it, or takes it back. Other clients are told to wait meanwhile.
+ * @throws ShoalError `stack-failed`; `stack-changed` if another deployment replaces this one
+ */
+export async function followRollout(context: CliContext, rollout: Rollout, options: FollowOptions): Promise<Watched> {
+  const { stack } = rollout
+  const [ended, replaced] = [new AbortController(), new AbortController()]
+  void keepReporting(context, rollout, ended.signal, by => replaced.abort(replacedError(rollout, by)))
+  const watching = changedContext(context, { signal: AbortSignal.any([context.signal, replaced.signal]) })
+  let state: RolloutReport['State'] = 'left'
+  try {
+    const watched = await reconnecting(watching, async () => watchStack(watching, stack, rollout, options))
+    await refuseReplaced(context, rollout)
+    if (watched.paused.length === 0) state = 'succeeded'
+    return watched
+  } catch (error) {
+    if (!hasCode(error, 'stack-failed')) throw error
+    printError(context, messageOf(error))
+    throw new ShoalError('failed-precondition', 'stack-failed', await takeBack(context, rollout, options))
+  } finally {
+    ended.abort()
+    // Without the report the next deployment waits for a few seconds, and checks this revision itself.
+    await report(context, rollout, state).catch(() => undefined)
+  }
+}
+
+/** @returns the later revision that has replaced this one; 0: none, or the managers are too old to say */
+export async function report(
+  context: CliContext,
+  { stack, revision }: Pick<Rollout, 'stack' | 'revision'>,
+  state: RolloutReport['State'],
+): Promise<number> {
+  const body: RolloutReport = { Revision: revision, State: state }
+  try {
+    return (await context.api().post<RolloutAnswer>(pathOf(stack, 'rollout'), body)).ReplacedBy
+  } catch (error) {
+    if (isUnknownRoute(error) || /code = Unimplemented/.test(messageOf(error)) || revision === 0) return 0
+    throw error
+  }
+}
+
+async function keepReporting(
+  context: CliContext,
+  rollout: Rollout,
+  signal: AbortSignal,
+  onReplaced: (by: number) => void,
+): Promise<void> {
+  const once = async (): Promise<undefined> => {
+    // The watcher notices an outage itself.
+    const by = await report(context, rollout, 'watching').catch(() => 0)
+    if (by !== 0) onReplaced(by)
+    return undefined
+  }
+  await poll(once, { clock: context.clock, intervalMs: REPORT_MS, signal }).catch(() => undefined)
+}
+
+async function refuseReplaced(context: CliContext, rollout: Rollout): Promise<void> {
+  const by = await reconnecting(context, async () => report(context, rollout, 'watching'))
+  if (by !== 0) throw replacedError(rollout, by)
+}
+
+function replacedError({ stack, revision }: Rollout, by: number): ShoalError {
+  const message =
+    `revision ${by} of the stack ${stack} has replaced this deployment (revision ${revision}), and is left alone; ` +
+    `see shoal stack history ${stack}`
+  return new ShoalError('conflict', 'stack-changed', message)
+}
+
+/** @returns the outcome in words */
+async function takeBack(context: CliContext, rollout: Rollout, options: FollowOptions): Promise<string> {
+  const { stack, revision } = rollout
+  const target = fallbackOf(await reconnecting(context, async () => readRevisions(context, stack)), revision)?.Number
+  if (target === undefined)
+    return (
+      `The deployment of ${stack} has failed, and there is no earlier version that ran. Its services and their data ` +
+      `are kept: fix the cause and deploy again, or remove them with: shoal stack rm ${stack}`
+    )
+  if (!options.rollback)
+    return `The deployment of ${stack} has failed, and was left as it is. To go back: shoal stack rollback ${stack} ${target}`
+  // The plan comes before the check, so that a deployment between the two is not overwritten either.
+  const { ID: planId } = await reconnecting(context, async () =>
+    context.api().post<StackPlan>(pathOf(stack, 'rollback'), { Revision: target }, { plan: true }),
+  )
+  await refuseReplaced(context, rollout)
+  printError(context, `Rolling the stack ${stack} back to revision ${target}`)
+  try {
+    await rollbackStack(context, stack, target, { wait: true, quiet: options.quiet, isAfterFailure: true, planId })
+  } catch (error) {
+    context.signal.throwIfAborted()
+    return `The deployment of ${stack} has failed, and the rollback to revision ${target} did not finish: ${messageOf(error)}`
+  }
+  return `The deployment of ${stack} has failed, and was rolled back to revision ${target}.`
+}

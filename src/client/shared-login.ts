@@ -1,0 +1,37 @@
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { runProgram } from '../system/run-program.ts'
+import type { Endpoint } from './endpoint.ts'
+import { makeSocketFolder } from './socket-folder.ts'
+import { sshArguments } from './ssh-connection.ts'
+
+/** A connection that has died silently ends after 15 seconds, or it would be waited for forever. */
+const KEEPALIVE = ['ServerAliveInterval=5', 'ServerAliveCountMax=3']
+/** The login ends by itself this long after its last connection, also if the command was killed. */
+const PERSIST_SECONDS = 3
+
+/**
+ * For a command with many requests at once: all connections to an `ssh://` endpoint share the login of the first one.
+ * Windows' OpenSSH cannot do that, and a user who has set it up keeps their own.
+ */
+export async function shareLogin(endpoint: Endpoint): Promise<{ readonly endpoint: Endpoint } & Disposable> {
+  if (endpoint.kind !== 'ssh') return { endpoint, [Symbol.dispose]: () => undefined }
+  const plain = sshArguments(endpoint)
+  const folder = process.platform === 'win32' || (await hasControlPath(plain)) ? undefined : makeSocketFolder()
+  const sharing =
+    folder === undefined
+      ? []
+      : ['ControlMaster=auto', `ControlPath=${join(folder, 's')}`, `ControlPersist=${PERSIST_SECONDS}`]
+  return {
+    endpoint: { ...endpoint, sshArguments: [...[...sharing, ...KEEPALIVE].flatMap(each => ['-o', each]), ...plain] },
+    [Symbol.dispose]: () => {
+      if (folder !== undefined) rmSync(folder, { recursive: true, force: true })
+    },
+  }
+}
+
+async function hasControlPath(args: readonly string[]): Promise<boolean> {
+  // A missing ssh is reported by the first connection.
+  const settings = await runProgram(['ssh', '-G', ...args]).catch(() => undefined)
+  return /^controlpath /m.test(settings?.stdout ?? '')
+}
