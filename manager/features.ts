@@ -5,6 +5,7 @@ import { DASHBOARD_RELAY } from './dashboard-relay.ts'
 import type { ManagerFeature } from './feature/feature.ts'
 import { HTTP_INGRESS } from './http-ingress/feature.ts'
 import { PUSHED_IMAGES } from './pushed-images/feature.ts'
+import { UPDATES } from './updates/feature.ts'
 import { VOLUMES } from './volumes/feature.ts'
 
 /** The features of a manager. Their side in the daemon is listed in src/daemon/features.ts. */
@@ -14,6 +15,7 @@ export const FEATURES: readonly ManagerFeature[] = [
   DASHBOARD_RELAY,
   HTTP_INGRESS,
   PUSHED_IMAGES,
+  UPDATES,
   VOLUMES,
 ]
 

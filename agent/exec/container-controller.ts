@@ -1,4 +1,5 @@
 import type { ContainerInspectResponse } from '../../src/api/engine/engine-json.ts'
+import type { NetworkTable } from '../../src/api/swarm/dispatcher.ts'
 import type { Node, Task } from '../../src/api/swarm/objects.ts'
 import { taskContext } from '../../src/api/swarm/task-context.ts'
 import type { Clock } from '../../src/base/clock.ts'
@@ -7,6 +8,7 @@ import type { Logger } from '../../src/base/logger.ts'
 import { hasHealthCheck } from '../engine/container/run/health.ts'
 import type { Engine } from '../engine/engine.ts'
 import { anonymousVolumeWarning } from './anonymous-volumes.ts'
+import { awaitPorts, notListening, type PortProbe } from './await-ports.ts'
 import { checkNetworks } from './check-networks.ts'
 import { verdictOf, waitForVerdict } from './container-health.ts'
 import { runHooks } from './container-hooks.ts'
@@ -34,6 +36,8 @@ export interface ContainerSurroundings {
   readonly images?: TaskImages
   /** Absent: no task has sticky volumes. */
   readonly volumes?: VolumeGate | undefined
+  /** Absent: no task waits for its ports. */
+  readonly ports?: PortProbe | undefined
   /** Shared by all tasks of this node. */
   readonly turns: Turns
   readonly node: () => Node | undefined
@@ -79,6 +83,7 @@ export class ContainerController implements Controller {
       await this.#runPostStart(id, signal)
     }
     const verdict = await waitForVerdict(this.#around.engine, id, ['healthy', 'unhealthy', 'ended'], signal)
+    if (verdict === 'healthy' && !hasHealthCheck(container.Config)) await this.#awaitPorts(id, signal)
     if (verdict === 'healthy' && this.#hasClients()) await clients.settled('reachable', signal)
     if (verdict === 'unhealthy') await this.#failUnhealthy(id)
     if (verdict === 'ended' && hasHealthCheck((await this.#require()).Config)) await this.#hasEnded()
@@ -178,6 +183,19 @@ export class ContainerController implements Controller {
     } catch (error) {
       throw startError(error)
     }
+  }
+
+  /** @throws `task-not-listening`; `task-exited` if it ends meanwhile, for as a running task it would retire the old one */
+  async #awaitPorts(id: string, signal: AbortSignal): Promise<void> {
+    const { ports: probe, networks, clock } = this.#around
+    if (probe === undefined) return
+    const isRunning = async (): Promise<boolean> => !(await this.#hasEnded())
+    const table = (): NetworkTable | undefined => networks.ingressTable()
+    const closed = await awaitPorts({ task: this.#task, probe, table, isRunning, clock }, signal)
+    if (closed.length === 0) return
+    const listeners = await probe.listeners((await this.#require()).State?.Pid ?? 0)
+    await this.#stop(id)
+    throw notListening(this.#task, closed, listeners)
   }
 
   /** Fails the task if a hook fails. */

@@ -3,6 +3,7 @@ import type { Clock } from '../../src/base/clock.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Engine } from '../engine/engine.ts'
 import { AttachmentController } from './attachment-controller.ts'
+import type { PortProbe } from './await-ports.ts'
 import { ContainerController } from './container-controller.ts'
 import { containerUsage, type ContainerUsage } from './container-usage.ts'
 import type { Controller } from './controller.ts'
@@ -28,6 +29,8 @@ export interface EngineExecutorOptions {
   readonly volumes?: VolumeGate
   /** Absent: no HTTP ingress. */
   readonly proxy?: IngressProxy
+  /** Absent: no task waits for its ports. */
+  readonly ports?: PortProbe
   /** Adds steps to a container's controller, such as mounting cluster volumes. */
   readonly wrapController?: (task: Task, controller: Controller) => Controller
   readonly clock: Clock
@@ -75,6 +78,7 @@ export class EngineExecutor implements Executor {
       networks: this.#networks,
       turns: this.#turns,
       volumes: this.#options.volumes,
+      ports: this.#options.ports,
       node: () => this.#node,
       secrets: { secret: id => this.#secrets.get(id), config: id => this.#configs.get(id) },
       ...(images === undefined ? {} : { images }),

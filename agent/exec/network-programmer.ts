@@ -75,6 +75,11 @@ export class NetworkProgrammer implements AsyncDisposable {
   }
 
   /** Networks that the managers want, and those that the kernel still has from before a restart. */
+  /** The newest table of the ingress network, if this node has one. */
+  ingressTable(): NetworkTable | undefined {
+    return [...this.#wanted.values()].find(({ ingress }) => ingress)
+  }
+
   ids(): readonly string[] {
     return [...new Set([...this.#wanted.keys(), ...this.#engine.overlayRevisions().keys()])]
   }

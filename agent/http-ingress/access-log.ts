@@ -8,6 +8,9 @@ export const TASK_HEADER = 'shoal-task'
 /** A rule of this kind does not apply to the proxy's own answers. */
 export const NAME_TASK = `http-response set-header ${TASK_HEADER} %si:%sp`
 
+/** The cause of a task's 503 with Retry-After, which is the sign of planned maintenance. */
+export const ASKED_TO_RETRY = 'retry-after'
+
 /** Where the keeper collects the log (agent/monitor/access-log.c), in the proxy's own network namespace. */
 const KEEPER = '127.0.0.1:514'
 const RING_BYTES = 4 * 1024 * 1024
@@ -57,7 +60,7 @@ export interface LoggedRequest {
   readonly end: string
   /** With `+` if another task was tried. */
   readonly retries: string
-  /** `auth`: the authentication service did not answer. */
+  /** `auth`: the authentication service did not answer; or ASKED_TO_RETRY. */
   readonly cause?: string
 }
 
@@ -91,6 +94,7 @@ export const LOG_REQUESTS: readonly string[] = [
   `http-request set-var(txn.check) bool(true) if { src 127.0.0.1 } { req.fhdr(user-agent) -m str ${CHECK_AGENT} }`,
   // Tasks are the servers s1, s2, ...
   `${NAME_TASK} if { var(txn.check) -m found } { srv_name -m beg s }`,
+  `http-response set-var(txn.cause) str(${ASKED_TO_RETRY}) if { status 503 } { res.fhdr(retry-after) -m found }`,
   `http-response set-var(txn.via) res.fhdr(${TASK_HEADER}) if { srv_name -m str relay }`,
   `http-response del-header ${TASK_HEADER} if { var(txn.via) -m found } !{ var(txn.check) -m found }`,
 ]

@@ -115,7 +115,7 @@ function isHost(wanted: string, host: string): boolean {
 
 function entryOf(line: LoggedRequest, names: LogSources['names']): Omit<AccessLogEntry, 'Node'> {
   const server = known(line.via) || line.task
-  const [, address = ''] = /^(.*[.:].*):\d+$/.exec(server) ?? []
+  const address = taskAddressOf(line)
   const task = names.find(address, line.at - line.ms)
   return {
     Time: new Date(line.at).toISOString(),
@@ -134,6 +134,11 @@ function entryOf(line: LoggedRequest, names: LogSources['names']): Omit<AccessLo
     TerminationState: line.end,
     Reason: reasonOf(line, address !== ''),
   }
+}
+
+/** Of the task that answered or was tried last; empty if there was none. */
+export function taskAddressOf({ via, task }: LoggedRequest): string {
+  return /^(.*[.:].*):\d+$/.exec(known(via) || task)?.[1] ?? ''
 }
 
 function reasonOf({ cause, end, method, status }: LoggedRequest, hasTask: boolean): string {

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { NetworkTable } from '../../src/api/swarm/dispatcher.ts'
+import { groupBy } from '../../src/base/group-by.ts'
 import { replaceFile } from '../../src/system/replace-file.ts'
 
 const FILE = 'task-names.json'
@@ -21,6 +22,8 @@ export class TaskNames {
   /** Oldest first. */
   #tasks: readonly NamedTask[] = []
   #byAddress = new Map<string, NamedTask[]>()
+  /** The tasks of the last table, by their service. */
+  #serving: ReadonlyMap<string, readonly NamedTask[]> = new Map()
   #isSaved = true
 
   constructor(folder: string) {
@@ -37,6 +40,11 @@ export class TaskNames {
     return tasks.findLast(({ sinceMs }) => sinceMs <= atMs) ?? tasks[0]
   }
 
+  /** The newest of the service's present tasks that the proxy had at that time. */
+  servingAt(service: string, atMs: number): NamedTask | undefined {
+    return this.#serving.get(service)?.find(({ sinceMs }) => sinceMs <= atMs)
+  }
+
   /** To be called before the proxy gets the table. */
   note({ services, endpoints }: NetworkTable, nowMs: number): void {
     const routed = new Map(
@@ -51,6 +59,8 @@ export class TaskNames {
       if (last?.name === name) present.add(last)
       else added.push({ address, name, service, sinceMs: nowMs })
     }
+    const newestFirst = [...present, ...added].sort((a, b) => b.sinceMs - a.sinceMs)
+    this.#serving = groupBy(newestFirst, ({ service }) => service)
     if (added.length === 0) return
     let excess = this.#tasks.length - present.size - FORMER_MAX
     this.#keep([...this.#tasks.filter(task => present.has(task) || excess-- <= 0), ...added])

@@ -1,10 +1,13 @@
+import { versionNeeded, withVersions } from '../../src/api/swarm/capability.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { Service } from '../../src/api/swarm/objects.ts'
 import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
+import { updateLabelNames } from '../../src/api/swarm/update-labels.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { refuseWaitingForItself } from '../start-order/dependencies.ts'
 import type { StoreView } from '../store/object-store.ts'
+import { managersWithout } from '../store/outdated-managers.ts'
 import { checkHttpRoutes, type PlannedServices } from './check-http-routes.ts'
 import { checkService } from './check-service.ts'
 import { checkPowers } from './host-settings.ts'
@@ -28,7 +31,19 @@ export function checkSpec(
   refuseImpossible(checked, before?.spec)
   checkHttpRoutes(view, checked, routes, before, planned)
   checkPowers(view, spec, before?.spec)
+  checkUpdateLabels(view, spec, before?.spec)
   return checked
+}
+
+/** An older manager would ignore them once it leads. */
+function checkUpdateLabels(view: StoreView, spec: ServiceSpec, before: ServiceSpec | undefined): void {
+  const known = before?.annotations?.labels ?? {}
+  const label = updateLabelNames(spec.annotations?.labels ?? {}).find(name => !(name in known))
+  const older = label === undefined ? [] : managersWithout(view, 'update-labels').filter(node => node.description)
+  if (older.length > 0)
+    throw invalidSpec(
+      `label ${label} needs ${versionNeeded('update-labels')} on all managers; upgrade ${withVersions(older)}`,
+    )
 }
 
 /**

@@ -6,6 +6,7 @@ import { readAffinityLabel } from '../../src/api/swarm/affinity.ts'
 import { readDependsOnLabel } from '../../src/api/swarm/depends-on.ts'
 import { readReachesLabel } from '../../src/api/swarm/isolation.ts'
 import { orReason } from '../../src/api/swarm/label-values.ts'
+import { readUpdateLabels } from '../../src/api/swarm/update-labels.ts'
 import { volumeLabelProblems } from '../../src/api/swarm/volume/check-volumes.ts'
 import { tryAutoscaleLabels } from '../autoscale/autoscale-labels.ts'
 import { backupScheduleProblems } from '../schedule/backup-schedules.ts'
@@ -56,6 +57,7 @@ function impossible(spec: ServiceSpec): readonly string[] {
     affinity,
     reaches,
     dependsOn,
+    orReason(() => readUpdateLabels(spec.annotations?.labels ?? {})),
   ])
     if (typeof settings === 'string') reasons.push(settings)
   return reasons

@@ -1,6 +1,7 @@
 import type { NetworkEndpoint, NetworkNode, NetworkService, NetworkTable } from '../../src/api/swarm/dispatcher.ts'
 import type { Cluster, Network, NetworkAttachment, Node, Service, Task } from '../../src/api/swarm/objects.ts'
 import { readAffinityLabel } from '../../src/api/swarm/affinity.ts'
+import { checksResponses } from '../../src/api/swarm/checked-update.ts'
 import { hasHttpIngress, isIngressNode, proxySettings } from '../../src/api/swarm/http/ingress-settings.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { hostIpsOf } from '../../src/api/swarm/host/host-ips.ts'
@@ -221,6 +222,7 @@ function routingOf(service: Service, cluster: Cluster | undefined, routes: Servi
   return {
     httpLabels: Object.fromEntries(labels.filter(([name]) => /^(shoal\.http|traefik)\b/i.test(name))),
     routeTimes: times,
+    ...(checksResponses(service, routes.served(service, cluster)) && { countsResponses: true }),
     ...(takesFrom !== undefined && { takesRoutesFrom: takesFrom }),
   }
 }

@@ -4,7 +4,7 @@ import { isTaskServing, occupiesSlot, stateOf } from '../../src/api/swarm/task-s
 import type { ServicePlan } from './service-plan.ts'
 import type { Slot } from './slots.ts'
 import { isTaskDirty } from './task-dirty.ts'
-import { act, failedTask, monitorMsOf } from './update-status.ts'
+import { act, dueToFailure, failedTask, monitorMsOf } from './update-status.ts'
 
 const FAILURES: readonly TaskState[] = ['failed', 'rejected']
 
@@ -36,7 +36,7 @@ export function awaitsRecovery(
   const total = Math.max(1, plan.service.updateStatus?.dirtySlotsTotal ?? 0)
   if (lost.length / total <= config.maxFailureRatio) return false
   const last = [...failed.values()].at(-1)
-  if (last !== undefined && !lost.some(({ clean }) => clean.some(occupiesSlot))) act(plan, 'pause', last)
+  if (last !== undefined && !lost.some(({ clean }) => clean.some(occupiesSlot))) act(plan, 'pause', dueToFailure(last))
   return true
 }
 

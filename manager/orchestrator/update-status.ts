@@ -2,6 +2,7 @@ import type { EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { Service, Task, UpdateState, UpdateStatus } from '../../src/api/swarm/objects.ts'
 import { isTerminal, stateOf } from '../../src/api/swarm/task-state.ts'
+import { httpErrorsIn } from '../../src/api/swarm/update-messages.ts'
 import type { ServicePlan } from './service-plan.ts'
 
 const IN_PROGRESS = 'update in progress'
@@ -27,10 +28,9 @@ export function startUpdate(plan: ServicePlan, dirtySlots: number): void {
   }
 }
 
-/** Shows in the status which services the update waits for. */
-export function noteAwaited(plan: ServicePlan, awaited: string | undefined): void {
+/** Shows in the status what the update waits for, if anything. */
+export function noteWait(plan: ServicePlan, message = IN_PROGRESS): void {
   const status = plan.service.updateStatus
-  const message = awaited === undefined ? IN_PROGRESS : `update waits for ${awaited}`
   if (status?.state === 'updating' && status.message !== message) setStatus(plan, { ...status, message })
 }
 
@@ -46,10 +46,12 @@ export function complete(plan: ServicePlan, config: EffectiveUpdateConfig): void
     return
   }
   const isRollback = status.state === 'rollback-started'
+  // No task has failed that could tell this reason.
+  const reason = httpErrorsIn(status.message) === undefined ? '' : `; ${status.message}`
   setStatus(plan, {
     ...status,
     state: isRollback ? 'rollback-completed' : 'completed',
-    message: isRollback ? 'rollback completed' : 'update completed',
+    message: isRollback ? `rollback completed${reason}` : 'update completed',
     completedAtMs: plan.nowMs,
     allReplacedAtMs: replacedAtMs,
   })
@@ -59,13 +61,16 @@ export function complete(plan: ServicePlan, config: EffectiveUpdateConfig): void
  * Pauses or rolls back an update with too many failed tasks. A rollback is never rolled back, and without a previous
  * spec, or with one that an update would be refused for, the update is paused.
  */
-export function act(plan: ServicePlan, action: 'pause' | 'rollback', task: Task): void {
+export function act(plan: ServicePlan, action: 'pause' | 'rollback', because: string): void {
   const isRollback = plan.service.updateStatus?.state === 'rollback-started'
-  const because = `due to failure or early termination of task ${task.id}`
   if (isRollback) setState(plan, 'rollback-paused', `rollback paused ${because}`)
   else if (action === 'pause' || plan.service.previousSpec === undefined)
     setState(plan, 'paused', `update paused ${because}`)
   else rollBack(plan, because)
+}
+
+export function dueToFailure(task: Task): string {
+  return `due to failure or early termination of task ${task.id}`
 }
 
 function rollBack(plan: ServicePlan, because: string): void {

@@ -1,13 +1,15 @@
 import { updateConfigOf, type EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
 import type { Service, Task } from '../../src/api/swarm/objects.ts'
 import { isTaskServing, isTerminal, occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
+import { dueToHttpErrors } from '../../src/api/swarm/update-messages.ts'
 import { awaitsRecovery, inheritedBy, type UpdateSlot } from './failed-slots.ts'
 import { isLeaving } from './leave-node.ts'
 import { newTask } from './new-task.ts'
 import type { ServicePlan } from './service-plan.ts'
 import { type Slot, youngest } from './slots.ts'
 import { isTaskDirty, lacksIngress } from './task-dirty.ts'
-import { act, complete, failedTask, monitorMsOf, noteAwaited, startUpdate } from './update-status.ts'
+import { awaitedResponses, failingTasks, pauseAsAsked, slotsBeforePause } from './update-gates.ts'
+import { act, complete, dueToFailure, failedTask, monitorMsOf, noteWait, startUpdate } from './update-status.ts'
 
 /**
  * Replaces outdated tasks a few slots at a time, and watches for failures. All state is in the service's update status
@@ -135,31 +137,31 @@ function rollOn(plan: ServicePlan, split: readonly UpdateSlot[], rollout: Rollou
   for (const slot of unused) if (!plan.isFull) replace(plan, slot, 'stop-first')
   const pending = unused.length === 0 ? rollout.pending : rollout.pending.filter(slot => !unused.includes(slot))
   noteRunning(plan, own, monitorMsOf(config))
-  const busy = countBusy(
-    plan,
-    own.map(task => plan.task(task.id) ?? task),
-    config,
-  )
+  const noted = own.map(task => plan.task(task.id) ?? task)
+  const busy = countBusy(plan, noted, config)
   const free = config.parallelism === 0 ? Infinity : config.parallelism - busy
-  const isHeld = pending.length > 0 && waitsForOthers(plan)
+  const wait = (pending.length > 0 ? awaitedServices(plan) : undefined) ?? awaitedResponses(plan, config)
+  noteWait(plan, wait)
+  if (wait !== undefined) return
+  const beforePause = slotsBeforePause(plan, split)
   let started = 0
   // Slots without a running task first: replacing them interrupts nothing.
   const serves = ({ dirty }: UpdateSlot): boolean => dirty.some(isTaskServing)
   for (const slot of pending.toSorted((a, b) => Number(serves(a)) - Number(serves(b)))) {
-    if (isHeld || started >= free - (serves(slot) ? inherited : 0) || plan.isFull) break
+    if (started >= beforePause || started >= free - (serves(slot) ? inherited : 0) || plan.isFull) break
     replace(plan, slot, config.order)
     started++
   }
   const isTwofold = split.some(({ slot, clean, dirty }) => clean.length > 0 && dirty.length > 0 && slot.live.length > 1)
-  if (isRolling && busy === 0 && pending.length === 0 && !isTwofold) complete(plan, config)
+  if (!isRolling || busy > 0 || isTwofold) return
+  if (pending.length === 0) complete(plan, config)
+  else if (beforePause === 0) pauseAsAsked(plan, { own: noted, slots: split.length, left: pending.length }, config)
 }
 
-/** Whether the update waits for other services, which its status then shows. */
-function waitsForOthers(plan: ServicePlan): boolean {
-  if (plan.order === undefined) return false
-  const awaited = plan.order.awaitedByUpdate(plan.service.updateStatus)
-  noteAwaited(plan, awaited)
-  return awaited !== undefined
+/** The status message of an update that waits for other services. */
+function awaitedServices(plan: ServicePlan): string | undefined {
+  const awaited = plan.order?.awaitedByUpdate(plan.service.updateStatus)
+  return awaited === undefined ? undefined : `update waits for ${awaited}`
 }
 
 /** Slots that the update is busy with: their new task does not run yet, or the update delay is not over. */
@@ -206,9 +208,11 @@ function stopsForFailure(
 ): boolean {
   if (config.failureAction === 'continue') return false
   const failed = [...inherited, ...own.filter(task => failedTask(task, monitorMsOf(config)))]
-  const last = failed.at(-1)
+  const failing = failingTasks(plan).filter(({ taskId }) => !failed.some(({ id }) => id === taskId))
+  const because = [...failing.map(dueToHttpErrors), ...failed.map(dueToFailure)]
+  const last = because.at(-1)
   const total = Math.max(1, plan.service.updateStatus?.dirtySlotsTotal ?? 0)
-  if (last === undefined || failed.length / total <= config.maxFailureRatio) return false
+  if (last === undefined || because.length / total <= config.maxFailureRatio) return false
   act(plan, config.failureAction, last)
   return true
 }

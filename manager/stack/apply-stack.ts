@@ -1,4 +1,4 @@
-import type { StackRevision } from '../../src/api/swarm/objects.ts'
+import type { Service, StackRevision } from '../../src/api/swarm/objects.ts'
 import type { Annotations, ConfigSpec, SecretSpec } from '../../src/api/swarm/specs.ts'
 import type { ChangeStackRequest, StackChange, StackContent } from '../../src/api/swarm/stacks.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
@@ -62,6 +62,7 @@ export function applyStack(
   for (const spec of content.configs) changes.push(applyBlob(tx, 'config', spec, nextId()))
   for (const spec of content.clusterVolumes) changes.push(applyClusterVolume(tx, spec, nextId()))
   changes.push(...applyServices(tx, content.services, services, nextId, nowMs))
+  if (revision !== undefined) markRestored(tx, services)
   // Only now, since a service and its certificate may get another host name together.
   for (const { kind, action, name } of changes)
     if (kind === 'secret' && action === 'update')
@@ -73,6 +74,15 @@ export function applyStack(
         ? ''
         : `rollback to ${revision.number}${request.afterFailure === true ? AFTER_FAILURE : ''}`,
     file: content.file,
+  }
+}
+
+/** The updates of a rollback are neither judged by their responses nor paused by a label. */
+function markRestored(tx: StoreTx, before: readonly Service[]): void {
+  for (const { id, specVersion } of before) {
+    const service = tx.get('service', id)
+    if (service !== undefined && service.specVersion !== specVersion)
+      tx.update('service', { ...service, restoredSpecVersion: service.specVersion })
   }
 }
 

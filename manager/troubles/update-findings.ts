@@ -1,6 +1,7 @@
 import type { Service, Stack, Task } from '../../src/api/swarm/objects.ts'
 import { AFTER_FAILURE, stackOf } from '../../src/api/swarm/stack.ts'
 import { troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
+import { httpErrorsIn } from '../../src/api/swarm/update-messages.ts'
 import { groupBy } from '../../src/base/group-by.ts'
 import { endedMs, hasFailed } from './crash-records.ts'
 import { HOUR_MS, MINUTE_MS, SECOND_MS, serviceSubject, unchanged, type Finding, type Scene } from './finding.ts'
@@ -64,13 +65,20 @@ function isRolledBack({ updateStatus: status, previousSpec }: Service, nowMs: nu
 
 /** From the task that the status names, else from the crashes, else from the tasks that are left. */
 function whyFailed({ view }: Scene, service: Service, lastFailure: LastFailure): Explanation & { taskId?: string } {
+  const { name } = serviceSubject(service)
+  const errors = httpErrorsIn(service.updateStatus?.message ?? '')
+  if (errors !== undefined)
+    return {
+      cause: `A new task failed: ${errors.counts}.`,
+      remedy: `See why in "shoal ingress logs --status 5xx ${name}" and "shoal service logs ${name}".`,
+      taskId: errors.taskId,
+    }
   const named = view.get('task', /of task (\w+)/.exec(service.updateStatus?.message ?? '')?.[1] ?? '')
   const task =
     (named !== undefined && hasFailed(named) ? named : undefined) ??
     lastFailure(service.id, startedMs(service)) ??
     view.tasksOfService(service.id).find(each => hasFailed(each) && endedMs(each) >= startedMs(service))
   if (task !== undefined) return { ...explainFailure(view, task), taskId: task.id }
-  const { name } = serviceSubject(service)
   return { cause: 'A new task ended or became unhealthy.', remedy: `See why in "shoal service logs ${name}".` }
 }
 

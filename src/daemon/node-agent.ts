@@ -12,9 +12,11 @@ import { TaskImages } from '../../agent/exec/pull-image.ts'
 import type { PlainAttachments } from '../../agent/exec/plain-attachments.ts'
 import type { DiskPressure, NodeDescription, NodeEncryption } from '../api/swarm/objects.ts'
 import type { GenericResource } from '../api/swarm/specs.ts'
+import { UPDATES_RPC } from '../api/codec/methods.ts'
 import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/logger.ts'
 import { poll } from '../base/poll.ts'
+import { TaskGroup } from '../base/task-group.ts'
 import type { Random } from '../base/random.ts'
 import type { RpcClient } from '../base/rpc.ts'
 import type { KvStore } from '../base/storage.ts'
@@ -35,6 +37,8 @@ import { withDnsChallenges } from './http-ingress/dns-challenges.ts'
 import { ingressPlaces } from './http-ingress/ingress-places.ts'
 import { nodeIngressRoutes } from './http-ingress/node-routes.ts'
 import type { OwnIngress } from './http-ingress/own-ingress.ts'
+import { portProbe } from './http-ingress/port-probe.ts'
+import { reportResponses } from './http-ingress/report-responses.ts'
 import type { LoadSampler } from './load/load-sampler.ts'
 import type { NodeLogs } from './logs/node-logs.ts'
 import { nodeLogRoutes } from './logs/node-routes.ts'
@@ -49,6 +53,8 @@ import { startNodeReporter } from './troubles/node-reporter.ts'
 import { createVolumeKeeper, type VolumeKeeperParts } from './volumes/create-volume-keeper.ts'
 
 const READY_POLL_MS = 20
+/** Short, because a report of responses is soon outdated. */
+const REPORT_TIMEOUT_MS = 2_000
 
 /** Dependencies of a node agent. */
 export interface NodeAgentParts {
@@ -122,6 +128,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
     wrapController: (task, controller) => csi.wrapController(task, controller),
     engine,
     proxy: withDnsChallenges(door.observe(parts.ingress.observe(proxy)), challenges),
+    ports: portProbe({ ...parts, ...ingressPlaces(config().execRoot) }),
     attachments,
     volumes,
     clock,
@@ -189,6 +196,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
       },
     },
   })
+  const reports = new TaskGroup(logger)
   attachments.connect(agent)
   parts.builds.connect(puller)
   parts.onAgent?.(agent)
@@ -197,6 +205,16 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
       await volumes.start()
       await agent.start()
       replicator.start()
+      reports.run('report the responses of tasks', stop =>
+        reportResponses(
+          {
+            ...parts,
+            send: (tasks, signal) =>
+              agent.call(UPDATES_RPC.reportResponses, { tasks }, { signal, timeoutMs: REPORT_TIMEOUT_MS }),
+          },
+          stop,
+        ),
+      )
       parts.selfCheck.start(() => known.filter(manager => manager.nodeId !== nodeId).map(({ addr }) => addr))
     },
     untilReady: async signal => {
@@ -220,6 +238,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
       await proxy.end()
     },
     async [Symbol.asyncDispose]() {
+      await reports[Symbol.asyncDispose]()
       await nodeReporter[Symbol.asyncDispose]()
       await parts.selfCheck[Symbol.asyncDispose]()
       await replicator[Symbol.asyncDispose]()

@@ -54,6 +54,7 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
     'manager/volumes',
     ['src/base', 'src/api', 'manager/store', 'manager/feature', 'manager/scheduler', 'manager/schedule'],
   ],
+  ['manager/updates', ['src/base', 'src/api', 'manager/store', 'manager/feature', 'manager/orchestrator']],
   ['manager/troubles', ['src/base', 'src/api', 'src/ca', 'manager/store', 'manager/feature']],
   ['manager/*', ['src/base', 'src/api', 'manager/store', 'manager/feature']],
   ['manager', ['src/base', 'src/api', 'src/ca', 'manager']],

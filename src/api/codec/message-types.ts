@@ -333,6 +333,7 @@ import type {
   ContainerStatus,
   DiskPressure,
   Endpoint,
+  FailingTask,
   HttpCertificate,
   ImageCatalog,
   ImageOwner,
@@ -352,6 +353,7 @@ import type {
   PushedImage,
   RemovedNode,
   Resource,
+  ResponseVerdict,
   RestoreOrder,
   RootCa,
   RootRotation,
@@ -486,6 +488,12 @@ import type {
   TroubleSubject,
   WatchedServices,
 } from '../swarm/troubles.ts'
+import type {
+  ReportResponsesRequest,
+  ReportResponsesResponse,
+  ResponseSecond,
+  TaskResponses,
+} from '../swarm/updates.ts'
 import type {
   AcquireVolumesRequest,
   AcquireVolumesResponse,
@@ -673,6 +681,7 @@ export interface MessageTypes {
   readonly ExplainPlacementRequest: ExplainPlacementRequest
   readonly ExplainPlacementResponse: ExplainPlacementResponse
   readonly ExternalCa: ExternalCa
+  readonly FailingTask: FailingTask
   readonly FilePacket: FilePacket
   readonly FileRange: FileRange
   readonly FileTarget: FileTarget
@@ -852,6 +861,8 @@ export interface MessageTypes {
   readonly ReportBackupResponse: ReportBackupResponse
   readonly ReportImagesRequest: ReportImagesRequest
   readonly ReportImagesResponse: ReportImagesResponse
+  readonly ReportResponsesRequest: ReportResponsesRequest
+  readonly ReportResponsesResponse: ReportResponsesResponse
   readonly ReportRolloutRequest: ReportRolloutRequest
   readonly ReportRolloutResponse: ReportRolloutResponse
   readonly ReportTransferRequest: ReportTransferRequest
@@ -865,6 +876,8 @@ export interface MessageTypes {
   readonly ResourceRequirements: ResourceRequirements
   readonly Resources: Resources
   readonly ResponseCount: ResponseCount
+  readonly ResponseSecond: ResponseSecond
+  readonly ResponseVerdict: ResponseVerdict
   readonly RestartPolicy: RestartPolicy
   readonly RestoreOrder: RestoreOrder
   readonly RestoreRequest: RestoreRequest
@@ -931,6 +944,7 @@ export interface MessageTypes {
   readonly TaskIds: TaskIds
   readonly TaskLoad: TaskLoad
   readonly TaskMove: TaskMove
+  readonly TaskResponses: TaskResponses
   readonly TaskRestart: TaskRestart
   readonly TaskSpec: TaskSpec
   readonly TaskStatus: TaskStatus

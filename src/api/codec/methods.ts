@@ -178,6 +178,7 @@ import type {
   ReportVolumeResponse,
 } from '../swarm/cluster-volumes.ts'
 import type { ReadLoadRequest, ReadLoadResponse } from '../swarm/load.ts'
+import type { ReportResponsesRequest, ReportResponsesResponse } from '../swarm/updates.ts'
 import { rpcMethod } from './rpc-method.ts'
 
 export const ALERTS_RPC = {
@@ -689,6 +690,15 @@ export const TROUBLES_RPC = {
     'unary',
     'ListTroublesRequest',
     'ListTroublesResponse',
+  ),
+}
+
+export const UPDATES_RPC = {
+  reportResponses: rpcMethod<ReportResponsesRequest, ReportResponsesResponse>(
+    'shoal.v1.Updates/ReportResponses',
+    'unary',
+    'ReportResponsesRequest',
+    'ReportResponsesResponse',
   ),
 }
 

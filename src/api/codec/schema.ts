@@ -4666,6 +4666,11 @@ export const SCHEMA = {
           "takesRoutesFrom"
          ]
         },
+        "_countsResponses": {
+         "oneof": [
+          "countsResponses"
+         ]
+        },
         "_clientAffinity": {
          "oneof": [
           "clientAffinity"
@@ -4751,6 +4756,13 @@ export const SCHEMA = {
         "takesRoutesFrom": {
          "type": "string",
          "id": 62,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "countsResponses": {
+         "type": "bool",
+         "id": 63,
          "options": {
           "proto3_optional": true
          }
@@ -5783,6 +5795,16 @@ export const SCHEMA = {
          "oneof": [
           "failuresAcceptedAtMs"
          ]
+        },
+        "_isPastPause": {
+         "oneof": [
+          "isPastPause"
+         ]
+        },
+        "_responses": {
+         "oneof": [
+          "responses"
+         ]
         }
        },
        "fields": {
@@ -5823,6 +5845,57 @@ export const SCHEMA = {
          "options": {
           "proto3_optional": true
          }
+        },
+        "isPastPause": {
+         "type": "bool",
+         "id": 9,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "responses": {
+         "type": "ResponseVerdict",
+         "id": 10,
+         "options": {
+          "proto3_optional": true
+         }
+        }
+       }
+      },
+      "ResponseVerdict": {
+       "fields": {
+        "failing": {
+         "rule": "repeated",
+         "type": "FailingTask",
+         "id": 1
+        },
+        "doubted": {
+         "type": "uint32",
+         "id": 2
+        },
+        "isOldFailing": {
+         "type": "bool",
+         "id": 3
+        },
+        "isAccepted": {
+         "type": "bool",
+         "id": 4
+        }
+       }
+      },
+      "FailingTask": {
+       "fields": {
+        "taskId": {
+         "type": "string",
+         "id": 1
+        },
+        "total": {
+         "type": "uint32",
+         "id": 2
+        },
+        "errors": {
+         "type": "uint32",
+         "id": 3
         }
        }
       },
@@ -5938,6 +6011,11 @@ export const SCHEMA = {
           "routeTimes"
          ]
         },
+        "_restoredSpecVersion": {
+         "oneof": [
+          "restoredSpecVersion"
+         ]
+        },
         "_hasStickyVolumes": {
          "oneof": [
           "hasStickyVolumes"
@@ -5999,6 +6077,13 @@ export const SCHEMA = {
         "routeTimes": {
          "type": "RouteTimes",
          "id": 13,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "restoredSpecVersion": {
+         "type": "uint64",
+         "id": 14,
          "options": {
           "proto3_optional": true
          }
@@ -9836,6 +9921,51 @@ export const SCHEMA = {
          "id": 2
         }
        }
+      },
+      "ResponseSecond": {
+       "fields": {
+        "ageS": {
+         "type": "uint32",
+         "id": 1
+        },
+        "total": {
+         "type": "uint32",
+         "id": 2
+        },
+        "errors": {
+         "type": "uint32",
+         "id": 3
+        },
+        "refused": {
+         "type": "uint32",
+         "id": 4
+        }
+       }
+      },
+      "TaskResponses": {
+       "fields": {
+        "task": {
+         "type": "string",
+         "id": 1
+        },
+        "seconds": {
+         "rule": "repeated",
+         "type": "ResponseSecond",
+         "id": 2
+        }
+       }
+      },
+      "ReportResponsesRequest": {
+       "fields": {
+        "tasks": {
+         "rule": "repeated",
+         "type": "TaskResponses",
+         "id": 1
+        }
+       }
+      },
+      "ReportResponsesResponse": {
+       "fields": {}
       },
       "VolumeInventory": {
        "fields": {

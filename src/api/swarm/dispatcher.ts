@@ -303,6 +303,8 @@ export interface NetworkService {
   readonly routeTimes?: RouteTimes
   /** name of the service whose routes it gets while it has a ready task */
   readonly takesRoutesFrom?: string
+  /** its update is running: nodes report the responses of its tasks */
+  readonly countsResponses?: boolean
   /** source-IP affinity: a client always gets the same backend */
   readonly clientAffinity?: boolean
 }

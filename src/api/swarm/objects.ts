@@ -177,6 +177,27 @@ export interface UpdateStatus {
   readonly pausedByUser?: boolean
   /** a user resumed the update after failures: earlier ones do not count */
   readonly failuresAcceptedAtMs?: number
+  /** the update has made the pause that the label shoal.update.pause-after asks for */
+  readonly isPastPause?: boolean
+  /** absent: the responses of its tasks have given no cause for one */
+  readonly responses?: ResponseVerdict
+}
+
+/** What the leader makes of the responses of an update's new tasks through the HTTP ingress. */
+export interface ResponseVerdict {
+  readonly failing: readonly FailingTask[]
+  /** other tasks whose responses are mostly errors, but too few or too early */
+  readonly doubted: number
+  /** the old version fails too, so the new one is not blamed */
+  readonly isOldFailing: boolean
+  /** a user resumed the update in spite of failing tasks */
+  readonly isAccepted: boolean
+}
+
+export interface FailingTask {
+  readonly taskId: string
+  readonly total: number
+  readonly errors: number
 }
 
 /** Addresses are CIDRs. address is empty on a network without IPv4. */
@@ -239,6 +260,8 @@ export interface Service {
   readonly followedUntilMs?: number
   /** absent: no update has noted them */
   readonly routeTimes?: RouteTimes
+  /** the last spec_version that a rollback of its stack gave it */
+  readonly restoredSpecVersion?: number
   /** default of shoal.volume.follow; absent: created before version 0.1.0 */
   readonly hasStickyVolumes?: boolean
 }

@@ -10,8 +10,10 @@ import type { NetworkTable } from '../../api/swarm/dispatcher.ts'
 import type { Clock } from '../../base/clock.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
+import { WorkQueue } from '../../base/work-queue.ts'
 import { listenersOf } from './listeners.ts'
 import type { Listener, LogRequest, NodeIngress, ProbeRequest, ProbeResult } from './node-ingress.ts'
+import { ResponseCounter } from './response-counter.ts'
 
 const TASK_LABEL = 'com.docker.swarm.task.id'
 
@@ -29,6 +31,7 @@ export interface OwnIngressParts {
 export class OwnIngress implements NodeIngress {
   readonly #parts: OwnIngressParts
   readonly #names: TaskNames
+  readonly #newTables = new WorkQueue<'table'>()
   #table: NetworkTable | undefined
 
   constructor(parts: OwnIngressParts) {
@@ -41,6 +44,20 @@ export class OwnIngress implements NodeIngress {
     return this.#table !== undefined
   }
 
+  get table(): NetworkTable | undefined {
+    return this.#table
+  }
+
+  /** For one caller. */
+  async untilNewTable(signal: AbortSignal): Promise<void> {
+    await this.#newTables.ready(signal)
+    this.#newTables.take()
+  }
+
+  newCounter(): ResponseCounter {
+    return new ResponseCounter(new AccessLogFiles(this.#parts.folder), this.#names)
+  }
+
   /** The same proxy; this object learns of the tables that it gets. */
   observe(proxy: IngressProxy): IngressProxy {
     const { clock, logger } = this.#parts
@@ -49,6 +66,7 @@ export class OwnIngress implements NodeIngress {
         this.#names.note(table, clock.nowMs())
         await proxy.apply(table, ...others)
         this.#table = table
+        this.#newTables.add('table')
         await this.#names.save().catch((err: unknown) => logger.debug('the names of tasks are not saved', { err }))
       },
       stop: async networkId => {

@@ -1,0 +1,95 @@
+import type { NetworkEndpoint, NetworkService, NetworkTable } from '../../src/api/swarm/dispatcher.ts'
+import { readHttpRoutes } from '../../src/api/swarm/http/read-http-routes.ts'
+import { orReason } from '../../src/api/swarm/label-values.ts'
+import type { Task } from '../../src/api/swarm/objects.ts'
+import { LISTEN_TIMEOUT_LABEL, updateLabelsOf } from '../../src/api/swarm/update-labels.ts'
+import type { Clock } from '../../src/base/clock.ts'
+import { ShoalError } from '../../src/base/errors.ts'
+
+/** Most programs listen within a second. Later the interval is a tenth of the time waited. */
+const INTERVAL_MIN_MS = 20
+const INTERVAL_MAX_MS = 500
+/** Other tasks that are asked whether they listen. */
+const ASKED_MAX = 3
+
+/** Looks at the ports of tasks from the ingress network, where their clients come from. */
+export interface PortProbe {
+  accepts(networkId: string, address: string, port: number, signal: AbortSignal): Promise<boolean>
+  /** Where the process listens, as `ADDRESS:PORT`. */
+  listeners(pid: number): Promise<readonly string[]>
+}
+
+export interface PortWait {
+  readonly task: Task
+  readonly probe: PortProbe
+  /** The newest table of the ingress network. */
+  readonly table: () => NetworkTable | undefined
+  readonly isRunning: () => Promise<boolean>
+  readonly clock: Clock
+}
+
+/**
+ * For a task without a health check: waits until it accepts connections on each port of its routes, or of the routing
+ * mesh, on which another task of its service accepts them. Without such a task there is no client to protect.
+ * @returns the ports, if the task replaces another and has opened none in time; else none
+ */
+export async function awaitPorts(wait: PortWait, signal: AbortSignal): Promise<readonly number[]> {
+  const { task, probe, clock } = wait
+  const { listenTimeoutMs } = updateLabelsOf(task.serviceAnnotations)
+  const table = wait.table()
+  const own = table?.endpoints.find(({ taskId }) => taskId === task.id)
+  const service = table?.services.find(({ serviceId }) => serviceId === task.serviceId)
+  if (table === undefined || own === undefined || service === undefined || listenTimeoutMs === 0) return []
+  const accepts = ({ address, address6 = '' }: NetworkEndpoint, port: number): Promise<boolean> =>
+    probe.accepts(table.networkId, address || address6, port, signal)
+  const others = (): readonly NetworkEndpoint[] =>
+    wait
+      .table()
+      ?.endpoints.filter(each => each.ready && each.serviceId === task.serviceId && each.taskId !== task.id) ?? []
+  const asked = others()
+    .toSorted((a, b) => Number(isPredecessor(b, own)) - Number(isPredecessor(a, own)))
+    .slice(0, ASKED_MAX)
+  const awaited = await filterAsync(portsOf(service, task), async port =>
+    (await Promise.all(asked.map(other => accepts(other, port)))).includes(true),
+  )
+  const beganMs = clock.monotonicMs()
+  for (let closed = awaited; ;) {
+    closed = await filterAsync(closed, async port => !(await accepts(own, port)))
+    if (closed.length === 0 || others().length === 0 || !(await wait.isRunning())) return []
+    const waitedMs = clock.monotonicMs() - beganMs
+    if (waitedMs >= listenTimeoutMs) {
+      const replaces = task.restart?.byUpdate === true || others().some(other => isPredecessor(other, own))
+      return replaces && closed.length === awaited.length ? closed : []
+    }
+    await clock.sleep(Math.min(INTERVAL_MAX_MS, Math.max(INTERVAL_MIN_MS, waitedMs / 10)), signal)
+  }
+}
+
+/** @param listeners where the task listens instead */
+export function notListening(task: Task, ports: readonly number[], listeners: readonly string[]): ShoalError {
+  const seconds = updateLabelsOf(task.serviceAnnotations).listenTimeoutMs / 1000
+  const instead = listeners.length === 0 ? 'it does not listen at all' : `it listens on ${listeners.join(', ')}`
+  return new ShoalError(
+    'failed-precondition',
+    'task-not-listening',
+    `no connection to port ${ports.join(' or ')} within ${seconds} s: ${instead}. Listen on 0.0.0.0:${ports[0]}, ` +
+      `or give a slow start more time with a health check or the label ${LISTEN_TIMEOUT_LABEL}`,
+  )
+}
+
+/** Ports of the mesh count only for replacements: further replicas start as in Docker. */
+function portsOf({ httpLabels, ports }: NetworkService, { restart }: Task): readonly number[] {
+  const published = ports.filter(({ protocol }) => protocol === 'tcp').map(({ targetPort }) => targetPort)
+  const read = orReason(() => readHttpRoutes(httpLabels, { ports: published }))
+  const routed = typeof read === 'string' ? [] : read.routes.map(({ port }) => port)
+  return [...new Set(routed.length > 0 || restart === undefined ? routed : published)]
+}
+
+function isPredecessor(other: NetworkEndpoint, own: NetworkEndpoint): boolean {
+  return own.slot === undefined ? other.nodeId === own.nodeId : other.slot === own.slot
+}
+
+async function filterAsync<T>(items: readonly T[], keeps: (item: T) => Promise<boolean>): Promise<readonly T[]> {
+  const kept = await Promise.all(items.map(keeps))
+  return items.filter((_, at) => kept[at])
+}

@@ -1,0 +1,58 @@
+/** What holds an update beside the states of its tasks: their responses, and the pause that a label asks for. */
+import { checksResponses, isMovingForward } from '../../src/api/swarm/checked-update.ts'
+import type { EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
+import { hasHttpIngress } from '../../src/api/swarm/http/ingress-settings.ts'
+import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
+import type { FailingTask, Task } from '../../src/api/swarm/objects.ts'
+import { updateLabelsOf } from '../../src/api/swarm/update-labels.ts'
+import { dueToHttpErrors, pausedOnRequest } from '../../src/api/swarm/update-messages.ts'
+import type { UpdateSlot } from './failed-slots.ts'
+import type { ServicePlan } from './service-plan.ts'
+import { monitorMsOf } from './update-status.ts'
+
+const ROUTES = new ServiceRoutes()
+
+/** The new tasks that have failed by their responses. */
+export function failingTasks(plan: ServicePlan): readonly FailingTask[] {
+  return isChecked(plan) ? (plan.service.updateStatus?.responses?.failing ?? []) : []
+}
+
+/** The status message of an update that must neither take a further slot nor complete; undefined if it may. */
+export function awaitedResponses(plan: ServicePlan, config: EffectiveUpdateConfig): string | undefined {
+  const { responses, dirtySlotsTotal = 0 } = plan.service.updateStatus ?? {}
+  if (responses === undefined || !isChecked(plan)) return undefined
+  const isTooMany = (tasks: number): boolean =>
+    Math.min(1, tasks / Math.max(1, dirtySlotsTotal)) > config.maxFailureRatio
+  const { failing, doubted } = responses
+  if (failing[0] !== undefined && isTooMany(failing.length)) return `update waits ${dueToHttpErrors(failing[0])}`
+  return isTooMany(failing.length + doubted) ? 'update waits for good responses of its new tasks' : undefined
+}
+
+function isChecked({ service, cluster }: ServicePlan): boolean {
+  if (service.updateStatus?.responses === undefined || !hasHttpIngress(cluster)) return false
+  return checksResponses(service, ROUTES.served(service, cluster))
+}
+
+/** The number of slots that the update may still take before it pauses. */
+export function slotsBeforePause({ service }: ServicePlan, split: readonly UpdateSlot[]): number {
+  if (!isMovingForward(service) || service.updateStatus?.isPastPause === true) return Infinity
+  const { pauseAfter } = updateLabelsOf(service.spec?.annotations)
+  return pauseAfter === 0 ? Infinity : Math.max(0, pauseAfter - split.filter(({ clean }) => clean.length > 0).length)
+}
+
+/** Pauses after the monitor period of the new tasks: one that fails at once must fail the update, not wait in it. */
+export function pauseAsAsked(
+  plan: ServicePlan,
+  { own, slots, left }: { readonly own: readonly Task[]; readonly slots: number; readonly left: number },
+  config: EffectiveUpdateConfig,
+): void {
+  const status = plan.service.updateStatus
+  const atMs = own.reduce((last, task) => Math.max(last, task.restart?.runningAtMs ?? 0), 0) + monitorMsOf(config)
+  if (status === undefined) return
+  if (atMs > plan.nowMs) return plan.wakeAt(atMs)
+  const message = `${pausedOnRequest('update')} after ${slots - left} of ${slots} tasks`
+  plan.updateService({
+    ...plan.service,
+    updateStatus: { ...status, state: 'paused', message, pausedByUser: true, isPastPause: true },
+  })
+}

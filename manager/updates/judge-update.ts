@@ -1,0 +1,82 @@
+import type { FailingTask, ResponseVerdict, Service, Task } from '../../src/api/swarm/objects.ts'
+import { RESPONSES_KEPT_S, RESPONSES_MIN, sumOf } from '../../src/api/swarm/recent-responses.ts'
+import { isTaskDesired, isTaskServing, stateOf } from '../../src/api/swarm/task-state.ts'
+import { updateLabelsOf } from '../../src/api/swarm/update-labels.ts'
+import type { ResponseSecond } from '../../src/api/swarm/updates.ts'
+
+/** A task is no longer doubted when its last error is this old. */
+const DOUBT_S = 10
+/** From this share of errors on, the old version counts as failing too. */
+const OLD_SHARE = 0.2
+
+/** Since when a task's responses have been mostly errors of one kind. */
+export interface Doubt {
+  readonly sinceMs: number
+  /** It does not listen yet, which may take longer than a warm-up. */
+  readonly isRefusing: boolean
+}
+
+export interface Evidence {
+  readonly service: Service
+  /** The tasks that updates made of the service's present template, and those of earlier templates. */
+  readonly fresh: readonly Task[]
+  readonly old: readonly Task[]
+  /** The last responses, by the name of the task. */
+  readonly responses: ReadonlyMap<string, readonly ResponseSecond[]>
+  /** Of the last judgement, by task id. */
+  readonly doubts: ReadonlyMap<string, Doubt>
+  readonly nowMs: number
+}
+
+/**
+ * A new task is doubted as soon as its last responses are mostly errors, and fails if there are enough of them and
+ * they go on beyond its warm-up. Neither happens while the old version fails too.
+ */
+export function judgeUpdate(evidence: Evidence): {
+  readonly verdict: ResponseVerdict
+  readonly doubts: ReadonlyMap<string, Doubt>
+} {
+  const { service, fresh, responses, nowMs } = evidence
+  const { warmUpMs, listenTimeoutMs } = updateLabelsOf(service.spec?.annotations)
+  const stored = service.updateStatus?.responses
+  const isOldFailing = oldFails(evidence) ?? stored?.isOldFailing ?? false
+  const doubts = new Map<string, Doubt>()
+  const failing: FailingTask[] = []
+  for (const task of isOldFailing ? [] : fresh.filter(serves)) {
+    const seconds = responses.get(task.annotations?.name ?? '') ?? []
+    const { total, errors, refused } = sumOf(seconds)
+    const lastErrorS = seconds.find(second => second.errors > 0)?.ageS ?? Infinity
+    if (errors * 2 <= total || lastErrorS >= DOUBT_S) continue
+    const [known, isRefusing] = [evidence.doubts.get(task.id), refused * 2 > errors]
+    const doubt = known?.isRefusing === isRefusing ? known : { sinceMs: nowMs, isRefusing }
+    doubts.set(task.id, doubt)
+    const endMs = doubt.sinceMs + (isRefusing ? Math.max(warmUpMs, listenTimeoutMs) : warmUpMs)
+    // The first counts stay, or each report would be a write.
+    const earlier = stored?.failing.find(({ taskId }) => taskId === task.id)
+    if (earlier !== undefined) failing.push(earlier)
+    else if (total >= RESPONSES_MIN && failsAfter(seconds, (nowMs - endMs) / 1000))
+      failing.push({ taskId: task.id, total, errors })
+  }
+  return { verdict: { failing, doubted: doubts.size - failing.length, isOldFailing, isAccepted: false }, doubts }
+}
+
+/** Whether the responses of the last `spanS` seconds are mostly errors. */
+function failsAfter(seconds: readonly ResponseSecond[], spanS: number): boolean {
+  const { total, errors } = sumOf(seconds.filter(({ ageS }) => ageS <= spanS))
+  return errors * 2 > total
+}
+
+/** Undefined if nothing tells. Tasks that still serve know better than those that have been replaced. */
+function oldFails({ old, responses, nowMs }: Evidence): boolean | undefined {
+  for (const tasks of [old.filter(serves), old]) {
+    const { total, errors } = sumOf(tasks.flatMap(task => responses.get(task.annotations?.name ?? '') ?? []))
+    if (total > 0) return errors >= total * OLD_SHARE
+  }
+  const hasCrashed = (task: Task): boolean =>
+    ['failed', 'rejected'].includes(stateOf(task)) && (task.status?.appliedAtMs ?? 0) > nowMs - RESPONSES_KEPT_S * 1000
+  return old.some(hasCrashed) || undefined
+}
+
+function serves(task: Task): boolean {
+  return isTaskServing(task) && isTaskDesired(task)
+}

@@ -1,0 +1,23 @@
+import type { HttpRoute } from './http/http-route.ts'
+import { middlewareNames } from './http/route-parts.ts'
+import type { Service } from './objects.ts'
+import { updateLabelsOf } from './update-labels.ts'
+
+/** Whether the service is being updated to a new version: not rolled back, neither alone nor with its stack. */
+export function isMovingForward({ updateStatus, specVersion, restoredSpecVersion }: Service): boolean {
+  return updateStatus?.state === 'updating' && restoredSpecVersion !== specVersion
+}
+
+/**
+ * Whether the responses of the service's tasks through the HTTP ingress decide about its running update.
+ * @param routes those that the ingress serves for it
+ */
+export function checksResponses(service: Service, routes: readonly HttpRoute[]): boolean {
+  return (
+    routes.length > 0 &&
+    isMovingForward(service) &&
+    service.updateStatus?.responses?.isAccepted !== true &&
+    updateLabelsOf(service.spec?.annotations).checksResponses &&
+    !routes.some(route => middlewareNames(route).includes('maintenance'))
+  )
+}
