@@ -2,7 +2,7 @@
  * Calls services of the HTTP ingress until its input ends, and repeats nothing: GET and POST, on new and kept
  * connections in turn, while WebSockets stay open. A line of input is an address that it leaves from then on. Prints an
  * empty line once all is connected, then what it saw as IngressReport:
- * ingress-load-main.js PER_SECOND WEBSOCKETS NAME WEBSOCKET_NAME ADDRESS…
+ * [PORT=80] ingress-load-main.js PER_SECOND WEBSOCKETS NAME WEBSOCKET_NAME ADDRESS…
  */
 import { Agent, request } from 'node:http'
 import { createInterface } from 'node:readline'
@@ -27,6 +27,7 @@ const KEPT_FOR_EACH = 4
 const BODY = 'x'.repeat(1000)
 const ASK_EACH_MS = 500
 const [perSecond = '', webSockets = '', name = '', webSocketName = '', ...addresses] = process.argv.slice(2)
+const port = Number(process.env['PORT'] ?? 80)
 const agent = new Agent({ keepAlive: true, maxSockets: KEPT_FOR_EACH, scheduling: 'fifo' })
 const answers: Record<string, number> = {}
 const failures: string[] = []
@@ -37,7 +38,7 @@ const seen = { requests: 0, slowestMs: 0 }
 async function ask(host: string, method: string, isKept: boolean): Promise<string> {
   return await new Promise((resolve, reject) => {
     const signal = AbortSignal.timeout(PATIENCE_MS)
-    const call = request({ host, method, agent: isKept && agent, signal, headers: { host: name } })
+    const call = request({ host, port, method, agent: isKept && agent, signal, headers: { host: name } })
     call.on('error', reject)
     call.on('response', response => {
       textOf(response).then(text => {

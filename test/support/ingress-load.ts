@@ -40,6 +40,8 @@ export function echoService(): readonly string[] {
 
 export interface IngressLoadOptions {
   readonly addresses: readonly string[]
+  /** Default 80. */
+  readonly port?: number
   readonly perSecond: number
   readonly webSockets: number
   /** Host names of the services for requests and for WebSockets. */
@@ -52,14 +54,14 @@ export interface IngressLoadOptions {
  */
 export async function underIngressLoad(
   lab: Lab,
-  { addresses, perSecond, webSockets, names }: IngressLoadOptions,
+  { addresses, port = 80, perSecond, webSockets, names }: IngressLoadOptions,
   action: (leave: (address: string) => void) => Promise<void>,
 ): Promise<IngressReport> {
   const program = join(import.meta.dirname, 'ingress-load-main.js')
   const args = [String(perSecond), String(webSockets), ...names, ...addresses]
   // On a busy machine it must not be the one that waits: it would call its own lateness the proxy's.
   const child = spawn('nice', ['-n', '-10', 'bash', lab.script, 'client', process.execPath, program, ...args], {
-    env: { ...process.env, LAB: lab.name },
+    env: { ...process.env, LAB: lab.name, PORT: String(port) },
     stdio: ['pipe', 'pipe', 'inherit'],
   })
   const ended = once(child, 'close')

@@ -207,6 +207,11 @@ export const LONG_TESTS: readonly LongTest[] = [
     25,
     'src/dashboard/gate src/http/access src/daemon/access manager/dashboard-key.ts src/http/routes/audit.ts',
   ),
+  row(
+    'long/safer-updates',
+    170,
+    'manager/updates manager/orchestrator/update agent/exec/await-ports.ts src/daemon/http-ingress src/cli/service',
+  ),
   row('long/troubles', 320, 'manager/troubles src/daemon/troubles src/api/swarm/trouble src/daemon/metrics'),
   row('long/tutorial', 130, 'docs/guide/tutorial.md src/cli/stack src/cli/commands/volume src/machine/push'),
   row(
