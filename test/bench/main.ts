@@ -10,6 +10,7 @@ import { Api } from './api.ts'
 import { balance } from './balance.ts'
 import { BUILDS, builds } from './builds.ts'
 import { controlPlane, failovers } from './control-plane.ts'
+import { deploy } from './deploy.ts'
 import { density, logs, run, runWithoutNetwork, type Subject } from './engine-workloads.ts'
 import { measureFloor } from './floor.ts'
 import { encryption } from './machines/encryption.ts'
@@ -41,6 +42,7 @@ const NETWORK = 'network'
 const BALANCE = 'balance'
 const HTTP = 'http'
 const HTTP_SCALE = 'http-scale'
+const DEPLOY = 'deploy'
 const VOLUMES = 'volumes'
 const LOG_SEARCH = 'log-search'
 /** On whole machines, beside a Docker Swarm on others. */
@@ -71,6 +73,7 @@ const names = [
   BALANCE,
   HTTP,
   HTTP_SCALE,
+  DEPLOY,
   VOLUMES,
   LOG_SEARCH,
   ENCRYPTION,
@@ -136,6 +139,7 @@ const lines = [
   ...(chosen.includes(HTTP) ? await http(sizes.rounds) : []),
   ...(chosen.includes(HTTP_SCALE) ? await httpScale(Number(values.services), sizes.rounds) : []),
   ...(chosen.some(name => BUILDS.includes(name)) ? await builds(chosen, sizes.rounds) : []),
+  ...(chosen.includes(DEPLOY) ? await deploy(sizes.rounds) : []),
   ...(chosen.includes(VOLUMES) ? await volumes(sizes.rounds) : []),
   ...(chosen.includes(LOG_SEARCH) ? await logSearch(sizes.rounds) : []),
   ...(chosen.includes(ENCRYPTION) ? await encryption(sizes.rounds) : []),

@@ -36,7 +36,7 @@ before(async () => {
   await lab.form(HOSTS.length, HOSTS.length)
   mkdirSync(appFile(''))
   writeFileSync(appFile('run'), APP)
-  succeeded(await lab.shoal(1, 'swarm', 'update', '--http-ingress', 'true'))
+  succeeded(await lab.shoal(1, 'swarm', 'update', '--http-ingress=true'))
 })
 after(async () => {
   await dispose(lab)
@@ -93,12 +93,20 @@ async function underLoad(name: string, action: () => Promise<unknown>, port = 80
   return underIngressLoad(lab, load, async () => void (await action()))
 }
 
-async function statusOf(name: string, host = 1): Promise<{ readonly State?: string | null; readonly Message?: string | null }> {
+async function statusOf(
+  name: string,
+  host = 1,
+): Promise<{ readonly State?: string | null; readonly Message?: string | null }> {
   return (await api(host).get<Service>(`/services/${name}_web`)).UpdateStatus ?? {}
 }
 
 async function untilState(name: string, state: string, host = 1): Promise<void> {
-  await eventually(`${name} is ${state}`, WAIT_MS, async () => (await statusOf(name, host)).State === state || undefined, 300)
+  await eventually(
+    `${name} is ${state}`,
+    WAIT_MS,
+    async () => (await statusOf(name, host)).State === state || undefined,
+    300,
+  )
 }
 
 async function troublesOf(name: string): Promise<readonly string[]> {
@@ -107,7 +115,12 @@ async function troublesOf(name: string): Promise<readonly string[]> {
 }
 
 async function untilTrouble(name: string, text: RegExp): Promise<void> {
-  await eventually('the trouble', WAIT_MS, async () => (assert.match((await troublesOf(name)).join('\n'), text), true), 500)
+  await eventually(
+    'the trouble',
+    WAIT_MS,
+    async () => (assert.match((await troublesOf(name)).join('\n'), text), true),
+    500,
+  )
 }
 
 const COUNTS = String.raw`\d+ of its last \d+ responses through the ingress had a status from 500`
@@ -128,7 +141,10 @@ describe('side by side', { concurrency: 3 }, () => {
   test('a pause for errors can be resumed, and the rollback of a stack to such a version is not judged', async () => {
     succeeded(await deploy('accept', 'v1', { replicas: 1 }))
     await underLoad('accept', async () => {
-      assert.match(failed(await deploy('accept', 'v2', { ...BROKEN, replicas: 1 })), /its update has stopped: a new task/)
+      assert.match(
+        failed(await deploy('accept', 'v2', { ...BROKEN, replicas: 1 })),
+        /its update has stopped: a new task/,
+      )
       await untilTrouble('accept', new RegExp(`is paused: A new task failed: ${COUNTS}`))
       succeeded(await lab.shoal(1, 'service', 'resume', 'accept_web'))
       await untilState('accept', 'completed')
@@ -163,7 +179,11 @@ describe('side by side', { concurrency: 3 }, () => {
       succeeded(await deploy('fair', 'v5', { ...BROKEN, replicas: 1, labels: off }))
     })
     assert.deepEqual(Object.keys(answers).sort(), ['v1', 'v2', 'v4'])
-    for (const seen of ['503 v2', '503 v3', '500 v5']) assert(failures.some(text => text.includes(seen)), seen)
+    for (const seen of ['503 v2', '503 v3', '500 v5'])
+      assert(
+        failures.some(text => text.includes(seen)),
+        seen,
+      )
   })
 
   for (const [name, port] of [['routed'], ['mesh', 8080]] as const)
@@ -200,7 +220,10 @@ describe('side by side', { concurrency: 3 }, () => {
     await untilState('canary', 'completed')
     assert.doesNotMatch(succeeded(await lab.shoal(1, 'stack', 'rollback', '--detach=false', 'canary')), /paused/)
     const flags = ['--force', '--update-pause-after', '2', 'canary_web']
-    assert.match(succeeded(await lab.shoal(1, 'service', 'update', ...flags)), /2 out of 3[^]*service rollback canary_web/)
+    assert.match(
+      succeeded(await lab.shoal(1, 'service', 'update', ...flags)),
+      /2 out of 3[^]*service rollback canary_web/,
+    )
   })
 })
 
@@ -210,7 +233,11 @@ test('a new leader finishes the judgement', async () => {
   const other = (leader % HOSTS.length) + 1
   await underLoad('leader', async () => {
     succeeded(await lab.shoal(1, 'service', 'update', '-d', '--env-add', 'STATUS=500', 'leader_web'))
-    await eventually('the doubt', WAIT_MS, async () => (await statusOf('leader')).Message?.includes('waits') || undefined)
+    await eventually(
+      'the doubt',
+      WAIT_MS,
+      async () => (await statusOf('leader')).Message?.includes('waits') || undefined,
+    )
     process.kill(lab.pid(leader, 'manager'), 'SIGKILL')
     await untilState('leader', 'paused', other)
   })
