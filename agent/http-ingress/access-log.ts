@@ -8,7 +8,7 @@ export const TASK_HEADER = 'shoal-task'
 /** A rule of this kind does not apply to the proxy's own answers. */
 export const NAME_TASK = `http-response set-header ${TASK_HEADER} %si:%sp`
 
-/** The cause of a task's 503 with Retry-After, which is the sign of planned maintenance. */
+/** The cause of a 503 with Retry-After: from a task, that is the sign of planned maintenance. */
 export const ASKED_TO_RETRY = 'retry-after'
 
 /** Where the keeper collects the log (agent/monitor/access-log.c), in the proxy's own network namespace. */

@@ -68,8 +68,10 @@ export class ResponseCounter {
 
   #count(lines: readonly LogLine[], sinceMs: number): void {
     for (const line of lines) {
-      if ('dropped' in line || line.at <= sinceMs || line.cause === ASKED_TO_RETRY || statusOf(line) === 0) continue
+      if ('dropped' in line || line.at <= sinceMs || statusOf(line) === 0) continue
       const address = taskAddressOf(line)
+      // The proxy's own 503 has that header too.
+      if (address !== '' && line.cause === ASKED_TO_RETRY) continue
       const isRefused = line.status >= 500 && (address === '' || NO_CONNECTION.test(line.end))
       const task = address === '' ? this.#awaited(line) : this.#names.find(address, line.at - line.ms)
       if (task === undefined) continue
@@ -85,9 +87,9 @@ export class ResponseCounter {
   }
 
   /** When all tasks refuse, the log names none of them. */
-  #awaited({ status, cause = '-', end, route, at, ms }: LoggedRequest): ReturnType<TaskNames['find']> {
+  #awaited({ status, cause, end, route, at, ms }: LoggedRequest): ReturnType<TaskNames['find']> {
     const service = /^(.+):/.exec(route)?.[1]
-    const isUnserved = status === 503 && cause === '-' && !OWN_ANSWER.test(end)
+    const isUnserved = status === 503 && cause !== 'auth' && !OWN_ANSWER.test(end)
     return isUnserved && service !== undefined ? this.#names.servingAt(service, at - ms) : undefined
   }
 }
