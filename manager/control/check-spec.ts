@@ -9,6 +9,7 @@ import { refuseWaitingForItself } from '../start-order/dependencies.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { managersWithout } from '../store/outdated-managers.ts'
 import { checkHttpRoutes, type PlannedServices } from './check-http-routes.ts'
+import { checkPreview } from './check-preview.ts'
 import { checkService } from './check-service.ts'
 import { checkPowers } from './host-settings.ts'
 import { refuseImpossible } from './refuse-impossible.ts'
@@ -18,7 +19,7 @@ import { sharingProblemsOf } from './volume-sharing.ts'
  * Checks a spec that a service is to get, in whatever way, against the cluster.
  * @param before the present version of the service
  * @returns the spec with every network given by id
- * @throws see checkService, refuseImpossible, checkHttpRoutes, checkPowers
+ * @throws see checkPreview, checkService, refuseImpossible, checkHttpRoutes, checkPowers
  */
 export function checkSpec(
   view: StoreView,
@@ -27,6 +28,7 @@ export function checkSpec(
   routes: ServiceRoutes,
   planned?: PlannedServices,
 ): ServiceSpec {
+  checkPreview(view, spec, before, routes)
   const checked = checkService(view, spec, before?.id ?? '')
   refuseImpossible(checked, before?.spec)
   checkHttpRoutes(view, checked, routes, before, planned)

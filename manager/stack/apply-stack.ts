@@ -11,6 +11,7 @@ import { applyBlob } from './apply-blobs.ts'
 import { applyClusterVolume } from './apply-cluster-volumes.ts'
 import { applyNetwork } from './apply-networks.ts'
 import { applyServices } from './apply-services.ts'
+import { confinePreview } from './confine-preview.ts'
 import { findRevision } from './revisions.ts'
 import { about, stackChange } from './stack-change.ts'
 import { askedSpec, nameOf, stackObjects } from './stack-objects.ts'
@@ -41,7 +42,8 @@ export function applyStack(
   if (!STACK_NAME.test(name)) throw invalidSpec(`invalid stack name "${name}": use letters, digits, "-" and "_"`)
   const revision =
     request.content === undefined ? findRevision(tx.get('stack', name), name, request.revision) : undefined
-  const content = revision === undefined ? labelled(request.content, name) : contentOf(tx, name, revision)
+  const content =
+    revision === undefined ? confinePreview(tx, name, labelled(request.content, name)) : contentOf(tx, name, revision)
   if (content.file.length > FILE_BYTES_MAX)
     throw invalidSpec(`the stack file is larger than ${FILE_BYTES_MAX} bytes; put large data into files of configs`)
   refuseTwins(content)

@@ -2,16 +2,20 @@ import type { StackChange } from '../../src/api/swarm/stacks.ts'
 import { removeBlob } from '../control/blob-commands.ts'
 import { removeNetwork } from '../control/network-commands.ts'
 import type { ObjectKind, StoreTx } from '../store/object-store.ts'
+import { hostsOfPreview, PREVIEW, previewOfStack } from '../store/preview-records.ts'
 import { about, stackChange } from './stack-change.ts'
 import { nameOf, stackObjects } from './stack-objects.ts'
 
 /**
- * Removes all objects with the stack's label, and its revisions.
+ * Removes all objects with the stack's label, and its revisions. What else a preview has follows its record.
  * @throws ShoalError `in-use`, `network-in-use` naming other users of an object; then nothing is removed
  */
 export function removeStack(tx: StoreTx, name: string): readonly StackChange[] {
   const { services, networks, secrets, configs } = stackObjects(tx, name)
   const removed: StackChange[] = []
+  const preview = previewOfStack(tx, name)
+  if (preview?.value.stack === name)
+    PREVIEW.put(tx, preview.name, { ...preview.value, hosts: hostsOfPreview(tx, preview), isRemoved: true })
   const removeAll = (
     kind: Exclude<ObjectKind, 'stack' | 'resource'>,
     objects: readonly ({ readonly id: string } & Parameters<typeof nameOf>[0])[],

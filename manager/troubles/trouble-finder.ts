@@ -16,6 +16,7 @@ import { digestService, type ServiceDigest } from './service-digest.ts'
 import { taskFindings } from './task-findings.ts'
 import { updateFindings } from './update-findings.ts'
 import { volumeFindings } from './volume-findings.ts'
+import { withoutPreviews } from './without-previews.ts'
 
 /** Finds all that is wrong. It follows the commits, and reads only the tasks of services that have changed. */
 export class TroubleFinder {
@@ -53,7 +54,7 @@ export class TroubleFinder {
     const { responses, backupFailures } = reports.read(heartbeatPeriodMsOf(scene.view.cluster()), failing)
     this.#crashes.forgetOld(scene.nowMs)
     const digests = this.#digestsOf(scene.view)
-    return [
+    return withoutPreviews(scene.view, this.#routes, [
       ...nodeFindings(scene, managers, backupFailures),
       ...updateFindings(scene, digests, (serviceId, sinceMs) => this.#lastFailure(serviceId, sinceMs)),
       ...digests.flatMap(digest => taskFindings(scene, digest, this.#crashes.of(digest.service.id))),
@@ -61,7 +62,7 @@ export class TroubleFinder {
       ...this.#certificates.find(scene),
       ...volumeFindings(scene),
       ...channelFindings(scene),
-    ]
+    ])
   }
 
   count(view: StoreView, managers: readonly ManagerReach[], leaderId: string): ClusterCounts {

@@ -44,6 +44,7 @@ import type { NodeLogs } from './logs/node-logs.ts'
 import { nodeLogRoutes } from './logs/node-routes.ts'
 import { createNodeCsi } from './node-csi.ts'
 import type { HostBuilds } from './pushed-images/host-builds.ts'
+import { PreviewSweeper } from './previews/preview-sweeper.ts'
 import type { ImageBlobs } from './pushed-images/image-blobs.ts'
 import { ImageReplicator } from './pushed-images/image-replicator.ts'
 import { nodeBuildRoutes } from './pushed-images/node-routes.ts'
@@ -123,6 +124,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
       ? undefined
       : new TaskImages({ images: engine.images, pullPushed, cleaning, clock, logger })
   const volumes = createVolumeKeeper({ ...parts, ...options, nodeId, config: config(), agent: () => agent, images })
+  const previews = new PreviewSweeper({ ...parts, call: (...call) => agent.call(...call) })
   const csi = await createNodeCsi(parts, options.dialer, (): string => agent.state.managerAddress)
   const executor = new EngineExecutor({
     wrapController: (task, controller) => csi.wrapController(task, controller),
@@ -215,6 +217,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
           stop,
         ),
       )
+      previews.start()
       parts.selfCheck.start(() => known.filter(manager => manager.nodeId !== nodeId).map(({ addr }) => addr))
     },
     untilReady: async signal => {
@@ -242,6 +245,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
       await nodeReporter[Symbol.asyncDispose]()
       await parts.selfCheck[Symbol.asyncDispose]()
       await replicator[Symbol.asyncDispose]()
+      await previews[Symbol.asyncDispose]()
       await volumes[Symbol.asyncDispose]()
       attachments.connect(undefined)
       parts.builds.connect(undefined)

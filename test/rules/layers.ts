@@ -55,6 +55,18 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
     ['src/base', 'src/api', 'manager/store', 'manager/feature', 'manager/scheduler', 'manager/schedule'],
   ],
   ['manager/updates', ['src/base', 'src/api', 'manager/store', 'manager/feature', 'manager/orchestrator']],
+  [
+    'manager/previews',
+    [
+      'src/base',
+      'src/api',
+      'manager/store',
+      'manager/feature',
+      'manager/control',
+      'manager/stack',
+      'manager/pushed-images',
+    ],
+  ],
   ['manager/troubles', ['src/base', 'src/api', 'src/ca', 'manager/store', 'manager/feature']],
   ['manager/*', ['src/base', 'src/api', 'manager/store', 'manager/feature']],
   ['manager', ['src/base', 'src/api', 'src/ca', 'manager']],

@@ -385,6 +385,15 @@ import type {
   VolumeUser,
 } from '../swarm/objects.ts'
 import type {
+  FindLeftoversRequest,
+  FindLeftoversResponse,
+  ListPreviewsRequest,
+  ListPreviewsResponse,
+  Preview,
+  PreviewStatus,
+  ReservePreviewRequest,
+} from '../swarm/previews.ts'
+import type {
   ClientRequest,
   JoinRaftRequest,
   JoinRaftResponse,
@@ -687,6 +696,8 @@ export interface MessageTypes {
   readonly FileTarget: FileTarget
   readonly FindBackupsRequest: FindBackupsRequest
   readonly FindBackupsResponse: FindBackupsResponse
+  readonly FindLeftoversRequest: FindLeftoversRequest
+  readonly FindLeftoversResponse: FindLeftoversResponse
   readonly FindNeededRequest: FindNeededRequest
   readonly FindNeededResponse: FindNeededResponse
   readonly FindNetworkRequest: FindNetworkRequest
@@ -743,6 +754,8 @@ export interface MessageTypes {
   readonly ListImagesResponse: ListImagesResponse
   readonly ListObjectsRequest: ListObjectsRequest
   readonly ListObjectsResponse: ListObjectsResponse
+  readonly ListPreviewsRequest: ListPreviewsRequest
+  readonly ListPreviewsResponse: ListPreviewsResponse
   readonly ListServiceStatusesRequest: ListServiceStatusesRequest
   readonly ListServiceStatusesResponse: ListServiceStatusesResponse
   readonly ListTroublesRequest: ListTroublesRequest
@@ -818,6 +831,8 @@ export interface MessageTypes {
   readonly PollAssignmentsRequest: PollAssignmentsRequest
   readonly PollAssignmentsResponse: PollAssignmentsResponse
   readonly PortConfig: PortConfig
+  readonly Preview: Preview
+  readonly PreviewStatus: PreviewStatus
   readonly Privileges: Privileges
   readonly Proposal: Proposal
   readonly PruneBuildsRequest: PruneBuildsRequest
@@ -870,6 +885,7 @@ export interface MessageTypes {
   readonly ReportVolumeRequest: ReportVolumeRequest
   readonly ReportVolumeResponse: ReportVolumeResponse
   readonly RepositoryRef: RepositoryRef
+  readonly ReservePreviewRequest: ReservePreviewRequest
   readonly ResolveImageRequest: ResolveImageRequest
   readonly ResolveImageResponse: ResolveImageResponse
   readonly Resource: Resource

@@ -136,6 +136,14 @@ import type {
   NeededImagesResponse,
 } from '../swarm/disks.ts'
 import type {
+  FindLeftoversRequest,
+  FindLeftoversResponse,
+  ListPreviewsRequest,
+  ListPreviewsResponse,
+  PreviewStatus,
+  ReservePreviewRequest,
+} from '../swarm/previews.ts'
+import type {
   GetRootCaRequest,
   GetRootCaResponse,
   IssueCertificateRequest,
@@ -588,6 +596,27 @@ export const LOG_BROKER_RPC = {
     'client-stream',
     'PublishLogsMessage',
     'PublishLogsResponse',
+  ),
+}
+
+export const PREVIEWS_RPC = {
+  reserve: rpcMethod<ReservePreviewRequest, PreviewStatus>(
+    'shoal.v1.Previews/Reserve',
+    'unary',
+    'ReservePreviewRequest',
+    'PreviewStatus',
+  ),
+  list: rpcMethod<ListPreviewsRequest, ListPreviewsResponse>(
+    'shoal.v1.Previews/List',
+    'unary',
+    'ListPreviewsRequest',
+    'ListPreviewsResponse',
+  ),
+  findLeftovers: rpcMethod<FindLeftoversRequest, FindLeftoversResponse>(
+    'shoal.v1.Previews/FindLeftovers',
+    'unary',
+    'FindLeftoversRequest',
+    'FindLeftoversResponse',
   ),
 }
 

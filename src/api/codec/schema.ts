@@ -7554,6 +7554,97 @@ export const SCHEMA = {
         }
        }
       },
+      "Preview": {
+       "fields": {
+        "stack": {
+         "type": "string",
+         "id": 1
+        },
+        "of": {
+         "type": "string",
+         "id": 2
+        },
+        "name": {
+         "type": "string",
+         "id": 3
+        },
+        "expiresAtMs": {
+         "type": "int64",
+         "id": 4
+        },
+        "hosts": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 5
+        },
+        "isRemoved": {
+         "type": "bool",
+         "id": 6
+        }
+       }
+      },
+      "PreviewStatus": {
+       "fields": {
+        "id": {
+         "type": "string",
+         "id": 1
+        },
+        "preview": {
+         "type": "Preview",
+         "id": 2
+        }
+       }
+      },
+      "ReservePreviewRequest": {
+       "fields": {
+        "of": {
+         "type": "string",
+         "id": 1
+        },
+        "name": {
+         "type": "string",
+         "id": 2
+        },
+        "lifetimeMs": {
+         "type": "int64",
+         "id": 3
+        },
+        "isRehearsal": {
+         "type": "bool",
+         "id": 4
+        }
+       }
+      },
+      "ListPreviewsRequest": {
+       "fields": {}
+      },
+      "ListPreviewsResponse": {
+       "fields": {
+        "previews": {
+         "rule": "repeated",
+         "type": "PreviewStatus",
+         "id": 1
+        }
+       }
+      },
+      "FindLeftoversRequest": {
+       "fields": {
+        "names": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 1
+        }
+       }
+      },
+      "FindLeftoversResponse": {
+       "fields": {
+        "names": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 1
+        }
+       }
+      },
       "ActionKind": {
        "values": {
         "create": 0,

@@ -12,7 +12,7 @@ const CAPABILITIES = [
   {
     number: 4,
     version: '0.2.0',
-    adds: ['resources', 'http-labels', 'log-search', 'ingress-dashboard', 'update-labels', 'cluster-builds'],
+    adds: ['resources', 'http-labels', 'log-search', 'ingress-dashboard', 'update-labels', 'cluster-builds', 'previews'],
   },
 ] as const
 

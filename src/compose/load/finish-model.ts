@@ -8,6 +8,7 @@ import { findCycle } from './find-cycle.ts'
 import { impliedDependencies } from './implied-dependencies.ts'
 import type { FileSource } from './keys/file-keys.ts'
 import type { ServiceSource } from './keys/service-keys.ts'
+import { withPreviewEnvFiles } from './preview-env.ts'
 import type { LoadScope } from './read-file.ts'
 import { dotEnvText, sizeOfEnvText } from './env-text.ts'
 
@@ -76,7 +77,7 @@ function finishService(scope: LoadScope, name: string, service: ServiceSource, h
   const { env_file: _, profiles: __, extends: ___, label_file, ...rest } = service
   const { places, files, faults, budget } = scope
   const notes = places.of(service)
-  const environment = serviceEnvironment(service, host, scope.dialect, scope)
+  const environment = serviceEnvironment(withPreviewEnvFiles(scope, name, service), host, scope.dialect, scope)
   const fileLabels = (label_file ?? []).flatMap(path => {
     const report = (line: number, message: string): void => {
       faults.add({ file: files.shown(path), line, column: 1 }, [], message)
@@ -152,14 +153,19 @@ export function finishContents<T extends SecretModel | ConfigModel>(
   host: Environment,
 ): Named<T> {
   const objects = (source[kind] ?? {}) as Named<T>
-  const finished = Object.entries(objects).map(([name, object]) => {
-    const data = contentOf(scope, source, [kind, name], object, host)
-    if (!('content' in object)) scope.budget.spendOn(data, kind, scope.places.find(objects, [name]))
-    return [
-      name,
-      data === undefined ? object : scope.places.keep({ ...object, data }, scope.places.of(object)),
-    ] as const
-  })
+  const { previewFile, omitsData, places } = scope
+  const isWanted = ([name]: readonly [string, T]): boolean =>
+    kind === 'configs' || previewFile === undefined || omitsData || places.find(objects, [name])?.file === previewFile
+  const finished = Object.entries(objects)
+    .filter(isWanted)
+    .map(([name, object]) => {
+      const data = contentOf(scope, source, [kind, name], object, host)
+      if (!('content' in object)) scope.budget.spendOn(data, kind, scope.places.find(objects, [name]))
+      return [
+        name,
+        data === undefined ? object : scope.places.keep({ ...object, data }, scope.places.of(object)),
+      ] as const
+    })
   return scope.places.keep(Object.fromEntries(finished), scope.places.of(objects))
 }
 

@@ -2,6 +2,7 @@ import { dirname, resolve } from 'node:path'
 import { withEnvFiles } from './environment.ts'
 import { extendServices } from './extend-services.ts'
 import { file as fileShape, type FileSource, type IncludeSource } from './keys/file-keys.ts'
+import { previewEnvFile } from './preview-env.ts'
 import { documentsOf, readFile, type FileContext, type LoadScope } from './read-file.ts'
 
 /** Merges files in order, including those from `include` and `extends`. */
@@ -50,9 +51,10 @@ function includedContext(
 ): FileContext {
   const folder =
     include.project_directory === undefined ? dirname(first) : resolve(context.folder, include.project_directory)
-  const beside = resolve(folder, '.env')
+  const own = (file: string): string => (scope.previewFile === undefined ? file : previewEnvFile(file))
+  const beside = own(resolve(folder, '.env'))
   const envFiles =
-    include.env_file?.map(other => resolve(context.folder, other)) ?? (scope.files.exists(beside) ? [beside] : [])
+    include.env_file?.map(other => own(resolve(context.folder, other))) ?? (scope.files.exists(beside) ? [beside] : [])
   return {
     folder,
     environment: withEnvFiles(context.environment, envFiles, scope),

@@ -33,6 +33,11 @@ export interface LoadOptions {
   readonly dialect?: 'compose'
   /** Runs `x-command` of secrets. Absent: files that need it are refused. */
   readonly runCommand?: RunCommand
+  /**
+   * Loads a preview: the file with its settings, as places name it. Environment files and secrets that only other
+   * files name are not read.
+   */
+  readonly previewFile?: string
 }
 
 /**
@@ -148,6 +153,7 @@ class Attempt {
       home: environment[process.platform === 'win32' ? 'USERPROFILE' : 'HOME'],
       beside,
       keepsVariables: this.#options.keepsVariables === true,
+      previewFile: this.#options.previewFile,
       omitsData: this.#options.omitsData === true,
       exceedsVersion3: () => {
         this.isBeyondVersion3 = true

@@ -22,6 +22,8 @@ export interface LoadScope {
   readonly home: string | undefined
   readonly keepsVariables: boolean
   readonly omitsData: boolean
+  /** Set for a preview; see LoadOptions. */
+  readonly previewFile?: string | undefined
   /** Called for content that `docker stack deploy` refuses. */
   readonly exceedsVersion3: () => void
   /** Variables of `.env`, for those that would be empty in a version 3 file. */

@@ -1,4 +1,5 @@
 import { posix } from 'node:path'
+import { previewIdOf, withPreviewMark } from '../../api/swarm/preview.ts'
 import { HTTP_KEY } from '../http-labels.ts'
 import type { Faults } from '../load/faults.ts'
 import type { MountModel, ServiceModel } from '../model-service.ts'
@@ -23,7 +24,8 @@ export function withKeptVolumes(model: StackModel, faults: Faults): StackModel {
         return mount
       }
       const source = nameForPath(`${name}${target.replace(/\/$/, '')}`, VOLUME_NAME_MAX)
-      added.set(source, {})
+      const preview = previewIdOf(service.deploy?.labels)
+      added.set(source, preview === undefined ? {} : { name: withPreviewMark(`${model.name}_${source}`, preview) })
       return { ...mount, source }
     }
     return [name, service.volumes === undefined ? service : { ...service, volumes: service.volumes.map(keep) }] as const

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { posix } from 'node:path'
+import { previewIdOf, withPreviewMark } from '../../api/swarm/preview.ts'
 import { CONFIG_BYTES_MAX, SECRET_BYTES_MAX } from '../../api/swarm/validate-blob-spec.ts'
 import type { Faults } from '../load/faults.ts'
 import type { FileReferenceModel } from '../model-parts.ts'
@@ -110,7 +111,8 @@ export class MountShipper {
 
   #image({ path, tree }: Shipment, { target = '' }: MountModel, service: ServiceModel): MountModel {
     const { entries, added } = withMountPoints(tree.entries, target, service)
-    const name = nameForPath([path, ...added].join(' '), IMAGE_NAME_MAX)
+    const plain = nameForPath([path, ...added].join(' '), IMAGE_NAME_MAX)
+    const name = withPreviewMark(plain, previewIdOf(service.deploy?.labels))
     this.#folders.set(name, { name, entries })
     return { type: 'image', source: name, target, read_only: true }
   }

@@ -1,17 +1,27 @@
+import type { PreviewJson } from '../../../api/engine/preview-json.ts'
+import { previewStack } from '../../../api/swarm/preview.ts'
+import { printError } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
-import { toggle } from '../../command/flag.ts'
+import { text, toggle } from '../../command/flag.ts'
 import { forEach } from '../../command/for-each.ts'
 import { removeStack } from '../../stack/deploy/remove-stack.ts'
+import { listPreviews } from '../../stack/preview/preview-api.ts'
 
 export const STACK_REMOVE = command({
   usage: '[OPTIONS] STACK [STACK...]',
   words: [1],
   flags: {
     detach: toggle('Exit immediately instead of waiting until all tasks are removed', { short: 'd', initial: true }),
+    preview: text('Remove only the preview of this name, as given to shoal up, with its data', { value: 'name' }),
   },
   run: async (context, { words, flags }) =>
     forEach(context, words, async name => {
-      await removeStack(context, name, !flags.detach)
+      const preview = flags.preview?.trim()
+      const stack = preview === undefined ? name : previewStack(name, preview)
+      const isMeant = ({ Of, Name }: PreviewJson): boolean => Of === name && Name === preview
+      if (preview === undefined || (await listPreviews(context)).some(isMeant))
+        await removeStack(context, stack, !flags.detach)
+      else printError(context, `The stack ${name} has no preview "${preview}"`)
       return undefined
     }),
 })

@@ -1,0 +1,62 @@
+import { isWildcard, wildcardOver } from '../../src/api/swarm/http/certificate-names.ts'
+import type { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
+import type { Service } from '../../src/api/swarm/objects.ts'
+import { PREVIEW_LABEL, previewIdOf } from '../../src/api/swarm/preview.ts'
+import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
+import { stackOf } from '../../src/api/swarm/stack.ts'
+import { ShoalError } from '../../src/base/errors.ts'
+import type { StoreView } from '../store/object-store.ts'
+import { previewOfStack } from '../store/preview-records.ts'
+
+/**
+ * Keeps previews and ordinary stacks apart, whichever client deploys them.
+ * @throws ShoalError `preview-conflict` (conflict)
+ */
+export function checkPreview(
+  view: StoreView,
+  spec: ServiceSpec,
+  before: Service | undefined,
+  routes: ServiceRoutes,
+): void {
+  const id = previewIdOf(spec.annotations?.labels)
+  const stack = stackOf(spec.annotations) ?? ''
+  const preview = previewOfStack(view, stack)
+  if (preview !== undefined && id === undefined)
+    throw previewConflict(
+      `the stack ${stack} is the preview "${preview.value.name}" of ${preview.value.of}, and is removed with its data ` +
+        `when it expires; choose another name, or remove it first: shoal stack rm ${preview.value.stack}`,
+    )
+  if (id !== undefined && id !== preview?.name)
+    throw previewConflict(
+      `its label ${PREVIEW_LABEL} names no preview of this stack; if the preview has expired or was removed ` +
+        'meanwhile, run "shoal up --preview" again',
+    )
+  if (id !== undefined) refuseTakenHosts(view, spec, before, routes)
+}
+
+/** With a weight, a longer path or a takeover, a preview could get requests for another's host. */
+function refuseTakenHosts(
+  view: StoreView,
+  spec: ServiceSpec,
+  before: Service | undefined,
+  routes: ServiceRoutes,
+): void {
+  const known = new Set(routes.of(before ?? {}).map(({ host }) => host))
+  const hosts = routes.of({ spec }).flatMap(({ host }) => (known.has(host) ? [] : host))
+  if (hosts.length === 0) return
+  for (const other of view.list('service')) {
+    if (stackOf(other.spec?.annotations) === stackOf(spec.annotations)) continue
+    const taken = routes
+      .of(other)
+      .find(({ host }) => hosts.includes(host) || (!isWildcard(host) && hosts.includes(wildcardOver(host))))
+    if (taken !== undefined)
+      throw previewConflict(
+        `service ${other.spec?.annotations?.name ?? ''} has the host name ${taken.host}, and a preview shares none; ` +
+          'give the preview another name or host name',
+      )
+  }
+}
+
+export function previewConflict(message: string): ShoalError {
+  return new ShoalError('conflict', 'preview-conflict', message)
+}

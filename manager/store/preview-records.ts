@@ -1,0 +1,31 @@
+import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
+import { previewIdOf } from '../../src/api/swarm/preview.ts'
+import type { Preview } from '../../src/api/swarm/previews.ts'
+import type { StoreView } from './object-store.ts'
+import { resourceKind, type Stored } from './resource-kind.ts'
+
+/** Of further host names the certificates stay until they end. */
+const HOSTS_MAX = 100
+
+/** Named by the preview's id. */
+export const PREVIEW = resourceKind({ type: 'preview', message: 'Preview', countMax: 2_000, bytesMax: 32 * 1024 })
+
+export function livePreviews(view: StoreView): readonly Stored<Preview>[] {
+  return PREVIEW.list(view).filter(({ value }) => !value.isRemoved)
+}
+
+/** Case is ignored, as in the names of the stack's objects. */
+export function previewOfStack(view: StoreView, stack: string): Stored<Preview> | undefined {
+  return livePreviews(view).find(({ value }) => value.stack.toLowerCase() === stack.toLowerCase())
+}
+
+/** The host names that a preview has had, and those of its services now. */
+export function hostsOfPreview(
+  view: StoreView,
+  { name: id, value }: Stored<Preview>,
+  routes = new ServiceRoutes(),
+): readonly string[] {
+  const services = view.list('service').filter(({ spec }) => previewIdOf(spec?.annotations?.labels) === id)
+  const present = services.flatMap(service => routes.of(service)).map(({ host }) => host)
+  return [...new Set([...value.hosts, ...present])].slice(0, HOSTS_MAX)
+}

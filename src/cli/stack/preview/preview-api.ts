@@ -1,0 +1,39 @@
+import type { HttpIngress } from '../../../api/engine/ingress-json.ts'
+import type { PreviewJson, PreviewRequest } from '../../../api/engine/preview-json.ts'
+import { versionNeeded } from '../../../api/swarm/capability.ts'
+import { isWildcard } from '../../../api/swarm/http/certificate-names.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import type { Wildcard } from '../../../compose/preview/preview-hosts.ts'
+import type { CliContext } from '../../cli-context.ts'
+
+/** Creates a preview's record, or moves its expiry. @throws ShoalError `managers-outdated`, `api-error` */
+export async function reservePreview(
+  context: CliContext,
+  request: PreviewRequest,
+  isDryRun: boolean,
+): Promise<PreviewJson> {
+  return orOutdated(context.api().post<PreviewJson>(isDryRun ? '/shoal/previews/plan' : '/shoal/previews', request))
+}
+
+/** @throws ShoalError `managers-outdated`, `api-error` */
+export async function listPreviews(context: CliContext): Promise<readonly PreviewJson[]> {
+  return orOutdated(context.api().get<readonly PreviewJson[]>('/shoal/previews'))
+}
+
+/** The wildcards with a certificate. Only those with a route are renewed. */
+export async function readWildcards(context: CliContext): Promise<readonly Wildcard[]> {
+  const { Routes } = await orOutdated(context.api().get<HttpIngress>('/shoal/ingress'))
+  return Routes.flatMap(({ Host, TLS }) =>
+    isWildcard(Host) && TLS !== 'off' ? { domain: Host.slice(2), tls: TLS } : [],
+  )
+}
+
+async function orOutdated<T>(answer: Promise<T>): Promise<T> {
+  try {
+    return await answer
+  } catch (error) {
+    if (!(error instanceof ShoalError) || error.code !== 'api-error' || error.kind !== 'not-found') throw error
+    const message = `previews need ${versionNeeded('previews')} on all managers: upgrade them`
+    throw new ShoalError('not-implemented', 'managers-outdated', message)
+  }
+}

@@ -1,0 +1,28 @@
+import type { EnvFileSource, ServiceSource } from './keys/service-keys.ts'
+import type { LoadScope } from './read-file.ts'
+
+/** Environment files hold production's values. A preview reads `.env.preview` for `.env`, and so on. */
+export function previewEnvFile(path: string): string {
+  return path.endsWith('.preview') ? path : `${path}.preview`
+}
+
+/** The service with the environment files of a preview, if one is loaded. Its own file may name any. */
+export function withPreviewEnvFiles(scope: LoadScope, name: string, service: ServiceSource): ServiceSource {
+  const { previewFile, files, places, faults } = scope
+  if (previewFile === undefined || service.env_file === undefined) return service
+  const isNamed = (at: number): boolean => places.find(service, ['env_file', at])?.file === previewFile
+  const hasOwn = service.env_file.some((_, at) => isNamed(at))
+  const replaced = service.env_file.flatMap((file, at): readonly EnvFileSource[] => {
+    const path = isNamed(at) ? file.path : previewEnvFile(file.path)
+    if (isNamed(at) || files.exists(path)) return [{ ...file, path }]
+    if (file.required !== false && !hasOwn)
+      faults.add(
+        places.find(service, ['env_file', at]),
+        ['services', name, 'env_file'],
+        `a preview does not read ${files.shown(file.path)}, which has production's values; create ` +
+          `${files.shown(path)}, or set env_file in ${previewFile}, to the same file or to another`,
+      )
+    return []
+  })
+  return { ...service, env_file: replaced }
+}

@@ -1,0 +1,133 @@
+import { wildcardOver } from '../../api/swarm/http/certificate-names.ts'
+import { isAddress, readHost } from '../../api/swarm/http/http-values.ts'
+import { TAKES_ROUTES_FROM } from '../../api/swarm/http/route-conflicts.ts'
+import { readTraefikRule } from '../../api/swarm/http/traefik-rule.ts'
+import { orReason } from '../../api/swarm/label-values.ts'
+import { HTTP_KEY, httpLabels } from '../http-labels.ts'
+import type { KeyPath } from '../model.ts'
+import { previewHost, type PreviewHost } from './preview-hosts.ts'
+import type { PreviewScope } from './preview-scope.ts'
+
+const OWN_HOST = /^shoal\.http(?:(?:\.routes\.[^.]+)?\.host)?$/
+const RULE = /^traefik\.http\.routers\.[^.]+\.rule$/i
+/** The last part of a label `shoal.http.*`. */
+const SETTING = /^shoal\.http\.(?:routes\.[^.]+\.)?([a-z-]+)$/
+/** A host name, or the name of a service or secret. */
+const NAME = /(?:\*\.)?[\p{L}\p{N}_](?:[\p{L}\p{N}_.-]*[\p{L}\p{N}_])?/gu
+const NAMING = /^(?:shoal\.(?:http|depends-on$|up\.host$|reaches$|takes-routes-from$)|traefik\.)/i
+
+/** A label with its place in the model, which for `x-shoal-http` is the key that stands for it. */
+export interface PlacedLabel {
+  readonly name: string
+  readonly value: string
+  readonly path: KeyPath
+}
+
+/** Gives the routes of all services the preview's host names. */
+export class PreviewRoutes {
+  readonly #scope: PreviewScope
+  /** By production's name. */
+  readonly #hosts = new Map<string, PreviewHost>()
+  /** By service. */
+  readonly #served = new Map<string, PreviewHost[]>()
+
+  constructor(scope: PreviewScope) {
+    this.#scope = scope
+    for (const service of Object.keys(scope.model.services))
+      for (const label of this.#labelsOf(service))
+        for (const host of this.#hostsIn(label)) {
+          const served = this.#served.get(service) ?? []
+          this.#served.set(service, [...served, this.#counterpart(host, label)])
+        }
+  }
+
+  /** The preview's host names by service, in the order of the file. */
+  get served(): ReadonlyMap<string, readonly PreviewHost[]> {
+    return this.#served
+  }
+
+  /** Production's host names in a text. */
+  mentionedIn(text: string): readonly string[] {
+    return [...text.matchAll(NAME)].flatMap(([word]) => (this.#hosts.has(word.toLowerCase()) ? word : []))
+  }
+
+  /** The label's value in the preview; undefined if the preview does not have the label. */
+  valueOf(service: string, label: PlacedLabel): string | undefined {
+    const { name, value, path } = label
+    if (!NAMING.test(name) || this.#scope.isNamed(path)) return value
+    const setting = SETTING.exec(name)?.[1]
+    // Both would add names that no wildcard covers.
+    if (setting === 'www' || /^traefik\..*\.tls\.domains\[/i.test(name)) return undefined
+    if (setting === 'tls' && value.trim().startsWith('secret:')) return this.certificateOf(service) ?? 'auto'
+    if (setting === 'tls' && value.trim() === 'auto') return this.certificateOf(service) ?? value
+    if (name === 'shoal.http.maintenance') return value
+    const next = value.replace(NAME, word => this.#hosts.get(normalHost(word))?.host ?? this.#objectName(word))
+    if (name === TAKES_ROUTES_FROM && next === value) return undefined
+    if (setting === 'auth' && next === value && value !== '')
+      this.#scope.refuse(
+        path,
+        `this secret is production's; set ${name} in ${this.#scope.plan.file}, to the same or to another secret`,
+      )
+    return OWN_HOST.test(name) ? [...new Set(next.split(/\s*,\s*/))].join(',') : next
+  }
+
+  /** The value of `shoal.http.tls` that the service needs under a wildcard from a secret. */
+  certificateOf(service: string): string | undefined {
+    const [first, ...others] = new Set(this.#served.get(service)?.map(({ wildcard }) => wildcard?.tls))
+    return others.length === 0 && first?.startsWith('secret:') === true ? first : undefined
+  }
+
+  /** `shop_db` becomes `shop-pr-42_db`, if the file defines it. */
+  #objectName(word: string): string {
+    const { model, plan, stack } = this.#scope
+    const secret = Object.entries(model.secrets).find(([key, { name }]) => (name ?? `${plan.of}_${key}`) === word)
+    if (secret !== undefined) return secret[1].external === true ? word : `${stack}_${secret[0]}`
+    const key = word.slice(plan.of.length + 1)
+    return word.startsWith(`${plan.of}_`) && Object.hasOwn(model.services, key) ? `${stack}_${key}` : word
+  }
+
+  #labelsOf(name: string): readonly PlacedLabel[] {
+    const service = this.#scope.model.services[name] ?? {}
+    const placed = (labels: Readonly<Record<string, string>> = {}, ...path: KeyPath): readonly PlacedLabel[] =>
+      Object.entries(labels).map(([label, value]) => ({ name: label, value, path: [...path, label] }))
+    return [
+      ...httpLabels(service[HTTP_KEY]),
+      ...placed(service.deploy?.labels, 'deploy', 'labels'),
+      ...placed(service.labels, 'labels'),
+    ].map(label => ({ ...label, path: ['services', name, ...label.path] }))
+  }
+
+  #hostsIn(label: PlacedLabel): readonly string[] {
+    if (OWN_HOST.test(label.name)) return label.value.split(/[\s,]+/).flatMap(word => normalHost(word) || [])
+    if (!/^traefik\.(?:(?:http|tcp|udp)\.routers\.[^.]+|(?:[^.]+\.)?frontend)\.rule$/i.test(label.name)) return []
+    const matches = RULE.test(label.name) ? orReason(() => readTraefikRule(label)) : ''
+    const hosts = typeof matches === 'string' ? [undefined] : matches.map(({ host }) => host)
+    if (hosts.includes(undefined) && !this.#scope.isNamed(label.path))
+      this.#scope.refuse(
+        label.path,
+        "this rule could match production's requests, since only Host(`…`) can be rewritten; give previews " +
+          `another one in ${this.#scope.plan.file}`,
+      )
+    return hosts.filter(host => host !== undefined)
+  }
+
+  #counterpart(host: string, { path }: PlacedLabel): PreviewHost {
+    const { slug, domains, ownHosts = [], file } = this.#scope.plan
+    if (this.#scope.isNamed(path) || ownHosts.includes(host))
+      return { host, wildcard: domains.wildcards.find(({ domain }) => `*.${domain}` === wildcardOver(host)) }
+    if (isAddress(host) && domains.given === undefined)
+      this.#scope.refuse(
+        path,
+        `a preview needs a host name, not an address: use --preview-domain, or set one in ${file}`,
+      )
+    const next = previewHost(host, slug, domains)
+    this.#hosts.set(host, next)
+    return next
+  }
+}
+
+/** Empty for other words. */
+function normalHost(word: string): string {
+  const read = orReason(() => ({ host: readHost({ name: '', value: word }, word) }))
+  return typeof read === 'string' ? '' : read.host
+}

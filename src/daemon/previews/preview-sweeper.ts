@@ -1,0 +1,102 @@
+import type { Agent } from '../../../agent/agent.ts'
+import type { LocalEngine } from '../../../agent/engine/local-engine.ts'
+import { Alarm } from '../../../agent/volumes/alarm.ts'
+import { PREVIEWS_RPC } from '../../api/codec/methods.ts'
+import { previewMarkOf } from '../../api/swarm/preview.ts'
+import type { Clock } from '../../base/clock.ts'
+import { hasCode } from '../../base/errors.ts'
+import type { Logger } from '../../base/logger.ts'
+import { TaskGroup } from '../../base/task-group.ts'
+
+/** For previews that have no container here any more. */
+const LOOK_MS = 60_000
+const RETRY_MS = 5_000
+/** Gathers the removal of a stack's containers into one question. */
+const GATHER_MS = 500
+const ASK_LIMIT_MS = 10_000
+
+export interface PreviewSweeperParts {
+  readonly engine: Pick<LocalEngine, 'volumes' | 'volumeIndex' | 'images' | 'imageStore' | 'eventLog'>
+  readonly call: Agent['call']
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+/** Deletes this node's volumes and images of previews that are gone. A node without any asks the leader nothing. */
+export class PreviewSweeper implements AsyncDisposable {
+  readonly #parts: PreviewSweeperParts
+  readonly #group: TaskGroup
+  readonly #alarm: Alarm
+
+  constructor(parts: PreviewSweeperParts) {
+    this.#parts = parts
+    this.#group = new TaskGroup(parts.logger)
+    this.#alarm = new Alarm(parts.clock)
+  }
+
+  start(): void {
+    this.#group.run('watch for the end of previews', signal => this.#watch(signal))
+    this.#group.run('delete what previews have left', signal => this.#work(signal))
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#group[Symbol.asyncDispose]()
+  }
+
+  async #watch(signal: AbortSignal): Promise<void> {
+    // A subscription ends when its reader falls behind.
+    while (!signal.aborted) {
+      try {
+        for await (const { Type, Action } of this.#parts.engine.eventLog.subscribe(signal))
+          if (Type === 'container' && Action === 'destroy') this.#alarm.ring()
+      } catch (err) {
+        this.#parts.logger.debug('events were missed', { err })
+      }
+    }
+  }
+
+  async #work(signal: AbortSignal): Promise<void> {
+    const { clock, logger } = this.#parts
+    for (;;) {
+      await clock.sleep(GATHER_MS, signal)
+      const isDone = await this.#sweep(signal).catch((err: unknown) => {
+        signal.throwIfAborted()
+        logger.debug('what previews have left is deleted later', { err })
+        return false
+      })
+      await this.#alarm.wait(isDone ? LOOK_MS : RETRY_MS, signal)
+    }
+  }
+
+  /** @returns false if it should look again soon */
+  async #sweep(signal: AbortSignal): Promise<boolean> {
+    const { engine, call } = this.#parts
+    const isMarked = (name: string): boolean => previewMarkOf(name) !== undefined
+    const volumes = new Set(engine.volumeIndex.all().flatMap(({ name }) => (isMarked(name) ? name : [])))
+    const store = engine.imageStore
+    const images = store.all().flatMap(({ id }) => [...store.digestsOf(id), ...store.namesOf(id)].filter(isMarked))
+    if (volumes.size + images.length === 0) return true
+    const options = { signal, timeoutMs: ASK_LIMIT_MS }
+    const { names } = await call(PREVIEWS_RPC.findLeftovers, { names: [...volumes, ...images] }, options)
+    let hasRemoved = false
+    for (const name of names) hasRemoved = (await this.#remove(name, volumes.has(name))) || hasRemoved
+    // The removal of a service's volume sets its data aside as another volume, which the next round takes.
+    if (hasRemoved) this.#alarm.ring()
+    return true
+  }
+
+  async #remove(name: string, isVolume: boolean): Promise<boolean> {
+    const { engine, logger } = this.#parts
+    try {
+      if (isVolume) await engine.volumes.remove(name, true)
+      else await engine.images.remove(name, { force: false, prune: true })
+      logger.info(`deleted ${isVolume ? 'a volume' : 'an image'} of a removed preview`, { name })
+      return true
+    } catch (err) {
+      // The removal of the container that uses it starts the next round.
+      const isExpected = ['volume-in-use', 'image-in-use', 'no-such-image'].some(code => hasCode(err, code))
+      if (!isExpected) logger.warn('cannot delete what a removed preview has left', { name, err })
+      return false
+    }
+  }
+}
