@@ -12,7 +12,15 @@ const CAPABILITIES = [
   {
     number: 4,
     version: '0.2.0',
-    adds: ['resources', 'http-labels', 'log-search', 'ingress-dashboard', 'update-labels', 'cluster-builds', 'previews'],
+    adds: [
+      'resources',
+      'http-labels',
+      'log-search',
+      'ingress-dashboard',
+      'update-labels',
+      'cluster-builds',
+      'previews',
+    ],
   },
 ] as const
 

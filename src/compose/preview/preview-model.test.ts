@@ -178,7 +178,7 @@ networks:
     main,
     'volumes: {va: {external: true}}\nnetworks: {y: {external: true, name: live-proxy}}',
   )
-  assert.equal(shared.web.TaskTemplate?.ContainerSpec?.Mounts?.[0]?.Source, "va")
+  assert.equal(shared.web.TaskTemplate?.ContainerSpec?.Mounts?.[0]?.Source, 'va')
   assert.equal(shared.web.TaskTemplate?.Networks?.[0]?.Target, 'live-proxy')
   await assert.rejects(preview(main, 'volumes: {vb: {name: other}}'), /volumes\.vb\.name: .*"external: true"/)
 })

@@ -163,6 +163,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/package-npm', 40, 'deploy package.json package-lock.json'),
   row('long/placement', 20, 'manager/scheduler'),
   row('long/plugin-commands', 25, 'agent/engine/plugin src/cli/commands/plugin src/http/routes/plugins.ts'),
+  row('long/previews', 130, 'manager/previews src/compose/preview src/cli/stack/preview src/daemon/previews'),
   row('long/prometheus-rules', 5, 'deploy/prometheus'),
   row('long/public-registries', 15, 'agent/engine/registry'),
   row('long/pushed-images', 60, 'src/machine/push src/daemon/pushed-images manager/pushed-images agent/exec'),
@@ -270,6 +271,7 @@ export const LONG_TESTS: readonly LongTest[] = [
     60,
     'src/daemon/data-format.ts proto src/api/codec agent src/daemon src/system manager/store manager/stack',
   ),
+  row('upgrade/previews', 30, 'manager/previews src/cli/stack/preview src/daemon/previews'),
   row('upgrade/pushed-images', 30, 'manager/pushed-images src/daemon/pushed-images'),
   row(
     'upgrade/rolling',

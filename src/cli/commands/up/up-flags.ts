@@ -1,11 +1,13 @@
 import { text, texts, toggle, type FlagValues } from '../../command/flag.ts'
 import { STACK_FILE_FLAGS } from '../../stack/load-for-command.ts'
 import { PAUSE_FLAG } from '../../stack/pause-after.ts'
+import { PREVIEW_FLAGS } from '../../stack/preview/preview-flags.ts'
 import { HTTP_FLAGS } from '../../swarm/http-settings.ts'
 
 export const UP_FLAGS = {
   ...STACK_FILE_FLAGS,
   ...PAUSE_FLAG,
+  ...PREVIEW_FLAGS,
   'acme-directory': HTTP_FLAGS['acme-directory'],
   build: toggle('Accepted as by Compose: what has changed is always built', { isHidden: true, initial: true }),
   'compose-file': texts('The same as --file', { short: 'c', isHidden: true }),

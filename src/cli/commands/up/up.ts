@@ -9,6 +9,8 @@ import { badUsage } from '../../command/parse.ts'
 import { needStacks, stackServices } from '../../stack/deploy/stack-services.ts'
 import { withImageNames } from '../../stack/name-images.ts'
 import { withPauseAfter } from '../../stack/pause-after.ts'
+import { loadMaybePreview } from '../../stack/preview/load-preview.ts'
+import { readPreviewFlags } from '../../stack/preview/preview-flags.ts'
 import { readProject } from '../../stack/project/read-project.ts'
 import { secretCommands } from '../../stack/project/secret-commands.ts'
 import { authorityLabels } from '../../swarm/http-settings.ts'
@@ -39,6 +41,8 @@ export const UP = command({
   run: async (given, { flags }) => {
     if (!flags.build) throw badUsage('--build=false is not possible: shoal stack deploy uses existing images')
     if (flags['acme-directory'] !== undefined) authorityLabels(flags['acme-directory'])
+    if (readPreviewFlags(flags) !== undefined && flags.push)
+      throw badUsage("--push: a preview's images stay in the cluster")
     const files = [...flags.file, ...flags['compose-file']]
     const source = findSource(process.cwd(), given.environment, { files, envFiles: flags['env-file'] })
     using cluster = await openCluster(given)
@@ -63,20 +67,21 @@ async function up(cluster: Cluster, source: Source, flags: UpFlags): Promise<voi
   const from = source.files.map(file => (file === '-' ? 'standard input' : relative(process.cwd(), file))).join(' and ')
   print(context, `Deploying ${from} as the stack ${stack} to ${cluster.title}`)
   for (const warning of [...source.warnings, ...model.warnings]) printError(context, warning)
-  const project = await readProject(context, stack, withImageNames(stack, model), source)
+  const isPreview = flags.preview !== undefined
+  const project = await readProject(context, stack, withImageNames(stack, model), { ...source, mayBind: !isPreview })
   const common = { quiet: flags.quiet, withRegistryAuth: flags['with-registry-auth'] }
   const made = await makeRequest(context, project, start.services, {
     ...common,
     noCache: flags['no-cache'],
     pull: flags.pull,
     push: flags.push && !flags['dry-run'],
-    publishesExposed: source.isDockerfile,
+    publishesExposed: source.isDockerfile && !isPreview,
   })
   const request = withPauseAfter(made, flags['pause-after'])
   const outcome = await rollOut(context, stack, request, start, {
     ...common,
-    prune: flags.prune || flags['remove-orphans'],
-    isAgreed: flags.yes,
+    prune: flags.prune || flags['remove-orphans'] || isPreview,
+    isAgreed: flags.yes || isPreview,
     isDryRun: flags['dry-run'],
     wait: !flags.detach,
     rollback: !flags['no-rollback'],
@@ -105,14 +110,14 @@ async function load(context: CliContext, source: Source, flags: UpFlags) {
     const { stack, model } = await loadSource(adjust(options))
     return { stack, model: withHostNames(model, flags.host, { stack, running: (await stateOf(stack)).services }) }
   }
-  const { stack, model } = await loadWith(same => same)
+  const { stack, model } = await loadMaybePreview(context, flags, loadWith, { isDryRun: flags['dry-run'] })
   return { stack, model, start: await stateOf(stack) }
 }
 
 /** Before the deployment, since turning the ingress on replaces the tasks of services with host names. */
 async function prepareIngress(context: CliContext, request: StackRequest, flags: UpFlags): Promise<void> {
   const labels = (request.Services ?? []).flatMap(({ Labels }) => Object.keys(Labels ?? {}))
-  const mayAsk = !flags.yes && labels.some(name => /^shoal\.http(\.|$)/.test(name))
+  const mayAsk = !flags.yes && flags.preview === undefined && labels.some(name => /^shoal\.http(\.|$)/.test(name))
   const authority = flags['acme-directory'] ?? (mayAsk ? await askForAuthority(context) : undefined)
   if (authority !== undefined) await useAuthority(context, authorityLabels(authority))
 }
