@@ -35,17 +35,19 @@ export function recordImage(tx: StoreTx, pushed: PushedImage): void {
   const before = imagesOf(tx)
   const isOfTag = ({ repository, tag }: PushedImage): boolean => repository === pushed.repository && tag === pushed.tag
   const same = before.filter(({ digest }) => digest === pushed.digest)
-  const specs = reachableSpecs(tx)
+  const isUsed = usedBy(reachableSpecs(tx))
   const known = same.find(isOfTag)
   // What a user has pushed stays the user's.
   const owner = known !== undefined && known.owner === undefined ? undefined : pushed.owner
-  if (known?.superseded === false && !isOutdated(known, owner, specs)) return
+  if (known?.superseded === false && known.owner === undefined) return
+  // The record of an unused image is written again, which renews its time.
+  if (known?.superseded === false && known.owner?.inputs === owner?.inputs && isUsed(known)) return
   const others = before
     .filter(image => !isOfTag(image) || image.digest !== pushed.digest)
     .map(image => (isOfTag(image) ? { ...image, superseded: true } : image))
   // The versions of a stack crowd out none that a user has pushed.
   const isRival = (image: PushedImage): boolean => isOfTag(image) && (owner === undefined || image.owner !== undefined)
-  const expired = others.filter(image => isRival(image) && usersOf(image, specs).length === 0).slice(0, -SUPERSEDED_MAX)
+  const expired = others.filter(image => isRival(image) && !isUsed(image)).slice(0, -SUPERSEDED_MAX)
   const kept = others.filter(image => !expired.includes(image))
   if (kept.length >= IMAGES_MAX)
     throw new ShoalError(
@@ -55,12 +57,6 @@ export function recordImage(tx: StoreTx, pushed: PushedImage): void {
     )
   const holders = [...new Set([...pushed.holders, ...same.flatMap(image => image.holders)])]
   write(tx, [...kept, { ...pushed, superseded: false, holders, owner }])
-}
-
-/** Whether the record of a stack's image must be written again. That of an unused one is, to renew its time. */
-function isOutdated(known: PushedImage, owner: PushedImage['owner'], specs: readonly ServiceSpec[]): boolean {
-  if (known.owner === undefined) return false
-  return known.owner.inputs !== owner?.inputs || usersOf(known, specs).length === 0
 }
 
 /**
@@ -77,8 +73,9 @@ export function removeImage(tx: StoreTx, reference: string, force: boolean): rea
     )
   const kept = imagesOf(tx).filter(image => !removed.includes(image))
   // A service that is pinned to a digest does not need this tag, if another tag of the repository has the digest too.
-  const specs = serviceSpecs(tx).filter(spec => !kept.some(image => usersOf(image, [spec]).length > 0))
-  const users = new Set(force ? [] : removed.flatMap(image => usersOf(image, specs)))
+  const isLost = (text: string): boolean =>
+    removed.some(image => refersTo(text, image)) && !kept.some(image => refersTo(text, image))
+  const users = new Set(force ? [] : namesOf(serviceSpecs(tx), isLost))
   if (users.size > 0)
     throw new ShoalError(
       'conflict',
@@ -94,8 +91,8 @@ export function removeImage(tx: StoreTx, reference: string, force: boolean): rea
 export function spareImages(view: StoreView): readonly PushedImage[] {
   const superseded = imagesOf(view).filter(image => image.superseded)
   if (superseded.length === 0) return []
-  const specs = reachableSpecs(view)
-  return superseded.filter(image => usersOf(image, specs).length === 0)
+  const isUsed = usedBy(reachableSpecs(view))
+  return superseded.filter(image => !isUsed(image))
 }
 
 /** Removes spare versions until their layers add up to `bytes`. */
@@ -168,14 +165,14 @@ export function usedBy(specs: readonly ServiceSpec[]): (image: PushedImage) => b
     keys.has(`${repository}@${digest}`) || (!superseded && keys.has(`${repository}:${tag}`))
 }
 
-/** Names of the services whose spec refers to the image. */
-function usersOf(image: PushedImage, specs: readonly ServiceSpec[]): readonly string[] {
-  const name = familiarRepository(image.repository)
-  const isOfImage = (text: string): boolean => {
-    const parsed = text.includes(name) ? tryParse(text) : undefined
-    return parsed !== undefined && isMeant(image, parsed)
-  }
-  return specs.flatMap(({ task, annotations }) => (imagesOfTask(task).some(isOfImage) ? [annotations?.name ?? ''] : []))
+/** Names of the services that need such an image. */
+function namesOf(specs: readonly ServiceSpec[], isWanted: (reference: string) => boolean): readonly string[] {
+  return specs.flatMap(({ task, annotations }) => (imagesOfTask(task).some(isWanted) ? [annotations?.name ?? ''] : []))
+}
+
+function refersTo(text: string, image: PushedImage): boolean {
+  const parsed = text.includes(familiarRepository(image.repository)) ? tryParse(text) : undefined
+  return parsed !== undefined && isMeant(image, parsed)
 }
 
 /** Undefined for an image id, which a service may have instead of a name. */

@@ -55,6 +55,8 @@ export interface BuilderJson {
   readonly Labelled: boolean
   /** It is up, not drained, and of a version that builds for the cluster. */
   readonly Available: boolean
+  /** Its version may be unable to fetch the results. */
+  readonly Outdated: boolean
 }
 
 /** POST /swarm/builds: makes the results of builds, one for each platform, a pushed image of a stack. */

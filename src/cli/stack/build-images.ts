@@ -1,5 +1,5 @@
 import { parseReference } from '../../api/engine/image-reference.ts'
-import type { PushedImageJson } from '../../api/engine/pushed-image-json.ts'
+import type { BuilderJson, PushedImageJson } from '../../api/engine/pushed-image-json.ts'
 import { hasCode } from '../../base/errors.ts'
 import type { CliContext } from '../cli-context.ts'
 import type { StackBuild } from './convert-builds.ts'
@@ -17,16 +17,16 @@ export async function buildImages(
   builds: readonly StackBuild[],
 ): Promise<ReadonlyMap<string, StoredImage>> {
   if (builds.length === 0) return new Map()
-  // A deployment without builds does not load BuildKit's client.
-  const { buildInCluster } = await import('./images/build-in-cluster.ts')
-  const hasOtherNodes = (await context.api().get<readonly unknown[]>('/nodes')).length > 1
-  try {
-    const push = hasOtherNodes && (await withRegistry(context, builds))
-    return await buildInCluster(context, stack, builds, { push, isTagged: true })
-  } catch (error) {
+  const nodes = await askCluster<readonly BuilderJson[]>(context, 'GET', '/swarm/builders').catch((error: unknown) => {
     if (!hasCode(error, 'managers-outdated')) throw error
-    return (await import('./images/build-on-host.ts')).buildOnHost(context, builds, hasOtherNodes)
-  }
+    return undefined
+  })
+  // A deployment without builds does not load BuildKit's client.
+  if (nodes === undefined || nodes.some(({ Outdated }) => Outdated))
+    return (await import('./images/build-on-host.ts')).buildOnHost(context, builds)
+  const { buildInCluster } = await import('./images/build-in-cluster.ts')
+  const push = nodes.length > 1 && (await withRegistry(context, builds))
+  return buildInCluster(context, stack, builds, { push, isTagged: true })
 }
 
 export function tellUnbuilt(context: CliContext, builds: readonly StackBuild[]): void {

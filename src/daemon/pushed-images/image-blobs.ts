@@ -44,6 +44,10 @@ export class ImageBlobs {
     this.#leases.set(digest, this.#clock.monotonicMs() + LEASE_MS)
   }
 
+  release(digests: readonly string[]): void {
+    for (const digest of digests) this.#leases.delete(digest)
+  }
+
   /**
    * Writes the manifest for each configuration, and an index for several, and lets `record` add the image to the
    * catalog. These depend on the configurations alone, so an image has the same digest whichever engine it came from.
@@ -66,8 +70,7 @@ export class ImageBlobs {
         platforms: second === undefined ? [] : platforms,
       }
       await record(content)
-      for (const each of [top, ...manifests].map(({ digest }) => digest)) this.#leases.delete(each)
-      for (const each of [...configs, ...layers.keys()]) this.#leases.delete(each)
+      this.release([...[top, ...manifests].map(({ digest }) => digest), ...configs, ...layers.keys()])
       return content
     })
   }

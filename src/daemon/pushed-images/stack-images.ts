@@ -51,11 +51,13 @@ export class StackImages {
       Manager: node.manager,
       Labelled: node.labelled,
       Available: node.available && node.capable,
+      Outdated: !node.capable,
     }))
   }
 
   /** A version that was built from the same inputs stays: steps that run again give other bytes for the same sources. */
   async storeBuild({ Name, Stack, Results, Fresh }: StoreBuildRequest, signal: AbortSignal): Promise<StoredImageJson> {
+    const { blobs } = this.#parts
     const name = readName(Name)
     const cluster = await this.#list(signal)
     const all = Results.map(({ Inputs }) => Inputs)
@@ -64,14 +66,17 @@ export class StackImages {
     const earlier = Fresh || inputs === '' ? undefined : await this.#builtFrom(inputs, name, cluster)
     const ports = new Set<string>()
     for (const { Node, Image } of Results) {
-      await this.#take(Node, Image, signal)
-      const { config, rootfs } = parseImageConfig(await readJsonBlob(this.#parts.blobs.folder.read(Image)))
+      await this.#take(Node, Image, Fresh, signal)
+      const { config, rootfs } = parseImageConfig(await readJsonBlob(blobs.folder.read(Image)))
       for (const port of Object.keys(config?.ExposedPorts ?? {})) ports.add(port)
-      if (earlier === undefined) for (const diffId of rootfs?.diff_ids ?? []) await this.#take(Node, diffId, signal)
+      const layers = earlier === undefined ? (rootfs?.diff_ids ?? []) : []
+      for (const diffId of layers) await this.#take(Node, diffId, Fresh, signal)
     }
     const configs = Results.map(({ Image }) => Image)
-    if (earlier !== undefined) await record(earlier)
-    return { ...answerOf(earlier ?? (await this.#parts.blobs.commit(configs, record)), cluster), Ports: [...ports] }
+    if (earlier === undefined) return { ...answerOf(await blobs.commit(configs, record), cluster), Ports: [...ports] }
+    await record(earlier)
+    blobs.release(configs)
+    return { ...answerOf(earlier, cluster), Ports: [...ports] }
   }
 
   /** Undefined while the tar is missing. */
@@ -107,11 +112,14 @@ export class StackImages {
     return others.some(({ nodeId }) => found.holders.includes(nodeId)) ? found : undefined
   }
 
-  /** Copies a blob that this manager lacks from the engine that has built it. */
-  async #take(nodeId: string, digest: string, signal: AbortSignal): Promise<void> {
+  /**
+   * Copies a blob that this manager lacks from the engine that has built it.
+   * @param verifies reads one that is here, and replaces it if it is damaged
+   */
+  async #take(nodeId: string, digest: string, verifies: boolean, signal: AbortSignal): Promise<void> {
     const { blobs, engineImages, nodes } = this.#parts
     signal.throwIfAborted()
-    if (await this.#has(digest)) return
+    if ((await this.#has(digest)) && (!verifies || (await blobs.folder.verify(digest)))) return
     if (!this.#isSelf(nodeId)) return blobs.folder.write(digest, nodes.read(nodeId, digest, signal))
     const isLayer = engineImages.find(digest) === undefined
     return blobs.folder.write(digest, await engineBlob(engineImages, digest), { isVerified: isLayer })
@@ -145,13 +153,15 @@ function readName(text: string): Name {
   throw new ShoalError('invalid-argument', 'bad-parameter', `cannot store an image as ${text}; give it a tag`)
 }
 
-function answerOf(content: ImageContent, { nodes }: ListImagesResponse): StoredImageJson {
+function answerOf(content: ImageContent, { nodes, outdatedNodes }: ListImagesResponse): StoredImageJson {
   const platforms = platformsOf(content).filter(({ architecture }) => architecture !== NO_ARCHITECTURE)
   const Warnings: string[] = []
   const old = nodes.filter(({ capable }) => !capable).map(({ hostname }) => hostname)
   const what = platforms.length === 0 ? 'mounted folders' : 'images for several processors'
   if (platforms.length !== 1 && old.length > 0)
     Warnings.push(`${what} need ${versionNeeded('cluster-builds')}, so tasks fail on ${old.join(', ')}`)
+  else if (outdatedNodes.length > 0)
+    Warnings.push(`pushed images need ${versionNeeded('pushed-images')}, so tasks fail on ${outdatedNodes.join(', ')}`)
   const wanted = platforms.map(({ architecture }) => architecture)
   if (wanted.length > 0 && !nodes.some(({ architecture }) => wanted.includes(architecture)))
     Warnings.push(`the image is for ${wanted.join(', ')}, which no node has`)

@@ -13,6 +13,7 @@ export type FindClusterImage = (name: string, platform: Platform, signal: AbortS
 
 /** Options that say how a result is reached, not what it is. Proxies are those of the client's computer. */
 const NO_INPUT = /^(no-cache$|image-resolve-mode$|cache-|attest:|build-arg:(https?|ftp|no|all)_proxy$)/i
+const IMAGE_ID = /^(sha256:)?[0-9a-f]{64}$/
 
 interface ClusterParts {
   readonly build: ClientBuild
@@ -36,7 +37,7 @@ export function clusterRequest(
     noteInput,
     findImage: async (name, platform) =>
       // With `image: nginx` and `FROM nginx`, each build would start from the one before it.
-      name.startsWith('sha256:') || nameKey(name) === nameKey(result)
+      IMAGE_ID.test(name) || nameKey(name) === nameKey(result)
         ? undefined
         : findClusterImage?.(name, platform === '' ? own : parsePlatform(platform, own), signal),
   }

@@ -15,7 +15,7 @@ export async function askCluster<T>(
     if (!hasCode(cause, 'api-error')) throw cause
     const [need, said] = [versionNeeded('cluster-builds'), messageOf(cause)]
     const isUnknown = said.endsWith('page not found')
-    if (!isUnknown && !said.includes(`${need} on all managers`)) throw cause
+    if (!isUnknown && !said.includes('on all managers; upgrade')) throw cause
     const message = isUnknown ? `builds in the cluster and mounted folders need ${need}; upgrade the managers` : said
     throw new ShoalError('failed-precondition', 'managers-outdated', message, { cause })
   }

@@ -8,15 +8,15 @@ import { BuildFailed } from './cluster-builds.ts'
 import type { StoredImage } from './stored-image.ts'
 
 /**
- * For managers that keep no built images: builds on the daemon's host, and with several nodes pushes to the registries.
+ * For dockerd and earlier versions: builds on the daemon's host, and with several nodes pushes to the registries.
  * @returns the images that were not pushed, by their ids
  * @throws ShoalError `build-failed`
  */
 export async function buildOnHost(
   context: CliContext,
   builds: readonly StackBuild[],
-  hasOtherNodes: boolean,
 ): Promise<ReadonlyMap<string, StoredImage>> {
+  const hasOtherNodes = (await context.api().get<readonly unknown[]>('/nodes')).length > 1
   const local = new Map<string, StoredImage>()
   for (const build of builds) {
     const { image } = build

@@ -13,7 +13,9 @@ import type { BuildFlags } from '../../build/build-flags.ts'
 import { buildImage } from '../../build/build-image.ts'
 import { runBuild } from '../../build/build-with-solver.ts'
 import { connectBuilder, type Builder } from '../../build/connect-builder.ts'
+import { isFalse } from '../../build/request/attributes.ts'
 import { platformsOf } from '../../build/request/frontend-options.ts'
+import { refuseRego } from '../../build/request/policies.ts'
 import type { CliContext } from '../../cli-context.ts'
 import type { StackBuild } from '../convert-builds.ts'
 import { askCluster } from './ask-cluster.ts'
@@ -57,7 +59,7 @@ export class ClusterBuilds implements AsyncDisposable {
     const { image, flags } = build
     const Results: BuildResultJson[] = []
     for (const platform of this.#platformsOf(build))
-      Results.push(await (isClassic(build) ? this.#buildClassic(build, platform) : this.#build(build, platform)))
+      Results.push(await (this.#isClassic(build) ? this.#buildClassic(build, platform) : this.#build(build, platform)))
     const Fresh = flags['no-cache'] === true || (flags['no-cache-filter'] ?? []).length > 0
     const request: StoreBuildRequest = { Name: image, Stack: stack, Results, Fresh }
     return askCluster(context, 'POST', '/swarm/builds', request)
@@ -66,7 +68,7 @@ export class ClusterBuilds implements AsyncDisposable {
   /** Has a builder push what it has just built, from its cache, with the attestations that a registry keeps. */
   async push(build: StackBuild): Promise<void> {
     const { context, nodes } = this.#parts
-    if (isClassic(build)) return (await import('../../registry/push-image.ts')).pushImage(context, build.image)
+    if (this.#isClassic(build)) return (await import('../../registry/push-image.ts')).pushImage(context, build.image)
     const platform = this.#platformsOf(build)
     const output = [`type=registry,name=${build.image},store=false`]
     const cached = { 'no-cache': false, 'no-cache-filter': [], pull: false, 'cache-to': [] }
@@ -76,6 +78,10 @@ export class ClusterBuilds implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     for (const each of await Promise.allSettled(this.#builders.values()))
       if (each.status === 'fulfilled') each.value[Symbol.dispose]()
+  }
+
+  #isClassic({ flags }: StackBuild): boolean {
+    return !SOLVER_NETWORKS.includes(flags.network ?? '') || isFalse(this.#parts.context.environment['DOCKER_BUILDKIT'])
   }
 
   #platformsOf({ flags: { platform = [] } }: StackBuild): readonly string[] {
@@ -93,6 +99,7 @@ export class ClusterBuilds implements AsyncDisposable {
   async #solve(build: StackBuild, node: BuilderJson, changes: Partial<BuildFlags>): Promise<Record<string, string>> {
     const { context, progress } = this.#parts
     const { image } = build
+    refuseRego(build.context, orderOf(build).flags)
     const order = { ...orderOf(build, changes), options: { [CLUSTER_IMAGE_OPTION]: image } }
     const label = this.#platformsOf(build).length > 1 ? `${image} ${order.flags.platform.join(',')}` : image
     try {
@@ -118,14 +125,11 @@ export class ClusterBuilds implements AsyncDisposable {
     const connect = async (): Promise<Builder> => {
       const builder = await connectBuilder(this.#parts.context, Self ? undefined : ID)
       if (typeof builder !== 'string') return builder
-      throw new ShoalError('unavailable', 'no-builder', `the builder of ${Hostname} does not answer: ${builder}`)
+      const remedy = Self ? "; behind a proxy that does not pass BuildKit's API on, set DOCKER_BUILDKIT=0" : ''
+      throw new ShoalError('unavailable', 'no-builder', `cannot reach the builder of ${Hostname} (${builder})${remedy}`)
     }
     const builder = this.#builders.get(ID) ?? connect()
     this.#builders.set(ID, builder)
     return builder
   }
-}
-
-function isClassic({ flags }: StackBuild): boolean {
-  return !SOLVER_NETWORKS.includes(flags.network ?? '')
 }
