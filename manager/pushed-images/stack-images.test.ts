@@ -31,7 +31,7 @@ async function cluster() {
   return { store, spec, record, versionsAt }
 }
 
-test('a stack keeps the newest version and those of its revisions; others wait a day for their deployment', async () => {
+test('a stack keeps the newest version and those of its revisions; others stay for a day', async () => {
   const { store, record, versionsAt } = await cluster()
   for (const version of [1, 2, 3]) await record(version)
   assert.deepEqual(await versionsAt(0), [1, 2, 3])

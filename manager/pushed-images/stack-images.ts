@@ -9,7 +9,7 @@ const KEY = 'catalog'
 
 /**
  * Removes the images that were made for a stack once no service and no revision needs them: at once when the stack is
- * removed, else after a time. While the stack exists, the newest version of a tag stays, since builds may start FROM it.
+ * removed, else after a time. While the stack exists, the newest version of a tag stays: builds may start FROM it.
  */
 export const STACK_IMAGES: Reconciler = {
   name: 'images of stacks',

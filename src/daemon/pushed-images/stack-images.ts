@@ -55,7 +55,7 @@ export class StackImages {
     }))
   }
 
-  /** A version that was built from the same inputs stays: steps that run again give other bytes for the same sources. */
+  /** A version that was built from the same inputs stays, since steps that run again give other bytes. */
   async storeBuild({ Name, Stack, Results, Fresh }: StoreBuildRequest, signal: AbortSignal): Promise<StoredImageJson> {
     const { blobs } = this.#parts
     const name = readName(Name)

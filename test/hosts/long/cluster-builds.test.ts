@@ -122,7 +122,7 @@ test('the digest stays after a new README, new times, an emptied cache, and thro
   assert.deepEqual(versions(await pushed()), versions(catalog))
 })
 
-test('a changed file is rolled out, a node that joins later runs it, and a rollback finds the version before', async () => {
+test('a changed file is rolled out, a node that joins later runs it, and a rollback undoes it', async () => {
   write({ 'shop/web/version': 'two' })
   await deploy('shop')
   const token = await lab.ok(FIRST, 'swarm', 'join-token', '-q', 'worker')
@@ -135,19 +135,22 @@ test('a changed file is rolled out, a node that joins later runs it, and a rollb
 test('no_cache gives a new image each time, and an image may be built FROM its own name', async () => {
   const dockerfile_inline = 'FROM busybox\nRUN cat /proc/sys/kernel/random/uuid >/random'
   await lab.ok(FIRST, 'tag', 'busybox', 'plain')
+  const up = async (): Promise<void> => {
+    const { status, stderr } = await lab.shoal(FIRST, 'up', '-f', pathOf('again/compose.yaml'))
+    assert.equal(status, 0, stderr)
+  }
   stackFile('again', {
     fresh: { ...IDLE, image: 'fresh', build: { dockerfile_inline, no_cache: true } },
     plain: { ...IDLE, image: 'plain', build: { dockerfile_inline: 'FROM plain\nLABEL a=b' } },
   })
-  await deploy('again')
+  await up()
   const [fresh, plain] = [await imageOf('again_fresh'), await imageOf('again_plain')]
-  await lab.ok(FIRST, 'tag', 'busybox', 'plain')
-  await deploy('again')
+  await up()
   assert.notEqual(await imageOf('again_fresh'), fresh)
   assert.equal(await imageOf('again_plain'), plain)
 })
 
-test('a name with a host that was sent with machine push goes to no registry, and is its user’s again later', async () => {
+test('a name with a host that was sent with machine push goes to no registry, and stays pushed', async () => {
   const image = 'images.invalid/sent'
   await lab.ok(FIRST, 'tag', 'busybox', image)
   await lab.shoal(FIRST, 'machine', 'push', '--to', address(FIRST), image)
@@ -185,7 +188,7 @@ test('a labelled worker builds, with the secrets, SSH keys and further contexts 
   assert.match((await deploy('far', SECOND)).stdout, /Unchanged service far_web/)
 })
 
-test('a client that is stopped or killed, or a builder that dies, changes nothing, and the next run finishes', async () => {
+test('a stopped or killed client, or a dead builder, changes nothing, and the next run finishes', async () => {
   const image = await imageOf('far_web')
   const build = (seconds: number) => ({
     dockerfile_inline: `FROM busybox\nRUN echo begun | tee /all; sleep ${seconds}\nCMD ["sleep", "600"]`,

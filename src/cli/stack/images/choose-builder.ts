@@ -1,4 +1,5 @@
 import { BUILDER_LABEL, type BuilderJson } from '../../../api/engine/pushed-image-json.ts'
+import { normalizeArchitecture } from '../../../api/swarm/architecture.ts'
 import { ShoalError } from '../../../base/errors.ts'
 
 /** The platforms of all nodes. Those that are down count too: else the digest would change with their state. */
@@ -18,9 +19,13 @@ export function chooseBuilder(nodes: readonly BuilderJson[], platform: string): 
   const candidates = labelled.length > 0 ? labelled : nodes.filter(({ Self, Available }) => Self || Available)
   const rankOf = ({ Self, Manager }: BuilderJson): number => (labelled.length > 0 || Self ? 0 : Manager ? 1 : 2)
   const ordered = candidates.toSorted((a, b) => rankOf(a) - rankOf(b) || (a.ID < b.ID ? -1 : 1))
-  const chosen = ordered.find(({ Architecture }) => Architecture === platform.split('/')[1]) ?? ordered[0]
+  const chosen = ordered.find(({ Architecture }) => Architecture === architectureOf(platform)) ?? ordered[0]
   if (chosen !== undefined) return chosen
   throw new ShoalError('unavailable', 'no-builder', 'no node is ready to build; "shoal node ls" shows their state')
+}
+
+export function architectureOf(platform: string): string {
+  return normalizeArchitecture(platform.split('/').slice(0, 2).at(-1) ?? '')
 }
 
 /** What to tell the user if the labelled nodes cannot build. */

@@ -20,7 +20,7 @@ import type { CliContext } from '../../cli-context.ts'
 import type { StackBuild } from '../convert-builds.ts'
 import { askCluster } from './ask-cluster.ts'
 import { orderOf } from './build-request.ts'
-import { chooseBuilder, platformsOfNodes } from './choose-builder.ts'
+import { architectureOf, chooseBuilder, platformsOfNodes } from './choose-builder.ts'
 import type { StackProgress } from './stack-progress.ts'
 
 /** Networks that BuildKit's API knows. */
@@ -91,7 +91,7 @@ export class ClusterBuilds implements AsyncDisposable {
   async #build(build: StackBuild, platform: string): Promise<BuildResultJson> {
     const node = chooseBuilder(this.#parts.nodes, platform)
     // A node's names are for images that run there.
-    const isForeign = platform.split('/')[1] !== node.Architecture && this.#platformsOf(build).length > 1
+    const isForeign = architectureOf(platform) !== node.Architecture && this.#platformsOf(build).length > 1
     const answer = await this.#solve(build, node, { platform: [platform], ...(isForeign ? { tag: [] } : {}) })
     return { Node: node.ID, Image: answer['containerimage.config.digest'] ?? '', Inputs: answer[INPUTS_ANSWER] ?? '' }
   }
