@@ -19,3 +19,7 @@ test('a folder of a Mac as a source gets a warning', async () => {
   assert.match((await convert('/Users/me/conf:/conf', true)).join(), /volumes\[0\]: .* looks like a path of macOS/)
   assert.deepEqual(await convert('/srv/conf:/conf', true), [])
 })
+
+test('a relative source gets a warning with the path that the nodes must have', async () => {
+  assert.match((await convert('./conf:/conf', true)).join(), /\.\/conf becomes \/.*\/conf, which each node must have/)
+})

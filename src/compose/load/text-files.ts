@@ -5,6 +5,8 @@ import type { Place } from '../model.ts'
 import { BYTES_MAX } from './budget.ts'
 import type { Faults } from './faults.ts'
 
+const TEMPLATE_ENDS = ['.example', '.sample', '.template', '.dist', '-example', '-sample']
+
 /** Reads each file of a load once. Paths are relative to the command's folder; "-" is standard input. */
 export class TextFiles {
   readonly #read = new Map<string, Uint8Array | Error>()
@@ -37,7 +39,7 @@ export class TextFiles {
     this.#read.set(path, read)
     if (!(read instanceof Error)) return read
     const { code } = read as NodeJS.ErrnoException
-    const reason = code === 'ENOENT' ? 'there is no such file' : code === 'EISDIR' ? 'it is a folder' : read.message
+    const reason = code === 'ENOENT' ? this.#missing(path) : code === 'EISDIR' ? 'it is a folder' : read.message
     faults.add(from?.place, from?.path ?? [], `cannot read ${this.shown(path)}: ${reason}`)
     return undefined
   }
@@ -55,6 +57,12 @@ export class TextFiles {
     if (typeof text !== 'object') return text
     faults.add({ file: this.shown(path), line: text.line, column: text.column }, [], text.message)
     return undefined
+  }
+
+  /** Projects keep `.env` out of git, and have a template beside it. */
+  #missing(path: string): string {
+    const template = TEMPLATE_ENDS.map(end => `${path}${end}`).find(other => this.exists(other))
+    return `there is no such file${template === undefined ? '' : `; copy ${this.shown(template)}, and fill it in`}`
   }
 
   #readNow(path: string): Uint8Array | Error {

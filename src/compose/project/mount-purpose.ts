@@ -1,4 +1,4 @@
-import { readdirSync, statSync } from 'node:fs'
+import { readdirSync, statSync, type Stats } from 'node:fs'
 import { basename, isAbsolute, posix } from 'node:path'
 import type { MountModel, ServiceModel } from '../model-service.ts'
 import { isWithin } from './local-tree.ts'
@@ -20,43 +20,49 @@ const READ_TARGET = new RegExp(
 )
 const SOURCE_MARK =
   /^(package\.json|go\.mod|Cargo\.toml|Gemfile|composer\.json|pom\.xml|requirements\.txt|pyproject\.toml)$|\.(py|rb|go|rs|php|java|cs|[jt]sx?|vue)$/
+/** Names of files that are meant to be in the project. Compose would make a folder in place of a missing one. */
+const READ_FILE = /\.(conf|cnf|cfg|ini|ya?ml|toml|xml|env|sh|sql|pem|key|crt)$|file$/
+const SCRIPTS_TARGET = /^\/docker-entrypoint/
 
 /** @throws the errors of the file system, except for a missing source */
-export function purposeOf({ source = '', target = '', relative }: MountModel, { build }: ServiceModel): Purpose {
+export function purposeOf(mount: MountModel, service: ServiceModel): Purpose {
+  const { source = '', target = '' } = mount
   const stats = statSync(source, { throwIfNoEntry: false })
-  const names = [basename(source), posix.basename(target)]
-  const asksToWrite = relative?.asksToWrite === true
-  if (stats !== undefined && !stats.isDirectory()) {
-    if (!stats.isFile() || names.some(name => DATA_FILE.test(name))) return 'data'
-    return asksToWrite || stats.size === 0 ? 'unknown' : 'configuration'
-  }
-  // Compose makes missing folders, and git keeps empty ones only with a hidden file in them.
-  const content = stats === undefined ? [] : readdirSync(source).filter(name => !name.startsWith('.'))
-  const isWritten = WRITTEN_TARGET.test(target) || DATA_NAME.test(posix.basename(target))
-  const isRead = !isWritten && READ_TARGET.test(target)
-  if (content.length === 0) return stats !== undefined && isRead ? 'unknown' : 'data'
-  const context = build === undefined || !isAbsolute(build.context ?? '') ? undefined : build.context
-  if (context !== undefined && isWithin(source, context)) return 'source'
-  if (isRead) return asksToWrite ? 'unknown' : 'configuration'
-  if (isWritten || DATA_TARGET.test(target) || DATA_NAME.test(basename(source))) return 'data'
-  const isCode = content.some(name => SOURCE_MARK.test(name))
-  return isCode || (context !== undefined && isWithin(context, source)) ? 'source' : 'unknown'
+  if (stats === undefined) return READ_FILE.test(target) || SCRIPTS_TARGET.test(target) ? 'configuration' : 'data'
+  const purpose = stats.isDirectory() ? purposeOfFolder(source, target, service) : purposeOfFile(source, target, stats)
+  return purpose === 'configuration' && mount.relative?.asksToWrite === true ? 'unknown' : purpose
 }
 
-/** What to write in place of a writable relative mount. */
-export function remedyFor(purpose: Purpose, mount: MountModel, service: ServiceModel, volume: string): string {
-  const { target = '', source = '' } = mount
-  const readOnly = `"${mount.relative?.path ?? source}:${target}:ro"`
-  const stats = statSync(source, { throwIfNoEntry: false })
-  const isFile = stats === undefined ? DATA_FILE.test(basename(source)) : !stats.isDirectory()
-  const named =
-    `a named volume${isFile ? ' for a folder that has the file' : ''}, which starts empty: ` +
-    `"${volume}:${isFile ? posix.dirname(target).replace(/^\/$/, '/data') : target}", ` +
-    `and "${volume}:" under the top-level "volumes"`
-  if (purpose === 'data') return `It looks like data, so use ${named}`
-  if (purpose !== 'source') return `If the service only reads it, write ${readOnly}; otherwise use ${named}`
-  const override = 'keep the line in compose.override.yaml, which `shoal up -f compose.yaml` leaves out'
-  return service.build === undefined
-    ? `It looks like source code: write ${readOnly}, or COPY it in a Dockerfile, add "build:", and ${override}`
-    : `It looks like source code for development: remove it, or ${override}. The Dockerfile must COPY the code`
+function purposeOfFile(source: string, target: string, stats: Stats): Purpose {
+  if (!stats.isFile() || isDataFile(source) || isDataFile(target)) return 'data'
+  // An empty file is usually made for a container to fill.
+  return stats.size === 0 && !READ_FILE.test(target) ? 'unknown' : 'configuration'
+}
+
+function purposeOfFolder(source: string, target: string, service: ServiceModel): Purpose {
+  if (SCRIPTS_TARGET.test(target)) return 'configuration'
+  const isWritten = WRITTEN_TARGET.test(target) || DATA_NAME.test(posix.basename(target))
+  const isRead = !isWritten && READ_TARGET.test(target)
+  // git keeps an empty folder only with a hidden file in it.
+  const content = readdirSync(source).filter(name => !name.startsWith('.'))
+  if (content.length === 0) return isRead ? 'unknown' : 'data'
+  const context = contextOf(service)
+  if (context !== undefined && isWithin(source, context) && !isRead) return 'source'
+  if (isRead || (!isWritten && content.every(name => name.endsWith('.sh')))) return 'configuration'
+  if (isWritten || DATA_TARGET.test(target) || DATA_NAME.test(basename(source))) return 'data'
+  return content.some(name => SOURCE_MARK.test(name)) || isBuiltFrom(source, service) ? 'source' : 'unknown'
+}
+
+export function isDataFile(path: string): boolean {
+  return DATA_FILE.test(basename(path))
+}
+
+/** Whether the service's Dockerfile can copy the folder. */
+export function isBuiltFrom(source: string, service: ServiceModel): boolean {
+  const context = contextOf(service)
+  return context !== undefined && (isWithin(context, source) || isWithin(source, context))
+}
+
+function contextOf({ build }: ServiceModel): string | undefined {
+  return isAbsolute(build?.context ?? '') ? build?.context : undefined
 }

@@ -10,6 +10,7 @@ export function slug(text: string): string {
 /** A readable name for a path, which differs from that of other paths, and stays when the content changes. */
 export function nameForPath(path: string, lengthMax: number): string {
   const room = lengthMax - HASH_LENGTH - 1
-  const words = room > 0 ? slug(slug(path).slice(-room)) : ''
+  const all = slug(path)
+  const words = all.length <= room ? all : all.slice(all.length - room - 1).replace(/^[^-]*-?/, '')
   return [words, sha256Hex(path.normalize()).slice(0, HASH_LENGTH)].filter(part => part !== '').join('-')
 }

@@ -1,11 +1,11 @@
 import { existsSync, lstatSync, realpathSync } from 'node:fs'
-import { basename, posix, relative as pathFrom, sep } from 'node:path'
+import { posix, relative as pathFrom, sep } from 'node:path'
 import { messageOf } from '../../base/errors.ts'
-import type { MountModel, ServiceModel } from '../model-service.ts'
+import type { MountModel } from '../model-service.ts'
 import type { Findings } from './findings.ts'
 import { isWithin, listTree, type LocalTree } from './local-tree.ts'
-import { purposeOf, remedyFor } from './mount-purpose.ts'
-import { slug } from './names.ts'
+import { purposeOf } from './mount-purpose.ts'
+import { remedyFor, type MountUse } from './mount-remedy.ts'
 
 export interface MountRules {
   /** The folder of the first file. */
@@ -25,15 +25,11 @@ export interface Shipment {
 const NODE_PATH = 'or give an absolute path that the nodes have'
 
 /** Decides what becomes of a relative mount, and reports why. Undefined: it is refused. */
-export function decideMount(
-  [name, service]: readonly [string, ServiceModel],
-  mount: MountModel,
-  rules: MountRules,
-  findings: Findings,
-): Shipment | 'bind' | undefined {
+export function decideMount(use: MountUse, rules: MountRules, findings: Findings): Shipment | 'bind' | undefined {
+  const { mount } = use
   const shown = mount.relative?.path ?? ''
   try {
-    const found = examine(name, service, mount, rules)
+    const found = examine(use, rules)
     if (typeof found !== 'string') {
       for (const warning of warningsOf(mount, found.tree, rules)) findings.warn([], `${shown} ${warning}`)
       return found
@@ -54,19 +50,15 @@ export function decideMount(
 }
 
 /** @returns a text if the source cannot travel */
-function examine(name: string, service: ServiceModel, mount: MountModel, rules: MountRules): Shipment | string {
-  const { source = '', target = '' } = mount
-  const volume = slug(`${name} ${slug(basename(source)) === slug(name) ? 'data' : basename(source)}`)
-  const exists = existsSync(source)
-  if (!exists && lstatSync(source, { throwIfNoEntry: false }) !== undefined) return 'is a symbolic link to nothing'
-  if (
-    !exists &&
-    (mount.read_only === true || /\.(conf|cnf|cfg|ini|ya?ml|toml|xml|env|sh|sql|pem|key|crt)$/.test(target))
-  )
-    return `does not exist (${source}): create it, or remove the mount`
-  const purpose = mount.read_only === true ? 'configuration' : purposeOf(mount, service)
+function examine(use: MountUse, rules: MountRules): Shipment | string {
+  const { source = '', read_only: isReadOnly } = use.mount
+  const purpose = isReadOnly === true ? 'configuration' : purposeOf(use.mount, use.service)
   if (purpose !== 'configuration')
-    return `is writable, and what a node writes cannot come back to this folder. ${remedyFor(purpose, mount, service, volume)}`
+    return `is writable, and what a node writes cannot come back to this computer. ${remedyFor(purpose, use)}`
+  if (!existsSync(source))
+    return lstatSync(source, { throwIfNoEntry: false }) === undefined
+      ? `does not exist (${source}): create it, or remove the mount`
+      : 'is a symbolic link to nothing'
   const real = realpathSync.native(source)
   if (!isWithin(rules.root, real))
     return (

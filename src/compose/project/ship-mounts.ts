@@ -62,16 +62,18 @@ export class MountShipper {
     }
   }
 
-  #service(model: StackModel, entry: readonly [string, ServiceModel]): ServiceModel {
-    const [name, service] = entry
+  #service(model: StackModel, [name, service]: readonly [string, ServiceModel]): ServiceModel {
     if (service.volumes?.some(({ relative }) => relative !== undefined) !== true) return service
     const { localNode } = this.#options
     const rules = { ...this.#options, mayBind: localNode !== undefined }
+    const build = service.build && { build: { context: rules.folder, ...service.build } }
     const volumes: MountModel[] = []
     let result = service
     for (const [at, mount] of service.volumes.entries()) {
-      const findings = findingsAt(model, this.#faults, ['services', name, 'volumes', at])
-      const decided = mount.relative === undefined ? 'keep' : decideMount(entry, mount, rules, findings)
+      const path = ['services', name, 'volumes', at]
+      const findings = findingsAt(model, this.#faults, path)
+      const use = { mount, service: { ...service, ...build }, file: model.placeOf(path)?.file ?? 'compose.yaml' }
+      const decided = mount.relative === undefined ? 'keep' : decideMount(use, rules, findings)
       if (decided === 'keep') volumes.push(mount)
       else if (decided === 'bind') {
         const { relative: _, ...bind } = mount

@@ -1,0 +1,199 @@
+import assert from 'node:assert/strict'
+import { truncateSync } from 'node:fs'
+import { join, win32 } from 'node:path'
+import { test } from 'node:test'
+import { ProjectFolder, type ProjectFiles } from '../../../test/support/project-folder.ts'
+import { messageOf } from '../../base/errors.ts'
+import { loadStack } from '../load/load-stack.ts'
+import type { ServiceModel } from '../model-service.ts'
+import { adaptProject, type Project, type ProjectOptions } from './adapt-project.ts'
+import { accessOf, TREE_BYTES_MAX } from './local-tree.ts'
+
+type Options = Partial<ProjectOptions> & { readonly files?: readonly string[] }
+
+async function adaptFolder({ path: folder }: ProjectFolder, options: Options = {}): Promise<Project> {
+  const { files = ['compose.yaml'] } = options
+  const environment = { PWD: folder, HOME: join(folder, '../home') }
+  const model = await loadStack({ files, folder, environment, dialect: 'compose' })
+  return adaptProject(model, { stack: 'shop', folder, nodeCount: 3, ...options })
+}
+async function adapt(compose: string, files: ProjectFiles = {}, options: Options = {}): Promise<Project> {
+  using folder = new ProjectFolder({ 'compose.yaml': compose, ...files })
+  return await adaptFolder(folder, options)
+}
+async function refusal(...args: Parameters<typeof adapt>): Promise<string> {
+  return adapt(...args).then(() => '', messageOf)
+}
+const web = (keys: string): string => `services: {web: {image: x, ${keys}}}`
+const mounting = (...mounts: readonly string[]): string => web(`volumes: ${JSON.stringify(mounts)}`)
+const webOf = ({ model }: Project): ServiceModel => model.services['web'] ?? {}
+
+test('a file becomes a config whose name stays when its content changes, also by $PWD', async () => {
+  const one = await adapt(mounting('./a/nginx.conf:/etc/nginx.conf:ro'), { 'a/nginx.conf': 'one' })
+  const two = await adapt(mounting('${PWD}/a/nginx.conf:/etc/nginx.conf:ro'), { 'a/nginx.conf': 'two' })
+  assert.deepEqual(webOf(one), webOf(two))
+  assert.deepEqual([webOf(one).volumes, one.warnings], [[], []])
+  const [{ source = '', target } = {}] = webOf(two).configs ?? []
+  assert.deepEqual([String(two.model.configs[source]?.data), target], ['two', '/etc/nginx.conf'])
+})
+
+test('names of configs fit beside a long stack name, and differ for paths that look alike', async () => {
+  const stack = 's'.repeat(50)
+  const files = { 'конф/a': '1', 'данные/a': '2' }
+  const { model } = await adapt(mounting('./конф/a:/a:ro', './данные/a:/b:ro'), files, { stack })
+  assert.deepEqual(
+    Object.keys(model.configs).map(name => /^[\w-]{1,64}$/.test(`${stack}_${name}`)),
+    [true, true],
+  )
+})
+
+test('keys, .env and private files become secrets, which plans do not show', async () => {
+  const files = { '.env': 'A=1', 'tls.pem': '-----BEGIN PRIVATE KEY-----', own: { text: 'x', mode: 0o600 } }
+  const project = await adapt(mounting('./.env:/.env', './tls.pem:/tls.pem', './own:/own'), files)
+  assert.deepEqual([Object.keys(project.model.secrets).length, project.model.configs], [3, {}])
+})
+
+test('files beyond the size of configs, or of all configs together, become images', async () => {
+  const names = Array.from({ length: 10 }, (_, at) => `f${at}`)
+  const files = Object.fromEntries(names.map((name, at) => [name, new Uint8Array(1000 * 1024 - Math.sign(at))]))
+  const project = await adapt(mounting(...names.map(name => `./${name}:/${name}:ro`)), files)
+  assert.deepEqual(
+    webOf(project).volumes?.map(({ type, target }) => `${type} ${target}`),
+    ['image /f0', 'image /f9'],
+  )
+})
+
+test('modes are those of git, so that another umask changes nothing; private files and Windows differ', () => {
+  const user = { uid: 1000, gid: 100 }
+  assert.deepEqual(accessOf({ mode: 0o100664, ...user }), { mode: 0o644, uid: 0, gid: 0 })
+  assert.deepEqual(accessOf({ mode: 0o104775, ...user }), { mode: 0o755, uid: 0, gid: 0 })
+  assert.deepEqual(accessOf({ mode: 0o100640, ...user }), { mode: 0o640, ...user })
+  assert.deepEqual(accessOf({ mode: 0o100666, ...user }, win32), { mode: 0o755, uid: 0, gid: 0 })
+})
+
+test('configuration without :ro is sent read-only, with a warning', async () => {
+  const cases: readonly (readonly [string, ProjectFiles])[] = [
+    ['./Caddyfile:/etc/caddy/Caddyfile', { Caddyfile: 'x' }],
+    ['./prometheus:/etc/prometheus', { 'prometheus/prometheus.yml': 'x' }],
+    ['./data/nginx:/etc/nginx/conf.d', { 'data/nginx/app.conf': 'x' }],
+    ['./db:/docker-entrypoint-initdb.d', { 'db/.gitkeep': '' }],
+    ['./checks:/checks', { 'checks/redis.sh': 'x' }],
+  ]
+  for (const [mount, files] of cases)
+    assert.match((await adapt(mounting(mount), files)).warnings.join(), /is sent as a read-only copy/, mount)
+})
+
+test('other writable mounts are refused with the remedy that fits', async () => {
+  const code = { 'app/main.py': 'x' }
+  const cases: readonly (readonly [string, ProjectFiles, RegExp])[] = [
+    [mounting('./pg:/var/lib/postgresql/data'), {}, /like data.*"pg:\/var\/lib\/postgresql\/data", and "pg:" under/],
+    [mounting('./certs:/etc/letsencrypt'), { 'certs/a.pem': 'x' }, /like data/],
+    [mounting('./app.db:/app/app.db'), { 'app.db': 'x' }, /like data.*keep app\.db there/],
+    [mounting('./a.conf:/etc/a.conf:rw'), { 'a.conf': 'x' }, /only reads it, write "\.\/a\.conf:\/etc\/a\.conf:ro"/],
+    [mounting('./config:/config'), { 'config/a.yaml': 'x' }, /only reads it.*otherwise use a named volume/],
+    [mounting('./app:/app'), code, /source code: write "\.\/app:\/app:ro", or COPY/],
+    [web('build: {}, volumes: [".:/app"]'), code, /for development.*compose\.override\.yaml.*up -f compose\.yaml/],
+  ]
+  for (const [compose, files, remedy] of cases) assert.match(await refusal(compose, files), remedy)
+})
+
+test('services that share a folder are told the same volume, and other folders another', async () => {
+  const compose = `services:
+    a: {image: x, volumes: ['./data/mysql:/var/lib/mysql', './logs/mysql:/var/log/mysql']}
+    b: {image: x, volumes: ['./data/mysql:/data']}`
+  const names = [...(await refusal(compose)).matchAll(/and "(\S+):" under/g)].map(([, name]) => name)
+  assert.deepEqual(names, ['data-mysql', 'logs-mysql', 'data-mysql'])
+})
+
+test('a mount of the override file is told how to leave that out', async () => {
+  const files = { 'compose.override.yml': mounting('./coverage:/coverage') }
+  const said = await refusal(web(''), files, { files: ['compose.yaml', 'compose.override.yml'] })
+  assert.match(said, /`shoal up -f compose\.yml` leaves it out/)
+})
+
+test('on the only node, what cannot travel stays a bind mount, and its service stays on that node', async () => {
+  const { volumes, deploy } = webOf(await adapt(mounting('./data:/data'), {}, { localNode: 'n1', nodeCount: 1 }))
+  assert.deepEqual([volumes?.[0]?.type, volumes?.[0]?.bind], ['bind', { create_host_path: true }])
+  assert.deepEqual(deploy?.placement?.constraints, ['node.id==n1'])
+  assert.match(await refusal(mounting('./a.conf:/a.conf'), {}, { localNode: 'n1' }), /does not exist/)
+})
+
+test('a missing source, a dangling link and a huge source are refused', async () => {
+  assert.match(await refusal(mounting('./a.conf:/etc/a.conf')), /:1:\d+: .*\.\/a\.conf does not exist/)
+  assert.match(await refusal(mounting('./sql:/docker-entrypoint-initdb.d')), /does not exist/)
+  assert.match(await refusal(mounting('./a:/a:ro'), { a: { link: 'b' } }), /symbolic link to nothing/)
+  using folder = new ProjectFolder({ 'compose.yaml': mounting('./videos:/videos:ro'), 'videos/a': '' })
+  truncateSync(join(folder.path, 'videos/a'), TREE_BYTES_MAX + 1)
+  await assert.rejects(adaptFolder(folder), /larger than 256 MiB\. Mount only the part/)
+})
+
+test('nothing outside the project is sent, also not by a link; a git checkout is one project', async () => {
+  const files = { '../home/key': 'x', inner: { link: '../home/key' } }
+  for (const source of ['../home/key', '~/key', './inner'])
+    assert.match(await refusal(mounting(`${source}:/key:ro`), files), /is outside the project/)
+  assert.equal(await refusal(mounting('../a.conf:/a:ro'), { '../a.conf': 'x', '../.git/': '' }), '')
+})
+
+test('links that lead out of a folder, and scripts with CRLF, get a warning', async () => {
+  const files = { 'site/a': { link: '../a' }, 'site/b': { link: '/etc/b' }, 'run.sh': '#!/bin/sh\r\n' }
+  const { warnings } = await adapt(mounting('./site:/site:ro', './run.sh:/run.sh:ro'), files)
+  assert.match(warnings.join('\n'), /targets are not sent: a\n.*line ends of Windows/)
+})
+
+test('all problems come in one message', async () => {
+  const said = await refusal(`
+    services:
+      a: {image: x, network_mode: 'service:b', volumes_from: [b], volumes: ['./data:/data']}
+      b: {image: x, environment: {PASSWORD: 'secret://db'}, restart: sometimes}
+      c: {command: x}
+    volumes: {v: {driver_opts: {type: none, o: bind, device: ./v}}}`)
+  const keys = ['network_mode', 'volumes_from', 'volumes[0]', 'PASSWORD', 'restart', 'services.c', 'device']
+  assert.deepEqual(
+    keys.filter(key => !said.includes(`${key}: `)),
+    [],
+  )
+})
+
+test('a bridge becomes an overlay, and its address for ports stays', async () => {
+  const options = '{com.docker.network.bridge.host_binding_ipv4: 127.0.0.1}'
+  const project = await adapt(
+    `${web('ports: ["80:80"]')}\nnetworks: {default: {driver: bridge, driver_opts: ${options}}}`,
+  )
+  assert.deepEqual([project.model.networks, webOf(project).ports?.[0]?.host_ip], [{ default: {} }, '127.0.0.1'])
+})
+
+test('only servers that share nothing with their successor start it first', async () => {
+  const orderOf = async (keys: string): Promise<unknown> =>
+    webOf(await adapt(`${web(keys)}\nvolumes: {v: }`, { 'site/a': 'x' })).deploy?.update_config?.order
+  for (const keys of [
+    'ports: [80]',
+    'expose: [80], volumes: ["./site:/etc/site"]',
+    'expose: [80], x-shoal-http: a.test',
+  ])
+    assert.equal(await orderOf(keys), 'start-first', keys)
+  for (const keys of ['volumes: ["v:/v"]', 'volumes: [/state]', 'volumes: ["/srv:/srv"]', 'network_mode: host'])
+    assert.equal(await orderOf(`expose: [80], ${keys}`), undefined, keys)
+  assert.equal(await orderOf(''), undefined)
+  assert.equal(await orderOf('ports: [80], deploy: {update_config: {order: stop-first}}'), 'stop-first')
+})
+
+test('an anonymous volume gets a name, unless it only holds dependencies', async () => {
+  const { volumes = [] } = webOf(await adapt(mounting('/var/lib/mysql', '/app/node_modules')))
+  assert.match(volumes.map(({ source }) => source).join(), /^web-var-lib-mysql-\w+,$/)
+})
+
+test('public database ports, and data that each node has for itself, get a warning', async () => {
+  const keys = 'ports: ["5432:5432", "127.0.0.1:6379:6379"], scale: 2, volumes: ["/srv/a:/a", "v:/v"]'
+  const { warnings } = await adapt(`${web(keys)}\nvolumes: {v: }`)
+  assert.match(warnings.join('\n'), /^.*5432 is open to everyone.*\n.*its own \/srv\/a.*\n.*do not share v.*$/)
+})
+
+test('for stack deploy --build only the mounts change', async () => {
+  const compose = web('ports: [80], volumes: [/state, "./a:/a:ro"]')
+  const { deploy, volumes, configs } = webOf(await adapt(compose, { a: 'x' }, { keepsMeanings: true }))
+  assert.deepEqual([deploy, volumes, configs?.length], [undefined, [{ type: 'volume', target: '/state' }], 1])
+})
+
+test('a missing environment file names its template', async () => {
+  assert.match(await refusal(web('env_file: .env.dev'), { '.env.dev-sample': '' }), /copy \.env\.dev-sample/)
+})

@@ -1,0 +1,45 @@
+import { statSync } from 'node:fs'
+import { posix } from 'node:path'
+import type { MountModel, ServiceModel } from '../model-service.ts'
+import { isBuiltFrom, isDataFile, type Purpose } from './mount-purpose.ts'
+import { slug } from './names.ts'
+
+const OVERRIDE_FILE = /\.override(\.ya?ml)$/
+
+/** A mount where a file has it. */
+export interface MountUse {
+  readonly mount: MountModel
+  readonly service: ServiceModel
+  /** The stack file, as messages name it. */
+  readonly file: string
+}
+
+/** What to write in place of a writable relative mount. */
+export function remedyFor(purpose: Purpose, { mount, service, file }: MountUse): string {
+  const readOnly = `"${mount.relative?.path}:${mount.target}:ro"`
+  const without = (main: string): string => `\`shoal up -f ${main}\``
+  if (OVERRIDE_FILE.test(file)) {
+    const main = without(file.replace(OVERRIDE_FILE, '$1'))
+    if (purpose === 'source') return `It looks like source code for development: ${main} leaves this file out`
+    return `If this file is for development, ${main} leaves it out. ${remedyFor(purpose, { mount, service, file: '' })}`
+  }
+  if (purpose === 'data') return `It looks like data, so use ${namedVolume(mount)}`
+  if (purpose !== 'source')
+    return `If the service only reads it, write ${readOnly}; otherwise use ${namedVolume(mount)}`
+  if (!isBuiltFrom(mount.source ?? '', service))
+    return `It looks like source code: write ${readOnly}, or COPY it in the service's Dockerfile and remove the line`
+  return (
+    'It looks like source code for development: let the Dockerfile COPY it, and remove the line or move it to ' +
+    `${file.replace(/(\.ya?ml)?$/, '.override$1')}, which ${without(file)} leaves out`
+  )
+}
+
+/** Named after the source, so that services that share a folder get one volume. */
+function namedVolume({ source = '', target = '', relative }: MountModel): string {
+  const stats = statSync(source, { throwIfNoEntry: false })
+  const name = slug(relative?.path ?? '') || 'data'
+  const entry = `and "${name}:" under the top-level "volumes"`
+  return (stats === undefined ? isDataFile(source) : !stats.isDirectory())
+    ? `a named volume, which starts empty: "${name}:/data", ${entry}. Then let the program keep ${posix.basename(target)} there`
+    : `a named volume, which starts empty: "${name}:${target}", ${entry}`
+}
