@@ -105,6 +105,15 @@ test('services that share a folder are told the same volume, and other folders a
   assert.deepEqual(names, ['data-mysql', 'logs-mysql', 'data-mysql'])
 })
 
+test('a folder that one service writes is no copy in another', async () => {
+  const compose = `services:
+    certbot: {image: x, volumes: ['./certs:/etc/letsencrypt']}
+    web: {image: x, volumes: ['./certs/live:/certs:ro']}`
+  const files = { 'certs/live/a.pem': 'x' }
+  assert.match(await refusal(compose, files), /lacks what certbot writes to \.\/certs: give both the same named volume/)
+  assert.equal(webOf(await adapt(compose, files, { localNode: 'n1' })).volumes?.[0]?.type, 'bind')
+})
+
 test('a mount of the override file is told how to leave that out', async () => {
   const files = { 'compose.override.yml': mounting('./coverage:/coverage') }
   const said = await refusal(web(''), files, { files: ['compose.yaml', 'compose.override.yml'] })
@@ -144,10 +153,10 @@ test('all problems come in one message', async () => {
   const said = await refusal(`
     services:
       a: {image: x, network_mode: 'service:b', volumes_from: [b], volumes: ['./data:/data']}
-      b: {image: x, environment: {PASSWORD: 'secret://db'}, restart: sometimes}
+      b: {image: x, environment: {PASSWORD: 'secret://db'}, cpus: 1, deploy: {resources: {limits: {cpus: '2'}}}}
       c: {command: x}
     volumes: {v: {driver_opts: {type: none, o: bind, device: ./v}}}`)
-  const keys = ['network_mode', 'volumes_from', 'volumes[0]', 'PASSWORD', 'restart', 'services.c', 'device']
+  const keys = ['network_mode', 'volumes_from', 'volumes[0]', 'PASSWORD', 'cpus', 'services.c', 'device']
   assert.deepEqual(
     keys.filter(key => !said.includes(`${key}: `)),
     [],
@@ -164,14 +173,14 @@ test('a bridge becomes an overlay, and its address for ports stays', async () =>
 
 test('only servers that share nothing with their successor start it first', async () => {
   const orderOf = async (keys: string): Promise<unknown> =>
-    webOf(await adapt(`${web(keys)}\nvolumes: {v: }`, { 'site/a': 'x' })).deploy?.update_config?.order
+    webOf(await adapt(`${web(keys)}\nvolumes: {vol: }`, { 'site/a': 'x' })).deploy?.update_config?.order
   for (const keys of [
     'ports: [80]',
     'expose: [80], volumes: ["./site:/etc/site"]',
     'expose: [80], x-shoal-http: a.test',
   ])
     assert.equal(await orderOf(keys), 'start-first', keys)
-  for (const keys of ['volumes: ["v:/v"]', 'volumes: [/state]', 'volumes: ["/srv:/srv"]', 'network_mode: host'])
+  for (const keys of ['volumes: ["vol:/v"]', 'volumes: [/state]', 'volumes: ["/srv:/srv"]', 'network_mode: host'])
     assert.equal(await orderOf(`expose: [80], ${keys}`), undefined, keys)
   assert.equal(await orderOf(''), undefined)
   assert.equal(await orderOf('ports: [80], deploy: {update_config: {order: stop-first}}'), 'stop-first')
@@ -183,9 +192,9 @@ test('an anonymous volume gets a name, unless it only holds dependencies', async
 })
 
 test('public database ports, and data that each node has for itself, get a warning', async () => {
-  const keys = 'ports: ["5432:5432", "127.0.0.1:6379:6379"], scale: 2, volumes: ["/srv/a:/a", "v:/v"]'
-  const { warnings } = await adapt(`${web(keys)}\nvolumes: {v: }`)
-  assert.match(warnings.join('\n'), /^.*5432 is open to everyone.*\n.*its own \/srv\/a.*\n.*do not share v.*$/)
+  const keys = 'ports: ["5432:5432", "127.0.0.1:6379:6379"], scale: 2, volumes: ["/srv/a:/a", "vol:/v"]'
+  const { warnings } = await adapt(`${web(keys)}\nvolumes: {vol: }`)
+  assert.match(warnings.join('\n'), /^.*5432 is open to everyone.*\n.*its own \/srv\/a.*\n.*do not share vol.*$/)
 })
 
 test('for stack deploy --build only the mounts change', async () => {

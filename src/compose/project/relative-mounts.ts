@@ -1,7 +1,8 @@
 import { existsSync, lstatSync, realpathSync } from 'node:fs'
 import { posix, relative as pathFrom, sep } from 'node:path'
 import { messageOf } from '../../base/errors.ts'
-import type { MountModel } from '../model-service.ts'
+import type { MountModel, ServiceModel } from '../model-service.ts'
+import type { StackModel } from '../model.ts'
 import type { Findings } from './findings.ts'
 import { isWithin, listTree, type LocalTree } from './local-tree.ts'
 import { purposeOf } from './mount-purpose.ts'
@@ -14,6 +15,14 @@ export interface MountRules {
   readonly root: string
   /** The cluster is this computer alone, so mounts that cannot travel may stay bind mounts. */
   readonly mayBind: boolean
+  readonly written: readonly WrittenSource[]
+}
+/** A source that a service keeps data in. */
+export interface WrittenSource {
+  readonly service: string
+  readonly source: string
+  /** As the file has it. */
+  readonly path: string
 }
 /** A source that travels. */
 export interface Shipment {
@@ -22,7 +31,27 @@ export interface Shipment {
   readonly tree: LocalTree
 }
 
+const MISSING = 'does not exist'
 const NODE_PATH = 'or give an absolute path that the nodes have'
+
+export function writtenSources({ services }: StackModel): readonly WrittenSource[] {
+  return Object.entries(services).flatMap(([name, service]) =>
+    (service.volumes ?? []).flatMap(mount => {
+      const { source = '', relative, read_only: isReadOnly } = mount
+      const isWritten = relative !== undefined && isReadOnly !== true && holdsData(mount, service)
+      return isWritten ? [{ service: name, source, path: relative.path }] : []
+    }),
+  )
+}
+
+function holdsData(mount: MountModel, service: ServiceModel): boolean {
+  try {
+    return ['data', 'unknown'].includes(purposeOf(mount, service))
+  } catch {
+    // What a database has written is often closed to the user.
+    return true
+  }
+}
 
 /** Decides what becomes of a relative mount, and reports why. Undefined: it is refused. */
 export function decideMount(use: MountUse, rules: MountRules, findings: Findings): Shipment | 'bind' | undefined {
@@ -35,7 +64,7 @@ export function decideMount(use: MountUse, rules: MountRules, findings: Findings
       return found
     }
     // An empty folder in place of a configuration file helps nobody.
-    if (rules.mayBind && (mount.read_only !== true || existsSync(mount.source ?? ''))) {
+    if (rules.mayBind && !found.startsWith(MISSING)) {
       findings.warn([], `${shown} stays a bind mount on this computer, the only node: rollbacks do not restore it`)
       return 'bind'
     }
@@ -55,9 +84,12 @@ function examine(use: MountUse, rules: MountRules): Shipment | string {
   const purpose = isReadOnly === true ? 'configuration' : purposeOf(use.mount, use.service)
   if (purpose !== 'configuration')
     return `is writable, and what a node writes cannot come back to this computer. ${remedyFor(purpose, use)}`
+  const written = rules.written.find(other => isWithin(other.source, source) || isWithin(source, other.source))
+  if (written !== undefined)
+    return `would be a copy, which lacks what ${written.service} writes to ${written.path}: give both the same named volume`
   if (!existsSync(source))
     return lstatSync(source, { throwIfNoEntry: false }) === undefined
-      ? `does not exist (${source}): create it, or remove the mount`
+      ? `${MISSING} (${source}): create it, or remove the mount`
       : 'is a symbolic link to nothing'
   const real = realpathSync.native(source)
   if (!isWithin(rules.root, real))

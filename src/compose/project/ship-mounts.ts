@@ -10,7 +10,7 @@ import { findingsAt, type Findings } from './findings.ts'
 import { isPrivate, type TreeEntry } from './local-tree.ts'
 import { withMountPoints } from './mount-points.ts'
 import { nameForPath } from './names.ts'
-import { decideMount, type MountRules, type Shipment } from './relative-mounts.ts'
+import { decideMount, writtenSources, type MountRules, type Shipment } from './relative-mounts.ts'
 
 const OBJECT_NAME_MAX = 64
 const IMAGE_NAME_MAX = 40
@@ -29,7 +29,7 @@ export interface StoredFolder {
   /** Where the mounted file or folder is in it. */
   readonly subpath: string
 }
-export interface ShipOptions extends Omit<MountRules, 'mayBind'> {
+export interface ShipOptions extends Omit<MountRules, 'mayBind' | 'written'> {
   readonly stack: string
   /** The id of the only node, if that is this computer. */
   readonly localNode?: string | undefined
@@ -53,7 +53,10 @@ export class MountShipper {
 
   /** Refused mounts are left out. */
   ship(model: StackModel): StackModel {
-    const services = Object.entries(model.services).map(entry => [entry[0], this.#service(model, entry)] as const)
+    const rules = { ...this.#options, mayBind: this.#options.localNode !== undefined, written: writtenSources(model) }
+    const services = Object.entries(model.services).map(
+      entry => [entry[0], this.#service(model, entry, rules)] as const,
+    )
     return {
       ...model,
       services: Object.fromEntries(services),
@@ -62,10 +65,8 @@ export class MountShipper {
     }
   }
 
-  #service(model: StackModel, [name, service]: readonly [string, ServiceModel]): ServiceModel {
+  #service(model: StackModel, [name, service]: readonly [string, ServiceModel], rules: MountRules): ServiceModel {
     if (service.volumes?.some(({ relative }) => relative !== undefined) !== true) return service
-    const { localNode } = this.#options
-    const rules = { ...this.#options, mayBind: localNode !== undefined }
     const build = service.build && { build: { context: rules.folder, ...service.build } }
     const volumes: MountModel[] = []
     let result = service
@@ -78,7 +79,7 @@ export class MountShipper {
       else if (decided === 'bind') {
         const { relative: _, ...bind } = mount
         volumes.push({ ...bind, bind: { create_host_path: true, ...bind.bind } })
-        result = withConstraint(result, `node.id==${localNode}`)
+        result = withConstraint(result, `node.id==${this.#options.localNode}`)
       } else if (decided !== undefined) {
         const inline = this.#inline(decided, mount, findings)
         if (inline === undefined) volumes.push(this.#image(decided, mount, service))
