@@ -9,6 +9,8 @@ const NO_PLACE = 'no suitable node'
 const NO_PLACE_MS = 10_000
 /** Wait for the replacement of a failed task, which is created at once, or never. */
 const NO_TASK_MS = 3_000
+/** Compose leaves such a container ended. */
+const RUN_ONCE = 'a service that is meant to run once needs "restart: on-failure"'
 const STOPS: Readonly<Record<string, string>> = {
   paused: 'its update has stopped',
   rollback_paused: 'its rollback has stopped',
@@ -91,7 +93,8 @@ function failureOf(service: Service, situation: Situation): ServiceFailure | und
   if (!isDone && last !== undefined) {
     if (live.length === 0)
       return { reason: `${lastText}; it is not restarted`, afterMs: NO_TASK_MS, isFinal: true, ...ofTask }
-    if (failed.length >= FAILURES_MAX) return { reason: lastText, afterMs: 0, isFinal: false, ...ofTask }
+    const reason = stateOf(last) === 'complete' ? `${lastText}; ${RUN_ONCE}` : lastText
+    if (failed.length >= FAILURES_MAX) return { reason, afterMs: 0, isFinal: false, ...ofTask }
   }
   const unplaced = live.find(task => task.Status?.Err?.startsWith(NO_PLACE) === true)
   return unplaced === undefined ? undefined : { reason: noPlaceText(unplaced), afterMs: NO_PLACE_MS, isFinal: false }

@@ -9,6 +9,11 @@ import { writeStack } from '../../../src/compose/load/write-stack.ts'
 const FOLDER = join(import.meta.dirname, '../../../../test/contracts/stack-files/apps')
 const APPS = readdirSync(FOLDER).filter(name => name.endsWith('.yaml'))
 
+/** The canonical file has absolute paths. */
+function withoutRelative(content: object): unknown {
+  return JSON.parse(JSON.stringify(content, (key, value: unknown) => (key === 'relative' ? undefined : value)))
+}
+
 test('stack files of well-known applications load, and their canonical files load to the same', async () => {
   assert.ok(APPS.length >= 30)
   for (const app of APPS) {
@@ -18,6 +23,6 @@ test('stack files of well-known applications load, and their canonical files loa
     const again = await loadStack({ ...options, files: ['-'], stdin: Buffer.from(writeStack(model)) })
     const { warnings: _, placeOf: __, version: ___, ...content } = model
     const { warnings: ____, placeOf: _____, version: ______, ...content2 } = again
-    assert.deepEqual(content2, content, app)
+    assert.deepEqual(withoutRelative(content2), withoutRelative(content), app)
   }
 })

@@ -164,6 +164,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/placement', 20, 'manager/scheduler'),
   row('long/plugin-commands', 25, 'agent/engine/plugin src/cli/commands/plugin src/http/routes/plugins.ts'),
   row('long/previews', 130, 'manager/previews src/compose/preview src/cli/stack/preview src/daemon/previews'),
+  row('long/project-files', 90, 'src/compose/project src/cli/stack/project src/compose'),
   row('long/prometheus-rules', 5, 'deploy/prometheus'),
   row('long/public-registries', 15, 'agent/engine/registry'),
   row('long/pushed-images', 60, 'src/machine/push src/daemon/pushed-images manager/pushed-images agent/exec'),
