@@ -30,6 +30,9 @@ Open the dashboard
 Try next
   $shoal -H unix://$LAB_DIR/h1/shoal.sock service ls
       Shoal's own command line
+  echo welcome >$LAB_DIR/demo/greeting.txt
+  $shoal -H unix://$LAB_DIR/h1/shoal.sock up -f $LAB_DIR/demo/compose.yaml
+      change the example, build it and roll it out
   export DOCKER_HOST=unix://$LAB_DIR/h1/shoal.sock
       the stock docker CLI, with every command:
   docker node ls; docker service scale demo_web=8; docker service logs demo_worker
@@ -60,12 +63,12 @@ starting=()
 for i in $(seq $hosts); do "$lab" start "$i" & starting+=($!); done
 for job in "${starting[@]}"; do wait "$job"; done
 
-echo 'making the example images from busybox and putting them on every host'
+echo 'making the base image from busybox and putting it on every host'
 tar=$(mktemp)
 bash deploy/examples/image.sh "$tar"
 importing=()
 for i in $(seq $hosts); do
-  { on "$i" import "$tar" example/web:1 && on "$i" import "$tar" example/worker:1; } >/dev/null & importing+=($!)
+  on "$i" import "$tar" example/busybox:1 >/dev/null & importing+=($!)
 done
 for job in "${importing[@]}"; do wait "$job"; done
 rm -f "$tar"
@@ -77,8 +80,9 @@ worker=$(on 1 swarm join-token -q worker)
 for i in 2 3; do on "$i" swarm join --token "$manager" --advertise-addr "10.99.0.$i" 10.99.0.1:2377 >/dev/null; done
 for i in 4 5; do on "$i" swarm join --token "$worker" --advertise-addr "10.99.0.$i" 10.99.0.1:2377 >/dev/null; done
 
-echo 'deploying deploy/examples/stack.yaml as demo'
-on 1 stack deploy --detach=false -c deploy/examples/stack.yaml demo
+echo "running shoal up for a copy of deploy/examples/demo"
+cp -r deploy/examples/demo "$LAB_DIR/demo"
+on 1 up -f "$LAB_DIR/demo/compose.yaml"
 
 echo; on 1 node ls
 echo; on 1 stack services demo

@@ -93,9 +93,11 @@ function routeText({ Host, Path, TLS, State }: IngressRoute): string {
   return State === 'ready' ? url : `${url} (${State === 'off' ? 'not served yet' : State})`
 }
 
-function portTexts({ Endpoint }: Service, host: string): readonly string[] {
+function portTexts({ Endpoint, Spec }: Service, host: string): readonly string[] {
   return (Endpoint?.Ports ?? []).flatMap(({ Protocol = 'tcp', PublishedPort = 0, TargetPort = 0, PublishMode }) => {
     if (PublishedPort === 0) return []
+    const [bound] = hostIpsOf(Spec?.TaskTemplate?.ContainerSpec?.HostConfig?.HostIps ?? {}, { TargetPort, PublishedPort, Protocol })
+    if (bound !== undefined) return `port ${PublishedPort}/${Protocol} of ${bound} on the nodes`
     if (PublishMode === 'host') return `port ${PublishedPort}/${Protocol} of the nodes that run it`
     if (Protocol !== 'tcp' || OTHER_PORTS.includes(TargetPort)) return `${host}:${PublishedPort}/${Protocol}`
     return `${TargetPort === 443 ? 'https' : 'http'}://${host}:${PublishedPort}/`

@@ -34,8 +34,8 @@ const standIns = (): readonly (readonly [string, string])[] => [
 const ONLY_PARSED = /^shoal machine (add|rm) /
 /** Commands that change nothing. A reader takes a moment to type them, so they are repeated until they agree. */
 const READING = /^(curl https|shoal (node ls|ingress ls|stack services|service logs))/
-/** `stack plan` exits with 2 if there are changes. */
-const statusOf = (line: string): number => (line.startsWith('shoal stack plan') ? 2 : 0)
+/** A dry run exits with 2 if there are changes. */
+const statusOf = (line: string): number => (line.includes('--dry-run') ? 2 : 0)
 /** What differs from run to run: identifiers, addresses, and which node leads or has the data. */
 const VARYING = [/\b[0-9a-f]{8,}\b/g, /\b\w{25}\b/g, /\b10\.0\.\d+\.\d+/g, /Leader|Reachable/g, /(?<= node )\w+/g]
 
@@ -99,7 +99,7 @@ test('the page has everything that the test replaces', () => {
   for (const text of [...HOST_NAMES, DOMAIN, ...Object.values(IMAGES), ...standIns().map(([from]) => from)])
     assert(page.includes(text), text)
   const numbers = readSections(page).map(({ title }) => Number.parseInt(title))
-  assert.deepEqual(numbers, [1, 2, 3, 4, 5, 6, 7, 8])
+  assert.deepEqual(numbers, [1, 2, 3, 4, 5, 6, 7])
 })
 
 let isFollowing = true

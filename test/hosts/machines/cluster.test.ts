@@ -52,7 +52,7 @@ test('bare machines with Debian 12 and 13 become a cluster that serves the examp
     const token = await machines.sh(MANAGER, 'docker swarm join-token -q worker')
     await machines.sh(WORKER, `docker swarm join --token ${token} ${machines.address(MANAGER)}:2377`)
   })
-  await machines.machine(['put', MANAGER, 'deploy/examples/stack.yaml', '/tmp/stack.yaml'])
+  await machines.machine(['put', MANAGER, 'test/hosts/machines/stack.yaml', '/tmp/stack.yaml'])
   await timed(t, 'the example stack, until its page comes through each machine', async () => {
     await machines.sh(MANAGER, 'docker stack deploy -c /tmp/stack.yaml shop')
     for (const text of await onAll(page)) assert.match(text, /^hello from \w+ on m[12]$/)

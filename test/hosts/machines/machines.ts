@@ -44,6 +44,10 @@ export class Machines implements AsyncDisposable {
     await this.#lab[Symbol.asyncDispose]()
   }
 
+  /** For servers beside the machines. */
+  get lab(): Lab {
+    return this.#lab
+  }
   /** The namespace with the bridge that they stand on. */
   get lan(): string {
     return `${this.#lab.name}-lan`

@@ -215,7 +215,9 @@ export const LONG_TESTS: readonly LongTest[] = [
     'manager/updates manager/orchestrator/update agent/exec/await-ports.ts src/daemon/http-ingress src/cli/service',
   ),
   row('long/troubles', 320, 'manager/troubles src/daemon/troubles src/api/swarm/trouble src/daemon/metrics'),
-  row('long/tutorial', 130, 'docs/guide/tutorial.md src/cli/stack src/cli/commands/volume src/machine/push'),
+  row('long/tutorial', 130, 'docs/guide/tutorial.md src/cli/up src/cli/stack src/cli/commands/volume'),
+  row('long/up', 130, 'src/cli/up src/cli/commands/up src/cli/stack src/client manager/stack src/daemon/down-guard.ts'),
+  row('long/up-faults', 330, 'src/cli/up src/cli/stack/deploy manager/stack src/client'),
   row(
     'long/volume-backups',
     150,
@@ -238,6 +240,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('machines/crowded', 500, 'agent/network agent/engine agent/kernel src/daemon deploy'),
   row('machines/from-windows', 120, 'src/machine/ssh src/client deploy/package/cli'),
   row('machines/local-driver', 300, 'src/machine/drivers'),
+  row('machines/first-deployment', 150, 'src/cli/up src/cli/commands/up src/machine src/compose/project'),
   row('machines/machine-commands', 240, 'src/machine src/cli/commands/machine src/client deploy'),
   row('machines/machine-origins', 60, 'src/machine src/cli/commands/machine deploy'),
   row('machines/machine-patch', 420, 'src/machine/patch src/machine/scripts src/cli/commands/machine/patch.ts'),

@@ -1,11 +1,11 @@
-# The example stack of `npm start`: a web service with a published port, and a worker that talks to it by name.
-version: "3.9"
+# The example of `npm start`: a web service with a published port, and a worker that talks to it by name.
+name: demo
 services:
   web:
-    image: example/web:1
+    build: .
+    init: true
     environment:
       NODE: "{{.Node.Hostname}}"
-    command: ["sh", "-c", "echo \"hello from $$HOSTNAME on $$NODE\" > /www/index.html; exec httpd -f -p 80 -h /www"]
     ports:
       - "8080:80"
     deploy:
@@ -16,10 +16,13 @@ services:
       restart_policy: { condition: any, delay: 1s }
       update_config: { parallelism: 1, order: start-first }
   worker:
-    image: example/worker:1
+    image: example/busybox:1
+    init: true
     environment:
       NODE: "{{.Node.Hostname}}"
-    command: ["sh", "-c", "while true; do echo \"worker on $$NODE got an answer: $$(printf 'GET / HTTP/1.0\\r\\n\\r\\n' | nc -w 5 web 80 | sed -n 's/hello from \\(.*\\) on \\(.*\\)/\\1 from \\2/p')\"; sleep 1; done"]
+    command: [sh, /worker.sh]
+    volumes:
+      - ./worker.sh:/worker.sh:ro
     deploy:
       replicas: 1
       resources:
