@@ -21,11 +21,11 @@ export interface RollOutOptions extends FollowOptions {
   readonly isAgreed: boolean
   readonly isDryRun: boolean
   readonly wait: boolean
-  /** Runs once the plan is accepted. */
-  readonly beforeDeploy?: () => Promise<void>
 }
 export interface Outcome extends Watched {
   readonly hasChanges: boolean
+  /** Nothing was deployed, and nothing was left to finish. */
+  readonly isIdle: boolean
   /** The names of the deployed services. */
   readonly services: readonly string[]
   readonly revision: number
@@ -52,6 +52,7 @@ export async function rollOut(
   )
   const outcome = {
     hasChanges: plan.HasChanges,
+    isIdle: rollout === undefined,
     revision: rollout?.revision ?? plan.Revision,
     services: namesOf(request),
     paused: [],
@@ -81,7 +82,6 @@ async function planAndDeploy(
   const unfinished = unfinishedOf(state)
   if (!plan.HasChanges) {
     if (options.isDryRun) return { plan, state }
-    await options.beforeDeploy?.()
     // New credentials are no change in a plan. Jobs would run again.
     if (options.withRegistryAuth) await sendRequest(context, stack, withoutJobs(request), { ...options, prune: false })
     if (unfinished === undefined || !options.wait || isSettled(context, unfinished, state)) return { plan, state }
@@ -99,7 +99,6 @@ async function planAndDeploy(
   if (options.isDryRun) return { plan, state }
   if (unfinished !== undefined && (await hasProvedItself(context, stack, unfinished, state)))
     await report(context, { stack, revision: unfinished.Number }, 'succeeded')
-  await options.beforeDeploy?.()
   const { Revision: revision } = await sendRequest(context, stack, request, {
     ...options,
     planId: plan.ID,

@@ -51,7 +51,8 @@ after(async () => {
 })
 
 const tasks = async (stack: string): Promise<string> => lab.ok(1, 'stack', 'ps', '-q', stack)
-const history = async (stack: string): Promise<string> => (await lab.shoal(1, 'stack', 'history', '--format', '{{json .}}', stack)).stdout
+const history = async (stack: string): Promise<string> =>
+  (await lab.shoal(1, 'stack', 'history', '--format', '{{json .}}', stack)).stdout
 
 test('a folder becomes a stack on the only known cluster, and its address is printed', async t => {
   const said = await shop.shoal(0, 'up')
@@ -137,9 +138,9 @@ test('a lone Dockerfile gets the port of EXPOSE, then a host name under HTTPS, w
   const lone = developer.folder('lone', { Dockerfile: DOCKERFILE, version: 'one' })
   const [, port] = /lone_web {2}http:\/\/10\.99\.0\.1:(\d+)\//.exec(await lone.shoal(0, 'up')) ?? []
   assert.equal(await lab.fetch(1, Number(port)), 'one')
-  assert.match(await lone.shoal(0, 'up', '--host', 'lone.example.com'), /ingress is off.*--acme-directory letsencrypt/)
+  assert.match(await lone.shoal(1, 'up', '--host', 'lone.example.com'), /is off\.\n.*--acme-directory letsencrypt/)
   lone.save({ version: 'two' })
-  const said = await lone.shoal(0, 'up', '--acme-directory', authority.directory)
+  const said = await lone.shoal(0, 'up', '--host', 'Lone.example.com', '--acme-directory', authority.directory)
   t.diagnostic(said)
   assert.match(said, /lone_web {2}https:\/\/lone\.example\.com\//)
   const curl = [...CURL, '--cacert', authority.rootPath, '--resolve', 'lone.example.com:443:10.99.0.1']

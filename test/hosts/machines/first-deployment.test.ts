@@ -58,7 +58,10 @@ async function boot(machine: number): Promise<void> {
   await machines.machine(['boot', machine, 'debian12'])
   await machines.machine(['put', machine, authority.environment['SSL_CERT_FILE'] ?? '', '/etc/pebble.pem'])
   const folder = '/etc/systemd/system/shoal.service.d'
-  await machines.sh(machine, `mkdir -p ${folder}; printf '[Service]\\nEnvironment=SSL_CERT_FILE=/etc/pebble.pem\\n' >${folder}/pebble.conf`)
+  await machines.sh(
+    machine,
+    `mkdir -p ${folder}; printf '[Service]\\nEnvironment=SSL_CERT_FILE=/etc/pebble.pem\\n' >${folder}/pebble.conf`,
+  )
 }
 
 async function importImages(user: SshUser): Promise<void> {

@@ -1,6 +1,6 @@
 import { relative } from 'node:path'
 import type { SystemInfo } from '../../../api/engine/engine-json.ts'
-import type { StackRequest } from '../../../api/engine/stack-json.ts'
+import type { HttpIngress } from '../../../api/engine/ingress-json.ts'
 import { abortable } from '../../../base/abort.ts'
 import type { LoadOptions } from '../../../compose/load/load-stack.ts'
 import { print, printError, type CliContext } from '../../cli-context.ts'
@@ -14,17 +14,11 @@ import { readPreviewFlags } from '../../stack/preview/preview-flags.ts'
 import { readProject } from '../../stack/project/read-project.ts'
 import { secretCommands } from '../../stack/project/secret-commands.ts'
 import { authorityLabels } from '../../swarm/http-settings.ts'
-import {
-  askForAuthority,
-  awaitCertificates,
-  hostOf,
-  readIngress,
-  tellAddresses,
-  useAuthority,
-} from '../../up/addresses.ts'
+import { hostOf, tellAddresses } from '../../up/addresses.ts'
 import { openCluster, type Cluster } from '../../up/choose-cluster.ts'
 import { findSource, type Source } from '../../up/find-source.ts'
 import { withHostNames } from '../../up/host-names.ts'
+import { awaitCertificates, prepareIngress, readIngress } from '../../up/ingress.ts'
 import { loadOptionsOf, loadSource } from '../../up/load-source.ts'
 import { makeRequest } from '../../up/make-request.ts'
 import { connectionLost, isOutage, reconnecting } from '../../up/reconnect.ts'
@@ -33,6 +27,12 @@ import { readState, type StackState } from '../../up/stack-state.ts'
 import { UP_FLAGS, type UpFlags } from './up-flags.ts'
 
 const EXIT_CHANGES = 2
+
+/** The cluster before the build. */
+interface Facts extends StackState {
+  readonly ingress: HttpIngress
+  readonly info: SystemInfo
+}
 
 export const UP = command({
   usage: '[OPTIONS]',
@@ -68,7 +68,19 @@ async function up(cluster: Cluster, source: Source, flags: UpFlags): Promise<voi
   print(context, `Deploying ${from} as the stack ${stack} to ${cluster.title}`)
   for (const warning of [...source.warnings, ...model.warnings]) printError(context, warning)
   const isPreview = flags.preview !== undefined
-  const project = await readProject(context, stack, withImageNames(stack, model), { ...source, mayBind: !isPreview })
+  const [project, ingress, info] = await reconnecting(context, async () =>
+    Promise.all([
+      readProject(context, stack, withImageNames(stack, model), { ...source, mayBind: !isPreview }),
+      readIngress(context),
+      context.api().get<SystemInfo>('/info'),
+    ]),
+  )
+  const mayAsk = !flags.yes && !isPreview
+  await prepareIngress(context, model, ingress, {
+    authority: flags['acme-directory'],
+    mayAsk,
+    isDryRun: flags['dry-run'],
+  })
   const common = { quiet: flags.quiet, withRegistryAuth: flags['with-registry-auth'] }
   const made = await makeRequest(context, project, start.services, {
     ...common,
@@ -85,9 +97,8 @@ async function up(cluster: Cluster, source: Source, flags: UpFlags): Promise<voi
     isDryRun: flags['dry-run'],
     wait: !flags.detach,
     rollback: !flags['no-rollback'],
-    beforeDeploy: async () => prepareIngress(context, request, flags),
   })
-  if (!flags['dry-run']) return reconnecting(context, async () => tellOutcome(cluster, stack, outcome, flags))
+  if (!flags['dry-run']) return tellOutcome(cluster, stack, outcome, { ...start, ingress, info }, flags)
   if (outcome.hasChanges) context.setExitCode(EXIT_CHANGES)
   else print(context, `No changes to the stack ${stack}`)
 }
@@ -114,28 +125,27 @@ async function load(context: CliContext, source: Source, flags: UpFlags) {
   return { stack, model, start: await stateOf(stack) }
 }
 
-/** Before the deployment, since turning the ingress on replaces the tasks of services with host names. */
-async function prepareIngress(context: CliContext, request: StackRequest, flags: UpFlags): Promise<void> {
-  const labels = (request.Services ?? []).flatMap(({ Labels }) => Object.keys(Labels ?? {}))
-  const mayAsk = !flags.yes && flags.preview === undefined && labels.some(name => /^shoal\.http(\.|$)/.test(name))
-  const authority = flags['acme-directory'] ?? (mayAsk ? await askForAuthority(context) : undefined)
-  if (authority !== undefined) await useAuthority(context, authorityLabels(authority))
-}
-
-async function tellOutcome(cluster: Cluster, stack: string, outcome: Outcome, flags: UpFlags): Promise<void> {
+async function tellOutcome(
+  cluster: Cluster,
+  stack: string,
+  outcome: Outcome,
+  start: Facts,
+  flags: UpFlags,
+): Promise<void> {
   const { context, endpoint, unselected } = cluster
-  const isNew = outcome.hasChanges || flags['acme-directory'] !== undefined
-  const [services, ingress, info] = await Promise.all([
-    stackServices(context, stack),
-    isNew && !flags.detach ? awaitCertificates(context, outcome.services) : readIngress(context),
-    context.api().get<SystemInfo>('/info'),
-  ])
-  const state = outcome.paused.length > 0 ? 'is paused' : outcome.hasChanges ? 'is up' : 'is up to date'
-  print(
-    context,
-    `${stack} ${flags.detach && outcome.hasChanges ? 'is being deployed' : state} (revision ${outcome.revision})`,
-  )
-  tellAddresses(context, services, ingress, hostOf(endpoint, info.Swarm?.NodeAddr ?? ''))
+  const [services, ingress] =
+    outcome.isIdle && flags['acme-directory'] === undefined
+      ? [start.services, start.ingress]
+      : await reconnecting(context, async () =>
+          Promise.all([
+            stackServices(context, stack),
+            flags.detach ? readIngress(context) : awaitCertificates(context, outcome.services),
+          ]),
+        )
+  const changed = flags.detach ? 'is being deployed' : 'is up'
+  const state = outcome.paused.length > 0 ? 'is paused' : outcome.isIdle ? 'is up to date' : changed
+  print(context, `${stack} ${state} (revision ${outcome.revision})`)
+  tellAddresses(context, services, ingress, hostOf(endpoint, start.info.Swarm?.NodeAddr ?? ''))
   if (unselected !== undefined && outcome.hasChanges)
     printError(context, `To send all other commands to this cluster too: shoal context use ${unselected}`)
 }

@@ -99,7 +99,10 @@ export class Developer {
   static async at(lab: Lab, sshd: LabSshd): Promise<Developer> {
     const developer = new Developer(lab)
     const { user } = developer
-    user.configure(`  IdentityFile ${sshd.key}`, `  ProxyCommand sh -c 'echo $$ >>${developer.#logins}; exec busybox nc %h %p'`)
+    user.configure(
+      `  IdentityFile ${sshd.key}`,
+      `  ProxyCommand sh -c 'echo $$ >>${developer.#logins}; exec busybox nc %h %p'`,
+    )
     await new KnownMachines(user.environment).saveCluster({ name: 'swarm', id: 'id', url: 'ssh://root@10.99.0.1' })
     return developer
   }
