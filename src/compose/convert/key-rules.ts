@@ -218,7 +218,7 @@ const SERVICE_KEYS: readonly Group[] = [
       'build.ulimits build.ulimits.<name>.soft build.ulimits.<name>.hard build.secrets build.secrets[].source ' +
       'build.secrets[].target build.additional_contexts build.cache_to build.entitlements build.privileged ' +
       'build.provenance build.no_cache_filter build.ssh',
-    'with --build, which builds the image and pushes it if there are other nodes',
+    'with up or --build, which build the image in the cluster',
   ],
   ['shoal', 'build.sbom', 'only false; otherwise --build fails'],
   [
