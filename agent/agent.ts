@@ -2,6 +2,7 @@ import { DISPATCHER_RPC } from '../src/api/codec/methods.ts'
 import type { SessionMessage, WeightedPeer } from '../src/api/swarm/dispatcher.ts'
 import type { SubscribeLogsRequest } from '../src/api/swarm/logs.ts'
 import type { Node, Task, TlsInfo } from '../src/api/swarm/objects.ts'
+import { originOf } from '../src/api/swarm/one-off.ts'
 import { Backoff } from '../src/base/backoff.ts'
 import type { NodeLoad } from '../src/api/swarm/load.ts'
 import type { Clock } from '../src/base/clock.ts'
@@ -245,7 +246,7 @@ export class Agent implements AsyncDisposable {
   hasContainer(containerId: string): boolean {
     return this.#worker
       .tasks()
-      .some(({ task, status }) => task.serviceId !== '' && status.container?.containerId === containerId)
+      .some(({ task, status }) => originOf(task) !== '' && status.container?.containerId === containerId)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

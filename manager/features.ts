@@ -4,6 +4,7 @@ import { DASHBOARD_KEY } from './dashboard-key.ts'
 import { DASHBOARD_RELAY } from './dashboard-relay.ts'
 import type { ManagerFeature } from './feature/feature.ts'
 import { HTTP_INGRESS } from './http-ingress/feature.ts'
+import { ONE_OFFS } from './one-offs/feature.ts'
 import { PREVIEWS } from './previews/feature.ts'
 import { PUSHED_IMAGES } from './pushed-images/feature.ts'
 import { UPDATES } from './updates/feature.ts'
@@ -15,6 +16,7 @@ export const FEATURES: readonly ManagerFeature[] = [
   DASHBOARD_KEY,
   DASHBOARD_RELAY,
   HTTP_INGRESS,
+  ONE_OFFS,
   PREVIEWS,
   PUSHED_IMAGES,
   UPDATES,

@@ -4,6 +4,7 @@ import type { Node, Task } from '../../src/api/swarm/objects.ts'
 import { taskContext } from '../../src/api/swarm/task-context.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { hasCode, messageOf, ShoalError } from '../../src/base/errors.ts'
+import type { KeyedMutex } from '../../src/base/keyed-mutex.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import { hasHealthCheck } from '../engine/container/run/health.ts'
 import type { Engine } from '../engine/engine.ts'
@@ -40,6 +41,8 @@ export interface ContainerSurroundings {
   readonly ports?: PortProbe | undefined
   /** Shared by all tasks of this node. */
   readonly turns: Turns
+  /** Shared too; by a task's slot and sticky volumes. */
+  readonly volumeStarts: KeyedMutex
   readonly node: () => Node | undefined
   readonly clock: Clock
   readonly logger: Logger
@@ -78,8 +81,9 @@ export class ContainerController implements Controller {
     const id = container.Id ?? this.#name
     // A container that has run before is not started again; wait() returns its exit status.
     if (NEVER_STARTED.test(container.State?.StartedAt ?? '')) {
-      this.#volumeWarning = await this.#gate?.admit(this.#task, id, signal)
-      await this.#around.turns.run(() => this.#startContainer(id), signal)
+      // Hosts cannot answer an address that they do not know yet, and a command may not try again.
+      if (this.#task.oneOff !== undefined && this.#task.networks.length > 0) await clients.settled('reachable', signal)
+      await this.#admitAndStart(id, signal)
       await this.#runPostStart(id, signal)
     }
     const verdict = await waitForVerdict(this.#around.engine, id, ['healthy', 'unhealthy', 'ended'], signal)
@@ -177,6 +181,16 @@ export class ContainerController implements Controller {
     }
   }
 
+  /** A task and a one-off task of its slot take turns, or the guard for one writer could admit both. */
+  async #admitAndStart(id: string, signal: AbortSignal): Promise<void> {
+    const start = async (): Promise<void> => {
+      this.#volumeWarning = await this.#gate?.admit(this.#task, id, signal)
+      await this.#around.turns.run(() => this.#startContainer(id), signal)
+    }
+    const { slot, volumes } = this.#task
+    await (volumes === undefined ? start() : this.#around.volumeStarts.run([slot, ...volumes.ids].join(), start))
+  }
+
   async #startContainer(id: string): Promise<void> {
     try {
       await ignoring(['already-started'], this.#around.engine.containers.start(id))
@@ -251,6 +265,7 @@ export class ContainerController implements Controller {
    * Whether other nodes may send traffic to the task: only cluster networks have load balancing and DNS names there.
    */
   #hasClients(): boolean {
+    if (this.#task.oneOff !== undefined) return false
     return this.#task.networks.some(({ addresses, address6 }) => addresses.length > 0 || address6 !== undefined)
   }
 

@@ -68,6 +68,8 @@ function containerConfig(task: Task, spec: ContainerSpec, context: TemplateConte
     WorkingDir: spec.dir,
     Tty: spec.tty,
     OpenStdin: spec.openStdin,
+    // The end of its client's input is the end of its own. A terminal outlasts a broken connection.
+    ...(task.oneOff !== undefined && { StdinOnce: spec.openStdin && !spec.tty }),
     Env: [...spec.env.map(entry => expandEnv(entry, context)), ...resourceEnv(task)],
     Labels: { ...spec.labels, ...systemLabels(task) },
     ...(spec.command.length > 0 ? { Entrypoint: spec.command } : {}),
@@ -127,6 +129,7 @@ function hostConfig(
       ? {}
       : { SecurityOpt: [...securityOptions(spec.privileges), ...engineSecurityOptions(spec.host)] }),
     RestartPolicy: { Name: 'no' },
+    ...(task.oneOff !== undefined && spec.tty && { ConsoleSize: [task.oneOff.rows, task.oneOff.columns] }),
   }
 }
 

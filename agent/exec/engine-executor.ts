@@ -1,5 +1,6 @@
 import type { Config, Node, NodeDescription, Secret, Task } from '../../src/api/swarm/objects.ts'
 import type { Clock } from '../../src/base/clock.ts'
+import { KeyedMutex } from '../../src/base/keyed-mutex.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Engine } from '../engine/engine.ts'
 import { AttachmentController } from './attachment-controller.ts'
@@ -42,6 +43,7 @@ export class EngineExecutor implements Executor {
   readonly #options: EngineExecutorOptions
   readonly #networks: NetworkProgrammer
   readonly #turns: Turns
+  readonly #volumeStarts = new KeyedMutex()
   readonly #secrets = new Map<string, Secret>()
   readonly #configs = new Map<string, Config>()
   #node: Node | undefined
@@ -77,6 +79,7 @@ export class EngineExecutor implements Executor {
       logger,
       networks: this.#networks,
       turns: this.#turns,
+      volumeStarts: this.#volumeStarts,
       volumes: this.#options.volumes,
       ports: this.#options.ports,
       node: () => this.#node,

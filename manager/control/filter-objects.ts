@@ -1,3 +1,4 @@
+import { isOneOff } from '../../src/api/swarm/one-off.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { ObjectKind, StringList } from '../../src/api/swarm/control.ts'
 import type { Node, Service, Task } from '../../src/api/swarm/objects.ts'
@@ -54,6 +55,12 @@ function candidatesOf<K extends ObjectKind>(
   return [...ids].flatMap(id => view.tasksOfService(id)) as unknown as readonly ObjectTypes[K][]
 }
 
+/** Docker's API lists the runtime `container` by default, and its clients expect a service for each of those. */
+function runtimeOf(task: Task): string {
+  if (isOneOff(task)) return 'one-off'
+  return task.spec?.attachment === undefined ? 'container' : 'attachment'
+}
+
 const byId: Predicate<{ readonly id: string }> = (object, values) => values.some(value => object.id.startsWith(value))
 const byNameOf =
   <K extends ObjectKind>(kind: K): Predicate<ObjectTypes[K]> =>
@@ -87,7 +94,7 @@ const FILTERS: { readonly [K in ObjectKind]: Filters<ObjectTypes[K]> } = {
     node: (task, values, view) =>
       values.some(value => idsOf(view, 'node', value).includes(task.nodeId) || task.nodeId === value),
     'desired-state': (task, values) => values.includes(task.desiredState),
-    runtime: (task, values) => values.includes(task.spec?.attachment === undefined ? 'container' : 'attachment'),
+    runtime: (task, values) => values.includes(runtimeOf(task)),
     '_up-to-date': (task, values, view) => !values.includes('true') || isCurrent(task, view),
   } satisfies Filters<Task>,
   network: { id: byId, name: byNameOf('network'), label: byLabel },

@@ -71,6 +71,10 @@ export function removeNetwork(tx: StoreTx, ref: string): void {
         isTaskLive(candidate) &&
         candidate.networks.some(attachment => attachment.networkId === network.id),
     )
+  if (task?.oneOff !== undefined) {
+    const name = task.annotations?.name ?? task.id
+    throw inUse(`network ${network.id} is in use by the one-off task ${name}; \`shoal task rm ${name}\` ends it`)
+  }
   if (task !== undefined) throw inUse(`network ${network.id} is in use by task ${task.id}`)
   tx.remove('network', network.id)
 }

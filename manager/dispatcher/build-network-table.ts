@@ -6,6 +6,7 @@ import { hasHttpIngress, isIngressNode, proxySettings } from '../../src/api/swar
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { hostIpsOf } from '../../src/api/swarm/host/host-ips.ts'
 import { orReason } from '../../src/api/swarm/label-values.ts'
+import { isOneOff, originOf } from '../../src/api/swarm/one-off.ts'
 import { hostnameOf } from '../../src/api/swarm/task-context.ts'
 import { isTaskDesired, isTaskLive, isTaskServing } from '../../src/api/swarm/task-state.ts'
 import { withoutMask } from '../../src/base/ip-address.ts'
@@ -130,13 +131,14 @@ function endpointOf(networkId: string, task: Task, node: Node): NetworkEndpoint 
   const hostname = task.spec?.attachment === undefined ? hostnameOf(task, node) : task.spec.attachment.hostname
   return {
     taskId: task.id,
-    serviceId: task.serviceId,
+    // A one-off task resolves names and passes isolation as its service does, but is never ready.
+    serviceId: originOf(task),
     ...addressesOf(attachment),
     nodeId: task.nodeId,
     dataAddress: dataAddressOf(node),
     names: namesOf(task),
-    ready: isTaskServing(task) && isTaskDesired(task) && node.status?.state !== 'down',
-    ...(task.slot > 0 && task.jobIteration === undefined ? { slot: task.slot } : {}),
+    ready: isTaskServing(task) && isTaskDesired(task) && !isOneOff(task) && node.status?.state !== 'down',
+    ...(task.slot > 0 && task.jobIteration === undefined && !isOneOff(task) ? { slot: task.slot } : {}),
     ...(node.status?.state === 'down' ? { lost: true } : {}),
     ...(hostname === undefined ? {} : { hostname }),
   }

@@ -1,3 +1,4 @@
+import { originOf } from '../../src/api/swarm/one-off.ts'
 import type { EndpointMode, EndpointSpec, PortProtocol, PublishMode } from '../../src/api/swarm/specs.ts'
 import type { Secret, Task } from '../../src/api/swarm/objects.ts'
 import type { SecretQuestion } from '../../src/base/secret-plugin.ts'
@@ -16,7 +17,7 @@ export function secretQuestion(secret: Secret, task: Task): SecretQuestion {
     SecretName: blobNameOf(secret),
     SecretLabels: secret.spec?.annotations?.labels ?? {},
     ServiceHostname: container?.hostname ?? '',
-    ServiceID: task.serviceId,
+    ServiceID: originOf(task),
     ServiceName: task.serviceAnnotations?.name ?? '',
     ServiceLabels: task.serviceAnnotations?.labels ?? {},
     TaskID: task.id,

@@ -1,5 +1,6 @@
 import type { NetworkService } from '../../src/api/swarm/dispatcher.ts'
 import type { Task } from '../../src/api/swarm/objects.ts'
+import { originOf } from '../../src/api/swarm/one-off.ts'
 import type { Annotations } from '../../src/api/swarm/specs.ts'
 import { nameInStack, stackOf } from '../../src/api/swarm/stack.ts'
 import type { StoreView } from '../store/object-store.ts'
@@ -17,7 +18,8 @@ export function groupOf(annotations: Annotations | undefined): Pick<NetworkServi
  */
 export function removedServices(view: Pick<StoreView, 'get'>, tasks: readonly Task[]): NetworkService[] {
   const removed = new Map<string, NetworkService>()
-  for (const { serviceId, serviceAnnotations } of tasks) {
+  for (const task of tasks) {
+    const [serviceId, { serviceAnnotations }] = [originOf(task), task]
     const group = groupOf(serviceAnnotations)
     if (serviceId === '' || group.group === undefined || removed.has(serviceId)) continue
     if (view.get('service', serviceId) !== undefined) continue

@@ -1,5 +1,6 @@
 import { nodeMeetsConstraints } from '../../src/api/swarm/constraint.ts'
 import type { Node, Task } from '../../src/api/swarm/objects.ts'
+import { isOneOff } from '../../src/api/swarm/one-off.ts'
 import type { GenericResource } from '../../src/api/swarm/specs.ts'
 import { isTaskDesired, occupiesNode } from '../../src/api/swarm/task-state.ts'
 import type { StoreChange, StoreView } from '../store/object-store.ts'
@@ -19,7 +20,7 @@ export class ConstraintEnforcer implements Reconciler {
     const left = new NodeRoom(node)
     const misfits = view
       .tasksOfNode(key)
-      .filter(task => occupiesNode(task) && isTaskDesired(task))
+      .filter(task => occupiesNode(task) && isTaskDesired(task) && !isOneOff(task))
       .filter(task => !nodeMeetsConstraints(constraintsOf(view, task), node) || !left.takeIfFits(task))
     const writes = misfits
       .slice(0, WRITES_PER_DECISION_MAX)

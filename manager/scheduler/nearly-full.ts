@@ -1,4 +1,5 @@
 import type { Task } from '../../src/api/swarm/objects.ts'
+import { isOneOff } from '../../src/api/swarm/one-off.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { onNodes, type Filter } from './filter.ts'
 import type { NodeLoad } from './node-load.ts'
@@ -29,6 +30,8 @@ export class Replacements {
 
   /** Scheduled runs, and the global tasks of a node that was down, name no predecessor. */
   has(task: Task): boolean {
+    // It may be what makes room in a volume.
+    if (isOneOff(task)) return true
     return (task.restart?.predecessorId ?? '') !== '' || this.#slotsOf(task.serviceId).has(slotOf(task))
   }
 

@@ -1,5 +1,6 @@
 import type { ClusterMounts } from '../../src/api/swarm/cluster-volumes.ts'
 import type { Node, Task } from '../../src/api/swarm/objects.ts'
+import { isOneOff } from '../../src/api/swarm/one-off.ts'
 import type { GenericResource } from '../../src/api/swarm/specs.ts'
 import { isTaskDesired } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
@@ -75,7 +76,7 @@ function groupsOf(pending: readonly Task[]): Task[][] {
   const groups = new Map<string, Task[]>()
   for (const task of pending) {
     if (task.nodeId !== '') continue
-    const key = hasOwnClusterVolumes(task) ? task.id : groupKey(task)
+    const key = hasOwnClusterVolumes(task) || isOneOff(task) ? task.id : groupKey(task)
     const group = groups.get(key)
     if (group === undefined) groups.set(key, [task])
     else group.push(task)
@@ -142,7 +143,7 @@ class Run implements Disposable {
   #spread(group: readonly Task[]): void {
     const [first] = group
     if (first === undefined) return
-    const filters = createFilters(first, this.#surroundings)
+    const filters = [...createFilters(first, this.#surroundings), ...this.#homes.oneOffFiltersOf(first)]
     const isSticky = this.#homes.needsOf(first).length > 0
     const free = isSticky ? group.filter(task => !this.#placeAtData(task, filters)) : group
     if (free.length === 0) return

@@ -1,6 +1,7 @@
 import { nodeMeetsConstraints } from '../../src/api/swarm/constraint.ts'
 import { jobSizeOf, replicasOf } from '../../src/api/swarm/defaults.ts'
 import type { Service, Task } from '../../src/api/swarm/objects.ts'
+import { isOneOff, originOf } from '../../src/api/swarm/one-off.ts'
 import { isFormerCopy } from '../../src/api/swarm/volume/set-aside-names.ts'
 import {
   isSticky,
@@ -14,6 +15,7 @@ import { activeSlots, areVolumesKept, hostOfVolume, userOf } from '../store/volu
 import { chooseData, type DataChoice, type DataFacts, type Home } from './choose-data.ts'
 import type { Filter } from './filter.ts'
 import { hostOf, unheardNodes, whyClosed } from './found-data.ts'
+import { oneOffFilters } from './one-off-filters.ts'
 
 /** One sticky volume of a task. */
 export interface VolumeNeed extends DataChoice {
@@ -37,7 +39,7 @@ export class VolumeHomes {
   }
 
   needsOf(task: Task): readonly VolumeNeed[] {
-    const service = this.#view.get('service', task.serviceId)
+    const service = this.#view.get('service', originOf(task))
     if (service === undefined) return []
     return stickyMounts(service, task).flatMap(mount => {
       const { name } = mount
@@ -45,6 +47,13 @@ export class VolumeHomes {
       if (isNew && (this.#inventories.isForeign(name) || !(this.#areKept ??= areVolumesKept(this.#view)))) return []
       return { name, ...chooseData(this.#factsOf(service, task, mount)) }
     })
+  }
+
+  /** The further filters of a one-off task; none for others. */
+  oneOffFiltersOf(task: Task): readonly Filter[] {
+    if (!isOneOff(task)) return []
+    const sticky = this.needsOf(task).map(({ name }) => name)
+    return oneOffFilters(this.#view, this.#inventories, task, sticky)
   }
 
   /** Notes that the task's slot uses its volumes on that node. */

@@ -1,4 +1,5 @@
 import type { Task } from '../../src/api/swarm/objects.ts'
+import { isOneOff, originOf } from '../../src/api/swarm/one-off.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { StoreView } from '../store/object-store.ts'
@@ -44,11 +45,11 @@ function findByName(view: StoreView, name: string): FoundContainer | undefined {
 /** Service names may have dots too: each of them may be where the slot begins. */
 function tasksNamed(view: StoreView, name: string): readonly Task[] {
   const dots = [...name.matchAll(/\./g)].map(({ index }) => index)
-  return dots.flatMap(at => {
-    const service = view.findByName('service', name.slice(0, at))
-    if (service === undefined) return []
-    return view.tasksOfService(service.id).filter(task => isOfService(task) && isNamed(task, name))
-  })
+  const serviceIds = dots.flatMap(at => view.findByName('service', name.slice(0, at))?.id ?? [])
+  // One-off tasks are stored without a service, and may outlive theirs.
+  const oneOffs = name.includes('.run') ? view.list('task').filter(isOneOff) : []
+  const tasks = [...serviceIds.flatMap(id => view.tasksOfService(id)), ...oneOffs]
+  return tasks.filter(task => isOfService(task) && isNamed(task, name))
 }
 
 /** "web.1", "web.1.k3x" and the whole name, but not "web.1" for web.10. */
@@ -68,7 +69,7 @@ function ageOf(task: Task): number {
 
 /** Plain containers that are attached to a network of the cluster have a task too, but belong to their host. */
 function isOfService(task: Task): boolean {
-  return task.serviceId !== '' && task.nodeId !== '' && task.spec?.attachment === undefined
+  return originOf(task) !== '' && task.nodeId !== '' && task.spec?.attachment === undefined
 }
 function containerIdOf(task: Task): string {
   return task.status?.container?.containerId ?? ''

@@ -1,5 +1,6 @@
 import { supports, versionNeeded } from '../../src/api/swarm/capability.ts'
 import type { Volume, VolumeTransfer } from '../../src/api/swarm/objects.ts'
+import { isOneOff } from '../../src/api/swarm/one-off.ts'
 import { beginMove, failMove, newTransfer, retryAtMs } from './transfers.ts'
 import { liveTasksOf, type VolumeGroup } from './volume-group.ts'
 import type { VolumePlan } from './volume-plan.ts'
@@ -25,6 +26,9 @@ export function tendMove(plan: VolumePlan, group: VolumeGroup, move: VolumeTrans
 function whyGivenUp(plan: VolumePlan, group: VolumeGroup, move: VolumeTransfer): string | undefined {
   const broken = plan.whyBroken(group[0], move)
   if (broken !== undefined) return broken
+  // Unlike the task of a service, it would not go on at the target.
+  const oneOff = plan.node?.status?.state === 'down' ? undefined : liveTasksOf(plan.view, group).find(isOneOff)
+  if (oneOff !== undefined) return `the one-off task ${oneOff.annotations?.name} uses it`
   if (move.phase !== 'copying') {
     const stoppedAtMs = Math.max(...group.map(volume => volume.stoppedAtMs))
     return plan.waitsUntil(stoppedAtMs + PAUSE_LIMIT_MS) ? undefined : 'its tasks were stopped for 15 minutes'

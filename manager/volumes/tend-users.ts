@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Labels } from '../../src/api/swarm/label-values.ts'
 import type { Service, Volume, VolumeSpec } from '../../src/api/swarm/objects.ts'
+import { isOneOff } from '../../src/api/swarm/one-off.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
 import { isTaskDesired, occupiesNode, stateOf } from '../../src/api/swarm/task-state.ts'
 import { BACKUP_LABELS } from '../../src/api/swarm/volume/backup-labels.ts'
@@ -24,7 +25,7 @@ import { liveTasksOf, taskOfSlot, type VolumeGroup } from './volume-group.ts'
  */
 export function tendTasks(view: StoreView, nodeId: string, inventories: VolumeInventories): readonly StoreWrite[] {
   for (const task of view.tasksOfNode(nodeId)) {
-    if (!occupiesNode(task) || !isTaskDesired(task)) continue
+    if (!occupiesNode(task) || !isTaskDesired(task) || isOneOff(task)) continue
     const wanted = stickyMounts(view.get('service', task.serviceId), task)
     const bound = volumesOfTask(view, task)
     if (bound.some(volume => volume.nodeId !== nodeId || volume.move !== undefined)) continue

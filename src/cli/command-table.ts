@@ -82,7 +82,7 @@ export const GROUPS: Readonly<Record<string, string>> = {
   config: 'Manage configs',
   swarm: 'Create, join and manage a swarm',
   system: 'Manage the daemon and its disk usage',
-  task: 'Inspect tasks of services',
+  task: 'Run one-off tasks, and inspect tasks of services',
 }
 
 /** The commands that a new user needs first. */

@@ -1,4 +1,5 @@
 import type { LocalEngine } from '../../agent/engine/local-engine.ts'
+import type { NetnsSockets } from '../../agent/kernel/dns-sockets.ts'
 import type { DiskState } from '../api/swarm/node-disk.ts'
 import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/logger.ts'
@@ -25,6 +26,7 @@ export interface FeatureParts {
   /** Undefined while this host's disk has room. */
   readonly diskState: () => DiskState | undefined
   readonly engine: LocalEngine
+  readonly sockets: NetnsSockets
   readonly ingress: NodeIngress
   readonly imageBlobs: ImageBlobs
   readonly ownLogs: NodeLogs

@@ -2,13 +2,25 @@ import { alerts } from './alerts/feature.ts'
 import type { DaemonFeature, FeatureApi, FeatureParts } from './feature.ts'
 import { httpIngress } from './http-ingress/feature.ts'
 import { logs } from './logs/feature.ts'
+import { oneOffs } from './one-offs/feature.ts'
+import { portForward } from './port-forward/feature.ts'
 import { previews } from './previews/feature.ts'
 import { pushedImages } from './pushed-images/feature.ts'
 import { troubles } from './troubles/feature.ts'
 import { volumes } from './volumes/feature.ts'
 
 /** The features of a daemon. Their side in the manager is listed in manager/features.ts. */
-const FEATURES: readonly DaemonFeature[] = [alerts, httpIngress, logs, previews, pushedImages, troubles, volumes]
+const FEATURES: readonly DaemonFeature[] = [
+  alerts,
+  httpIngress,
+  logs,
+  oneOffs,
+  portForward,
+  previews,
+  pushedImages,
+  troubles,
+  volumes,
+]
 
 /** All features as one. */
 export function createFeatures(parts: FeatureParts): Required<FeatureApi> {

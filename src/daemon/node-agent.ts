@@ -43,6 +43,7 @@ import type { LoadSampler } from './load/load-sampler.ts'
 import type { NodeLogs } from './logs/node-logs.ts'
 import { nodeLogRoutes } from './logs/node-routes.ts'
 import { createNodeCsi } from './node-csi.ts'
+import { nodePortForwardRoute } from './port-forward/node-routes.ts'
 import type { HostBuilds } from './pushed-images/host-builds.ts'
 import { PreviewSweeper } from './previews/preview-sweeper.ts'
 import type { ImageBlobs } from './pushed-images/image-blobs.ts'
@@ -150,6 +151,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
       ),
   })
   let known = options.state.managers
+  const isOfTask = (containerId: string): boolean => agent.hasContainer(containerId)
   const api = createTaskApi({
     containers: engine.containers,
     audit: parts.audit,
@@ -157,13 +159,14 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
     events: engine.events,
     nodeId,
     hostname: hostname(),
-    isOfTask: id => agent.hasContainer(id),
+    isOfTask,
     isAllowed: () => config().swarmTaskAccess,
     ownLoad: (keys, range) => parts.sampler.history(keys, range),
     routes: guard => [
       ...nodeIngressRoutes(parts.ingress, guard),
       ...nodeLogRoutes(parts.ownLogs),
       ...nodeBuildRoutes(parts.builds.backend, engine.imageStore, guard),
+      nodePortForwardRoute(parts, { guard, isOfTask }),
     ],
     examine: engine.networks.examine?.bind(engine.networks),
     clock,

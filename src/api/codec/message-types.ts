@@ -349,6 +349,7 @@ import type {
   NodeDescription,
   NodeEncryption,
   NodeStatus,
+  OneOff,
   Plugin,
   PushedImage,
   RemovedNode,
@@ -384,6 +385,7 @@ import type {
   VolumeTransfer,
   VolumeUser,
 } from '../swarm/objects.ts'
+import type { CreateOneOffRequest, OneOffRequest, OneOffResponse } from '../swarm/one-offs.ts'
 import type {
   FindLeftoversRequest,
   FindLeftoversResponse,
@@ -640,6 +642,7 @@ export interface MessageTypes {
   readonly CountObjectsResponse: CountObjectsResponse
   readonly CreateObjectRequest: CreateObjectRequest
   readonly CreateObjectResponse: CreateObjectResponse
+  readonly CreateOneOffRequest: CreateOneOffRequest
   readonly CredentialsRequest: CredentialsRequest
   readonly CredentialsResponse: CredentialsResponse
   readonly CsiAccessMode: CsiAccessMode
@@ -817,6 +820,9 @@ export interface MessageTypes {
   readonly NodeStatus: NodeStatus
   readonly ObjectCount: ObjectCount
   readonly ObjectSpec: ObjectSpec
+  readonly OneOff: OneOff
+  readonly OneOffRequest: OneOffRequest
+  readonly OneOffResponse: OneOffResponse
   readonly OperationMetadata: OperationMetadata
   readonly OutageNote: OutageNote
   readonly Placement: Placement

@@ -127,6 +127,7 @@ import type {
   WatchRequest,
   WatchUnlockKeyRequest,
 } from '../swarm/control.ts'
+import type { CreateOneOffRequest, OneOffRequest, OneOffResponse } from '../swarm/one-offs.ts'
 import type { DashboardKeyResponse, GetDashboardKeyRequest, WatchDashboardKeyRequest } from '../swarm/invitations.ts'
 import type { DashboardVisit } from '../swarm/dashboard-relay.ts'
 import type {
@@ -596,6 +597,23 @@ export const LOG_BROKER_RPC = {
     'client-stream',
     'PublishLogsMessage',
     'PublishLogsResponse',
+  ),
+}
+
+export const ONE_OFFS_RPC = {
+  create: rpcMethod<CreateOneOffRequest, OneOffResponse>(
+    'shoal.v1.OneOffs/Create',
+    'unary',
+    'CreateOneOffRequest',
+    'OneOffResponse',
+  ),
+  start: rpcMethod<OneOffRequest, OneOffResponse>('shoal.v1.OneOffs/Start', 'unary', 'OneOffRequest', 'OneOffResponse'),
+  renew: rpcMethod<OneOffRequest, OneOffResponse>('shoal.v1.OneOffs/Renew', 'unary', 'OneOffRequest', 'OneOffResponse'),
+  remove: rpcMethod<OneOffRequest, OneOffResponse>(
+    'shoal.v1.OneOffs/Remove',
+    'unary',
+    'OneOffRequest',
+    'OneOffResponse',
   ),
 }
 

@@ -6407,6 +6407,30 @@ export const SCHEMA = {
         "volumes": {
          "type": "TaskVolumes",
          "id": 120
+        },
+        "oneOff": {
+         "type": "OneOff",
+         "id": 190
+        }
+       }
+      },
+      "OneOff": {
+       "fields": {
+        "serviceId": {
+         "type": "string",
+         "id": 1
+        },
+        "isPinned": {
+         "type": "bool",
+         "id": 2
+        },
+        "rows": {
+         "type": "uint32",
+         "id": 3
+        },
+        "columns": {
+         "type": "uint32",
+         "id": 4
         }
        }
       },
@@ -7551,6 +7575,95 @@ export const SCHEMA = {
         "resource": {
          "type": "Resource",
          "id": 8
+        }
+       }
+      },
+      "CreateOneOffRequest": {
+       "oneofs": {
+        "_slot": {
+         "oneof": [
+          "slot"
+         ]
+        }
+       },
+       "fields": {
+        "service": {
+         "type": "string",
+         "id": 1
+        },
+        "entrypoint": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 2
+        },
+        "args": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 3
+        },
+        "env": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 4
+        },
+        "user": {
+         "type": "string",
+         "id": 5
+        },
+        "dir": {
+         "type": "string",
+         "id": 6
+        },
+        "tty": {
+         "type": "bool",
+         "id": 7
+        },
+        "openStdin": {
+         "type": "bool",
+         "id": 8
+        },
+        "rows": {
+         "type": "uint32",
+         "id": 9
+        },
+        "columns": {
+         "type": "uint32",
+         "id": 10
+        },
+        "init": {
+         "type": "bool",
+         "id": 11
+        },
+        "readOnlyVolumes": {
+         "type": "bool",
+         "id": 12
+        },
+        "node": {
+         "type": "string",
+         "id": 13
+        },
+        "slot": {
+         "type": "uint64",
+         "id": 14,
+         "options": {
+          "proto3_optional": true
+         }
+        }
+       }
+      },
+      "OneOffRequest": {
+       "fields": {
+        "id": {
+         "type": "string",
+         "id": 1
+        }
+       }
+      },
+      "OneOffResponse": {
+       "fields": {
+        "task": {
+         "type": "Task",
+         "id": 1
         }
        }
       },

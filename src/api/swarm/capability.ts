@@ -20,6 +20,8 @@ const CAPABILITIES = [
       'update-labels',
       'cluster-builds',
       'previews',
+      'one-off-tasks',
+      'port-forward',
     ],
   },
 ] as const

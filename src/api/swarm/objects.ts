@@ -378,6 +378,19 @@ export interface Task {
   readonly waitsFor?: string
   /** set with its node; absent: it mounts no sticky volume */
   readonly volumes?: TaskVolumes
+  /** absent: it is no one-off task */
+  readonly oneOff?: OneOff
+}
+
+/**
+ * service_id: whose spec it has; the task's own is empty. is_pinned: to the node that the user chose, or that of the
+ * service's task. rows, columns: of its terminal at the start.
+ */
+export interface OneOff {
+  readonly serviceId: string
+  readonly isPinned: boolean
+  readonly rows: number
+  readonly columns: number
 }
 
 /** ids: of Volume objects. note: what became of their data after the task's node was lost. */

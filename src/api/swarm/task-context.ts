@@ -1,6 +1,7 @@
 import { ShoalError } from '../../base/errors.ts'
 import { TemplateBudget } from '../../base/go-template/limits.ts'
 import type { Node, Task } from './objects.ts'
+import { originOf } from './one-off.ts'
 import { expandTemplate, templateContext, type TemplateContext } from './template.ts'
 
 /** Budget for a host name template. Managers expand those of all tasks, for a result of at most 63 characters. */
@@ -11,7 +12,7 @@ export function taskContext(task: Task, node: Node | undefined): TemplateContext
   const { hostname = '', platform } = node?.description ?? {}
   return templateContext({
     service: {
-      id: task.serviceId,
+      id: originOf(task),
       name: task.serviceAnnotations?.name ?? '',
       labels: task.serviceAnnotations?.labels ?? {},
     },

@@ -34,7 +34,12 @@ export function upgrade(incoming: IncomingMessage, { protocol, take }: Reply & {
   if (socket.destroyed) return
   const head = `HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: ${protocol}\r\n\r\n`
   // Node's HTTP/2 aborts the process when it takes over a connection with an unfinished write, as those of TLS are.
-  if ('encrypted' in socket) socket.pause().write(head, () => void (socket.destroyed || take(socket)))
+  if ('encrypted' in socket)
+    socket.pause().write(head, () => {
+      // Only the parser undoes its pause, on the next tick, and a new 'data' listener detaches it.
+      socket.resume()
+      process.nextTick(() => socket.destroyed || take(socket))
+    })
   else {
     socket.write(head)
     take(socket)

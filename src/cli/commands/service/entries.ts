@@ -27,6 +27,11 @@ export const SERVICE_ENTRIES: readonly Entry[] = [
     load: async () => (await import('./pause.ts')).SERVICE_PAUSE,
   },
   {
+    names: ['service port-forward'],
+    summary: 'Forward local ports to TCP ports of a service, which need not be published',
+    load: async () => (await import('./port-forward.ts')).SERVICE_PORT_FORWARD,
+  },
+  {
     names: ['service ps'],
     summary: 'List the tasks of services',
     load: async () => (await import('./tasks.ts')).SERVICE_PS,

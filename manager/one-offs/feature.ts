@@ -1,0 +1,60 @@
+import { ONE_OFFS_RPC } from '../../src/api/codec/methods.ts'
+import type { Task } from '../../src/api/swarm/objects.ts'
+import { isOneOff } from '../../src/api/swarm/one-off.ts'
+import { compareTaskStates } from '../../src/api/swarm/task-state.ts'
+import { ShoalError } from '../../src/base/errors.ts'
+import { createId } from '../../src/base/ids.ts'
+import { cancellationOf } from '../../src/base/rpc.ts'
+import type { FeatureWork, ManagerFeature } from '../feature/feature.ts'
+import { MANAGER_READ, MANAGER_WRITE, unaryRpc } from '../feature/rpc.ts'
+import type { StoreTx, StoreView } from '../store/object-store.ts'
+import { createOneOff } from './create-one-off.ts'
+import { OneOffReaper } from './one-off-reaper.ts'
+
+interface OneOffWork extends FeatureWork {
+  readonly reaper: OneOffReaper
+}
+
+/** Tasks that run another command with a service's spec, once. */
+export const ONE_OFFS: ManagerFeature<OneOffWork> = {
+  lead: () => {
+    const reaper = new OneOffReaper()
+    return { reaper, reconcilers: [reaper] }
+  },
+  rpcs: ({ store, clock, random }, work) => [
+    unaryRpc(ONE_OFFS_RPC.create, MANAGER_WRITE, async (request, context) => {
+      const made = { id: createId(random), nowMs: clock.nowMs() }
+      return { task: await store.update(tx => createOneOff(tx, request, made), cancellationOf(context)) }
+    }),
+    unaryRpc(ONE_OFFS_RPC.start, MANAGER_WRITE, async ({ id }, context) => ({
+      task: await store.update(tx => desire(tx, id, 'running'), cancellationOf(context)),
+    })),
+    unaryRpc(ONE_OFFS_RPC.renew, MANAGER_READ, ({ id }) => {
+      const task = findOneOff(store.view(), id)
+      work().reaper.renew(task.id, clock.nowMs())
+      return { task }
+    }),
+    unaryRpc(ONE_OFFS_RPC.remove, MANAGER_WRITE, async ({ id }, context) => ({
+      task: await store.update(tx => desire(tx, id, 'remove'), cancellationOf(context)),
+    })),
+  ],
+}
+
+function desire(tx: StoreTx, ref: string, desiredState: 'running' | 'remove'): Task {
+  const task = findOneOff(tx, ref)
+  if (compareTaskStates(task.desiredState, desiredState) >= 0) return task
+  tx.update('task', { ...task, desiredState })
+  return { ...task, desiredState }
+}
+
+/** By its name, its id, or a beginning of the id. */
+function findOneOff(view: StoreView, ref: string): Task {
+  const exact = view.get('task', ref)
+  const found = (exact === undefined ? view.list('task') : [exact]).filter(
+    task => isOneOff(task) && ref !== '' && (task.id.startsWith(ref) || task.annotations?.name === ref),
+  )
+  if (found.length > 1)
+    throw new ShoalError('invalid-argument', 'ambiguous-reference', `${found.length} one-off tasks begin with ${ref}`)
+  if (found[0] === undefined) throw new ShoalError('not-found', 'object-not-found', `one-off task ${ref} not found`)
+  return found[0]
+}

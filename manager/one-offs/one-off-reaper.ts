@@ -1,0 +1,59 @@
+import type { Task } from '../../src/api/swarm/objects.ts'
+import { isOneOff, ONE_OFF_LEASE_MS } from '../../src/api/swarm/one-off.ts'
+import { isAtMost, isTaskDesired, stateOf } from '../../src/api/swarm/task-state.ts'
+import type { StoreChange, StoreView } from '../store/object-store.ts'
+import type { Decision, Reconciler } from '../store/reconciler.ts'
+import { volumesOfTask } from '../store/volume-records.ts'
+
+/**
+ * Removes the one-off tasks that have lost their client, unless their command is under way without a terminal (D-864),
+ * and stops those whose data has left their node. Key: a task id.
+ */
+export class OneOffReaper implements Reconciler {
+  readonly name = 'one-off-reaper'
+  /** By task id. Not stored: a new leader grants each client a whole lease. */
+  readonly #renewedMs = new Map<string, number>()
+
+  renew(id: string, nowMs: number): void {
+    this.#renewedMs.set(id, nowMs)
+  }
+
+  keys(view: StoreView): Iterable<string> {
+    return view
+      .list('task')
+      .filter(isOneOff)
+      .map(({ id }) => id)
+  }
+
+  keysOf(change: StoreChange): Iterable<string> {
+    if (change.kind === 'volume') return [...this.#renewedMs.keys()]
+    return change.kind === 'task' && isOneOff(change.object) ? [change.object.id] : []
+  }
+
+  decide(view: StoreView, id: string, nowMs: number): Decision {
+    const task = view.get('task', id)
+    if (task === undefined) this.#renewedMs.delete(id)
+    if (task === undefined || task.desiredState === 'remove') return { writes: [] }
+    if (isTaskDesired(task) && hasLostData(view, task)) return desire(task, 'shutdown')
+    if (!this.#renewedMs.has(id)) this.renew(id, nowMs)
+    if (!needsClient(task)) return { writes: [] }
+    const endMs = (this.#renewedMs.get(id) ?? nowMs) + ONE_OFF_LEASE_MS
+    return nowMs < endMs ? { writes: [], wakeAtMs: endMs } : desire(task, 'remove')
+  }
+}
+
+/** A task that waits must not begin hours later, unwatched; one that has ended is kept only for its exit status. */
+function needsClient(task: Task): boolean {
+  const state = stateOf(task)
+  if (task.spec?.container?.tty === true || isAtMost(state, 'ready')) return true
+  return state === 'starting' ? task.status?.err !== '' : state !== 'running'
+}
+
+/** After a failover, or a restore on another node. */
+function hasLostData(view: StoreView, task: Task): boolean {
+  return volumesOfTask(view, task).some(volume => volume.nodeId !== task.nodeId || volume.move?.phase === 'finishing')
+}
+
+function desire(task: Task, desiredState: 'shutdown' | 'remove'): Decision {
+  return { writes: [{ action: 'update', kind: 'task', object: { ...task, desiredState } }] }
+}

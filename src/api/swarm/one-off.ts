@@ -1,0 +1,17 @@
+import type { Task } from './objects.ts'
+
+/** A one-off task whose client has been silent for this long has lost it. */
+export const ONE_OFF_LEASE_MS = 30_000
+
+/**
+ * A one-off task has a service's spec, but no `serviceId`, so that nothing counts, updates or restarts it with the
+ * service's tasks (D-863).
+ */
+export function isOneOff(task: Pick<Task, 'oneOff'>): boolean {
+  return task.oneOff !== undefined
+}
+
+/** The id of the service whose spec the task has; empty for a plain container on a network of the cluster. */
+export function originOf(task: Pick<Task, 'serviceId' | 'oneOff'>): string {
+  return task.oneOff?.serviceId ?? task.serviceId
+}

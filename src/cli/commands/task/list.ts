@@ -1,0 +1,41 @@
+import type { OneOffJson } from '../../../api/engine/one-off-json.ts'
+import type { Node } from '../../../api/engine/swarm-json.ts'
+import { humanDuration } from '../../../base/duration.ts'
+import { print } from '../../cli-context.ts'
+import { command } from '../../command/command.ts'
+import { text, toggle } from '../../command/flag.ts'
+import { FORMAT_HELP, renderList } from '../../output/list.ts'
+
+const COMMAND_SHOWN_MAX = 40
+
+export const TASK_LIST = command({
+  usage: '[OPTIONS]',
+  words: [0, 0],
+  flags: { format: text(FORMAT_HELP), quiet: toggle('Only show names', { short: 'q' }) },
+  run: async (context, { flags }) => {
+    const tasks = await context.api().get<readonly OneOffJson[]>('/shoal/one-offs')
+    const nodes = await context.api().get<readonly Node[]>('/nodes')
+    const rows = tasks
+      .toSorted((a, b) => a.CreatedAt.localeCompare(b.CreatedAt))
+      .map(({ ID, Name, Service, NodeID, Command, State, ExitCode, CreatedAt, Error: error }) => ({
+        ...{ ID, Name, Service, Error: error },
+        Node: nodes.find(node => node.ID === NodeID)?.Description?.Hostname ?? NodeID,
+        Command: Command.join(' '),
+        State: ExitCode === undefined ? State : `${State} (${ExitCode})`,
+        Age: humanDuration(context.clock.nowMs() - Date.parse(CreatedAt)),
+      }))
+    const columns = [
+      ['NAME', 'Name'],
+      ['NODE', 'Node'],
+      ['COMMAND', ({ Command }: (typeof rows)[number]) => shortened(Command)],
+      ['STATE', 'State'],
+      ['AGE', 'Age'],
+    ] as const
+    print(context, renderList({ columns, rows }, { ...flags, idField: 'Name' }))
+  },
+})
+
+function shortened(line: string): string {
+  const characters = Array.from(line.replace(/\s+/g, ' '))
+  return characters.slice(0, COMMAND_SHOWN_MAX).join('') + (characters.length > COMMAND_SHOWN_MAX ? '…' : '')
+}

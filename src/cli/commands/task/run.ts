@@ -1,0 +1,92 @@
+import type { OneOffJson, OneOffRequestJson } from '../../../api/engine/one-off-json.ts'
+import { messageOf } from '../../../base/errors.ts'
+import { splitWords } from '../../../base/split-words.ts'
+import { printError, type CliContext } from '../../cli-context.ts'
+import { command, type Input } from '../../command/command.ts'
+import { count, text, texts, toggle } from '../../command/flag.ts'
+import { badUsage } from '../../command/parse.ts'
+import { environmentOf } from '../../container/key-value-files.ts'
+import { Attendance, type Outcome } from '../../one-off/attend.ts'
+import { OneOff } from '../../one-off/one-off.ts'
+import { runExitCode } from '../../output/run-exit-code.ts'
+import { consoleSize } from '../../terminal/window.ts'
+
+const EXIT_NOT_RUN = 125
+
+const FLAGS = {
+  entrypoint: text("Program to run instead of the service's entrypoint; '' for none"),
+  env: texts('Set an environment variable: NAME=VALUE, or NAME to pass on its value from here', { short: 'e' }),
+  'env-file': texts('Read environment variables from a file, one NAME=VALUE per line'),
+  init: toggle('Run an init process, so that signals end a command that has no handler for them'),
+  interactive: toggle('Send standard input to the command (default true)', { short: 'i', initial: true }),
+  node: text('Node to run on (default: that of the data, else any that suits the service)'),
+  'read-only-volumes': toggle('Mount volumes and host paths read-only'),
+  rm: toggle('Remove the task when it ends, which always happens', { initial: true, isHidden: true }),
+  slot: count('The replica whose volumes it gets (default: the first)'),
+  tty: toggle('Allocate a terminal (pseudo-TTY); the task then ends with its client', { short: 't' }),
+  user: text('User to run as: NAME|UID[:GROUP|GID]', { short: 'u' }),
+  workdir: text('Working directory in the container', { short: 'w' }),
+}
+
+export const TASK_RUN = command({
+  usage: '[OPTIONS] SERVICE COMMAND [ARG...]',
+  words: [1],
+  endsAtWord: true,
+  flags: FLAGS,
+  run: async (context, input) => {
+    const body = requestOf(context, input)
+    const streams = { hasTerminal: input.flags.tty, hasInput: input.flags.interactive }
+    try {
+      const path = `/shoal/services/${encodeURIComponent(input.words[0] ?? '')}/run`
+      const task = new OneOff(context, await context.api().post<OneOffJson>(path, body))
+      await using attendance = new Attendance(context, task, streams)
+      context.setExitCode(exitCodeOf(context, await attendance.run()))
+    } catch (error) {
+      if (error === context.signal.reason) throw error
+      const message = messageOf(error)
+      printError(context, /page not found/.test(message) ? 'this daemon has no one-off tasks: upgrade it' : message)
+      context.setExitCode(message.startsWith('starting container failed') ? runExitCode(error) : EXIT_NOT_RUN)
+    }
+  },
+})
+
+function requestOf(context: CliContext, { words: [, ...words], flags }: Input<typeof FLAGS>): OneOffRequestJson {
+  // kubectl wants -- there.
+  const args = words[0] === '--' ? words.slice(1) : words
+  if (args.length === 0 && !flags.entrypoint) throw badUsage('give the command to run, after the service')
+  if (args[0]?.startsWith('-') === true && words[0] !== '--' && flags.entrypoint === undefined)
+    throw badUsage(`options go before the service; to pass ${args[0]} to its entrypoint, put -- before it`)
+  if (!flags.rm) throw badUsage('a one-off task is always removed when it ends')
+  if (flags.tty && flags.interactive && context.stdin.isTTY !== true)
+    throw badUsage('the input device is not a TTY: leave out --tty')
+  const here = { environment: context.environment, folder: process.cwd() }
+  return {
+    Cmd: args,
+    ...(flags.entrypoint !== undefined && { Entrypoint: entrypointOf(flags.entrypoint) }),
+    Env: environmentOf(flags['env-file'], flags.env, here),
+    User: flags.user ?? '',
+    WorkingDir: flags.workdir ?? '',
+    Tty: flags.tty,
+    OpenStdin: flags.interactive,
+    ...(flags.tty && consoleSize(context)),
+    Init: flags.init,
+    ReadOnlyVolumes: flags['read-only-volumes'],
+    Node: flags.node ?? '',
+    ...(flags.slot !== undefined && { Slot: flags.slot }),
+  }
+}
+
+/** Split into words, as by `docker service create` and Compose. */
+function entrypointOf(given: string): readonly string[] {
+  const words = splitWords(given, quote => {
+    throw badUsage(`--entrypoint has an unclosed ${quote}`)
+  })
+  return words.length === 0 ? [''] : words
+}
+
+/** A dump with a gap must not pass for a whole one. */
+function exitCodeOf(context: CliContext, { exitCode, wasCut }: Outcome): number {
+  if (!wasCut) return exitCode
+  printError(context, `The command ended with status ${exitCode}, but some of its input or output may be lost.`)
+  return exitCode === 0 && context.stdout.isTTY !== true ? EXIT_NOT_RUN : exitCode
+}

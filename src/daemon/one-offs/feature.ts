@@ -1,0 +1,98 @@
+import { make } from '../../api/codec/codec.ts'
+import { ONE_OFFS_RPC } from '../../api/codec/methods.ts'
+import type { OneOffJson, OneOffRequestJson } from '../../api/engine/one-off-json.ts'
+import { versionNeeded } from '../../api/swarm/capability.ts'
+import type { Task } from '../../api/swarm/objects.ts'
+import type { CreateOneOffRequest } from '../../api/swarm/one-offs.ts'
+import { isTaskLive, stateOf } from '../../api/swarm/task-state.ts'
+import { ShoalError } from '../../base/errors.ts'
+import { ADMIN, admin, ruledRoute } from '../../http/access/route-rules.ts'
+import { list, object, STRINGS } from '../../http/json/shape.ts'
+import { json } from '../../http/server/reply.ts'
+import type { Handler } from '../../http/server/route.ts'
+import { managerCaller } from '../api/call-manager.ts'
+import type { FeatureApi, FeatureParts } from '../feature.ts'
+
+const REQUEST = object({
+  Cmd: STRINGS,
+  Entrypoint: STRINGS,
+  Env: STRINGS,
+  User: 'string',
+  WorkingDir: 'string',
+  Tty: 'boolean',
+  OpenStdin: 'boolean',
+  ConsoleSize: list('integer'),
+  Init: 'boolean',
+  ReadOnlyVolumes: 'boolean',
+  Node: 'string',
+  Slot: 'integer',
+})
+/** A terminal's size has 16 bits. */
+const CONSOLE_SIZE_MAX = 65_535
+
+/** Tasks that run another command with a service's spec, once. Their streams are those of their containers. */
+export function oneOffs({ swarm, control }: Pick<FeatureParts, 'swarm' | 'control'>): FeatureApi {
+  const call = managerCaller(swarm, () => {
+    const message = `one-off tasks need ${versionNeeded('one-off-tasks')} on all managers: upgrade the leader`
+    return new ShoalError('failed-precondition', 'managers-outdated', message)
+  })
+  const about =
+    (method: typeof ONE_OFFS_RPC.start): Handler =>
+    async ({ params: { id = '' }, signal }) =>
+      json(toJson((await call(method, { id }, signal)).task))
+  return {
+    routes: [
+      ruledRoute('POST', '/shoal/services/{id}/run', admin('task run'), async request => {
+        const asked = fromJson(request.params.id ?? '', await request.json<OneOffRequestJson>(REQUEST))
+        return json(toJson((await call(ONE_OFFS_RPC.create, asked, request.signal)).task), 201)
+      }),
+      ruledRoute('GET', '/shoal/one-offs', ADMIN, async ({ signal }) =>
+        json((await control.list('task', { runtime: ['one-off'] }, signal)).map(toJson)),
+      ),
+      ruledRoute('POST', '/shoal/one-offs/{id}/start', admin('task start'), about(ONE_OFFS_RPC.start)),
+      ruledRoute('POST', '/shoal/one-offs/{id}/renew', ADMIN, about(ONE_OFFS_RPC.renew)),
+      ruledRoute('DELETE', '/shoal/one-offs/{id}', admin('task remove'), about(ONE_OFFS_RPC.remove)),
+    ],
+  }
+}
+
+function fromJson(service: string, body: OneOffRequestJson): CreateOneOffRequest {
+  const [rows = 0, columns = 0] = body.ConsoleSize ?? []
+  if ([rows, columns].some(size => size < 0 || size > CONSOLE_SIZE_MAX))
+    throw new ShoalError('invalid-argument', 'bad-parameter', `ConsoleSize has numbers from 0 to ${CONSOLE_SIZE_MAX}`)
+  if ((body.Slot ?? 0) < 0) throw new ShoalError('invalid-argument', 'bad-parameter', 'Slot cannot be negative')
+  return make('CreateOneOffRequest', {
+    ...{ service, rows, columns },
+    args: body.Cmd ?? [],
+    entrypoint: body.Entrypoint ?? [],
+    env: body.Env ?? [],
+    user: body.User ?? '',
+    dir: body.WorkingDir ?? '',
+    tty: body.Tty ?? false,
+    openStdin: body.OpenStdin ?? false,
+    init: body.Init ?? false,
+    readOnlyVolumes: body.ReadOnlyVolumes ?? false,
+    node: body.Node ?? '',
+    ...(body.Slot !== undefined && { slot: body.Slot }),
+  })
+}
+
+function toJson(task: Task | undefined): OneOffJson {
+  if (task === undefined) throw new ShoalError('internal', 'malformed-message', 'the answer has no task')
+  const { command = [], args = [] } = task.spec?.container ?? {}
+  const { container, err = '' } = task.status ?? {}
+  const hasRun = !isTaskLive(task) && (stateOf(task) === 'complete' || err.startsWith('task: non-zero exit'))
+  return {
+    ID: task.id,
+    Name: task.annotations?.name ?? '',
+    Service: task.serviceAnnotations?.name ?? '',
+    NodeID: task.nodeId,
+    Command: [...command.filter(word => word !== ''), ...args],
+    CreatedAt: new Date(task.meta?.createdAtMs || (task.status?.timestampMs ?? 0)).toISOString(),
+    State: stateOf(task),
+    IsRemoving: task.desiredState === 'remove',
+    Error: err,
+    ContainerID: container?.containerId ?? '',
+    ...(hasRun && { ExitCode: container?.exitCode ?? 0 }),
+  }
+}

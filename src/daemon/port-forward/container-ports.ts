@@ -1,0 +1,79 @@
+import { Socket } from 'node:net'
+import type { Duplex } from 'node:stream'
+import type { Engine } from '../../../agent/engine/engine.ts'
+import type { NetnsSockets } from '../../../agent/kernel/dns-sockets.ts'
+import type { Clock } from '../../base/clock.ts'
+import { ShoalError } from '../../base/errors.ts'
+import type { Reply } from '../../http/server/reply.ts'
+
+export const TUNNEL_PROTOCOL = 'h2c'
+/** For a program that listens, but whose queue of connections is full. */
+const CONNECT_TIMEOUT_MS = 10_000
+
+export interface ContainerPortParts {
+  readonly engine: Pick<Engine, 'containers'>
+  readonly sockets: Pick<NetnsSockets, 'connect'>
+  readonly clock: Clock
+}
+
+/** Turns a request's connection into a tunnel to the ports of a container on this host. */
+export async function tunnelReply(parts: ContainerPortParts, containerId: string): Promise<Reply> {
+  await runningContainer(parts, containerId)
+  const { serveTunnel } = await import('../../platform/tunnel/serve-tunnel.ts')
+  const take = (connection: Duplex): void =>
+    serveTunnel(connection, port => connectInside(parts, containerId, port), parts.clock)
+  return { kind: 'upgrade', protocol: TUNNEL_PROTOCOL, take }
+}
+
+/** From within its network namespace, so that it also reaches programs that listen only on the loopback. */
+async function connectInside(parts: ContainerPortParts, containerId: string, port: number): Promise<Socket> {
+  const { pid, addresses } = await runningContainer(parts, containerId)
+  for (const address of ['127.0.0.1', '::1', ...addresses]) {
+    const socket = await tryAddress(parts, `/proc/${pid}/ns/net`, address, port)
+    if (socket !== undefined) return socket
+  }
+  throw new ShoalError('unavailable', 'port-unreachable', `nothing listens on TCP port ${port}`)
+}
+
+async function runningContainer(
+  { engine }: ContainerPortParts,
+  containerId: string,
+): Promise<{ readonly pid: number; readonly addresses: readonly string[] }> {
+  const { State, NetworkSettings } = await engine.containers.inspect(containerId)
+  if (State?.Running !== true || !State.Pid)
+    throw new ShoalError('conflict', 'not-running', 'the container of the task is not running')
+  const addresses = Object.values(NetworkSettings?.Networks ?? {}).flatMap(network => [
+    network?.IPAddress || [],
+    network?.GlobalIPv6Address || [],
+  ])
+  return { pid: State.Pid, addresses: addresses.flat() }
+}
+
+/** Undefined if nothing listens there. */
+async function tryAddress(
+  { sockets, clock }: ContainerPortParts,
+  netns: string,
+  address: string,
+  port: number,
+): Promise<Socket | undefined> {
+  let socket: Socket
+  try {
+    socket = new Socket({ fd: sockets.connect(netns, address, port), allowHalfOpen: true })
+  } catch (error) {
+    // A container may have no IPv6.
+    if (error instanceof ShoalError && ['socket-failed', 'protocol-unsupported'].includes(error.code)) return undefined
+    throw error
+  }
+  return new Promise((resolve, reject) => {
+    const timer = clock.after(CONNECT_TIMEOUT_MS, () => {
+      reject(new ShoalError('unavailable', 'port-unreachable', `TCP port ${port} accepts no connection`))
+      socket.destroy()
+    })
+    socket.on('error', () => undefined)
+    // Node has no event for a descriptor that is connecting; an empty write ends with the outcome.
+    socket.write(Buffer.alloc(0), error => {
+      timer.cancel()
+      resolve(error ? undefined : socket)
+    })
+  })
+}

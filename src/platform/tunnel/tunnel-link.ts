@@ -1,0 +1,95 @@
+/** What both ends of a tunnel share. A tunnel is HTTP/2 over one connection, with a CONNECT for each TCP connection. */
+import type { Http2Session, Http2Stream } from 'node:http2'
+import type { Socket } from 'node:net'
+import { Duplex } from 'node:stream'
+import type { Clock } from '../../base/clock.ts'
+
+export const TUNNEL_CONNECTIONS_MAX = 1_000
+/** What each end holds at most for a connection whose reader is slow. */
+const STREAM_WINDOW_BYTES = 256 * 1024
+const SESSION_WINDOW_BYTES = 4 * 2 ** 20
+const PING_INTERVAL_MS = 10_000
+/** Pings without an answer, or any other byte, after which the peer counts as gone. */
+const MISSED_PINGS_MAX = 3
+
+/** Has the reason of a refused CONNECT, percent-encoded. */
+export const REASON_HEADER = 'shoal-reason'
+export const SESSION_OPTIONS = {
+  settings: { initialWindowSize: STREAM_WINDOW_BYTES, maxConcurrentStreams: TUNNEL_CONNECTIONS_MAX },
+  // In MB. Node refuses new streams beyond it; the windows are the real bound.
+  maxSessionMemory: 1_024,
+}
+
+/**
+ * The connection as a stream whose writes finish at once, as far as the peer's window goes. Node's HTTP/2 does not read
+ * during an unfinished write, so two ends that both send much would wait for each other.
+ */
+export function linkOver(connection: Duplex): Duplex {
+  const link = new Duplex({
+    read: () => void connection.resume(),
+    write: (chunk: Buffer, _encoding, done) => {
+      connection.write(chunk)
+      if (connection.writableLength <= 2 * SESSION_WINDOW_BYTES) done()
+      else connection.once('drain', done)
+    },
+    final: done => void connection.end(() => done()),
+    destroy: (error, done) => {
+      connection.destroy()
+      done(error)
+    },
+  })
+  connection.on('data', (chunk: Buffer) => link.push(chunk) || connection.pause())
+  for (const event of ['end', 'close', 'error']) connection.on(event, () => link.destroy())
+  return link
+}
+
+/** Widens the session's window, and ends the session with its connection or when its peer is silent. */
+export function tendSession(session: Http2Session, connection: Duplex, clock: Clock): void {
+  let missed = 0
+  const ping = (): void => {
+    if (++missed > MISSED_PINGS_MAX) return void connection.destroy()
+    if (!session.destroyed) session.ping(() => undefined)
+    timer = clock.after(PING_INTERVAL_MS, ping)
+  }
+  let timer = clock.after(PING_INTERVAL_MS, ping)
+  connection.on('data', () => (missed = 0))
+  // Its streams get the error.
+  session.on('error', () => undefined)
+  session.once('close', () => {
+    timer.cancel()
+    connection.destroy()
+  })
+  session.once('remoteSettings', () => session.destroyed || session.setLocalWindowSize(SESSION_WINDOW_BYTES))
+}
+
+/** Copies both ways. The end of one direction is passed on by itself; a failure of either side resets the other. */
+export function splice(socket: Socket, stream: Http2Stream): void {
+  // Node also ends the data of a stream that was cut off, which must not pass for a whole transfer.
+  const isCut = (): boolean => (stream.rstCode ?? 0) !== 0 || stream.session?.destroyed === true
+  let hasEnded = false
+  const onStreamClose = (): void => {
+    if (!hasEnded) reset(socket)
+    // The peer takes no more.
+    else if (!socket.readableEnded) socket.destroySoon()
+  }
+  const onSocketClose = (): void => {
+    if (!socket.readableEnded || !hasEnded) stream.destroy(new Error('the connection was reset'))
+  }
+  socket.on('error', () => undefined).once('close', onSocketClose)
+  stream.on('error', () => undefined).once('close', onStreamClose)
+  if (stream.destroyed) return reset(socket)
+  if (socket.destroyed) return onSocketClose()
+  stream.once('end', () => {
+    hasEnded = !isCut()
+    if (hasEnded) socket.end()
+    else reset(socket)
+  })
+  socket.setNoDelay(true).pipe(stream)
+  stream.pipe(socket, { end: false })
+}
+
+export function reset(socket: Socket): void {
+  // The kernel refuses a reset while the socket's end is being sent.
+  if (socket.destroyed || socket.writableEnded) socket.destroy()
+  else socket.resetAndDestroy()
+}
