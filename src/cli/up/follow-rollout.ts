@@ -5,11 +5,12 @@ import { poll } from '../../base/poll.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 import { isUnknownRoute } from '../commands/ingress/read-ingress.ts'
 import { rollbackStack } from '../stack/deploy/deploy-to-shoal.ts'
-import { pathOf } from '../stack/deploy/stack-services.ts'
+import { pathOf, stackServices } from '../stack/deploy/stack-services.ts'
 import { watchStack, type Deployment, type Watched } from '../stack/deploy/watch-stack.ts'
 import { changedContext } from './choose-cluster.ts'
 import { reconnecting } from './reconnect.ts'
 import { fallbackOf, readRevisions } from './stack-state.ts'
+import { replanning } from './take-turns.ts'
 
 const REPORT_MS = ROLLOUT_LEASE_MS / 4
 
@@ -101,17 +102,33 @@ async function takeBack(context: CliContext, rollout: Rollout, options: FollowOp
     )
   if (!options.rollback)
     return `The deployment of ${stack} has failed, and was left as it is. To go back: shoal stack rollback ${stack} ${target}`
-  // The plan comes before the check, so that a deployment between the two is not overwritten either.
-  const { ID: planId } = await reconnecting(context, async () =>
-    context.api().post<StackPlan>(pathOf(stack, 'rollback'), { Revision: target }, { plan: true }),
-  )
-  await refuseReplaced(context, rollout)
-  printError(context, `Rolling the stack ${stack} back to revision ${target}`)
   try {
-    await rollbackStack(context, stack, target, { wait: true, quiet: options.quiet, isAfterFailure: true, planId })
+    await rollBack(context, rollout, target, options)
   } catch (error) {
-    context.signal.throwIfAborted()
+    if (context.signal.aborted || hasCode(error, 'stack-changed')) throw error
     return `The deployment of ${stack} has failed, and the rollback to revision ${target} did not finish: ${messageOf(error)}`
   }
   return `The deployment of ${stack} has failed, and was rolled back to revision ${target}.`
+}
+
+async function rollBack(
+  context: CliContext,
+  rollout: Rollout,
+  target: number,
+  { quiet }: FollowOptions,
+): Promise<void> {
+  const { stack } = rollout
+  const before = await reconnecting(context, async () => stackServices(context, stack))
+  await refuseReplaced(context, rollout)
+  printError(context, `Rolling the stack ${stack} back to revision ${target}`)
+  const send = async (): Promise<void> => {
+    // The plan comes before the check, so that a deployment between the two is not overwritten either.
+    const plan = await context.api().post<StackPlan>(pathOf(stack, 'rollback'), { Revision: target }, { plan: true })
+    // Also after an attempt whose answer was lost.
+    if (!plan.HasChanges) return
+    await refuseReplaced(context, rollout)
+    await rollbackStack(context, stack, target, { wait: false, quiet, isAfterFailure: true, planId: plan.ID })
+  }
+  await reconnecting(context, async () => replanning(send))
+  await reconnecting(context, async () => watchStack(context, stack, { services: [], before }, { quiet }))
 }

@@ -1,18 +1,14 @@
 import type { StackRequest } from '../../api/engine/stack-json.ts'
-import type { Service } from '../../api/engine/swarm-json.ts'
 import { print, printError, type CliContext } from '../cli-context.ts'
-import { hasFailed, progressOf } from '../service/service-progress.ts'
 import { sendRequest } from '../stack/deploy/deploy-to-shoal.ts'
 import { countChanges, showChanges } from '../stack/deploy/show-changes.ts'
-import { tasksOf, watchStack, type Watched } from '../stack/deploy/watch-stack.ts'
+import { watchStack, type Watched } from '../stack/deploy/watch-stack.ts'
 import { confirmRisks, orphansOf, risksOf } from './check-plan.ts'
 import { followRollout, report, type FollowOptions, type Rollout } from './follow-rollout.ts'
 import { reconnecting } from './reconnect.ts'
-import { unfinishedOf, type Revision, type StackState } from './stack-state.ts'
+import type { StackState } from './stack-state.ts'
 import { planInTurn, replanning, type Turn } from './take-turns.ts'
-
-/** A revision that has been out this long without a stopped update is not rolled back for what fails later. */
-const SETTLED_MS = 3_600_000
+import { confirmUnfinished, resumeUnfinished } from './unfinished.ts'
 
 export interface RollOutOptions extends FollowOptions {
   readonly prune: boolean
@@ -79,15 +75,9 @@ async function planAndDeploy(
       `Not in the file or its active profiles, and left running: ${orphans.join(', ')}. --prune removes them`,
     )
   const base = { stack, services: namesOf(request), isPartial: true }
-  const unfinished = unfinishedOf(state)
   if (!plan.HasChanges) {
-    if (options.isDryRun) return { plan, state }
-    // New credentials are no change in a plan. Jobs would run again.
-    if (options.withRegistryAuth) await sendRequest(context, stack, withoutJobs(request), { ...options, prune: false })
-    if (unfinished === undefined || !options.wait || isSettled(context, unfinished, state)) return { plan, state }
-    print(context, `Finishing revision ${unfinished.Number}, which was not seen to run`)
-    const before = state.services.filter(service => !isTouched(service, unfinished))
-    return { plan, state, rollout: { ...base, revision: unfinished.Number, before } }
+    const left = options.isDryRun ? undefined : await resumeUnfinished(context, stack, request, state, options)
+    return { plan, state, ...(left !== undefined && { rollout: { ...base, ...left } }) }
   }
   print(context, showChanges(plan.Changes))
   print(context, `Plan: ${countChanges(plan.Changes)}`)
@@ -97,8 +87,7 @@ async function planAndDeploy(
     options.isAgreed || options.isDryRun,
   )
   if (options.isDryRun) return { plan, state }
-  if (unfinished !== undefined && (await hasProvedItself(context, stack, unfinished, state)))
-    await report(context, { stack, revision: unfinished.Number }, 'succeeded')
+  await confirmUnfinished(context, stack, state)
   const { Revision: revision } = await sendRequest(context, stack, request, {
     ...options,
     planId: plan.ID,
@@ -106,40 +95,6 @@ async function planAndDeploy(
   })
   if (!options.wait) await report(context, { stack, revision }, 'left')
   return { plan, state, rollout: { ...base, revision, before: state.services } }
-}
-
-/** Whether a revision whose client went away is good enough to roll back to. */
-async function hasProvedItself(
-  context: CliContext,
-  stack: string,
-  revision: Revision,
-  state: StackState,
-): Promise<boolean> {
-  if (hasOpenUpdate(revision, state)) return false
-  const tasks = await tasksOf(context, stack)
-  const isOld = isSettled(context, revision, state)
-  return state.services.every(service => {
-    const own = tasks.filter(({ ServiceID }) => ServiceID === service.ID)
-    const mayCrash = !isOld && isTouched(service, revision) && own.some(task => hasFailed(service, task))
-    return progressOf(service, own, { ended: new Set() }).isDone && !mayCrash
-  })
-}
-
-function isSettled({ clock }: CliContext, revision: Revision, state: StackState): boolean {
-  return clock.nowMs() - Date.parse(revision.CreatedAt) > SETTLED_MS && !hasOpenUpdate(revision, state)
-}
-
-function hasOpenUpdate(revision: Revision, { services }: StackState): boolean {
-  return services.some(each => isTouched(each, revision) && (each.UpdateStatus?.State ?? 'completed') !== 'completed')
-}
-
-function isTouched({ UpdatedAt = '' }: Service, { CreatedAt }: Revision): boolean {
-  return Date.parse(UpdatedAt) >= Date.parse(CreatedAt)
-}
-
-function withoutJobs(request: StackRequest): StackRequest {
-  const services = request.Services?.filter(({ Mode }) => Mode?.ReplicatedJob == null && Mode?.GlobalJob == null)
-  return { ...request, Services: services ?? [] }
 }
 
 function namesOf({ Services }: StackRequest): readonly string[] {

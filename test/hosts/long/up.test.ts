@@ -134,6 +134,15 @@ test('a first deployment that fails keeps its services and their data', async ()
   await lab.ok(1, 'exec', 'first_db.1', 'cat', '/data/file')
 })
 
+test('a job that has failed for a cause outside the folder is run again by the next command', async () => {
+  const job =
+    '{ image: busybox, command: [test, -e, /data/ready], volumes: ["gate:/data"], deploy: { mode: replicated-job, restart_policy: { condition: none } } }'
+  const gated = developer.folder('gated', { 'compose.yaml': `services: { check: ${job} }\nvolumes: { gate: {} }` })
+  assert.match(await gated.shoal(1, 'up'), /no earlier version that ran/)
+  await lab.ok(1, 'run', '--rm', '-v', 'gated_gate:/data', 'busybox', 'touch', '/data/ready')
+  assert.match(await gated.shoal(0, 'up'), /Finishing revision 1[^]*gated is up \(revision 1\)/)
+})
+
 test('a lone Dockerfile gets the port of EXPOSE, then a host name under HTTPS, which it keeps', async t => {
   const lone = developer.folder('lone', { Dockerfile: DOCKERFILE, version: 'one' })
   const [, port] = /lone_web {2}http:\/\/10\.99\.0\.1:(\d+)\//.exec(await lone.shoal(0, 'up')) ?? []

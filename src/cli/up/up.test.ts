@@ -1,0 +1,110 @@
+import assert from 'node:assert/strict'
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join, relative } from 'node:path'
+import { after, test } from 'node:test'
+import type { Service } from '../../api/engine/swarm-json.ts'
+import { AFTER_FAILURE, NOTED_MESSAGE } from '../../api/swarm/stack.ts'
+import { loadStack } from '../../compose/load/load-stack.ts'
+import { KnownMachines } from '../../machine/known-machines.ts'
+import { onlyCluster } from './choose-cluster.ts'
+import { findSource } from './find-source.ts'
+import { withHostNames } from './host-names.ts'
+import { fallbackOf, refuseOvertaken, type Revision } from './stack-state.ts'
+
+const root = mkdtempSync(join(tmpdir(), 'shoal-up-'))
+after(() => rmSync(root, { recursive: true }))
+
+function folderWith(files: Readonly<Record<string, string>>): string {
+  const folder = mkdtempSync(join(root, 'app-'))
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, name)), { recursive: true })
+    writeFileSync(join(folder, name), text)
+  }
+  return folder
+}
+
+test("files are found in Compose's order, also from a folder below, and a Dockerfile comes last", () => {
+  const found = (files: Readonly<Record<string, string>>, below = ''): string => {
+    const folder = folderWith(files)
+    const source = findSource(join(folder, below), {}, { files: [], envFiles: [] })
+    return source.files.map(file => relative(folder, file)).join(' ')
+  }
+  assert.equal(found({ 'docker-compose.yml': '', 'compose.yml': '', Dockerfile: '' }), 'compose.yml')
+  assert.equal(
+    found({ 'compose.yaml': '', 'compose.override.yml': '', 'a/b': '' }, 'a'),
+    'compose.yaml compose.override.yml',
+  )
+  assert.equal(found({ 'compose.yaml': '', '.env': '\uFEFFCOMPOSE_FILE=a.yml:b.yml\r\n' }), 'a.yml b.yml')
+  assert.equal(found({ Dockerfile: '' }), 'Dockerfile')
+  assert.throws(() => found({ 'compose.yaml': '', 'a/Dockerfile': '' }, 'a'), /Say which to deploy/)
+  assert.throws(() => found({}), { code: 'nothing-to-deploy' })
+})
+
+test('the only known cluster is chosen only if nothing else is selected or could be meant', async () => {
+  const environment = { DOCKER_CONFIG: folderWith({}) }
+  const save = async (name: string) => new KnownMachines(environment).saveCluster({ name, id: name, url: 'ssh://host' })
+  assert.equal(
+    onlyCluster({ environment }, () => false),
+    undefined,
+  )
+  await save('production')
+  assert.equal(
+    onlyCluster({ environment }, () => false),
+    'production',
+  )
+  assert.throws(() => onlyCluster({ environment }, () => true), /production, default \(this computer\)/)
+  for (const more of [{ DOCKER_HOST: 'ssh://other' }, { DOCKER_CONTEXT: 'default' }])
+    assert.equal(
+      onlyCluster({ environment: { ...environment, ...more } }, () => false),
+      undefined,
+    )
+  await save('staging')
+  assert.throws(() => onlyCluster({ environment }, () => false), /production, staging/)
+})
+
+test('--host finds its service unless that would be a guess, and is remembered until it is ended', async () => {
+  const hosts = async (services: string, flags: readonly string[], running: readonly Service[] = []) => {
+    const stdin = Buffer.from(`services: { ${services} }`)
+    const model = await loadStack({ files: ['-'], stdin, folder: root, environment: {}, dialect: 'compose' })
+    return Object.entries(withHostNames(model, flags, { stack: 's', running }).services).flatMap(
+      ([name, { 'x-shoal-http': http }]) => (http === undefined ? [] : `${name} ${http.host?.join()} ${http.port}`),
+    )
+  }
+  const [web, db] = ['web: { build: . }', 'db: { image: db, ports: ["5432:5432"] }']
+  assert.deepEqual(await hosts(`${web}, db: { image: db }`, ['https://A.example/']), ['web a.example undefined'])
+  await assert.rejects(hosts(`${web}, ${db}`, ['a.example']), /say which service/)
+  assert.deepEqual(await hosts(`${web}, ${db}`, ['web=a.example:81']), ['web a.example 81'])
+  const running = [{ Spec: { Name: 's_web', Labels: { 'shoal.up.host': 'a.example:81' } } }]
+  assert.deepEqual(await hosts(web, [], running), ['web a.example 81'])
+  assert.deepEqual(await hosts(web, ['none'], running), [])
+  await assert.rejects(hosts(web, ['ssh://root@host']), /goes before the command/)
+})
+
+const revision = (number: number, more: Partial<Revision> = {}): Revision => ({
+  ...{ Number: number, CreatedAt: `time ${number}`, Client: '', Message: '', File: '' },
+  ...more,
+})
+
+test('a rollback skips revisions that never ran', () => {
+  const revisions = [revision(3, { Unconfirmed: true }), revision(2, { Unconfirmed: true }), revision(1)]
+  assert.equal(fallbackOf(revisions, 3)?.Number, 1)
+  assert.equal(fallbackOf(revisions.slice(0, 2), 3), undefined)
+})
+
+test("a deployment is overtaken by others' deployments and updates, not by scaling or a rollback after a failure", () => {
+  const web = (Image: string, Replicas = 1): Service => ({
+    ID: 'web',
+    Spec: { Name: 's_web', Mode: { Replicated: { Replicas } }, TaskTemplate: { ContainerSpec: { Image } } },
+  })
+  const check = (Message: string, service: Service) => (): void =>
+    refuseOvertaken(
+      's',
+      { revisions: [revision(1)], services: [web('a')] },
+      { revisions: [revision(2, { Message }), revision(1)], services: [service] },
+    )
+  assert.throws(check('', web('b')), /revision 2 was deployed/)
+  assert.throws(check(NOTED_MESSAGE, web('b')), /the service s_web was changed/)
+  assert.doesNotThrow(check(NOTED_MESSAGE, web('a', 5)))
+  assert.doesNotThrow(check(`rollback to 0${AFTER_FAILURE}`, web('b')))
+})
