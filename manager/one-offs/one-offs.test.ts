@@ -65,6 +65,21 @@ test('before the first task of a service it creates the volume that this task ge
   assert.equal(oneOff.nodeId, 'n3')
 })
 
+test('it waits for a move that is under way, and a move that begins later fails', async () => {
+  await using world = await withService('data', 1)
+  const from = replicaOf(world, 1).nodeId
+  const to = NODES.find(id => id !== from) ?? ''
+  await world.move({ name: 'data', to })
+  const { id } = await runOneOff(world)
+  await world.run(10_000)
+  assert.equal(world.store.view().get('task', id)?.nodeId, to)
+  await world.move({ name: 'data', to: from })
+  await world.run(10_000)
+  const [volume] = world.store.view().volumesNamed('data')
+  assert.equal(volume?.nodeId, to)
+  assert.match(JSON.stringify(volume.moveFailure), /one-off task db.run.\w+ uses it/)
+})
+
 test('it is refused while a manager is too old, and is not placed on a node that is', async () => {
   await using world = await withService('data', 1)
   const { nodeId } = replicaOf(world, 1)

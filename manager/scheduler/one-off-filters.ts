@@ -22,10 +22,15 @@ export function oneOffFilters(
   sticky: readonly string[],
 ): readonly Filter[] {
   const needed = versionNeeded('one-off-tasks')
+  const isPinned = task.oneOff?.isPinned === true
   const whyNot = (node: Node): readonly string[] =>
-    localVolumesOn(task, node)
-      .filter(name => !sticky.includes(name) && !inventories.isForeign(name))
-      .flatMap(name => whyNotItsData(view, inventories, { name, node, isPinned: task.oneOff?.isPinned === true }) ?? [])
+    localVolumesOn(task, node).flatMap(name => {
+      // It would make the move fail.
+      if (view.volumesNamed(name).some(({ nodeId, move }) => nodeId === node.id && move !== undefined))
+        return `volume ${name} is being moved or restored`
+      if (sticky.includes(name) || inventories.isForeign(name)) return []
+      return whyNotItsData(view, inventories, { name, node, isPinned }) ?? []
+    })
   return [
     {
       name: 'version',

@@ -80,8 +80,8 @@ export class Forwarder implements Disposable {
     try {
       splice(socket, await this.#tunnel.connect(port))
     } catch (error) {
-      reset(socket)
       if (!this.#context.signal.aborted) this.#tell(`Refused a connection: ${messageOf(error)}`)
+      reset(socket)
     }
   }
 

@@ -305,19 +305,17 @@ describe('beside each other', { concurrency: true }, () => {
 })
 
 test('it outlasts a killed leader, and a killed manager of its client, which then warns of the gap', async () => {
-  assert.equal(await lab.ok(1, 'node', 'inspect', '-f', '{{.ManagerStatus.Leader}}', 'self'), 'true')
-  for (const [host, expected] of [
-    [1, 0],
-    [HOST, 125],
-  ] as const) {
+  const nodes = await lab.ok(HOST, 'node', 'ls', '--format', '{{.Hostname}} {{.ManagerStatus}}')
+  for (const host of [Number(/h(\d) Leader/.exec(nodes)?.[1]), HOST]) {
+    // The streams pass h2 and h3.
+    const isCut = host !== 1
     const client = await Client.start('shop_web', 'echo finished')
     await lab.lab('kill', String(host))
     await lab.start(host)
-    if (host === HOST)
-      await eventually('the client notices', LIMIT_MS, async () => client.stderr.includes('broke') || undefined)
+    if (isCut) await eventually('it notices', LIMIT_MS, async () => client.stderr.includes('broke') || undefined)
     await client.go()
-    assert.equal(await client.status(), expected, client.stderr)
-    assert.match(client.stdout + client.stderr, host === HOST ? /ended with status 0, but some/ : /finished/)
+    assert.equal(await client.status(), isCut ? 125 : 0, client.stderr)
+    assert.match(client.stdout + client.stderr, isCut ? /ended with status 0, but some/ : /finished/)
     await client.untilGone()
   }
 })
