@@ -51,7 +51,10 @@ test('a paused or rolled back update is a failure', () => {
 
 test('a service whose tasks keep exiting with status 0 has failed, unless they are meant to exit', () => {
   const tasks = [...['1', '2', '3'].map(id => task(id, 'complete', { DesiredState: 'shutdown' })), task('4', 'ready')]
-  assert.equal(progressOf(SERVICE, tasks, NEW).failure?.reason, 'task shop_web.1 ended (3 times): complete')
+  assert.match(
+    progressOf(SERVICE, tasks, NEW).failure?.reason ?? '',
+    /^task shop_web.1 ended \(3 times\): complete; .* run once/,
+  )
   const RestartPolicy = { Condition: 'on-failure' } as const
   const once = { ...SERVICE, Spec: { ...SERVICE.Spec, TaskTemplate: { RestartPolicy } } }
   assert.deepEqual([progressOf(once, tasks, NEW).isDone, progressOf(once, tasks, NEW).failure], [true, undefined])
