@@ -31,7 +31,7 @@ export interface LocalTree {
 
 /**
  * Lists a file or folder without `.git`, which changes with each commit. Symbolic links in it are not followed.
- * @returns a text if it is beyond a limit
+ * @returns a text if it cannot be sent
  * @throws the errors of the file system
  */
 export function listTree(source: string): LocalTree | string {
@@ -40,6 +40,7 @@ export function listTree(source: string): LocalTree | string {
   let bytes = 0
   const waiting = ['']
   for (let name = waiting.pop(); name !== undefined; name = waiting.pop()) {
+    if (path.posix.basename(name).startsWith('.wh.')) return `${name} has a name that marks deleted files in images`
     const entry = entryOf(path.join(source, name), name)
     if (entry === undefined) skipped.push(name)
     else entries.push(entry)

@@ -5,7 +5,7 @@ import type { MountModel, ServiceModel } from '../model-service.ts'
 import type { StackModel } from '../model.ts'
 import type { Findings } from './findings.ts'
 import { isWithin, listTree, type LocalTree } from './local-tree.ts'
-import { purposeOf } from './mount-purpose.ts'
+import { purposeOf, type Purpose } from './mount-purpose.ts'
 import { remedyFor, type MountUse } from './mount-remedy.ts'
 
 export interface MountRules {
@@ -34,22 +34,24 @@ export interface Shipment {
 const MISSING = 'does not exist'
 const NODE_PATH = 'or give an absolute path that the nodes have'
 
-export function writtenSources({ services }: StackModel): readonly WrittenSource[] {
+/** @param purposes those that count as writing */
+export function writtenSources({ services }: StackModel, purposes: readonly Purpose[]): readonly WrittenSource[] {
   return Object.entries(services).flatMap(([name, service]) =>
     (service.volumes ?? []).flatMap(mount => {
       const { source = '', relative, read_only: isReadOnly } = mount
-      const isWritten = relative !== undefined && isReadOnly !== true && holdsData(mount, service)
+      const isWritten =
+        relative !== undefined && isReadOnly !== true && purposes.includes(purposeOrData(mount, service))
       return isWritten ? [{ service: name, source, path: relative.path }] : []
     }),
   )
 }
 
-function holdsData(mount: MountModel, service: ServiceModel): boolean {
+function purposeOrData(mount: MountModel, service: ServiceModel): Purpose {
   try {
-    return ['data', 'unknown'].includes(purposeOf(mount, service))
+    return purposeOf(mount, service)
   } catch {
     // What a database has written is often closed to the user.
-    return true
+    return 'data'
   }
 }
 

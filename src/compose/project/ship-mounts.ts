@@ -53,7 +53,10 @@ export class MountShipper {
 
   /** Refused mounts are left out. */
   ship(model: StackModel): StackModel {
-    const rules = { ...this.#options, mayBind: this.#options.localNode !== undefined, written: writtenSources(model) }
+    const mayBind = this.#options.localNode !== undefined
+    // Elsewhere an unknown one is refused, and may well get `:ro`.
+    const written = writtenSources(model, mayBind ? ['data', 'unknown'] : ['data'])
+    const rules = { ...this.#options, mayBind, written }
     const services = Object.entries(model.services).map(
       entry => [entry[0], this.#service(model, entry, rules)] as const,
     )
