@@ -72,3 +72,9 @@ test('a job has completed when the tasks of its current run have, and failed whe
   const { isDone, failure } = progressOf(again, [ended, failed], NEW)
   assert.deepEqual([isDone, failure?.reason], [false, 'task job.1 failed: exit 3; it is not restarted'])
 })
+
+test('a limit that the node does not allow is named as in the stack file', () => {
+  const Status = { State: 'failed', Err: 'setrlimit `RLIMIT_NOFILE`: Operation not permitted' } as const
+  const tasks = [...['1', '2', '3'].map(id => task(id, 'failed', { Status })), task('4', 'ready')]
+  assert.match(progressOf(SERVICE, tasks, NEW).failure?.reason ?? '', /lower or remove "nofile" in ulimits/)
+})

@@ -9,8 +9,6 @@ const NO_PLACE = 'no suitable node'
 const NO_PLACE_MS = 10_000
 /** Wait for the replacement of a failed task, which is created at once, or never. */
 const NO_TASK_MS = 3_000
-/** Compose leaves such a container ended. */
-const RUN_ONCE = 'a service that is meant to run once needs "restart: on-failure"'
 const STOPS: Readonly<Record<string, string>> = {
   paused: 'its update has stopped',
   rollback_paused: 'its rollback has stopped',
@@ -93,11 +91,18 @@ function failureOf(service: Service, situation: Situation): ServiceFailure | und
   if (!isDone && last !== undefined) {
     if (live.length === 0)
       return { reason: `${lastText}; it is not restarted`, afterMs: NO_TASK_MS, isFinal: true, ...ofTask }
-    const reason = stateOf(last) === 'complete' ? `${lastText}; ${RUN_ONCE}` : lastText
+    const reason = `${lastText}${remedyOf(last)}`
     if (failed.length >= FAILURES_MAX) return { reason, afterMs: 0, isFinal: false, ...ofTask }
   }
   const unplaced = live.find(task => task.Status?.Err?.startsWith(NO_PLACE) === true)
   return unplaced === undefined ? undefined : { reason: noPlaceText(unplaced), afterMs: NO_PLACE_MS, isFinal: false }
+}
+
+/** For what works under Compose on the user's computer. */
+function remedyOf(task: Task): string {
+  if (stateOf(task) === 'complete') return '; a service that is meant to run once needs "restart: on-failure"'
+  const [, limit] = /setrlimit `RLIMIT_(\w+)`/.exec(task.Status?.Err ?? '') ?? []
+  return limit === undefined ? '' : `; the node allows less: lower or remove "${limit.toLowerCase()}" in ulimits`
 }
 
 /** A rollback from before the watched change is no failure of it. */

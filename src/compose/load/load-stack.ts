@@ -124,6 +124,7 @@ class Attempt {
       models: source.models ?? {},
     }
     this.#warnOfMissing(beside)
+    this.#warnOfTemplate(resolve(folder, '.env'))
     const { places } = scope
     places.keep(root, places.of(source))
     return { ...root, warnings: this.faults.warnings, placeOf: path => places.find(root, path) }
@@ -173,6 +174,12 @@ class Attempt {
       .replace(/[^a-z0-9_-]/g, '')
       .replace(/^[_-]+/, '')
     return this.#dialect === 'stack' || name === '' ? {} : { name }
+  }
+
+  #warnOfTemplate(dotEnv: string): void {
+    const isNeeded = this.#options.envFiles === undefined && [...this.#missing.values()].some(each => !each.hasDefault)
+    if (isNeeded && !this.#files.exists(dotEnv) && this.#files.templateOf(dotEnv) !== undefined)
+      this.faults.warn(undefined, [], `${this.#files.shown(dotEnv)}: ${this.#files.missing(dotEnv)}`)
   }
 
   #warnOfMissing(beside: Environment): void {

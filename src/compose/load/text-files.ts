@@ -1,11 +1,12 @@
 import { closeSync, openSync, readSync, statSync } from 'node:fs'
-import { relative, resolve } from 'node:path'
+import { basename, dirname, join, relative, resolve } from 'node:path'
 import { decodeText } from '../../base/decode-text.ts'
 import type { Place } from '../model.ts'
 import { BYTES_MAX } from './budget.ts'
 import type { Faults } from './faults.ts'
 
 const TEMPLATE_ENDS = ['.example', '.sample', '.template', '.dist', '-example', '-sample']
+const ENV_TEMPLATES = ['env.example', 'env.sample', 'example.env', 'sample.env']
 
 /** Reads each file of a load once. Paths are relative to the command's folder; "-" is standard input. */
 export class TextFiles {
@@ -39,7 +40,7 @@ export class TextFiles {
     this.#read.set(path, read)
     if (!(read instanceof Error)) return read
     const { code } = read as NodeJS.ErrnoException
-    const reason = code === 'ENOENT' ? this.#missing(path) : code === 'EISDIR' ? 'it is a folder' : read.message
+    const reason = code === 'ENOENT' ? this.missing(path) : code === 'EISDIR' ? 'it is a folder' : read.message
     faults.add(from?.place, from?.path ?? [], `cannot read ${this.shown(path)}: ${reason}`)
     return undefined
   }
@@ -59,10 +60,14 @@ export class TextFiles {
     return undefined
   }
 
-  /** Projects keep `.env` out of git, and have a template beside it. */
-  #missing(path: string): string {
-    const template = TEMPLATE_ENDS.map(end => `${path}${end}`).find(other => this.exists(other))
+  /** Why a file is missing. Projects keep `.env` out of git, and have a template beside it. */
+  missing(path: string): string {
+    const template = this.templateOf(path)
     return `there is no such file${template === undefined ? '' : `; copy ${this.shown(template)}, and fill it in`}`
+  }
+  templateOf(path: string): string | undefined {
+    const others = basename(path) === '.env' ? ENV_TEMPLATES.map(name => join(dirname(path), name)) : []
+    return [...TEMPLATE_ENDS.map(end => `${path}${end}`), ...others].find(other => this.exists(other))
   }
 
   #readNow(path: string): Uint8Array | Error {

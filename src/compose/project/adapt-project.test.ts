@@ -206,3 +206,13 @@ test('for stack deploy --build only the mounts change', async () => {
 test('a missing environment file names its template', async () => {
   assert.match(await refusal(web('env_file: .env.dev'), { '.env.dev-sample': '' }), /copy \.env\.dev-sample/)
 })
+
+test('variables without a value name the template of .env', async () => {
+  const { model } = await adapt(web('user: $NAME'), { 'sample.env': '' })
+  assert.match(model.warnings.join(), /\.env: there is no such file; copy sample\.env/)
+})
+
+test('a mount keeps its place in the file when one before it has become a config', async () => {
+  const { model } = await adapt(web('volumes: [\n"./a:/a:ro",\n"/srv:/srv:ro"]'), { a: 'x' })
+  assert.equal(model.placeOf(['services', 'web', 'volumes', 0])?.line, 3)
+})

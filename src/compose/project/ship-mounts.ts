@@ -5,7 +5,7 @@ import { CONFIG_BYTES_MAX, SECRET_BYTES_MAX } from '../../api/swarm/validate-blo
 import type { Faults } from '../load/faults.ts'
 import type { FileReferenceModel } from '../model-parts.ts'
 import type { MountModel, ServiceModel } from '../model-service.ts'
-import type { ConfigModel, StackModel } from '../model.ts'
+import type { ConfigModel, KeyPath, StackModel } from '../model.ts'
 import { findingsAt, type Findings } from './findings.ts'
 import { isPrivate, type TreeEntry } from './local-tree.ts'
 import { withMountPoints } from './mount-points.ts'
@@ -39,6 +39,8 @@ export interface ShipOptions extends Omit<MountRules, 'mayBind' | 'written'> {
 export class MountShipper {
   readonly #folders = new Map<string, ShippedFolder>()
   readonly #objects = { configs: new Map<string, ConfigModel>(), secrets: new Map<string, ConfigModel>() }
+  /** By service: the index that each remaining mount has in the files. */
+  readonly #origins = new Map<string, readonly number[]>()
   #inlineBytes = 0
   readonly #options: ShipOptions
   readonly #faults: Faults
@@ -62,34 +64,42 @@ export class MountShipper {
     )
     return {
       ...model,
+      placeOf: path => model.placeOf(this.#originOf(path)),
       services: Object.fromEntries(services),
       configs: { ...model.configs, ...Object.fromEntries(this.#objects.configs) },
       secrets: { ...model.secrets, ...Object.fromEntries(this.#objects.secrets) },
     }
   }
 
+  #originOf(path: KeyPath): KeyPath {
+    const [section, name = '', key, at] = path
+    const isMount = section === 'services' && key === 'volumes' && typeof at === 'number'
+    return isMount ? path.with(3, this.#origins.get(String(name))?.[at] ?? at) : path
+  }
+
   #service(model: StackModel, [name, service]: readonly [string, ServiceModel], rules: MountRules): ServiceModel {
     if (service.volumes?.some(({ relative }) => relative !== undefined) !== true) return service
     const build = service.build && { build: { context: rules.folder, ...service.build } }
-    const volumes: MountModel[] = []
+    const volumes = new Map<number, MountModel>()
     let result = service
     for (const [at, mount] of service.volumes.entries()) {
       const path = ['services', name, 'volumes', at]
       const findings = findingsAt(model, this.#faults, path)
       const use = { mount, service: { ...service, ...build }, file: model.placeOf(path)?.file ?? 'compose.yaml' }
       const decided = mount.relative === undefined ? 'keep' : decideMount(use, rules, findings)
-      if (decided === 'keep') volumes.push(mount)
+      if (decided === 'keep') volumes.set(at, mount)
       else if (decided === 'bind') {
         const { relative: _, ...bind } = mount
-        volumes.push({ ...bind, bind: { create_host_path: true, ...bind.bind } })
+        volumes.set(at, { ...bind, bind: { create_host_path: true, ...bind.bind } })
         result = withConstraint(result, `node.id==${this.#options.localNode}`)
       } else if (decided !== undefined) {
         const inline = this.#inline(decided, mount, findings)
-        if (inline === undefined) volumes.push(this.#image(decided, mount, service))
+        if (inline === undefined) volumes.set(at, this.#image(decided, mount, service))
         else result = { ...result, [inline.kind]: [...(result[inline.kind] ?? []), inline.reference] }
       }
     }
-    return { ...result, volumes }
+    this.#origins.set(name, [...volumes.keys()])
+    return { ...result, volumes: [...volumes.values()] }
   }
 
   /** A file as a config, or as a secret if plans and users who may read configs should not see it. */
