@@ -5,7 +5,7 @@ import { once } from 'node:events'
 import { mkdirSync, readdirSync, utimesSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { after, before, test } from 'node:test'
-import type { PushedImageJson } from '../../../src/api/engine/pushed-image-json.ts'
+import type { BuilderJson, PushedImageJson } from '../../../src/api/engine/pushed-image-json.ts'
 import { storeArchive } from '../../../src/cli/stack/images/store-archive.ts'
 import { ApiClient } from '../../../src/client/api-client.ts'
 import { SystemClock } from '../../../src/platform/clock/system-clock.ts'
@@ -24,7 +24,10 @@ let lab: Lab
 
 before(async () => {
   lab = await Lab.up('shoalbuilt', 3, { images: false })
-  await Promise.all([lab.form(2, 2), lab.importBusybox([FIRST])])
+  const settings = join(lab.folder, 'daemon.json')
+  writeFileSync(settings, JSON.stringify({ builder: { resources: { memory: '100m' } } }))
+  await lab.lab('stop', String(WORKER))
+  await Promise.all([lab.form(2, 2), lab.importBusybox([FIRST]), lab.start(WORKER, '--config-file', settings)])
   assert.equal((await lab.shoal(FIRST, 'machine', 'push', '--to', address(FIRST), 'busybox')).status, 0)
   write({
     'shop/web/Dockerfile': [
@@ -84,6 +87,14 @@ async function untilReads(hosts: readonly number[], service: string, path: strin
       assert.equal(await lab.ok(host, 'exec', id, 'cat', path), text)
       return true
     })
+}
+
+async function untilBuilderAnswers(): Promise<void> {
+  await eventually('the builder answers', WAIT_MS, async () => {
+    const builder = (await api().get<readonly BuilderJson[]>('/swarm/builders')).find(({ Labelled }) => Labelled)
+    if (builder?.Available !== true) return undefined
+    return (await api().hijack(`/swarm/builders/${builder.ID}/grpc`, {}, 'h2c')).destroy()
+  })
 }
 
 /** Starts a deployment, and returns when its output shows that a step runs. */
@@ -188,36 +199,6 @@ test('a labelled worker builds, with the secrets, SSH keys and further contexts 
   assert.match((await deploy('far', SECOND)).stdout, /Unchanged service far_web/)
 })
 
-test('a stopped or killed client, or a dead builder, changes nothing, and the next run finishes', async () => {
-  const image = await imageOf('far_web')
-  const build = (seconds: number) => ({
-    dockerfile_inline: `FROM busybox\nRUN echo begun | tee /all; sleep ${seconds}\nCMD ["sleep", "600"]`,
-  })
-  stackFile('far', { web: { ...QUICK, image: 'far_web', build: build(601) } })
-  for (const signal of ['SIGINT', 'SIGKILL'] as const) {
-    const { child, ended } = await untilBuilding('far')
-    child.kill(signal)
-    assert.equal((await ended).status, signal === 'SIGINT' ? 130 : null)
-    await eventually('the step has ended', WAIT_MS, async () =>
-      readdirSync(join(lab.folder, 'h3/data/snapshots')).some(name => name.startsWith('step')) ? undefined : true,
-    )
-  }
-  const { ended } = await untilBuilding('far')
-  await lab.lab('kill', String(WORKER))
-  assert.match((await ended).said, /connection to the daemon was lost[^]*far_web failed on h3; nothing was deployed/)
-  assert.equal(await imageOf('far_web'), image)
-  const settings = join(lab.folder, 'daemon.json')
-  writeFileSync(settings, JSON.stringify({ builder: { resources: { memory: '100m' } } }))
-  await lab.start(WORKER, '--config-file', settings)
-  stackFile('far', { web: { ...QUICK, image: 'far_web', build: build(0) } })
-  await eventually(
-    'the builder is back',
-    WAIT_MS,
-    async () => !(await deploy('far')).stderr.includes('WARNING') || undefined,
-  )
-  await untilReads([FIRST], 'far_web', '/all', 'begun')
-})
-
 test('a RUN that eats all memory fails alone: no request fails, and the leader stays', async () => {
   const dockerfile_inline = 'FROM busybox\nRUN head -c 1500000000 /dev/zero | tail -n 1'
   stackFile('greedy', { web: { image: 'greedy', build: { dockerfile_inline } } })
@@ -232,6 +213,33 @@ test('a RUN that eats all memory fails alone: no request fails, and the leader s
   const [{ stderr }] = await Promise.all([building, asking])
   assert.match(stderr, /out of memory: all build steps together may use 100MiB[^]*failed on h3; nothing was deployed/)
   assert.equal(await leader(), before)
+})
+
+test('a stopped client, or a killed client, leader or builder, changes nothing, and the next run finishes', async () => {
+  const image = await imageOf('far_web')
+  const build = (seconds: number) => ({
+    dockerfile_inline: `FROM busybox\nRUN echo begun | tee /all; sleep ${seconds}\nCMD ["sleep", "600"]`,
+  })
+  stackFile('far', { web: { ...QUICK, image: 'far_web', build: build(601) } })
+  for (const signal of ['SIGINT', 'SIGKILL'] as const) {
+    const { child, ended } = await untilBuilding('far')
+    child.kill(signal)
+    assert.equal((await ended).status, signal === 'SIGINT' ? 130 : null)
+    await eventually('the step has ended', WAIT_MS, async () =>
+      readdirSync(join(lab.folder, 'h3/data/snapshots')).some(name => name.startsWith('step')) ? undefined : true,
+    )
+  }
+  for (const host of [FIRST, WORKER]) {
+    const { ended } = await untilBuilding('far')
+    await lab.lab('kill', String(host))
+    assert.match((await ended).said, /connection to the daemon was lost[^]*far_web failed on h3; nothing was deployed/)
+    await lab.start(host)
+    await untilBuilderAnswers()
+    assert.equal(await imageOf('far_web'), image)
+  }
+  stackFile('far', { web: { ...QUICK, image: 'far_web', build: build(0) } })
+  await deploy('far')
+  await untilReads([FIRST], 'far_web', '/all', 'begun')
 })
 
 test('several platforms make an index, of which nodes and builds take theirs', async () => {

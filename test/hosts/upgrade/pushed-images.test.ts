@@ -1,5 +1,7 @@
 /** Pushed images in a cluster whose other host is of the released build. */
 import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { dispose } from '../../support/dispose.ts'
 import { Lab, type Output } from '../../support/lab.ts'
@@ -18,6 +20,8 @@ before(async () => {
 })
 after(async () => dispose(lab))
 
+const composeFile = (): string => join(lab.folder, 'compose.yaml')
+
 async function untilPush(what: string, stderr: RegExp): Promise<Output> {
   return eventually(what, SOON_MS, async () => {
     const output = await lab.shoal(PRESENT, 'machine', 'push', '--to', 'default', 'busybox')
@@ -30,12 +34,23 @@ test('a push warns of an older worker', async () => {
   assert.equal(status, 0)
 })
 
+test('with an older worker, stack deploy --build still goes by the registry', async () => {
+  const service = { image: '127.0.0.1:5000/built', build: { dockerfile_inline: 'FROM busybox\nLABEL built=1' } }
+  writeFileSync(composeFile(), JSON.stringify({ services: { web: service } }))
+  const { status, stdout, stderr } = await lab.shoal(PRESENT, 'stack', 'deploy', '--build', '-c', composeFile(), 'site')
+  assert.equal(status, 1)
+  assert.match(stdout + stderr, /Building image 127\.0\.0\.1:5000\/built[^]*refused/)
+  assert.doesNotMatch((await lab.shoal(PRESENT, 'machine', 'images', '--to', 'default')).stdout, /built/)
+})
+
 test('an older manager takes a state with pushed images, and further pushes are refused', async () => {
   await lab.ok(PRESENT, 'node', 'promote', 'h2')
   await eventually('it is a manager', SOON_MS, async () =>
     (await lab.docker(RELEASED, 'node', 'ls')).stdout.includes('Reachable') ? true : undefined,
   )
   assert.equal((await untilPush('the manager is named', /upgrade h2 first/)).status, 1)
+  const { stderr } = await lab.shoal(PRESENT, 'up', '-f', composeFile(), '-p', 'site')
+  assert.match(stderr, /need Shoal 0\.2\.0 or later on all managers; upgrade h2 first/)
 })
 
 test('under an older leader, tasks still get their images from registries', async () => {
