@@ -65,14 +65,21 @@ export class ClusterBuilds implements AsyncDisposable {
     return askCluster(context, 'POST', '/swarm/builds', request)
   }
 
-  /** Has a builder push what it has just built, from its cache, with the attestations that a registry keeps. */
+  /** Has a builder push what it has just built, from its cache, with the attestations that the file asks for. */
   async push(build: StackBuild): Promise<void> {
     const { context, nodes } = this.#parts
     if (this.#isClassic(build)) return (await import('../../registry/push-image.ts')).pushImage(context, build.image)
     const platform = this.#platformsOf(build)
     const output = [`type=registry,name=${build.image},store=false`]
+    const { provenance = 'false' } = build.flags
     const cached = { 'no-cache': false, 'no-cache-filter': [], pull: false, 'cache-to': [] }
-    await this.#solve(build, chooseBuilder(nodes, platform[0] ?? ''), { ...cached, tag: [], output, platform })
+    await this.#solve(build, chooseBuilder(nodes, platform[0] ?? ''), {
+      ...cached,
+      tag: [],
+      output,
+      platform,
+      provenance,
+    })
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
