@@ -61,9 +61,8 @@ export async function deploy(rounds: number): Promise<readonly (Row & { readonly
   await using lab = await Lab.up('shoaldeploy', HOSTS.length)
   await using peer = await Peer.up('shoaldeploydk', HOSTS.length)
   await Promise.all([lab.form(HOSTS.length, 1), peer.form(1)])
-  // One storage, on each host's loopback interface, as if behind the routing mesh.
-  await using registries = new AsyncDisposableStack()
-  for (const host of HOSTS) registries.use(await DebianRegistry.start(peer, host, { address: '127.0.0.1', port: 5000 }))
+  // One storage, on each host's loopback interface, as if behind the routing mesh. They end with the lab.
+  for (const host of HOSTS) await DebianRegistry.start(peer, host, { address: '127.0.0.1', port: 5000 })
   const [ours, theirs] = await Promise.all([prepare(lab), prepare(peer)])
   const results: (readonly [Round, Round])[] = []
   for (let round = 1; round <= rounds; round++) {
