@@ -5,6 +5,7 @@ import type { Task } from '../../src/api/swarm/objects.ts'
 import { LISTEN_TIMEOUT_LABEL, updateLabelsOf } from '../../src/api/swarm/update-labels.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
+import { withoutMask } from '../../src/base/ip-address.ts'
 
 /** Most programs listen within a second. Later the interval is a tenth of the time waited. */
 const INTERVAL_MIN_MS = 20
@@ -37,28 +38,30 @@ export async function awaitPorts(wait: PortWait, signal: AbortSignal): Promise<r
   const { task, probe, clock } = wait
   const { listenTimeoutMs } = updateLabelsOf(task.serviceAnnotations)
   const table = wait.table()
-  const own = table?.endpoints.find(({ taskId }) => taskId === task.id)
+  // Not from the table, which may get the task's endpoint later.
+  const own = task.networks.find(({ networkId }) => networkId === table?.networkId)
   const service = table?.services.find(({ serviceId }) => serviceId === task.serviceId)
   if (table === undefined || own === undefined || service === undefined || listenTimeoutMs === 0) return []
-  const accepts = ({ address, address6 = '' }: NetworkEndpoint, port: number): Promise<boolean> =>
-    probe.accepts(table.networkId, address || address6, port, signal)
+  const accepts = (address: string, port: number): Promise<boolean> =>
+    probe.accepts(table.networkId, address, port, signal)
   const others = (): readonly NetworkEndpoint[] =>
     wait
       .table()
       ?.endpoints.filter(each => each.ready && each.serviceId === task.serviceId && each.taskId !== task.id) ?? []
   const asked = others()
-    .toSorted((a, b) => Number(isPredecessor(b, own)) - Number(isPredecessor(a, own)))
+    .toSorted((a, b) => Number(isPredecessor(b, task)) - Number(isPredecessor(a, task)))
     .slice(0, ASKED_MAX)
   const awaited = await filterAsync(portsOf(service, task), async port =>
-    (await Promise.all(asked.map(other => accepts(other, port)))).includes(true),
+    (await Promise.all(asked.map(other => accepts(other.address || (other.address6 ?? ''), port)))).includes(true),
   )
+  const address = withoutMask(own.addresses[0] ?? own.address6 ?? '')
   const beganMs = clock.monotonicMs()
   for (let closed = awaited; ;) {
-    closed = await filterAsync(closed, async port => !(await accepts(own, port)))
+    closed = await filterAsync(closed, async port => !(await accepts(address, port)))
     if (closed.length === 0 || others().length === 0 || !(await wait.isRunning())) return []
     const waitedMs = clock.monotonicMs() - beganMs
     if (waitedMs >= listenTimeoutMs) {
-      const replaces = task.restart?.byUpdate === true || others().some(other => isPredecessor(other, own))
+      const replaces = task.restart?.byUpdate === true || others().some(other => isPredecessor(other, task))
       return replaces && closed.length === awaited.length ? closed : []
     }
     await clock.sleep(Math.min(INTERVAL_MAX_MS, Math.max(INTERVAL_MIN_MS, waitedMs / 10)), signal)
@@ -85,8 +88,8 @@ function portsOf({ httpLabels, ports }: NetworkService, { restart }: Task): read
   return [...new Set(routed.length > 0 || restart === undefined ? routed : published)]
 }
 
-function isPredecessor(other: NetworkEndpoint, own: NetworkEndpoint): boolean {
-  return own.slot === undefined ? other.nodeId === own.nodeId : other.slot === own.slot
+function isPredecessor(other: NetworkEndpoint, { slot, nodeId }: Task): boolean {
+  return slot === 0 ? other.nodeId === nodeId : other.slot === slot
 }
 
 async function filterAsync<T>(items: readonly T[], keeps: (item: T) => Promise<boolean>): Promise<readonly T[]> {

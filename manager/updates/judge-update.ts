@@ -3,6 +3,7 @@ import { RESPONSES_KEPT_S, RESPONSES_MIN, sumOf } from '../../src/api/swarm/rece
 import { isTaskDesired, isTaskServing, stateOf } from '../../src/api/swarm/task-state.ts'
 import { updateLabelsOf } from '../../src/api/swarm/update-labels.ts'
 import type { ResponseSecond } from '../../src/api/swarm/updates.ts'
+import { groupBy } from '../../src/base/group-by.ts'
 
 /** A task is no longer doubted when its last error is this old. */
 const DOUBT_S = 10
@@ -18,7 +19,7 @@ export interface Doubt {
 
 export interface Evidence {
   readonly service: Service
-  /** The tasks that updates made of the service's present template, and those of earlier templates. */
+  /** The tasks that updates made of the service's present template, and those of the versions that it replaces. */
   readonly fresh: readonly Task[]
   readonly old: readonly Task[]
   /** The last responses, by the name of the task. */
@@ -66,15 +67,22 @@ function failsAfter(seconds: readonly ResponseSecond[], spanS: number): boolean 
   return errors * 2 > total
 }
 
-/** Undefined if nothing tells. Tasks that still serve know better than those that have been replaced. */
-function oldFails({ old, responses, nowMs }: Evidence): boolean | undefined {
-  for (const tasks of [old.filter(serves), old]) {
-    const { total, errors } = sumOf(tasks.flatMap(task => responses.get(task.annotations?.name ?? '') ?? []))
-    if (total > 0) return errors >= total * OLD_SHARE
+/** Undefined if nothing tells. Of several old versions, as after a paused update, all must fail. */
+function oldFails(evidence: Evidence): boolean | undefined {
+  const serving = evidence.old.filter(serves)
+  // Tasks that still serve know better than those that have been replaced.
+  for (const tasks of [serving, evidence.old]) {
+    const known = [...groupBy(tasks, ({ specVersion }) => specVersion).values()]
+      .map(version => sumOf(version.flatMap(task => evidence.responses.get(task.annotations?.name ?? '') ?? [])))
+      .filter(({ total }) => total > 0)
+    if (known.length > 0) return known.every(({ total, errors }) => errors >= total * OLD_SHARE)
   }
-  const hasCrashed = (task: Task): boolean =>
-    ['failed', 'rejected'].includes(stateOf(task)) && (task.status?.appliedAtMs ?? 0) > nowMs - RESPONSES_KEPT_S * 1000
-  return old.some(hasCrashed) || undefined
+  const sinceMs = evidence.nowMs - RESPONSES_KEPT_S * 1000
+  return evidence.old.some(task => hasCrashed(task) && (task.status?.appliedAtMs ?? 0) > sinceMs) || undefined
+}
+
+export function hasCrashed(task: Task): boolean {
+  return stateOf(task) === 'failed' || stateOf(task) === 'rejected'
 }
 
 function serves(task: Task): boolean {

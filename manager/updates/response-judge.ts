@@ -1,15 +1,16 @@
 import { isDeepStrictEqual } from 'node:util'
 import { checksResponses } from '../../src/api/swarm/checked-update.ts'
-import { hasHttpIngress } from '../../src/api/swarm/http/ingress-settings.ts'
+import { hasHttpIngress, isIngressNode } from '../../src/api/swarm/http/ingress-settings.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
-import type { ResponseVerdict, Service, Task } from '../../src/api/swarm/objects.ts'
+import type { ResponseVerdict, Service } from '../../src/api/swarm/objects.ts'
+import { isTaskDesired } from '../../src/api/swarm/task-state.ts'
 import type { TaskResponses } from '../../src/api/swarm/updates.ts'
 import { TaskGroup } from '../../src/base/task-group.ts'
 import { WorkQueue } from '../../src/base/work-queue.ts'
 import type { FeatureParts, LeaderService } from '../feature/feature.ts'
 import { isTaskDirty } from '../orchestrator/task-dirty.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
-import { judgeUpdate, type Doubt } from './judge-update.ts'
+import { hasCrashed, judgeUpdate, type Doubt, type Evidence } from './judge-update.ts'
 import { ResponseBoard } from './response-board.ts'
 
 const LOOK_MS = 250
@@ -33,6 +34,9 @@ export class ResponseJudge implements LeaderService {
   }
 
   take(nodeId: string, tasks: readonly TaskResponses[]): void {
+    const view = this.#parts.store.view()
+    const node = view.get('node', nodeId)
+    if (node === undefined || !isIngressNode(view.cluster(), node)) return
     this.#board.put(nodeId, tasks, this.#parts.clock.monotonicMs())
     this.#reported.add('report')
   }
@@ -68,7 +72,7 @@ export class ResponseJudge implements LeaderService {
       const doubts = this.#doubts.get(service.id) ?? new Map<string, Doubt>()
       return {
         service,
-        ...judgeUpdate({ service, ...versionsOf(view, service), responses, doubts, nowMs: clock.nowMs() }),
+        ...judgeUpdate({ service, ...versionsOf(view, service, responses), responses, doubts, nowMs: clock.nowMs() }),
       }
     })
     this.#doubts = new Map(judged.map(({ service, doubts }) => [service.id, doubts]))
@@ -116,8 +120,23 @@ export class ResponseJudge implements LeaderService {
   }
 }
 
-function versionsOf(view: StoreView, service: Service): { readonly fresh: Task[]; readonly old: Task[] } {
+/** Only tasks that tell something. A version that was rolled back a moment ago is not the old one. */
+function versionsOf(
+  view: StoreView,
+  service: Service,
+  responses: Evidence['responses'],
+): Pick<Evidence, 'fresh' | 'old'> {
   const tasks = view.tasksOfService(service.id)
-  const old = new Set(tasks.filter(task => isTaskDirty(service, task, view.get('node', task.nodeId))))
-  return { fresh: tasks.filter(task => !old.has(task) && task.restart?.byUpdate === true), old: [...old] }
+  const startedAtMs = service.updateStatus?.startedAtMs
+  const replaced = tasks.flatMap(({ restart }) =>
+    restart?.byUpdate === true && restart.updateStartedAtMs === startedAtMs
+      ? (view.get('task', restart.predecessorId) ?? [])
+      : [],
+  )
+  const versions = new Set([...tasks.filter(isTaskDesired), ...replaced].map(({ specVersion }) => specVersion))
+  const telling = tasks.filter(
+    task => versions.has(task.specVersion) && (responses.has(task.annotations?.name ?? '') || hasCrashed(task)),
+  )
+  const old = new Set(telling.filter(task => isTaskDirty(service, task, view.get('node', task.nodeId))))
+  return { fresh: telling.filter(task => !old.has(task) && task.restart?.byUpdate === true), old: [...old] }
 }

@@ -131,8 +131,11 @@ describe('side by side', { concurrency: 3 }, () => {
     const update = { failure_action: 'rollback' }
     succeeded(await deploy('broken', 'v1', { update }))
     await underLoad('broken', async () => {
-      const said = failed(await deploy('broken', 'v2', { ...BROKEN, update }))
-      assert.match(said, new RegExp(`its update was rolled back: a new task fails: ${COUNTS}`))
+      // The errors of the first must not pass for those of the old version.
+      for (const version of ['v2', 'v3']) {
+        const said = failed(await deploy('broken', version, { ...BROKEN, update }))
+        assert.match(said, new RegExp(`its update was rolled back: a new task fails: ${COUNTS}`))
+      }
     })
     assert.match((await statusOf('broken')).Message ?? '', /^rollback completed; .* HTTP errors of task/)
     await untilTrouble('broken', new RegExp(`was rolled back: A new task failed: ${COUNTS}`))
