@@ -12,6 +12,7 @@ import { failure, hasEnded, OUTAGE_LIMIT_MS, RETRY_MS, type OneOff } from './one
 
 /** They end a terminal. Docker's ctrl-p,ctrl-q would hold back the key for a console's history. */
 const ESCAPE_KEYS = 'ctrl-],ctrl-],ctrl-]'
+const EXIT_HUNG_UP = 129
 
 export interface Streams {
   readonly hasTerminal: boolean
@@ -67,7 +68,10 @@ export class Attendance implements AsyncDisposable {
     using _window = this.#streams.hasTerminal
       ? followWindow(context, size => api.post(`${path}/resize`, undefined, size))
       : undefined
+    const isAtTerminal = [context.stdin, context.stdout, context.stderr].some(({ isTTY }) => isTTY === true)
     using _signals = forwardSignals(context, async signal => {
+      // The user's window or login has gone, which must not end a migration.
+      if (signal === 'SIGHUP' && isAtTerminal && !this.#streams.hasTerminal) process.exit(EXIT_HUNG_UP)
       await started
       await api.post(`${path}/kill`, undefined, { signal })
     })
@@ -100,7 +104,10 @@ export class Attendance implements AsyncDisposable {
   /** @returns the exit status; undefined if the connection broke */
   async #converse({ stream, hasInput, exitCode, close }: Attachment): Promise<number | undefined> {
     const options = { ...this.#streams, hasInput, detachKeys: ESCAPE_KEYS }
-    const end = await talk(this.#context, stream, options).catch(() => 'broken' as const)
+    const talked = talk(this.#context, stream, options).catch(() => 'broken' as const)
+    // An earlier attachment has paused it.
+    if (hasInput) this.#context.stdin.resume()
+    const end = await talked
     const status = end === 'ended' ? await exitCode : undefined
     close()
     if (end === 'detached') throw failure(`${this.#task.name} was ended by the escape keys`)

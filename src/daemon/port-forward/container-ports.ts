@@ -43,8 +43,8 @@ async function runningContainer(
   if (State?.Running !== true || !State.Pid)
     throw new ShoalError('conflict', 'not-running', 'the container of the task is not running')
   const addresses = Object.values(NetworkSettings?.Networks ?? {}).flatMap(network => [
-    network?.IPAddress || [],
-    network?.GlobalIPv6Address || [],
+    network.IPAddress || [],
+    network.GlobalIPv6Address || [],
   ])
   return { pid: State.Pid, addresses: addresses.flat() }
 }

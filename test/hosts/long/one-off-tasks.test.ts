@@ -177,7 +177,7 @@ test('what cannot run is refused with the reason and the status of docker run', 
   }
 })
 
-test('a terminal has its size from the start, follows the window, and passes keys', async () => {
+test('a terminal has its size from the start, follows the window, passes keys, and outlasts a break', async () => {
   const command = ['deploy/bin/shoal', ...commandLine('-it', 'shop_web', 'sh', '-c', "'stty size; exec sh'")].join(' ')
   await using terminal = await Terminal.open(command, { rows: 31, columns: 97, env: {} })
   await eventually('it shows its size', LIMIT_MS, async () => terminal.output.includes('31 97') || undefined)
@@ -188,6 +188,12 @@ test('a terminal has its size from the start, follows the window, and passes key
     terminal.type('\x03')
     terminal.type('echo ba$((1+2))ck\r')
     return terminal.output.includes('ba3ck') || undefined
+  })
+  await lab.lab('stop', '3')
+  await lab.start(3)
+  await eventually('it takes keys again', LIMIT_MS, async () => {
+    terminal.type('echo ag$((2+2))ain\r')
+    return terminal.output.includes('ag4ain') || undefined
   })
   terminal.type('exit 5\r')
   assert.equal(await terminal.ended(), 5)
@@ -293,6 +299,18 @@ describe('beside each other', { concurrency: true }, () => {
     assert.equal(await lab.ok(HOST, 'exec', 'jobs.1', 'cat', '/data/log'), 'done')
     const ends = ['--since', '1h', '--until', '0s', '--filter', 'scope=cluster', '--filter', 'event=die']
     assert.match(await shoal('events', ...ends), new RegExp(`die ${migration.container}.*exitCode=1.*name=jobs.run`))
+  })
+
+  test('a window that is closed does not hang up a command without a terminal', async () => {
+    await createWithData('hung')
+    const script = "'echo began; cat; echo done > /data/log'"
+    const command = ['exec deploy/bin/shoal', ...commandLine('hung', 'sh', '-c', script)].join(' ')
+    {
+      await using terminal = await Terminal.open(command, { rows: 24, columns: 80, env: {} })
+      await eventually('the command begins', LIMIT_MS, async () => terminal.output.includes('began') || undefined)
+    }
+    const log = await eventually('it ends', LIMIT_MS, () => lab.ok(HOST, 'exec', 'hung.1', 'cat', '/data/log'))
+    assert.equal(log, 'done')
   })
 
   test('task rm stops one, and its client says so by the status', async () => {
