@@ -10,8 +10,8 @@ import { findingsAt, type Findings } from './findings.ts'
 import { isWithin } from './local-tree.ts'
 
 const NAMESPACES = ['network_mode', 'pid', 'ipc'] as const
-/** Servers that development files publish for convenience, often with a well-known password or none. */
-const DATABASE_PORTS = new Set([1433, 3306, 5432, 5672, 6379, 9200, 11211, 27017])
+/** Databases and debuggers, which files for development publish with a well-known password or none. */
+const PRIVATE_PORTS = new Set([1433, 3306, 5432, 5672, 6379, 9200, 11211, 27017, 2345, 5005, 9229])
 
 export interface ClusterFacts {
   readonly nodeCount: number
@@ -33,7 +33,8 @@ export function checkMeanings(model: StackModel, root: string, cluster: ClusterF
     if (/\br?bind\b/.test(o) && (!isAbsolute(device) || isWithin(root, device)))
       findingsAt(model, faults, ['volumes', name]).fault(
         ['driver_opts', 'device'],
-        `${device} is a folder of this computer, which the nodes do not have; remove driver_opts, and the cluster keeps the data`,
+        `${device} is a folder of this computer, which the nodes do not have; ` +
+          'remove driver_opts, and the cluster keeps the data',
       )
 }
 
@@ -79,7 +80,7 @@ function checkSecretReferences({ environment = {} }: ServiceModel, findings: Fin
 
 function checkPorts({ ports = [] }: ServiceModel, findings: Findings): void {
   for (const [at, { target = 0, host_ip: address = '' }] of ports.entries())
-    if (DATABASE_PORTS.has(target) && ['', '0.0.0.0', '::'].includes(address))
+    if (PRIVATE_PORTS.has(target) && ['', '0.0.0.0', '::'].includes(address))
       findings.warn(
         ['ports', at],
         `port ${target} is open to everyone who reaches a node. Other services need no published port: ` +

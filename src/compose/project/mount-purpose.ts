@@ -18,8 +18,8 @@ const READ_TARGET = new RegExp(
   '^/(etc|usr/local/etc|usr/share/(nginx|caddy)|usr/local/apache2/(conf|htdocs)|docker-entrypoint[^/]*)(/|$)|' +
     '/(conf\\.d|provisioning|dashboards|pipeline|initdb\\.d)(/|$)',
 )
-const SOURCE_MARK =
-  /^(package\.json|go\.mod|Cargo\.toml|Gemfile|composer\.json|pom\.xml|requirements\.txt|pyproject\.toml)$|\.(py|rb|go|rs|php|java|cs|[jt]sx?|vue)$/
+const MANIFEST = /^(package\.json|go\.mod|Cargo\.toml|Gemfile|composer\.json|pom\.xml|pyproject\.toml)$/
+const SOURCE_FILE = /\.(py|rb|go|rs|php|java|cs|[jt]sx?|vue)$/
 /** Names of files that are meant to be in the project. Compose would make a folder in place of a missing one. */
 const READ_FILE = /\.(conf|cnf|cfg|ini|ya?ml|toml|xml|env|sh|sql|pem|key|crt)$|file$/
 const SCRIPTS_TARGET = /^\/docker-entrypoint/
@@ -50,7 +50,8 @@ function purposeOfFolder(source: string, target: string, service: ServiceModel):
   if (context !== undefined && isWithin(source, context) && !isRead) return 'source'
   if (isRead || (!isWritten && content.every(name => name.endsWith('.sh')))) return 'configuration'
   if (isWritten || DATA_TARGET.test(target) || DATA_NAME.test(basename(source))) return 'data'
-  return content.some(name => SOURCE_MARK.test(name)) || isBuiltFrom(source, service) ? 'source' : 'unknown'
+  const isCode = content.some(name => MANIFEST.test(name) || SOURCE_FILE.test(name))
+  return isCode || isBuiltFrom(source, service) ? 'source' : 'unknown'
 }
 
 export function isDataFile(path: string): boolean {

@@ -88,7 +88,10 @@ function examine(use: MountUse, rules: MountRules): Shipment | string {
     return `is writable, and what a node writes cannot come back to this computer. ${remedyFor(purpose, use)}`
   const written = rules.written.find(other => isWithin(other.source, source) || isWithin(source, other.source))
   if (written !== undefined)
-    return `would be a copy, which lacks what ${written.service} writes to ${written.path}: give both the same named volume`
+    return (
+      `would be a copy, which lacks what ${written.service} writes to ${written.path}: ` +
+      'give both the same named volume'
+    )
   if (!existsSync(source))
     return lstatSync(source, { throwIfNoEntry: false }) === undefined
       ? `${MISSING} (${source}): create it, or remove the mount`

@@ -94,7 +94,8 @@ test('modes, links, empty folders, large and empty files, and mounts in mounts a
           command: /start.sh
           secrets: [token]
           deploy: {placement: {constraints: [node.role==worker]}}
-          volumes: ['./start.sh:/start.sh', './site:/site:ro', 'uploads:/site/var/uploads', './own.css:/site/own.css:ro',
+          volumes: ['./start.sh:/start.sh', './site:/site:ro', 'uploads:/site/var/uploads',
+            './own.css:/site/own.css:ro',
             './large.bin:/large.bin:ro', './empty.conf:/etc/empty.conf:ro', './key.pem:/etc/key.pem:ro',
             './own.css:/site/var/uploads/second.css:ro', './nothing:/nothing:ro']
       volumes: {uploads: }
@@ -114,7 +115,8 @@ test('modes, links, empty folders, large and empty files, and mounts in mounts a
   })
   await must(up(project, 'kinds'))
   const script = `cd /site; stat -c '%n %a %F' run.cgi private empty /nothing /etc/key.pem; readlink latest; ls -d .git
-    stat -c '%n %s' /large.bin /etc/empty.conf; touch var/uploads/new; cat own.css var/uploads/*.css '/${long}' /run/secrets/token`
+    stat -c '%n %s' /large.bin /etc/empty.conf; touch var/uploads/new
+    cat own.css var/uploads/*.css '/${long}' /run/secrets/token`
   assert.deepEqual((await inEach('kinds_app', 1, script))[0]?.split('\n'), [
     'run.cgi 755 regular file',
     'private 600 regular file',
@@ -131,7 +133,7 @@ test('modes, links, empty folders, large and empty files, and mounts in mounts a
   await must(lab.shoal(1, 'stack', 'rm', 'kinds'))
 })
 
-test('names reach across nodes, a port on 127.0.0.1 stays private, and an anonymous volume outlives its task', async () => {
+test('names reach across nodes, 127.0.0.1 stays private, and an anonymous volume outlives its task', async () => {
   const compose = (version: number): string => `
     services:
       setup: {${QUICK}, command: 'true', restart: 'no'}
