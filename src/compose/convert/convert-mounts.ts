@@ -52,7 +52,8 @@ function convertMount(scope: Scope, service: string, at: number, mount: MountMod
       if ((mount.source ?? '') === '') throw fault('source', 'a bind mount needs the path of the host')
       // Docker Desktop shares the folders of Windows with its node.
       const foreign = scope.isShoal ? windowsPathFault(mount.source ?? '') : undefined
-      if (foreign !== undefined) throw fault('source', foreign)
+      const sent = mount.relative === undefined ? '' : ', or let `shoal up` or --build send them'
+      if (foreign !== undefined) throw fault('source', foreign + sent)
       return { ...common, BindOptions: bindOptions(scope, mount) }
     }
     case 'tmpfs':

@@ -86,6 +86,8 @@ function withoutDefaults(value: unknown): unknown {
   if (typeof value === 'string') return value.replace(/(?<=.)\/$/, '')
   if (typeof value !== 'object' || value === null) return value === false || value === 0 ? undefined : value
   const members = Object.entries(value)
+    // Compose prints absolute paths.
+    .filter(([key]) => key !== 'relative')
     .filter(([key, member]) => !DEFAULTS.some(([name, usual]) => key === name && member === usual))
     .map(([key, member]) => [key, withoutDefaults(member)])
     .filter(([, member]) => member !== undefined && member !== '')

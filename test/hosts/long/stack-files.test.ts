@@ -103,12 +103,12 @@ test('the loader refuses the slips that the stock CLI refuses', async () => {
 function contentOf({ services, networks, volumes, secrets, configs }: StackModel): unknown {
   return withoutEmpty({ services, networks, volumes, secrets, configs })
 }
-/** The stock CLI leaves out what is empty, off or 0 and the addresses of ports, and sorts hosts. */
+/** The stock CLI leaves out what is empty, off or 0, addresses of ports and relative paths, and sorts hosts. */
 function withoutEmpty(value: unknown): unknown {
   if (Array.isArray(value)) return value.length === 0 ? undefined : value.map(withoutEmpty)
   if (typeof value !== 'object' || value === null)
     return value === false || value === 0 || value === '' ? undefined : value
-  const known = Object.entries(value).filter(([key]) => key !== 'host_ip')
+  const known = Object.entries(value).filter(([key]) => key !== 'host_ip' && key !== 'relative')
   const members = known.map(([key, member]) => [
     key,
     key === 'extra_hosts' ? (member as readonly string[]).toSorted() : withoutEmpty(member),
