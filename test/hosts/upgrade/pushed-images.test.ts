@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
+import { ApiClient } from '../../../src/client/api-client.ts'
 import { dispose } from '../../support/dispose.ts'
 import { Lab, type Output } from '../../support/lab.ts'
 import { eventually } from '../../support/until.ts'
@@ -20,8 +21,6 @@ before(async () => {
 })
 after(async () => dispose(lab))
 
-const composeFile = (): string => join(lab.folder, 'compose.yaml')
-
 async function untilPush(what: string, stderr: RegExp): Promise<Output> {
   return eventually(what, SOON_MS, async () => {
     const output = await lab.shoal(PRESENT, 'machine', 'push', '--to', 'default', 'busybox')
@@ -35,11 +34,12 @@ test('a push warns of an older worker', async () => {
 })
 
 test('with an older worker, stack deploy --build still goes by the registry', async () => {
-  const service = { image: '127.0.0.1:5000/built', build: { dockerfile_inline: 'FROM busybox\nLABEL built=1' } }
-  writeFileSync(composeFile(), JSON.stringify({ services: { web: service } }))
-  const { status, stdout, stderr } = await lab.shoal(PRESENT, 'stack', 'deploy', '--build', '-c', composeFile(), 'site')
-  assert.equal(status, 1)
-  assert.match(stdout + stderr, /Building image 127\.0\.0\.1:5000\/built[^]*refused/)
+  const service = { image: '127.0.0.1:5001/built', build: { dockerfile_inline: 'FROM busybox\nLABEL built=1' } }
+  const file = join(lab.folder, 'compose.yaml')
+  writeFileSync(file, JSON.stringify({ services: { web: service } }))
+  const { status, stdout, stderr } = await lab.shoal(PRESENT, 'stack', 'deploy', '--build', '-c', file, 'site')
+  assert.notEqual(status, 0)
+  assert.match(stdout + stderr, /Building image 127\.0\.0\.1:5001\/built[^]*connection refused/)
   assert.doesNotMatch((await lab.shoal(PRESENT, 'machine', 'images', '--to', 'default')).stdout, /built/)
 })
 
@@ -49,8 +49,8 @@ test('an older manager takes a state with pushed images, and further pushes are 
     (await lab.docker(RELEASED, 'node', 'ls')).stdout.includes('Reachable') ? true : undefined,
   )
   assert.equal((await untilPush('the manager is named', /upgrade h2 first/)).status, 1)
-  const { stderr } = await lab.shoal(PRESENT, 'up', '-f', composeFile(), '-p', 'site')
-  assert.match(stderr, /need Shoal 0\.2\.0 or later on all managers; upgrade h2 first/)
+  const api = new ApiClient({ kind: 'unix', path: lab.socket(PRESENT) })
+  await assert.rejects(api.get('/swarm/builders'), /need Shoal 0\.2\.0 or later on all managers; upgrade h2 first/)
 })
 
 test('under an older leader, tasks still get their images from registries', async () => {
