@@ -215,7 +215,7 @@ test('a RUN that eats all memory fails alone: no request fails, and the leader s
   assert.equal(await leader(), before)
 })
 
-test('a stopped client, or a killed client, leader or builder, changes nothing, and the next run finishes', async () => {
+test('a stopped or killed client, leader or builder changes nothing, and the next run finishes', async () => {
   const image = await imageOf('far_web')
   const build = (seconds: number) => ({
     dockerfile_inline: `FROM busybox\nRUN echo begun | tee /all; sleep ${seconds}\nCMD ["sleep", "600"]`,
@@ -258,7 +258,7 @@ test('several platforms make an index, of which nodes and builds take theirs', a
     },
   })
   await deploy('mixed')
-  await untilReads([FIRST, SECOND, WORKER], 'mixed_web', '/arch', OWN ?? '')
+  await untilReads([FIRST, SECOND, WORKER], 'mixed_web', '/arch', OWN)
   await eventually('both managers store the index', WAIT_MS, async () => {
     const { Platform, Managers = [] } = (await pushed()).find(({ Repository }) => Repository === 'mixed_web') ?? {}
     assert.equal(Platform, 'linux/amd64,linux/arm64')

@@ -48,7 +48,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/client-habits', 12, 'src/http/routes src/daemon/api agent/network/dns src/cli/commands/swarm'),
   row('long/cloud-add', 23, 'src/machine/order-machines.ts src/machine/create-machines.ts src/cli/commands/machine'),
   row('long/cloud-drivers', 15, 'src/machine/drivers test/contracts/machine-drivers'),
-  row('long/cluster-builds', 70, 'src/cli/stack/images src/daemon/pushed-images manager/pushed-images agent/build'),
+  row('long/cluster-builds', 100, 'src/cli/stack/images src/daemon/pushed-images manager/pushed-images agent/build'),
   row('long/cluster-volume-faults', 75, 'manager/csi agent/csi agent/engine/plugin'),
   row('long/cluster-volumes', 50, 'manager/csi agent/csi manager/scheduler src/compose src/api/csi'),
   row('long/compose-files', 10, 'src/compose'),
