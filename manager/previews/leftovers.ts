@@ -48,10 +48,9 @@ function removeCertificates(tx: StoreTx, routes: ServiceRoutes): void {
   const served = new Set(routes.allServed(tx.list('service'), tx.cluster()).map(({ host }) => host))
   for (const { id, meta, certificate } of tx.list('secret')) {
     if (certificate === undefined || served.has(certificate.host)) continue
-    const isOwn = removed.some(
-      preview =>
-        preview.value.hosts.includes(certificate.host) && (meta?.createdAtMs ?? 0) >= (preview.meta?.createdAtMs ?? 0),
-    )
+    // An object has no time until it is committed.
+    const createdAtMs = meta?.createdAtMs || Infinity
+    const isOwn = removed.some(({ value }) => value.hosts.includes(certificate.host) && createdAtMs >= value.createdAtMs)
     if (isOwn) tx.remove('secret', id)
   }
 }

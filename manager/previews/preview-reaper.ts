@@ -103,7 +103,7 @@ export class PreviewReaper implements LeaderService {
     try {
       return (await ifDue(removeStack)) ? undefined : ''
     } catch (error) {
-      if (!(error instanceof ShoalError) || !['in-use', 'network-in-use'].includes(error.code)) throw error
+      if (!(error instanceof ShoalError) || error.kind === 'unavailable') throw error
       await ifDue((tx, stack) => stackObjects(tx, stack).services.forEach(service => tx.remove('service', service.id)))
       return messageOf(error)
     }
@@ -122,9 +122,11 @@ export class PreviewReaper implements LeaderService {
 /** Notes new host names of previews, and drops the records of removed ones. */
 function tendRecords(tx: StoreTx, routes: ServiceRoutes, nowMs: number): void {
   for (const record of PREVIEW.list(tx)) {
-    const { name: id, meta, value } = record
+    const { name: id, value } = record
     if (value.isRemoved) {
-      if (value.hosts.length === 0 || nowMs >= (meta?.updatedAtMs ?? 0) + ORDERS_END_MS) PREVIEW.remove(tx, id)
+      if (value.expiresAtMs === 0 && value.hosts.length > 0)
+        PREVIEW.put(tx, id, { ...value, expiresAtMs: nowMs + ORDERS_END_MS })
+      else if (nowMs >= value.expiresAtMs) PREVIEW.remove(tx, id)
       continue
     }
     const hosts = hostsOfPreview(tx, record, routes)

@@ -14,8 +14,10 @@ export function removeStack(tx: StoreTx, name: string): readonly StackChange[] {
   const { services, networks, secrets, configs } = stackObjects(tx, name)
   const removed: StackChange[] = []
   const preview = previewOfStack(tx, name)
-  if (preview?.value.stack === name)
-    PREVIEW.put(tx, preview.name, { ...preview.value, hosts: hostsOfPreview(tx, preview), isRemoved: true })
+  if (preview?.value.stack === name) {
+    const hosts = hostsOfPreview(tx, preview)
+    PREVIEW.put(tx, preview.name, { ...preview.value, hosts, isRemoved: true, expiresAtMs: 0 })
+  }
   const removeAll = (
     kind: Exclude<ObjectKind, 'stack' | 'resource'>,
     objects: readonly ({ readonly id: string } & Parameters<typeof nameOf>[0])[],

@@ -2,7 +2,7 @@ import { shortened } from '../../api/swarm/preview.ts'
 
 const LABEL_MAX = 63
 
-/** A wildcard certificate of the cluster. */
+/** A wildcard among the cluster's routes. */
 export interface Wildcard {
   /** Without `*.`. */
   readonly domain: string
@@ -18,7 +18,6 @@ export interface PreviewDomains {
 
 export interface PreviewHost {
   readonly host: string
-  /** Absent: it needs a certificate of its own. */
   readonly wildcard?: Wildcard | undefined
 }
 
@@ -49,6 +48,7 @@ function nearestWildcard(host: string, wildcards: readonly Wildcard[]): Wildcard
     .filter(({ domain }) => sharedLabels(host, domain) >= Math.max(siteLabels(domain), domain.split('.').length - 1))
     .toSorted(
       (a, b) =>
+        Number(a.tls === 'off') - Number(b.tls === 'off') ||
         isForPreviews(b) - isForPreviews(a) ||
         sharedLabels(host, b.domain) - sharedLabels(host, a.domain) ||
         a.domain.length - b.domain.length ||

@@ -44,7 +44,7 @@ const FILES = {
   'compose.yaml': COMPOSE,
   Dockerfile:
     'FROM busybox\nCOPY who /www/cgi-bin/who\nCOPY version /\nCMD ["httpd", "-f", "-p", "8080", "-h", "/www"]\n',
-  who: '#!/bin/sh\necho\necho $(cat /version /run/secrets/key) $MODE $TOKEN $URL $(wget -qO- -T 3 http://db/owner)\n',
+  who: '#!/bin/sh\necho\necho $(cat /version /run/secrets/key) $MODE $TOKEN $URL $(wget -qO- http://db/owner 2>&1)\n',
   version: 'v1\n',
   'pages/index.html': 'page\n',
   key: 'live-key\n',

@@ -61,7 +61,7 @@ async function loadWith<T extends LoadedStack>(
 function hostNotes({ hosts, plainServices }: PreviewModel, { domain }: PreviewWish): readonly string[] {
   if (hosts.size === 0) return ['Preview: no service has a host name']
   const secured = [...hosts].flatMap(([service, own]) => (plainServices.includes(service) ? [] : own))
-  const bare = [...new Set(secured.flatMap(({ host, wildcard }) => (wildcard === undefined ? host : [])))]
+  const bare = [...new Set(secured.flatMap(({ host, wildcard }) => ((wildcard?.tls ?? 'off') === 'off' ? host : [])))]
   const remedy = domain === undefined ? '; --preview-domain chooses the domain of one' : ''
   return bare.length === 0 ? [] : [`Preview: no wildcard certificate covers ${bare.join(', ')}${remedy}`]
 }

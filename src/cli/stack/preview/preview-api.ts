@@ -20,11 +20,11 @@ export async function listPreviews(context: CliContext): Promise<readonly Previe
   return orOutdated(context.api().get<readonly PreviewJson[]>('/shoal/previews'))
 }
 
-/** The wildcards with a certificate. Only those with a route are renewed. */
+/** The wildcards that have a route: the certificates of others are not renewed. */
 export async function readWildcards(context: CliContext): Promise<readonly Wildcard[]> {
   const { Routes } = await orOutdated(context.api().get<HttpIngress>('/shoal/ingress'))
   return Routes.flatMap(({ Host, TLS }) =>
-    isWildcard(Host) && TLS !== 'off' ? { domain: Host.slice(2), tls: TLS } : [],
+    isWildcard(Host) ? { domain: Host.slice(2), tls: TLS } : [],
   )
 }
 
