@@ -50,7 +50,9 @@ function removeCertificates(tx: StoreTx, routes: ServiceRoutes): void {
     if (certificate === undefined || served.has(certificate.host)) continue
     // An object has no time until it is committed.
     const createdAtMs = meta?.createdAtMs || Infinity
-    const isOwn = removed.some(({ value }) => value.hosts.includes(certificate.host) && createdAtMs >= value.createdAtMs)
+    const isOwn = removed.some(
+      ({ value }) => value.hosts.includes(certificate.host) && createdAtMs >= value.createdAtMs,
+    )
     if (isOwn) tx.remove('secret', id)
   }
 }

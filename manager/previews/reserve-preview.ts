@@ -34,7 +34,10 @@ export function reservePreview(
         `it first: shoal stack rm ${known.value.stack}`,
     )
   const id = known?.name ?? newId
-  const preview = { ...(known?.value ?? make('Preview', { stack, of, name, createdAtMs: nowMs })), expiresAtMs: nowMs + lifetimeMs }
+  const preview = {
+    ...(known?.value ?? make('Preview', { stack, of, name, createdAtMs: nowMs })),
+    expiresAtMs: nowMs + lifetimeMs,
+  }
   PREVIEW.put(tx, id, preview)
   return { id, preview }
 }

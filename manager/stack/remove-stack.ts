@@ -1,3 +1,5 @@
+import { isOneOff } from '../../src/api/swarm/one-off.ts'
+import { stackOf } from '../../src/api/swarm/stack.ts'
 import type { StackChange } from '../../src/api/swarm/stacks.ts'
 import { removeBlob } from '../control/blob-commands.ts'
 import { removeNetwork } from '../control/network-commands.ts'
@@ -17,6 +19,10 @@ export function removeStack(tx: StoreTx, name: string): readonly StackChange[] {
   if (preview?.value.stack === name) {
     const hosts = hostsOfPreview(tx, preview)
     PREVIEW.put(tx, preview.name, { ...preview.value, hosts, isRemoved: true, expiresAtMs: 0 })
+    // A forgotten console must not keep a preview.
+    for (const task of tx.list('task'))
+      if (isOneOff(task) && stackOf(task.serviceAnnotations) === name)
+        tx.update('task', { ...task, desiredState: 'remove' })
   }
   const removeAll = (
     kind: Exclude<ObjectKind, 'stack' | 'resource'>,

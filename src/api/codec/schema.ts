@@ -7693,6 +7693,10 @@ export const SCHEMA = {
         "isRemoved": {
          "type": "bool",
          "id": 6
+        },
+        "createdAtMs": {
+         "type": "int64",
+         "id": 7
         }
        }
       },

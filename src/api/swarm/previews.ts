@@ -4,6 +4,7 @@
  * The payload of the stored kind `preview`. The object's name is the preview's id, which is never used again.
  * of: the stack that it is a preview of. name: as the user gave it. hosts: all that its routes have had.
  * is_removed: its stack is gone, and the record only waits for certificates whose orders were under way.
+ * Then expires_at_ms is the end of that wait, or 0 until the leader has set it.
  */
 export interface Preview {
   readonly stack: string
@@ -12,6 +13,7 @@ export interface Preview {
   readonly expiresAtMs: number
   readonly hosts: readonly string[]
   readonly isRemoved: boolean
+  readonly createdAtMs: number
 }
 
 /** id: empty in the answer to a rehearsal for a new preview. */

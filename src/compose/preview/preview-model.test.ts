@@ -80,7 +80,7 @@ test('routes keep the port that was published, and lose what belongs to producti
   const forms = [
     'x-shoal-http: shop.example.com',
     'x-shoal-http: {host: [Shop.Example.com], www: add, tls: "secret:production"}',
-    'deploy: {labels: {shoal.http: shop.example.com, shoal.takes-routes-from: old_web}}',
+    'deploy: {labels: {shoal.http: shop.example.com, caddy: shop.example.com, shoal.takes-routes-from: old_web}}',
     'deploy: {labels: [traefik.enable=true, "traefik.http.routers.a.rule=Host(`shop.example.com`)", traefik.http.routers.a.tls=true]}',
   ]
   for (const form of forms) {
@@ -88,6 +88,7 @@ test('routes keep the port that was published, and lose what belongs to producti
     assert.deepEqual(routesOf(request), ['shop--pr-42.preview.example.com/ 3000 "auto"'], form)
     assert.equal(service.EndpointSpec?.Ports, undefined)
     assert.equal(service.Labels?.['shoal.takes-routes-from'], undefined)
+    assert.equal(service.Labels?.['caddy'], undefined)
     assert.match(notes, /no published ports: web/)
   }
 })
@@ -209,6 +210,8 @@ test("production's secrets are refused, and the remedy in the message works", as
       [['shop-pr-42_key', btoa('test')]],
     )
   }
+  const reset = await preview('services: {web: {image: a}, mail: {image: a, pid: host}}', 'services:\n  mail: !reset\n')
+  assert.deepEqual(Object.keys(reset.model.services), ['web'])
   const external = 'secrets: {key: {external: true}}'
   assert.match((await preview(web('secrets: [key]', external), external)).notes, /shared.*: secret key/)
   await assert.rejects(preview(web('configs: [c]', 'configs: {c: {external: true}}')), /production's config/)

@@ -54,7 +54,12 @@ export class PreviewRoutes {
   /** The label's value in the preview; undefined if the preview does not have the label. */
   valueOf(service: string, label: PlacedLabel): string | undefined {
     const { name, value, path } = label
-    if (!NAMING.test(name) || this.#scope.isNamed(path)) return value
+    if (this.#scope.isNamed(path)) return value
+    if (/^caddy(?:_\d+)?(?:\.|$)/.test(name)) {
+      this.#scope.tell("no labels for Caddy, which have production's host names", service)
+      return undefined
+    }
+    if (!NAMING.test(name)) return value
     const setting = SETTING.exec(name)?.[1]
     // Both would add names that no wildcard covers.
     if (setting === 'www' || /^traefik\..*\.tls\.domains\[/i.test(name)) return undefined

@@ -59,6 +59,8 @@ let dns: NameServers
 const project = mkdtempSync(join(tmpdir(), 'shoal-previews-'))
 /** The host that commands go to. */
 let manager = 1
+/** After it, production may have new tasks. */
+let hadOutage = false
 let alone: readonly string[]
 
 before(async () => {
@@ -166,7 +168,8 @@ async function everything(): Promise<readonly string[]> {
 
 async function leavesNothing(): Promise<void> {
   await eventually('all of the preview to go', LIMIT_MS, async () => {
-    assert.deepEqual(await everything(), alone)
+    const isCompared = (line: string): boolean => !hadOutage || !line.startsWith('task ')
+    assert.deepEqual((await everything()).filter(isCompared), alone.filter(isCompared))
     return true
   })
   await answers('shop.shop.test', PRODUCTION)
@@ -250,8 +253,11 @@ test('a failing preview is no trouble, while the same failure of another service
   await ok('service', 'rm', 'other')
 })
 
-test('stack rm leaves nothing of it on any node', async () => {
+test('stack rm leaves nothing of it on any node, also with a one-off task', async () => {
+  const oneOff = shoal('task', 'run', `${STACK}_db`, 'sleep', '900')
+  await eventually('the task', LIMIT_MS, async () => /running/i.test(await ok('task', 'ls')) || undefined)
   await ok('stack', 'rm', '--preview', BRANCH, 'shop')
+  await oneOff
   await leavesNothing()
 })
 
@@ -260,12 +266,24 @@ test('a preview with a certificate of its own expires while the cluster is off',
   assert.match(await ok('up', '--preview', '7', '--preview-domain', 'own.test'), /no wildcard certificate covers/)
   await answers(host, `v2 test-key test-mode none https://${host} 7`)
   const endMs = await expireIn('7', 5)
+  hadOutage = true
   for (const each of ['1', '2']) await lab.lab('kill', each)
   await eventually('its time', LIMIT_MS, async () => Date.now() > endMs || undefined)
   await lab.start(1)
   await eventually('its removal', LIMIT_MS, async () => !(await ok('stack', 'ls')).includes('shop-7') || undefined)
   // The node with its data comes back when the cluster no longer knows of it.
   await lab.start(2)
+  await leavesNothing()
+})
+
+test('a folder with only a Dockerfile has previews too, and a dry run makes none', async () => {
+  write({ 'lone/Dockerfile': 'FROM busybox\nRUN echo lone >/www/index.html\nEXPOSE 80\nCMD httpd -f -h /www\n' })
+  const up = ['up', '-f', 'lone/Dockerfile', '--host', 'lone.shop.test', '--preview', '9']
+  assert.equal((await shoal(...up, '--dry-run')).status, 2)
+  assert.doesNotMatch(await ok('stack', 'ls'), /lone/)
+  await ok(...up)
+  assert.equal(await page('lone--9.preview.shop.test', '/'), 'lone')
+  await ok('stack', 'rm', 'lone-9')
   await leavesNothing()
 })
 

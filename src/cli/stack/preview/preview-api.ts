@@ -23,9 +23,7 @@ export async function listPreviews(context: CliContext): Promise<readonly Previe
 /** The wildcards that have a route: the certificates of others are not renewed. */
 export async function readWildcards(context: CliContext): Promise<readonly Wildcard[]> {
   const { Routes } = await orOutdated(context.api().get<HttpIngress>('/shoal/ingress'))
-  return Routes.flatMap(({ Host, TLS }) =>
-    isWildcard(Host) ? { domain: Host.slice(2), tls: TLS } : [],
-  )
+  return Routes.flatMap(({ Host, TLS }) => (isWildcard(Host) ? { domain: Host.slice(2), tls: TLS } : []))
 }
 
 async function orOutdated<T>(answer: Promise<T>): Promise<T> {
