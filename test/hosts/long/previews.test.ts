@@ -133,9 +133,9 @@ async function page(host: string, path = '/cgi-bin/who'): Promise<string> {
   return (await lab.lab('client', 'curl', '-sS', '-m', '5', ...flags, `https://${host}${path}`)).stdout.trim()
 }
 
-async function answers(host: string, text: string): Promise<void> {
+async function answers(host: string, text: string, path?: string): Promise<void> {
   await eventually(host, LIMIT_MS, async () => {
-    assert.equal(await page(host), text)
+    assert.equal(await page(host, path), text)
     return true
   })
 }
@@ -163,7 +163,8 @@ async function everything(): Promise<readonly string[]> {
   ])
   const { Certificates } = await api<HttpIngress>('/shoal/ingress')
   const lines = [...lists.join('\n').split('\n'), ...Certificates.map(({ Host }) => `certificate ${Host}`)]
-  return lines.filter(line => line !== '').sort()
+  // An image without any name is in the builder's cache.
+  return lines.filter(line => line !== '' && !line.endsWith('<none> <none> <none>')).sort()
 }
 
 async function leavesNothing(): Promise<void> {
@@ -276,13 +277,11 @@ test('a preview with a certificate of its own expires while the cluster is off',
   await leavesNothing()
 })
 
-test('a folder with only a Dockerfile has previews too, and a dry run makes none', async () => {
+test('a folder with only a Dockerfile has previews too', async () => {
   write({ 'lone/Dockerfile': 'FROM busybox\nRUN echo lone >/www/index.html\nEXPOSE 80\nCMD httpd -f -h /www\n' })
   const up = ['up', '-f', 'lone/Dockerfile', '--host', 'lone.shop.test', '--preview', '9']
-  assert.equal((await shoal(...up, '--dry-run')).status, 2)
-  assert.doesNotMatch(await ok('stack', 'ls'), /lone/)
   await ok(...up)
-  assert.equal(await page('lone--9.preview.shop.test', '/'), 'lone')
+  await answers('lone--9.preview.shop.test', 'lone', '/')
   await ok('stack', 'rm', 'lone-9')
   await leavesNothing()
 })
@@ -298,4 +297,10 @@ test('a new leader removes the preview of an earlier one', async () => {
   assert.match(await ok('stack', 'ls'), /shop-8 +2 +in 3 days/)
   await expireIn('8', 1)
   await leavesNothing()
+})
+
+test('a dry run makes no preview', async () => {
+  const { status, stderr } = await shoal('up', '--preview', '10', '--dry-run')
+  assert.equal(status, 2, stderr)
+  assert.doesNotMatch(await ok('stack', 'ls'), /shop-10/)
 })

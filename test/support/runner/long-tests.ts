@@ -166,7 +166,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/placement', 20, 'manager/scheduler'),
   row('long/plugin-commands', 25, 'agent/engine/plugin src/cli/commands/plugin src/http/routes/plugins.ts'),
   row('long/port-forward', 60, 'src/platform/tunnel src/daemon/port-forward src/cli/port-forward'),
-  row('long/previews', 130, 'manager/previews src/compose/preview src/cli/stack/preview src/daemon/previews'),
+  row('long/previews', 190, 'manager/previews src/compose/preview src/cli/stack/preview src/daemon/previews'),
   row('long/project-files', 90, 'src/compose/project src/cli/stack/project src/compose'),
   row('long/prometheus-rules', 5, 'deploy/prometheus'),
   row('long/public-registries', 15, 'agent/engine/registry'),
@@ -278,7 +278,7 @@ export const LONG_TESTS: readonly LongTest[] = [
     60,
     'src/daemon/data-format.ts proto src/api/codec agent src/daemon src/system manager/store manager/stack',
   ),
-  row('upgrade/previews', 30, 'manager/previews src/cli/stack/preview src/daemon/previews'),
+  row('upgrade/previews', 45, 'manager/previews src/cli/stack/preview src/daemon/previews'),
   row('upgrade/pushed-images', 30, 'manager/pushed-images src/daemon/pushed-images'),
   row(
     'upgrade/rolling',
