@@ -79,7 +79,7 @@ export class Attendance implements AsyncDisposable {
     const [start, end] = await Promise.allSettled([started, this.#converse(first)])
     if (start.status === 'rejected') throw start.reason
     if (end.status === 'rejected') throw end.reason
-    return end.value === undefined ? this.#recover() : { exitCode: end.value, wasCut: false }
+    return end.value === undefined ? await this.#recover() : { exitCode: end.value, wasCut: false }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

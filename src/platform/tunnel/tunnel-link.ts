@@ -65,7 +65,7 @@ export function tendSession(session: Http2Session, connection: Duplex, clock: Cl
 /** Copies both ways. The end of one direction is passed on by itself; a failure of either side resets the other. */
 export function splice(socket: Socket, stream: Http2Stream): void {
   // Node also ends the data of a stream that was cut off, which must not pass for a whole transfer.
-  const isCut = (): boolean => (stream.rstCode ?? 0) !== 0 || stream.session?.destroyed === true
+  const isCut = (): boolean => stream.rstCode > 0 || stream.session?.destroyed === true
   let hasEnded = false
   const onStreamClose = (): void => {
     if (!hasEnded) reset(socket)
