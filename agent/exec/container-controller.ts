@@ -199,7 +199,7 @@ export class ContainerController implements Controller {
     }
   }
 
-  /** @throws `task-not-listening`; `task-exited` if it ends meanwhile, for as a running task it would retire the old one */
+  /** @throws `task-not-listening`; `task-exited` at a crash, since a task reported as running retires the old one */
   async #awaitPorts(id: string, signal: AbortSignal): Promise<void> {
     const { ports: probe, networks, clock } = this.#around
     if (probe === undefined) return

@@ -10,8 +10,6 @@ import type { UpdateSlot } from './failed-slots.ts'
 import type { ServicePlan } from './service-plan.ts'
 import { monitorMsOf } from './update-status.ts'
 
-const ROUTES = new ServiceRoutes()
-
 /** The new tasks that have failed by their responses. */
 export function failingTasks(plan: ServicePlan): readonly FailingTask[] {
   return isChecked(plan) ? (plan.service.updateStatus?.responses?.failing ?? []) : []
@@ -30,7 +28,7 @@ export function awaitedResponses(plan: ServicePlan, config: EffectiveUpdateConfi
 
 function isChecked({ service, cluster }: ServicePlan): boolean {
   if (service.updateStatus?.responses === undefined || !hasHttpIngress(cluster)) return false
-  return checksResponses(service, ROUTES.served(service, cluster))
+  return checksResponses(service, new ServiceRoutes().served(service, cluster))
 }
 
 /** The number of slots that the update may still take before it pauses. */

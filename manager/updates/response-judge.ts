@@ -5,6 +5,7 @@ import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { ResponseVerdict, Service } from '../../src/api/swarm/objects.ts'
 import { isTaskDesired } from '../../src/api/swarm/task-state.ts'
 import type { TaskResponses } from '../../src/api/swarm/updates.ts'
+import { poll } from '../../src/base/poll.ts'
 import { TaskGroup } from '../../src/base/task-group.ts'
 import { WorkQueue } from '../../src/base/work-queue.ts'
 import type { FeatureParts, LeaderService } from '../feature/feature.ts'
@@ -50,7 +51,7 @@ export class ResponseJudge implements LeaderService {
       await takenOver
       if (hasUpdates) await clock.sleep(TAKE_OVER_MS, signal)
       for (;;) {
-        while (await this.#look()) await clock.sleep(LOOK_MS, signal)
+        await poll(async () => !(await this.#look()), { clock, intervalMs: LOOK_MS, signal })
         await this.#reported.ready(signal)
         this.#reported.take()
       }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Service, Task, TaskState } from '../../api/engine/swarm-json.ts'
+import { dueToHttpErrors } from '../../api/swarm/update-messages.ts'
 import { progressOf, type Earlier } from './service-progress.ts'
 
 const NEW: Earlier = { ended: new Set() }
@@ -77,4 +78,25 @@ test('a limit that the node does not allow is named as in the stack file', () =>
   const Status = { State: 'failed', Err: 'setrlimit `RLIMIT_NOFILE`: Operation not permitted' } as const
   const tasks = [...['1', '2', '3'].map(id => task(id, 'failed', { Status })), task('4', 'ready')]
   assert.match(progressOf(SERVICE, tasks, NEW).failure?.reason ?? '', /lower or remove "nofile" in ulimits/)
+})
+
+test('a pause on request is no failure, and ends the wait once its new tasks run', () => {
+  const UpdateStatus = { State: 'paused', Message: 'update paused on request after 1 of 2 tasks' } as const
+  const seen = (state: TaskState): unknown => {
+    const { isHeld, failure } = progressOf({ ...SERVICE, UpdateStatus }, [task('1', state)], NEW)
+    return [isHeld, failure]
+  }
+  assert.deepEqual(seen('starting'), [undefined, undefined])
+  assert.deepEqual(seen('running'), [true, undefined])
+})
+
+test('an update that waits for a task with HTTP errors fails with that task, though the managers go on', () => {
+  const Message = `update waits ${dueToHttpErrors({ taskId: '1', total: 20, errors: 18 })}`
+  const service: Service = { ...SERVICE, UpdateStatus: { State: 'updating', Message } }
+  assert.deepEqual(progressOf(service, [task('1', 'running')], NEW).failure, {
+    reason: 'a new task fails: 18 of its last 20 responses through the ingress had a status from 500',
+    afterMs: 0,
+    isFinal: false,
+    taskId: '1',
+  })
 })

@@ -212,7 +212,7 @@ describe('side by side', { concurrency: 3 }, () => {
     })
   })
 
-  test('an update pauses after one task without a failure or a trouble, goes on, and is rolled back at once', async () => {
+  test('an update pauses after one task without a failure or a trouble, and its rollback does not', async () => {
     const three = { replicas: 3, labels: { 'shoal.update.pause-after': '1' }, update: { monitor: '1s' } }
     succeeded(await deploy('canary', 'v1', three))
     const said = succeeded(await deploy('canary', 'v2', three, '--rollback-on-failure'))
