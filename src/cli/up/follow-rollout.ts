@@ -95,20 +95,20 @@ function replacedError({ stack, revision }: Rollout, by: number): ShoalError {
 async function takeBack(context: CliContext, rollout: Rollout, options: FollowOptions): Promise<string> {
   const { stack, revision } = rollout
   const target = fallbackOf(await reconnecting(context, async () => readRevisions(context, stack)), revision)?.Number
+  const failed = `The deployment of ${stack} has failed`
   if (target === undefined)
     return (
-      `The deployment of ${stack} has failed, and there is no earlier version that ran. Its services and their data ` +
+      `${failed}, and there is no earlier version that ran. Its services and their data ` +
       `are kept: fix the cause and deploy again, or remove them with: shoal stack rm ${stack}`
     )
-  if (!options.rollback)
-    return `The deployment of ${stack} has failed, and was left as it is. To go back: shoal stack rollback ${stack} ${target}`
+  if (!options.rollback) return `${failed}, and was left as it is. To go back: shoal stack rollback ${stack} ${target}`
   try {
     await rollBack(context, rollout, target, options)
   } catch (error) {
     if (context.signal.aborted || hasCode(error, 'stack-changed')) throw error
-    return `The deployment of ${stack} has failed, and the rollback to revision ${target} did not finish: ${messageOf(error)}`
+    return `${failed}, and the rollback to revision ${target} did not finish: ${messageOf(error)}`
   }
-  return `The deployment of ${stack} has failed, and was rolled back to revision ${target}.`
+  return `${failed}, and was rolled back to revision ${target}.`
 }
 
 async function rollBack(

@@ -12,7 +12,7 @@ import { hasHostName } from './host-names.ts'
 const CERTIFICATE_MS = 30_000
 const POLL_MS = 300
 const AUTHORITY = 'letsencrypt'
-export const HTTPS_HINT = `For HTTPS with Let's Encrypt, whose terms of service you accept by this, add --acme-directory ${AUTHORITY}`
+export const HTTPS_HINT = `For HTTPS with Let's Encrypt, under its terms of service, add --acme-directory ${AUTHORITY}`
 
 export async function readIngress(context: CliContext): Promise<HttpIngress> {
   return context.api().get<HttpIngress>('/shoal/ingress')

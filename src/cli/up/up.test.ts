@@ -92,7 +92,7 @@ test('a rollback skips revisions that never ran', () => {
   assert.equal(fallbackOf(revisions.slice(0, 2), 3), undefined)
 })
 
-test("a deployment is overtaken by others' deployments and updates, not by scaling or a rollback after a failure", () => {
+test("others' deployments and updates overtake a command; scaling and a rollback after a failure do not", () => {
   const web = (Image: string, Replicas = 1): Service => ({
     ID: 'web',
     Spec: { Name: 's_web', Mode: { Replicated: { Replicas } }, TaskTemplate: { ContainerSpec: { Image } } },

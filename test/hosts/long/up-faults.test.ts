@@ -95,7 +95,8 @@ test('a rollback skips a broken version whose command was interrupted', async ()
 })
 
 test('two at once: the slow build of an older folder does not overwrite a newer deployment', async () => {
-  const gate = `${DOCKERFILE}RUN echo building; until wget -qO- http://10.99.0.1:${PORT}/ | grep newer; do sleep 1; done\n`
+  const isOvertaken = `wget -qO- http://10.99.0.1:${PORT}/ | grep newer`
+  const gate = `${DOCKERFILE}RUN echo building; until ${isOvertaken}; do sleep 1; done\n`
   const slow = developer.folder('older', { ...FILES, Dockerfile: gate, version: 'older' }).start('up')
   await slow.saying(/\d building/)
   shop.save({ version: (serving = 'newer') })

@@ -136,7 +136,8 @@ test('a first deployment that fails keeps its services and their data', async ()
 
 test('a job that has failed for a cause outside the folder is run again by the next command', async () => {
   const job =
-    '{ image: busybox, command: [test, -e, /data/ready], volumes: ["gate:/data"], deploy: { mode: replicated-job, restart_policy: { condition: none } } }'
+    '{ image: busybox, command: [test, -e, /data/ready], volumes: ["gate:/data"], ' +
+    'deploy: { mode: replicated-job, restart_policy: { condition: none } } }'
   const gated = developer.folder('gated', { 'compose.yaml': `services: { check: ${job} }\nvolumes: { gate: {} }` })
   assert.match(await gated.shoal(1, 'up'), /no earlier version that ran/)
   await lab.ok(1, 'run', '--rm', '-v', 'gated_gate:/data', 'busybox', 'touch', '/data/ready')
