@@ -10,12 +10,12 @@ import { describeCommands, describeFlags } from '../../dist/src/cli/describe/des
 import { fishScript } from '../../dist/src/cli/describe/fish.js'
 import { manPages } from '../../dist/src/cli/describe/man.js'
 import { zshScript } from '../../dist/src/cli/describe/zsh.js'
-import { DAEMON_FLAGS } from '../../dist/src/daemon/config/settings/parse-flags.js'
+import { PROGRAM_FLAGS } from '../../dist/src/daemon/config/settings/parse-flags.js'
 import { VERSION } from '../../dist/src/daemon/version.js'
 
 // The daemon is a program of its own, with its own flags.
 const commands = (await describeCommands(TABLE)).map(command =>
-  ['daemon', 'down'].includes(command.names[0]) ? { ...command, flags: describeFlags(DAEMON_FLAGS) } : command,
+  command.names[0] in PROGRAM_FLAGS ? { ...command, flags: describeFlags(PROGRAM_FLAGS[command.names[0]]) } : command,
 )
 
 const folder = process.argv[2]

@@ -1,5 +1,6 @@
 import type { ImageInspect } from '../../../api/engine/engine-json.ts'
 import { buildImage } from '../../build/build-image.ts'
+import { ShoalError } from '../../../base/errors.ts'
 import { print, type CliContext } from '../../cli-context.ts'
 import { pushImage } from '../../registry/push-image.ts'
 import type { StackBuild } from '../convert-builds.ts'
@@ -10,13 +11,22 @@ import type { StoredImage } from './stored-image.ts'
 /**
  * For dockerd and earlier versions: builds on the daemon's host, and with several nodes pushes to the registries.
  * @returns the images that were not pushed, by their ids
- * @throws ShoalError `build-failed`
+ * @throws ShoalError `build-failed`, `managers-outdated`
  */
 export async function buildOnHost(
   context: CliContext,
   builds: readonly StackBuild[],
 ): Promise<ReadonlyMap<string, StoredImage>> {
   const hasOtherNodes = (await context.api().get<readonly unknown[]>('/nodes')).length > 1
+  // Such as STACK_SERVICE, which would be offered to the default registry.
+  const unplaced = builds.find(({ image }) => !image.includes('/'))
+  if (hasOtherNodes && unplaced !== undefined)
+    throw new ShoalError(
+      'failed-precondition',
+      'managers-outdated',
+      `this cluster cannot keep built images, and ${unplaced.image} names no registry: ` +
+        'give "image:" one, or upgrade all nodes',
+    )
   const local = new Map<string, StoredImage>()
   for (const build of builds) {
     const { image } = build

@@ -32,7 +32,11 @@ for (const [line, expected] of [
 
 test('flags that are no settings have members of their own', () => {
   const { words, ...flags } = parseFlags(['--validate', '--config-file', '/a.json', '--stop-containers'])
-  assert.deepEqual([words.size, flags], [0, { configFile: '/a.json', validate: true, stopContainers: true }])
+  assert.deepEqual(
+    [words.size, flags],
+    [0, { configFile: '/a.json', validate: true, stopContainers: true, force: false }],
+  )
+  assert.equal(parseFlags(['--force'], 'down').force, true)
   assert.equal(parseFlags([]).configFile, '')
 })
 

@@ -45,14 +45,14 @@ const OWN_FLAGS = {
 }
 
 /** All flags of `shoal daemon` and `shoal down`: those of the settings and a few of their own. */
-export const DAEMON_FLAGS: Flags = {
+const DAEMON_FLAGS: Flags = {
   ...Object.fromEntries(
     SETTING_ROWS.flatMap(([, setting]) => (setting.flag === undefined ? [] : [flagOf(setting, setting.flag)])),
   ),
   ...OWN_FLAGS,
 }
 
-const FLAGS: Readonly<Record<Program, Flags>> = {
+export const PROGRAM_FLAGS: Readonly<Record<Program, Flags>> = {
   daemon: DAEMON_FLAGS,
   down: { ...DAEMON_FLAGS, force: toggle("Do not ask, and do not refuse in a project's folder") },
 }
@@ -88,7 +88,7 @@ export function longName(flag: string): string {
 
 function parseArguments(argv: readonly string[], name: Program): ReturnType<typeof parseInput> {
   try {
-    return parseInput({ flags: FLAGS[name] }, argv)
+    return parseInput({ flags: PROGRAM_FLAGS[name] }, argv)
   } catch (error) {
     throw badUsage(messageOf(error), name)
   }
@@ -100,7 +100,7 @@ function badUsage(message: string, name: Program): Error {
 }
 
 function helpOf(name: Program): string {
-  const command = { usage: '[OPTIONS]', flags: FLAGS[name] }
+  const command = { usage: '[OPTIONS]', flags: PROGRAM_FLAGS[name] }
   const entry = { names: [name], summary: SUMMARIES[name] } as const
   return `${commandHelp('shoal', entry, command, process.stdout.columns)}\n\n${NOTE}`
 }
