@@ -23,8 +23,8 @@ export function checkPreview(
   const preview = previewOfStack(view, stack)
   if (preview !== undefined && id === undefined)
     throw previewConflict(
-      `the stack ${stack} is the preview "${preview.value.name}" of ${preview.value.of}, and is removed with its data ` +
-        `when it expires; choose another name, or remove it first: shoal stack rm ${preview.value.stack}`,
+      `the stack ${stack} is the preview "${preview.value.name}" of ${preview.value.of}, and is removed with ` +
+        `its data when it expires; choose another name, or remove it first: shoal stack rm ${preview.value.stack}`,
     )
   if (id !== undefined && id !== preview?.name)
     throw previewConflict(

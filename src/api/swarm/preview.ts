@@ -4,7 +4,8 @@ import type { Labels } from './label-values.ts'
 /** Service label: the id of the preview that the service belongs to. */
 export const PREVIEW_LABEL = 'shoal.preview'
 export const PREVIEW_ID_LENGTH = 10
-export const LIFETIME_MAX_MS = 90 * 86_400_000
+const LIFETIME_SECONDS_MAX = 90 * 86_400
+export const LIFETIME_MAX_MS = LIFETIME_SECONDS_MAX * 1_000
 const NAME_MAX = 255
 /** Leaves room for the names of the stack and of a service in 63 characters. */
 const SLUG_MAX = 24

@@ -81,7 +81,8 @@ test('routes keep the port that was published, and lose what belongs to producti
     'x-shoal-http: shop.example.com',
     'x-shoal-http: {host: [Shop.Example.com], www: add, tls: "secret:production"}',
     'deploy: {labels: {shoal.http: shop.example.com, caddy: shop.example.com, shoal.takes-routes-from: old_web}}',
-    'deploy: {labels: [traefik.enable=true, "traefik.http.routers.a.rule=Host(`shop.example.com`)", traefik.http.routers.a.tls=true]}',
+    'deploy: {labels: [traefik.enable=true, "traefik.http.routers.a.rule=Host(`shop.example.com`)", ' +
+      'traefik.http.routers.a.tls=true]}',
   ]
   for (const form of forms) {
     const { request, notes, web: service } = await preview(web(`ports: ["8080:3000"], ${form}`), patch('init: true'))
@@ -134,7 +135,9 @@ services:
   web: {image: a, deploy: {replicas: 5, labels: {swarm.autoscaler: "true", swarm.autoscaler.max: "9"}}}
   agent: {image: a, deploy: {mode: global}}
   off: {image: a, scale: 0}
-  mail: {image: a, deploy: {mode: replicated-job, labels: {swarm.cronjob.enable: "true", swarm.cronjob.schedule: "@daily"}}}
+  mail:
+    image: a
+    deploy: {mode: replicated-job, labels: {swarm.cronjob.enable: "true", swarm.cronjob.schedule: "@daily"}}
   db: {image: a, volumes: [data:/d], deploy: {labels: {shoal.volume.backup: repository, shoal.volume.copies: "1"}}}
 volumes: {data: {labels: {shoal.volume.copies: "2"}}}`)
   assert.deepEqual(
@@ -155,7 +158,8 @@ volumes: {data: {labels: {shoal.volume.copies: "2"}}}`)
 
 test("networks and volumes are the preview's own, whatever production's are", async () => {
   const main = web(
-    'volumes: [va:/a, vb:/b, vc:/c, {type: cluster, source: vd, target: /d}], networks: {x: {ipv4_address: 10.5.0.5}, y: {}}',
+    'volumes: [va:/a, vb:/b, vc:/c, {type: cluster, source: vd, target: /d}], ' +
+      'networks: {x: {ipv4_address: 10.5.0.5}, y: {}}',
     `volumes:
   va: {external: true}
   vb: {name: live}
@@ -180,7 +184,7 @@ networks:
     'volumes: {va: {external: true}}\nnetworks: {y: {external: true, name: live-proxy}}',
   )
   assert.equal(shared.web.TaskTemplate?.ContainerSpec?.Mounts?.[0]?.Source, 'va')
-  assert.equal(shared.web.TaskTemplate?.Networks?.[0]?.Target, 'live-proxy')
+  assert.equal(shared.web.TaskTemplate.Networks?.[0]?.Target, 'live-proxy')
   await assert.rejects(preview(main, 'volumes: {vb: {name: other}}'), /volumes\.vb\.name: .*"external: true"/)
 })
 

@@ -4,7 +4,7 @@ import { versionNeeded } from '../../api/swarm/capability.ts'
 import { LIFETIME_MAX_MS } from '../../api/swarm/preview.ts'
 import type { PreviewStatus } from '../../api/swarm/previews.ts'
 import { ShoalError } from '../../base/errors.ts'
-import { ADMIN, admin, ruledRoute, type RuledRoute } from '../../http/access/route-rules.ts'
+import { ADMIN, admin, ruledRoute, VIEWER, type RuledRoute } from '../../http/access/route-rules.ts'
 import { timeText } from '../../http/convert/json-value.ts'
 import { object } from '../../http/json/shape.ts'
 import { json } from '../../http/server/reply.ts'
@@ -29,7 +29,7 @@ export function previews({ swarm }: Pick<FeatureParts, 'swarm'>): FeatureApi {
       )
     }
   const routes: readonly RuledRoute[] = [
-    ruledRoute('GET', '/shoal/previews', ADMIN, async ({ signal }) =>
+    ruledRoute('GET', '/shoal/previews', VIEWER, async ({ signal }) =>
       json((await call(PREVIEWS_RPC.list, {}, signal)).previews.map(toJson)),
     ),
     ruledRoute('POST', '/shoal/previews', admin('preview reserve'), reserve(false)),

@@ -20,7 +20,8 @@ import { rulesWith } from './route-rules.ts'
 
 /** A second opinion on the table: opening a route to a lower role takes a change here too. */
 const OF_VIEWERS = new RegExp(
-  '^(HEAD /_ping|GET /(_ping|version|info|events|shoal/(alerts|troubles|live|load|logs|audit|tasks/{id}/placement)|' +
+  '^(HEAD /_ping|GET /(_ping|version|info|events|' +
+    'shoal/(alerts|troubles|previews|live|load|logs|audit|tasks/{id}/placement)|' +
     '(services|tasks)(/{id}(/logs)?)?|(nodes|secrets|configs|networks)(/{id})?|' +
     'containers/(json|{id}/(json|logs|stats))))$',
 )

@@ -32,7 +32,12 @@ services:
   db:
     image: shop:latest
     init: true
-    command: [sh, -c, "[ -e /data/owner ] || echo \${SHOAL_PREVIEW:-production} | tee /extra/owner >/data/owner; httpd -f -p 80 -h /data"]
+    command:
+      - sh
+      - -c
+      - |
+        [ -e /data/owner ] || echo \${SHOAL_PREVIEW:-production} | tee /extra/owner >/data/owner
+        httpd -f -p 80 -h /data
     volumes: [data:/data, /extra]
     deploy: { placement: { constraints: [node.hostname==h2] } }
 networks: { default: { name: live-net } }

@@ -40,7 +40,7 @@ export const STACK_LIST = command({
   },
 })
 
-/** None with managers that know no previews, and for roles that may not list them. */
+/** None with managers that know no previews. */
 async function knownPreviews(context: CliContext): Promise<readonly PreviewJson[]> {
   try {
     return await listPreviews(context)
