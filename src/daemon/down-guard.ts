@@ -1,27 +1,22 @@
-import { relative } from 'node:path'
 import { ShoalError } from '../base/errors.ts'
-import { findComposeFiles, findDockerfile } from '../compose/load/find-files.ts'
 
-const MEANING =
+const QUESTION =
   '"shoal down" is not the opposite of "shoal up": it stops every container of this host, and its daemon.\n' +
-  'To remove an application and keep its volumes: shoal stack rm NAME (shoal stack ls has the names).'
+  'To remove an application and keep its volumes: shoal stack rm NAME (shoal stack ls has the names).\n' +
+  'Stop everything on this host? [y/N] '
 
 /**
- * Who comes from Compose types `down` after `up`. So it needs --force in a project's folder, and a yes on a terminal.
+ * Users of Compose type `down` after `up`, so it asks on a terminal. Scripts are not asked.
  * @throws ShoalError `not-confirmed`
  */
 export async function confirmDown(): Promise<void> {
-  const folder = process.cwd()
-  const project = findDockerfile(folder) ?? findComposeFiles(folder).files[0]
-  if (project === undefined && !(process.stdin.isTTY && process.stdout.isTTY)) return
-  if (project === undefined && (await isAgreed())) return
-  const reason = project === undefined ? '' : `, since ${relative(folder, project)} is here.\n${MEANING}`
-  const message = `nothing was stopped${reason}\nTo stop everything on this host: shoal down --force`
+  if (!(process.stdin.isTTY && process.stdout.isTTY) || (await isAgreed())) return
+  const message = 'nothing was stopped. To stop everything on this host: shoal down --force'
   throw new ShoalError('failed-precondition', 'not-confirmed', message)
 }
 
 async function isAgreed(): Promise<boolean> {
-  process.stdout.write(`${MEANING}\nStop everything on this host? [y/N] `)
+  process.stdout.write(QUESTION)
   // A terminal delivers whole lines.
   for await (const line of process.stdin) return /^y(es)?$/i.test(String(line).trim())
   return false

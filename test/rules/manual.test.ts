@@ -48,7 +48,7 @@ test("the API reference has each of Shoal's own routes, with its role", () => {
   const rows = read('docs/reference/api.md').matchAll(/^\| `([A-Z]+ \S+)` \| (\w+) \|/gm)
   const parts = { engine: {}, clock: new SystemClock(), logger: new MemoryLogger() } as unknown as FeatureParts
   const rules = Object.entries(rulesWith(createFeatures(parts).routes))
-  const own = rules.filter(([route]) => / \/(shoal|swarm\/(images|blobs))\b/.test(route))
+  const own = rules.filter(([route]) => / \/(shoal|swarm\/(images|blobs|builders|builds|folders))\b/.test(route))
   assert.deepEqual(
     [...rows].map(([, route, role]) => `${route} ${role}`).sort(),
     own.map(([route, { role }]) => `${route} ${role}`).sort(),

@@ -5,7 +5,7 @@ import { after, before, test } from 'node:test'
 import { AcmeServer } from '../../support/acme-server.ts'
 import { dispose } from '../../support/dispose.ts'
 import { LabSshd } from '../../support/lab-sshd.ts'
-import { CURL, Lab } from '../../support/lab.ts'
+import { CURL, Lab, run } from '../../support/lab.ts'
 import { eventually } from '../../support/until.ts'
 import { Developer, DOCKERFILE, type Folder } from './up/developer.ts'
 
@@ -115,10 +115,11 @@ test("another project in a folder of the same name does not take the stack's pla
   assert.match(await other.shoal(1, 'up', '--prune'), /it may be another project's/)
 })
 
-test('down in the folder of a project stops nothing, and names the command that removes a stack', async () => {
+test('down on a terminal asks first, and names the command that removes a stack', async () => {
   const own = ['--exec-root', join(lab.folder, 'h1/exec'), '--data-root', join(lab.folder, 'h1/data')]
-  const said = await shop.shoal(1, 'down', ...own, '--pidfile', join(lab.folder, 'h1/shoal.pid'))
-  assert.match(said, /nothing was stopped[^]*shoal stack rm NAME[^]*shoal down --force/)
+  const line = ['deploy/bin/shoal', 'down', ...own, '--pidfile', join(lab.folder, 'h1/shoal.pid')].join(' ')
+  const { stdout } = await run('script', ['-qec', line, '/dev/null'], { input: 'n\n' })
+  assert.match(stdout, /shoal stack rm NAME[^]*nothing was stopped[^]*shoal down --force/)
   assert.equal(await lab.fetch(1, 8080), 'v3')
 })
 

@@ -54,7 +54,7 @@ const DAEMON_FLAGS: Flags = {
 
 export const PROGRAM_FLAGS: Readonly<Record<Program, Flags>> = {
   daemon: DAEMON_FLAGS,
-  down: { ...DAEMON_FLAGS, force: toggle("Do not ask, and do not refuse in a project's folder") },
+  down: { ...DAEMON_FLAGS, force: toggle('Do not ask on a terminal') },
 }
 
 /**
