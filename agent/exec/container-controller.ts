@@ -61,6 +61,7 @@ export class ContainerController implements Controller {
 
   update(task: Task): void {
     this.#task = task
+    for (const image of task.nextImages?.references ?? []) this.#around.images?.prefetch(image)
   }
 
   async prepare(signal: AbortSignal): Promise<void> {

@@ -57,6 +57,7 @@ export class TaskImages {
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #pulls = new Map<string, Pull>()
+  readonly #prefetches = new Map<string, Promise<void>>()
 
   constructor(options: TaskImagesOptions) {
     this.#pullPushed = options.pullPushed
@@ -75,7 +76,21 @@ export class TaskImages {
     await Promise.all(imagesOfTask(task.spec).map(image => this.#bring(task, image, signal)))
   }
 
+  /** Starts to fetch a pushed image that a task will soon need. After a failure that task fetches it itself. */
+  prefetch(image: string): void {
+    if (this.#prefetches.has(image)) return
+    const fetch = async (): Promise<void> => {
+      if ((await this.#inspect(image)) === undefined) await this.#pullPushed?.(image, false)
+    }
+    const done = fetch()
+      .catch((err: unknown) => this.#logger.debug('cannot prefetch image', { image, err }))
+      .finally(() => this.#prefetches.delete(image))
+    this.#prefetches.set(image, done)
+  }
+
   async #bring(task: Task, image: string, signal: AbortSignal): Promise<void> {
+    const prefetch = this.#prefetches.get(image)
+    if (prefetch !== undefined) await abortable(prefetch, signal)
     const here = await this.#inspect(image)
     if (here?.Id !== undefined) await this.#cleaning?.noteUse(here.Id)
     if (here !== undefined && !mayHaveMoved(image, here)) return

@@ -6,6 +6,7 @@ import { isPredefinedNetwork } from '../../src/api/swarm/predefined-networks.ts'
 import { compareTaskStates, isTaskDesired, isTaskLive, stateOf } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { hasAddress } from './build-network-table.ts'
+import { withNextImages } from './next-images.ts'
 
 /**
  * All assignments of a node, keyed by kind and id, dependencies first: secrets, configs and networks precede the tasks
@@ -44,7 +45,7 @@ export function assignmentSet(
     const network = tableOf(networkId, node)
     if (network !== undefined) set.set(`network/${networkId}`, { network })
   }
-  for (const task of tasks) set.set(`task/${task.id}`, { task })
+  for (const task of tasks) set.set(`task/${task.id}`, { task: withNextImages(view, task) })
   return set
 }
 

@@ -13,6 +13,7 @@ import { SendPacer } from './send-pacer.ts'
 export interface AssignmentStreamParts {
   readonly clock: Clock
   readonly view: () => StoreView
+  readonly sessionCount: () => number
   readonly tables: NetworkTableCache
   readonly incrementalTables: IncrementalTables
   readonly secrets: PluginSecrets
@@ -27,7 +28,7 @@ export async function* streamAssignments(
   caller: AbortSignal,
 ): AsyncIterable<AssignmentsMessage> {
   const { changed, signal } = session.open('assignments', caller)
-  const pacer = new SendPacer(parts.clock)
+  const pacer = new SendPacer(parts.clock, parts.sessionCount)
   session.takesNetworkChanges = request.takesNetworkChanges === true
   let sent = new Map<string, Assignment>()
   let taskIds = new Set([EVERYTHING])

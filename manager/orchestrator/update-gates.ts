@@ -5,7 +5,7 @@ import { hasHttpIngress } from '../../src/api/swarm/http/ingress-settings.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { FailingTask, Task } from '../../src/api/swarm/objects.ts'
 import { updateLabelsOf } from '../../src/api/swarm/update-labels.ts'
-import { dueToHttpErrors, pausedOnRequest } from '../../src/api/swarm/update-messages.ts'
+import { dueToHttpErrors, plannedPause } from '../../src/api/swarm/update-messages.ts'
 import type { UpdateSlot } from './failed-slots.ts'
 import type { ServicePlan } from './service-plan.ts'
 import { monitorMsOf } from './update-status.ts'
@@ -48,7 +48,7 @@ export function pauseAsAsked(
   const atMs = own.reduce((last, task) => Math.max(last, task.restart?.runningAtMs ?? 0), 0) + monitorMsOf(config)
   if (status === undefined) return
   if (atMs > plan.nowMs) return plan.wakeAt(atMs)
-  const message = `${pausedOnRequest('update')} after ${slots - left} of ${slots} tasks`
+  const message = plannedPause(slots - left, slots)
   plan.updateService({
     ...plan.service,
     updateStatus: { ...status, state: 'paused', message, pausedByUser: true, isPastPause: true },

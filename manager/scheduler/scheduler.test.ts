@@ -47,3 +47,20 @@ test('a stream of changes delays the scheduler by no more than a second', async 
   assert.equal(store.view().get('task', 't0')?.nodeId, 'n1')
   assert.equal(store.view().get('task', 't29')?.nodeId, '')
 })
+
+test('an idle scheduler places the next task of an update at once, and a busy one gathers them', async () => {
+  const clock = new FakeClock()
+  const { store } = await createTestStore({
+    objects: [{ node: { id: 'n1', status: { state: 'ready' } } }],
+    nowMs: () => clock.nowMs(),
+  })
+  await using scheduler = new Scheduler({ store, clock, logger: new MemoryLogger() })
+  scheduler.start()
+  await clock.advance(1_000)
+  const nodeOfNext = async (id: string): Promise<string | undefined> => {
+    await store.update(tx => tx.create('task', make('Task', { ...pending(id), restart: { byUpdate: true } })))
+    await clock.advance(1)
+    return store.view().get('task', id)?.nodeId
+  }
+  assert.deepEqual([await nodeOfNext('t1'), await nodeOfNext('t2')], ['n1', ''])
+})

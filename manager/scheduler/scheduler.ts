@@ -32,6 +32,7 @@ export class Scheduler implements AsyncDisposable {
   readonly #inventories: VolumeInventories
   #firstChangeMs: number | undefined
   #lastChangeMs = 0
+  #isDue = false
   #unplaced = 0
   #awaitsNeighbours = false
   #wake: (() => void) | undefined
@@ -58,7 +59,7 @@ export class Scheduler implements AsyncDisposable {
         { store: this.#store, clock: this.#clock, logger: this.#logger },
         commit => {
           this.#table.observe(commit)
-          if (this.#isRelevant(commit)) this.#changed()
+          if (this.#isRelevant(commit)) this.#changed(isStepOfUpdate(commit))
           this.#onSeen()
         },
         signal,
@@ -83,8 +84,11 @@ export class Scheduler implements AsyncDisposable {
     )
   }
 
-  #changed(): void {
-    this.#lastChangeMs = this.#clock.monotonicMs()
+  #changed(isComplete = false): void {
+    const nowMs = this.#clock.monotonicMs()
+    // Only after a quiet time, so that a busy cluster still plans for many changes at once.
+    this.#isDue ||= isComplete && nowMs - this.#lastChangeMs >= DEBOUNCE_MS
+    this.#lastChangeMs = nowMs
     this.#firstChangeMs ??= this.#lastChangeMs
     this.#wake?.()
   }
@@ -108,13 +112,14 @@ export class Scheduler implements AsyncDisposable {
   /** Resolves after a change once it is quiet, or after the longest delay. */
   async #quiet(signal: AbortSignal): Promise<void> {
     if (this.#firstChangeMs === undefined) await this.#nextChange(signal)
-    for (;;) {
+    while (!this.#isDue) {
       const dueMs = Math.min(this.#lastChangeMs + DEBOUNCE_MS, (this.#firstChangeMs ?? 0) + DEBOUNCE_MAX_MS)
       const leftMs = dueMs - this.#clock.monotonicMs()
       if (leftMs <= 0) break
       await this.#clock.sleep(leftMs, signal)
     }
     this.#firstChangeMs = undefined
+    this.#isDue = false
   }
 
   async #nextChange(signal: AbortSignal): Promise<void> {
@@ -186,6 +191,12 @@ function asksForPlace(change: StoreChange): boolean {
     isTaskDesired(old) !== isTaskDesired(task) ||
     (old.waitsFor !== undefined && task.waitsFor === undefined)
   )
+}
+
+/** The tasks of one step of a rolling update come in one commit, so there are no others to wait for. */
+function isStepOfUpdate({ changes }: StoreCommit): boolean {
+  const asking = changes === 'all' ? [] : changes.filter(asksForPlace)
+  return asking.length > 0 && asking.every(change => change.kind === 'task' && change.object.restart?.byUpdate === true)
 }
 
 /** Whether the change may make room for a task that found no node before. */

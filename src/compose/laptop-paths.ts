@@ -15,5 +15,5 @@ export function macPathWarning(source: string): string | undefined {
 
 export function relativePathWarning(written: string, source: string): string {
   const path = written === source ? source : `${written} becomes ${source}, which`
-  return `${path} each node must have: nothing is sent there. \`shoal up\` and --build send the files`
+  return `${path} each node must have: nothing is sent there. \`shoal up\` sends files, and so does --build with :ro`
 }

@@ -24,7 +24,8 @@ export type Draft<T> = T extends Uint8Array | string | number | boolean
 Object.assign(protobuf.util, { Long: undefined })
 protobuf.configure()
 
-const ROOT = protobuf.Root.fromJSON(SCHEMA)
+const DEFINITIONS: Readonly<Record<string, protobuf.IType | protobuf.IEnum | undefined>> =
+  SCHEMA.nested.shoal.nested.v1.nested
 const CODECS = new Map<string, MessageCodec>()
 const WRITER = createWriter()
 
@@ -71,12 +72,23 @@ export function make<N extends MessageName>(name: N, draft: Draft<MessageTypes[N
 
 function codecOf(name: string): MessageCodec {
   return remembered(name, () =>
-    generateCodec(ROOT.lookupType(`shoal.v1.${name}`), (message, field) =>
+    generateCodec(typeOf(name), (message, field) =>
       isSharedField(name, field)
         ? remembered(`${message}, shared`, () => shareMessages(codecOf(message)))
         : codecOf(message),
     ),
   )
+}
+
+/** Resolves one message, since the whole schema would add 40 ms to a command. Of others it needs only the names. */
+function typeOf(name: string): protobuf.Type {
+  const message = DEFINITIONS[name] as protobuf.IType
+  const nested: Record<string, protobuf.IType | protobuf.IEnum> = { [name]: message }
+  for (const { type } of Object.values(message.fields)) {
+    const used = DEFINITIONS[type]
+    if (used !== undefined) nested[type] ??= 'values' in used ? used : { fields: {} }
+  }
+  return protobuf.Root.fromJSON({ nested }).lookupType(name)
 }
 
 function remembered(key: string, create: () => MessageCodec): MessageCodec {

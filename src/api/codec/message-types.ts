@@ -345,6 +345,7 @@ import type {
   Network,
   NetworkAttachment,
   NetworkState,
+  NextImages,
   Node,
   NodeDescription,
   NodeEncryption,
@@ -808,6 +809,7 @@ export interface MessageTypes {
   readonly NetworkSpec: NetworkSpec
   readonly NetworkState: NetworkState
   readonly NetworkTable: NetworkTable
+  readonly NextImages: NextImages
   readonly Node: Node
   readonly NodeDescription: NodeDescription
   readonly NodeEncryption: NodeEncryption

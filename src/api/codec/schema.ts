@@ -6411,6 +6411,19 @@ export const SCHEMA = {
         "oneOff": {
          "type": "OneOff",
          "id": 190
+        },
+        "nextImages": {
+         "type": "NextImages",
+         "id": 191
+        }
+       }
+      },
+      "NextImages": {
+       "fields": {
+        "references": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 1
         }
        }
       },

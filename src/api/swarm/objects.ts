@@ -380,6 +380,13 @@ export interface Task {
   readonly volumes?: TaskVolumes
   /** absent: it is no one-off task */
   readonly oneOff?: OneOff
+  /** only in assignments, never stored */
+  readonly nextImages?: NextImages
+}
+
+/** The pushed images of the task's successor, which its node fetches while the update is at other tasks. */
+export interface NextImages {
+  readonly references: readonly string[]
 }
 
 /**

@@ -12,6 +12,15 @@ export function isPausedOnRequest(message: string): boolean {
   return message.includes(ON_REQUEST)
 }
 
+/** The pause that the update's own label asks for. */
+export function plannedPause(replaced: number, total: number): string {
+  return `${pausedOnRequest('update')} after ${replaced} of ${total} tasks`
+}
+
+export function isPlannedPause(message: string): boolean {
+  return message.includes(`${ON_REQUEST} after `)
+}
+
 export function dueToHttpErrors(task: {
   readonly taskId: string
   readonly total: number

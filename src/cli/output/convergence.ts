@@ -3,7 +3,7 @@ import { ShoalError } from '../../base/errors.ts'
 import { printable, printableLine } from '../../base/printable.ts'
 import type { CliContext } from '../cli-context.ts'
 import { FailureWatch, withCause } from '../service/failure-watch.ts'
-import { endedBefore, heldText, progressOf } from '../service/service-progress.ts'
+import { endedBefore, heldStatus, heldText, progressOf } from '../service/service-progress.ts'
 import { withoutSeconds } from './live-lines.ts'
 
 const POLL_MS = 200
@@ -11,7 +11,7 @@ const DEFAULT_MONITOR_MS = 5000
 
 /**
  * Waits for a service to converge on its spec, shows the progress, and then monitors it for one monitor period. As in
- * Docker, it waits for as long as the managers retry. A pause on request ends the wait, and is no failure.
+ * Docker, it waits for as long as the managers retry. A pause on request ends the wait.
  * @param options.isRollback after a requested rollback, a completed one is a success
  * @throws ShoalError `service-update-stopped` when the managers have given up, `no-such-object` for a removed service
  */
@@ -42,7 +42,10 @@ export async function waitForConvergence(
       throw new ShoalError('failed-precondition', 'service-update-stopped', text)
     }
     const count = `overall progress: ${done} out of ${wanted} tasks`
-    if (current.isHeld === true) return progress.endAloud(count, heldText([name], `shoal service rollback ${name}`))
+    if (current.isHeld === true) {
+      context.setExitCode(heldStatus([service]))
+      return progress.endAloud(count, heldText([name], `shoal service rollback ${name}`))
+    }
     if (isDone) {
       stableSinceMs ??= nowMs
       const leftMs = monitorMs(service) - (nowMs - stableSinceMs)

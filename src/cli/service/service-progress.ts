@@ -1,5 +1,5 @@
 import type { Service, Task } from '../../api/engine/swarm-json.ts'
-import { httpErrorsIn, isPausedOnRequest } from '../../api/swarm/update-messages.ts'
+import { httpErrorsIn, isPausedOnRequest, isPlannedPause } from '../../api/swarm/update-messages.ts'
 import { slotOf } from '../output/task-list.ts'
 
 /** Failures after which a service counts as failed: with the default restart delay of 5 s, some 10 s. */
@@ -112,6 +112,11 @@ function isOldRollback(status: Service['UpdateStatus'], before: Service['UpdateS
     before?.State === status.State &&
     before.CompletedAt === status.CompletedAt
   )
+}
+
+/** After `service pause` the command has not done what it was asked to, so a script must not go on. */
+export function heldStatus(services: readonly Service[]): 0 | 1 {
+  return services.every(({ UpdateStatus }) => isPlannedPause(UpdateStatus?.Message ?? '')) ? 0 : 1
 }
 
 /** How to go on from a pause, and back. */

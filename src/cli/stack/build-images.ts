@@ -2,12 +2,13 @@ import { parseReference } from '../../api/engine/image-reference.ts'
 import type { BuilderJson, PushedImageJson } from '../../api/engine/pushed-image-json.ts'
 import { hasCode } from '../../base/errors.ts'
 import type { CliContext } from '../cli-context.ts'
+import { storedCredentials } from '../registry/pull-image.ts'
 import type { StackBuild } from './convert-builds.ts'
 import { askCluster } from './images/ask-cluster.ts'
-import type { StoredImage } from './images/stored-image.ts'
+import { hasHost, type StoredImage } from './images/stored-image.ts'
 
 /**
- * The builds of `stack deploy --build`. With several nodes, names with a host also go to their registries.
+ * The builds of `stack deploy --build`. With several nodes, images that have a registry also go there.
  * @returns the images that services are pinned to, by their names
  * @throws ShoalError `build-failed`
  */
@@ -40,5 +41,13 @@ async function withRegistry(context: CliContext, builds: readonly StackBuild[]):
   const pushed = await askCluster<readonly PushedImageJson[]>(context, 'GET', '/swarm/images')
   const repositoryOf = (name: string): string => parseReference(name).repository
   const sent = new Set(pushed.flatMap(({ Stack, Repository }) => (Stack === undefined ? repositoryOf(Repository) : [])))
-  return builds.map(({ image }) => image).filter(image => !sent.has(repositoryOf(image)))
+  const images: string[] = []
+  for (const { image } of builds)
+    if (!sent.has(repositoryOf(image)) && (await hasRegistry(context, image))) images.push(image)
+  return images
+}
+
+/** "team/app" is for the default registry only if the user has logged in there. */
+async function hasRegistry(context: CliContext, image: string): Promise<boolean> {
+  return hasHost(image) || (image.includes('/') && (await storedCredentials(context, image)) !== undefined)
 }

@@ -216,3 +216,15 @@ test('a mount keeps its place in the file when one before it has become a config
   const { model } = await adapt(web('volumes: [\n"./a:/a:ro",\n"/srv:/srv:ro"]'), { a: 'x' })
   assert.equal(model.placeOf(['services', 'web', 'volumes', 0])?.line, 3)
 })
+
+test('for stack deploy only what says :ro travels; the rest stays a path of the nodes, as in 0.1.0', async () => {
+  const files = { 'a.conf': 'a', 'b.conf': 'b', 'data/x': 'x', 'out/x': 'x' }
+  const kept = ['./b.conf:/b', './data:/var/lib/db', './missing:/m:ro', './out:/out', './out:/in:ro']
+  const project = await adapt(mounting('./a.conf:/a:ro', ...kept), files, { keepsMeanings: true })
+  const { configs = [], volumes = [], deploy } = webOf(project)
+  assert.deepEqual([configs.map(({ target }) => target), deploy?.placement], [['/a'], undefined])
+  assert.deepEqual(
+    volumes.map(({ type, target }) => `${type} ${target}`),
+    kept.map(text => `bind ${text.split(':')[1]}`),
+  )
+})

@@ -15,6 +15,8 @@ export interface MountRules {
   readonly root: string
   /** The cluster is this computer alone, so mounts that cannot travel may stay bind mounts. */
   readonly mayBind: boolean
+  /** As for `stack deploy`: only a mount with `:ro` travels, and the others stay paths of the nodes. */
+  readonly keepsMeanings?: boolean | undefined
   readonly written: readonly WrittenSource[]
 }
 /** A source that a service keeps data in. */
@@ -56,7 +58,13 @@ function purposeOrData(mount: MountModel, service: ServiceModel): Purpose {
 }
 
 /** Decides what becomes of a relative mount, and reports why. Undefined: it is refused. */
-export function decideMount(use: MountUse, rules: MountRules, findings: Findings): Shipment | 'bind' | undefined {
+export function decideMount(
+  use: MountUse,
+  rules: MountRules,
+  findings: Findings,
+): Shipment | 'keep' | 'bind' | undefined {
+  if (use.mount.relative === undefined) return 'keep'
+  if (rules.keepsMeanings === true) return shipIfPossible(use, rules, findings)
   const { mount } = use
   const shown = mount.relative?.path ?? ''
   try {
@@ -78,6 +86,21 @@ export function decideMount(use: MountUse, rules: MountRules, findings: Findings
     findings.fault([], `${shown} cannot be read (${messageOf(error)}): ${remedy}`)
   }
   return undefined
+}
+
+/** The conversion warns of each mount that stays. */
+function shipIfPossible(use: MountUse, rules: MountRules, findings: Findings): Shipment | 'keep' {
+  if (use.mount.read_only !== true) return 'keep'
+  const shown = use.mount.relative?.path ?? ''
+  try {
+    const found = examine(use, rules)
+    if (typeof found === 'string') findings.warn([], `${shown} ${found}`)
+    else for (const warning of warningsOf(use.mount, found.tree, rules)) findings.warn([], `${shown} ${warning}`)
+    return typeof found === 'string' ? 'keep' : found
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).syscall === undefined) throw error
+    return 'keep'
+  }
 }
 
 /** @returns a text if the source cannot travel */

@@ -9,6 +9,7 @@ import type { ConfigModel, KeyPath, StackModel } from '../model.ts'
 import { findingsAt, type Findings } from './findings.ts'
 import { isPrivate, type TreeEntry } from './local-tree.ts'
 import { withMountPoints } from './mount-points.ts'
+import { PURPOSES, type Purpose } from './mount-purpose.ts'
 import { nameForPath } from './names.ts'
 import { decideMount, writtenSources, type MountRules, type Shipment } from './relative-mounts.ts'
 
@@ -57,7 +58,8 @@ export class MountShipper {
   ship(model: StackModel): StackModel {
     const mayBind = this.#options.localNode !== undefined
     // Elsewhere an unknown one is refused, and may well get `:ro`.
-    const written = writtenSources(model, mayBind ? ['data', 'unknown'] : ['data'])
+    const purposes: readonly Purpose[] = mayBind ? ['data', 'unknown'] : ['data']
+    const written = writtenSources(model, this.#options.keepsMeanings === true ? PURPOSES : purposes)
     const rules = { ...this.#options, mayBind, written }
     const services = Object.entries(model.services).map(
       entry => [entry[0], this.#service(model, entry, rules)] as const,
@@ -86,7 +88,7 @@ export class MountShipper {
       const path = ['services', name, 'volumes', at]
       const findings = findingsAt(model, this.#faults, path)
       const use = { mount, service: { ...service, ...build }, file: model.placeOf(path)?.file ?? 'compose.yaml' }
-      const decided = mount.relative === undefined ? 'keep' : decideMount(use, rules, findings)
+      const decided = decideMount(use, rules, findings)
       if (decided === 'keep') volumes.set(at, mount)
       else if (decided === 'bind') {
         const { relative: _, ...bind } = mount

@@ -143,6 +143,22 @@ test('a changed file is rolled out, a node that joins later runs it, and a rollb
   await untilReads([WORKER], 'shop_web', '/version', 'one')
 })
 
+test('the nodes fetch a new image while the update is still at the first task', async () => {
+  const web = { ...QUICK, image: 'early_web', build: 'web', deploy: { mode: 'global', update_config: { delay: '1h' } } }
+  stackFile('early', { web })
+  for (const version of ['one', 'two']) {
+    write({ 'early/web/Dockerfile': `FROM busybox\nRUN echo ${version} >/version\nCMD ["sleep", "600"]` })
+    await deploy('early')
+    if (version === 'one') await untilReads([FIRST, SECOND, WORKER], 'early_web', '/version', version)
+  }
+  const image = await imageOf('early_web')
+  for (const host of [FIRST, SECOND, WORKER])
+    await eventually(`h${host} has the image`, WAIT_MS, async () => lab.ok(host, 'image', 'inspect', image))
+  const tasks = await lab.ok(FIRST, 'service', 'ps', '--no-trunc', '--format', '{{.Image}}', 'early_web')
+  assert.equal(tasks.split('\n').filter(each => each === image).length, 1)
+  await lab.ok(FIRST, 'stack', 'rm', 'early')
+})
+
 test('no_cache gives a new image each time, and an image may be built FROM its own name', async () => {
   const dockerfile_inline = 'FROM busybox\nRUN cat /proc/sys/kernel/random/uuid >/random'
   await lab.ok(FIRST, 'tag', 'busybox', 'plain')

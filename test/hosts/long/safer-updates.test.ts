@@ -228,6 +228,16 @@ describe('side by side', { concurrency: 3 }, () => {
       /2 out of 3[^]*service rollback canary_web/,
     )
   })
+
+  test('a pause by hand ends the waiting command with status 1, as in 0.1.0, and is not rolled back', async () => {
+    const slow = { update: { delay: '1h' } }
+    succeeded(await deploy('held', 'v1', slow))
+    const waiting = deploy('held', 'v2', slow, '--rollback-on-failure')
+    await untilState('held', 'updating')
+    succeeded(await lab.shoal(1, 'service', 'pause', 'held_web'))
+    assert.match(failed(await waiting), /shoal service resume held_web/)
+    assert.equal((await statusOf('held')).State, 'paused')
+  })
 })
 
 test('a new leader finishes the judgement', async () => {

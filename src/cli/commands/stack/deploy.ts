@@ -24,7 +24,7 @@ export const STACK_DEPLOY = command({
   flags: {
     ...FILE_FLAGS,
     ...DETACH_FLAG,
-    build: toggle('Build images in the cluster, and send files that are mounted from beside the stack file'),
+    build: toggle('Build images in the cluster, and send the files of relative mounts that have :ro'),
     plan: text("Deploy only if the changes are those of this plan: a file from 'stack plan --out', or a plan ID", {
       value: 'file|id',
     }),

@@ -2,14 +2,14 @@ import type { Service, Task } from '../../../api/engine/swarm-json.ts'
 import { STACK_LABEL } from '../../../api/swarm/stack.ts'
 import { WARNING_PREFIX } from '../../../api/swarm/task-state.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import { printable } from '../../../base/printable.ts'
-import type { CliContext } from '../../cli-context.ts'
+import { printError, type CliContext } from '../../cli-context.ts'
 import { LiveLines } from '../../output/live-lines.ts'
 import { lastLogLines } from './last-log-lines.ts'
 import { FailureWatch, withCause } from '../../service/failure-watch.ts'
 import {
   endedBefore,
   hasFailed,
+  heldStatus,
   heldText,
   progressOf,
   type ServiceFailure,
@@ -77,7 +77,7 @@ export async function watchStack(
     }
     if (leftMs <= 0) {
       tellWarnings(context, services, tasks)
-      return tellPauses(context, stack, all)
+      return tellPauses(context, stack, services, all)
     }
     const state = JSON.stringify(tasks.map(task => [task.ID, task.Status?.State]))
     if (state !== seen) movedMs = nowMs
@@ -117,9 +117,16 @@ function isProven(
   )
 }
 
-function tellPauses({ stderr }: CliContext, stack: string, all: readonly ServiceProgress[]): Watched {
+function tellPauses(
+  context: CliContext,
+  stack: string,
+  services: readonly Service[],
+  all: readonly ServiceProgress[],
+): Watched {
   const paused = all.filter(({ isHeld }) => isHeld).map(({ name }) => name)
-  if (paused.length > 0) stderr.write(`${printable(heldText(paused, `shoal stack rollback ${stack}`))}\n`)
+  if (paused.length === 0) return { paused }
+  printError(context, heldText(paused, `shoal stack rollback ${stack}`))
+  context.setExitCode(heldStatus(services.filter(({ Spec }) => paused.includes(Spec?.Name ?? ''))))
   return { paused }
 }
 

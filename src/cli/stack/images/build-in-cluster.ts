@@ -9,7 +9,7 @@ import { keyOf, orderBuilds } from './build-order.ts'
 import { builderWarning } from './choose-builder.ts'
 import { BuildFailed, ClusterBuilds } from './cluster-builds.ts'
 import { StackProgress } from './stack-progress.ts'
-import { storedImage, type StoredImage } from './stored-image.ts'
+import { hasHost, storedImage, type StoredImage } from './stored-image.ts'
 
 const BUILDS_AT_ONCE = 4
 
@@ -17,7 +17,7 @@ export interface ClusterBuildOptions {
   readonly quiet?: boolean
   readonly noCache?: boolean
   readonly pull?: boolean
-  /** Also pushes the images whose names have a host to their registries: all, or these. */
+  /** Also pushes images to their registries: all whose names have a host, or these. */
   readonly push?: boolean | readonly string[]
   /** The builder also knows each image by its name, for `run`. */
   readonly isTagged?: boolean
@@ -45,11 +45,6 @@ export async function buildInCluster(
   return new Map([...names].map(image => [image, storedImage(context, image, answerOf(image))]))
 }
 
-/** Whether a name says which registry it is for. "team/app" does not. */
-export function hasHost(image: string): boolean {
-  return /^([^/]*[.:][^/]*|localhost)\//.test(image)
-}
-
 /** The first failure stops the other builds. */
 async function buildAll(
   {
@@ -69,7 +64,7 @@ async function buildAll(
     signal.throwIfAborted()
     const { image } = build
     answers.set(keyOf(image) ?? '', await cluster.store(build))
-    if (hasHost(image) && (typeof push === 'boolean' ? push : push.includes(image))) await cluster.push(build)
+    if (typeof push === 'boolean' ? push && hasHost(image) : push.includes(image)) await cluster.push(build)
   }
   const ends = new Map<StackBuild, Promise<void>>()
   for (const { build, after } of orderBuilds(builds)) {

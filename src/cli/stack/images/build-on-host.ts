@@ -9,7 +9,7 @@ import { BuildFailed } from './cluster-builds.ts'
 import type { StoredImage } from './stored-image.ts'
 
 /**
- * For dockerd and earlier versions: builds on the daemon's host, and with several nodes pushes to the registries.
+ * For earlier versions: builds on the daemon's host, and with several nodes pushes to the registries.
  * @returns the images that were not pushed, by their ids
  * @throws ShoalError `build-failed`, `managers-outdated`
  */

@@ -2,10 +2,9 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { parseReference } from '../../../api/engine/image-reference.ts'
 import type { BuilderJson } from '../../../api/engine/pushed-image-json.ts'
-import { hasHost } from './build-in-cluster.ts'
 import { orderBuilds } from './build-order.ts'
 import { builderWarning, chooseBuilder, platformsOfNodes } from './choose-builder.ts'
-import { stackImageName } from './stored-image.ts'
+import { hasHost, stackImageName } from './stored-image.ts'
 
 function node(ID: string, Architecture: string, more: Partial<BuilderJson> = {}): BuilderJson {
   const flags = { Self: false, Manager: false, Labelled: false, Available: true, Outdated: false }

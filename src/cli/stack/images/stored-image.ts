@@ -20,6 +20,11 @@ export function stackImageName(stack: string, service: string): string {
     .replace(/^[^a-z0-9]+|[^a-z0-9]+$/g, '')
 }
 
+/** Whether a name says which registry it is for. "team/app" does not. */
+export function hasHost(image: string): boolean {
+  return /^([^/]*[.:][^/]*|localhost)\//.test(image)
+}
+
 /** Prints the warnings of a manager's answer. */
 export function storedImage(context: CliContext, name: string, answer: StoredImageJson): StoredImage {
   for (const warning of answer.Warnings) printError(context, `WARNING: ${name}: ${warning}`)
