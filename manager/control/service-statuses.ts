@@ -17,7 +17,8 @@ export function serviceStatusOf(view: StoreView, serviceId: string): ServiceStat
       return {
         serviceId,
         runningTasks: countRunning(tasks),
-        desiredTasks: tasks.filter(isWanted).length,
+        // In a start-first update a node has two tasks for a while.
+        desiredTasks: new Set(tasks.filter(isWanted).map(({ nodeId }) => nodeId)).size,
         completedTasks: 0,
       }
     case 'replicated-job':

@@ -11,7 +11,7 @@ export function about<T>(what: string, work: () => T): T {
   try {
     return work()
   } catch (error) {
-    if (!(error instanceof ShoalError)) throw error
+    if (!(error instanceof ShoalError) || error.message.startsWith(`${what}: `)) throw error
     throw new ShoalError(error.kind, error.code, `${what}: ${error.message}`, { cause: error })
   }
 }

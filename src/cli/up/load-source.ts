@@ -45,6 +45,10 @@ export async function loadSource(
   if (name === undefined)
     throw new ShoalError('invalid-argument', 'bad-flag', "the folder's name is no name for a stack; give one with -p")
   if (Object.keys(model.services).length === 0)
-    throw new ShoalError('not-found', 'nothing-to-deploy', 'the file has no services, or all need a --profile')
+    throw new ShoalError(
+      'not-found',
+      'nothing-to-deploy',
+      [...model.warnings, 'there is no service to deploy'].join('\n'),
+    )
   return { stack: checkedName(name), model }
 }

@@ -29,6 +29,13 @@ export function finishServices(
     profiles.has('*') ||
     service.profiles.some(profile => profiles.has(profile))
   const active = Object.entries(services).filter(([, service]) => isActive(service))
+  const known = new Set(Object.values(services).flatMap(service => service.profiles ?? []))
+  if (active.length === 0 && known.size > 0)
+    scope.faults.warn(
+      scope.places.find(source, ['services']),
+      ['services'],
+      `all need a profile; choose among ${[...known].join(', ')} with --profile or COMPOSE_PROFILES`,
+    )
   if (active.length > SERVICES_MAX)
     throw tooLarge(`the stack has more than ${SERVICES_MAX} services`, scope.places.find(source, ['services']))
   const finished = active.map(([name, service]) => [name, finishService(scope, name, service, host)] as const)

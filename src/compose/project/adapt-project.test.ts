@@ -228,3 +228,14 @@ test('for stack deploy only what says :ro travels; the rest stays a path of the 
     kept.map(text => `bind ${text.split(':')[1]}`),
   )
 })
+
+test('the remedy for an override file names the file for production beside it', async () => {
+  const files = { 'compose.override.yaml': mounting('./coverage:/coverage'), 'compose.prod.yaml': web('') }
+  const said = await refusal(web(''), files, { files: ['compose.yaml', 'compose.override.yaml'] })
+  assert.match(said, /`shoal up -f compose\.yaml -f compose\.prod\.yaml` leaves it out/)
+})
+
+test('a file whose services all have profiles names them', async () => {
+  const { model } = await adapt(web('profiles: [web, all]'))
+  assert.match(model.warnings.join(), /choose among web, all with --profile/)
+})

@@ -1,10 +1,11 @@
-import { statSync } from 'node:fs'
-import { posix } from 'node:path'
+import { existsSync, statSync } from 'node:fs'
+import { basename, join, posix } from 'node:path'
 import type { MountModel, ServiceModel } from '../model-service.ts'
 import { isBuiltFrom, isDataFile, type Purpose } from './mount-purpose.ts'
 import { slug } from './names.ts'
 
 const OVERRIDE_FILE = /\.override(\.ya?ml)$/
+const PRODUCTION_NAMES = ['prod', 'production', 'deploy']
 
 /** A mount where a file has it. */
 export interface MountUse {
@@ -12,16 +13,18 @@ export interface MountUse {
   readonly service: ServiceModel
   /** The stack file, as messages name it. */
   readonly file: string
+  /** The folder of the first file. */
+  readonly folder: string
 }
 
 /** What to write in place of a writable relative mount. */
-export function remedyFor(purpose: Purpose, { mount, service, file }: MountUse): string {
+export function remedyFor(purpose: Purpose, { mount, service, file, folder }: MountUse): string {
   const readOnly = `"${mount.relative?.path}:${mount.target}:ro"`
   const without = (main: string): string => `\`shoal up -f ${main}\``
   if (OVERRIDE_FILE.test(file)) {
-    const main = without(file.replace(OVERRIDE_FILE, '$1'))
+    const main = without(withProduction(file, folder))
     if (purpose === 'source') return `It looks like source code for development: ${main} leaves this file out`
-    return `If this file is for development, ${main} leaves it out. ${remedyFor(purpose, { mount, service, file: '' })}`
+    return `If this file is for development, ${main} leaves it out. ${remedyFor(purpose, { mount, service, file: '', folder })}`
   }
   if (purpose === 'data') return `It looks like data, so use ${namedVolume(mount)}`
   if (purpose !== 'source')
@@ -32,6 +35,13 @@ export function remedyFor(purpose: Purpose, { mount, service, file }: MountUse):
     'It looks like source code for development: let the Dockerfile COPY it, and remove the line or move it to ' +
     `${file.replace(/(\.ya?ml)?$/, '.override$1')}, which ${without(file)} leaves out`
   )
+}
+
+/** The files to deploy in place of an override file. The main file alone often lacks the image. */
+function withProduction(override: string, folder: string): string {
+  const siblings = PRODUCTION_NAMES.map(name => override.replace(OVERRIDE_FILE, `.${name}$1`))
+  const production = siblings.filter(file => existsSync(join(folder, basename(file)))).slice(0, 1)
+  return [override.replace(OVERRIDE_FILE, '$1'), ...production].join(' -f ')
 }
 
 /** Named after the source, so that services that share a folder get one volume. */

@@ -87,7 +87,12 @@ export class MountShipper {
     for (const [at, mount] of service.volumes.entries()) {
       const path = ['services', name, 'volumes', at]
       const findings = findingsAt(model, this.#faults, path)
-      const use = { mount, service: { ...service, ...build }, file: model.placeOf(path)?.file ?? 'compose.yaml' }
+      const use = {
+        mount,
+        service: { ...service, ...build },
+        file: model.placeOf(path)?.file ?? 'compose.yaml',
+        folder: rules.folder,
+      }
       const decided = decideMount(use, rules, findings)
       if (decided === 'keep') volumes.set(at, mount)
       else if (decided === 'bind') {

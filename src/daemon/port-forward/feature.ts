@@ -7,6 +7,7 @@ import type { ApiRequest } from '../../http/server/api-request.ts'
 import { forwardRequest } from '../../http/server/forward-request.ts'
 import { readText } from '../../http/server/json-body.ts'
 import type { Reply } from '../../http/server/reply.ts'
+import { joinStreams } from '../../system/join-streams.ts'
 import type { FeatureApi, FeatureParts } from '../feature.ts'
 import { TUNNEL_PROTOCOL, tunnelReply } from './container-ports.ts'
 
@@ -46,18 +47,8 @@ async function passOn(connection: Duplex, containerId: string): Promise<Reply> {
     body: undefined,
   })
   if (answer.kind === 'upgraded')
-    return { kind: 'upgrade', protocol: TUNNEL_PROTOCOL, take: client => join(client, answer.stream) }
+    return { kind: 'upgrade', protocol: TUNNEL_PROTOCOL, take: client => joinStreams(client, answer.stream) }
   const body = await readText(answer.stream)
   connection.destroy()
   return { kind: 'text', status: answer.status, body, headers: { 'Content-Type': 'application/json' } }
-}
-
-/** Half-closed connections are a matter of the protocol inside, so any end is that of the tunnel. */
-function join(client: Duplex, node: Duplex): void {
-  const end = (): void => {
-    client.destroy()
-    node.destroy()
-  }
-  for (const side of [client, node]) side.on('error', end).on('close', end).on('end', end)
-  client.pipe(node).pipe(client)
 }

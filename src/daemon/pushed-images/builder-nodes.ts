@@ -5,6 +5,7 @@ import { forwardRequest, type Forwarded, type ForwardedRequest } from '../../htt
 import { readText } from '../../http/server/json-body.ts'
 import type { Headers, Reply } from '../../http/server/reply.ts'
 import type { TaskAccessBackend } from '../../http/task-access/task-access-backend.ts'
+import { joinStreams } from '../../system/join-streams.ts'
 import { NODE_BLOBS } from './node-routes.ts'
 
 const PROTOCOL = 'h2c'
@@ -21,7 +22,7 @@ export class BuilderNodes {
   async connect(nodeId: string, path: string, given: Headers, signal: AbortSignal): Promise<Reply> {
     const headers = { ...given, connection: 'Upgrade', upgrade: PROTOCOL }
     const { stream } = await this.#ask(nodeId, { method: 'POST', path, headers, body: undefined }, signal)
-    return { kind: 'upgrade', protocol: PROTOCOL, take: client => join(client, stream as Duplex) }
+    return { kind: 'upgrade', protocol: PROTOCOL, take: client => joinStreams(client, stream as Duplex) }
   }
 
   /** A configuration or layer of the node's engine. The caller verifies the digest. */
@@ -52,17 +53,6 @@ export class BuilderNodes {
       throw error instanceof ShoalError ? error : unreachable(hostname, 'the connection to it broke', error)
     }
   }
-}
-
-/** HTTP/2 has no use for a half-closed connection, so the end of either side ends both. */
-function join(one: Duplex, other: Duplex): void {
-  const end = (): void => {
-    one.destroy()
-    other.destroy()
-  }
-  for (const side of [one, other]) side.on('error', end).on('close', end).on('finish', end)
-  if (one.destroyed || other.destroyed) end()
-  else one.pipe(other).pipe(one)
 }
 
 function unreachable(hostname: string, why: string, cause?: unknown): ShoalError {

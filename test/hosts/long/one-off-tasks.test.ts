@@ -298,7 +298,9 @@ describe('beside each other', { concurrency: true }, () => {
     await migration.untilGone()
     assert.equal(await lab.ok(HOST, 'exec', 'jobs.1', 'cat', '/data/log'), 'done')
     const ends = ['--since', '1h', '--until', '0s', '--filter', 'scope=cluster', '--filter', 'event=die']
-    assert.match(await shoal('events', ...ends), new RegExp(`die ${migration.container}.*exitCode=1.*name=jobs.run`))
+    const end = new RegExp(`die ${migration.container}.*exitCode=1.*name=jobs.run`)
+    // --until is in whole seconds.
+    await eventually('its end is listed', LIMIT_MS, async () => end.test(await shoal('events', ...ends)) || undefined)
   })
 
   test('a window that is closed does not hang up a command without a terminal', async () => {

@@ -1,0 +1,12 @@
+import type { Duplex } from 'node:stream'
+
+/** Joins two connections that carry HTTP/2. It has no use for a half-closed one, so the end of either ends both. */
+export function joinStreams(one: Duplex, other: Duplex): void {
+  const end = (): void => {
+    one.destroy()
+    other.destroy()
+  }
+  for (const side of [one, other]) side.on('error', end).on('close', end).on('finish', end)
+  if (one.destroyed || other.destroyed) end()
+  else one.pipe(other).pipe(one)
+}
