@@ -97,11 +97,14 @@ function changedMounts(view: StoreView, before: Service, service: Service): read
         `a program that still uses ${target} starts without its data, and loses what it writes there`
       )
     const name = mounts.find(mount => mount.target === target)?.source ?? ''
-    if (name === '' || dataOf(view, name) !== undefined) return []
+    if (name === '') return []
     const host = hostOfVolume(view, data)
+    if (dataOf(view, name) !== undefined)
+      return `volume ${name} replaces ${source} at ${target}, with other data; that of ${source} stays on node ${host}`
     return (
       `volume ${name} replaces ${source} at ${target}, without its data, which stays on node ${host}; to take it ` +
-      `along, scale the service to 0 and run \`shoal volume use ${name} --node ${host} --source ${source}\``
+      `along, deploy the new name with 0 replicas, run \`shoal volume use ${name} --node ${host} --source ${source}\`, ` +
+      'and scale up again'
     )
   })
 }

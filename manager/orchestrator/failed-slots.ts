@@ -28,7 +28,7 @@ export function awaitsRecovery(
 ): boolean {
   if (config.failureAction !== 'continue') return false
   const monitorMs = monitorMsOf(config)
-  const failed = new Map(own.filter(task => failedTask(task, monitorMs)).map(task => [task.id, task]))
+  const failed = new Map(own.filter(task => failedTask(plan, task, monitorMs)).map(task => [task.id, task]))
   if (failed.size === 0) return false
   const lost = split.filter(
     ({ slot, clean }) => slot.tasks.some(({ id }) => failed.has(id)) && !hasRecovered(plan, clean, monitorMs),

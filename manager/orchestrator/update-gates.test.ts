@@ -111,3 +111,20 @@ test('a misspelled label or an invalid value is refused by name', () => {
   assert.throws(() => readUpdateLabels({ 'shoal.update.pause-after': '10%' }), /"10%" is not a number/)
   assert.throws(() => readUpdateLabels({ 'shoal.update.warm-up': '30' }), /"30" is not a duration/)
 })
+
+test('a task that completes fails its update only if it has replaced one that ran', async () => {
+  for (const [hadCompleted, state] of [
+    [true, 'completed'],
+    [false, 'paused'],
+  ] as const) {
+    const task = { container: { image: 'a' }, restart: { condition: 'on-failure' } } as const
+    const world = await TaskWorld.create([nodeDraft('n1'), serviceDraft({ replicated: { replicas: 1 }, task })])
+    await world.run()
+    if (hadCompleted) await world.fail(world.live()[0], 'complete')
+    await world.updateService(withImage('b'))
+    await world.run()
+    await world.fail(world.live()[0], 'complete')
+    await world.advance(60_000)
+    assert.equal(world.service().updateStatus?.state, state)
+  }
+})

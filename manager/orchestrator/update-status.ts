@@ -106,12 +106,20 @@ export function monitorMsOf(config: EffectiveUpdateConfig): number {
 
 /**
  * Whether a task of the update ended or became unhealthy before it ran, or within the monitor period. Completing counts
- * too; being stopped, as on a drained node, does not.
+ * too, unless the task is meant to; being stopped, as on a drained node, does not.
  */
-export function failedTask(task: Task, monitorMs: number): boolean {
+export function failedTask(plan: ServicePlan, task: Task, monitorMs: number): boolean {
   const state = stateOf(task)
+  if (state === 'complete' && runsOnce(plan, task)) return false
   const isOver = isTerminal(state) || task.status?.leaving === true
   if (!isOver || task.desiredState === 'remove' || state === 'shutdown' || state === 'orphaned') return false
   const runningAtMs = task.restart?.runningAtMs ?? 0
   return runningAtMs === 0 || (task.status?.appliedAtMs ?? 0) - runningAtMs <= monitorMs
+}
+
+/** Such as a migration: it is not restarted after a success, and it has replaced no task that was running. */
+function runsOnce(plan: ServicePlan, { spec, restart }: Task): boolean {
+  const before = plan.task(restart?.predecessorId ?? '')
+  const hadEnded = before === undefined || ['complete', 'failed', 'rejected'].includes(stateOf(before))
+  return hadEnded && (spec?.restart?.condition ?? 'any') !== 'any'
 }

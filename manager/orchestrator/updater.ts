@@ -193,7 +193,9 @@ function noteRunning(plan: ServicePlan, own: readonly Task[], monitorMs: number)
     if (plan.isFull) return
     const { restart } = task
     if (stateOf(task) !== 'running' || restart === undefined) continue
-    const runningAtMs = failedTask(task, monitorMs) ? 0 : restart.runningAtMs || task.status?.appliedAtMs || plan.nowMs
+    const runningAtMs = failedTask(plan, task, monitorMs)
+      ? 0
+      : restart.runningAtMs || task.status?.appliedAtMs || plan.nowMs
     if (runningAtMs !== restart.runningAtMs)
       plan.update({ ...(plan.task(task.id) ?? task), restart: { ...restart, runningAtMs } })
   }
@@ -207,7 +209,7 @@ function stopsForFailure(
   config: EffectiveUpdateConfig,
 ): boolean {
   if (config.failureAction === 'continue') return false
-  const failed = [...inherited, ...own.filter(task => failedTask(task, monitorMsOf(config)))]
+  const failed = [...inherited, ...own.filter(task => failedTask(plan, task, monitorMsOf(config)))]
   const failing = failingTasks(plan).filter(({ taskId }) => !failed.some(({ id }) => id === taskId))
   const because = [...failing.map(dueToHttpErrors), ...failed.map(dueToFailure)]
   const last = because.at(-1)

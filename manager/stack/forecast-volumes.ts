@@ -44,6 +44,7 @@ export function forecastVolumes(
     .filter(volume => volume.hasData && !used.has(volume.id) && volume.users.some(user => user.service === serviceName))
     .filter(volume => {
       const mount = mounts.find(each => isNamedBy(each, volumeName(volume)))
+      if (action === 'remove' && isMountedByAny(view, volumeName(volume))) return false
       // A mount that is no longer sticky has a warning of its own.
       return mount === undefined || (ended.has(volume.id) && plain.includes(mount))
     })
@@ -51,4 +52,8 @@ export function forecastVolumes(
       volume => `volume ${volumeName(volume)} on node ${hostOfVolume(view, volume)} is left behind; its data is kept`,
     )
   return [...new Set([...starts, ...left])]
+}
+
+function isMountedByAny(view: StoreView, name: string): boolean {
+  return view.list('service').some(({ spec }) => spec?.task?.container?.mounts.some(mount => isNamedBy(mount, name)))
 }

@@ -82,6 +82,7 @@ test('warnings are given once: of replicas, start-first, and a volume that repla
   assert.equal(await stacks.deploy(scaled(3)), '')
   assert.match(await stacks.deploy(scaled(1, { update: { order: 'start-first' } })), /^with start-first/)
   assert.match(await stacks.deploy(scaled(1, { source: 'pgdata' })), /pgdata replaces data at \/data, without its data/)
+  assert.match(await stacks.deploy(scaled(1)), /data replaces pgdata at \/data, with other data/)
 })
 
 test('changes of a mount that part a program from its data are warned of', async () => {

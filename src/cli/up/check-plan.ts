@@ -24,7 +24,7 @@ export async function risksOf(
   const ofServices = plan.Changes.filter(({ Kind }) => Kind === 'service').map(async change => {
     const service = running.find(({ Spec }) => Spec?.Name === change.Name)
     if (service === undefined || change.Action === 'none') return []
-    const wanted = request.Services?.find(({ Name }) => Name === change.Name)
+    const wanted = request.Services?.find(({ Name }) => Name === change.Name) ?? renamed(service, request, running)
     const lost = (change.Restarts ?? 0) > 0 ? await unnamedVolumes(context, service) : []
     return [
       ...partedMounts(change, service.Spec, wanted),
@@ -39,6 +39,32 @@ export async function risksOf(
     ...(isForeign ? [`the stack ${plan.Name} has none of these services: it may be another project's (see -p)`] : []),
     ...(await Promise.all(ofServices)).flat(),
   ]
+}
+
+/** The new service that has the mounts of one that is removed. */
+function renamed({ Spec }: Service, request: StackRequest, running: readonly Service[]): ServiceSpec | undefined {
+  return request.Services?.find(
+    spec => !running.some(each => each.Spec?.Name === spec.Name) && partedMounts({ Name: '' }, Spec, spec).length === 0,
+  )
+}
+
+/** After a deployment, while there is no data to lose yet. */
+export async function tellUnnamedVolumes(context: CliContext, services: readonly Service[]): Promise<void> {
+  const found = await Promise.all(services.map(async service => unnamedVolumes(context, service)))
+  for (const [at, paths] of found.entries())
+    for (const path of paths)
+      printError(
+        context,
+        `Warning: the image of ${services[at]?.Spec?.Name} has VOLUME ${path}, whose data ends with its task. To keep ` +
+          'it, mount a named volume there',
+      )
+}
+
+/** Adds what `up` can do about a port that another service has. */
+export function withConflictRemedy(error: unknown): unknown {
+  if (!(error instanceof ShoalError) || !/is already in use by service/.test(error.message)) return error
+  const remedy = 'If the service was renamed, add --prune; if the folder was, give the name of its stack with -p.'
+  return new ShoalError(error.kind, error.code, `${error.message}\n${remedy}`, { cause: error })
 }
 
 /** @throws ShoalError `not-confirmed` */

@@ -35,13 +35,22 @@ export function dotEnvText(
   text: string,
   lookup: (name: string, above: Lookup) => string | undefined,
   report: ReportLine,
+  warn?: ReportLine,
 ): readonly EnvLine[] {
   const above = new Map<string, string>()
   const result: EnvLine[] = []
   const rules = { lookup: (name: string) => lookup(name, other => above.get(other)) }
   for (const { name, value, isLiteral, line } of statements(text, report)) {
+    // The variable is not named, since it may be the end of a password.
+    const missing = (_: string, hasDefault: boolean): void => {
+      if (!hasDefault)
+        warn?.(
+          line,
+          `the value of ${name} has a variable that is not set and counts as empty; single quotes keep a "$"`,
+        )
+    }
     try {
-      const filled = value === undefined || isLiteral ? value : fillIn(value, rules)
+      const filled = value === undefined || isLiteral ? value : fillIn(value, { ...rules, missing })
       const plain = filled?.replaceAll(DOLLAR, '$')
       result.push({ name, value: plain, line })
       if (plain !== undefined) above.set(name, plain)

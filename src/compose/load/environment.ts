@@ -29,7 +29,7 @@ export function withEnvFiles(
     budget.spend({ values: 1, bytes: text.length }, 'environment files', start)
     const lookup = (name: string, above: Lookup): string | undefined =>
       budget.variable(environment[name] ?? above(name) ?? result[name], start)
-    for (const { name, value } of dotEnvText(text, lookup, reportIn(files.shown(path), faults))) {
+    for (const { name, value } of dotEnvText(text, lookup, reportIn(start.file, faults), warnIn(start.file, faults))) {
       const found = value ?? environment[name]
       if (found !== undefined) added[name] = found
     }
@@ -83,6 +83,7 @@ function envFileLines(
     text,
     (name, inFile) => budget.variable(inFile(name) ?? above.get(name) ?? host[name], start),
     report,
+    warnIn(start.file, faults),
   )
 }
 
@@ -110,4 +111,8 @@ function reportIn(path: string, faults: Faults): (line: number, message: string)
   return (line, message) => {
     faults.add({ file: path, line, column: 1 }, [], message)
   }
+}
+
+function warnIn(file: string, faults: Faults): (line: number, message: string) => void {
+  return (line, message) => faults.warn({ file, line, column: 1 }, [], message)
 }

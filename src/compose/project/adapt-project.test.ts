@@ -239,3 +239,19 @@ test('a file whose services all have profiles names them', async () => {
   const { model } = await adapt(web('profiles: [web, all]'))
   assert.match(model.warnings.join(), /choose among web, all with --profile/)
 })
+
+test('a "$" that cuts a value of env_file gives a warning, as under Compose', async () => {
+  const { model } = await adapt(web('env_file: app.env'), { 'app.env': "P=pa$word\nQ='pa$word'\nR=${X:-1}" })
+  assert.deepEqual(model.warnings, [
+    'app.env:1:1: the value of P has a variable that is not set and counts as empty; single quotes keep a "$"',
+  ])
+})
+
+test('braces in variables stay text, unless they name the fields of a task', async () => {
+  const project = await adapt(web('environment: {A: "{{ name }}", B: "{{.Node.ID}}", C: "{{.Values.Node.x}}"}'))
+  assert.deepEqual(webOf(project).environment, {
+    A: '{{"{{"}} name }}',
+    B: '{{.Node.ID}}',
+    C: '{{"{{"}}.Values.Node.x}}',
+  })
+})

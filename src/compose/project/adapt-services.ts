@@ -10,6 +10,7 @@ import { nameForPath } from './names.ts'
 const VOLUME_NAME_MAX = 48
 /** Anonymous volumes that only hide a part of a development mount, or hold what can be made again. */
 const DISPOSABLE = /(^|\/)(node_modules|vendor|\.?venv|\.next|\.nuxt|\.?cache|tmp|run|dist|build|target)(\/|$)/
+const TASK_TEMPLATE = /\{\{[^{}]*(?<![\w)])\.(Service|Node|Task)\./
 
 /** Compose keeps an anonymous volume when it replaces a container. A task's is deleted, so it gets a name. */
 export function withKeptVolumes(model: StackModel, faults: Faults): StackModel {
@@ -48,10 +49,20 @@ export function withComposeDefaults(model: StackModel): StackModel {
   for (const [name, { condition }] of dependencies)
     if (condition === 'service_completed_successfully') called.delete(name)
   const services = Object.entries(model.services).map(([name, service]) => {
-    const reachable = withHostnameAlias(withHttpPort(service), name)
+    const reachable = withHostnameAlias(withHttpPort(withLiteralBraces(service)), name)
     return [name, mayOverlap(service, called.has(name)) ? withStartFirst(reachable) : reachable] as const
   })
   return { ...model, services: Object.fromEntries(services) }
+}
+
+/** Under Compose `{{ name }}` is text for the program. Only what names the task's fields stays a template. */
+function withLiteralBraces(service: ServiceModel): ServiceModel {
+  const { environment } = service
+  if (environment === undefined) return service
+  const literal = (value: string | null): string | null =>
+    value === null || TASK_TEMPLATE.test(value) ? value : value.replaceAll('{{', '{{"{{"}}')
+  const entries = Object.entries(environment).map(([name, value]) => [name, literal(value)] as const)
+  return { ...service, environment: Object.fromEntries(entries) }
 }
 
 /** Under Compose, other containers find one by its `hostname` too. */

@@ -50,7 +50,7 @@ function namedVolume({ source = '', target = '', relative }: MountModel): string
   const name = slug(relative?.path ?? '') || 'data'
   const entry = `and "${name}:" under the top-level "volumes"`
   return (stats === undefined ? isDataFile(source) : !stats.isDirectory())
-    ? `a named volume, which starts empty: "${name}:/data", ${entry}. ` +
+    ? `a named volume, which starts empty: "${name}:/data/${name}", ${entry}. ` +
         `Then let the program keep ${posix.basename(target)} there`
     : `a named volume, which starts empty: "${name}:${target}", ${entry}`
 }

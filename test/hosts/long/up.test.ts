@@ -108,6 +108,9 @@ test('a service is parted from its data, or removed, only on request', async () 
   shop.save({ 'compose.yaml': compose(8080, database('data')) })
   await shop.shoal(0, 'up', '--prune')
   assert.equal(await lab.ok(1, 'exec', 'myshop_db.1', 'cat', '/data/file'), 'kept')
+  shop.save({ 'compose.yaml': compose(8080, database('data').replace('db:', 'database:')) })
+  assert.doesNotMatch(await shop.shoal(0, 'up', '--prune'), /left behind/)
+  assert.equal(await lab.ok(1, 'exec', 'myshop_database.1', 'cat', '/data/file'), 'kept')
 })
 
 test("another project in a folder of the same name does not take the stack's place unasked", async () => {
@@ -163,9 +166,37 @@ test('a lone Dockerfile gets the port of EXPOSE, then a host name under HTTPS, w
 
 test("the data in an image's own volume is not dropped unasked", async () => {
   const notes = developer.folder('notes', { Dockerfile: `${DOCKERFILE}VOLUME /notes\n`, version: 'one' })
-  await notes.shoal(0, 'up')
+  assert.match(await notes.shoal(0, 'up'), /notes_web has VOLUME \/notes, whose data ends with its task/)
   notes.save({ version: 'two' })
   assert.match(await notes.shoal(1, 'up'), /notes_web has \/notes in a volume without a name/)
+})
+
+test('a short migration runs again when it changes, and a rollback after its failure finishes', async () => {
+  const file = (command: string): string => `services:
+  migrate: { image: busybox, command: [sh, -c, "${command}"], restart: "no", deploy: { update_config: { monitor: 3s } } }
+  app:
+    image: busybox
+    init: true
+    command: [sleep, "600"]
+    environment: { GREETING: "Hello {{ name }}" }
+    depends_on: { migrate: { condition: service_completed_successfully } }
+`
+  const migrating = developer.folder('migrating', { 'compose.yaml': file('echo 1') })
+  await migrating.shoal(0, 'up')
+  assert.equal(await lab.ok(1, 'exec', 'migrating_app.1', 'sh', '-c', 'echo $GREETING'), 'Hello {{ name }}')
+  migrating.save({ 'compose.yaml': file('echo 2') })
+  await migrating.shoal(0, 'up')
+  migrating.save({ 'compose.yaml': file('exit 1') })
+  assert.match(await migrating.shoal(1, 'up'), /was rolled back to revision 2/)
+})
+
+test('the output of a failing health check is shown, and the remedy for a port that is taken', async () => {
+  const check = 'healthcheck: { test: "echo port closed; false", interval: 100ms, retries: 1 }'
+  const web = (keys: string): string => `services: { web: { image: busybox, init: true, command: sleep 60, ${keys} } }`
+  const sick = developer.folder('sick', { 'compose.yaml': web(`restart: "no", ${check}`) })
+  assert.match(await sick.shoal(1, 'up'), /Its health check printed:\n {2}port closed/)
+  sick.save({ 'compose.yaml': web('ports: ["8080:80"]') })
+  assert.match(await sick.shoal(1, 'up'), /already in use by service 'myshop_web'[^]*add --prune/)
 })
 
 test('stack deploy --build finds its file, and needs neither an image name nor a registry', async () => {

@@ -1,6 +1,7 @@
 import { relative } from 'node:path'
 import type { SystemInfo } from '../../../api/engine/engine-json.ts'
 import type { HttpIngress } from '../../../api/engine/ingress-json.ts'
+import type { Service } from '../../../api/engine/swarm-json.ts'
 import { abortable } from '../../../base/abort.ts'
 import type { LoadOptions } from '../../../compose/load/load-stack.ts'
 import { print, printError, type CliContext } from '../../cli-context.ts'
@@ -15,6 +16,7 @@ import { readProject } from '../../stack/project/read-project.ts'
 import { secretCommands } from '../../stack/project/secret-commands.ts'
 import { authorityLabels } from '../../swarm/http-settings.ts'
 import { hostOf, tellAddresses } from '../../up/addresses.ts'
+import { tellUnnamedVolumes, withConflictRemedy } from '../../up/check-plan.ts'
 import { openCluster, type Cluster } from '../../up/choose-cluster.ts'
 import { findSource, type Source } from '../../up/find-source.ts'
 import { withHostNames } from '../../up/host-names.ts'
@@ -56,7 +58,7 @@ export const UP = command({
           given,
           '\nInterrupted. The cluster goes on with what it has received; run the command again to finish.',
         )
-      throw isOutage(error) ? connectionLost(error) : error
+      throw isOutage(error) ? connectionLost(error) : withConflictRemedy(error)
     }
   },
 })
@@ -142,6 +144,9 @@ async function tellOutcome(
             flags.detach ? readIngress(context) : awaitCertificates(context, outcome.services),
           ]),
         )
+  const isNew = ({ ID, Version }: Service): boolean =>
+    !start.services.some(old => old.ID === ID && old.Version?.Index === Version?.Index)
+  if (!flags.detach) await reconnecting(context, async () => tellUnnamedVolumes(context, services.filter(isNew)))
   const changed = flags.detach ? 'is being deployed' : 'is up'
   const state = outcome.paused.length > 0 ? 'is paused' : outcome.isIdle ? 'is up to date' : changed
   print(context, `${stack} ${state} (revision ${outcome.revision})`)

@@ -1,3 +1,5 @@
+import type { ContainerInspectResponse } from '../../../api/engine/engine-json.ts'
+import type { Task } from '../../../api/engine/swarm-json.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import type { CliContext } from '../../cli-context.ts'
 import { readLogFrames } from '../../output/framed-stream.ts'
@@ -24,4 +26,20 @@ export async function lastLogLines(context: CliContext, taskId: string): Promise
     timer.cancel()
   }
   return lines.slice(-LINES_MAX)
+}
+
+/** What the last health check of a task has printed; none if its container cannot be read. */
+export async function lastHealthLines(context: CliContext, taskId: string): Promise<readonly string[]> {
+  const signal = AbortSignal.any([context.signal, AbortSignal.timeout(ANSWER_MS)])
+  try {
+    const { Status } = await context.api().json<Task>('GET', `/tasks/${taskId}`, { signal })
+    const path = `/containers/${Status?.ContainerStatus?.ContainerID ?? taskId}/json`
+    const { State } = await context.api().json<ContainerInspectResponse>('GET', path, { signal })
+    const lines = (State?.Health?.Log?.at(-1)?.Output ?? '').split(/\r?\n/)
+    return lines.filter(line => line !== '').slice(-LINES_MAX)
+  } catch (error) {
+    context.signal.throwIfAborted()
+    if (!(error instanceof ShoalError) && !signal.aborted) throw error
+    return []
+  }
 }

@@ -44,6 +44,8 @@ function fieldLines({ Path, Before, After }: StackFieldChange): readonly string[
   if (Before === '(hidden)') return [`    ${Path}: changed (not shown)`]
   if (typeof Before === 'string' && typeof After === 'string' && `${Before}${After}`.includes('\n'))
     return [`    ${Path}:`, ...changedLines(Before.split('\n'), After.split('\n')).map(line => `      ${line}`)]
+  if (Path.endsWith('.Mode') && typeof Before === 'number' && typeof After === 'number')
+    return [`    ${Path}: 0${Before.toString(8)} -> 0${After.toString(8)}`]
   if (Before === undefined) return [`    ${Path}: ${valueText(After)}`]
   return [`    ${Path}: ${valueText(Before)} -> ${After === undefined ? '(none)' : valueText(After)}`]
 }

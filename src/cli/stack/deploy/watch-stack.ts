@@ -4,7 +4,7 @@ import { WARNING_PREFIX } from '../../../api/swarm/task-state.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { printError, type CliContext } from '../../cli-context.ts'
 import { LiveLines } from '../../output/live-lines.ts'
-import { lastLogLines } from './last-log-lines.ts'
+import { lastHealthLines, lastLogLines } from './last-log-lines.ts'
 import { FailureWatch, withCause } from '../../service/failure-watch.ts'
 import {
   endedBefore,
@@ -185,10 +185,15 @@ async function failed(
   { reason, taskId }: Pick<ServiceFailure, 'reason' | 'taskId'>,
 ): Promise<ShoalError> {
   const log = taskId === undefined ? [] : await lastLogLines(context, taskId)
-  const lines = log.length === 0 ? '' : `\nLast log lines:\n${log.map(line => `  ${line}`).join('\n')}`
+  const health = taskId !== undefined && reason.includes('unhealthy') ? await lastHealthLines(context, taskId) : []
+  const lines = section('Its health check printed', health) + section('Last log lines', log)
   return new ShoalError(
     'failed-precondition',
     'stack-failed',
     `service ${service} does not come to run: ${reason}${lines}\nAll its tasks: shoal service ps --no-trunc ${service}`,
   )
+}
+
+function section(title: string, lines: readonly string[]): string {
+  return lines.length === 0 ? '' : `\n${title}:\n${lines.map(line => `  ${line}`).join('\n')}`
 }
