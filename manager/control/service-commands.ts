@@ -1,3 +1,4 @@
+import { awaitsApproval } from '../../src/api/swarm/checked-update.ts'
 import { isDeepStrictEqual } from 'node:util'
 import { make } from '../../src/api/codec/codec.ts'
 import type { UpdateObjectRequest } from '../../src/api/swarm/control.ts'
@@ -130,6 +131,8 @@ function replaced(
   const checked = checkSpec(tx, spec, service, routes, planned)
   if (isScaledWhilePaused(service, checked)) return { ...service, spec: checked }
   const { updateStatus: _cancelled, ...rest } = service
+  // A rollback must return to the version that ran in full.
+  if (awaitsApproval(service)) return { ...rest, spec: checked, specVersion: request.version }
   return {
     ...rest,
     spec: checked,

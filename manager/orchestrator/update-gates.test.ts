@@ -128,3 +128,12 @@ test('a task that completes fails its update only if it has replaced one that ra
     assert.equal(world.service().updateStatus?.state, state)
   }
 })
+
+test('without a health check, the first new task has time for its first responses', async () => {
+  const world = await updating(ROUTE, { order: 'start-first' })
+  const fresh = (): number => world.live().filter(task => task.spec?.container?.image === 'b').length
+  await world.advance(2_000)
+  assert.equal(fresh(), 1)
+  await world.advance(2_000)
+  assert.equal(fresh(), 4)
+})

@@ -10,6 +10,9 @@ import type { UpdateSlot } from './failed-slots.ts'
 import type { ServicePlan } from './service-plan.ts'
 import { monitorMsOf } from './update-status.ts'
 
+/** Time for the first new tasks to get requests, and for the nodes to report on them. */
+const FIRST_LOOK_MS = 3_000
+
 /** The new tasks that have failed by their responses. */
 export function failingTasks(plan: ServicePlan): readonly FailingTask[] {
   return isChecked(plan) ? (plan.service.updateStatus?.responses?.failing ?? []) : []
@@ -26,9 +29,18 @@ export function awaitedResponses(plan: ServicePlan, config: EffectiveUpdateConfi
   return isTooMany(failing.length + doubted) ? 'update waits for good responses of its new tasks' : undefined
 }
 
-function isChecked({ service, cluster }: ServicePlan): boolean {
-  if (service.updateStatus?.responses === undefined || !hasHttpIngress(cluster)) return false
-  return checksResponses(service, new ServiceRoutes().served(service, cluster))
+/** Without a health check all tasks would be replaced before the first response is counted. */
+export function firstLookMs(plan: ServicePlan): number {
+  const [kind = 'NONE'] = plan.service.spec?.task?.container?.healthcheck?.test ?? []
+  return kind === 'NONE' && isJudged(plan) ? FIRST_LOOK_MS : 0
+}
+
+function isChecked(plan: ServicePlan): boolean {
+  return plan.service.updateStatus?.responses !== undefined && isJudged(plan)
+}
+
+function isJudged({ service, cluster }: ServicePlan): boolean {
+  return hasHttpIngress(cluster) && checksResponses(service, new ServiceRoutes().served(service, cluster))
 }
 
 /** The number of slots that the update may still take before it pauses. */

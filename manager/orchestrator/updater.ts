@@ -8,7 +8,7 @@ import { newTask } from './new-task.ts'
 import type { ServicePlan } from './service-plan.ts'
 import { type Slot, youngest } from './slots.ts'
 import { isTaskDirty, lacksIngress } from './task-dirty.ts'
-import { awaitedResponses, failingTasks, pauseAsAsked, slotsBeforePause } from './update-gates.ts'
+import { awaitedResponses, failingTasks, firstLookMs, pauseAsAsked, slotsBeforePause } from './update-gates.ts'
 import { act, complete, dueToFailure, failedTask, monitorMsOf, noteWait, startUpdate } from './update-status.ts'
 
 /**
@@ -138,7 +138,8 @@ function rollOn(plan: ServicePlan, split: readonly UpdateSlot[], rollout: Rollou
   const pending = unused.length === 0 ? rollout.pending : rollout.pending.filter(slot => !unused.includes(slot))
   noteRunning(plan, own, monitorMsOf(config))
   const noted = own.map(task => plan.task(task.id) ?? task)
-  const busy = countBusy(plan, noted, config)
+  const isFirstStep = own.length <= config.parallelism && pending.length > 0
+  const busy = countBusy(plan, noted, Math.max(config.delayMs, isFirstStep ? firstLookMs(plan) : 0))
   const free = config.parallelism === 0 ? Infinity : config.parallelism - busy
   const wait = (pending.length > 0 ? awaitedServices(plan) : undefined) ?? awaitedResponses(plan, config)
   noteWait(plan, wait)
@@ -165,15 +166,15 @@ function awaitedServices(plan: ServicePlan): string | undefined {
 }
 
 /** Slots that the update is busy with: their new task does not run yet, or the update delay is not over. */
-function countBusy(plan: ServicePlan, own: readonly Task[], config: EffectiveUpdateConfig): number {
+function countBusy(plan: ServicePlan, own: readonly Task[], delayMs: number): number {
   let busy = 0
   for (const task of own) {
     const doneMs = doneAtMs(task)
     if (doneMs === undefined) {
       if (occupiesSlot(task)) busy++
-    } else if (doneMs + config.delayMs > plan.nowMs) {
+    } else if (doneMs + delayMs > plan.nowMs) {
       busy++
-      plan.wakeAt(doneMs + config.delayMs)
+      plan.wakeAt(doneMs + delayMs)
     }
   }
   return busy

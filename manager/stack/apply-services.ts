@@ -1,4 +1,5 @@
 import { make } from '../../src/api/codec/codec.ts'
+import { awaitsApproval } from '../../src/api/swarm/checked-update.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { Service } from '../../src/api/swarm/objects.ts'
 import type { PortConfig, ServiceSpec } from '../../src/api/swarm/specs.ts'
@@ -99,7 +100,7 @@ function updateOne(tx: StoreTx, before: Service, spec: ServiceSpec, { nowMs, rou
       specVersion: Math.max(tx.version, before.specVersion + 1, before.previousSpecVersion + 1),
       ...(before.spec !== undefined && { previousSpec: before.spec }),
       // The previous spec skips the version whose update had been paused.
-      ...(isSame && isStopped && previousOf(before)),
+      ...(((isSame && isStopped) || awaitsApproval(before)) && previousOf(before)),
     })
   if (isSame) return stackChange({ kind: 'service', id, name })
   return stackChange({

@@ -88,7 +88,7 @@ export function revisionBeforeFailure(view: StoreView, name: string): StackRevis
     const spec = isRollingBack(service) ? askedSpec(view, service) : undefined
     return spec !== undefined && !deployed.some(other => isSameContent(other, plainServiceSpec(spec)))
   })
-  return isUndone ? revisions.at(-2) : undefined
+  return isUndone ? previousOf(revisions) : undefined
 }
 
 /**
@@ -98,7 +98,7 @@ export function revisionBeforeFailure(view: StoreView, name: string): StackRevis
  */
 export function findRevision(stack: Stack | undefined, name: string, number: number): StackRevision {
   const revisions = stack?.revisions ?? []
-  const found = number === 0 ? revisions.at(-2) : revisions.find(revision => revision.number === number)
+  const found = number === 0 ? previousOf(revisions) : revisions.find(revision => revision.number === number)
   if (found !== undefined) return found
   const kept = revisions.map(revision => revision.number)
   const wanted = number === 0 ? 'has no revision before the last' : `has no revision ${number}`
@@ -107,6 +107,10 @@ export function findRevision(stack: Stack | undefined, name: string, number: num
     'no-such-revision',
     `the stack ${name} ${wanted}; ${kept.length === 0 ? 'none is kept' : `kept: ${kept.join(', ')}`}`,
   )
+}
+
+function previousOf(revisions: readonly StackRevision[]): StackRevision | undefined {
+  return revisions.slice(0, -1).findLast(({ unapproved }) => unapproved !== true)
 }
 
 function blobOf({ id, spec }: Blob): StackBlob {

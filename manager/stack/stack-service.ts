@@ -1,3 +1,4 @@
+import { awaitsApproval } from '../../src/api/swarm/checked-update.ts'
 import type {
   ChangeStackRequest,
   ChangeStackResponse,
@@ -62,12 +63,14 @@ export class StackService {
       if (tx.claim(request.requestId, name) !== undefined)
         return { planId: '', revision: newestRevision(tx, name), changes: [] }
       noteOthers(tx, name, nowMs)
+      const paused = stackObjects(tx, name).services.some(awaitsApproval) ? newestRevision(tx, name) : undefined
       const { changes, message, file } = applyStack(tx, request, eachOnce(ids), nowMs)
       const planId = planIdOf(tx, request, changes)
       if (request.planId !== '' && request.planId !== planId) throw outdated(request, planId)
       const isWatched = request.watched === true
       note(tx, name, { client, message, file, ...(isWatched && { unconfirmed: true }) }, nowMs)
       const revision = newestRevision(tx, name)
+      if (paused !== undefined && paused !== revision) markUnapproved(tx, name, paused)
       if (isWatched) this.#leases.renew(name, revision)
       return { planId, revision, changes }
     }, signal)
@@ -112,6 +115,12 @@ function note(tx: StoreTx, name: string, how: RevisionNote, nowMs: number): void
   if (stack === undefined) return
   if (tx.get('stack', name) === undefined) tx.create('stack', stack)
   else tx.update('stack', stack)
+}
+
+function markUnapproved(tx: StoreTx, name: string, number: number): void {
+  const stack = tx.get('stack', name)
+  const revisions = stack?.revisions.map(each => (each.number === number ? { ...each, unapproved: true } : each))
+  if (stack !== undefined && revisions !== undefined) tx.update('stack', { ...stack, revisions })
 }
 
 function eachOnce(ids: readonly string[]): () => string {

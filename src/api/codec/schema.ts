@@ -6741,6 +6741,11 @@ export const SCHEMA = {
          "oneof": [
           "unconfirmed"
          ]
+        },
+        "_unapproved": {
+         "oneof": [
+          "unapproved"
+         ]
         }
        },
        "fields": {
@@ -6787,6 +6792,13 @@ export const SCHEMA = {
         "unconfirmed": {
          "type": "bool",
          "id": 10,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "unapproved": {
+         "type": "bool",
+         "id": 11,
          "options": {
           "proto3_optional": true
          }

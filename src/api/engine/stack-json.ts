@@ -136,6 +136,8 @@ export interface StackRevision {
   readonly File: string
   /** Its client has not seen its services run: it has failed, is under way, or was left. */
   readonly Unconfirmed?: boolean
+  /** It was replaced while an update waited at its planned pause. */
+  readonly Unapproved?: boolean
   readonly Networks: readonly NetworkCreateRequest[]
   /** Without data. The ids are those of the versions that this revision's services use. */
   readonly Secrets: readonly Secret[]

@@ -2,10 +2,16 @@ import type { HttpRoute } from './http/http-route.ts'
 import { middlewareNames } from './http/route-parts.ts'
 import type { Service } from './objects.ts'
 import { updateLabelsOf } from './update-labels.ts'
+import { isPlannedPause } from './update-messages.ts'
 
 /** Whether the service is being updated to a new version: not rolled back, neither alone nor with its stack. */
 export function isMovingForward({ updateStatus, specVersion, restoredSpecVersion }: Service): boolean {
   return updateStatus?.state === 'updating' && restoredSpecVersion !== specVersion
+}
+
+/** Whether the update waits at the pause that its label asks for. Nobody has approved its version then. */
+export function awaitsApproval({ updateStatus }: Service): boolean {
+  return updateStatus?.state === 'paused' && isPlannedPause(updateStatus.message)
 }
 
 /**

@@ -507,6 +507,8 @@ export interface StackRevision {
   readonly services: readonly ServiceSpec[]
   /** its client has not seen its services run */
   readonly unconfirmed?: boolean
+  /** it was replaced while an update waited at its planned pause */
+  readonly unapproved?: boolean
 }
 
 export interface StackSpec {

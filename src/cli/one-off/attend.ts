@@ -75,6 +75,7 @@ export class Attendance implements AsyncDisposable {
       await started
       await api.post(`${path}/kill`, undefined, { signal })
     })
+    using _notice = this.#streams.hasTerminal ? undefined : this.#noticeAtExit()
     // Output flows while the managers still hear of the start.
     const [start, end] = await Promise.allSettled([started, this.#converse(first)])
     if (start.status === 'rejected') throw start.reason
@@ -86,6 +87,17 @@ export class Attendance implements AsyncDisposable {
     this.#life.abort(new Error('the client leaves'))
     await this.#kept
     if (!this.#isUnderWay) await this.#task.remove()
+  }
+
+  /** For an exit in the middle, as when the reader of the output has gone. */
+  #noticeAtExit(): Disposable {
+    const { name } = this.#task
+    const tell = (status: number): void => {
+      if (status !== EXIT_HUNG_UP)
+        printError(this.#context, `${name} runs to its end. To stop it: shoal task rm ${name}`)
+    }
+    process.once('exit', tell)
+    return { [Symbol.dispose]: () => void process.off('exit', tell) }
   }
 
   /** Until the command has begun, ctrl-C gives the task up. */

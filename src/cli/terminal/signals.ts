@@ -1,3 +1,4 @@
+import { closeSync } from 'node:fs'
 import { constants } from 'node:os'
 import type { CliContext } from '../cli-context.ts'
 
@@ -20,6 +21,7 @@ const INTERRUPTS_MAX = 3
 export function forwardSignals(context: CliContext, send: (signal: string) => Promise<void>): Disposable {
   let interrupts = 0
   const forward = (signal: NodeJS.Signals): void => {
+    if (signal === 'SIGHUP') process.once('exit', releaseTerminal)
     if ((signal === 'SIGINT' || signal === 'SIGTERM') && ++interrupts > INTERRUPTS_MAX) {
       context.stderr.write(`got ${interrupts} interrupt signals: detaching, the container keeps running\n`)
       process.exit(128 + constants.signals[signal])
@@ -33,4 +35,14 @@ export function forwardSignals(context: CliContext, send: (signal: string) => Pr
       for (const signal of SIGNALS) process.off(signal, forward)
     },
   }
+}
+
+/** At its exit Node restores the modes of an open terminal, and aborts if that one has hung up. */
+function releaseTerminal(): void {
+  for (const descriptor of [0, 1, 2])
+    try {
+      closeSync(descriptor)
+    } catch {
+      // It is closed already.
+    }
 }

@@ -124,7 +124,7 @@ export function stackRevisionsToJson({ revisions }: Stack): StackJson['Revisions
 }
 
 function revisionHeadToJson(revision: StackRevision): StackJson['Revisions'][number] {
-  const { number, createdAtMs, client, message, file, unconfirmed } = revision
+  const { number, createdAtMs, client, message, file, unconfirmed, unapproved } = revision
   return {
     Number: number,
     CreatedAt: timeText(createdAtMs),
@@ -132,6 +132,7 @@ function revisionHeadToJson(revision: StackRevision): StackJson['Revisions'][num
     Message: message,
     File: file,
     ...(unconfirmed === true && { Unconfirmed: true }),
+    ...(unapproved === true && { Unapproved: true }),
   }
 }
 

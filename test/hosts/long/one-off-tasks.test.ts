@@ -315,6 +315,13 @@ describe('beside each other', { concurrency: true }, () => {
     assert.equal(log, 'done')
   })
 
+  test('when the reader of its output goes, the client says that it runs on', async () => {
+    await createService('endless', 'sleep 999', '--replicas', '0')
+    const line = ['deploy/bin/shoal', ...commandLine('endless', 'sh', '-c', "'while sleep 0.1; do echo y; done'")]
+    const { stderr } = await run('sh', ['-c', `${line.join(' ')} | head -1`])
+    await shoal('task', 'rm', /shoal task rm (\S+)/.exec(stderr)?.[1] ?? assert.fail(stderr))
+  })
+
   test('task rm stops one, and its client says so by the status', async () => {
     await createService('stopped', 'sleep 999', '--replicas', '0')
     const client = await Client.start('stopped', 'true')

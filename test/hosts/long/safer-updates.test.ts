@@ -229,6 +229,15 @@ describe('side by side', { concurrency: 3 }, () => {
     )
   })
 
+  test('a rollback skips a version that was replaced during its pause', async () => {
+    const paused = { labels: { 'shoal.update.pause-after': '1' }, update: { monitor: '1s' } }
+    for (const version of ['v1', 'v2', 'v3']) succeeded(await deploy('twice', version, paused))
+    const specOf = (which: string) => lab.ok(1, 'service', 'inspect', '-f', `{{json .${which}}}`, 'twice_web')
+    assert.match(await specOf('PreviousSpec'), /=v1"/)
+    succeeded(await lab.shoal(1, 'stack', 'rollback', '--detach=false', 'twice'))
+    assert.match(await specOf('Spec'), /=v1"/)
+  })
+
   test('a pause by hand ends the waiting command with status 1, as in 0.1.0, and is not rolled back', async () => {
     const slow = { update: { delay: '1h' } }
     succeeded(await deploy('held', 'v1', slow))

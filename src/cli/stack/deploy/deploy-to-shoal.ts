@@ -1,4 +1,5 @@
 import type {
+  Stack,
   StackChange,
   StackDeployed,
   StackDeployRequest,
@@ -137,7 +138,9 @@ async function goBack(context: CliContext, { Name, Revision }: StackDeployed, op
     say(`Removing the stack ${Name}, which was not there before`)
     await context.api().delete(pathOf(Name))
   } else {
-    say(`Rolling the stack ${Name} back to revision ${Revision - 1}`)
-    await rollbackStack(context, Name, Revision - 1, { wait: true, quiet: options.quiet, isAfterFailure: true })
+    const { Revisions } = await context.api().get<Stack>(pathOf(Name))
+    const target = Revisions.find(each => each.Number < Revision && each.Unapproved !== true)?.Number ?? Revision - 1
+    say(`Rolling the stack ${Name} back to revision ${target}`)
+    await rollbackStack(context, Name, target, { wait: true, quiet: options.quiet, isAfterFailure: true })
   }
 }
