@@ -103,8 +103,8 @@ function changedMounts(view: StoreView, before: Service, service: Service): read
       return `volume ${name} replaces ${source} at ${target}, with other data; that of ${source} stays on node ${host}`
     return (
       `volume ${name} replaces ${source} at ${target}, without its data, which stays on node ${host}; to take it ` +
-      `along, deploy the new name with 0 replicas, run \`shoal volume use ${name} --node ${host} --source ${source}\`, ` +
-      'and scale up again'
+      `along, deploy the new name with 0 replicas, run ` +
+      `\`shoal volume use ${name} --node ${host} --source ${source}\`, and scale up again`
     )
   })
 }

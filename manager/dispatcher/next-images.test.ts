@@ -29,7 +29,7 @@ test('an outdated task names the pushed image of its successor', async () => {
   assert.deepEqual(await nextImages({}), [PUSHED])
 })
 
-test('nothing is fetched early from a registry, onto a full disk, by an older node or for a task that ends', async () => {
+test('no early fetch from a registry, onto a full disk, by an older node or for a task that ends', async () => {
   for (const given of [
     { image: `app@sha256:${'b'.repeat(64)}` },
     { description: { diskPressure: { reason: 'full' } } },

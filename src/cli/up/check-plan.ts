@@ -55,8 +55,8 @@ export async function tellUnnamedVolumes(context: CliContext, services: readonly
     for (const path of paths)
       printError(
         context,
-        `Warning: the image of ${services[at]?.Spec?.Name} has VOLUME ${path}, whose data ends with its task. To keep ` +
-          'it, mount a named volume there',
+        `Warning: the image of ${services[at]?.Spec?.Name} has VOLUME ${path}, whose data ends with its task. ` +
+          'To keep it, mount a named volume there',
       )
 }
 

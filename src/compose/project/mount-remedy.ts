@@ -24,7 +24,8 @@ export function remedyFor(purpose: Purpose, { mount, service, file, folder }: Mo
   if (OVERRIDE_FILE.test(file)) {
     const main = without(withProduction(file, folder))
     if (purpose === 'source') return `It looks like source code for development: ${main} leaves this file out`
-    return `If this file is for development, ${main} leaves it out. ${remedyFor(purpose, { mount, service, file: '', folder })}`
+    const otherwise = remedyFor(purpose, { mount, service, file: '', folder })
+    return `If this file is for development, ${main} leaves it out. ${otherwise}`
   }
   if (purpose === 'data') return `It looks like data, so use ${namedVolume(mount)}`
   if (purpose !== 'source')

@@ -173,7 +173,7 @@ test("the data in an image's own volume is not dropped unasked", async () => {
 
 test('a short migration runs again when it changes, and a rollback after its failure finishes', async () => {
   const file = (command: string): string => `services:
-  migrate: { image: busybox, command: [sh, -c, "${command}"], restart: "no", deploy: { update_config: { monitor: 3s } } }
+  migrate: { image: busybox, command: [sh, -c, "${command}"], restart: "no" }
   app:
     image: busybox
     init: true
