@@ -1,6 +1,11 @@
 /** Who may do what, in the dashboard and on the API's TCP listener. */
 export const ROLES = ['viewer', 'operator', 'admin'] as const
 export type Role = (typeof ROLES)[number]
+/** A deployer has no place in that order: it may change some stacks, and sees no others. */
+export type ApiRole = Role | 'deployer'
+
+/** Routes below this path need no session at a gate. Each checks its caller itself. */
+export const PUBLIC_PATH = '/shoal/public/'
 
 /** Body of the gate's `POST /shoal/session`: the part of the link after `#`. */
 export interface SessionRequest {
@@ -27,7 +32,7 @@ export interface AuditEntry {
   readonly Time: string
   /** Name of the session or the certificate; for the Unix socket, what is known of the caller. */
   readonly Who: string
-  readonly Role: Role
+  readonly Role: ApiRole
   /** `dashboard` (an invitation), `tcp` or `socket`; through `shoal dashboard`, such as `socket+dashboard`. */
   readonly Via: string
   /** Such as `service scale`, `stack deploy`, `task terminal`. */
@@ -45,7 +50,8 @@ export type AuditKind = (typeof AUDIT_KINDS)[number]
 
 /** Entries push out only those of their own kind. */
 export function auditKindOf({ Role, Status }: Pick<AuditEntry, 'Role' | 'Status'>): AuditKind {
-  return Role === 'viewer' || Status === 403 ? 'other' : Role
+  if (Role === 'viewer' || Status === 401 || Status === 403) return 'other'
+  return Role === 'deployer' ? 'operator' : Role
 }
 
 /** Body of `POST /shoal/dashboard/invitations`. `DELETE` of that path revokes all. */

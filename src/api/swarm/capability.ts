@@ -22,6 +22,9 @@ const CAPABILITIES = [
       'previews',
       'one-off-tasks',
       'port-forward',
+      'tokens',
+      'followed-stacks',
+      'image-updates',
     ],
   },
 ] as const

@@ -74,6 +74,8 @@ export function gateParts(
     pageFolder: findPageFolder(process.argv[1] ?? ''),
     pass: (incoming, response, { name, role }) =>
       server.serve(incoming, response, { role, via: 'dashboard', name: () => name }),
+    passPublic: (incoming, response, address) =>
+      server.serve(incoming, response, { role: undefined, via: 'dashboard', name: () => address }),
     onAccess: ({ address, status, visitor = { name: 'unknown', role: 'viewer' } }) => {
       const { name: Who, role: Role } = visitor
       record({ Who, Role, Via: 'dashboard', Action: 'dashboard sign-in', Object: address, Status: status })

@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { isIP, type AddressInfo } from 'node:net'
 import type { Duplex } from 'node:stream'
-import { KEY_PROTOCOL_PREFIX, SOCKET_PROTOCOL } from '../../api/dashboard/access.ts'
+import { KEY_PROTOCOL_PREFIX, PUBLIC_PATH, SOCKET_PROTOCOL } from '../../api/dashboard/access.ts'
 import { messageOf, ShoalError, type ErrorKind } from '../../base/errors.ts'
 import { PageFiles, pageFileAt } from './page-files.ts'
 import { SECURITY_HEADERS } from './security-headers.ts'
@@ -29,6 +29,8 @@ export interface GateParts {
   /** Whether browsers may call the gate by this host name or address (lower case, no port, no brackets). */
   readonly isOwnName: (name: string) => boolean
   readonly pass: Pass
+  /** Answers a request below PUBLIC_PATH, whose sender has no role. Absent: there are none. */
+  readonly passPublic?: (incoming: IncomingMessage, response: ServerResponse, address: string) => Promise<void>
   /** An HTTPS server with SERVER_OPTIONS; absent: plain HTTP. */
   readonly tlsServer?: Server
   /** Connections come by accept() from the HTTP ingress, which has ended TLS and names the client. */
@@ -99,6 +101,7 @@ export class Gate implements AsyncDisposable {
       const file = incoming.method === 'GET' || incoming.method === 'HEAD' ? pageFileAt(path) : undefined
       if (file !== undefined) await this.#files.send(file, incoming, response)
       else if (incoming.method === 'POST' && path === '/shoal/session') await this.#signIn(incoming, response)
+      else if (path.startsWith(PUBLIC_PATH)) await this.#passPublic(incoming, response)
       else await this.#admit(incoming, response)
     } catch (error) {
       if (response.headersSent) return void response.destroy()
@@ -157,9 +160,19 @@ export class Gate implements AsyncDisposable {
     await this.#parts.pass(incoming, response, visitor)
   }
 
-  #report({ socket, headers }: IncomingMessage, access: Omit<Access, 'address'>): void {
+  async #passPublic(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { passPublic } = this.#parts
+    if (passPublic === undefined) throw new ShoalError('not-found', 'page-not-found', 'page not found')
+    await passPublic(incoming, response, this.#addressOf(incoming))
+  }
+
+  #report(incoming: IncomingMessage, access: Omit<Access, 'address'>): void {
+    this.#parts.onAccess?.({ ...access, address: this.#addressOf(incoming) })
+  }
+
+  #addressOf({ socket, headers }: IncomingMessage): string {
     const address = String(this.#parts.isBehindIngress === true ? headers['x-real-ip'] : socket.remoteAddress)
-    this.#parts.onAccess?.({ ...access, address: isIP(address) === 0 ? '' : address })
+    return isIP(address) === 0 ? '' : address
   }
 }
 

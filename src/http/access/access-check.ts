@@ -24,8 +24,10 @@ export function createAccessCheck(record: RecordCall, rules = ROUTE_RULES): Acce
       record(entryOf(call, rule, { Who: call.caller.name(), Status: 403 }))
       throw refusal(call, what, needed)
     }
+    if (rule.role === 'anyone' || (role === 'deployer' && rule.isScoped === true))
+      return rule.action === undefined || isPlan(call) ? handle() : recorded(call, rule, handle, record)
     if (role === undefined) return refuse(call.route, rule.role)
-    if (ROLES.indexOf(role) < ROLES.indexOf(rule.role)) {
+    if (role === 'deployer' || ROLES.indexOf(role) < ROLES.indexOf(rule.role)) {
       // The docker CLI tries the next kind of object after an error with the words "not supported".
       if (rule.isProbed === true) throw refusal(call, `not supported for your role: ${call.route}`, rule.role)
       return refuse(call.route, rule.role)

@@ -6,7 +6,9 @@ import * as views from './views.ts'
 
 export interface RouteRule {
   /** The least role that may call the route. */
-  readonly role: Role
+  readonly role: Role | 'anyone'
+  /** Deployers may call it too. Its handler confines them to `scopeOf(request)`, and no view applies. */
+  readonly isScoped?: true
   /** Its name in the audit log. Absent: only refusals are recorded. */
   readonly action?: string
   /** What roles below admin get of each object in the answer. Absent: all of it. */
@@ -30,6 +32,9 @@ export function ruledRoute(method: Method, path: string, rule: RouteRule, handle
   return { method, path, rule, handler }
 }
 
+/** For routes below PUBLIC_PATH. */
+export const ANYONE: RouteRule = { role: 'anyone' }
+export const scoped = (rule: RouteRule): RouteRule => ({ ...rule, isScoped: true })
 export const VIEWER: RouteRule = { role: 'viewer' }
 export const ADMIN: RouteRule = { role: 'admin' }
 const viewer = (view: views.View): RouteRule => ({ role: 'viewer', view })

@@ -47,7 +47,8 @@ export class LiveFeed implements AsyncDisposable {
         'not-a-websocket',
         'this endpoint speaks only WebSocket: send an Upgrade: websocket request',
       )
-    const [role, name] = [request.caller?.role ?? 'admin', request.caller?.name() ?? '']
+    const { role: given = 'admin' } = request.caller ?? {}
+    const [role, name] = [given === 'deployer' ? 'viewer' : given, request.caller?.name() ?? '']
     return {
       kind: 'messages',
       protocol: SOCKET_PROTOCOL,

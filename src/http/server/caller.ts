@@ -1,16 +1,24 @@
-import type { Role } from '../../api/dashboard/access.ts'
+import type { ApiRole } from '../../api/dashboard/access.ts'
+import type { StackScope } from '../../api/swarm/stack-scope.ts'
 import type { Cancellation } from '../../base/abort.ts'
 import type { Query } from './query.ts'
 import type { Reply } from './reply.ts'
 
 /** The sender of a request. The listener determines it from the connection or the session. */
 export interface Caller {
-  /** Undefined: it may do nothing. */
-  readonly role: Role | undefined
+  /** Undefined: it may call only the public routes. */
+  readonly role: ApiRole | undefined
+  /** Of a deployer. */
+  readonly stacks?: StackScope | undefined
   /** `socket`, `tcp` or `dashboard`. */
   readonly via: string
   /** Called only for the audit log and for shares of limits, while the connection is open. */
   name(): string
+}
+
+/** The stacks that a deployer is confined to; undefined for other callers. */
+export function scopeOf({ caller }: { readonly caller?: Caller | undefined }): StackScope | undefined {
+  return caller?.role === 'deployer' ? (caller.stacks ?? []) : undefined
 }
 
 /** A request whose route is found. */
