@@ -23,8 +23,13 @@ export function imagesOf(view: StoreView): readonly PushedImage[] {
 
 /** The version with the reference's digest; without one, the newest version of its tag. */
 export function resolveImage(view: StoreView, reference: string): PushedImage | undefined {
+  return versionsOf(view, reference)[0]
+}
+
+/** As resolveImage(). Several tags, also of different owners, may have one digest. */
+export function versionsOf(view: StoreView, reference: string): readonly PushedImage[] {
   const parsed = tryParse(reference)
-  return parsed === undefined ? undefined : imagesOf(view).find(image => isMeant(image, parsed))
+  return parsed === undefined ? [] : imagesOf(view).filter(image => isMeant(image, parsed))
 }
 
 /**
@@ -176,7 +181,7 @@ function refersTo(text: string, image: PushedImage): boolean {
 }
 
 /** Undefined for an image id, which a service may have instead of a name. */
-function tryParse(reference: string): ImageReference | undefined {
+export function tryParse(reference: string): ImageReference | undefined {
   try {
     return parseReference(reference)
   } catch {

@@ -5,7 +5,8 @@ import type { ManagerFeature } from '../feature/feature.ts'
 import { MANAGER_READ, MANAGER_WRITE, NODE_READ, OWN_HOST, rpc, streamHandler, unaryRpc } from '../feature/rpc.ts'
 import { BlobServer } from './blob-server.ts'
 import { dropSpareImages, recordImage, removeImage, reportImages, resolveImage } from './catalog.ts'
-import { holdersOf, listImages, watchCatalog } from './image-service.ts'
+import { checkImageUse, recordDeployerImage } from './deployer-images.ts'
+import { findNodeAddresses, holdersOf, listImages, watchCatalog } from './image-service.ts'
 import { neededImages } from './needed-images.ts'
 import { STACK_IMAGES } from './stack-images.ts'
 
@@ -19,14 +20,18 @@ export const PUSHED_IMAGES: ManagerFeature = {
     return [
       // Never stale: managers delete the blobs of images that the list lacks.
       unaryRpc(list, MANAGER_READ, () => listImages(store.view(), managers())),
-      unaryRpc(resolve, { ...NODE_READ, withoutLeader: 'stale' }, ({ reference }) => {
+      unaryRpc(resolve, { ...NODE_READ, withoutLeader: 'stale' }, ({ reference, stack }) => {
+        if (stack !== undefined) checkImageUse(store.view(), stack, reference)
         const image = resolveImage(store.view(), reference)
         return image === undefined ? { managers: [] } : { image, managers: holdersOf(store.view(), managers()) }
       }),
-      unaryRpc(record, MANAGER_WRITE, async ({ image }, context) => {
+      unaryRpc(record, MANAGER_WRITE, async ({ image, deployer }, context) => {
         if (image === undefined) throw new ShoalError('invalid-argument', 'malformed-message', 'the image is missing')
         const pushed = { ...image, pushedAtMs: clock.nowMs(), holders: [context.identity?.nodeId ?? ''] }
-        await store.update(tx => recordImage(tx, pushed), cancellationOf(context))
+        await store.update(
+          tx => (deployer === undefined ? recordImage(tx, pushed) : recordDeployerImage(tx, deployer.stacks, pushed)),
+          cancellationOf(context),
+        )
         return {}
       }),
       unaryRpc(remove, MANAGER_WRITE, async ({ reference, force }, context) => ({
@@ -36,6 +41,9 @@ export const PUSHED_IMAGES: ManagerFeature = {
         await store.update(tx => reportImages(tx, context.identity?.nodeId ?? '', request), cancellationOf(context))
         return {}
       }),
+      unaryRpc(PUSHED_IMAGES_RPC.findNodeAddresses, { ...NODE_READ, withoutLeader: 'stale' }, ({ addresses }) => ({
+        addresses: findNodeAddresses(store.view(), addresses),
+      })),
       // Never stale either: nodes clean away the images that the list lacks.
       unaryRpc(DISKS_RPC.neededImages, NODE_READ, (_, { identity }) =>
         neededImages(store.view(), identity?.nodeId ?? ''),

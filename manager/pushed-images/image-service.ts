@@ -41,6 +41,14 @@ export function holdersOf(view: StoreView, managers: readonly WeightedPeer[]): r
   })
 }
 
+/** Those of the addresses that nodes connect from, or that managers listen on. */
+export function findNodeAddresses(view: StoreView, addresses: readonly string[]): readonly string[] {
+  const known = view
+    .list('node')
+    .flatMap(({ status, managerStatus }) => [status?.addr, managerStatus?.addr.replace(/^\[|\]?:\d+$/g, '')])
+  return addresses.filter(address => known.includes(address))
+}
+
 /** Yields once this manager has a cluster, then after changes of the catalog. A slow reader gets one for several. */
 export async function* watchCatalog(parts: FeatureParts, signal: AbortSignal): AsyncIterable<ImagesChanged> {
   const changes = new Channel<ImagesChanged>(1)

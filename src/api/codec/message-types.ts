@@ -293,6 +293,9 @@ import type {
 import type {
   BlobChunk,
   BuildNode,
+  FindNodeAddressesRequest,
+  FindNodeAddressesResponse,
+  ImageDeployer,
   ImageHolder,
   ImagesChanged,
   ListImagesRequest,
@@ -706,6 +709,8 @@ export interface MessageTypes {
   readonly FindNeededResponse: FindNeededResponse
   readonly FindNetworkRequest: FindNetworkRequest
   readonly FindNetworkResponse: FindNetworkResponse
+  readonly FindNodeAddressesRequest: FindNodeAddressesRequest
+  readonly FindNodeAddressesResponse: FindNodeAddressesResponse
   readonly FollowRowsRequest: FollowRowsRequest
   readonly FrontendPingRequest: FrontendPingRequest
   readonly FrontendPongResponse: FrontendPongResponse
@@ -733,6 +738,7 @@ export interface MessageTypes {
   readonly HttpIngress: HttpIngress
   readonly HttpLimits: HttpLimits
   readonly ImageCatalog: ImageCatalog
+  readonly ImageDeployer: ImageDeployer
   readonly ImageHolder: ImageHolder
   readonly ImageOwner: ImageOwner
   readonly ImagesChanged: ImagesChanged

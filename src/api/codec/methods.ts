@@ -73,6 +73,8 @@ import type {
 } from '../swarm/dispatcher.ts'
 import type {
   BlobChunk,
+  FindNodeAddressesRequest,
+  FindNodeAddressesResponse,
   ImagesChanged,
   ListImagesRequest,
   ListImagesResponse,
@@ -537,6 +539,12 @@ export const PUSHED_IMAGES_RPC = {
     'unary',
     'ReportImagesRequest',
     'ReportImagesResponse',
+  ),
+  findNodeAddresses: rpcMethod<FindNodeAddressesRequest, FindNodeAddressesResponse>(
+    'shoal.v1.PushedImages/FindNodeAddresses',
+    'unary',
+    'FindNodeAddressesRequest',
+    'FindNodeAddressesResponse',
   ),
   watch: rpcMethod<WatchImagesRequest, ImagesChanged>(
     'shoal.v1.PushedImages/Watch',

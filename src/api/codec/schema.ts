@@ -4973,10 +4973,24 @@ export const SCHEMA = {
        }
       },
       "ResolveImageRequest": {
+       "oneofs": {
+        "_stack": {
+         "oneof": [
+          "stack"
+         ]
+        }
+       },
        "fields": {
         "reference": {
          "type": "string",
          "id": 1
+        },
+        "stack": {
+         "type": "string",
+         "id": 2,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },
@@ -4997,6 +5011,19 @@ export const SCHEMA = {
        "fields": {
         "image": {
          "type": "PushedImage",
+         "id": 1
+        },
+        "deployer": {
+         "type": "ImageDeployer",
+         "id": 2
+        }
+       }
+      },
+      "ImageDeployer": {
+       "fields": {
+        "stacks": {
+         "rule": "repeated",
+         "type": "string",
          "id": 1
         }
        }
@@ -5041,6 +5068,24 @@ export const SCHEMA = {
       },
       "ReportImagesResponse": {
        "fields": {}
+      },
+      "FindNodeAddressesRequest": {
+       "fields": {
+        "addresses": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 1
+        }
+       }
+      },
+      "FindNodeAddressesResponse": {
+       "fields": {
+        "addresses": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 1
+        }
+       }
       },
       "WatchImagesRequest": {
        "fields": {}

@@ -36,8 +36,10 @@ export interface ListImagesResponse {
   readonly nodes: readonly BuildNode[]
 }
 
+/** stack: of a deployer's build, which is refused the images of other stacks. */
 export interface ResolveImageRequest {
   readonly reference: string
+  readonly stack?: string
 }
 
 /** image: absent if none was pushed under that name. */
@@ -46,9 +48,14 @@ export interface ResolveImageResponse {
   readonly managers: readonly ImageHolder[]
 }
 
-/** The caller has all blobs of the image. */
+/** The caller has all blobs of the image. deployer: absent for an admin. */
 export interface RecordImageRequest {
   readonly image?: PushedImage
+  readonly deployer?: ImageDeployer
+}
+
+export interface ImageDeployer {
+  readonly stacks: readonly string[]
 }
 
 export interface RecordImageResponse {}
@@ -70,6 +77,15 @@ export interface ReportImagesRequest {
 }
 
 export interface ReportImagesResponse {}
+
+/** Which of these IP addresses are those of nodes. A deployer's build may fetch nothing from them. */
+export interface FindNodeAddressesRequest {
+  readonly addresses: readonly string[]
+}
+
+export interface FindNodeAddressesResponse {
+  readonly addresses: readonly string[]
+}
 
 export interface WatchImagesRequest {}
 

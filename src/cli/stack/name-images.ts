@@ -1,5 +1,5 @@
+import { stackImageName } from '../../api/swarm/stack-image-names.ts'
 import type { StackModel } from '../../compose/model.ts'
-import { stackImageName } from './images/stored-image.ts'
 
 /** Gives each service that has `build:` and no `image:` the image STACK_SERVICE. */
 export function withImageNames(stack: string, model: StackModel): StackModel {

@@ -2,9 +2,10 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { parseReference } from '../../../api/engine/image-reference.ts'
 import type { BuilderJson } from '../../../api/engine/pushed-image-json.ts'
+import { isNamedForStack, stackImageName } from '../../../api/swarm/stack-image-names.ts'
 import { orderBuilds } from './build-order.ts'
 import { builderWarning, chooseBuilder, platformsOfNodes } from './choose-builder.ts'
-import { hasHost, stackImageName } from './stored-image.ts'
+import { hasHost } from './stored-image.ts'
 
 function node(ID: string, Architecture: string, more: Partial<BuilderJson> = {}): BuilderJson {
   const flags = { Self: false, Manager: false, Labelled: false, Available: true, Outdated: false }
@@ -71,7 +72,7 @@ test('each stack and service gives a valid name, without a host', () => {
     ['a-', '_b'],
     ['a', '__b..c'],
   ])
-    assert.match(parseReference(stackImageName(stack, service)).repository, /^docker\.io\/library\//)
+    assert.ok(isNamedForStack(parseReference(stackImageName(stack, service)).repository, stack))
   const names = ['app:1', 'team/app', 'my.app', 'localhost/app', 'host:5000/app', 'docker.io/team/app']
   assert.deepEqual(names.filter(hasHost), names.slice(3))
 })

@@ -12,14 +12,6 @@ export interface StoredImage {
   readonly ports: readonly string[]
 }
 
-/** STACK_SERVICE, in the letters that the name of an image may have. */
-export function stackImageName(stack: string, service: string): string {
-  return `${stack}_${service}`
-    .toLowerCase()
-    .replace(/[^a-z0-9]+/g, signs => (/^(\.|__?|-+)$/.test(signs) ? signs : '-'))
-    .replace(/^[^a-z0-9]+|[^a-z0-9]+$/g, '')
-}
-
 /** Whether a name says which registry it is for. "team/app" does not. */
 export function hasHost(image: string): boolean {
   return /^([^/]*[.:][^/]*|localhost)\//.test(image)

@@ -1,11 +1,11 @@
 import type { Service } from '../../../api/engine/swarm-json.ts'
+import { stackImageName } from '../../../api/swarm/stack-image-names.ts'
 import type { StackModel } from '../../../compose/model.ts'
 import type { Project } from '../../../compose/project/adapt-project.ts'
 import { withStoredFolders, type ShippedFolder, type StoredFolder } from '../../../compose/project/ship-mounts.ts'
 import type { CliContext } from '../../cli-context.ts'
 import { stackServices } from '../deploy/stack-services.ts'
 import { storeArchive } from '../images/store-archive.ts'
-import { stackImageName } from '../images/stored-image.ts'
 import { contentKey, filesChanged, packFolder } from './pack-folder.ts'
 
 /**

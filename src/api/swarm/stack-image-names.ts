@@ -1,0 +1,28 @@
+import { familiarRepository } from '../engine/image-reference.ts'
+import { previewMarkOf } from './preview.ts'
+
+/** STACK_SERVICE, in the letters that the name of an image may have. */
+export function stackImageName(stack: string, service: string): string {
+  const [name, prefix] = [plainName(`${stack}_${service}`), stackImagePrefix(stack)]
+  return name.startsWith(prefix) ? name : `${prefix}${plainName(service) || 'x'}`
+}
+
+/** "shop_" */
+export function stackImagePrefix(stack: string): string {
+  return `${plainName(stack) || 'x'}_`
+}
+
+/** Whether a repository is named STACK_…. Previews write all signs in the name of their stack as "-". */
+export function isNamedForStack(repository: string, stack: string): boolean {
+  const name = familiarRepository(repository)
+  const prefix = stackImagePrefix(stack)
+  const ofPreview = previewMarkOf(name) === undefined ? prefix : prefix.replace(/[^a-z0-9]+(?=[a-z0-9])/g, '-')
+  return !name.includes('/') && (name.startsWith(prefix) || name.startsWith(ofPreview))
+}
+
+function plainName(text: string): string {
+  return text
+    .toLowerCase()
+    .replace(/[^a-z0-9]+/g, signs => (/^(\.|__?|-+)$/.test(signs) ? signs : '-'))
+    .replace(/^[^a-z0-9]+|[^a-z0-9]+$/g, '')
+}
