@@ -17,7 +17,7 @@ const PROGRAMS = [
   'src/platform/storage/log-thread.js',
 ]
 /** Packages that few commands need: files of their own, which the others do not have to read. */
-const APART = ['protobufjs', 'tar-stream', 'yaml']
+const APART = ['age-encryption', 'protobufjs', 'tar-stream', 'yaml']
 const NO_HASH = '-'.repeat(16)
 const COMMON = {
   absWorkingDir: root,

@@ -1,5 +1,6 @@
 import type { Readable, Writable } from 'node:stream'
 import type { Clock } from '../base/clock.ts'
+import { maskValues } from '../base/mask-values.ts'
 import { printable } from '../base/printable.ts'
 import type { ApiClient } from '../client/api-client.ts'
 import type { ConnectionOptions } from '../client/resolve-endpoint.ts'
@@ -13,6 +14,10 @@ export interface CliContext {
   readonly stdout: Writable & { readonly isTTY?: boolean; readonly columns?: number; readonly rows?: number }
   readonly stderr: Writable & { readonly isTTY?: boolean }
   readonly environment: Readonly<Record<string, string | undefined>>
+  /** From SHOAL_AGE_KEY: the only keys for files in sops format. */
+  readonly ageKey?: string | undefined
+  /** Values of encrypted files, which errors and warnings must not quote. */
+  readonly decrypted?: Set<string>
   /** The global flags that select the daemon. */
   readonly connection?: ConnectionOptions
   /** The user's template makes the output, which may be data for a script, or have colours. */
@@ -29,6 +34,6 @@ export function print(context: CliContext, text: string): void {
 }
 
 /** Prints a line to standard error, for a text that comes from a daemon, a registry or a file. */
-export function printError({ stderr }: Pick<CliContext, 'stderr'>, text: string): void {
-  stderr.write(`${printable(text)}\n`)
+export function printError({ stderr, decrypted }: Pick<CliContext, 'stderr' | 'decrypted'>, text: string): void {
+  stderr.write(`${printable(maskValues(text, decrypted))}\n`)
 }

@@ -48,7 +48,7 @@ async function main(): Promise<void> {
       return
     }
     const details = input.flags['debug'] === true && error instanceof Error ? `\n${error.stack ?? ''}` : ''
-    printError(process, `${explainFileError(error)}${await otherEngineHint(context, error)}${details}`)
+    printError(context, `${explainFileError(error)}${await otherEngineHint(context, error)}${details}`)
     setExitCode(isUsage(error) ? EXIT_USAGE : 1)
   }
 }
@@ -64,6 +64,9 @@ async function run(context: CliContext, { flags, words: given }: Input<Flags>): 
 
 function createContext(input: Input<Flags>, signal: AbortSignal): CliContext {
   const connection = givenConnection(input)
+  // Neither a stack file nor a child process may read it.
+  const ageKey = process.env['SHOAL_AGE_KEY'] || undefined
+  delete process.env['SHOAL_AGE_KEY']
   // --config also applies to registry credentials.
   const environment =
     connection.config === undefined ? process.env : { ...process.env, DOCKER_CONFIG: connection.config }
@@ -78,6 +81,8 @@ function createContext(input: Input<Flags>, signal: AbortSignal): CliContext {
     stdout: process.stdout,
     stderr: process.stderr,
     environment,
+    ageKey,
+    decrypted: new Set(),
     connection,
     signal,
     setExitCode,

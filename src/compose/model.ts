@@ -31,6 +31,8 @@ export interface StackModel {
   readonly secrets: Named<SecretModel>
   readonly configs: Named<ConfigModel>
   readonly models: Named<AiModel>
+  /** The keys that hold values from encrypted files, which are not shown. */
+  readonly decrypted?: readonly Texts[]
   /** Warnings about valid files, with their positions. */
   readonly warnings: Texts
   /** The position of a value, or of the nearest known parent. */
@@ -95,6 +97,8 @@ export interface SecretModel extends ExternalModel {
   readonly environment?: string
   /** A program on the client, with its arguments. It counts before `file` and `environment`, which Compose needs. */
   readonly 'x-command'?: Texts
+  /** Whether data in sops format is decrypted. The loader sets it when it has done so. */
+  readonly 'x-sops'?: boolean
   readonly driver?: string
   readonly driver_opts?: TextMap
   readonly template_driver?: string
@@ -105,6 +109,7 @@ export interface ConfigModel extends ExternalModel {
   readonly file?: string
   readonly environment?: string
   readonly content?: string
+  readonly 'x-sops'?: boolean
   readonly template_driver?: string
   readonly data?: Uint8Array
 }

@@ -54,7 +54,7 @@ export interface StackRollbackRequest {
 export type StackObjectKind = 'network' | 'secret' | 'config' | 'volume' | 'service'
 export type StackAction = 'create' | 'update' | 'remove' | 'none'
 
-/** Old and new value as JSON; absent: none. Secret data reads "(hidden)". */
+/** Old and new value as JSON; absent: none. Secret data and decrypted values read "(hidden)". */
 export interface StackFieldChange {
   /** Path in the Engine API's JSON: "TaskTemplate.ContainerSpec.Image". */
   readonly Path: string

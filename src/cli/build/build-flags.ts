@@ -56,7 +56,10 @@ export const BUILD_FLAGS = {
   target: text('Build stage to stop at'),
   ulimit: texts('Ulimit: NAME=SOFT[:HARD], such as nofile=1024:2048', { value: 'ulimit' }),
 }
-export type BuildFlags = FlagValues<typeof BUILD_FLAGS>
+export type BuildFlags = FlagValues<typeof BUILD_FLAGS> & {
+  /** By id: the data of secrets that the loader of a stack has decrypted or got from a command. */
+  readonly secretData?: ReadonlyMap<string, Uint8Array>
+}
 
 /** The limits for RUN instructions, with their names in both build APIs. */
 export const LIMIT_OPTIONS = [

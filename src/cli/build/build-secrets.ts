@@ -3,11 +3,13 @@ import { ShoalError } from '../../base/errors.ts'
 import type { Environment } from '../../client/environment.ts'
 import { badValue, pairsOf } from '../container/values.ts'
 import { readNamedFile } from '../files.ts'
+import type { BuildFlags } from './build-flags.ts'
 
 /** Size limit of all secrets of a classic build, encoded: they travel in a header. */
 export const SECRETS_BYTES_MAX = 8 * 1024
 /** BuildKit's limit. */
 export const SECRET_BYTES_MAX = 500 * 1024
+type SecretFlags = Pick<BuildFlags, 'secret' | 'secretData'>
 const KEYS: readonly string[] = ['id', 'type', 'src', 'source', 'env']
 
 /**
@@ -16,11 +18,11 @@ const KEYS: readonly string[] = ['id', 'type', 'src', 'source', 'env']
  * @throws `bad-usage`, `secrets-too-large`
  */
 export function readSecrets(
-  texts: readonly string[],
+  { secret: texts, secretData = new Map() }: SecretFlags,
   environment: Environment,
   onUnset: (text: string, name: string) => void,
 ): ReadonlyMap<string, Buffer> {
-  const found = new Map<string, Buffer>()
+  const found = new Map<string, Buffer>([...secretData].map(([id, data]) => [id, Buffer.from(data)]))
   for (const text of texts.filter(text => text !== '')) {
     const { id, file, variable = '' } = readSecret(text, environment)
     if (file === undefined && environment[variable] === undefined) onUnset(text, variable)
@@ -49,8 +51,8 @@ function readSecret(
 }
 
 /** The secrets as a header of the classic API. @throws `bad-usage`, `secrets-too-large` */
-export function secretsHeader(texts: readonly string[], environment: Environment): string {
-  const secrets = readSecrets(texts, environment, (text, name) => {
+export function secretsHeader(flags: SecretFlags, environment: Environment): string {
+  const secrets = readSecrets(flags, environment, (text, name) => {
     throw unset(text, name)
   })
   const found = Object.fromEntries([...secrets].map(([id, value]) => [id, value.toString('base64')]))

@@ -112,7 +112,7 @@ async function planBuild(
   const given = frontendOptions(flags, context.environment, worker)
   const outputs = call === undefined ? readOutputs(context, flags) : []
   const caches = readCaches(context, flags, isTrue(given['build-arg:BUILDKIT_INLINE_CACHE']))
-  const secrets = readSecrets(flags.secret, context.environment, (_text, name) =>
+  const secrets = readSecrets(flags, context.environment, (_text, name) =>
     printError(context, `WARNING: the environment has no ${name}, so its secret is empty`),
   )
   const inputs = await readInputs(path, flags, stdin)

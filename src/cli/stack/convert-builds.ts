@@ -69,7 +69,7 @@ function convertBuild(scope: Scope, name: string, image: string, build: BuildMod
     'add-host': build.extra_hosts ?? [],
     'shm-size': build.shm_size,
     ulimit: Object.entries(build.ulimits ?? {}).map(([name, { soft, hard }]) => `${name}=${soft}:${hard}`),
-    secret: (build.secrets ?? []).map(({ source = '', target }, at) => secretOf(scope, [name, at], source, target)),
+    ...secretsOf(scope, name, build),
     ssh: Object.entries(build.ssh ?? {}).map(([id, paths]) =>
       paths === '' ? id : `${id}=${paths.split(',').map(keyOf).join(',')}`,
     ),
@@ -77,8 +77,22 @@ function convertBuild(scope: Scope, name: string, image: string, build: BuildMod
   return { image, context, ...(text === undefined ? {} : { dockerfile: text }), flags }
 }
 
+/** What the loader has made in memory is passed on there. The build reads files and the shell's variables itself. */
+function secretsOf(scope: Scope, name: string, build: BuildModel): Pick<BuildFlags, 'secret' | 'secretData'> {
+  const secretData = new Map<string, Uint8Array>()
+  const secret = (build.secrets ?? []).flatMap(({ source = '', target = source }, at) => {
+    const { data, 'x-sops': isDecrypted, 'x-command': command } = scope.model.secrets[source] ?? {}
+    const hasDecryptedVariable = scope.model.decrypted?.some(([kind, key]) => kind === 'secrets' && key === source)
+    if (data === undefined || (isDecrypted !== true && command === undefined && hasDecryptedVariable !== true))
+      return secretOf(scope, [name, at], source, target)
+    secretData.set(target, data)
+    return []
+  })
+  return { secret, ...(secretData.size > 0 && { secretData }) }
+}
+
 /** A secret in the format of --secret. */
-function secretOf(scope: Scope, [name, at]: readonly [string, number], source: string, target = source): string {
+function secretOf(scope: Scope, [name, at]: readonly [string, number], source: string, target: string): string {
   const secret = scope.model.secrets[source]
   if (secret?.file !== undefined) return `id=${target},src=${secret.file}`
   if (secret?.environment !== undefined) return `id=${target},env=${secret.environment}`

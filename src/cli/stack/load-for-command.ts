@@ -6,6 +6,7 @@ import { composeVariables, findComposeFiles } from '../../compose/load/find-file
 import { loadStack, type LoadOptions } from '../../compose/load/load-stack.ts'
 import type { StackModel } from '../../compose/model.ts'
 import { SECRET_COMMAND_FLAG, secretCommands } from './project/secret-commands.ts'
+import { sopsFilesOf } from './sops-files.ts'
 
 /** Flags of all commands that read stack files. */
 export const STACK_FILE_FLAGS = {
@@ -30,12 +31,14 @@ export async function loadForCommand(
   flags: FlagValues<typeof STACK_FILE_FLAGS>,
   options: Pick<LoadOptions, 'keepsVariables' | 'omitsData'> = {},
 ): Promise<StackModel> {
-  const files = stackFiles(context, flags)
+  const sops = sopsFilesOf(context)
+  const files = await sops.run(() => stackFiles(context, flags))
   if (flags['compose-file'].length === 0) printError(context, `Using ${files.join(' and ')}`)
   const model = await loadStack({
     files,
     folder: process.cwd(),
     environment: context.environment,
+    sops,
     ...options,
     ...secretCommands(context, flags),
     ...(files.includes('-') ? { stdin: await readStdin(context) } : {}),
@@ -47,10 +50,10 @@ export async function loadForCommand(
 }
 
 /** The files of the flags, else those that Compose would read. @throws ShoalError `bad-flag` without any */
-export function stackFiles({ environment }: CliContext, flags: FlagValues<typeof STACK_FILE_FLAGS>): readonly string[] {
+export function stackFiles(context: CliContext, flags: FlagValues<typeof STACK_FILE_FLAGS>): readonly string[] {
   if (flags['compose-file'].length > 0) return flags['compose-file'].flatMap(file => file.split(','))
   const here = process.cwd()
-  const { files } = findComposeFiles(here, composeVariables(here, environment, flags['env-file']))
+  const { files } = findComposeFiles(here, composeVariables(here, context.environment, flags['env-file'], sopsFilesOf(context)))
   if (files.length > 0) return files.map(file => relative(here, file))
   const message = 'a stack file is required: use --compose-file (-c), since there is no compose.yaml here'
   throw new ShoalError('invalid-argument', 'bad-flag', message)

@@ -2,6 +2,7 @@ import { basename, dirname, relative, resolve } from 'node:path'
 import { ShoalError } from '../../base/errors.ts'
 import { composeVariables, findComposeFiles, findDockerfile } from '../../compose/load/find-files.ts'
 import type { Environment } from '../../compose/load/environment.ts'
+import type { SopsFiles } from '../../compose/sops/sops-files.ts'
 
 /** The service of a folder that has only a Dockerfile. */
 export const LONE_SERVICE = 'web'
@@ -21,10 +22,10 @@ export interface Source {
 export function findSource(
   here: string,
   environment: Environment,
-  given: { readonly files: readonly string[]; readonly envFiles: readonly string[] },
+  given: { readonly files: readonly string[]; readonly envFiles: readonly string[]; readonly sops?: SopsFiles },
 ): Source {
   if (given.files.length > 0) return sourceOf(here, given.files)
-  const variables = composeVariables(here, environment, given.envFiles)
+  const variables = composeVariables(here, environment, given.envFiles, given.sops)
   const { files, ignored } = findComposeFiles(here, variables)
   const dockerfile = findDockerfile(here)
   const [first] = files

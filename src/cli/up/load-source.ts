@@ -5,6 +5,7 @@ import type { StackModel } from '../../compose/model.ts'
 import type { CliContext } from '../cli-context.ts'
 import { checkedName } from '../commands/stack/stack-input.ts'
 import { readStdin } from '../stack/load-for-command.ts'
+import { sopsFilesOf } from '../stack/sops-files.ts'
 import { composeTextOf, type Source } from './find-source.ts'
 
 export interface SourceOptions extends Pick<LoadOptions, 'runCommand'> {
@@ -21,15 +22,16 @@ export async function loadOptionsOf(
   { envFiles, profiles, name, runCommand }: SourceOptions,
 ): Promise<LoadOptions> {
   const { environment } = context
-  const given =
-    name ??
-    composeVariables(envFiles.length > 0 ? process.cwd() : folder, environment, envFiles)['COMPOSE_PROJECT_NAME']
+  const sops = sopsFilesOf(context)
+  const base = envFiles.length > 0 ? process.cwd() : folder
+  const given = name ?? (await sops.run(() => composeVariables(base, environment, envFiles, sops)))['COMPOSE_PROJECT_NAME']
   return {
     ...(isDockerfile
       ? { files: ['-'], folder, stdin: Buffer.from(composeTextOf(files[0] ?? '')) }
       : { files, folder: process.cwd(), ...(files.includes('-') && { stdin: await readStdin(context) }) }),
     environment: given ? { ...environment, COMPOSE_PROJECT_NAME: given } : environment,
     dialect: 'compose',
+    sops,
     ...(envFiles.length > 0 && { envFiles }),
     ...(profiles.length > 0 && { profiles }),
     ...(runCommand !== undefined && { runCommand }),

@@ -3,6 +3,7 @@ import { encodingWarning } from '../../base/decode-text.ts'
 import type { ConfigModel, SecretModel } from '../model.ts'
 import type { FileReferenceModel } from '../model-parts.ts'
 import type { ServiceModel } from '../model-service.ts'
+import { decryptedLabel } from './decrypted-fields.ts'
 import { faultAt, keyText, nameOf, placeText, withNamespace, type Scope } from './scope.ts'
 
 const MODE_DEFAULT = 0o444
@@ -12,7 +13,7 @@ type Kind = 'secrets' | 'configs'
 export function convertSecrets(scope: Scope): readonly SecretSpec[] {
   return own(scope, 'secrets').map(([key, secret]: [string, SecretModel]) => ({
     Name: nameOf(scope, key, secret),
-    Labels: withNamespace(scope, secret.labels),
+    Labels: withNamespace(scope, { ...secret.labels, ...decryptedLabel(scope.model, 'secrets', key) }),
     ...(secret.driver === undefined
       ? { Data: base64(secret.data) }
       : { Driver: { Name: secret.driver, Options: secret.driver_opts } }),
@@ -23,7 +24,7 @@ export function convertSecrets(scope: Scope): readonly SecretSpec[] {
 export function convertConfigs(scope: Scope): readonly ConfigSpec[] {
   return own(scope, 'configs').map(([key, config]: [string, ConfigModel]) => ({
     Name: nameOf(scope, key, config),
-    Labels: withNamespace(scope, config.labels),
+    Labels: withNamespace(scope, { ...config.labels, ...decryptedLabel(scope.model, 'configs', key) }),
     Data: base64(config.data),
     ...templating(config),
   }))

@@ -9,6 +9,7 @@ import { convertHttp } from './convert-http.ts'
 import { convertMounts } from './convert-mounts.ts'
 import { convertAttachments, hasMode } from './convert-networks.ts'
 import { publishedPorts } from './convert-ports.ts'
+import { decryptedLabel } from './decrypted-fields.ts'
 import { dependsOn } from './depends-on.ts'
 import { faultAt, nameOf, withNamespace, type Scope } from './scope.ts'
 import { withTag } from '../../api/engine/image-reference.ts'
@@ -37,6 +38,7 @@ export function convertService(scope: Scope, name: string, service: ServiceModel
       ...(scope.isShoal ? dependsOn(service.depends_on) : {}),
       ...(scope.isShoal ? convertHttp(scope, name, service) : {}),
       ...withNamespace(scope, deploy?.labels),
+      ...decryptedLabel(scope.model, 'services', name),
       [IMAGE_LABEL]: image,
     },
     TaskTemplate: {

@@ -41,6 +41,7 @@ const OBJECTS: readonly Group[] = [
   ['effect', 'secrets.<name>.external secrets.<name>.external.name secrets.<name>.name', 'the name in the cluster'],
   ['effect', 'secrets.<name>.file secrets.<name>.environment', 'the data; new data is a new version'],
   ['effect', 'secrets.<name>.x-command', 'a program on the client prints the data'],
+  ['effect', 'secrets.<name>.x-sops configs.<name>.x-sops', 'whether data in sops format is decrypted'],
   ['effect', 'secrets.<name>.driver secrets.<name>.driver_opts', 'a plugin provides the data'],
   ['effect', 'secrets.<name>.labels secrets.<name>.template_driver', ''],
   ['effect', 'networks.<name>.external networks.<name>.external.name networks.<name>.name', 'the name in the cluster'],

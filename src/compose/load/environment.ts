@@ -1,5 +1,6 @@
 import type { Named } from '../model-parts.ts'
 import type { Budget } from './budget.ts'
+import type { Decrypted } from './decrypted.ts'
 import { dotEnvText, rawEnvText, sizeOfEnvText, type EnvLine } from './env-text.ts'
 import type { Faults } from './faults.ts'
 import type { EnvFileSource, ServiceSource } from './keys/service-keys.ts'
@@ -12,13 +13,14 @@ export interface EnvSources {
   readonly files: TextFiles
   readonly faults: Faults
   readonly budget: Budget
+  readonly decrypted: Decrypted
 }
 
 /** Adds variables from files in Compose's syntax, without overriding existing ones. */
 export function withEnvFiles(
   environment: Environment,
   paths: readonly string[],
-  { files, faults, budget }: EnvSources,
+  { files, faults, budget, decrypted }: EnvSources,
 ): Environment {
   let result = environment
   for (const path of paths) {
@@ -29,7 +31,9 @@ export function withEnvFiles(
     budget.spend({ values: 1, bytes: text.length }, 'environment files', start)
     const lookup = (name: string, above: Lookup): string | undefined =>
       budget.variable(environment[name] ?? above(name) ?? result[name], start)
-    for (const { name, value } of dotEnvText(text, lookup, reportIn(start.file, faults), warnIn(start.file, faults))) {
+    const warn = warnIn(start.file, faults)
+    const lines = decrypted.lines(path, text, faults, (plain, report) => dotEnvText(plain, lookup, report, warn))
+    for (const { name, value } of lines) {
       const found = value ?? environment[name]
       if (found !== undefined) added[name] = found
     }
@@ -70,21 +74,22 @@ function envFileLines(
   host: Environment,
   above: ReadonlyMap<string, string | null>,
   dialect: 'stack' | 'compose',
-  { files, faults, budget }: EnvSources,
+  { files, faults, budget, decrypted }: EnvSources,
 ): readonly EnvLine[] {
   const text = files.text(file.path, faults, { isOptional: file.required === false })
   if (text === undefined) return []
   const start = { file: files.shown(file.path), line: 1, column: 1 }
   budget.spend(sizeOfEnvText(text), 'environment files', start)
-  const report = reportIn(start.file, faults)
-  if (dialect === 'stack') return reportKept(rawEnvText(text, report), files.shown(file.path), faults)
-  if (file.format === 'raw') return rawEnvText(text, report)
-  return dotEnvText(
-    text,
-    (name, inFile) => budget.variable(inFile(name) ?? above.get(name) ?? host[name], start),
-    report,
-    warnIn(start.file, faults),
-  )
+  return decrypted.lines(file.path, text, faults, (plain, report) => {
+    if (dialect === 'stack') return reportKept(rawEnvText(plain, report), start.file, faults)
+    if (file.format === 'raw') return rawEnvText(plain, report)
+    return dotEnvText(
+      plain,
+      (name, inFile) => budget.variable(inFile(name) ?? above.get(name) ?? host[name], start),
+      report,
+      warnIn(start.file, faults),
+    )
+  })
 }
 
 /** Warns of quotes, trailing comments and variables, which are usually not meant as they stand. */
@@ -106,12 +111,6 @@ const KEPT: readonly (readonly [pattern: RegExp, what: string])[] = [
   [/\s#/, 'comment'],
   [/\$\{\w+\}/, 'variable'],
 ]
-
-function reportIn(path: string, faults: Faults): (line: number, message: string) => void {
-  return (line, message) => {
-    faults.add({ file: path, line, column: 1 }, [], message)
-  }
-}
 
 function warnIn(file: string, faults: Faults): (line: number, message: string) => void {
   return (line, message) => faults.warn({ file, line, column: 1 }, [], message)

@@ -68,6 +68,7 @@ class Extension {
         ? this.extended(target, read, earlier, [...trail, here])
         : new Extension(this.#scope, other.context, this.#others).extended(target, other.read, {}, [...trail, here])
     this.#scope.budget.spendOn(from, 'extended services', place)
+    this.#scope.decrypted.inherit(name, target)
     if (from !== undefined) return serviceShape.merge?.(from, mine, places) ?? mine
     const where = other === undefined ? 'this file' : files.shown(other.context.path)
     faults.add(place, path, `there is no service "${target}" in ${where}`)

@@ -9,15 +9,23 @@ const KEPT_MAX = 1_000
 /** A key stands in the message of each value below it. */
 const KEY_SHOWN_MAX = 200
 
+/** Removes what must not be shown. */
+type Conceal = (path: KeyPath, message: string) => readonly [path: KeyPath, message: string]
+
 /** Collects the errors of all files, so that they are reported together before anything is changed. */
 export class Faults {
   /** Sets, because an alias has the same error at each use. */
   readonly #faults = new Set<string>()
   readonly #warnings = new Set<string>()
   readonly #dropped = { faults: 0, warnings: 0 }
+  readonly #conceal: Conceal
+
+  constructor(conceal: Conceal = (path, message) => [path, message]) {
+    this.#conceal = conceal
+  }
 
   add(place: Place | undefined, path: KeyPath, message: string): void {
-    if (this.#faults.size < KEPT_MAX) this.#faults.add(lineOf(place, path, message))
+    if (this.#faults.size < KEPT_MAX) this.#faults.add(lineOf(place, ...this.#conceal(path, message)))
     else this.#dropped.faults++
   }
   /** An error whose message has its position already. */
@@ -25,7 +33,7 @@ export class Faults {
     this.add(undefined, [], line)
   }
   warn(place: Place | undefined, path: KeyPath, message: string): void {
-    if (this.#warnings.size < KEPT_MAX) this.#warnings.add(lineOf(place, path, message))
+    if (this.#warnings.size < KEPT_MAX) this.#warnings.add(lineOf(place, ...this.#conceal(path, message)))
     else this.#dropped.warnings++
   }
   get count(): number {

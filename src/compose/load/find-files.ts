@@ -1,6 +1,8 @@
 import { statSync } from 'node:fs'
 import { delimiter, dirname, join, resolve } from 'node:path'
+import type { SopsFiles } from '../sops/sops-files.ts'
 import { Budget } from './budget.ts'
+import { Decrypted } from './decrypted.ts'
 import { withEnvFiles, type Environment } from './environment.ts'
 import { Faults } from './faults.ts'
 import { TextFiles } from './text-files.ts'
@@ -41,8 +43,9 @@ export function findDockerfile(folder: string): string | undefined {
 }
 
 /** The environment with the folder's `.env`, or these files, for Compose's own settings. The loader reports faults. */
-export function composeVariables(folder: string, environment: Environment, envFiles: readonly string[]): Environment {
-  const sources = { files: new TextFiles(folder, new Uint8Array()), faults: new Faults(), budget: new Budget() }
+export function composeVariables(folder: string, environment: Environment, envFiles: readonly string[], sops?: SopsFiles): Environment {
+  const files = new TextFiles(folder, new Uint8Array())
+  const sources = { files, faults: new Faults(), budget: new Budget(), decrypted: new Decrypted(files, sops) }
   return withEnvFiles(environment, envFiles.length > 0 ? envFiles : filesIn(folder, ['.env']), sources)
 }
 

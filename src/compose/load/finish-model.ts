@@ -1,7 +1,7 @@
 import { HTTP_KEY, httpLabels } from '../http-labels.ts'
 import type { Named } from '../model-parts.ts'
 import type { ServiceModel } from '../model-service.ts'
-import type { ConfigModel, KeyPath, SecretModel } from '../model.ts'
+import type { KeyPath } from '../model.ts'
 import { tooLarge } from './budget.ts'
 import { serviceEnvironment, type Environment } from './environment.ts'
 import { findCycle } from './find-cycle.ts'
@@ -82,20 +82,21 @@ function checkOrder(scope: LoadScope, services: Named<ServiceModel>): void {
 
 function finishService(scope: LoadScope, name: string, service: ServiceSource, host: Environment): ServiceModel {
   const { env_file: _, profiles: __, extends: ___, label_file, ...rest } = service
-  const { places, files, faults, budget } = scope
+  const { places, files, faults, budget, decrypted } = scope
   const notes = places.of(service)
   const environment = serviceEnvironment(withPreviewEnvFiles(scope, name, service), host, scope.dialect, scope)
   const fileLabels = (label_file ?? []).flatMap(path => {
-    const report = (line: number, message: string): void => {
-      faults.add({ file: files.shown(path), line, column: 1 }, [], message)
-    }
     const text = files.text(path, faults, { path: ['services', name, 'label_file'] }) ?? ''
     const start = { file: files.shown(path), line: 1, column: 1 }
     budget.spend(sizeOfEnvText(text), 'label files', start)
-    return dotEnvText(text, (label, above) => budget.variable(above(label), start), report).map(
-      ({ name: label, value }) => [label, value ?? ''] as const,
+    const lines = decrypted.lines(path, text, faults, (plain, report) =>
+      dotEnvText(plain, (label, above) => budget.variable(above(label), start), report),
     )
+    return lines.map(({ name: label, value }) => [label, value ?? ''] as const)
   })
+  for (const [key, value] of Object.entries(environment ?? {}))
+    if (value !== service.environment?.[key]) decrypted.use(['services', name, 'environment', key], value)
+  for (const [key, value] of fileLabels) decrypted.use(['services', name, 'labels', key], value)
   const labels = fileLabels.length === 0 ? rest.labels : { ...Object.fromEntries(fileLabels), ...rest.labels }
   const implied = scope.dialect === 'stack' ? {} : impliedDependencies(service)
   const dependencies = Object.keys(implied).length === 0 ? rest.depends_on : { ...implied, ...rest.depends_on }
@@ -150,58 +151,4 @@ function spendOnReferences(scope: LoadScope, source: FileSource, services: Named
     ...configs.map(use => source.configs?.[use.source ?? '']?.name),
   ]
   scope.budget.spendOn(repeated, 'volumes, networks, secrets and configs', scope.places.find(services, [name]))
-}
-
-/** Loads the data of secrets or configs. */
-export function finishContents<T extends SecretModel | ConfigModel>(
-  scope: LoadScope,
-  source: FileSource,
-  kind: 'secrets' | 'configs',
-  host: Environment,
-): Named<T> {
-  const objects = (source[kind] ?? {}) as Named<T>
-  const { previewFile, omitsData, places } = scope
-  const isWanted = ([name]: readonly [string, T]): boolean =>
-    kind === 'configs' || previewFile === undefined || omitsData || places.find(objects, [name])?.file === previewFile
-  const finished = Object.entries(objects)
-    .filter(isWanted)
-    .map(([name, object]) => {
-      const data = contentOf(scope, source, [kind, name], object, host)
-      if (!('content' in object)) scope.budget.spendOn(data, kind, scope.places.find(objects, [name]))
-      return [
-        name,
-        data === undefined ? object : scope.places.keep({ ...object, data }, scope.places.of(object)),
-      ] as const
-    })
-  return scope.places.keep(Object.fromEntries(finished), scope.places.of(objects))
-}
-
-function contentOf(
-  scope: LoadScope,
-  source: FileSource,
-  path: readonly string[],
-  object: SecretModel & Pick<ConfigModel, 'content'>,
-  host: Environment,
-): Uint8Array | undefined {
-  const [isElsewhere, command] = [object.external === true || object.driver !== undefined, object['x-command']]
-  if (isElsewhere && command === undefined) return undefined
-  const place = scope.places.find(source, path)
-  const fault = (message: string): undefined => {
-    scope.faults.add(place, path, message)
-    return undefined
-  }
-  if (isElsewhere) return fault('x-command cannot give the data of a secret that is external or has a driver')
-  if (command !== undefined) return (command[0] ?? '') === '' ? fault('x-command names no program') : undefined
-  if (object.content === undefined && object.environment === undefined && (object.file ?? '') === '')
-    return fault('it needs a file, or "external: true" when the cluster has it already')
-  if (scope.omitsData) return undefined
-  if (object.content !== undefined) return Buffer.from(object.content)
-  if (object.environment !== undefined) {
-    const value = host[object.environment]
-    return value === undefined ? fault(`the variable ${object.environment} is not set`) : Buffer.from(value)
-  }
-  return scope.files.bytes(object.file ?? '', scope.faults, {
-    path: [...path, 'file'],
-    ...(place === undefined ? {} : { place }),
-  })
 }

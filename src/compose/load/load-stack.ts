@@ -1,13 +1,17 @@
 import { basename, dirname, resolve } from 'node:path'
 import { ShoalError } from '../../base/errors.ts'
 import type { ConfigModel, KeyPath, Place, SecretModel, StackModel } from '../model.ts'
+import type { SopsFiles } from '../sops/sops-files.ts'
 import { Budget } from './budget.ts'
 import { withCommandSecrets, type RunCommand } from './command-secrets.ts'
+import { Decrypted } from './decrypted.ts'
 import { withEnvFiles, type Environment, type EnvSources } from './environment.ts'
 import { Faults } from './faults.ts'
-import { finishContents, finishServices } from './finish-model.ts'
+import { finishContents } from './finish-contents.ts'
+import { finishServices } from './finish-model.ts'
 import { Places } from './keys/places.ts'
 import { loadFiles } from './load-files.ts'
+import { lockedEnv } from './locked-env.ts'
 import type { LoadScope } from './read-file.ts'
 import { TextFiles } from './text-files.ts'
 
@@ -33,6 +37,8 @@ export interface LoadOptions {
   readonly dialect?: 'compose'
   /** Runs `x-command` of secrets. Absent: files that need it are refused. */
   readonly runCommand?: RunCommand
+  /** Decrypts files in sops format. Absent: those that must be decrypted are refused. */
+  readonly sops?: SopsFiles
   /**
    * Loads a preview: the file with its settings, as places name it. Environment files and secrets that only other
    * files name are not read.
@@ -46,7 +52,8 @@ export interface LoadOptions {
  * @throws ShoalError `bad-stack-file` with all errors of all files
  */
 export async function loadStack(options: LoadOptions): Promise<StackModel> {
-  const model = await loadFrom(new TextFiles(options.folder, options.stdin ?? new Uint8Array()), options)
+  const files = new TextFiles(options.folder, options.stdin ?? new Uint8Array())
+  const model = (await options.sops?.run(() => loadFrom(files, options))) ?? loadFrom(files, options)
   return options.omitsData === true ? model : withCommandSecrets(model, projectFolder(options), options.runCommand)
 }
 
@@ -64,12 +71,12 @@ export async function loadStackText(text: string): Promise<StackModel> {
   const refusal = (reason: string): ShoalError => new ShoalError('invalid-argument', 'bad-stack-file', reason)
   if (bytes.length > TEXT_BYTES_MAX) throw refusal(`the stack file is larger than ${TEXT_BYTES_MAX} bytes`)
   const environment = Object.create(null) as Environment
-  const model = await loadFrom(new TextFiles('', bytes, true), { files: ['-'], folder: '', environment })
+  const model = loadFrom(new TextFiles('', bytes, true), { files: ['-'], folder: '', environment })
   if (Object.keys(model.services).length === 0) throw refusal('stack.yaml:1:1: the stack file has no services')
-  return model
+  return Promise.resolve(model)
 }
 
-async function loadFrom(files: TextFiles, options: LoadOptions): Promise<StackModel> {
+function loadFrom(files: TextFiles, options: LoadOptions): StackModel {
   if (options.dialect === 'compose') {
     const attempt = new Attempt(options, files, 'compose')
     const model = attempt.load()
@@ -78,20 +85,21 @@ async function loadFrom(files: TextFiles, options: LoadOptions): Promise<StackMo
   }
   const asStack = new Attempt(options, files, 'stack')
   const stackModel = asStack.load()
-  if (!asStack.isBeyondVersion3 && asStack.faults.count === 0) return Promise.resolve(stackModel)
+  if (!asStack.isBeyondVersion3 && asStack.faults.count === 0) return stackModel
   const asCompose = new Attempt(options, files, 'compose')
   const composeModel = asCompose.load()
   // If both attempts fail, reports the errors of the one with fewer.
   if (!asStack.isBeyondVersion3 && asStack.faults.count <= asCompose.faults.count) asStack.faults.throwAny()
   asCompose.faults.throwAny()
-  return Promise.resolve(composeModel)
+  return composeModel
 }
 
 /** One attempt to load all files, with either set of rules. */
 class Attempt {
-  readonly faults = new Faults()
+  readonly faults = new Faults((path, message) => this.#decrypted.conceal(path, message))
   isBeyondVersion3 = false
   readonly #budget: Budget
+  readonly #decrypted: Decrypted
   readonly #options: LoadOptions
   readonly #files: TextFiles
   readonly #dialect: 'stack' | 'compose'
@@ -100,12 +108,15 @@ class Attempt {
     this.#options = options
     this.#files = files
     this.#budget = new Budget(files.isSealed ? TEXT_VALUES_MAX : undefined)
+    this.#decrypted = new Decrypted(files, options.sops)
     this.#dialect = dialect
   }
 
   load(): StackModel {
     const folder = projectFolder(this.#options)
-    const dotEnv = this.#dotEnv(folder)
+    const found = this.#dotEnv(folder)
+    const locked = found === undefined ? undefined : lockedEnv(found, this.#sources(new Faults()))
+    const dotEnv = locked === undefined ? found : undefined
     const environment = this.#environment(dotEnv)
     const beside = dotEnv === undefined ? {} : withEnvFiles({}, [dotEnv], this.#sources(new Faults()))
     const scope = this.#scope(environment, beside)
@@ -123,11 +134,26 @@ class Attempt {
       configs: finishContents<ConfigModel>(scope, source, 'configs', environment),
       models: source.models ?? {},
     }
+    if (locked?.isNeededFor(this.#lacks(root.services)) === true) this.faults.addLine(locked.message)
     this.#warnOfMissing(beside)
     this.#warnOfTemplate(resolve(folder, '.env'))
     const { places } = scope
     places.keep(root, places.of(source))
-    return { ...root, warnings: this.faults.warnings, placeOf: path => places.find(root, path) }
+    const { paths } = this.#decrypted
+    const decrypted = paths.length === 0 ? {} : { decrypted: paths }
+    return { ...root, ...decrypted, warnings: this.faults.warnings, placeOf: path => places.find(root, path) }
+  }
+
+  /** Whether `.env` would have given a variable its value. Without a name: any variable. */
+  #lacks(services: StackModel['services']): (name?: string) => boolean {
+    const { dialect, environment } = this.#options
+    if (dialect === 'compose' || this.faults.count > 0) return name => environment[name ?? ''] === undefined
+    const isStack = this.#dialect === 'stack'
+    const unset = [...this.#missing].flatMap(([name, { hasDefault }]) => (isStack && hasDefault ? [] : name))
+    const bare = Object.values(isStack ? {} : services).flatMap(service =>
+      Object.entries(service.environment ?? {}).flatMap(([name, value]) => (value === null ? name : [])),
+    )
+    return name => [...unset, ...bare].some(each => name === undefined || each === name)
   }
 
   /** Compose reads `.env` beside the first file, unless the user selects others. */
@@ -143,7 +169,7 @@ class Attempt {
   }
 
   #sources(faults: Faults): EnvSources {
-    return { files: this.#files, faults, budget: this.#budget }
+    return { files: this.#files, faults, budget: this.#budget, decrypted: this.#decrypted }
   }
 
   #scope(environment: Environment, beside: Environment): LoadScope {
@@ -156,6 +182,7 @@ class Attempt {
       keepsVariables: this.#options.keepsVariables === true,
       previewFile: this.#options.previewFile,
       omitsData: this.#options.omitsData === true,
+      decryptsData: this.#options.dialect === 'compose',
       exceedsVersion3: () => {
         this.isBeyondVersion3 = true
       },

@@ -1,5 +1,6 @@
 import type { KeyPath, Place } from '../model.ts'
 import type { Budget } from './budget.ts'
+import type { Decrypted } from './decrypted.ts'
 import type { Environment } from './environment.ts'
 import type { Faults } from './faults.ts'
 import { file as fileShape, type FileSource } from './keys/file-keys.ts'
@@ -18,10 +19,13 @@ export interface LoadScope {
   readonly files: TextFiles
   readonly faults: Faults
   readonly budget: Budget
+  readonly decrypted: Decrypted
   readonly places: Places
   readonly home: string | undefined
   readonly keepsVariables: boolean
   readonly omitsData: boolean
+  /** The default of `x-sops`. Scripts for `stack deploy` may send an encrypted file on purpose. */
+  readonly decryptsData: boolean
   /** Set for a preview; see LoadOptions. */
   readonly previewFile?: string | undefined
   /** Called for content that `docker stack deploy` refuses. */
@@ -41,7 +45,7 @@ export interface FileContext {
 
 /** The relevant documents of a file: the first for `docker stack deploy`, all of them for Compose. */
 export function documentsOf(scope: LoadScope, path: string): readonly Tree[] {
-  const text = scope.files.text(path, scope.faults)
+  const text = scope.decrypted.stackText(path, scope.faults)
   if (text === undefined) return []
   const shown = scope.files.shown(path)
   const documents = readYaml(
@@ -81,15 +85,20 @@ export function readFile(scope: LoadScope, tree: Tree, context: FileContext, has
     doubt: dialect === 'stack' ? warn : fault,
     exceedsVersion3: scope.exceedsVersion3,
   }
+  const valueOf = (value: string | undefined, text: string, place: Place, path: KeyPath): string | undefined => {
+    if (scope.files.isSealed) return undefined
+    scope.decrypted.use(path, value, text)
+    return budget.variable(value, place)
+  }
   const fill = (text: string, place: Place, path: KeyPath): string =>
     (dialect === 'stack' ? fillInAsStock : fillIn)(text, {
-      lookup: name => (scope.files.isSealed ? undefined : budget.variable(context.environment[name], place)),
+      lookup: name => valueOf(context.environment[name], text, place, path),
       missing: (name, hasDefault) => {
         if (!hasDefault) unset.set(placeKey(place), name)
         scope.missing(place, path, name, hasDefault)
       },
       otherwise: name => {
-        const value = scope.files.isSealed ? undefined : budget.variable(scope.beside[name], place)
+        const value = valueOf(scope.beside[name], text, place, path)
         if (value !== undefined)
           warn(place, path, `${name} is not set, and is taken from .env, which docker stack deploy does not read`)
         return value

@@ -4,10 +4,12 @@ import { writeYaml } from './yaml/write-yaml.ts'
 
 /** The version that the docker CLI writes. Files with it are read as version 3 files again. */
 const VERSION = '3.13'
+/** A file with it is refused, so that nobody deploys the stand-in. */
+const HIDDEN = '${DECRYPTED:?this value is from an encrypted file}'
 
 /** The model as plain data in the format of a stack file, without variables. */
 export function stackDocument(model: StackModel): Readonly<Record<string, unknown>> {
-  const { dialect, warnings: _, placeOf: __, ...content } = model
+  const { dialect, warnings: _, placeOf: __, decrypted: ___, ...content } = model
   const written = file.write?.(content) as Readonly<Record<string, Readonly<Record<string, unknown>> | undefined>>
   const sections = Object.entries(written).filter(
     ([key, section]) => key !== 'version' && (typeof section !== 'object' || Object.keys(section).length > 0),
@@ -15,10 +17,22 @@ export function stackDocument(model: StackModel): Readonly<Record<string, unknow
   return { ...(dialect === 'stack' ? { version: VERSION } : {}), ...Object.fromEntries(sections) }
 }
 
-/** Writes the canonical file, which loads to the same model. Unexpanded variables are preserved. */
+/** Writes the canonical file, which loads to the same model, but for decrypted values. Unexpanded variables are preserved. */
 export function writeStack(model: StackModel, { hasVariables = false } = {}): string {
   const content = stackDocument(model)
-  return writeYaml(hasVariables ? content : escaped(content))
+  const written = hasVariables ? structuredClone(content) : escaped(content)
+  for (const path of model.decrypted ?? []) hide(written, path)
+  return writeYaml(written)
+}
+
+/** Where the model has another form than the file had, the value above the key is hidden. */
+function hide(value: unknown, [key = '', ...rest]: readonly string[]): void {
+  const mapping = value as Record<string, unknown>
+  if (!Object.hasOwn(mapping, key) || key === 'version') return
+  const member = mapping[key]
+  const isMapping = typeof member === 'object' && member !== null && !Array.isArray(member)
+  if (rest.length > 0 && isMapping) hide(member, rest)
+  else mapping[key] = HIDDEN
 }
 
 /** Doubles literal dollars. */

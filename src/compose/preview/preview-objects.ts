@@ -87,7 +87,7 @@ export function previewConfigs(scope: PreviewScope): Named<ConfigModel> {
     ownData(scope, 'configs', key, config, [
       'external',
       'environment',
-      ...(isConfidential(config.file) ? SOURCES : []),
+      ...(isConfidential(config.file) || config['x-sops'] === true ? SOURCES : []),
     ]),
   )
 }

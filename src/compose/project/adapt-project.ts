@@ -3,6 +3,7 @@ import { homedir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { Faults } from '../load/faults.ts'
 import type { StackModel } from '../model.ts'
+import type { SopsFiles } from '../sops/sops-files.ts'
 import { withOverlays } from './adapt-networks.ts'
 import { withComposeDefaults, withKeptVolumes } from './adapt-services.ts'
 import { checkConversion, checkMeanings, type ClusterFacts } from './check-project.ts'
@@ -15,6 +16,8 @@ export interface ProjectOptions extends ClusterFacts {
   readonly folder: string
   /** Only the mounts change; everything else means what it does for `stack deploy`. */
   readonly keepsMeanings?: boolean | undefined
+  /** Decrypts mounted files; then call within its run(). */
+  readonly sops?: SopsFiles | undefined
 }
 export interface Project {
   readonly stack: string

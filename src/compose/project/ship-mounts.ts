@@ -6,6 +6,9 @@ import type { Faults } from '../load/faults.ts'
 import type { FileReferenceModel } from '../model-parts.ts'
 import type { MountModel, ServiceModel } from '../model-service.ts'
 import type { ConfigModel, KeyPath, StackModel } from '../model.ts'
+import { isSops } from '../sops/sops-document.ts'
+import type { SopsFiles } from '../sops/sops-files.ts'
+import { writePlain } from '../sops/write-plain.ts'
 import { findingsAt, type Findings } from './findings.ts'
 import { isPrivate, type TreeEntry } from './local-tree.ts'
 import { withMountPoints } from './mount-points.ts'
@@ -17,6 +20,7 @@ const OBJECT_NAME_MAX = 64
 const IMAGE_NAME_MAX = 40
 /** Configs and secrets are in the managers' memory, and in each request. Further files become images. */
 const INLINE_BYTES_MAX = 8 * 2 ** 20
+const PREVIEW_FILE = /compose\.preview\.ya?ml$/
 const CONFIDENTIAL_NAME = /(^|\.)(env|htpasswd|key|p12|pfx|jks)(\.|$)|secret|password|credential/i
 
 /** Files that must be stored as an image. Until then, mounts have `name` as their source. */
@@ -34,6 +38,8 @@ export interface ShipOptions extends Omit<MountRules, 'mayBind' | 'written'> {
   readonly stack: string
   /** The id of the only node, if that is this computer. */
   readonly localNode?: string | undefined
+  /** Absent: encrypted files are sent as they are. */
+  readonly sops?: SopsFiles | undefined
 }
 
 /** Replaces relative bind mounts by configs, secrets and mounts of images. */
@@ -100,7 +106,8 @@ export class MountShipper {
         volumes.set(at, { ...bind, bind: { create_host_path: true, ...bind.bind } })
         result = withConstraint(result, `node.id==${this.#options.localNode}`)
       } else if (decided !== undefined) {
-        const inline = this.#inline(decided, mount, findings)
+        const isProductions = previewIdOf(service.deploy?.labels) !== undefined && !PREVIEW_FILE.test(use.file)
+        const inline = this.#inline(decided, mount, findings, isProductions)
         if (inline === undefined) volumes.set(at, this.#image(decided, mount, service))
         else result = { ...result, [inline.kind]: [...(result[inline.kind] ?? []), inline.reference] }
       }
@@ -114,22 +121,39 @@ export class MountShipper {
     { path, tree }: Shipment,
     { target = '' }: MountModel,
     findings: Findings,
+    isProductions: boolean,
   ): { readonly kind: 'configs' | 'secrets'; readonly reference: FileReferenceModel } | undefined {
     const [{ path: file, size = 0, mode = 0, uid, gid } = {}] = tree.entries
     if (file === undefined || size === 0 || size >= CONFIG_BYTES_MAX) return undefined
-    const data = readFileSync(file)
+    const read = readFileSync(file)
+    const plain = this.#decrypted(read, path, findings, isProductions)
+    const data = plain ?? read
     if (/^#!.*\r\n/.test(data.toString('latin1', 0, 256)))
       findings.warn([], `${path} is a script with line ends of Windows, which Linux cannot run; save it with LF`)
     const isSecret =
-      isPrivate(mode) || CONFIDENTIAL_NAME.test(posix.basename(path)) || data.includes('PRIVATE KEY-----')
+      plain !== undefined || isPrivate(mode) || CONFIDENTIAL_NAME.test(posix.basename(path)) || data.includes('PRIVATE KEY-----')
     const kind = isSecret ? 'secrets' : 'configs'
     const source = nameForPath(path, OBJECT_NAME_MAX - this.#options.stack.length - 1)
     if (!this.#objects[kind].has(source)) {
-      if ((isSecret && size >= SECRET_BYTES_MAX) || this.#inlineBytes + size > INLINE_BYTES_MAX) return undefined
+      const isLarge = (isSecret && size >= SECRET_BYTES_MAX) || this.#inlineBytes + size > INLINE_BYTES_MAX
+      // An image is on the nodes' disks.
+      if (isLarge && plain === undefined) return undefined
       this.#inlineBytes += size
       this.#objects[kind].set(source, { file, data })
     }
     return { kind, reference: { source, target, uid: String(uid), gid: String(gid), mode } }
+  }
+
+  /** @param isProductions a preview has the mount, and its own file does not name it */
+  #decrypted(bytes: Buffer, path: string, findings: Findings, isProductions: boolean): Buffer | undefined {
+    const { sops } = this.#options
+    if (sops === undefined || !isSops(bytes)) return undefined
+    const opened = isProductions
+      ? "it has production's values; repeat the mount in the file for previews to share it"
+      : sops.open(bytes)
+    if (typeof opened !== 'string') return writePlain(opened, path)
+    findings.fault([], `cannot decrypt ${path}: ${opened}. To send it encrypted, make it a secret with "x-sops: false"`)
+    return undefined
   }
 
   #image({ path, tree }: Shipment, { target = '' }: MountModel, service: ServiceModel): MountModel {

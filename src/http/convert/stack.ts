@@ -4,12 +4,14 @@ import type {
   StackChange as StackChangeJson,
   StackDeployed,
   StackDeployRequest,
+  StackFieldChange,
   StackObjectKind,
   StackPlan,
   StackRevision as StackRevisionJson,
 } from '../../api/engine/stack-json.ts'
 import { make } from '../../api/codec/codec.ts'
 import type { ObjectSpec } from '../../api/swarm/control.ts'
+import { DECRYPTED_LABEL, isDecryptedField } from '../../api/swarm/decrypted-label.ts'
 import type { Stack, StackBlob, StackRevision } from '../../api/swarm/objects.ts'
 import type { NetworkSpec, ServiceSpec } from '../../api/swarm/specs.ts'
 import type { ChangeStackResponse, StackChange, StackContent } from '../../api/swarm/stacks.ts'
@@ -76,7 +78,7 @@ export function stackChangeToJson(change: StackChange): StackChangeJson {
     Kind: kind === 'clustervolume' ? 'volume' : (kind as StackObjectKind),
     Name: name,
     Action: action,
-    Fields: [...fieldChanges(specToJson(change.before), specToJson(change.after)), ...hidden],
+    Fields: [...shownChanges(change), ...hidden],
     ...(restarts === 0 ? {} : { Restarts: restarts }),
     ...(placements.length === 0
       ? {}
@@ -84,6 +86,18 @@ export function stackChangeToJson(change: StackChange): StackChangeJson {
     ...(volumes.length === 0 ? {} : { Volumes: volumes }),
     ...(problems.length === 0 ? {} : { Problems: problems }),
   }
+}
+
+/** Without the values that came from encrypted files. */
+function shownChanges({ before, after }: StackChange): readonly StackFieldChange[] {
+  const labels = [before, after].map(
+    spec => (spec?.service ?? spec?.config ?? spec?.secret)?.annotations?.labels[DECRYPTED_LABEL],
+  )
+  return fieldChanges(specToJson(before), specToJson(after)).map(field =>
+    labels.some(label => isDecryptedField(field.Path, label))
+      ? { Path: field.Path, Before: '(hidden)', After: '(hidden, other)' }
+      : field,
+  )
 }
 
 function specToJson(spec: ObjectSpec | undefined): unknown {

@@ -122,11 +122,11 @@ test('the documentation of stack files lists the rules as the code has them', ()
   assert.equal(table.trim(), keyTable())
 })
 
-test('the rules cover only keys of the specification and two of Shoal, and most keys take effect', () => {
+test('the rules cover only keys of the specification and a few of Shoal, and most keys take effect', () => {
   const specified = new Set(SPECIFIED_KEYS)
   assert.deepEqual(
     [...KEY_RULES.keys()].filter(key => !specified.has(key)),
-    ['secrets.<name>.x-command', 'services.<name>.x-shoal-http'],
+    ['secrets.<name>.x-command', 'secrets.<name>.x-sops', 'configs.<name>.x-sops', 'services.<name>.x-shoal-http'],
   )
   const effective = SPECIFIED_KEYS.filter(key => ['effect', 'shoal'].includes(ruleOf(key)?.verdict ?? ''))
   assert.ok(effective.length >= 330, String(effective.length))

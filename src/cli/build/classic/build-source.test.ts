@@ -147,7 +147,7 @@ test('build secrets come from files or the environment, up to a size limit', asy
   const root = await tree(t, { token: 'hush', large: 'x'.repeat(9000) })
   const decoded = JSON.parse(
     Buffer.from(
-      secretsHeader([`id=a,src=${root}/token`, 'id=b,env=B', 'id=C'], { B: '1', C: '2' }),
+      secretsHeader({ secret: [`id=a,src=${root}/token`, 'id=b,env=B', 'id=C'] }, { B: '1', C: '2' }),
       'base64',
     ).toString(),
   ) as Readonly<Record<string, string>>
@@ -155,8 +155,8 @@ test('build secrets come from files or the environment, up to a size limit', asy
     Object.fromEntries(Object.entries(decoded).map(([id, text]) => [id, Buffer.from(text, 'base64').toString()])),
     { a: 'hush', b: '1', C: '2' },
   )
-  assert.throws(() => secretsHeader([`id=a,src=${root}/large`], {}), { code: 'secrets-too-large' })
-  assert.throws(() => secretsHeader(['id=a,env=NONE'], {}), { code: 'bad-usage' })
+  assert.throws(() => secretsHeader({ secret: [`id=a,src=${root}/large`] }, {}), { code: 'secrets-too-large' })
+  assert.throws(() => secretsHeader({ secret: ['id=a,env=NONE'] }, {}), { code: 'bad-usage' })
 })
 
 test('a build sends the credentials of docker login', async t => {

@@ -14,6 +14,7 @@ import { loadMaybePreview } from '../../stack/preview/load-preview.ts'
 import { readPreviewFlags } from '../../stack/preview/preview-flags.ts'
 import { readProject } from '../../stack/project/read-project.ts'
 import { secretCommands } from '../../stack/project/secret-commands.ts'
+import { sopsFilesOf } from '../../stack/sops-files.ts'
 import { authorityLabels } from '../../swarm/http-settings.ts'
 import { hostOf, tellAddresses } from '../../up/addresses.ts'
 import { tellUnnamedVolumes, withConflictRemedy } from '../../up/check-plan.ts'
@@ -46,7 +47,8 @@ export const UP = command({
     if (readPreviewFlags(flags) !== undefined && flags.push)
       throw badUsage("--push: a preview's images stay in the cluster")
     const files = [...flags.file, ...flags['compose-file']]
-    const source = findSource(process.cwd(), given.environment, { files, envFiles: flags['env-file'] })
+    const named = { files, envFiles: flags['env-file'], sops: sopsFilesOf(given) }
+    const source = await named.sops.run(() => findSource(process.cwd(), given.environment, named))
     using cluster = await openCluster(given)
     // Alone, since further connections share the login of the first.
     await abortable(needStacks(cluster.context), given.signal)

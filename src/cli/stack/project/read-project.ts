@@ -3,6 +3,7 @@ import type { SystemInfo } from '../../../api/engine/engine-json.ts'
 import { adaptProject, type Project } from '../../../compose/project/adapt-project.ts'
 import type { StackModel } from '../../../compose/model.ts'
 import { printError, type CliContext } from '../../cli-context.ts'
+import { sopsFilesOf } from '../sops-files.ts'
 
 export interface ReadOptions {
   /** The folder of the first file. */
@@ -29,7 +30,9 @@ export async function readProject(
   // A socket alone proves nothing: ssh forwards them, and virtual machines offer theirs.
   const isHere = (await api.endpoint()).kind === 'unix' && process.platform === 'linux' && Name === hostname()
   const localNode = mayBind && isHere && nodeCount === 1 ? Swarm?.NodeID : undefined
-  const project = adaptProject(model, { stack, folder, nodeCount, localNode, keepsMeanings })
+  const sops = sopsFilesOf(context)
+  const options = { stack, folder, nodeCount, localNode, keepsMeanings, ...(keepsMeanings !== true && { sops }) }
+  const project = await sops.run(() => adaptProject(model, options))
   for (const warning of project.warnings) printError(context, warning)
   return project
 }

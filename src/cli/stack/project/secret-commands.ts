@@ -16,10 +16,11 @@ export function secretCommands(
   context: CliContext,
   flags: FlagValues<typeof SECRET_COMMAND_FLAG>,
 ): Pick<LoadOptions, 'runCommand'> {
-  return flags['no-secret-commands'] ? {} : { runCommand: async (words, folder) => run(context, words, folder) }
+  return flags['no-secret-commands'] ? {} : { runCommand: async (words, folder) => runForSecret(context, words, folder) }
 }
 
-async function run(context: CliContext, words: readonly string[], folder: string): Promise<Uint8Array> {
+/** @throws ShoalError `secret-command-failed` */
+export async function runForSecret(context: CliContext, words: readonly string[], folder: string): Promise<Uint8Array> {
   const [program = ''] = words
   const failure = (text: string): Error => new ShoalError('failed-precondition', 'secret-command-failed', text)
   // Arguments may have tokens from variables.

@@ -1,0 +1,41 @@
+import { DECRYPTED_LABEL } from '../../api/swarm/decrypted-label.ts'
+import type { StackModel } from '../model.ts'
+
+/** The fields of the specs that keys of a file become. Viewers see the others, such as image and ports, or they hold no text. */
+const FIELDS: Readonly<Record<string, string>> = {
+  environment: 'Env',
+  command: 'Args',
+  entrypoint: 'Command',
+  healthcheck: 'Healthcheck',
+  labels: 'Labels',
+  'x-shoal-http': 'Labels',
+  logging: 'LogDriver',
+  volumes: 'Mounts',
+  hostname: 'Hostname',
+  user: 'User',
+  working_dir: 'Dir',
+  extra_hosts: 'Hosts',
+  annotations: 'Annotations',
+  post_start: 'PostStart',
+  pre_stop: 'PreStop',
+  content: 'Data',
+  data: 'Data',
+  driver_opts: 'Options',
+}
+
+/** The label that keeps an object's decrypted values out of plans, also of the later one that removes them. */
+export function decryptedLabel(
+  model: StackModel,
+  section: 'services' | 'configs' | 'secrets',
+  name: string,
+): Readonly<Record<string, string>> {
+  const mounted = section === 'services' ? (model.services[name]?.volumes ?? []).map(({ source }) => source) : []
+  const fields = (model.decrypted ?? []).flatMap(([kind, owner, key = '', below = '']) => {
+    // A service's spec repeats the options of its volumes, such as the password of a share.
+    if (kind === 'volumes' && mounted.includes(owner)) return 'Mounts'
+    if (section === 'secrets' && key !== 'driver_opts') return []
+    return kind === section && owner === name ? (FIELDS[key === 'deploy' ? below : key] ?? []) : []
+  })
+  if (section === 'configs' && model.configs[name]?.['x-sops'] === true) fields.push('Data')
+  return fields.length === 0 ? {} : { [DECRYPTED_LABEL]: [...new Set(fields)].sort().join(',') }
+}

@@ -1,0 +1,136 @@
+import { decodeText } from '../../base/decode-text.ts'
+import { maskValues } from '../../base/mask-values.ts'
+import type { KeyPath } from '../model.ts'
+import { isSops, leavesOf, type SopsDocument } from '../sops/sops-document.ts'
+import type { SopsFiles } from '../sops/sops-files.ts'
+import { binaryData, valueText, writePlain } from '../sops/write-plain.ts'
+import type { EnvLine, ReportLine } from './env-text.ts'
+import type { Faults } from './faults.ts'
+import type { TextFiles } from './text-files.ts'
+
+/** Shorter values are found inside others by chance. */
+const TELLING_LENGTH = 6
+
+/** Parses the text of an environment file. */
+export type ParseLines = (text: string, report: ReportLine) => readonly EnvLine[]
+
+/** Reads the files of one load that may be in sops format, and follows their values into the model. */
+export class Decrypted {
+  readonly #values = new Set<string>()
+  readonly #paths = new Map<string, readonly string[]>()
+  readonly #files: TextFiles
+  readonly #sops: SopsFiles | undefined
+
+  constructor(files: TextFiles, sops: SopsFiles | undefined) {
+    this.#files = files
+    this.#sops = sops
+  }
+
+  /** The keys of the model that hold decrypted values. A list counts as one value. */
+  get paths(): readonly (readonly string[])[] {
+    return [...this.#paths.values()]
+  }
+
+  /** The decrypted file, or a message. Undefined if it is not in sops format. */
+  open(bytes: Uint8Array, path: string): SopsDocument | string | undefined {
+    if (!isSops(bytes)) return undefined
+    const opened = this.#sops?.open(bytes) ?? 'a file that is sent as text cannot be encrypted'
+    return typeof opened === 'string' ? `cannot decrypt ${this.#files.shown(path)}: ${opened}` : opened
+  }
+
+  /** The text of a stack file. */
+  stackText(path: string, faults: Faults): string | undefined {
+    const text = this.#files.text(path, faults)
+    const opened = text === undefined ? undefined : this.open(Buffer.from(text), path)
+    if (opened === undefined) return text
+    if (typeof opened === 'string') return void faults.addLine(opened)
+    if (binaryData(opened) !== undefined)
+      return void faults.addLine(`${this.#files.shown(path)} is encrypted as binary; use --input-type yaml`)
+    for (const [keys, value] of opened.trees.flatMap(tree => leavesOf(tree))) {
+      const merged = keys.filter(key => key !== '<<')
+      if (value.wasEncrypted === true) this.#note(merged, valueText(value), valueText(value))
+    }
+    return writePlain(opened, 'stack.yaml').toString()
+  }
+
+  /** The variables or labels of a file with this text. An encrypted one may also be YAML or JSON without nesting. */
+  lines(path: string, text: string, faults: Faults, parse: ParseLines): readonly EnvLine[] {
+    const file = this.#files.shown(path)
+    const report: ReportLine = (line, message) => faults.add({ file, line, column: 1 }, [], message)
+    const opened = this.open(Buffer.from(text), path)
+    if (opened === undefined) return parse(text, report)
+    if (typeof opened === 'string') faults.addLine(opened)
+    const lines = typeof opened === 'string' ? [] : decryptedLines(opened, file, faults, parse)
+    for (const { value } of lines) if (value) this.#values.add(value)
+    return lines
+  }
+
+  /**
+   * Notes that a variable's value is put at a key, if it is a decrypted value or is made from one.
+   * @param text the item, if the key is in a list
+   */
+  use(path: KeyPath, value: string | null | undefined, text = ''): void {
+    if (!value || this.#values.size === 0) return
+    const isWithin = (each: string): boolean => each.length >= TELLING_LENGTH && value.includes(each)
+    if (this.#values.has(value) || [...this.#values].some(isWithin)) this.#note(path, value, text)
+  }
+
+  /** For a service that extends another. */
+  inherit(service: string, base: string): void {
+    for (const [section, name, ...rest] of this.paths)
+      if (section === 'services' && name === base) this.#keep([section, service, ...rest])
+  }
+
+  /** A fault's key and message, without what they may quote of a decrypted value. */
+  conceal(path: KeyPath, message: string): readonly [path: KeyPath, message: string] {
+    const keys = keysOf(path, '')
+    const isAbout = (held: readonly string[]): boolean => held.every((key, at) => key === keys[at])
+    const masked = maskValues(message, this.#sops?.quotable)
+    const held = this.paths.find(isAbout)
+    if (held === undefined) return [path, masked]
+    const unquoted = masked.replace(/"[^]*"/, '"…"').replace(/(, not )(?!the text|a |nothing).*/, '$1…')
+    // Keys below it may be made of the value, as the names of networks are.
+    return [held, `${unquoted} (the value is decrypted, and not shown)`]
+  }
+
+  #note(path: KeyPath, value: string, text: string): void {
+    const keys = keysOf(path, text)
+    this.#keep(keys)
+    // Of variables, only templates are checked and quoted.
+    const isChecked = keys[2] !== 'environment' || value.includes('{{')
+    if (isChecked && value.length >= TELLING_LENGTH) this.#sops?.quotable.add(value)
+  }
+
+  #keep(keys: readonly string[]): void {
+    this.#paths.set(JSON.stringify(keys), keys)
+  }
+}
+
+/** The keys above the first list. `environment` is a mapping in the model, also if a file has a list. */
+function keysOf(path: KeyPath, item: string): readonly string[] {
+  const end = path.findIndex(key => typeof key === 'number')
+  const keys = (end < 0 ? path : path.slice(0, end)).map(String)
+  const name = end >= 0 && keys.at(-1) === 'environment' ? /^([^=$]+)=/.exec(item)?.[1] : undefined
+  return name === undefined ? keys : [...keys, name]
+}
+
+function decryptedLines(opened: SopsDocument, file: string, faults: Faults, parse: ParseLines): readonly EnvLine[] {
+  const data = opened.format === 'dotenv' ? writePlain(opened, '') : binaryData(opened)
+  if (data === undefined)
+    return opened.trees
+      .flatMap(({ entries }) => entries)
+      .flatMap(([name, value], at) => {
+        if ('type' in value) return { name, value: valueText(value), line: at + 1 }
+        faults.addLine(`${file}: ${name} is a list or a mapping, which a variable cannot hold`)
+        return []
+      })
+  const text = decodeText(data)
+  if (typeof text !== 'string') faults.addLine(`${file}: its decrypted content is not UTF-8`)
+  // The parser's message may quote the line.
+  const report: ReportLine = line =>
+    faults.addLine(
+      `${file}: line ${line} of the decrypted file${opened.format === 'dotenv' ? ', not counting comments,' : ''} ` +
+        'is not NAME=value with closed quotes; single quotes keep a "$"',
+    )
+  return typeof text === 'string' ? parse(text, report) : []
+}
