@@ -4,6 +4,17 @@ import { maskValues } from '../base/mask-values.ts'
 import { printable } from '../base/printable.ts'
 import type { ApiClient } from '../client/api-client.ts'
 import type { ConnectionOptions } from '../client/resolve-endpoint.ts'
+import type { SopsFiles } from '../compose/sops/sops-files.ts'
+
+/** What a command knows of files in sops format. */
+export interface SopsState {
+  /** From SHOAL_AGE_KEY: the only keys to use. */
+  readonly ageKey?: string | undefined
+  /** Decrypted values, which errors and warnings must not quote. */
+  readonly values: Set<string>
+  /** Created at first use. */
+  files?: SopsFiles
+}
 
 /** The environment of a command: API client, streams, clock and flags. */
 export interface CliContext {
@@ -14,10 +25,7 @@ export interface CliContext {
   readonly stdout: Writable & { readonly isTTY?: boolean; readonly columns?: number; readonly rows?: number }
   readonly stderr: Writable & { readonly isTTY?: boolean }
   readonly environment: Readonly<Record<string, string | undefined>>
-  /** From SHOAL_AGE_KEY: the only keys for files in sops format. */
-  readonly ageKey?: string | undefined
-  /** Values of encrypted files, which errors and warnings must not quote. */
-  readonly decrypted?: Set<string>
+  readonly sops?: SopsState
   /** The global flags that select the daemon. */
   readonly connection?: ConnectionOptions
   /** The user's template makes the output, which may be data for a script, or have colours. */
@@ -34,6 +42,6 @@ export function print(context: CliContext, text: string): void {
 }
 
 /** Prints a line to standard error, for a text that comes from a daemon, a registry or a file. */
-export function printError({ stderr, decrypted }: Pick<CliContext, 'stderr' | 'decrypted'>, text: string): void {
-  stderr.write(`${printable(maskValues(text, decrypted))}\n`)
+export function printError({ stderr, sops }: Pick<CliContext, 'stderr' | 'sops'>, text: string): void {
+  stderr.write(`${printable(maskValues(text, sops?.values))}\n`)
 }

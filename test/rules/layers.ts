@@ -149,7 +149,10 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
   [/^(preact|@xterm)(\/|$)/, ['src/dashboard/page']],
   [/^koffi$/, ['agent/kernel/linux', 'src/platform/files']],
   [/^node:(assert|assert\/strict|util)$/, ['']],
-  [/^node:crypto$/, ['src/system', 'src/ca', 'src/platform', 'agent', 'manager/stack', 'src/machine', 'src/compose/sops']],
+  [
+    /^node:crypto$/,
+    ['src/system', 'src/ca', 'src/platform', 'agent', 'manager/stack', 'src/machine', 'src/compose/sops'],
+  ],
   [/^node:(crypto|fs|fs\/promises|http|https|net|path|stream|zlib)$/, ['src/dashboard/gate']],
   [/^node:buffer$/, ['agent/engine/log']],
   [/^node:tls$/, ['src/ca']],

@@ -40,6 +40,11 @@ export function sops(
   }
 }
 
-export function encrypt({ recipient }: Pick<AgeKey, 'recipient'>, name: string, content: string | Uint8Array, ...flags: readonly string[]): string {
+export function encrypt(
+  { recipient }: Pick<AgeKey, 'recipient'>,
+  name: string,
+  content: string | Uint8Array,
+  ...flags: readonly string[]
+): string {
   return sops(['encrypt', '--age', recipient, ...flags], name, content).toString()
 }

@@ -53,7 +53,10 @@ export async function loadForCommand(
 export function stackFiles(context: CliContext, flags: FlagValues<typeof STACK_FILE_FLAGS>): readonly string[] {
   if (flags['compose-file'].length > 0) return flags['compose-file'].flatMap(file => file.split(','))
   const here = process.cwd()
-  const { files } = findComposeFiles(here, composeVariables(here, context.environment, flags['env-file'], sopsFilesOf(context)))
+  const { files } = findComposeFiles(
+    here,
+    composeVariables(here, context.environment, flags['env-file'], sopsFilesOf(context)),
+  )
   if (files.length > 0) return files.map(file => relative(here, file))
   const message = 'a stack file is required: use --compose-file (-c), since there is no compose.yaml here'
   throw new ShoalError('invalid-argument', 'bad-flag', message)

@@ -24,7 +24,8 @@ export async function loadOptionsOf(
   const { environment } = context
   const sops = sopsFilesOf(context)
   const base = envFiles.length > 0 ? process.cwd() : folder
-  const given = name ?? (await sops.run(() => composeVariables(base, environment, envFiles, sops)))['COMPOSE_PROJECT_NAME']
+  const given =
+    name ?? (await sops.run(() => composeVariables(base, environment, envFiles, sops)))['COMPOSE_PROJECT_NAME']
   return {
     ...(isDockerfile
       ? { files: ['-'], folder, stdin: Buffer.from(composeTextOf(files[0] ?? '')) }

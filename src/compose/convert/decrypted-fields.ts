@@ -1,7 +1,7 @@
 import { DECRYPTED_LABEL } from '../../api/swarm/decrypted-label.ts'
 import type { StackModel } from '../model.ts'
 
-/** The fields of the specs that keys of a file become. Viewers see the others, such as image and ports, or they hold no text. */
+/** The fields that keys of a file become. The others hold no text, or viewers see them anyway, as image and ports. */
 const FIELDS: Readonly<Record<string, string>> = {
   environment: 'Env',
   command: 'Args',

@@ -43,7 +43,12 @@ export function findDockerfile(folder: string): string | undefined {
 }
 
 /** The environment with the folder's `.env`, or these files, for Compose's own settings. The loader reports faults. */
-export function composeVariables(folder: string, environment: Environment, envFiles: readonly string[], sops?: SopsFiles): Environment {
+export function composeVariables(
+  folder: string,
+  environment: Environment,
+  envFiles: readonly string[],
+  sops?: SopsFiles,
+): Environment {
   const files = new TextFiles(folder, new Uint8Array())
   const sources = { files, faults: new Faults(), budget: new Budget(), decrypted: new Decrypted(files, sops) }
   return withEnvFiles(environment, envFiles.length > 0 ? envFiles : filesIn(folder, ['.env']), sources)

@@ -9,8 +9,8 @@ export interface LockedEnv {
 }
 
 /**
- * Nobody names `.env`, so it stops a load only if a value of it is needed: `sops exec-env` may have set them all, or the
- * file is only there to be sent as a secret.
+ * Nobody names `.env`, so it stops a load only if a value of it is needed: `sops exec-env` may have set them all, or
+ * the file is only there to be sent as a secret.
  */
 export function lockedEnv(path: string, { files, faults, decrypted }: EnvSources): LockedEnv | undefined {
   const text = files.text(path, faults)

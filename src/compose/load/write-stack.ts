@@ -17,7 +17,7 @@ export function stackDocument(model: StackModel): Readonly<Record<string, unknow
   return { ...(dialect === 'stack' ? { version: VERSION } : {}), ...Object.fromEntries(sections) }
 }
 
-/** Writes the canonical file, which loads to the same model, but for decrypted values. Unexpanded variables are preserved. */
+/** Writes the canonical file, which loads to the same model if nothing was decrypted. Unexpanded variables stay. */
 export function writeStack(model: StackModel, { hasVariables = false } = {}): string {
   const content = stackDocument(model)
   const written = hasVariables ? structuredClone(content) : escaped(content)

@@ -131,7 +131,10 @@ export class MountShipper {
     if (/^#!.*\r\n/.test(data.toString('latin1', 0, 256)))
       findings.warn([], `${path} is a script with line ends of Windows, which Linux cannot run; save it with LF`)
     const isSecret =
-      plain !== undefined || isPrivate(mode) || CONFIDENTIAL_NAME.test(posix.basename(path)) || data.includes('PRIVATE KEY-----')
+      plain !== undefined ||
+      isPrivate(mode) ||
+      CONFIDENTIAL_NAME.test(posix.basename(path)) ||
+      data.includes('PRIVATE KEY-----')
     const kind = isSecret ? 'secrets' : 'configs'
     const source = nameForPath(path, OBJECT_NAME_MAX - this.#options.stack.length - 1)
     if (!this.#objects[kind].has(source)) {

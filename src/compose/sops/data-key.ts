@@ -14,9 +14,9 @@ interface WrappedKey {
 /** As many as there can be shares. */
 const GROUPS_MAX = 255
 const RECIPIENTS_SHOWN = 4
-const BY_PROGRAM = 'let sops itself decrypt it, as by "x-command: sops decrypt FILE" of a secret'
+const OTHER_WAYS = 'add one with "sops updatekeys", or let sops decrypt it, as by "x-command: sops decrypt FILE"'
 
-/** The key of a file's values. With key groups it is put together from the shares of enough of them. @throws SopsFault */
+/** The key of a file's values. With key groups it is made from the shares of enough of them. @throws SopsFault */
 export async function dataKey(metadata: Metadata, identities: () => Promise<Identities>): Promise<Uint8Array> {
   const wrapped = wrappedKeys(metadata)
   const usable = wrapped.filter(({ type, recipient }) => type === 'age' && /^age1(pq1)?[^1]+$/.test(recipient))
@@ -67,7 +67,7 @@ function unsupported(wrapped: readonly WrappedKey[]): string {
     type !== 'age' ? type : recipient.startsWith('ssh-') ? 'an SSH key' : 'a plugin of age'
   if (wrapped.length === 0) return 'its section "sops" has no key'
   const kinds = [...new Set(wrapped.map(kindOf))].join(', ')
-  return `it is encrypted for ${kinds}, and only age keys are supported; add one with "sops updatekeys", or ${BY_PROGRAM}`
+  return `it is encrypted for ${kinds}, and only age keys are supported; ${OTHER_WAYS}`
 }
 
 function noIdentity(usable: readonly WrappedKey[], own: readonly string[], { places, notes }: Identities): string {

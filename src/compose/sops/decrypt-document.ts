@@ -1,4 +1,5 @@
 import { createDecipheriv, createHash } from 'node:crypto'
+import { sha256 } from '../../system/sha256.ts'
 import { leavesOf, SopsFault, type SopsDocument, type SopsMap, type SopsNode, type SopsValue } from './sops-document.ts'
 
 const ENCRYPTED = /^ENC\[AES256_GCM,data:([^,]*),iv:([^,]+),tag:([^,]+),type:(\w+)\]$/
@@ -14,7 +15,7 @@ export function decryptDocument(document: SopsDocument, key: Uint8Array): SopsDo
   const { metadata } = document
   const isPartial = metadata.get('mac_only_encrypted')?.toLowerCase() === 'true'
   const hash = createHash('sha512')
-  if (isPartial) hash.update(createHash('sha256').update('sops').digest())
+  if (isPartial) hash.update(sha256('sops'))
   for (const [, { bytes, wasEncrypted }] of trees.flatMap(tree => leavesOf(tree)))
     if (wasEncrypted === true || !isPartial) hash.update(bytes)
   const mac = decryptText(metadata.get('mac') ?? '', metadata.get('lastmodified') ?? '', key)

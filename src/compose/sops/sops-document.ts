@@ -45,7 +45,9 @@ export function isSops(bytes: Uint8Array): boolean {
   return detect(bytes) !== undefined
 }
 
-function detect(bytes: Uint8Array): { readonly format: (typeof FORMATS)[number][0]; readonly text: string } | undefined {
+function detect(
+  bytes: Uint8Array,
+): { readonly format: (typeof FORMATS)[number][0]; readonly text: string } | undefined {
   const text = decodeText(bytes)
   if (typeof text !== 'string' || !MAC.test(text)) return undefined
   const format = FORMATS.find(([, pattern]) => pattern.test(text))?.[0]
@@ -118,7 +120,7 @@ function readTrees(text: string): readonly SopsMap[] {
 
 function nodeOf(node: unknown): SopsNode {
   if (isMap(node))
-    return { entries: node.items.map(({ key, value }) => [isScalar(key) ? String(key.value) : '', nodeOf(value)]) }
+    return { entries: node.items.map(({ key, value }) => [isScalar(key) ? (key.source ?? '') : '', nodeOf(value)]) }
   if (isSeq(node)) return { items: node.items.map(nodeOf) }
   if (node === null) return valueOf('null', '')
   if (!isScalar(node)) throw new SopsFault('it has an alias, which sops does not write')

@@ -49,7 +49,10 @@ export class SopsFiles {
   async #decrypt(bytes: Uint8Array): Promise<SopsDocument | string> {
     try {
       const document = readDocument(bytes)
-      return decryptDocument(document, await dataKey(document.metadata, async () => (this.#identities ??= this.#find())))
+      return decryptDocument(
+        document,
+        await dataKey(document.metadata, async () => (this.#identities ??= this.#find())),
+      )
     } catch (error) {
       if (error instanceof SopsFault) return error.message
       throw error

@@ -40,7 +40,8 @@ open_unencrypted: [text, 0x1f, 1e21, 1.5e-9, true, null, 2026-01-02, "ENC", {z: 
 ---
 second: document
 `
-const JSON_TEXT = '{"b":"é\\n\\"","2":[1,2.5,true,null,{}],"1":{"data":[]},"big":9007199254740993,"n_unencrypted":[1e21,7]}'
+const JSON_TEXT =
+  '{"b":"é\\n\\"","2":[1,2.5,true,null,{}],"1":{"data":[]},"big":9007199254740993,"n_unencrypted":[1e21,7]}'
 const DOTENV = '# comment\nA=plain\nB="two words" # note\nC=\'$2a$10$x\'\nD=a\\nb\nE=\nF=x=y\nG_unencrypted=open\n'
 
 function sopsFiles(...keys: readonly AgeKey[]): SopsFiles {
@@ -57,30 +58,43 @@ const values = (text: Buffer | string): unknown =>
 const up = (): Partial<LoadOptions> => ({ dialect: 'compose', sops: sopsFiles(key) })
 const service = (keys: string, rest = ''): string => `services:\n  web: {image: x, ${keys}}\n${rest}`
 
-test('binary, dotenv, JSON and YAML have the values that sops decrypts, with every rule for what is encrypted', { skip }, async () => {
-  for (const data of [Buffer.from(Array.from({ length: 400_000 }, (_, at) => (at * 7) % 256)), Buffer.from('pw\r\n')])
-    assert.deepEqual(await decrypt('key.enc', encrypt(key, 'key', data)), data)
-  const dotenv = encrypt(key, 'a.env', DOTENV)
-  assert.equal(String(await decrypt('a.env', dotenv)), String(theirs('a.env', dotenv)).replace('# comment\n', ''))
-  for (const text of [JSON_TEXT, '{"data":"x"}']) {
-    const json = encrypt(key, 'a.json', text)
-    assert.equal(String(await decrypt('a.json', json)), String(theirs('a.json', json)))
-  }
-  const rules = ['unencrypted_suffix: _unencrypted', 'encrypted_regex: ^(text|list)$', 'unencrypted_regex: ^n', 'encrypted_comment_regex: inline']
-  for (const rule of rules)
-    for (const isPartial of [false, true]) {
-      const config = `creation_rules: [{age: ${key.recipient}, mac_only_encrypted: ${isPartial}, ${rule}}]`
-      const yaml = String(sops(['encrypt'], 'a.yaml', YAML, { config }))
-      const ours = await decrypt('a.yaml', yaml)
-      assert.ok(Buffer.isBuffer(ours), `${rule}: ${String(ours)}`)
-      // Once more through sops, which has its own way to write numbers.
-      const rewritten = (text: string | Buffer): unknown => values(theirs('a.yaml', encrypt(key, 'a.yaml', text)))
-      assert.deepEqual(rewritten(ours), rewritten(YAML.replace('  # a comment in a list\n', '')), rule)
+test(
+  'binary, dotenv, JSON and YAML have the values that sops decrypts, with every rule for what is encrypted',
+  { skip },
+  async () => {
+    for (const data of [Buffer.from(Array.from({ length: 400_000 }, (_, at) => (at * 7) % 256)), Buffer.from('pw\r\n')])
+      assert.deepEqual(await decrypt('key.enc', encrypt(key, 'key', data)), data)
+    const dotenv = encrypt(key, 'a.env', DOTENV)
+    assert.equal(String(await decrypt('a.env', dotenv)), String(theirs('a.env', dotenv)).replace('# comment\n', ''))
+    for (const text of [JSON_TEXT, '{"data":"x"}']) {
+      const json = encrypt(key, 'a.json', text)
+      assert.equal(String(await decrypt('a.json', json)), String(theirs('a.json', json)))
     }
-})
+    const rules = [
+      'unencrypted_suffix: _unencrypted',
+      'encrypted_regex: ^(text|list)$',
+      'unencrypted_regex: ^n',
+      'encrypted_comment_regex: inline',
+    ]
+    for (const rule of rules)
+      for (const isPartial of [false, true]) {
+        const config = `creation_rules: [{age: ${key.recipient}, mac_only_encrypted: ${isPartial}, ${rule}}]`
+        const yaml = String(sops(['encrypt'], 'a.yaml', YAML, { config }))
+        const ours = await decrypt('a.yaml', yaml)
+        assert.ok(Buffer.isBuffer(ours), `${rule}: ${String(ours)}`)
+        // Once more through sops, which has its own way to write numbers.
+        const rewritten = (text: string | Buffer): unknown => values(theirs('a.yaml', encrypt(key, 'a.yaml', text)))
+        assert.deepEqual(rewritten(ours), rewritten(YAML.replace('  # a comment in a list\n', '')), rule)
+      }
+  },
+)
 
 test('a file means the same after git, an editor or PowerShell has saved it', { skip }, async () => {
-  for (const [name, text] of [['a.env', DOTENV], ['a.yaml', YAML], ['key', 'pw\n']] as const) {
+  for (const [name, text] of [
+    ['a.env', DOTENV],
+    ['a.yaml', YAML],
+    ['key', 'pw\n'],
+  ] as const) {
     const file = encrypt(key, name, text)
     const wanted = await decrypt(name, file)
     const crlf = file.replaceAll('\n', '\r\n')
@@ -113,13 +127,23 @@ test('a file that was changed without sops is refused, as sops refuses it', { sk
 test('several recipients, key groups and post-quantum keys work, and other kinds are named', { skip }, async () => {
   const said = async (file: string | Buffer, ...keys: readonly AgeKey[]): Promise<string> =>
     String(await decrypt('a.env', file, sopsFiles(...keys)))
-  assert.equal(await said(encrypt({ recipient: `${other.recipient},${key.recipient}` }, 'a.env', 'A=1\n'), key), 'A=1\n')
+  assert.equal(
+    await said(encrypt({ recipient: `${other.recipient},${key.recipient}` }, 'a.env', 'A=1\n'), key),
+    'A=1\n',
+  )
   const hybrid = await newAgeKey(generateHybridIdentity)
   assert.equal(await said(encrypt(hybrid, 'a.env', 'A=1\n'), key, hybrid), 'A=1\n')
 
   const groups = [key, other, third].map(({ recipient }) => `{age: [${recipient}]}`).join(', ')
-  const shared = sops(['encrypt'], 'a.env', 'A=1\n', { config: `creation_rules: [{shamir_threshold: 2, key_groups: [${groups}]}]` })
-  for (const keys of [[key, third], [other, third], [key, other, third]]) assert.equal(await said(shared, ...keys), 'A=1\n')
+  const shared = sops(['encrypt'], 'a.env', 'A=1\n', {
+    config: `creation_rules: [{shamir_threshold: 2, key_groups: [${groups}]}]`,
+  })
+  for (const keys of [
+    [key, third],
+    [other, third],
+    [key, other, third],
+  ])
+    assert.equal(await said(shared, ...keys), 'A=1\n')
   assert.match(await said(shared, key), /needs keys of 2 key groups, and your age keys belong to 1/)
 
   const file = encrypt(key, 'a.env', 'A=1\n')
@@ -158,23 +182,38 @@ test('an encrypted environment file means what the plain one does, in each forma
   const stack = service('env_file: vars')
   for (const dialect of [{ dialect: 'compose' }, {}] as const) {
     const load = async (vars: string) =>
-      (await loadTexts({ 'stack.yaml': stack, vars }, { ...dialect, sops: sopsFiles(key) })).services['web']?.environment
-    for (const name of ['a.env', '.env.production']) assert.deepEqual(await load(encrypt(key, name, DOTENV)), await load(DOTENV))
+      (await loadTexts({ 'stack.yaml': stack, vars }, { ...dialect, sops: sopsFiles(key) })).services['web']
+        ?.environment
+    for (const name of ['a.env', '.env.production'])
+      assert.deepEqual(await load(encrypt(key, name, DOTENV)), await load(DOTENV))
     for (const name of ['a.yaml', 'a.json'])
-      assert.deepEqual(await load(encrypt(key, name, '{"A":"$x \\"\\n","B":1,"C":true}')), { A: '$x "\n', B: '1', C: 'true' })
+      assert.deepEqual(await load(encrypt(key, name, '{"A":"$x \\"\\n","B":1,"C":true}')), {
+        A: '$x "\n',
+        B: '1',
+        C: 'true',
+      })
   }
   const vars = encrypt(key, 'a.yaml', 'A: {b: c}')
   assert.match(await faultsOf({ 'stack.yaml': stack, vars }, up()), /vars: A is a list or a mapping/)
 })
 
-test('the merged file has no decrypted value, wherever it went, and cannot be deployed by mistake', { skip }, async () => {
-  const files = {
-    '.env': encrypt(key, '.env', 'PW="hunter 2-long"\nPIN=4711\nPASSED=hunter3\n'),
-    'more.env': 'DERIVED=x${PW}x\nPLAIN=shown\n',
-    'own.env': encrypt(key, 'own.env', 'OWN=hunter4\n'),
-    'labels.env': encrypt(key, 'labels.env', 'auth=hunter5\n'),
-    'base.yaml': encrypt(key, 'base.yaml', 'services: {base: {image: x, environment: [KEY=hunter6]}}', '--encrypted-regex', 'environment'),
-    'stack.yaml': `services:
+test(
+  'the merged file has no decrypted value, wherever it went, and cannot be deployed by mistake',
+  { skip },
+  async () => {
+    const files = {
+      '.env': encrypt(key, '.env', 'PW="hunter 2-long"\nPIN=4711\nPASSED=hunter3\n'),
+      'more.env': 'DERIVED=x${PW}x\nPLAIN=shown\n',
+      'own.env': encrypt(key, 'own.env', 'OWN=hunter4\n'),
+      'labels.env': encrypt(key, 'labels.env', 'auth=hunter5\n'),
+      'base.yaml': encrypt(
+        key,
+        'base.yaml',
+        'services: {base: {image: x, environment: [KEY=hunter6]}}',
+        '--encrypted-regex',
+        'environment',
+      ),
+      'stack.yaml': `services:
       web:
         extends: {file: base.yaml, service: base}
         command: app --password \${PW} --pin=\${PIN}
@@ -182,27 +221,42 @@ test('the merged file has no decrypted value, wherever it went, and cannot be de
         env_file: [more.env, own.env]
         label_file: labels.env
         healthcheck: {test: "check \${PIN}", retries: 7}
-        volumes: [share:/data]\nvolumes: {share: {driver_opts: {o: "password=\${PW}"}}}\nconfigs: {conf: {content: "pin \${PIN}"}}`,
-  }
-  const model = await loadTexts(files, up())
-  const { request } = convertStack({ stack: 't', model, isShoal: true })
-  const [web] = request.Services ?? []
-  assert.deepEqual(web?.TaskTemplate?.ContainerSpec?.Env, [
-    ...['DERIVED=xhunter 2-longx', 'KEY=hunter6', 'MODE=visible', 'OWN=hunter4', 'PASSED=hunter3', 'PLAIN=shown'],
-    'URL=db://u:hunter 2-long@db',
-  ])
-  assert.equal(web.Labels?.['shoal.decrypted'], 'Args,Env,Healthcheck,Labels,Mounts')
-  assert.equal(request.Configs?.[0]?.Labels?.['shoal.decrypted'], 'Data')
-  const merged = writeStack(model)
-  assert.doesNotMatch(merged, /hunter|2-long|4711/)
-  for (const kept of ['MODE: visible', 'PLAIN: shown', 'retries: 7']) assert.ok(merged.includes(kept), kept)
-  assert.match(await faultsOf({ 'stack.yaml': merged }), /DECRYPTED is required but not set: this value is from an encrypted file/)
-})
+        volumes: [share:/data]
+volumes: {share: {driver_opts: {o: "password=\${PW}"}}}
+configs: {conf: {content: "pin \${PIN}"}}`,
+    }
+    const model = await loadTexts(files, up())
+    const { request } = convertStack({ stack: 't', model, isShoal: true })
+    const [web] = request.Services ?? []
+    assert.deepEqual(web?.TaskTemplate?.ContainerSpec?.Env, [
+      ...['DERIVED=xhunter 2-longx', 'KEY=hunter6', 'MODE=visible', 'OWN=hunter4', 'PASSED=hunter3', 'PLAIN=shown'],
+      'URL=db://u:hunter 2-long@db',
+    ])
+    assert.equal(web.Labels?.['shoal.decrypted'], 'Args,Env,Healthcheck,Labels,Mounts')
+    assert.equal(request.Configs?.[0]?.Labels?.['shoal.decrypted'], 'Data')
+    const merged = writeStack(model)
+    assert.doesNotMatch(merged, /hunter|2-long|4711/)
+    for (const kept of ['MODE: visible', 'PLAIN: shown', 'retries: 7']) assert.ok(merged.includes(kept), kept)
+    assert.match(
+      await faultsOf({ 'stack.yaml': merged }),
+      /DECRYPTED is required but not set: this value is from an encrypted file/,
+    )
+  },
+)
 
 test('errors quote no decrypted value', { skip }, async () => {
   const long = `hunter${'x'.repeat(80)}`
-  const files = { '.env': encrypt(key, '.env', `A=hun\nB=${long}\n`), 'bad.env': encrypt(key, 'bad.env', 'C=a${hunter\n') }
-  const keys = ['ports: ["${A}"]', 'deploy: {replicas: "${B}"}', 'stop_grace_period: "${A}"', 'networks: ["${A}"]', 'env_file: bad.env']
+  const files = {
+    '.env': encrypt(key, '.env', `A=hun\nB=${long}\n`),
+    'bad.env': encrypt(key, 'bad.env', 'C=a${hunter\n'),
+  }
+  const keys = [
+    'ports: ["${A}"]',
+    'deploy: {replicas: "${B}"}',
+    'stop_grace_period: "${A}"',
+    'networks: ["${A}"]',
+    'env_file: bad.env',
+  ]
   for (const each of keys) {
     const faults = await faultsOf({ ...files, 'stack.yaml': service(each) }, up())
     assert.match(faults, /decrypted/, each)
@@ -212,7 +266,10 @@ test('errors quote no decrypted value', { skip }, async () => {
 
 test('stack deploy sends an encrypted file as it is, as in 0.1.0, unless x-sops says otherwise', { skip }, async () => {
   const file = encrypt(key, '.env', 'A=1\n')
-  const files = (more: string) => ({ '.env': file, 'stack.yaml': service('secrets: [s]', `secrets: {s: {file: .env${more}}}`) })
+  const files = (more: string) => ({
+    '.env': file,
+    'stack.yaml': service('secrets: [s]', `secrets: {s: {file: .env${more}}}`),
+  })
   const sent = async (more: string, options: Partial<LoadOptions>): Promise<readonly string[]> => {
     const { secrets, warnings } = await loadTexts(files(more), options)
     return [String(secrets['s']?.data), ...warnings.map(warning => warning.replace(/.*secrets.s: |;.*/g, ''))]

@@ -197,7 +197,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/sites', 110, 'src/daemon/doctor src/daemon/api/swarm-info.ts src/node agent/network/encryption'),
   row('long/slow-hosts', 400, 'src/node src/platform/rpc manager/raft manager/dispatcher agent/volumes/transfer'),
   row('long/stack-failures', 20, 'manager/stack src/cli/stack'),
-  row('long/sops', 40, 'src/compose/sops src/compose/load src/compose/project/ship-mounts.ts'),
+  row('long/sops', 30, 'src/compose/sops src/compose/load src/compose/project/ship-mounts.ts'),
   row('long/sops-format', 10, 'src/compose/sops src/compose/load'),
   row('long/stack-files', 30, 'src/compose src/base'),
   row('long/stack-keys', 20, 'src/compose manager/stack agent/exec'),

@@ -30,7 +30,9 @@ export async function buildClassic(
   const { body, remote, dockerfile } = await buildSource(path, flags.file, stdin)
   const credentials = await registryConfig(credentialStore(context))
   const headers = {
-    ...(flags.secret.length === 0 && flags.secretData === undefined ? {} : { 'x-shoal-build-secrets': secretsHeader(flags, context.environment) }),
+    ...(flags.secret.length === 0 && flags.secretData === undefined
+      ? {}
+      : { 'x-shoal-build-secrets': secretsHeader(flags, context.environment) }),
     ...(credentials === undefined ? {} : { 'x-registry-config': credentials }),
   }
   const stream = await context.api().stream('POST', '/build', {

@@ -16,7 +16,9 @@ export function secretCommands(
   context: CliContext,
   flags: FlagValues<typeof SECRET_COMMAND_FLAG>,
 ): Pick<LoadOptions, 'runCommand'> {
-  return flags['no-secret-commands'] ? {} : { runCommand: async (words, folder) => runForSecret(context, words, folder) }
+  return flags['no-secret-commands']
+    ? {}
+    : { runCommand: async (words, folder) => runForSecret(context, words, folder) }
 }
 
 /** @throws ShoalError `secret-command-failed` */

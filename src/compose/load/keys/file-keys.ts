@@ -128,7 +128,14 @@ const volume = orNothing(
   ),
 )
 
-const secretOrConfig = { name: text, external: yesNo, labels: textMap, file: localPath, template_driver: text, 'x-sops': yesNo } as const
+const secretOrConfig = {
+  name: text,
+  external: yesNo,
+  labels: textMap,
+  file: localPath,
+  template_driver: text,
+  'x-sops': yesNo,
+} as const
 // `data` is filled in by the loader.
 const secret: Shape<SecretModel> = externalOr<Omit<SecretModel, 'data'>>({
   ...secretOrConfig,
