@@ -32,6 +32,8 @@ import { buildStages } from './stages/build-stages.ts'
 
 /** Limit on concurrent builds, since each may hold a context and a container. Further ones are refused. */
 const BUILDS_MAX = 64
+/** Deployers leave the other places to admins. */
+const DEPLOYER_BUILDS_MAX = 32
 
 /** Runs this host's builds, by the classic API and by BuildKit's, and owns their caches. */
 export class LocalBuilder implements EngineBuilder {
@@ -140,11 +142,12 @@ export class LocalBuilder implements EngineBuilder {
 
   /** Counts a build as running until the disposal. @throws `too-many-builds`, `bad-platform` */
   #admit(request: BuildRequest, signal: AbortSignal): Disposable & Pick<BuildSession, 'token' | 'signal'> {
-    if (this.#running.size >= BUILDS_MAX)
+    const buildsMax = request.confinement === undefined ? BUILDS_MAX : DEPLOYER_BUILDS_MAX
+    if (this.#running.size >= buildsMax)
       throw new ShoalError(
         'resource-exhausted',
         'too-many-builds',
-        `${BUILDS_MAX} builds are running; wait for one to end`,
+        `${buildsMax} builds are running; wait for one to end`,
       )
     if (request.platform !== '')
       parsePlatform(request.platform, { os: 'linux', architecture: this.#parts.architecture })
@@ -283,7 +286,8 @@ export class LocalBuilder implements EngineBuilder {
     signal: AbortSignal,
     dialect: Dialect,
   ): Promise<AsyncDisposable & { readonly session: BuildSession; readonly args: BuildArguments }> {
-    const { store, architecture } = this.#parts
+    const { store, architecture, registry } = this.#parts
+    const { confinement } = request
     const buildArgs = new Map(
       Object.entries(request.buildArgs).filter((entry): entry is [string, string] => entry[1] !== undefined),
     )
@@ -294,12 +298,15 @@ export class LocalBuilder implements EngineBuilder {
     return {
       args: new BuildArguments(buildArgs, architecture, dialect),
       session: {
-        parts: this.#parts,
+        parts:
+          confinement === undefined
+            ? this.#parts
+            : { ...this.#parts, registry: registry.guarded(confinement.checkTarget) },
         request,
         scratch,
         caches: this.#mounts,
         layerChecksums: this.#layerChecksums,
-        downloads: new KeptDownloads(this.#records, this.#parts.store.layers),
+        downloads: new KeptDownloads(this.#records, store.layers, confinement?.stack),
         token,
         signal,
         next: () => ++steps,

@@ -1,14 +1,10 @@
-import {
-  familiarRepository,
-  parseReference,
-  referenceKey,
-  type ImageReference,
-} from '../../src/api/engine/image-reference.ts'
+import { familiarRepository, parseReference, referenceKey } from '../../src/api/engine/image-reference.ts'
 import type { PushedImage } from '../../src/api/swarm/objects.ts'
 import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
 import { imagesOfTask } from '../../src/api/swarm/task-images.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
+import { isMeant, tryParse, versionsOf } from '../store/pushed-versions.ts'
 
 /** Limit for all versions together: each change of the catalog rewrites it, at some 250 bytes a version. */
 export const IMAGES_MAX = 1_000
@@ -24,12 +20,6 @@ export function imagesOf(view: StoreView): readonly PushedImage[] {
 /** The version with the reference's digest; without one, the newest version of its tag. */
 export function resolveImage(view: StoreView, reference: string): PushedImage | undefined {
   return versionsOf(view, reference)[0]
-}
-
-/** As resolveImage(). Several tags, also of different owners, may have one digest. */
-export function versionsOf(view: StoreView, reference: string): readonly PushedImage[] {
-  const parsed = tryParse(reference)
-  return parsed === undefined ? [] : imagesOf(view).filter(image => isMeant(image, parsed))
 }
 
 /**
@@ -146,11 +136,6 @@ function selectorOf(reference: string): (image: PushedImage) => boolean {
   return image => isMeant({ ...image, superseded: false }, parsed)
 }
 
-function isMeant(image: PushedImage, { repository, tag = 'latest', digest }: ImageReference): boolean {
-  if (image.repository !== repository) return false
-  return digest === undefined ? image.tag === tag && !image.superseded : image.digest === digest
-}
-
 /** The specs that services run or would roll back to. */
 function serviceSpecs(view: StoreView): readonly ServiceSpec[] {
   return view.list('service').flatMap(({ spec, previousSpec }) => [spec ?? [], previousSpec ?? []].flat())
@@ -178,13 +163,4 @@ function namesOf(specs: readonly ServiceSpec[], isWanted: (reference: string) =>
 function refersTo(text: string, image: PushedImage): boolean {
   const parsed = text.includes(familiarRepository(image.repository)) ? tryParse(text) : undefined
   return parsed !== undefined && isMeant(image, parsed)
-}
-
-/** Undefined for an image id, which a service may have instead of a name. */
-export function tryParse(reference: string): ImageReference | undefined {
-  try {
-    return parseReference(reference)
-  } catch {
-    return undefined
-  }
 }

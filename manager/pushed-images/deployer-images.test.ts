@@ -4,10 +4,11 @@ import { make } from '../../src/api/codec/codec.ts'
 import { parseReference } from '../../src/api/engine/image-reference.ts'
 import type { PushedImage } from '../../src/api/swarm/objects.ts'
 import { STACK_LABEL } from '../../src/api/swarm/stack.ts'
+import { checkImageUse } from '../store/image-use.ts'
 import { PREVIEW } from '../store/preview-records.ts'
 import { createTestStore } from '../store/test-store.ts'
 import { IMAGES_MAX, imagesOf, recordImage } from './catalog.ts'
-import { ADMIN_IMAGES, checkImageUse, DEPLOYER_IMAGES_MAX, recordDeployerImage } from './deployer-images.ts'
+import { ADMIN_IMAGES, DEPLOYER_IMAGES_MAX, recordDeployerImage } from './deployer-images.ts'
 
 const REFUSED = { code: 'out-of-scope' }
 const digest = (version: number): string => `sha256:${String(version).padStart(64, '0')}`

@@ -11,6 +11,7 @@ import type { SwarmNode } from '../node/swarm-node.ts'
 import type { OwnAgent } from './api/live-backend.ts'
 import type { NodeIngress } from './http-ingress/node-ingress.ts'
 import type { NodeLogs } from './logs/node-logs.ts'
+import type { HostBuilds } from './pushed-images/host-builds.ts'
 import type { ImageBlobs } from './pushed-images/image-blobs.ts'
 
 /** What a daemon lends to its features. */
@@ -28,6 +29,7 @@ export interface FeatureParts {
   readonly engine: LocalEngine
   readonly sockets: NetnsSockets
   readonly ingress: NodeIngress
+  readonly builds: HostBuilds
   readonly imageBlobs: ImageBlobs
   readonly ownLogs: NodeLogs
   readonly clock: Clock

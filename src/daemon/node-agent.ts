@@ -165,7 +165,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
     routes: guard => [
       ...nodeIngressRoutes(parts.ingress, guard),
       ...nodeLogRoutes(parts.ownLogs),
-      ...nodeBuildRoutes(parts.builds.backend, engine.imageStore, guard),
+      ...nodeBuildRoutes(parts.builds, engine.imageStore, guard),
       nodePortForwardRoute(parts, { guard, isOfTask }),
     ],
     examine: engine.networks.examine?.bind(engine.networks),

@@ -1,6 +1,7 @@
 import { messageOf, hasCode } from '../../../src/base/errors.ts'
 import { parseGitAddress } from '../../dockerfile/git-address.ts'
 import type { BuildSession } from '../build-session.ts'
+import { NO_REPOSITORIES, notForDeployers } from '../deployer-refusal.ts'
 import { sourceFailed, type Copy } from './copy-failed.ts'
 import type { CopySource } from './copy-source.ts'
 import { RefusedDownload } from './download.ts'
@@ -48,6 +49,9 @@ export async function remoteSource(
   const asked = { address: written, checksum: copy.checksum }
   const { address, checksum } = (await session.request.policy?.address(asked)) ?? asked
   const git = parseGitAddress(address)
+  // git would follow redirects and submodules to any address, with the SSH keys of the host's root.
+  if (git !== undefined && session.request.confinement !== undefined)
+    throw notForDeployers('ADD of a git repository', NO_REPOSITORIES)
   const failed = (error: unknown): unknown => {
     if (session.signal.aborted || hasCode(error, 'copy-failed')) return error
     const status = error instanceof RefusedDownload ? `invalid response status ${error.statusCode}: ` : ''

@@ -2,7 +2,7 @@ import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { LayerStore } from '../../engine/image/layer-store.ts'
 import type { StepRecords } from '../solver/step-records.ts'
-import { keyOf } from '../solver/tree.ts'
+import { keyInStack, keyOf } from '../solver/tree.ts'
 import { takeLayer } from '../step-root.ts'
 import { download, withoutPassword, type Downloaded, type Web } from './download.ts'
 
@@ -32,15 +32,18 @@ export interface DownloadRequest {
 export class KeptDownloads {
   readonly #records: Pick<StepRecords, 'find' | 'add' | 'pin'>
   readonly #layers: LayerStore
+  readonly #stack: string | undefined
 
-  constructor(records: Pick<StepRecords, 'find' | 'add' | 'pin'>, layers: LayerStore) {
+  /** @param stack of a deployer's build */
+  constructor(records: Pick<StepRecords, 'find' | 'add' | 'pin'>, layers: LayerStore, stack?: string) {
+    this.#stack = stack
     this.#records = records
     this.#layers = layers
   }
 
   /** The caller compares the digest. @throws `download-failed` */
   async get(request: DownloadRequest): Promise<DownloadedFile> {
-    const key = keyOf('download', request.url)
+    const key = keyInStack(this.#stack, keyOf('download', request.url))
     const kept = request.isKept ? await this.#open(this.#records.find(key)?.layer) : undefined
     if (kept !== undefined && kept.digest === request.digest) return kept
     let fresh: DownloadedFile | undefined

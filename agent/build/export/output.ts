@@ -102,8 +102,8 @@ const STORE_OPTIONS: OptionTable = {
 }
 const ARCHIVE_OPTIONS: OptionTable = { ...FORMAT_OPTIONS, tar: 'switch', unpack: 'switch', store: 'switch' }
 
-/** By the type of the output. Clients call the daemon's store "moby" or "image". */
-const OPTIONS = new Map<string, OptionTable>([
+/** By the type of the output. */
+export const OUTPUT_OPTIONS = new Map<string, OptionTable>([
   ['image', STORE_OPTIONS],
   ['oci', ARCHIVE_OPTIONS],
   ['docker', ARCHIVE_OPTIONS],
@@ -111,13 +111,18 @@ const OPTIONS = new Map<string, OptionTable>([
   ['tar', FILES_OPTIONS],
 ])
 
+/** Clients call the daemon's store "moby" or "image". */
+export function outputType(given: string): string {
+  return given === 'moby' || given === '' ? 'image' : given
+}
+
 /**
  * Reads an output that a client asks for. @throws `not-supported` (not-implemented), naming the attribute,
  * `invalid-reference`, `bad-parameter` (invalid-argument)
  */
 export function readOutput({ type: given, attrs }: BuildExporter, id: number): Output {
-  const type = given === 'moby' || given === '' ? 'image' : given
-  const table = OPTIONS.get(type)
+  const type = outputType(given)
+  const table = OUTPUT_OPTIONS.get(type)
   if (table === undefined) throw notSupported(`output type ${type}`)
   checkOptions(attrs, table, `an output of type ${type}`)
   const any = { id, epoch: integerOf(attrs['source-date-epoch']) }

@@ -5,6 +5,7 @@ import { expandWord } from '../../dockerfile/expand-word.ts'
 import { heredocMarker } from '../../dockerfile/heredoc.ts'
 import type { Instruction } from '../../dockerfile/instruction.ts'
 import { commandWords, shellOf, visibleVariables, type StageConfig } from '../../dockerfile/metadata.ts'
+import { notForDeployers } from '../deployer-refusal.ts'
 import type { Scope } from '../interpreter/operation.ts'
 import { parseRunMounts, type RunMount } from './mount-option.ts'
 import { parseDevice, type WantedDevice } from './run-devices.ts'
@@ -40,6 +41,9 @@ const HOSTNAME = 'buildkitsandbox'
 
 /** Entitlements are checked here, so also for a step whose result is in the cache. @throws `entitlement-denied` */
 export function planRun(instruction: RunInstruction, { stage, args, escape, dialect, request }: Scope): RunPlan {
+  const { confinement } = request
+  if (confinement !== undefined) checkConfined(instruction)
+  const namespace = request.buildArgs['BUILDKIT_CACHE_MOUNT_NS'] ?? ''
   const { User = '', WorkingDir } = stage.config
   const { env, keyed, history } = args.forRun(stage.config)
   const { command, script } = commandOf(instruction, stage)
@@ -67,11 +71,17 @@ export function planRun(instruction: RunInstruction, { stage, args, escape, dial
     hostConfig: hostConfigOf(instruction, request),
     mounts,
     devices: instruction.devices.map(parseDevice),
-    cacheNamespace: request.buildArgs['BUILDKIT_CACHE_MOUNT_NS'] ?? '',
+    cacheNamespace: confinement === undefined ? namespace : `${confinement.stack}:${namespace}`,
     script,
     history: `RUN ${[...history, ...command].join(' ')} # buildkit`,
     createdBy: [...history, ...options, ...command, ...(script === undefined ? [] : [script.content])].join(' '),
   }
+}
+
+function checkConfined({ network = 'default', security, devices }: RunInstruction): void {
+  if (network !== 'default' && network !== 'none') throw notForDeployers(`RUN --network=${network}`)
+  if (security !== 'sandbox') throw notForDeployers(`RUN --security=${security}`)
+  if (devices.length > 0) throw notForDeployers('RUN --device')
 }
 
 /** Without a command the here-document is the script; otherwise it follows the command as its input. */

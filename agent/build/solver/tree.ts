@@ -27,6 +27,11 @@ export function treeAfter(below: Tree, stepKey: string, layer: string | null): T
   return { key: keyOf(below.key, stepKey, layer), layers: layer === null ? below.layers : [...below.layers, layer] }
 }
 
+/** A deployer's builds find only the results of their own stack: a step may have read a secret. */
+export function keyInStack(stack: string | undefined, key: string): string {
+  return stack === undefined ? key : keyOf('stack', stack, key)
+}
+
 /** Cache key: a digest of everything that a result depends on. */
 export function keyOf(...facts: readonly unknown[]): string {
   return sha256Hex(JSON.stringify([RULES_VERSION, ...facts]))

@@ -6,7 +6,7 @@ import { Limiter } from '../../../src/base/limiter.ts'
 import { directoriesOf, type BuildSession } from '../build-session.ts'
 import type { SourceFiles } from '../interpreter/operation.ts'
 import type { Solver, StepResult } from '../solver/solver.ts'
-import { EMPTY_TREE, keyOf, treeAfter, type Tree } from '../solver/tree.ts'
+import { EMPTY_TREE, keyInStack, keyOf, treeAfter, type Tree } from '../solver/tree.ts'
 import { configEntry, filesEntry } from './image-history.ts'
 import type { SourceFolders } from './source-folders.ts'
 import type { FileStep, StageFiles, StagePlan, StageSteps } from './stage-plan.ts'
@@ -109,7 +109,7 @@ export class StageRunner implements AsyncDisposable {
     const readsStages = sources.size > 0 && [...sources.values()].every(source => !('open' in source))
     request.noteInput?.([stage.label, instruction.line, operation.history, readsStages ? [] : prepared.facts])
     const { key: parentKey, layers } = prepared.isLinked ? EMPTY_TREE : below
-    const key = keyOf(parentKey, ...prepared.facts)
+    const key = keyInStack(request.confinement?.stack, keyOf(parentKey, ...prepared.facts))
     const noCache = stage.noCache || (stage.isBaseRebuilt && !prepared.isLinked)
     const solving =
       this.#results.get(`${key} ${noCache}`) ??

@@ -1,6 +1,7 @@
 import { isIP } from 'node:net'
 import type { Readable } from 'node:stream'
 import type { Agent, buildConnector, Dispatcher } from 'undici'
+import type { CheckTarget } from '../../../src/api/engine/build-request.ts'
 import { connectFirst } from './connect-first.ts'
 import type { NameLookup } from './name-lookup.ts'
 import { proxyFor } from './proxy-rules.ts'
@@ -22,6 +23,7 @@ export interface ConnectionOptions {
   readonly proxies?: RegistryConfig['proxies']
   /** Idle timeout during a transfer. */
   readonly silenceTimeoutMs?: number
+  readonly checkTarget?: CheckTarget | undefined
 }
 
 export interface HttpRequest {
@@ -58,13 +60,15 @@ export class HttpConnections implements AsyncDisposable {
     const { body, answerTimeoutMs, signal } = request
     try {
       const undici = await (this.#undici ??= import('undici'))
+      const proxy = proxyFor(new URL(url), this.#options.proxies ?? {}) ?? ''
+      if (proxy !== '') await this.#checkProxied(new URL(url), signal)
       const reply = await undici.request(url, {
         method,
         headers: { 'user-agent': USER_AGENT, ...request.headers },
         body: body?.() ?? null,
         headersTimeout: answerTimeoutMs,
         signal,
-        dispatcher: this.#agent(undici, proxyFor(new URL(url), this.#options.proxies ?? {}) ?? ''),
+        dispatcher: this.#agent(undici, proxy),
       })
       return {
         status: reply.statusCode,
@@ -87,6 +91,15 @@ export class HttpConnections implements AsyncDisposable {
     await Promise.all([...this.#agents.values()].map(agent => agent.destroy()))
   }
 
+  /** The proxy resolves the name again, and may get other addresses. */
+  async #checkProxied({ protocol, hostname, port }: URL, signal: AbortSignal | undefined): Promise<void> {
+    const { checkTarget, lookup } = this.#options
+    if (checkTarget === undefined) return
+    const host = hostname.replace(/^\[|\]$/g, '')
+    const addresses = isIP(host) === 0 ? await lookup.addresses(host, signal) : [host]
+    await checkTarget({ host, port: portOf(protocol, port), addresses })
+  }
+
   #agent(undici: typeof import('undici'), proxy: string): Dispatcher {
     const known = this.#agents.get(proxy)
     if (known !== undefined) return known
@@ -101,7 +114,7 @@ export class HttpConnections implements AsyncDisposable {
     const timeouts: Agent.Options = { headersTimeout: silenceTimeoutMs, bodyTimeout: silenceTimeoutMs }
     const agent =
       proxy === ''
-        ? new undici.Agent({ ...timeouts, connect: connector(undici.buildConnector(secure), lookup) })
+        ? new undici.Agent({ ...timeouts, connect: connector(undici.buildConnector(secure), this.#options) })
         : new undici.ProxyAgent({
             ...timeouts,
             uri: proxy,
@@ -118,15 +131,21 @@ export class HttpConnections implements AsyncDisposable {
 }
 
 /** Connects with our own TCP code; undici adds TLS. */
-function connector(secure: buildConnector.connector, lookup: NameLookup): buildConnector.connector {
+function connector(
+  secure: buildConnector.connector,
+  { lookup, checkTarget }: ConnectionOptions,
+): buildConnector.connector {
   return (target, callback) => {
-    const { protocol, hostname, port } = target
+    const { protocol, hostname } = target
+    const port = portOf(protocol, target.port)
     const family = isIP(hostname)
     const found = family === 0 ? lookup.all(hostname) : Promise.resolve([{ address: hostname, family }])
     found
-      .then(addresses =>
-        connectFirst(addresses, Number(port) || (protocol === 'https:' ? 443 : 80), CONNECT_TIMEOUT_MS),
-      )
+      .then(async addresses => {
+        // Here, so that it holds for redirects and token servers, and for the very addresses that are used.
+        await checkTarget?.({ host: hostname, port, addresses: addresses.map(({ address }) => address) })
+        return connectFirst(addresses, port, CONNECT_TIMEOUT_MS)
+      })
       .then(
         socket => {
           socket.setNoDelay(true).setKeepAlive(true, 60_000)
@@ -138,6 +157,10 @@ function connector(secure: buildConnector.connector, lookup: NameLookup): buildC
         },
       )
   }
+}
+
+function portOf(protocol: string, port: string): number {
+  return Number(port) || (protocol === 'https:' ? 443 : 80)
 }
 
 export async function discard(reply: HttpReply): Promise<void> {

@@ -1,6 +1,7 @@
 import { STATUS_CODES } from 'node:http'
 import { isIP } from 'node:net'
 import type { Readable } from 'node:stream'
+import type { CheckTarget } from '../../../src/api/engine/build-request.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import { splitRepository } from '../../../src/api/engine/image-reference.ts'
 import { HttpConnections, smallText } from './http-connections.ts'
@@ -15,6 +16,7 @@ export interface RegistriesOptions {
   readonly config: () => RegistryConfig
   readonly lookup: NameLookup
   readonly clock: Clock
+  readonly checkTarget?: CheckTarget
 }
 
 /** Selects the endpoint for a registry domain, among mirrors, TLS and plain HTTP. */
@@ -23,6 +25,11 @@ export class Registries {
 
   constructor(options: RegistriesOptions) {
     this.#options = options
+  }
+
+  /** For a caller that is no admin of this host: only checked servers and mirrors, and no client certificate. */
+  guarded(checkTarget: CheckTarget): Registries {
+    return new Registries({ ...this.#options, checkTarget })
   }
 
   get config(): RegistryConfig {
@@ -125,9 +132,10 @@ export class Registries {
 
   /** A client for other servers than registries, with the daemon's proxies and the host's certificate authorities. */
   async connections(silenceTimeoutMs: number): Promise<HttpConnections> {
-    const { lookup } = this.#options
+    const { lookup, checkTarget } = this.#options
+    const { proxies } = this.config
     const tls = await registryTls('', [])
-    return new HttpConnections({ isInsecure: false, tls, lookup, proxies: this.config.proxies, silenceTimeoutMs })
+    return new HttpConnections({ isInsecure: false, tls, lookup, proxies, silenceTimeoutMs, checkTarget })
   }
 
   /** Whether any endpoint's host name resolves within the limit. True behind a proxy, which resolves names itself. */
@@ -160,12 +168,14 @@ export class Registries {
 
   async #open(endpoint: RegistryEndpoint, credentials: RegistryCredentials): Promise<RegistrySession> {
     const { lookup, clock } = this.#options
+    const checkTarget = endpoint.isMirror ? undefined : this.#options.checkTarget
     const tls = await registryTls(new URL(endpoint.url).host, this.config.certificateFolders)
     return new RegistrySession({
       endpoint,
       credentials,
-      tls,
+      tls: checkTarget === undefined ? tls : { ca: tls.ca },
       lookup,
+      checkTarget,
       proxies: this.config.proxies,
       monotonicMs: () => clock.monotonicMs(),
       sleep: (ms, signal) => clock.sleep(ms, signal),

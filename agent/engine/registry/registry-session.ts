@@ -1,4 +1,5 @@
 import { STATUS_CODES } from 'node:http'
+import type { CheckTarget } from '../../../src/api/engine/build-request.ts'
 import { followRedirects, isSameHost } from './follow-redirects.ts'
 import { HostLogin } from './host-login.ts'
 import { discard, HttpConnections, smallText, type HttpReply, type HttpRequest } from './http-connections.ts'
@@ -23,6 +24,7 @@ export interface SessionOptions {
   readonly sleep?: (ms: number, signal?: AbortSignal) => Promise<void>
   /** Idle timeout during a transfer. */
   readonly silenceTimeoutMs?: number
+  readonly checkTarget?: CheckTarget | undefined
 }
 
 export interface RegistryCall extends HttpRequest {

@@ -1,3 +1,4 @@
+import type { CheckTarget } from '../../../src/api/engine/build-request.ts'
 import {
   familiarKey,
   familiarRepository,
@@ -21,6 +22,11 @@ export class Repositories {
 
   constructor(options: RegistryImagesOptions) {
     this.#options = options
+  }
+
+  /** As Registries.guarded(). */
+  guarded(checkTarget: CheckTarget): Repositories {
+    return new Repositories({ ...this.#options, registries: this.#options.registries.guarded(checkTarget) })
   }
 
   /** @param auth as in X-Registry-Auth. @throws as a pull does */

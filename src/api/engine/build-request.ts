@@ -61,9 +61,26 @@ export interface BuildRequest {
   readonly noteInput?: (facts: readonly unknown[]) => void
   /** Asked first for each base image. @returns the id of an image on this host; undefined to look as usual */
   readonly findImage?: (name: string, platform: string) => Promise<string | undefined>
+  /** Of a deployer's build. `findImage` then finds every base image. */
+  readonly confinement?: Confinement
   /** Id for cancelling the build; '' for none. */
   readonly buildId: string
 }
+
+/** A deployer's build shares nothing with those of other stacks, and has no access to its host. */
+export interface Confinement {
+  readonly stack: string
+  readonly checkTarget: CheckTarget
+}
+
+/** Asked before the daemon connects to a server. @throws `out-of-scope` (permission-denied) */
+export type CheckTarget = (target: {
+  /** As in the URL, without brackets. */
+  readonly host: string
+  readonly port: number
+  /** Empty if only a proxy can resolve the name. */
+  readonly addresses: readonly string[]
+}) => Promise<void>
 
 /** What a name in FROM, COPY --from and RUN --mount=from stands for. */
 export type NamedContext =

@@ -39,6 +39,8 @@ export interface PushImageResponse {
 export const BUILDER_LABEL = 'shoal.builder'
 /** The frontend option of a build for the cluster: the name of its image. Its FROM finds pushed images. */
 export const CLUSTER_IMAGE_OPTION = 'shoal.image'
+/** Before a full name with its tag, the option with the name that FROM looks for instead. */
+export const CLUSTER_ALIAS_OPTION = 'shoal.alias:'
 /** In the answer of such a build: the digest of all that it has read. */
 export const INPUTS_ANSWER = 'shoal.inputs'
 
@@ -57,6 +59,8 @@ export interface BuilderJson {
   readonly Available: boolean
   /** Its version may be unable to fetch the results. */
   readonly Outdated: boolean
+  /** The caller is a deployer. It names its stack in the query of connections, also for the manager's own builder. */
+  readonly Confined?: boolean
 }
 
 /** POST /swarm/builds: makes the results of builds, one for each platform, a pushed image of a stack. */

@@ -71,10 +71,11 @@ export async function buildWithSolver(context: CliContext, builder: Builder, ord
 /** Serves the build's files, secrets and agents until it ends. @throws `peer-call-failed`, see `failureOf` */
 export async function runBuild(
   context: CliContext,
-  { client, worker, prefix }: Builder,
+  builder: Builder,
   order: BuildOrder,
   onStatus: (status: BuildStatus) => void,
 ): Promise<Solved & { readonly plan: Plan; readonly ref: string }> {
+  const { client, worker } = builder
   const { path, flags } = order
   const plan = await planBuild(context, worker, order)
   const { options, outputs, caches, call } = plan
@@ -86,7 +87,7 @@ export async function runBuild(
   const ref = createId(new CryptoRandom())
   const request = {
     ref,
-    session: await openSession(context, `${prefix}/session`, server, plan.inputs),
+    session: await openSession(context, builder, server, plan.inputs),
     frontendAttrs: options,
     sourcePolicy: await sourcePolicyFor(context, client),
     exporters: outputs.map(output => exporterOf(output, worker)),
@@ -155,7 +156,7 @@ function frontendOf(options: Texts): { readonly frontend: string; readonly front
 /** @returns the session's id */
 async function openSession(
   { api, signal }: CliContext,
-  path: string,
+  { prefix, query }: Builder,
   server: SocketServer,
   inputs: BuildInputs,
 ): Promise<string> {
@@ -166,7 +167,7 @@ async function openSession(
     'x-docker-expose-session-sharedkey': sha256Hex(JSON.stringify([hostname(), ...inputs.folders])),
     'x-docker-expose-session-grpc-method': server.paths,
   }
-  server.serve(await api().hijack(path, { headers, isUnversioned: true, signal }, 'h2c'))
+  server.serve(await api().hijack(`${prefix}/session`, { query, headers, isUnversioned: true, signal }, 'h2c'))
   return id
 }
 

@@ -20,17 +20,25 @@ export interface Builder extends Disposable {
   readonly worker: BuildWorker
   /** What the paths of its connections begin with. */
   readonly prefix: string
+  /** Their query. */
+  readonly query: Readonly<Record<string, string>>
 }
 
 /**
  * @param nodeId another node of the cluster, which the daemon connects to
+ * @param stack that a deployer builds for
  * @returns the daemon's answer if it has no such API, or if a proxy before it does not pass it on
  */
-export async function connectBuilder({ api, signal }: CliContext, nodeId?: string): Promise<Builder | string> {
+export async function connectBuilder(
+  { api, signal }: CliContext,
+  nodeId?: string,
+  stack?: string,
+): Promise<Builder | string> {
   const prefix = nodeId === undefined ? '' : `/swarm/builders/${nodeId}`
+  const query: Builder['query'] = stack === undefined ? {} : { stack }
   let client: SocketClient
   try {
-    client = new SocketClient(await api().hijack(`${prefix}/grpc`, { isUnversioned: true, signal }, 'h2c'))
+    client = new SocketClient(await api().hijack(`${prefix}/grpc`, { query, isUnversioned: true, signal }, 'h2c'))
   } catch (error) {
     if (hasCode(error, 'api-error')) return messageOf(error)
     throw error
@@ -43,7 +51,7 @@ export async function connectBuilder({ api, signal }: CliContext, nodeId?: strin
       isShoal: version?.package === 'shoal',
       hostGateway: labels[`${LABEL}.moby.host-gateway-ip`] ?? 'host-gateway',
     }
-    return { client, worker, prefix, [Symbol.dispose]: () => client[Symbol.dispose]() }
+    return { client, worker, prefix, query, [Symbol.dispose]: () => client[Symbol.dispose]() }
   } catch (error) {
     client[Symbol.dispose]()
     throw error

@@ -23,7 +23,7 @@ export async function buildImages(
     return undefined
   })
   // A deployment without builds does not load BuildKit's client.
-  if (nodes === undefined || nodes.some(({ Outdated }) => Outdated))
+  if (nodes === undefined || nodes.some(({ Outdated, Confined }) => Outdated && Confined !== true))
     return (await import('./images/build-on-host.ts')).buildOnHost(context, builds)
   const { buildInCluster } = await import('./images/build-in-cluster.ts')
   const push = nodes.length > 1 && (await withRegistry(context, builds))

@@ -1,3 +1,4 @@
+import { withTag } from '../../api/engine/image-reference.ts'
 import type { StackRequest } from '../../api/engine/stack-json.ts'
 import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
 import type { CliContext } from '../cli-context.ts'
@@ -43,11 +44,24 @@ export async function pinRequest(
     if (pinned.unknown !== undefined) unknown.add(pinned.unknown)
     return pinned.spec
   }
-  const services = await Promise.all((request.Services ?? []).map(pin))
+  const services = await Promise.all((request.Services ?? []).map(spec => pin(withRenamedMounts(spec, options.built))))
   if (unknown.size > 0)
     context.stderr.write(
       `Could not resolve ${[...unknown].join(', ')} to a digest at its registry: each node pulls the tag itself, so ` +
         'nodes may run different versions\n',
     )
   return { ...request, Services: services }
+}
+
+/** A deployer's image may be stored under another name than the one that mounts of the stack file have. */
+function withRenamedMounts(spec: ServiceSpec, built: PinOptions['built']): ServiceSpec {
+  const container = spec.TaskTemplate?.ContainerSpec
+  if (built === undefined || !container?.Mounts) return spec
+  const stored = new Map([...built].map(([name, { reference }]) => [withTag(name), reference]))
+  const Mounts = container.Mounts.map(mount => {
+    const name = withTag(mount.Source ?? '')
+    const Source = mount.Type === 'image' ? stored.get(name) : undefined
+    return Source === undefined || Source.startsWith(`${name}@`) ? mount : { ...mount, Source }
+  })
+  return { ...spec, TaskTemplate: { ...spec.TaskTemplate, ContainerSpec: { ...container, Mounts } } }
 }

@@ -24,13 +24,9 @@ export function createBuildBackend(
     readonly hostGateways?: readonly string[]
     readonly findClusterImage?: FindClusterImage
   },
-): { readonly backend: Required<BuildBackend>; readonly server: GrpcServer } {
+): { readonly backend: Required<BuildBackend>; readonly server: GrpcServer; readonly service: BuildkitService } {
   const { clock, logger, entitlements = ['network.host'], hostGateways = [] } = options
-  const server = new GrpcServer({
-    credentials: fixedCredentials({ rootCertsPem: '' }),
-    logger,
-    keepaliveTimeoutMs: CLIENT_PATIENCE_SECONDS * 1000,
-  })
+  const server = createBuildServer(logger)
   const service = new BuildkitService({
     builder,
     engine: buildParts,
@@ -45,6 +41,7 @@ export function createBuildBackend(
   service.register(server)
   return {
     server,
+    service,
     backend: {
       build: (request, context, signal) => builder.build(request, context, signal),
       cancel: id => builder.cancel(id),
@@ -54,6 +51,15 @@ export function createBuildBackend(
       addSession: (id, connection, folderKey) => service.addSession(id, connection, folderKey),
     },
   }
+}
+
+/** For connections that the API has admitted. */
+export function createBuildServer(logger: Logger): GrpcServer {
+  return new GrpcServer({
+    credentials: fixedCredentials({ rootCertsPem: '' }),
+    logger,
+    keepaliveTimeoutMs: CLIENT_PATIENCE_SECONDS * 1000,
+  })
 }
 
 /** Undefined without a default bridge. */

@@ -1,17 +1,20 @@
 import type { FeatureApi, FeatureParts } from '../feature.ts'
 import { BuilderNodes } from './builder-nodes.ts'
+import { DeployerBlobs } from './deployer-blobs.ts'
 import { createPushedImagesBackend } from './pushed-images-backend.ts'
 import { pushedImageRoutes } from './routes.ts'
 import { StackImages } from './stack-images.ts'
 import { stackImageRoutes } from './stack-routes.ts'
 
 /** Images that are pushed to the swarm instead of a registry, or built in it. */
-export function pushedImages({ swarm, imageBlobs, engine, taskAccess, logger }: FeatureParts): FeatureApi {
-  const parts = { swarm, blobs: imageBlobs, engineImages: engine.imageStore, logger }
+export function pushedImages(given: FeatureParts): FeatureApi {
+  const { swarm, imageBlobs: blobs, engine, taskAccess, builds, clock, logger } = given
+  const parts = { swarm, blobs, sent: new DeployerBlobs(blobs, clock), engineImages: engine.imageStore, logger }
   const backend = createPushedImagesBackend(parts)
   const nodes = new BuilderNodes(taskAccess)
+  const images = new StackImages({ ...parts, nodes, builds })
   return {
-    routes: [...pushedImageRoutes(backend), ...stackImageRoutes(new StackImages({ ...parts, nodes }), nodes)],
+    routes: [...pushedImageRoutes(backend), ...stackImageRoutes(images, nodes, builds)],
     describeImage: (name, signal) => backend.describe(name, signal),
   }
 }

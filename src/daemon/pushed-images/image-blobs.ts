@@ -11,7 +11,7 @@ const LAYER_MEDIA_TYPE = 'application/vnd.oci.image.layer.v1.tar'
 /** Limit for manifests and configurations, which are read into memory. */
 const JSON_BYTES_MAX = 8 * 1024 * 1024
 /** How long the blobs of an unfinished push are kept, so that a slow or repeated push finds them. */
-const LEASE_MS = 6 * 60 * 60_000
+export const LEASE_MS = 6 * 60 * 60_000
 
 /** What the catalog records of an image's content. */
 export type ImageContent = Pick<PushedImage, 'digest' | 'manifestBytes' | 'sizeBytes' | 'platform' | 'platforms'>
@@ -81,6 +81,16 @@ export class ImageBlobs {
     const missing = new Set(unread)
     for (const part of parts) if ((await this.folder.sizeOf(part.digest)) !== part.size) missing.add(part.digest)
     return [...missing]
+  }
+
+  /** What these images take on the disk together. */
+  async bytesOf(images: readonly PushedImage[]): Promise<number> {
+    const sizes = new Map<string, number>()
+    for (const { digest, sizeBytes } of images) {
+      const { parts, unread } = await this.#partsOf(digest)
+      for (const part of unread.length > 0 ? [{ digest, size: sizeBytes }] : parts) sizes.set(part.digest, part.size)
+    }
+    return [...sizes.values()].reduce((sum, size) => sum + size, 0)
   }
 
   /** Deletes the blobs that neither an image nor a push needs. @param list reads the leader's catalog */

@@ -1,6 +1,7 @@
 import { Readable } from 'node:stream'
 import type { Agent } from '../../../agent/agent.ts'
-import { choosePlatform, platformText, type Platform } from '../../../agent/engine/image/platform.ts'
+import type { FindClusterImage } from '../../../agent/build/buildkit/control/cluster-build.ts'
+import { choosePlatform, platformText } from '../../../agent/engine/image/platform.ts'
 import type { LocalEngine } from '../../../agent/engine/local-engine.ts'
 import { digestOf } from '../../../agent/engine/registry/digest.ts'
 import { MEDIA } from '../../../agent/engine/registry/manifest.ts'
@@ -46,11 +47,14 @@ export class PushedImagePuller implements Disposable {
    * Fetches the image of one platform, for a build. It is named by the digest of its own manifest, since that of an
    * index stands for the image that runs here.
    * @returns that name; undefined if no image was pushed under `name`
-   * @throws ShoalError `no-matching-manifest` (not-found), `pushed-image-unavailable`
+   * @throws ShoalError `no-matching-manifest` (not-found), `pushed-image-unavailable`, `out-of-scope`
    */
-  async pullBase(name: string, platform: Platform, cancel: AbortSignal): Promise<string | undefined> {
+  async pullBase(
+    { name, platform, stack }: Parameters<FindClusterImage>[0],
+    cancel: AbortSignal,
+  ): Promise<string | undefined> {
     const signal = AbortSignal.any([this.#life.signal, cancel])
-    const { image, managers } = await abortable(this.#resolve(name, false), signal)
+    const { image, managers } = await abortable(this.#resolve(name, false, stack), signal)
     if (image === undefined) return undefined
     let digest: string | undefined
     const pull = async (read: ReadFromHolder): Promise<void> => {
@@ -66,16 +70,23 @@ export class PushedImagePuller implements Disposable {
     throw new ShoalError('not-found', 'no-matching-manifest', message)
   }
 
+  /** Those of the addresses that nodes of the cluster have. */
+  async findNodeAddresses(addresses: readonly string[]): Promise<readonly string[]> {
+    const options = { signal: this.#life.signal, timeoutMs: RESOLVE_MS.missing }
+    return (await this.#parts.call(PUSHED_IMAGES_RPC.findNodeAddresses, { addresses }, options)).addresses
+  }
+
   [Symbol.dispose](): void {
     this.#life.abort(new Error('stopped'))
   }
 
-  async #resolve(reference: string, isHere: boolean): Promise<ResolveImageResponse> {
+  async #resolve(reference: string, isHere: boolean, stack?: string): Promise<ResolveImageResponse> {
     const options = { signal: this.#life.signal, timeoutMs: isHere ? RESOLVE_MS.here : RESOLVE_MS.missing }
     try {
-      return await this.#parts.call(PUSHED_IMAGES_RPC.resolve, { reference }, options)
+      return await this.#parts.call(PUSHED_IMAGES_RPC.resolve, { reference, stack }, options)
     } catch (error) {
       this.#life.signal.throwIfAborted()
+      if (hasCode(error, 'out-of-scope')) throw error
       // Without an answer only a digest may go to a registry, where a tag of that name could be a stranger's image.
       if (hasCode(error, 'no-such-method') || reference.includes('@')) return { managers: [] }
       throw error

@@ -13,6 +13,7 @@ import { hasCode, ShoalError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { SwarmNode } from '../../node/swarm-node.ts'
 import { managerCaller } from '../api/call-manager.ts'
+import type { DeployerBlobs } from './deployer-blobs.ts'
 import { nameOf } from './holders.ts'
 import { platformsOf, type ImageBlobs, type ImageContent } from './image-blobs.ts'
 import type { PushedImagesBackend } from './routes.ts'
@@ -20,6 +21,7 @@ import type { PushedImagesBackend } from './routes.ts'
 export interface PushedImagesParts {
   readonly swarm: Pick<SwarmNode, 'manager' | 'ownManager' | 'untilManagerAnswers'>
   readonly blobs: ImageBlobs
+  readonly sent: DeployerBlobs
   readonly engineImages: ImageStore
   readonly logger: Logger
 }
@@ -66,6 +68,10 @@ export function createPushedImagesBackend(parts: PushedImagesParts): PushedImage
       await blobs.folder.sizeOf(digest)
       blobs.lease(digest)
       await blobs.folder.write(digest, content)
+    },
+    putDeployerBlob: async (deployer, digest, content, signal) => {
+      const { images } = await listForPush(signal)
+      await parts.sent.writer(deployer, images)(digest, content)
     },
     record: async ({ Name, Config }, signal) => {
       const { repository, tag = 'latest', digest } = parseReference(Name)

@@ -8,10 +8,14 @@ import type {
   PushImageRequest,
   PushImageResponse,
 } from '../../api/engine/pushed-image-json.ts'
+import { isInScope } from '../../api/swarm/stack-scope.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
-import { admin, ADMIN, ruledRoute, type RuledRoute } from '../../http/access/route-rules.ts'
+import { admin, ADMIN, ruledRoute, scoped, type RuledRoute } from '../../http/access/route-rules.ts'
 import { object, STRINGS } from '../../http/json/shape.ts'
+import { scopeOf } from '../../http/server/caller.ts'
 import { empty, json } from '../../http/server/reply.ts'
+import type { Deployer } from './deployer-blobs.ts'
+import { deployerOf } from './deployer-of.ts'
 
 /** Limit for one request: an image has at most 125 layers. */
 const DIGESTS_MAX = 256
@@ -27,6 +31,13 @@ export interface PushedImagesBackend {
   /** The blobs that a client has to send. The others are kept for its push. */
   findMissing(digests: readonly string[], signal: AbortSignal): Promise<readonly string[]>
   putBlob(digest: string, content: AsyncIterable<Uint8Array>): Promise<void>
+  /** The blob counts as the stack's, and against the deployer's share of the disk. */
+  putDeployerBlob(
+    deployer: Deployer,
+    digest: string,
+    content: AsyncIterable<Uint8Array>,
+    signal: AbortSignal,
+  ): Promise<void>
   record(request: PushImageRequest, signal: AbortSignal): Promise<PushImageResponse>
   /** @returns the removed versions, as "name:tag@digest" */
   remove(reference: string, force: boolean, signal: AbortSignal): Promise<readonly string[]>
@@ -34,7 +45,10 @@ export interface PushedImagesBackend {
 
 export function pushedImageRoutes(backend: PushedImagesBackend): readonly RuledRoute[] {
   return [
-    ruledRoute('GET', '/swarm/images', ADMIN, async ({ signal }) => json(await backend.list(signal))),
+    ruledRoute('GET', '/swarm/images', scoped(ADMIN), async request => {
+      const [scope, all] = [scopeOf(request), await backend.list(request.signal)]
+      return json(all.filter(({ Stack }) => scope === undefined || Stack === undefined || isInScope(scope, Stack)))
+    }),
     ruledRoute('POST', '/swarm/images', admin('machine push'), async request => {
       const { Name = '', Config = '' } = await request.json<Partial<PushImageRequest>>(PUSH_IMAGE)
       return json(await backend.record({ Name, Config }, request.signal), 201)
@@ -49,9 +63,12 @@ export function pushedImageRoutes(backend: PushedImagesBackend): readonly RuledR
         throw new ShoalError('invalid-argument', 'bad-parameter', `ask for at most ${DIGESTS_MAX} digests at once`)
       return json({ Digests: await backend.findMissing(Digests, request.signal) } satisfies BlobList)
     }),
-    ruledRoute('PUT', '/swarm/blobs/{digest}', ADMIN, async request => {
-      const isCompressed = request.header('content-encoding') === 'gzip'
-      await backend.putBlob(request.params.digest ?? '', isCompressed ? inflated(request.body) : request.body)
+    ruledRoute('PUT', '/swarm/blobs/{digest}', scoped(ADMIN), async request => {
+      const { params, query, body, signal } = request
+      const [digest, deployer] = [params.digest ?? '', deployerOf(request, query.text('stack'))]
+      const content = request.header('content-encoding') === 'gzip' ? inflated(body) : body
+      if (deployer === undefined) await backend.putBlob(digest, content)
+      else await backend.putDeployerBlob(deployer, digest, content, signal)
       return empty(201)
     }),
   ]

@@ -3,31 +3,36 @@ import type { ImageStore } from '../../../agent/engine/image/image-store.ts'
 import { make } from '../../api/codec/codec.ts'
 import { PUSHED_IMAGES_RPC } from '../../api/codec/methods.ts'
 import { parseReference } from '../../api/engine/image-reference.ts'
-import type {
-  BuilderJson,
-  StoreBuildRequest,
-  StoredImageJson,
-  StoreFolderRequest,
+import {
+  BUILDER_LABEL,
+  type BuilderJson,
+  type BuildResultJson,
+  type StoreBuildRequest,
+  type StoredImageJson,
+  type StoreFolderRequest,
 } from '../../api/engine/pushed-image-json.ts'
 import { versionNeeded } from '../../api/swarm/capability.ts'
 import type { ListImagesResponse } from '../../api/swarm/images.ts'
 import type { PushedImage } from '../../api/swarm/objects.ts'
+import { outOfScope } from '../../api/swarm/stack-scope.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { sha256Digest } from '../../system/sha256.ts'
 import { managerCaller } from '../api/call-manager.ts'
 import type { BuilderNodes } from './builder-nodes.ts'
-import { platformsOf, readJsonBlob, type ImageBlobs, type ImageContent } from './image-blobs.ts'
+import type { Deployer, DeployerBlobs, WriteBlob } from './deployer-blobs.ts'
+import type { HostBuilds } from './host-builds.ts'
+import { readJsonBlob, type ImageBlobs, type ImageContent } from './image-blobs.ts'
 import { engineBlob } from './node-routes.ts'
 import type { PushedImagesParts } from './pushed-images-backend.ts'
-
-/** The platform of a folder, which fits every node. */
-const NO_ARCHITECTURE = 'unknown'
+import { answerOf, NO_ARCHITECTURE } from './stored-answer.ts'
 
 export interface StackImagesParts {
   readonly swarm: PushedImagesParts['swarm']
   readonly blobs: ImageBlobs
   readonly engineImages: ImageStore
   readonly nodes: BuilderNodes
+  readonly builds: Pick<HostBuilds, 'hasBuilt'>
+  readonly sent: DeployerBlobs
 }
 
 type Name = Pick<PushedImage, 'repository' | 'tag'>
@@ -55,42 +60,73 @@ export class StackImages {
     }))
   }
 
+  /** Labels keep a deployer's builds off the other nodes, whatever its client chooses. @throws `out-of-scope` */
+  async deployerBuilder(nodeId: string, signal: AbortSignal): Promise<BuilderJson> {
+    const all = await this.builders(signal)
+    const labelled = all.filter(({ Labelled, Available }) => Labelled && Available)
+    const candidates = labelled.length > 0 ? labelled : all.filter(({ Self, Available }) => Self || Available)
+    const builder = candidates.find(({ ID }) => ID === nodeId)
+    if (builder !== undefined) return builder
+    const need = labelled.length > 0 ? `the label ${BUILDER_LABEL}` : versionNeeded('cluster-builds')
+    throw outOfScope(`a deployer builds only on nodes that are up and have ${need}`)
+  }
+
   /** A version that was built from the same inputs stays, since steps that run again give other bytes. */
-  async storeBuild({ Name, Stack, Results, Fresh }: StoreBuildRequest, signal: AbortSignal): Promise<StoredImageJson> {
-    const { blobs } = this.#parts
+  async storeBuild(
+    { Name, Stack, Results, Fresh }: StoreBuildRequest,
+    deployer: Deployer | undefined,
+    signal: AbortSignal,
+  ): Promise<StoredImageJson> {
+    const { blobs, sent } = this.#parts
     const name = readName(Name)
     const cluster = await this.#list(signal)
+    if (deployer !== undefined) for (const result of Results) await this.#checkResult(Stack, result, signal)
     const all = Results.map(({ Inputs }) => Inputs)
-    const inputs = all.includes('') ? '' : sha256Digest(all.join())
-    const record = (content: ImageContent) => this.#record({ ...content, ...name }, { stack: Stack, inputs }, signal)
-    const earlier = Fresh || inputs === '' ? undefined : await this.#builtFrom(inputs, name, cluster)
-    const ports = new Set<string>()
+    const owner = { stack: Stack, inputs: all.includes('') ? '' : sha256Digest(all.join()) }
+    const record = (content: ImageContent) => this.#record({ ...content, ...name, owner }, deployer, signal)
+    const earlier = Fresh || owner.inputs === '' ? undefined : await this.#builtFrom(owner.inputs, name, cluster)
+    const how = { verifies: Fresh, write: deployer && sent.writer(deployer, cluster.images), signal }
+    const configs = Results.map(({ Image }) => Image)
+    const [ports, taken] = [new Set<string>(), [...configs]]
     for (const { Node, Image } of Results) {
-      await this.#take(Node, Image, Fresh, signal)
+      await this.#take(Node, Image, how)
       const { config, rootfs } = parseImageConfig(await readJsonBlob(blobs.folder.read(Image)))
       for (const port of Object.keys(config?.ExposedPorts ?? {})) ports.add(port)
       const layers = earlier === undefined ? (rootfs?.diff_ids ?? []) : []
-      for (const diffId of layers) await this.#take(Node, diffId, Fresh, signal)
+      for (const diffId of layers) await this.#take(Node, diffId, how)
+      taken.push(...layers)
     }
-    const configs = Results.map(({ Image }) => Image)
-    if (earlier === undefined) return { ...answerOf(await blobs.commit(configs, record), cluster), Ports: [...ports] }
-    await record(earlier)
-    blobs.release(configs)
-    return { ...answerOf(earlier, cluster), Ports: [...ports] }
+    if (earlier !== undefined) await record(earlier).then(() => blobs.release(configs))
+    const content = earlier ?? (await blobs.commit(configs, record))
+    sent.settle(Stack, taken)
+    return { ...answerOf(content, cluster), Ports: [...ports] }
   }
 
-  /** Undefined while the tar is missing. */
-  async storeFolder(request: StoreFolderRequest, signal: AbortSignal): Promise<StoredImageJson | undefined> {
-    const { blobs } = this.#parts
-    const name = readName(request.Name)
+  /** Undefined while the tar is missing, or a deployer has not sent it itself. */
+  async storeFolder(
+    { Name, Stack, Layer }: StoreFolderRequest,
+    deployer: Deployer | undefined,
+    signal: AbortSignal,
+  ): Promise<StoredImageJson | undefined> {
+    const { blobs, sent } = this.#parts
+    const name = readName(Name)
     const cluster = await this.#list(signal)
-    if (!(await this.#has(request.Layer))) return undefined
-    const rootfs = { type: 'layers', diff_ids: [request.Layer] }
+    if ((deployer !== undefined && !sent.hasSent(Stack, Layer)) || !(await this.#has(Layer))) return undefined
+    const rootfs = { type: 'layers', diff_ids: [Layer] }
     const config = Buffer.from(JSON.stringify({ architecture: NO_ARCHITECTURE, os: 'linux', config: {}, rootfs }))
     const digest = sha256Digest(config)
     if (!(await this.#has(digest))) await blobs.folder.write(digest, [config])
-    const owner = { stack: request.Stack, inputs: '' }
-    return answerOf(await blobs.commit([digest], each => this.#record({ ...each, ...name }, owner, signal)), cluster)
+    const owner = { stack: Stack, inputs: '' }
+    const content = await blobs.commit([digest], each => this.#record({ ...each, ...name, owner }, deployer, signal))
+    sent.settle(Stack, [Layer])
+    return answerOf(content, cluster)
+  }
+
+  /** The builder has the images of all stacks, and the manager their blobs. @throws `out-of-scope` */
+  async #checkResult(stack: string, { Node, Image }: BuildResultJson, signal: AbortSignal): Promise<void> {
+    const { builds, nodes } = this.#parts
+    if (this.#isSelf(Node) ? builds.hasBuilt(stack, Image) : await nodes.hasBuilt(Node, stack, Image, signal)) return
+    throw outOfScope(`the image is no result of a build for ${stack} since its builder started; build it again`)
   }
 
   /** A manager of 0.1.0 would drop the owners of images, and the blobs of an index. */
@@ -114,15 +150,22 @@ export class StackImages {
 
   /**
    * Copies a blob that this manager lacks from the engine that has built it.
-   * @param verifies reads one that is here, and replaces it if it is damaged
+   * @param how.verifies reads one that is here, and replaces it if it is damaged
+   * @param how.write for a deployer
    */
-  async #take(nodeId: string, digest: string, verifies: boolean, signal: AbortSignal): Promise<void> {
+  async #take(
+    nodeId: string,
+    digest: string,
+    how: { readonly verifies: boolean; readonly write: WriteBlob | undefined; readonly signal: AbortSignal },
+  ): Promise<void> {
     const { blobs, engineImages, nodes } = this.#parts
+    const { verifies, write, signal } = how
     signal.throwIfAborted()
     if ((await this.#has(digest)) && (!verifies || (await blobs.folder.verify(digest)))) return
-    if (!this.#isSelf(nodeId)) return blobs.folder.write(digest, nodes.read(nodeId, digest, signal))
-    const isLayer = engineImages.find(digest) === undefined
-    return blobs.folder.write(digest, await engineBlob(engineImages, digest), { isVerified: isLayer })
+    const isHere = this.#isSelf(nodeId)
+    const chunks = isHere ? await engineBlob(engineImages, digest) : nodes.read(nodeId, digest, signal)
+    if (write !== undefined) return write(digest, chunks)
+    return blobs.folder.write(digest, chunks, { isVerified: isHere && engineImages.find(digest) === undefined })
   }
 
   /** Also keeps the blob until its image is recorded. */
@@ -135,11 +178,12 @@ export class StackImages {
   }
 
   async #record(
-    image: ImageContent & Name,
-    owner: { readonly stack: string; readonly inputs: string },
+    image: ImageContent & Name & { readonly owner: { readonly stack: string; readonly inputs: string } },
+    deployer: Deployer | undefined,
     signal: AbortSignal,
   ): Promise<void> {
-    await this.#call(PUSHED_IMAGES_RPC.record, { image: make('PushedImage', { ...image, owner }) }, signal)
+    const request = { image: make('PushedImage', image), deployer: deployer && { stacks: deployer.scope } }
+    await this.#call(PUSHED_IMAGES_RPC.record, request, signal)
   }
 
   #isSelf(nodeId: string): boolean {
@@ -151,22 +195,6 @@ function readName(text: string): Name {
   const { repository, tag = 'latest', digest } = parseReference(text)
   if (digest === undefined) return { repository, tag }
   throw new ShoalError('invalid-argument', 'bad-parameter', `cannot store an image as ${text}; give it a tag`)
-}
-
-function answerOf(content: ImageContent, { nodes, outdatedNodes }: ListImagesResponse): StoredImageJson {
-  const platforms = platformsOf(content).filter(({ architecture }) => architecture !== NO_ARCHITECTURE)
-  const Warnings: string[] = []
-  const old = nodes.filter(({ capable }) => !capable).map(({ hostname }) => hostname)
-  const what = platforms.length === 0 ? 'mounted folders' : 'images for several processors'
-  if (platforms.length !== 1 && old.length > 0)
-    Warnings.push(`${what} need ${versionNeeded('cluster-builds')}, so tasks fail on ${old.join(', ')}`)
-  else if (outdatedNodes.length > 0)
-    Warnings.push(`pushed images need ${versionNeeded('pushed-images')}, so tasks fail on ${outdatedNodes.join(', ')}`)
-  const wanted = platforms.map(({ architecture }) => architecture)
-  if (wanted.length > 0 && !nodes.some(({ architecture }) => wanted.includes(architecture)))
-    Warnings.push(`the image is for ${wanted.join(', ')}, which no node has`)
-  const Platforms = platforms.map(({ os, architecture }) => ({ Architecture: architecture, OS: os }))
-  return { Digest: content.digest, Platforms, Ports: [], Warnings }
 }
 
 function outdated(managers: readonly string[]): ShoalError {

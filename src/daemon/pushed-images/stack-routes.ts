@@ -1,15 +1,17 @@
 import type { StoreBuildRequest, StoreFolderRequest } from '../../api/engine/pushed-image-json.ts'
 import { ShoalError } from '../../base/errors.ts'
-import { admin, ADMIN, ruledRoute, type RuledRoute } from '../../http/access/route-rules.ts'
+import { admin, ADMIN, ruledRoute, scoped, type RuledRoute } from '../../http/access/route-rules.ts'
 import { list, object } from '../../http/json/shape.ts'
 import type { ApiRequest } from '../../http/server/api-request.ts'
-import { empty, json } from '../../http/server/reply.ts'
+import { scopeOf } from '../../http/server/caller.ts'
+import { empty, json, type Reply } from '../../http/server/reply.ts'
 import type { BuilderNodes } from './builder-nodes.ts'
+import { deployerOf, readStack } from './deployer-of.ts'
+import type { HostBuilds } from './host-builds.ts'
+import { NODE_STACKS, SESSION_HEADERS } from './node-routes.ts'
 import type { StackImages } from './stack-images.ts'
 
 const PLATFORMS_MAX = 16
-const STACK_NAME = /^[\w.-]{1,255}$/
-const SESSION_HEADERS = ['x-docker-expose-session-uuid', 'x-docker-expose-session-sharedkey']
 const STORE_BUILD = object({
   Name: 'string',
   Stack: 'string',
@@ -19,33 +21,39 @@ const STORE_BUILD = object({
 const STORE_FOLDER = object({ Name: 'string', Stack: 'string', Layer: 'string' })
 
 /** Builds in the cluster, and the images of stacks. */
-export function stackImageRoutes(images: StackImages, nodes: BuilderNodes): readonly RuledRoute[] {
-  const connect = (path: string) => (request: ApiRequest) => {
+export function stackImageRoutes(images: StackImages, nodes: BuilderNodes, builds: HostBuilds): readonly RuledRoute[] {
+  const connect = async (path: string, request: ApiRequest): Promise<Reply> => {
+    const { params, query, signal } = request
+    const nodeId = params.id ?? ''
     const headers = Object.fromEntries(SESSION_HEADERS.map(name => [name, request.header(name) ?? '']))
-    return nodes.connect(request.params.id ?? '', path, headers, request.signal)
+    const stack = deployerOf(request, query.text('stack'))?.stack
+    if (stack === undefined) return nodes.connect(nodeId, path, headers, signal)
+    if ((await images.deployerBuilder(nodeId, signal)).Self) return builds.confine(stack, path, name => headers[name])
+    return nodes.connect(nodeId, `${NODE_STACKS}/${stack}${path}`, headers, signal)
   }
   return [
-    ruledRoute('GET', '/swarm/builders', ADMIN, async ({ signal }) => json(await images.builders(signal))),
-    ruledRoute('POST', '/swarm/builders/{id}/grpc', admin('builder connect'), connect('/grpc')),
-    ruledRoute('POST', '/swarm/builders/{id}/session', ADMIN, connect('/session')),
-    ruledRoute('POST', '/swarm/builds', admin('image store'), async request => {
+    ruledRoute('GET', '/swarm/builders', scoped(ADMIN), async request => {
+      const all = await images.builders(request.signal)
+      return json(scopeOf(request) === undefined ? all : all.map(node => ({ ...node, Confined: true })))
+    }),
+    ruledRoute('POST', '/swarm/builders/{id}/grpc', scoped(admin('builder connect')), each => connect('/grpc', each)),
+    ruledRoute('POST', '/swarm/builders/{id}/session', scoped(ADMIN), each => connect('/session', each)),
+    ruledRoute('POST', '/swarm/builds', scoped(admin('image store')), async request => {
       const body = await request.json<Partial<StoreBuildRequest>>(STORE_BUILD)
       const { Name = '', Fresh = false } = body
+      const Stack = readStack(body.Stack)
+      const deployer = deployerOf(request, Stack)
       const Results = (body.Results ?? []).map(({ Node = '', Image = '', Inputs = '' }) => ({ Node, Image, Inputs }))
       if (Results.length === 0 || Results.length > PLATFORMS_MAX)
         throw new ShoalError('invalid-argument', 'bad-parameter', `an image has 1 to ${PLATFORMS_MAX} platforms`)
-      return json(await images.storeBuild({ Name, Stack: stackOf(body), Results, Fresh }, request.signal), 201)
+      return json(await images.storeBuild({ Name, Stack, Results, Fresh }, deployer, request.signal), 201)
     }),
-    ruledRoute('POST', '/swarm/folders', admin('image store'), async request => {
+    ruledRoute('POST', '/swarm/folders', scoped(admin('image store')), async request => {
       const body = await request.json<Partial<StoreFolderRequest>>(STORE_FOLDER)
       const { Name = '', Layer = '' } = body
-      const stored = await images.storeFolder({ Name, Stack: stackOf(body), Layer }, request.signal)
+      const Stack = readStack(body.Stack)
+      const stored = await images.storeFolder({ Name, Stack, Layer }, deployerOf(request, Stack), request.signal)
       return stored === undefined ? empty(204) : json(stored, 201)
     }),
   ]
-}
-
-function stackOf({ Stack = '' }: { readonly Stack?: string }): string {
-  if (STACK_NAME.test(Stack)) return Stack
-  throw new ShoalError('invalid-argument', 'bad-parameter', 'Stack must be the name of a stack')
 }

@@ -69,11 +69,12 @@ export async function pushImage(reference: string, parts: PushParts): Promise<Pu
   return { ...recorded, name, layers: layers.length, sentLayers: wanted.length, sentBytes }
 }
 
-/** @returns the compressed size */
+/** @param stack that the blob is for; a deployer must name one. @returns the compressed size */
 export async function sendBlob(
   digest: string,
   content: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
   { target, signal }: Pick<PushParts, 'target' | 'signal'>,
+  stack?: string,
 ): Promise<number> {
   const gzip = createGzip(GZIP)
   // A failure destroys `gzip`, and with it the request.
@@ -90,7 +91,8 @@ export async function sendBlob(
   const request = new AbortController()
   try {
     const stop = AbortSignal.any([signal, request.signal])
-    await target.json('PUT', `/swarm/blobs/${encodeURIComponent(digest)}`, { body, headers, signal: stop })
+    const query = stack === undefined ? {} : { stack }
+    await target.json('PUT', `/swarm/blobs/${encodeURIComponent(digest)}`, { query, body, headers, signal: stop })
     return bytes
   } catch (error) {
     // The manager may refuse before it has read the body: the rest is not sent.

@@ -78,6 +78,13 @@ export class BlobFolder {
     }
   }
 
+  /** The size of the whole file system. */
+  async diskBytes(): Promise<number> {
+    await mkdir(this.#root, { recursive: true, mode: 0o700 })
+    const { blocks, bsize } = await statfs(this.#root)
+    return blocks * bsize
+  }
+
   /** Deletes all other blobs, and the partial files of an earlier process. */
   async keepOnly(isKept: (digest: string) => boolean): Promise<void> {
     for (const name of (await readdir(this.#root).catch(ignoreMissing)) ?? [])

@@ -3,6 +3,7 @@ import type { Duplex } from 'node:stream'
 import type { BuildWorker, ControlSolveRequest } from '../../../../src/api/buildkit/control.ts'
 import { CONTROL_RPC } from '../../../../src/api/buildkit/methods.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
+import type { Confinement } from '../../../../src/api/engine/build-request.ts'
 import type { Clock } from '../../../../src/base/clock.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import { unaryHandler, type RpcServer } from '../../../../src/base/rpc.ts'
@@ -11,6 +12,10 @@ import type { BuilderParts } from '../../../engine/builder-parts.ts'
 import type { Builder } from '../../../engine/engine.ts'
 import type { ExportAnswer } from '../../export/export-parts.ts'
 import { emulatedArchitectures } from '../../run/emulation.ts'
+import { checkDeployerSolve } from '../confined/check-requests.ts'
+import { confinedServer, idInStack } from '../confined/confined-server.ts'
+import { StackBases } from '../confined/stack-bases.ts'
+import { StackMemory } from '../confined/stack-memory.ts'
 import { BuildHistory } from '../history/build-history.ts'
 import { noteBuild, serveHistory } from '../history/history-calls.ts'
 import { ClientSessions, type BuildClient } from '../session/client-session.ts'
@@ -20,7 +25,7 @@ import { ClientBuilds, workFor, type ClientBuild } from './client-builds.ts'
 import type { FindClusterImage } from './cluster-build.ts'
 import { dropUnused, finishBuild } from './finish-build.ts'
 import { keepingFields } from './known-fields.ts'
-import { LlbBridge } from './llb-bridge.ts'
+import { LlbBridge, type BridgeParts } from './llb-bridge.ts'
 import { readFilter } from './record-filter.ts'
 import { solveFrontend } from './solve-frontend.ts'
 import { readSolveRequest } from './solve-request.ts'
@@ -50,6 +55,9 @@ export interface BuildkitParts {
 export class BuildkitService {
   readonly #parts: BuildkitParts & { readonly builds: ClientBuilds; readonly sessions: ClientSessions }
   readonly #history: BuildHistory
+  readonly #bases = new StackBases()
+  /** By the ids of images. */
+  readonly #results = new StackMemory<true>()
 
   constructor(parts: BuildkitParts) {
     this.#parts = { ...parts, builds: new ClientBuilds(parts.clock), sessions: new ClientSessions(parts.clock) }
@@ -61,8 +69,22 @@ export class BuildkitService {
     this.#parts.sessions.add(id, this.#parts.callOver(connection), folderKey)
   }
 
-  register(server: RpcServer): void {
+  /** The same of a deployer. @returns what takes the connection. @throws `bad-parameter` */
+  sessionOf(stack: string, id: string, folderKey: string): (connection: Duplex) => void {
+    const [ownId, ownKey] = [idInStack(stack, id), idInStack(stack, folderKey)]
+    return connection => this.addSession(ownId, connection, ownKey)
+  }
+
+  /** Whether a deployer's build for this stack has lately made the image. */
+  hasBuilt(stack: string, imageId: string): boolean {
+    return this.#results.get(stack, imageId) === true
+  }
+
+  /** @param confinement of all callers of this server, who are deployers */
+  register(given: Pick<RpcServer, 'handle'>, confinement?: Confinement): void {
     const { builder, clock } = this.#parts
+    const server = confinement === undefined ? given : confinedServer(given, confinement.stack)
+    const parts = confinement === undefined ? this.#parts : this.#confinedParts(confinement)
     server.handle(
       CONTROL_RPC.listWorkers,
       unaryHandler(async ({ filter }) => ({
@@ -82,14 +104,23 @@ export class BuildkitService {
     server.handle(CONTROL_RPC.status, (requests, { signal }) => this.#status(requests, signal))
     server.handle(
       keepingFields(CONTROL_RPC.solve, 'ControlSolveRequest'),
-      unaryHandler(async (request, { signal }) => ({ exporterResponse: await this.#solve(request, signal) })),
+      unaryHandler(async (request, { signal }) => ({ exporterResponse: await this.#solve(request, parts, signal) })),
     )
     serveCache(server, builder, clock)
     serveHistory(server, this.#history, clock)
-    new LlbBridge(this.#parts).register(server)
+    new LlbBridge(parts).register(server)
   }
 
-  async #solve(request: ControlSolveRequest, signal: AbortSignal): Promise<ExportAnswer> {
+  #confinedParts(confinement: Confinement): BridgeParts {
+    const { engine } = this.#parts
+    return {
+      ...this.#parts,
+      engine: { ...engine, registry: engine.registry.guarded(confinement.checkTarget) },
+      confined: { ...confinement, bases: this.#bases },
+    }
+  }
+
+  async #solve(request: ControlSolveRequest, parts: BridgeParts, signal: AbortSignal): Promise<ExportAnswer> {
     const { builds, engine, clock } = this.#parts
     const build = builds.start(request.ref)
     const noteEnd = request.internal ? undefined : noteBuild(request, build, { clock, history: this.#history })
@@ -99,17 +130,24 @@ export class BuildkitService {
     }
     let answer: ExportAnswer
     try {
-      answer = await this.#run(request, build, AbortSignal.any([signal, build.stop.signal]))
+      answer = await this.#run(request, build, parts, AbortSignal.any([signal, build.stop.signal]))
     } catch (error) {
       await end(error).finally(() => noteEnd?.(undefined, error))
       throw error
     }
+    if (parts.confined !== undefined) for (const id of build.kept) this.#results.set(parts.confined.stack, id, true)
     const over = new ShoalError('failed-precondition', 'no-such-build', `no such job ${request.ref}`)
     await end(over).finally(() => noteEnd?.(answer))
     return answer
   }
 
-  async #run(request: ControlSolveRequest, build: ClientBuild, signal: AbortSignal): Promise<ExportAnswer> {
+  async #run(
+    request: ControlSolveRequest,
+    build: ClientBuild,
+    parts: BridgeParts,
+    signal: AbortSignal,
+  ): Promise<ExportAnswer> {
+    if (parts.confined !== undefined) checkDeployerSolve(request)
     const terms = readSolveRequest(request, this.#parts.entitlements)
     build.entitlements = terms.entitlements
     build.opened.resolve(terms)
@@ -123,9 +161,9 @@ export class BuildkitService {
     const { frontend, frontendAttrs: frontendOpt, frontendInputs } = request
     if (frontend !== '') {
       const call = make('FrontendSolveRequest', { frontend, frontendOpt, frontendInputs })
-      build.returned.resolve(await workFor(build, () => solveFrontend(call, build, this.#parts, signal)))
+      build.returned.resolve(await workFor(build, () => solveFrontend(call, build, parts, signal)))
     }
-    return finishBuild(request.ref, build, this.#parts, signal)
+    return finishBuild(request.ref, build, parts, signal)
   }
 
   async *#status(

@@ -26,7 +26,7 @@ export const CACHE_FIELDS: FilterFields<BuildCacheRecord> = {
 }
 
 /** `docker buildx du` and `prune`. */
-export function serveCache(server: RpcServer, builder: Builder, clock: Clock): void {
+export function serveCache(server: Pick<RpcServer, 'handle'>, builder: Builder, clock: Clock): void {
   server.handle(
     keepingFields(CONTROL_RPC.diskUsage, 'BuildUsageRequest'),
     unaryHandler(async request => {

@@ -1,46 +1,91 @@
-import type { BuildRequest } from '../../../../src/api/engine/build-request.ts'
-import { parseReference, referenceKey } from '../../../../src/api/engine/image-reference.ts'
-import { CLUSTER_IMAGE_OPTION, INPUTS_ANSWER } from '../../../../src/api/engine/pushed-image-json.ts'
+import type { BuildRequest, Confinement } from '../../../../src/api/engine/build-request.ts'
+import { parseReference, referenceKey, withTag } from '../../../../src/api/engine/image-reference.ts'
+import {
+  CLUSTER_ALIAS_OPTION,
+  CLUSTER_IMAGE_OPTION,
+  INPUTS_ANSWER,
+} from '../../../../src/api/engine/pushed-image-json.ts'
+import type { BuilderParts } from '../../../engine/builder-parts.ts'
 import type { ImageStore } from '../../../engine/image/image-store.ts'
 import { parsePlatform, type Platform } from '../../../engine/image/platform.ts'
+import { notForDeployers } from '../../deployer-refusal.ts'
 import type { ExportAnswer } from '../../export/export-parts.ts'
 import { keyOf } from '../../solver/tree.ts'
+import type { StackBases } from '../confined/stack-bases.ts'
 import type { FrontendOptions } from '../frontend/frontend-request.ts'
+import type { BuildClient } from '../session/client-session.ts'
 import type { ClientBuild } from './client-builds.ts'
 
-/** Fetches a pushed image. @returns its id; undefined if no image was pushed under that name */
-export type FindClusterImage = (name: string, platform: Platform, signal: AbortSignal) => Promise<string | undefined>
+/**
+ * Fetches a pushed image.
+ * @param wanted.stack of a deployer's build, which is refused the images of other stacks
+ * @returns its id; undefined if no image was pushed under that name
+ */
+export type FindClusterImage = (
+  wanted: { readonly name: string; readonly platform: Platform; readonly stack?: string | undefined },
+  signal: AbortSignal,
+) => Promise<string | undefined>
+
+/** Of a deployer's connection. */
+export interface Confined extends Confinement {
+  readonly bases: StackBases
+}
 
 /** Options that say how a result is reached, not what it is. Proxies are those of the client's computer. */
-const NO_INPUT = /^(no-cache$|image-resolve-mode$|cache-|attest:|build-arg:(https?|ftp|no|all)_proxy$)/i
+const NO_INPUT = /^(no-cache$|image-resolve-mode$|shoal\.alias:|cache-|attest:|build-arg:(https?|ftp|no|all)_proxy$)/i
 const IMAGE_ID = /^(sha256:)?[0-9a-f]{64}$/
 
 interface ClusterParts {
   readonly build: ClientBuild
+  readonly client: BuildClient
+  readonly engine: Pick<BuilderParts, 'store' | 'registry'>
   readonly architecture: string
   readonly findClusterImage?: FindClusterImage | undefined
+  readonly confined?: Confined | undefined
 }
 
 /** What a build for the cluster does besides: it finds pushed images, and notes its inputs. Empty for other builds. */
 export function clusterRequest(
   { options, text }: { readonly options: FrontendOptions; readonly text: string },
-  { build, architecture, findClusterImage }: ClusterParts,
+  parts: ClusterParts,
   signal: AbortSignal,
-): Pick<BuildRequest, 'findImage' | 'noteInput'> {
-  const result = options[CLUSTER_IMAGE_OPTION]
-  if (result === undefined) return {}
+): Pick<BuildRequest, 'findImage' | 'noteInput' | 'confinement'> {
+  const { build, architecture, confined } = parts
+  if (options[CLUSTER_IMAGE_OPTION] === undefined && confined === undefined) return {}
   const noteInput = (facts: readonly unknown[]): void => void build.inputs.push(keyOf(...facts))
   noteInput([text])
   for (const option of Object.entries(options)) if (!NO_INPUT.test(option[0])) noteInput(option)
   const own = { os: 'linux', architecture }
   return {
     noteInput,
-    findImage: async (name, platform) =>
-      // With `image: nginx` and `FROM nginx`, each build would start from the one before it.
-      IMAGE_ID.test(name) || nameKey(name) === nameKey(result)
-        ? undefined
-        : findClusterImage?.(name, platform === '' ? own : parsePlatform(platform, own), signal),
+    findImage: (name, platform) =>
+      findBase({ name, platform: platform === '' ? own : parsePlatform(platform, own), options }, parts, signal),
+    ...(confined === undefined ? {} : { confinement: confined }),
   }
+}
+
+/** Undefined leaves it to the host's images, so that is never the answer for a deployer. */
+async function findBase(
+  {
+    name: given,
+    platform,
+    options,
+  }: { readonly name: string; readonly platform: Platform; readonly options: FrontendOptions },
+  parts: ClusterParts,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const { confined, findClusterImage } = parts
+  if (IMAGE_ID.test(given)) {
+    if (confined === undefined) return undefined
+    throw notForDeployers('the id of an image', 'name one of a registry, of this stack, or of "shoal machine push"')
+  }
+  const name = withTag(options[`${CLUSTER_ALIAS_OPTION}${nameKey(given)}`] || given)
+  // With `image: nginx` and `FROM nginx`, each build would start from the one before it.
+  const isResult = nameKey(name) === nameKey(options[CLUSTER_IMAGE_OPTION] ?? '')
+  const pushed = isResult ? undefined : await findClusterImage?.({ name, platform, stack: confined?.stack }, signal)
+  if (pushed !== undefined || confined === undefined) return pushed
+  const pulls = options['image-resolve-mode'] === 'pull'
+  return confined.bases.find({ stack: confined.stack, name, platform, pulls }, parts, signal)
 }
 
 /** The managers keep the result of a build for the cluster, so without a tag it is only cache here. */

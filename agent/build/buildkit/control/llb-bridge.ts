@@ -15,7 +15,7 @@ import { notSupported } from './option-table.ts'
 import { solveFrontend, type SolveParts } from './solve-frontend.ts'
 
 /** Header of calls about a build with the id that its client chose. */
-const BUILD_HEADER = 'buildkit-controlapi-buildid'
+export const BUILD_HEADER = 'buildkit-controlapi-buildid'
 /** Clients take no larger messages. */
 const READ_BYTES_MAX = 12 * 1024 * 1024
 
@@ -31,7 +31,7 @@ export class LlbBridge {
     this.#parts = parts
   }
 
-  register(server: RpcServer): void {
+  register(server: Pick<RpcServer, 'handle'>): void {
     const pong = { frontendCapabilities: FRONTEND_CAPABILITIES, operationCapabilities: OPERATION_CAPABILITIES }
     server.handle(
       LLBBRIDGE_RPC.ping,

@@ -17,7 +17,7 @@ const OFF = /^(0|f|false)$/i
  */
 export function checkOptions(given: Readonly<Record<string, string>>, table: OptionTable, owner: string): void {
   for (const [name, value] of Object.entries(given)) {
-    const rule = ruleOf(name, table)
+    const rule = rowOf(name, table)
     if (value === '' && rule !== undefined) continue
     if (rule === undefined || rule === 'refused') {
       // Without the value, which may be a password.
@@ -29,7 +29,8 @@ export function checkOptions(given: Readonly<Record<string, string>>, table: Opt
   }
 }
 
-function ruleOf(name: string, table: OptionTable): OptionRule | undefined {
+/** The row of this name, else the first whose "*" covers it. */
+export function rowOf<T>(name: string, table: Readonly<Record<string, T>>): T | undefined {
   if (Object.hasOwn(table, name)) return table[name]
   return Object.entries(table).find(([known]) => known.endsWith('*') && name.startsWith(known.slice(0, -1)))?.[1]
 }

@@ -7,6 +7,7 @@ import type { Builder } from '../../../engine/engine.ts'
 import { CacheExchange } from '../../export/cache/cache-exchange.ts'
 import { readCacheSource } from '../../export/cache/cache-place.ts'
 import { readProvenance } from '../../export/provenance.ts'
+import { checkDeployerFrontend } from '../confined/check-requests.ts'
 import { buildPlatforms } from '../frontend/build-platforms.ts'
 import { sourceOf } from '../frontend/definition.ts'
 import { describeDockerfile } from '../frontend/describe-dockerfile.ts'
@@ -19,7 +20,7 @@ import { checkDefinition, policedContexts } from '../policy/policed-contexts.ts'
 import { resolveImage } from '../policy/resolve-image.ts'
 import type { BuildClient, ClientSessions } from '../session/client-session.ts'
 import type { ClientBuild } from './client-builds.ts'
-import type { FindClusterImage } from './cluster-build.ts'
+import type { Confined, FindClusterImage } from './cluster-build.ts'
 import { checkFields } from './known-fields.ts'
 import { notSupported } from './option-table.ts'
 import { cacheImportsOf, type BuildTerms } from './solve-request.ts'
@@ -29,6 +30,7 @@ export interface SolveParts {
   readonly engine: BuilderParts
   readonly sessions: ClientSessions
   readonly findClusterImage?: FindClusterImage | undefined
+  readonly confined?: Confined | undefined
 }
 /** With the build that a call is for. */
 type CallParts = SolveParts & { readonly build: ClientBuild; readonly terms: BuildTerms; readonly client: BuildClient }
@@ -41,7 +43,8 @@ export async function solveFrontend(
   signal: AbortSignal,
 ): Promise<FrontendSolveResponse> {
   const { frontend, frontendOpt, frontendInputs: inputs, definition } = request
-  const { builder, engine, sessions } = given
+  const { builder, engine, sessions, confined, findClusterImage } = given
+  if (confined !== undefined) checkDeployerFrontend(request)
   checkFields(request, "frontend's SolveRequest")
   const terms = await abortable(build.opened.promise, signal)
   const client = await sessions.find(terms.session, signal)
@@ -53,7 +56,9 @@ export async function solveFrontend(
     return id === undefined ? client : sessions.find(id, signal)
   }
   const folderKeyOf = (owner: BuildClient): string => sessions.folderKeyOf(owner)
-  const { store, architecture } = engine
+  const { architecture } = engine
+  // Warnings would tell about the host's image of a name.
+  const store = confined === undefined ? engine.store : { find: () => undefined }
   const steps = build.progress
   const parts = { build, steps, client, ownerOf, folderKeyOf, builder, engine, store, architecture, inputs }
   if (frontend === '') {
@@ -76,7 +81,7 @@ export async function solveFrontend(
     return { result: { metadata: Object.fromEntries(answer.map(([name, text]) => [name, Buffer.from(text)])) } }
   }
   build.exchange ??= openExchange(request, call)
-  return { result: await buildPlatforms(options, { ...parts, findClusterImage: given.findClusterImage }, signal) }
+  return { result: await buildPlatforms(options, { ...parts, findClusterImage, confined }, signal) }
 }
 
 /** Undefined when the client has none. */

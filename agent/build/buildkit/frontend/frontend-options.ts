@@ -1,9 +1,9 @@
-import { CLUSTER_IMAGE_OPTION } from '../../../../src/api/engine/pushed-image-json.ts'
+import { CLUSTER_ALIAS_OPTION, CLUSTER_IMAGE_OPTION } from '../../../../src/api/engine/pushed-image-json.ts'
 import { checkOptions, notSupported, type OptionTable } from '../control/option-table.ts'
 import type { FrontendOptions } from './frontend-request.ts'
 
 /** All options of the frontend dockerfile.v0. */
-const OPTIONS: OptionTable = {
+export const FRONTEND_OPTIONS: OptionTable = {
   // What is built.
   filename: 'text',
   target: 'text',
@@ -14,6 +14,7 @@ const OPTIONS: OptionTable = {
   'attest:*': 'text',
   'image-resolve-mode': ['default', 'local', 'pull'],
   [CLUSTER_IMAGE_OPTION]: 'text',
+  [`${CLUSTER_ALIAS_OPTION}*`]: 'text',
   // Contexts.
   context: 'text',
   'context:*': 'text',
@@ -57,7 +58,7 @@ const CAPABILITIES = ['inputs', 'subrequests', 'contexts', 'gitquerystring'].map
 
 /** @throws `not-supported` (not-implemented), `bad-parameter` (invalid-argument), both naming the option */
 export function checkFrontendOptions(options: FrontendOptions): void {
-  checkOptions(options, OPTIONS, 'a build')
+  checkOptions(options, FRONTEND_OPTIONS, 'a build')
   for (const demand of (options['frontend.caps'] ?? '').split(',')) {
     const [id = ''] = demand.split('+')
     if (id !== '' && !CAPABILITIES.includes(id)) throw notSupported(`the frontend capability ${id}`)

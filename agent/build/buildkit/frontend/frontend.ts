@@ -8,7 +8,7 @@ import { createHexId } from '../../../../src/base/ids.ts'
 import type { BuilderParts } from '../../../engine/builder-parts.ts'
 import type { Builder } from '../../../engine/engine.ts'
 import { holdResult, type ClientBuild } from '../control/client-builds.ts'
-import { clusterRequest, type FindClusterImage } from '../control/cluster-build.ts'
+import { clusterRequest, type Confined, type FindClusterImage } from '../control/cluster-build.ts'
 import { openAgentSocket } from '../session/agent-socket.ts'
 import { credentialsFor } from '../session/credentials.ts'
 import { unlessMissing } from '../session/unless-missing.ts'
@@ -27,6 +27,7 @@ export interface FrontendParts extends HostImages, Pick<FolderParts, 'client' | 
   readonly steps: BuildSteps
   readonly builder: Builder
   readonly findClusterImage?: FindClusterImage | undefined
+  readonly confined?: Confined | undefined
   readonly engine: Pick<BuilderParts, 'root' | 'random' | 'store' | 'kernel' | 'registry'>
   /** Definitions of contexts that the client has from elsewhere, by name. */
   readonly inputs: Readonly<Record<string, BuildDefinition>>

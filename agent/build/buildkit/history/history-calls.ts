@@ -18,7 +18,7 @@ const CANCELLED = 1
 const UNKNOWN = 2
 
 /** `docker buildx history`, and what clients ask after each build. */
-export function serveHistory(server: RpcServer, history: BuildHistory, clock: Clock): void {
+export function serveHistory(server: Pick<RpcServer, 'handle'>, history: BuildHistory, clock: Clock): void {
   server.handle(CONTROL_RPC.listenBuildHistory, async function* (requests, { signal, sendMetadata }) {
     sendMetadata?.({ [NOW_HEADER]: new Date(clock.nowMs()).toISOString() })
     for await (const request of requests) {

@@ -7,9 +7,10 @@ import type { StackBuild } from '../convert-builds.ts'
 import { askCluster } from './ask-cluster.ts'
 import { keyOf, orderBuilds } from './build-order.ts'
 import { builderWarning } from './choose-builder.ts'
-import { BuildFailed, ClusterBuilds } from './cluster-builds.ts'
+import { BuildFailed, ClusterBuilds, type ClusterBuildsParts } from './cluster-builds.ts'
 import { StackProgress } from './stack-progress.ts'
 import { hasHost, storedImage, type StoredImage } from './stored-image.ts'
+import { StoredNames } from './stored-names.ts'
 
 const BUILDS_AT_ONCE = 4
 
@@ -19,7 +20,7 @@ export interface ClusterBuildOptions {
   readonly pull?: boolean
   /** Also pushes images to their registries: all whose names have a host, or these. */
   readonly push?: boolean | readonly string[]
-  /** The builder also knows each image by its name, for `run`. */
+  /** The builder also knows each image by its name, for `run`. Not for a deployer. */
   readonly isTagged?: boolean
 }
 
@@ -35,22 +36,21 @@ export async function buildInCluster(
   options: ClusterBuildOptions = {},
 ): Promise<ReadonlyMap<string, StoredImage>> {
   if (given.length === 0) return new Map()
-  const builds = given.map(build => withOptions(build, options))
   const nodes = await askCluster<readonly BuilderJson[]>(context, 'GET', '/swarm/builders')
+  const isDeployer = nodes.some(({ Confined }) => Confined)
+  const builds = given.map(build => withOptions(build, isDeployer ? { ...options, isTagged: false } : options))
+  const images = [...new Set(builds.map(({ image }) => image))]
+  const names = new StoredNames(images, isDeployer ? stack : undefined)
   const warning = builderWarning(nodes)
   if (warning !== undefined) printError(context, `WARNING: ${warning}`)
-  const answers = await buildAll({ context, stack, nodes }, builds, options)
+  const answers = await buildAll({ context, stack, nodes, names }, builds, options)
   const answerOf = (image: string): StoredImageJson => answers.get(keyOf(image) ?? '') as StoredImageJson
-  const names = new Set(builds.map(({ image }) => image))
-  return new Map([...names].map(image => [image, storedImage(context, image, answerOf(image))]))
+  return new Map(images.map(image => [image, storedImage(context, names.of(image), answerOf(image))]))
 }
 
 /** The first failure stops the other builds. */
 async function buildAll(
-  {
-    context,
-    ...parts
-  }: { readonly context: CliContext; readonly stack: string; readonly nodes: readonly BuilderJson[] },
+  { context, ...parts }: Omit<ClusterBuildsParts, 'progress'>,
   builds: readonly StackBuild[],
   { quiet = false, push = false }: ClusterBuildOptions,
 ): Promise<ReadonlyMap<string, StoredImageJson>> {

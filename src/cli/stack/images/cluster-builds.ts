@@ -1,13 +1,13 @@
 import type { ImageInspect } from '../../../api/engine/engine-json.ts'
 import {
   BUILDER_LABEL,
-  CLUSTER_IMAGE_OPTION,
   INPUTS_ANSWER,
   type BuilderJson,
   type BuildResultJson,
   type StoreBuildRequest,
   type StoredImageJson,
 } from '../../../api/engine/pushed-image-json.ts'
+import { outOfScope } from '../../../api/swarm/stack-scope.ts'
 import { hasCode, messageOf, ShoalError } from '../../../base/errors.ts'
 import type { BuildFlags } from '../../build/build-flags.ts'
 import { buildImage } from '../../build/build-image.ts'
@@ -22,6 +22,7 @@ import { askCluster } from './ask-cluster.ts'
 import { orderOf } from './build-request.ts'
 import { architectureOf, chooseBuilder, platformsOfNodes } from './choose-builder.ts'
 import type { StackProgress } from './stack-progress.ts'
+import type { StoredNames } from './stored-names.ts'
 
 /** Networks that BuildKit's API knows. */
 const SOLVER_NETWORKS: readonly string[] = ['', 'default', 'host', 'none']
@@ -41,6 +42,7 @@ export interface ClusterBuildsParts {
   readonly context: CliContext
   readonly stack: string
   readonly nodes: readonly BuilderJson[]
+  readonly names: StoredNames
   readonly progress: StackProgress
 }
 
@@ -55,13 +57,13 @@ export class ClusterBuilds implements AsyncDisposable {
 
   /** Builds for each platform, and has the manager take the results. @throws `build-failed` */
   async store(build: StackBuild): Promise<StoredImageJson> {
-    const { context, stack } = this.#parts
+    const { context, stack, names } = this.#parts
     const { image, flags } = build
     const Results: BuildResultJson[] = []
     for (const platform of this.#platformsOf(build))
       Results.push(await (this.#isClassic(build) ? this.#buildClassic(build, platform) : this.#build(build, platform)))
     const Fresh = flags['no-cache'] === true || (flags['no-cache-filter'] ?? []).length > 0
-    const request: StoreBuildRequest = { Name: image, Stack: stack, Results, Fresh }
+    const request: StoreBuildRequest = { Name: names.of(image), Stack: stack, Results, Fresh }
     return askCluster(context, 'POST', '/swarm/builds', request)
   }
 
@@ -104,10 +106,10 @@ export class ClusterBuilds implements AsyncDisposable {
   }
 
   async #solve(build: StackBuild, node: BuilderJson, changes: Partial<BuildFlags>): Promise<Record<string, string>> {
-    const { context, progress } = this.#parts
+    const { context, progress, names } = this.#parts
     const { image } = build
     refuseRego(build.context, orderOf(build).flags)
-    const order = { ...orderOf(build, changes), options: { [CLUSTER_IMAGE_OPTION]: image } }
+    const order = { ...orderOf(build, changes), options: names.optionsFor(image) }
     const label = this.#platformsOf(build).length > 1 ? `${image} ${order.flags.platform.join(',')}` : image
     try {
       return (await runBuild(context, await this.#connect(node), order, status => progress.show(label, status))).answer
@@ -120,7 +122,12 @@ export class ClusterBuilds implements AsyncDisposable {
   /** Only the classic API runs steps in a network of the user's, and only on the daemon's own host. */
   async #buildClassic(build: StackBuild, platform: string): Promise<BuildResultJson> {
     const { context, nodes } = this.#parts
-    const { ID = '', Hostname = 'the manager' } = nodes.find(({ Self }) => Self) ?? {}
+    const { ID = '', Hostname = 'the manager', Confined } = nodes.find(({ Self }) => Self) ?? {}
+    if (Confined === true)
+      throw outOfScope(
+        `${build.image} needs the classic builder, which a deployer may not use; remove build.network, and unset ` +
+          'DOCKER_BUILDKIT',
+      )
     const tag = [build.image, ...(build.flags.tag ?? [])]
     const { path, flags, stdin } = orderOf(build, { platform: [platform], tag })
     if (!(await buildImage(context, path, flags, stdin))) throw new BuildFailed(build.image, Hostname)
@@ -128,11 +135,15 @@ export class ClusterBuilds implements AsyncDisposable {
     return { Node: ID, Image: Id, Inputs: '' }
   }
 
-  #connect({ ID, Self, Hostname }: BuilderJson): Promise<Builder> {
+  #connect({ ID, Self, Hostname, Confined = false }: BuilderJson): Promise<Builder> {
+    const { context, stack } = this.#parts
     const connect = async (): Promise<Builder> => {
-      const builder = await connectBuilder(this.#parts.context, Self ? undefined : ID)
+      const builder = await (Confined
+        ? connectBuilder(context, ID, stack)
+        : connectBuilder(context, Self ? undefined : ID))
       if (typeof builder !== 'string') return builder
-      const remedy = Self ? "; behind a proxy that does not pass BuildKit's API on, set DOCKER_BUILDKIT=0" : ''
+      const remedy =
+        Self && !Confined ? "; behind a proxy that does not pass BuildKit's API on, set DOCKER_BUILDKIT=0" : ''
       throw new ShoalError('unavailable', 'no-builder', `cannot reach the builder of ${Hostname} (${builder})${remedy}`)
     }
     const builder = this.#builders.get(ID) ?? connect()

@@ -34,10 +34,14 @@ export async function storeArchive(context: CliContext, { stack, name, open }: A
   return storedImage(context, name, stored).reference
 }
 
-async function send({ api, signal }: CliContext, { Name, Layer }: StoreFolderRequest, tar: Readable): Promise<void> {
+async function send(
+  { api, signal }: CliContext,
+  { Name, Stack, Layer }: StoreFolderRequest,
+  tar: Readable,
+): Promise<void> {
   const { sendBlob } = await import('../../../machine/push/push-image.ts')
   try {
-    await sendBlob(Layer, tar, { target: api(), signal })
+    await sendBlob(Layer, tar, { target: api(), signal }, Stack)
   } catch (cause) {
     if (!hasCode(cause, 'api-error') || !messageOf(cause).includes('has digest')) throw cause
     const message = `the files of ${Name} changed while they were sent; try again`

@@ -10,11 +10,14 @@ const ENTITLEMENTS: Readonly<Record<string, string>> = {
 }
 export interface BuilderSettings {
   readonly entitlements: readonly string[]
+  /** Servers on the cluster's own hosts that deployers' builds may fetch from: "HOST" or "HOST:PORT". */
+  readonly deployerHosts: readonly string[]
   readonly garbage: GarbageSettings
   readonly resources: StepResources
 }
 export const DEFAULT_BUILDER: BuilderSettings = {
   entitlements: ['network.host', 'device'],
+  deployerHosts: [],
   garbage: { isEnabled: true },
   resources: {},
 }
@@ -35,7 +38,7 @@ export const BUILDER: SettingType<BuilderSettings> = {
   flagForm: 'words',
   fromFlag: () => DEFAULT_BUILDER,
   fromJson: value => {
-    const { entitlements = {}, gc = {}, resources = {} } = expectObject(value, 'builder')
+    const { entitlements = {}, gc = {}, resources = {}, deployerHosts = [] } = expectObject(value, 'builder')
     const given = new Map(Object.entries(expectObject(entitlements, 'builder.entitlements')))
     for (const [name, isAllowed] of given)
       if (!(name in ENTITLEMENTS) || typeof isAllowed !== 'boolean')
@@ -44,10 +47,18 @@ export const BUILDER: SettingType<BuilderSettings> = {
       entitlements: Object.entries(ENTITLEMENTS).flatMap(([name, entitlement]) =>
         (given.get(name) ?? DEFAULT_BUILDER.entitlements.includes(entitlement)) === true ? [entitlement] : [],
       ),
+      deployerHosts: hostsOf(deployerHosts),
       garbage: garbageOf(expectObject(gc, 'builder.gc')),
       resources: resourcesOf(expectObject(resources, 'builder.resources')),
     }
   },
+}
+
+function hostsOf(given: unknown): readonly string[] {
+  const isHost = (text: unknown): text is string =>
+    typeof text === 'string' && /^([\w.-]+|\[[\da-f:]+\])(:\d{1,5})?$/i.test(text)
+  if (Array.isArray(given) && given.every(isHost)) return given.map(text => text.toLowerCase())
+  throw badConfig('builder.deployerHosts is a list of HOST or HOST:PORT, such as ["registry.example.com:5000"]')
 }
 
 function resourcesOf(given: Readonly<Record<string, unknown>>): StepResources {

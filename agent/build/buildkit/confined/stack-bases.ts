@@ -1,0 +1,125 @@
+import { parseReference, referenceKey, splitRepository } from '../../../../src/api/engine/image-reference.ts'
+import { ShoalError } from '../../../../src/base/errors.ts'
+import { Limiter } from '../../../../src/base/limiter.ts'
+import type { BuilderParts } from '../../../engine/builder-parts.ts'
+import { parseImageConfig } from '../../../engine/image/image-config.ts'
+import type { LayerStore } from '../../../engine/image/layer-store.ts'
+import { malformedImage } from '../../../engine/image/malformed-image.ts'
+import { choosePlatform, platformText, type Platform } from '../../../engine/image/platform.ts'
+import { digester } from '../../../engine/registry/digest.ts'
+import { parseManifest, type Descriptor } from '../../../engine/registry/manifest.ts'
+import type { RepositoryClient } from '../../../engine/registry/repository-client.ts'
+import { sha256Digest } from '../../../../src/system/sha256.ts'
+import type { BuildClient } from '../session/client-session.ts'
+import { credentialsFor } from '../session/credentials.ts'
+import { StackMemory } from './stack-memory.ts'
+
+const CONFIG_BYTES_MAX = 8 * 1024 * 1024
+const DOWNLOADS_MAX = 3
+
+export interface WantedBase {
+  readonly stack: string
+  readonly name: string
+  readonly platform: Platform
+  /** Asks the registry also if the stack has had an image of this name. */
+  readonly pulls: boolean
+}
+
+interface BaseParts {
+  readonly engine: Pick<BuilderParts, 'store' | 'registry'>
+  readonly client: BuildClient
+}
+
+interface Source {
+  readonly registry: RepositoryClient
+  readonly repository: string
+  readonly signal: AbortSignal
+}
+
+/**
+ * Base images of deployers' builds. An ordinary pull takes whatever the host has under a name or a digest, which may be
+ * another stack's. Here the registry must serve the image to the build's client, and no name of the host changes.
+ */
+export class StackBases {
+  readonly #ids = new StackMemory<string>()
+
+  /** @returns the image's id. @throws as a pull does */
+  async find({ stack, name, platform, pulls }: WantedBase, { engine, client }: BaseParts, signal: AbortSignal) {
+    const reference = parseReference(name)
+    const { repository, digest, tag = 'latest' } = reference
+    const key = sha256Digest(`${referenceKey(reference)} ${platformText(platform)}`)
+    let id = pulls ? undefined : this.#ids.get(stack, key)
+    if (id === undefined || engine.store.find(id) === undefined) {
+      const auth = await credentialsFor(client, splitRepository(repository).domain, signal)
+      id = await engine.registry.reading(reference, auth, signal, registry =>
+        pull(digest ?? tag, platform, { registry, repository, signal }, engine.store),
+      )
+    }
+    this.#ids.set(stack, key, id)
+    return id
+  }
+}
+
+async function pull(top: string, platform: Platform, source: Source, store: BuilderParts['store']): Promise<string> {
+  const { registry, signal } = source
+  const read = async (reference: string) => {
+    const { bytes, mediaType } = await registry.manifest(reference, signal)
+    return parseManifest(bytes, mediaType)
+  }
+  const first = await read(top)
+  const chosen = first.kind === 'index' ? choosePlatform(first.manifests, platform) : undefined
+  const manifest = chosen === undefined ? first : await read(chosen.digest)
+  if (manifest.kind === 'index') throw notBuiltFor(platform)
+  const config = await registry.smallBlob(manifest.config.digest, CONFIG_BYTES_MAX, signal)
+  const { architecture, rootfs } = parseImageConfig(config)
+  if (architecture && architecture !== platform.architecture) throw notBuiltFor(platform)
+  const diffIds = rootfs?.diff_ids ?? []
+  if (diffIds.length !== manifest.layers.length) throw malformedImage('its layers do not match its configuration')
+  const unpin = await store.pin(diffIds)
+  try {
+    await fetchAll(new Map(manifest.layers.map((blob, at) => [diffIds[at] ?? '', blob])), source, store.layers)
+    // Cleaning may remove it again, as the image of a task.
+    return (await store.add(config, {}, 'task')).id
+  } finally {
+    await unpin()
+  }
+}
+
+/** The first failure ends the others. */
+async function fetchAll(blobs: ReadonlyMap<string, Descriptor>, source: Source, layers: LayerStore): Promise<void> {
+  const failed = new AbortController()
+  const signal = AbortSignal.any([source.signal, failed.signal])
+  const places = new Limiter(DOWNLOADS_MAX)
+  const fetch = ([diffId, blob]: readonly [string, Descriptor]): Promise<void> =>
+    places
+      .run(() => fetchLayer(diffId, blob, { ...source, signal }, layers))
+      .catch((error: unknown) => failed.abort(error))
+  await Promise.all([...blobs].map(fetch))
+  signal.throwIfAborted()
+}
+
+/** Also one that is here, unless it came from this repository: anybody can write its digest into a manifest. */
+async function fetchLayer(diffId: string, blob: Descriptor, source: Source, layers: LayerStore): Promise<void> {
+  const { registry, repository, signal } = source
+  if ((await layers.get(diffId))?.blob?.repositories.includes(repository) === true) return
+  const { body } = await registry.blob(blob.digest, 0, signal)
+  const hash = digester(blob.digest)
+  async function* hashed(): AsyncIterable<Uint8Array> {
+    for await (const chunk of body as AsyncIterable<Uint8Array>) {
+      hash.update(chunk)
+      yield chunk
+    }
+  }
+  try {
+    await using unpacked = await layers.unpack(hashed(), signal)
+    const isAsNamed = blob.digest !== diffId && hash.digest() === blob.digest
+    const origin = { digest: blob.digest, sizeBytes: blob.size, repositories: [repository] }
+    await layers.keep(unpacked, diffId, isAsNamed ? origin : undefined)
+  } finally {
+    body.on('error', () => undefined).destroy()
+  }
+}
+
+function notBuiltFor(platform: Platform): ShoalError {
+  return new ShoalError('not-found', 'no-matching-manifest', `the image was not built for ${platformText(platform)}`)
+}

@@ -1,0 +1,9 @@
+import { ShoalError } from '../../src/base/errors.ts'
+
+/** @param what completes "may not use" */
+export function notForDeployers(what: string, remedy = ''): ShoalError {
+  const message = `a deployer's build may not use ${what}${remedy === '' ? '' : `; ${remedy}`}`
+  return new ShoalError('permission-denied', 'out-of-scope', message)
+}
+
+export const NO_REPOSITORIES = 'check it out beside the project, and name the folder in build.additional_contexts'
