@@ -6,6 +6,7 @@ import { isNamedForStack, stackImageName } from '../../../api/swarm/stack-image-
 import { orderBuilds } from './build-order.ts'
 import { builderWarning, chooseBuilder, platformsOfNodes } from './choose-builder.ts'
 import { hasHost } from './stored-image.ts'
+import { StoredNames } from './stored-names.ts'
 
 function node(ID: string, Architecture: string, more: Partial<BuilderJson> = {}): BuilderJson {
   const flags = { Self: false, Manager: false, Labelled: false, Available: true, Outdated: false }
@@ -75,4 +76,18 @@ test('each stack and service gives a valid name, without a host', () => {
     assert.ok(isNamedForStack(parseReference(stackImageName(stack, service)).repository, stack))
   const names = ['app:1', 'team/app', 'my.app', 'localhost/app', 'host:5000/app', 'docker.io/team/app']
   assert.deepEqual(names.filter(hasHost), names.slice(3))
+})
+
+test("a deployer's images get names of the stack, which other builds find under those of the file", () => {
+  const images = ['shop_web', 'nginx', 'host:5000/team/api:2']
+  const names = new StoredNames(images, 'shop')
+  assert.deepEqual(
+    images.map(image => names.of(image)),
+    ['shop_web', 'shop__nginx:latest', 'shop__host-5000-team-api:2'],
+  )
+  assert.deepEqual(names.optionsFor('nginx'), {
+    'shoal.image': 'shop__nginx:latest',
+    'shoal.alias:host:5000/team/api:2': 'shop__host-5000-team-api:2',
+  })
+  assert.deepEqual(new StoredNames(images, undefined).optionsFor('nginx'), { 'shoal.image': 'nginx' })
 })
