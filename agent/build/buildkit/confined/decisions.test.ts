@@ -18,7 +18,7 @@ const REFUSED = { code: 'out-of-scope' }
 const LLB = { def: [Buffer.from('x')] }
 const keysOf = (table: object): readonly string[] => Object.keys(table).sort()
 const solve = (draft: Draft<ControlSolveRequest>): void => checkDeployerSolve(make('ControlSolveRequest', draft))
-const frontend = (options: Record<string, string>, draft: Draft<FrontendSolveRequest> = {}): void => {
+const frontend = (options: object, draft: Draft<FrontendSolveRequest> = {}): void => {
   const frontendOpt = { 'shoal.image': 'shop_web', ...options }
   checkDeployerFrontend(make('FrontendSolveRequest', { frontend: 'dockerfile.v0', frontendOpt, ...draft }))
 }
