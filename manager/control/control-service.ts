@@ -31,6 +31,7 @@ import { refuseBadSharing, sharingProblems } from './volume-sharing.ts'
 import { checkNewCertificate } from './check-own-certificates.ts'
 import { updateCluster, type ClusterSecrets } from './cluster-commands.ts'
 import { createClusterVolume, removeClusterVolume, updateClusterVolume } from './cluster-volume-commands.ts'
+import { checkTarget, confine } from './deployer/confine.ts'
 import { filterObjects } from './filter-objects.ts'
 import { findObject } from '../store/find-object.ts'
 import { gatherMessages } from './gather-messages.ts'
@@ -94,22 +95,13 @@ export class ControlService {
     const newId = createId(random)
     const nowMs = clock.nowMs()
     const spec = request.spec ?? {}
-    const { kind, id } = await store.update(tx => {
+    const asked = { deployer: request.deployer, services: [spec.service] }
+    const id = await store.update(tx => {
       const made = tx.claim(request.requestId ?? '', newId)
-      if (made !== undefined) return { kind: kindOf(spec), id: made }
-      const id = newId
-      if (spec.service !== undefined) {
-        createService(tx, id, spec.service, nowMs, this.#routes)
-        refuseWaitingForItself(tx, findObject(tx, 'service', id))
-        refuseBadSharing(tx, id)
-      } else if (spec.network !== undefined) createNetwork(tx, id, spec.network)
-      else if (spec.secret !== undefined) createSecret(tx, id, spec.secret)
-      else if (spec.config !== undefined) createConfig(tx, id, spec.config)
-      else if (spec.clustervolume !== undefined) createClusterVolume(tx, id, spec.clustervolume)
-      else throw invalidSpec('the request has no spec of a service, network, secret or config')
-      return { kind: kindOf(spec), id }
+      if (made === undefined) confine(tx, asked, confined => this.#create(confined, newId, spec, nowMs))
+      return made ?? newId
     }, signal)
-    const object = this.#stored(kind, id)
+    const object = this.#stored(kindOf(spec), id)
     return {
       object,
       warnings:
@@ -119,7 +111,20 @@ export class ControlService {
     }
   }
 
+  #create(tx: StoreTx, id: string, spec: NonNullable<CreateObjectRequest['spec']>, nowMs: number): void {
+    if (spec.service !== undefined) {
+      createService(tx, id, spec.service, nowMs, this.#routes)
+      refuseWaitingForItself(tx, findObject(tx, 'service', id))
+      refuseBadSharing(tx, id)
+    } else if (spec.network !== undefined) createNetwork(tx, id, spec.network)
+    else if (spec.secret !== undefined) createSecret(tx, id, spec.secret)
+    else if (spec.config !== undefined) createConfig(tx, id, spec.config)
+    else if (spec.clustervolume !== undefined) createClusterVolume(tx, id, spec.clustervolume)
+    else throw invalidSpec('the request has no spec of a service, network, secret or config')
+  }
+
   async update(request: UpdateObjectRequest, signal: Cancellation): Promise<UpdateObjectResponse> {
+    checkTarget(this.#deps.store.view(), request.deployer, request.kind, request.id)
     const { id, isWritten } = await withSameSpec(this.#deps.store, request, wanted => this.#update(wanted, signal))
     // Without a write, nothing else shows that this manager still led when it compared the specs.
     if (!isWritten) await this.#deps.confirmRead(signal)
@@ -143,7 +148,7 @@ export class ControlService {
     const newId = request.kind === 'secret' || request.kind === 'config' ? createId(random) : ''
     const plan = request.kind === 'cluster' ? await planRoot(store.view(), request, this.#deps) : undefined
     let isWritten = true
-    const id = await store.update(tx => {
+    const change = (tx: StoreTx): string => {
       isWritten = true
       if (tx.claim(request.requestId ?? '', request.id) !== undefined) return request.id
       switch (request.kind) {
@@ -175,7 +180,9 @@ export class ControlService {
         default:
           throw new ShoalError('not-implemented', 'not-supported', `a ${request.kind} can not be updated`)
       }
-    }, signal)
+    }
+    const asked = { deployer: request.deployer, services: [request.spec?.service] }
+    const id = await store.update(tx => confine(tx, asked, change), signal)
     return { id, isWritten }
   }
 
@@ -184,8 +191,9 @@ export class ControlService {
     const { ref, force } = request
     const nowMs = clock.nowMs()
     await store.update(tx => {
-      if (tx.claim(request.requestId ?? '', 'removed') === undefined)
-        removeOne(tx, request, () => removeNode(tx, { ref, force, nowMs }, membership))
+      if (tx.claim(request.requestId ?? '', 'removed') !== undefined) return
+      checkTarget(tx, request.deployer, request.kind, ref)
+      removeOne(tx, request, () => removeNode(tx, { ref, force, nowMs }, membership))
     }, signal)
     return {}
   }

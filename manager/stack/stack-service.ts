@@ -8,14 +8,16 @@ import type {
   ReportRolloutResponse,
   StackChange,
 } from '../../src/api/swarm/stacks.ts'
+import { checkInScope } from '../../src/api/swarm/stack-scope.ts'
 import type { Cancellation } from '../../src/base/abort.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { createId } from '../../src/base/ids.ts'
 import type { Random } from '../../src/base/random.ts'
+import { confine } from '../control/deployer/confine.ts'
 import type { ObjectStore, StoreTx } from '../store/object-store.ts'
 import { NO_INVENTORIES } from '../store/volume-inventories.ts'
-import { applyStack, idsNeeded } from './apply-stack.ts'
+import { applyStack, idsNeeded, type AppliedStack } from './apply-stack.ts'
 import { withForecast } from './forecast.ts'
 import { planIdOf } from './plan-id.ts'
 import { removeStack } from './remove-stack.ts'
@@ -39,13 +41,14 @@ export class StackService {
 
   /** The changes that deploy() would make now. @throws the errors of deploy() */
   plan(asked: ChangeStackRequest, inventories = NO_INVENTORIES): ChangeStackResponse {
+    checkStack(asked)
     const nowMs = this.#clock.nowMs()
     const ids = this.#newIds(asked)
     return this.#store.rehearse(tx => {
       const request = withRollbackTarget(tx, asked)
       noteOthers(tx, request.name, nowMs)
       const revision = newestRevision(tx, request.name)
-      const { changes } = applyStack(tx, request, eachOnce(ids), nowMs)
+      const { changes } = apply(tx, request, ids, nowMs)
       const planId = planIdOf(tx, request, changes)
       const watched = this.#leases.isHeld(request.name) ? { watched: true } : {}
       return { planId, revision, changes: withForecast(tx, changes, nowMs, inventories), ...watched }
@@ -54,6 +57,7 @@ export class StackService {
 
   /** @throws the errors of applyStack(); `plan-outdated` (failed-precondition). Then nothing is changed. */
   async deploy(asked: ChangeStackRequest, signal: Cancellation): Promise<ChangeStackResponse> {
+    checkStack(asked)
     const nowMs = this.#clock.nowMs()
     const ids = this.#newIds(asked)
     const { name, client } = asked
@@ -64,7 +68,7 @@ export class StackService {
         return { planId: '', revision: newestRevision(tx, name), changes: [] }
       noteOthers(tx, name, nowMs)
       const paused = stackObjects(tx, name).services.some(awaitsApproval) ? newestRevision(tx, name) : undefined
-      const { changes, message, file } = applyStack(tx, request, eachOnce(ids), nowMs)
+      const { changes, message, file } = apply(tx, request, ids, nowMs)
       const planId = planIdOf(tx, request, changes)
       if (request.planId !== '' && request.planId !== planId) throw outdated(request, planId)
       const isWatched = request.watched === true
@@ -86,7 +90,9 @@ export class StackService {
     return { replacedBy: replacedBy(stack, revision) }
   }
 
-  async remove({ name, requestId }: RemoveStackRequest, signal: Cancellation): Promise<RemoveStackResponse> {
+  async remove(request: RemoveStackRequest, signal: Cancellation): Promise<RemoveStackResponse> {
+    checkStack(request)
+    const { name, requestId } = request
     const removed = await this.#store.update(
       (tx): readonly StackChange[] => (tx.claim(requestId, name) === undefined ? removeStack(tx, name) : []),
       signal,
@@ -98,6 +104,15 @@ export class StackService {
   #newIds(request: ChangeStackRequest): readonly string[] {
     return Array.from({ length: idsNeeded(this.#store.view(), request) }, () => createId(this.#random))
   }
+}
+
+function checkStack({ name, deployer }: Pick<ChangeStackRequest, 'name' | 'deployer'>): void {
+  if (deployer !== undefined) checkInScope(deployer.stacks, name)
+}
+
+function apply(tx: StoreTx, request: ChangeStackRequest, ids: readonly string[], nowMs: number): AppliedStack {
+  const asked = { deployer: request.deployer, services: request.content?.services }
+  return confine(tx, asked, confined => applyStack(confined, request, eachOnce(ids), nowMs))
 }
 
 function withRollbackTarget(tx: StoreTx, request: ChangeStackRequest): ChangeStackRequest {

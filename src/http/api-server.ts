@@ -3,6 +3,7 @@ import { createTurnQueue } from '../base/turn-queue.ts'
 import type { Logger } from '../base/logger.ts'
 import type { Random } from '../base/random.ts'
 import { createAccessCheck } from './access/access-check.ts'
+import { withDeployerRoutes } from './access/deployer-routes.ts'
 import { rulesWith, type RuledRoute } from './access/route-rules.ts'
 import type { Backends } from './backends.ts'
 import { ClusterEvents } from './task-access/cluster-events.ts'
@@ -73,8 +74,9 @@ export function createApiServer(parts: ApiServerParts): HttpServer {
   const { backends, logger, clock, version, corsOrigins = '', routes = [] } = parts
   const swarmEvents = new SwarmEvents({ control: backends.control, clock, logger })
   const feed = backends.live && new LiveFeed({ backend: backends.live, load: backends.load, clock, logger })
+  const core = withDeployerRoutes(routesOf(parts, swarmEvents), { ...parts, control: backends.control })
   return new HttpServer({
-    router: new Router([...(feed?.routes() ?? []), ...routesOf(parts, swarmEvents), ...routes]),
+    router: new Router([...(feed?.routes() ?? []), ...core, ...routes]),
     access: createAccessCheck(backends.audit?.record ?? (() => {}), rulesWith(routes)),
     sender: new ReplySender(clock, new WebSocketUpgrader()),
     logger,

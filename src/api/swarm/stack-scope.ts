@@ -1,13 +1,31 @@
 import { ShoalError } from '../../base/errors.ts'
+import type { Annotations } from './specs.ts'
 
 /** The stacks of a deployer: names, each of which may end in `*`. */
 export type StackScope = readonly string[]
 
 export const STACK_PATTERN = /^(\*|[a-zA-Z0-9][a-zA-Z0-9_-]{0,62}\*?)$/
 
+/** On a network, secret, config or service: the stacks whose deployers may use it, as patterns with commas. */
+export const SHARED_WITH = 'shoal.shared-with'
+/** On a secret: the stacks whose deployers may name it for their backups. They cannot read it. */
+export const BACKUPS_FOR = 'shoal.backups-for'
+
 export function isInScope(scope: StackScope, stack: string | undefined): stack is string {
   if (stack === undefined || stack === '') return false
   return scope.some(pattern => (pattern.endsWith('*') ? stack.startsWith(pattern.slice(0, -1)) : stack === pattern))
+}
+
+/** The patterns in a label. */
+export function scopeIn(annotations: Annotations | undefined, label: string): StackScope {
+  return (annotations?.labels[label] ?? '').split(/[\s,]+/).filter(pattern => STACK_PATTERN.test(pattern))
+}
+
+/** Whether a stack can be in both. */
+export function overlaps(one: StackScope, other: StackScope): boolean {
+  const fits = (scope: StackScope, patterns: StackScope): boolean =>
+    patterns.some(pattern => pattern === '*' || isInScope(scope, pattern.replace(/\*$/, '')))
+  return one.length > 0 && other.length > 0 && (fits(one, other) || fits(other, one))
 }
 
 /** @throws ShoalError `out-of-scope` */

@@ -2,6 +2,7 @@ import { decodeObjects, LIST_UNREAD } from '../../api/codec/decode-objects.ts'
 import { SUBSCRIBE_LOGS_UNREAD } from '../../api/codec/log-batch.ts'
 import { CONTROL_RPC, STACKS_RPC } from '../../api/codec/methods.ts'
 import type {
+  Deployer,
   ListObjectsRequest,
   ListObjectsResponse,
   StoreEvent,
@@ -65,14 +66,9 @@ export interface ControlBackendParts {
 }
 
 /** A ControlBackend for the API's routes that calls this host's manager. */
-export function createControlBackend({
-  manager,
-  failure,
-  untilManagerAnswers,
-  staleness,
-  clock,
-  random,
-}: ControlBackendParts): ControlBackend {
+export function createControlBackend(parts: ControlBackendParts, deployer?: Deployer): ControlBackend {
+  const { manager, failure, untilManagerAnswers, staleness, clock, random } = parts
+  const sender = deployer === undefined ? {} : { deployer }
   const options = (signal: AbortSignal | undefined): { readonly timeoutMs: number; readonly signal?: AbortSignal } => ({
     timeoutMs: CALL_TIMEOUT_MS,
     ...(signal === undefined ? {} : { signal }),
@@ -150,7 +146,7 @@ export function createControlBackend({
       write(signal, async (client, requestId) => {
         const { object, warnings } = await client.unary(
           CONTROL_RPC.create,
-          { spec: { [kind]: spec }, requestId },
+          { spec: { [kind]: spec }, requestId, ...sender },
           options(signal),
         )
         return { object: objectOf(kind, object), warnings }
@@ -159,14 +155,14 @@ export function createControlBackend({
       write(signal, async (client, requestId) => {
         const { object, warnings } = await client.unary(
           CONTROL_RPC.update,
-          { ...updateRequest(update), requestId },
+          { ...updateRequest(update), requestId, ...sender },
           options(signal),
         )
         return { object: objectOf(update.kind, object), warnings }
       }),
     remove: async (kind, id, { force = false } = {}, signal) =>
       write(signal, async (client, requestId) => {
-        await client.unary(CONTROL_RPC.remove, { kind, ref: id, force, requestId }, options(signal))
+        await client.unary(CONTROL_RPC.remove, { kind, ref: id, force, requestId, ...sender }, options(signal))
       }),
     explainPlacement: async (ref, signal) =>
       call(async client => {
@@ -176,20 +172,21 @@ export function createControlBackend({
       }),
     serviceStatuses,
     planStack: async (request, signal) =>
-      call(async client => client.unary(STACKS_RPC.plan, { ...request, requestId: '' }, options(signal))),
+      call(async client => client.unary(STACKS_RPC.plan, { ...request, requestId: '', ...sender }, options(signal))),
     deployStack: async (request, signal) =>
       write(signal, async (client, requestId) =>
-        client.unary(STACKS_RPC.deploy, { ...request, requestId }, options(signal)),
+        client.unary(STACKS_RPC.deploy, { ...request, requestId, ...sender }, options(signal)),
       ),
     reportRollout: async (request, signal) =>
       call(async client => client.unary(STACKS_RPC.reportRollout, request, options(signal))),
     removeStack: async (name, signal) =>
       write(signal, async (client, requestId) => {
-        const { removed } = await client.unary(STACKS_RPC.remove, { name, requestId }, options(signal))
+        const { removed } = await client.unary(STACKS_RPC.remove, { name, requestId, ...sender }, options(signal))
         return removed
       }),
     watch: (resume, signal) =>
       wholeVersions(manager().stream(CONTROL_RPC.watch, streamOf(watchRequest(resume)), { signal })),
+    asDeployer: other => createControlBackend(parts, other),
     subscribeLogs: (request, signal) => manager().stream(SUBSCRIBE_LOGS_UNREAD, streamOf(request), { signal }),
   }
 }

@@ -1,14 +1,18 @@
+import type { HttpIngress } from '../../api/engine/ingress-json.ts'
+import { isInScope, overlaps, scopeIn, SHARED_WITH, type StackScope } from '../../api/swarm/stack-scope.ts'
+import { stackOf } from '../../api/swarm/stack.ts'
 import { isIngressNode } from '../../api/swarm/http/ingress-settings.ts'
-import { ADMIN, ruledRoute } from '../../http/access/route-rules.ts'
+import { ADMIN, ruledRoute, scoped } from '../../http/access/route-rules.ts'
 import { ingressToJson, type IngressObjects } from '../../http/convert/ingress.ts'
 import { control } from '../../http/convert/rpc-error.ts'
+import { scopeOf } from '../../http/server/caller.ts'
 import { json } from '../../http/server/reply.ts'
 import type { FeatureApi, FeatureParts } from '../feature.ts'
 import type { CheckParts } from './check-routes.ts'
 import { ingressOfNodes } from './remote-ingress.ts'
 
 /**
- * The routes, certificates and problems of the HTTP ingress, its check and its access log. All are for admins: host
+ * The routes, certificates and problems of the HTTP ingress, its check and its access log. All are for admins, and deployers see their own routes: host
  * names come from labels, which other roles do not see, and the log has clients' addresses and paths with tokens.
  */
 export function httpIngress(parts: Pick<FeatureParts, 'control' | 'clock' | 'taskAccess' | 'ingress'>): FeatureApi {
@@ -28,9 +32,12 @@ export function httpIngress(parts: Pick<FeatureParts, 'control' | 'clock' | 'tas
   }
   return {
     routes: [
-      ruledRoute('GET', '/shoal/ingress', ADMIN, async ({ query, signal }) => {
+      ruledRoute('GET', '/shoal/ingress', scoped(ADMIN), async request => {
+        const { query, signal } = request
         const objects = await readObjects(signal)
         const ingress = ingressToJson(objects, clock.nowMs())
+        const scope = scopeOf(request)
+        if (scope !== undefined) return json(ofDeployer(ingress, objects, scope))
         if (!query.flag('connect')) return json(ingress)
         const { findClosedPorts } = await import('./check-routes.ts')
         return json(await findClosedPorts(ingress, objects, checkParts(), signal))
@@ -54,4 +61,15 @@ export function httpIngress(parts: Pick<FeatureParts, 'control' | 'clock' | 'tas
       }),
     ],
   }
+}
+
+/** Its own routes, and those that are shared with it, such as the wildcard for previews. */
+function ofDeployer(ingress: HttpIngress, { services }: IngressObjects, scope: StackScope): HttpIngress {
+  const names = services
+    .map(({ spec }) => spec?.annotations)
+    .filter(each => isInScope(scope, stackOf(each)) || overlaps(scope, scopeIn(each, SHARED_WITH)))
+    .map(each => each?.name)
+  const Routes = ingress.Routes.filter(({ Service }) => names.includes(Service))
+  const Certificates = ingress.Certificates.filter(({ Host }) => Routes.some(route => route.Host === Host))
+  return { IsOn: ingress.IsOn, Authority: ingress.Authority, Routes, Certificates, Nodes: [], Problems: [] }
 }

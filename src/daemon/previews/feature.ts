@@ -1,12 +1,14 @@
 import { PREVIEWS_RPC } from '../../api/codec/methods.ts'
 import type { PreviewJson, PreviewRequest } from '../../api/engine/preview-json.ts'
 import { versionNeeded } from '../../api/swarm/capability.ts'
-import { LIFETIME_MAX_MS } from '../../api/swarm/preview.ts'
+import { checkInScope, isInScope } from '../../api/swarm/stack-scope.ts'
+import { LIFETIME_MAX_MS, previewStack } from '../../api/swarm/preview.ts'
 import type { PreviewStatus } from '../../api/swarm/previews.ts'
 import { ShoalError } from '../../base/errors.ts'
-import { ADMIN, admin, ruledRoute, VIEWER, type RuledRoute } from '../../http/access/route-rules.ts'
+import { ADMIN, admin, ruledRoute, scoped, VIEWER, type RuledRoute } from '../../http/access/route-rules.ts'
 import { timeText } from '../../http/convert/json-value.ts'
 import { object } from '../../http/json/shape.ts'
+import { scopeOf } from '../../http/server/caller.ts'
 import { json } from '../../http/server/reply.ts'
 import type { Handler } from '../../http/server/route.ts'
 import { managerCaller } from '../api/call-manager.ts'
@@ -22,6 +24,8 @@ export function previews({ swarm }: Pick<FeatureParts, 'swarm'>): FeatureApi {
     (isRehearsal: boolean): Handler =>
     async request => {
       const { Of = '', Name = '', Lifetime = 0 } = await request.json<Partial<PreviewRequest>>(PREVIEW_REQUEST)
+      const scope = scopeOf(request)
+      if (scope !== undefined) checkInScope(scope, previewStack(Of, Name))
       // The leader refuses what is out of range; this only keeps the number encodable.
       const lifetimeMs = Math.min(Math.max(Lifetime * 1_000, 0), LIFETIME_MAX_MS + 1)
       return json(
@@ -29,11 +33,12 @@ export function previews({ swarm }: Pick<FeatureParts, 'swarm'>): FeatureApi {
       )
     }
   const routes: readonly RuledRoute[] = [
-    ruledRoute('GET', '/shoal/previews', VIEWER, async ({ signal }) =>
-      json((await call(PREVIEWS_RPC.list, {}, signal)).previews.map(toJson)),
-    ),
-    ruledRoute('POST', '/shoal/previews', admin('preview reserve'), reserve(false)),
-    ruledRoute('POST', '/shoal/previews/plan', ADMIN, reserve(true)),
+    ruledRoute('GET', '/shoal/previews', scoped(VIEWER), async request => {
+      const all = (await call(PREVIEWS_RPC.list, {}, request.signal)).previews.map(toJson)
+      return json(all.filter(({ Stack }) => isInScope(scopeOf(request) ?? ['*'], Stack)))
+    }),
+    ruledRoute('POST', '/shoal/previews', scoped(admin('preview reserve')), reserve(false)),
+    ruledRoute('POST', '/shoal/previews/plan', scoped(ADMIN), reserve(true)),
   ]
   return { routes }
 }

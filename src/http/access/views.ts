@@ -69,6 +69,14 @@ export const INFO = keep(
   },
 )
 
+export const DEPLOYER_INFO = keep('Name ServerVersion OSType Architecture', {
+  Swarm: keep('NodeID NodeAddr LocalNodeState ControlAvailable Error Nodes Managers'),
+})
+/** Of its own tasks, without paths of the host. */
+export const DEPLOYER_CONTAINER = keep('Id Name Created Image RestartCount State Config', {
+  Mounts: mounts => (Array.isArray(mounts) ? mounts.map(keep('Type Name Destination RW')) : mounts),
+})
+
 /** The action of an exec has its command after a colon. */
 const withoutCommand: View = action => (typeof action === 'string' ? action.replace(/^(exec_\w+):.*/s, '$1') : action)
 const EVENT = keep('Type scope time timeNano id from', {

@@ -1,4 +1,4 @@
-import type { ExplainPlacementResponse, ServiceStatus, SigningCa, StoreEvent } from '../../api/swarm/control.ts'
+import type { Deployer, ExplainPlacementResponse, ServiceStatus, SigningCa, StoreEvent } from '../../api/swarm/control.ts'
 import type { SubscribeLogsRequest } from '../../api/swarm/logs.ts'
 import type { ClusterVolumeSpec } from '../../api/swarm/cluster-volumes.ts'
 import type {
@@ -120,6 +120,8 @@ export interface ControlBackend {
    * @throws ShoalError `lagged` (resource-exhausted) when the changes after `resume` are no longer available
    */
   watch(resume: WatchPosition | undefined, signal: AbortSignal): AsyncIterable<WatchedChanges>
+  /** The same backend, whose writes the managers confine. Its reads are not: see deployerControl(). */
+  asDeployer(deployer: Deployer): ControlBackend
   /** Encoded SubscribeLogsMessages, for readLogBatch(). */
   subscribeLogs(request: SubscribeLogsRequest, signal: AbortSignal): AsyncIterable<Uint8Array>
 }

@@ -1,0 +1,159 @@
+/** What a deployer's service may name: networks, secrets, configs, volumes, images, host names and other services. */
+import { parseReference, splitRepository } from '../../../src/api/engine/image-reference.ts'
+import { orReason } from '../../../src/api/swarm/label-values.ts'
+import type { Service } from '../../../src/api/swarm/objects.ts'
+import type { Mount, ServiceSpec } from '../../../src/api/swarm/specs.ts'
+import { BACKUPS_FOR, isInScope, scopeIn } from '../../../src/api/swarm/stack-scope.ts'
+import { nameInStack, STACK_LABEL, stackOf } from '../../../src/api/swarm/stack.ts'
+import { imagesOfTask } from '../../../src/api/swarm/task-images.ts'
+import { BACKUP_LABEL } from '../../../src/api/swarm/volume/backup-labels.ts'
+import { isNamedBy } from '../../../src/api/swarm/volume/sticky-mounts.ts'
+import { volumeName } from '../../../src/api/swarm/volume/volume-labels.ts'
+import type { StoreView } from '../../store/object-store.ts'
+import { backupSecretName } from '../../store/volume-records.ts'
+import { routeFaults } from './check-routes.ts'
+import type { Ownership } from './ownership.ts'
+
+/** Others could spell any name. */
+const NAME_TEMPLATE = /\{\{ *\.(Task\.(Slot|ID)|Node\.(Hostname|ID)) *\}\}/g
+const IMAGE_ID = /^(sha256:)?[0-9a-f]{4,64}$/
+const LOOPBACK = /^(localhost|127\.[\d.]+|0\.0\.0\.0|\[::1?\])(:\d+)?$/
+
+export interface ServiceChange {
+  readonly spec: ServiceSpec
+  readonly before: ServiceSpec | undefined
+  /** The registry credentials in the request. */
+  readonly logins: ReadonlySet<string>
+}
+
+/** A sentence for each reference that leaves the deployer's stacks. */
+export function serviceFaults(owner: Ownership, change: ServiceChange): readonly string[] {
+  const { spec } = change
+  const { labels = {}, mounts = [] } = spec.task?.container ?? {}
+  return [
+    ...((labels[STACK_LABEL] ?? owner.stack) === owner.stack ? [] : ['its containers have the label of another stack']),
+    ...blobFaults(owner, spec),
+    ...networkFaults(owner, spec),
+    ...mounts.flatMap(mount => volumeFault(owner, mount) ?? []),
+    ...backupFaults(owner, spec),
+    ...imagesOfTask(spec.task).flatMap(image => imageFault(owner, image, change) ?? []),
+    ...routeFaults(owner, spec),
+  ]
+}
+
+function blobFaults(owner: Ownership, { task }: ServiceSpec): readonly string[] {
+  const { secrets = [], configs = [] } = task?.container ?? {}
+  const references = [
+    ...secrets.map(({ secretId, secretName }) => ['secret', secretId, secretName] as const),
+    ...configs.map(({ configId, configName }) => ['config', configId, configName] as const),
+  ]
+  return references.flatMap(([kind, id, name]) =>
+    owner.mayUse(owner.view.get(kind, id)) ? [] : `the ${kind} ${name} is not this stack's; ${owner.toShare}`,
+  )
+}
+
+function networkFaults(owner: Ownership, spec: ServiceSpec): readonly string[] {
+  const { name = '', labels = {} } = spec.annotations ?? {}
+  const { hostname = '' } = spec.task?.container ?? {}
+  return attachmentsOf(spec).flatMap(({ target, aliases, addresses, driverOptions }) => {
+    const network = owner.view.get('network', target)
+    const shown = `the network ${network?.spec?.annotations?.name ?? target}`
+    if (target === 'none' || owner.isOwn(network)) return []
+    if (network === undefined) return `${shown} needs an admin`
+    if (!owner.mayUse(network)) return `${shown} is not this stack's; ${owner.toShare}`
+    // There its names and addresses could draw the connections of others.
+    const short = nameInStack(owner.stack, name)
+    const taken = owner.foreignServices.flatMap(service => namesOn(service, target))
+    const alias = [...aliases, hostname].find(each => each !== '' && each !== name && each !== short)
+    if (alias !== undefined) return `on ${shown}, which is shared, it cannot have the name ${alias}`
+    if ([...aliases, hostname].includes(short) && taken.includes(short.toLowerCase()))
+      return `another service has the name ${short} on ${shown}; rename this one`
+    const isPlain = addresses.length + Object.keys(driverOptions).length === 0 && !('shoal.reaches' in labels)
+    return isPlain ? [] : `on ${shown}, which is shared, addresses, options and shoal.reaches need an admin`
+  })
+}
+
+function attachmentsOf(spec: ServiceSpec | undefined): ServiceSpec['networks'] {
+  return [...(spec?.networks ?? []), ...(spec?.task?.networks ?? [])]
+}
+
+function namesOn({ spec }: Service, networkId: string): readonly string[] {
+  return attachmentsOf(spec)
+    .flatMap(({ target, aliases }) => (target === networkId ? [spec?.annotations?.name ?? '', ...aliases] : []))
+    .map(name => name.toLowerCase())
+}
+
+function volumeFault(owner: Ownership, mount: Mount): string | undefined {
+  const { type, source } = mount
+  if (type !== 'volume' || source === '') return undefined
+  if (source.replace(NAME_TEMPLATE, '').includes('{{'))
+    return `the name of the volume ${source} may have only .Task.Slot, .Task.ID, .Node.Hostname and .Node.ID`
+  const [head = ''] = source.split('{{')
+  const fault = owner.nameFault(head, head !== source)
+  if (fault !== undefined) return `the name of the volume ${source} ${fault}`
+  const isMounted = owner.foreignServices.some(({ spec }) =>
+    spec?.task?.container?.mounts.some(other => isNamedBy(other, source) || isNamedBy(mount, other.source)),
+  )
+  const wasMounted = owner.view
+    .list('volume')
+    .filter(volume => isNamedBy(mount, volumeName(volume)))
+    .some(({ users }) => users.some(({ service }) => !owner.hasService(service)))
+  return isMounted || wasMounted ? `the volume ${source} is used by a service of somebody else` : undefined
+}
+
+/** The settings of a repository name paths and commands of the nodes, so an admin writes them. */
+function backupFaults(owner: Ownership, spec: ServiceSpec): readonly string[] {
+  return backupLabelsOf(spec).flatMap(label => {
+    const secret = owner.view.findByName('secret', backupSecretName(owner.view, label, owner.stack))
+    const isOffered = isInScope(scopeIn(secret?.spec?.annotations, BACKUPS_FOR), owner.stack) && !owner.isOwn(secret)
+    return isOffered ? [] : `backups need an admin's secret ${label} with the label ${BACKUPS_FOR}=${owner.stack}`
+  })
+}
+
+function backupLabelsOf(spec: ServiceSpec | undefined): readonly string[] {
+  const layers = [spec?.annotations, ...(spec?.task?.container?.mounts ?? []).map(({ volume }) => volume)]
+  return layers.flatMap(layer => layer?.labels[BACKUP_LABEL]?.trim() || [])
+}
+
+/** Whether backups read their settings from a secret of this name, or would if it existed. */
+export function isBackupSecret(view: StoreView, name: string): boolean {
+  const uses = [
+    ...view
+      .list('service')
+      .flatMap(({ spec }) => backupLabelsOf(spec).map(label => [label, stackOf(spec?.annotations)] as const)),
+    ...view.list('volume').map(({ spec }) => [spec?.annotations?.labels[BACKUP_LABEL], spec?.backupStack] as const),
+  ]
+  return uses.some(([label = '', stack]) =>
+    [label.trim(), `${stack}_${label.trim()}`].some(each => each.toLowerCase() === name.toLowerCase()),
+  )
+}
+
+/** A node runs an image that it has without asking for a login. */
+function imageFault(owner: Ownership, image: string, { spec, before, logins }: ServiceChange): string | undefined {
+  const repository = repositoryOf(image)
+  if (imagesOfTask(before?.task).includes(image)) return undefined
+  if (IMAGE_ID.test(image) || repository === undefined) return `name the image ${image} by its repository`
+  if (owner.view.cluster()?.imageCatalog?.images.some(each => each.repository === repository) === true)
+    return owner.pushedImageFault(image)
+  if (usesRepository(before, repository)) return undefined
+  const { registryAuth = '' } = spec.task?.container ?? {}
+  if (registryAuth !== '' && !logins.has(registryAuth))
+    return `its stored login is not for ${repository}; send one with --with-registry-auth`
+  const isLocal = LOOPBACK.test(splitRepository(repository).domain)
+  const isPrivate = owner.foreignServices.some(
+    other =>
+      (isLocal || !!other.spec?.task?.container?.registryAuth) &&
+      usesRepository(other.spec, repository) &&
+      !owner.mayUse(other),
+  )
+  return isPrivate ? `${repository} is the private image of another service; ${owner.toShare}` : undefined
+}
+
+function usesRepository(spec: ServiceSpec | undefined, repository: string): boolean {
+  return imagesOfTask(spec?.task).some(image => repositoryOf(image) === repository)
+}
+
+function repositoryOf(image: string): string | undefined {
+  const parsed = orReason(() => parseReference(image))
+  return typeof parsed === 'string' ? undefined : parsed.repository
+}

@@ -1,0 +1,115 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { Deployer } from '../../../src/api/swarm/control.ts'
+import type { Service } from '../../../src/api/swarm/objects.ts'
+import type { ServiceSpec } from '../../../src/api/swarm/specs.ts'
+import { checkInScope, isInScope, outOfScope, type StackScope } from '../../../src/api/swarm/stack-scope.ts'
+import { STACK_LABEL, stackOf } from '../../../src/api/swarm/stack.ts'
+import { ShoalError } from '../../../src/base/errors.ts'
+import { blobNameOf, type Blob } from '../../store/blob-versions.ts'
+import { findObject } from '../../store/find-object.ts'
+import type { ObjectKind, StoreTx, StoreView } from '../../store/object-store.ts'
+import { isBackupSecret, serviceFaults } from './check-service.ts'
+import { Ownership, type Labelled } from './ownership.ts'
+import { CONFIG_FIELDS, NETWORK_FIELDS, refusedFields, SECRET_FIELDS, SERVICE_FIELDS } from './spec-fields.ts'
+
+const FIELDS = { service: SERVICE_FIELDS, network: NETWORK_FIELDS, secret: SECRET_FIELDS, config: CONFIG_FIELDS }
+type Kind = keyof typeof FIELDS
+const FAULTS_SHOWN = 20
+
+interface Written {
+  readonly kind: Kind
+  readonly id: string
+  readonly before: Labelled | undefined
+}
+
+export interface Asked {
+  /** Absent: an admin, whom nothing confines. */
+  readonly deployer?: Deployer | undefined
+  /** The services in the request. */
+  readonly services?: readonly (ServiceSpec | undefined)[] | undefined
+}
+
+/**
+ * Runs a change, and refuses it if it has written what its deployer may not. Since the result is checked and not the
+ * request, all ways to it are covered: single objects, stacks and rollbacks.
+ * @throws ShoalError `out-of-scope` (permission-denied), which discards the transaction
+ */
+export function confine<T>(tx: StoreTx, { deployer, services = [] }: Asked, change: (tx: StoreTx) => T): T {
+  if (deployer === undefined) return change(tx)
+  const scope = deployer.stacks
+  const written = new Map<string, Written>()
+  const note = (kind: ObjectKind, id: string): void => {
+    if (!(kind in FIELDS)) throw outOfScope(`a deployer cannot change a ${kind}`)
+    const before = tx.get(kind as Kind, id)
+    if (written.has(`${kind}/${id}`)) return
+    // At once, so that no later error tells of the object.
+    if (before !== undefined) checkInScope(scope, stackOf(before.spec?.annotations))
+    written.set(`${kind}/${id}`, { kind: kind as Kind, id, before })
+  }
+  const result = change(watched(tx, note))
+  const logins = new Set(services.map(spec => spec?.task?.container?.registryAuth ?? ''))
+  const faults = [...new Set([...written.values()].flatMap(each => faultsOf(tx, scope, each, logins)))]
+  if (faults.length === 0) return result
+  const rest = faults.length > FAULTS_SHOWN ? [`and ${faults.length - FAULTS_SHOWN} more`] : []
+  throw outOfScope(['a deployer may not do this:', ...faults.slice(0, FAULTS_SHOWN), ...rest].join('\n'))
+}
+
+/**
+ * Before an update or removal, since one that changes nothing would still answer with the object.
+ * @throws ShoalError `out-of-scope`; not-found also for an object of somebody else
+ */
+export function checkTarget(view: StoreView, deployer: Deployer | undefined, kind: ObjectKind, ref: string): void {
+  if (deployer === undefined) return
+  if (!(kind in FIELDS)) throw outOfScope(`a deployer cannot change a ${kind}`)
+  if (!isInScope(deployer.stacks, stackOf(findObject(view, kind as Kind, ref).spec?.annotations)))
+    throw new ShoalError('not-found', 'object-not-found', `${kind} ${ref} not found`)
+}
+
+/** The same transaction, which tells of each write before it is made. */
+function watched(tx: StoreTx, note: (kind: ObjectKind, id: string) => void): StoreTx {
+  return new Proxy(tx, {
+    get: (_, name) => {
+      const member: unknown = Reflect.get(tx, name)
+      if (typeof member !== 'function') return member
+      return (...given: [ObjectKind, string | { readonly id: string }]): unknown => {
+        const [kind, object] = given
+        if (name === 'create' || name === 'update' || name === 'remove')
+          note(kind, typeof object === 'string' ? object : object.id)
+        return Reflect.apply(member, tx, given)
+      }
+    },
+  })
+}
+
+function faultsOf(
+  view: StoreView,
+  scope: StackScope,
+  { kind, id, before }: Written,
+  logins: ReadonlySet<string>,
+): readonly string[] {
+  const object = view.get(kind, id)
+  if (object?.spec === undefined) return []
+  const { spec } = object
+  const name = kind === 'secret' || kind === 'config' ? blobNameOf(object as Blob) : (spec.annotations?.name ?? '')
+  const stack = stackOf(spec.annotations)
+  if (stack === undefined) return [`${kind} ${name}: it needs the label ${STACK_LABEL} with one of ${scope.join(', ')}`]
+  checkInScope(scope, stack)
+  if (kind === 'service' && isOnlyScaled(before as Service | undefined, object as Service)) return []
+  const owner = new Ownership(view, scope, stack)
+  const nameFault = before === undefined ? owner.nameFault(name) : undefined
+  const faults = [
+    ...(nameFault === undefined ? [] : [`its name ${nameFault}`]),
+    ...refusedFields(FIELDS[kind], spec),
+    ...(kind === 'secret' && isBackupSecret(view, name) ? ['backups take their settings from it'] : []),
+    ...(kind === 'service'
+      ? serviceFaults(owner, { spec: spec as ServiceSpec, before: (before as Service | undefined)?.spec, logins })
+      : []),
+  ]
+  return faults.map(fault => `${kind} ${name}: ${fault}`)
+}
+
+/** What an admin has given a service does not keep its deployer from scaling, pausing or restarting it. */
+function isOnlyScaled(before: Service | undefined, after: Service): boolean {
+  const plain = ({ spec }: Service): unknown => ({ ...spec, replicated: {}, task: { ...spec?.task, forceUpdate: 0 } })
+  return before !== undefined && isDeepStrictEqual(plain(before), plain(after))
+}

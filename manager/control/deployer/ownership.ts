@@ -1,0 +1,65 @@
+import type { Service } from '../../../src/api/swarm/objects.ts'
+import type { Annotations } from '../../../src/api/swarm/specs.ts'
+import { isInScope, scopeIn, SHARED_WITH, type StackScope } from '../../../src/api/swarm/stack-scope.ts'
+import { stackOf } from '../../../src/api/swarm/stack.ts'
+import type { StoreView } from '../../store/object-store.ts'
+
+export interface Labelled {
+  readonly spec?: { readonly annotations?: Annotations } | undefined
+}
+
+/** What belongs to a deployer, for the objects of one of its stacks. */
+export class Ownership {
+  readonly view: StoreView
+  readonly stack: string
+  readonly #scope: StackScope
+
+  constructor(view: StoreView, scope: StackScope, stack: string) {
+    this.view = view
+    this.stack = stack
+    this.#scope = scope
+  }
+
+  isOwn(object: Labelled | undefined): boolean {
+    return isInScope(this.#scope, stackOf(object?.spec?.annotations))
+  }
+
+  mayUse(object: Labelled | undefined): boolean {
+    return this.isOwn(object) || isInScope(scopeIn(object?.spec?.annotations, SHARED_WITH), this.stack)
+  }
+
+  /** By the name alone if there is no such service. */
+  hasService(name: string): boolean {
+    const service = this.view.findByName('service', name)
+    return service === undefined ? this.nameFault(name) === undefined : this.isOwn(service)
+  }
+
+  get foreignServices(): readonly Service[] {
+    return this.view.list('service').filter(service => !this.isOwn(service))
+  }
+
+  /**
+   * Why a name is not the stack's to take; undefined if it is. `shop_admin_db` is not for `shop` if there is a stack
+   * `shop_admin`.
+   * @param isBeginning any text may follow
+   */
+  nameFault(name: string, isBeginning = false): string | undefined {
+    const prefix = `${this.stack}_`
+    if (!name.startsWith(prefix)) return `must begin with ${prefix}`
+    const stacks = [
+      ...this.view.list('stack').map(({ id }) => id),
+      ...this.view.list('service').flatMap(({ spec }) => stackOf(spec?.annotations) ?? []),
+    ]
+    const lower = name.toLowerCase()
+    const isTaken = stacks
+      .filter(other => other.length > this.stack.length && !isInScope(this.#scope, other))
+      .map(other => `${other}_`.toLowerCase())
+      .some(other => lower.startsWith(other) || (isBeginning && other.startsWith(lower)))
+    return isTaken ? "begins with another stack's name" : undefined
+  }
+
+  /** The remedy for an object of somebody else. */
+  get toShare(): string {
+    return `an admin can give it the label ${SHARED_WITH}=${this.stack}`
+  }
+}

@@ -1,0 +1,189 @@
+/** A decision for each field of the specs that a deployer can send. A field without one is refused. */
+import { ISOLATION_OPTION } from '../../../src/api/swarm/isolation.ts'
+
+/**
+ * `allowed` fields that name other objects are checked in check-service.ts. A function returns true, or what is
+ * allowed instead. A table decides the fields of a message, or of each message in a list.
+ */
+export type Decision = 'allowed' | 'refused' | ((value: never) => true | string) | FieldTable
+export interface FieldTable {
+  readonly [field: string]: Decision
+}
+type Texts = Readonly<Record<string, string>>
+
+const all = (decision: Decision, fields: string): FieldTable =>
+  Object.fromEntries(fields.split(' ').map(field => [field, decision]))
+const oneOf =
+  (...values: readonly string[]) =>
+  (value: string) =>
+    values.includes(value) || `only ${values.join(', ')}`
+const each = (pattern: RegExp, instead: string) => (values: readonly string[]) =>
+  values.every(value => pattern.test(value)) || instead
+const keys = (pattern: RegExp, instead: string) => (texts: Texts) => {
+  const refused = Object.keys(texts).find(key => !pattern.test(key))
+  return refused === undefined || `not ${refused}, ${instead}`
+}
+
+/** Labels that the cluster acts on are allowed by name; all others are only text. */
+const labels = (known: string) =>
+  keys(new RegExp(`^(?!(shoal|swarm|traefik|com\\.docker)\\.)|^(${known})$`, 'i'), 'which needs an admin')
+const STACK_LABELS = 'com\\.docker\\.stack\\.(namespace|image)'
+const VOLUME_LABELS = 'shoal\\.volume\\.(follow|single-writer|copies|every|freeze|failover|before|after|backup(\\..*)?)'
+const SERVICE_LABELS = [
+  STACK_LABELS,
+  VOLUME_LABELS,
+  'shoal\\.(affinity|reaches|depends-on|rebalance|preview|takes-routes-from|shared-with|up\\.host)',
+  'shoal\\.(http|update|cronjob)(\\..*)?',
+  'swarm\\.cronjob\\..*',
+  // Not `prometheus`, which the leader would fetch from its host's network.
+  'swarm\\.autoscaler(\\.(minimum|maximum|min|max|cpu|memory|period|up-cooldown|down-cooldown))?',
+  'traefik\\.(enable|(http|docker|swarm)\\..*)',
+].join('|')
+const annotations = (known: string): FieldTable => ({ name: 'allowed', labels: labels(known) })
+const OBJECT_ANNOTATIONS = annotations(`${STACK_LABELS}|shoal\\.(preview|shared-with)`)
+
+/** Those that every container has, for files that drop all and add some. */
+const DEFAULT_CAPABILITIES = new RegExp(
+  '^(CAP_)?(AUDIT_WRITE|CHOWN|DAC_OVERRIDE|FOWNER|FSETID|KILL|MKNOD|NET_BIND_SERVICE|NET_RAW|SETFCAP|SETGID|SETPCAP|' +
+    'SETUID|SYS_CHROOT)$',
+  'i',
+)
+const TMPFS_OPTION = /^((size|mode|uid|gid|nr_inodes)=\w+%?|r[ow]|(no)?exec|nosuid|nodev|noatime|)$/
+/** A published port takes that port of every node. These are the hosts' own, and the cluster's. */
+const CLUSTER_PORTS = [2375, 2376, 2377, 4787, 4788, 4789, 7443, 7946]
+const isFreePort = (port: number): boolean => (port >= 1024 ? !CLUSTER_PORTS.includes(port) : [80, 443].includes(port))
+
+const UPDATE = all('allowed', 'parallelism delayNs failureAction monitorNs maxFailureRatio order')
+const RESOURCES = { ...all('allowed', 'nanoCpus memoryBytes pids'), generic: 'refused' } as const
+const FILE = all('allowed', 'name uid gid mode')
+const HOOK = { ...all('allowed', 'command user workingDir env'), privileged: 'refused' } as const
+const TEMPLATING = { name: oneOf('golang'), options: 'refused' } as const
+const ATTACHMENT = all('allowed', 'target aliases addresses driverOptions')
+
+const MOUNT: FieldTable = {
+  type: oneOf('volume', 'tmpfs', 'image'),
+  ...all('allowed', 'source target readOnly consistency imageSubpath'),
+  bind: 'refused',
+  volume: {
+    ...all('allowed', 'noCopy subpath'),
+    labels: labels(`${STACK_LABELS}|${VOLUME_LABELS}|shoal\\.preview`),
+    driver: { name: oneOf('local'), options: 'refused' },
+  },
+  tmpfs: { ...all('allowed', 'sizeBytes mode'), options: each(TMPFS_OPTION, 'only options of the file system') },
+}
+
+const HOST: FieldTable = {
+  ...all('allowed', 'shmSize cpuShares cpuPeriod cpuQuota cpusetCpus cpusetMems cpuCount cpuPercent blkioWeight'),
+  ...all('allowed', 'storageOpt domainname exposedPorts aliases hostIps'),
+  ...all('refused', 'privileged devices deviceCgroupRules deviceRequests pidMode utsMode usernsMode cgroupParent'),
+  ...all('refused', 'cpuRealtimePeriod cpuRealtimeRuntime oomKillDisable annotations runtime blkioWeightDevice'),
+  ...all('refused', 'blkioDeviceReadBps blkioDeviceWriteBps blkioDeviceReadIops blkioDeviceWriteIops'),
+  ipcMode: oneOf('private', 'none'),
+  cgroupnsMode: oneOf('private'),
+  networkMode: oneOf('none'),
+  securityOpt: each(/^no-new-privileges([=:]true)?$/, 'only no-new-privileges'),
+  tmpfs: (mounts: Texts) => each(TMPFS_OPTION, 'only options of the file system')(Object.values(mounts).join().split(',')),
+  postStart: HOOK,
+  preStop: HOOK,
+}
+
+const CONTAINER: FieldTable = {
+  ...all('allowed', 'image command args hostname env dir user groups tty openStdin readOnly stopSignal hosts init'),
+  ...all('allowed', 'stopGracePeriodNs capabilityDrop registryAuth'),
+  labels: labels(`${STACK_LABELS}|shoal\\.(preview|http(\\..*)?)|traefik\\..*`),
+  mounts: MOUNT,
+  healthcheck: all('allowed', 'test intervalNs timeoutNs retries startPeriodNs startIntervalNs'),
+  dnsConfig: all('allowed', 'nameservers search options'),
+  secrets: { ...all('allowed', 'secretId secretName'), file: FILE },
+  configs: { ...all('allowed', 'configId configName'), file: FILE, runtime: 'refused' },
+  privileges: {
+    ...all('refused', 'credentialSpecConfig credentialSpecFile credentialSpecRegistry seccompProfile'),
+    ...all('refused', 'selinuxUser selinuxRole selinuxType selinuxLevel selinuxDisable'),
+    seccompMode: oneOf('default'),
+    apparmorMode: oneOf('default'),
+    noNewPrivileges: 'allowed',
+  },
+  sysctls: keys(/^(net\.|fs\.mqueue\.|kernel\.(shm|msg|sem))/, "which is not the container's own"),
+  capabilityAdd: each(DEFAULT_CAPABILITIES, 'only capabilities that containers have by default'),
+  ulimits: all('allowed', 'name soft hard'),
+  isolation: oneOf('default'),
+  oomScoreAdj: (value: number) => value >= 0 || 'no negative values',
+  host: HOST,
+}
+
+export const SERVICE_FIELDS: FieldTable = {
+  annotations: annotations(SERVICE_LABELS),
+  task: {
+    container: CONTAINER,
+    attachment: 'refused',
+    resources: { limits: RESOURCES, reservations: RESOURCES, ...all('allowed', 'swapBytes memorySwappiness') },
+    restart: all('allowed', 'condition delayNs attemptsMax windowNs'),
+    placement: {
+      ...all('allowed', 'constraints replicasMax'),
+      preferences: { spreadDescriptor: 'allowed' },
+      platforms: all('allowed', 'architecture os'),
+    },
+    // The others connect from the host's network, or to its sockets.
+    logDriver: {
+      name: oneOf('json-file', 'local', 'none'),
+      options: keys(/^(max-(size|file|buffer-size)|compress|mode|tag|(labels|env)(-regex)?)$/, 'which needs an admin'),
+    },
+    networks: ATTACHMENT,
+    forceUpdate: 'allowed',
+    runtime: oneOf('container'),
+  },
+  replicated: { replicas: 'allowed' },
+  global: {},
+  replicatedJob: all('allowed', 'maxConcurrent totalCompletions'),
+  globalJob: {},
+  update: UPDATE,
+  rollback: UPDATE,
+  endpoint: {
+    mode: 'allowed',
+    ports: {
+      ...all('allowed', 'name protocol targetPort'),
+      publishedPort: (port: number) => isFreePort(port) || "only 80, 443, and ports from 1024 but the cluster's own",
+      publishMode: oneOf('ingress'),
+    },
+  },
+  networks: ATTACHMENT,
+}
+
+export const NETWORK_FIELDS: FieldTable = {
+  annotations: OBJECT_ANNOTATIONS,
+  driver: {
+    name: oneOf('overlay'),
+    options: keys(
+      new RegExp(`^(encrypted|com\\.docker\\.network\\.driver\\.mtu|${ISOLATION_OPTION})$`),
+      'which needs an admin',
+    ),
+  },
+  ipam: {
+    driver: { name: oneOf('default'), options: 'refused' },
+    configs: all('allowed', 'subnet range gateway reserved'),
+  },
+  ...all('allowed', 'internal attachable ipv6Enabled ipv4Disabled'),
+  ...all('refused', 'ingress configOnly configFrom'),
+}
+
+export const CONFIG_FIELDS: FieldTable = { annotations: OBJECT_ANNOTATIONS, data: 'allowed', templating: TEMPLATING }
+export const SECRET_FIELDS: FieldTable = { ...CONFIG_FIELDS, driver: 'refused' }
+
+/** What a table refuses of a message, a sentence each. A field at its zero value asks for nothing. */
+export function refusedFields(table: FieldTable, message: object, prefix = ''): readonly string[] {
+  return Object.entries(message).flatMap(([field, value]: readonly [string, unknown]) => {
+    const decision = (Object.hasOwn(table, field) ? table[field] : undefined) ?? 'refused'
+    const path = `${prefix}${field}`
+    if (decision === 'allowed' || isZero(value)) return []
+    if (decision === 'refused') return `${path} needs an admin`
+    if (typeof decision !== 'function')
+      return [value].flat().flatMap(item => refusedFields(decision, item as object, `${path}.`))
+    const verdict = decision(value as never)
+    return verdict === true ? [] : `${path}: ${typeof value === 'object' ? '' : `not ${String(value)}, `}${verdict}`
+  })
+}
+
+function isZero(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null) return !value
+  return Array.isArray(value) || value instanceof Uint8Array ? value.length === 0 : Object.keys(value).length === 0
+}

@@ -1,0 +1,84 @@
+import { make } from '../../api/codec/codec.ts'
+import type { Node } from '../../api/swarm/objects.ts'
+import type { Annotations } from '../../api/swarm/specs.ts'
+import {
+  checkInScope,
+  isInScope,
+  outOfScope,
+  overlaps,
+  scopeIn,
+  SHARED_WITH,
+  type StackScope,
+} from '../../api/swarm/stack-scope.ts'
+import { stackOf } from '../../api/swarm/stack.ts'
+import { ShoalError } from '../../base/errors.ts'
+import type { ControlBackend, ControlKind, ControlObjects } from '../routes/control-backend.ts'
+
+type Sight = { readonly [K in ControlKind]?: (object: ControlObjects[K]) => ControlObjects[K] | undefined }
+
+/** The cluster as a deployer has it: reads show its own objects, and the managers check its writes. */
+export function deployerControl(control: ControlBackend, scope: StackScope): ControlBackend {
+  const writer = control.asDeployer({ stacks: scope })
+  const sight = sightOf(scope)
+  const seen = <K extends ControlKind>(kind: K, objects: readonly ControlObjects[K][]): ControlObjects[K][] =>
+    objects.flatMap(object => sight[kind]?.(object) ?? [])
+  const refuse = (): never => {
+    throw outOfScope('a deployer cannot do this')
+  }
+  return {
+    get: async (kind, ref, signal) => {
+      const [object] = seen(kind, [await control.get(kind, ref, signal)])
+      if (object === undefined) throw new ShoalError('not-found', 'object-not-found', `${kind} ${ref} not found`)
+      return object
+    },
+    list: async (kind, filters, signal) => seen(kind, await control.list(kind, filters, signal)),
+    listWithStatuses: async (filters, signal) => {
+      const all = await control.listWithStatuses(filters, signal)
+      const services = seen('service', all.services)
+      const ids = new Set(services.map(({ id }) => id))
+      return { services, statuses: all.statuses.filter(({ serviceId }) => ids.has(serviceId)) }
+    },
+    create: writer.create,
+    update: writer.update,
+    remove: writer.remove,
+    planStack: writer.planStack,
+    deployStack: writer.deployStack,
+    removeStack: writer.removeStack,
+    reportRollout: async (request, signal) => {
+      checkInScope(scope, request.name)
+      return control.reportRollout(request, signal)
+    },
+    // Their routes take the ids from get() and list().
+    serviceStatuses: control.serviceStatuses,
+    subscribeLogs: control.subscribeLogs,
+    explainPlacement: refuse,
+    watch: refuse,
+    asDeployer: refuse,
+  }
+}
+
+function sightOf(scope: StackScope): Sight {
+  type Labelled = { readonly spec?: { readonly annotations?: Annotations } }
+  const own = <T extends Labelled>(object: T): T | undefined =>
+    isInScope(scope, stackOf(object.spec?.annotations)) ? object : undefined
+  const usable = <T extends Labelled>(object: T): T | undefined =>
+    overlaps(scope, scopeIn(object.spec?.annotations, SHARED_WITH)) ? object : own(object)
+  return {
+    service: own,
+    task: task => (isInScope(scope, stackOf(task.serviceAnnotations)) ? task : undefined),
+    stack: stack => (isInScope(scope, stack.id) ? stack : undefined),
+    network: usable,
+    secret: usable,
+    config: usable,
+    node: outline,
+  }
+}
+
+/** Enough to say where a task runs. */
+function outline({ id, role, spec, description, status }: Node): Node {
+  const { hostname, platform } = description ?? {}
+  return make('Node', {
+    ...{ id, role, description: { hostname, platform }, status: { state: status?.state } },
+    spec: { role: spec?.role, availability: spec?.availability },
+  })
+}

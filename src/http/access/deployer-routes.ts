@@ -1,0 +1,104 @@
+import type { ContainerInspectResponse } from '../../api/engine/engine-json.ts'
+import { outOfScope, type StackScope } from '../../api/swarm/stack-scope.ts'
+import type { Clock } from '../../base/clock.ts'
+import { ShoalError } from '../../base/errors.ts'
+import type { Random } from '../../base/random.ts'
+import { actionRoutes } from '../routes/actions.ts'
+import { configRoutes } from '../routes/configs.ts'
+import type { ControlBackend } from '../routes/control-backend.ts'
+import { LoggedTasks } from '../routes/logged-tasks.ts'
+import { networkRoutes, type NetworksBackend } from '../routes/networks.ts'
+import { nodeRoutes } from '../routes/nodes.ts'
+import { secretRoutes } from '../routes/secrets.ts'
+import { serviceRoutes } from '../routes/services.ts'
+import { stackRoutes } from '../routes/stacks.ts'
+import { swarmLogRoutes } from '../routes/swarm-logs.ts'
+import { taskRoutes } from '../routes/tasks.ts'
+import type { ApiRequest } from '../server/api-request.ts'
+import { scopeOf } from '../server/caller.ts'
+import { readText } from '../server/json-body.ts'
+import { json, type Reply } from '../server/reply.ts'
+import type { Handler, Route } from '../server/route.ts'
+import { deployerControl } from './deployer-control.ts'
+import * as views from './views.ts'
+
+const TASK_LABEL = 'com.docker.swarm.task.id'
+
+export interface DeployerParts {
+  readonly control: ControlBackend
+  readonly clock: Clock
+  readonly random: Random
+}
+
+/** Gives deployers other handlers for the routes of cluster objects. These have no backend but the confined one. */
+export function withDeployerRoutes(routes: readonly Route[], parts: DeployerParts): readonly Route[] {
+  const nameOf = ({ method, path }: Route): string => `${method} ${path}`
+  const confined = new Set(routesOver(parts).map(nameOf))
+  return routes.map(route => {
+    const name = nameOf(route)
+    const narrow = NARROWED[name]
+    if (!confined.has(name) && narrow === undefined) return route
+    const ofDeployer = (request: ApiRequest, scope: StackScope): ReturnType<Handler> => {
+      const control = deployerControl(parts.control, scope)
+      if (narrow !== undefined) return narrow(request, route.handler, control)
+      return (routesOver({ ...parts, control }).find(each => nameOf(each) === name) as Route).handler(request)
+    }
+    const handler: Handler = request => {
+      const scope = scopeOf(request)
+      return scope === undefined ? route.handler(request) : ofDeployer(request, scope)
+    }
+    return { ...route, handler }
+  })
+}
+
+function routesOver({ control, clock, random }: DeployerParts): readonly Route[] {
+  const logged = new LoggedTasks(control, clock)
+  return [
+    ...serviceRoutes(control, NO_NETWORKS, random),
+    ...actionRoutes(control),
+    ...taskRoutes(control, logged),
+    ...swarmLogRoutes(control, logged),
+    ...stackRoutes(control, NO_NETWORKS),
+    ...networkRoutes(NO_NETWORKS, control, clock),
+    ...secretRoutes(control),
+    ...configRoutes(control),
+    ...nodeRoutes(control),
+  ]
+}
+
+/** Routes whose ordinary answer is cut down. */
+const NARROWED: Readonly<
+  Record<string, (request: ApiRequest, handler: Handler, control: ControlBackend) => Promise<Reply>>
+> = {
+  'GET /info': async (request, handler) => json(views.DEPLOYER_INFO(await bodyOf(await handler(request)))),
+  'GET /containers/{id}/json': async (request, handler, control) => {
+    const container = (await bodyOf(await handler(request))) as ContainerInspectResponse | undefined
+    const taskId = container?.Config?.Labels?.[TASK_LABEL]
+    const task = taskId && (await control.get('task', taskId, request.signal).catch(() => undefined))
+    if (task && task.status?.container?.containerId === container?.Id) return json(views.DEPLOYER_CONTAINER(container))
+    throw new ShoalError('not-found', 'no-such-container', `No such container: ${request.params['id']}`)
+  },
+}
+
+async function bodyOf(reply: Reply): Promise<unknown> {
+  if (reply.kind === 'json') return reply.body
+  // From the node of a task's container.
+  return reply.kind === 'answer' ? JSON.parse(await readText(reply.stream)) : undefined
+}
+
+const refuse = async (): Promise<never> => {
+  throw outOfScope('a deployer has only networks of the cluster, with the driver overlay')
+}
+const notFound = async (ref: string): Promise<never> => {
+  throw new ShoalError('not-found', 'no-such-network', `network ${ref} not found`)
+}
+/** In place of the host's own. */
+const NO_NETWORKS: NetworksBackend = {
+  list: async () => [],
+  inspect: notFound,
+  remove: notFound,
+  create: refuse,
+  connect: refuse,
+  disconnect: refuse,
+  prune: refuse,
+}
