@@ -1,6 +1,6 @@
 import { ShoalError } from '../src/base/errors.ts'
+import { ACCESS } from './access/feature.ts'
 import { ALERTS } from './alerts/feature.ts'
-import { DASHBOARD_KEY } from './dashboard-key.ts'
 import { DASHBOARD_RELAY } from './dashboard-relay.ts'
 import type { ManagerFeature } from './feature/feature.ts'
 import { HTTP_INGRESS } from './http-ingress/feature.ts'
@@ -12,8 +12,8 @@ import { VOLUMES } from './volumes/feature.ts'
 
 /** The features of a manager. Their side in the daemon is listed in src/daemon/features.ts. */
 export const FEATURES: readonly ManagerFeature[] = [
+  ACCESS,
   ALERTS,
-  DASHBOARD_KEY,
   DASHBOARD_RELAY,
   HTTP_INGRESS,
   ONE_OFFS,

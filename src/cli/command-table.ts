@@ -1,3 +1,4 @@
+import { ACCESS_ENTRIES } from './commands/access/entries.ts'
 import { ALERT_ENTRIES } from './commands/alert/entries.ts'
 import { BUILD_ENTRIES } from './commands/build/entries.ts'
 import { CONTAINER_ENTRIES } from './commands/container/entries.ts'
@@ -37,6 +38,7 @@ export const GLOBAL_FLAGS = {
 
 /** All commands. */
 export const ENTRIES: readonly Entry[] = [
+  ...ACCESS_ENTRIES,
   ...ALERT_ENTRIES,
   ...BUILD_ENTRIES,
   ...CONTAINER_ENTRIES,
@@ -80,6 +82,9 @@ export const GROUPS: Readonly<Record<string, string>> = {
   volume: 'Manage volumes',
   secret: 'Manage secrets',
   config: 'Manage configs',
+  sso: 'Set up single sign-on to the dashboard',
+  token: 'Manage tokens for CI jobs and other programs',
+  trust: 'Let CI jobs deploy with their OIDC tokens, without a stored secret',
   swarm: 'Create, join and manage a swarm',
   system: 'Manage the daemon and its disk usage',
   task: 'Run one-off tasks, and inspect tasks of services',
@@ -106,6 +111,9 @@ const TOPICS: Table['topics'] = [
       'network',
       'ingress',
       'alert',
+      'token',
+      'trust',
+      'sso',
       'volume',
       'plugin',
       'secret',

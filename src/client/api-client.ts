@@ -1,6 +1,7 @@
 import http from 'node:http'
 import net from 'node:net'
 import type { Duplex, Readable } from 'node:stream'
+import { TUNNELLED_H2C } from '../api/engine/access-json.ts'
 import { ShoalError } from '../base/errors.ts'
 import { connectError } from './connect-error.ts'
 import { describeEndpoint, type Endpoint } from './endpoint.ts'
@@ -88,7 +89,8 @@ export class ApiClient {
   async hijack(path: string, request: ApiRequest = {}, protocol = 'tcp'): Promise<Duplex> {
     const transport = await this.#transport()
     return new Promise((resolve, reject) => {
-      const outgoing = openRequest(transport, 'POST', path, request, { connection: 'Upgrade', upgrade: protocol })
+      const upgrade = protocol === 'h2c' && 'token' in transport.endpoint ? TUNNELLED_H2C : protocol
+      const outgoing = openRequest(transport, 'POST', path, request, { connection: 'Upgrade', upgrade })
       outgoing.once('upgrade', (_response, socket: Duplex, head: Buffer) => {
         if (head.length > 0) socket.unshift(head)
         resolve(transport.endpoint.kind === 'npipe' ? endByEmptyMessage(socket) : socket)
@@ -112,7 +114,7 @@ export class ApiClient {
   ): Promise<{ readonly outgoing: http.ClientRequest; readonly explain: (error: Error) => Error }> {
     const { endpoint, request, agent } = await this.#transport()
     return {
-      outgoing: request({ method, path, headers: { ...headers, host: 'shoal' }, agent, ...addressOf(endpoint) }),
+      outgoing: request({ method, path, headers: { ...headers, ...headersFor(endpoint) }, agent, ...addressOf(endpoint) }),
       explain: error => connectError(error, endpoint),
     }
   }
@@ -190,7 +192,7 @@ function openRequest(
     ),
   )
   const text = query.toString()
-  const headers: http.OutgoingHttpHeaders = { host: 'shoal', ...request.headers, ...extra }
+  const headers: http.OutgoingHttpHeaders = { ...headersFor(endpoint), ...request.headers, ...extra }
   if (request.body !== undefined)
     headers['content-type'] ??= isStream(request.body) ? 'application/x-tar' : 'application/json'
   return open({
@@ -201,6 +203,12 @@ function openRequest(
     ...(agent === undefined ? {} : { agent }),
     ...addressOf(endpoint),
   })
+}
+
+/** A gate answers only under its own name. */
+function headersFor(to: Endpoint): Readonly<Record<string, string>> {
+  if (to.kind !== 'tcp' || to.token === undefined) return { host: 'shoal' }
+  return { host: new URL(describeEndpoint(to)).host, ...(to.token !== '' && { authorization: `Bearer ${to.token}` }) }
 }
 
 function addressOf(to: Endpoint): http.RequestOptions & { readonly port?: number } {

@@ -24,6 +24,11 @@ export function connectError(error: Error, endpoint: Endpoint): Error {
   if (UNREACHABLE.includes(code)) {
     const isAlone = !existsSync(SYSTEMD_UNIT) && findLauncher() === undefined
     if (endpoint.kind === 'unix' && isAlone) return withHint(laptopHint(where, code))
+    if (endpoint.kind === 'tcp' && endpoint.tls !== undefined && !('cert' in endpoint.tls) && !('token' in endpoint))
+      return withHint(
+        `Cannot connect to the Shoal daemon at ${where} (${code}). The dashboard's address needs a token: set ` +
+          'SHOAL_TOKEN or SHOAL_ID_TOKEN, or give the job in GitHub Actions the permission "id-token: write"',
+      )
     const start = endpoint.kind === 'unix' ? ` Start it: ${startCommand()}.` : ''
     return withHint(
       `Cannot connect to the Shoal daemon at ${where}. Is it running?${start} (${code}; name another one with -H, ` +

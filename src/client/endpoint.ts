@@ -9,12 +9,21 @@ export interface TlsMaterial {
   readonly rejectUnauthorized?: boolean
 }
 
+export interface TcpEndpoint {
+  readonly kind: 'tcp'
+  readonly host: string
+  readonly port: number
+  readonly tls?: TlsMaterial
+  /** Set for a manager's HTTPS gate; empty while it is being asked for one. */
+  readonly token?: string
+}
+
 /** Where the Engine API listens. */
 export type Endpoint =
   | { readonly kind: 'unix'; readonly path: string }
   /** A named pipe of Windows: `\\.\pipe\NAME`. */
   | { readonly kind: 'npipe'; readonly path: string }
-  | { readonly kind: 'tcp'; readonly host: string; readonly port: number; readonly tls?: TlsMaterial }
+  | TcpEndpoint
   /** `path`: the daemon's socket on that host; absent: the default of its CLI. */
   | {
       readonly kind: 'ssh'
@@ -94,6 +103,7 @@ export function describeEndpoint(endpoint: Endpoint): string {
   if (endpoint.kind === 'unix') return `unix://${endpoint.path}`
   if (endpoint.kind === 'npipe') return `npipe://${endpoint.path.replaceAll('\\', '/')}`
   const host = endpoint.host.includes(':') ? `[${endpoint.host}]` : endpoint.host
+  if (endpoint.kind === 'tcp' && endpoint.token !== undefined) return new URL(`https://${host}:${endpoint.port}`).origin
   if (endpoint.kind === 'tcp') return `tcp://${host}:${endpoint.port}`
   const { user, port, path = '' } = endpoint
   return `ssh://${user === undefined ? '' : `${user}@`}${host}${port === undefined ? '' : `:${port}`}${path}`

@@ -6,6 +6,8 @@ import { ContextStore, DEFAULT_CONTEXT } from './context-store.ts'
 import { variable, type Environment } from './environment.ts'
 import { DEFAULT_HOST, parseHost, type Endpoint, type TlsMaterial } from './endpoint.ts'
 
+const TOKEN_VARIABLES = ['SHOAL_TOKEN', 'SHOAL_ID_TOKEN', 'ACTIONS_ID_TOKEN_REQUEST_URL']
+
 /** Options that select the daemon, named after the docker CLI's flags. */
 export interface ConnectionOptions {
   readonly config?: string
@@ -51,10 +53,18 @@ export function defaultHost({ environment, connection = {} }: Surroundings): str
   return connection.host ?? variable(environment, hostVariable(environment) ?? '') ?? DEFAULT_HOST
 }
 
-/** @throws ShoalError `bad-host`, `no-such-context`, `bad-certificate-file` */
+/** @throws ShoalError `bad-host`, `no-such-context`, `bad-certificate-file`, `bad-token` */
 export async function resolveEndpoint(surroundings: Surroundings): Promise<Endpoint> {
   const name = currentContext(surroundings)
-  if (name === DEFAULT_CONTEXT) return parseHost(defaultHost(surroundings), tlsOf(surroundings))
+  const { environment, connection = {} } = surroundings
+  const withToken = async (address: string, endpoint: Endpoint): Promise<Endpoint> => {
+    if (!TOKEN_VARIABLES.some(each => environment[each] !== undefined)) return endpoint
+    const isChosen = (connection.host ?? connection.context) !== undefined
+    const ca = connection.tlscacert === undefined ? undefined : readPem(connection.tlscacert, '', true)
+    return (await import('./token-login.ts')).logIn(environment, { address, endpoint, isChosen, ca })
+  }
+  if (name === DEFAULT_CONTEXT)
+    return withToken(defaultHost(surroundings), parseHost(defaultHost(surroundings), tlsOf(surroundings)))
   const store = new ContextStore(configFolder(surroundings.environment))
   const { Host = '', SkipTLSVerify = false } = (await store.get(name)).Endpoints['docker'] ?? {}
   if (Host === '')
@@ -65,7 +75,7 @@ export async function resolveEndpoint(surroundings: Surroundings): Promise<Endpo
     )
   const { 'ca.pem': ca, 'cert.pem': cert, 'key.pem': key } = await store.tlsOf(name)
   const hasTls = (ca ?? cert ?? key) !== undefined || SkipTLSVerify
-  return parseHost(Host, hasTls ? material(ca, cert, key, !SkipTLSVerify) : undefined)
+  return withToken(Host, parseHost(Host, hasTls ? material(ca, cert, key, !SkipTLSVerify) : undefined))
 }
 
 /** TLS files from flags and variables; undefined without TLS. */

@@ -67,7 +67,7 @@ export function createApi(host: Host, member: Member, parts: ApiParts): HttpServ
     manager: () => swarm.ownManager?.client,
     untilManagerAnswers: () => swarm.untilManagerAnswers(),
   })
-  const { routes, describeImage } = createFeatures({ ...host, ...member, control, taskAccess })
+  const { routes, describeImage } = createFeatures({ ...host, ...member, ...parts, control, taskAccess })
   return createApiServer({
     logger,
     clock,
@@ -160,6 +160,7 @@ function clusterBackends(
       manager: () => swarm.manager(),
       untilManagerAnswers: () => swarm.untilManagerAnswers(),
       origin: parts.dashboardOrigin,
+      random: host.random,
       clock,
     }),
     swarm: createSwarmBackend(swarm, host.live.current),

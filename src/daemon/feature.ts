@@ -3,12 +3,14 @@ import type { NetnsSockets } from '../../agent/kernel/dns-sockets.ts'
 import type { DiskState } from '../api/swarm/node-disk.ts'
 import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/logger.ts'
+import type { Random } from '../base/random.ts'
 import type { RuledRoute } from '../http/access/route-rules.ts'
 import type { ControlBackend } from '../http/routes/control-backend.ts'
 import type { DescribeImage } from '../http/routes/distribution.ts'
 import type { TaskAccessBackend } from '../http/task-access/task-access-backend.ts'
 import type { SwarmNode } from '../node/swarm-node.ts'
 import type { OwnAgent } from './api/live-backend.ts'
+import type { LiveConfig } from './config/live-config.ts'
 import type { NodeIngress } from './http-ingress/node-ingress.ts'
 import type { NodeLogs } from './logs/node-logs.ts'
 import type { HostBuilds } from './pushed-images/host-builds.ts'
@@ -32,7 +34,11 @@ export interface FeatureParts {
   readonly builds: HostBuilds
   readonly imageBlobs: ImageBlobs
   readonly ownLogs: NodeLogs
+  readonly live: Pick<LiveConfig, 'current'>
+  /** Of this daemon's own gate; undefined if it has none. */
+  readonly dashboardOrigin: () => string | undefined
   readonly clock: Clock
+  readonly random: Random
   readonly logger: Logger
 }
 

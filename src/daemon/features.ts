@@ -1,3 +1,4 @@
+import { access } from './access/feature.ts'
 import { alerts } from './alerts/feature.ts'
 import type { DaemonFeature, FeatureApi, FeatureParts } from './feature.ts'
 import { httpIngress } from './http-ingress/feature.ts'
@@ -11,6 +12,7 @@ import { volumes } from './volumes/feature.ts'
 
 /** The features of a daemon. Their side in the manager is listed in manager/features.ts. */
 const FEATURES: readonly DaemonFeature[] = [
+  access,
   alerts,
   httpIngress,
   logs,

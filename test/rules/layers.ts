@@ -31,9 +31,11 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
   ['manager/dispatcher', ['src/base', 'src/api', 'manager/store']],
   ['manager/schedule', ['src/base', 'src/api', 'manager/store']],
   ['manager/autoscale', ['src/base', 'src/api', 'manager/store']],
+  ['manager/feature', ['src/base', 'src/api', 'manager/store']],
+  ['manager/pushed-images', ['src/base', 'src/api', 'manager/store', 'manager/feature']],
   [
     'manager/control',
-    ['src/base', 'src/api', 'src/ca', 'manager/store', 'manager/schedule', 'manager/autoscale', 'manager/start-order'],
+    ['src/base', 'src/api', 'src/ca', 'manager/store', 'manager/schedule', 'manager/autoscale', 'manager/start-order', 'manager/pushed-images'],
   ],
   ['manager/orchestrator', ['src/base', 'src/api', 'manager/store', 'manager/start-order', 'manager/control']],
   [
@@ -48,7 +50,6 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
       'manager/start-order',
     ],
   ],
-  ['manager/feature', ['src/base', 'src/api', 'manager/store']],
   ['manager/live', ['src/base', 'src/api', 'manager/store', 'manager/orchestrator']],
   [
     'manager/volumes',
@@ -130,6 +131,7 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
   [/^re2js$/, ['src/base']],
   [/^fastest-levenshtein$/, ['src/base']],
   [/^acme-client$/, ['src/platform/acme']],
+  [/^(jose|openid-client)$/, ['src/daemon/access']],
   [/^nodemailer$/, ['src/daemon/alerts']],
   [/^age-encryption$/, ['src/compose/sops']],
   [/^croner$/, ['manager/schedule']],

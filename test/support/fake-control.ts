@@ -138,6 +138,10 @@ export class FakeControl implements ControlBackend {
     this.#emit('remove', kind, old)
   }
 
+  asDeployer(): ControlBackend {
+    return this
+  }
+
   async explainPlacement(ref: string): Promise<ExplainPlacementResponse> {
     const task = await this.get('task', ref)
     return { taskId: task.id, summary: 'runs', nodes: [], staleMs: 0 }

@@ -1,6 +1,5 @@
 /** What a deployer's service may name: networks, secrets, configs, volumes, images, host names and other services. */
 import { parseReference, splitRepository } from '../../../src/api/engine/image-reference.ts'
-import { orReason } from '../../../src/api/swarm/label-values.ts'
 import type { Service } from '../../../src/api/swarm/objects.ts'
 import type { Mount, ServiceSpec } from '../../../src/api/swarm/specs.ts'
 import { BACKUPS_FOR, isInScope, scopeIn } from '../../../src/api/swarm/stack-scope.ts'
@@ -9,6 +8,9 @@ import { imagesOfTask } from '../../../src/api/swarm/task-images.ts'
 import { BACKUP_LABEL } from '../../../src/api/swarm/volume/backup-labels.ts'
 import { isNamedBy } from '../../../src/api/swarm/volume/sticky-mounts.ts'
 import { volumeName } from '../../../src/api/swarm/volume/volume-labels.ts'
+import { messageOf } from '../../../src/base/errors.ts'
+import { resolveImage, tryParse } from '../../pushed-images/catalog.ts'
+import { checkImageUse } from '../../pushed-images/deployer-images.ts'
 import type { StoreView } from '../../store/object-store.ts'
 import { backupSecretName } from '../../store/volume-records.ts'
 import { routeFaults } from './check-routes.ts'
@@ -16,7 +18,6 @@ import type { Ownership } from './ownership.ts'
 
 /** Others could spell any name. */
 const NAME_TEMPLATE = /\{\{ *\.(Task\.(Slot|ID)|Node\.(Hostname|ID)) *\}\}/g
-const IMAGE_ID = /^(sha256:)?[0-9a-f]{4,64}$/
 const LOOPBACK = /^(localhost|127\.[\d.]+|0\.0\.0\.0|\[::1?\])(:\d+)?$/
 
 export interface ServiceChange {
@@ -130,11 +131,14 @@ export function isBackupSecret(view: StoreView, name: string): boolean {
 
 /** A node runs an image that it has without asking for a login. */
 function imageFault(owner: Ownership, image: string, { spec, before, logins }: ServiceChange): string | undefined {
-  const repository = repositoryOf(image)
   if (imagesOfTask(before?.task).includes(image)) return undefined
-  if (IMAGE_ID.test(image) || repository === undefined) return `name the image ${image} by its repository`
-  if (owner.view.cluster()?.imageCatalog?.images.some(each => each.repository === repository) === true)
-    return owner.pushedImageFault(image)
+  try {
+    checkImageUse(owner.view, owner.stack, image)
+  } catch (error) {
+    return messageOf(error)
+  }
+  const { repository } = parseReference(image)
+  if (resolveImage(owner.view, image) !== undefined) return undefined
   if (usesRepository(before, repository)) return undefined
   const { registryAuth = '' } = spec.task?.container ?? {}
   if (registryAuth !== '' && !logins.has(registryAuth))
@@ -150,10 +154,5 @@ function imageFault(owner: Ownership, image: string, { spec, before, logins }: S
 }
 
 function usesRepository(spec: ServiceSpec | undefined, repository: string): boolean {
-  return imagesOfTask(spec?.task).some(image => repositoryOf(image) === repository)
-}
-
-function repositoryOf(image: string): string | undefined {
-  const parsed = orReason(() => parseReference(image))
-  return typeof parsed === 'string' ? undefined : parsed.repository
+  return imagesOfTask(spec?.task).some(image => tryParse(image)?.repository === repository)
 }

@@ -6,6 +6,161 @@ export const SCHEMA = {
    "nested": {
     "v1": {
      "nested": {
+      "AccessToken": {
+       "fields": {
+        "id": {
+         "type": "string",
+         "id": 1
+        },
+        "name": {
+         "type": "string",
+         "id": 2
+        },
+        "digest": {
+         "type": "bytes",
+         "id": 3
+        },
+        "role": {
+         "type": "string",
+         "id": 4
+        },
+        "stacks": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 5
+        },
+        "createdAtMs": {
+         "type": "int64",
+         "id": 6
+        },
+        "expiresAtMs": {
+         "type": "int64",
+         "id": 7
+        }
+       }
+      },
+      "Trust": {
+       "fields": {
+        "id": {
+         "type": "string",
+         "id": 1
+        },
+        "name": {
+         "type": "string",
+         "id": 2
+        },
+        "issuer": {
+         "type": "string",
+         "id": 3
+        },
+        "audience": {
+         "type": "string",
+         "id": 4
+        },
+        "claims": {
+         "keyType": "string",
+         "type": "string",
+         "id": 5
+        },
+        "stacks": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 6
+        },
+        "lifetimeMs": {
+         "type": "int64",
+         "id": 7
+        }
+       }
+      },
+      "SignOn": {
+       "fields": {
+        "id": {
+         "type": "string",
+         "id": 1
+        },
+        "issuer": {
+         "type": "string",
+         "id": 2
+        },
+        "clientId": {
+         "type": "string",
+         "id": 3
+        },
+        "clientSecret": {
+         "type": "string",
+         "id": 4
+        },
+        "scopes": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 5
+        },
+        "groupsClaim": {
+         "type": "string",
+         "id": 6
+        },
+        "roles": {
+         "keyType": "string",
+         "type": "string",
+         "id": 7
+        },
+        "lifetimeMs": {
+         "type": "int64",
+         "id": 8
+        }
+       }
+      },
+      "GetAccessRequest": {
+       "fields": {}
+      },
+      "AccessState": {
+       "fields": {
+        "key": {
+         "type": "bytes",
+         "id": 1
+        },
+        "host": {
+         "type": "string",
+         "id": 2
+        },
+        "tokens": {
+         "rule": "repeated",
+         "type": "AccessToken",
+         "id": 3
+        },
+        "trusts": {
+         "rule": "repeated",
+         "type": "Trust",
+         "id": 4
+        },
+        "signOn": {
+         "type": "SignOn",
+         "id": 5
+        }
+       }
+      },
+      "ChangeAccessRequest": {
+       "fields": {
+        "token": {
+         "type": "AccessToken",
+         "id": 1
+        },
+        "trust": {
+         "type": "Trust",
+         "id": 2
+        },
+        "signOn": {
+         "type": "SignOn",
+         "id": 3
+        },
+        "removedIds": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 4
+        }
+       }
+      },
       "AlertChannel": {
        "fields": {
         "kind": {
@@ -2857,6 +3012,19 @@ export const SCHEMA = {
          "options": {
           "proto3_optional": true
          }
+        },
+        "deployer": {
+         "type": "Deployer",
+         "id": 30
+        }
+       }
+      },
+      "Deployer": {
+       "fields": {
+        "stacks": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 1
         }
        }
       },
@@ -2952,6 +3120,10 @@ export const SCHEMA = {
          "options": {
           "proto3_optional": true
          }
+        },
+        "deployer": {
+         "type": "Deployer",
+         "id": 30
         }
        }
       },
@@ -2995,6 +3167,10 @@ export const SCHEMA = {
          "options": {
           "proto3_optional": true
          }
+        },
+        "deployer": {
+         "type": "Deployer",
+         "id": 30
         }
        }
       },
@@ -5120,9 +5296,6 @@ export const SCHEMA = {
          "id": 1
         }
        }
-      },
-      "WatchDashboardKeyRequest": {
-       "fields": {}
       },
       "DashboardKeyResponse": {
        "oneofs": {
@@ -9843,6 +10016,10 @@ export const SCHEMA = {
          "options": {
           "proto3_optional": true
          }
+        },
+        "deployer": {
+         "type": "Deployer",
+         "id": 30
         }
        }
       },
@@ -9988,6 +10165,10 @@ export const SCHEMA = {
         "requestId": {
          "type": "string",
          "id": 2
+        },
+        "deployer": {
+         "type": "Deployer",
+         "id": 30
         }
        }
       },

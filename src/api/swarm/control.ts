@@ -65,6 +65,12 @@ export interface ListObjectsResponse {
 export interface CreateObjectRequest {
   readonly spec?: ObjectSpec
   readonly requestId?: string
+  readonly deployer?: Deployer
+}
+
+/** In a request: its sender may change only these stacks, and reach nothing of the hosts. */
+export interface Deployer {
+  readonly stacks: readonly string[]
 }
 
 export interface CreateObjectResponse {
@@ -98,6 +104,7 @@ export interface UpdateObjectRequest {
   /** services: true pauses the update, false resumes it; spec is ignored */
   readonly pauseUpdate?: boolean
   readonly requestId?: string
+  readonly deployer?: Deployer
 }
 
 export interface UpdateObjectResponse {
@@ -110,6 +117,7 @@ export interface RemoveObjectRequest {
   readonly ref: string
   readonly force: boolean
   readonly requestId?: string
+  readonly deployer?: Deployer
 }
 
 export interface RemoveObjectResponse {}

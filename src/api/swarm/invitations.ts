@@ -5,11 +5,7 @@ export interface GetDashboardKeyRequest {
   readonly renew: boolean
 }
 
-export interface WatchDashboardKeyRequest {}
-
-/**
- * key: empty if the cluster has none yet. host: from Get, the dashboard's name at the HTTP ingress, if it has one.
- */
+/** host: the dashboard's name at the HTTP ingress, if it has one. */
 export interface DashboardKeyResponse {
   readonly key: Uint8Array
   readonly host?: string

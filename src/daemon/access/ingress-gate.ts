@@ -1,6 +1,7 @@
 import { withRelayId } from '../../../agent/task-access.ts'
 import { make } from '../../api/codec/codec.ts'
 import { DASHBOARD_RELAY_RPC } from '../../api/codec/methods.ts'
+import type { AccessState } from '../../api/swarm/access.ts'
 import type { DashboardVisit } from '../../api/swarm/dashboard-relay.ts'
 import type { RelayPart } from '../../api/swarm/relay.ts'
 import { abortable } from '../../base/abort.ts'
@@ -8,36 +9,36 @@ import { createLatch } from '../../base/latch.ts'
 import type { RpcClient } from '../../base/rpc.ts'
 import { TaskGroup } from '../../base/task-group.ts'
 import { Gate } from '../../dashboard/gate/gate.ts'
-import { InvitedSessions } from '../../dashboard/gate/invited-sessions.ts'
+import { TeamSessions } from '../../dashboard/gate/team-sessions.ts'
 import { RelayStream } from '../task-access/relay-stream.ts'
-import { followKey, gateParts, type TeamAccessParts } from './team-access.ts'
+import { followAccess, gateParts, type TeamAccessParts } from './team-access.ts'
 
 /** The gate behind the HTTP ingress: the same invitations, roles and guards as on a port of its own. */
 export class IngressGate implements AsyncDisposable {
   readonly #gate: Gate
   readonly #work: TaskGroup
-  readonly #hasKey = createLatch()
+  readonly #hasState = createLatch()
   #host = ''
 
   constructor(parts: Omit<TeamAccessParts, 'live'>) {
-    const sessions = new InvitedSessions(parts.clock)
+    const sessions = new TeamSessions(parts.clock)
     this.#gate = new Gate({
       ...gateParts(sessions, parts),
       isBehindIngress: true,
       isOwnName: name => name === this.#host,
     })
     this.#work = new TaskGroup(parts.logger)
-    const useKey = (key: Uint8Array | undefined): void => {
-      sessions.useKey(key)
-      this.#hasKey.open()
+    const use = (state: AccessState | undefined): void => {
+      sessions.use(state)
+      this.#hasState.open()
     }
-    this.#work.run('follow the key of invitations', signal => followKey({ useKey }, parts, signal))
+    this.#work.run('follow who has access', signal => followAccess({ use }, parts, signal))
   }
 
   answer(manager: RpcClient, { relayId, host }: DashboardVisit): void {
     this.#host = host
     this.#work.run('take a connection for the dashboard', async signal => {
-      await abortable(this.#hasKey.opened, signal)
+      await abortable(this.#hasState.opened, signal)
       const open = (parts: AsyncIterable<RelayPart>, life: AbortSignal): AsyncIterable<RelayPart> =>
         manager.stream(DASHBOARD_RELAY_RPC.answer, withRelayId(relayId, withGreeting(parts)), { signal: life })
       this.#gate.accept(new RelayStream({ open, lingers: true }))

@@ -1,9 +1,13 @@
-import { DASHBOARD_KEY_RPC } from '../../api/codec/methods.ts'
+import { make } from '../../api/codec/codec.ts'
+import { ACCESS_RPC, DASHBOARD_KEY_RPC } from '../../api/codec/methods.ts'
+import type { AccessToken } from '../../api/swarm/access.ts'
 import type { DashboardKeyResponse } from '../../api/swarm/invitations.ts'
 import type { Clock } from '../../base/clock.ts'
-import { ShoalError } from '../../base/errors.ts'
+import { hasCode, ShoalError } from '../../base/errors.ts'
+import { createId } from '../../base/ids.ts'
+import type { Random } from '../../base/random.ts'
 import type { RpcClient } from '../../base/rpc.ts'
-import { signInvitation } from '../../dashboard/gate/invited-sessions.ts'
+import { signGrant } from '../../dashboard/gate/grants.ts'
 import type { InvitationsBackend } from '../../http/routes/invitations.ts'
 
 export interface InvitationsParts {
@@ -13,12 +17,23 @@ export interface InvitationsParts {
   /** Of this daemon's dashboard; undefined if it serves none. */
   readonly origin: () => string | undefined
   readonly clock: Clock
+  readonly random: Random
 }
 
 export function createInvitationsBackend(parts: InvitationsParts): InvitationsBackend {
   const keyOf = async (renew: boolean, signal: AbortSignal): Promise<DashboardKeyResponse> => {
     await parts.untilManagerAnswers()
     return parts.manager().unary(DASHBOARD_KEY_RPC.get, { renew }, { signal })
+  }
+  /** Older managers store no invitations, and theirs can only be revoked all at once. */
+  const store = async (token: AccessToken, signal: AbortSignal): Promise<readonly string[]> => {
+    try {
+      await parts.manager().unary(ACCESS_RPC.change, { token, removedIds: [] }, { signal })
+      return [token.id]
+    } catch (error) {
+      if (hasCode(error, 'no-such-method') || hasCode(error, 'managers-outdated')) return []
+      throw error
+    }
   }
   return {
     invite: async (guest, forMs, signal) => {
@@ -31,9 +46,12 @@ export function createInvitationsBackend(parts: InvitationsParts): InvitationsBa
           'this daemon serves no dashboard to a team: give it a name at the HTTP ingress with "shoal swarm update ' +
             '--dashboard HOST", or set "dashboard", "dashboard-cert" and "dashboard-key" in daemon.json and restart it',
         )
-      const untilMs = parts.clock.nowMs() + forMs
+      const createdAtMs = parts.clock.nowMs()
+      const untilMs = createdAtMs + forMs
+      const record = { ...guest, id: createId(parts.random), createdAtMs, expiresAtMs: untilMs }
+      const ids = await store(make('AccessToken', record), signal)
       return {
-        Link: `${origin}/#${signInvitation(key, { ...guest, untilMs })}`,
+        Link: `${origin}/#${signGrant(key, 'link', { ...guest, untilMs, ids })}`,
         Until: new Date(untilMs).toISOString(),
       }
     },

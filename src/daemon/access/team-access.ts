@@ -1,13 +1,13 @@
 import { readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
-import { DASHBOARD_KEY_RPC } from '../../api/codec/methods.ts'
+import { ACCESS_RPC } from '../../api/codec/methods.ts'
 import type { Clock } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import { streamOf, type RpcClient } from '../../base/rpc.ts'
 import { TaskGroup } from '../../base/task-group.ts'
 import type { GateParts } from '../../dashboard/gate/gate.ts'
-import { InvitedSessions } from '../../dashboard/gate/invited-sessions.ts'
+import { TeamSessions } from '../../dashboard/gate/team-sessions.ts'
 import { findPageFolder } from '../../dashboard/gate/page-files.ts'
 import { TeamGate, type KeyPair } from '../../dashboard/gate/team-gate.ts'
 import type { RecordCall } from '../../http/access/access-check.ts'
@@ -40,7 +40,7 @@ export async function openTeamAccess(
   parts: TeamAccessParts,
 ): Promise<TeamAccess> {
   const { live, clock, logger } = parts
-  const sessions = new InvitedSessions(clock)
+  const sessions = new TeamSessions(clock)
   const team = withKeyPair(live.current, pair => new TeamGate(pair, gateParts(sessions, parts)))
   const bound = await team.gate.listen(host, port)
   live.onReload(config => {
@@ -51,7 +51,7 @@ export async function openTeamAccess(
     }
   })
   const work = new TaskGroup(logger)
-  work.run('follow the key of invitations', signal => followKey(sessions, parts, signal))
+  work.run('follow who has access', signal => followAccess(sessions, parts, signal))
   return {
     origin: () => {
       const name = team.nameForLinks([host, hostname()]) ?? hostname()
@@ -66,14 +66,14 @@ export async function openTeamAccess(
 
 /** What the gates of a daemon share: visitors call its API in their roles, and sign-ins go to its audit log. */
 export function gateParts(
-  sessions: InvitedSessions,
+  sessions: TeamSessions,
   { server, record }: Pick<TeamAccessParts, 'server' | 'record'>,
 ): Omit<GateParts, 'isOwnName'> {
   return {
     sessions,
     pageFolder: findPageFolder(process.argv[1] ?? ''),
-    pass: (incoming, response, { name, role }) =>
-      server.serve(incoming, response, { role, via: 'dashboard', name: () => name }),
+    pass: (incoming, response, { name, role, stacks, isToken }) =>
+      server.serve(incoming, response, { role, stacks, via: isToken ? 'token' : 'dashboard', name: () => name }),
     passPublic: (incoming, response, address) =>
       server.serve(incoming, response, { role: undefined, via: 'dashboard', name: () => address }),
     onAccess: ({ address, status, visitor = { name: 'unknown', role: 'viewer' } }) => {
@@ -94,19 +94,19 @@ function withKeyPair<T>({ dashboardCertFile, dashboardKeyFile }: DaemonConfig, u
   }
 }
 
-export async function followKey(
-  sessions: Pick<InvitedSessions, 'useKey'>,
+export async function followAccess(
+  sessions: Pick<TeamSessions, 'use'>,
   { manager, clock, logger }: Pick<TeamAccessParts, 'manager' | 'clock' | 'logger'>,
   signal: AbortSignal,
 ): Promise<void> {
   for (; ; await clock.sleep(RECONNECT_MS, signal)) {
     try {
-      for await (const { key } of manager()?.stream(DASHBOARD_KEY_RPC.watch, streamOf({}), { signal }) ?? [])
-        sessions.useKey(key)
+      for await (const state of manager()?.stream(ACCESS_RPC.watch, streamOf({}), { signal }) ?? [])
+        sessions.use(state)
     } catch (err) {
-      logger.debug('the watch of the key of invitations ended', { err })
+      logger.debug('the watch of who has access ended', { err })
     }
     // A revocation would go unnoticed now.
-    sessions.useKey(undefined)
+    sessions.use(undefined)
   }
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { text } from 'node:stream/consumers'
 import test, { type TestContext } from 'node:test'
-import { DASHBOARD_KEY } from '../../../manager/dashboard-key.ts'
+import { ACCESS } from '../../../manager/access/feature.ts'
 import { DASHBOARD_RELAY } from '../../../manager/dashboard-relay.ts'
 import type { ManagerParts } from '../../../manager/feature/feature.ts'
 import { createTestStore } from '../../../manager/store/test-store.ts'
@@ -35,7 +35,7 @@ async function startCluster(t: TestContext) {
   for (const name of ['idle', 'good']) {
     const server = network.createServer()
     t.after(() => server[Symbol.asyncDispose]())
-    for (const feature of [DASHBOARD_KEY, DASHBOARD_RELAY])
+    for (const feature of [ACCESS, DASHBOARD_RELAY])
       for (const { method, handler } of feature.rpcs?.(parts, () => ({})) ?? []) server.handle(method, handler)
     for (const address of [`${name}:2377`, `unix:/${name}`]) await server.listen(address)
   }

@@ -2,6 +2,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { isIP, type AddressInfo } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { KEY_PROTOCOL_PREFIX, PUBLIC_PATH, SOCKET_PROTOCOL } from '../../api/dashboard/access.ts'
+import { SIGN_ON_PATH, TUNNELLED_H2C } from '../../api/engine/access-json.ts'
 import { messageOf, ShoalError, type ErrorKind } from '../../base/errors.ts'
 import { PageFiles, pageFileAt } from './page-files.ts'
 import { SECURITY_HEADERS } from './security-headers.ts'
@@ -147,8 +148,8 @@ export class Gate implements AsyncDisposable {
       protocols.find(each => each.startsWith(KEY_PROTOCOL_PREFIX))?.slice(KEY_PROTOCOL_PREFIX.length) ??
       /^Bearer (\S+)$/i.exec(headers.authorization ?? '')?.[1]
     const visitor = key === undefined ? undefined : this.#parts.sessions.find(key)
-    if (visitor === undefined)
-      throw new ShoalError('unauthenticated', 'not-signed-in', 'there is no session, or it has ended: open a new link')
+    if (visitor === undefined) throw notSignedIn(headers)
+    if (headers.upgrade === TUNNELLED_H2C) headers.upgrade = 'h2c'
     delete headers.authorization
     delete headers.cookie
     delete headers.origin
@@ -162,6 +163,8 @@ export class Gate implements AsyncDisposable {
 
   async #passPublic(incoming: IncomingMessage, response: ServerResponse): Promise<void> {
     const { passPublic } = this.#parts
+    // Without an error in the browser's console.
+    if (passPublic === undefined && incoming.url === SIGN_ON_PATH) return sendJson(response, 200, { IsOn: false })
     if (passPublic === undefined) throw new ShoalError('not-found', 'page-not-found', 'page not found')
     await passPublic(incoming, response, this.#addressOf(incoming))
   }
@@ -174,6 +177,15 @@ export class Gate implements AsyncDisposable {
     const address = String(this.#parts.isBehindIngress === true ? headers['x-real-ip'] : socket.remoteAddress)
     return isIP(address) === 0 ? '' : address
   }
+}
+
+function notSignedIn({ authorization, 'sec-fetch-site': site }: IncomingMessage['headers']): ShoalError {
+  const ofProgram =
+    authorization === undefined
+      ? 'this address needs a token: set SHOAL_TOKEN'
+      : 'the token has expired, was revoked, or is not of this cluster; "shoal token ls" lists the valid ones'
+  const message = site === undefined ? ofProgram : 'there is no session, or it has ended: open a new link'
+  return new ShoalError('unauthenticated', 'not-signed-in', message)
 }
 
 async function readToken(incoming: IncomingMessage): Promise<string> {

@@ -31,7 +31,7 @@ export class LocalSessions implements Sessions {
     onUsed()
     // The daemon applies the rights of the gate's own connection.
     const visitor: Visitor = { name: this.#name, role: 'admin', onEnd: () => () => {} }
-    return { Key: this.#add(this.#keys, visitor), Name: visitor.name, Role: visitor.role }
+    return { Key: this.#add(this.#keys, visitor), Name: visitor.name, Role: 'admin' }
   }
 
   find(key: string): Visitor | undefined {

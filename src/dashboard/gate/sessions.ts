@@ -1,9 +1,13 @@
-import type { Role, Session } from '../../api/dashboard/access.ts'
+import type { ApiRole, Session } from '../../api/dashboard/access.ts'
+import type { StackScope } from '../../api/swarm/stack-scope.ts'
 
 /** The holder of a session key. */
 export interface Visitor {
   readonly name: string
-  readonly role: Role
+  readonly role: ApiRole
+  readonly stacks?: StackScope | undefined
+  /** A program with a token, not a person with the page. */
+  readonly isToken?: boolean
   /** Calls `end` when the session expires or is revoked. @returns a function that cancels this */
   onEnd(end: () => void): () => void
 }

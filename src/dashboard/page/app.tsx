@@ -2,6 +2,7 @@ import type { ComponentChild, VNode } from 'preact'
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import type { Session } from '../../api/dashboard/access.ts'
 import type { LoadRange } from '../../api/dashboard/load-ranges.ts'
+import { SIGN_ON_PATH } from '../../api/engine/access-json.ts'
 import type { TroublesJson } from '../../api/engine/trouble-json.ts'
 import { overviewOf } from '../model/overview.ts'
 import { duration, sentence } from '../model/words.ts'
@@ -9,6 +10,7 @@ import { DashboardContext, linkTo, troubleCount, useDashboard, useMay } from './
 import type { LiveFeed } from './live-feed.ts'
 import { Heading, Icon, Missing, type IconName } from './parts.tsx'
 import { usePoll } from './polling.ts'
+import { request } from './session.ts'
 import { AlertsView } from './views/alerts.tsx'
 import { ClusterView } from './views/cluster.tsx'
 import { EventsView } from './views/events.tsx'
@@ -177,10 +179,22 @@ function Banner(): VNode | null {
 }
 
 export function SignedOut({ reason }: { readonly reason: string }): VNode {
+  const [hasSignOn, setHasSignOn] = useState(false)
+  useEffect(() => {
+    request<{ readonly IsOn: boolean }>(undefined, 'GET', SIGN_ON_PATH).then(
+      ({ IsOn }) => setHasSignOn(IsOn),
+      () => setHasSignOn(false),
+    )
+  }, [])
   return (
     <main class="signed-out">
-      <h1>Open a new link</h1>
+      <h1>{hasSignOn ? 'Sign in' : 'Open a new link'}</h1>
       <p>{sentence(reason)}</p>
+      {hasSignOn && (
+        <p>
+          <a href={`${SIGN_ON_PATH}/start`}>Sign in with single sign-on</a>
+        </p>
+      )}
       <p>
         Run <code>shoal dashboard</code> for a link, or ask an administrator for an invitation.
       </p>

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { after, test } from 'node:test'
 import { fakeBackends } from '../../../test/support/fake-backends.ts'
 import { ask } from '../../../test/support/gate-client.ts'
-import { ROLES, type AuditEntry, type Role } from '../../api/dashboard/access.ts'
+import { ROLES, type ApiRole, type AuditEntry } from '../../api/dashboard/access.ts'
 import type { FeatureParts } from '../../daemon/feature.ts'
 import { createFeatures } from '../../daemon/features.ts'
 import { SeededRandom } from '../../platform/clock/seeded-random.ts'
@@ -26,6 +26,13 @@ const OF_VIEWERS = new RegExp(
     'containers/(json|{id}/(json|logs|stats))))$',
 )
 const OF_OPERATORS = /^POST \/shoal\/(services\/{id}\/(scale|pause|resume|rollback|restart)|nodes\/{id}\/availability)$/
+const OF_DEPLOYERS = new RegExp(
+  '^(HEAD /_ping|GET /(_ping|version|info|nodes(/{id})?|tasks(/{id}(/logs)?)?|services/{id}/logs|containers/{id}/json|' +
+    'distribution/.*|shoal/ingress)|\\w+ /(services|secrets|configs)(/create|/{id}(/update)?)?|' +
+    '\\w+ /networks(/create|/{id})?|POST /shoal/services/{id}/(scale|pause|resume|rollback|restart)|' +
+    '\\w+ /shoal/stacks(/{name}(/(revisions|diff|plan|deploy|rollout|rollback))?)?|\\w+ /shoal/previews(/plan)?)$',
+)
+const OF_ANYONE = /^(POST \/shoal\/public\/token|GET \/shoal\/public\/sso(\/start|\/callback)?)$/
 const UNDECIDED = 'POST /undecided'
 
 const [clock, logger] = [new SystemClock(), new MemoryLogger()]
@@ -55,13 +62,15 @@ const server = new HttpServer({
 })
 after(() => server[Symbol.asyncDispose]())
 
-async function listenFor(role: Role | undefined): Promise<string> {
+async function listenFor(role: ApiRole | undefined): Promise<string> {
   const callerOf = () => ({ role, via: 'tcp', name: () => 'ada' })
   return `http://127.0.0.1:${await server.listen('tcp://127.0.0.1:0', { callerOf })}`
 }
 
-function mayCall(role: Role | undefined, name: string): boolean {
+function mayCall(role: ApiRole | undefined, name: string): boolean {
+  if (OF_ANYONE.test(name)) return true
   if (role === undefined) return false
+  if (role === 'deployer') return OF_DEPLOYERS.test(name)
   return role === 'admin' || OF_VIEWERS.test(name) || (role === 'operator' && OF_OPERATORS.test(name))
 }
 
@@ -71,7 +80,7 @@ test('every route of the API has a decision', () => {
   assert.deepEqual(undecided, [], 'add them to route-rules.ts')
 })
 
-for (const role of [...ROLES, undefined])
+for (const role of [...ROLES, 'deployer' as const, undefined])
   test(`the role ${role ?? 'none'} reaches its routes and no others, and each refusal is recorded`, async () => {
     const address = await listenFor(role)
     for (const name of names) {

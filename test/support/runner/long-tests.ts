@@ -68,6 +68,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/dashboard-guards', 10, 'src/dashboard'),
   row('long/dashboard-ingress', 110, 'src/daemon/access src/daemon/http-ingress manager/dashboard- src/dashboard/gate'),
   row('long/dashboard-views', 120, 'src/dashboard/page src/dashboard/model src/daemon/load'),
+  row('long/deploy-tokens', 90, 'manager/control/deployer manager/access src/http/access src/daemon/access src/client'),
   row('long/differential-builds', 60, 'agent/build agent/dockerfile src/http/routes/build.ts'),
   row(
     'long/differential-cluster',
@@ -155,6 +156,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/newer-programs', 90, 'agent/engine/runtime agent/kernel agent/network agent/volumes/transfer'),
   row('long/newest-clients', 25, 'src/http src/daemon/api agent/build src/api/engine'),
   row('long/node-end', 75, 'src/daemon src/node agent/agent.ts agent/worker.ts agent/exec'),
+  row('long/oidc', 30, 'manager/access src/daemon/access src/dashboard/gate src/client/token-login.ts'),
   row('long/old-clients', 20, 'src/http src/daemon/api'),
   row('long/old-programs', 40, 'src/base/host- src/daemon/host-fitness.ts agent/kernel agent/engine/runtime'),
   row('long/one-off-tasks', 95, 'manager/one-offs src/daemon/one-offs src/cli/one-off src/cli/commands/task'),
@@ -212,7 +214,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row(
     'long/team-access',
     25,
-    'src/dashboard/gate src/http/access src/daemon/access manager/dashboard-key.ts src/http/routes/audit.ts',
+    'src/dashboard/gate src/http/access src/daemon/access manager/access src/http/routes/audit.ts',
   ),
   row(
     'long/safer-updates',

@@ -1,0 +1,64 @@
+import { isDeepStrictEqual } from 'node:util'
+import { ACCESS_RPC, DASHBOARD_KEY_RPC } from '../../src/api/codec/methods.ts'
+import type { AccessState } from '../../src/api/swarm/access.ts'
+import { channelUntil } from '../../src/base/channel.ts'
+import { ShoalError } from '../../src/base/errors.ts'
+import type { Random } from '../../src/base/random.ts'
+import { cancellationOf } from '../../src/base/rpc.ts'
+import { TaskGroup } from '../../src/base/task-group.ts'
+import type { FeatureParts, ManagerFeature } from '../feature/feature.ts'
+import { MANAGER_READ, MANAGER_WRITE, OWN_HOST, rpc, unaryRpc } from '../feature/rpc.ts'
+import { followStore } from '../store/follow-store.ts'
+import type { StoreCommit, StoreTx } from '../store/object-store.ts'
+import { ACCESS_KINDS, accessOf, changeAccess, removeInvitations } from './records.ts'
+
+const KEY_BYTES = 32
+/** A reader that is further behind gets an error, and watches again. */
+const QUEUE_MAX = 64
+
+/** Tokens, trusted issuers, single sign-on, and the key that signs links and sessions. */
+export const ACCESS: ManagerFeature = {
+  kinds: ACCESS_KINDS,
+  rpcs: parts => [
+    unaryRpc(ACCESS_RPC.get, MANAGER_READ, () => accessOf(parts.store.view())),
+    unaryRpc(ACCESS_RPC.change, MANAGER_WRITE, (request, context) =>
+      parts.store.update(tx => {
+        changeAccess(tx, request, parts.clock.nowMs())
+        return withKey(tx, parts.random, false)
+      }, cancellationOf(context)),
+    ),
+    rpc(ACCESS_RPC.watch, OWN_HOST, (_requests, { signal }) => watchAccess(parts, signal)),
+    unaryRpc(DASHBOARD_KEY_RPC.get, MANAGER_READ, ({ renew }, context) =>
+      parts.store.update(tx => {
+        if (renew) removeInvitations(tx)
+        const { key, host } = withKey(tx, parts.random, renew)
+        return { key, ...(host !== '' && { host }) }
+      }, cancellationOf(context)),
+    ),
+  ],
+}
+
+/** The key is stored in the cluster object. */
+function withKey(tx: StoreTx, random: Random, renew: boolean): AccessState {
+  const cluster = tx.cluster()
+  if (cluster === undefined) throw new ShoalError('unavailable', 'not-leader', 'the cluster is still being created')
+  if (renew || cluster.dashboardKey === undefined)
+    tx.update('cluster', { ...cluster, dashboardKey: random.bytes(KEY_BYTES) })
+  return accessOf(tx)
+}
+
+async function* watchAccess(parts: FeatureParts, signal: AbortSignal): AsyncIterable<AccessState> {
+  await using following = new TaskGroup(parts.logger)
+  const states = channelUntil<AccessState>(signal, QUEUE_MAX, () => {})
+  let seen: { readonly key: unknown } | undefined
+  const onCommit = ({ view, changes }: StoreCommit): void => {
+    const cluster = view.cluster()
+    const isChanged =
+      changes === 'all' || changes.some(change => ACCESS_KINDS.some(kind => kind.namesIn(change).length > 0))
+    if (cluster === undefined || (!isChanged && seen !== undefined && isDeepStrictEqual(seen.key, cluster.dashboardKey))) return
+    seen = { key: cluster.dashboardKey }
+    states.push(accessOf(view))
+  }
+  following.run('follow who has access', stop => followStore(parts, onCommit, stop))
+  yield* states
+}

@@ -1,0 +1,74 @@
+import type { ApiRole, Role } from '../dashboard/access.ts'
+
+/** Begins every stored token, for the scanners that look for leaked ones. */
+export const TOKEN_PREFIX = 'shoal_'
+export const EXCHANGE_PATH = '/shoal/public/token'
+/** `GET` says whether single sign-on is set up; a browser goes to `…/start`, and returns to `…/callback`. */
+export const SIGN_ON_PATH = '/shoal/public/sso'
+/** Clients ask a gate for this in place of `h2c`, which proxies take out of the header `Upgrade`. */
+export const TUNNELLED_H2C = 'shoal-h2c'
+
+/** Body of `POST /shoal/tokens`. With `Stacks` the role is deployer. */
+export interface TokenRequest {
+  readonly Name: string
+  readonly Role?: Role
+  readonly Stacks?: readonly string[]
+  readonly Seconds: number
+}
+
+/** Row of `GET /shoal/tokens`. */
+export interface TokenJson {
+  readonly ID: string
+  readonly Name: string
+  readonly Kind: 'token' | 'invitation'
+  readonly Role: ApiRole
+  readonly Stacks: readonly string[]
+  readonly CreatedAt: string
+  readonly ExpiresAt: string
+}
+
+/** Where the cluster takes tokens. */
+export interface GateJson {
+  /** `https://HOST`; empty if this manager knows of no gate. */
+  readonly Origin: string
+}
+
+export interface CreatedToken extends TokenJson, GateJson {
+  /** It is not stored. */
+  readonly Token: string
+}
+
+/** Body of `POST /shoal/trusts`, and row of `GET`. */
+export interface TrustJson {
+  readonly Name: string
+  readonly Issuer: string
+  /** Empty: the address of the gate. */
+  readonly Audience: string
+  /** All must match; `*` stands for any text. */
+  readonly Claims: Readonly<Record<string, string>>
+  readonly Stacks: readonly string[]
+  readonly Seconds: number
+}
+
+/** Body of `POST` to EXCHANGE_PATH. */
+export interface ExchangeRequest {
+  readonly IDToken: string
+}
+
+export interface ExchangedToken {
+  readonly Token: string
+  readonly Stacks: readonly string[]
+  readonly ExpiresAt: string
+}
+
+/** Body of `PUT /shoal/sso`; `GET` answers with it but for the secret. */
+export interface SignOnJson {
+  readonly Issuer: string
+  readonly ClientID: string
+  readonly ClientSecret?: string
+  readonly Scopes: readonly string[]
+  readonly GroupsClaim: string
+  /** By group. */
+  readonly Roles: Readonly<Record<string, Role>>
+  readonly Seconds: number
+}

@@ -1,0 +1,42 @@
+import type { GateJson } from '../../../api/engine/access-json.ts'
+import { parseDurationWithDaysNs } from '../../../base/duration.ts'
+import { printError, type CliContext } from '../../cli-context.ts'
+import { texts, type Flag } from '../../command/flag.ts'
+import { badUsage } from '../../command/parse.ts'
+
+export const STACK_FLAG = { stack: texts("A stack that may be deployed; it may end in *, as 'shop-*' for previews") }
+
+/** In seconds. */
+export function lifetime(what: string, initial: string): Flag<number> {
+  const read = (given: string): number | undefined => {
+    const ns = parseDurationWithDaysNs(given.trim())
+    return ns === undefined ? undefined : Math.ceil(ns / 1e9)
+  }
+  const help = `Time until ${what} (default ${initial})`
+  return { value: 'duration', help, initial: read(initial) ?? 0, read, rule: 'a duration such as 12h or 30d' }
+}
+
+/** A flag that is repeated, or has commas. */
+export function listOf(values: readonly string[]): readonly string[] {
+  return values.flatMap(value => value.split(',').map(each => each.trim()))
+}
+
+/** @param at which "=" divides: the names of groups may have some, and the values of claims */
+export function pairsOf(flag: string, values: readonly string[], at: 'first' | 'last'): Record<string, string> {
+  const pairs = new Map<string, string>()
+  for (const value of values) {
+    const place = at === 'first' ? value.indexOf('=') : value.lastIndexOf('=')
+    const name = value.slice(0, place).trim()
+    if (place < 0) throw badUsage(`${flag} ${value}: write NAME=VALUE`)
+    if (pairs.has(name)) throw badUsage(`${flag} has ${name} twice`)
+    pairs.set(name, value.slice(place + 1).trim())
+  }
+  return Object.fromEntries(pairs)
+}
+
+/** @returns the address for examples */
+export function tellIfClosed(context: CliContext, { Origin }: GateJson): string {
+  if (Origin !== '') return Origin
+  printError(context, 'This manager knows of no HTTPS address for the cluster. Give it one: shoal swarm update --dashboard HOST')
+  return 'https://HOST'
+}

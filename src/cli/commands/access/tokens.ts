@@ -1,0 +1,70 @@
+import { TOKEN_PREFIX, type CreatedToken, type TokenJson } from '../../../api/engine/access-json.ts'
+import { humanDuration } from '../../../base/duration.ts'
+import { print, printError } from '../../cli-context.ts'
+import { command } from '../../command/command.ts'
+import { text, toggle } from '../../command/flag.ts'
+import { forEach } from '../../command/for-each.ts'
+import { badUsage } from '../../command/parse.ts'
+import { FORMAT_HELP, renderList } from '../../output/list.ts'
+import { lifetime, listOf, STACK_FLAG, tellIfClosed } from './access-flags.ts'
+
+const PATH = '/shoal/tokens'
+
+export const TOKEN_CREATE = command({
+  usage: '[OPTIONS] NAME',
+  words: [1, 1],
+  flags: {
+    ...STACK_FLAG,
+    role: text('A role for the whole cluster instead: viewer, operator or admin'),
+    for: lifetime('the token expires', '90d'),
+  },
+  run: async (context, { words: [Name = ''], flags }) => {
+    if (flags.stack.length === 0 && flags.role === undefined) throw badUsage('give --stack NAME, or --role')
+    const request = { Name, Role: flags.role, Stacks: listOf(flags.stack), Seconds: flags.for }
+    const token = await context.api().post<CreatedToken>(PATH, request)
+    print(context, token.Token)
+    const rights = token.Role === 'deployer' ? `may deploy ${token.Stacks.join(', ')}` : `is ${token.Role}`
+    printError(context, `Its holder ${rights} until ${token.ExpiresAt.slice(0, 16).replace('T', ' ')} UTC.`)
+    printError(context, `It is not shown again. Set it as SHOAL_TOKEN, with SHOAL_HOST=${tellIfClosed(context, token)}`)
+  },
+})
+
+export const TOKEN_LIST = command({
+  usage: '[OPTIONS]',
+  words: [0, 0],
+  flags: { format: text(FORMAT_HELP), quiet: toggle('Only ids', { short: 'q' }) },
+  run: async (context, { flags }) => {
+    const rows = (await context.api().get<readonly TokenJson[]>(PATH)).map(token => {
+      const leftMs = Date.parse(token.ExpiresAt) - context.clock.nowMs()
+      const Expires = leftMs > 0 ? `in ${humanDuration(leftMs).toLowerCase()}` : 'expired'
+      return { ...token, Stacks: token.Stacks.join(','), Expires }
+    })
+    const columns = (['ID', 'Name', 'Kind', 'Role', 'Stacks', 'Expires'] as const).map(
+      field => [field.toUpperCase(), field] as const,
+    )
+    print(context, renderList({ columns, rows }, flags))
+  },
+})
+
+export const TOKEN_REMOVE = command({
+  usage: 'NAME|ID [NAME|ID...]',
+  words: [1],
+  flags: {},
+  run: async (context, { words }) =>
+    forEach(context, words, async name => {
+      await context.api().delete(`${PATH}/${encodeURIComponent(name)}`)
+      return name.startsWith(TOKEN_PREFIX) ? 'revoked' : name
+    }),
+})
+
+export const TOKEN_EXCHANGE = command({
+  usage: '',
+  words: [0, 0],
+  flags: {},
+  run: async context => {
+    const endpoint = await context.api().endpoint()
+    if (endpoint.kind !== 'tcp' || endpoint.token === undefined)
+      throw badUsage("this needs the dashboard's https:// address in SHOAL_HOST, and an OIDC token of the job")
+    print(context, endpoint.token)
+  },
+})

@@ -1,0 +1,66 @@
+import type { GateJson, TrustJson } from '../../../api/engine/access-json.ts'
+import { print } from '../../cli-context.ts'
+import { command } from '../../command/command.ts'
+import { text, texts, toggle } from '../../command/flag.ts'
+import { forEach } from '../../command/for-each.ts'
+import { badUsage } from '../../command/parse.ts'
+import { FORMAT_HELP, renderList } from '../../output/list.ts'
+import { lifetime, listOf, pairsOf, STACK_FLAG, tellIfClosed } from './access-flags.ts'
+
+const PATH = '/shoal/trusts'
+const ISSUERS = new Map([
+  ['github', 'https://token.actions.githubusercontent.com'],
+  ['gitlab', 'https://gitlab.com'],
+])
+
+export const TRUST_ADD = command({
+  usage: '[OPTIONS] NAME',
+  words: [1, 1],
+  flags: {
+    issuer: text("Who signs the jobs' tokens: github, gitlab, or an https:// address", { value: 'url' }),
+    claim: texts('A claim that the token must have, such as repository=acme/shop; * stands for any text'),
+    ...STACK_FLAG,
+    audience: text("The audience that the token must have (default: the dashboard's https:// address)"),
+    for: lifetime("a job's access ends", '1h'),
+  },
+  run: async (context, { words: [Name = ''], flags }) => {
+    if (flags.issuer === undefined || flags.stack.length === 0) throw badUsage('give --issuer, --claim and --stack')
+    const request: TrustJson = {
+      ...{ Name, Issuer: ISSUERS.get(flags.issuer.trim().toLowerCase()) ?? flags.issuer, Audience: flags.audience ?? '' },
+      ...{ Claims: pairsOf('--claim', flags.claim, 'first'), Stacks: listOf(flags.stack), Seconds: flags.for },
+    }
+    const trust = await context.api().post<TrustJson & GateJson>(PATH, request)
+    const origin = tellIfClosed(context, trust)
+    print(context, `Jobs of ${trust.Issuer} with ${claimsText(trust)} may deploy ${trust.Stacks.join(', ')}.`)
+    print(context, `They need SHOAL_HOST=${origin}, and an OIDC token for the audience ${trust.Audience || origin}`)
+  },
+})
+
+export const TRUST_LIST = command({
+  usage: '[OPTIONS]',
+  words: [0, 0],
+  flags: { format: text(FORMAT_HELP), quiet: toggle('Only names', { short: 'q' }) },
+  run: async (context, { flags }) => {
+    const trusts = await context.api().get<readonly TrustJson[]>(PATH)
+    const rows = trusts.map(trust => ({ ...trust, Seconds: String(trust.Seconds), Claims: claimsText(trust), Stacks: trust.Stacks.join(',') }))
+    const columns = (['Name', 'Issuer', 'Claims', 'Stacks'] as const).map(field => [field.toUpperCase(), field] as const)
+    print(context, renderList({ columns, rows }, { ...flags, idField: 'Name' }))
+  },
+})
+
+export const TRUST_REMOVE = command({
+  usage: 'NAME [NAME...]',
+  words: [1],
+  flags: {},
+  run: async (context, { words }) =>
+    forEach(context, words, async name => {
+      await context.api().delete(`${PATH}/${encodeURIComponent(name)}`)
+      return name
+    }),
+})
+
+function claimsText({ Claims }: TrustJson): string {
+  return Object.entries(Claims)
+    .map(pair => pair.join('='))
+    .join(' ')
+}

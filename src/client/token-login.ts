@@ -1,0 +1,69 @@
+import { EXCHANGE_PATH, type ExchangedToken, type ExchangeRequest } from '../api/engine/access-json.ts'
+import { messageOf, ShoalError } from '../base/errors.ts'
+import { ApiClient } from './api-client.ts'
+import { describeEndpoint, type Endpoint, type TcpEndpoint } from './endpoint.ts'
+import { variable, type Environment } from './environment.ts'
+
+const HTTPS_PORT = 443
+const GITHUB_TIMEOUT_MS = 30_000
+
+export interface Target {
+  /** As the user wrote it. */
+  readonly address: string
+  readonly endpoint: Endpoint
+  /** By a flag of this command, which may well mean another daemon than the variables. */
+  readonly isChosen: boolean
+  readonly ca: Buffer | undefined
+}
+
+/**
+ * The endpoint with the token of the environment: SHOAL_TOKEN, or the one that a CI job's OIDC token is exchanged for.
+ * @throws ShoalError `bad-token`; `api-error` if the exchange is refused
+ */
+export async function logIn(environment: Environment, target: Target): Promise<Endpoint> {
+  const { address, endpoint, isChosen } = target
+  const [name] = ['SHOAL_TOKEN', 'SHOAL_ID_TOKEN'].filter(each => variable(environment, each) !== undefined)
+  if (endpoint.kind !== 'tcp' || !/^https:/i.test(address.trim()) || endpoint.tls?.cert !== undefined) {
+    // The job would run with other rights than it was given.
+    if (name === undefined || isChosen) return endpoint
+    throw badToken(`${name} is set, but ${address} takes no token: set SHOAL_HOST to the dashboard's https:// address`)
+  }
+  const gate = gateOf(target, endpoint)
+  if (name === 'SHOAL_TOKEN') return { ...gate, token: tokenIn(environment, name) }
+  const IDToken = name === undefined ? await githubToken(environment, describeEndpoint(gate)) : tokenIn(environment, name)
+  const request = { body: { IDToken } satisfies ExchangeRequest, isUnversioned: true }
+  return { ...gate, token: (await new ApiClient(gate).json<ExchangedToken>('POST', EXCHANGE_PATH, request)).Token }
+}
+
+/** Its certificate is always verified, whatever the variables for Docker's TLS say. */
+function gateOf({ address, ca: given }: Target, { host, port, tls }: TcpEndpoint): TcpEndpoint {
+  const ca = given ?? tls?.ca
+  const hasPort = /:\d+\/?$/.test(address.trim())
+  return { kind: 'tcp', host, port: hasPort ? port : HTTPS_PORT, tls: ca === undefined ? {} : { ca }, token: '' }
+}
+
+function tokenIn(environment: Environment, name: string): string {
+  const token = environment[name]?.trim() ?? ''
+  if (/^[\w.-]+$/.test(token)) return token
+  throw badToken(`${name} has more than a token, such as quotes, blanks or a second line`)
+}
+
+/** GitHub Actions and Forgejo issue one to jobs that are allowed to ask. */
+async function githubToken(environment: Environment, audience: string): Promise<string> {
+  const address = variable(environment, 'ACTIONS_ID_TOKEN_REQUEST_URL')
+  if (address === undefined) throw badToken('SHOAL_TOKEN is empty; is the secret available to this job?')
+  try {
+    const url = new URL(address)
+    url.searchParams.set('audience', variable(environment, 'SHOAL_AUDIENCE') ?? audience)
+    const headers = { authorization: `Bearer ${environment['ACTIONS_ID_TOKEN_REQUEST_TOKEN']}` }
+    const response = await fetch(url, { headers, signal: AbortSignal.timeout(GITHUB_TIMEOUT_MS) })
+    if (!response.ok) throw new Error(`status ${response.status}`)
+    return ((await response.json()) as { readonly value: string }).value
+  } catch (error) {
+    throw badToken(`cannot get the job's OIDC token: ${messageOf((error as Error).cause ?? error)}`)
+  }
+}
+
+function badToken(message: string): ShoalError {
+  return new ShoalError('unauthenticated', 'bad-token', message)
+}

@@ -1,0 +1,50 @@
+import { badSetting } from './access-values.ts'
+
+export type Claims = Readonly<Record<string, unknown>>
+type Patterns = Readonly<Record<string, string>>
+
+/** Anybody can have a token from these, so a rule must say whose project it means. */
+const SHARED_ISSUERS: Readonly<Record<string, readonly string[]>> = {
+  'https://token.actions.githubusercontent.com': [
+    ...['repository', 'repository_id', 'repository_owner', 'repository_owner_id'],
+    ...['sub', 'workflow_ref'],
+  ],
+  'https://gitlab.com': ['project_path', 'project_id', 'namespace_path', 'namespace_id', 'sub'],
+}
+
+/** @throws ShoalError `bad-access-setting` for patterns that would admit strangers */
+export function checkPatterns(issuer: string, patterns: Patterns): void {
+  const entries = Object.entries(patterns)
+  const empty = entries.find(([name, pattern]) => name === '' || pattern === '')
+  if (empty !== undefined) throw badSetting(`the claim "${empty[0]}" needs a name and a value; is its variable set?`)
+  if (!entries.some(([, pattern]) => /[^*]/.test(pattern)))
+    throw badSetting('give at least one claim, such as repository=acme/shop: otherwise every job of the issuer deploys')
+  const owners = SHARED_ISSUERS[issuer]
+  // `acme*` would match the projects of `acme-evil`.
+  const namesOwner = ([name, pattern]: readonly [string, string]): boolean =>
+    owners?.includes(name) === true && /^[^*]+$|^[^*]+\//.test(pattern)
+  if (owners !== undefined && !entries.some(namesOwner))
+    throw badSetting(`anybody has jobs at ${issuer}; name the owner in one of these claims: ${owners.join(', ')}`)
+}
+
+export function matchesAll(patterns: Patterns, claims: Claims): boolean {
+  return Object.entries(patterns).every(([name, pattern]) => valuesOf(claims, name).some(each => matches(pattern, each)))
+}
+
+/** The values of a claim or of a list. A name with dots may lead into objects, as Keycloak's `realm_access.roles`. */
+export function valuesOf(claims: Claims, name: string): readonly string[] {
+  const member = (object: unknown, key: string): unknown =>
+    typeof object === 'object' && object !== null && Object.hasOwn(object, key) ? (object as Claims)[key] : undefined
+  const value = member(claims, name) ?? name.split('.').reduce(member, claims)
+  return [value].flat().flatMap(each => (['string', 'number', 'boolean'].includes(typeof each) ? String(each) : []))
+}
+
+/** Without a regular expression, which many stars could make slow. */
+function matches(pattern: string, text: string): boolean {
+  const [head = '', ...parts] = pattern.split('*')
+  const tail = parts.pop()
+  if (tail === undefined) return text === pattern
+  let at = text.startsWith(head) ? head.length : Infinity
+  for (const part of parts) at = text.includes(part, at) ? text.indexOf(part, at) + part.length : Infinity
+  return at <= text.length - tail.length && text.endsWith(tail)
+}

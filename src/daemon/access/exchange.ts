@@ -1,0 +1,63 @@
+import type { ExchangedToken } from '../../api/engine/access-json.ts'
+import type { AccessState, Trust } from '../../api/swarm/access.ts'
+import { printableLine } from '../../base/printable.ts'
+import { signGrant } from '../../dashboard/gate/grants.ts'
+import { timeText } from '../../http/convert/json-value.ts'
+import { matchesAll, valuesOf, type Claims } from './claims.ts'
+import { badToken, type Issuers } from './issuers.ts'
+
+const NAME_MAX = 200
+
+export interface Exchange {
+  readonly idToken: string
+  /** Of the gate that was asked. */
+  readonly origin: string
+  readonly nowMs: number
+}
+
+/**
+ * Gives a CI job the stacks of all trusts that its OIDC token matches. Nothing is stored.
+ * @throws ShoalError `bad-id-token` (unauthenticated), `issuer-failed`
+ */
+export async function exchange(
+  issuers: Issuers,
+  { key, trusts }: AccessState,
+  { idToken, origin, nowMs }: Exchange,
+): Promise<ExchangedToken> {
+  const issuer = issuers.issuerOf(idToken)
+  // Before any request, or a token could send the daemon anywhere.
+  const ofIssuer = trusts.filter(trust => trust.issuer === issuer)
+  if (ofIssuer.length === 0) throw badToken(`its issuer ${shown(issuer)} is not trusted; see "shoal trust add"`)
+  const claims = await issuers.verify(idToken, issuer)
+  const audiences = valuesOf(claims, 'aud').map(withoutSlash)
+  const addressed = ofIssuer.filter(({ audience }) => audiences.includes(withoutSlash(audience || origin)))
+  if (addressed.length === 0)
+    throw badToken(`its audience is ${shown(audiences.join(', '))}, not ${origin} or the one that the trust names`)
+  const matched = addressed.filter(trust => matchesAll(trust.claims, claims))
+  if (matched.length === 0) throw badToken(`no trust matches ${comparedClaims(addressed, claims)}`)
+  const untilMs = nowMs + Math.min(...matched.map(({ lifetimeMs }) => lifetimeMs))
+  const stacks = [...new Set(matched.flatMap(trust => trust.stacks))]
+  const grant = { name: nameOf(claims), role: 'deployer', untilMs, stacks, ids: matched.map(({ id }) => id) } as const
+  return { Token: signGrant(key, 'session', grant), Stacks: stacks, ExpiresAt: timeText(untilMs) }
+}
+
+/** The token's own values, not those that the trusts want. */
+function comparedClaims(trusts: readonly Trust[], claims: Claims): string {
+  const names = new Set(trusts.flatMap(trust => Object.keys(trust.claims)))
+  return [...names].map(name => `${name}=${shown(valuesOf(claims, name).join()) || '(none)'}`).join(' ')
+}
+
+/** For the audit log: the repository and the run, as GitHub and GitLab call them. */
+function nameOf(claims: Claims): string {
+  const first = (...names: readonly string[]): string | undefined => names.flatMap(name => valuesOf(claims, name))[0]
+  const run = first('run_id', 'pipeline_id')
+  return shown(`${first('repository', 'project_path', 'sub') ?? 'unknown'}${run === undefined ? '' : `#${run}`}`)
+}
+
+function withoutSlash(text: string): string {
+  return text.replace(/\/$/, '')
+}
+
+function shown(text: string): string {
+  return printableLine(text).slice(0, NAME_MAX)
+}

@@ -1,0 +1,21 @@
+import { ROOT_BUNDLES, systemRoots } from '../../../agent/engine/registry/system-roots.ts'
+import { proxiesOf } from '../config/proxies.ts'
+import type { FeatureApi, FeatureParts } from '../feature.ts'
+import { createAccessStore } from './access-store.ts'
+import type { Issuers } from './issuers.ts'
+import { signOnRoutes } from './sign-on-routes.ts'
+import { tokenRoutes } from './token-routes.ts'
+import { trustRoutes } from './trust-routes.ts'
+
+/** Tokens, the exchange of CI jobs' OIDC tokens, and single sign-on. The gates admit their holders. */
+export function access(parts: Pick<FeatureParts, 'swarm' | 'dashboardOrigin' | 'live' | 'clock' | 'random'>): FeatureApi {
+  const { live, clock, random } = parts
+  const network = {
+    proxies: async () => proxiesOf(live.current, process.env),
+    roots: () => systemRoots([process.env['SSL_CERT_FILE'] ?? '', ...ROOT_BUNDLES]),
+  }
+  let loaded: Promise<Issuers> | undefined
+  const issuers = () => (loaded ??= import('./issuers.ts').then(({ Issuers }) => new Issuers(network, clock)))
+  const oidc = { store: createAccessStore(parts), issuers, clock, random }
+  return { routes: [...tokenRoutes(oidc.store, parts), ...trustRoutes(oidc), ...signOnRoutes(oidc)] }
+}

@@ -1,0 +1,111 @@
+import { createRemoteJWKSet, customFetch, decodeJwt, errors, jwtVerify, type JWTVerifyGetKey } from 'jose'
+import type { ServerMetadata } from 'openid-client'
+import type { Clock } from '../../base/clock.ts'
+import { messageOf, ShoalError } from '../../base/errors.ts'
+import { connectionFailure } from '../alerts/transport/connection-error.ts'
+import { sendRequest } from '../alerts/transport/http-request.ts'
+import { Network, type NetworkSettings } from '../alerts/transport/network.ts'
+import type { Claims } from './claims.ts'
+
+const TIMEOUT_MS = 10_000
+/** How long a discovery document is kept; and a failure, so that strangers cannot make the daemon ask without pause. */
+const KEPT_MS = { answer: 3_600_000, failure: 2_000 }
+const CLOCK_TOLERANCE_S = 60
+
+interface Issuer {
+  readonly metadata: ServerMetadata
+  readonly keys: JWTVerifyGetKey
+}
+interface FetchOptions {
+  readonly headers: Headers | Readonly<Record<string, string>>
+  readonly body?: unknown
+}
+
+/** The OIDC providers that admins have named: their discovery documents and keys. */
+export class Issuers {
+  readonly #network: Network
+  readonly #clock: Clock
+  readonly #known = new Map<string, { untilMs: number; readonly issuer: Promise<Issuer> }>()
+
+  constructor(settings: NetworkSettings, clock: Clock) {
+    this.#network = new Network(settings)
+    this.#clock = clock
+  }
+
+  /** Its `issuer` is exactly as tokens have it. @throws ShoalError `issuer-failed` */
+  async describe(url: string): Promise<ServerMetadata> {
+    return (await this.#find(url)).metadata
+  }
+
+  /** Who claims to have signed a token. @throws ShoalError `bad-id-token` */
+  issuerOf(token: string): string {
+    try {
+      return String(decodeJwt(token).iss)
+    } catch {
+      throw badToken('it is no JWT')
+    }
+  }
+
+  /** Checks signature, issuer and times; the caller checks the audience. @throws `bad-id-token`, `issuer-failed` */
+  async verify(token: string, issuer: string): Promise<Claims> {
+    const { keys } = await this.#find(issuer)
+    const currentDate = new Date(this.#clock.nowMs())
+    const options = { issuer, currentDate, clockTolerance: CLOCK_TOLERANCE_S, requiredClaims: ['exp'] }
+    try {
+      return (await jwtVerify(token, keys, options)).payload
+    } catch (error) {
+      if (error instanceof errors.JWTExpired) throw badToken('it has expired')
+      throw error instanceof errors.JOSEError ? badToken(messageOf(error)) : error
+    }
+  }
+
+  /** For the libraries: with the host's authorities and proxies, and without redirects. */
+  readonly fetch = async (address: string, { headers, body }: FetchOptions): Promise<Response> => {
+    const url = new URL(address)
+    if (url.protocol !== 'https:') throw failed(url.origin, 'is not served by HTTPS')
+    const way = { network: this.#network, signal: AbortSignal.timeout(TIMEOUT_MS) }
+    const content = {
+      headers: Object.fromEntries(new Headers(headers)),
+      ...(body instanceof URLSearchParams && { body: body.toString() }),
+    }
+    const answer = await sendRequest(way, url, content).catch((error: unknown) => {
+      if (way.signal.aborted) throw failed(url.origin, `has not answered in ${TIMEOUT_MS / 1000} s`)
+      const { error: reason, said = '' } = connectionFailure(error, url.origin)
+      throw new ShoalError('unavailable', 'issuer-failed', `${reason} ${said}`.trim(), { cause: error })
+    })
+    const type = { 'content-type': answer.headers['content-type'] ?? '' }
+    return new Response(answer.text || null, { status: answer.status, headers: type })
+  }
+
+  #find(url: string): Promise<Issuer> {
+    const nowMs = this.#clock.monotonicMs()
+    for (const [key, { untilMs }] of this.#known) if (untilMs < nowMs) this.#known.delete(key)
+    const known = this.#known.get(url)
+    if (known !== undefined) return known.issuer
+    const entry = { untilMs: nowMs + KEPT_MS.answer, issuer: this.#discover(url) }
+    entry.issuer.catch(() => (entry.untilMs = this.#clock.monotonicMs() + KEPT_MS.failure))
+    this.#known.set(url, entry)
+    return entry.issuer
+  }
+
+  async #discover(url: string): Promise<Issuer> {
+    const bare = url.replace(/\/$/, '')
+    const address = `${bare}/.well-known/openid-configuration`
+    const response = await this.fetch(address, { headers: { accept: 'application/json' } })
+    if (!response.ok) throw failed(address, `answers with the status ${response.status}`)
+    const metadata = (await response.json().catch(() => undefined)) as ServerMetadata | undefined
+    const { issuer, jwks_uri: keysUrl = '' } = metadata ?? {}
+    if (metadata === undefined || !URL.canParse(keysUrl)) throw failed(address, 'is no discovery document')
+    if (issuer !== bare && issuer !== `${bare}/`) throw failed(address, `is that of the issuer ${issuer}; use that`)
+    const options = { [customFetch]: this.fetch, timeoutDuration: TIMEOUT_MS }
+    return { metadata, keys: createRemoteJWKSet(new URL(keysUrl), options) }
+  }
+}
+
+export function badToken(why: string): ShoalError {
+  return new ShoalError('unauthenticated', 'bad-id-token', `the OIDC token is refused: ${why}`)
+}
+
+function failed(who: string, what: string): ShoalError {
+  return new ShoalError('unavailable', 'issuer-failed', `${who} ${what}`)
+}

@@ -1,0 +1,110 @@
+import { ROLES, type Role } from '../../api/dashboard/access.ts'
+import { SIGN_ON_PATH, type SignOnJson } from '../../api/engine/access-json.ts'
+import type { AccessState, SignOn } from '../../api/swarm/access.ts'
+import { messageOf, ShoalError } from '../../base/errors.ts'
+import { createId } from '../../base/ids.ts'
+import { signGrant } from '../../dashboard/gate/grants.ts'
+import { ADMIN, admin, ANYONE, ruledRoute, type RuledRoute } from '../../http/access/route-rules.ts'
+import { object, STRING_MAP, STRINGS } from '../../http/json/shape.ts'
+import type { ApiRequest } from '../../http/server/api-request.ts'
+import { errorReply } from '../../http/server/http-status.ts'
+import { empty, json, type Reply } from '../../http/server/reply.ts'
+import { badSetting, checkedIssuer, checkedLifetime } from './access-values.ts'
+import { gateOrigin, type OidcParts } from './oidc-parts.ts'
+
+export const SESSION_DAYS_MAX = 30
+const SETTINGS = object({
+  ...{ Issuer: 'string', ClientID: 'string', ClientSecret: 'string', GroupsClaim: 'string' },
+  ...{ Scopes: STRINGS, Roles: STRING_MAP, Seconds: 'integer' },
+})
+const CALLBACK_PATH = `${SIGN_ON_PATH}/callback`
+/** The prefix keeps other hosts of the domain, such as previews, from setting it. */
+const COOKIE = '__Host-shoal-sign-on'
+const COOKIE_SECONDS = 600
+/** The page takes the link at once, and it may stay in the browser's history. */
+const LINK_MS = 60_000
+
+/** The settings of single sign-on, and its way through the browser. */
+export function signOnRoutes(parts: OidcParts): RuledRoute[] {
+  const { store, issuers, random } = parts
+  const describe = (state: AccessState): Reply => json({ ...toJson(settingsOf(state)), Origin: store.originOf(state) })
+  const signIn = { ...ANYONE, action: 'sso sign-in', isName: () => false }
+  return [
+    ruledRoute('GET', '/shoal/sso', ADMIN, async ({ signal }) => describe(await store.get(signal))),
+    ruledRoute('PUT', '/shoal/sso', admin('sso set'), async request => {
+      const settings = fromJson(await request.json<Partial<SignOnJson>>(SETTINGS))
+      const { issuer, authorization_endpoint: page } = await (await issuers()).describe(settings.issuer)
+      if (page === undefined) throw badSetting(`${issuer} issues tokens, but has no page on which people sign in`)
+      return describe(await store.change({ signOn: { ...settings, issuer, id: createId(random) } }, request.signal))
+    }),
+    ruledRoute('DELETE', '/shoal/sso', admin('sso remove'), async ({ signal }) => {
+      await store.change({ removedIds: [settingsOf(await store.get(signal)).id] }, signal)
+      return empty(204)
+    }),
+    ruledRoute('GET', SIGN_ON_PATH, ANYONE, async ({ signal }) =>
+      json({ IsOn: (await store.own(signal)).signOn !== undefined }),
+    ),
+    ruledRoute('GET', `${SIGN_ON_PATH}/start`, ANYONE, request => begin(parts, request).catch(errorPage)),
+    ruledRoute('GET', CALLBACK_PATH, signIn, request => end(parts, request).catch(errorPage)),
+  ]
+}
+
+async function begin({ store, issuers }: OidcParts, request: ApiRequest): Promise<Reply> {
+  const callback = `${gateOrigin(request)}${CALLBACK_PATH}`
+  const settings = settingsOf(await store.own(request.signal))
+  const { url, secrets } = await (await import('./sign-on.ts')).beginSignOn(await issuers(), settings, callback)
+  return redirect(url, secrets)
+}
+
+async function end({ store, issuers, clock }: OidcParts, request: ApiRequest): Promise<Reply> {
+  const returned = new URL(`${gateOrigin(request)}${CALLBACK_PATH}`)
+  for (const name of ['code', 'state', 'iss', 'error', 'error_description'])
+    if (request.query.text(name) !== '') returned.searchParams.set(name, request.query.text(name))
+  const [, secrets = ''] = new RegExp(`(?:^|; *)${COOKIE}=([^;]*)`).exec(request.header('cookie') ?? '') ?? []
+  const state = await store.own(request.signal)
+  const settings = settingsOf(state)
+  const person = await (await import('./sign-on.ts')).endSignOn(await issuers(), settings, { returned, secrets })
+  const nowMs = clock.nowMs()
+  const grant = { ...person, untilMs: nowMs + settings.lifetimeMs, linkUntilMs: nowMs + LINK_MS, ids: [settings.id] }
+  return redirect(`/#${signGrant(state.key, 'link', grant)}`, '')
+}
+
+/** @param secrets empty: removes the cookie */
+function redirect(Location: string, secrets: string): Reply {
+  const cookie = `${COOKIE}=${secrets}; Max-Age=${secrets === '' ? 0 : COOKIE_SECONDS}; Path=/; Secure; HttpOnly; SameSite=Lax`
+  return { kind: 'empty', status: 303, headers: { Location, 'Set-Cookie': cookie } }
+}
+
+/** A person reads it. */
+function errorPage(error: unknown): Reply {
+  const body = `${messageOf(error)}\n\nOpen the dashboard's address to try again.\n`
+  const headers = { 'Content-Type': 'text/plain; charset=utf-8' }
+  return { kind: 'text', status: errorReply(error).status, body, headers }
+}
+
+function settingsOf({ signOn }: AccessState): SignOn {
+  if (signOn !== undefined) return signOn
+  throw new ShoalError('not-found', 'no-such-access', 'single sign-on is not set up; see "shoal sso set"')
+}
+
+function fromJson({ ClientID = '', Roles = {}, GroupsClaim = '', ...body }: Partial<SignOnJson>): Omit<SignOn, 'id'> {
+  if (ClientID.trim() === '') throw badSetting('give the id of the client that the provider has for the dashboard')
+  if (Object.keys(Roles).length === 0) throw badSetting('give at least one group a role, or nobody could sign in')
+  for (const [group, role] of Object.entries(Roles)) {
+    if (!ROLES.includes(role)) throw badSetting(`the role of ${group} must be one of ${ROLES.join(', ')}`)
+    if (group === '' || group.includes('*')) throw badSetting('name each group in full')
+  }
+  return {
+    ...{ issuer: checkedIssuer(body.Issuer), clientId: ClientID.trim(), clientSecret: body.ClientSecret?.trim() ?? '' },
+    scopes: [...new Set(['openid', 'profile', 'email', ...(body.Scopes ?? [])])],
+    ...{ groupsClaim: GroupsClaim.trim() || 'groups', roles: Roles },
+    lifetimeMs: checkedLifetime(body.Seconds, SESSION_DAYS_MAX),
+  }
+}
+
+function toJson({ issuer, clientId, scopes, groupsClaim, roles, lifetimeMs }: SignOn): SignOnJson {
+  return {
+    ...{ Issuer: issuer, ClientID: clientId, Scopes: scopes, GroupsClaim: groupsClaim },
+    ...{ Roles: roles as Readonly<Record<string, Role>>, Seconds: lifetimeMs / 1000 },
+  }
+}

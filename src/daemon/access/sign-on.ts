@@ -1,0 +1,82 @@
+/** The two halves of OIDC's authorization code flow. The browser keeps what lies between them, so any manager can end it. */
+import * as oidc from 'openid-client'
+import { ROLES, type Role } from '../../api/dashboard/access.ts'
+import type { SignOn } from '../../api/swarm/access.ts'
+import { messageOf, ShoalError } from '../../base/errors.ts'
+import { printableLine } from '../../base/printable.ts'
+import { valuesOf, type Claims } from './claims.ts'
+import type { Issuers } from './issuers.ts'
+
+const NAME_MAX = 100
+const GROUPS_SHOWN = 20
+
+/** @returns the provider's page, and the secrets that the browser must bring back */
+export async function beginSignOn(
+  issuers: Issuers,
+  settings: SignOn,
+  callback: string,
+): Promise<{ readonly url: string; readonly secrets: string }> {
+  const [state, nonce, verifier] = [oidc.randomState(), oidc.randomNonce(), oidc.randomPKCECodeVerifier()]
+  const url = oidc.buildAuthorizationUrl(await configure(issuers, settings), {
+    ...{ redirect_uri: callback, scope: settings.scopes.join(' '), state, nonce },
+    ...{ code_challenge: await oidc.calculatePKCECodeChallenge(verifier), code_challenge_method: 'S256' },
+  })
+  return { url: url.href, secrets: [state, nonce, verifier].join('.') }
+}
+
+/**
+ * @param returned the address to which the provider has sent the browser
+ * @throws ShoalError `sign-on-failed` (unauthenticated)
+ */
+export async function endSignOn(
+  issuers: Issuers,
+  settings: SignOn,
+  { returned, secrets }: { readonly returned: URL; readonly secrets: string },
+): Promise<{ readonly name: string; readonly role: Role }> {
+  const [expectedState = '', expectedNonce = '', pkceCodeVerifier = ''] = secrets.split('.')
+  if (pkceCodeVerifier === '') throw failed('it has taken too long, or began in another browser')
+  const configuration = await configure(issuers, settings)
+  let claims: Claims
+  try {
+    const checks = { expectedState, expectedNonce, pkceCodeVerifier }
+    const tokens = await oidc.authorizationCodeGrant(configuration, returned, checks)
+    const own = tokens.claims() as oidc.IDToken
+    // Many providers have groups and names only there.
+    const asks = valuesOf(own, settings.groupsClaim).length === 0 && configuration.serverMetadata().userinfo_endpoint
+    claims = { ...(asks ? await oidc.fetchUserInfo(configuration, tokens.access_token, own.sub) : {}), ...own }
+  } catch (error) {
+    throw failed(reasonOf(error))
+  }
+  const [name = ''] = ['preferred_username', 'email', 'sub'].flatMap(each => valuesOf(claims, each))
+  return { name: printableLine(name).slice(0, NAME_MAX), role: roleOf(settings, claims) }
+}
+
+/** The highest role of a person's groups. */
+function roleOf({ groupsClaim, roles }: SignOn, claims: Claims): Role {
+  if (groupsClaim === 'email' && !valuesOf(claims, 'email_verified').includes('true'))
+    throw failed('the provider has not verified your email address')
+  const groups = valuesOf(claims, groupsClaim)
+  const role = ROLES.findLast(each => groups.some(group => Object.hasOwn(roles, group) && roles[group] === each))
+  if (role !== undefined) return role
+  if (groups.length === 0) throw failed(`the provider has sent no claim "${groupsClaim}"; it may need another scope`)
+  throw failed(`none of your groups has a role: ${groups.slice(0, GROUPS_SHOWN).join(', ')}`)
+}
+
+async function configure(issuers: Issuers, { issuer, clientId, clientSecret }: SignOn): Promise<oidc.Configuration> {
+  const metadata = await issuers.describe(issuer)
+  const takesPost = metadata.token_endpoint_auth_methods_supported?.includes('client_secret_post') === true
+  const login = clientSecret === '' ? oidc.None() : (takesPost ? oidc.ClientSecretPost : oidc.ClientSecretBasic)(clientSecret)
+  const configuration = new oidc.Configuration(metadata, clientId, undefined, login)
+  configuration[oidc.customFetch] = issuers.fetch
+  return configuration
+}
+
+function reasonOf(error: unknown): string {
+  if (error instanceof oidc.AuthorizationResponseError || error instanceof oidc.ResponseBodyError)
+    return `the provider says ${error.error}${error.error_description ? ` (${error.error_description})` : ''}`
+  return messageOf(error instanceof Error && error.cause instanceof Error ? error.cause : error)
+}
+
+function failed(why: string): ShoalError {
+  return new ShoalError('unauthenticated', 'sign-on-failed', `the sign-in has failed: ${printableLine(why)}`)
+}

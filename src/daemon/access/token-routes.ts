@@ -1,0 +1,64 @@
+import { make } from '../../api/codec/codec.ts'
+import { ROLES, type ApiRole } from '../../api/dashboard/access.ts'
+import { TOKEN_PREFIX, type CreatedToken, type TokenJson, type TokenRequest } from '../../api/engine/access-json.ts'
+import type { AccessToken } from '../../api/swarm/access.ts'
+import { createId } from '../../base/ids.ts'
+import { ADMIN, admin, ruledRoute, type RuledRoute } from '../../http/access/route-rules.ts'
+import { timeText } from '../../http/convert/json-value.ts'
+import { object, STRINGS } from '../../http/json/shape.ts'
+import { empty, json } from '../../http/server/reply.ts'
+import { sha256 } from '../../system/sha256.ts'
+import type { FeatureParts } from '../feature.ts'
+import type { AccessStore } from './access-store.ts'
+import { badSetting, checkedLifetime, checkedName, checkedStacks, noSuch } from './access-values.ts'
+
+export const TOKEN_DAYS_MAX = 366
+const TOKEN_BYTES = 32
+const REQUEST = object({ Name: 'string', Role: 'string', Stacks: STRINGS, Seconds: 'integer' })
+/** Somebody may paste the token where its name belongs. */
+const isName = (text: string): boolean => !text.startsWith(TOKEN_PREFIX)
+
+/** Tokens and invitations, which are listed and revoked together. */
+export function tokenRoutes(store: AccessStore, { clock, random }: Pick<FeatureParts, 'clock' | 'random'>): RuledRoute[] {
+  return [
+    ruledRoute('GET', '/shoal/tokens', ADMIN, async ({ signal }) => {
+      const { tokens } = await store.get(signal)
+      return json(tokens.toSorted((a, b) => a.createdAtMs - b.createdAtMs).map(toJson))
+    }),
+    ruledRoute('POST', '/shoal/tokens', { ...admin('token create'), isName }, async request => {
+      const body = await request.json<Partial<TokenRequest>>(REQUEST)
+      const Token = `${TOKEN_PREFIX}${Buffer.from(random.bytes(TOKEN_BYTES)).toString('hex')}`
+      const createdAtMs = clock.nowMs()
+      const token = make('AccessToken', {
+        ...{ id: createId(random), name: checkedName(body.Name), digest: sha256(Token), ...rightsOf(body) },
+        ...{ createdAtMs, expiresAtMs: createdAtMs + checkedLifetime(body.Seconds, TOKEN_DAYS_MAX) },
+      })
+      const state = await store.change({ token }, request.signal)
+      return json({ ...toJson(token), Token, Origin: store.originOf(state) } satisfies CreatedToken, 201)
+    }),
+    ruledRoute('DELETE', '/shoal/tokens/{name}', { ...admin('token remove'), isName }, async ({ params, signal }) => {
+      const { name: given = '' } = params
+      const removedIds = (await store.get(signal)).tokens
+        .filter(({ id, name, digest }) => given === id || given === name || sha256(given).equals(digest))
+        .map(({ id }) => id)
+      if (removedIds.length === 0) throw noSuch('token', isName(given) ? given : 'with this value')
+      await store.change({ removedIds }, signal)
+      return empty(204)
+    }),
+  ]
+}
+
+function rightsOf({ Role, Stacks = [] }: Partial<TokenRequest>): Pick<AccessToken, 'role' | 'stacks'> {
+  const role: string = Role ?? ''
+  if (role === '' || role === 'deployer') return { role: 'deployer', stacks: checkedStacks(Stacks) }
+  if (!ROLES.some(each => each === role)) throw badSetting(`the role must be deployer, ${ROLES.join(', ')}`)
+  if (Stacks.length > 0) throw badSetting(`the role ${role} is for the whole cluster; only a deployer has stacks`)
+  return { role, stacks: [] }
+}
+
+function toJson({ id, name, digest, role, stacks, createdAtMs, expiresAtMs }: AccessToken): TokenJson {
+  return {
+    ...{ ID: id, Name: name, Kind: digest.length === 0 ? 'invitation' : 'token', Role: role as ApiRole },
+    ...{ Stacks: stacks, CreatedAt: timeText(createdAtMs), ExpiresAt: timeText(expiresAtMs) },
+  }
+}

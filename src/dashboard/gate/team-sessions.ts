@@ -1,0 +1,98 @@
+import type { ApiRole, Session } from '../../api/dashboard/access.ts'
+import { TOKEN_PREFIX } from '../../api/engine/access-json.ts'
+import type { AccessState } from '../../api/swarm/access.ts'
+import type { Clock, Timer } from '../../base/clock.ts'
+import { ShoalError } from '../../base/errors.ts'
+import { sha256Hex } from '../../system/sha256.ts'
+import { readGrant, signGrant, type Grant } from './grants.ts'
+import type { Sessions, Visitor } from './sessions.ts'
+
+/** Open connections look at the wall clock at least so often: it may jump, and timers have a limit. */
+const EXPIRY_REVIEW_MS = 60_000
+
+interface Known {
+  readonly key: Uint8Array
+  readonly ids: ReadonlySet<string>
+  /** By digest, so that the time of a lookup reveals nothing about a token. */
+  readonly tokens: ReadonlyMap<string, Grant>
+}
+
+/** The sessions of a manager's gate: invitations, single sign-on and tokens. */
+export class TeamSessions implements Sessions {
+  readonly #clock: Clock
+  readonly #reviews = new Set<() => void>()
+  #known: Known | undefined
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /**
+   * Ends the open requests of those who have lost their access.
+   * @param state undefined: unknown, because this host's manager does not answer
+   */
+  use(state: AccessState | undefined): void {
+    this.#known = state && knownOf(state)
+    for (const review of [...this.#reviews]) review()
+  }
+
+  open(token: string): Session | undefined {
+    const { key } = this.#require()
+    const grant = this.#valid(readGrant(key, 'link', token))
+    if (grant === undefined || grant.role === 'deployer') return undefined
+    const { linkUntilMs = Infinity, ...rest } = grant
+    if (linkUntilMs <= this.#clock.nowMs()) return undefined
+    return { Key: signGrant(key, 'session', rest), Name: grant.name, Role: grant.role }
+  }
+
+  find(key: string): Visitor | undefined {
+    const grant = this.#grantOf(key)
+    if (grant === undefined) return undefined
+    const { name, role, stacks } = grant
+    const isToken = key.startsWith(TOKEN_PREFIX) || role === 'deployer'
+    return { name, role, stacks, isToken, onEnd: end => this.#watch(key, end) }
+  }
+
+  #grantOf(text: string): Grant | undefined {
+    const { key, tokens } = this.#require()
+    return this.#valid(text.startsWith(TOKEN_PREFIX) ? tokens.get(sha256Hex(text)) : readGrant(key, 'session', text))
+  }
+
+  #valid(grant: Grant | undefined): Grant | undefined {
+    const isRevoked = grant?.ids?.some(id => !this.#require().ids.has(id)) === true
+    return grant === undefined || isRevoked || grant.untilMs <= this.#clock.nowMs() ? undefined : grant
+  }
+
+  #watch(key: string, end: () => void): () => void {
+    let timer: Timer | undefined
+    const review = (): void => {
+      timer?.cancel()
+      const grant = this.#known && this.#grantOf(key)
+      if (grant === undefined) end()
+      else timer = this.#clock.after(Math.min(grant.untilMs - this.#clock.nowMs(), EXPIRY_REVIEW_MS), review)
+    }
+    this.#reviews.add(review)
+    review()
+    return () => {
+      timer?.cancel()
+      this.#reviews.delete(review)
+    }
+  }
+
+  #require(): Known {
+    if (this.#known !== undefined) return this.#known
+    throw new ShoalError(
+      'unavailable',
+      'dashboard-needs-manager',
+      'this host cannot check invitations and tokens, because it is no running manager: ask a manager',
+    )
+  }
+}
+
+function knownOf({ key, tokens, trusts, signOn }: AccessState): Known {
+  const grants = tokens.map(({ digest, name, role, stacks, expiresAtMs }) => {
+    const grant = { name, role: role as ApiRole, stacks, untilMs: expiresAtMs }
+    return [Buffer.from(digest).toString('hex'), grant] as const
+  })
+  return { key, ids: new Set([...tokens, ...trusts, signOn].flatMap(each => each?.id ?? [])), tokens: new Map(grants) }
+}
