@@ -55,7 +55,11 @@ async function* watchAccess(parts: FeatureParts, signal: AbortSignal): AsyncIter
     const cluster = view.cluster()
     const isChanged =
       changes === 'all' || changes.some(change => ACCESS_KINDS.some(kind => kind.namesIn(change).length > 0))
-    if (cluster === undefined || (!isChanged && seen !== undefined && isDeepStrictEqual(seen.key, cluster.dashboardKey))) return
+    if (
+      cluster === undefined ||
+      (!isChanged && seen !== undefined && isDeepStrictEqual(seen.key, cluster.dashboardKey))
+    )
+      return
     seen = { key: cluster.dashboardKey }
     states.push(accessOf(view))
   }

@@ -27,7 +27,11 @@ export function accessOf(view: StoreView): AccessState {
 }
 
 /** A repeated request has the same ids, and so the same result. @throws ShoalError `name-conflict` */
-export function changeAccess(tx: StoreTx, { token, trust, signOn, removedIds }: ChangeAccessRequest, nowMs: number): void {
+export function changeAccess(
+  tx: StoreTx,
+  { token, trust, signOn, removedIds }: ChangeAccessRequest,
+  nowMs: number,
+): void {
   for (const kind of ACCESS_KINDS) for (const id of removedIds) if (kind.get(tx, id) !== undefined) kind.remove(tx, id)
   if (token !== undefined) {
     // A person may have several invitations.

@@ -114,7 +114,13 @@ export class ApiClient {
   ): Promise<{ readonly outgoing: http.ClientRequest; readonly explain: (error: Error) => Error }> {
     const { endpoint, request, agent } = await this.#transport()
     return {
-      outgoing: request({ method, path, headers: { ...headers, ...headersFor(endpoint) }, agent, ...addressOf(endpoint) }),
+      outgoing: request({
+        method,
+        path,
+        headers: { ...headers, ...headersFor(endpoint) },
+        agent,
+        ...addressOf(endpoint),
+      }),
       explain: error => connectError(error, endpoint),
     }
   }

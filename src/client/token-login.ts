@@ -30,7 +30,8 @@ export async function logIn(environment: Environment, target: Target): Promise<E
   }
   const gate = gateOf(target, endpoint)
   if (name === 'SHOAL_TOKEN') return { ...gate, token: tokenIn(environment, name) }
-  const IDToken = name === undefined ? await githubToken(environment, describeEndpoint(gate)) : tokenIn(environment, name)
+  const IDToken =
+    name === undefined ? await githubToken(environment, describeEndpoint(gate)) : tokenIn(environment, name)
   const request = { body: { IDToken } satisfies ExchangeRequest, isUnversioned: true }
   return { ...gate, token: (await new ApiClient(gate).json<ExchangedToken>('POST', EXCHANGE_PATH, request)).Token }
 }

@@ -35,7 +35,16 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
   ['manager/pushed-images', ['src/base', 'src/api', 'manager/store', 'manager/feature']],
   [
     'manager/control',
-    ['src/base', 'src/api', 'src/ca', 'manager/store', 'manager/schedule', 'manager/autoscale', 'manager/start-order', 'manager/pushed-images'],
+    [
+      'src/base',
+      'src/api',
+      'src/ca',
+      'manager/store',
+      'manager/schedule',
+      'manager/autoscale',
+      'manager/start-order',
+      'manager/pushed-images',
+    ],
   ],
   ['manager/orchestrator', ['src/base', 'src/api', 'manager/store', 'manager/start-order', 'manager/control']],
   [

@@ -35,7 +35,9 @@ function hostFaults(owner: Ownership, routes: readonly HttpRoute[]): readonly st
   const taken = owner.foreignServices.flatMap(service => (owner.mayUse(service) ? [] : ROUTES.of(service)))
   return routes
     .filter(({ host }) =>
-      taken.some(other => other.host === host || other.host === wildcardOver(host) || wildcardOver(other.host) === host),
+      taken.some(
+        other => other.host === host || other.host === wildcardOver(host) || wildcardOver(other.host) === host,
+      ),
     )
     .map(({ host }) => `another service has the host name ${host}; ${owner.toShare}`)
 }

@@ -13,7 +13,12 @@ import {
 
 const DATA = Buffer.from('x')
 const SHARED = { 'shoal.shared-with': 'blog, shop*' }
-const route = (host: string, more = {}) => ({ 'shoal.http': host, 'shoal.http.port': '80', 'shoal.http.tls': 'off', ...more })
+const route = (host: string, more = {}) => ({
+  'shoal.http': host,
+  'shoal.http.port': '80',
+  'shoal.http.tls': 'off',
+  ...more,
+})
 const web = (...given: [Draft<ContainerSpec>?, Record<string, string>?, Draft<ServiceSpec['networks']>?]) =>
   serviceSpec('shop_web', ...given)
 const volume = (source: string, more = {}) => ({ mounts: [{ type: 'volume', source, target: '/v', ...more }] }) as const
@@ -88,7 +93,10 @@ test('what leaves the stack is refused on every route, though an admin may deplo
     }
     const update = (more: object, sender: object = DEPLOYER) => {
       const { id, meta } = store.view().findByName('service', 'shop_web') ?? {}
-      return control.update(make('UpdateObjectRequest', { kind: 'service', id, version: meta?.version, ...more, ...sender }), NEVER)
+      return control.update(
+        make('UpdateObjectRequest', { kind: 'service', id, version: meta?.version, ...more, ...sender }),
+        NEVER,
+      )
     }
     await refuses(() => create({ service: spec }, DEPLOYER))
     await refuses(() => stacks.plan(request({ content: { services: [spec] }, ...DEPLOYER })))
@@ -108,7 +116,10 @@ test('an ordinary service is allowed, with what is shared with its stack', async
   const { deploy } = await createWorld()
   const container = { ...volume('shop_data-{{.Task.Slot}}'), ...secret('maps'), capabilityAdd: ['CAP_CHOWN'] }
   const labels = route('pr.preview.test', { 'shoal.volume.backup': 'repo', 'org.example.team': 'a' })
-  const networks = [{ target: 'shop_default', aliases: ['db'] }, { target: 'proxy', aliases: ['web'] }]
+  const networks = [
+    { target: 'shop_default', aliases: ['db'] },
+    { target: 'proxy', aliases: ['web'] },
+  ]
   const endpoint = { ports: [{ targetPort: 80, publishedPort: 8080 }] }
   const content = { networks: [named('shop_default')], services: [{ ...web(container, labels, networks), endpoint }] }
   assert.equal(await refusalOf(() => deploy(content)), '')
@@ -116,7 +127,7 @@ test('an ordinary service is allowed, with what is shared with its stack', async
   assert.match(await refusalOf(() => deploy(own)), /backups take their settings from it/)
 })
 
-test("the objects of others are neither changed, taken over nor removed, and their names not taken", async () => {
+test('the objects of others are neither changed, taken over nor removed, and their names not taken', async () => {
   const { deploy, create, control, stacks, store } = await createWorld()
   const { version } = store.view()
   const { id, spec, meta } = store.view().findByName('service', 'bank_db') ?? {}

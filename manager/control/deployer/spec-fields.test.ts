@@ -12,7 +12,9 @@ import {
 } from './spec-fields.ts'
 
 interface Definition {
-  readonly fields?: Readonly<Record<string, { readonly type: string; readonly rule?: string; readonly keyType?: string }>>
+  readonly fields?: Readonly<
+    Record<string, { readonly type: string; readonly rule?: string; readonly keyType?: string }>
+  >
 }
 const DEFINITIONS: Readonly<Record<string, Definition | object | undefined>> = SCHEMA.nested.shoal.nested.v1.nested
 const fieldsOf = (type: string): Definition['fields'] => (DEFINITIONS[type] as Definition | undefined)?.fields

@@ -82,7 +82,8 @@ const HOST: FieldTable = {
   cgroupnsMode: oneOf('private'),
   networkMode: oneOf('none'),
   securityOpt: each(/^no-new-privileges([=:]true)?$/, 'only no-new-privileges'),
-  tmpfs: (mounts: Texts) => each(TMPFS_OPTION, 'only options of the file system')(Object.values(mounts).join().split(',')),
+  tmpfs: (mounts: Texts) =>
+    each(TMPFS_OPTION, 'only options of the file system')(Object.values(mounts).join().split(',')),
   postStart: HOOK,
   preStop: HOOK,
 }

@@ -14,6 +14,11 @@ test('a trust must name the owner at an issuer that anybody can use', () => {
 test('all claims must match whole, as texts, in lists and in objects', () => {
   const claims = { repo: 'acme/shop', protected: true, groups: ['a', 'b'], realm: { roles: ['ops'] } }
   assert.ok(matchesAll({ repo: 'acme/*', protected: 'true', groups: 'b', 'realm.roles': 'ops' }, claims))
-  for (const patterns of [{ repo: 'acme/sho' }, { repo: 'acme/shop', ref: '*' }, { constructor: '*' }, { repo: 'a.me/*' }])
+  for (const patterns of [
+    { repo: 'acme/sho' },
+    { repo: 'acme/shop', ref: '*' },
+    { constructor: '*' },
+    { repo: 'a.me/*' },
+  ])
     assert.ok(!matchesAll(patterns, claims), JSON.stringify(patterns))
 })

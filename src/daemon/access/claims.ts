@@ -28,7 +28,9 @@ export function checkPatterns(issuer: string, patterns: Patterns): void {
 }
 
 export function matchesAll(patterns: Patterns, claims: Claims): boolean {
-  return Object.entries(patterns).every(([name, pattern]) => valuesOf(claims, name).some(each => matches(pattern, each)))
+  return Object.entries(patterns).every(([name, pattern]) =>
+    valuesOf(claims, name).some(each => matches(pattern, each)),
+  )
 }
 
 /** The values of a claim or of a list. A name with dots may lead into objects, as Keycloak's `realm_access.roles`. */

@@ -8,7 +8,9 @@ import { tokenRoutes } from './token-routes.ts'
 import { trustRoutes } from './trust-routes.ts'
 
 /** Tokens, the exchange of CI jobs' OIDC tokens, and single sign-on. The gates admit their holders. */
-export function access(parts: Pick<FeatureParts, 'swarm' | 'dashboardOrigin' | 'live' | 'clock' | 'random'>): FeatureApi {
+export function access(
+  parts: Pick<FeatureParts, 'swarm' | 'dashboardOrigin' | 'live' | 'clock' | 'random'>,
+): FeatureApi {
   const { live, clock, random } = parts
   const network = {
     proxies: async () => proxiesOf(live.current, process.env),

@@ -65,7 +65,8 @@ function roleOf({ groupsClaim, roles }: SignOn, claims: Claims): Role {
 async function configure(issuers: Issuers, { issuer, clientId, clientSecret }: SignOn): Promise<oidc.Configuration> {
   const metadata = await issuers.describe(issuer)
   const takesPost = metadata.token_endpoint_auth_methods_supported?.includes('client_secret_post') === true
-  const login = clientSecret === '' ? oidc.None() : (takesPost ? oidc.ClientSecretPost : oidc.ClientSecretBasic)(clientSecret)
+  const login =
+    clientSecret === '' ? oidc.None() : (takesPost ? oidc.ClientSecretPost : oidc.ClientSecretBasic)(clientSecret)
   const configuration = new oidc.Configuration(metadata, clientId, undefined, login)
   configuration[oidc.customFetch] = issuers.fetch
   return configuration

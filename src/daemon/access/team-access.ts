@@ -101,8 +101,7 @@ export async function followAccess(
 ): Promise<void> {
   for (; ; await clock.sleep(RECONNECT_MS, signal)) {
     try {
-      for await (const state of manager()?.stream(ACCESS_RPC.watch, streamOf({}), { signal }) ?? [])
-        sessions.use(state)
+      for await (const state of manager()?.stream(ACCESS_RPC.watch, streamOf({}), { signal }) ?? []) sessions.use(state)
     } catch (err) {
       logger.debug('the watch of who has access ended', { err })
     }

@@ -19,7 +19,10 @@ const REQUEST = object({ Name: 'string', Role: 'string', Stacks: STRINGS, Second
 const isName = (text: string): boolean => !text.startsWith(TOKEN_PREFIX)
 
 /** Tokens and invitations, which are listed and revoked together. */
-export function tokenRoutes(store: AccessStore, { clock, random }: Pick<FeatureParts, 'clock' | 'random'>): RuledRoute[] {
+export function tokenRoutes(
+  store: AccessStore,
+  { clock, random }: Pick<FeatureParts, 'clock' | 'random'>,
+): RuledRoute[] {
   return [
     ruledRoute('GET', '/shoal/tokens', ADMIN, async ({ signal }) => {
       const { tokens } = await store.get(signal)

@@ -92,7 +92,10 @@ test('the link of a single sign-on ends long before its session', async () => {
   const link = gate.invite('viewer', KEY, { linkUntilMs: gate.clock.nowMs() + 1_000 })
   const { Key: key } = await signIn(link, TLS)
   await gate.clock.advance(1_000)
-  assert.deepEqual([(await offerLink(link, TLS)).status, (await ask(link, '/info', { ...TLS, key })).status], [401, 200])
+  assert.deepEqual(
+    [(await offerLink(link, TLS)).status, (await ask(link, '/info', { ...TLS, key })).status],
+    [401, 200],
+  )
 })
 
 type Started = Awaited<ReturnType<typeof startGate>>

@@ -1,4 +1,10 @@
-import type { Deployer, ExplainPlacementResponse, ServiceStatus, SigningCa, StoreEvent } from '../../api/swarm/control.ts'
+import type {
+  Deployer,
+  ExplainPlacementResponse,
+  ServiceStatus,
+  SigningCa,
+  StoreEvent,
+} from '../../api/swarm/control.ts'
 import type { SubscribeLogsRequest } from '../../api/swarm/logs.ts'
 import type { ClusterVolumeSpec } from '../../api/swarm/cluster-volumes.ts'
 import type {

@@ -110,11 +110,22 @@ test('tokens and invitations are listed, expire, and are revoked one by one', as
     await admin('token', 'create', 'brief', '--stack', 'shop', '--for', '1s'),
   ]
   const offer = (link: string): Promise<string> =>
-    job.run(0, ['curl', '-s', '--cacert', job.caPath, '-d', `{"Token":"${link.split('#')[1]}"}`, `${ORIGIN}/shoal/session`])
+    job.run(0, [
+      'curl',
+      '-s',
+      '--cacert',
+      job.caPath,
+      '-d',
+      `{"Token":"${link.split('#')[1]}"}`,
+      `${ORIGIN}/shoal/session`,
+    ])
   const [ada, bob] = [await admin('dashboard', 'invite', 'ada'), await admin('dashboard', 'invite', 'bob')]
   await assert.rejects(admin('token', 'create', 'ci', '--stack', 'x'), /the name ci is taken/)
   await eventually('it expires', 10_000, async () => / 401$/.test(await curl('/services', brief)) || undefined)
-  assert.match(await admin('token', 'ls'), /ci +token +deployer +shop,shop-\* +in [^]*brief .* expired\n.*ada +invitation/)
+  assert.match(
+    await admin('token', 'ls'),
+    /ci +token +deployer +shop,shop-\* +in [^]*brief .* expired\n.*ada +invitation/,
+  )
   await admin('token', 'rm', 'ada', token)
   assert.match(await shoal(1, 'stack', 'ls'), /the token has expired, was revoked/)
   assert.match(`${await offer(ada)}${await offer(bob)}`, /revoked[^]*"Name":"bob"/)

@@ -44,7 +44,17 @@ test('a trust needs an issuer that answers, and a claim', async () => {
   await assert.rejects(add('--issuer', 'https://10.99.0.254:1', '--claim', 'a=b'), /refuses the connection/)
   const claims = ['--claim', 'repository=acme/shop', '--claim', 'ref=refs/heads/main']
   assert.match(await add('--issuer', `${provider.issuer}/`, ...claims), /audience https:\/\/shoal\.example\.test/)
-  await admin('trust', 'add', 'previews', '--issuer', provider.issuer, '--claim', 'repository=acme/*', '--stack', 'shop-*')
+  await admin(
+    'trust',
+    'add',
+    'previews',
+    '--issuer',
+    provider.issuer,
+    '--claim',
+    'repository=acme/*',
+    '--stack',
+    'shop-*',
+  )
 })
 
 test('a job deploys the stacks of the trusts that its own token matches, and is named in the audit log', async () => {

@@ -37,6 +37,9 @@ export function pairsOf(flag: string, values: readonly string[], at: 'first' | '
 /** @returns the address for examples */
 export function tellIfClosed(context: CliContext, { Origin }: GateJson): string {
   if (Origin !== '') return Origin
-  printError(context, 'This manager knows of no HTTPS address for the cluster. Give it one: shoal swarm update --dashboard HOST')
+  printError(
+    context,
+    'This manager knows of no HTTPS address for the cluster. Give it one: shoal swarm update --dashboard HOST',
+  )
   return 'https://HOST'
 }

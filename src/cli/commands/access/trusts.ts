@@ -26,7 +26,11 @@ export const TRUST_ADD = command({
   run: async (context, { words: [Name = ''], flags }) => {
     if (flags.issuer === undefined || flags.stack.length === 0) throw badUsage('give --issuer, --claim and --stack')
     const request: TrustJson = {
-      ...{ Name, Issuer: ISSUERS.get(flags.issuer.trim().toLowerCase()) ?? flags.issuer, Audience: flags.audience ?? '' },
+      ...{
+        Name,
+        Issuer: ISSUERS.get(flags.issuer.trim().toLowerCase()) ?? flags.issuer,
+        Audience: flags.audience ?? '',
+      },
       ...{ Claims: pairsOf('--claim', flags.claim, 'first'), Stacks: listOf(flags.stack), Seconds: flags.for },
     }
     const trust = await context.api().post<TrustJson & GateJson>(PATH, request)
@@ -42,8 +46,15 @@ export const TRUST_LIST = command({
   flags: { format: text(FORMAT_HELP), quiet: toggle('Only names', { short: 'q' }) },
   run: async (context, { flags }) => {
     const trusts = await context.api().get<readonly TrustJson[]>(PATH)
-    const rows = trusts.map(trust => ({ ...trust, Seconds: String(trust.Seconds), Claims: claimsText(trust), Stacks: trust.Stacks.join(',') }))
-    const columns = (['Name', 'Issuer', 'Claims', 'Stacks'] as const).map(field => [field.toUpperCase(), field] as const)
+    const rows = trusts.map(trust => ({
+      ...trust,
+      Seconds: String(trust.Seconds),
+      Claims: claimsText(trust),
+      Stacks: trust.Stacks.join(','),
+    }))
+    const columns = (['Name', 'Issuer', 'Claims', 'Stacks'] as const).map(
+      field => [field.toUpperCase(), field] as const,
+    )
     print(context, renderList({ columns, rows }, { ...flags, idField: 'Name' }))
   },
 })

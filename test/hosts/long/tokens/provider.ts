@@ -43,7 +43,10 @@ export class OidcProvider implements Disposable {
         { client_id: CLIENT.id, client_secret: CLIENT.secret, redirect_uris: [`${ORIGIN}/shoal/public/sso/callback`] },
       ],
       claims: { profile: ['preferred_username'], groups: ['groups'] },
-      findAccount: (_, sub) => ({ accountId: sub, claims: () => ({ sub, preferred_username: sub, groups: GROUPS[sub] }) }),
+      findAccount: (_, sub) => ({
+        accountId: sub,
+        claims: () => ({ sub, preferred_username: sub, groups: GROUPS[sub] }),
+      }),
       features: { devInteractions: { enabled: false } },
       cookies: { keys: ['of the test'] },
     })
