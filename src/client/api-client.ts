@@ -198,7 +198,7 @@ function openRequest(
     ),
   )
   const text = query.toString()
-  const headers: http.OutgoingHttpHeaders = { ...headersFor(endpoint), ...request.headers, ...extra }
+  const headers = { ...headersFor(endpoint), ...request.headers, ...extra } as http.OutgoingHttpHeaders
   if (request.body !== undefined)
     headers['content-type'] ??= isStream(request.body) ? 'application/x-tar' : 'application/json'
   return open({

@@ -29,9 +29,9 @@ export function createFeatures(parts: FeatureParts): Required<FeatureApi> {
   const all = FEATURES.map(feature => feature(parts))
   return {
     routes: all.flatMap(({ routes }) => routes),
-    describeImage: async (name, signal) => {
+    describeImage: async (name, signal, scope) => {
       for (const { describeImage } of all) {
-        const found = await describeImage?.(name, signal)
+        const found = await describeImage?.(name, signal, scope)
         if (found !== undefined) return found
       }
       return undefined

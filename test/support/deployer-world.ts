@@ -15,7 +15,7 @@ import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
 import { SeededRandom } from '../../src/platform/clock/seeded-random.ts'
 
 export const DEPLOYER = { deployer: { stacks: ['shop'] } }
-export const NEVER = new AbortController().signal
+export const NEVER: AbortSignal = new AbortController().signal
 const CLUSTER_LABELS = { 'shoal.allow': 'privileged', 'shoal.http.ingress': 'true' }
 
 export function named(name: string, labels: Readonly<Record<string, string>> = {}) {

@@ -75,7 +75,7 @@ const REFUSED: readonly (readonly [Draft<ServiceSpec>, RegExp])[] = [
   [web({}, route('shop.test', { 'shoal.http.auth': 'secret:bank_key' })), /secret bank_key/],
   [web({}, route('shop.test', { 'shoal.http.forward-auth': 'http://bank_db/' })), /forward authentication/],
   [web({}, route('shop.test', { 'shoal.takes-routes-from': 'bank_db' })), /bank_db is not a service of this stack/],
-  [web({}, { 'shoal.volume.backup': 'maps' }), /backups need an admin's secret/],
+  [web(volume('shop_v'), { 'shoal.volume.backup': 'maps' }), /backups need an admin's secret/],
   [web({}, { 'shoal.later': 'x' }), /not shoal\.later/],
   [published({ publishedPort: 22 }), /publishedPort: not 22/],
   [published({ publishedPort: 2377 }), /publishedPort: not 2377/],

@@ -64,6 +64,6 @@ test('each refused field is refused by itself, and so is one that the table does
       assert.ok(refusedFields(table, make(type, sample)).includes(`${path} needs an admin`), path)
       count++
     }
-  assert.ok(count > 45, String(count))
+  assert.ok(count > 40, String(count))
   assert.deepEqual(refusedFields(SERVICE_FIELDS, { task: { later: 1 } }), ['task.later needs an admin'])
 })

@@ -15,6 +15,6 @@ export function pushedImages(given: FeatureParts): FeatureApi {
   const images = new StackImages({ ...parts, nodes, builds })
   return {
     routes: [...pushedImageRoutes(backend), ...stackImageRoutes(images, nodes, builds)],
-    describeImage: (name, signal) => backend.describe(name, signal),
+    describeImage: backend.describe,
   }
 }

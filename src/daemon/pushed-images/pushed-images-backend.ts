@@ -9,6 +9,7 @@ import { normalizeArchitecture } from '../../api/swarm/architecture.ts'
 import { versionNeeded } from '../../api/swarm/capability.ts'
 import type { ImageHolder, ListImagesResponse } from '../../api/swarm/images.ts'
 import type { PushedImage } from '../../api/swarm/objects.ts'
+import { isInScope, outOfScope } from '../../api/swarm/stack-scope.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { SwarmNode } from '../../node/swarm-node.ts'
@@ -40,10 +41,12 @@ export function createPushedImagesBackend(parts: PushedImagesParts): PushedImage
       const { images, managers } = await call(PUSHED_IMAGES_RPC.list, {}, signal)
       return images.map(image => imageToJson(image, managers))
     },
-    describe: async (reference, signal) => {
+    describe: async (reference, signal, scope) => {
       if (swarm.ownManager === undefined) return undefined
       try {
         const { image } = await call(PUSHED_IMAGES_RPC.resolve, { reference }, signal)
+        if (scope !== undefined && image?.owner !== undefined && !isInScope(scope, image.owner.stack))
+          throw outOfScope(`the image ${reference} belongs to another stack`)
         return image === undefined ? undefined : distributionOf(image)
       } catch (error) {
         if (hasCode(error, 'managers-outdated')) return undefined

@@ -1,7 +1,6 @@
 import type { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { createGunzip } from 'node:zlib'
-import type { DistributionInspect } from '../../api/engine/engine-json.ts'
 import type {
   BlobList,
   PushedImageJson,
@@ -12,6 +11,7 @@ import { isInScope } from '../../api/swarm/stack-scope.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
 import { admin, ADMIN, ruledRoute, scoped, type RuledRoute } from '../../http/access/route-rules.ts'
 import { object, STRINGS } from '../../http/json/shape.ts'
+import type { DescribeImage } from '../../http/routes/distribution.ts'
 import { scopeOf } from '../../http/server/caller.ts'
 import { empty, json } from '../../http/server/reply.ts'
 import type { Deployer } from './deployer-blobs.ts'
@@ -27,7 +27,7 @@ const PUSH_IMAGE = object({ Name: 'string', Config: 'string' })
 export interface PushedImagesBackend {
   list(signal: AbortSignal): Promise<readonly PushedImageJson[]>
   /** Undefined if no image was pushed under that name, or this host is no manager. */
-  describe(name: string, signal: AbortSignal): Promise<DistributionInspect | undefined>
+  readonly describe: DescribeImage
   /** The blobs that a client has to send. The others are kept for its push. */
   findMissing(digests: readonly string[], signal: AbortSignal): Promise<readonly string[]>
   putBlob(digest: string, content: AsyncIterable<Uint8Array>): Promise<void>

@@ -30,7 +30,8 @@ const OF_DEPLOYERS = new RegExp(
   '^(HEAD /_ping|GET /(_ping|version|info|nodes(/{id})?|tasks(/{id}(/logs)?)?|services/{id}/logs|containers/{id}/json|' +
     'distribution/.*|shoal/ingress)|\\w+ /(services|secrets|configs)(/create|/{id}(/update)?)?|' +
     '\\w+ /networks(/create|/{id})?|POST /shoal/services/{id}/(scale|pause|resume|rollback|restart)|' +
-    '\\w+ /shoal/stacks(/{name}(/(revisions|diff|plan|deploy|rollout|rollback))?)?|\\w+ /shoal/previews(/plan)?)$',
+    '\\w+ /shoal/stacks(/{name}(/(revisions|diff|plan|deploy|rollout|rollback))?)?|\\w+ /shoal/previews(/plan)?|' +
+    'GET /swarm/(images|builders)|PUT /swarm/blobs/{digest}|POST /swarm/(builds|folders|builders/{id}/\\w+))$',
 )
 const OF_ANYONE = /^(POST \/shoal\/public\/token|GET \/shoal\/public\/sso(\/start|\/callback)?)$/
 const UNDECIDED = 'POST /undecided'

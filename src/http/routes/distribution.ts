@@ -1,10 +1,19 @@
 import type { DistributionInspect, ImageInspect } from '../../api/engine/engine-json.ts'
+import type { StackScope } from '../../api/swarm/stack-scope.ts'
 import { ShoalError } from '../../base/errors.ts'
+import { scopeOf } from '../server/caller.ts'
 import { json } from '../server/reply.ts'
 import { route, type Route } from '../server/route.ts'
 
-/** @returns undefined for an unknown name */
-export type DescribeImage = (name: string, signal: AbortSignal) => Promise<DistributionInspect | undefined>
+/**
+ * @param scope of a deployer, who is told nothing of other stacks' images
+ * @returns undefined for an unknown name
+ */
+export type DescribeImage = (
+  name: string,
+  signal: AbortSignal,
+  scope?: StackScope,
+) => Promise<DistributionInspect | undefined>
 
 export interface DistributionBackend {
   /** Inspects the local image. @throws not-found */
@@ -26,7 +35,7 @@ export function distributionRoutes(
   return [
     route('GET', '/distribution/{name...}/json', async request => {
       const name = request.params.name ?? ''
-      const ofCluster = await describeClusterImage?.(name, request.signal)
+      const ofCluster = await describeClusterImage?.(name, request.signal, scopeOf(request))
       if (ofCluster !== undefined) return json(ofCluster)
       if (backend.distribution !== undefined)
         return json(await backend.distribution(name, request.header('x-registry-auth'), request.signal))
