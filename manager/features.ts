@@ -3,6 +3,7 @@ import { ACCESS } from './access/feature.ts'
 import { ALERTS } from './alerts/feature.ts'
 import { DASHBOARD_RELAY } from './dashboard-relay.ts'
 import type { ManagerFeature } from './feature/feature.ts'
+import { FOLLOW } from './follow/feature.ts'
 import { HTTP_INGRESS } from './http-ingress/feature.ts'
 import { ONE_OFFS } from './one-offs/feature.ts'
 import { PREVIEWS } from './previews/feature.ts'
@@ -15,6 +16,7 @@ export const FEATURES: readonly ManagerFeature[] = [
   ACCESS,
   ALERTS,
   DASHBOARD_RELAY,
+  FOLLOW,
   HTTP_INGRESS,
   ONE_OFFS,
   PREVIEWS,

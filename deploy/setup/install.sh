@@ -56,7 +56,7 @@ declare -A why=(
   [fonts-inter]='is the font in pictures of the dashboard'
   [wrk]='measures the HTTP ingress'
   [iptables]='is another firewall of the host in tests'
-  [git]='serves the repositories that tests build from'
+  [git]='fetches the repositories of builds and of followed stacks'
   [pebble]='is the certificate authority of tests'
   [apprise]='sends alerts to further services in tests'
   [lego]='sets DNS records for wildcard certificates in tests'
@@ -85,7 +85,7 @@ declare -A why=(
 )
 packages=(
   crun runc libnftables1 nftables busybox-static iproute2 curl xz-utils zstd gcc libc6-dev make ca-certificates procps
-  bzip2 kmod haproxy rsync restic openssh-client
+  bzip2 kmod haproxy rsync restic openssh-client git
 )
 if [ "$level" = list ]; then echo "${packages[@]}"; exit; fi
 [ "$level" != machine ] || packages=(mmdebstrap qemu-system-x86 qemu-utils openssh-client iproute2 tcpdump)
@@ -95,7 +95,7 @@ if [ "$level" = list ]; then echo "${packages[@]}"; exit; fi
 [ "$level" = bench ] && packages+=(etcd-server openssl)
 [ "$level" != peer ] || packages+=(apprise knot lego unbound)
 if [[ $level = test || $level = peer ]]; then
-  packages+=(acl apparmor attr dnsutils docker-registry git iptables lua-check openssh-server pebble shellcheck skopeo)
+  packages+=(acl apparmor attr dnsutils docker-registry iptables lua-check openssh-server pebble shellcheck skopeo)
   packages+=(wireguard-go)
 fi
 if [ "$level" = peer ] || { [ "$level" = test ] && ! command -v docker >/dev/null; }; then packages+=(docker.io); fi

@@ -1,4 +1,4 @@
-import type { Service, StackRevision } from '../../src/api/swarm/objects.ts'
+import type { Service, StackCommit, StackRevision } from '../../src/api/swarm/objects.ts'
 import type { Annotations, ConfigSpec, SecretSpec } from '../../src/api/swarm/specs.ts'
 import type { ChangeStackRequest, StackChange, StackContent } from '../../src/api/swarm/stacks.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
@@ -26,6 +26,7 @@ export interface AppliedStack {
   /** Message of the new revision. */
   readonly message: string
   readonly file: string
+  readonly commit: StackCommit | undefined
 }
 
 /**
@@ -76,6 +77,7 @@ export function applyStack(
         ? ''
         : `rollback to ${revision.number}${request.afterFailure === true ? AFTER_FAILURE : ''}`,
     file: content.file,
+    commit: content.commit,
   }
 }
 
@@ -105,7 +107,7 @@ export function idsNeeded(view: StoreView, { name, content }: ChangeStackRequest
 
 /** The content of a revision, with the data of its secrets and configs. */
 function contentOf(view: StoreView, name: string, revision: StackRevision): StackContent {
-  const { networks, services, file } = revision
+  const { networks, services, file, commit } = revision
   const blob = (kind: BlobKind, id: string, annotations: Annotations | undefined): Blob['spec'] => {
     const spec = view.get(kind, id)?.spec
     if (spec !== undefined) return { ...spec, ...(annotations !== undefined && { annotations }) }
@@ -121,6 +123,7 @@ function contentOf(view: StoreView, name: string, revision: StackRevision): Stac
     clusterVolumes: [],
     services,
     file,
+    ...(commit !== undefined && { commit }),
     secrets: revision.secrets.map(({ id, annotations }) => blob('secret', id, annotations) as SecretSpec),
     configs: revision.configs.map(({ id, annotations }) => blob('config', id, annotations) as ConfigSpec),
   }
@@ -132,7 +135,7 @@ function labelled(content: StackContent | undefined, stack: string): StackConten
     const { name = '', labels = {} } = spec.annotations ?? {}
     return { ...spec, annotations: { name, labels: { ...labels, [STACK_LABEL]: stack } } }
   }
-  const { networks = [], secrets = [], configs = [], services = [], file = '' } = content ?? {}
+  const { networks = [], secrets = [], configs = [], services = [], file = '', commit } = content ?? {}
   return {
     networks: networks.map(own),
     secrets: secrets.map(own),
@@ -140,6 +143,7 @@ function labelled(content: StackContent | undefined, stack: string): StackConten
     clusterVolumes: (content?.clusterVolumes ?? []).map(own),
     services: services.map(own),
     file,
+    ...(commit !== undefined && { commit }),
   }
 }
 

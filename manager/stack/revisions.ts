@@ -1,4 +1,4 @@
-import type { Service, Stack, StackBlob, StackRevision } from '../../src/api/swarm/objects.ts'
+import type { Service, Stack, StackBlob, StackCommit, StackRevision } from '../../src/api/swarm/objects.ts'
 import { plainServiceSpec } from '../../src/api/swarm/plain-task-spec.ts'
 import { NOTED_MESSAGE } from '../../src/api/swarm/stack.ts'
 import { serviceMode } from '../../src/api/swarm/task-state.ts'
@@ -17,6 +17,7 @@ export interface RevisionNote {
   readonly client: string
   readonly message: string
   readonly file: string
+  readonly commit?: StackCommit
   readonly unconfirmed?: boolean
 }
 

@@ -6,7 +6,7 @@ export function isSameContent(a: unknown, b: unknown): boolean {
 }
 
 /** Drops empty values. The modes of a service (`global: {}`) differ by their keys, see there. */
-function withoutEmpty(value: unknown): unknown {
+export function withoutEmpty(value: unknown): unknown {
   if (value === '' || value === undefined || value === null) return undefined
   if (typeof value !== 'object') return value
   if (value instanceof Uint8Array) return value.length === 0 ? undefined : value

@@ -68,11 +68,16 @@ export class StackService {
         return { planId: '', revision: newestRevision(tx, name), changes: [] }
       noteOthers(tx, name, nowMs)
       const paused = stackObjects(tx, name).services.some(awaitsApproval) ? newestRevision(tx, name) : undefined
-      const { changes, message, file } = apply(tx, request, ids, nowMs)
+      const { changes, message, file, commit } = apply(tx, request, ids, nowMs)
       const planId = planIdOf(tx, request, changes)
       if (request.planId !== '' && request.planId !== planId) throw outdated(request, planId)
       const isWatched = request.watched === true
-      note(tx, name, { client, message, file, ...(isWatched && { unconfirmed: true }) }, nowMs)
+      note(
+        tx,
+        name,
+        { client, message, file, ...(commit && { commit }), ...(isWatched && { unconfirmed: true }) },
+        nowMs,
+      )
       const revision = newestRevision(tx, name)
       if (paused !== undefined && paused !== revision) markUnapproved(tx, name, paused)
       if (isWatched) this.#leases.renew(name, revision)

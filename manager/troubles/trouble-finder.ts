@@ -9,6 +9,7 @@ import { CertificateFinder } from './certificate-findings.ts'
 import { channelFindings } from './channel-findings.ts'
 import { CrashRecords, endedMs, isCrash } from './crash-records.ts'
 import type { Finding, Scene } from './finding.ts'
+import { followFindings } from './follow-findings.ts'
 import { nodeFindings, type ManagerReach } from './node-findings.ts'
 import type { ReportBoard } from './report-board.ts'
 import { responseFindings } from './response-findings.ts'
@@ -60,6 +61,7 @@ export class TroubleFinder {
       ...digests.flatMap(digest => taskFindings(scene, digest, this.#crashes.of(digest.service.id))),
       ...responseFindings(scene, responses, this.#routes),
       ...this.#certificates.find(scene),
+      ...followFindings(scene),
       ...volumeFindings(scene),
       ...channelFindings(scene),
     ])

@@ -47,10 +47,10 @@ const TABLE = {
   haproxy: { need: 'recommended', purpose: 'the HTTP ingress', least: '2.6', apt: 'haproxy', dnf: 'haproxy' },
   restic: { need: 'recommended', purpose: 'backups of volumes', least: '0.14', apt: 'restic', dnf: 'restic' },
   rsync: { need: 'recommended', purpose: 'copying volumes between nodes', apt: 'rsync', dnf: 'rsync' },
-  ssh: { need: 'recommended', purpose: 'backups over SFTP', apt: 'openssh-client', dnf: 'openssh-clients' },
+  ssh: { need: 'recommended', purpose: 'SFTP and git over SSH', apt: 'openssh-client', dnf: 'openssh-clients' },
   ip: { need: 'recommended', purpose: 'shoal machine', apt: 'iproute2', dnf: 'iproute' },
   apparmor_parser: { need: 'recommended', purpose: "containers' AppArmor profile", apt: 'apparmor' },
-  git: { need: 'optional', purpose: 'builds from repositories', apt: 'git', dnf: 'git-core' },
+  git: { need: 'recommended', purpose: 'builds and stacks from repositories', apt: 'git', dnf: 'git-core' },
   lego: { need: 'optional', purpose: 'certificates by DNS providers', apt: 'lego' },
 } as const satisfies Readonly<Record<string, HostProgram>>
 

@@ -10,6 +10,7 @@ import type { LiveConfig } from './config/live-config.ts'
 import { reloadAttributes } from './config/reload-attributes.ts'
 import { createApi, createSystem } from './create-api.ts'
 import { DockerSocketLink } from './docker-socket.ts'
+import { followStacks } from './follow/follow-stacks.ts'
 import { openHost, type Host } from './host.ts'
 import { listenOnHosts } from './listen.ts'
 import { createMember, type Member } from './member.ts'
@@ -79,6 +80,7 @@ export class Daemon implements AsyncDisposable {
     await member.diskKeeper.resume()
     await swarm.restore()
     this.#own(new TaskGroup(logger)).run('serve the dashboard', signal => serveIngressVisits(team, signal))
+    this.#own(new TaskGroup(logger)).run('follow repositories', signal => followStacks(team, signal))
     member.backups.start()
     member.moves.start()
     // Only now does it know whether there is a cluster to ask.

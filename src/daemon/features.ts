@@ -1,6 +1,7 @@
 import { access } from './access/feature.ts'
 import { alerts } from './alerts/feature.ts'
 import type { DaemonFeature, FeatureApi, FeatureParts } from './feature.ts'
+import { follows } from './follow/feature.ts'
 import { httpIngress } from './http-ingress/feature.ts'
 import { logs } from './logs/feature.ts'
 import { oneOffs } from './one-offs/feature.ts'
@@ -14,6 +15,7 @@ import { volumes } from './volumes/feature.ts'
 const FEATURES: readonly DaemonFeature[] = [
   access,
   alerts,
+  follows,
   httpIngress,
   logs,
   oneOffs,

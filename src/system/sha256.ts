@@ -14,6 +14,10 @@ export function hmacSha256(key: Uint8Array, data: string): Buffer {
   return createHmac('sha256', key).update(data).digest()
 }
 
+export function createHmacSha256(key: Uint8Array): ReturnType<typeof createHmac> {
+  return createHmac('sha256', key)
+}
+
 export function sha256Hex(data: string | Uint8Array): string {
   return hash('sha256', data)
 }

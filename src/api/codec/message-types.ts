@@ -293,6 +293,29 @@ import type {
   WeightedPeer,
 } from '../swarm/dispatcher.ts'
 import type {
+  FollowDone,
+  FollowJob,
+  FollowJobs,
+  FollowKeys,
+  FollowLogin,
+  FollowName,
+  FollowSource,
+  FollowStatus,
+  FollowedStack,
+  ListFollowsResponse,
+  OrderSyncRequest,
+  PutFollowRequest,
+  PutFollowResponse,
+  ReportHeadRequest,
+  ReportHeadResponse,
+  ReportSyncRequest,
+  SyncOrder,
+  SyncResult,
+  SyncRun,
+  WatchFollowsRequest,
+  WebhookSecret,
+} from '../swarm/follow.ts'
+import type {
   BlobChunk,
   BuildNode,
   FindNodeAddressesRequest,
@@ -370,6 +393,7 @@ import type {
   Service,
   Stack,
   StackBlob,
+  StackCommit,
   StackRevision,
   StackSpec,
   StoreObject,
@@ -717,7 +741,16 @@ export interface MessageTypes {
   readonly FindNetworkResponse: FindNetworkResponse
   readonly FindNodeAddressesRequest: FindNodeAddressesRequest
   readonly FindNodeAddressesResponse: FindNodeAddressesResponse
+  readonly FollowDone: FollowDone
+  readonly FollowJob: FollowJob
+  readonly FollowJobs: FollowJobs
+  readonly FollowKeys: FollowKeys
+  readonly FollowLogin: FollowLogin
+  readonly FollowName: FollowName
   readonly FollowRowsRequest: FollowRowsRequest
+  readonly FollowSource: FollowSource
+  readonly FollowStatus: FollowStatus
+  readonly FollowedStack: FollowedStack
   readonly FrontendPingRequest: FrontendPingRequest
   readonly FrontendPongResponse: FrontendPongResponse
   readonly FrontendSolveRequest: FrontendSolveRequest
@@ -767,6 +800,7 @@ export interface MessageTypes {
   readonly ListAlertsResponse: ListAlertsResponse
   readonly ListBuildWorkersRequest: ListBuildWorkersRequest
   readonly ListBuildWorkersResponse: ListBuildWorkersResponse
+  readonly ListFollowsResponse: ListFollowsResponse
   readonly ListImagesRequest: ListImagesRequest
   readonly ListImagesResponse: ListImagesResponse
   readonly ListObjectsRequest: ListObjectsRequest
@@ -839,6 +873,7 @@ export interface MessageTypes {
   readonly OneOffRequest: OneOffRequest
   readonly OneOffResponse: OneOffResponse
   readonly OperationMetadata: OperationMetadata
+  readonly OrderSyncRequest: OrderSyncRequest
   readonly OutageNote: OutageNote
   readonly Placement: Placement
   readonly PlacementLack: PlacementLack
@@ -863,6 +898,8 @@ export interface MessageTypes {
   readonly PushedImage: PushedImage
   readonly PutChannelRequest: PutChannelRequest
   readonly PutChannelResponse: PutChannelResponse
+  readonly PutFollowRequest: PutFollowRequest
+  readonly PutFollowResponse: PutFollowResponse
   readonly RaftConfig: RaftConfig
   readonly RaftEnvelope: RaftEnvelope
   readonly RaftEnvelopeAck: RaftEnvelopeAck
@@ -895,12 +932,15 @@ export interface MessageTypes {
   readonly ReplicatedService: ReplicatedService
   readonly ReportBackupRequest: ReportBackupRequest
   readonly ReportBackupResponse: ReportBackupResponse
+  readonly ReportHeadRequest: ReportHeadRequest
+  readonly ReportHeadResponse: ReportHeadResponse
   readonly ReportImagesRequest: ReportImagesRequest
   readonly ReportImagesResponse: ReportImagesResponse
   readonly ReportResponsesRequest: ReportResponsesRequest
   readonly ReportResponsesResponse: ReportResponsesResponse
   readonly ReportRolloutRequest: ReportRolloutRequest
   readonly ReportRolloutResponse: ReportRolloutResponse
+  readonly ReportSyncRequest: ReportSyncRequest
   readonly ReportTransferRequest: ReportTransferRequest
   readonly ReportTransferResponse: ReportTransferResponse
   readonly ReportVolumeRequest: ReportVolumeRequest
@@ -950,6 +990,7 @@ export interface MessageTypes {
   readonly Stack: Stack
   readonly StackBlob: StackBlob
   readonly StackChange: StackChange
+  readonly StackCommit: StackCommit
   readonly StackContent: StackContent
   readonly StackPlacement: StackPlacement
   readonly StackRevision: StackRevision
@@ -978,6 +1019,9 @@ export interface MessageTypes {
   readonly SurveyRequest: SurveyRequest
   readonly SurveyResponse: SurveyResponse
   readonly SurveyedManager: SurveyedManager
+  readonly SyncOrder: SyncOrder
+  readonly SyncResult: SyncResult
+  readonly SyncRun: SyncRun
   readonly Task: Task
   readonly TaskIds: TaskIds
   readonly TaskLoad: TaskLoad
@@ -1034,6 +1078,7 @@ export interface MessageTypes {
   readonly VolumeStatus: VolumeStatus
   readonly VolumeTransfer: VolumeTransfer
   readonly VolumeUser: VolumeUser
+  readonly WatchFollowsRequest: WatchFollowsRequest
   readonly WatchImagesRequest: WatchImagesRequest
   readonly WatchMessage: WatchMessage
   readonly WatchRequest: WatchRequest
@@ -1042,6 +1087,7 @@ export interface MessageTypes {
   readonly WatchVolumesRequest: WatchVolumesRequest
   readonly WatchVolumesResponse: WatchVolumesResponse
   readonly WatchedServices: WatchedServices
+  readonly WebhookSecret: WebhookSecret
   readonly WeightDevice: WeightDevice
   readonly WeightedPeer: WeightedPeer
   readonly WithdrawRequest: WithdrawRequest

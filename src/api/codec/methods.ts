@@ -148,6 +148,21 @@ import type {
   ReservePreviewRequest,
 } from '../swarm/previews.ts'
 import type {
+  FollowDone,
+  FollowJobs,
+  FollowName,
+  ListFollowsResponse,
+  OrderSyncRequest,
+  PutFollowRequest,
+  PutFollowResponse,
+  ReportHeadRequest,
+  ReportHeadResponse,
+  ReportSyncRequest,
+  SyncOrder,
+  WatchFollowsRequest,
+  WebhookSecret,
+} from '../swarm/follow.ts'
+import type {
   GetRootCaRequest,
   GetRootCaResponse,
   IssueCertificateRequest,
@@ -523,6 +538,48 @@ export const RESOURCE_ALLOCATOR_RPC = {
     'unary',
     'AttachNetworkRequest',
     'AttachNetworkResponse',
+  ),
+}
+
+export const FOLLOWS_RPC = {
+  put: rpcMethod<PutFollowRequest, PutFollowResponse>(
+    'shoal.v1.Follows/Put',
+    'unary',
+    'PutFollowRequest',
+    'PutFollowResponse',
+  ),
+  remove: rpcMethod<FollowName, FollowDone>('shoal.v1.Follows/Remove', 'unary', 'FollowName', 'FollowDone'),
+  list: rpcMethod<FollowName, ListFollowsResponse>(
+    'shoal.v1.Follows/List',
+    'unary',
+    'FollowName',
+    'ListFollowsResponse',
+  ),
+  order: rpcMethod<OrderSyncRequest, SyncOrder>('shoal.v1.Follows/Order', 'unary', 'OrderSyncRequest', 'SyncOrder'),
+  nudge: rpcMethod<FollowName, FollowDone>('shoal.v1.Follows/Nudge', 'unary', 'FollowName', 'FollowDone'),
+  readWebhookSecret: rpcMethod<FollowName, WebhookSecret>(
+    'shoal.v1.Follows/ReadWebhookSecret',
+    'unary',
+    'FollowName',
+    'WebhookSecret',
+  ),
+  watch: rpcMethod<WatchFollowsRequest, FollowJobs>(
+    'shoal.v1.Follows/Watch',
+    'server-stream',
+    'WatchFollowsRequest',
+    'FollowJobs',
+  ),
+  reportHead: rpcMethod<ReportHeadRequest, ReportHeadResponse>(
+    'shoal.v1.Follows/ReportHead',
+    'unary',
+    'ReportHeadRequest',
+    'ReportHeadResponse',
+  ),
+  reportSync: rpcMethod<ReportSyncRequest, FollowDone>(
+    'shoal.v1.Follows/ReportSync',
+    'unary',
+    'ReportSyncRequest',
+    'FollowDone',
   ),
 }
 

@@ -5059,6 +5059,496 @@ export const SCHEMA = {
         }
        }
       },
+      "FollowSource": {
+       "fields": {
+        "remote": {
+         "type": "string",
+         "id": 1
+        },
+        "ref": {
+         "type": "string",
+         "id": 2
+        },
+        "folder": {
+         "type": "string",
+         "id": 3
+        },
+        "files": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 4
+        },
+        "envFiles": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 5
+        },
+        "profiles": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 6
+        },
+        "hosts": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 7
+        },
+        "prunes": {
+         "type": "bool",
+         "id": 8
+        },
+        "isAgreed": {
+         "type": "bool",
+         "id": 9
+        },
+        "isTrusted": {
+         "type": "bool",
+         "id": 10
+        },
+        "isPlanOnly": {
+         "type": "bool",
+         "id": 11
+        },
+        "mayBeIncomplete": {
+         "type": "bool",
+         "id": 12
+        }
+       }
+      },
+      "FollowKeys": {
+       "fields": {
+        "deployKey": {
+         "type": "string",
+         "id": 1
+        },
+        "publicKey": {
+         "type": "string",
+         "id": 2
+        },
+        "ageIdentity": {
+         "type": "string",
+         "id": 3
+        },
+        "ageRecipient": {
+         "type": "string",
+         "id": 4
+        },
+        "webhookSecret": {
+         "type": "string",
+         "id": 5
+        }
+       }
+      },
+      "FollowLogin": {
+       "fields": {
+        "server": {
+         "type": "string",
+         "id": 1
+        },
+        "knownHosts": {
+         "type": "string",
+         "id": 2
+        },
+        "caCertificates": {
+         "type": "string",
+         "id": 3
+        },
+        "username": {
+         "type": "string",
+         "id": 4
+        },
+        "password": {
+         "type": "string",
+         "id": 5
+        }
+       }
+      },
+      "SyncOrder": {
+       "fields": {
+        "number": {
+         "type": "uint64",
+         "id": 1
+        },
+        "commit": {
+         "type": "string",
+         "id": 2
+        },
+        "prunes": {
+         "type": "bool",
+         "id": 3
+        },
+        "isAgreed": {
+         "type": "bool",
+         "id": 4
+        }
+       }
+      },
+      "SyncOutcome": {
+       "values": {
+        "failed": 0,
+        "synced": 1,
+        "planned": 2,
+        "rolled-back": 3,
+        "unconfirmed": 4
+       }
+      },
+      "SyncRetry": {
+       "values": {
+        "never": 0,
+        "twice": 1,
+        "always": 2
+       }
+      },
+      "SyncResult": {
+       "fields": {
+        "outcome": {
+         "type": "SyncOutcome",
+         "id": 1
+        },
+        "reason": {
+         "type": "string",
+         "id": 2
+        },
+        "output": {
+         "type": "string",
+         "id": 3
+        },
+        "retry": {
+         "type": "SyncRetry",
+         "id": 4
+        },
+        "revision": {
+         "type": "uint64",
+         "id": 5
+        },
+        "missingImage": {
+         "type": "string",
+         "id": 6
+        },
+        "hasTouched": {
+         "type": "bool",
+         "id": 7
+        }
+       }
+      },
+      "SyncRun": {
+       "fields": {
+        "commit": {
+         "type": "StackCommit",
+         "id": 1
+        },
+        "generation": {
+         "type": "uint64",
+         "id": 2
+        },
+        "order": {
+         "type": "SyncOrder",
+         "id": 3
+        },
+        "beganAtMs": {
+         "type": "int64",
+         "id": 4
+        },
+        "isRunning": {
+         "type": "bool",
+         "id": 5
+        },
+        "failures": {
+         "type": "uint32",
+         "id": 6
+        },
+        "retryAtMs": {
+         "type": "int64",
+         "id": 7
+        },
+        "heldBy": {
+         "type": "uint64",
+         "id": 8
+        }
+       }
+      },
+      "FollowedStack": {
+       "fields": {
+        "source": {
+         "type": "FollowSource",
+         "id": 1
+        },
+        "keys": {
+         "type": "FollowKeys",
+         "id": 2
+        },
+        "login": {
+         "type": "FollowLogin",
+         "id": 3
+        },
+        "registryAuth": {
+         "type": "string",
+         "id": 4
+        },
+        "intervalMs": {
+         "type": "int64",
+         "id": 5
+        },
+        "generation": {
+         "type": "uint64",
+         "id": 6
+        },
+        "order": {
+         "type": "SyncOrder",
+         "id": 7
+        },
+        "answered": {
+         "type": "uint64",
+         "id": 8
+        },
+        "refusal": {
+         "type": "string",
+         "id": 9
+        },
+        "sourceError": {
+         "type": "string",
+         "id": 10
+        },
+        "sourceErrorSinceMs": {
+         "type": "int64",
+         "id": 11
+        },
+        "run": {
+         "type": "SyncRun",
+         "id": 12
+        },
+        "result": {
+         "type": "SyncResult",
+         "id": 13
+        },
+        "resultCommit": {
+         "type": "StackCommit",
+         "id": 14
+        },
+        "resultSinceMs": {
+         "type": "int64",
+         "id": 15
+        },
+        "synced": {
+         "type": "StackCommit",
+         "id": 16
+        },
+        "fingerprints": {
+         "keyType": "string",
+         "type": "string",
+         "id": 17
+        },
+        "drift": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 18
+        },
+        "driftSinceMs": {
+         "type": "int64",
+         "id": 19
+        }
+       }
+      },
+      "PutFollowRequest": {
+       "fields": {
+        "name": {
+         "type": "string",
+         "id": 1
+        },
+        "source": {
+         "type": "FollowSource",
+         "id": 2
+        },
+        "keys": {
+         "type": "FollowKeys",
+         "id": 3
+        },
+        "login": {
+         "type": "FollowLogin",
+         "id": 4
+        },
+        "registryAuth": {
+         "type": "string",
+         "id": 5
+        },
+        "intervalMs": {
+         "type": "int64",
+         "id": 6
+        }
+       }
+      },
+      "FollowStatus": {
+       "fields": {
+        "name": {
+         "type": "string",
+         "id": 1
+        },
+        "followed": {
+         "type": "FollowedStack",
+         "id": 2
+        },
+        "deployed": {
+         "type": "StackCommit",
+         "id": 3
+        },
+        "checks": {
+         "type": "uint64",
+         "id": 4
+        },
+        "checkedAtMs": {
+         "type": "int64",
+         "id": 5
+        },
+        "isPaused": {
+         "type": "bool",
+         "id": 6
+        }
+       }
+      },
+      "PutFollowResponse": {
+       "fields": {
+        "status": {
+         "type": "FollowStatus",
+         "id": 1
+        },
+        "webhookSecret": {
+         "type": "string",
+         "id": 2
+        },
+        "dashboardHost": {
+         "type": "string",
+         "id": 3
+        }
+       }
+      },
+      "FollowName": {
+       "fields": {
+        "name": {
+         "type": "string",
+         "id": 1
+        }
+       }
+      },
+      "FollowDone": {
+       "fields": {}
+      },
+      "ListFollowsResponse": {
+       "fields": {
+        "stacks": {
+         "rule": "repeated",
+         "type": "FollowStatus",
+         "id": 1
+        }
+       }
+      },
+      "OrderSyncRequest": {
+       "fields": {
+        "name": {
+         "type": "string",
+         "id": 1
+        },
+        "order": {
+         "type": "SyncOrder",
+         "id": 2
+        },
+        "isScoped": {
+         "type": "bool",
+         "id": 3
+        }
+       }
+      },
+      "WebhookSecret": {
+       "fields": {
+        "secret": {
+         "type": "string",
+         "id": 1
+        }
+       }
+      },
+      "FollowJob": {
+       "fields": {
+        "name": {
+         "type": "string",
+         "id": 1
+        },
+        "followed": {
+         "type": "FollowedStack",
+         "id": 2
+        },
+        "nudges": {
+         "type": "uint64",
+         "id": 3
+        }
+       }
+      },
+      "WatchFollowsRequest": {
+       "fields": {}
+      },
+      "FollowJobs": {
+       "fields": {
+        "jobs": {
+         "rule": "repeated",
+         "type": "FollowJob",
+         "id": 1
+        }
+       }
+      },
+      "ReportHeadRequest": {
+       "fields": {
+        "name": {
+         "type": "string",
+         "id": 1
+        },
+        "generation": {
+         "type": "uint64",
+         "id": 2
+        },
+        "order": {
+         "type": "uint64",
+         "id": 3
+        },
+        "head": {
+         "type": "StackCommit",
+         "id": 4
+        },
+        "sourceError": {
+         "type": "string",
+         "id": 5
+        },
+        "begins": {
+         "type": "bool",
+         "id": 6
+        }
+       }
+      },
+      "ReportHeadResponse": {
+       "fields": {
+        "run": {
+         "type": "SyncRun",
+         "id": 1
+        },
+        "missingImage": {
+         "type": "string",
+         "id": 2
+        }
+       }
+      },
+      "ReportSyncRequest": {
+       "fields": {
+        "name": {
+         "type": "string",
+         "id": 1
+        },
+        "generation": {
+         "type": "uint64",
+         "id": 2
+        },
+        "result": {
+         "type": "SyncResult",
+         "id": 3
+        }
+       }
+      },
       "ImageHolder": {
        "fields": {
         "nodeId": {
@@ -6953,6 +7443,18 @@ export const SCHEMA = {
         }
        }
       },
+      "StackCommit": {
+       "fields": {
+        "id": {
+         "type": "string",
+         "id": 1
+        },
+        "subject": {
+         "type": "string",
+         "id": 2
+        }
+       }
+      },
       "StackRevision": {
        "oneofs": {
         "_unconfirmed": {
@@ -7020,6 +7522,10 @@ export const SCHEMA = {
          "options": {
           "proto3_optional": true
          }
+        },
+        "commit": {
+         "type": "StackCommit",
+         "id": 12
         }
        }
       },
@@ -9954,6 +10460,10 @@ export const SCHEMA = {
          "type": "string",
          "id": 5
         },
+        "commit": {
+         "type": "StackCommit",
+         "id": 6
+        },
         "clusterVolumes": {
          "rule": "repeated",
          "type": "ClusterVolumeSpec",
@@ -10201,7 +10711,10 @@ export const SCHEMA = {
         "copy-failed": 15,
         "backup-failed": 16,
         "tasks-stopped": 17,
-        "patch-unfinished": 18
+        "patch-unfinished": 18,
+        "repository-unreachable": 30,
+        "sync-failed": 31,
+        "stack-drifted": 32
        }
       },
       "TroubleSeverity": {

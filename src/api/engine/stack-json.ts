@@ -16,6 +16,15 @@ export interface StackRequest {
   readonly Services?: readonly ServiceSpec[] | null
   /** The canonical stack file, stored in the revision. Must not contain secret data. */
   readonly File?: string
+  /** Stored in the revision. */
+  readonly Commit?: StackCommit
+}
+
+/** The commit of git that a stack was made from. */
+export interface StackCommit {
+  readonly ID: string
+  /** The first line of its message. */
+  readonly Subject: string
 }
 
 /** Body of POST /shoal/stacks/{name}/plan and /deploy. */
@@ -134,6 +143,7 @@ export interface StackRevision {
   /** "rollback to 3", or a note that another client deployed the stack. */
   readonly Message: string
   readonly File: string
+  readonly Commit?: StackCommit
   /** Its client has not seen its services run: it has failed, is under way, or was left. */
   readonly Unconfirmed?: boolean
   /** It was replaced while an update waited at its planned pause. */

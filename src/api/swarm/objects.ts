@@ -490,6 +490,12 @@ export interface StackBlob {
   readonly annotations?: Annotations
 }
 
+/** A commit of git. subject: the first line of its message. */
+export interface StackCommit {
+  readonly id: string
+  readonly subject: string
+}
+
 /**
  * The content of a stack after a deployment, in a client's form: services refer to networks, secrets and configs by
  * name.
@@ -509,6 +515,8 @@ export interface StackRevision {
   readonly unconfirmed?: boolean
   /** it was replaced while an update waited at its planned pause */
   readonly unapproved?: boolean
+  /** that it was made from, as its client says */
+  readonly commit?: StackCommit
 }
 
 export interface StackSpec {

@@ -2,6 +2,7 @@
 import type { ClusterVolumeSpec } from './cluster-volumes.ts'
 import type { ConfigSpec, NetworkSpec, SecretSpec, ServiceSpec } from './specs.ts'
 import type { Deployer, ObjectKind, ObjectSpec } from './control.ts'
+import type { StackCommit } from './objects.ts'
 
 /** The complete content of a stack. Services refer to networks, secrets and configs by name. */
 export interface StackContent {
@@ -10,6 +11,7 @@ export interface StackContent {
   readonly configs: readonly ConfigSpec[]
   readonly services: readonly ServiceSpec[]
   readonly file: string
+  readonly commit?: StackCommit
   /** created if they are missing; never changed or removed */
   readonly clusterVolumes: readonly ClusterVolumeSpec[]
 }

@@ -20,6 +20,9 @@ export type TroubleKind =
   | 'backup-failed'
   | 'tasks-stopped'
   | 'patch-unfinished'
+  | 'repository-unreachable'
+  | 'sync-failed'
+  | 'stack-drifted'
 
 /** critical: users are affected, or one more failure stops the cluster. */
 export type TroubleSeverity = 'warning' | 'critical'

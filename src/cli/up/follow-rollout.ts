@@ -41,7 +41,9 @@ export async function followRollout(context: CliContext, rollout: Rollout, optio
   } catch (error) {
     if (!hasCode(error, 'stack-failed')) throw error
     printError(context, messageOf(error))
-    throw new ShoalError('failed-precondition', 'stack-failed', await takeBack(context, rollout, options))
+    throw new ShoalError('failed-precondition', 'stack-failed', await takeBack(context, rollout, options), {
+      cause: error,
+    })
   } finally {
     ended.abort()
     // Without the report the next deployment waits for a few seconds, and checks this revision itself.

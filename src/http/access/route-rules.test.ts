@@ -22,6 +22,7 @@ import { rulesWith } from './route-rules.ts'
 const OF_VIEWERS = new RegExp(
   '^(HEAD /_ping|GET /(_ping|version|info|events|' +
     'shoal/(alerts|troubles|previews|live|load|logs|audit|tasks/{id}/placement)|' +
+    'shoal/(follows|stacks/{name}/follow)|' +
     '(services|tasks)(/{id}(/logs)?)?|(nodes|secrets|configs|networks)(/{id})?|' +
     'containers/(json|{id}/(json|logs|stats))))$',
 )
@@ -31,9 +32,11 @@ const OF_DEPLOYERS = new RegExp(
     'distribution/.*|shoal/ingress)|\\w+ /(services|secrets|configs)(/create|/{id}(/update)?)?|' +
     '\\w+ /networks(/create|/{id})?|POST /shoal/services/{id}/(scale|pause|resume|rollback|restart)|' +
     '\\w+ /shoal/stacks(/{name}(/(revisions|diff|plan|deploy|rollout|rollback))?)?|\\w+ /shoal/previews(/plan)?|' +
+    'GET /shoal/(follows|stacks/{name}/follow)|POST /shoal/stacks/{name}/sync|' +
     'GET /swarm/(images|builders)|PUT /swarm/blobs/{digest}|POST /swarm/(builds|folders|builders/{id}/\\w+))$',
 )
-const OF_ANYONE = /^(POST \/shoal\/public\/token|GET \/shoal\/public\/sso(\/start|\/callback)?)$/
+const OF_ANYONE =
+  /^(POST \/shoal\/public\/(token|stacks\/{name}\/webhook)|GET \/shoal\/public\/sso(\/start|\/callback)?)$/
 const UNDECIDED = 'POST /undecided'
 
 const [clock, logger] = [new SystemClock(), new MemoryLogger()]

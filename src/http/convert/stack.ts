@@ -2,6 +2,7 @@ import type { NetworkCreateRequest } from '../../api/engine/engine-json.ts'
 import type {
   Stack as StackJson,
   StackChange as StackChangeJson,
+  StackCommit as StackCommitJson,
   StackDeployed,
   StackDeployRequest,
   StackFieldChange,
@@ -12,9 +13,10 @@ import type {
 import { make } from '../../api/codec/codec.ts'
 import type { ObjectSpec } from '../../api/swarm/control.ts'
 import { DECRYPTED_LABEL, isDecryptedField } from '../../api/swarm/decrypted-label.ts'
-import type { Stack, StackBlob, StackRevision } from '../../api/swarm/objects.ts'
+import type { Stack, StackBlob, StackCommit, StackRevision } from '../../api/swarm/objects.ts'
 import type { NetworkSpec, ServiceSpec } from '../../api/swarm/specs.ts'
 import type { ChangeStackResponse, StackChange, StackContent } from '../../api/swarm/stacks.ts'
+import { ShoalError } from '../../base/errors.ts'
 import { adjustForVersion } from './adjust-for-version.ts'
 import { clusterVolumeSpecFromJson, clusterVolumeSpecToJson } from './cluster-volume.ts'
 import { metaToJson } from './common.ts'
@@ -24,6 +26,8 @@ import { networkSpecFromJson, networkToJson } from './network.ts'
 import { configSpecFromJson, configToJson, secretSpecFromJson, secretToJson } from './secret.ts'
 import { serviceSpecFromJson, serviceSpecToJson } from './service-spec.ts'
 import type { ApiVersion } from '../server/api-version.ts'
+
+const SUBJECT_LENGTH_MAX = 400
 
 /** @throws ShoalError `bad-parameter`, `invalid-json` */
 export function stackContentFromJson(json: StackDeployRequest, version: ApiVersion): StackContent {
@@ -36,7 +40,18 @@ export function stackContentFromJson(json: StackDeployRequest, version: ApiVersi
       withAuth(serviceSpecFromJson(adjustForVersion(service, version)), json.RegistryAuth?.[service.Name ?? ''] ?? ''),
     ),
     file: json.File ?? '',
+    ...(json.Commit !== undefined && { commit: commitFromJson(json.Commit) }),
   }
+}
+
+function commitFromJson({ ID = '', Subject = '' }: Partial<StackCommitJson>): StackCommit {
+  if (/^[0-9a-f]{7,64}$/.test(ID) && Subject.length <= SUBJECT_LENGTH_MAX) return { id: ID, subject: Subject }
+  const message = `Commit needs an ID of hexadecimal digits, and a Subject of at most ${SUBJECT_LENGTH_MAX} characters`
+  throw new ShoalError('invalid-argument', 'bad-parameter', message)
+}
+
+export function commitToJson({ id, subject }: StackCommit): StackCommitJson {
+  return { ID: id, Subject: subject }
 }
 
 function withAuth(spec: ServiceSpec, registryAuth: string): ServiceSpec {
@@ -138,13 +153,14 @@ export function stackRevisionsToJson({ revisions }: Stack): StackJson['Revisions
 }
 
 function revisionHeadToJson(revision: StackRevision): StackJson['Revisions'][number] {
-  const { number, createdAtMs, client, message, file, unconfirmed, unapproved } = revision
+  const { number, createdAtMs, client, message, file, commit, unconfirmed, unapproved } = revision
   return {
     Number: number,
     CreatedAt: timeText(createdAtMs),
     Client: client,
     Message: message,
     File: file,
+    ...(commit !== undefined && { Commit: commitToJson(commit) }),
     ...(unconfirmed === true && { Unconfirmed: true }),
     ...(unapproved === true && { Unapproved: true }),
   }

@@ -10,6 +10,7 @@ export const STACK_DEPLOY = object({
   Volumes: list(VOLUME_CREATE),
   Services: list(SERVICE_SPEC),
   File: 'string',
+  Commit: object({ ID: 'string', Subject: 'string' }),
   Prune: 'boolean',
   RegistryAuth: STRING_MAP,
   PlanID: 'string',

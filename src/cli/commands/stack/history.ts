@@ -1,3 +1,4 @@
+import { shortId } from '../../../api/engine/follow-json.ts'
 import type { StackRevision } from '../../../api/engine/stack-json.ts'
 import { humanDuration } from '../../../base/duration.ts'
 import { print } from '../../cli-context.ts'
@@ -13,19 +14,22 @@ export const STACK_HISTORY = command({
   run: async (context, { words, flags }) => {
     await needStacks(context)
     const revisions = await context.api().get<readonly StackRevision[]>(pathOf(words[0] ?? '', 'revisions'))
-    const rows = revisions.map(({ Number: number, CreatedAt, Client, Message, Services }) => ({
+    const hasCommits = revisions.some(({ Commit }) => Commit !== undefined)
+    const rows = revisions.map(({ Number: number, CreatedAt, Client, Message, Services, Commit }) => ({
       Revision: String(number),
       CreatedSince: `${humanDuration(context.clock.nowMs() - Date.parse(CreatedAt))} ago`,
       CreatedAt,
       Client,
       Services: String(Services.length),
-      Message,
+      Message: Message || (Commit?.Subject ?? ''),
+      ...(hasCommits && { Commit: Commit === undefined ? '' : shortId(Commit), CommitID: Commit?.ID ?? '' }),
     }))
     const columns = [
       ['REVISION', 'Revision'],
       ['CREATED', 'CreatedSince'],
       ['CLIENT', 'Client'],
       ['SERVICES', 'Services'],
+      ...(hasCommits ? [['COMMIT', 'Commit'] as const] : []),
       ['MESSAGE', 'Message'],
     ] as const
     print(context, renderList({ columns, rows }, flags))

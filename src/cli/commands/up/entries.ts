@@ -1,3 +1,4 @@
+import { CHECKOUT_COMMAND } from '../../../api/swarm/follow-order.ts'
 import type { Entry } from '../../command/command.ts'
 
 export const UP_ENTRIES: readonly Entry[] = [
@@ -5,5 +6,11 @@ export const UP_ENTRIES: readonly Entry[] = [
     names: ['up'],
     summary: 'Build and deploy the compose.yaml or Dockerfile of this folder',
     load: async () => (await import('./up.ts')).UP,
+  },
+  {
+    names: [CHECKOUT_COMMAND],
+    summary: 'Deploy a commit of a followed stack, for the daemon',
+    isHidden: true,
+    load: async () => (await import('./deploy-checkout.ts')).DEPLOY_CHECKOUT,
   },
 ]

@@ -1,9 +1,11 @@
 import { relative } from 'node:path'
 import type { SystemInfo } from '../../../api/engine/engine-json.ts'
 import type { HttpIngress } from '../../../api/engine/ingress-json.ts'
+import type { StackCommit } from '../../../api/engine/stack-json.ts'
 import type { Service } from '../../../api/engine/swarm-json.ts'
 import { abortable } from '../../../base/abort.ts'
 import type { LoadOptions } from '../../../compose/load/load-stack.ts'
+import type { StackModel } from '../../../compose/model.ts'
 import { print, printError, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { badUsage } from '../../command/parse.ts'
@@ -18,7 +20,7 @@ import { sopsFilesOf } from '../../stack/sops-files.ts'
 import { authorityLabels } from '../../swarm/http-settings.ts'
 import { hostOf, tellAddresses } from '../../up/addresses.ts'
 import { tellUnnamedVolumes, withConflictRemedy } from '../../up/check-plan.ts'
-import { openCluster, type Cluster } from '../../up/choose-cluster.ts'
+import { changedContext, openCluster, type Cluster } from '../../up/choose-cluster.ts'
 import { findSource, type Source } from '../../up/find-source.ts'
 import { withHostNames } from '../../up/host-names.ts'
 import { awaitCertificates, prepareIngress, readIngress } from '../../up/ingress.ts'
@@ -35,6 +37,14 @@ const EXIT_CHANGES = 2
 interface Facts extends StackState {
   readonly ingress: HttpIngress
   readonly info: SystemInfo
+}
+
+/** What differs if the folder is a checkout of a followed stack. */
+export interface Checkout {
+  readonly commit: StackCommit
+  /** The files read these, and not the command's own. */
+  readonly variables: CliContext['environment']
+  readonly check: (model: StackModel) => void
 }
 
 export const UP = command({
@@ -65,20 +75,23 @@ export const UP = command({
   },
 })
 
-async function up(cluster: Cluster, source: Source, flags: UpFlags): Promise<void> {
+export async function up(cluster: Cluster, source: Source, flags: UpFlags, checkout?: Checkout): Promise<Outcome> {
   const { context } = cluster
-  const { stack, model, start } = await load(context, source, flags)
+  const loading = checkout === undefined ? context : changedContext(context, { environment: checkout.variables })
+  const { stack, model, start } = await load(loading, source, flags)
   const from = source.files.map(file => (file === '-' ? 'standard input' : relative(process.cwd(), file))).join(' and ')
   print(context, `Deploying ${from} as the stack ${stack} to ${cluster.title}`)
   for (const warning of [...source.warnings, ...model.warnings]) printError(context, warning)
   const isPreview = flags.preview !== undefined
+  const mayBind = !isPreview && checkout === undefined
   const [project, ingress, info] = await reconnecting(context, async () =>
     Promise.all([
-      readProject(context, stack, withImageNames(stack, model), { ...source, mayBind: !isPreview }),
+      readProject(context, stack, withImageNames(stack, model), { ...source, mayBind }),
       readIngress(context),
       context.api().get<SystemInfo>('/info'),
     ]),
   )
+  checkout?.check(project.model)
   const mayAsk = !flags.yes && !isPreview
   await prepareIngress(context, model, ingress, {
     authority: flags['acme-directory'],
@@ -93,7 +106,7 @@ async function up(cluster: Cluster, source: Source, flags: UpFlags): Promise<voi
     push: flags.push && !flags['dry-run'],
     publishesExposed: source.isDockerfile && !isPreview,
   })
-  const request = withPauseAfter(made, flags['pause-after'])
+  const request = { ...withPauseAfter(made, flags['pause-after']), ...(checkout && { Commit: checkout.commit }) }
   const outcome = await rollOut(context, stack, request, start, {
     ...common,
     prune: flags.prune || flags['remove-orphans'] || isPreview,
@@ -102,9 +115,10 @@ async function up(cluster: Cluster, source: Source, flags: UpFlags): Promise<voi
     wait: !flags.detach,
     rollback: !flags['no-rollback'],
   })
-  if (!flags['dry-run']) return tellOutcome(cluster, stack, outcome, { ...start, ingress, info }, flags)
-  if (outcome.hasChanges) context.setExitCode(EXIT_CHANGES)
+  if (!flags['dry-run']) await tellOutcome(cluster, stack, outcome, { ...start, ingress, info }, flags)
+  else if (outcome.hasChanges) context.setExitCode(EXIT_CHANGES)
   else print(context, `No changes to the stack ${stack}`)
+  return outcome
 }
 
 /** The stack is read before anything is built, so that what others deploy meanwhile is noticed. */

@@ -5,6 +5,7 @@ import { linkTo, useDashboard, useLoad, useMay } from '../dashboard.ts'
 import { Find } from '../find.tsx'
 import { Heading, Meter, Panel, Table } from '../parts.tsx'
 import { Scale } from '../service-actions.tsx'
+import { FollowLine, useFollows } from './follow.tsx'
 
 const COLUMNS = ['Service', 'Tasks', 'Image', 'Ports', 'CPU', 'Memory', 'Replicas']
 
@@ -14,7 +15,10 @@ export function ServicesView(): VNode {
   const mayDeploy = useMay('admin')
   useLoad(['service:*'], [])
   const services = [...overview.services.values()]
-  const stacks = [...new Set(services.map(({ service }) => service.stack))].sort()
+  const follows = useFollows()
+  const stacks = [
+    ...new Set([...services.map(({ service }) => service.stack), ...follows.map(({ Stack }) => Stack)]),
+  ].sort()
   const text = `${counted(services.length, 'service')}, ${counted(stacks.filter(Boolean).length, 'stack')}`
   return (
     <>
@@ -32,6 +36,7 @@ export function ServicesView(): VNode {
           title={stack || 'Without a stack'}
           side={stack !== '' && mayDeploy && <a href={linkTo('files', `stack/${stack}`)}>{stack}.yaml</a>}
         >
+          <FollowLine follow={follows.find(({ Stack }) => Stack === stack)} />
           <div class="service-list">
             <Table label={`Services of ${stack || 'no stack'}`} columns={COLUMNS}>
               {services

@@ -1,0 +1,45 @@
+import type { StackRevision } from '../../src/api/swarm/objects.ts'
+import { plainServiceSpec } from '../../src/api/swarm/plain-task-spec.ts'
+import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
+import { serviceMode } from '../../src/api/swarm/task-state.ts'
+import { sha256Hex } from '../../src/system/sha256.ts'
+import { tryAutoscaleLabels } from '../autoscale/autoscale-labels.ts'
+import { tryScheduleLabels } from '../schedule/schedule-labels.ts'
+import { withoutEmpty } from './same-content.ts'
+import { nameOf } from './stack-objects.ts'
+
+const DIGITS = 16
+const UPDATE_LABEL = 'shoal.update'
+
+/** A digest of each object of a stack, by "KIND NAME". What the cluster changes by itself does not count. */
+export function fingerprintsOf(
+  content: Pick<StackRevision, 'networks' | 'secrets' | 'configs' | 'services'>,
+): Readonly<Record<string, string>> {
+  const all = [
+    ...content.services.map(spec => [`service ${nameOf({ spec })}`, [serviceMode({ spec }), asked(spec)]] as const),
+    ...content.networks.map(spec => [`network ${nameOf({ spec })}`, spec] as const),
+    ...content.secrets.map(blob => [`secret ${nameOf({ spec: blob })}`, blob] as const),
+    ...content.configs.map(blob => [`config ${nameOf({ spec: blob })}`, blob] as const),
+  ]
+  return Object.fromEntries(
+    all.map(([name, value]) => [name, sha256Hex(JSON.stringify(withoutEmpty(value), inOrder)).slice(0, DIGITS)]),
+  )
+}
+
+function asked(given: ServiceSpec): unknown {
+  const spec = plainServiceSpec(given)
+  const { task, annotations } = spec
+  const labels = annotations?.labels ?? {}
+  const isScaled = (tryAutoscaleLabels(spec) ?? tryScheduleLabels(labels)) !== undefined
+  const anyImage = { container: { ...task?.container, image: '' }, placement: { ...task?.placement, platforms: [] } }
+  return {
+    ...spec,
+    ...(isScaled && { replicated: undefined, replicatedJob: undefined }),
+    ...((labels[UPDATE_LABEL]?.trim() ?? 'notify') !== 'notify' && { task: { ...task, ...anyImage } }),
+  }
+}
+
+function inOrder(_key: string, value: unknown): unknown {
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return value
+  return Object.fromEntries(Object.entries(value).sort(([a], [b]) => (a < b ? -1 : 1)))
+}

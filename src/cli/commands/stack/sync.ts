@@ -1,0 +1,57 @@
+import type { FollowJson, FollowState, SyncRequest, SyncResponse } from '../../../api/engine/follow-json.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { poll } from '../../../base/poll.ts'
+import { print, printError, type CliContext } from '../../cli-context.ts'
+import { command } from '../../command/command.ts'
+import { text, toggle } from '../../command/flag.ts'
+import { askFollows } from '../../follow/follow-api.ts'
+import { commitText } from '../../follow/show-follow.ts'
+import { pathOf } from '../../stack/deploy/stack-services.ts'
+import { reconnecting } from '../../up/reconnect.ts'
+
+const POLL_MS = 300
+const GOOD: readonly FollowState[] = ['synced', 'paused', 'drifted']
+
+export const STACK_SYNC = command({
+  usage: '[OPTIONS] STACK',
+  words: [1, 1],
+  flags: {
+    commit: text('Refuse unless the branch is at this commit', { value: 'id' }),
+    prune: toggle('This time, remove services that the file no longer has'),
+    wait: toggle('Wait for the end, and exit with 1 if the commit is not deployed'),
+    yes: toggle('This time, deploy also if a service is parted from its data', { short: 'y' }),
+  },
+  run: async (context, { words: [stack = ''], flags }) => {
+    const request: SyncRequest = { Commit: flags.commit ?? '', Prune: flags.prune, Yes: flags.yes }
+    const { Number: number } = await askFollows<SyncResponse>(context, 'POST', pathOf(stack, 'sync'), request)
+    if (!flags.wait)
+      return print(context, `The leader syncs ${stack} now. To see the result: shoal stack status ${stack}`)
+    const follow = await untilAnswered(context, stack, number)
+    const { State, Reason, Remedy, Refusal, Output = '', Deployed } = follow
+    const failure = (message: string): Error => new ShoalError('failed-precondition', 'sync-failed', message)
+    if (State === 'unreachable') throw failure(`${Reason}\n${Remedy}`)
+    if (follow.Answered === number && Refusal !== '') throw failure(`The stack ${stack} was not synced. ${Refusal}`)
+    print(context, Output)
+    if (!GOOD.includes(State)) throw failure(`${Reason}\n${Remedy}`)
+    if (Reason !== '') printError(context, `${Reason} ${Remedy}`)
+    print(context, `${stack} is at ${commitText(Deployed)}`)
+  },
+})
+
+/** A commit that was pushed meanwhile is waited for too, since it replaces the result. */
+async function untilAnswered(context: CliContext, stack: string, number: number): Promise<FollowJson> {
+  let told = ''
+  const look = async (): Promise<FollowJson | undefined> => {
+    const follow = await reconnecting(context, async () =>
+      askFollows<FollowJson>(context, 'GET', pathOf(stack, 'follow')),
+    )
+    const { State, Head, Deployed } = follow
+    if (follow.Answered >= number && State !== 'syncing' && State !== 'pending') return follow
+    if (State === 'syncing' && Head !== undefined && Head.ID !== Deployed?.ID && Head.ID !== told) {
+      told = Head.ID
+      printError(context, `Waiting for ${commitText(Head)}`)
+    }
+    return undefined
+  }
+  return (await poll(look, { clock: context.clock, intervalMs: POLL_MS, signal: context.signal })) as FollowJson
+}

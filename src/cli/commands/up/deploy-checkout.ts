@@ -1,0 +1,137 @@
+/** `shoal up` for a followed stack. The leader's daemon runs it in a sandbox. */
+import { existsSync, realpathSync } from 'node:fs'
+import { dirname, join, relative } from 'node:path'
+import { Writable } from 'node:stream'
+import { OUTPUT_LENGTH_MAX, type CheckoutOrder } from '../../../api/swarm/follow-order.ts'
+import type { SyncResult } from '../../../api/swarm/follow.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { maskValues } from '../../../base/mask-values.ts'
+import { composeVariables, findComposeFiles, findDockerfile } from '../../../compose/load/find-files.ts'
+import type { StackModel } from '../../../compose/model.ts'
+import { isWithin } from '../../../compose/project/local-tree.ts'
+import { printError, type CliContext } from '../../cli-context.ts'
+import { command } from '../../command/command.ts'
+import { explainFileError } from '../../file-error.ts'
+import { explainFailure, missingImage } from '../../follow/explain-failure.ts'
+import { describeImage } from '../../registry/describe-image.ts'
+import { registryAuth } from '../../registry/pull-image.ts'
+import type { SopsFiles } from '../../../compose/sops/sops-files.ts'
+import { sopsFilesOf } from '../../stack/sops-files.ts'
+import { convertBuilds } from '../../stack/convert-builds.ts'
+import { readStdin } from '../../stack/load-for-command.ts'
+import { changedContext, openCluster } from '../../up/choose-cluster.ts'
+import { findSource, type Source } from '../../up/find-source.ts'
+import { connectionLost, isOutage } from '../../up/reconnect.ts'
+import { UP_FLAGS, type UpFlags } from './up-flags.ts'
+import { up } from './up.ts'
+
+const AUTH_VARIABLE = 'DOCKER_AUTH_CONFIG'
+/** In the place of the flags that the messages of `shoal up` name. */
+const HINTS: Readonly<Record<string, string>> = {
+  'ingress-off': 'For a followed stack: shoal swarm update --acme-directory letsencrypt',
+}
+
+export const DEPLOY_CHECKOUT = command({
+  usage: '',
+  words: [0, 0],
+  flags: {},
+  run: async given => {
+    const order = JSON.parse(Buffer.from(await readStdin(given)).toString()) as CheckoutOrder
+    let output = ''
+    const tail = new Writable({
+      write: (chunk: Buffer, _encoding, done) => {
+        output = (output + chunk.toString()).slice(-OUTPUT_LENGTH_MAX)
+        done()
+      },
+    })
+    const environment = { ...variablesOf(order), [AUTH_VARIABLE]: order.registryAuth }
+    const sops = { ageKey: order.ageIdentity, values: new Set<string>() }
+    const context = changedContext(given, {
+      stdout: tail,
+      stderr: tail,
+      environment,
+      sops,
+      setExitCode: () => undefined,
+    })
+    const result = await deploy(context, order).catch((thrown: unknown) => {
+      const error = isOutage(thrown) ? connectionLost(thrown) : thrown
+      printError(context, explainFileError(error))
+      if (error instanceof ShoalError && error.code in HINTS) printError(context, HINTS[error.code] ?? '')
+      const failure = explainFailure(error)
+      return { ...failure, reason: maskValues(failure.reason, sops.values) }
+    })
+    given.stdout.write(JSON.stringify({ ...result, output: maskValues(output, sops.values).trimEnd() }))
+  },
+})
+
+/** All that the files can read. */
+function variablesOf({ commit }: CheckoutOrder): Readonly<Record<string, string>> {
+  return { HOME: '/nonexistent', SHOAL_COMMIT: commit.id }
+}
+
+async function deploy(context: CliContext, order: CheckoutOrder): Promise<Partial<SyncResult>> {
+  const { commit, missingImage: image } = order
+  // Spares the stack a deployment and a rollback for each attempt.
+  if (image !== '' && (await describeImage(context, image, await registryAuth(context, image))) === undefined) {
+    printError(context, `The registry of ${image} does not answer with it yet`)
+    return missingImage(image)
+  }
+  using cluster = await openCluster(context)
+  const [flags, sops] = [flagsOf(order), sopsFilesOf(context)]
+  const source = await sops.run(() => sourceOf(order, sops))
+  const { hasChanges, revision } = await up(cluster, source, flags, {
+    commit: { ID: commit.id, Subject: commit.subject },
+    variables: variablesOf(order),
+    check: model => refuseCredentials(order.stack, model),
+  })
+  return hasChanges && flags['dry-run'] ? { outcome: 'planned' } : { outcome: 'synced', revision }
+}
+
+function flagsOf({ stack, source, registryAuth: auth }: CheckoutOrder): UpFlags {
+  const initial = Object.fromEntries(Object.entries(UP_FLAGS).map(([name, flag]) => [name, flag.initial])) as UpFlags
+  return {
+    ...initial,
+    'project-name': stack,
+    'env-file': source.envFiles,
+    profile: source.profiles,
+    host: source.hosts,
+    prune: source.prunes,
+    yes: source.isAgreed,
+    'dry-run': source.isPlanOnly,
+    'with-registry-auth': auth !== '',
+    'no-secret-commands': true,
+    quiet: true,
+  }
+}
+
+/** Enters the followed folder. A file in a folder above it is another stack's. */
+function sourceOf(order: CheckoutOrder, sops: SopsFiles): Source {
+  const { tree, source } = order
+  const folder = join(tree, source.folder)
+  const nothing = (what: string): Error => new ShoalError('not-found', 'nothing-to-deploy', `the commit has ${what}`)
+  if (!existsSync(folder) || !isWithin(tree, realpathSync(folder))) throw nothing(`no folder ${source.folder}`)
+  process.chdir(folder)
+  const [here, variables] = [process.cwd(), variablesOf(order)]
+  const settings = composeVariables(here, variables, source.envFiles, sops)
+  const [found] = findComposeFiles(here, settings).files
+  if (source.files.length > 0 || settings['COMPOSE_FILE'] || (found !== undefined && dirname(found) === here))
+    return findSource(here, variables, { ...source, sops })
+  const dockerfile = findDockerfile(here)
+  if (dockerfile === undefined)
+    throw nothing(`no compose.yaml and no Dockerfile in ${relative(tree, here) || 'its top folder'}`)
+  return findSource(here, variables, { ...source, files: [dockerfile] })
+}
+
+/** Builds take arguments and secrets from the command's own variables. */
+function refuseCredentials(stack: string, model: StackModel): void {
+  const asked = convertBuilds({ stack, model, isShoal: true }).flatMap(({ flags }) => [
+    flags['build-arg'],
+    flags.secret,
+  ])
+  if (asked.join().includes(AUTH_VARIABLE))
+    throw new ShoalError(
+      'invalid-argument',
+      'bad-stack-file',
+      `a build of a followed stack cannot have ${AUTH_VARIABLE}`,
+    )
+}

@@ -1,0 +1,66 @@
+import type { SyncResult } from '../../api/swarm/follow.ts'
+import { messageOf, ShoalError } from '../../base/errors.ts'
+
+/** What the network, a registry or a proxy says while it is away or overloaded. */
+const OUTAGE =
+  /ECONN|ETIMEDOUT|EHOSTUNREACH|ENETUNREACH|EAI_AGAIN|ENOTFOUND|connection (refused|reset)|time(d )?out|too ?many ?requests|\b(429|50[0234]) [A-Z]|cannot reach/i
+const RUN_FAILED = /did not complete successfully|returned a non-zero code/
+const NO_IMAGE = /No such image: ([^\s"]+?)[.,;:)]?(?:[\s"]|$)/
+
+export type Failure = Pick<SyncResult, 'reason'> & Partial<SyncResult>
+
+/**
+ * What a failure of `shoal up` means for a followed stack. Viewers and chat services get the reason, so it quotes
+ * nothing of files or logs. Outages are retried; what the commit itself has caused is not.
+ */
+export function explainFailure(error: unknown): Failure {
+  const code = error instanceof ShoalError ? error.code : ''
+  const text = messageOf(error)
+  const cause = error instanceof Error && error.cause !== undefined ? messageOf(error.cause) : ''
+  switch (code) {
+    case 'stack-failed':
+      return rolloutFailure(text, cause.split('\n')[0] ?? '')
+    case 'build-failed':
+      return OUTAGE.test(cause) && !RUN_FAILED.test(cause)
+        ? { reason: 'A build cannot reach a registry or a server.', retry: 'always' }
+        : // Its steps may download something too.
+          { reason: 'A build has failed.', retry: RUN_FAILED.test(cause) ? 'twice' : 'never' }
+    case 'bad-stack-file': {
+      const place = /^[\w./-]{1,100}:\d+:\d+(?=:)/m.exec(text)?.[0]
+      return { reason: `Its files are refused${place === undefined ? '' : `, first at ${place}`}.` }
+    }
+    case 'nothing-to-deploy':
+      return { reason: 'It has no Compose file with a service in the followed folder, and no Dockerfile.' }
+    case 'not-confirmed':
+      return {
+        outcome: 'unconfirmed',
+        reason: "It would part a service from its data, or has none of the stack's services.",
+      }
+    case 'ingress-off':
+      return { reason: 'It has host names, and the HTTP ingress is off.', retry: 'always' }
+    case 'stack-changed':
+      return { reason: 'Somebody else has changed the stack meanwhile.', retry: 'always' }
+    case 'api-error':
+      if (/deployer/.test(text)) return { reason: 'It needs more than the rights of a deployer of this stack.' }
+      return { reason: 'The managers have refused it.', retry: 'twice' }
+    case 'connection-lost':
+    case 'no-builder':
+      return { reason: 'The leader or a builder did not answer.', retry: 'always' }
+    default:
+      return { reason: 'The deployment has failed.', retry: 'twice' }
+  }
+}
+
+export function missingImage(image: string): Failure {
+  return { reason: `The image ${image} cannot be pulled.`, retry: 'always', missingImage: image }
+}
+
+function rolloutFailure(text: string, cause: string): Failure {
+  const service = /^service ([\w-]+) /.exec(cause)?.[1]
+  const image = NO_IMAGE.exec(cause)?.[1]
+  const target = /was rolled back to revision (\d+)/.exec(text)?.[1]
+  const what = image === undefined ? { reason: `The service ${service} did not start.` } : missingImage(image)
+  if (target === undefined) return { ...what, hasTouched: true }
+  const reason = `${what.reason} The stack was rolled back to revision ${target}.`
+  return { ...what, outcome: 'rolled-back', reason, hasTouched: true }
+}

@@ -1,0 +1,31 @@
+import { FOLLOWS_PATH, type FollowJson } from '../../api/engine/follow-json.ts'
+import { versionNeeded } from '../../api/swarm/capability.ts'
+import { hasCode, ShoalError } from '../../base/errors.ts'
+import { printError, type CliContext } from '../cli-context.ts'
+import { isUnknownRoute } from '../commands/ingress/read-ingress.ts'
+import { keepsStacks } from '../stack/deploy/stack-services.ts'
+
+/** Calls a route of followed stacks. @throws ShoalError `managers-outdated` where there is none */
+export async function askFollows<T>(context: CliContext, method: string, path: string, body?: unknown): Promise<T> {
+  try {
+    return await context.api().json<T>(method, path, { body, signal: context.signal })
+  } catch (error) {
+    if (!isUnknownRoute(error)) throw error
+    const message = `following a repository needs ${versionNeeded('followed-stacks')} on all managers`
+    throw new ShoalError('not-implemented', 'managers-outdated', message)
+  }
+}
+
+export async function listFollows(context: CliContext): Promise<readonly FollowJson[]> {
+  return askFollows(context, 'GET', FOLLOWS_PATH)
+}
+
+/** After a removal. The stack keeps following, since its keys may be the only ones to its secrets. */
+export async function warnOfFollow(context: CliContext, stack: string): Promise<void> {
+  try {
+    if (!(await keepsStacks(context)) || !(await listFollows(context)).some(({ Stack }) => Stack === stack)) return
+    printError(context, `The next commit deploys ${stack} again. To end that: shoal stack unfollow ${stack}`)
+  } catch (error) {
+    if (!hasCode(error, 'managers-outdated') && !hasCode(error, 'api-error')) throw error
+  }
+}

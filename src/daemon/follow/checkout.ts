@@ -1,0 +1,137 @@
+import { chown, mkdir, readdir, rm, stat } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { FollowedStack } from '../../api/swarm/follow.ts'
+import type { StackCommit } from '../../api/swarm/objects.ts'
+import { someNames } from '../../api/swarm/trouble/new-trouble.ts'
+import { ShoalError } from '../../base/errors.ts'
+import { plainOutput } from '../../base/printable.ts'
+import { CHECKOUT_BYTES_MAX, git, tooLarge, type GitCall, type GitParts } from './git.ts'
+import { SANDBOX_USER } from './sandbox.ts'
+
+const LIST_MS = 30_000
+const FETCH_MS = 600_000
+const FILES_MAX = 100_000
+/** Each fetch adds one. With more, the next one begins anew. */
+const PACKS_MAX = 50
+const SUBJECT_LENGTH_MAX = 200
+const SUBMODULE_MODE = '160000'
+/** Keeps the next fetch small: the server learns from it what is here. */
+const HEAD_REF = 'refs/heads/followed'
+/** Where sandboxes have the files. */
+export const TREE = '/repository'
+
+export interface Head {
+  /** The whole name of the branch or tag. */
+  readonly ref: string
+  readonly id: string
+}
+
+/** The last commit of a followed branch in a folder of this host. Only what has changed is fetched and written. */
+export class Checkout implements AsyncDisposable {
+  /** The files, with an empty `.git` that marks the top for `shoal up`. */
+  readonly tree: string
+  readonly #folder: string
+  readonly #parts: GitParts
+  readonly #followed: FollowedStack
+  /** False also after git was interrupted, which leaves locks. */
+  #isUsable = false
+
+  constructor(folder: string, followed: FollowedStack, parts: GitParts) {
+    this.tree = join(folder, 'tree')
+    this.#folder = folder
+    this.#followed = followed
+    this.#parts = parts
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await rm(this.#folder, { recursive: true, force: true, maxRetries: 3 })
+  }
+
+  /** Asks the server, and writes nothing. @throws the errors of git() */
+  async findHead(signal: AbortSignal): Promise<Head> {
+    const { remote = '', ref = '' } = this.#followed.source ?? {}
+    const isDefault = ref === '' || ref === 'HEAD'
+    const names = isDefault ? ['HEAD'] : ref.startsWith('refs/') ? [ref] : [`refs/heads/${ref}`, `refs/tags/${ref}`]
+    // These flags keep a forge from sending the refs of all its pull requests.
+    const kinds = names.length > 1 ? ['--heads', '--tags'] : []
+    const args = ['ls-remote', ...kinds, '--', remote, ...names.flatMap(name => [name, `${name}^{}`])]
+    const listed = await git(this.#parts, args, { signal, limitMs: LIST_MS, remote: this.#followed })
+    const ids = new Map(listed.split('\n').map(line => line.split('\t').reverse() as [string, string]))
+    for (const name of names) {
+      const id = ids.get(`${name}^{}`) ?? ids.get(name)
+      if (id !== undefined) return { ref: name, id }
+    }
+    const what = isDefault ? 'no default branch with a commit' : `no branch or tag ${ref}`
+    throw new ShoalError('unavailable', 'git-failed', `it has ${what}`)
+  }
+
+  /** @returns the commit, which may be newer than `head` @throws the errors of git() */
+  async fetch(head: Head, signal: AbortSignal): Promise<StackCommit> {
+    if (!this.#isUsable || (await this.#isOvergrown())) await this.#beginAnew(head, signal)
+    const { remote = '' } = this.#followed.source ?? {}
+    const only = ['-q', '--depth=1', '--no-tags', '--no-recurse-submodules', '--no-write-fetch-head']
+    const stored = head.ref.startsWith('refs/tags/') ? 'refs/tags/followed' : HEAD_REF
+    await this.#git(['fetch', ...only, '--', remote, `+${head.ref}:${stored}`], signal, { remote: this.#followed })
+    const [id = '', subject = ''] = (
+      await this.#git(['log', '-1', '--format=%H%n%<(400,trunc)%s', stored], signal)
+    ).split('\n')
+    return { id, subject: [...plainOutput(subject)].slice(0, SUBJECT_LENGTH_MAX).join('') }
+  }
+
+  /** @throws ShoalError `checkout-too-large`, `checkout-incomplete`; the errors of git() */
+  async write({ id }: StackCommit, signal: AbortSignal): Promise<void> {
+    // Before anything is written: a small pack can name the same tree a billion times.
+    const entries = namesIn(await this.#git(['ls-tree', '-r', '-t', '-l', '-z', id], signal))
+    if (entries.length > FILES_MAX) throw tooLarge(`it has more than ${FILES_MAX} files and folders`)
+    const bytes = entries.reduce((sum, entry) => sum + (Number(/^\S+ blob \S+ +(\d+)/.exec(entry)?.[1]) || 0), 0)
+    if (bytes > CHECKOUT_BYTES_MAX) throw tooLarge('its files have more than 1 GiB')
+    await this.#git(['checkout', '-q', '--force', '--detach', id], signal)
+    if (this.#followed.source?.mayBeIncomplete === true) return
+    const pathOf = (entry: string): string => entry.slice(entry.indexOf('\t') + 1)
+    const hasAttributes = entries.some(entry => entry.endsWith('.gitattributes'))
+    const absent = [
+      ...entries.filter(entry => entry.startsWith(SUBMODULE_MODE)).map(pathOf),
+      ...(hasAttributes ? namesIn(await this.#git(['ls-files', '-z', ':(attr:filter=lfs)'], signal)) : []),
+    ]
+    if (absent.length === 0) return
+    const message =
+      `submodules and files of Git LFS are not fetched: ${someNames(absent).slice(0, 300)}. If the stack does not ` +
+      'need them, repeat "shoal stack follow" with --allow-incomplete'
+    throw new ShoalError('failed-precondition', 'checkout-incomplete', message)
+  }
+
+  async #beginAnew({ id }: Head, signal: AbortSignal): Promise<void> {
+    await this[Symbol.asyncDispose]()
+    await mkdir(this.#folder, { recursive: true, mode: 0o700 })
+    for (const path of [join(this.#folder, 'git'), this.tree, join(this.tree, '.git')]) {
+      await mkdir(path)
+      await chown(path, SANDBOX_USER, SANDBOX_USER)
+    }
+    const format = `--object-format=${id.length === 64 ? 'sha256' : 'sha1'}`
+    await this.#git(['init', '-q', '--template=', '--initial-branch=none', format], signal)
+  }
+
+  async #isOvergrown(): Promise<boolean> {
+    const folder = join(this.#folder, 'git/objects/pack')
+    const packs = (await readdir(folder).catch(() => undefined))?.filter(name => name.endsWith('.pack'))
+    if (packs === undefined || packs.length > PACKS_MAX) return true
+    const sizes = await Promise.all(packs.map(async name => (await stat(join(folder, name))).size))
+    return sizes.reduce((sum, size) => sum + size, 0) > CHECKOUT_BYTES_MAX
+  }
+
+  async #git(args: readonly string[], signal: AbortSignal, more: Pick<GitCall, 'remote'> = {}): Promise<string> {
+    const mounts = [
+      { from: join(this.#folder, 'git'), at: '/git', isWritable: true },
+      { from: this.tree, at: TREE, isWritable: true },
+    ]
+    this.#isUsable = false
+    const call = { signal, limitMs: FETCH_MS, mounts, ...more }
+    const output = await git(this.#parts, ['-C', TREE, '--git-dir=/git', `--work-tree=${TREE}`, ...args], call)
+    this.#isUsable = true
+    return output
+  }
+}
+
+function namesIn(output: string): readonly string[] {
+  return output.split('\0').slice(0, -1)
+}

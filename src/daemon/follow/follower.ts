@@ -1,0 +1,150 @@
+import { Alarm } from '../../../agent/volumes/alarm.ts'
+import { make } from '../../api/codec/codec.ts'
+import { FOLLOWS_RPC } from '../../api/codec/methods.ts'
+import type { FollowedStack, FollowJob, ReportHeadRequest, SyncResult, SyncRun } from '../../api/swarm/follow.ts'
+import type { StackCommit } from '../../api/swarm/objects.ts'
+import { sentence } from '../../api/swarm/trouble/new-trouble.ts'
+import { abortable } from '../../base/abort.ts'
+import { delayAfter } from '../../base/backoff.ts'
+import { hasCode, messageOf } from '../../base/errors.ts'
+import type { Limiter } from '../../base/limiter.ts'
+import type { Logger } from '../../base/logger.ts'
+import type { RpcClient } from '../../base/rpc.ts'
+import { TaskGroup } from '../../base/task-group.ts'
+import { Checkout } from './checkout.ts'
+import { deployCheckout, type DeployParts } from './deploy-checkout.ts'
+import type { GitParts } from './git.ts'
+
+/** Between two looks, however many webhooks come. */
+const PAUSE_MS = 500
+const RETRY_BASE_MS = 2_000
+
+export interface FollowerParts extends GitParts, DeployParts {
+  readonly manager: RpcClient
+  readonly logger: Logger
+  /** Shared by all stacks. */
+  readonly fetches: Limiter
+  readonly deployments: Limiter
+}
+
+/** Keeps one stack at its branch, for one generation of its record. One deployment at a time, and none is queued. */
+export class Follower implements AsyncDisposable {
+  readonly generation: number
+  readonly #parts: FollowerParts
+  readonly #name: string
+  readonly #checkout: Checkout
+  readonly #group: TaskGroup
+  readonly #alarm: Alarm
+  #followed: FollowedStack
+  #nudges: number
+
+  constructor({ name, followed = make('FollowedStack', {}), nudges }: FollowJob, folder: string, parts: FollowerParts) {
+    this.generation = followed.generation
+    this.#parts = parts
+    this.#name = name
+    this.#followed = followed
+    this.#nudges = nudges
+    this.#checkout = new Checkout(folder, followed, parts)
+    this.#alarm = new Alarm(parts.clock)
+    this.#group = new TaskGroup(parts.logger)
+    this.#group.run(`follow the repository of ${name}`, signal => this.#work(signal))
+  }
+
+  update({ followed = this.#followed, nudges }: FollowJob): void {
+    const reasons = ({ order, intervalMs, run }: FollowedStack): string =>
+      [order?.number, intervalMs, run?.retryAtMs ?? 0].join()
+    if (nudges !== this.#nudges || reasons(followed) !== reasons(this.#followed)) this.#alarm.ring()
+    this.#followed = followed
+    this.#nudges = nudges
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#group[Symbol.asyncDispose]()
+    await this.#checkout[Symbol.asyncDispose]()
+  }
+
+  async #work(signal: AbortSignal): Promise<void> {
+    const { clock, logger } = this.#parts
+    for (let failures = 0; ;) {
+      const beganMs = clock.monotonicMs()
+      const isRead = await this.#look(signal).catch((err: unknown) => {
+        signal.throwIfAborted()
+        logger.warn('cannot follow a repository now, trying again', { stack: this.#name, err })
+        return false
+      })
+      failures = isRead ? 0 : failures + 1
+      await this.#alarm.wait(this.#waitMs(failures), signal)
+      await clock.sleep(Math.max(0, beganMs + PAUSE_MS - clock.monotonicMs()), signal)
+    }
+  }
+
+  #waitMs(failures: number): number {
+    const { intervalMs, run } = this.#followed
+    if (failures > 0) return delayAfter(failures, { baseMs: RETRY_BASE_MS, maxMs: intervalMs })
+    const isRetried = run !== undefined && run.retryAtMs > 0 && run.heldBy === 0
+    return isRetried ? Math.min(intervalMs, Math.max(0, run.retryAtMs - this.#parts.clock.nowMs())) : intervalMs
+  }
+
+  /** @returns false if the repository could not be read */
+  async #look(signal: AbortSignal): Promise<boolean> {
+    const { manager, fetches, deployments, logger } = this.#parts
+    const about = { name: this.#name, generation: this.generation }
+    const order = this.#followed.order?.number ?? 0
+    const report = async (news: Partial<ReportHeadRequest>) =>
+      manager.unary(FOLLOWS_RPC.reportHead, make('ReportHeadRequest', { ...about, order, ...news }), { signal })
+    const read = async <T>(work: () => Promise<T>): Promise<T | undefined> =>
+      abortable(
+        fetches.run(async () => (signal.aborted ? undefined : work())),
+        signal,
+      ).catch(async (error: unknown) => {
+        signal.throwIfAborted()
+        await report({ sourceError: messageOf(error) })
+        return undefined
+      })
+    const head = await read(() => this.#checkout.findHead(signal))
+    if (head === undefined) return false
+    if ((await report({ head: { id: head.id, subject: '' } })).run === undefined) return true
+    const commit = await read(() => this.#checkout.fetch(head, signal))
+    if (commit === undefined) return false
+    const { run, missingImage } = await report({ head: commit, begins: true })
+    if (run === undefined) return true
+    const result = await abortable(
+      deployments.run(() => this.#deploy(commit, run, missingImage, signal)),
+      signal,
+    )
+    logger.info('a commit was handled', { stack: this.#name, commit: commit.id, outcome: result.outcome })
+    await manager.unary(FOLLOWS_RPC.reportSync, { ...about, result }, { signal })
+    return true
+  }
+
+  async #deploy(
+    commit: StackCommit,
+    { order }: SyncRun,
+    missingImage: string,
+    signal: AbortSignal,
+  ): Promise<SyncResult> {
+    const { source: stored = make('FollowSource', {}), keys, registryAuth } = this.#followed
+    const source = {
+      ...stored,
+      prunes: stored.prunes || order?.prunes === true,
+      isAgreed: stored.isAgreed || order?.isAgreed === true,
+      isPlanOnly: stored.isPlanOnly && order === undefined,
+    }
+    const given = {
+      stack: this.#name,
+      source,
+      commit,
+      ageIdentity: keys?.ageIdentity ?? '',
+      registryAuth,
+      missingImage,
+    }
+    try {
+      await this.#checkout.write(commit, signal)
+      return await deployCheckout(this.#parts, this.#checkout.tree, given, signal)
+    } catch (error) {
+      signal.throwIfAborted()
+      const isFinal = hasCode(error, 'checkout-too-large') || hasCode(error, 'checkout-incomplete')
+      return make('SyncResult', { reason: sentence(messageOf(error)), retry: isFinal ? 'never' : 'always' })
+    }
+  }
+}
