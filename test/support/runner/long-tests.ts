@@ -69,6 +69,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/dashboard-ingress', 110, 'src/daemon/access src/daemon/http-ingress manager/dashboard- src/dashboard/gate'),
   row('long/dashboard-views', 120, 'src/dashboard/page src/dashboard/model src/daemon/load'),
   row('long/deploy-tokens', 90, 'manager/control/deployer manager/access src/http/access src/daemon/access src/client'),
+  row('long/deployer-builds', 120, 'src/cli/stack/images src/daemon/pushed-images manager/pushed-images agent/build'),
   row('long/differential-builds', 60, 'agent/build agent/dockerfile src/http/routes/build.ts'),
   row(
     'long/differential-cluster',
