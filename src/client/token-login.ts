@@ -5,7 +5,6 @@ import { describeEndpoint, type Endpoint, type TcpEndpoint } from './endpoint.ts
 import { variable, type Environment } from './environment.ts'
 
 const HTTPS_PORT = 443
-const GITHUB_TIMEOUT_MS = 30_000
 
 export interface Target {
   /** As the user wrote it. */
@@ -57,7 +56,7 @@ async function githubToken(environment: Environment, audience: string): Promise<
     const url = new URL(address)
     url.searchParams.set('audience', variable(environment, 'SHOAL_AUDIENCE') ?? audience)
     const headers = { authorization: `Bearer ${environment['ACTIONS_ID_TOKEN_REQUEST_TOKEN']}` }
-    const response = await fetch(url, { headers, signal: AbortSignal.timeout(GITHUB_TIMEOUT_MS) })
+    const response = await fetch(url, { headers })
     if (!response.ok) throw new Error(`status ${response.status}`)
     return ((await response.json()) as { readonly value: string }).value
   } catch (error) {

@@ -2,15 +2,12 @@ import { wildcardOver } from '../../../src/api/swarm/http/certificate-names.ts'
 import type { HttpRoute } from '../../../src/api/swarm/http/http-route.ts'
 import { takesFromLabel } from '../../../src/api/swarm/http/route-conflicts.ts'
 import { secretsOf } from '../../../src/api/swarm/http/route-parts.ts'
-import { ServiceRoutes } from '../../../src/api/swarm/http/service-routes.ts'
 import type { ServiceSpec } from '../../../src/api/swarm/specs.ts'
 import type { Ownership } from './ownership.ts'
 
-const ROUTES = new ServiceRoutes()
-
 /** A sentence for each way in which a service's routes would get the requests or the secrets of others. */
 export function routeFaults(owner: Ownership, spec: ServiceSpec): readonly string[] {
-  const read = ROUTES.read(spec)
+  const read = owner.routes.read(spec)
   // A Traefik of the cluster would act on what the ingress cannot read.
   if (typeof read === 'string') return [read]
   const takesFrom = takesFromLabel(spec.annotations?.labels ?? {})
@@ -32,7 +29,7 @@ export function routeFaults(owner: Ownership, spec: ServiceSpec): readonly strin
 
 function hostFaults(owner: Ownership, routes: readonly HttpRoute[]): readonly string[] {
   if (routes.length === 0) return []
-  const taken = owner.foreignServices.flatMap(service => (owner.mayUse(service) ? [] : ROUTES.of(service)))
+  const taken = owner.foreignServices.flatMap(service => (owner.mayUse(service) ? [] : owner.routes.of(service)))
   return routes
     .filter(({ host }) =>
       taken.some(

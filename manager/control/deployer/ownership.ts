@@ -1,3 +1,4 @@
+import { ServiceRoutes } from '../../../src/api/swarm/http/service-routes.ts'
 import type { Service } from '../../../src/api/swarm/objects.ts'
 import type { Annotations } from '../../../src/api/swarm/specs.ts'
 import { isInScope, scopeIn, SHARED_WITH, type StackScope } from '../../../src/api/swarm/stack-scope.ts'
@@ -12,6 +13,7 @@ export interface Labelled {
 export class Ownership {
   readonly view: StoreView
   readonly stack: string
+  readonly routes = new ServiceRoutes()
   readonly #scope: StackScope
 
   constructor(view: StoreView, scope: StackScope, stack: string) {

@@ -71,7 +71,8 @@ async function end({ store, issuers, clock }: OidcParts, request: ApiRequest): P
 
 /** @param secrets empty: removes the cookie */
 function redirect(Location: string, secrets: string): Reply {
-  const cookie = `${COOKIE}=${secrets}; Max-Age=${secrets === '' ? 0 : COOKIE_SECONDS}; Path=/; Secure; HttpOnly; SameSite=Lax`
+  const seconds = secrets === '' ? 0 : COOKIE_SECONDS
+  const cookie = `${COOKIE}=${secrets}; Max-Age=${seconds}; Path=/; Secure; HttpOnly; SameSite=Lax`
   return { kind: 'empty', status: 303, headers: { Location, 'Set-Cookie': cookie } }
 }
 

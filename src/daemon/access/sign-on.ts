@@ -1,4 +1,4 @@
-/** The two halves of OIDC's authorization code flow. The browser keeps what lies between them, so any manager can end it. */
+/** OIDC's authorization code flow. The browser keeps its state, so any manager can finish it. */
 import * as oidc from 'openid-client'
 import { ROLES, type Role } from '../../api/dashboard/access.ts'
 import type { SignOn } from '../../api/swarm/access.ts'

@@ -12,8 +12,9 @@ import type { CheckParts } from './check-routes.ts'
 import { ingressOfNodes } from './remote-ingress.ts'
 
 /**
- * The routes, certificates and problems of the HTTP ingress, its check and its access log. All are for admins, and deployers see their own routes: host
+ * The routes, certificates and problems of the HTTP ingress, its check and its access log. All are for admins: host
  * names come from labels, which other roles do not see, and the log has clients' addresses and paths with tokens.
+ * Deployers see their own routes.
  */
 export function httpIngress(parts: Pick<FeatureParts, 'control' | 'clock' | 'taskAccess' | 'ingress'>): FeatureApi {
   const { control: backend, clock, taskAccess } = parts
