@@ -16,8 +16,9 @@ interface Definition {
     Record<string, { readonly type: string; readonly rule?: string; readonly keyType?: string }>
   >
 }
-const DEFINITIONS: Readonly<Record<string, Definition | object | undefined>> = SCHEMA.nested.shoal.nested.v1.nested
-const fieldsOf = (type: string): Definition['fields'] => (DEFINITIONS[type] as Definition | undefined)?.fields
+const DEFINITIONS: Readonly<Record<string, object | undefined>> = SCHEMA.nested.shoal.nested.v1.nested
+const definitionOf = (type: string): Definition | undefined => DEFINITIONS[type]
+const fieldsOf = (type: string): Definition['fields'] => definitionOf(type)?.fields
 const TABLES = [
   ['ServiceSpec', SERVICE_FIELDS],
   ['NetworkSpec', NETWORK_FIELDS],

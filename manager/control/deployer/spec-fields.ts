@@ -180,7 +180,8 @@ export function refusedFields(table: FieldTable, message: object, prefix = ''): 
     if (typeof decision !== 'function')
       return [value].flat().flatMap(item => refusedFields(decision, item as object, `${path}.`))
     const verdict = decision(value as never)
-    return verdict === true ? [] : `${path}: ${typeof value === 'object' ? '' : `not ${String(value)}, `}${verdict}`
+    const given = typeof value === 'string' || typeof value === 'number' ? `not ${value}, ` : ''
+    return verdict === true ? [] : `${path}: ${given}${verdict}`
   })
 }
 

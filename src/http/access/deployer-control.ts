@@ -38,19 +38,19 @@ export function deployerControl(control: ControlBackend, scope: StackScope): Con
       const ids = new Set(services.map(({ id }) => id))
       return { services, statuses: all.statuses.filter(({ serviceId }) => ids.has(serviceId)) }
     },
-    create: writer.create,
-    update: writer.update,
-    remove: writer.remove,
-    planStack: writer.planStack,
-    deployStack: writer.deployStack,
-    removeStack: writer.removeStack,
+    create: writer.create.bind(writer),
+    update: writer.update.bind(writer),
+    remove: writer.remove.bind(writer),
+    planStack: writer.planStack.bind(writer),
+    deployStack: writer.deployStack.bind(writer),
+    removeStack: writer.removeStack.bind(writer),
     reportRollout: async (request, signal) => {
       checkInScope(scope, request.name)
       return control.reportRollout(request, signal)
     },
     // Their routes take the ids from get() and list().
-    serviceStatuses: control.serviceStatuses,
-    subscribeLogs: control.subscribeLogs,
+    serviceStatuses: control.serviceStatuses.bind(control),
+    subscribeLogs: control.subscribeLogs.bind(control),
     explainPlacement: refuse,
     watch: refuse,
     asDeployer: refuse,

@@ -75,7 +75,7 @@ const NARROWED: Readonly<
     const container = (await bodyOf(await handler(request))) as ContainerInspectResponse | undefined
     const taskId = container?.Config?.Labels?.[TASK_LABEL]
     const task = taskId && (await control.get('task', taskId, request.signal).catch(() => undefined))
-    if (task && task.status?.container?.containerId === container?.Id) return json(views.DEPLOYER_CONTAINER(container))
+    if (task && task.status?.container?.containerId === container.Id) return json(views.DEPLOYER_CONTAINER(container))
     throw new ShoalError('not-found', 'no-such-container', `No such container: ${request.params['id']}`)
   },
 }
