@@ -11,6 +11,7 @@ import { balance } from './balance.ts'
 import { BUILDS, builds } from './builds.ts'
 import { controlPlane, failovers } from './control-plane.ts'
 import { deploy } from './deploy.ts'
+import { follow } from './follow.ts'
 import { density, logs, run, runWithoutNetwork, type Subject } from './engine-workloads.ts'
 import { measureFloor } from './floor.ts'
 import { encryption } from './machines/encryption.ts'
@@ -43,6 +44,7 @@ const BALANCE = 'balance'
 const HTTP = 'http'
 const HTTP_SCALE = 'http-scale'
 const DEPLOY = 'deploy'
+const FOLLOW = 'follow'
 const VOLUMES = 'volumes'
 const LOG_SEARCH = 'log-search'
 /** On whole machines, beside a Docker Swarm on others. */
@@ -74,6 +76,7 @@ const names = [
   HTTP,
   HTTP_SCALE,
   DEPLOY,
+  FOLLOW,
   VOLUMES,
   LOG_SEARCH,
   ENCRYPTION,
@@ -140,6 +143,7 @@ const lines = [
   ...(chosen.includes(HTTP_SCALE) ? await httpScale(Number(values.services), sizes.rounds) : []),
   ...(chosen.some(name => BUILDS.includes(name)) ? await builds(chosen, sizes.rounds) : []),
   ...(chosen.includes(DEPLOY) ? await deploy(sizes.rounds) : []),
+  ...(chosen.includes(FOLLOW) ? await follow(sizes.rounds) : []),
   ...(chosen.includes(VOLUMES) ? await volumes(sizes.rounds) : []),
   ...(chosen.includes(LOG_SEARCH) ? await logSearch(sizes.rounds) : []),
   ...(chosen.includes(ENCRYPTION) ? await encryption(sizes.rounds) : []),

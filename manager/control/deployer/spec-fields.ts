@@ -32,7 +32,7 @@ const VOLUME_LABELS = 'shoal\\.volume\\.(follow|single-writer|copies|every|freez
 const SERVICE_LABELS = [
   STACK_LABELS,
   VOLUME_LABELS,
-  'shoal\\.(affinity|reaches|depends-on|rebalance|preview|takes-routes-from|shared-with|up\\.host)',
+  'shoal\\.(affinity|reaches|depends-on|rebalance|preview|decrypted|takes-routes-from|shared-with|up\\.host)',
   'shoal\\.(http|update|cronjob)(\\..*)?',
   'swarm\\.cronjob\\..*',
   // Not `prometheus`, which the leader would fetch from its host's network.
@@ -40,7 +40,7 @@ const SERVICE_LABELS = [
   'traefik\\.(enable|(http|docker|swarm)\\..*)',
 ].join('|')
 const annotations = (known: string): FieldTable => ({ name: 'allowed', labels: labels(known) })
-const OBJECT_ANNOTATIONS = annotations(`${STACK_LABELS}|shoal\\.(preview|shared-with)`)
+const OBJECT_ANNOTATIONS = annotations(`${STACK_LABELS}|shoal\\.(preview|decrypted|shared-with)`)
 
 /** Those that every container has, for files that drop all and add some. */
 const DEFAULT_CAPABILITIES = new RegExp(

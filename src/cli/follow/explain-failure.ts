@@ -2,10 +2,11 @@ import type { SyncResult } from '../../api/swarm/follow.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
 
 /** What the network, a registry or a proxy says while it is away or overloaded. */
-const OUTAGE =
-  /ECONN|ETIMEDOUT|EHOSTUNREACH|ENETUNREACH|EAI_AGAIN|ENOTFOUND|connection (refused|reset)|time(d )?out|too ?many ?requests|\b(429|50[0234]) [A-Z]|cannot reach/i
+const OUTAGE = /dial tcp|ECONN|connection reset|time(d )?out|too ?many ?requests|\b(429|50[0234]) [A-Z]/i
 const RUN_FAILED = /did not complete successfully|returned a non-zero code/
 const NO_IMAGE = /No such image: ([^\s"]+?)[.,;:)]?(?:[\s"]|$)/
+
+const NOT_ALLOWED = { reason: 'It needs more than the rights of a deployer of this stack.' }
 
 export type Failure = Pick<SyncResult, 'reason'> & Partial<SyncResult>
 
@@ -21,10 +22,11 @@ export function explainFailure(error: unknown): Failure {
     case 'stack-failed':
       return rolloutFailure(text, cause.split('\n')[0] ?? '')
     case 'build-failed':
+      if (/a deployer/.test(cause) && !RUN_FAILED.test(cause)) return NOT_ALLOWED
       return OUTAGE.test(cause) && !RUN_FAILED.test(cause)
         ? { reason: 'A build cannot reach a registry or a server.', retry: 'always' }
         : // Its steps may download something too.
-          { reason: 'A build has failed.', retry: RUN_FAILED.test(cause) ? 'twice' : 'never' }
+          { reason: 'A build has failed.', retry: 'twice' }
     case 'bad-stack-file': {
       const place = /^[\w./-]{1,100}:\d+:\d+(?=:)/m.exec(text)?.[0]
       return { reason: `Its files are refused${place === undefined ? '' : `, first at ${place}`}.` }
@@ -40,8 +42,10 @@ export function explainFailure(error: unknown): Failure {
       return { reason: 'It has host names, and the HTTP ingress is off.', retry: 'always' }
     case 'stack-changed':
       return { reason: 'Somebody else has changed the stack meanwhile.', retry: 'always' }
+    case 'out-of-scope':
+      return NOT_ALLOWED
     case 'api-error':
-      if (/deployer/.test(text)) return { reason: 'It needs more than the rights of a deployer of this stack.' }
+      if (/deployer/.test(text)) return NOT_ALLOWED
       return { reason: 'The managers have refused it.', retry: 'twice' }
     case 'connection-lost':
     case 'no-builder':

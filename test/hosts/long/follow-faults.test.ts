@@ -6,11 +6,11 @@ import { dispose } from '../../support/dispose.ts'
 import type { Repository } from '../../support/git-server.ts'
 import { run } from '../../support/lab.ts'
 import { eventually } from '../../support/until.ts'
-import { FollowLab, LIMIT_MS, sleeperFile, webFile } from './follow/follow-lab.ts'
+import { FollowLab, LIMIT_MS, REGISTRY, sleeperFile, webFile } from './follow/follow-lab.ts'
 import { DOCKERFILE } from './up/developer.ts'
 
 const HOSTS = [1, 2, 3]
-const IMAGE = '127.0.0.1:5000/app'
+const IMAGE = `${REGISTRY}/app`
 
 let world: FollowLab
 let shop: Repository
@@ -73,7 +73,7 @@ test('a repository that is away is a trouble, and its commit is deployed when it
   await eventually('no trouble is left', LIMIT_MS, async () => (await world.troubles('shop')).length === 0 || undefined)
 })
 
-test('a registry that is away is tried again, for an image and for a base image', async t => {
+test('a registry that is away is tried again, for an image and for a base image', async () => {
   const options = { address: '127.0.0.1', port: 5000 }
   const registries = async () => Promise.all(HOSTS.map(async host => DebianRegistry.start(world.lab, host, options)))
   const first = await registries()
@@ -91,8 +91,7 @@ test('a registry that is away is tried again, for an image and for a base image'
     ['pulled', /cannot be pulled/],
     ['built', /cannot reach a registry/],
   ] as const) {
-    const { Reason, RetryAt, Output = '' } = await world.reaches(stack, 'failed')
-    t.diagnostic(Output)
+    const { Reason, RetryAt } = await world.reaches(stack, 'failed')
     assert.match(Reason, reason)
     assert.notEqual(RetryAt, undefined)
   }
@@ -107,13 +106,14 @@ test('a leader that is killed in a rollout leaves no process, and the next one e
     /h(\d) Leader/.exec(await world.lab.ok(2, 'node', 'ls', '--format', '{{.Hostname}} {{.ManagerStatus}}'))?.[1],
   )
   world.host = leader === 2 ? 3 : 2
-  const slow = webFile(8080).replace('monitor: 2s', 'monitor: 8s')
+  const slow = webFile(8080).replace('monitor: 2s', 'monitor: 30s')
   const during = shop.push('During', { 'compose.yaml': slow, version: 'v12' })
   await eventually('it is rolled out', LIMIT_MS, async () => (await world.history('shop'))[0] === during || undefined)
   const sandboxes = async () => (await run('pgrep', ['-f', `${world.lab.folder}/h${leader}/exec/follow`])).stdout
   assert.notEqual(await sandboxes(), '')
+  // Its webhook dies with the leader.
+  const last = shop.push('After', { 'compose.yaml': webFile(8080), version: 'v13' })
   await world.lab.lab('kill', String(leader))
   await eventually('its sandbox has ended', LIMIT_MS, async () => (await sandboxes()) === '' || undefined)
-  // Its webhook may find no leader.
-  await endsAt(shop.push('After', { 'compose.yaml': webFile(8080), version: 'v13' }), 'v13')
+  await endsAt(last, 'v13')
 })

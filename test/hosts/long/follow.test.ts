@@ -39,6 +39,8 @@ const BUSY = `  tick:
 
 let world: FollowLab
 let ops: Repository
+/** The stack with a schedule and the autoscaler, after its last change. */
+let busyBefore: object
 before(async () => {
   world = await FollowLab.up('shoalfollow', 1)
   ops = world.server.create('ops')
@@ -94,7 +96,6 @@ test("over HTTPS a second stack follows the same repository, and each one's comm
   assert.deepEqual([await world.tasks('shop'), await world.history('shop')], [shop, history])
   busyBefore = { history: await world.history('busy'), tasks: await tasksOf('busy_app') }
 })
-let busyBefore: object
 
 test('a changed file beside the stack reaches the service that mounts it, and no other', async () => {
   const web = await tasksOf('shop_web')
@@ -151,7 +152,6 @@ test('the dashboard shows the commit and why it is not the last one, and syncs',
     await visitor.sees(/shop/)
     await visitor.page.getByRole('link', { name: 'Services' }).first().click()
     await visitor.sees(/rolled back\s+[0-9a-f]{7} Mended <i>[^]*The service shop_web did not start/)
-    if (process.env['PICTURE']) await visitor.page.screenshot({ path: process.env['PICTURE'] })
     await visitor.page.getByRole('button', { name: 'Sync busy…' }).click()
     await visitor.page.getByRole('button', { name: 'Sync', exact: true }).click()
     await eventually(

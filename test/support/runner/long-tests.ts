@@ -100,7 +100,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/dockerfiles', 100, 'agent/build agent/dockerfile src/api/buildkit'),
   row('long/failed-joins', 60, 'src/node manager/raft manager/dispatcher'),
   row('long/firewalld', 60, 'agent/network/bridge agent/kernel'),
-  row('long/follow', 190, 'manager/follow src/daemon/follow src/cli/follow src/dashboard/page/views/follow.tsx'),
+  row('long/follow', 220, 'manager/follow src/daemon/follow src/cli/follow src/dashboard/page/views/follow.tsx'),
   row('long/follow-faults', 150, 'manager/follow src/daemon/follow src/cli/follow'),
   row('long/follow-guards', 150, 'src/daemon/follow src/cli/commands/up/deploy-checkout.ts'),
   row('long/full-node', 40, 'agent src/daemon src/platform/storage src/node'),

@@ -28,11 +28,14 @@ export const STACK_SYNC = command({
       return print(context, `The leader syncs ${stack} now. To see the result: shoal stack status ${stack}`)
     const follow = await untilAnswered(context, stack, number)
     const { State, Reason, Remedy, Refusal, Output = '', Deployed } = follow
-    const failure = (message: string): Error => new ShoalError('failed-precondition', 'sync-failed', message)
+    const failure = (message: string): Error => new ShoalError('failed-precondition', 'not-synced', message)
     if (State === 'unreachable') throw failure(`${Reason}\n${Remedy}`)
     if (follow.Answered === number && Refusal !== '') throw failure(`The stack ${stack} was not synced. ${Refusal}`)
     print(context, Output)
     if (!GOOD.includes(State)) throw failure(`${Reason}\n${Remedy}`)
+    // A later sync has taken the place of this one.
+    if (follow.Answered > number && Deployed?.ID.startsWith(flags.commit?.trim().toLowerCase() ?? '') !== true)
+      throw failure(`The stack ${stack} is at ${commitText(Deployed)}, and not at ${flags.commit}`)
     if (Reason !== '') printError(context, `${Reason} ${Remedy}`)
     print(context, `${stack} is at ${commitText(Deployed)}`)
   },

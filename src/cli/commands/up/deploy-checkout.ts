@@ -79,7 +79,7 @@ async function deploy(context: CliContext, order: CheckoutOrder): Promise<Partia
   using cluster = await openCluster(context)
   const [flags, sops] = [flagsOf(order), sopsFilesOf(context)]
   const source = await sops.run(() => sourceOf(order, sops))
-  const { hasChanges, revision } = await up(cluster, source, flags, {
+  const { hasChanges, revision } = await up({ ...cluster, title: 'this cluster' }, source, flags, {
     commit: { ID: commit.id, Subject: commit.subject },
     variables: variablesOf(order),
     check: model => refuseCredentials(order.stack, model),

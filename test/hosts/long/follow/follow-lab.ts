@@ -1,16 +1,19 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { FollowJson, FollowResponse, FollowState } from '../../../../src/api/engine/follow-json.ts'
 import type { TroubleJson, TroublesJson } from '../../../../src/api/engine/trouble-json.ts'
 import { ApiClient } from '../../../../src/client/api-client.ts'
+import { shoalOk } from '../../../support/dashboard-lab.ts'
 import { GitServer, labCertificate, type Repository } from '../../../support/git-server.ts'
 import { Lab, run } from '../../../support/lab.ts'
 import { eventually } from '../../../support/until.ts'
 
 export const LIMIT_MS = 150_000
-export const GATE_PORT = 7443
+/** Where tests may start one. */
+export const REGISTRY = '127.0.0.1:5000'
+const GATE_PORT = 7443
 
 export const webFile = (port: number, more = ''): string => `services:
   web:
@@ -33,26 +36,27 @@ ${more}`
 export class FollowLab implements AsyncDisposable {
   readonly lab: Lab
   readonly server: GitServer
-  /** Of the daemons. */
-  readonly flags: readonly string[]
   /** The manager that is asked. */
   host = 1
   readonly #folder: string
 
-  private constructor(lab: Lab, server: GitServer, flags: readonly string[], folder: string) {
+  private constructor(lab: Lab, server: GitServer, folder: string) {
     this.lab = lab
     this.server = server
-    this.flags = flags
     this.#folder = folder
   }
 
   static async up(name: string, managers: number): Promise<FollowLab> {
     const folder = mkdtempSync(join(tmpdir(), 'shoal-gate-'))
     const [cert, key] = labCertificate(folder, ['10.99.0.1', '10.99.0.2', '10.99.0.3'])
+    const config = join(folder, 'daemon.json')
+    writeFileSync(config, JSON.stringify({ builder: { deployerHosts: [REGISTRY] } }))
     const flags = ['--dashboard', `tcp://0.0.0.0:${GATE_PORT}`, '--dashboard-cert', cert, '--dashboard-key', key]
-    const lab = await Lab.up(name, managers, { flags: [...flags, '--debug'] })
+    const lab = await Lab.up(name, managers, { flags: [...flags, '--config-file', config, '--debug'] })
     const [server] = await Promise.all([GitServer.start(lab), lab.form(managers, managers)])
-    return new FollowLab(lab, server, flags, folder)
+    // A deployer's builds do not see the images of a host.
+    await shoalOk(lab, 1, 'machine', 'push', '--to', `unix://${lab.socket(1)}`, 'busybox')
+    return new FollowLab(lab, server, folder)
   }
 
   async get<T>(path: string): Promise<T> {
