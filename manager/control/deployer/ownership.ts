@@ -54,7 +54,7 @@ export class Ownership {
     ]
     const lower = name.toLowerCase()
     const isTaken = stacks
-      .filter((other): boolean => other.length > this.stack.length && !isInScope(this.#scope, other))
+      .filter(other => other.length > this.stack.length && !isInScope(this.#scope, other))
       .map(other => `${other}_`.toLowerCase())
       .some(other => lower.startsWith(other) || (isBeginning && other.startsWith(lower)))
     return isTaken ? "begins with another stack's name" : undefined

@@ -11,7 +11,7 @@ export const SHARED_WITH = 'shoal.shared-with'
 /** On a secret: the stacks whose deployers may name it for their backups. They cannot read it. */
 export const BACKUPS_FOR = 'shoal.backups-for'
 
-export function isInScope(scope: StackScope, stack: string | undefined): stack is string {
+export function isInScope(scope: StackScope, stack: string | undefined): boolean {
   if (stack === undefined || stack === '') return false
   return scope.some(pattern => (pattern.endsWith('*') ? stack.startsWith(pattern.slice(0, -1)) : stack === pattern))
 }
