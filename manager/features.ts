@@ -5,6 +5,7 @@ import { DASHBOARD_RELAY } from './dashboard-relay.ts'
 import type { ManagerFeature } from './feature/feature.ts'
 import { FOLLOW } from './follow/feature.ts'
 import { HTTP_INGRESS } from './http-ingress/feature.ts'
+import { IMAGE_UPDATES } from './image-updates/feature.ts'
 import { ONE_OFFS } from './one-offs/feature.ts'
 import { PREVIEWS } from './previews/feature.ts'
 import { PUSHED_IMAGES } from './pushed-images/feature.ts'
@@ -18,6 +19,7 @@ export const FEATURES: readonly ManagerFeature[] = [
   DASHBOARD_RELAY,
   FOLLOW,
   HTTP_INGRESS,
+  IMAGE_UPDATES,
   ONE_OFFS,
   PREVIEWS,
   PUSHED_IMAGES,

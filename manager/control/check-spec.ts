@@ -2,10 +2,12 @@ import { versionNeeded, withVersions } from '../../src/api/swarm/capability.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { Service } from '../../src/api/swarm/objects.ts'
 import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
+import { imagePolicyOf } from '../../src/api/swarm/image-policy.ts'
 import { updateLabelNames } from '../../src/api/swarm/update-labels.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { refuseWaitingForItself } from '../start-order/dependencies.ts'
+import { refuseMoreWatches } from '../store/image-watches.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { managersWithout } from '../store/outdated-managers.ts'
 import { checkHttpRoutes, type PlannedServices } from './check-http-routes.ts'
@@ -34,6 +36,7 @@ export function checkSpec(
   checkHttpRoutes(view, checked, routes, before, planned)
   checkPowers(view, spec, before?.spec)
   checkUpdateLabels(view, spec, before?.spec)
+  if (imagePolicyOf(spec) !== undefined && imagePolicyOf(before?.spec) === undefined) refuseMoreWatches(view)
   return checked
 }
 

@@ -35,6 +35,7 @@ import { checkTarget, confine } from './deployer/confine.ts'
 import { filterObjects } from './filter-objects.ts'
 import { findObject } from '../store/find-object.ts'
 import { gatherMessages } from './gather-messages.ts'
+import { withUpdatedImage } from './keep-updated-image.ts'
 import { createNetwork, removeNetwork } from './network-commands.ts'
 import { removeNode, updateNode, type ManagerMembership } from './node-commands.ts'
 import { planRoot } from './plan-root.ts'
@@ -153,9 +154,10 @@ export class ControlService {
       if (tx.claim(request.requestId ?? '', request.id) !== undefined) return request.id
       switch (request.kind) {
         case 'service': {
-          const { id } = findObject(tx, 'service', request.id)
+          const service = findObject(tx, 'service', request.id)
+          const { id } = service
           const known = sharingProblems(tx, id)
-          isWritten = updateService(tx, request, nowMs, this.#routes)
+          isWritten = updateService(tx, withUpdatedImage(request, service), nowMs, this.#routes)
           refuseWaitingForItself(tx, findObject(tx, 'service', id))
           refuseBadSharing(tx, id, known)
           return request.id

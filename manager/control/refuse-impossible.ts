@@ -4,6 +4,7 @@ import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { readAffinityLabel } from '../../src/api/swarm/affinity.ts'
 import { readDependsOnLabel } from '../../src/api/swarm/depends-on.ts'
+import { readImagePolicy } from '../../src/api/swarm/image-policy.ts'
 import { readReachesLabel } from '../../src/api/swarm/isolation.ts'
 import { orReason } from '../../src/api/swarm/label-values.ts'
 import { readUpdateLabels } from '../../src/api/swarm/update-labels.ts'
@@ -11,6 +12,7 @@ import { volumeLabelProblems } from '../../src/api/swarm/volume/check-volumes.ts
 import { tryAutoscaleLabels } from '../autoscale/autoscale-labels.ts'
 import { backupScheduleProblems } from '../schedule/backup-schedules.ts'
 import { tryScheduleLabels } from '../schedule/schedule-labels.ts'
+import { windowOpensMs } from '../schedule/update-window.ts'
 
 /** Also Docker's limit. Each task has a copy, and Linux cannot start a program with 2 MiB of environment variables. */
 const SPEC_BYTES_MAX = 1.5 * 1024 * 1024
@@ -58,6 +60,7 @@ function impossible(spec: ServiceSpec): readonly string[] {
     reaches,
     dependsOn,
     orReason(() => readUpdateLabels(spec.annotations?.labels ?? {})),
+    orReason(() => windowOpensMs(readImagePolicy(spec)?.window, 0)),
   ])
     if (typeof settings === 'string') reasons.push(settings)
   return reasons

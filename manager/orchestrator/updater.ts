@@ -67,11 +67,13 @@ function isCurrent(service: Service, slot: Slot): boolean {
   return slot.live.length <= 1 && task?.specVersion === service.specVersion && !lacksIngress(service, task)
 }
 
-/** A rollback has its own config. */
+/** A rollback has its own config. Nobody waits for an image update, so a pause would leave the service broken. */
 function configOf(service: Service): EffectiveUpdateConfig {
   const state = service.updateStatus?.state
   const isRollback = state === 'rollback-started' || state === 'rollback-paused'
-  return updateConfigOf(isRollback ? service.spec?.rollback : service.spec?.update)
+  if (isRollback) return updateConfigOf(service.spec?.rollback)
+  const config = updateConfigOf(service.spec?.update)
+  return service.unattendedSpecVersion === service.specVersion ? { ...config, failureAction: 'rollback' } : config
 }
 
 /** Omits the tasks whose last status is from before a user resumed the update in spite of its failures. */

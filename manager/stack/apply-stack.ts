@@ -1,10 +1,11 @@
 import type { Service, StackCommit, StackRevision } from '../../src/api/swarm/objects.ts'
-import type { Annotations, ConfigSpec, SecretSpec } from '../../src/api/swarm/specs.ts'
+import type { Annotations, ConfigSpec, SecretSpec, ServiceSpec } from '../../src/api/swarm/specs.ts'
 import type { ChangeStackRequest, StackChange, StackContent } from '../../src/api/swarm/stacks.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { AFTER_FAILURE, STACK_LABEL } from '../../src/api/swarm/stack.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { checkNewCertificate } from '../control/check-own-certificates.ts'
+import { keepUpdatedImage } from '../control/keep-updated-image.ts'
 import type { Blob, BlobKind } from '../store/blob-versions.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { applyBlob } from './apply-blobs.ts'
@@ -64,7 +65,16 @@ export function applyStack(
   for (const spec of content.secrets) changes.push(applyBlob(tx, 'secret', spec, nextId()))
   for (const spec of content.configs) changes.push(applyBlob(tx, 'config', spec, nextId()))
   for (const spec of content.clusterVolumes) changes.push(applyClusterVolume(tx, spec, nextId()))
-  changes.push(...applyServices(tx, content.services, services, nextId, nowMs))
+  const kept = (spec: ServiceSpec): ServiceSpec => keepUpdatedImage(spec, tx.findByName('service', nameOf({ spec })))
+  changes.push(
+    ...applyServices(
+      tx,
+      revision === undefined ? content.services.map(kept) : content.services,
+      services,
+      nextId,
+      nowMs,
+    ),
+  )
   if (revision !== undefined) markRestored(tx, services)
   // Only now, since a service and its certificate may get another host name together.
   for (const { kind, action, name } of changes)

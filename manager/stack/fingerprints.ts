@@ -1,3 +1,4 @@
+import { imagePolicyOf } from '../../src/api/swarm/image-policy.ts'
 import type { StackRevision } from '../../src/api/swarm/objects.ts'
 import { plainServiceSpec } from '../../src/api/swarm/plain-task-spec.ts'
 import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
@@ -9,7 +10,6 @@ import { withoutEmpty } from './same-content.ts'
 import { nameOf } from './stack-objects.ts'
 
 const DIGITS = 16
-const UPDATE_LABEL = 'shoal.update'
 
 /** A digest of each object of a stack, by "KIND NAME". What the cluster changes by itself does not count. */
 export function fingerprintsOf(
@@ -35,7 +35,7 @@ function asked(given: ServiceSpec): unknown {
   return {
     ...spec,
     ...(isScaled && { replicated: undefined, replicatedJob: undefined }),
-    ...((labels[UPDATE_LABEL]?.trim() ?? 'notify') !== 'notify' && { task: { ...task, ...anyImage } }),
+    ...(imagePolicyOf(given)?.updates === true && { task: { ...task, ...anyImage } }),
   }
 }
 

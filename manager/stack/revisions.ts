@@ -4,7 +4,7 @@ import { NOTED_MESSAGE } from '../../src/api/swarm/stack.ts'
 import { serviceMode } from '../../src/api/swarm/task-state.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { Blob } from '../store/blob-versions.ts'
-import type { StoreView } from '../store/object-store.ts'
+import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { isSameContent } from './same-content.ts'
 import { askedSpec, stackObjects } from './stack-objects.ts'
 import { managersWithout } from '../store/outdated-managers.ts'
@@ -61,6 +61,14 @@ export function withNewRevision(view: StoreView, name: string, note: RevisionNot
     ...(stack ?? { id: name, spec: { annotations: { name, labels: {} } } }),
     revisions: [...(stack?.revisions ?? []), revision].slice(-REVISIONS_MAX),
   }
+}
+
+/** Stores the revision of withNewRevision(), if there is one. */
+export function noteRevision(tx: StoreTx, name: string, how: RevisionNote, nowMs: number): void {
+  const stack = withNewRevision(tx, name, how, nowMs)
+  if (stack === undefined) return
+  if (tx.get('stack', name) === undefined) tx.create('stack', stack)
+  else tx.update('stack', stack)
 }
 
 function isSameRevision(a: ReturnType<typeof currentContent>, b: ReturnType<typeof currentContent>): boolean {

@@ -21,7 +21,7 @@ import { applyStack, idsNeeded, type AppliedStack } from './apply-stack.ts'
 import { withForecast } from './forecast.ts'
 import { planIdOf } from './plan-id.ts'
 import { removeStack } from './remove-stack.ts'
-import { NOTED, revisionBeforeFailure, withNewRevision, type RevisionNote } from './revisions.ts'
+import { NOTED, noteRevision, revisionBeforeFailure } from './revisions.ts'
 import { confirmRevision, replacedBy, RolloutLeases } from './rollouts.ts'
 import { stackObjects } from './stack-objects.ts'
 
@@ -72,7 +72,7 @@ export class StackService {
       const planId = planIdOf(tx, request, changes)
       if (request.planId !== '' && request.planId !== planId) throw outdated(request, planId)
       const isWatched = request.watched === true
-      note(
+      noteRevision(
         tx,
         name,
         { client, message, file, ...(commit && { commit }), ...(isWatched && { unconfirmed: true }) },
@@ -127,14 +127,7 @@ function withRollbackTarget(tx: StoreTx, request: ChangeStackRequest): ChangeSta
 
 /** Adds a revision for what other clients deployed, so that a rollback can return to it. */
 function noteOthers(tx: StoreTx, name: string, nowMs: number): void {
-  if (stackObjects(tx, name).services.length > 0) note(tx, name, { client: '', ...NOTED }, nowMs)
-}
-
-function note(tx: StoreTx, name: string, how: RevisionNote, nowMs: number): void {
-  const stack = withNewRevision(tx, name, how, nowMs)
-  if (stack === undefined) return
-  if (tx.get('stack', name) === undefined) tx.create('stack', stack)
-  else tx.update('stack', stack)
+  if (stackObjects(tx, name).services.length > 0) noteRevision(tx, name, { client: '', ...NOTED }, nowMs)
 }
 
 function markUnapproved(tx: StoreTx, name: string, number: number): void {

@@ -10,6 +10,7 @@ import { channelFindings } from './channel-findings.ts'
 import { CrashRecords, endedMs, isCrash } from './crash-records.ts'
 import type { Finding, Scene } from './finding.ts'
 import { followFindings } from './follow-findings.ts'
+import { imageFindings } from './image-findings.ts'
 import { nodeFindings, type ManagerReach } from './node-findings.ts'
 import type { ReportBoard } from './report-board.ts'
 import { responseFindings } from './response-findings.ts'
@@ -63,6 +64,7 @@ export class TroubleFinder {
       ...this.#certificates.find(scene),
       ...followFindings(scene),
       ...volumeFindings(scene),
+      ...imageFindings(scene),
       ...channelFindings(scene),
     ])
   }

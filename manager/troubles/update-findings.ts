@@ -5,6 +5,7 @@ import { httpErrorsIn } from '../../src/api/swarm/update-messages.ts'
 import { groupBy } from '../../src/base/group-by.ts'
 import { endedMs, hasFailed } from './crash-records.ts'
 import { HOUR_MS, MINUTE_MS, SECOND_MS, serviceSubject, unchanged, type Finding, type Scene } from './finding.ts'
+import { skippedImage } from './image-findings.ts'
 import type { ServiceDigest } from './service-digest.ts'
 import { explainFailure, type Explanation } from './task-failure.ts'
 
@@ -116,6 +117,7 @@ function rollback(scene: Scene, service: Service, lastFailure: LastFailure): rea
   return [
     {
       ...why,
+      cause: why.cause + skippedImage(scene, service, startedMs(service)),
       kind: 'rolled-back',
       key: `${service.id}@${startedMs(service)}`,
       subject,

@@ -3,6 +3,7 @@ import { alerts } from './alerts/feature.ts'
 import type { DaemonFeature, FeatureApi, FeatureParts } from './feature.ts'
 import { follows } from './follow/feature.ts'
 import { httpIngress } from './http-ingress/feature.ts'
+import { imageUpdates } from './image-updates/feature.ts'
 import { logs } from './logs/feature.ts'
 import { oneOffs } from './one-offs/feature.ts'
 import { portForward } from './port-forward/feature.ts'
@@ -17,6 +18,7 @@ const FEATURES: readonly DaemonFeature[] = [
   alerts,
   follows,
   httpIngress,
+  imageUpdates,
   logs,
   oneOffs,
   portForward,

@@ -1,5 +1,5 @@
 import { spawn, type ChildProcess } from 'node:child_process'
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { closeSync, existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { run, type Output } from './lab.ts'
 import { eventually } from './until.ts'
@@ -61,16 +61,24 @@ export class DebianRegistry implements AsyncDisposable {
         ...(options.auth === true ? { auth: { htpasswd: { realm: 'test', path: join(folder, 'htpasswd') } } } : {}),
       }),
     )
+    const log = openSync(join(folder, 'access.log'), 'a')
     const child = spawn('bash', [lab.script, 'exec', String(host), 'docker-registry', 'serve', config], {
       env: { ...process.env, LAB: lab.name },
-      stdio: 'ignore',
+      stdio: ['ignore', log, 'ignore'],
     })
+    closeSync(log)
     const registry = new DebianRegistry(folder, child)
     const url = `${options.tls === true ? 'https' : 'http'}://${options.address}:${options.port}/v2/`
     await eventually(`the registry at ${url} answers`, 20_000, async () =>
       (await lab.lab('exec', String(host), 'curl', '-sko', '/dev/null', url)).status === 0 ? true : undefined,
     )
     return registry
+  }
+
+  /** The requests so far, as "HEAD /v2/app/manifests/1 200". */
+  requests(): readonly string[] {
+    const lines = readFileSync(join(this.folder, 'access.log'), 'utf8').matchAll(/"(\w+ \S+) HTTP\S+" (\d+)/g)
+    return [...lines].map(([, request, status]) => `${request} ${status}`)
   }
 
   /** The file that holds a blob. */

@@ -3,7 +3,7 @@ import { parseImageConfig } from '../image/image-config.ts'
 import { parseManifest } from './manifest.ts'
 import type { RepositoryClient } from './repository-client.ts'
 
-const CONFIG_BYTES_MAX = 8 * 1024 * 1024
+export const CONFIG_BYTES_MAX = 8 * 1024 * 1024
 
 /**
  * Reads the digest and platforms of a tag or digest from its registry.

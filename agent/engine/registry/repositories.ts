@@ -16,7 +16,7 @@ import { clientError } from './registry-error.ts'
 import type { RegistryImagesOptions } from './registry-images.ts'
 import { RepositoryClient } from './repository-client.ts'
 
-/** Repositories in registries, for builds: they read and write documents that are no images of this host's store. */
+/** Repositories in registries, for builds and image updates, whose documents are no images of this host's store. */
 export class Repositories {
   readonly #options: RegistryImagesOptions
 

@@ -316,6 +316,17 @@ import type {
   WebhookSecret,
 } from '../swarm/follow.ts'
 import type {
+  AnswerTaken,
+  ImageUpdateStatus,
+  ImageWatch,
+  ListImageUpdatesRequest,
+  ListImageUpdatesResponse,
+  RegistryAnswer,
+  RegistryQuestion,
+  SeenImage,
+  WatchQuestionsRequest,
+} from '../swarm/image-updates.ts'
+import type {
   BlobChunk,
   BuildNode,
   FindNodeAddressesRequest,
@@ -576,6 +587,7 @@ export interface MessageTypes {
   readonly Annotations: Annotations
   readonly AnswerSearchRequest: AnswerSearchRequest
   readonly AnswerSearchResponse: AnswerSearchResponse
+  readonly AnswerTaken: AnswerTaken
   readonly Arrival: Arrival
   readonly AskOutageRequest: AskOutageRequest
   readonly AskOutageResponse: AskOutageResponse
@@ -781,6 +793,8 @@ export interface MessageTypes {
   readonly ImageDeployer: ImageDeployer
   readonly ImageHolder: ImageHolder
   readonly ImageOwner: ImageOwner
+  readonly ImageUpdateStatus: ImageUpdateStatus
+  readonly ImageWatch: ImageWatch
   readonly ImagesChanged: ImagesChanged
   readonly IpamConfig: IpamConfig
   readonly IpamOptions: IpamOptions
@@ -801,6 +815,8 @@ export interface MessageTypes {
   readonly ListBuildWorkersRequest: ListBuildWorkersRequest
   readonly ListBuildWorkersResponse: ListBuildWorkersResponse
   readonly ListFollowsResponse: ListFollowsResponse
+  readonly ListImageUpdatesRequest: ListImageUpdatesRequest
+  readonly ListImageUpdatesResponse: ListImageUpdatesResponse
   readonly ListImagesRequest: ListImagesRequest
   readonly ListImagesResponse: ListImagesResponse
   readonly ListObjectsRequest: ListObjectsRequest
@@ -915,6 +931,8 @@ export interface MessageTypes {
   readonly ReadLoadResponse: ReadLoadResponse
   readonly RecordImageRequest: RecordImageRequest
   readonly RecordImageResponse: RecordImageResponse
+  readonly RegistryAnswer: RegistryAnswer
+  readonly RegistryQuestion: RegistryQuestion
   readonly RelayPart: RelayPart
   readonly RelayTarget: RelayTarget
   readonly RemoveChannelRequest: RemoveChannelRequest
@@ -970,6 +988,7 @@ export interface MessageTypes {
   readonly Secret: Secret
   readonly SecretReference: SecretReference
   readonly SecretSpec: SecretSpec
+  readonly SeenImage: SeenImage
   readonly SentFile: SentFile
   readonly Service: Service
   readonly ServiceSpec: ServiceSpec
@@ -1081,6 +1100,7 @@ export interface MessageTypes {
   readonly WatchFollowsRequest: WatchFollowsRequest
   readonly WatchImagesRequest: WatchImagesRequest
   readonly WatchMessage: WatchMessage
+  readonly WatchQuestionsRequest: WatchQuestionsRequest
   readonly WatchRequest: WatchRequest
   readonly WatchSearchesRequest: WatchSearchesRequest
   readonly WatchUnlockKeyRequest: WatchUnlockKeyRequest

@@ -39,6 +39,14 @@ import type {
   WatchSearchesRequest,
 } from '../swarm/backups.ts'
 import type {
+  AnswerTaken,
+  ListImageUpdatesRequest,
+  ListImageUpdatesResponse,
+  RegistryAnswer,
+  RegistryQuestion,
+  WatchQuestionsRequest,
+} from '../swarm/image-updates.ts'
+import type {
   AskOutageRequest,
   AskOutageResponse,
   EndOutageRequest,
@@ -580,6 +588,27 @@ export const FOLLOWS_RPC = {
     'unary',
     'ReportSyncRequest',
     'FollowDone',
+  ),
+}
+
+export const IMAGE_UPDATES_RPC = {
+  list: rpcMethod<ListImageUpdatesRequest, ListImageUpdatesResponse>(
+    'shoal.v1.ImageUpdates/List',
+    'unary',
+    'ListImageUpdatesRequest',
+    'ListImageUpdatesResponse',
+  ),
+  watchQuestions: rpcMethod<WatchQuestionsRequest, RegistryQuestion>(
+    'shoal.v1.ImageUpdates/WatchQuestions',
+    'server-stream',
+    'WatchQuestionsRequest',
+    'RegistryQuestion',
+  ),
+  answer: rpcMethod<RegistryAnswer, AnswerTaken>(
+    'shoal.v1.ImageUpdates/Answer',
+    'unary',
+    'RegistryAnswer',
+    'AnswerTaken',
   ),
 }
 

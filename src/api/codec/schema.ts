@@ -5549,6 +5549,164 @@ export const SCHEMA = {
         }
        }
       },
+      "SeenImage": {
+       "fields": {
+        "tag": {
+         "type": "string",
+         "id": 1
+        },
+        "digest": {
+         "type": "string",
+         "id": 2
+        },
+        "sinceMs": {
+         "type": "int64",
+         "id": 3
+        },
+        "manifests": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 4
+        },
+        "wasRolledBack": {
+         "type": "bool",
+         "id": 5
+        }
+       }
+      },
+      "ImageWatch": {
+       "fields": {
+        "image": {
+         "type": "string",
+         "id": 1
+        },
+        "running": {
+         "type": "SeenImage",
+         "id": 2
+        },
+        "offered": {
+         "rule": "repeated",
+         "type": "SeenImage",
+         "id": 3
+        },
+        "behindSinceMs": {
+         "type": "int64",
+         "id": 4
+        },
+        "skipped": {
+         "rule": "repeated",
+         "type": "SeenImage",
+         "id": 5
+        },
+        "problem": {
+         "type": "string",
+         "id": 6
+        },
+        "problemSinceMs": {
+         "type": "int64",
+         "id": 7
+        },
+        "isExpected": {
+         "type": "bool",
+         "id": 8
+        }
+       }
+      },
+      "ImageUpdateStatus": {
+       "fields": {
+        "serviceId": {
+         "type": "string",
+         "id": 1
+        },
+        "service": {
+         "type": "string",
+         "id": 2
+        },
+        "policy": {
+         "type": "string",
+         "id": 3
+        },
+        "watch": {
+         "type": "ImageWatch",
+         "id": 4
+        },
+        "checkedAtMs": {
+         "type": "int64",
+         "id": 5
+        },
+        "dueAtMs": {
+         "type": "int64",
+         "id": 6
+        }
+       }
+      },
+      "ListImageUpdatesRequest": {
+       "fields": {}
+      },
+      "ListImageUpdatesResponse": {
+       "fields": {
+        "services": {
+         "rule": "repeated",
+         "type": "ImageUpdateStatus",
+         "id": 1
+        }
+       }
+      },
+      "RegistryTopic": {
+       "values": {
+        "tags": 0,
+        "digest": 1,
+        "manifests": 2
+       }
+      },
+      "RegistryQuestion": {
+       "fields": {
+        "id": {
+         "type": "uint64",
+         "id": 1
+        },
+        "topic": {
+         "type": "RegistryTopic",
+         "id": 2
+        },
+        "reference": {
+         "type": "string",
+         "id": 3
+        },
+        "registryAuth": {
+         "type": "string",
+         "id": 4
+        }
+       }
+      },
+      "RegistryAnswer": {
+       "fields": {
+        "id": {
+         "type": "uint64",
+         "id": 1
+        },
+        "values": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 2
+        },
+        "error": {
+         "type": "string",
+         "id": 3
+        }
+       }
+      },
+      "WatchQuestionsRequest": {
+       "fields": {
+        "nodeId": {
+         "type": "string",
+         "id": 1
+        }
+       }
+      },
+      "AnswerTaken": {
+       "fields": {}
+      },
       "ImageHolder": {
        "fields": {
         "nodeId": {
@@ -6724,6 +6882,11 @@ export const SCHEMA = {
           "restoredSpecVersion"
          ]
         },
+        "_unattendedSpecVersion": {
+         "oneof": [
+          "unattendedSpecVersion"
+         ]
+        },
         "_hasStickyVolumes": {
          "oneof": [
           "hasStickyVolumes"
@@ -6792,6 +6955,13 @@ export const SCHEMA = {
         "restoredSpecVersion": {
          "type": "uint64",
          "id": 14,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "unattendedSpecVersion": {
+         "type": "uint64",
+         "id": 15,
          "options": {
           "proto3_optional": true
          }
@@ -10712,6 +10882,8 @@ export const SCHEMA = {
         "backup-failed": 16,
         "tasks-stopped": 17,
         "patch-unfinished": 18,
+        "image-available": 19,
+        "image-update-stuck": 20,
         "repository-unreachable": 30,
         "sync-failed": 31,
         "stack-drifted": 32

@@ -24,7 +24,6 @@ const CAPABILITIES = [
       'port-forward',
       'tokens',
       'followed-stacks',
-      'image-updates',
     ],
   },
 ] as const

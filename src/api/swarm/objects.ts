@@ -262,6 +262,8 @@ export interface Service {
   readonly routeTimes?: RouteTimes
   /** the last spec_version that a rollback of its stack gave it */
   readonly restoredSpecVersion?: number
+  /** the last spec_version that an image update gave it */
+  readonly unattendedSpecVersion?: number
   /** default of shoal.volume.follow; absent: created before version 0.1.0 */
   readonly hasStickyVolumes?: boolean
 }

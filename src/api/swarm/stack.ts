@@ -3,6 +3,9 @@ import type { Annotations } from './specs.ts'
 /** Docker's label for the objects of a stack. */
 export const STACK_LABEL = 'com.docker.stack.namespace'
 
+/** Docker's label with the image's name from the stack file, while the spec has the digest. */
+export const STACK_IMAGE_LABEL = 'com.docker.stack.image'
+
 /** Ends the message of a revision that takes a failed deployment back. */
 export const AFTER_FAILURE = ' after a failure'
 

@@ -20,6 +20,8 @@ export type TroubleKind =
   | 'backup-failed'
   | 'tasks-stopped'
   | 'patch-unfinished'
+  | 'image-available'
+  | 'image-update-stuck'
   | 'repository-unreachable'
   | 'sync-failed'
   | 'stack-drifted'

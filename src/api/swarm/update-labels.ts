@@ -1,3 +1,4 @@
+import { IMAGE_POLICY_LABEL, IMAGE_POLICY_SETTINGS } from './image-policy.ts'
 import { countLabel, durationLabelMs, flagLabel, orReason, type Labels } from './label-values.ts'
 import type { Annotations } from './specs.ts'
 import { invalidSpec } from './validate-annotations.ts'
@@ -7,7 +8,14 @@ export const PAUSE_AFTER_LABEL = `${PREFIX}pause-after`
 export const CHECK_RESPONSES_LABEL = `${PREFIX}check-responses`
 export const WARM_UP_LABEL = `${PREFIX}warm-up`
 export const LISTEN_TIMEOUT_LABEL = `${PREFIX}listen-timeout`
-const KNOWN = [PAUSE_AFTER_LABEL, CHECK_RESPONSES_LABEL, WARM_UP_LABEL, LISTEN_TIMEOUT_LABEL]
+const KNOWN = [
+  PAUSE_AFTER_LABEL,
+  CHECK_RESPONSES_LABEL,
+  WARM_UP_LABEL,
+  LISTEN_TIMEOUT_LABEL,
+  IMAGE_POLICY_LABEL,
+  ...IMAGE_POLICY_SETTINGS,
+]
 
 /** What a service's labels add to its update config. */
 export interface UpdateLabels {
@@ -41,5 +49,5 @@ export function updateLabelsOf(annotations: Annotations | undefined): UpdateLabe
 }
 
 export function updateLabelNames(labels: Labels): readonly string[] {
-  return Object.keys(labels).filter(name => name.startsWith(PREFIX))
+  return Object.keys(labels).filter(name => name.startsWith(PREFIX) || name === IMAGE_POLICY_LABEL)
 }

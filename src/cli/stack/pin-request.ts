@@ -1,6 +1,7 @@
 import { withTag } from '../../api/engine/image-reference.ts'
 import type { StackRequest } from '../../api/engine/stack-json.ts'
 import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
+import { IMAGE_POLICY_LABEL } from '../../api/swarm/image-policy.ts'
 import type { CliContext } from '../cli-context.ts'
 import { describeImage } from '../registry/describe-image.ts'
 import { registryAuth } from '../registry/pull-image.ts'
@@ -37,7 +38,10 @@ export async function pinRequest(
     // The tag would leave the service unchanged, or bring what a registry has under that name.
     if (built !== undefined) return withImage(wanted, built.reference, built.platforms)
     const auth = options.withRegistryAuth ? await registryAuth(context, Labels?.[IMAGE_LABEL] ?? '') : {}
-    const resolve = options.resolveImage ?? resolveImage[Name] ?? options.byDefault ?? 'always'
+    // Its least age, its window and its skipped images would count for nothing.
+    const updatesItself = /^(?!notify|off|false)./i.test(Labels?.[IMAGE_POLICY_LABEL]?.trim() ?? '')
+    const resolve =
+      options.resolveImage ?? resolveImage[Name] ?? options.byDefault ?? (updatesItself ? 'changed' : 'always')
     const pinned = await pinImage(wanted, existing.get(Name), resolve, async image =>
       describeImage(context, image, auth),
     )

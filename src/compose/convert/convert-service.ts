@@ -1,5 +1,6 @@
 import type { HealthConfig } from '../../api/engine/engine-json.ts'
 import type { ContainerSpec, EndpointSpec, Privileges, ServiceSpec } from '../../api/engine/swarm-json.ts'
+import { STACK_IMAGE_LABEL } from '../../api/swarm/stack.ts'
 import type { HealthcheckModel, ServiceModel } from '../model-service.ts'
 import { effectiveCapabilities } from './capabilities.ts'
 import { convertMode, convertPlacement, convertResources, convertRestart, convertRollout } from './convert-deploy.ts'
@@ -15,7 +16,7 @@ import { faultAt, nameOf, withNamespace, type Scope } from './scope.ts'
 import { withTag } from '../../api/engine/image-reference.ts'
 
 /** Label with the image name from the file, while the spec has the digest. */
-export const IMAGE_LABEL = 'com.docker.stack.image'
+export const IMAGE_LABEL = STACK_IMAGE_LABEL
 
 /**
  * Converts a service exactly as the docker CLI does, including empty objects. Managers replace tasks whose spec

@@ -14,6 +14,7 @@ import { traefikRenamer, withTraefikPort } from './traefik-names.ts'
 const AUTOMATION: readonly (readonly [labels: RegExp, change: string])[] = [
   [/^(?:swarm|shoal)\.cronjob\./, 'no schedule, and so no task'],
   [/^swarm\.autoscaler(?:\.|$)/, 'no autoscaling'],
+  [/^shoal\.update(?:\.(?:every|min-age|window))?$/, 'no image updates'],
 ]
 const DATA_CARE = /^shoal\.volume\.(?:backup|copies|every|failover|freeze|before|after)(?:\.|$)/
 

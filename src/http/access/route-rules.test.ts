@@ -21,7 +21,7 @@ import { rulesWith } from './route-rules.ts'
 /** A second opinion on the table: opening a route to a lower role takes a change here too. */
 const OF_VIEWERS = new RegExp(
   '^(HEAD /_ping|GET /(_ping|version|info|events|' +
-    'shoal/(alerts|troubles|previews|live|load|logs|audit|tasks/{id}/placement)|' +
+    'shoal/(alerts|troubles|previews|image-updates|live|load|logs|audit|tasks/{id}/placement)|' +
     'shoal/(follows|stacks/{name}/follow)|' +
     '(services|tasks)(/{id}(/logs)?)?|(nodes|secrets|configs|networks)(/{id})?|' +
     'containers/(json|{id}/(json|logs|stats))))$',

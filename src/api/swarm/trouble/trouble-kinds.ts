@@ -12,6 +12,8 @@ export const TROUBLE_KINDS: readonly TroubleKind[] = [
   'tasks-pending',
   'update-paused',
   'rolled-back',
+  'image-available',
+  'image-update-stuck',
   'run-failed',
   'repository-unreachable',
   'sync-failed',

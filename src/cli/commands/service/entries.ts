@@ -71,4 +71,9 @@ export const SERVICE_ENTRIES: readonly Entry[] = [
     summary: 'Update a service',
     load: async () => (await import('./update.ts')).SERVICE_UPDATE,
   },
+  {
+    names: ['service updates'],
+    summary: 'List the services with the label shoal.update, and their newer images',
+    load: async () => (await import('./updates.ts')).SERVICE_UPDATES,
+  },
 ]

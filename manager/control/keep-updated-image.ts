@@ -1,0 +1,31 @@
+import { parseReference } from '../../src/api/engine/image-reference.ts'
+import type { UpdateObjectRequest } from '../../src/api/swarm/control.ts'
+import { imageOf, imagePolicyOf, withImage } from '../../src/api/swarm/image-policy.ts'
+import { orReason } from '../../src/api/swarm/label-values.ts'
+import type { Service } from '../../src/api/swarm/objects.ts'
+import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
+import { STACK_IMAGE_LABEL } from '../../src/api/swarm/stack.ts'
+
+/**
+ * For a service that updates its image, the image in its stack file is only where it starts. So a deployment of that
+ * same image, by any client, keeps the one that runs. A digest that the client has just resolved for the running tag is
+ * no step back, and counts.
+ */
+export function keepUpdatedImage(asked: ServiceSpec, service: Service | undefined): ServiceSpec {
+  const [policy, current] = [imagePolicyOf(asked), imagePolicyOf(service?.spec)]
+  const named = asked.annotations?.labels[STACK_IMAGE_LABEL]
+  if (policy?.updates !== true || current === undefined || named === undefined) return asked
+  const file = orReason(() => parseReference(named))
+  if (typeof file === 'string' || named !== service?.spec?.annotations?.labels[STACK_IMAGE_LABEL]) return asked
+  const { repository, tag, digest } = policy.image
+  if (repository !== file.repository || repository !== current.image.repository || tag !== (file.tag ?? 'latest'))
+    return asked
+  const isStepBack = tag === current.image.tag ? digest === file.digest : policy.range !== undefined
+  return isStepBack ? withImage(asked, imageOf(service.spec)) : asked
+}
+
+/** The same for the update of one service, by which `docker stack deploy` works. */
+export function withUpdatedImage(request: UpdateObjectRequest, service: Service): UpdateObjectRequest {
+  const asked = request.spec?.service
+  return asked === undefined ? request : { ...request, spec: { service: keepUpdatedImage(asked, service) } }
+}

@@ -1,0 +1,49 @@
+import { make } from '../../src/api/codec/codec.ts'
+import { withImage, type ImagePolicy } from '../../src/api/swarm/image-policy.ts'
+import type { ImageWatch, SeenImage } from '../../src/api/swarm/image-updates.ts'
+import type { Service } from '../../src/api/swarm/objects.ts'
+import { stackOf } from '../../src/api/swarm/stack.ts'
+import { updateService } from '../control/service-commands.ts'
+import { windowOpensMs } from '../schedule/update-window.ts'
+import { NOTED, noteRevision } from '../stack/revisions.ts'
+import { IMAGE_WATCH, referenceOf, shortReference } from '../store/image-watches.ts'
+import type { StoreTx, StoreView } from '../store/object-store.ts'
+
+/** After this time `shoal up` no longer takes back a deployment that it did not see run. */
+const UNCONFIRMED_MS = 3_600_000
+
+/** When the service may get its next image; Infinity if none is offered, or a running update must end first. */
+export function dueAtMs(
+  view: StoreView,
+  service: Service,
+  watch: ImageWatch,
+  policy: ImagePolicy,
+  nowMs: number,
+): number {
+  const state = service.updateStatus?.state ?? 'none'
+  const isBusy = state !== 'none' && !state.endsWith('completed')
+  const isUnverified = watch.problem !== '' && !watch.isExpected
+  if (!policy.updates || watch.offered.length === 0 || isBusy || isUnverified) return Infinity
+  const ripeMs = Math.min(...watch.offered.map(({ sinceMs }) => sinceMs)) + policy.minAgeMs
+  const last = view.get('stack', stackOf(service.spec?.annotations) ?? '')?.revisions.at(-1)
+  const settledMs = last?.unconfirmed === true ? last.createdAtMs + UNCONFIRMED_MS : 0
+  return windowOpensMs(policy.window, Math.max(nowMs, ripeMs, settledMs))
+}
+
+/** Gives a service an offered image, with a revision of its stack. @throws the errors of an update */
+export function applyUpdate(tx: StoreTx, service: Service, watch: ImageWatch, offer: SeenImage, nowMs: number): void {
+  const { id, spec, meta } = service
+  if (spec === undefined) return
+  const [image, stack] = [referenceOf(watch, offer), stackOf(spec.annotations)]
+  const { file = '', commit } = tx.get('stack', stack ?? '')?.revisions.at(-1) ?? {}
+  if (stack !== undefined) noteRevision(tx, stack, { client: '', ...NOTED }, nowMs)
+  const request = { kind: 'service', id, version: meta?.version, spec: { service: withImage(spec, image) } } as const
+  updateService(tx, make('UpdateObjectRequest', request), nowMs)
+  const updated = tx.get('service', id)
+  if (updated !== undefined) tx.update('service', { ...updated, unattendedSpecVersion: updated.specVersion })
+  const message = `image update: ${spec.annotations?.name} to ${shortReference(watch, offer)}`
+  if (stack !== undefined)
+    noteRevision(tx, stack, { client: 'image-updates', message, file, ...(commit && { commit }) }, nowMs)
+  const offered = watch.offered.slice(0, watch.offered.indexOf(offer))
+  IMAGE_WATCH.put(tx, id, { ...watch, image, running: offer, offered, behindSinceMs: offered.length > 0 ? nowMs : 0 })
+}

@@ -1,0 +1,63 @@
+import { IMAGE_UPDATES_RPC } from '../../src/api/codec/methods.ts'
+import { IMAGE_POLICY_LABEL, imagePolicyOf } from '../../src/api/swarm/image-policy.ts'
+import type { ImageUpdateStatus } from '../../src/api/swarm/image-updates.ts'
+import { untilAborted } from '../../src/base/abort.ts'
+import type { FeatureWork, ManagerFeature } from '../feature/feature.ts'
+import { MANAGER_READ, MANAGER_WRITE, rpc, streamHandler, unaryRpc } from '../feature/rpc.ts'
+import { IMAGE_WATCH, watchOf } from '../store/image-watches.ts'
+import type { StoreView } from '../store/object-store.ts'
+import { dueAtMs } from './apply-update.ts'
+import { ImageWatcher } from './image-watcher.ts'
+import { RegistryRelay } from './registry-relay.ts'
+
+interface Work extends FeatureWork {
+  readonly watcher: ImageWatcher
+  readonly relay: RegistryRelay
+}
+
+/** Newer images for the services with the label `shoal.update`. */
+export const IMAGE_UPDATES: ManagerFeature<Work> = {
+  kinds: [IMAGE_WATCH],
+  lead: parts => {
+    const relay = new RegistryRelay(parts.clock)
+    const watcher = new ImageWatcher(parts, relay.ask)
+    return { relay, watcher, services: [watcher] }
+  },
+  rpcs: ({ store, clock, nodeId }, work) => [
+    unaryRpc(IMAGE_UPDATES_RPC.list, MANAGER_READ, () => ({
+      services: statusesOf(store.view(), work().watcher, clock.nowMs()),
+    })),
+    rpc(
+      IMAGE_UPDATES_RPC.watchQuestions,
+      MANAGER_WRITE,
+      streamHandler(async function* (request, context) {
+        const { relay, watcher } = work()
+        const signal = AbortSignal.any([context.signal, watcher.signal])
+        if (request.nodeId === nodeId) yield* relay.questions(signal)
+        else await untilAborted(signal)
+      }),
+    ),
+    unaryRpc(IMAGE_UPDATES_RPC.answer, MANAGER_WRITE, answer => {
+      work().relay.answer(answer)
+      return {}
+    }),
+  ],
+}
+
+function statusesOf(view: StoreView, watcher: ImageWatcher, nowMs: number): readonly ImageUpdateStatus[] {
+  return view.list('service').flatMap(service => {
+    const { id, spec } = service
+    const policy = imagePolicyOf(spec)
+    if (policy === undefined) return []
+    const watch = watchOf(view, service, policy, nowMs)
+    const dueMs = dueAtMs(view, service, watch, policy, nowMs)
+    return {
+      serviceId: id,
+      service: spec?.annotations?.name ?? '',
+      policy: spec?.annotations?.labels[IMAGE_POLICY_LABEL] ?? '',
+      watch,
+      checkedAtMs: Math.round(watcher.checkedAtMs(id)),
+      dueAtMs: dueMs === Infinity ? 0 : Math.round(dueMs),
+    }
+  })
+}

@@ -1,0 +1,219 @@
+import assert from 'node:assert/strict'
+import test from 'node:test'
+// Loaded now, since the fake clock would run on while the watcher reads it from the disk.
+import 'semver/functions/satisfies.js'
+import { make } from '../../src/api/codec/codec.ts'
+import { CAPABILITY } from '../../src/api/swarm/capability.ts'
+import { imageOf } from '../../src/api/swarm/image-policy.ts'
+import { tagsFrom } from '../../src/api/swarm/version-tags.ts'
+import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
+import { SeededRandom } from '../../src/platform/clock/seeded-random.ts'
+import { MemoryLogger } from '../../src/platform/log/memory-logger.ts'
+import { StackService } from '../stack/stack-service.ts'
+import { IMAGE_WATCH } from '../store/image-watches.ts'
+import { createTestStore } from '../store/test-store.ts'
+import { imageFindings } from '../troubles/image-findings.ts'
+import { ImageWatcher } from './image-watcher.ts'
+import type { AskRegistry } from './registry-relay.ts'
+
+const HOUR_MS = 3_600_000
+const { signal } = new AbortController()
+/** Images have one digit for a name. */
+const digestOf = (digit: number): string => `sha256:${String(digit).repeat(64)}`
+
+/** It begins on a Monday at midnight, with the image 1 under the tags 1 and 1.4.0. */
+async function createWorld() {
+  const clock = new FakeClock(Date.UTC(2026, 0, 5))
+  const description = { hostname: 'alpha', capability: CAPABILITY, platform: { architecture: 'x86_64' } }
+  const objects = [{ cluster: { id: 'c' } }, { node: { id: 'n1', role: 'manager', description } }] as const
+  const { store } = await createTestStore({ nowMs: () => clock.nowMs(), objects })
+  const stacks = new StackService({ store, clock, random: new SeededRandom(1) })
+  const registry = {
+    tags: { '1': 1, '1.4.0': 1 } as Record<string, number>,
+    manifests: new Map<number, string[]>(),
+    error: '',
+  }
+  const asked: string[] = []
+  const ask: AskRegistry = async ({ topic, reference }) => {
+    asked.push(topic)
+    const digit = topic === 'digest' ? (registry.tags[reference.replace(/.*:/, '')] ?? 0) : Number(reference.at(-1))
+    const manifests = registry.manifests.get(digit) ?? [`amd64=${digit}`]
+    const values = { tags: Object.keys(registry.tags), digest: [digestOf(digit)], manifests }[topic]
+    return { values, error: registry.error }
+  }
+  const lead = (): ImageWatcher => {
+    const started = new ImageWatcher({ store, clock, logger: new MemoryLogger() }, ask)
+    started.start()
+    return started
+  }
+  let watcher = lead()
+  const change = async (request: object) => stacks.deploy(make('ChangeStackRequest', { name: 's', ...request }), signal)
+  return {
+    ...{ store, registry, asked },
+    /** @param label the value of `shoal.update`, then its settings by their last word */
+    deploy: async (label: string, settings = {}, { tag = '1', digit = 1, count = 1 } = {}) => {
+      const own = Object.entries<string>(settings).map(([name, value]) => [`shoal.update.${name}`, value] as const)
+      const labels = { 'shoal.update': label, ...Object.fromEntries(own), 'com.docker.stack.image': `app:${tag}` }
+      const task = { container: { image: `app:${tag}@${digestOf(digit)}` } }
+      const services = Array.from({ length: count }, (_, at) => ({
+        annotations: { name: `s_${at}`, labels },
+        replicated: {},
+        task,
+      }))
+      const { changes } = await change({ content: { services } })
+      await clock.advance(1)
+      return changes.map(({ action }) => action).join()
+    },
+    rollBack: async () => change({}),
+    /** @returns the first service's tag and image afterwards */
+    after: async (hours: number): Promise<string> => {
+      for (let left = hours * HOUR_MS; left > 0; left -= HOUR_MS / 4) await clock.advance(HOUR_MS / 4)
+      return imageOf(store.view().findByName('service', 's_0')?.spec).replace(/app:(.*)@.*(.)$/, '$1 $2')
+    },
+    troubles: () => imageFindings({ view: store.view(), nowMs: clock.nowMs(), open: new Map() }),
+    changeLeader: async () => {
+      await watcher[Symbol.asyncDispose]()
+      watcher = lead()
+    },
+    [Symbol.asyncDispose]: () => watcher[Symbol.asyncDispose](),
+  }
+}
+
+test('services with one image share one question for each period, and a check without news writes nothing', async () => {
+  await using world = await createWorld()
+  await world.deploy('digest', {}, { count: 5 })
+  const { version } = world.store.view()
+  assert.equal(await world.after(10.5), '1 1')
+  assert.deepEqual(world.asked, Array<string>(11).fill('digest'))
+  assert.equal(world.store.view().version, version)
+  await world.deploy('off', {}, { count: 5 })
+  await world.after(2)
+  assert.deepEqual([world.asked.length, IMAGE_WATCH.list(world.store.view())], [11, []])
+})
+
+test('the least age counts from first sight over a change of leader, and a withdrawn image is never deployed', async () => {
+  await using world = await createWorld()
+  await world.deploy('digest', { 'min-age': '1d', every: '10h' })
+  world.registry.tags['1'] = 2
+  assert.equal(await world.after(31), '1 1')
+  // After the last regular check before it is old enough.
+  world.registry.tags['1'] = 3
+  assert.equal(await world.after(15), '1 1')
+  await world.changeLeader()
+  assert.equal(await world.after(11), '1 1')
+  assert.equal(await world.after(2), '1 3')
+})
+
+test('an update waits for its window, in its time zone', async () => {
+  await using world = await createWorld()
+  await world.deploy('digest', { window: 'CRON_TZ=Europe/Berlin * 3-4 * * tue', every: '7h' })
+  world.registry.tags['1'] = 2
+  assert.equal(await world.after(25.75), '1 1')
+  assert.equal(await world.after(0.5), '1 2')
+  world.registry.tags['1'] = 3
+  assert.equal(await world.after(48), '1 2')
+})
+
+test('a tag that moves faster than the least age is a trouble, while versions grow up side by side', async () => {
+  await using world = await createWorld()
+  await world.deploy('digest', { 'min-age': '3h' })
+  for (const digit of [2, 3, 4, 5, 6, 7]) {
+    world.registry.tags['1'] = digit
+    assert.equal(await world.after(2), '1 1')
+  }
+  assert.match(world.troubles()[0]?.title ?? '', /No newer image gets old enough for s_0/)
+  await world.deploy('~1.4', { 'min-age': '3h' }, { tag: '1.4.0' })
+  const seen = []
+  for (const digit of [2, 3, 4]) {
+    world.registry.tags[`1.4.${digit}`] = digit
+    seen.push(await world.after(2.25))
+  }
+  assert.deepEqual(seen, ['1.4.0 1', '1.4.2 2', '1.4.3 3'])
+})
+
+test('an index that has changed only for other architectures, or lacks ours, is no news', async () => {
+  await using world = await createWorld()
+  await world.deploy('digest')
+  world.registry.manifests.set(2, ['amd64=1', 'riscv64=2']).set(3, ['arm64=3'])
+  for (const digit of [2, 3]) {
+    world.registry.tags['1'] = digit
+    assert.equal(await world.after(5), '1 1')
+    assert.deepEqual(world.troubles(), [])
+  }
+  assert.equal(world.asked.filter(topic => topic === 'manifests').length, 3)
+  await world.after(48)
+  assert.match(world.troubles()[0]?.cause ?? '', /is not built for amd64/)
+})
+
+test("a deployment of the same file keeps the updated image, and a rollback's image is skipped until the next", async () => {
+  await using world = await createWorld()
+  const deploy = async () => world.deploy('~1.4', {}, { tag: '1.4.0' })
+  await deploy()
+  Object.assign(world.registry.tags, { '1.4.9': 2, '1.4.10': 3, '1.5.0': 4, '1.4.11-rc1': 5 })
+  assert.equal(await world.after(1.5), '1.4.10 3')
+  assert.match(
+    world.store.view().get('stack', 's')?.revisions.at(-1)?.message ?? '',
+    /^image update: s_0 to app:1.4.10@/,
+  )
+  assert.equal(await deploy(), 'none')
+  await world.rollBack()
+  await world.changeLeader()
+  assert.equal(await world.after(5), '1.4.0 1')
+  world.registry.tags['1.4.11'] = 6
+  assert.equal(await world.after(1.5), '1.4.11 6')
+})
+
+test('a digest that a deployment has just brought is not replaced by an older answer, but the tag may move back', async () => {
+  await using world = await createWorld()
+  await world.deploy('digest')
+  world.registry.tags['1'] = 2
+  await world.deploy('digest', {}, { digit: 2 })
+  assert.equal(await world.after(2), '1 2')
+  world.registry.tags['1'] = 1
+  assert.equal(await world.after(2), '1 1')
+})
+
+test('notify changes nothing and is one trouble for all services; so is a registry that refuses, written once', async () => {
+  await using world = await createWorld()
+  await world.deploy('notify ^1', {}, { tag: '1.4.0', count: 2 })
+  world.registry.tags['1.5.0'] = 2
+  assert.equal(await world.after(2), '1.4.0 1')
+  assert.deepEqual(
+    world.troubles().map(({ title }) => title),
+    ['There is a newer image for s_0, s_1'],
+  )
+  world.registry.error = 'toomanyrequests'
+  await world.after(1)
+  const [{ version }, questions] = [world.store.view(), world.asked.length]
+  await world.after(3)
+  assert.deepEqual([world.store.view().version, world.asked.length], [version, questions + 3])
+  assert.deepEqual(
+    world.troubles().map(({ kind }) => kind),
+    ['image-available', 'image-update-stuck'],
+  )
+})
+
+test('a range follows tags of the same form, by their numbers', () => {
+  const tags = '1.4.2 v1.4.3 1.4 1.4.10 1.4.3-alpine 1.4.4-alpine3.20 1.4.1 2022.04.1 2021.12.1 17 18 20260101'.split(
+    ' ',
+  )
+  const from = (own: string, more = ''): string => tagsFrom(own, [...tags, ...more.split(' ')], () => true).join(' ')
+  assert.equal(from('1.4.2'), '1.4.10 1.4.2')
+  assert.equal(from('v1.4.0'), 'v1.4.3')
+  assert.equal(from('1.4.0-alpine'), '1.4.3-alpine')
+  assert.equal(from('2021.12.1'), '2022.04.1 2021.12.1')
+  assert.equal(from('17'), '18 17')
+  assert.equal(from('2.1-ls9', '2.1-ls10 2.1-ls8 2.1-rc11'), '2.1-ls10')
+  assert.equal(from('2.1-pg16', '2.2-pg17 2.2-pg16'), '2.2-pg16')
+})
+
+test('labels that cannot work are refused with their cause', async () => {
+  await using world = await createWorld()
+  for (const label of ['true', '1.4', '~', 'notify always', ''])
+    await assert.rejects(world.deploy(label), /is not digest, a range of versions such as/)
+  for (const label of [' Digest ', '>= 1.0, < 2', '1.x || 2.*', 'notify digest', '~2022.04']) await world.deploy(label)
+  await assert.rejects(world.deploy('^1', {}, { tag: 'latest' }), /needs a version as its tag/)
+  await assert.rejects(world.deploy('digest', { window: '02:00-04:00' }), /is not the five fields of cron/)
+  await assert.rejects(world.deploy('digest', { every: '60' }), /"60" is not a duration/)
+  await assert.rejects(world.deploy('notify', { window: '@daily' }), /has no effect with notify/)
+})

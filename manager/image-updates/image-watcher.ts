@@ -1,0 +1,126 @@
+import { imageOf, imagePolicyOf } from '../../src/api/swarm/image-policy.ts'
+import type { Service } from '../../src/api/swarm/objects.ts'
+import { stackOf } from '../../src/api/swarm/stack.ts'
+import { ShoalError } from '../../src/base/errors.ts'
+import { TaskGroup } from '../../src/base/task-group.ts'
+import { Wakeup } from '../../src/base/wakeup.ts'
+import type { FeatureParts, LeaderService } from '../feature/feature.ts'
+import { followStore } from '../store/follow-store.ts'
+import { IMAGE_WATCH } from '../store/image-watches.ts'
+import type { StoreCommit, StoreView } from '../store/object-store.ts'
+import { checkService, type CheckParts } from './check-service.ts'
+import { RegistryCache } from './registry-cache.ts'
+import type { AskRegistry } from './registry-relay.ts'
+
+const RETRY_MS = 5_000
+/** Timers do not follow the wall clock when it is set, and cannot wait for a month. Such a look asks no registry. */
+const LOOK_MS = 10 * 60_000
+
+/** A service with the label, or one whose record is yet to be removed. */
+interface Watched {
+  readonly wakeup: Wakeup
+  image: string
+  imageSinceMs: number
+  hasNews: boolean
+  checkedAtMs: number
+}
+
+/** Runs a loop for each service with the label `shoal.update`, so that a slow registry holds up no other. */
+export class ImageWatcher implements LeaderService {
+  readonly #watched = new Map<string, Watched>()
+  readonly #parts: CheckParts
+  readonly #group: TaskGroup
+  #sweptAtMs = 0
+
+  constructor({ store, clock, logger }: Pick<FeatureParts, 'store' | 'clock' | 'logger'>, ask: AskRegistry) {
+    this.#parts = { store, clock, logger, cache: new RegistryCache(ask, clock) }
+    this.#group = new TaskGroup(logger)
+  }
+
+  /** Aborted at the end of the leadership. */
+  get signal(): AbortSignal {
+    return this.#group.signal
+  }
+
+  start(): void {
+    this.#group.run('follow the labels for image updates', signal =>
+      followStore(this.#parts, commit => this.#follow(commit), signal),
+    )
+  }
+
+  /** 0: not under this leader. */
+  checkedAtMs(serviceId: string): number {
+    return this.#watched.get(serviceId)?.checkedAtMs ?? 0
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#group[Symbol.asyncDispose]()
+  }
+
+  #follow({ view, changes }: StoreCommit): void {
+    if (changes === 'all') {
+      for (const { id } of view.list('service')) this.#wake(view, id)
+      for (const { name } of IMAGE_WATCH.list(view)) this.#wake(view, name)
+      return
+    }
+    for (const change of changes) {
+      if (change.kind === 'service' && (change.action === 'remove' || isNews(change.object, change.old)))
+        this.#wake(view, change.object.id)
+      if (change.kind !== 'stack') continue
+      for (const id of this.#watched.keys())
+        if (stackOf(view.get('service', id)?.spec?.annotations) === change.object.id) this.#wake(view, id)
+    }
+  }
+
+  #wake(view: StoreView, id: string): void {
+    const { clock } = this.#parts
+    const spec = view.get('service', id)?.spec
+    const known = this.#watched.get(id)
+    if (known === undefined && imagePolicyOf(spec) === undefined && IMAGE_WATCH.get(view, id) === undefined) return
+    const watched = known ?? { wakeup: new Wakeup(clock), image: '', imageSinceMs: 0, hasNews: true, checkedAtMs: 0 }
+    if (watched.image !== imageOf(spec)) [watched.image, watched.imageSinceMs] = [imageOf(spec), clock.monotonicMs()]
+    watched.hasNews = true
+    watched.wakeup.wake()
+    this.#watched.set(id, watched)
+    if (known === undefined) this.#group.run('check for image updates', signal => this.#watch(id, watched, signal))
+  }
+
+  async #watch(id: string, watched: Watched, signal: AbortSignal): Promise<void> {
+    // The services of one commit are all noted before the first question, so that they can share its answer.
+    await Promise.resolve()
+    for (;;) {
+      watched.hasNews = false
+      const waitMs = await this.#step(id, watched, signal).catch((err: unknown) => {
+        signal.throwIfAborted()
+        if (err instanceof ShoalError && err.kind === 'unavailable') return RETRY_MS
+        this.#parts.logger.warn('cannot check for image updates', { serviceId: id, err })
+        return LOOK_MS
+      })
+      if (watched.hasNews) continue
+      if (waitMs === undefined) return void this.#watched.delete(id)
+      await watched.wakeup.wait(signal, Math.max(1, Math.min(waitMs, LOOK_MS)))
+    }
+  }
+
+  /** @returns the time until the next one; undefined if the service is watched no more */
+  async #step(id: string, watched: Watched, signal: AbortSignal): Promise<number | undefined> {
+    const { store, clock, cache } = this.#parts
+    if (clock.monotonicMs() > this.#sweptAtMs + LOOK_MS) {
+      this.#sweptAtMs = clock.monotonicMs()
+      cache.forgetUnused()
+    }
+    const service = store.view().get('service', id)
+    const policy = imagePolicyOf(service?.spec)
+    if (service === undefined || policy === undefined) {
+      await store.update(tx => IMAGE_WATCH.get(tx, id) && IMAGE_WATCH.remove(tx, id), signal)
+      return undefined
+    }
+    const { askedAtMs, waitMs } = await checkService(this.#parts, { ...watched, service, policy }, signal)
+    watched.checkedAtMs = askedAtMs
+    return waitMs
+  }
+}
+
+function isNews(service: Service, old: Service | undefined): boolean {
+  return service.specVersion !== old?.specVersion || service.updateStatus?.state !== old.updateStatus?.state
+}

@@ -1,0 +1,62 @@
+import { make } from '../../src/api/codec/codec.ts'
+import { IMAGE_POLICY_LABEL, imageOf, writtenName, type ImagePolicy } from '../../src/api/swarm/image-policy.ts'
+import type { ImageWatch, SeenImage } from '../../src/api/swarm/image-updates.ts'
+import type { Service } from '../../src/api/swarm/objects.ts'
+import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
+import type { StoreView } from './object-store.ts'
+import { resourceKind } from './resource-kind.ts'
+
+const WATCHES_MAX = 2_000
+const SKIPPED_MAX = 10
+
+/** Named by the service's id. */
+export const IMAGE_WATCH = resourceKind({
+  type: 'image-watch',
+  message: 'ImageWatch',
+  countMax: WATCHES_MAX,
+  bytesMax: 32 * 1024,
+})
+
+/** @throws ShoalError `invalid-spec` */
+export function refuseMoreWatches(view: StoreView): void {
+  const watched = view.list('service').filter(({ spec }) => IMAGE_POLICY_LABEL in (spec?.annotations?.labels ?? {}))
+  if (watched.length >= WATCHES_MAX)
+    throw invalidSpec(`at most ${WATCHES_MAX} services may have the label ${IMAGE_POLICY_LABEL}`)
+}
+
+/**
+ * A service's record, brought up to its present image. An update writes both together, so a difference means that
+ * somebody else has taken the service away from an image. That one is skipped: to return to it would be a fight.
+ */
+export function watchOf(view: StoreView, service: Service, policy: ImagePolicy, nowMs: number): ImageWatch {
+  const image = imageOf(service.spec)
+  const { tag, digest = '' } = policy.image
+  const known = IMAGE_WATCH.get(view, service.id)?.value
+  if (known?.image === image) return known
+  const fresh = make('ImageWatch', { image, running: { tag, digest, sinceMs: nowMs } })
+  if (known?.running === undefined || writtenName(known.image) !== writtenName(image)) return fresh
+  const wasRolledBack =
+    service.updateStatus?.state.startsWith('rollback') === true || service.restoredSpecVersion === service.specVersion
+  const left = known.running.digest === '' ? [] : [{ ...known.running, sinceMs: nowMs, wasRolledBack }]
+  const isOther = (each: SeenImage): boolean => each.digest !== digest
+  return {
+    ...known,
+    ...fresh,
+    offered: known.offered.filter(isOther),
+    skipped: [...left, ...known.skipped].filter(isOther).slice(0, SKIPPED_MAX),
+  }
+}
+
+/** The newest offer that is old enough. */
+export function ripeOffer({ offered }: ImageWatch, { minAgeMs }: ImagePolicy, nowMs: number): SeenImage | undefined {
+  return offered.find(({ sinceMs }) => sinceMs + minAgeMs <= nowMs)
+}
+
+export function referenceOf(watch: ImageWatch, { tag, digest }: SeenImage): string {
+  return `${writtenName(watch.image)}:${tag}@${digest}`
+}
+
+/** With the first digits of the digest. */
+export function shortReference(watch: ImageWatch, image: SeenImage): string {
+  return referenceOf(watch, image).replace(/(@\w+:\w{12})\w+$/, '$1')
+}

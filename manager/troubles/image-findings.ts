@@ -1,0 +1,89 @@
+import { imagePolicyOf, MIN_AGE_LABEL, type ImagePolicy } from '../../src/api/swarm/image-policy.ts'
+import type { ImageWatch } from '../../src/api/swarm/image-updates.ts'
+import type { Service } from '../../src/api/swarm/objects.ts'
+import { someNames } from '../../src/api/swarm/trouble/new-trouble.ts'
+import { humanDuration } from '../../src/base/duration.ts'
+import { groupBy } from '../../src/base/group-by.ts'
+import { IMAGE_WATCH, referenceOf, ripeOffer, shortReference, watchOf } from '../store/image-watches.ts'
+import { HOUR_MS, MINUTE_MS, serviceSubject, type Finding, type Scene } from './finding.ts'
+
+/** Docker's official images get their architectures one by one. */
+const EXPECTED_MS = 48 * HOUR_MS
+/** Times the least age. */
+const STARVED_AFTER = 3
+
+interface Watched {
+  readonly service: Service
+  readonly policy: ImagePolicy
+  readonly watch: ImageWatch
+}
+
+/** Newer images that a service only wants to hear of, and those that it cannot get. One for all with the same news. */
+export function imageFindings({ view, nowMs }: Scene): readonly Finding[] {
+  const all = IMAGE_WATCH.list(view).flatMap(({ name }) => {
+    const service = view.get('service', name)
+    const policy = imagePolicyOf(service?.spec)
+    return service && policy ? { service, policy, watch: watchOf(view, service, policy, nowMs) } : []
+  })
+  const found = all.flatMap(each => [...available(each, nowMs), ...stuck(each, nowMs)])
+  return [...groupBy(found, ({ kind, title, cause }) => `${kind} ${title} ${cause}`).values()].flatMap(same => {
+    const [first] = same.toSorted((a, b) => (a.sinceMs ?? 0) - (b.sinceMs ?? 0))
+    const names = someNames(same.map(({ subject }) => subject.name))
+    return first === undefined ? [] : { ...first, title: `${first.title} ${names}` }
+  })
+}
+
+/** For the cause of a rollback that has begun at this time: the image that it has left. */
+export function skippedImage({ view, nowMs }: Scene, service: Service, startedMs: number): string {
+  const policy = imagePolicyOf(service.spec)
+  const watch = policy?.updates === true ? watchOf(view, service, policy, nowMs) : undefined
+  const [left] = watch?.skipped ?? []
+  if (watch === undefined || left?.wasRolledBack !== true || left.sinceMs < startedMs) return ''
+  return ` The image ${shortReference(watch, left)} is skipped from now on.`
+}
+
+function available({ service, policy, watch }: Watched, nowMs: number): readonly Finding[] {
+  const offer = policy.updates ? undefined : ripeOffer(watch, policy, nowMs)
+  if (offer === undefined) return []
+  const subject = serviceSubject(service)
+  return [
+    {
+      kind: 'image-available',
+      key: `${service.id}@${offer.sinceMs}`,
+      subject,
+      sinceMs: offer.sinceMs + policy.minAgeMs,
+      holdMs: 0,
+      isEvent: true,
+      title: 'There is a newer image for',
+      cause: `The registry has ${shortReference(watch, offer)}.`,
+      remedy: `Deploy it, as by "shoal service update --image ${referenceOf(watch, offer)} ${subject.name}".`,
+    },
+  ]
+}
+
+function stuck({ service, policy, watch }: Watched, nowMs: number): readonly Finding[] {
+  const common = { kind: 'image-update-stuck', key: service.id, subject: serviceSubject(service), holdMs: 0 } as const
+  if (watch.problem !== '' && (!watch.isExpected || nowMs > watch.problemSinceMs + EXPECTED_MS))
+    return [
+      {
+        ...common,
+        sinceMs: watch.problemSinceMs,
+        // One check may fail.
+        tellAfterMs: policy.everyMs + MINUTE_MS,
+        title: 'No newer image can be had for',
+        cause: watch.problem,
+        remedy: 'Check the image and the label shoal.update. To renew a login, deploy with --with-registry-auth.',
+      },
+    ]
+  const starvedMs = watch.behindSinceMs + STARVED_AFTER * policy.minAgeMs
+  if (watch.behindSinceMs === 0 || nowMs < starvedMs || ripeOffer(watch, policy, nowMs) !== undefined) return []
+  return [
+    {
+      ...common,
+      sinceMs: starvedMs,
+      title: 'No newer image gets old enough for',
+      cause: `The tag ${policy.image.tag} moves more often than once in ${humanDuration(policy.minAgeMs).toLowerCase()}.`,
+      remedy: `Lower ${MIN_AGE_LABEL}, or follow a range of versions.`,
+    },
+  ]
+}

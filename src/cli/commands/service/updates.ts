@@ -1,0 +1,49 @@
+import type { ImageUpdateJson } from '../../../api/engine/image-update-json.ts'
+import { humanDuration } from '../../../base/duration.ts'
+import { print, printError } from '../../cli-context.ts'
+import { command } from '../../command/command.ts'
+import { text } from '../../command/flag.ts'
+import { FORMAT_HELP, renderList } from '../../output/list.ts'
+
+export const SERVICE_UPDATES = command({
+  usage: '[OPTIONS]',
+  words: [0, 0],
+  flags: { format: text(FORMAT_HELP) },
+  run: async (context, { flags }) => {
+    const services = await context.api().get<readonly ImageUpdateJson[]>('/shoal/image-updates')
+    const nowMs = context.clock.nowMs()
+    const rows = services
+      .toSorted((a, b) => a.Service.localeCompare(b.Service))
+      .map(each => ({
+        ...{ Service: each.Service, Policy: each.Policy, Image: each.Image, Problem: each.Problem ?? '' },
+        NewerImage: each.Offered[0]?.Image ?? '',
+        DueAt: each.DueAt ?? '',
+        Newer: short(each.Offered[0]?.Image ?? '').replace(/^[^@]*:(?=[^:]*@)/, ''),
+        State: stateOf(each, nowMs),
+        Checked: each.CheckedAt === undefined ? 'not yet' : `${humanDuration(nowMs - Date.parse(each.CheckedAt))} ago`,
+      }))
+    const columns = [
+      ['SERVICE', 'Service'],
+      ['POLICY', 'Policy'],
+      ['IMAGE', ({ Image }: (typeof rows)[number]) => short(Image)],
+      ['NEWER', 'Newer'],
+      ['STATE', 'State'],
+      ['CHECKED', 'Checked'],
+    ] as const
+    print(context, renderList({ columns, rows }, flags))
+    if (flags.format !== undefined) return
+    for (const { Service, Problem } of rows) if (Problem !== '') printError(context, `${Service}: ${Problem}`)
+  },
+})
+
+function stateOf({ Offered, Skipped, CheckedAt, DueAt, Problem }: ImageUpdateJson, nowMs: number): string {
+  if (DueAt !== undefined) return `due in ${humanDuration(Math.max(0, Date.parse(DueAt) - nowMs)).toLowerCase()}`
+  if (Problem !== undefined) return 'stuck'
+  if (Offered.length > 0) return 'available'
+  if (CheckedAt === undefined) return 'unknown'
+  return Skipped.length > 0 ? `up to date, ${Skipped.length} skipped` : 'up to date'
+}
+
+function short(image: string): string {
+  return image.replace(/@\w+:(\w{12})\w+$/, '@$1')
+}

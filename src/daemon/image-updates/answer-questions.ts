@@ -1,0 +1,79 @@
+import type { Repositories } from '../../../agent/engine/registry/repositories.ts'
+import { IMAGE_UPDATES_RPC } from '../../api/codec/methods.ts'
+import { splitRepository } from '../../api/engine/image-reference.ts'
+import type { RegistryQuestion } from '../../api/swarm/image-updates.ts'
+import type { Clock } from '../../base/clock.ts'
+import { hasCode, messageOf } from '../../base/errors.ts'
+import { Limiter } from '../../base/limiter.ts'
+import type { Logger } from '../../base/logger.ts'
+import { streamOf, type RpcClient } from '../../base/rpc.ts'
+import { TaskGroup } from '../../base/task-group.ts'
+
+/** Interval for checking whether this host has become a manager, and for reconnecting to the leader. */
+const RECONNECT_MS = 2_000
+const OUTDATED_RETRY_MS = 60_000
+/** For each registry. */
+const QUESTIONS_AT_ONCE = 2
+/** The tags of a large repository come in many pages. */
+const ANSWER_MS = 120_000
+
+export interface AnswerParts {
+  readonly manager: () => { readonly nodeId: string; readonly client: RpcClient } | undefined
+  readonly repositories: Pick<Repositories, 'reading'>
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+/** Asks registries for this host's manager whenever that leads, until the signal aborts. */
+export async function answerQuestions(parts: AnswerParts, signal: AbortSignal): Promise<void> {
+  const { clock, logger } = parts
+  for (; ; await clock.sleep(RECONNECT_MS, signal)) {
+    const manager = parts.manager()
+    if (manager === undefined) continue
+    try {
+      await serve(parts, manager, signal)
+    } catch (err) {
+      logger.debug('the questions for image updates have ended', { err })
+      if (hasCode(err, 'no-such-method')) await clock.sleep(OUTDATED_RETRY_MS, signal)
+    }
+  }
+}
+
+async function serve(
+  parts: AnswerParts,
+  { nodeId, client }: NonNullable<ReturnType<AnswerParts['manager']>>,
+  stop: AbortSignal,
+): Promise<void> {
+  await using group = new TaskGroup(parts.logger)
+  const limiters = new Map<string, Limiter>()
+  // After a lost answer the stream begins anew, and brings its question again.
+  const lost = new AbortController()
+  const options = { signal: AbortSignal.any([stop, lost.signal]) }
+  for await (const question of client.stream(IMAGE_UPDATES_RPC.watchQuestions, streamOf({ nodeId }), options)) {
+    const { domain } = splitRepository(question.reference)
+    const limiter = limiters.get(domain) ?? new Limiter(QUESTIONS_AT_ONCE)
+    limiters.set(domain, limiter)
+    group.run('ask a registry', async signal => {
+      const answer = await limiter.run(async () => answerOf(parts, question, signal))
+      await client.unary(IMAGE_UPDATES_RPC.answer, answer, { signal }).catch((error: unknown) => lost.abort(error))
+    })
+  }
+}
+
+async function answerOf({ repositories, clock }: AnswerParts, question: RegistryQuestion, signal: AbortSignal) {
+  const { askRegistry } = await import('./ask-registry.ts')
+  const late = new AbortController()
+  const timer = clock.after(ANSWER_MS, () => late.abort(new Error('the registry did not answer in time')))
+  const end = (): void => late.abort(signal.reason)
+  signal.addEventListener('abort', end)
+  try {
+    signal.throwIfAborted()
+    return { id: question.id, values: await askRegistry(repositories, question, late.signal), error: '' }
+  } catch (error) {
+    signal.throwIfAborted()
+    return { id: question.id, values: [], error: messageOf(error) || 'the registry did not answer' }
+  } finally {
+    signal.removeEventListener('abort', end)
+    timer.cancel()
+  }
+}

@@ -1,0 +1,37 @@
+import { IMAGE_UPDATES_RPC } from '../../api/codec/methods.ts'
+import type { ImageUpdateJson } from '../../api/engine/image-update-json.ts'
+import { versionNeeded } from '../../api/swarm/capability.ts'
+import { writtenName } from '../../api/swarm/image-policy.ts'
+import type { ImageUpdateStatus, SeenImage } from '../../api/swarm/image-updates.ts'
+import { ShoalError } from '../../base/errors.ts'
+import { ruledRoute, VIEWER } from '../../http/access/route-rules.ts'
+import { timeText } from '../../http/convert/json-value.ts'
+import { json } from '../../http/server/reply.ts'
+import { managerCaller } from '../api/call-manager.ts'
+import type { FeatureApi, FeatureParts } from '../feature.ts'
+
+/** The list of services with the label `shoal.update`. answer-questions.ts is the daemon's part in their checks. */
+export function imageUpdates({ swarm }: Pick<FeatureParts, 'swarm'>): FeatureApi {
+  const message = `image updates need ${versionNeeded('update-labels')} on all managers: upgrade them`
+  const call = managerCaller(swarm, () => new ShoalError('not-implemented', 'managers-outdated', message))
+  const list = ruledRoute('GET', '/shoal/image-updates', VIEWER, async ({ signal }) =>
+    json((await call(IMAGE_UPDATES_RPC.list, {}, signal)).services.map(toJson)),
+  )
+  return { routes: [list] }
+}
+
+function toJson({ serviceId, service, policy, watch, checkedAtMs, dueAtMs }: ImageUpdateStatus): ImageUpdateJson {
+  const { image = '', offered = [], skipped = [], problem = '' } = watch ?? {}
+  const nameOf = ({ tag, digest }: SeenImage): string => `${writtenName(image)}:${tag}@${digest}`
+  return {
+    ServiceID: serviceId,
+    Service: service,
+    Policy: policy,
+    Image: image,
+    Offered: offered.map(each => ({ Image: nameOf(each), SeenAt: timeText(each.sinceMs) })),
+    Skipped: skipped.map(nameOf),
+    ...(checkedAtMs > 0 && { CheckedAt: timeText(checkedAtMs) }),
+    ...(dueAtMs > 0 && { DueAt: timeText(dueAtMs) }),
+    ...(problem !== '' && { Problem: problem }),
+  }
+}
