@@ -79,7 +79,7 @@ async function createWorld() {
   }
 }
 
-test('services with one image share one question for each period, and a check without news writes nothing', async () => {
+test('services with one image share one question a period, and a check without news writes nothing', async () => {
   await using world = await createWorld()
   await world.deploy('digest', {}, { count: 5 })
   const { version } = world.store.view()
@@ -91,7 +91,7 @@ test('services with one image share one question for each period, and a check wi
   assert.deepEqual([world.asked.length, IMAGE_WATCH.list(world.store.view())], [11, []])
 })
 
-test('the least age counts from first sight over a change of leader, and a withdrawn image is never deployed', async () => {
+test('the least age counts from first sight under any leader, and a withdrawn image is not deployed', async () => {
   await using world = await createWorld()
   await world.deploy('digest', { 'min-age': '1d', every: '10h' })
   world.registry.tags['1'] = 2
@@ -145,7 +145,7 @@ test('an index that has changed only for other architectures, or lacks ours, is 
   assert.match(world.troubles()[0]?.cause ?? '', /is not built for amd64/)
 })
 
-test("a deployment of the same file keeps the updated image, and a rollback's image is skipped until the next", async () => {
+test("a deployment of the same file keeps the updated image, and a rollback's image is skipped", async () => {
   await using world = await createWorld()
   const deploy = async () => world.deploy('~1.4', {}, { tag: '1.4.0' })
   await deploy()
@@ -163,7 +163,7 @@ test("a deployment of the same file keeps the updated image, and a rollback's im
   assert.equal(await world.after(1.5), '1.4.11 6')
 })
 
-test('a digest that a deployment has just brought is not replaced by an older answer, but the tag may move back', async () => {
+test('an older answer does not replace a digest that was just deployed, but the tag may move back', async () => {
   await using world = await createWorld()
   await world.deploy('digest')
   world.registry.tags['1'] = 2
@@ -173,7 +173,7 @@ test('a digest that a deployment has just brought is not replaced by an older an
   assert.equal(await world.after(2), '1 1')
 })
 
-test('notify changes nothing and is one trouble for all services; so is a registry that refuses, written once', async () => {
+test('notify changes nothing and is one trouble for all; so is a refusal, which is written once', async () => {
   await using world = await createWorld()
   await world.deploy('notify ^1', {}, { tag: '1.4.0', count: 2 })
   world.registry.tags['1.5.0'] = 2

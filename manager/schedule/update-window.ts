@@ -13,7 +13,7 @@ export function windowOpensMs(window: string | undefined, fromMs: number): numbe
   if (window === undefined) return fromMs
   if (!FIVE_FIELDS.test(window))
     throw invalidSpec(
-      `label ${WINDOW_LABEL}: "${window}" is not the five fields of cron; "* 2-4 * * sat" is Saturday, 2:00 to 4:59 UTC`,
+      `label ${WINDOW_LABEL}: "${window}" is not the five fields of cron; "* 2-4 * * sat" is Saturday 2:00-4:59 UTC`,
     )
   return Math.max(fromMs, parseSchedule(window)(fromMs - MINUTE_MS) ?? Infinity)
 }

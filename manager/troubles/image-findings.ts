@@ -82,7 +82,7 @@ function stuck({ service, policy, watch }: Watched, nowMs: number): readonly Fin
       ...common,
       sinceMs: starvedMs,
       title: 'No newer image gets old enough for',
-      cause: `The tag ${policy.image.tag} moves more often than once in ${humanDuration(policy.minAgeMs).toLowerCase()}.`,
+      cause: `The tag ${policy.image.tag} moves before it is ${humanDuration(policy.minAgeMs).toLowerCase()} old.`,
       remedy: `Lower ${MIN_AGE_LABEL}, or follow a range of versions.`,
     },
   ]

@@ -61,7 +61,7 @@ const serviceOf = (image: string, labels: string): string =>
   `labels: {shoal.update.every: 1s, ${labels}}}}`
 
 test(
-  'a moved tag is deployed with the stored login; a failing image is rolled back, told and skipped',
+  'a moved tag is deployed with the stored login; a bad image is rolled back, told and skipped',
   { skip },
   async () => {
     const HEAD = 'HEAD /v2/app/manifests/stable'
