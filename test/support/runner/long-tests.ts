@@ -129,6 +129,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/http-proxy-versions', 60, 'agent/http-ingress src/api/swarm/http test/hosts/end-to-end/http-proxy'),
   row('long/hung-mounts', 15, 'agent/engine/volume agent/engine/container agent/kernel'),
   row('long/image-updates', 110, 'manager/image-updates src/daemon/image-updates manager/control'),
+  row('long/image-updates-follow', 30, 'manager/image-updates manager/follow manager/stack/fingerprints.ts'),
   row('long/ipv6-hosts', 15, 'src/node agent/network manager/raft'),
   row('long/ipv6-overlays', 30, 'agent/network manager/allocator'),
   row('long/kept-logs', 100, 'agent/engine/log src/daemon/logs src/cli/output/search-logs.ts src/base/go-regexp-grep'),
