@@ -21,7 +21,8 @@ interface Watched {
   readonly wakeup: Wakeup
   image: string
   imageSinceMs: number
-  hasNews: boolean
+  /** Of the service and its stack. */
+  changes: number
   checkedAtMs: number
 }
 
@@ -77,9 +78,9 @@ export class ImageWatcher implements LeaderService {
     const spec = view.get('service', id)?.spec
     const known = this.#watched.get(id)
     if (known === undefined && imagePolicyOf(spec) === undefined && IMAGE_WATCH.get(view, id) === undefined) return
-    const watched = known ?? { wakeup: new Wakeup(clock), image: '', imageSinceMs: 0, hasNews: true, checkedAtMs: 0 }
+    const watched = known ?? { wakeup: new Wakeup(clock), image: '', imageSinceMs: 0, changes: 0, checkedAtMs: 0 }
     if (watched.image !== imageOf(spec)) [watched.image, watched.imageSinceMs] = [imageOf(spec), clock.monotonicMs()]
-    watched.hasNews = true
+    watched.changes++
     watched.wakeup.wake()
     this.#watched.set(id, watched)
     if (known === undefined) this.#group.run('check for image updates', signal => this.#watch(id, watched, signal))
@@ -89,14 +90,14 @@ export class ImageWatcher implements LeaderService {
     // The services of one commit are all noted before the first question, so that they can share its answer.
     await Promise.resolve()
     for (;;) {
-      watched.hasNews = false
+      const { changes } = watched
       const waitMs = await this.#step(id, watched, signal).catch((err: unknown) => {
         signal.throwIfAborted()
         if (err instanceof ShoalError && err.kind === 'unavailable') return RETRY_MS
         this.#parts.logger.warn('cannot check for image updates', { serviceId: id, err })
         return LOOK_MS
       })
-      if (watched.hasNews) continue
+      if (watched.changes !== changes) continue
       if (waitMs === undefined) return void this.#watched.delete(id)
       await watched.wakeup.wait(signal, Math.max(1, Math.min(waitMs, LOOK_MS)))
     }
