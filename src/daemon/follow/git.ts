@@ -57,7 +57,11 @@ export async function git(parts: GitParts, args: readonly string[], call: GitCal
   const sandbox: Sandbox = {
     root: parts.root,
     mounts: [...SYSTEM, ...mounts],
-    files: { '/keys/config': `${SETTINGS.join('\n')}\n`, ...(remote && filesOf(remote, parts)) },
+    files: {
+      '/etc/nsswitch.conf': 'hosts: files dns\n',
+      '/keys/config': `${SETTINGS.join('\n')}\n`,
+      ...(remote && filesOf(remote, parts)),
+    },
     hasNetwork: remote !== undefined,
     limits: [`--fsize=${CHECKOUT_BYTES_MAX}`, `--data=${MEMORY_BYTES_MAX}`],
     environment: {

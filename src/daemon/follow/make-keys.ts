@@ -45,6 +45,6 @@ export async function scanHostKeys({ host, port }: GitServer, signal: AbortSigna
   })
   const lines = stdout.split('\n').filter(line => line !== '' && !line.startsWith('#'))
   if (lines.length > 0) return `${lines.sort().join('\n')}\n`
-  const message = `no SSH server answers the manager at ${host}, port ${port}; correct the address, or give --known-hosts`
+  const message = `no SSH server answers the manager at ${host}, port ${port}; correct that, or give --known-hosts`
   throw new ShoalError('failed-precondition', 'git-failed', message)
 }

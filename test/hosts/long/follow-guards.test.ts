@@ -4,12 +4,13 @@ import { createHmac } from 'node:crypto'
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
+import { DebianRegistry } from '../../support/debian-registry.ts'
 import { dispose } from '../../support/dispose.ts'
 import type { Changes } from '../../support/git-server.ts'
 import { run } from '../../support/lab.ts'
 import { encrypt, missingSops } from '../../support/real-sops.ts'
 import { eventually } from '../../support/until.ts'
-import { FollowLab, LIMIT_MS, sleeperFile } from './follow/follow-lab.ts'
+import { FollowLab, LIMIT_MS, REGISTRY, sleeperFile } from './follow/follow-lab.ts'
 
 const MARK = 'only-on-the-host'
 const skip = await missingSops()
@@ -98,7 +99,7 @@ async function sparseFile(path: string): Promise<string> {
   return path
 }
 
-test('parting a service from its data waits for a yes to that commit, and services are removed on request', async () => {
+test('parting a service from its data waits for a yes to that commit, and pruning for a request', async () => {
   const repository = world.server.create('data')
   const file = (volume: string, more = ''): string =>
     sleeperFile(`volumes: ["${volume}:/data"]`, `${more}volumes: { ${volume}: {} }`)
@@ -135,6 +136,41 @@ test('with --plan-only a tag is planned, and deployed by a sync alone', async ()
   await world.shoal(0, ['stack', 'sync', '--wait', 'plans'])
   assert.equal(await world.lab.ok(1, 'exec', 'plans_app.1', 'hostname'), `c${tagged}`)
   await world.remove('plans')
+})
+
+test("a deployer's token syncs and sees its own stack, and no other", async () => {
+  const repository = world.server.create('two')
+  const commit = repository.push('Both', { 'compose.yaml': sleeperFile() })
+  for (const stack of ['mine', 'bank']) await world.follow(stack, repository, '--plan-only')
+  const token = /^\S{30,}$/m.exec(await world.shoal(0, ['token', 'create', 'ci', '--stack', 'mine']))?.[0]
+  const ask = async (method: string, path: string) =>
+    world.atGate(1, `/shoal/${path}`, '-X', method, '-H', `Authorization: Bearer ${token}`)
+  const [, listed] = await ask('GET', 'follows')
+  assert(listed.includes('"mine"') && !listed.includes('bank'), listed)
+  for (const call of ['GET bank/follow', 'POST bank/sync', 'PUT mine/follow', 'DELETE mine/follow']) {
+    const [method = '', path] = call.split(' ')
+    assert.equal((await ask(method, `stacks/${path}`))[0], 403, call)
+  }
+  assert.equal((await ask('POST', 'stacks/mine/sync'))[0], 202)
+  await world.reaches('mine', 'synced', commit)
+  for (const stack of ['mine', 'bank']) await world.remove(stack)
+})
+
+test('a private image is pulled with the credentials that the stack was given', async () => {
+  await using _ = await DebianRegistry.start(world.lab, 1, { address: '127.0.0.1', port: 5000, auth: true })
+  const image = `${REGISTRY}/private`
+  await world.lab.dockerWith({ input: 'secret' }, 1, 'login', '-u', 'user', '--password-stdin', REGISTRY)
+  for (const args of [['tag', 'busybox'], ['push'], ['rmi']]) await world.lab.ok(1, ...args, image)
+  const repository = world.server.create('private')
+  repository.push('Private', {
+    'compose.yaml': sleeperFile('hostname: a${DOCKER_AUTH_CONFIG:-}').replace('busybox', image),
+  })
+  process.env['DOCKER_AUTH_CONFIG'] = JSON.stringify({ auths: { [REGISTRY]: { auth: btoa('user:secret') } } })
+  await world.follow('private', repository, '--registry-auth', REGISTRY)
+  delete process.env['DOCKER_AUTH_CONFIG']
+  await world.reaches('private', 'synced')
+  assert.equal(await world.lab.ok(1, 'exec', 'private_app.1', 'hostname'), 'a')
+  await world.remove('private')
 })
 
 test("webhooks need each forge's proof, and an unknown stack is refused like a wrong secret", async () => {
@@ -212,8 +248,8 @@ test(
     const watch = async (work: Promise<unknown>): Promise<void> => {
       const state = { isOver: false }
       const ended = work.finally(() => (state.isOver = true))
-      // Of this lab's sandboxes and all else, with their variables.
-      while (!state.isOver) seen.push((await run('ps', ['axeww'])).stdout)
+      // The daemon's session has git, ssh and the deployment; `e` adds their variables.
+      while (!state.isOver) seen.push((await run('ps', ['eww', '--sid', String(world.lab.pid(1, 'daemon'))])).stdout)
       await ended
     }
     await watch(world.reaches('vault', 'synced', first))

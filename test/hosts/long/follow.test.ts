@@ -83,7 +83,7 @@ test('a webhook deploys a push long before the next poll, and the revision names
   t.diagnostic(await world.shoal(0, ['stack', 'history', 'shop']))
 })
 
-test("over HTTPS a second stack follows the same repository, and each one's commits leave the other alone", async () => {
+test('over HTTPS a second stack follows the same repository, and its commits leave the first alone', async () => {
   await world.follow('busy', `${ops.https}#main:busy`)
   await world.reaches('busy', 'synced', head())
   const [shop, history] = [await world.tasks('shop'), await world.history('shop')]

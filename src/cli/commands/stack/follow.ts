@@ -54,7 +54,7 @@ export const STACK_UNFOLLOW = command({
   flags: { force: toggle('Do not ask', { short: 'f' }) },
   run: async (context, { words: [stack = ''], flags }) => {
     const { Repository, AgeRecipient } = await askFollows<FollowJson>(context, 'GET', pathOf(stack, 'follow'))
-    const loss = `The keys of ${stack} are deleted for good. Files encrypted only for ${AgeRecipient} become unreadable.`
+    const loss = `The keys of ${stack} are deleted for good. Files encrypted only for ${AgeRecipient} are lost.`
     printError(context, loss)
     if (!flags.force && !(await confirm(context, 'Go on?')))
       throw new ShoalError(
