@@ -42,7 +42,7 @@ fi
 }
 bash deploy/setup/install.sh peer
 # A run that is interrupted leaves nothing either.
-labs='shoalbench shoalbench3 shoalmany shoalspread shoalspreaddk shoalbalance shoalhttpbench'
+labs='shoalbench shoalbench3 shoalmany shoalspread shoalspreaddk shoalbalance shoalhttpbench shoalfollowb'
 labs+=' shoalcipher shoalrenew shoalbuilds shoalbenchlogs shoaldeploy shoaldeploydk'
 program=main
 if [ "${1:-}" = soak ] || [ "${1:-}" = idle ]; then

@@ -11,7 +11,7 @@ const [FOLLOWED_PORT, UP_PORT] = [8080, 8081]
 const POLL_MS = 20
 
 /** One changed line until the new version answers: `git push` with SSH and a webhook, beside `shoal up`, in turn. */
-export async function follow(rounds: number): Promise<readonly (Row & { readonly peer: number })[]> {
+export async function follow(rounds: number): Promise<readonly Row[]> {
   await using world = await FollowLab.up('shoalfollowb', 1)
   const [followed, folder] = [world.server.create('followed'), world.server.create('folder')]
   const up = async () =>
@@ -48,5 +48,8 @@ export async function follow(rounds: number): Promise<readonly (Row & { readonly
     byUp.push(ms)
     process.stderr.write(`round ${round}: push ${Math.round(byPush.at(-1) ?? 0)} ms, up ${Math.round(ms)} ms\n`)
   }
-  return [{ name: 'follow.push', value: quantile(byPush, 0.5), peer: quantile(byUp, 0.5), unit: 'ms' }]
+  return [
+    { name: 'follow.push', value: quantile(byPush, 0.5), unit: 'ms' },
+    { name: 'follow.up', value: quantile(byUp, 0.5), unit: 'ms' },
+  ]
 }

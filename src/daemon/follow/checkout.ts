@@ -35,6 +35,7 @@ export class Checkout implements AsyncDisposable {
   readonly #followed: FollowedStack
   /** False also after git was interrupted, which leaves locks. */
   #isUsable = false
+  #fetched: Head | undefined
 
   constructor(folder: string, followed: FollowedStack, parts: GitParts) {
     this.tree = join(folder, 'tree')
@@ -45,6 +46,11 @@ export class Checkout implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await rm(this.#folder, { recursive: true, force: true, maxRetries: 3 })
+  }
+
+  /** What the last fetch has brought, unless git has failed since. */
+  get fetched(): Head | undefined {
+    return this.#isUsable ? this.#fetched : undefined
   }
 
   /** Asks the server, and writes nothing. @throws the errors of git() */
@@ -75,6 +81,7 @@ export class Checkout implements AsyncDisposable {
     const [id = '', subject = ''] = (
       await this.#git(['log', '-1', '--format=%H%n%<(400,trunc)%s', stored], signal)
     ).split('\n')
+    this.#fetched = { ref: head.ref, id }
     return { id, subject: [...plainOutput(subject)].slice(0, SUBJECT_LENGTH_MAX).join('') }
   }
 

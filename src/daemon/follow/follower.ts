@@ -37,13 +37,15 @@ export class Follower implements AsyncDisposable {
   readonly #alarm: Alarm
   #followed: FollowedStack
   #nudges: number
+  /** The number of webhooks at the last look. */
+  #seenNudges: number
 
   constructor({ name, followed = make('FollowedStack', {}), nudges }: FollowJob, folder: string, parts: FollowerParts) {
     this.generation = followed.generation
     this.#parts = parts
     this.#name = name
     this.#followed = followed
-    this.#nudges = nudges
+    this.#nudges = this.#seenNudges = nudges
     this.#checkout = new Checkout(folder, followed, parts)
     this.#alarm = new Alarm(parts.clock)
     this.#group = new TaskGroup(parts.logger)
@@ -101,10 +103,14 @@ export class Follower implements AsyncDisposable {
         await report({ sourceError: messageOf(error) })
         return undefined
       })
-    const head = await read(() => this.#checkout.findHead(signal))
+    // After a webhook there is probably a commit, and fetching at once saves a login.
+    const known = this.#seenNudges === this.#nudges ? undefined : this.#checkout.fetched
+    this.#seenNudges = this.#nudges
+    const early = known && (await read(() => this.#checkout.fetch(known, signal)))
+    const head = known ? early && { ...known, id: early.id } : await read(() => this.#checkout.findHead(signal))
     if (head === undefined) return false
     if ((await report({ head: { id: head.id, subject: '' } })).run === undefined) return true
-    const commit = await read(() => this.#checkout.fetch(head, signal))
+    const commit = early ?? (await read(() => this.#checkout.fetch(head, signal)))
     if (commit === undefined) return false
     const { run, missingImage } = await report({ head: commit, begins: true })
     if (run === undefined) return true

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync } from 'node:fs'
+import { existsSync, mkdirSync, statSync } from 'node:fs'
 import { runProgram, type ProgramResult } from '../../system/run-program.ts'
 import { TEXT as SANDBOX } from './sandbox.sh.js'
 
@@ -23,7 +23,7 @@ export interface Sandbox {
   readonly root: string
   /** What the host lacks is left out. */
   readonly mounts: readonly Mount[]
-  /** Texts by their paths. They are only in memory, and in no other mount namespace. */
+  /** Texts by their paths. They belong to root, are only in memory, and in no other mount namespace. */
   readonly files?: Readonly<Record<string, string>>
   readonly hasNetwork: boolean
   readonly environment?: Readonly<Record<string, string>>
@@ -50,15 +50,22 @@ export async function runInSandbox(
   })
 }
 
-function linesOf({ mounts, files }: Sandbox): readonly string[] {
-  const all: readonly Mount[] = [...mounts, ...DEVICES.map(from => ({ from }))]
-  const passwd = `shoal:x:${SANDBOX_USER}:${SANDBOX_USER}::/nonexistent:/bin/sh\n`
-  return [
-    ...all.flatMap(({ from, at = from, isWritable }) => (existsSync(from) ? [isWritable ? 'rw' : 'ro', at, from] : [])),
-    ...Object.entries({ '/etc/passwd': passwd, ...files }).flatMap(([path, text]) => [
-      'file',
-      path,
-      text.replaceAll('\\', '\\\\').replaceAll('\n', '\\n'),
-    ]),
-  ]
+function linesOf({ root, mounts, files }: Sandbox): readonly string[] {
+  const wanted: readonly Mount[] = [...mounts, ...DEVICES.map(from => ({ from }))]
+  const present = wanted.filter(({ from }) => existsSync(from))
+  const field = (path: string): string =>
+    path.replace(/[ \t\n\\]/g, found => `\\${found.charCodeAt(0).toString(8).padStart(3, '0')}`)
+  const table = present.map(
+    ({ from, at = from, isWritable }) =>
+      `${field(from)} ${field(root + at)} none bind,${isWritable ? 'rw' : 'ro'},nosuid,X-mount.mkdir\n`,
+  )
+  // A file is mounted on a file.
+  const points = present.flatMap(({ from, at = from }) => (statSync(from).isDirectory() ? [] : [[at, ''] as const]))
+  const all = {
+    ...Object.fromEntries(points),
+    '/tmp/fstab': table.join(''),
+    '/etc/passwd': `shoal:x:${SANDBOX_USER}:${SANDBOX_USER}::/nonexistent:/bin/sh\n`,
+    ...files,
+  }
+  return Object.entries(all).flatMap(([path, text]) => [path, text.replaceAll('\\', '\\\\').replaceAll('\n', '\\n')])
 }
