@@ -57,49 +57,45 @@ async function checks(request: string, more: number): Promise<void> {
   await eventually(`${more} more of ${request}`, SOON_MS, async () => count(request) >= wanted || undefined)
 }
 const serviceOf = (image: string, labels: string): string =>
-  `{image: "${REGISTRY}/${image}", init: true, deploy: {update_config: {monitor: 2s}, rollback_config: {monitor: 1s}, ` +
-  `labels: {shoal.update.every: 1s, ${labels}}}}`
+  `{image: "${REGISTRY}/${image}", init: true, deploy: {update_config: {monitor: 2s}, ` +
+  `rollback_config: {monitor: 1s}, labels: {shoal.update.every: 1s, ${labels}}}}`
 
-test(
-  'a moved tag is deployed with the stored login; a bad image is rolled back, told and skipped',
-  { skip },
-  async () => {
-    const HEAD = 'HEAD /v2/app/manifests/stable'
-    const first = await push('app:stable')
-    const [web, told] = ['digest', 'notify'].map(label => serviceOf('app:stable', `shoal.update: ${label}`))
-    using project = new ProjectFolder({ 'compose.yaml': `services: {web: ${web}, told: ${told}}` })
-    const file = join(project.path, 'compose.yaml')
-    await shoal('up', '-f', file, '-p', 'a', '--with-registry-auth')
-    const [pulls, versions] = [count('GET /v2/app/'), await lab.ok(2, 'service', 'inspect', 'a_web', 'a_told')]
-    await checks(HEAD, 3)
-    assert.equal(count('GET /v2/app/'), pulls)
-    assert.equal(await lab.ok(2, 'service', 'inspect', 'a_web', 'a_told'), versions)
+test('a moved tag comes with the stored login; a bad image is rolled back, told and skipped', { skip }, async () => {
+  const HEAD = 'HEAD /v2/app/manifests/stable'
+  const first = await push('app:stable')
+  const [web, told] = ['digest', 'notify'].map(label => serviceOf('app:stable', `shoal.update: ${label}`))
+  using project = new ProjectFolder({ 'compose.yaml': `services: {web: ${web}, told: ${told}}` })
+  const file = join(project.path, 'compose.yaml')
+  await shoal('up', '-f', file, '-p', 'a', '--with-registry-auth')
+  const [pulls, versions] = [count('GET /v2/app/'), await lab.ok(2, 'service', 'inspect', 'a_web', 'a_told')]
+  await checks(HEAD, 3)
+  assert.equal(count('GET /v2/app/'), pulls)
+  assert.equal(await lab.ok(2, 'service', 'inspect', 'a_web', 'a_told'), versions)
 
-    const second = await push('app:stable')
-    await runs('a_web', second)
-    assert.equal((await statusOf('a_told'))?.Image, first)
-    assert.match(await shoal('status'), /There is a newer image for a_told/)
-    assert.match(
-      await shoal('service', 'updates'),
-      /a_told +notify .* stable@\w{12} +available.*\na_web +digest .* up to date/,
-    )
-    assert.match(await shoal('stack', 'history', 'a'), /image update: a_web to/)
+  const second = await push('app:stable')
+  await runs('a_web', second)
+  assert.equal((await statusOf('a_told'))?.Image, first)
+  assert.match(await shoal('status'), /There is a newer image for a_told/)
+  assert.match(
+    await shoal('service', 'updates'),
+    /a_told +notify .* stable@\w{12} +available.*\na_web +digest .* up to date/,
+  )
+  assert.match(await shoal('stack', 'history', 'a'), /image update: a_web to/)
 
-    const broken = await push('app:stable', 'no-such-program')
-    await runs('a_web', second, 'rollback_completed')
-    await eventually('the rollback is listed', SOON_MS, async () => {
-      const status = (await shoal('status')).replace(/\s+/g, ' ')
-      return /update of a_web has failed and was rolled back.*is skipped from now on/.test(status) || undefined
-    })
-    assert.match(await shoal('up', '-f', file, '-p', 'a'), /a is up to date/)
-    project.write({ 'compose.yaml': `services: {web: ${web}}` })
-    assert.match(await shoal('stack', 'deploy', '-c', file, 'a'), /Unchanged service a_web/)
-    await checks(HEAD, 2)
-    assert.deepEqual(await statusOf('a_web').then(each => [each?.Image, each?.Skipped]), [second, [broken]])
-    await runs('a_web', await push('app:stable'))
-    await shoal('stack', 'rm', 'a')
-  },
-)
+  const broken = await push('app:stable', 'no-such-program')
+  await runs('a_web', second, 'rollback_completed')
+  await eventually('the rollback is listed', SOON_MS, async () => {
+    const status = (await shoal('status')).replace(/\s+/g, ' ')
+    return /update of a_web has failed and was rolled back.*is skipped from now on/.test(status) || undefined
+  })
+  assert.match(await shoal('up', '-f', file, '-p', 'a'), /a is up to date/)
+  project.write({ 'compose.yaml': `services: {web: ${web}}` })
+  assert.match(await shoal('stack', 'deploy', '-c', file, 'a'), /Unchanged service a_web/)
+  await checks(HEAD, 2)
+  assert.deepEqual(await statusOf('a_web').then(each => [each?.Image, each?.Skipped]), [second, [broken]])
+  await runs('a_web', await push('app:stable'))
+  await shoal('stack', 'rm', 'a')
+})
 
 test(
   'a range outlasts its leader, and neither docker stack deploy nor a rollback starts a fight',
