@@ -81,7 +81,10 @@ export class TroubleBoard implements TroubleSource {
     this.#watch?.refresh()
     const lost = this.lostQuorum()
     if (lost === undefined) return { ...this.#answer, list: this.list() }
-    const { troubles, omitted } = this.list()
+    const { troubles: copied, omitted } = this.list()
+    // The copy may be older than this manager's state.
+    const view = this.#parts.store.view()
+    const troubles = copied.filter(({ subject }) => subject?.type !== 'service' || view.get('service', subject.id))
     const managers = this.#parts.managers()
     const isOfManager = ({ kind, subject }: Trouble): boolean =>
       (kind === 'node-down' || kind === 'manager-unreachable') && managers.some(({ nodeId }) => nodeId === subject?.id)
