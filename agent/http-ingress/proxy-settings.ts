@@ -11,10 +11,11 @@ import type { RouteGroup } from './route-groups.ts'
 /**
  * A lost host neither refuses nor closes connections. After one vain attempt a task gets no requests until it accepts
  * connections again. Checks of others are rare: all nodes make them. Idle connections end after some seconds, mostly
- * before the task ends them: a POST could meet that.
+ * before the task ends them: a POST could meet that. Only `fastinter` brings the next check forward after a failure.
  */
 const LOSS =
-  'pool-purge-delay 1s check no-check-ssl inter 5m downinter 1s rise 1 observe layer4 error-limit 1 on-error mark-down'
+  'pool-purge-delay 1s check no-check-ssl inter 5m fastinter 1s downinter 1s rise 1 ' +
+  'observe layer4 error-limit 1 on-error mark-down'
 /** Attempts to connect: enough to pass the tasks of a lost host and get to the relay. */
 const CONNECT_RETRIES = 15
 export const HEADER_LINES_MAX = 1_000

@@ -81,7 +81,8 @@ export class ApiClient {
       outgoing.once('error', (error: Error) => reject(connectError(error, transport.endpoint)))
       send(outgoing, request.body)
     })
-    if ((response.statusCode ?? 500) >= 400) throw apiError(response.statusCode ?? 500, await readAll(response))
+    if ((response.statusCode ?? 500) >= 400)
+      throw apiError(response.statusCode ?? 500, await readAll(response), transport.endpoint)
     return response
   }
 
@@ -96,7 +97,7 @@ export class ApiClient {
         resolve(transport.endpoint.kind === 'npipe' ? endByEmptyMessage(socket) : socket)
       })
       outgoing.once('response', response => {
-        readAll(response).then(text => reject(apiError(response.statusCode ?? 500, text)), reject)
+        readAll(response).then(text => reject(apiError(response.statusCode ?? 500, text, transport.endpoint)), reject)
       })
       outgoing.once('error', (error: Error) => reject(connectError(error, transport.endpoint)))
       send(outgoing, request.body)
@@ -244,7 +245,14 @@ async function readAll(stream: Readable): Promise<string> {
   return Buffer.concat(chunks).toString('utf8')
 }
 
-function apiError(status: number, text: string): ShoalError {
+function apiError(status: number, text: string, from: Endpoint): ShoalError {
+  // The answer of a proxy before the gate, or of a gate whose manager is starting.
+  if ('token' in from && [502, 503, 504].includes(status) && /^(?!\{)|"dashboard-needs-manager"/.test(text))
+    return new ShoalError(
+      'unavailable',
+      'cannot-connect',
+      `No manager answers at ${describeEndpoint(from)} (${status})`,
+    )
   let message = text.trim()
   try {
     message = (JSON.parse(text) as { message?: string }).message ?? message

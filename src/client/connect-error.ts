@@ -35,7 +35,14 @@ export function connectError(error: Error, endpoint: Endpoint): Error {
         '--context or DOCKER_HOST)',
     )
   }
-  if (endpoint.kind === 'tcp' && /CERT|TLS|SSL|self-signed|EPROTO|certificate/i.test(`${code} ${error.message}`))
+  const isOfTls = /CERT|TLS|SSL|self-signed|EPROTO|certificate/i.test(`${code} ${error.message}`)
+  if ('token' in endpoint && error.message.includes('unrecognized name'))
+    return withHint(`${where} is not the dashboard's address: its server has no certificate for that name`)
+  if ('token' in endpoint && isOfTls)
+    return withHint(
+      `No secure connection to ${where}: ${error.message}; NODE_EXTRA_CA_CERTS names an authority of your own`,
+    )
+  if (endpoint.kind === 'tcp' && isOfTls)
     return withHint(
       `No secure connection to the daemon at ${where}: ${error.message}; see --tlsverify, --tlscacert and --tls`,
     )

@@ -36,7 +36,7 @@ function hostFaults(owner: Ownership, routes: readonly HttpRoute[]): readonly st
         other => other.host === host || other.host === wildcardOver(host) || wildcardOver(other.host) === host,
       ),
     )
-    .map(({ host }) => `another service has the host name ${host}; ${owner.toShare}`)
+    .map(({ host }) => `another service has the host name ${host}, or one that overlaps it; ${owner.toShare}`)
 }
 
 function decidersOf({ middlewares, plain }: HttpRoute): readonly string[] {

@@ -35,7 +35,7 @@ export function serviceFaults(owner: Ownership, change: ServiceChange): readonly
   return [
     ...((labels[STACK_LABEL] ?? owner.stack) === owner.stack ? [] : ['its containers have the label of another stack']),
     ...blobFaults(owner, spec),
-    ...networkFaults(owner, spec),
+    ...networkFaults(owner, change),
     ...mounts.flatMap(mount => volumeFault(owner, mount) ?? []),
     ...backupFaults(owner, spec),
     ...imagesOfTask(spec.task).flatMap(image => imageFault(owner, image, change) ?? []),
@@ -54,7 +54,7 @@ function blobFaults(owner: Ownership, { task }: ServiceSpec): readonly string[] 
   )
 }
 
-function networkFaults(owner: Ownership, spec: ServiceSpec): readonly string[] {
+function networkFaults(owner: Ownership, { spec, before }: ServiceChange): readonly string[] {
   const { name = '', labels = {} } = spec.annotations ?? {}
   const { hostname = '' } = spec.task?.container ?? {}
   return attachmentsOf(spec).flatMap(({ target, aliases, addresses, driverOptions }) => {
@@ -62,7 +62,9 @@ function networkFaults(owner: Ownership, spec: ServiceSpec): readonly string[] {
     const shown = `the network ${network?.spec?.annotations?.name ?? target}`
     if (target === 'none' || owner.isOwn(network)) return []
     if (network === undefined) return `${shown} needs an admin`
-    if (!owner.mayUse(network)) return `${shown} is not this stack's; ${owner.toShare}`
+    // The labels of a network cannot be changed, so an admin needs another way to share one that is in use.
+    if (!owner.mayUse(network) && !attachmentsOf(before).some(other => other.target === target))
+      return `${shown} is not this stack's; an admin can deploy the service on it once, or create it with ${owner.label}`
     // There its names and addresses could draw the connections of others.
     const short = nameInStack(owner.stack, name)
     const taken = owner.foreignServices.flatMap(service => namesOn(service, target))

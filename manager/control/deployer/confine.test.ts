@@ -161,3 +161,12 @@ test("an admin's login goes to no other repository, and a service with a bind mo
   await deploy({ services: [{ ...web({ mounts }), replicated: { replicas: 2 } }] })
   assert.match(await refusalOf(() => deploy({ services: [web({ mounts, args: ['sh'] })] })), /not bind/)
 })
+
+test('a service stays on a network to which an admin has attached it, and no other follows it there', async () => {
+  const { deploy } = await createWorld()
+  const networks = [{ target: 'bank_net' }]
+  await deploy({ services: [web({}, {}, networks)] }, {})
+  await deploy({ services: [web({ args: ['new'] }, {}, networks)] })
+  const other = serviceSpec('shop_job', {}, {}, networks)
+  assert.match(await refusalOf(() => deploy({ services: [other] })), /deploy the service on it once/)
+})

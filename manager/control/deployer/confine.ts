@@ -15,6 +15,7 @@ import { CONFIG_FIELDS, NETWORK_FIELDS, refusedFields, SECRET_FIELDS, SERVICE_FI
 const FIELDS = { service: SERVICE_FIELDS, network: NETWORK_FIELDS, secret: SECRET_FIELDS, config: CONFIG_FIELDS }
 type Kind = keyof typeof FIELDS
 const FAULTS_SHOWN = 20
+const REMEDY = 'Change the file, or move such services to a stack that an admin deploys.'
 
 interface Written {
   readonly kind: Kind
@@ -51,7 +52,7 @@ export function confine<T>(tx: StoreTx, { deployer, services = [] }: Asked, chan
   const faults = [...new Set([...written.values()].flatMap(each => faultsOf(tx, scope, each, logins)))]
   if (faults.length === 0) return result
   const rest = faults.length > FAULTS_SHOWN ? [`and ${faults.length - FAULTS_SHOWN} more`] : []
-  throw outOfScope(['a deployer may not do this:', ...faults.slice(0, FAULTS_SHOWN), ...rest].join('\n'))
+  throw outOfScope(['a deployer may not do this:', ...faults.slice(0, FAULTS_SHOWN), ...rest, REMEDY].join('\n'))
 }
 
 /**
@@ -99,7 +100,7 @@ function faultsOf(
   const nameFault = before === undefined ? owner.nameFault(name) : undefined
   const faults = [
     ...(nameFault === undefined ? [] : [`its name ${nameFault}`]),
-    ...refusedFields(FIELDS[kind], spec),
+    ...refusedFields(FIELDS[kind], spec).map(fault => fault.replace(/^task\.(container\.(host\.)?)?/, '')),
     ...(kind === 'secret' && isBackupSecret(view, name) ? ['backups take their settings from it'] : []),
     ...(kind === 'service'
       ? serviceFaults(owner, { spec: spec as ServiceSpec, before: (before as Service | undefined)?.spec, logins })

@@ -62,6 +62,10 @@ export class Ownership {
 
   /** The remedy for an object of somebody else. */
   get toShare(): string {
-    return `an admin can give it the label ${SHARED_WITH}=${this.stack}`
+    return `an admin can give it ${this.label}`
+  }
+
+  get label(): string {
+    return `the label ${SHARED_WITH}=${this.stack}`
   }
 }

@@ -17,12 +17,11 @@ const oneOf =
   (...values: readonly string[]) =>
   (value: string) =>
     values.includes(value) || `only ${values.join(', ')}`
-const each = (pattern: RegExp, instead: string) => (values: readonly string[]) =>
-  values.every(value => pattern.test(value)) || instead
-const keys = (pattern: RegExp, instead: string) => (texts: Texts) => {
-  const refused = Object.keys(texts).find(key => !pattern.test(key))
+const each = (pattern: RegExp, instead: string) => (values: readonly string[]) => {
+  const refused = values.find(value => !pattern.test(value))
   return refused === undefined || `not ${refused}, ${instead}`
 }
+const keys = (pattern: RegExp, instead: string) => (texts: Texts) => each(pattern, instead)(Object.keys(texts))
 
 /** Labels that the cluster acts on are allowed by name; all others are only text. */
 const labels = (known: string) =>
@@ -178,7 +177,12 @@ export function refusedFields(table: FieldTable, message: object, prefix = ''): 
     if (decision === 'allowed' || isZero(value)) return []
     if (decision === 'refused') return `${path} needs an admin`
     if (typeof decision !== 'function')
-      return [value].flat().flatMap(item => refusedFields(decision, item as object, `${path}.`))
+      return [value].flat().flatMap(item => {
+        const { source } = item as { readonly source?: string }
+        return refusedFields(decision, item as object, `${path}.`).map(fault =>
+          source ? `${fault} (${source})` : fault,
+        )
+      })
     const verdict = decision(value as never)
     const given = typeof value === 'string' || typeof value === 'number' ? `not ${value}, ` : ''
     return verdict === true ? [] : `${path}: ${given}${verdict}`

@@ -6,7 +6,7 @@ export const EXCHANGE_PATH = '/shoal/public/token'
 /** `GET` says whether single sign-on is set up; a browser goes to `…/start`, and returns to `…/callback`. */
 export const SIGN_ON_PATH = '/shoal/public/sso'
 /** Clients ask a gate for this in place of `h2c`, which proxies take out of the header `Upgrade`. */
-export const TUNNELLED_H2C = 'shoal-h2c'
+export const TUNNELLED_H2C = 'shoal-tunnel'
 
 /** Body of `POST /shoal/tokens`. With `Stacks` the role is deployer. */
 export interface TokenRequest {

@@ -8,7 +8,7 @@ import { rollbackStack } from '../stack/deploy/deploy-to-shoal.ts'
 import { pathOf, stackServices } from '../stack/deploy/stack-services.ts'
 import { watchStack, type Deployment, type Watched } from '../stack/deploy/watch-stack.ts'
 import { changedContext } from './choose-cluster.ts'
-import { reconnecting } from './reconnect.ts'
+import { connectionLost, reconnecting } from './reconnect.ts'
 import { fallbackOf, readRevisions } from './stack-state.ts'
 import { replanning } from './take-turns.ts'
 
@@ -39,6 +39,7 @@ export async function followRollout(context: CliContext, rollout: Rollout, optio
     if (watched.paused.length === 0) state = 'succeeded'
     return watched
   } catch (error) {
+    if (messageOf(error).includes('the token has expired, was revoked')) throw connectionLost(error)
     if (!hasCode(error, 'stack-failed')) throw error
     printError(context, messageOf(error))
     throw new ShoalError('failed-precondition', 'stack-failed', await takeBack(context, rollout, options), {

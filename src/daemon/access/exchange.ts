@@ -44,7 +44,9 @@ export async function exchange(
 /** The token's own values, not those that the trusts want. */
 function comparedClaims(trusts: readonly Trust[], claims: Claims): string {
   const names = new Set(trusts.flatMap(trust => Object.keys(trust.claims)))
-  return [...names].map(name => `${name}=${shown(valuesOf(claims, name).join()) || '(none)'}`).join(' ')
+  const values = [...names].map(name => `${name}=${shown(valuesOf(claims, name).join()) || '(none)'}`).join(' ')
+  const isComplete = [...names].every(name => valuesOf(claims, name).length > 0)
+  return isComplete ? values : `${values}; the job's claims are ${printableLine(Object.keys(claims).join(', '))}`
 }
 
 /** For the audit log: the repository and the run, as GitHub and GitLab call them. */

@@ -97,7 +97,7 @@ export class Issuers {
     const { issuer, jwks_uri: keysUrl = '' } = metadata ?? {}
     if (metadata === undefined || !URL.canParse(keysUrl)) throw failed(address, 'is no discovery document')
     if (issuer !== bare && issuer !== `${bare}/`) throw failed(address, `is that of the issuer ${issuer}; use that`)
-    const options = { [customFetch]: this.fetch, timeoutDuration: TIMEOUT_MS }
+    const options = { [customFetch]: this.fetch, timeoutDuration: TIMEOUT_MS, cooldownDuration: KEPT_MS.failure }
     return { metadata, keys: createRemoteJWKSet(new URL(keysUrl), options) }
   }
 }

@@ -56,7 +56,9 @@ function roleOf({ groupsClaim, roles }: SignOn, claims: Claims): Role {
   if (groupsClaim === 'email' && !valuesOf(claims, 'email_verified').includes('true'))
     throw failed('the provider has not verified your email address')
   const groups = valuesOf(claims, groupsClaim)
-  const role = ROLES.findLast(each => groups.some(group => Object.hasOwn(roles, group) && roles[group] === each))
+  const plain = (group: string): string => (groupsClaim === 'email' ? group.toLowerCase() : group)
+  const own = Object.entries(roles).flatMap(([group, given]) => (groups.map(plain).includes(plain(group)) ? given : []))
+  const role = ROLES.findLast(each => own.includes(each))
   if (role !== undefined) return role
   if (groups.length === 0) throw failed(`the provider has sent no claim "${groupsClaim}"; it may need another scope`)
   throw failed(`none of your groups has a role: ${groups.slice(0, GROUPS_SHOWN).join(', ')}`)

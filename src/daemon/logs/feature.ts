@@ -1,4 +1,6 @@
-import { admin, ruledRoute, VIEWER } from '../../http/access/route-rules.ts'
+import { deployerControl } from '../../http/access/deployer-control.ts'
+import { admin, ruledRoute, scoped, VIEWER } from '../../http/access/route-rules.ts'
+import { scopeOf } from '../../http/server/caller.ts'
 import type { FeatureApi, FeatureParts } from '../feature.ts'
 import { askNode } from '../task-access/ask-node.ts'
 import type { LogRouteParts } from './log-routes.ts'
@@ -18,9 +20,11 @@ export function logs(given: Pick<FeatureParts, 'control' | 'clock' | 'taskAccess
   const parts: LogRouteParts = { control, clock, logsOf }
   return {
     routes: [
-      ruledRoute('GET', '/shoal/logs', VIEWER, async request =>
-        (await import('./log-routes.ts')).searchReply(request, parts),
-      ),
+      ruledRoute('GET', '/shoal/logs', scoped(VIEWER), async request => {
+        const scope = scopeOf(request)
+        const confined = scope && deployerControl(control, scope)
+        return (await import('./log-routes.ts')).searchReply(request, parts, confined)
+      }),
       ruledRoute('DELETE', '/shoal/logs/{name}', admin('service purge-logs'), async request =>
         (await import('./log-routes.ts')).purgeReply(request, parts),
       ),

@@ -33,10 +33,16 @@ interface Selected extends LogSelection {
   readonly unreadable: readonly LogWarning[]
 }
 
-/** Answers GET /shoal/logs. */
-export async function searchReply({ query, signal }: ApiRequest, parts: LogRouteParts): Promise<Reply> {
+/** Answers GET /shoal/logs. @param confined what a deployer sees */
+export async function searchReply(
+  { query, signal }: ApiRequest,
+  parts: LogRouteParts,
+  confined?: LogRouteParts['control'],
+): Promise<Reply> {
   const filter = await filterOf(query)
-  const { name, exists, unreadable, ...selection } = await selectionOf(query, parts.control, signal)
+  const { name, exists, unreadable, ...selection } = await selectionOf(query, confined ?? parts.control, signal)
+  // The name alone does not tell whose a removed service was.
+  if (confined !== undefined && !exists) throw new ShoalError('not-found', 'no-such-logs', `there is no ${name}`)
   const nodes = await control(parts.control.list('node', {}, signal))
   const stop = new AbortController()
   const search = { ...selection, ...filter }

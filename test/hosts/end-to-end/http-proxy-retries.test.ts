@@ -137,3 +137,17 @@ test('requests that the proxy ends on a route with a filter leave no stream behi
     [413, 502, 502],
   )
 })
+
+test('a task that has refused a connection gets requests again soon after it listens', async () => {
+  const [server] = servers as [Server]
+  const { address, port } = server.address() as AddressInfo
+  let count = 0
+  const askAll = async (): Promise<number> => {
+    assert.equal(await onUsedConnection('a.test', 'GET', '/'), 200)
+    return count
+  }
+  server.close().closeAllConnections()
+  await askAll()
+  await once(server.on('request', () => count++).listen(port, address), 'listening')
+  await eventually('it gets a request', 30_000, async () => (await askAll()) || undefined)
+})

@@ -62,7 +62,17 @@ test('shoal up builds, sends files, waits and rolls back with a token alone', as
   assert.match(await shoal(0, 'up', '--preview', 'pr-1'), /shop-pr-1 is up/)
   await shoal(0, 'stack', 'rm', '--preview', 'pr-1', 'shop')
   assert.match(await shoal(0, 'stack', 'ps', 'shop'), /shop_db\.1 .* h\d +Running/)
+  assert.match(await shoal(0, 'stack', 'logs', '--grep', 'crash', 'shop'), /crashed/)
   await shoal(0, 'service', 'scale', '-d', 'shop_web=2')
+})
+
+test('a job is told while no manager answers, and builds again when one does', async () => {
+  await lab.lab('stop', '2')
+  assert.match(await shoal(1, 'stack', 'ls'), /No manager answers at https:/)
+  await lab.start(2)
+  await eventually('the dashboard answers', 60_000, () => shoal(0, 'stack', 'ls'))
+  project.write({ version: 'two' })
+  assert.match(await shoal(0, 'up'), /shop is up/)
 })
 
 test('the stock docker CLI deploys and removes a stack with it', async () => {
@@ -89,10 +99,11 @@ test('nothing of another stack or of the hosts is read or changed', async () => 
   const objects = [
     ...['/services/bank_vault', '/services/bank_vault/logs?stdout=1', `/tasks/${task}`, `/tasks/${task}/logs?stdout=1`],
     ...['/configs/bank_conf', '/networks/bank_default', '/networks/host', `/containers/${container}/json`],
+    ...['service=bank_vault', 'stack=bank', `task=${task}`].map(selector => `/shoal/logs?${selector}`),
     ...['/shoal/stacks/bank', '/shoal/stacks/bank/revisions', '/shoal/stacks/bank/diff'],
   ]
   for (const path of objects) assert.match(await curl(path), / 404$/, path)
-  for (const path of ['/swarm', '/events', '/shoal/tokens', '/shoal/stacks/bank/file', '/shoal/logs', '/volumes'])
+  for (const path of ['/swarm', '/events', '/shoal/tokens', '/shoal/stacks/bank/file', '/volumes'])
     assert.match(await curl(path), / 403$/, path)
 })
 

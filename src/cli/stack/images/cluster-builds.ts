@@ -142,6 +142,8 @@ export class ClusterBuilds implements AsyncDisposable {
         ? connectBuilder(context, ID, stack)
         : connectBuilder(context, Self ? undefined : ID))
       if (typeof builder !== 'string') return builder
+      if (builder.includes('has no access to the stack'))
+        throw new ShoalError('permission-denied', 'out-of-scope', `${builder}; --project-name names the stack`)
       const remedy =
         Self && !Confined ? "; behind a proxy that does not pass BuildKit's API on, set DOCKER_BUILDKIT=0" : ''
       throw new ShoalError('unavailable', 'no-builder', `cannot reach the builder of ${Hostname} (${builder})${remedy}`)
