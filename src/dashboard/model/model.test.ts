@@ -67,6 +67,11 @@ test('a task counts as failing between its restarts, until it has run for a minu
   assert.deepEqual(failures(task('failed', TASK_CURRENT, 9_000, 'exit 3')), ['Exit 3.'])
 })
 
+test('a task that has outlasted its failed successor counts as running', () => {
+  const [summary] = overviewOf(stateWith(task('running', LIVE, 90), task('failed', 0, 5)), NOW_MS).services.values()
+  assert.deepEqual([summary?.running, summary?.slots.map(({ phase }) => phase)], [1, ['running']])
+})
+
 test('a long range takes no history of another range and no single samples, and its chart has gaps', () => {
   const state = Object.assign(new ClusterState(), { range: '24h' as const })
   const samples = [0, 1, 287].map(step => [step * 300_000, step, 0] as const)

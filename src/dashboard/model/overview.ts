@@ -89,7 +89,9 @@ export function slotKey({ name }: ServiceRow, { slot, nodeId }: Task): string {
 }
 
 function slotOf(service: ServiceRow, attempts: Task[], state: ClusterState, nowMs: number): readonly Slot[] {
-  const [task, last] = attempts.sort((one, other) => other.createdMs - one.createdMs)
+  // After a rollback of start-first, the wanted task is older than the failed one.
+  const rank = ({ isWanted, hasEnded }: Task): number => Number(isWanted && !hasEnded)
+  const [task, last] = attempts.sort((one, other) => rank(other) - rank(one) || other.createdMs - one.createdMs)
   if (task === undefined) return []
   const recoveredMs = Math.max(RECOVERED_MS, 2 * ((last?.sinceMs ?? 0) - (last?.createdMs ?? 0)))
   const hasRecovered = task.phase === 'ended' || (task.phase === 'running' && nowMs - task.sinceMs > recoveredMs)

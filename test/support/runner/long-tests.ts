@@ -295,6 +295,7 @@ export const LONG_TESTS: readonly LongTest[] = [
     90,
     'src/node/manager-process.ts manager/raft manager/store src/platform/storage proto src/api/codec src/node',
   ),
+  row('upgrade/team-access', 25, 'manager/access src/daemon/access src/dashboard/gate'),
   row('upgrade/volume-history', 185, 'test/hosts/long/volume-history'),
   row('upgrade/volumes', 40, 'agent/volumes agent/engine/volume manager/volumes'),
 ]
