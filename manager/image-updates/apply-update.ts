@@ -5,7 +5,7 @@ import type { Service } from '../../src/api/swarm/objects.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
 import { updateService } from '../control/service-commands.ts'
 import { windowOpensMs } from '../schedule/update-window.ts'
-import { NOTED, noteRevision } from '../stack/revisions.ts'
+import { IMAGE_UPDATES, NOTED, noteRevision } from '../stack/revisions.ts'
 import { IMAGE_WATCH, referenceOf, shortReference } from '../store/image-watches.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 
@@ -43,7 +43,7 @@ export function applyUpdate(tx: StoreTx, service: Service, watch: ImageWatch, of
   if (updated !== undefined) tx.update('service', { ...updated, unattendedSpecVersion: updated.specVersion })
   const message = `image update: ${spec.annotations?.name} to ${shortReference(watch, offer)}`
   if (stack !== undefined)
-    noteRevision(tx, stack, { client: 'image-updates', message, file, ...(commit && { commit }) }, nowMs)
+    noteRevision(tx, stack, { client: IMAGE_UPDATES, message, file, ...(commit && { commit }) }, nowMs)
   const offered = watch.offered.slice(0, watch.offered.indexOf(offer))
   IMAGE_WATCH.put(tx, id, { ...watch, image, running: offer, offered, behindSinceMs: offered.length > 0 ? nowMs : 0 })
 }

@@ -163,6 +163,24 @@ test("a deployment of the same file keeps the updated image, and a rollback's im
   assert.equal(await world.after(1.5), '1.4.11 6')
 })
 
+test('after an image update has rolled back by itself, a rollback undoes the deployment before it', async () => {
+  await using world = await createWorld()
+  const labelNow = () => world.store.view().findByName('service', 's_0')?.spec?.annotations?.labels['shoal.update']
+  for (const range of ['^1', '~1.4']) await world.deploy(range, {}, { tag: '1.4.0' })
+  world.registry.tags['1.4.1'] = 2
+  assert.equal(await world.after(1.5), '1.4.1 2')
+  await world.store.update(tx => {
+    const service = tx.findByName('service', 's_0')
+    assert.ok(service?.previousSpec)
+    const updateStatus = make('UpdateStatus', { state: 'rollback-completed' })
+    tx.update('service', { ...service, spec: service.previousSpec, updateStatus })
+  }, signal)
+  for (const range of ['^1', '~1.4']) {
+    await world.rollBack()
+    assert.deepEqual([labelNow(), await world.after(2)], [range, '1.4.0 1'])
+  }
+})
+
 test('an older answer does not replace a digest that was just deployed, but the tag may move back', async () => {
   await using world = await createWorld()
   await world.deploy('digest')

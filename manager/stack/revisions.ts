@@ -24,6 +24,9 @@ export interface RevisionNote {
 /** The note of revisions that other clients deployed. */
 export const NOTED = { message: NOTED_MESSAGE, file: '' }
 
+/** The client in the revisions of image updates. */
+export const IMAGE_UPDATES = 'image-updates'
+
 /** Whether all managers know stacks: one that does not stops when it gets one (D-981). */
 export function areStacksKept(view: StoreView): boolean {
   return managersWithout(view, 'stacks').length === 0
@@ -57,9 +60,11 @@ export function withNewRevision(view: StoreView, name: string, note: RevisionNot
   const inherited = note.message === NOTED_MESSAGE && last?.unconfirmed === true ? { unconfirmed: true } : {}
   const number = (last?.number ?? 0) + 1
   const revision: StackRevision = { number, createdAtMs: nowMs, ...note, ...inherited, ...content }
+  const isFailed = last?.client === IMAGE_UPDATES && isUndone(view, name, last)
+  const earlier = stack?.revisions.map(each => (isFailed && each === last ? { ...each, unapproved: true } : each))
   return {
     ...(stack ?? { id: name, spec: { annotations: { name, labels: {} } } }),
-    revisions: [...(stack?.revisions ?? []), revision].slice(-REVISIONS_MAX),
+    revisions: [...(earlier ?? []), revision].slice(-REVISIONS_MAX),
   }
 }
 
@@ -92,12 +97,17 @@ export function isRollingBack({ updateStatus }: Service): boolean {
  */
 export function revisionBeforeFailure(view: StoreView, name: string): StackRevision | undefined {
   const revisions = view.get('stack', name)?.revisions ?? []
-  const deployed = revisions.at(-1)?.services.map(plainServiceSpec) ?? []
-  const isUndone = stackObjects(view, name).services.some(service => {
+  const last = revisions.at(-1)
+  // An image update is undone whole, and whoever rolls back then means the deployment before it.
+  return last?.client !== IMAGE_UPDATES && isUndone(view, name, last) ? previousOf(revisions) : undefined
+}
+
+function isUndone(view: StoreView, name: string, revision: StackRevision | undefined): boolean {
+  const deployed = revision?.services.map(plainServiceSpec) ?? []
+  return stackObjects(view, name).services.some(service => {
     const spec = isRollingBack(service) ? askedSpec(view, service) : undefined
     return spec !== undefined && !deployed.some(other => isSameContent(other, plainServiceSpec(spec)))
   })
-  return isUndone ? previousOf(revisions) : undefined
 }
 
 /**
@@ -119,7 +129,8 @@ export function findRevision(stack: Stack | undefined, name: string, number: num
 }
 
 function previousOf(revisions: readonly StackRevision[]): StackRevision | undefined {
-  return revisions.slice(0, -1).findLast(({ unapproved }) => unapproved !== true)
+  const last = revisions.at(-1)
+  return revisions.slice(0, -1).findLast(each => each.unapproved !== true && last && !isSameRevision(each, last))
 }
 
 function blobOf({ id, spec }: Blob): StackBlob {

@@ -64,7 +64,7 @@ function networkFaults(owner: Ownership, { spec, before }: ServiceChange): reado
     if (network === undefined) return `${shown} needs an admin`
     // The labels of a network cannot be changed, so an admin needs another way to share one that is in use.
     if (!owner.mayUse(network) && !attachmentsOf(before).some(other => other.target === target))
-      return `${shown} is not this stack's; an admin can deploy the service on it once, or create it with ${owner.label}`
+      return `${shown} is not this stack's; an admin can deploy the service once, or create it with ${owner.label}`
     // There its names and addresses could draw the connections of others.
     const short = nameInStack(owner.stack, name)
     const taken = owner.foreignServices.flatMap(service => namesOn(service, target))

@@ -168,5 +168,5 @@ test('a service stays on a network to which an admin has attached it, and no oth
   await deploy({ services: [web({}, {}, networks)] }, {})
   await deploy({ services: [web({ args: ['new'] }, {}, networks)] })
   const other = serviceSpec('shop_job', {}, {}, networks)
-  assert.match(await refusalOf(() => deploy({ services: [other] })), /deploy the service on it once/)
+  assert.match(await refusalOf(() => deploy({ services: [other] })), /deploy the service once/)
 })

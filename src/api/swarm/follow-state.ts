@@ -41,7 +41,7 @@ export function outageOf(name: string, { sourceError }: FollowedStack): Verdict 
         ? 'Repeat "shoal stack follow" with --username and --password-stdin.'
         : /certificate/.test(sourceError)
           ? 'If it has an authority of its own, repeat "shoal stack follow" with --ca-cert.'
-          : 'The stack runs on, and the leader keeps trying.'
+          : 'The stack runs on, and the leader keeps trying. To correct the address, repeat "shoal stack follow".'
   return { state: 'unreachable', reason: `The repository cannot be read. ${safeError(sourceError)}`, remedy }
 }
 
@@ -51,7 +51,8 @@ export function failureOf(name: string, { result, resultCommit, run }: FollowedS
   const look = `See the details with "shoal stack status ${name}".`
   const reason = `Commit ${commit} is not deployed. ${result.reason}`
   if (result.outcome === 'unconfirmed') {
-    const remedy = `${look} If it is intended: "shoal stack sync ${name} --commit ${commit} --yes".`
+    const flags = run?.order?.prunes === true ? '--prune --yes' : '--yes'
+    const remedy = `${look} If it is intended: "shoal stack sync ${name} --commit ${commit} ${flags}".`
     return { state: 'unconfirmed', reason, remedy }
   }
   const isRetried = run !== undefined && run.retryAtMs > 0 && run.heldBy === 0

@@ -6,6 +6,9 @@ const OUTAGE = /dial tcp|ECONN|connection reset|time(d )?out|too ?many ?requests
 const RUN_FAILED = /did not complete successfully|returned a non-zero code/
 const NO_IMAGE = /No such image: ([^\s"]+?)[.,;:)]?(?:[\s"]|$)/
 
+/** In the warning of `shoal up`. */
+export const UNSET = ' is not set and counts as empty'
+const AGE_KEY = '(from SHOAL_AGE_KEY)'
 const NOT_ALLOWED = { reason: 'It needs more than the rights of a deployer of this stack.' }
 
 export type Failure = Pick<SyncResult, 'reason'> & Partial<SyncResult>
@@ -20,7 +23,7 @@ export function explainFailure(error: unknown): Failure {
   const cause = error instanceof Error && error.cause !== undefined ? messageOf(error.cause) : ''
   switch (code) {
     case 'stack-failed':
-      return rolloutFailure(text, cause.split('\n')[0] ?? '')
+      return rolloutFailure(text, (cause || text).split('\n')[0] ?? '')
     case 'build-failed':
       if (/a deployer/.test(cause) && !RUN_FAILED.test(cause)) return NOT_ALLOWED
       return OUTAGE.test(cause) && !RUN_FAILED.test(cause)
@@ -28,6 +31,8 @@ export function explainFailure(error: unknown): Failure {
         : // Its steps may download something too.
           { reason: 'A build has failed.', retry: 'twice' }
     case 'bad-stack-file': {
+      if (text.includes(UNSET)) return { reason: 'Its files use a variable that is not set. Is the .env in git?' }
+      if (text.includes(AGE_KEY)) return { reason: "A file is not encrypted for the stack's age recipient." }
       const place = /^[\w./-]{1,100}:\d+:\d+(?=:)/m.exec(text)?.[0]
       return { reason: `Its files are refused${place === undefined ? '' : `, first at ${place}`}.` }
     }
@@ -60,10 +65,11 @@ export function missingImage(image: string): Failure {
 }
 
 function rolloutFailure(text: string, cause: string): Failure {
-  const service = /^service ([\w-]+) /.exec(cause)?.[1]
+  const service = /^service [\w-]+(?= )/.exec(cause)?.[0]
   const image = NO_IMAGE.exec(cause)?.[1]
   const target = /was rolled back to revision (\d+)/.exec(text)?.[1]
-  const what = image === undefined ? { reason: `The service ${service} did not start.` } : missingImage(image)
+  const what =
+    image === undefined ? { reason: `${service ? `The ${service}` : 'A service'} did not start.` } : missingImage(image)
   if (target === undefined) return { ...what, hasTouched: true }
   const reason = `${what.reason} The stack was rolled back to revision ${target}.`
   return { ...what, outcome: 'rolled-back', reason, hasTouched: true }

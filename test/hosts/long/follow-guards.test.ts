@@ -43,6 +43,7 @@ test('a commit reads no file and no variable of the host, and runs no command th
     'its own variables': [sleeperFile('configs: [a]', 'configs: { a: { file: /proc/self/environ } }'), /no such file/],
     'x-command': [sleeperFile('secrets: [a]', `secrets: { a: { x-command: touch ${outside}/ran } }`), /x-command/],
     variable: [sleeperFile('hostname: ${OF_THE_DAEMON:?unset}'), /unset/],
+    'unset variable': [sleeperFile('hostname: a${OF_THE_DAEMON}'), /not set[^]*commit the \.env/],
     'age key': [sleeperFile('hostname: ${SHOAL_AGE_KEY:?unset}'), /unset/],
     'mounted link': [sleeperFile('volumes: ["./link:/a:ro"]'), /link to nothing/, { link: { link: outside } }],
     'writable mount': [sleeperFile('volumes: ["./data:/var/lib/data"]'), /is writable/],

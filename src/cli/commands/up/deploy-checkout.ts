@@ -12,7 +12,7 @@ import { isWithin } from '../../../compose/project/local-tree.ts'
 import { printError, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { explainFileError } from '../../file-error.ts'
-import { explainFailure, missingImage } from '../../follow/explain-failure.ts'
+import { explainFailure, missingImage, UNSET } from '../../follow/explain-failure.ts'
 import { describeImage } from '../../registry/describe-image.ts'
 import { registryAuth } from '../../registry/pull-image.ts'
 import type { SopsFiles } from '../../../compose/sops/sops-files.ts'
@@ -82,7 +82,10 @@ async function deploy(context: CliContext, order: CheckoutOrder): Promise<Partia
   const { hasChanges, revision } = await up({ ...cluster, title: 'this cluster' }, source, flags, {
     commit: { ID: commit.id, Subject: commit.subject },
     variables: variablesOf(order),
-    check: model => refuseCredentials(order.stack, model),
+    check: model => {
+      refuseUnset(model)
+      refuseCredentials(order.stack, model)
+    },
   })
   return hasChanges && flags['dry-run'] ? { outcome: 'planned' } : { outcome: 'synced', revision }
 }
@@ -120,6 +123,13 @@ function sourceOf(order: CheckoutOrder, sops: SopsFiles): Source {
   if (dockerfile === undefined)
     throw nothing(`no compose.yaml and no Dockerfile in ${relative(tree, here) || 'its top folder'}`)
   return findSource(here, variables, { ...source, files: [dockerfile] })
+}
+
+/** Nobody reads the warning, and a `.env` that git ignores would blank every password. */
+function refuseUnset({ warnings }: StackModel): void {
+  const unset = warnings.filter(warning => warning.includes(UNSET))
+  const remedy = 'A followed stack refuses that: commit the .env, encrypted, or write ${NAME:-} for an empty value'
+  if (unset.length > 0) throw new ShoalError('invalid-argument', 'bad-stack-file', [...unset, remedy].join('\n'))
 }
 
 /** Builds take arguments and secrets from the command's own variables. */
