@@ -147,15 +147,13 @@ kill_host() {
 # Every process of hosts: those in a host's mount namespace (daemons, managers, monitors) and those in the cgroups below
 # (containers).
 pids_of() {
-  local cgroup=$1 dir ns link pid; shift
-  for dir in "$@"; do
-    [ -e "$dir/host.pid" ] || continue
-    ns=$(readlink "/proc/$(cat "$dir/host.pid")/ns/mnt" 2>/dev/null || true)
-    [ -n "$ns" ] || continue
-    for link in /proc/[0-9]*/ns/mnt; do
-      if [ "$(readlink "$link" 2>/dev/null || true)" = "$ns" ]; then pid=${link#/proc/}; echo "${pid%%/*}"; fi
-    done
-  done
+  local cgroup=$1 dir namespaces; shift
+  namespaces=$(for dir in "$@"; do
+    [ ! -e "$dir/host.pid" ] || readlink "/proc/$(cat "$dir/host.pid")/ns/mnt" 2>/dev/null || true
+  done)
+  if [ -n "$namespaces" ]; then
+    find /proc/[0-9]*/ns/mnt -maxdepth 0 -printf '%l %p\n' 2>/dev/null | grep -F "$namespaces" | cut -d/ -f3 || true
+  fi
   find /sys/fs/cgroup -path "*/$cgroup/*" -name cgroup.procs -exec cat {} + 2>/dev/null || true
 }
 
