@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import type { Duplex } from 'node:stream'
 import { ShoalError } from '../../src/base/errors.ts'
 import { PROGRAMS } from '../../src/base/host-needs.ts'
@@ -13,6 +13,7 @@ import type {
   KernelMounts,
   KernelProcesses,
   OverlayMount,
+  RunOptions,
   RunResult,
   SpawnedMonitor,
 } from './kernel.ts'
@@ -194,10 +195,16 @@ export class FakeProcesses implements KernelProcesses {
   }
 
   /** Consumes the input and succeeds. The monitor is of the current version, runtimes of the least one. */
-  async run(argv: readonly string[], options: { readonly input?: AsyncIterable<Uint8Array> } = {}): Promise<RunResult> {
+  async run(argv: readonly string[], options: RunOptions = {}): Promise<RunResult> {
     this.runs.push(argv)
     if (argv[1] === '--unpack') return keepTar(argv[WHOLE_TAR] ?? '', options.input)
     for await (const chunk of options.input ?? []) if (chunk.length < 0) break
+    if (argv[1] === '--unpack-file') {
+      const tar = [readFileSync(`/proc/self/fd/${options.fd}`)]
+      const result = await keepTar(argv[argv.indexOf('--unpack') - 1 + WHOLE_TAR] ?? '', tar)
+      options.onStdout?.(result.stdout)
+      return { ...result, stdout: Buffer.alloc(0) }
+    }
     const least = argv[0] === 'crun' || argv[0] === 'runc' ? PROGRAMS[argv[0]].least : undefined
     const version = least ? `${argv[0]} version ${least}` : `shoal-monitor ${MONITOR_PROTOCOL}`
     const stdout = Buffer.from(argv[1] === '--version' ? `${version}\n` : '')
@@ -241,7 +248,7 @@ export class FakeProcesses implements KernelProcesses {
 const WHOLE_TAR = 10
 
 /** Unpacks nothing, but keeps a layer's tar and reports on it as agent/trees/unpack.c does. */
-async function keepTar(path: string, input: AsyncIterable<Uint8Array> | undefined): Promise<RunResult> {
+async function keepTar(path: string, input: RunOptions['input'] | readonly Uint8Array[]): Promise<RunResult> {
   const chunks: Uint8Array[] = []
   for await (const chunk of input ?? []) chunks.push(chunk)
   const tar = Buffer.concat(chunks)

@@ -532,6 +532,7 @@ int main(int argc, char **argv) {
     if (argc >= 2 && strcmp(argv[1], "--pack") == 0) return pack_main(argc, argv);
     if (argc >= 2 && strcmp(argv[1], "--unpack") == 0) return unpack_main(argc, argv);
     if (argc >= 2 && strcmp(argv[1], "--unpack-body") == 0) return unpack_body_main(argc, argv);
+    if (argc >= 2 && strcmp(argv[1], "--unpack-file") == 0) return unpack_file_main(argc, argv);
     if (argc >= 2 && strcmp(argv[1], "--pipe") == 0) return pipe_main(argc, argv);
     if (argc >= 2 && strcmp(argv[1], "--join") == 0) return join_main(argc, argv);
     if (argc >= 2 && strcmp(argv[1], "--usage") == 0) return usage_main(argc, argv);

@@ -13,6 +13,8 @@ static bool is_chunked, is_inside, has_ended;
 static bool has_digit, has_extension;
 static int from;
 static unsigned long long left, size;   /* of the chunk, with the line break after it */
+static const volatile long long *input_max;
+static long long input_bytes;
 
 static ssize_t read_raw(char *to, size_t n) {
     for (;;) {
@@ -65,8 +67,18 @@ static size_t decode(char *data, size_t n) {
     return kept;
 }
 
+void limit_input(const volatile long long *max) { input_max = max; }
+
+static ssize_t read_limited(char *to, size_t n) {
+    ssize_t got = read_raw(to, n);
+    if (got > 0) input_bytes += got;
+    if (input_max != NULL && input_bytes > *input_max)
+        refuse("malformed", "a layer unpacks to more than %lld bytes", *input_max);
+    return got;
+}
+
 ssize_t read_input(char *to, size_t n) {
-    if (!is_chunked) return read_raw(to, n);
+    if (!is_chunked) return read_limited(to, n);
     while (!has_ended) {
         ssize_t got = read_raw(to, n);
         if (got < 0) return got;

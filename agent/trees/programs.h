@@ -8,6 +8,7 @@ int survey_main(int argc, char **argv);
 int remove_main(int argc, char **argv);
 int unpack_main(int argc, char **argv);
 int unpack_body_main(int argc, char **argv);
+int unpack_file_main(int argc, char **argv);
 int pipe_main(int argc, char **argv);
 int join_main(int argc, char **argv);
 #endif

@@ -8,6 +8,7 @@
 #include <time.h>
 
 #define BLOCK 512
+#define PIPE_BYTES (1024 * 1024)
 #define CAPABILITY "security.capability"
 
 /* output.c: buffered, to one descriptor at a time */
@@ -48,6 +49,7 @@ __attribute__((noreturn)) void refuse_call(const char *path);
 
 /* body.c: standard input, or the body of a request */
 ssize_t read_input(char *to, size_t n);
+void limit_input(const volatile long long *max); /* of standard input; it may rise meanwhile */
 
 /* read-tar.c: the archive in the input */
 struct segment { long long offset, length; };

@@ -26,7 +26,6 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#define PIPE_BYTES (1024 * 1024)
 #define WRITE_BEHIND (8 * 1024 * 1024) /* a layer's data starts to go to disk after so many bytes */
 
 static bool is_layer, has_whiteouts, is_in_place, keeps_kind, has_owner;

@@ -26,6 +26,7 @@ declare -A why=(
   [curl]='fetches the example page'
   [xz-utils]='unpacks xz image layers'
   [zstd]='unpacks zstd image layers'
+  [isal]='unpacks gzip image layers in half the time (igzip)'
   [bzip2]='unpacks bzip2 archives'
   [kmod]='loads kernel modules'
   [gcc]='compiles the container monitor'
@@ -85,7 +86,7 @@ declare -A why=(
 )
 packages=(
   crun runc libnftables1 nftables busybox-static iproute2 curl xz-utils zstd gcc libc6-dev make ca-certificates procps
-  bzip2 kmod haproxy rsync restic openssh-client git
+  bzip2 isal kmod haproxy rsync restic openssh-client git
 )
 if [ "$level" = list ]; then echo "${packages[@]}"; exit; fi
 [ "$level" != machine ] || packages=(mmdebstrap qemu-system-x86 qemu-utils openssh-client iproute2 tcpdump)

@@ -43,6 +43,7 @@ const TABLE = {
   xz: { need: 'required', purpose: 'archives in its format', apt: 'xz-utils', dnf: 'xz' },
   zstd: { need: 'required', purpose: 'archives in its format', apt: 'zstd', dnf: 'zstd' },
   bzip2: { need: 'required', purpose: 'archives in its format', apt: 'bzip2', dnf: 'bzip2' },
+  igzip: { need: 'recommended', purpose: 'faster pulls', apt: 'isal' },
   // Older ones lack Lua's filters and HTTP client.
   haproxy: { need: 'recommended', purpose: 'the HTTP ingress', least: '2.6', apt: 'haproxy', dnf: 'haproxy' },
   restic: { need: 'recommended', purpose: 'backups of volumes', least: '0.14', apt: 'restic', dnf: 'restic' },

@@ -4,6 +4,8 @@ import type { KernelProcesses } from '../../kernel/kernel.ts'
 import { lookInto } from './look-into.ts'
 
 export const MAGIC_BYTES = 6
+/** Each piece of zlib's output is a round through libuv's pool; its default is 16 KiB. */
+const INFLATED_BYTES = 1 << 18
 /** Compression formats besides gzip: their first bytes in hexadecimal, and the tool that decompresses them. */
 const TOOLS: readonly (readonly [magic: RegExp, argv: readonly string[]])[] = [
   [/^fd377a585a00/, ['xz', '-dc']],
@@ -41,7 +43,7 @@ async function* unpacked(
     return
   }
   const input = Readable.from(whole, { objectMode: false })
-  const output = createGunzip()
+  const output = createGunzip({ chunkSize: INFLATED_BYTES })
   input.once('error', error => output.destroy(error))
   try {
     yield* input.pipe(output) as AsyncIterable<Uint8Array>
@@ -49,6 +51,16 @@ async function* unpacked(
     input.destroy()
     output.destroy()
   }
+}
+
+/**
+ * The program whose option -dc decompresses a stream that begins so; undefined if the host has none. For gzip that is
+ * ISA-L's, which takes half the time of zlib. GNU's takes twice that time.
+ */
+export function findDecompressor(head: Buffer, processes: Pick<KernelProcesses, 'findProgram'>): string | undefined {
+  const magic = magicOf(head)
+  const name = magic.startsWith('1f8b') ? 'igzip' : TOOLS.find(([start]) => start.test(magic))?.[1][0]
+  return name === undefined ? undefined : processes.findProgram(name)
 }
 
 /** Whether a stream that begins so would be decompressed. */

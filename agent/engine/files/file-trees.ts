@@ -25,7 +25,7 @@ import {
 } from './pack-arguments.ts'
 import { overlayChanges, type Change } from './overlay-changes.ts'
 import { packTree } from './pack-tree.ts'
-import type { TreePrograms, UnpackReport } from './tree-programs.ts'
+import type { FollowedTar, TreePrograms, UnpackReport } from './tree-programs.ts'
 import { unpackError } from './unpack-errors.ts'
 import { unpackTar, type UnpackOptions } from './unpack-tar.ts'
 
@@ -103,7 +103,7 @@ export class FileTrees {
    * @throws `malformed-image`, `disk-full`
    */
   async unpackLayer(
-    tar: AsyncIterable<Uint8Array>,
+    tar: AsyncIterable<Uint8Array> | FollowedTar,
     contents: string,
     options: {
       readonly kind?: LayerKind
@@ -121,6 +121,7 @@ export class FileTrees {
           ? diskFull(text)
           : malformedImage(kind === 'outside' ? `${text} leads out of the layer` : text),
     }
+    if ('lengths' in tar) return programs.unpackFile(argv, tar, more)
     return this.isPacked(tar) ? this.#pipe(programs, argv, tar, more) : programs.unpack(argv, tar, more)
   }
 

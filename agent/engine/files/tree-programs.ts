@@ -11,7 +11,22 @@ export interface UnpackReport {
   readonly fileBytes: number
 }
 
-/** The monitor's programs for trees of files: agent/trees/{pack,parts,tree,unpack}.c. */
+/** A tar in a file that may still grow; agent/trees/follow.c explains the fields. */
+export interface FollowedTar {
+  readonly fd: number
+  readonly lengths: Readable
+  readonly tool: string
+  readonly bytesFree: number
+  readonly ratioMax: number
+  readonly onRead: (bytes: number) => void
+}
+
+interface UnpackOptions {
+  readonly signal?: AbortSignal | undefined
+  readonly refusal?: typeof refusal
+}
+
+/** The monitor's programs for trees of files: agent/trees/{follow,pack,parts,tree,unpack}.c. */
 export class TreePrograms {
   readonly #monitorPath: string
   readonly #processes: Pick<KernelProcesses, 'run' | 'filter'>
@@ -34,7 +49,7 @@ export class TreePrograms {
   async unpack(
     argv: readonly string[],
     tar: AsyncIterable<Uint8Array> | readonly string[],
-    options: { readonly signal?: AbortSignal | undefined; readonly refusal?: typeof refusal } = {},
+    options: UnpackOptions = {},
   ): Promise<UnpackReport> {
     const lent = 'lend' in tar && lendsBody(tar) ? tar.lend() : undefined
     if (lent !== undefined) {
@@ -62,6 +77,29 @@ export class TreePrograms {
       },
     )
     return report(result, options.refusal)
+  }
+
+  /** As unpack(). None of the file's bytes pass through this process. */
+  async unpackFile(argv: readonly string[], tar: FollowedTar, options: UnpackOptions): Promise<UnpackReport> {
+    const limits = [tar.bytesFree, tar.ratioMax].map(limit => String(Math.min(limit, Number.MAX_SAFE_INTEGER)))
+    // Positions, then the report.
+    let lastLine = ''
+    let rest = ''
+    const result = await this.#processes.run(
+      [this.#monitorPath, '--unpack-file', tar.tool, ...limits, '--unpack', ...argv],
+      {
+        ...(options.signal === undefined ? {} : { signal: options.signal }),
+        input: tar.lengths,
+        fd: tar.fd,
+        onStdout: chunk => {
+          const lines = `${rest}${Buffer.from(chunk).toString()}`.split('\n')
+          rest = lines.pop() ?? ''
+          lastLine = lines.at(-1) ?? lastLine
+          if (/^\d+$/.test(lastLine)) tar.onRead(Number(lastLine))
+        },
+      },
+    )
+    return report({ ...result, stdout: Buffer.from(lastLine) }, options.refusal)
   }
 }
 

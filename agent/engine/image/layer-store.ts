@@ -8,11 +8,12 @@ import { createSha256 } from '../../../src/system/sha256.ts'
 import type { Kernel } from '../../kernel/kernel.ts'
 import { diskFull, makeDirectory, readJson, removeUnfinished, writeDurably } from '../../disk/durable-file.ts'
 import { removeSmall } from '../../disk/remove-small.ts'
-import { decompress, isCompressed, MAGIC_BYTES } from '../files/decompress.ts'
+import { decompress, findDecompressor, isCompressed, MAGIC_BYTES } from '../files/decompress.ts'
 import { FileTrees } from '../files/file-trees.ts'
+import type { GrowingFile } from '../files/growing-file.ts'
 import type { Graft } from '../files/pack-arguments.ts'
 import { lookInto } from '../files/look-into.ts'
-import { TreePrograms } from '../files/tree-programs.ts'
+import { TreePrograms, type FollowedTar } from '../files/tree-programs.ts'
 import { Mutex } from '../../../src/base/mutex.ts'
 import { malformedImage } from './malformed-image.ts'
 
@@ -200,6 +201,43 @@ export class LayerStore {
     )
   }
 
+  /**
+   * As unpack(), of a file that is still being written, and remains the caller's.
+   * @param options `isKept`: also an uncompressed file is kept as it is. `onRead` reports the bytes unpacked so far
+   */
+  async unpackGrowing(
+    file: GrowingFile,
+    options: { readonly isKept: boolean; readonly onRead: (bytes: number) => void; readonly signal: AbortSignal },
+  ): Promise<UnpackedLayer> {
+    const { onRead } = options
+    await file.reach(MAGIC_BYTES, options.signal)
+    const handle = await file.open()
+    // Ends the wait for more bytes after the unpacker has refused the first ones.
+    const ended = new AbortController()
+    const signal = AbortSignal.any([options.signal, ended.signal])
+    try {
+      const head = await headOf(handle)
+      const isKept = options.isKept || isCompressed(head)
+      const tool = isCompressed(head) ? findDecompressor(head, this.#kernel.processes) : ''
+      const { unpackedBytesFree: bytesFree, ratioMax } = this.#limits
+      const packed = {
+        get bytes() {
+          return file.length
+        },
+      }
+      return await this.#unpack(
+        () =>
+          tool === undefined
+            ? bounded(this.decompressed(file.chunks(handle, onRead, signal)), packed, this.#limits)
+            : { fd: handle.fd, lengths: file.lengths(signal), tool, bytesFree, ratioMax, onRead },
+        { signal, isKept, finish: async work => (isKept ? link(file.path ?? '', join(work, 'blob')) : undefined) },
+      )
+    } finally {
+      ended.abort()
+      await handle.close()
+    }
+  }
+
   /** The second half of add(). @throws `malformed-image` when the digest is not the expected one */
   async keep(unpacked: UnpackedLayer, expected = unpacked.diffId, blob?: LayerBlob): Promise<Layer> {
     const { diffId, work } = unpacked
@@ -357,15 +395,16 @@ export class LayerStore {
   /**
    * @param source gets the folder of this work
    * @param options `isKept`: the source keeps the tar as it came. `contents`: files that are in place already.
-   * `isFiles`: it has no whiteouts
+   * `isFiles`: it has no whiteouts. `finish`: runs after the source has ended
    */
   async #unpack(
-    source: (work: string) => AsyncIterable<Uint8Array> | Promise<AsyncIterable<Uint8Array>>,
+    source: (work: string) => AsyncIterable<Uint8Array> | FollowedTar | Promise<AsyncIterable<Uint8Array>>,
     options: {
       readonly signal?: AbortSignal | undefined
       readonly isKept?: boolean
       readonly contents?: string
       readonly isFiles?: boolean
+      readonly finish?: (work: string) => Promise<void>
     },
   ): Promise<UnpackedLayer> {
     const work = await this.temporaryDirectory()
@@ -379,6 +418,7 @@ export class LayerStore {
         entriesMax: this.#limits.entriesMax,
         signal: options.signal,
       })
+      await options.finish?.(work)
       return { diffId: `sha256:${digest}`, ...sizes, work, [Symbol.asyncDispose]: dispose }
     } catch (error) {
       await dispose()
@@ -454,9 +494,13 @@ function hexOf(digest: string): string {
 async function readHead(path: string): Promise<Buffer> {
   const file = await open(path, 'r')
   try {
-    const { buffer, bytesRead } = await file.read(Buffer.alloc(MAGIC_BYTES), 0, MAGIC_BYTES, 0)
-    return buffer.subarray(0, bytesRead)
+    return await headOf(file)
   } finally {
     await file.close()
   }
+}
+
+async function headOf(file: FileHandle): Promise<Buffer> {
+  const { buffer, bytesRead } = await file.read(Buffer.alloc(MAGIC_BYTES), 0, MAGIC_BYTES, 0)
+  return buffer.subarray(0, bytesRead)
 }

@@ -1,13 +1,13 @@
-import { createReadStream } from 'node:fs'
-import { mkdir, open, readdir, rename, rm, stat, truncate, unlink } from 'node:fs/promises'
+import { mkdir, open, readdir, rm, stat, unlink, type FileHandle } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Readable } from 'node:stream'
 import { abortable } from '../../../src/base/abort.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import { messageOf } from '../../../src/base/errors.ts'
 import { Mutex } from '../../../src/base/mutex.ts'
-import { digester, hexOf } from './digest.ts'
+import { hexOf } from './digest.ts'
 import type { Descriptor } from './manifest.ts'
+import { PartialBlob } from './partial-blob.ts'
 import { RegistryRefusal, RegistryUnreachable, retryDelayMs } from './registry-error.ts'
 import type { FetchedBlob } from './repository-client.ts'
 
@@ -25,7 +25,10 @@ export interface BlobSource {
 export interface DownloadOptions {
   readonly signal: AbortSignal
   readonly attemptsMax: number
+  /** So many bytes are in the file. */
   readonly onBytes: (bytes: number) => void
+  /** The bytes so far are about to be dropped. */
+  readonly onRestart?: () => void
   readonly onRetry: (seconds: number) => void
   readonly onVerify: () => void
 }
@@ -75,17 +78,17 @@ export class LayerDownloads {
   async fetch(source: BlobSource, blob: Descriptor, options: DownloadOptions): Promise<string> {
     return this.#alone(blob.digest, options.signal, async () => {
       const whole = this.#path(blob.digest)
-      const part = `${whole}.part`
       if ((await sizeOf(whole)) === blob.size) return whole
-      const wasBegun = (await sizeOf(part)) > 0
+      await using part = await PartialBlob.open(`${whole}.part`, blob.digest, options)
+      const wasBegun = part.length > 0
       await this.#complete(source, blob, part, options)
       options.onVerify()
-      if ((await fileDigest(part, blob.digest, options.signal)) !== blob.digest) {
-        await rm(part, { force: true })
+      if (!part.isRight()) {
+        await part.remove()
         // The partial file of an earlier daemon may be damaged, so the download starts over once.
         if (wasBegun) await this.#complete(source, blob, part, options)
-        if (!wasBegun || (await fileDigest(part, blob.digest, options.signal)) !== blob.digest) {
-          await rm(part, { force: true })
+        if (!wasBegun || !part.isRight()) {
+          await part.remove()
           throw new RegistryRefusal(
             200,
             'DIGEST_INVALID',
@@ -93,9 +96,15 @@ export class LayerDownloads {
           )
         }
       }
-      await rename(part, whole)
+      await part.finish(whole)
       return whole
     })
+  }
+
+  /** Opens a download for reading, finished or not. */
+  async openFile(digest: string): Promise<FileHandle> {
+    // In this order, since it may be renamed in between.
+    return open(`${this.#path(digest)}.part`, 'r').catch(() => open(this.#path(digest), 'r'))
   }
 
   /** Deletes the file after the layer was unpacked. */
@@ -108,10 +117,10 @@ export class LayerDownloads {
   }
 
   /** Downloads the missing bytes. An attempt that made progress does not count towards the limit. */
-  async #complete(source: BlobSource, blob: Descriptor, part: string, options: DownloadOptions): Promise<void> {
+  async #complete(source: BlobSource, blob: Descriptor, part: PartialBlob, options: DownloadOptions): Promise<void> {
     for (let attempt = 1; ; attempt++) {
-      const had = await sizeOf(part)
-      if (had > blob.size) await truncate(part, 0)
+      const had = part.length
+      if (had > blob.size) await part.remove()
       if (had === blob.size && had > 0) return
       try {
         await this.#append(source, blob, part, options)
@@ -119,7 +128,7 @@ export class LayerDownloads {
       } catch (error) {
         options.signal.throwIfAborted()
         if (!isTransient(error)) throw error
-        if ((await sizeOf(part)) > had) attempt = 1
+        if (part.length > had) attempt = 1
         const delayMs = retryDelayMs(error, attempt * RETRY_STEP_MS)
         if (attempt >= options.attemptsMax || delayMs === undefined) throw error
         for (let leftMs = delayMs; leftMs > 0; leftMs -= 1000) {
@@ -130,34 +139,27 @@ export class LayerDownloads {
     }
   }
 
-  async #append(source: BlobSource, blob: Descriptor, part: string, options: DownloadOptions): Promise<void> {
-    const had = await sizeOf(part)
+  async #append(source: BlobSource, blob: Descriptor, part: PartialBlob, options: DownloadOptions): Promise<void> {
+    const had = part.length
     const { startByte, body } = await source.blob(blob.digest, had, options.signal)
     const chunks = chunksOf(body, blob.digest)
-    const file = await open(part, 'a', 0o600).catch((error: unknown) => {
-      body.destroy()
-      throw error
-    })
     try {
-      if (startByte !== had) await file.truncate(startByte === 0 ? 0 : had)
+      if (startByte !== had && startByte === 0) await part.remove()
       if (startByte !== had && startByte !== 0)
         throw new RegistryUnreachable(`the registry answers with bytes from ${startByte} on instead of ${had}`)
-      let at = startByte
-      for await (const chunk of chunks) {
-        at += chunk.length
-        if (at > blob.size)
+      for await (const batch of chunks) {
+        if (batch.reduce((sum, chunk) => sum + chunk.length, part.length) > blob.size)
           throw new RegistryRefusal(
             200,
             'SIZE_INVALID',
             `${blob.digest} is larger than the ${blob.size} bytes of its manifest`,
           )
-        await file.appendFile(chunk)
-        options.onBytes(at)
+        await part.append(batch)
+        options.onBytes(part.length)
       }
-      if (at < blob.size) throw new RegistryUnreachable('unexpected EOF')
+      if (part.length < blob.size) throw new RegistryUnreachable('unexpected EOF')
     } finally {
       body.destroy()
-      await file.close()
     }
   }
 
@@ -201,10 +203,10 @@ function isTransient(error: unknown): boolean {
 }
 
 /**
- * Yields all chunks received, then the error. Iterating the stream itself would drop buffered chunks when the
- * connection breaks. Listens from the call on, since an earlier error would be lost.
+ * Yields all chunks received, as many at once as wait, then the error. Iterating the stream itself would drop buffered
+ * chunks when the connection breaks. Listens from the call on, since an earlier error would be lost.
  */
-function chunksOf(body: Readable, digest: string): AsyncIterable<Buffer> {
+function chunksOf(body: Readable, digest: string): AsyncIterable<readonly Buffer[]> {
   const queue: Buffer[] = []
   let end: { readonly error?: unknown } | undefined
   let wake = (): void => undefined
@@ -221,9 +223,9 @@ function chunksOf(body: Readable, digest: string): AsyncIterable<Buffer> {
     .once('end', () => finish({}))
     .once('error', error => finish({ error }))
     .once('close', () => finish({ error: new Error('unexpected EOF') }))
-  async function* chunks(): AsyncGenerator<Buffer, void, undefined> {
+  async function* chunks(): AsyncGenerator<readonly Buffer[], void, undefined> {
     for (;;) {
-      for (let chunk = queue.shift(); chunk !== undefined; chunk = queue.shift()) yield chunk
+      while (queue.length > 0) yield queue.splice(0)
       if (end !== undefined) break
       body.resume()
       await new Promise<void>(resolve => {
@@ -246,10 +248,4 @@ async function sizeOf(path: string): Promise<number> {
       throw error
     },
   )
-}
-
-async function fileDigest(path: string, like: string, signal: AbortSignal): Promise<string> {
-  const hash = digester(like)
-  for await (const chunk of createReadStream(path, { highWaterMark: 1 << 18, signal })) hash.update(chunk as Buffer)
-  return hash.digest()
 }

@@ -1,8 +1,9 @@
-import { hasCode, ShoalError } from '../../../src/base/errors.ts'
+import { ShoalError } from '../../../src/base/errors.ts'
 import { parseImageConfig } from '../image/image-config.ts'
 import { referenceKey, type ImageReference } from '../../../src/api/engine/image-reference.ts'
 import type { ImageStore, StoredImage } from '../image/image-store.ts'
 import { Limiter } from '../../../src/base/limiter.ts'
+import { IncomingLayer } from './incoming-layer.ts'
 import type { LayerDownloads } from './layer-downloads.ts'
 import { parseManifest, type Descriptor, type Manifest } from './manifest.ts'
 import { choosePlatform, platformText, type Platform } from '../image/platform.ts'
@@ -125,7 +126,7 @@ async function imageManifest(
   return inner
 }
 
-/** Downloads several layers at once, and unpacks them one after another from the bottom up. */
+/** Downloads several layers at once, unpacks each while it arrives, and stores them from the bottom up. */
 export async function fetchLayers(
   layers: readonly Descriptor[],
   diffIds: readonly string[],
@@ -146,18 +147,17 @@ export async function fetchLayers(
   const failed = new AbortController()
   const stop = AbortSignal.any([signal, failed.signal])
   const places = new Limiter(around.downloadsMax)
-  const coming = [...missing].map(([diffId, layer]) => ({
-    diffId,
-    layer,
-    file: download(layer, places, { ...around, signal: stop }),
-  }))
-  for (const { file } of coming)
-    file.catch((error: unknown) => {
+  const unpackers = new Limiter(around.downloadsMax)
+  const coming = [...missing].map(([diffId, layer]) => {
+    const incoming = new IncomingLayer(diffId, layer, repository, unpackers, { ...around, signal: stop })
+    return { layer, incoming, file: download(layer, incoming, places, { ...around, signal: stop }) }
+  })
+  for (const { file, incoming } of coming)
+    Promise.all([file, incoming.unpacked]).catch((error: unknown) => {
       failed.abort(error)
     })
   try {
-    for (const { diffId, layer, file } of coming)
-      await unpack(diffId, layer, await file, repository, { ...around, signal: stop })
+    for (const { file, incoming } of coming) await incoming.keep(await file)
     for (const { layer } of coming) await downloads.release(layer.digest)
   } catch (error) {
     failed.abort(error)
@@ -166,11 +166,13 @@ export async function fetchLayers(
   } finally {
     await Promise.allSettled(coming.map(({ file }) => file))
     unhold()
+    for (const { incoming } of coming) await incoming[Symbol.asyncDispose]()
   }
 }
 
 async function download(
   layer: Descriptor,
+  incoming: IncomingLayer,
   places: Limiter,
   { downloads, client, progress, attemptsMax, signal }: PullSurroundings,
 ): Promise<string> {
@@ -180,7 +182,9 @@ async function download(
     const file = await downloads.fetch(client, layer, {
       signal,
       attemptsMax,
+      onRestart: () => incoming.restart(),
       onBytes: bytes => {
+        incoming.grow(bytes)
         progress.figure(id, 'Downloading', bytes, layer.size)
       },
       onRetry: seconds => {
@@ -191,35 +195,7 @@ async function download(
       },
     })
     progress.update(id, 'Download complete')
+    incoming.end(file)
     return file
   })
-}
-
-async function unpack(
-  diffId: string,
-  layer: Descriptor,
-  file: string,
-  repository: string,
-  { store, progress, signal }: PullSurroundings,
-): Promise<void> {
-  const id = shortDigest(layer.digest)
-  const blob = { digest: layer.digest, sizeBytes: layer.size, repositories: [repository] }
-  try {
-    if ((await store.layers.get(diffId)) === undefined)
-      await store.layers.addFile(file, diffId, {
-        // An uncompressed layer has no other digest to preserve, and its tar need not be kept whole.
-        ...(layer.digest === diffId ? {} : { blob }),
-        signal,
-        onRead: bytes => {
-          progress.figure(id, 'Extracting', bytes, layer.size)
-        },
-      })
-  } catch (error) {
-    // A concurrent pull may have stored the layer and released the file.
-    if ((await store.layers.get(diffId)) === undefined)
-      throw hasCode(error, 'malformed-image')
-        ? new RegistryRefusal(200, 'LAYER', `failed to register layer: ${(error as Error).message}`)
-        : error
-  }
-  progress.update(id, 'Pull complete')
 }

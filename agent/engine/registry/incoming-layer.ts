@@ -1,0 +1,104 @@
+import { hasCode } from '../../../src/base/errors.ts'
+import type { Limiter } from '../../../src/base/limiter.ts'
+import { GrowingFile } from '../files/growing-file.ts'
+import type { LayerBlob, UnpackedLayer } from '../image/layer-store.ts'
+import { shortDigest } from '../image/progress.ts'
+import type { Descriptor } from './manifest.ts'
+import type { PullSurroundings } from './pull-image.ts'
+import { RegistryRefusal } from './registry-error.ts'
+
+type Surroundings = Pick<PullSurroundings, 'store' | 'downloads' | 'progress' | 'signal'>
+
+/**
+ * A layer that is unpacked while its blob is downloaded. It enters the store only after the blob's digest is verified.
+ * Dispose drops what was not kept; abort the signal first if the download has not ended.
+ */
+export class IncomingLayer implements AsyncDisposable {
+  readonly #diffId: string
+  readonly #layer: Descriptor
+  readonly #blob: LayerBlob | undefined
+  readonly #around: Surroundings
+  readonly #file: GrowingFile
+  readonly #restarted = new AbortController()
+  /** Undefined if the layer is left to keep(). Fails only by the signal, or with `disk-full`. */
+  readonly unpacked: Promise<UnpackedLayer | undefined>
+
+  /** @param places limits the layers that are unpacked at once */
+  constructor(diffId: string, layer: Descriptor, repository: string, places: Limiter, around: Surroundings) {
+    this.#diffId = diffId
+    this.#layer = layer
+    this.#around = around
+    // An uncompressed layer has no other digest to preserve, and its tar need not be kept whole.
+    this.#blob =
+      layer.digest === diffId ? undefined : { digest: layer.digest, sizeBytes: layer.size, repositories: [repository] }
+    this.#file = new GrowingFile(() => around.downloads.openFile(layer.digest))
+    this.unpacked = this.#unpack(places)
+  }
+
+  /** So many bytes of the blob are in its file. */
+  grow(bytes: number): void {
+    this.#file.grow(bytes)
+  }
+
+  /** The download starts over: what was unpacked so far may not be of the blob that is verified in the end. */
+  restart(): void {
+    if (this.#file.length > 0) this.#restarted.abort()
+  }
+
+  /** The blob is verified. */
+  end(path: string): void {
+    this.#file.end(path, this.#layer.size)
+  }
+
+  /** Adds the layer to the store. @param path of the verified blob @throws RegistryRefusal, `disk-full` */
+  async keep(path: string): Promise<void> {
+    const { store, progress, signal } = this.#around
+    const blob = this.#blob
+    try {
+      const unpacked = await this.unpacked
+      if (unpacked !== undefined) await store.layers.keep(unpacked, this.#diffId, blob)
+      else if (!(await this.#isStored()))
+        await store.layers.addFile(path, this.#diffId, { ...(blob && { blob }), signal, onRead: this.#onRead })
+    } catch (error) {
+      // A concurrent pull may have stored the layer and released the file.
+      if (!(await this.#isStored()))
+        throw hasCode(error, 'malformed-image')
+          ? new RegistryRefusal(200, 'LAYER', `failed to register layer: ${(error as Error).message}`)
+          : error
+    }
+    progress.update(shortDigest(this.#layer.digest), 'Pull complete')
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await (await this.unpacked.catch(() => undefined))?.[Symbol.asyncDispose]()
+  }
+
+  async #unpack(places: Limiter): Promise<UnpackedLayer | undefined> {
+    const signal = AbortSignal.any([this.#around.signal, this.#restarted.signal])
+    try {
+      // A layer that waits for its download must not take the place of one that has bytes.
+      await this.#file.reach(1, signal)
+      return await places.run(async () => {
+        signal.throwIfAborted()
+        if (await this.#isStored()) return undefined
+        const options = { isKept: this.#blob !== undefined, onRead: this.#onRead, signal }
+        return this.#around.store.layers.unpackGrowing(this.#file, options)
+      })
+    } catch (error) {
+      this.#around.signal.throwIfAborted()
+      if (hasCode(error, 'disk-full')) throw error
+      // These bytes were not verified, and the limit of the tar's size was that of a part. The whole blob decides.
+      return undefined
+    }
+  }
+
+  async #isStored(): Promise<boolean> {
+    return (await this.#around.store.layers.get(this.#diffId)) !== undefined
+  }
+
+  /** Clients show one bar for a layer, and that is the download's until it ends. */
+  readonly #onRead = (bytes: number): void => {
+    if (this.#file.path !== undefined)
+      this.#around.progress.figure(shortDigest(this.#layer.digest), 'Extracting', bytes, this.#layer.size)
+  }
+}
