@@ -9,6 +9,7 @@ import { IMAGE_UPDATES } from './image-updates/feature.ts'
 import { ONE_OFFS } from './one-offs/feature.ts'
 import { PREVIEWS } from './previews/feature.ts'
 import { PUSHED_IMAGES } from './pushed-images/feature.ts'
+import { SHARED_LAYERS } from './shared-layers/feature.ts'
 import { UPDATES } from './updates/feature.ts'
 import { VOLUMES } from './volumes/feature.ts'
 
@@ -23,6 +24,7 @@ export const FEATURES: readonly ManagerFeature[] = [
   ONE_OFFS,
   PREVIEWS,
   PUSHED_IMAGES,
+  SHARED_LAYERS,
   UPDATES,
   VOLUMES,
 ]

@@ -20,6 +20,14 @@ import type { BuildSteps } from '../../src/api/engine/build-steps.ts'
 import type { ClientFolders } from '../../src/api/engine/client-folders.ts'
 import type { Networks } from '../network/networks.ts'
 import type { Filters } from '../../src/api/engine/filters.ts'
+import type { PullSource } from './registry/pull-image.ts'
+
+/** Runs a pull with another source in front of the registry. It may repeat the pull. */
+export type PullDetour = <T>(
+  registry: PullSource,
+  pull: (source: PullSource) => Promise<T>,
+  signal: AbortSignal,
+) => Promise<T>
 
 /**
  * A container engine in the shapes of the Engine API, without knowledge of swarm mode. HTTP routes and the swarm
@@ -227,6 +235,7 @@ export interface Images {
       readonly allTags: boolean
       /** Cleaning may remove such an image again. */
       readonly isForTask?: boolean
+      readonly detour?: PullDetour
     },
     signal?: AbortSignal,
   ): AsyncIterable<Readonly<Record<string, unknown>>>

@@ -141,6 +141,8 @@ export interface LocalEngine extends Engine {
   readonly imageCleaner: ImageCleaner
   /** Deletes downloads that no pull uses. @returns the freed bytes */
   readonly pruneDownloads: () => Promise<number>
+  /** The files that a layer may be in while it is pulled. */
+  readonly downloadPaths: (digest: string) => readonly string[]
   /** The size of each container's log. */
   readonly logSizes: () => Promise<readonly number[]>
   readonly pullFrom: RegistryImages['pullFrom']
@@ -196,6 +198,7 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
     imageStore: images,
     imageCleaner,
     pruneDownloads: () => parts.downloads.prune(),
+    downloadPaths: digest => parts.downloads.paths(digest),
     logSizes: () => Promise.all(table.all().map(container => logBytes(parts.logs.path(container)))),
     pullFrom: (source, reference, signal) => registry.pullFrom(source, reference, signal),
     drivers: () => driversWith(volumes.driverNames()),

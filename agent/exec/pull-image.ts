@@ -1,11 +1,11 @@
 import type { ImageInspect } from '../../src/api/engine/engine-json.ts'
 import type { Task } from '../../src/api/swarm/objects.ts'
-import { imagesOfTask } from '../../src/api/swarm/task-images.ts'
+import { imagesOfTask, loginFor } from '../../src/api/swarm/task-images.ts'
 import { abortable } from '../../src/base/abort.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { hasCode, messageOf, ShoalError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
-import type { Images } from '../engine/engine.ts'
+import type { Images, PullDetour } from '../engine/engine.ts'
 import { familiarRepository, parseReference, splitRepository } from '../../src/api/engine/image-reference.ts'
 
 /** Limit for an unresponsive registry if the image exists locally. */
@@ -23,6 +23,13 @@ const NO_SPACE = /no space left on device/i
  */
 export type PullPushedImage = (image: string, isHere: boolean) => Promise<boolean>
 
+export interface TaskPull {
+  readonly image: string
+  readonly registryAuth: string
+  /** The registry has answered, so a wait for other nodes is no reason to use an older image. */
+  readonly onAdmitted: () => void
+}
+
 export interface Cleaning {
   /** Keeps a running cleaning from taking the image. */
   noteUse(imageId: string): Promise<void>
@@ -34,6 +41,8 @@ export interface TaskImagesOptions {
   readonly images: Images
   /** Absent: all images come from registries. */
   readonly pullPushed?: PullPushedImage
+  /** Absent: no layers come from other nodes. */
+  readonly detour?: (pull: TaskPull) => PullDetour
   /** Absent: nothing cleans this node's disk. */
   readonly cleaning?: Cleaning
   readonly clock: Clock
@@ -53,6 +62,7 @@ interface Pull {
 export class TaskImages {
   readonly #images: Images
   readonly #pullPushed: PullPushedImage | undefined
+  readonly #detour: TaskImagesOptions['detour']
   readonly #cleaning: Cleaning | undefined
   readonly #clock: Clock
   readonly #logger: Logger
@@ -61,6 +71,7 @@ export class TaskImages {
 
   constructor(options: TaskImagesOptions) {
     this.#pullPushed = options.pullPushed
+    this.#detour = options.detour
     this.#cleaning = options.cleaning
     this.#images = options.images
     this.#clock = options.clock
@@ -114,7 +125,7 @@ export class TaskImages {
     const known = this.#pulls.get(key)
     // A prune may have removed the result of a finished pull.
     if (known !== undefined && (isHere || !known.isOver)) return known.done
-    const done = this.#pullWithRoom(image, credentialsFor(image, task), isHere)
+    const done = this.#pullWithRoom(image, loginFor(image, task.spec), isHere)
       .catch((err: unknown) => {
         this.#logger.warn('cannot pull image', { image, isHere, err })
         if (isHere) return
@@ -155,8 +166,9 @@ export class TaskImages {
         })
       : undefined
     try {
+      const detour = this.#detour?.({ image, registryAuth, onAdmitted: () => timer?.cancel() })
       const lines = this.#images.pull?.(
-        { reference: image, allTags: false, isForTask: true, ...(registryAuth === '' ? {} : { registryAuth }) },
+        { reference: image, allTags: false, isForTask: true, ...(registryAuth === '' ? {} : { registryAuth }), ...(detour && { detour }) },
         silent.signal,
       )
       // The first line means that the registry has answered. A failure is thrown while the lines are read.
@@ -164,19 +176,6 @@ export class TaskImages {
     } finally {
       timer?.cancel()
     }
-  }
-}
-
-/** A task's credentials are those of its own image's registry, and a mounted image may be at another. */
-function credentialsFor(image: string, { spec }: Task): string {
-  const { image: own = '', registryAuth = '' } = spec?.container ?? {}
-  if (image === own || registryAuth === '') return registryAuth
-  const domainOf = (name: string): string => splitRepository(parseReference(name).repository).domain
-  try {
-    return domainOf(image) === domainOf(own) ? registryAuth : ''
-  } catch {
-    // An image id has no registry.
-    return ''
   }
 }
 

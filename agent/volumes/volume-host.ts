@@ -8,6 +8,7 @@ import type { Random } from '../../src/base/random.ts'
 import type { RpcCallOptions, RpcMethod } from '../../src/base/rpc.ts'
 import type { LocalEngine } from '../engine/local-engine.ts'
 import type { Kernel } from '../kernel/kernel.ts'
+import type { NodePort } from '../node-port/node-port.ts'
 
 const TASK_LABEL = 'com.docker.swarm.task.id'
 const SERVICE_LABEL = 'com.docker.swarm.service.name'
@@ -34,8 +35,7 @@ export interface VolumeHost {
   readonly kernel: Kernel
   readonly monitorPath: string
   readonly leader: VolumeLeader
-  /** The address that other nodes send data to. */
-  readonly dataAddress: () => string
+  readonly port: NodePort
   /** Runs a shell command in a container. @throws ShoalError `hook-failed` */
   readonly runHook: (containerId: string, command: string, signal: AbortSignal) => Promise<void>
   /** Pulls the task's image. @throws if this node could not start it */

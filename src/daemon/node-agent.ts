@@ -9,6 +9,7 @@ import { HttpIngress } from '../../agent/http-ingress/http-ingress.ts'
 import { IngressFiles } from '../../agent/http-ingress/ingress-files.ts'
 import { nodeDescription } from '../../agent/exec/node-description.ts'
 import { TaskImages } from '../../agent/exec/pull-image.ts'
+import { NodePort } from '../../agent/node-port/node-port.ts'
 import type { PlainAttachments } from '../../agent/exec/plain-attachments.ts'
 import type { DiskPressure, NodeDescription, NodeEncryption } from '../api/swarm/objects.ts'
 import type { GenericResource } from '../api/swarm/specs.ts'
@@ -50,6 +51,7 @@ import type { ImageBlobs } from './pushed-images/image-blobs.ts'
 import { ImageReplicator } from './pushed-images/image-replicator.ts'
 import { nodeBuildRoutes } from './pushed-images/node-routes.ts'
 import { PushedImagePuller } from './pushed-images/pushed-image-puller.ts'
+import { LayerSharing } from './shared-layers/layer-sharing.ts'
 import { createTaskApi } from './task-access/task-api.ts'
 import { startNodeReporter } from './troubles/node-reporter.ts'
 import { createVolumeKeeper, type VolumeKeeperParts } from './volumes/create-volume-keeper.ts'
@@ -62,7 +64,7 @@ const REPORT_TIMEOUT_MS = 2_000
 export interface NodeAgentParts {
   readonly engine: Pick<
     LocalEngine,
-    keyof Engine | 'idMapping' | 'imageStore' | 'findDrivers' | 'pullFrom' | 'plugins'
+    keyof Engine | 'idMapping' | 'imageStore' | 'findDrivers' | 'pullFrom' | 'downloadPaths' | 'plugins'
   > &
     VolumeKeeperParts['engine']
   readonly kernel: Kernel
@@ -119,12 +121,20 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
     noteUse: (id: string) => engine.imageStore.marks.touch(id),
     makeRoom: () => parts.diskKeeper.makeRoom(),
   }
+  const port = new NodePort(options.dataAddress)
+  const sharing: LayerSharing = new LayerSharing({
+    ...parts,
+    port,
+    files: { layers: engine.imageStore.layers, downloadPaths: engine.downloadPaths },
+    isOn: () => config().swarmShareLayers,
+    call: (...call) => agent.call(...call),
+  })
   // As in dockerd: with this variable set, the agent pulls no images.
   const images =
     process.env['DOCKER_SERVICE_PREFER_OFFLINE_IMAGE'] === '1'
       ? undefined
-      : new TaskImages({ images: engine.images, pullPushed, cleaning, clock, logger })
-  const volumes = createVolumeKeeper({ ...parts, ...options, nodeId, config: config(), agent: () => agent, images })
+      : new TaskImages({ images: engine.images, pullPushed, detour: pull => sharing.detour(pull), cleaning, clock, logger })
+  const volumes = createVolumeKeeper({ ...parts, ...options, nodeId, port, config: config(), agent: () => agent, images })
   const previews = new PreviewSweeper({ ...parts, call: (...call) => agent.call(...call) })
   const csi = await createNodeCsi(parts, options.dialer, (): string => agent.state.managerAddress)
   const executor = new EngineExecutor({
@@ -256,6 +266,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
       await agent[Symbol.asyncDispose]()
       await csi[Symbol.asyncDispose]()
       puller[Symbol.dispose]()
+      sharing[Symbol.dispose]()
       await api[Symbol.asyncDispose]()
       await executor[Symbol.asyncDispose]()
       await proxy[Symbol.asyncDispose]()

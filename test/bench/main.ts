@@ -24,6 +24,7 @@ import { network } from './network.ts'
 import type { Row } from './measure.ts'
 import { startPeer } from './peer.ts'
 import { services } from './service-workloads.ts'
+import { sharedLayers } from './shared-layers.ts'
 import { spread } from './spread.ts'
 import { volumes } from './volumes.ts'
 
@@ -46,6 +47,7 @@ const HTTP_SCALE = 'http-scale'
 const DEPLOY = 'deploy'
 const FOLLOW = 'follow'
 const VOLUMES = 'volumes'
+const SHARED_LAYERS = 'shared-layers'
 const LOG_SEARCH = 'log-search'
 /** On whole machines, beside a Docker Swarm on others. */
 const ENCRYPTION = 'encryption'
@@ -62,6 +64,7 @@ const { values } = parseArgs({
     rounds: { type: 'string', default: '20' },
     replicas: { type: 'string', default: '30' },
     services: { type: 'string', default: '1000' },
+    hosts: { type: 'string', default: '20' },
     json: { type: 'string' },
   },
 })
@@ -78,6 +81,7 @@ const names = [
   DEPLOY,
   FOLLOW,
   VOLUMES,
+  SHARED_LAYERS,
   LOG_SEARCH,
   ENCRYPTION,
   UPDATES,
@@ -145,6 +149,7 @@ const lines = [
   ...(chosen.includes(DEPLOY) ? await deploy(sizes.rounds) : []),
   ...(chosen.includes(FOLLOW) ? await follow(sizes.rounds) : []),
   ...(chosen.includes(VOLUMES) ? await volumes(sizes.rounds) : []),
+  ...(chosen.includes(SHARED_LAYERS) ? await sharedLayers(Number(values.hosts)) : []),
   ...(chosen.includes(LOG_SEARCH) ? await logSearch(sizes.rounds) : []),
   ...(chosen.includes(ENCRYPTION) ? await encryption(sizes.rounds) : []),
   ...(chosen.includes(UPDATES) ? await updates(sizes.rounds) : []),

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 export interface Row {
   readonly name: string
   readonly value: number
-  readonly unit: 'µs' | 'ms' | 'MiB' | '/s' | 'Gbit/s' | 'Mbit/s' | 'requests' | '% of a processor'
+  readonly unit: 'µs' | 'ms' | 'MiB' | '/s' | 'Gbit/s' | 'Mbit/s' | 'requests' | 'times' | '% of a processor'
 }
 
 export async function timed(work: () => Promise<unknown>): Promise<number> {

@@ -112,6 +112,11 @@ export class LayerDownloads {
     await rm(this.#path(digest), { force: true })
   }
 
+  /** The names that a download has, one after the other. */
+  paths(digest: string): readonly string[] {
+    return [`${this.#path(digest)}.part`, this.#path(digest)]
+  }
+
   #path(digest: string): string {
     return join(this.#root, hexOf(digest))
   }

@@ -232,12 +232,12 @@ export class RegistryImages {
         const tags = request.allTags ? await client.tags(signal) : [reference.tag ?? 'latest']
         let isAnyNew = false
         for (const tag of tags) {
-          const isThisNew = await pullImage(
+          const pull = (source: PullSource): Promise<boolean> => pullImage(
             { ...reference, tag },
             {
               store,
               downloads,
-              client,
+              client: source,
               progress,
               platform: request.platform ?? platform,
               isPlatformAsked: request.platform !== undefined,
@@ -247,6 +247,7 @@ export class RegistryImages {
               signal,
             },
           )
+          const isThisNew = await (request.detour?.(client, pull, signal) ?? pull(client))
           isAnyNew ||= isThisNew
         }
         return isAnyNew

@@ -16,7 +16,7 @@ import { Replica } from './replica.ts'
 import { requireRsync } from './rsync.ts'
 import { RemoteSource, serveCall } from './source-protocol.ts'
 import { transferFailed } from './source.ts'
-import { sourceDialer, TransferListener } from './transfer-links.ts'
+import { offerTransfer, sourceDialer } from './transfer-links.ts'
 
 const PROGRESS_MS = 1_000
 const REPORT_RETRY = { baseMs: 250, maxMs: 4_000 }
@@ -40,7 +40,6 @@ interface Work extends TransferParts {
 /** This node's side of moves and copies. */
 export function transferJobs(parts: TransferParts): FindJobs {
   const { host } = parts
-  const listener = new TransferListener(host)
   return all => {
     const jobs = new Map<string, VolumeJob>()
     for (const { move, copying, nodeId } of all) {
@@ -52,7 +51,7 @@ export function transferJobs(parts: TransferParts): FindJobs {
         const work: Work = { ...parts, transfer, volumes, purpose: move === undefined ? 'copy' : 'move', signal }
         try {
           await requireRsync(host.kernel.processes, host.hostname)
-          await (nodeId === host.nodeId ? send(work, listener) : receive(work, latest))
+          await (nodeId === host.nodeId ? send(work) : receive(work, latest))
         } catch (error) {
           signal.throwIfAborted()
           const message = `${nodeId === host.nodeId ? 'from' : 'to'} node ${host.hostname}: ${messageOf(error)}`
@@ -88,12 +87,13 @@ export async function reportStep(
   }
 }
 
-async function send(work: Work, listener: TransferListener): Promise<void> {
+async function send(work: Work): Promise<void> {
   const { host, transfer, signal } = work
   if (transfer.endpoint !== undefined) throw transferFailed('its daemon was restarted')
   for (const volume of work.volumes) await work.check(volume)
   await using source = new LocalSource(work)
-  await listener.offer(
+  await offerTransfer(
+    host,
     transfer,
     connection => void serveCall(source, connection, host.clock),
     endpoint => reportStep(host, { transferId: transfer.id, step: 'ready', endpoint }, signal),

@@ -468,6 +468,7 @@ import type {
   SummonResponse,
   Summons,
 } from '../swarm/relay.ts'
+import type { BlobNeighbour, BlobOffer, FindBlobRequest, FindBlobResponse } from '../swarm/shared-layers.ts'
 import type { SnapshotHeader, SnapshotRecord } from '../swarm/snapshot.ts'
 import type {
   Annotations,
@@ -613,6 +614,8 @@ export interface MessageTypes {
   readonly BlobInfo: BlobInfo
   readonly BlobInfoRequest: BlobInfoRequest
   readonly BlobInfoResponse: BlobInfoResponse
+  readonly BlobNeighbour: BlobNeighbour
+  readonly BlobOffer: BlobOffer
   readonly BuildCacheOptions: BuildCacheOptions
   readonly BuildCapability: BuildCapability
   readonly BuildDefinition: BuildDefinition
@@ -745,6 +748,8 @@ export interface MessageTypes {
   readonly FileTarget: FileTarget
   readonly FindBackupsRequest: FindBackupsRequest
   readonly FindBackupsResponse: FindBackupsResponse
+  readonly FindBlobRequest: FindBlobRequest
+  readonly FindBlobResponse: FindBlobResponse
   readonly FindLeftoversRequest: FindLeftoversRequest
   readonly FindLeftoversResponse: FindLeftoversResponse
   readonly FindNeededRequest: FindNeededRequest

@@ -147,6 +147,7 @@ import type {
   NeededImagesRequest,
   NeededImagesResponse,
 } from '../swarm/disks.ts'
+import type { FindBlobRequest, FindBlobResponse } from '../swarm/shared-layers.ts'
 import type {
   FindLeftoversRequest,
   FindLeftoversResponse,
@@ -807,6 +808,15 @@ export const RELAY_NODE_RPC = {
     'Summons',
   ),
   answer: rpcMethod<RelayPart, RelayPart>('shoal.v1.RelayNode/Answer', 'bidi', 'RelayPart', 'RelayPart'),
+}
+
+export const SHARED_LAYERS_RPC = {
+  find: rpcMethod<FindBlobRequest, FindBlobResponse>(
+    'shoal.v1.SharedLayers/Find',
+    'unary',
+    'FindBlobRequest',
+    'FindBlobResponse',
+  ),
 }
 
 export const STACKS_RPC = {

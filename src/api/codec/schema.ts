@@ -9093,6 +9093,80 @@ export const SCHEMA = {
         }
        }
       },
+      "BlobOffer": {
+       "fields": {
+        "id": {
+         "type": "string",
+         "id": 1
+        },
+        "key": {
+         "type": "bytes",
+         "id": 2
+        },
+        "port": {
+         "type": "uint32",
+         "id": 3
+        }
+       }
+      },
+      "BlobNeighbour": {
+       "fields": {
+        "nodeId": {
+         "type": "string",
+         "id": 1
+        },
+        "address": {
+         "type": "string",
+         "id": 2
+        },
+        "offer": {
+         "type": "BlobOffer",
+         "id": 3
+        }
+       }
+      },
+      "FindBlobRequest": {
+       "fields": {
+        "image": {
+         "type": "string",
+         "id": 1
+        },
+        "registryAuth": {
+         "type": "string",
+         "id": 2
+        },
+        "digest": {
+         "type": "string",
+         "id": 3
+        },
+        "offer": {
+         "type": "BlobOffer",
+         "id": 4
+        },
+        "failedOfferIds": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 5
+        },
+        "avoidedNodeIds": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 6
+        },
+        "usesRegistry": {
+         "type": "bool",
+         "id": 7
+        }
+       }
+      },
+      "FindBlobResponse": {
+       "fields": {
+        "neighbour": {
+         "type": "BlobNeighbour",
+         "id": 1
+        }
+       }
+      },
       "SnapshotHeader": {
        "fields": {
         "format": {

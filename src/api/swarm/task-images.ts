@@ -1,3 +1,4 @@
+import { parseReference, splitRepository } from '../engine/image-reference.ts'
 import type { TaskSpec } from './specs.ts'
 
 /** The images that a task needs on its node: its own, and those that it mounts. */
@@ -5,4 +6,17 @@ export function imagesOfTask(spec: TaskSpec | undefined): readonly string[] {
   const { image = '', mounts = [] } = spec?.container ?? {}
   const mounted = mounts.flatMap(({ type, source }) => (type === 'image' ? source : []))
   return [...new Set([image, ...mounted])].filter(name => name !== '')
+}
+
+/** A task's login is that of its own image's registry, and a mounted image may be at another. */
+export function loginFor(image: string, spec: TaskSpec | undefined): string {
+  const { image: own = '', registryAuth = '' } = spec?.container ?? {}
+  if (image === own || registryAuth === '') return registryAuth
+  const domainOf = (name: string): string => splitRepository(parseReference(name).repository).domain
+  try {
+    return domainOf(image) === domainOf(own) ? registryAuth : ''
+  } catch {
+    // An image id has no registry.
+    return ''
+  }
 }

@@ -22,7 +22,7 @@ import { RelayStream } from '../task-access/relay-stream.ts'
 
 export interface VolumeKeeperParts extends Pick<
   VolumeHost,
-  'nodeId' | 'kernel' | 'monitorPath' | 'dataAddress' | 'clock' | 'random' | 'logger'
+  'nodeId' | 'kernel' | 'monitorPath' | 'port' | 'clock' | 'random' | 'logger'
 > {
   readonly engine: VolumeHost['engine'] & Pick<LocalEngine, 'execs' | 'images'>
   readonly config: DaemonConfig

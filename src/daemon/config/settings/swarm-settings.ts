@@ -38,6 +38,14 @@ export const SWARM_SETTINGS = {
     reloadable: true,
     help: "Let managers access the containers of this host's tasks, with docker exec, logs or cp (default true)",
   }),
+  swarmShareLayers: working({
+    flag: '--swarm-share-layers',
+    key: 'swarm-share-layers',
+    type: SWITCH,
+    fallback: true,
+    reloadable: true,
+    help: "Take the layers of tasks' images from other nodes, and serve them to those (default true)",
+  }),
   swarmBackupFolder: working({
     flag: '--swarm-backup-dir <dir>',
     key: 'swarm-backup-dir',

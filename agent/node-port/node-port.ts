@@ -1,0 +1,148 @@
+import { createServer, type AddressInfo, type Server } from 'node:net'
+import type { Duplex } from 'node:stream'
+import { connect as connectTls, createServer as createTlsServer, type TLSSocket } from 'node:tls'
+import { abortable } from '../../src/base/abort.ts'
+
+/** Docker Swarm's port for traffic between all nodes, which firewalls of swarms already have open. */
+const PORT = 7946
+const HANDSHAKE_TIMEOUT_MS = 30_000
+/** Keepalive delay: a node must notice a peer that has vanished. */
+export const KEEPALIVE_MS = 5_000
+const CONNECTIONS_MAX = 256
+/** The offer's key authenticates both ends, so no certificate is involved. */
+const TLS = { minVersion: 'TLSv1.3', ciphers: 'TLS_AES_128_GCM_SHA256' } as const
+
+/** What both ends of a connection know. */
+export interface PortKey {
+  readonly id: string
+  readonly key: string | Uint8Array
+}
+
+/** Disposal ends the offer and its connections. */
+export interface PortOffer extends Disposable {
+  /** Undefined if no port could be opened. */
+  readonly place: Promise<{ readonly address: string; readonly port: number } | undefined>
+}
+
+interface Offer extends PortKey {
+  readonly serve: (connection: Duplex) => void
+}
+
+/** The port on which other nodes fetch data from this one. It is open only while something is offered. */
+export class NodePort {
+  readonly #dataAddress: () => string
+  readonly #offers = new Map<string, Offer>()
+  readonly #claimed = new WeakMap<TLSSocket, Offer>()
+  readonly #tls = createTlsServer({
+    ...TLS,
+    handshakeTimeout: HANDSHAKE_TIMEOUT_MS,
+    pskCallback: (socket, identity) => {
+      const offer = this.#offers.get(identity)
+      if (offer !== undefined) this.#claimed.set(socket, offer)
+      return offer === undefined ? null : Buffer.from(offer.key)
+    },
+  })
+  #open: { readonly address: string; readonly server: Promise<Server | undefined> } | undefined
+
+  /** @param dataAddress the address that other nodes send data to */
+  constructor(dataAddress: () => string) {
+    this.#dataAddress = dataAddress
+    this.#tls.on('tlsClientError', (_, socket) => socket.destroy())
+    this.#tls.on('secureConnection', socket => {
+      const offer = this.#claimed.get(socket.on('error', () => socket.destroy()))
+      if (offer === undefined || this.#offers.get(offer.id) !== offer) socket.destroy()
+      else offer.serve(socket)
+    })
+  }
+
+  /** Hands `serve` the connections of those who know the key. */
+  offer({ id, key }: PortKey, serve: (connection: Duplex) => void): PortOffer {
+    const connections = new Set<Duplex>()
+    const offer: Offer = {
+      id,
+      key,
+      serve: connection => {
+        connections.add(connection)
+        serve(connection.once('close', () => connections.delete(connection)))
+      },
+    }
+    this.#offers.set(id, offer)
+    const address = this.#dataAddress()
+    if (this.#open?.address !== address) this.#close()
+    const open = (this.#open ??= { address, server: this.#listen(address) })
+    return {
+      place: open.server.then(server => {
+        // The next offer tries again.
+        if (server === undefined && this.#open === open) this.#open = undefined
+        const bound = server?.address() as AddressInfo | null | undefined
+        return bound ? { address, port: bound.port } : undefined
+      }),
+      [Symbol.dispose]: () => {
+        if (this.#offers.get(id) === offer) this.#offers.delete(id)
+        for (const connection of connections) connection.destroy()
+        if (this.#offers.size === 0) this.#close()
+      },
+    }
+  }
+
+  /** Takes a connection that came another way than by the port. */
+  accept(connection: Duplex): void {
+    this.#tls.emit('connection', connection)
+  }
+
+  #close(): void {
+    void this.#open?.server.then(server => server?.close())
+    this.#open = undefined
+  }
+
+  async #listen(address: string): Promise<Server | undefined> {
+    const options = { noDelay: true, keepAlive: true, keepAliveInitialDelay: KEEPALIVE_MS }
+    const server = createServer(options, socket => this.accept(socket))
+    server.maxConnections = CONNECTIONS_MAX
+    // Lets a server that was closed just now release the port.
+    await Promise.resolve()
+    for (const port of address === '' ? [] : [PORT, 0]) {
+      const listens = await new Promise<boolean>(resolve =>
+        server.on('error', () => resolve(false)).listen(port, address, () => resolve(true)),
+      )
+      if (listens) return server
+    }
+    return undefined
+  }
+}
+
+/**
+ * Claims an offer over a connection to its node.
+ * @param ends gives up the handshake
+ * @param life ends the connection later on
+ */
+export async function claimOffer(
+  socket: Duplex,
+  { id, key }: PortKey,
+  ends: AbortSignal,
+  life: AbortSignal,
+): Promise<Duplex> {
+  const connection = connectTls({
+    ...TLS,
+    socket: socket.on('error', () => undefined),
+    pskCallback: () => ({ identity: id, psk: Buffer.from(key) }),
+    // Called only if the peer offers a certificate in place of the key.
+    checkServerIdentity: () => new Error('the peer does not know the key of the transfer'),
+  })
+  const close = (): void => void connection.destroy()
+  life.addEventListener('abort', close, { once: true })
+  connection.once('close', () => {
+    life.removeEventListener('abort', close)
+    socket.destroy()
+  })
+  try {
+    await abortable(
+      new Promise((resolve, reject) => connection.once('secureConnect', resolve).on('error', reject)),
+      ends,
+    )
+    return connection
+  } catch (error) {
+    close()
+    throw error
+  }
+}

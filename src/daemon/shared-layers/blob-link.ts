@@ -1,0 +1,133 @@
+/**
+ * One blob over one connection. The receiver sends a frame with the first byte that it wants, in decimal. The holder
+ * answers with frames of content, and with empty ones while it waits for that itself.
+ */
+import { connect } from 'node:net'
+import type { Duplex } from 'node:stream'
+import { claimOffer } from '../../../agent/node-port/node-port.ts'
+import type { BlobOffer } from '../../api/swarm/shared-layers.ts'
+import type { Clock } from '../../base/clock.ts'
+import { afterRunning } from '../../base/patient-timer.ts'
+import { frameOf, FrameReader } from '../../platform/rpc/frames.ts'
+
+export const FRAME_BYTES = 128 * 1024
+const REQUEST_BYTES_MAX = 20
+export const CONNECT_MS = 2_000
+/** A neighbour must send this much in PACE_MS. Only the time that the receiver waits for it counts. */
+export const PACE_BYTES = 1024 * 1024
+export const PACE_MS = 4_000
+/** For one that waits for its own source, since the registry is probably no faster for the receiver. */
+export const WAITING_PACE_MS = 15_000
+/** A holder drops a receiver that reads nothing for this long. */
+const READER_MS = 60_000
+
+/** Yields a blob from a byte on, and an empty chunk while there is nothing yet. A chunk is valid until the next. */
+export type ReadOffered = (fromByte: number, signal: AbortSignal) => AsyncIterable<Uint8Array>
+
+/** A neighbour that has cost time, unlike one that refuses at once. */
+export class SlowNeighbour extends Error {}
+
+export async function sendBlob(connection: Duplex, read: ReadOffered, clock: Clock): Promise<void> {
+  const closed = new AbortController()
+  connection.once('close', () => closed.abort(new Error('the receiver has gone')))
+  const patiently = async <T>(work: Promise<T>): Promise<T> => {
+    const timer = afterRunning(clock, READER_MS, () => connection.destroy())
+    return work.finally(() => timer.cancel())
+  }
+  try {
+    const fromByte = await patiently(readRequest(connection))
+    for await (const chunk of read(fromByte, closed.signal))
+      for (let at = 0; at === 0 || at < chunk.length; at += FRAME_BYTES)
+        await patiently(write(connection, frameOf(chunk.subarray(at, at + FRAME_BYTES))))
+    connection.end()
+  } catch (error) {
+    connection.destroy()
+    throw error
+  }
+}
+
+function readRequest(connection: Duplex): Promise<number> {
+  return new Promise((resolve, reject) => {
+    const reader = new FrameReader(REQUEST_BYTES_MAX, frame => {
+      const text = Buffer.from(frame).toString()
+      if (/^\d{1,15}$/.test(text)) resolve(Number(text))
+      else connection.destroy()
+    })
+    connection.once('close', () => reject(new Error('the receiver has asked for nothing')))
+    connection.on('data', (chunk: Buffer) => {
+      try {
+        reader.read(chunk)
+      } catch {
+        connection.destroy()
+      }
+    })
+  })
+}
+
+function write(connection: Duplex, bytes: Uint8Array): Promise<void> {
+  return new Promise((resolve, reject) => connection.write(bytes, error => (error ? reject(error) : resolve())))
+}
+
+/** Yields what the neighbour sends, unverified. It may end early. @throws SlowNeighbour, or an error of the connection */
+export async function* receiveBlob(
+  { address, offer }: { readonly address: string; readonly offer: BlobOffer },
+  fromByte: number,
+  clock: Clock,
+  signal: AbortSignal,
+): AsyncGenerator<Buffer, void, undefined> {
+  const late = new AbortController()
+  const connecting = afterRunning(clock, CONNECT_MS, () => late.abort(new SlowNeighbour('it does not answer')))
+  const socket = connect({ host: address, port: offer.port, noDelay: true })
+  const connection = await claimOffer(socket, offer, AbortSignal.any([signal, late.signal]), signal).finally(() =>
+    connecting.cancel(),
+  )
+  using pace = new Pace(clock, () => connection.destroy(new SlowNeighbour('it is too slow')))
+  const frames: Uint8Array[] = []
+  const reader = new FrameReader(FRAME_BYTES, frame => frames.push(frame))
+  connection.write(frameOf(Buffer.from(String(fromByte))))
+  for await (const chunk of connection) {
+    reader.read(chunk as Buffer)
+    for (const frame of frames.splice(0)) {
+      pace.count(frame.length)
+      if (frame.length === 0) continue
+      pace.isPaused = true
+      yield Buffer.from(frame.buffer, frame.byteOffset, frame.length)
+      pace.isPaused = false
+    }
+  }
+}
+
+/** Judges a neighbour by samples, so that time in which this process did not run is not held against it. */
+class Pace implements Disposable {
+  static readonly #STEP_MS = 250
+  /** While the receiver is busy with what it got. */
+  isPaused = false
+  #window = { bytes: 0, ms: 0 }
+  /** Since the neighbour last said that it waits. */
+  #quietMs = Infinity
+  #timer
+
+  constructor(clock: Clock, onSlow: () => void) {
+    const look = (): void => {
+      if (!this.isPaused && this.#isSlow()) onSlow()
+      else this.#timer = clock.after(Pace.#STEP_MS, look)
+    }
+    this.#timer = clock.after(Pace.#STEP_MS, look)
+  }
+
+  count(bytes: number): void {
+    if (bytes === 0) this.#quietMs = 0
+    this.#window.bytes += bytes
+    if (this.#window.bytes >= PACE_BYTES) this.#window = { bytes: 0, ms: 0 }
+  }
+
+  [Symbol.dispose](): void {
+    this.#timer.cancel()
+  }
+
+  #isSlow(): boolean {
+    this.#window.ms += Pace.#STEP_MS
+    this.#quietMs += Pace.#STEP_MS
+    return this.#window.ms >= (this.#quietMs < PACE_MS ? WAITING_PACE_MS : PACE_MS)
+  }
+}
