@@ -168,7 +168,13 @@ export class TaskImages {
     try {
       const detour = this.#detour?.({ image, registryAuth, onAdmitted: () => timer?.cancel() })
       const lines = this.#images.pull?.(
-        { reference: image, allTags: false, isForTask: true, ...(registryAuth === '' ? {} : { registryAuth }), ...(detour && { detour }) },
+        {
+          reference: image,
+          allTags: false,
+          isForTask: true,
+          ...(registryAuth === '' ? {} : { registryAuth }),
+          ...(detour && { detour }),
+        },
         silent.signal,
       )
       // The first line means that the registry has answered. A failure is thrown while the lines are read.

@@ -9,7 +9,11 @@ export const SHARED_LAYERS: ManagerFeature<FeatureWork & { readonly board: BlobB
   lead: () => ({ board: new BlobBoard() }),
   rpcs: ({ store, clock }, work) => [
     unaryRpc(SHARED_LAYERS_RPC.find, NODE_WRITE, (request, { identity }) =>
-      findBlob({ board: work().board, view: store.view(), nowMs: clock.monotonicMs() }, identity?.nodeId ?? '', request),
+      findBlob(
+        { board: work().board, view: store.view(), nowMs: clock.monotonicMs() },
+        identity?.nodeId ?? '',
+        request,
+      ),
     ),
   ],
 }

@@ -133,8 +133,23 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
   const images =
     process.env['DOCKER_SERVICE_PREFER_OFFLINE_IMAGE'] === '1'
       ? undefined
-      : new TaskImages({ images: engine.images, pullPushed, detour: pull => sharing.detour(pull), cleaning, clock, logger })
-  const volumes = createVolumeKeeper({ ...parts, ...options, nodeId, port, config: config(), agent: () => agent, images })
+      : new TaskImages({
+          images: engine.images,
+          pullPushed,
+          detour: pull => sharing.detour(pull),
+          cleaning,
+          clock,
+          logger,
+        })
+  const volumes = createVolumeKeeper({
+    ...parts,
+    ...options,
+    nodeId,
+    port,
+    config: config(),
+    agent: () => agent,
+    images,
+  })
   const previews = new PreviewSweeper({ ...parts, call: (...call) => agent.call(...call) })
   const csi = await createNodeCsi(parts, options.dialer, (): string => agent.state.managerAddress)
   const executor = new EngineExecutor({

@@ -57,7 +57,10 @@ export class AppRegistry implements AsyncDisposable {
     const config = this.#store(Buffer.from(JSON.stringify(file)), 'config.v1+json')
     const manifest = { schemaVersion: 2, mediaType: `${MEDIA}.manifest.v1+json`, config, layers }
     const { digest } = this.#store(Buffer.from(JSON.stringify(manifest)), 'manifest.v1+json')
-    this.#sizes.set(tag, layers.reduce((sum, { size }) => sum + size, config.size))
+    this.#sizes.set(
+      tag,
+      layers.reduce((sum, { size }) => sum + size, config.size),
+    )
     this.#link(`_manifests/revisions/${digest.replace(':', '/')}`, digest)
     this.#link(`_manifests/tags/${tag}/current`, digest)
     return `10.99.0.${this.#host}:${PORT}/app:${tag}`

@@ -232,21 +232,22 @@ export class RegistryImages {
         const tags = request.allTags ? await client.tags(signal) : [reference.tag ?? 'latest']
         let isAnyNew = false
         for (const tag of tags) {
-          const pull = (source: PullSource): Promise<boolean> => pullImage(
-            { ...reference, tag },
-            {
-              store,
-              downloads,
-              client: source,
-              progress,
-              platform: request.platform ?? platform,
-              isPlatformAsked: request.platform !== undefined,
-              isForTask: request.isForTask === true,
-              downloadsMax,
-              attemptsMax,
-              signal,
-            },
-          )
+          const pull = (source: PullSource): Promise<boolean> =>
+            pullImage(
+              { ...reference, tag },
+              {
+                store,
+                downloads,
+                client: source,
+                progress,
+                platform: request.platform ?? platform,
+                isPlatformAsked: request.platform !== undefined,
+                isForTask: request.isForTask === true,
+                downloadsMax,
+                attemptsMax,
+                signal,
+              },
+            )
           const isThisNew = await (request.detour?.(client, pull, signal) ?? pull(client))
           isAnyNew ||= isThisNew
         }

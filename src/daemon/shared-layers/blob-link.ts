@@ -68,7 +68,7 @@ function write(connection: Duplex, bytes: Uint8Array): Promise<void> {
   return new Promise((resolve, reject) => connection.write(bytes, error => (error ? reject(error) : resolve())))
 }
 
-/** Yields what the neighbour sends, unverified. It may end early. @throws SlowNeighbour, or an error of the connection */
+/** Yields what the neighbour sends, unverified and maybe short. @throws SlowNeighbour, or an error of the connection */
 export async function* receiveBlob(
   { address, offer }: { readonly address: string; readonly offer: BlobOffer },
   fromByte: number,

@@ -7,7 +7,7 @@ import type { Logger } from '../../base/logger.ts'
 import { SlowNeighbour } from './blob-link.ts'
 
 const LEADER_MS = 3_000
-/** Neighbours that are tried for one blob. Most failures cost no time: the image was pruned, or the daemon restarted. */
+/** Tried for one blob. Most failures cost no time: the image was pruned, or the daemon restarted. */
 export const NEIGHBOURS_MAX = 8
 /** How long a slow or silent node is avoided. */
 export const AVOID_MS = 5 * 60_000

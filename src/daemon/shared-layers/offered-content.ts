@@ -8,7 +8,6 @@ import { FRAME_BYTES, type ReadOffered } from './blob-link.ts'
 const CAUGHT_UP_MS = 20
 /** It says so after this many pauses. */
 const PAUSES_UNTOLD = 25
-const NOTHING = new Uint8Array()
 
 /** A manifest or a configuration; without bytes until they are verified. */
 export interface ArrivingDocument {
@@ -93,7 +92,7 @@ export async function* skipping(bytes: number, chunks: AsyncIterable<Uint8Array>
 function pauses(clock: Clock, signal: AbortSignal): () => AsyncIterable<Uint8Array> {
   let count = 0
   return async function* () {
-    if (count++ % PAUSES_UNTOLD === 0) yield NOTHING
+    if (count++ % PAUSES_UNTOLD === 0) yield new Uint8Array()
     await clock.sleep(CAUGHT_UP_MS, signal)
   }
 }

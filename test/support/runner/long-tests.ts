@@ -202,6 +202,11 @@ export const LONG_TESTS: readonly LongTest[] = [
     'manager agent/agent.ts agent/worker.ts agent/session.ts agent/reporter.ts agent/task-manager.ts',
   ),
   row('long/simulation-plants', 75, 'test/simulation manager'),
+  row(
+    'long/shared-layers',
+    30,
+    'src/daemon/shared-layers manager/shared-layers agent/node-port agent/exec/pull-image.ts',
+  ),
   row('long/sites', 110, 'src/daemon/doctor src/daemon/api/swarm-info.ts src/node agent/network/encryption'),
   row('long/slow-hosts', 400, 'src/node src/platform/rpc manager/raft manager/dispatcher agent/volumes/transfer'),
   row('long/stack-failures', 20, 'manager/stack src/cli/stack'),
