@@ -1,6 +1,6 @@
 /**
- * node deploy/package/bundle.mjs: joins each program of a built checkout with the packages that it uses into one
- * file, in bundle/ at the same place as in dist/. Only packages with machine code stay outside. SHOAL_RELEASE_SITE has
+ * node deploy/package/bundle.mjs: joins each program of a built checkout with the packages that it uses into a few
+ * files, in bundle/ at the same place as in dist/. Only packages with machine code stay outside. SHOAL_RELEASE_SITE has
  * the address and key of a release as JSON, for the command line.
  */
 import { createHash } from 'node:crypto'
@@ -18,6 +18,8 @@ const PROGRAMS = [
 ]
 /** Packages that few commands need: files of their own, which the others do not have to read. */
 const APART = ['age-encryption', 'protobufjs', 'tar-stream', 'yaml']
+/** A character that `keepAscii` escapes moves the places after it, up to the end of its line. */
+const LINE_LENGTH = 500
 const NO_HASH = '-'.repeat(16)
 const COMMON = {
   absWorkingDir: root,
@@ -32,29 +34,42 @@ const COMMON = {
   logLevel: 'warning',
 }
 
-/** A module that runs, with what CommonJS packages inside ask for. Returns the files that went into it. */
+/**
+ * A module that runs, with what CommonJS packages inside ask for. A process holds all text that it has loaded, so
+ * what the program imports on demand is in files beside it. Returns the files that went into them.
+ */
 async function bundleProgram(program) {
   const { metafile } = await build({
     ...COMMON,
-    minifyWhitespace: false,
     entryPoints: [join('dist', program)],
-    outfile: join('bundle', program),
+    outdir: dirname(join('bundle', program)),
     format: 'esm',
+    splitting: true,
+    chunkNames: 'part-[hash]',
+    lineLimit: LINE_LENGTH,
+    legalComments: 'none',
     external: ['koffi', 'classic-level'],
     banner: {
       js: "import{createRequire as shoalRequire}from'node:module';const require=shoalRequire(import.meta.url);",
     },
     plugins: [{ name: 'places', setup: keepPlaces(dirname(join(root, 'bundle', program))) }],
   })
-  keepLines(join(root, 'bundle', `${program}.map`))
+  for (const file of Object.keys(metafile.outputs)) (file.endsWith('.map') ? keepLines : keepAscii)(join(root, file))
   return Object.keys(metafile.inputs)
 }
 
-/** One place for each line, which is enough for a stack trace: a whole map takes a daemon 60 MB once it reads it. */
+/** One place for each line of the sources, which is enough for a stack trace and a fifth of the map. */
 function keepLines(file) {
   const map = JSON.parse(readFileSync(file, 'utf8'))
-  const lines = decode(map.mappings).map(([first]) => (first === undefined ? [] : [[0, ...first.slice(1, 4)]]))
+  const beginsLine = (place, i, all) => place[1] !== all[i - 1]?.[1] || place[2] !== all[i - 1]?.[2]
+  const lines = decode(map.mappings).map(line => line.filter(beginsLine).map(place => place.slice(0, 4)))
   writeFileSync(file, JSON.stringify({ ...map, names: [], mappings: encode(lines) }))
+}
+
+/** esbuild leaves other characters in regular expressions, and one of them makes V8 hold two bytes for each. */
+function keepAscii(file) {
+  const escaped = letter => `\\u${letter.charCodeAt(0).toString(16).padStart(4, '0')}`
+  writeFileSync(file, readFileSync(file, 'utf8').replace(/[\u0080-\uffff]/g, escaped))
 }
 
 /** The command line as a script, not a module: of those V8 keeps compiled code (deploy/bin/cli.cjs). */

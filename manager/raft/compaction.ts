@@ -14,6 +14,11 @@ const COMPACTION_BYTES = 24 * 1024 * 1024
 const KEPT_ENTRIES = 1000
 const KEPT_BYTES = 8 * 1024 * 1024
 
+/** A log that grows slowly is compacted this often: waiting for the interval would hold 10 MiB for an hour. */
+const AGE_MAX_MS = 180_000
+
+export type CompactedLog = Pick<RaftLogStore, 'firstIndex' | 'entries' | 'entryBytes'>
+
 /** The cluster's own settings. 0 and undefined mean the default. */
 export interface CompactionSettings {
   /** Entries after which the log is compacted, as ClusterSpec.raft.snapshotInterval. */
@@ -26,14 +31,20 @@ export interface CompactionSettings {
  * The index to compact up to once the log has grown enough. Some entries stay for followers that are slightly behind.
  */
 export function compactionPoint(
-  log: RaftLogStore,
+  log: CompactedLog,
   applied: number,
-  options: CompactionSettings & { /** Do not wait for the interval. */ readonly isStart: boolean },
+  options: CompactionSettings & {
+    /** Do not wait for the interval. */
+    readonly isStart: boolean
+    /** Time since the last compaction, or the start. */
+    readonly ageMs: number
+  },
 ): number | undefined {
   const firstIndex = log.firstIndex()
   const kept = options.kept || KEPT_ENTRIES
   const isDue =
     applied - firstIndex >= (options.isStart ? kept : options.entries || COMPACTION_ENTRIES) ||
+    (applied - firstIndex >= 2 * kept && options.ageMs >= AGE_MAX_MS) ||
     log.entryBytes >= COMPACTION_BYTES
   if (!isDue) return undefined
   let point = applied - kept

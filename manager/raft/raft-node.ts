@@ -408,6 +408,7 @@ export class RaftNode implements AsyncDisposable {
       first,
       logger,
       signal: this.signal,
+      clock: this.#options.clock,
       compaction: () => this.#options.compaction?.(),
       listener: this.#listener(node),
     })

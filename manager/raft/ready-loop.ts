@@ -4,6 +4,7 @@ import type { Entry, Message, MessageType, Snapshot } from 'raft-ts/message'
 import type { RawNode } from 'raft-ts/raw-node'
 import type { Ready } from 'raft-ts/ready'
 import { decodeStored } from '../../src/api/codec/codec.ts'
+import type { Clock } from '../../src/base/clock.ts'
 import { messageOf } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import { compactionPoint, type CompactionSettings } from './compaction.ts'
@@ -56,6 +57,7 @@ export interface ReadyLoopOptions {
   /** Sends a leader's appends. */
   readonly first: Pick<MajorityFirst, 'send'>
   readonly logger: Logger
+  readonly clock: Pick<Clock, 'monotonicMs'>
   /** Aborted when no further Ready may be taken. */
   readonly signal: AbortSignal
   /** Read after each Ready. */
@@ -72,6 +74,7 @@ export class ReadyLoop {
   readonly #captures = new SnapshotCaptures()
   #appliedIndex: number
   #isStart = true
+  #compactedAtMs: number
   #isChangingConf = false
   #isWorking = false
   #work: Promise<void> = Promise.resolve()
@@ -79,6 +82,7 @@ export class ReadyLoop {
   constructor(options: ReadyLoopOptions) {
     this.#options = options
     this.#appliedIndex = options.base.index
+    this.#compactedAtMs = options.clock.monotonicMs()
   }
 
   /** Resolves when the Ready in progress is done. */
@@ -204,13 +208,15 @@ export class ReadyLoop {
   }
 
   async #maybeCompact(): Promise<void> {
-    const { machine, log, tables, signal, compaction } = this.#options
+    const { machine, log, tables, signal, compaction, clock } = this.#options
     // The first check after a start drops every entry that is not needed: an idle cluster would never reach the
     // interval.
     const isStart = this.#isStart && this.#appliedIndex >= log.hardState.commit
-    const point = compactionPoint(log, this.#appliedIndex, { ...compaction(), isStart })
+    const ageMs = clock.monotonicMs() - this.#compactedAtMs
+    const point = compactionPoint(log, this.#appliedIndex, { ...compaction(), isStart, ageMs })
     if (isStart) this.#isStart = false
     if (point === undefined) return
+    this.#compactedAtMs = clock.monotonicMs()
     const flushed = await machine.flush()
     if (signal.aborted) return
     const index = Math.min(point, flushed)

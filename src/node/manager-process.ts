@@ -47,8 +47,8 @@ const CALL_TIMEOUT_MS = 1000
 /** Reported while such a process keeps the next one from starting. */
 const NOT_ENDED =
   'the manager process before it was killed but has not ended, and still uses the files: a disk may hang'
-/** Node's options for managers. */
-export const MANAGER_NODE_ARGUMENTS = ['--no-warnings']
+/** Node's options for managers. V8's two middle compilers would fill 7 MiB with code that seldom runs. */
+export const MANAGER_NODE_ARGUMENTS = ['--no-warnings', '--no-sparkplug', '--no-maglev']
 
 /** Dependencies of ManagerProcess. */
 export interface ManagerProcessParts {

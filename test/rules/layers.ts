@@ -176,7 +176,7 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
   [/^@msgpack\/msgpack$/, ['agent/engine/log']],
   [/^@balena\/dockerignore$/, ['agent/build', 'src/cli']],
   [/^(preact|@xterm)(\/|$)/, ['src/dashboard/page']],
-  [/^koffi$/, ['agent/kernel/linux', 'src/platform/files']],
+  [/^koffi$/, ['agent/kernel/linux', 'src/platform/files', 'src/platform/processes']],
   [/^node:(assert|assert\/strict|util)$/, ['']],
   [
     /^node:crypto$/,

@@ -22,7 +22,11 @@ import { callCsi } from '../../platform/rpc/call-csi.ts'
 import { GrpcDialer } from '../../platform/rpc/grpc-dialer.ts'
 import { GrpcServer } from '../../platform/rpc/grpc-server.ts'
 import { createSecurePost } from '../../platform/rpc/secure-post.ts'
+import { V8Heap } from '../../platform/processes/buffer-collector.ts'
+import { HeapTrimmer } from '../../platform/processes/heap-trimmer.ts'
 import { IdleCollector } from '../../platform/processes/idle-collector.ts'
+import { mallocTrim } from '../../platform/processes/malloc-trim.ts'
+import { YoungGeneration } from '../../platform/processes/young-generation.ts'
 import { KeyRing } from '../../platform/storage/key-ring.ts'
 import { LevelStore } from '../../platform/storage/level-store.ts'
 import { ThreadedLog } from '../../platform/storage/threaded-log.ts'
@@ -48,6 +52,7 @@ const WARM_UP_AFTER_MS = 1000
 async function main(config: ManagerConfig, orders: ManagerOrders): Promise<void> {
   const logger = PinoLogger.create(config.logLevel).with({ process: 'manager' })
   const [clock, random] = [new SystemClock(), new CryptoRandom()]
+  const youngGeneration = new YoungGeneration(clock)
   const ring = new KeyRing()
   ring.use({
     keys: orders.ring.keys.map(({ id, key }) => ({ id, key: Uint8Array.from(Buffer.from(key, 'base64')) })),
@@ -122,6 +127,7 @@ async function main(config: ManagerConfig, orders: ManagerOrders): Promise<void>
   failureNote().clear()
   clock.after(WARM_UP_AFTER_MS, warmCodecs)
   const collector = new IdleCollector(clock)
+  const trimmer = new HeapTrimmer(new V8Heap(), clock, mallocTrim())
   const guard = new FolderWatcher(
     [config.stateFolder, join(config.stateFolder, 'raft'), join(config.stateFolder, 'state')],
     clock,
@@ -138,6 +144,8 @@ async function main(config: ManagerConfig, orders: ManagerOrders): Promise<void>
   const end = (exitCode: number): void => {
     guard[Symbol.dispose]()
     void collector[Symbol.asyncDispose]()
+    void trimmer[Symbol.asyncDispose]()
+    youngGeneration[Symbol.dispose]()
     certificates[Symbol.dispose]()
     manager[Symbol.asyncDispose]()
       .then(() => log[Symbol.asyncDispose]())

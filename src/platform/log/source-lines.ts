@@ -1,24 +1,35 @@
 import { readFileSync } from 'node:fs'
-import { SourceMap } from 'node:module'
 import { dirname, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { findOrigin, type SourceMapFile } from './find-origin.ts'
 
 /** Position in a module, or in the command line's bundle. */
 const COMPILED_PLACE = /(file:\/\/[^\s()]+\.js|\/[^\s()]+\.cjs):(\d+):(\d+)/
+const KNOWN_PLACES_MAX = 2000
 
 /**
- * Maps stack traces to the TypeScript sources. Source maps are read on demand; Node's --enable-source-maps reads all of
- * them at start, which costs time and memory.
+ * Maps stack traces to the TypeScript sources. A source map is read when a place in it is new, and only the result is
+ * kept; Node's --enable-source-maps reads all of them at start, which costs time and memory.
  */
 export function nameSourceLines(): void {
-  const maps = new Map<string, SourceMap | undefined>()
-  const mapOf = (url: string): SourceMap | undefined => {
-    if (!maps.has(url)) maps.set(url, readMap(url))
-    return maps.get(url)
-  }
-  Error.prepareStackTrace = (error, frames) =>
+  const known = new Map<string, string>()
+  Error.prepareStackTrace = (error, frames) => {
+    if (known.size > KNOWN_PLACES_MAX) known.clear()
+    const maps = new Map<string, SourceMapFile | undefined>()
+    const inSource = (place: string, url: string, line: string, column: string): string => {
+      let named = known.get(place)
+      if (named !== undefined) return named
+      if (!maps.has(url)) maps.set(url, readMap(url))
+      const map = maps.get(url)
+      const origin = map && findOrigin(map, Number(line), Number(column))
+      named = origin ? `${resolve(dirname(pathOf(url)), origin.source)}:${origin.line}:${origin.column}` : place
+      known.set(place, named)
+      return named
+    }
     // oxlint-disable-next-line typescript/no-base-to-string -- the type of frames leaves out their toString
-    [headOf(error), ...frames.map(frame => `    at ${inSource(String(frame), mapOf)}`)].join('\n')
+    const lines = frames.map(frame => `    at ${String(frame).replace(COMPILED_PLACE, inSource)}`)
+    return [headOf(error), ...lines].join('\n')
+  }
 }
 
 /** The first line as V8 formats it, also for values that are no Error or have no prototype. */
@@ -26,18 +37,10 @@ function headOf(error: Error): string {
   return Error.prototype.toString.call(error)
 }
 
-function inSource(frame: string, mapOf: (url: string) => SourceMap | undefined): string {
-  return frame.replace(COMPILED_PLACE, (place, url: string, line: string, column: string) => {
-    const origin = mapOf(url)?.findOrigin(Number(line), Number(column))
-    if (origin === undefined || !('fileName' in origin)) return place
-    return `${resolve(dirname(pathOf(url)), origin.fileName)}:${origin.lineNumber}:${origin.columnNumber}`
-  })
-}
-
 /** Undefined for packages without source maps. */
-function readMap(url: string): SourceMap | undefined {
+function readMap(url: string): SourceMapFile | undefined {
   try {
-    return new SourceMap(JSON.parse(readFileSync(`${pathOf(url)}.map`, 'utf8')) as SourceMap['payload'])
+    return JSON.parse(readFileSync(`${pathOf(url)}.map`, 'utf8')) as SourceMapFile
   } catch {
     return undefined
   }

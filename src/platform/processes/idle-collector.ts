@@ -1,12 +1,13 @@
 import { getHeapStatistics } from 'node:v8'
 import type { Clock, Timer } from '../../base/clock.ts'
 import { garbageCollector } from './buffer-collector.ts'
+import { memoryPressure } from './memory-pressure.ts'
 
-const LOOK_MS = 15_000
+const LOOK_MS = 5_000
 /** Share of the time in which an idle process works. On a slow host it works more, and is left alone. */
-const BUSY_SHARE_MAX = 0.05
-const GROWTH_BYTES_MIN = 5 * 2 ** 20
-/** A collection stops the process for about a millisecond for each MiB, and a manager must not miss an election. */
+const BUSY_SHARE_MAX = 0.2
+const GROWTH_BYTES_MIN = 2 * 2 ** 20
+/** A collection takes some milliseconds for each MiB, and a larger heap grows by that much all the time. */
 const HEAP_BYTES_MAX = 64 * 2 ** 20
 
 /** The calls to Node and V8. */
@@ -57,13 +58,15 @@ export class IdleCollector implements AsyncDisposable {
 }
 
 /** For work that knows when it has left much garbage. Leaves a large heap to V8, which collects it in steps. */
-export function smallHeapCollector(memory: ProcessMemory = ownMemory()): () => void {
+export function smallHeapCollector(): () => void {
+  let collect: (() => void) | undefined
   return () => {
-    if (memory.heapBytes() <= 3 * HEAP_BYTES_MAX) memory.collectAll()
+    if (getHeapStatistics().used_heap_size <= 3 * HEAP_BYTES_MAX) (collect ??= garbageCollector())()
   }
 }
 
-function ownMemory(): ProcessMemory {
+/** The memory of this process. */
+export function ownMemory(): ProcessMemory {
   let collect: (() => void) | undefined
   let last = performance.eventLoopUtilization()
   return {
@@ -74,6 +77,6 @@ function ownMemory(): ProcessMemory {
       last = performance.eventLoopUtilization()
       return performance.eventLoopUtilization(last, before).utilization
     },
-    collectAll: () => (collect ??= garbageCollector())(),
+    collectAll: () => (collect ??= memoryPressure() ?? garbageCollector())(),
   }
 }

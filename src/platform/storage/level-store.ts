@@ -10,6 +10,10 @@ const NO_ROOM = /no space left on device|quota exceeded/i
 /** Opening writes the log as a table, and a few small files. */
 const OPEN_MARGIN_BYTES = 256 * 1024
 const OPEN_INODES = 8
+/** Callers keep what they have read, and the kernel caches the files. LevelDB's default is 8 MiB. */
+const CACHE_BYTES = 256 * 1024
+/** LevelDB's default, 4 MiB, fills with overwritten values and stays. */
+const WRITE_BUFFER_BYTES = 1024 * 1024
 
 /**
  * A KvStore on LevelDB: a directory that one process can open at a time. The directory is private, because LevelDB
@@ -106,7 +110,12 @@ async function openDatabase(path: string): Promise<Database> {
   try {
     await mkdir(path, { recursive: true, mode: 0o700 })
     await chmod(path, 0o700)
-    const db = new Level<string, Uint8Array>(path, { keyEncoding: 'utf8', valueEncoding: 'view' })
+    const db = new Level<string, Uint8Array>(path, {
+      keyEncoding: 'utf8',
+      valueEncoding: 'view',
+      cacheSize: CACHE_BYTES,
+      writeBufferSize: WRITE_BUFFER_BYTES,
+    })
     await db.open()
     return db
   } catch (error) {

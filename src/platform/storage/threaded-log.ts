@@ -9,7 +9,7 @@ import type { ReadPosition, SegmentLogOptions } from './segment-log.ts'
 
 /** Heap limit of the thread, which holds little more than the current write. */
 const THREAD_HEAP_MB = 64
-const THREAD_YOUNG_MB = 4
+const THREAD_YOUNG_MB = 2
 
 /**
  * How long each thread spins for the other before it sleeps, while appends follow closely. In a virtual machine, waking

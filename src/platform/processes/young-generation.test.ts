@@ -1,0 +1,16 @@
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { FakeClock } from '../clock/fake-clock.ts'
+import { YoungGeneration } from './young-generation.ts'
+
+test('the young generation may grow only while the process is busy', async () => {
+  const clock = new FakeClock()
+  const flags: string[] = []
+  let busy = 0
+  using _young = new YoungGeneration(clock, { busyShare: () => busy }, flag => flags.push(flag))
+  for (busy of [0.02, 0.1, 0.9, 0.05]) await clock.advance(10_000)
+  assert.deepEqual(
+    flags,
+    [1, 2, 1].map(factor => `--semi-space-growth-factor=${factor}`),
+  )
+})

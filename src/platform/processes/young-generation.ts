@@ -1,0 +1,39 @@
+import { setFlagsFromString } from 'node:v8'
+import type { Clock, Timer } from '../../base/clock.ts'
+import { ownMemory, type ProcessMemory } from './idle-collector.ts'
+
+const LOOK_MS = 1_000
+/** Share of the time from which a process counts as busy. */
+const BUSY_SHARE_MIN = 0.5
+
+/**
+ * Lets V8's young generation grow only while the process is busy. V8 doubles it whenever enough objects have survived,
+ * however long that took, so a nearly idle manager would reach 64 MiB. A busy one needs the room, or it would copy the
+ * objects of every write that is under way.
+ */
+export class YoungGeneration implements Disposable {
+  readonly #clock: Clock
+  readonly #memory: Pick<ProcessMemory, 'busyShare'>
+  readonly #setFlag: (flag: string) => void
+  #timer: Timer
+  #mayGrow: boolean | undefined
+
+  constructor(clock: Clock, memory: Pick<ProcessMemory, 'busyShare'> = ownMemory(), setFlag = setFlagsFromString) {
+    this.#clock = clock
+    this.#memory = memory
+    this.#setFlag = setFlag
+    this.#timer = clock.after(LOOK_MS, this.#look)
+  }
+
+  [Symbol.dispose](): void {
+    this.#timer.cancel()
+  }
+
+  readonly #look = (): void => {
+    this.#timer = this.#clock.after(LOOK_MS, this.#look)
+    const mayGrow = this.#memory.busyShare() >= BUSY_SHARE_MIN
+    // V8 reads the factor at each growth; on the command line it refuses 1.
+    if (mayGrow !== this.#mayGrow) this.#setFlag(`--semi-space-growth-factor=${mayGrow ? 2 : 1}`)
+    this.#mayGrow = mayGrow
+  }
+}
