@@ -186,6 +186,7 @@ export class FakeProcesses implements KernelProcesses {
   }
 
   preferShortTurns(): void {}
+  raisePriority(): void {}
   returnFreeMemory(): void {}
 
   findProgram(): undefined {}

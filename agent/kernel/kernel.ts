@@ -155,6 +155,11 @@ export interface KernelProcesses {
    * later; earlier ones ignore it. Not for threads and children that it starts later.
    */
   preferShortTurns(pid: number): void
+  /**
+   * Gives the leader of a session a larger share of a busy processor, unless its nice value was set already. Does
+   * nothing where that is not permitted.
+   */
+  raisePriority(pid: number): void
   /** Returns the memory that this process has freed to the kernel (malloc_trim(3)). */
   returnFreeMemory(): void
   /** Runs a tool and waits for its exit. For rare use only: forking a large process is slow. */

@@ -4,7 +4,7 @@ import { RaftError } from 'raft-ts/storage'
 import { encode } from '../../src/api/codec/codec.ts'
 import type { Proposal, RaftEnvelope, RaftMember, SnapshotChunk } from '../../src/api/swarm/raft.ts'
 import { abortable, type Cancellation } from '../../src/base/abort.ts'
-import type { Clock, Timer } from '../../src/base/clock.ts'
+import type { Clock } from '../../src/base/clock.ts'
 import { hasCode, messageOf, ShoalError } from '../../src/base/errors.ts'
 import { createId } from '../../src/base/ids.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -32,6 +32,7 @@ import { errorOfStop, failedStop, OTHER_FORK_MESSAGE, type RaftStop } from './ra
 import { ReadyLoop, type ReadyListener } from './ready-loop.ts'
 import { SnapshotReceiver } from './snapshot-receiver.ts'
 import type { StateMachine } from './state-machine.ts'
+import { Ticker } from './ticker.ts'
 
 /** Size of one proposal. Every manager holds it in memory twice while it is assembled and applied. */
 const PROPOSAL_BYTES_MAX = 512 * 1024 * 1024
@@ -84,6 +85,7 @@ interface Running {
   readonly peers: PeerSet
   readonly first: MajorityFirst
   readonly early: EarlyCampaign
+  readonly ticker: Ticker
   readonly loop: ReadyLoop
   readonly base: LogBase
 }
@@ -110,7 +112,6 @@ export class RaftNode implements AsyncDisposable {
   #refusal = ''
   /** The last refusal at each member's address, which has been logged. */
   readonly #refusals = new Map<number, string>()
-  #timer: Timer | undefined
   #resolveStopped: (stop: RaftStop) => void = () => {}
   /** Resolves when this node has stopped taking part. */
   readonly stopped = new Promise<RaftStop>(resolve => {
@@ -300,10 +301,11 @@ export class RaftNode implements AsyncDisposable {
 
   /** Handles a message from a peer. @throws ShoalError as greet(), `malformed-message` */
   receive(sender: RaftEnvelope, bytes: Uint8Array): void {
-    const { peers, first, early } = this.#admit(sender)
+    const { peers, first, early, ticker } = this.#admit(sender)
     peers.heard(sender.from, sender.fromAddr)
     const message = decodeMessage(bytes)
     if (message.from !== sender.from || message.type === 'MsgProp' || message.type === 'MsgSnap') return
+    ticker.hearing(message)
     this.#give(node => node.step(message))
     if (message.type === 'MsgAppResp') first.acknowledged(message.from)
     early.asked(message)
@@ -412,9 +414,16 @@ export class RaftNode implements AsyncDisposable {
       compaction: () => this.#options.compaction?.(),
       listener: this.#listener(node),
     })
-    this.#running = { node, peers, first, early, loop, base }
+    const ticker = new Ticker({
+      node,
+      clock,
+      time: this.#time,
+      give: input => {
+        this.#give(input)
+      },
+    })
+    this.#running = { node, peers, first, early, ticker, loop, base }
     loop.begin()
-    this.#timer = clock.after(this.#time.tickMs, () => this.#tick())
     loop.wake()
   }
 
@@ -434,7 +443,7 @@ export class RaftNode implements AsyncDisposable {
     const error = errorOfStop(stop)
     if (stop.kind === 'failed') this.#options.logger.error('raft stopped', { err: stop.error })
     this.#abort.abort(error)
-    this.#timer?.cancel()
+    this.#running?.ticker[Symbol.dispose]()
     this.#isLeaderReady = false
     this.#pending.rejectAll()
     this.#reads.rejectAll(notLeader(''))
@@ -445,15 +454,6 @@ export class RaftNode implements AsyncDisposable {
 
   #fail(cause: unknown): void {
     this.#stop(failedStop(cause))
-  }
-
-  #tick(): void {
-    if (this.#abort.signal.aborted || this.#running === undefined) return
-    this.#timer = this.#options.clock.after(this.#time.tickMs, () => this.#tick())
-    this.#give(node => {
-      node.setTickCounts(this.#time.counts)
-      node.tick()
-    })
   }
 
   // --- inputs
@@ -579,6 +579,7 @@ export class RaftNode implements AsyncDisposable {
       },
       done: appliedIndex => {
         this.#reads.applied(appliedIndex)
+        this.#running?.ticker.notice()
         this.#publishLeadership(node)
       },
       stopped: stop => this.#stop(stop),

@@ -45,7 +45,10 @@ export function createMember(host: Host, onAgentLoaded: () => void): Member {
       dataFolder: config.dataRoot,
       execFolder: config.execRoot,
       managerProgram: fileURLToPath(new URL('./manager/manager-main.js', import.meta.url)),
-      onManagerStarted: pid => kernel.processes.preferShortTurns(pid),
+      onManagerStarted: pid => {
+        kernel.processes.raisePriority(pid)
+        kernel.processes.preferShortTurns(pid)
+      },
       logLevel: config.logLevel,
       raftTickMs: config.swarmRaftTickMs,
       defaultAdvertiseAddress: config.swarmAdvertiseAddress,

@@ -10,6 +10,7 @@ import { howToInstall, isHostProgram } from '../host-programs.ts'
 import type { DatagramSender, HeldPath, KernelProcesses, RunOptions, RunResult, SpawnedMonitor } from '../kernel.ts'
 import { connectDatagram } from './datagram-sender.ts'
 import { errnoError, type Libc } from './libc.ts'
+import { raisePriority } from './raise-priority.ts'
 import { preferShortTurns } from './short-turns.ts'
 
 const OUTPUT_BUFFER_BYTES = 1 << 18
@@ -61,6 +62,10 @@ export class LinuxProcesses implements KernelProcesses {
 
   preferShortTurns(pid: number): void {
     preferShortTurns(this.#libc, pid)
+  }
+
+  raisePriority(pid: number): void {
+    raisePriority(pid)
   }
 
   returnFreeMemory(): void {

@@ -1,0 +1,30 @@
+/** The election timeout grows to this multiple of the configured one at most. */
+const FACTOR_MAX = 4
+/** The timeout is kept at this multiple of the longest recent delay. */
+const MARGIN = 4
+/** How long a delay counts. */
+const MEMORY_MS = 30_000
+
+/**
+ * Stretches the election timeout while managers run late, so that a busy leader stays the leader (D-744). Only near
+ * misses count: a longer silence is an outage, after which a failover must not be slower.
+ */
+export class ElectionPatience {
+  #factor = 1
+  #untilMs = 0
+
+  /** @param delay.timeoutMs the configured election timeout */
+  note(delay: { readonly lateMs: number; readonly timeoutMs: number; readonly nowMs: number }): void {
+    const { lateMs, timeoutMs, nowMs } = delay
+    const factor = this.factor(nowMs)
+    const needed = Math.min(FACTOR_MAX, Math.ceil((MARGIN * lateMs) / timeoutMs))
+    if (lateMs > factor * timeoutMs || needed < factor) return
+    this.#factor = needed
+    this.#untilMs = nowMs + MEMORY_MS
+  }
+
+  /** The multiple of the configured timeout that is in force. */
+  factor(nowMs: number): number {
+    return nowMs < this.#untilMs ? this.#factor : 1
+  }
+}

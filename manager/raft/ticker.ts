@@ -1,0 +1,119 @@
+import type { Message } from 'raft-ts/message'
+import type { RawNode } from 'raft-ts/raw-node'
+import type { Clock, Timer } from '../../src/base/clock.ts'
+import { ElectionPatience } from './election-patience.ts'
+import type { RaftClock } from './raft-timing.ts'
+
+/** Heartbeats of a resting leader within one election timeout. */
+const RESTING_BEATS = 3
+
+export interface TickerOptions {
+  readonly node: RawNode
+  /** Passes one input to the core. */
+  readonly give: (input: (node: RawNode) => void) => void
+  readonly clock: Clock
+  readonly time: RaftClock
+}
+
+/**
+ * Ticks the core. While nothing happens it wakes the process less often, and gives several ticks at once (D-745). While
+ * managers run late, it stretches the election timeout (D-744).
+ */
+export class Ticker implements Disposable {
+  readonly #options: TickerOptions
+  readonly #patience = new ElectionPatience()
+  #timer: Timer | undefined
+  /** The ticks that the timer stands for. */
+  #planned = 1
+  #plannedAtMs = 0
+  #leaderHeardAtMs = 0
+  #lastIndex = 0
+  /** Ticks since the log last grew. */
+  #quietTicks = 0
+
+  constructor(options: TickerOptions) {
+    this.#options = options
+    this.#plan(1)
+  }
+
+  /** Call it after each Ready. A write ends a leader's rest: its next heartbeat tells the followers of the commit. */
+  notice(): void {
+    const { log, role, leader, leaderTransferee } = this.#options.node.raft
+    if (log.lastIndex === this.#lastIndex && leader !== 0 && leaderTransferee === 0) return
+    this.#lastIndex = log.lastIndex
+    this.#quietTicks = 0
+    if (this.#planned > 1 && (role === 'leader' || leader === 0)) this.#plan(1)
+  }
+
+  /** Call it before the core gets the message. */
+  hearing({ type, from, term }: Message): void {
+    const { node, time, clock } = this.#options
+    if ((type !== 'MsgHeartbeat' && type !== 'MsgApp') || term < node.raft.term) return
+    const nowMs = clock.monotonicMs()
+    if (from === node.raft.leader) this.#ranLate(nowMs - this.#leaderHeardAtMs - this.#restTicks * time.tickMs)
+    this.#leaderHeardAtMs = nowMs
+  }
+
+  [Symbol.dispose](): void {
+    this.#timer?.cancel()
+    this.#timer = undefined
+    this.#planned = 0
+  }
+
+  get #restTicks(): number {
+    const { electionTicks, heartbeatTicks } = this.#options.time.counts
+    return Math.max(heartbeatTicks, Math.floor(electionTicks / RESTING_BEATS))
+  }
+
+  #ranLate(lateMs: number): void {
+    const { clock, time } = this.#options
+    this.#patience.note({ lateMs, timeoutMs: time.counts.electionTicks * time.tickMs, nowMs: clock.monotonicMs() })
+  }
+
+  #plan(ticks: number): void {
+    if (this.#planned === 0) return
+    const { clock, time } = this.#options
+    this.#timer?.cancel()
+    this.#planned = ticks
+    this.#plannedAtMs = clock.monotonicMs()
+    this.#timer = clock.after(ticks * time.tickMs, () => this.#wake())
+  }
+
+  #wake(): void {
+    const { give, clock, time } = this.#options
+    const planned = this.#planned
+    this.#ranLate(clock.monotonicMs() - this.#plannedAtMs - planned * time.tickMs)
+    this.#quietTicks += planned
+    give(node => {
+      const { electionTicks, heartbeatTicks } = time.counts
+      const due = this.#dueTicks(planned)
+      node.setTickCounts({
+        electionTicks: electionTicks * this.#patience.factor(clock.monotonicMs()),
+        // One heartbeat for all the ticks of a rest.
+        heartbeatTicks: node.raft.role === 'leader' ? Math.max(heartbeatTicks, due) : heartbeatTicks,
+      })
+      for (let tick = 0; tick < due; tick++) node.tick()
+    })
+    this.#plan(this.#nextTicks())
+  }
+
+  /** A follower's ticks from before the leader's last message do not count towards an election. */
+  #dueTicks(planned: number): number {
+    const { node, time, clock } = this.#options
+    const { role, leader, electionElapsed } = node.raft
+    if (role === 'leader') return Math.min(planned, this.#restTicks)
+    if (planned === 1 || leader === 0) return 1
+    const silentTicks = Math.floor((clock.monotonicMs() - this.#leaderHeardAtMs) / time.tickMs)
+    return Math.max(0, Math.min(planned, silentTicks - electionElapsed))
+  }
+
+  #nextTicks(): number {
+    const { node, time } = this.#options
+    const { role, leader, electionElapsed } = node.raft
+    const { electionTicks } = time.counts
+    if (this.#quietTicks < electionTicks || leader === 0) return 1
+    if (role === 'leader') return this.#restTicks
+    // Nothing is due for a follower before its election timeout.
+    return Math.max(1, electionTicks - electionElapsed)
+  }
+}
