@@ -1,3 +1,4 @@
+import { ShoalError } from './errors.ts'
 import type { Logger } from './logger.ts'
 
 /** Owns background promises: logs failures with the task's name. Disposal aborts all and waits for them. */
@@ -28,7 +29,7 @@ export class TaskGroup implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#abort.abort(new Error('stopped'))
+    this.#abort.abort(new ShoalError('unavailable', 'work-stopped', 'the work was stopped; try again'))
     await Promise.all(this.#running)
   }
 }

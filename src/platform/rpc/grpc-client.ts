@@ -237,6 +237,7 @@ function createClient(address: string, credentials: TlsCredentials): Client {
     // Separate connections, so that closing or renewing one client does not affect others.
     'grpc.use_local_subchannel_pool': 1,
     'grpc.enable_retries': 0,
+    'grpc.enable_channelz': 0,
     'grpc.service_config_disable_resolution': 1,
     // Ignores http_proxy, which is not meant for traffic between nodes.
     'grpc.enable_http_proxy': 0,

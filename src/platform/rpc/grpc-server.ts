@@ -22,7 +22,7 @@ import { LinkReceiver } from './link-receiver.ts'
 import { listen } from './listen.ts'
 import { MESSAGE_PROTOCOL } from './message-protocol.ts'
 import { MessageReceiver } from './message-receiver.ts'
-import { identityOf, peerSubject, plainAddress } from './peer-identity.ts'
+import { identityOf, keepPeerCertificate, peerSubject, plainAddress } from './peer-identity.ts'
 import {
   ANONYMOUS_BYTES_MAX,
   HANDSHAKE_TIMEOUT_MS,
@@ -32,6 +32,7 @@ import {
   SHUTDOWN_GRACE_MS,
 } from './rpc-limits.ts'
 import { parseAddress } from './rpc-address.ts'
+import { SilentPeers } from './silent-peers.ts'
 import { statusOfError } from './status-codes.ts'
 import { TrustedPeers } from './trusted-peers.ts'
 import { widenWindow } from './widen-window.ts'
@@ -71,6 +72,7 @@ export class GrpcServer implements MessageServer, FrameLinkServer {
   readonly #running = new Set<Promise<void>>()
   readonly #messages: MessageReceiver
   readonly #peers: TrustedPeers
+  readonly #silent = new SilentPeers()
   #links: LinkReceiver | undefined
   /** Created once: an error for each call, with its stack trace, would cost as much as a small call. */
   readonly #gone = new ShoalError('cancelled', 'cancelled', 'the caller went away')
@@ -148,6 +150,7 @@ export class GrpcServer implements MessageServer, FrameLinkServer {
     for (const { grpc } of this.#upgradedDoors.values()) grpc.forceShutdown()
     for (const socket of this.#upgraded) socket.destroy()
     this.#peers[Symbol.dispose]()
+    this.#silent[Symbol.dispose]()
     this.#messages[Symbol.dispose]()
     this.#links?.[Symbol.dispose]()
     const listeners = this.#listeners.splice(0)
@@ -191,6 +194,7 @@ export class GrpcServer implements MessageServer, FrameLinkServer {
         return
       }
       this.#peers.add(socket)
+      keepPeerCertificate(socket)
       accept(socket)
     })
     server.on('tlsClientError', (err, socket) => {
@@ -208,8 +212,11 @@ export class GrpcServer implements MessageServer, FrameLinkServer {
     const grpc = new Server({
       'grpc.max_receive_message_length': kind === 'anonymous' ? ANONYMOUS_BYTES_MAX : MESSAGE_BYTES_MAX,
       'grpc.max_send_message_length': MESSAGE_BYTES_MAX,
+      'grpc.enable_channelz': 0,
+      ...(kind !== 'worker' && {
       'grpc.keepalive_time_ms': KEEPALIVE_TIME_MS,
       'grpc.keepalive_timeout_ms': this.#keepaliveTimeoutMs,
+}),
     })
     for (const registration of this.#registrations.values())
       this.#register(grpc, registration, { isLocal, isReadFirst: kind === 'manager' })
@@ -217,6 +224,7 @@ export class GrpcServer implements MessageServer, FrameLinkServer {
     const enter = (socket: net.Socket): void => {
       injector.injectConnection(socket)
       if (kind !== 'anonymous') keepReading(socket)
+      if (kind === 'worker') this.#silent.add(socket)
     }
     const door = { grpc, enter }
     if (kind !== 'anonymous') widenWindow(grpc)

@@ -4,6 +4,8 @@ import { WINDOW_BYTES } from './rpc-limits.ts'
 /** Intervals between checks of a quiet connection, and of one that sends much. */
 const QUIET_MS = 500
 const BUSY_MS = 5
+/** A timer may fire this much before its time. */
+const EARLY_MS = 2
 const BUSY_BYTES = 64 * 1024
 /** More than a peer that keeps to its window can send during one write. */
 const READ_AHEAD_MAX = 2 * WINDOW_BYTES
@@ -34,7 +36,9 @@ export function keepReading(socket: Socket): void {
     else if (isStuck) handle.readStop()
     // Falls back slowly: a busy connection has short pauses too.
     intervalMs = isStuck || sent >= BUSY_BYTES ? BUSY_MS : Math.min(2 * intervalMs, QUIET_MS)
-    timer = setTimeout(check, intervalMs).unref()
+    // Quiet connections are checked at the same moment, so that a thousand of them wake the process once.
+    const delayMs = intervalMs < QUIET_MS ? intervalMs : QUIET_MS - (Math.floor(performance.now() + EARLY_MS) % QUIET_MS) + EARLY_MS
+    timer = setTimeout(check, delayMs).unref()
   }
   let timer = setTimeout(check, intervalMs).unref()
   socket.once('close', () => clearTimeout(timer))

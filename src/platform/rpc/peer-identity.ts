@@ -17,6 +17,12 @@ export function peerSubject(socket: tls.TLSSocket): Readonly<Record<string, stri
   return certificate.subject as unknown as Readonly<Record<string, string>>
 }
 
+/** grpc-js asks for the certificate at each call, and Node parses and hashes it each time. */
+export function keepPeerCertificate(socket: tls.TLSSocket): void {
+  const certificate = socket.getPeerCertificate()
+  Object.assign(socket, { getPeerCertificate: () => certificate })
+}
+
 /** Converts an IPv4-mapped IPv6 address to IPv4. */
 export function plainAddress(address: string): string {
   return address.replace(/^::ffff:/, '')

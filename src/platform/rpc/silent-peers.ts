@@ -1,0 +1,43 @@
+import type { Socket } from 'node:net'
+import { ALIVE_NOTE_MS, WORKER_SILENCE_MAX_MS } from './rpc-limits.ts'
+
+interface Heard {
+  bytes: number
+  silentChecks: number
+}
+
+/**
+ * Closes connections on which nothing arrives. Their clients send keepalives, so the server needs none of its own,
+ * which would cost a timer and two wake-ups for each node. It counts checks instead of time: a pause of this process
+ * is not the peer's silence.
+ */
+export class SilentPeers implements Disposable {
+  readonly #peers = new Map<Socket, Heard>()
+  readonly #checkMs: number
+  #timer: NodeJS.Timeout | undefined
+
+  /** @param checkMs only tests change it */
+  constructor(checkMs = ALIVE_NOTE_MS) {
+    this.#checkMs = checkMs
+  }
+
+  add(socket: Socket): void {
+    this.#peers.set(socket, { bytes: -1, silentChecks: 0 })
+    socket.once('close', () => this.#peers.delete(socket))
+    this.#timer ??= setInterval(() => this.#check(), this.#checkMs).unref()
+  }
+
+  [Symbol.dispose](): void {
+    clearInterval(this.#timer)
+    this.#timer = undefined
+  }
+
+  #check(): void {
+    for (const [socket, heard] of this.#peers) {
+      const bytes = socket.bytesRead
+      heard.silentChecks = bytes === heard.bytes ? heard.silentChecks + 1 : 0
+      heard.bytes = bytes
+      if (heard.silentChecks * ALIVE_NOTE_MS >= WORKER_SILENCE_MAX_MS) socket.destroy()
+    }
+  }
+}
