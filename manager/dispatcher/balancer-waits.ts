@@ -98,7 +98,12 @@ export class BalancerWaits {
       if (revision >= (applied.missed.get(networkId) ?? Infinity)) applied.missed.delete(networkId)
     }
     for (const wait of this.#waits)
-      this.#drop(wait, (id, networkId, revision) => id === nodeId && this.#has(id, networkId, revision))
+      this.#drop(wait, (id, networkId, revision) => id === nodeId && this.hasApplied(id, networkId, revision))
+  }
+
+  /** Whether the node has confirmed this revision of the network's table, or a later one. */
+  hasApplied(nodeId: string, networkId: string, revision: number): boolean {
+    return (this.#applied.get(nodeId)?.revisions.get(networkId) ?? -1) >= revision
   }
 
   /** New tables are on their way to the nodes. */
@@ -135,7 +140,7 @@ export class BalancerWaits {
       const nodes = table === undefined ? [] : view.list('node').filter(node => isUp(node) && isOn(node, networkId))
       const waitedFor = nodes
         .map(({ id }) => id)
-        .filter(id => !this.#has(id, networkId, revision) && !this.#of(id).missed.has(networkId))
+        .filter(id => !this.hasApplied(id, networkId, revision) && !this.#of(id).missed.has(networkId))
       wait.open.set(networkId, { revision, nodeIds: new Set(waitedFor) })
     }
     this.#drop(wait, () => false)
@@ -166,10 +171,6 @@ export class BalancerWaits {
         nodeIds: [...silent],
       })
     return [...silent]
-  }
-
-  #has(nodeId: string, networkId: string, revision: number): boolean {
-    return (this.#applied.get(nodeId)?.revisions.get(networkId) ?? -1) >= revision
   }
 
   #of(nodeId: string): Applied {

@@ -115,6 +115,7 @@ export class Dispatcher implements AsyncDisposable {
       clock,
       tables: this.#tables,
       sessions: () => this.#sessions.values(),
+      hasApplied: (nodeId, networkId, revision) => this.#balancers.hasApplied(nodeId, networkId, revision),
       onSent: () => this.#balancers.tablesChanged(),
     })
     this.#secrets = new PluginSecrets({
@@ -178,6 +179,7 @@ export class Dispatcher implements AsyncDisposable {
     }
     this.#expectBeat(session, periodMs)
     this.#balancers.confirm(session.nodeId, request.appliedNetworks)
+    this.#tablePacer.confirmed(session.nodeId)
     const { tlsInfo } = request
     if (tlsInfo !== undefined) await this.#writeTrust(session.nodeId, tlsInfo, context.signal)
     const view = this.#deps.store.view()
@@ -206,6 +208,7 @@ export class Dispatcher implements AsyncDisposable {
   async confirmNetworks(request: ConfirmNetworksRequest, context: RpcContext): Promise<ConfirmNetworksResponse> {
     const { nodeId } = this.#sessionOf(request.sessionId, context)
     this.#balancers.confirm(nodeId, request.appliedNetworks, true)
+    this.#tablePacer.confirmed(nodeId)
     return {}
   }
 

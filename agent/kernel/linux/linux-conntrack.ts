@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs'
 import { familyOf, ipBytes, ipOfBytes } from '../../../src/base/ip-address.ts'
 import type { Conntrack, TcpConnection } from '../conntrack.ts'
 import type { NetnsPath } from '../netns.ts'
@@ -90,7 +91,10 @@ export class LinuxConntrack implements Conntrack {
     matches: (entry: ReadonlyMap<number, Buffer>) => boolean,
     family = AF_INET,
   ): Promise<readonly ReadonlyMap<number, Buffer>[]> {
-    const socket = this.#libc.inside(netns, () => new NetlinkSocket(this.#libc, NETLINK_NETFILTER))
+    const socket = this.#libc.inside(netns, () =>
+      tracksNothing() ? undefined : new NetlinkSocket(this.#libc, NETLINK_NETFILTER),
+    )
+    if (socket === undefined) return []
     try {
       const bodies = await socket.dumpLater(CTNETLINK | CT_GET, nfHeader(family))
       return bodies
@@ -100,6 +104,15 @@ export class LinuxConntrack implements Conntrack {
     } finally {
       socket.closeLater()
     }
+  }
+}
+
+/** Whether the calling thread's namespace has no entries. False if that is unknown. */
+function tracksNothing(): boolean {
+  try {
+    return readFileSync('/proc/sys/net/netfilter/nf_conntrack_count', 'utf8').trim() === '0'
+  } catch {
+    return false
   }
 }
 

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import { hasCode } from '../../../src/base/errors.ts'
 import type { NetworkKernel } from '../../kernel/network-kernel.ts'
 import { changeReplyRoutes, changeReplyRules, noReplyRules, replyRules, type ReplyPaths } from './reply-paths.ts'
@@ -36,6 +37,8 @@ export class ClientReplies {
     const known = this.#known.get(netns)
     if (known === undefined || paths.some(each => sameFamily(known, each) === undefined))
       return await this.open(netns, paths, { isAgain: true, previous: known })
+    // Most tables change tasks of other hosts, which leaves the paths as they are.
+    if (isDeepStrictEqual(known, paths)) return
     const operations = paths.flatMap(each => changeReplyRoutes(sameFamily(known, each), each))
     if (operations.length > 0) this.#kernel.links.apply(netns, operations)
     const rules = paths.map(each => changeReplyRules(sameFamily(known, each) ?? each, each)).join('')
