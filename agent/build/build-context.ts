@@ -8,7 +8,7 @@ import { ConfinedRoot } from '../engine/files/confined-root.ts'
 import type { LayerStore } from '../engine/image/layer-store.ts'
 import { resolveInRoot } from '../engine/runtime/path-in-root.ts'
 import { definitionText, readDefinitionFile } from './contexts/definition-files.ts'
-import { decompress } from '../engine/files/decompress.ts'
+import { decompressed } from '../engine/files/decompress.ts'
 
 /** Limit for an unpacked context; a larger one is a client's mistake or an attack. */
 export const CONTEXT_BYTES_MAX = 32 * 1024 ** 3
@@ -47,7 +47,7 @@ export async function emptyContext({ layers }: Pick<ContextParts, 'layers'>): Pr
 export async function receiveContext(body: AsyncIterable<Uint8Array>, parts: ContextParts): Promise<BuildContext> {
   const context = await emptyContext(parts)
   try {
-    await unpackContext(decompress(body, parts.kernel.processes), context.root, parts)
+    await unpackContext(await decompressed(body, parts.kernel.processes), context.root, parts)
     return context
   } catch (error) {
     await context[Symbol.asyncDispose]()
@@ -63,11 +63,9 @@ export async function unpackContext(
 ): Promise<void> {
   await using confined = await ConfinedRoot.open(root, { writable: true })
   await using directory = await confined.find('/', { follow: true })
-  await layers.trees.unpack(bounded(tar), directory, {
-    root: confined,
-    noOverwriteDirNonDir: false,
-    owner: keepsOwners ? undefined : { uid: 0, gid: 0 },
-  })
+  const options = { root: confined, noOverwriteDirNonDir: false, owner: keepsOwners ? undefined : { uid: 0, gid: 0 } }
+  const left = await layers.trees.unpackUpload(tar, directory, options, { bytes: CONTEXT_BYTES_MAX, error: tooLarge })
+  if (left !== undefined) await layers.trees.unpack(bounded(left), directory, options)
 }
 
 /**
@@ -97,7 +95,11 @@ export async function takeDockerfile(root: string, asked: string): Promise<strin
 
 /** @throws `context-too-large` */
 export function checkContextBytes(bytes: number): void {
-  if (bytes > CONTEXT_BYTES_MAX) throw contextTooLarge(`is larger than ${CONTEXT_BYTES_MAX} bytes`)
+  if (bytes > CONTEXT_BYTES_MAX) throw tooLarge()
+}
+
+function tooLarge(): ShoalError {
+  return contextTooLarge(`is larger than ${CONTEXT_BYTES_MAX} bytes`)
 }
 
 export function contextTooLarge(how: string): ShoalError {

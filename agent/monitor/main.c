@@ -530,6 +530,7 @@ int main(int argc, char **argv) {
     if (argc >= 2 && strcmp(argv[1], "--listen") == 0) return listen_main(argc, argv);
     if (argc >= 2 && strcmp(argv[1], "--mount") == 0) return mount_main(argc, argv);
     if (argc >= 2 && strcmp(argv[1], "--pack") == 0) return pack_main(argc, argv);
+    if (argc >= 2 && strcmp(argv[1], "--pack-body") == 0) return pack_body_main(argc, argv);
     if (argc >= 2 && strcmp(argv[1], "--unpack") == 0) return unpack_main(argc, argv);
     if (argc >= 2 && strcmp(argv[1], "--unpack-body") == 0) return unpack_body_main(argc, argv);
     if (argc >= 2 && strcmp(argv[1], "--unpack-file") == 0) return unpack_file_main(argc, argv);

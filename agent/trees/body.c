@@ -69,16 +69,7 @@ static size_t decode(char *data, size_t n) {
 
 void limit_input(const volatile long long *max) { input_max = max; }
 
-static ssize_t read_limited(char *to, size_t n) {
-    ssize_t got = read_raw(to, n);
-    if (got > 0) input_bytes += got;
-    if (input_max != NULL && input_bytes > *input_max)
-        refuse("malformed", "a layer unpacks to more than %lld bytes", *input_max);
-    return got;
-}
-
-ssize_t read_input(char *to, size_t n) {
-    if (!is_chunked) return read_limited(to, n);
+static ssize_t read_chunked(char *to, size_t n) {
     while (!has_ended) {
         ssize_t got = read_raw(to, n);
         if (got < 0) return got;
@@ -87,6 +78,13 @@ ssize_t read_input(char *to, size_t n) {
         if (contents > 0) return (ssize_t)contents;
     }
     return 0;
+}
+
+ssize_t read_input(char *to, size_t n) {
+    ssize_t got = is_chunked ? read_chunked(to, n) : read_raw(to, n);
+    if (got > 0) input_bytes += got;
+    if (input_max != NULL && input_bytes > *input_max) refuse("too-large", "more than %lld bytes", *input_max);
+    return got;
 }
 
 int unpack_body_main(int argc, char **argv) {

@@ -37,7 +37,7 @@ static pid_t fork_writer(int *output) {
     return child;
 }
 
-__attribute__((noreturn)) static void follow(int output, volatile long long *tar_max, long long ratio) {
+__attribute__((noreturn)) static void follow(int output, volatile long long *tar_max, long long ratio, bool is_kept) {
     off_t at = 0, told = 0;
     for (long long length; scanf("%lld", &length) == 1;) {
         long long allowed = ratio > 0 && length > LLONG_MAX / ratio ? LLONG_MAX : length * ratio;
@@ -46,7 +46,10 @@ __attribute__((noreturn)) static void follow(int output, volatile long long *tar
             ssize_t n = sendfile(output, FILE_FD, &at, length - at < PIPE_BYTES ? (size_t)(length - at) : PIPE_BYTES);
             if (n < 0 && errno == EINTR) continue;
             if (n <= 0) _exit(1);
-            if (at - told >= PROGRESS_BYTES) dprintf(1, "%lld\n", (long long)(told = at));
+            if (at - told < PROGRESS_BYTES) continue;
+            /* Less is left for the flush before the image exists. */
+            if (is_kept) sync_file_range(FILE_FD, told, at - told, SYNC_FILE_RANGE_WRITE);
+            dprintf(1, "%lld\n", (long long)(told = at));
         }
     }
     _exit(0);
@@ -76,7 +79,7 @@ int unpack_file_main(int argc, char **argv) {
     *tar_max = atoll(argv[3]);
     int output = -1;
     pid_t follower = fork_writer(&output);
-    if (follower == 0) follow(output, tar_max, atoll(argv[4]));
+    if (follower == 0) follow(output, tar_max, atoll(argv[4]), *tool != 0);
     close(FILE_FD);
     pid_t decompressor = *tool == 0 ? -1 : fork_writer(&output);
     if (decompressor == 0) run_tool(tool, output);

@@ -2,25 +2,61 @@
 #define _GNU_SOURCE
 #include "trees.h"
 #include <errno.h>
+#include <poll.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/sendfile.h>
 #include <unistd.h>
 
 #define SMALL_FILE (128 * 1024)     /* larger ones go from the page cache to the reader without a copy here */
+#define PIECE_MAX (16 * 1024 * 1024)
 
 static char out[256 * 1024];
 static size_t filled;
 static int out_fd = 1;
+static bool is_chunked;
+static size_t chunk_left;
 
-static void write_all(const char *data, size_t n) {
+/* After a call that has failed. Waits until a connection takes more. */
+static bool may_retry(void) {
+    if (errno != EAGAIN) return errno == EINTR;
+    ppoll(&(struct pollfd){ .fd = out_fd, .events = POLLOUT }, 1, NULL, NULL);
+    return true;
+}
+
+static void write_raw(const char *data, size_t n) {
     while (n > 0) {
         ssize_t done = write(out_fd, data, n);
-        if (done < 0 && errno == EINTR) continue;
+        if (done < 0 && may_retry()) continue;
         if (done < 0 && errno != EPIPE) refuse_call("output");
         if (done < 0) _exit(1);     /* the reader has left */
         data += done;
         n -= (size_t)done;
     }
+}
+
+/* How many of n bytes may be written now. Begins a chunk (RFC 9112, 7.1) where one is needed. */
+static size_t begin_piece(size_t n) {
+    char line[24];
+    if (!is_chunked) return n;
+    if (chunk_left == 0) write_raw(line, (size_t)snprintf(line, sizeof line, "%zx\r\n", chunk_left = n));
+    return n < chunk_left ? n : chunk_left;
+}
+
+static void end_piece(size_t written) {
+    if (is_chunked && (chunk_left -= written) == 0) write_raw("\r\n", 2);
+}
+
+static void write_all(const char *data, size_t n) {
+    for (size_t piece; n > 0; data += piece, n -= piece) {
+        write_raw(data, piece = begin_piece(n));
+        end_piece(piece);
+    }
+}
+
+void put_chunks_to(int connection) {
+    put_to(connection);
+    is_chunked = true;
 }
 
 void put_to(int fd) {
@@ -53,9 +89,10 @@ void put_contents(int fd, long long start, long long size) {
     if (size > SMALL_FILE) {
         flush_out();
         while (left > 0) {
-            ssize_t n = sendfile(out_fd, fd, &offset, left > (1 << 30) ? 1 << 30 : (size_t)left);
-            if (n < 0 && errno == EINTR) continue;
+            ssize_t n = sendfile(out_fd, fd, &offset, begin_piece(left > PIECE_MAX ? PIECE_MAX : (size_t)left));
+            if (n < 0 && may_retry()) continue;
             if (n <= 0) break;
+            end_piece((size_t)n);
             left -= n;
         }
     }

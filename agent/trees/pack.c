@@ -1,7 +1,7 @@
 /* `shoal-monitor --pack START NAME SELECTION UIDS GIDS [DESTINATION SOURCE IDS]...`: writes a tar of a directory to
  * standard output, as agent/engine/files/pack-tree.ts does, at a tenth of the processor time. Only this
  * one notes attributes in the layers of builds.
- *   START        the directory; no link below it is followed
+ *   START        the directory, or a file; no link below it is followed
  *   NAME         path of the first entry; empty: only what is in it
  *   SELECTION    all, layer or layer-without-mount-points (layer-selection.ts)
  *   UIDS, GIDS   ids of a user namespace, CONTAINER:HOST:SIZE,…; empty: none
@@ -13,9 +13,11 @@
 #include "trees.h"
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/sysmacros.h>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -304,4 +306,13 @@ int pack_main(int argc, char **argv) {
     put_zeros(2 * BLOCK);
     flush_out();
     return 0;
+}
+
+/* `shoal-monitor --pack-body …`: the same as the body of a response, on descriptor 3, the client's connection. The
+ * daemon adds the last chunk, and only after success. */
+int pack_body_main(int argc, char **argv) {
+    /* The client would wait for the connection's end after the daemon's. */
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    put_chunks_to(3);
+    return pack_main(argc, argv);
 }

@@ -2,6 +2,7 @@
 #ifndef SHOAL_PROGRAMS_H
 #define SHOAL_PROGRAMS_H
 int pack_main(int argc, char **argv);
+int pack_body_main(int argc, char **argv);
 int usage_main(int argc, char **argv);
 int changes_main(int argc, char **argv);
 int survey_main(int argc, char **argv);

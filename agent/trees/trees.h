@@ -13,6 +13,7 @@
 
 /* output.c: buffered, to one descriptor at a time */
 void put_to(int fd);                /* 1 until it is called */
+void put_chunks_to(int connection); /* which does not block */
 void put(const void *data, size_t n);
 void put_zeros(long long n);
 void put_contents(int fd, long long offset, long long size);
@@ -49,7 +50,7 @@ __attribute__((noreturn)) void refuse_call(const char *path);
 
 /* body.c: standard input, or the body of a request */
 ssize_t read_input(char *to, size_t n);
-void limit_input(const volatile long long *max); /* of standard input; it may rise meanwhile */
+void limit_input(const volatile long long *max); /* it may rise meanwhile */
 
 /* read-tar.c: the archive in the input */
 struct segment { long long offset, length; };

@@ -8,7 +8,7 @@
  *   OWNER        of all entries, UID:GID; empty: as in the archive
  *   UIDS, GIDS   ids of a user namespace, CONTAINER:HOST:SIZE,…
  *   PARTS, WHOLE where the tar is kept (parts.c), usually as parts; empty: it is not
- *   ENTRIES      the most that it may have; 0: any
+ *   ENTRIES      the most that it may have; 0: any. After a comma: the most bytes
  *   DESTINATION  a path below ROOT where SOURCE is mounted
  * It is confined (confine.c) before it reads the first byte. */
 #define _GNU_SOURCE
@@ -27,6 +27,7 @@
 #include <unistd.h>
 
 #define WRITE_BEHIND (8 * 1024 * 1024) /* a layer's data starts to go to disk after so many bytes */
+#define WRITE_ALONE (64 * 1024)        /* smaller files wait for the flush, which joins their writes */
 
 static bool is_layer, has_whiteouts, is_in_place, keeps_kind, has_owner;
 static unsigned owner_uid, owner_gid;
@@ -198,7 +199,7 @@ static void write_segment(int fd, const char *name, const struct segment *segmen
             done += (size_t)written;
             offset += written;
         }
-        if (is_layer && offset - begun >= WRITE_BEHIND) {
+        if (is_layer && offset - begun >= (offset == last ? WRITE_ALONE : WRITE_BEHIND)) {
             sync_file_range(fd, begun, offset - begun, SYNC_FILE_RANGE_WRITE);
             begun = offset;
         }
@@ -388,6 +389,8 @@ int unpack_main(int argc, char **argv) {
     confine(here()->fd, is_in_place ? 0 : needs);
     if (is_layer || is_in_place) tar_hash();
     long long entries = 0, entries_max = atoll(argv[11]);
+    static long long bytes_max;
+    if (sscanf(argv[11], "%*d,%lld", &bytes_max) == 1) limit_input(&bytes_max);
     for (struct entry e; tar_next(&e);) {
         if (++entries > entries_max && entries_max > 0)
             refuse("malformed", "a layer has more than %lld files", entries_max);

@@ -42,6 +42,19 @@ export interface BodyLender {
   lend(): LentBody | undefined
 }
 
+/** A stream that another process makes, which can write it to a connection itself. */
+export interface ChunkSender {
+  /**
+   * Writes all of it as chunks (RFC 9112, 7.1), without the empty one at the end. The caller then destroys the stream.
+   * Undefined if it has been read from.
+   */
+  sendChunks(fd: number, signal: AbortSignal): Promise<void> | undefined
+}
+
+export function sendsChunks(stream: object): stream is ChunkSender {
+  return 'sendChunks' in stream
+}
+
 export function lendsBody(stream: object): stream is BodyLender {
   return 'lend' in stream
 }

@@ -1,6 +1,7 @@
 import { opendir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
+import { lendsBody, type ChunkSender } from '../../../src/base/descriptors.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 import type { KernelMounts } from '../../kernel/kernel.ts'
 import { diskFull } from '../../disk/durable-file.ts'
@@ -26,13 +27,15 @@ import {
 import { overlayChanges, type Change } from './overlay-changes.ts'
 import { packTree } from './pack-tree.ts'
 import type { FollowedTar, TreePrograms, UnpackReport } from './tree-programs.ts'
-import { unpackError } from './unpack-errors.ts'
+import { refusal, unpackError } from './unpack-errors.ts'
 import { unpackTar, type UnpackOptions } from './unpack-tar.ts'
 
 type TreeMounts = Pick<KernelMounts, 'attribute' | 'setAttribute' | 'makeNode'>
 
 /** Smaller uploads are read here first: a connection that is lent to the program cannot be used again. */
-const SMALL_ARCHIVE_BYTES = 1 << 16
+export const SMALL_ARCHIVE_BYTES = 1 << 16
+/** A smaller file is packed at once: a program would take longer to start. */
+const SMALL_FILE_BYTES = 1 << 22
 /** Smaller trees are worked on at once: a program would take longer to start. */
 const SMALL_TREE_ENTRIES = 30
 
@@ -58,7 +61,8 @@ export class FileTrees {
   pack(start: PinnedFile, options: PackTreeOptions): Readable {
     const { root, name, selection = 'all' } = options
     const programs = this.#programs
-    const argv = programs === undefined || !start.stat.isDirectory() ? undefined : packArguments(start, options)
+    const isMuch = start.stat.isDirectory() || (start.stat.isFile() && start.stat.size > SMALL_FILE_BYTES)
+    const argv = programs === undefined || !isMuch ? undefined : packArguments(start, options)
     if (programs === undefined || argv === undefined)
       return packTree(start, { root, mounts: this.#mounts, name, ...layerSelection(selection, this.#mounts) })
     return this.#packed(programs, argv).once('close', () => {
@@ -90,6 +94,28 @@ export class FileTrees {
       // The source may fail too, as a damaged gzip stream does.
       throw unpackError(error)
     })
+  }
+
+  /**
+   * As unpack(), of an upload whose rest the program can read from the client's connection. It may end without padding.
+   * @param limit of the archive's length, and the error beyond it
+   * @returns the archive if that is not possible; nothing is unpacked then
+   */
+  async unpackUpload(
+    upload: AsyncIterable<Uint8Array>,
+    directory: PinnedFile,
+    options: Omit<UnpackOptions, 'mounts'>,
+    limit: { readonly bytes: number; readonly error: () => ShoalError },
+  ): Promise<AsyncIterable<Uint8Array> | undefined> {
+    const argv = unpackArguments(directory, options, limit.bytes)
+    if (this.#programs === undefined || argv === undefined || !lendsBody(upload)) return upload
+    const { source } = await lookInto(upload, SMALL_ARCHIVE_BYTES)
+    const lent = lendsBody(source) ? source.lend() : undefined
+    if (lent === undefined) return source
+    await this.#programs.unpackLent(argv, lent, {
+      refusal: (kind, text) => (kind === 'too-large' ? limit.error() : refusal(kind, text)),
+    })
+    return undefined
   }
 
   /** Whether it is an unread stream of pack(), which unpackLayer() takes over without reading it here. */
@@ -143,7 +169,9 @@ export class FileTrees {
     const output = programs.output('--pack', ...argv)
     const tar = output instanceof Readable ? output : Readable.from(output, { objectMode: false })
     this.#packing.set(tar, ['--pack', ...argv])
-    return tar
+    return Object.assign(tar, {
+      sendChunks: (fd, signal) => (this.isPacked(tar) ? programs.packTo(fd, argv, signal) : undefined),
+    } satisfies ChunkSender)
   }
 
   async #pipe(

@@ -81,6 +81,7 @@ export interface KeptTar {
 export function unpackArguments(
   directory: PinnedFile,
   { root, noOverwriteDirNonDir, owner }: Omit<UnpackOptions, 'mounts'>,
+  bytesMax?: number,
 ): readonly string[] | undefined {
   const { path, writable, ids, mounts } = root.place
   const base = pathOf(directory.parts.join('/'))
@@ -93,7 +94,7 @@ export function unpackArguments(
     owner === undefined ? '' : `${owner.uid}:${owner.gid}`,
     mapText(mapping, 'uids'),
     mapText(mapping, 'gids'),
-    ...['', '', '0'],
+    ...['', '', bytesMax === undefined ? '0' : `0,${bytesMax}`],
     ...mounts.flatMap(([destination, mount]) => [destination, pathOutside(mount.source), flagsOf(mount)]),
   ]
   return argv.every(text => typeof pathOf(text) === 'string') ? argv : undefined

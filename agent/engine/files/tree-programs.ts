@@ -1,5 +1,6 @@
 import { Readable } from 'node:stream'
-import { lendsBody } from '../../../src/base/descriptors.ts'
+import { lendsBody, type LentBody } from '../../../src/base/descriptors.ts'
+import { ShoalError } from '../../../src/base/errors.ts'
 import type { KernelProcesses, RunResult } from '../../kernel/kernel.ts'
 import { refusal } from './unpack-errors.ts'
 
@@ -41,6 +42,12 @@ export class TreePrograms {
     return this.#processes.filter([this.#monitorPath, ...argv])
   }
 
+  /** Runs `--pack`, whose tar goes to a client's connection in chunks. @throws `tool-failed` */
+  async packTo(fd: number, argv: readonly string[], signal: AbortSignal): Promise<void> {
+    const { code, stderr } = await this.#processes.run([this.#monitorPath, '--pack-body', ...argv], { fd, signal })
+    if (code !== 0) throw new ShoalError('invalid-argument', 'tool-failed', `packing: ${stderr.toString().trim()}`)
+  }
+
   /**
    * Runs `--unpack` on a tar, or on the output of another program, which then reaches it without a way through this
    * process.
@@ -52,20 +59,7 @@ export class TreePrograms {
     options: UnpackOptions = {},
   ): Promise<UnpackReport> {
     const lent = 'lend' in tar && lendsBody(tar) ? tar.lend() : undefined
-    if (lent !== undefined) {
-      try {
-        return report(
-          await this.#processes.run([this.#monitorPath, '--unpack-body', ...argv], {
-            ...options,
-            input: Readable.from([lent.head]),
-            fd: lent.fd,
-          }),
-          options.refusal,
-        )
-      } finally {
-        lent.giveBack()
-      }
-    }
+    if (lent !== undefined) return this.unpackLent(argv, lent, options)
     const isProgram = Array.isArray(tar)
     const result = await this.#processes.run(
       isProgram
@@ -77,6 +71,20 @@ export class TreePrograms {
       },
     )
     return report(result, options.refusal)
+  }
+
+  /** As unpack(), of the body of a request, which it gives back. */
+  async unpackLent(argv: readonly string[], lent: LentBody, options: UnpackOptions): Promise<UnpackReport> {
+    try {
+      const result = await this.#processes.run([this.#monitorPath, '--unpack-body', ...argv], {
+        ...(options.signal === undefined ? {} : { signal: options.signal }),
+        input: Readable.from([lent.head]),
+        fd: lent.fd,
+      })
+      return report(result, options.refusal)
+    } finally {
+      lent.giveBack()
+    }
   }
 
   /** As unpack(). None of the file's bytes pass through this process. */

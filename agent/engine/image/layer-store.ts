@@ -1,6 +1,7 @@
 import { createReadStream, existsSync } from 'node:fs'
 import { link, mkdir, open, readdir, rename, rm, stat, type FileHandle } from 'node:fs/promises'
 import { join } from 'node:path'
+import { lendsBody } from '../../../src/base/descriptors.ts'
 import { hasCode, isDiskFull, messageOf, ShoalError } from '../../../src/base/errors.ts'
 import { createHexId } from '../../../src/base/ids.ts'
 import type { Random } from '../../../src/base/random.ts'
@@ -9,7 +10,7 @@ import type { Kernel } from '../../kernel/kernel.ts'
 import { diskFull, makeDirectory, readJson, removeUnfinished, writeDurably } from '../../disk/durable-file.ts'
 import { removeSmall } from '../../disk/remove-small.ts'
 import { decompress, findDecompressor, isCompressed, MAGIC_BYTES } from '../files/decompress.ts'
-import { FileTrees } from '../files/file-trees.ts'
+import { FileTrees, SMALL_ARCHIVE_BYTES } from '../files/file-trees.ts'
 import type { GrowingFile } from '../files/growing-file.ts'
 import type { Graft } from '../files/pack-arguments.ts'
 import { lookInto } from '../files/look-into.ts'
@@ -192,7 +193,7 @@ export class LayerStore {
   /** The first half of add(), for a layer that may turn out not to be needed. */
   async unpack(tar: AsyncIterable<Uint8Array>, signal?: AbortSignal): Promise<UnpackedLayer> {
     if (this.trees.isPacked(tar)) return this.#unpack(() => tar, { signal })
-    const { head, source } = await lookInto(tar, MAGIC_BYTES)
+    const { head, source } = await lookInto(tar, lendsBody(tar) ? SMALL_ARCHIVE_BYTES : MAGIC_BYTES)
     if (!isCompressed(head)) return this.#unpack(() => source, { signal })
     const packed = { bytes: 0 }
     return this.#unpack(

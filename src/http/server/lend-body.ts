@@ -5,6 +5,9 @@ import { descriptorOf, type LentBody } from '../../base/descriptors.ts'
 import { ChunkPosition, headersEnd } from './chunk-position.ts'
 import { startReading, stopReading } from './lend-input.ts'
 
+/** The requests besides PUT that carry one archive. */
+const POSTED_ARCHIVE = /^(\/v[\d.]+)?\/(build|images\/create)(\?|$)/
+
 /** A request whose body may be read elsewhere. */
 export interface Lendable {
   readonly position: ChunkPosition
@@ -16,17 +19,20 @@ export interface Lendable {
  * the request's event: Node's parser knows its bytes only until then.
  */
 export function trackBody(incoming: IncomingMessage, response: ServerResponse): Lendable | undefined {
-  if (incoming.method !== 'PUT' || incoming.headers['transfer-encoding'] !== 'chunked') return undefined
-  const { socket } = incoming
+  if (incoming.headers['transfer-encoding'] !== 'chunked') return undefined
+  const { socket, method, url = '' } = incoming
+  if (method !== 'PUT' && !(method === 'POST' && POSTED_ARCHIVE.test(url))) return undefined
   const { parser } = socket as Socket & { readonly parser?: { getCurrentBuffer?(): Buffer } }
   const bytes = descriptorOf(socket) === undefined ? undefined : parser?.getCurrentBuffer?.()
   // Headers that came in several pieces, or behind another request, are rare.
-  if (bytes?.toString('latin1', 0, 4) !== 'PUT ') return undefined
+  if (bytes?.toString('latin1', 0, method.length + 1) !== `${method} `) return undefined
   const end = headersEnd(bytes)
   if (end === undefined) return undefined
   const position = new ChunkPosition()
   position.take(bytes.subarray(end))
-  socket.on('data', (chunk: Buffer) => position.take(chunk))
+  const take = (chunk: Buffer): void => position.take(chunk)
+  socket.on('data', take)
+  incoming.once('end', () => socket.off('data', take))
   return { position, response }
 }
 
@@ -38,7 +44,7 @@ export function lendBody(
 ): LentBody | undefined {
   const { socket } = incoming
   const fd = descriptorOf(socket)
-  if (fd === undefined || incoming.complete) return undefined
+  if (fd === undefined || incoming.complete || response.headersSent) return undefined
   // Each read() passes the bytes on, from the connection to the request and from there to the body.
   stopReading(socket)
   while (incoming.read() !== null);

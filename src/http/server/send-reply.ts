@@ -6,6 +6,7 @@ import type { Clock } from '../../base/clock.ts'
 import { errorReply } from './http-status.ts'
 import { hijack, upgrade } from './hijack.ts'
 import type { Lendable } from './lend-body.ts'
+import { sendBody } from './lend-response.ts'
 import { formatLine } from './line-format.ts'
 import { serveMessages } from './message-socket.ts'
 import { ITEMS_AT_ONCE, type Reply } from './reply.ts'
@@ -49,8 +50,7 @@ export class ReplySender {
       case 'stream':
         response.writeHead(200, { 'Content-Type': reply.contentType, ...reply.headers })
         response.flushHeaders()
-        // pipeline() destroys the source when the client disconnects, which ends the following of a log.
-        return ignoreCut(exchange, pipeline(reply.stream, response))
+        return ignoreCut(exchange, sendBody(reply.stream, response, () => exchange.gone.signal))
       case 'answer':
         response.writeHead(reply.status, reply.headers)
         response.flushHeaders()
