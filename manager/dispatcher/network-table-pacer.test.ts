@@ -18,7 +18,11 @@ function setUp(endpoints: number) {
   let sent = 0
   const pacer = new NetworkTablePacer({
     clock,
-    tables: { refresh: ids => void refreshed.push([...ids]), endpointCount: () => endpoints, sharedTable: () => undefined },
+    tables: {
+      refresh: ids => void refreshed.push([...ids]),
+      endpointCount: () => endpoints,
+      sharedTable: () => undefined,
+    },
     hasApplied: () => false,
     sessions: () => [session('incremental', true), session('whole', false)],
     onSent: () => (sent += 1),
@@ -71,7 +75,8 @@ function setUpMany(isChanging = true) {
       endpointCount: () => 0,
       sharedTable: () => ({ revision: revision() }) as SharedTable,
     },
-    sessions: () => nodeIds.map(nodeId => ({ nodeId, networks: new Set(['net']), takesNetworkChanges: true, wake() {} })),
+    sessions: () =>
+      nodeIds.map(nodeId => ({ nodeId, networks: new Set(['net']), takesNetworkChanges: true, wake() {} })),
     hasApplied: (nodeId, _, wanted) => (applied.get(nodeId) ?? 0) >= wanted,
     onSent: () => {},
   })

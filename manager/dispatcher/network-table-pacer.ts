@@ -34,8 +34,8 @@ interface Round {
 
 /**
  * Decides when changed network tables go out. An idle leader sends them at once, so that a task leaves DNS as soon as
- * it is to stop. Under load they are spaced out by their cost for the leader and for the nodes, so that many changes share
- * one table (D-958).
+ * it is to stop. Under load they are spaced out by their cost for the leader and for the nodes, so that many
+ * changes share one table (D-958).
  */
 export class NetworkTablePacer implements Disposable {
   readonly #parts: NetworkTablePacerParts

@@ -44,10 +44,15 @@ export function readLayer(layer: ArrivingLayer, files: LayerFiles, clock: Clock)
     for (; ; yield* pause()) {
       const { hasBegun, isPulling } = layer
       await using file = hasBegun ? await openLayer(layer, files) : undefined
-      if (file !== undefined) return yield* follow(file, layer, fromByte, pause)
+      if (file !== undefined) {
+        yield* follow(file, layer, fromByte, pause)
+        return
+      }
       // An uncompressed layer is not kept as a file.
-      if (hasBegun && layer.digest === layer.diffId && (await files.layers.get(layer.diffId)) !== undefined)
-        return yield* skipping(fromByte, files.layers.tar(layer.diffId))
+      if (hasBegun && layer.digest === layer.diffId && (await files.layers.get(layer.diffId)) !== undefined) {
+        yield* skipping(fromByte, files.layers.tar(layer.diffId))
+        return
+      }
       if (!isPulling) return
     }
   }

@@ -50,7 +50,10 @@ export class ReplySender {
       case 'stream':
         response.writeHead(200, { 'Content-Type': reply.contentType, ...reply.headers })
         response.flushHeaders()
-        return ignoreCut(exchange, sendBody(reply.stream, response, () => exchange.gone.signal))
+        return ignoreCut(
+          exchange,
+          sendBody(reply.stream, response, () => exchange.gone.signal),
+        )
       case 'answer':
         response.writeHead(reply.status, reply.headers)
         response.flushHeaders()

@@ -18,7 +18,7 @@ export function memoryPressure(): (() => void) | undefined {
       'int',
     ])
     // From another thread V8 only schedules the work. On this one it would begin it, on koffi's stack.
-    return () => notify.async(isolate, MODERATE, () => {})
+    return () => void notify.async(isolate, MODERATE, () => {})
   } catch {
     return undefined
   }

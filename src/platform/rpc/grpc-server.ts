@@ -214,9 +214,9 @@ export class GrpcServer implements MessageServer, FrameLinkServer {
       'grpc.max_send_message_length': MESSAGE_BYTES_MAX,
       'grpc.enable_channelz': 0,
       ...(kind !== 'worker' && {
-      'grpc.keepalive_time_ms': KEEPALIVE_TIME_MS,
-      'grpc.keepalive_timeout_ms': this.#keepaliveTimeoutMs,
-}),
+        'grpc.keepalive_time_ms': KEEPALIVE_TIME_MS,
+        'grpc.keepalive_timeout_ms': this.#keepaliveTimeoutMs,
+      }),
     })
     for (const registration of this.#registrations.values())
       this.#register(grpc, registration, { isLocal, isReadFirst: kind === 'manager' })

@@ -37,7 +37,8 @@ export function keepReading(socket: Socket): void {
     // Falls back slowly: a busy connection has short pauses too.
     intervalMs = isStuck || sent >= BUSY_BYTES ? BUSY_MS : Math.min(2 * intervalMs, QUIET_MS)
     // Quiet connections are checked at the same moment, so that a thousand of them wake the process once.
-    const delayMs = intervalMs < QUIET_MS ? intervalMs : QUIET_MS - (Math.floor(performance.now() + EARLY_MS) % QUIET_MS) + EARLY_MS
+    const delayMs =
+      intervalMs < QUIET_MS ? intervalMs : QUIET_MS - (Math.floor(performance.now() + EARLY_MS) % QUIET_MS) + EARLY_MS
     timer = setTimeout(check, delayMs).unref()
   }
   let timer = setTimeout(check, intervalMs).unref()
