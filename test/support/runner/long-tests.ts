@@ -140,6 +140,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   ),
   row('long/large-requests', 15, 'src/http/json src/http/server'),
   row('long/late-join', 15, 'src/node src/daemon'),
+  row('long/lent-connections', 15, 'agent/trees agent/engine/files agent/build/build-context.ts src/http/server'),
   row('long/live-feed', 70, 'src/http/live src/api/dashboard manager/live manager/orchestrator agent/exec'),
   row('long/local-users', 15, 'src/daemon/umask.ts agent/disk agent/exec agent/engine'),
   row('long/managed-plugins', 30, 'agent/engine src/http/routes/plugins.ts'),
