@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { RaftCluster } from '../../test/support/raft-cluster.ts'
+
+test('an idle leader sends three heartbeats a second, and stays the leader', async t => {
+  const cluster = new RaftCluster()
+  const [a, b] = await cluster.three()
+  const { term } = a.raft.leadership
+  await cluster.clock.advance(2_000)
+  const received = t.mock.method(b.raft, 'receive')
+  await cluster.clock.advance(30_000)
+  assert.equal(received.mock.callCount(), 100)
+  assert.deepEqual([a.raft.isLeader, a.raft.leadership.term], [true, term])
+  await cluster.stopAll()
+})
+
+test('followers apply a write within a tick or so, also after a rest', async () => {
+  const cluster = new RaftCluster()
+  const [a, b] = await cluster.three()
+  for (const [name, restMs] of Object.entries({ one: 3_000, two: 3_100, three: 3_200 })) {
+    await cluster.clock.advance(restMs)
+    await cluster.write(a, name)
+    await cluster.until(() => cluster.names(b).includes(name), 150)
+  }
+  assert.equal(cluster.names(b).length, 3)
+  await cluster.stopAll()
+})
+
+test('a resting leader that falls silent is replaced within the usual timeout', async () => {
+  for (let seed = 1; seed <= 10; seed++) {
+    const cluster = new RaftCluster({ seed })
+    const [, b, c] = await cluster.three()
+    await cluster.clock.advance(3_000 + 110 * seed)
+    cluster.faults.stop('a')
+    await cluster.clock.advance(600)
+    assert.notEqual(b.raft.leadership.leaderId, 0)
+    await cluster.until(() => b.raft.leadership.leaderId === 0 || b.raft.isLeader || c.raft.isLeader, 1_600)
+    await cluster.until(() => b.raft.isLeader || c.raft.isLeader, 4_000)
+    await cluster.stopAll()
+  }
+})
