@@ -315,6 +315,8 @@ export interface TaskStatus {
   readonly hostPorts: readonly PortConfig[]
   /** running, but excluded from load balancing, because its node is about to stop it */
   readonly leaving: boolean
+  /** its node has fetched the next images of that version, or failed to */
+  readonly fetchedSpecVersion?: number
   /** the task runs, but probably not as intended */
   readonly warning?: string
 }
@@ -386,9 +388,14 @@ export interface Task {
   readonly nextImages?: NextImages
 }
 
-/** The pushed images of the task's successor, which its node fetches while the update is at other tasks. */
+/**
+ * The images of the task's successor, which its node fetches before the update stops a task.
+ * logins: one for each reference, maybe empty. spec_version: the successor's; 0 from a leader that awaits no report.
+ */
 export interface NextImages {
   readonly references: readonly string[]
+  readonly logins: readonly string[]
+  readonly specVersion: number
 }
 
 /**
