@@ -53,8 +53,6 @@ export class TaskManager implements AsyncDisposable {
   #misses = 0
   /** Failed attempts to stop or to remove the task. */
   #failures = 0
-  /** The version of the service whose images were last asked for. */
-  #nextVersion: number | undefined
   /** Aborted and replaced when the desired state changes. */
   #desire = new AbortController()
   /** Interrupts the running step if it must not continue. */
@@ -70,7 +68,6 @@ export class TaskManager implements AsyncDisposable {
     this.#onStatus = options.onStatus
     this.#settled = options.settled
     this.#ended = this.#run()
-    this.#fetchNext()
   }
 
   get task(): Task {
@@ -87,7 +84,6 @@ export class TaskManager implements AsyncDisposable {
     this.#task = isLower ? { ...task, desiredState: this.#task.desiredState } : task
     this.controller.update(this.#task)
     if (hasChanged) this.#wake()
-    this.#fetchNext()
   }
 
   /** Resolves when the task is deleted, or at dispose. */
@@ -116,22 +112,6 @@ export class TaskManager implements AsyncDisposable {
   get #desired(): TaskState {
     if (this.#isRemoving) return 'remove'
     return this.#isEnding && !isAtLeast(this.#task.desiredState, 'shutdown') ? 'shutdown' : this.#task.desiredState
-  }
-
-  /** An update waits for this report before it stops a task. */
-  #fetchNext(): void {
-    const next = this.#task.nextImages
-    if (next?.specVersion === this.#nextVersion) return
-    this.#nextVersion = next?.specVersion
-    if (next === undefined) return
-    const fetch = async (): Promise<void> => {
-      await this.controller.fetchNext?.(next)
-      const isAwaited = next.specVersion > 0 && next.specVersion === this.#nextVersion
-      if (!isAwaited || this.#life.signal.aborted || isAtLeast(this.#desired, 'shutdown')) return
-      this.#status = { ...this.#status, fetchedSpecVersion: next.specVersion }
-      await this.#onStatus(this.#task.id, this.#status)
-    }
-    fetch().catch((err: unknown) => this.#logger.warn('cannot report the images of an update', { err }))
   }
 
   #wake(): void {
@@ -224,15 +204,7 @@ export class TaskManager implements AsyncDisposable {
   async #advance(state: TaskState, message: string, err: string): Promise<void> {
     this.#misses = this.#failures = 0
     const seen = await this.#observe(state)
-    const { fetchedSpecVersion } = this.#status
-    this.#status = make('TaskStatus', {
-      state,
-      timestampMs: this.#clock.nowMs(),
-      message,
-      err,
-      ...seen,
-      ...(fetchedSpecVersion !== undefined && { fetchedSpecVersion }),
-    })
+    this.#status = make('TaskStatus', { state, timestampMs: this.#clock.nowMs(), message, err, ...seen })
     await this.#onStatus(this.#task.id, this.#status)
   }
 

@@ -1,5 +1,5 @@
 import type { ImageInspect } from '../../src/api/engine/engine-json.ts'
-import type { NextImages, Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/swarm/objects.ts'
 import { imagesOfTask, loginFor } from '../../src/api/swarm/task-images.ts'
 import { abortable } from '../../src/base/abort.ts'
 import type { Clock } from '../../src/base/clock.ts'
@@ -49,12 +49,6 @@ export interface TaskImagesOptions {
   readonly logger: Logger
 }
 
-/** An image for one version of a service. */
-interface Need extends Pick<Task, 'serviceId' | 'specVersion'> {
-  readonly image: string
-  readonly registryAuth: string
-}
-
 interface Pull {
   readonly done: Promise<void>
   readonly startedAtMs: number
@@ -73,6 +67,7 @@ export class TaskImages {
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #pulls = new Map<string, Pull>()
+  readonly #prefetches = new Map<string, Promise<void>>()
 
   constructor(options: TaskImagesOptions) {
     this.#pullPushed = options.pullPushed
@@ -89,32 +84,28 @@ export class TaskImages {
    * @throws ShoalError `pushed-image-unavailable`
    */
   async bring(task: Task, signal: AbortSignal): Promise<void> {
-    signal.throwIfAborted()
-    const { serviceId, specVersion, spec } = task
-    const needs = imagesOfTask(spec).map(image => ({
-      serviceId,
-      specVersion,
-      image,
-      registryAuth: loginFor(image, spec),
-    }))
-    await abortable(Promise.all(needs.map(need => this.#bring(need))), signal)
+    await Promise.all(imagesOfTask(task.spec).map(image => this.#bring(task, image, signal)))
   }
 
-  /** Fetches the images that a task will soon need. After a failure that task fetches them itself. */
-  async prefetch(serviceId: string, { references, logins, specVersion }: NextImages): Promise<void> {
-    await Promise.all(
-      references.map((image, at) =>
-        this.#bring({ serviceId, specVersion, image, registryAuth: logins[at] ?? '' }).catch((err: unknown) =>
-          this.#logger.debug('cannot prefetch image', { image, err }),
-        ),
-      ),
-    )
+  /** Starts to fetch a pushed image that a task will soon need. After a failure that task fetches it itself. */
+  prefetch(image: string): void {
+    if (this.#prefetches.has(image)) return
+    const fetch = async (): Promise<void> => {
+      if ((await this.#inspect(image)) === undefined) await this.#pullPushed?.(image, false)
+    }
+    const done = fetch()
+      .catch((err: unknown) => this.#logger.debug('cannot prefetch image', { image, err }))
+      .finally(() => this.#prefetches.delete(image))
+    this.#prefetches.set(image, done)
   }
 
-  async #bring(need: Need): Promise<void> {
-    const here = await this.#inspect(need.image)
+  async #bring(task: Task, image: string, signal: AbortSignal): Promise<void> {
+    const prefetch = this.#prefetches.get(image)
+    if (prefetch !== undefined) await abortable(prefetch, signal)
+    const here = await this.#inspect(image)
     if (here?.Id !== undefined) await this.#cleaning?.noteUse(here.Id)
-    if (here === undefined || mayHaveMoved(need.image, here)) await this.#shared(need, here !== undefined)
+    if (here !== undefined && !mayHaveMoved(image, here)) return
+    await abortable(this.#shared(task, image, here !== undefined), signal)
   }
 
   async #inspect(image: string): Promise<ImageInspect | undefined> {
@@ -127,15 +118,14 @@ export class TaskImages {
   }
 
   /** A pull continues after the task that started it was stopped, because other tasks may wait for it. */
-  #shared({ serviceId, specVersion, image, registryAuth }: Need, isHere: boolean): Promise<void> {
+  #shared(task: Task, image: string, isHere: boolean): Promise<void> {
     const nowMs = this.#clock.monotonicMs()
-    for (const [key, { startedAtMs, isOver }] of this.#pulls)
-      if (isOver && nowMs - startedAtMs > SHARED_MS) this.#pulls.delete(key)
-    const key = `${serviceId} ${specVersion} ${image}`
+    for (const [key, { startedAtMs }] of this.#pulls) if (nowMs - startedAtMs > SHARED_MS) this.#pulls.delete(key)
+    const key = `${task.serviceId} ${task.specVersion} ${image}`
     const known = this.#pulls.get(key)
     // A prune may have removed the result of a finished pull.
     if (known !== undefined && (isHere || !known.isOver)) return known.done
-    const done = this.#pullWithRoom(image, registryAuth, isHere)
+    const done = this.#pullWithRoom(image, loginFor(image, task.spec), isHere)
       .catch((err: unknown) => {
         this.#logger.warn('cannot pull image', { image, isHere, err })
         if (isHere) return

@@ -61,14 +61,7 @@ export function applyTaskStatuses(
   for (const { taskId, status } of updates) {
     const task = tx.get('task', taskId)
     if (task === undefined || task.nodeId !== nodeId || status === undefined || !isNewStatus(task, status)) continue
-    // The time says since when a task runs, which a report of fetched images does not change.
-    const fetched = status.fetchedSpecVersion
-    const held = fetched === undefined ? undefined : task.status && { ...task.status, fetchedSpecVersion: fetched }
-    const isOnlyFetched = held !== undefined && !isNewStatus({ ...task, status: held }, status)
-    tx.update('task', {
-      ...task,
-      status: isOnlyFetched ? held : { ...status, appliedAtMs: by.nowMs, appliedBy: by.managerId },
-    })
+    tx.update('task', { ...task, status: { ...status, appliedAtMs: by.nowMs, appliedBy: by.managerId } })
   }
 }
 

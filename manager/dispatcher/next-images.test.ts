@@ -2,21 +2,18 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make } from '../../src/api/codec/codec.ts'
 import { CAPABILITY } from '../../src/api/swarm/capability.ts'
-import type { NextImages } from '../../src/api/swarm/objects.ts'
 import { createTestStore } from '../store/test-store.ts'
 import { withNextImages } from './next-images.ts'
 
-const CONTAINER = {
-  image: 'app:2',
-  registryAuth: 'login',
-  mounts: [{ type: 'image', source: 'a.test/files' }],
-} as const
+const DIGEST = `sha256:${'a'.repeat(64)}`
+const PUSHED = `app@${DIGEST}`
 
-async function nextImages({ description = {}, task = {}, placement = {} }): Promise<NextImages | undefined> {
+async function nextImages({ image = PUSHED, description = {}, task = {} }): Promise<readonly string[] | undefined> {
   const { store } = await createTestStore({
     objects: [
+      { cluster: { id: 'c', imageCatalog: { images: [{ digest: DIGEST }] } } },
       { node: { id: 'n', description: { capability: CAPABILITY, ...description } } },
-      { service: { id: 's', specVersion: 2, spec: { task: { container: CONTAINER, placement } } } },
+      { service: { id: 's', specVersion: 2, spec: { task: { container: { image } } } } },
     ],
   })
   const running = {
@@ -25,22 +22,20 @@ async function nextImages({ description = {}, task = {}, placement = {} }): Prom
     spec: { container: { image: 'old' } },
   } as const
   const old = make('Task', { id: 't', serviceId: 's', nodeId: 'n', specVersion: 1, ...running, ...task })
-  return withNextImages(store.view(), old).nextImages
+  return withNextImages(store.view(), old).nextImages?.references
 }
 
-test('an outdated task names the images of its successor, with the login for its own registry', async () => {
-  const references = ['app:2', 'a.test/files']
-  assert.deepEqual(await nextImages({}), { references, logins: ['login', ''], specVersion: 2 })
-  assert.deepEqual(await nextImages({ description: { capability: 4 } }), { references, logins: [], specVersion: 2 })
+test('an outdated task names the pushed image of its successor', async () => {
+  assert.deepEqual(await nextImages({}), [PUSHED])
 })
 
-test('no early fetch onto a full disk, by an older or excluded node, or for a task that ends', async () => {
+test('no early fetch from a registry, onto a full disk, by an older node or for a task that ends', async () => {
   for (const given of [
+    { image: `app@sha256:${'b'.repeat(64)}` },
     { description: { diskPressure: { reason: 'full' } } },
     { description: { capability: 3 } },
-    { placement: { constraints: ['node.id!=n'] } },
     { task: { desiredState: 'shutdown' } },
-    { task: { spec: { container: CONTAINER } } },
+    { task: { spec: { container: { image: PUSHED } } } },
   ])
     assert.equal(await nextImages(given), undefined, JSON.stringify(given))
 })

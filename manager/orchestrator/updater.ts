@@ -2,7 +2,6 @@ import { updateConfigOf, type EffectiveUpdateConfig } from '../../src/api/swarm/
 import type { Service, Task } from '../../src/api/swarm/objects.ts'
 import { isTaskServing, isTerminal, occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
 import { dueToHttpErrors } from '../../src/api/swarm/update-messages.ts'
-import { awaitedImages } from './awaited-images.ts'
 import { awaitsRecovery, inheritedBy, type UpdateSlot } from './failed-slots.ts'
 import { isLeaving } from './leave-node.ts'
 import { newTask } from './new-task.ts'
@@ -144,10 +143,7 @@ function rollOn(plan: ServicePlan, split: readonly UpdateSlot[], rollout: Rollou
   const isFirstStep = own.length <= config.parallelism && pending.length > 0
   const busy = countBusy(plan, noted, Math.max(config.delayMs, isFirstStep ? firstLookMs(plan) : 0))
   const free = config.parallelism === 0 ? Infinity : config.parallelism - busy
-  const wait =
-    (pending.length > 0 ? awaitedServices(plan) : undefined) ??
-    awaitedResponses(plan, config) ??
-    awaitedImages(plan, pending)
+  const wait = (pending.length > 0 ? awaitedServices(plan) : undefined) ?? awaitedResponses(plan, config)
   noteWait(plan, wait)
   if (wait !== undefined) return
   const beforePause = slotsBeforePause(plan, split)

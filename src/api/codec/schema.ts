@@ -7024,11 +7024,6 @@ export const SCHEMA = {
       },
       "TaskStatus": {
        "oneofs": {
-        "_fetchedSpecVersion": {
-         "oneof": [
-          "fetchedSpecVersion"
-         ]
-        },
         "_warning": {
          "oneof": [
           "warning"
@@ -7072,13 +7067,6 @@ export const SCHEMA = {
         "leaving": {
          "type": "bool",
          "id": 9
-        },
-        "fetchedSpecVersion": {
-         "type": "uint64",
-         "id": 191,
-         "options": {
-          "proto3_optional": true
-         }
         },
         "warning": {
          "type": "string",
@@ -7314,15 +7302,6 @@ export const SCHEMA = {
          "rule": "repeated",
          "type": "string",
          "id": 1
-        },
-        "logins": {
-         "rule": "repeated",
-         "type": "string",
-         "id": 2
-        },
-        "specVersion": {
-         "type": "uint64",
-         "id": 3
         }
        }
       },

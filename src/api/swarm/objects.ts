@@ -315,8 +315,6 @@ export interface TaskStatus {
   readonly hostPorts: readonly PortConfig[]
   /** running, but excluded from load balancing, because its node is about to stop it */
   readonly leaving: boolean
-  /** its node has fetched the next images of that version, or failed to */
-  readonly fetchedSpecVersion?: number
   /** the task runs, but probably not as intended */
   readonly warning?: string
 }
@@ -388,14 +386,9 @@ export interface Task {
   readonly nextImages?: NextImages
 }
 
-/**
- * The images of the task's successor, which its node fetches before the update stops a task.
- * logins: one for each reference, maybe empty. spec_version: the successor's; 0 from a leader that awaits no report.
- */
+/** The pushed images of the task's successor, which its node fetches while the update is at other tasks. */
 export interface NextImages {
   readonly references: readonly string[]
-  readonly logins: readonly string[]
-  readonly specVersion: number
 }
 
 /**

@@ -31,16 +31,6 @@ async function start(name: string, image: string, count: number, ...flags: reado
   return Math.floor((registry.sent().blobBytes - before) / LAYER_BYTES)
 }
 
-async function drop(host: number, hook: 'input' | 'output', port: number): Promise<void> {
-  const chain = `add table inet t; add chain inet t c { type filter hook ${hook} priority 0; }`
-  const { status } = await lab.lab('exec', String(host), 'nft', `${chain}; add rule inet t c tcp dport ${port} drop`)
-  assert.equal(status, 0)
-}
-
-async function dropNothing(host: number): Promise<void> {
-  assert.equal((await lab.lab('exec', String(host), 'nft', 'delete table inet t')).status, 0)
-}
-
 async function removeServices(): Promise<void> {
   const ids = await lab.ok(1, 'service', 'ls', '-q')
   if (ids !== '') await lab.ok(1, 'service', 'rm', ...ids.split('\n'))
@@ -64,39 +54,6 @@ test('the registry sends an image once for all nodes', async () => {
   assert.deepEqual(registry.sent().manifests, 2)
   const { blobBytes } = registry.sent()
   assert.ok(blobBytes >= registry.sizeOf('all') && blobBytes < registry.sizeOf('all') * 1.01, String(blobBytes))
-})
-
-test('an update has its image on all nodes before it stops a task', async () => {
-  await start('web', await publish('web1'), 3, '--mode', 'global', '--update-monitor', '1ms')
-  const [image, before, since] = [await publish('web2'), registry.sent().blobBytes, String(Date.now() / 1000)]
-  // One node cannot reach the registry for a while.
-  await drop(3, 'output', 5000)
-  await lab.ok(1, 'service', 'update', '-d', '--with-registry-auth', '--image', image, 'web')
-  const pinned = await lab.ok(1, 'service', 'inspect', '-f', '{{.Spec.TaskTemplate.ContainerSpec.Image}}', 'web')
-  for (const host of [1, 2]) await eventually('the image is there', WAIT_MS, () => lab.ok(host, 'inspect', pinned))
-  const message = (): Promise<string> => lab.ok(1, 'service', 'inspect', '-f', '{{.UpdateStatus.Message}}', 'web')
-  assert.equal(await message(), 'update waits for its nodes to fetch the image')
-  await dropNothing(3)
-  await eventually('it completes', WAIT_MS, async () => (await message()) === 'update completed' || undefined)
-  const times = async (event: string): Promise<readonly number[]> => {
-    const range = ['--since', since, '--until', String(Date.now() / 1000), '--filter', `event=${event}`]
-    const all = await Promise.all(HOSTS.map(host => lab.ok(host, 'events', ...range, '--format', '{{.TimeNano}}')))
-    return all.map(lines => Number.parseInt(lines))
-  }
-  assert.ok(Math.max(...(await times('pull'))) < Math.min(...(await times('die'))))
-  assert.equal(Math.floor((registry.sent().blobBytes - before) / LAYER_BYTES), 1)
-})
-
-test('the only task of a service is replaced on the node that has fetched the image', async () => {
-  await start('single', await publish('single1'), 1, ...on(3))
-  await start('other', await publish('other'), 1, ...on(3))
-  const image = await publish('single2')
-  const free = ['--constraint-rm', 'node.hostname==h3', '--update-monitor', '1ms']
-  await lab.ok(1, 'service', 'update', '-d', '--with-registry-auth', ...free, '--image', image, 'single')
-  const node = await eventually('it is replaced', WAIT_MS, async () =>
-    /^(\S+) \S+single2\S+ Running/m.exec(await tasks('single', '{{.Node}} {{.Image}} {{.CurrentState}}'))?.at(1),
-  )
-  assert.equal(node, 'h3')
 })
 
 test('a service without the login does not get a private image from a neighbour', async () => {
@@ -139,10 +96,11 @@ test('a layer that the neighbour has removed comes from the registry', async () 
 test('a neighbour behind a firewall is passed over', async () => {
   const image = await publish('blocked')
   await start('inside', image, 1, ...on(2))
-  await drop(2, 'input', 7946)
+  const rule = 'add table inet t; add chain inet t c { type filter hook input priority 0; }; add rule inet t c'
+  assert.equal((await lab.lab('exec', '2', 'nft', `${rule} tcp dport 7946 drop`)).status, 0)
   assert.equal(await start('outside', image, 1, ...on(3)), 1)
   assert.match(lab.log(3), /it does not answer.*another node did not deliver/)
-  await dropNothing(2)
+  await lab.lab('exec', '2', 'nft', 'delete table inet t')
 })
 
 test('with swarm-share-layers off a node neither takes nor serves', async () => {
