@@ -9,6 +9,8 @@ import type { RegistryConfig } from './registry-config.ts'
 import { RegistryRefusal, unreachable } from './registry-error.ts'
 import type { RegistryTls } from './registry-tls.ts'
 
+type Undici = typeof import('undici').default
+
 /** Timeout for connecting, as in dockerd. */
 const CONNECT_TIMEOUT_MS = 15_000
 const SILENCE_TIMEOUT_MS = 60_000
@@ -47,7 +49,7 @@ export interface HttpReply {
 export class HttpConnections implements AsyncDisposable {
   readonly #options: ConnectionOptions
   /** Loaded at the first request, to save 11 MB in daemons that use no registry. */
-  #undici: Promise<typeof import('undici')> | undefined
+  #undici: Promise<{ readonly default: Undici }> | undefined
   /** Dispatchers by proxy URL; '' for direct connections. */
   readonly #agents = new Map<string, Dispatcher>()
 
@@ -59,7 +61,8 @@ export class HttpConnections implements AsyncDisposable {
   async send(method: string, url: string, request: HttpRequest): Promise<HttpReply> {
     const { body, answerTimeoutMs, signal } = request
     try {
-      const undici = await (this.#undici ??= import('undici'))
+      // In a bundle, a CommonJS package that is loaded on demand has only its default export.
+      const { default: undici } = await (this.#undici ??= import('undici'))
       const proxy = proxyFor(new URL(url), this.#options.proxies ?? {}) ?? ''
       if (proxy !== '') await this.#checkProxied(new URL(url), signal)
       const reply = await undici.request(url, {
@@ -100,7 +103,7 @@ export class HttpConnections implements AsyncDisposable {
     await checkTarget({ host, port: portOf(protocol, port), addresses })
   }
 
-  #agent(undici: typeof import('undici'), proxy: string): Dispatcher {
+  #agent(undici: Undici, proxy: string): Dispatcher {
     const known = this.#agents.get(proxy)
     if (known !== undefined) return known
     const { isInsecure, tls, lookup, silenceTimeoutMs = SILENCE_TIMEOUT_MS } = this.#options
