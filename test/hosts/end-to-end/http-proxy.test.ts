@@ -6,6 +6,7 @@ import type { IngressState } from '../../../agent/http-ingress/ingress-state.ts'
 import { parseFigures } from '../../../agent/http-ingress/proxy-figures.ts'
 import { dispose } from '../../support/dispose.ts'
 import { EchoTask, LoopbackProxy, stateOf } from '../../support/loopback-proxy.ts'
+import { eventually } from '../../support/until.ts'
 
 const LONG_VALUE = `"';#$\\ %[src] %%{+Q}o ${'ä'.repeat(1_900)}`
 
@@ -111,8 +112,11 @@ test('a request goes to another task when one dies, unless it may have done the 
   })
   await new Promise<void>(resolve => dying.listen(one.port, '127.0.0.3', resolve))
   try {
-    for (const _ of [1, 2, 3, 4]) assert.equal(await proxy.statusOf('http://dying.test/'), 200)
-    assert(asked.includes('GET'))
+    // On a busy machine the proxy has checked the task before it listened, and leaves it out for a moment.
+    await eventually('a request to the dying task', 15_000, async () => {
+      for (const _ of [1, 2, 3, 4]) assert.equal(await proxy.statusOf('http://dying.test/'), 200)
+      return asked.includes('GET') || undefined
+    })
     const posts = [1, 2, 3, 4].map(() => proxy.statusOf('http://dying.test/', { method: 'POST', body: 'x' }))
     const lost = (await Promise.all(posts)).filter(status => status === 502).length
     assert(lost > 0)
