@@ -94,6 +94,8 @@ export class FakeNetworkKernel implements NetworkKernel {
     names: (netns: NetnsPath): readonly string[] => [...this.#in(netns).keys()],
     addresses: (netns: NetnsPath): readonly { readonly link: string; readonly cidr: string }[] =>
       [...this.#in(netns).values()].flatMap(link => [...link.addresses].map(cidr => ({ link: link.name, cidr }))),
+    ips: (netns: NetnsPath): readonly string[] =>
+      this.links.addresses(netns).map(({ cidr }) => cidr.replace(/\/.*/, '')),
     routes: (netns: NetnsPath): readonly RouteInfo[] => (netns === undefined ? this.hostRoutes : []),
     neighbours: (): readonly NeighbourInfo[] => [],
   }

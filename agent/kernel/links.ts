@@ -18,6 +18,8 @@ export interface Links {
   names(netns: NetnsPath): readonly string[]
   /** Addresses of both families with prefix length, such as 10.0.0.1/24, without IPv6 link-local ones. */
   addresses(netns: NetnsPath): readonly { readonly link: string; readonly cidr: string }[]
+  /** The same without prefix length and link. Cheaper: listing links waits for a lock of the whole machine. */
+  ips(netns: NetnsPath): readonly string[]
   /** Routes of all tables, except default routes and those to the host's own addresses. */
   routes(netns: NetnsPath): readonly RouteInfo[]
   /** Neighbour entries, and forwarding entries of bridges and tunnels. */

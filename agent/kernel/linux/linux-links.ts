@@ -87,13 +87,24 @@ export class LinuxLinks implements Links {
 
   addresses(netns: NetnsPath): readonly { readonly link: string; readonly cidr: string }[] {
     const links = this.#names(netns)
+    return this.#addresses(netns).map(({ index, ip, prefix }) => ({
+      link: links.get(index) ?? '',
+      cidr: `${ip}/${prefix}`,
+    }))
+  }
+
+  ips(netns: NetnsPath): readonly string[] {
+    return this.#addresses(netns).map(({ ip }) => ip)
+  }
+
+  #addresses(netns: NetnsPath): readonly { readonly index: number; readonly ip: string; readonly prefix: number }[] {
     const bodies = this.#withSocket(netns, socket => socket.dump(RTM_GETADDR, Buffer.alloc(8)))
     return bodies
       .filter(body => isGlobal(body))
       .map(body => {
         const attributes = parseAttributes(body.subarray(8))
         const address = attributes.get(2) ?? attributes.get(1) ?? Buffer.alloc(4)
-        return { link: links.get(body.readUInt32LE(4)) ?? '', cidr: `${ipOfBytes(address)}/${body.readUInt8(1)}` }
+        return { index: body.readUInt32LE(4), ip: ipOfBytes(address), prefix: body.readUInt8(1) }
       })
   }
 

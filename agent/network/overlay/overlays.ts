@@ -2,7 +2,6 @@ import { basename, dirname, join } from 'node:path'
 import type { HostEncryption, OverlayTable } from '../../../src/api/engine/overlay.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import { hasCode, ShoalError } from '../../../src/base/errors.ts'
-import { withoutMask } from '../../../src/base/ip-address.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import type { NetworkKernel } from '../../kernel/network-kernel.ts'
 import { needBridgeFilter } from '../bridge/bridge-filter.ts'
@@ -242,7 +241,7 @@ export class Overlays implements AsyncDisposable {
 
   /** Behind NAT, the address that the other nodes use is on no interface of this host. */
   #hostAddresses({ nodeDataAddress }: OverlayTable): ReadonlySet<string> {
-    const own = this.#kernel.links.addresses(undefined).map(({ cidr }) => withoutMask(cidr))
+    const own = this.#kernel.links.ips(undefined)
     return new Set(nodeDataAddress ? [...own, nodeDataAddress] : own)
   }
 
