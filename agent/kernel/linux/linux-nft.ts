@@ -59,16 +59,15 @@ export class LinuxNft implements Nft {
   }
 
   #inTurn(netns: NetnsPath, commands: string, flags: number): Promise<string> {
-    let isScarce = false
     const opened = this.#last
       .then(() => this.#foreignSets.check(netns))
-      .then(() => this.#open(netns, flags, (isScarce = this.#descriptors.areScarce)))
+      .then(() => this.#open(netns, flags))
     const result = opened.then(async context => this.#runIn(context, commands))
     // Freeing the context blocks until the kernel has freed the old rules. The caller does not wait for that: the new
     // rules already apply.
     this.#last = Promise.allSettled([opened, result]).then(async ([context]) => {
       if (context.status !== 'fulfilled') return
-      if (!isScarce) return new Promise<void>(resolve => this.#free.async(context.value, () => resolve()))
+      if (!this.#descriptors.areScarce) return new Promise<void>(resolve => this.#free.async(context.value, () => resolve()))
       // On this thread, so that no connection takes the low descriptor meanwhile.
       this.#free(context.value)
       this.#descriptors.refill()
@@ -76,8 +75,8 @@ export class LinuxNft implements Nft {
     return result
   }
 
-  #open(netns: NetnsPath, flags: number, isScarce: boolean): unknown {
-    const context = this.#libc.inside(netns, () => (isScarce ? this.#newWithSpare() : this.#new(0)))
+  #open(netns: NetnsPath, flags: number): unknown {
+    const context = this.#libc.inside(netns, () => this.#newWithSpare())
     if (context === null)
       throw new ShoalError('internal', 'nft-failed', 'libnftables gave no context: is CAP_NET_ADMIN there?')
     this.#setOutput(context, flags)
@@ -86,6 +85,7 @@ export class LinuxNft implements Nft {
     return context
   }
 
+  /** Always with a spare: a low descriptor that is free now may be the only one, and be taken first. */
   #newWithSpare(): unknown {
     this.#descriptors.release()
     const context = this.#new(0)

@@ -2,8 +2,7 @@ import { closeSync, openSync } from 'node:fs'
 
 /** select(2) takes no higher descriptor, and the C library aborts the process that tries. */
 const FD_SETSIZE = 1024
-/** Other threads open files between a check and its use. */
-const MARGIN = 128
+/** More than one, because other threads open files while the spares are released. */
 const SPARES = 16
 
 /** Keeps some low descriptors for a library that uses select(2). Create it while the process has few open. */
@@ -14,11 +13,9 @@ export class LowDescriptors {
     this.refill()
   }
 
-  /** Whether the next descriptor could be too high. */
+  /** Whether the last refill() found too few. */
   get areScarce(): boolean {
-    const next = openBelow(FD_SETSIZE - MARGIN)
-    if (next !== undefined) closeSync(next)
-    return next === undefined
+    return this.#spares.length < SPARES
   }
 
   /** Frees the spares. Open the descriptor and call refill() in the same turn, before a connection takes one. */
@@ -29,7 +26,7 @@ export class LowDescriptors {
   /** @returns whether there is a spare: then all that was opened since release() is low enough */
   refill(): boolean {
     while (this.#spares.length < SPARES) {
-      const fd = openBelow(FD_SETSIZE)
+      const fd = openLow()
       if (fd === undefined) break
       this.#spares.push(fd)
     }
@@ -37,11 +34,11 @@ export class LowDescriptors {
   }
 }
 
-/** The lowest free descriptor, if it is below the limit. */
-function openBelow(limit: number): number | undefined {
+/** The lowest free descriptor, if it is low enough. */
+function openLow(): number | undefined {
   try {
     const fd = openSync('/dev/null', 'r')
-    if (fd < limit) return fd
+    if (fd < FD_SETSIZE) return fd
     closeSync(fd)
   } catch {
     // The process has no descriptor left at all.

@@ -1,5 +1,6 @@
 /** Links, addresses and tunnels on a real host whose link has the name of containers' links. */
 import assert from 'node:assert/strict'
+import { closeSync, openSync } from 'node:fs'
 import { after, before, test } from 'node:test'
 import { createLinuxNetworkKernel } from '../../../agent/kernel/linux/linux-network-kernel.ts'
 import { dispose } from '../../support/dispose.ts'
@@ -23,6 +24,16 @@ test('a macvlan container shares the link eth0 of its host', async () => {
   )
   assert.match(seen, /inet 10\.99\.0\.77\/24/)
   await lab.ok(1, 'network', 'rm', 'lan')
+})
+
+test('rules change in a process that has a single free descriptor below 1024', async t => {
+  const { nft } = createLinuxNetworkKernel()
+  const [lowest = -1, ...held] = Array.from({ length: 1100 }, () => openSync('/dev/null', 'r'))
+  t.after(() => held.forEach(fd => closeSync(fd)))
+  closeSync(lowest)
+  const netns = '/run/netns/shoallinks-h2'
+  await nft.run(netns, 'add table ip crowded')
+  assert.match(await nft.run(netns, 'list tables'), /crowded/)
 })
 
 interface Details {
