@@ -20,6 +20,7 @@ export class IncomingLayer implements AsyncDisposable {
   readonly #around: Surroundings
   readonly #file: GrowingFile
   readonly #restarted = new AbortController()
+  #shownBytes = 0
   /** Undefined if the layer is left to keep(). Fails only by the signal, or with `disk-full`. */
   readonly unpacked: Promise<UnpackedLayer | undefined>
 
@@ -66,6 +67,8 @@ export class IncomingLayer implements AsyncDisposable {
           ? new RegistryRefusal(200, 'LAYER', `failed to register layer: ${(error as Error).message}`)
           : error
     }
+    // A small layer is unpacked before its download is verified, and clients expect this step.
+    if (this.#shownBytes < this.#layer.size) this.#onRead(this.#layer.size)
     progress.update(shortDigest(this.#layer.digest), 'Pull complete')
   }
 
@@ -98,7 +101,8 @@ export class IncomingLayer implements AsyncDisposable {
 
   /** Clients show one bar for a layer, and that is the download's until it ends. */
   readonly #onRead = (bytes: number): void => {
-    if (this.#file.path !== undefined)
-      this.#around.progress.figure(shortDigest(this.#layer.digest), 'Extracting', bytes, this.#layer.size)
+    if (this.#file.path === undefined) return
+    this.#shownBytes = bytes
+    this.#around.progress.figure(shortDigest(this.#layer.digest), 'Extracting', bytes, this.#layer.size)
   }
 }
