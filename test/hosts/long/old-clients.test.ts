@@ -347,7 +347,8 @@ for (const line of [
   'network inspect bridge',
   'volume ls',
   'volume inspect none',
-  'system df',
+  // Without a format, shoal adds rows that docker does not have.
+  'system df --format "table {{.Type}}\\t{{.TotalCount}}\\t{{.Active}}\\t{{.Size}}\\t{{.Reclaimable}}"',
   'info -f "{{.ServerVersion}} {{.Swarm.LocalNodeState}} {{.OSType}}"',
   'version -f {{.Server.APIVersion}}',
   'events --since 1h --until 0s -f type=image',
