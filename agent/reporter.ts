@@ -1,4 +1,6 @@
+import { RepeatedCall } from '../src/api/calls/repeated-call.ts'
 import { DISPATCHER_RPC } from '../src/api/codec/methods.ts'
+import type { UpdateTaskStatusRequest, UpdateTaskStatusResponse } from '../src/api/swarm/dispatcher.ts'
 import type { TaskStatus } from '../src/api/swarm/objects.ts'
 import { compareTaskStates } from '../src/api/swarm/task-state.ts'
 import { delayAfter } from '../src/base/backoff.ts'
@@ -45,22 +47,34 @@ export class Reporter {
 
   /** Reports during one session, until the signal aborts; then rejects with its reason. */
   async run(client: RpcClient, sessionId: string, signal: AbortSignal): Promise<never> {
+    using reports = new RepeatedCall({
+      client,
+      clock: this.#clock,
+      stream: DISPATCHER_RPC.taskStatuses,
+      unary: DISPATCHER_RPC.updateTaskStatus,
+      timeoutMs: RPC_TIMEOUT_MS,
+      signal,
+    })
     if (this.#pending.size > 0) this.#dirty.add('dirty')
     for (;;) {
       await this.#dirty.ready(signal)
       this.#dirty.take()
       for (let failures = 0; this.#pending.size > 0;) {
-        if (await this.#send(client, sessionId, signal)) failures = 0
+        if (await this.#send(reports, sessionId, signal)) failures = 0
         else await this.#clock.sleep(delayAfter(++failures, BACKOFF), signal)
       }
     }
   }
 
-  async #send(client: RpcClient, sessionId: string, signal: AbortSignal): Promise<boolean> {
+  async #send(
+    reports: RepeatedCall<UpdateTaskStatusRequest, UpdateTaskStatusResponse>,
+    sessionId: string,
+    signal: AbortSignal,
+  ): Promise<boolean> {
     const sent = [...this.#pending].slice(0, UPDATES_MAX)
     try {
       const updates = sent.map(([taskId, status]) => ({ taskId, status }))
-      await client.unary(DISPATCHER_RPC.updateTaskStatus, { sessionId, updates }, { signal, timeoutMs: RPC_TIMEOUT_MS })
+      await reports.call({ sessionId, updates })
     } catch (err) {
       signal.throwIfAborted()
       this.#logger.debug('cannot report task statuses', { err })

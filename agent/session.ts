@@ -1,3 +1,4 @@
+import { RepeatedCall } from '../src/api/calls/repeated-call.ts'
 import { DISPATCHER_RPC } from '../src/api/codec/methods.ts'
 import { encode } from '../src/api/codec/codec.ts'
 import type { NetworkRevision, SessionMessage } from '../src/api/swarm/dispatcher.ts'
@@ -165,7 +166,15 @@ export class Session {
 
   /** @param described trust root and issuer at the registration */
   async #beat(described: TlsInfo | undefined, signal: AbortSignal): Promise<void> {
-    const { client, executor } = this.#options
+    const { client, executor, clock } = this.#options
+    using heartbeats = new RepeatedCall({
+      client,
+      clock,
+      stream: DISPATCHER_RPC.heartbeats,
+      unary: DISPATCHER_RPC.heartbeat,
+      timeoutMs: BEAT_TIMEOUT_MS,
+      signal,
+    })
     let reported = described
     let measured: readonly string[] = []
     /** Present while the leader wants the load: the number of the sample that it has. */
@@ -176,18 +185,14 @@ export class Session {
       const usages = await measureTasks(this.#options, measured)
       const load = sentLoad === undefined ? undefined : this.#options.load?.()
       const report = this.#options.nodeReporter?.report()
-      const response = await client.unary(
-        DISPATCHER_RPC.heartbeat,
-        {
-          sessionId: this.#sessionId,
-          appliedNetworks: revisionsOf(executor),
-          ...(isSameTrust(trusts, reported) ? {} : { tlsInfo: trusts }),
-          ...(usages.length > 0 && { usages: { tasks: usages } }),
-          ...(load !== undefined && load.number !== sentLoad && { load }),
-          ...(report !== undefined && { report }),
-        },
-        { signal, timeoutMs: BEAT_TIMEOUT_MS },
-      )
+      const response = await heartbeats.call({
+        sessionId: this.#sessionId,
+        appliedNetworks: revisionsOf(executor),
+        ...(isSameTrust(trusts, reported) ? {} : { tlsInfo: trusts }),
+        ...(usages.length > 0 && { usages: { tasks: usages } }),
+        ...(load !== undefined && load.number !== sentLoad && { load }),
+        ...(report !== undefined && { report }),
+      })
       reported = trusts
       periodMs = response.periodMs > 0 ? response.periodMs : FIRST_PERIOD_MS
       measured = response.measured?.ids ?? []
@@ -202,6 +207,14 @@ export class Session {
    */
   async #confirmNetworks(signal: AbortSignal): Promise<void> {
     const { client, executor, clock } = this.#options
+    using confirmations = new RepeatedCall({
+      client,
+      clock,
+      stream: DISPATCHER_RPC.networkConfirmations,
+      unary: DISPATCHER_RPC.confirmNetworks,
+      timeoutMs: CONFIRM_TIMEOUT_MS,
+      signal,
+    })
     const changes = new WorkQueue<'networks'>()
     const stop = executor.watchNetworks(() => changes.add('networks'))
     changes.add('networks')
@@ -211,7 +224,7 @@ export class Session {
         changes.take()
         const request = { sessionId: this.#sessionId, appliedNetworks: revisionsOf(executor) }
         try {
-          await client.unary(DISPATCHER_RPC.confirmNetworks, request, { signal, timeoutMs: CONFIRM_TIMEOUT_MS })
+          await confirmations.call(request)
           failures = 0
         } catch (error) {
           signal.throwIfAborted()

@@ -117,8 +117,9 @@ export class LeaderProxy implements AsyncDisposable {
       }
       return Object.assign(judgedFirst, { unary: guarded.unary })
     }
-    return (requests, context) => {
+    return (received, context) => {
       const caller = admitted(context)
+      const requests = policy.isRepeatedCall ? this.#eachAdmitted(received, context, policy) : received
       return policy.answeredBy === 'here'
         ? handler(requests, caller)
         : this.#answerStream({ method, handler, policy }, requests, caller)
@@ -134,6 +135,16 @@ export class LeaderProxy implements AsyncDisposable {
     authorize(caller, policy, { clusterId: this.#options.local.clusterId, isRemoved: this.#options.isRemoved })
     checkForwarder(caller, nodeId => !this.#options.isRemoved(nodeId))
     return caller
+  }
+
+  async *#eachAdmitted<Req>(requests: AsyncIterable<Req>, context: RpcContext, policy: RpcPolicy): AsyncIterable<Req> {
+    const { gate, isManager } = this.#options
+    for await (const request of requests) {
+      context.checkConnection?.()
+      const caller = this.#admitted(context, policy)
+      if (gate.current?.kind === 'self') checkRole(caller, policy, isManager)
+      yield request
+    }
   }
 
   async *#answerStream<Req, Res>(

@@ -9,11 +9,12 @@ import {
   RAFT_MEMBERSHIP_RPC,
   RECOVERY_RPC,
 } from '../src/api/codec/methods.ts'
-import type { AssignmentsMessage } from '../src/api/swarm/dispatcher.ts'
+import type { AssignmentsMessage, HeartbeatRequest } from '../src/api/swarm/dispatcher.ts'
 import type { Service, Task } from '../src/api/swarm/objects.ts'
 import { hasCode, messageOf, ShoalError } from '../src/base/errors.ts'
 import type { AppendLog } from '../src/base/storage.ts'
-import { streamOf, type RpcClient, type RpcIdentity } from '../src/base/rpc.ts'
+import { Pipe } from '../src/base/pipe.ts'
+import { splitFirst, streamOf, type RpcClient, type RpcIdentity } from '../src/base/rpc.ts'
 import { createCertificateRequest } from '../src/ca/certificate-request.ts'
 import { createJoinToken } from '../src/ca/join-token.ts'
 import { readNodeCertificate } from '../src/ca/node-certificate.ts'
@@ -112,6 +113,25 @@ test("a removed node's calls are refused", async () => {
       .unary(DISPATCHER_RPC.heartbeat, { sessionId: '', appliedNetworks: [] }),
     'node-removed',
   )
+})
+
+test("a node's open stream of heartbeats is refused once the node is removed", async () => {
+  await using world = await World.found()
+  const csrPem = new TextEncoder().encode(createCertificateRequest().csrPem)
+  const request = { csrPem, token: world.tokens.worker, availability: 'active' as const }
+  const { nodeId } = await world.network.createDialer().dial(`m1:${PORT}`).unary(CA_RPC.issueCertificate, request)
+  const worker = world.dial('m1', { nodeId, role: 'worker', clusterId: CLUSTER_ID })
+  const description = make('NodeDescription', { hostname: 'worker' })
+  const { sessionId } = (
+    await splitFirst(worker.stream(DISPATCHER_RPC.session, streamOf({ description, sessionId: '' })))
+  ).first
+  const beats = new Pipe<HeartbeatRequest>(1)
+  const answers = worker.stream(DISPATCHER_RPC.heartbeats, beats)[Symbol.asyncIterator]()
+  await beats.put({ sessionId, appliedNetworks: [] })
+  assert.equal((await answers.next()).done, false)
+  await world.local('m1').unary(CONTROL_RPC.remove, { kind: 'node', ref: nodeId, force: true })
+  await beats.put({ sessionId, appliedNetworks: [] })
+  await rejects(answers.next(), 'node-removed')
 })
 
 test("the log is compacted as often as the cluster's settings ask", async () => {

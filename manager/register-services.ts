@@ -1,4 +1,5 @@
 import { PUBLISH_LOGS_UNREAD, SUBSCRIBE_LOGS_UNREAD } from '../src/api/codec/log-batch.ts'
+import { repeatedHandler } from '../src/api/calls/repeated-call.ts'
 import {
   CA_RPC,
   CONTROL_RPC,
@@ -180,6 +181,18 @@ function registerDispatcher(server: Server, { gate, attacher }: ManagerServices)
   server.handle(
     DISPATCHER_RPC.confirmNetworks,
     unaryHandler((request, context) => workOf(gate).dispatcher.confirmNetworks(request, context)),
+  )
+  server.handle(
+    DISPATCHER_RPC.heartbeats,
+    repeatedHandler((request, context) => workOf(gate).dispatcher.heartbeat(request, context)),
+  )
+  server.handle(
+    DISPATCHER_RPC.taskStatuses,
+    repeatedHandler((request, context) => workOf(gate).dispatcher.updateTaskStatus(request, context)),
+  )
+  server.handle(
+    DISPATCHER_RPC.networkConfirmations,
+    repeatedHandler((request, context) => workOf(gate).dispatcher.confirmNetworks(request, context)),
   )
   server.handle(
     DISPATCHER_RPC.awaitBalancers,

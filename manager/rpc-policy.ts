@@ -6,6 +6,9 @@ const POLICIES: Readonly<Record<string, RpcPolicy>> = {
   // Without a leader, answered only for the manager's own host.
   'Ca/IssueCertificate': { callers: 'anyone', answeredBy: 'leader', withoutLeader: 'stale' },
   'Ca/Withdraw': { callers: 'node', answeredBy: 'leader' },
+  'Dispatcher/Heartbeats': { callers: 'node', answeredBy: 'leader', isRepeatedCall: true },
+  'Dispatcher/TaskStatuses': { callers: 'node', answeredBy: 'leader', isRepeatedCall: true },
+  'Dispatcher/NetworkConfirmations': { callers: 'node', answeredBy: 'leader', isRepeatedCall: true },
   'Dispatcher/*': { callers: 'node', answeredBy: 'leader' },
   'LogBroker/*': { callers: 'node', answeredBy: 'leader' },
   'ResourceAllocator/*': { callers: 'node', answeredBy: 'leader' },

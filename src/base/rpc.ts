@@ -46,6 +46,8 @@ export interface RpcContext {
   readonly metadata: Readonly<Record<string, string>>
   /** Sends headers before the first answer of a stream; missing where a transport has none. */
   readonly sendMetadata?: (metadata: Readonly<Record<string, string>>) => void
+  /** Throws if a stream's connection would be refused a new call by now; missing where that cannot change. */
+  readonly checkConnection?: () => void
 }
 
 /**

@@ -533,6 +533,24 @@ export const DISPATCHER_RPC = {
     'AwaitBalancersRequest',
     'AwaitBalancersResponse',
   ),
+  heartbeats: rpcMethod<HeartbeatRequest, HeartbeatResponse>(
+    'shoal.v1.Dispatcher/Heartbeats',
+    'bidi',
+    'HeartbeatRequest',
+    'HeartbeatResponse',
+  ),
+  taskStatuses: rpcMethod<UpdateTaskStatusRequest, UpdateTaskStatusResponse>(
+    'shoal.v1.Dispatcher/TaskStatuses',
+    'bidi',
+    'UpdateTaskStatusRequest',
+    'UpdateTaskStatusResponse',
+  ),
+  networkConfirmations: rpcMethod<ConfirmNetworksRequest, ConfirmNetworksResponse>(
+    'shoal.v1.Dispatcher/NetworkConfirmations',
+    'bidi',
+    'ConfirmNetworksRequest',
+    'ConfirmNetworksResponse',
+  ),
 }
 
 export const RESOURCE_ALLOCATOR_RPC = {

@@ -207,3 +207,19 @@ test('calls that send much in both directions at once do not block their connect
     assert.deepEqual(await Promise.all([echoed(), echoed(), echoed()]), [16, 16, 16])
   }
 })
+
+test("a stream's handler can find out that the root of its connection is no longer trusted", async () => {
+  let credentials = HOME.node('m', 'manager')
+  await using server = new GrpcServer({ credentials: { current: () => credentials }, logger: new MemoryLogger() })
+  server.handle(HOLD, async function* (_, { checkConnection }) {
+    checkConnection?.()
+    yield 'trusted'
+    credentials = AWAY.node('m', 'manager')
+    checkConnection?.()
+    yield 'still trusted'
+  })
+  const address = `127.0.0.1:${await server.listen('127.0.0.1:0')}`
+  await using client = new GrpcDialer({ credentials: fixedCredentials(HOME.node('w', 'worker')) }).dial(address)
+  await assert.rejects(client.unary(HOLD, ''), { code: 'certificate-of-old-root' })
+  assert.equal(credentials.rootCertsPem, AWAY.root.certPem)
+})

@@ -305,9 +305,12 @@ export class GrpcServer implements MessageServer, FrameLinkServer {
       /* Reported through the reader below. Without a listener, the error would crash the process. */
     })
     try {
-      if (!isLocal) this.#peers.check(call.getPeer())
+      const peer = call.getPeer()
+      const checkConnection = (): void => (isLocal ? undefined : this.#peers.check(peer))
+      checkConnection()
       const context = {
         ...contextOf(call, isLocal, abort.signal),
+        checkConnection,
         sendMetadata: (entries: Readonly<Record<string, string>>) =>
           call.sendMetadata(Metadata.fromHttp2Headers(entries)),
       }
