@@ -47,6 +47,7 @@ export class LinuxLinks implements Links {
   }
 
   apply(netns: NetnsPath, operations: readonly LinkOperation[]): void {
+    if (operations.length === 0) return
     const fds = new Map<string, number>()
     const indexes = new Map<string, number>()
     const lookups: Lookups = { index: name => this.#index(indexes, name), netnsFd: path => openOnce(fds, path) }

@@ -5,7 +5,7 @@ import type { NetworkKernel } from '../../kernel/network-kernel.ts'
 import type { SandboxRecord } from '../network-records.ts'
 import { ClientReplies } from './client-replies.ts'
 import type { Overlays } from './overlays.ts'
-import { replyPaths, type ReplyPaths } from './reply-paths.ts'
+import { hasSamePaths, replyPaths, type ReplyPaths } from './reply-paths.ts'
 
 /**
  * Reply routing of containers on the ingress network: replies return through the host that forwarded the client's
@@ -15,6 +15,8 @@ export class IngressReplies {
   readonly #overlays: Overlays
   readonly #logger: Logger
   readonly #replies: ClientReplies
+  /** The table of each container's last change. */
+  readonly #applied = new WeakMap<SandboxRecord, OverlayTable>()
 
   constructor(options: { readonly kernel: NetworkKernel; readonly overlays: Overlays; readonly logger: Logger }) {
     this.#overlays = options.overlays
@@ -32,10 +34,14 @@ export class IngressReplies {
 
   /** Applies the current table. A failure in one container must not stop the others; the next table retries it. */
   async change(record: SandboxRecord): Promise<void> {
-    const paths = this.#paths(record)
-    if (paths.length === 0) return
+    const table = record.endpoints.map(each => this.#overlays.get(each.networkId)?.table).find(each => each?.ingress)
+    if (table === undefined) return
+    const applied = this.#applied.get(record)
+    this.#applied.delete(record)
     try {
-      await this.#replies.change(record.netnsPath, paths)
+      const paths = applied !== undefined && hasSamePaths(applied, table) ? [] : this.#paths(record)
+      if (paths.length > 0) await this.#replies.change(record.netnsPath, paths)
+      this.#applied.set(record, table)
     } catch (err) {
       // The container is leaving the network.
       if (hasCode(err, 'no-such-link')) return

@@ -262,3 +262,9 @@ test('applying any two tables after each other leaves exactly the second (links 
     }
   }
 })
+
+test('one backend less of a thousand rewrites the map of its group alone', () => {
+  const backends = Array.from({ length: 1000 }, (_, n) => `10.0.${n >> 8}.${n & 255}`)
+  const rules = changeRules(table({ services: [service(backends)] }), table({ services: [service(backends.slice(1))] }))
+  assert.equal(rules.match(/\d+ : 10\./g)?.length, 31)
+})

@@ -4,6 +4,7 @@ import { backendsOf } from '../dns/all-addresses.ts'
 import { affinityRules, changeMemory } from './affinity-rules.ts'
 import { changeIsolation, isolationChain } from './isolation-rules.ts'
 import { ownAddress, ownMac, viewOf, viewsOf } from './overlay-family.ts'
+import { groupedRoundRobin, lastResort, roundRobin, type Balancing } from './round-robin.ts'
 
 /** Interfaces in the sandbox. */
 export const SANDBOX_BRIDGE = 'br0'
@@ -15,12 +16,14 @@ export const SANDBOX_GATEWAY = 'gw0'
 /** Mark of keepalives for closed connections: conntrack must not create entries for them. */
 export const PROBE_MARK = 0x53490001
 
+/** Each port has its own groups of backends: a range of ports would have thousands of chains. */
+const GROUPED_PORTS_MAX = 8
+
 /** Load balancing of one virtual IP or one published port. */
-interface Balancer {
+interface Balancer extends Balancing {
   readonly chain: string
   readonly element: string
   readonly map: 'vips' | 'ingress'
-  readonly rules: readonly string[]
 }
 
 /**
@@ -154,35 +157,39 @@ function changeView({ from, to }: Change, whole: Change): string {
   const before = new Map((from === undefined ? [] : balancers(from)).map(each => [each.chain, each]))
   const after = new Map(balancers(to).map(each => [each.chain, each]))
   const memory = changeMemory(table, whole.from, whole.to)
+  const [oldGroups, groups] = [groupsOf(before), groupsOf(after)]
   const commands: string[] = [...memory.before]
-  for (const [chain, old] of before) {
+  for (const [chain, old] of before)
     if (!after.has(chain))
-      commands.push(
-        `delete element ${table} ${old.map} { ${old.element} }`,
-        `flush chain ${table} ${chain}`,
-        `delete chain ${table} ${chain}`,
-      )
-  }
+      commands.push(`delete element ${table} ${old.map} { ${old.element} }`, ...deleteChain(`${table} ${chain}`))
+  for (const [chain, rules] of groups) commands.push(...changeChain(`${table} ${chain}`, oldGroups.get(chain), rules))
   for (const [chain, next] of after) {
-    const old = before.get(chain)
-    if (old === undefined) {
-      commands.push(
-        `add chain ${table} ${chain}`,
-        ...next.rules.map(rule => `add rule ${table} ${chain} ${rule}`),
-        `add element ${table} ${next.map} { ${next.element} : goto ${chain} }`,
-      )
-    } else if (old.rules.join('\n') !== next.rules.join('\n')) {
-      commands.push(`flush chain ${table} ${chain}`, ...next.rules.map(rule => `add rule ${table} ${chain} ${rule}`))
-    }
+    commands.push(...changeChain(`${table} ${chain}`, before.get(chain)?.rules, next.rules))
+    if (!before.has(chain)) commands.push(`add element ${table} ${next.map} { ${next.element} : goto ${chain} }`)
   }
+  for (const chain of oldGroups.keys()) if (!groups.has(chain)) commands.push(...deleteChain(`${table} ${chain}`))
   commands.push(...changeSet(`${table} hiding_ports`, hidingPorts(from), hidingPorts(to)))
   commands.push(...changeSet(`${table} own_ports`, ownPorts(from), ownPorts(to)))
   commands.push(
     ...changeSet(`${table} known_vips`, virtualIps(from), virtualIps(to)),
-    ...changeSet(`${table} self`, selfPairs(from), selfPairs(to)),
+    // Connections from a backend to itself are masqueraded: otherwise the reply would not pass the translation.
+    ...changeSet(`${table} self`, allBackends(from), allBackends(to), ip => `${ip} . ${ip}`),
   )
   commands.push(...memory.after, ...changeIsolation(table, whole.from, whole.to))
   return commands.map(command => `${command}\n`).join('')
+}
+
+function groupsOf(byChain: ReadonlyMap<string, Balancer>): ReadonlyMap<string, readonly string[]> {
+  return new Map([...byChain.values()].flatMap(({ groups = [] }) => [...groups]))
+}
+
+function changeChain(chain: string, from: readonly string[] | undefined, to: readonly string[]): readonly string[] {
+  if (from?.join('\n') === to.join('\n')) return []
+  return [`${from === undefined ? 'add' : 'flush'} chain ${chain}`, ...to.map(rule => `add rule ${chain} ${rule}`)]
+}
+
+function deleteChain(chain: string): readonly string[] {
+  return [`flush chain ${chain}`, `delete chain ${chain}`]
 }
 
 /** Backends that no service of the new table has. */
@@ -197,27 +204,28 @@ export function virtualIps(table: OverlayTable | undefined): readonly string[] {
 
 function balancers(table: OverlayTable): Balancer[] {
   const live = table.services.filter(service => service.backends.length > 0)
-  const vips = live
-    .filter(service => service.virtualIp !== '')
-    .map((service): Balancer => ({
-      chain: `vip_${service.virtualIp.replaceAll(/[.:]/g, '_')}`,
-      element: service.virtualIp,
-      map: 'vips',
-      rules: balancing(service, ''),
-    }))
+  const vips = live.filter(service => service.virtualIp !== '').map(vipBalancer)
   const ports = table.ingress
     ? live.flatMap(service => service.ports.filter(isBalanced).map(port => ingressBalancer(service, port)))
     : []
   return [...vips, ...ports]
 }
 
+function vipBalancer(service: OverlayService): Balancer {
+  const chain = `vip_${service.virtualIp.replaceAll(/[.:]/g, '_')}`
+  return { chain, element: service.virtualIp, map: 'vips', ...balancing(chain, service, '') }
+}
+
 function ingressBalancer(service: OverlayService, port: OverlayPort): Balancer {
-  const target = ` : ${port.targetPort}`
+  const chain = `port_${port.protocol}_${port.publishedPort}`
+  const { rules, groups = [] } = balancing(chain, service, ` : ${port.targetPort}`)
+  const ofProtocol = (rule: string): string => `meta l4proto ${port.protocol} ${rule}`
   return {
-    chain: `port_${port.protocol}_${port.publishedPort}`,
+    chain,
     element: `${port.protocol} . ${port.publishedPort}`,
     map: 'ingress',
-    rules: balancing(service, target).map(rule => `meta l4proto ${port.protocol} ${rule}`),
+    rules: rules.map(ofProtocol),
+    groups: new Map([...groups].map(([name, each]) => [name, each.map(ofProtocol)])),
   }
 }
 
@@ -252,35 +260,28 @@ function hidingPorts(table: OverlayTable | undefined): readonly string[] {
   return [...new Set(services.flatMap(clientHidingPorts).map(port => `${port.protocol} . ${port.publishedPort}`))]
 }
 
-/**
- * The last rule covers connections that start during an update: the old map may be gone already, and about one in ten
- * thousand would be refused.
- */
-function balancing(service: OverlayService, port: string): readonly string[] {
-  const rules = service.clientAffinity === true ? affinityRules(service, port) : [`dnat to ${pick(service)}${port}`]
-  return service.backends.length > 1 ? [...rules, `dnat to ${service.backends[0] ?? ''}${port}`] : rules
+function balancing(chain: string, service: OverlayService, port: string): Balancing {
+  const { backends, ports, clientAffinity } = service
+  if (clientAffinity === true)
+    return { rules: [...affinityRules(service, port), ...(backends.length > 1 ? [lastResort(backends, port)] : [])] }
+  if (ports.length > GROUPED_PORTS_MAX) return { rules: roundRobin(backends, port) }
+  return groupedRoundRobin(chain, backends, port)
 }
 
-/** Round robin over the backends, for each new connection. */
-function pick(service: OverlayService): string {
-  const [only] = service.backends
-  if (service.backends.length === 1) return only ?? ''
-  return (
-    `numgen inc mod ${service.backends.length} map { ` +
-    `${service.backends.map((ip, at) => `${at} : ${ip}`).join(', ')} }`
-  )
+function allBackends(table: OverlayTable | undefined): readonly string[] {
+  return [...new Set((table?.services ?? []).flatMap(service => service.backends))]
 }
 
-/** Masquerades connections from a backend to itself: otherwise the reply would not pass the translation. */
-function selfPairs(table: OverlayTable | undefined): readonly string[] {
-  return [...new Set((table?.services ?? []).flatMap(service => service.backends).map(ip => `${ip} . ${ip}`))]
-}
-
-function changeSet(set: string, from: readonly string[], to: readonly string[]): string[] {
+function changeSet(
+  set: string,
+  from: readonly string[],
+  to: readonly string[],
+  elementOf = (key: string) => key,
+): string[] {
   const before = new Set(from)
   const after = new Set(to)
-  const gone = from.filter(each => !after.has(each))
-  const added = to.filter(each => !before.has(each))
+  const gone = from.filter(each => !after.has(each)).map(elementOf)
+  const added = to.filter(each => !before.has(each)).map(elementOf)
   return [
     ...(gone.length > 0 ? [`delete element ${set} { ${gone.join(', ')} }`] : []),
     ...(added.length > 0 ? [`add element ${set} { ${added.join(', ')} }`] : []),

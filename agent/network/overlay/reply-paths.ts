@@ -53,6 +53,14 @@ export function replyPaths(
   })
 }
 
+/** A quick check that every container has the same paths with both tables; false if in doubt. */
+export function hasSamePaths(one: OverlayTable, other: OverlayTable): boolean {
+  const hasUdp = ({ services }: OverlayTable): boolean =>
+    services.some(({ ports }) => ports.some(({ protocol }) => protocol === 'udp'))
+  const keys = ['networkId', 'nodes', 'nodeAddress', 'nodeAddress6', 'ipv6Subnet'] as const
+  return keys.every(key => one[key] === other[key]) && !hasUdp(one) && !hasUdp(other)
+}
+
 function pathsOf(view: OverlayTable, known: Pick<ReplyPaths, 'family' | 'link' | 'address' | 'macs'>): ReplyPaths {
   const own = ownAddress(view)
   const serviceIds = new Set(view.endpoints.filter(each => each.address === known.address).map(each => each.serviceId))
