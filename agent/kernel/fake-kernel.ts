@@ -187,7 +187,6 @@ export class FakeProcesses implements KernelProcesses {
 
   preferShortTurns(): void {}
   raisePriority(): void {}
-  returnFreeMemory(): void {}
 
   findProgram(): undefined {}
 

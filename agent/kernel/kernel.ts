@@ -160,8 +160,6 @@ export interface KernelProcesses {
    * nothing where that is not permitted.
    */
   raisePriority(pid: number): void
-  /** Returns the memory that this process has freed to the kernel (malloc_trim(3)). */
-  returnFreeMemory(): void
   /** Runs a tool and waits for its exit. For rare use only: forking a large process is slow. */
   run(argv: readonly string[], options?: RunOptions): Promise<RunResult>
   /** Pipes `input` through a tool and yields its standard output. Fails with `tool-failed` if the tool does. */

@@ -20,6 +20,7 @@ import { BLOB_FOLDER, BlobFolder } from '../platform/files/blob-folder.ts'
 import { V8Heap } from '../platform/processes/buffer-collector.ts'
 import { HeapTrimmer } from '../platform/processes/heap-trimmer.ts'
 import { IdleCollector } from '../platform/processes/idle-collector.ts'
+import { mallocTrim } from '../platform/processes/malloc-trim.ts'
 import { LevelStore } from '../platform/storage/level-store.ts'
 import { AuditLog } from './access/audit-log.ts'
 import type { LiveConfig } from './config/live-config.ts'
@@ -82,7 +83,7 @@ export async function openHost(
   // A read passes through the daemon and two managers, and would wait for a turn in each beside busy containers.
   kernel.processes.preferShortTurns(process.pid)
   own(new IdleCollector(clock))
-  own(new HeapTrimmer(new V8Heap(), clock, () => kernel.processes.returnFreeMemory()))
+  own(new HeapTrimmer(new V8Heap(), clock, mallocTrim()))
   const id = engineId(config.dataRoot, random)
   const attachments: PlainAttachments = new PlainAttachments({ clock, logger, containers: () => engine.containers })
   let metrics: DaemonMetrics | undefined

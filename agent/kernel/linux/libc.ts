@@ -34,8 +34,6 @@ export interface Libc {
   /** sendmsg(2) with SCM_RIGHTS, without waiting. Returns whether all was sent. */
   sendDescriptor(socket: number, bytes: Uint8Array, fd: number): boolean
   waitpid(pid: number, status: null, options: number): number
-  /** Cannot fail. */
-  mallocTrim(keptBytes: number): number
   memfdCreate(name: string, flags: number): number
   fcntl(fd: number, command: number, argument: number): number
   ioctl(fd: number, request: number): number
@@ -106,7 +104,6 @@ export function loadLibc(): Libc {
       'int setxattr(const char *path, const char *name, const uint8_t *value, size_t size, int flags)',
     ),
     socketpair: lib.func('int socketpair(int domain, int type, int protocol, int32_t *fds)'),
-    mallocTrim: lib.func('int malloc_trim(size_t kept)'),
     memfdCreate: lib.func('int memfd_create(const char *name, unsigned int flags)'),
     fcntl: lib.func('int fcntl(int fd, int command, int argument)'),
     ioctl: lib.func('int ioctl(int fd, unsigned long request)'),

@@ -59,15 +59,14 @@ export class LinuxNft implements Nft {
   }
 
   #inTurn(netns: NetnsPath, commands: string, flags: number): Promise<string> {
-    const opened = this.#last
-      .then(() => this.#foreignSets.check(netns))
-      .then(() => this.#open(netns, flags))
+    const opened = this.#last.then(() => this.#foreignSets.check(netns)).then(() => this.#open(netns, flags))
     const result = opened.then(async context => this.#runIn(context, commands))
     // Freeing the context blocks until the kernel has freed the old rules. The caller does not wait for that: the new
     // rules already apply.
     this.#last = Promise.allSettled([opened, result]).then(async ([context]) => {
       if (context.status !== 'fulfilled') return
-      if (!this.#descriptors.areScarce) return new Promise<void>(resolve => this.#free.async(context.value, () => resolve()))
+      if (!this.#descriptors.areScarce)
+        return new Promise<void>(resolve => this.#free.async(context.value, () => resolve()))
       // On this thread, so that no connection takes the low descriptor meanwhile.
       this.#free(context.value)
       this.#descriptors.refill()

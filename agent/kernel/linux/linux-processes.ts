@@ -68,10 +68,6 @@ export class LinuxProcesses implements KernelProcesses {
     raisePriority(pid)
   }
 
-  returnFreeMemory(): void {
-    this.#libc.mallocTrim(0)
-  }
-
   spawnMonitor(argv: readonly string[], options: Parameters<KernelProcesses['spawnMonitor']>[1]): SpawnedMonitor {
     const pairs: (readonly [number, number])[] = []
     let pid: number
