@@ -1,5 +1,6 @@
 import { statSync } from 'node:fs'
 import type { Clock, Timer } from '../../base/clock.ts'
+import { untilAligned } from '../../base/until-aligned.ts'
 
 /** Checking costs one stat() per folder. */
 const LOOK_MS = 1000
@@ -28,7 +29,7 @@ export class FolderWatcher implements Disposable {
 
   #look(): void {
     for (const [path, identity] of this.#folders) if (identityOf(path) !== identity) return this.#onGone(path)
-    this.#timer = this.#clock.after(LOOK_MS, () => this.#look())
+    this.#timer = this.#clock.after(untilAligned(this.#clock.monotonicMs(), LOOK_MS), () => this.#look())
   }
 }
 

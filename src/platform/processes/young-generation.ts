@@ -1,5 +1,6 @@
 import { setFlagsFromString } from 'node:v8'
 import type { Clock, Timer } from '../../base/clock.ts'
+import { untilAligned } from '../../base/until-aligned.ts'
 import { ownMemory, type ProcessMemory } from './idle-collector.ts'
 
 const LOOK_MS = 1_000
@@ -30,7 +31,7 @@ export class YoungGeneration implements Disposable {
   }
 
   readonly #look = (): void => {
-    this.#timer = this.#clock.after(LOOK_MS, this.#look)
+    this.#timer = this.#clock.after(untilAligned(this.#clock.monotonicMs(), LOOK_MS), this.#look)
     const mayGrow = this.#memory.busyShare() >= BUSY_SHARE_MIN
     // V8 reads the factor at each growth; on the command line it refuses 1.
     if (mayGrow !== this.#mayGrow) this.#setFlag(`--semi-space-growth-factor=${mayGrow ? 2 : 1}`)

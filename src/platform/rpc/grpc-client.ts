@@ -7,8 +7,10 @@ import {
   type ClientDuplexStream,
   type ServiceError,
 } from '@grpc/grpc-js'
+import type { Timer } from '../../base/clock.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { onlyAnswer, type RpcCallOptions, type RpcClient, type RpcMethod } from '../../base/rpc.ts'
+import { alignedInterval } from './aligned-interval.ts'
 import { readAll, writeAll } from './byte-stream.ts'
 import { connectTimer } from './connect-timer.ts'
 import { clientContext, SERVER_NAME, type CredentialsSource, type TlsCredentials } from './credentials-source.ts'
@@ -35,13 +37,13 @@ interface Connection {
 
 /** Detects that this process was suspended. */
 class RunningNote {
-  readonly #timer: NodeJS.Timeout
+  readonly #timer: Timer
   #atMs = performance.now()
 
   constructor() {
-    this.#timer = setInterval(() => {
+    this.#timer = alignedInterval(ALIVE_NOTE_MS, () => {
       if (!this.isStalled(STALL_MS)) this.#atMs = performance.now()
-    }, ALIVE_NOTE_MS).unref()
+    })
   }
 
   /** Whether the process was suspended for at least this long, at any time since this note was created. */
@@ -50,7 +52,7 @@ class RunningNote {
   }
 
   end(): void {
-    clearInterval(this.#timer)
+    this.#timer.cancel()
   }
 }
 

@@ -1,11 +1,10 @@
 import type { Socket } from 'node:net'
+import { untilAligned } from '../../base/until-aligned.ts'
 import { WINDOW_BYTES } from './rpc-limits.ts'
 
 /** Intervals between checks of a quiet connection, and of one that sends much. */
 const QUIET_MS = 500
 const BUSY_MS = 5
-/** A timer may fire this much before its time. */
-const EARLY_MS = 2
 const BUSY_BYTES = 64 * 1024
 /** More than a peer that keeps to its window can send during one write. */
 const READ_AHEAD_MAX = 2 * WINDOW_BYTES
@@ -37,8 +36,7 @@ export function keepReading(socket: Socket): void {
     // Falls back slowly: a busy connection has short pauses too.
     intervalMs = isStuck || sent >= BUSY_BYTES ? BUSY_MS : Math.min(2 * intervalMs, QUIET_MS)
     // Quiet connections are checked at the same moment, so that a thousand of them wake the process once.
-    const delayMs =
-      intervalMs < QUIET_MS ? intervalMs : QUIET_MS - (Math.floor(performance.now() + EARLY_MS) % QUIET_MS) + EARLY_MS
+    const delayMs = intervalMs < QUIET_MS ? intervalMs : untilAligned(performance.now(), QUIET_MS)
     timer = setTimeout(check, delayMs).unref()
   }
   let timer = setTimeout(check, intervalMs).unref()

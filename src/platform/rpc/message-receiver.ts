@@ -1,7 +1,9 @@
 import type tls from 'node:tls'
+import type { Timer } from '../../base/clock.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { MessageHandler } from '../../base/message-channel.ts'
+import { alignedInterval } from './aligned-interval.ts'
 import { EMPTY_FRAME, FrameReader, frameOf } from './frames.ts'
 import { ACCEPTED, encodeRefusal, PATH_BYTES_MAX } from './message-protocol.ts'
 import { identityOf, peerSubject, plainAddress } from './peer-identity.ts'
@@ -27,7 +29,7 @@ export class MessageReceiver implements Disposable {
   readonly #logger: Logger
   readonly #handlers = new Map<string, MessageHandler>()
   readonly #incoming = new Set<Incoming>()
-  #timer: NodeJS.Timeout | undefined
+  #timer: Timer | undefined
   #ranAtMs = 0
   readonly #gone = new ShoalError('cancelled', 'cancelled', 'the sender went away')
 
@@ -51,9 +53,13 @@ export class MessageReceiver implements Disposable {
     let isAccepted = false
     let isOver = false
     let signedAtMs = incoming.heardAtMs
+    const sign = (): void => {
+      signedAtMs = incoming.heardAtMs
+      giveSignOfLife(socket)
+    }
     const reader = new FrameReader(PATH_BYTES_MAX, frame => {
       if (frame.length === 0) {
-        giveSignOfLife(socket)
+        sign()
       } else if (take === undefined) {
         clearTimeout(pathTimer)
         take = this.#open(Buffer.from(frame).toString(), socket, abort.signal)
@@ -72,13 +78,10 @@ export class MessageReceiver implements Disposable {
     socket.on('data', (chunk: Buffer) => {
       incoming.heardAtMs = performance.now()
       if (isOver) return
-      // On a slow link, a keepalive request may wait behind much data, so a keepalive is sent unasked.
-      if (incoming.heardAtMs - signedAtMs > ALIVE_NOTE_MS) {
-        signedAtMs = incoming.heardAtMs
-        giveSignOfLife(socket)
-      }
       try {
         reader.read(chunk)
+        // On a slow link, a keepalive request may wait behind much data, so a keepalive is sent unasked.
+        if (incoming.heardAtMs - signedAtMs > ALIVE_NOTE_MS) sign()
       } catch (error) {
         over()
         this.#refuse(socket, error)
@@ -94,7 +97,7 @@ export class MessageReceiver implements Disposable {
 
   /** Closes all channels. */
   [Symbol.dispose](): void {
-    clearInterval(this.#timer)
+    this.#timer?.cancel()
     this.#timer = undefined
     for (const { socket } of this.#incoming) socket.destroy()
   }
@@ -137,14 +140,14 @@ export class MessageReceiver implements Disposable {
   #watch(): void {
     if (this.#timer !== undefined) return
     this.#ranAtMs = performance.now()
-    this.#timer = setInterval(() => {
+    this.#timer = alignedInterval(ALIVE_NOTE_MS, () => {
       const nowMs = performance.now()
       const wasStopped = nowMs - this.#ranAtMs > 2 * ALIVE_NOTE_MS
       this.#ranAtMs = nowMs
       // Data that arrived while this process was suspended is read after this.
       if (wasStopped) return
       for (const { socket, heardAtMs } of this.#incoming) if (nowMs - heardAtMs > SILENCE_MAX_MS) socket.destroy()
-    }, ALIVE_NOTE_MS).unref()
+    })
   }
 }
 

@@ -2,6 +2,7 @@ import tls from 'node:tls'
 import type { Timer } from '../../base/clock.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { MessageChannel, MessageChannelEvents } from '../../base/message-channel.ts'
+import { alignedInterval } from './aligned-interval.ts'
 import { connectTimer } from './connect-timer.ts'
 import { SERVER_NAME } from './credentials-source.ts'
 import { EMPTY_FRAME, FrameReader, frameOf } from './frames.ts'
@@ -49,7 +50,7 @@ export class MessageSocket implements MessageChannel {
   readonly #times: MessageTimes
   readonly #socket: tls.TLSSocket
   readonly #connectTimer: Timer
-  #noteTimer: NodeJS.Timeout | undefined
+  #noteTimer: Timer | undefined
   #isConnected = false
   #isAccepted = false
   #isFull = false
@@ -118,7 +119,7 @@ export class MessageSocket implements MessageChannel {
   [Symbol.dispose](): void {
     this.#isOver = true
     this.#connectTimer.cancel()
-    clearInterval(this.#noteTimer)
+    this.#noteTimer?.cancel()
     this.#socket.destroy()
   }
 
@@ -127,7 +128,7 @@ export class MessageSocket implements MessageChannel {
     this.#connectTimer.cancel()
     this.#isConnected = true
     this.#heardAtMs = this.#notedAtMs = performance.now()
-    this.#noteTimer = setInterval(() => this.#note(), this.#times.noteMs)
+    this.#noteTimer = alignedInterval(this.#times.noteMs, () => this.#note())
     this.#socket.write(frameOf(Buffer.from(path)))
     this.#events.onReady()
   }

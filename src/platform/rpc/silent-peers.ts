@@ -1,4 +1,6 @@
 import type { Socket } from 'node:net'
+import type { Timer } from '../../base/clock.ts'
+import { alignedInterval } from './aligned-interval.ts'
 import { ALIVE_NOTE_MS, WORKER_SILENCE_MAX_MS } from './rpc-limits.ts'
 
 interface Heard {
@@ -14,7 +16,7 @@ interface Heard {
 export class SilentPeers implements Disposable {
   readonly #peers = new Map<Socket, Heard>()
   readonly #checkMs: number
-  #timer: NodeJS.Timeout | undefined
+  #timer: Timer | undefined
 
   /** @param checkMs only tests change it */
   constructor(checkMs = ALIVE_NOTE_MS) {
@@ -24,11 +26,11 @@ export class SilentPeers implements Disposable {
   add(socket: Socket): void {
     this.#peers.set(socket, { bytes: -1, silentChecks: 0 })
     socket.once('close', () => this.#peers.delete(socket))
-    this.#timer ??= setInterval(() => this.#check(), this.#checkMs).unref()
+    this.#timer ??= alignedInterval(this.#checkMs, () => this.#check())
   }
 
   [Symbol.dispose](): void {
-    clearInterval(this.#timer)
+    this.#timer?.cancel()
     this.#timer = undefined
   }
 

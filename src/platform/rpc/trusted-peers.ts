@@ -1,6 +1,8 @@
 import { X509Certificate } from 'node:crypto'
 import type tls from 'node:tls'
+import type { Timer } from '../../base/clock.ts'
 import { ShoalError } from '../../base/errors.ts'
+import { alignedInterval } from './aligned-interval.ts'
 import type { CredentialsSource } from './credentials-source.ts'
 import { MESSAGE_PROTOCOL } from './message-protocol.ts'
 
@@ -21,13 +23,13 @@ export class TrustedPeers implements Disposable {
   readonly #credentials: CredentialsSource
   readonly #peers = new Map<string, Peer>()
   readonly #outdated = new Set<string>()
-  readonly #timer: NodeJS.Timeout
+  readonly #timer: Timer
   #roots: string
 
   constructor(credentials: CredentialsSource) {
     this.#credentials = credentials
     this.#roots = credentials.current().rootCertsPem
-    this.#timer = setInterval(() => this.#review(), REVIEW_MS).unref()
+    this.#timer = alignedInterval(REVIEW_MS, () => this.#review())
   }
 
   /** Adds a verified connection. */
@@ -58,7 +60,7 @@ export class TrustedPeers implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    clearInterval(this.#timer)
+    this.#timer.cancel()
   }
 
   #review(): void {

@@ -1,0 +1,10 @@
+/** A timer may fire this much before its time. */
+const EARLY_MS = 2
+
+/**
+ * Time until the next multiple of the period. Periodic checks that wait for it share one wake-up of the process, which
+ * costs more than they do.
+ */
+export function untilAligned(monotonicMs: number, periodMs: number): number {
+  return periodMs - (Math.floor(monotonicMs + EARLY_MS) % periodMs) + EARLY_MS
+}
