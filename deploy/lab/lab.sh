@@ -10,6 +10,7 @@
 #   lab.sh reboot I          as a power failure and a boot: every process of host I and all it has in the kernel and in
 #                            exec go, its data stays; no daemon runs yet
 #   lab.sh slow I PERCENT    limit host I to that share of one core, from the next start of its daemon on
+#   lab.sh small I MIB       limit host I to that much memory, page cache included, likewise
 #   lab.sh exec I CMD…       run a command on host I
 #   lab.sh client CMD…       run a command beside the hosts (on the bridge)
 #   lab.sh cut I | mend I    pull host I's cable, plug it in again
@@ -108,10 +109,23 @@ enter_quota() {
   echo $BASHPID >"$root/$group/host/cgroup.procs"
 }
 
+# The same for a host with little memory.
+enter_memory_limit() {
+  local group=$LAB-lab/h$1 root=/sys/fs/cgroup file=memory.max parent
+  [ -e $root/cgroup.controllers ] || root=$root/memory file=memory.limit_in_bytes
+  mkdir -p "$root/$group/host"
+  if [ $file = memory.max ]; then
+    for parent in $root "$root/$LAB-lab"; do echo +memory >"$parent/cgroup.subtree_control"; done
+  fi
+  echo "$2M" >"$root/$group/$file"
+  echo $BASHPID >"$root/$group/host/cgroup.procs"
+}
+
 start() {
   local i=$1 dir; dir=$(host_dir "$i"); shift
   (
     if [ -e "$dir/cpu-percent" ]; then enter_quota "$i" "$(cat "$dir/cpu-percent")"; fi
+    if [ -e "$dir/memory-mib" ]; then enter_memory_limit "$i" "$(cat "$dir/memory-mib")"; fi
     exec setsid nsenter -t "$(host_pid "$i")" --mount --uts --net -- "$shoal" daemon \
       --data-root "$dir/data" --exec-root "$dir/exec" --pidfile "$dir/shoal.pid" -H "unix://$dir/shoal.sock" \
       --cgroup-parent "/$LAB-lab/h$i" "$@"
@@ -224,13 +238,14 @@ down() {
   rm -rf "$LAB_DIR"
 }
 
-command=${1:?up|start|stop|kill|reboot|slow|exec|client|cut|mend|dashboard|down}; shift
+command=${1:?up|start|stop|kill|reboot|slow|small|exec|client|cut|mend|dashboard|down}; shift
 case $command in
   up) up "${1:?number of hosts}" ;;
   make-host) make_host "$@" ;;
   start) start "$@" ;;
   reboot) reboot "${1:?host}" ;;
   slow) echo "${2:?percent of a core}" >"$(host_dir "$1")/cpu-percent" ;;
+  small) echo "${2:?MiB}" >"$(host_dir "$1")/memory-mib" ;;
   stop) stop "${1:?host}" ;;
   kill) kill_host "${1:?host}" ;;
   exec) enter "$@" ;;

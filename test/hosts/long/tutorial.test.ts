@@ -18,6 +18,8 @@ import { importImages } from './tutorial/images.ts'
 import { isShown, readSections } from './tutorial/page.ts'
 
 const HOST_NAMES = ['tern', 'gannet', 'puffin']
+/** A machine of 1 GiB, less a quarter for its kernel and system. */
+const HOST_MIB = 768
 const DOMAIN = 'app.example.com'
 /** Made of Debian's packages, since the lab reaches no registry. */
 const IMAGES = { python: 'python:3.13-slim', postgres: 'postgres:17' }
@@ -52,6 +54,7 @@ before(async () => {
   const hosts = await Promise.all(
     HOST_NAMES.map(async (name, at) => {
       await lab.lab('exec', String(at + 1), 'hostname', name)
+      await lab.lab('small', String(at + 1), String(HOST_MIB))
       await lab.start(at + 1)
       return at + 1
     }),
