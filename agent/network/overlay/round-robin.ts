@@ -49,6 +49,6 @@ export function lastResort(backends: readonly string[], port: string): string {
 /** The last 16 bits of an address. */
 function lastBits(ip: string): number {
   if (ip.includes(':')) return Number.parseInt(`0${ip.slice(ip.lastIndexOf(':') + 1)}`, 16)
-  const bytes = ip.split('.')
-  return Number(bytes[2]) * 256 + Number(bytes[3])
+  const dot = ip.lastIndexOf('.')
+  return Number(ip.slice(ip.lastIndexOf('.', dot - 1) + 1, dot)) * 256 + Number(ip.slice(dot + 1))
 }
