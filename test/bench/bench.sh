@@ -43,7 +43,7 @@ fi
 bash deploy/setup/install.sh peer
 # A run that is interrupted leaves nothing either.
 labs='shoalbench shoalbench3 shoalmany shoalspread shoalspreaddk shoalbalance shoalhttpbench shoalfollowb'
-labs+=' shoalcipher shoalrenew shoalbuilds shoalbenchlogs shoaldeploy shoaldeploydk'
+labs+=' shoalcipher shoalrenew shoalbuilds shoalbenchlogs shoaldeploy shoaldeploydk shoallayersb'
 program=main
 if [ "${1:-}" = soak ] || [ "${1:-}" = idle ]; then
   labs=shoal$1

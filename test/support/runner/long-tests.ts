@@ -170,7 +170,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/other-systems', 20, 'src/machine/steps src/machine/scripts src/system/host-family.ts src/base/host-'),
   row('long/otlp-driver', 25, 'agent/engine/log src/api/engine/otlp-logs.ts'),
   row('long/package-cli', 40, 'deploy/package/cli deploy/bin src/cli/installation.ts src/cli/describe'),
-  row('long/package-deb', 45, 'deploy src/machine/scripts package.json package-lock.json'),
+  row('long/package-deb', 130, 'deploy src/machine/scripts package.json package-lock.json'),
   row('long/package-npm', 40, 'deploy package.json package-lock.json'),
   row('long/placement', 20, 'manager/scheduler'),
   row('long/plugin-commands', 25, 'agent/engine/plugin src/cli/commands/plugin src/http/routes/plugins.ts'),

@@ -47,7 +47,8 @@ async function runToEnd(
   const [program = '', ...args] = lowPriority ? ['nice', '-n', '19', ...node] : node
   const descriptor = openSync(output, 'w')
   const child = spawn(program, args, {
-    env: { ...process.env, ...env },
+    // From dist/, unless the suite says otherwise: tests of the packages replace the bundles.
+    env: { SHOAL_BUNDLES: '0', ...process.env, ...env },
     stdio: ['ignore', descriptor, descriptor],
     // Ctrl-C reaches the runner alone, which takes down what the file has made.
     detached: true,

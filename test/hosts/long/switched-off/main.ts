@@ -96,7 +96,7 @@ function storyOf(capability: string): Scenario {
 /** All of Shoal's processes end and start again, with the function replaced. Containers and data stay. */
 async function restartWith(lab: Lab, file: string): Promise<void> {
   await Promise.all(HOSTS.map(async host => lab.lab('kill', String(host))))
-  const env = { LAB: lab.name, NODE_OPTIONS: `--import=${file}` }
+  const env = { LAB: lab.name, SHOAL_BUNDLES: '0', NODE_OPTIONS: `--import=${file}` }
   const started = await Promise.all(HOSTS.map(async host => run('bash', [lab.script, 'start', String(host)], { env })))
   const failed = started.find(({ status }) => status !== 0)
   if (failed !== undefined) throw new Error(failed.stderr)
