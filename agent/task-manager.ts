@@ -5,6 +5,7 @@ import { abortable } from '../src/base/abort.ts'
 import { delayAfter } from '../src/base/backoff.ts'
 import type { Clock } from '../src/base/clock.ts'
 import { messageOf } from '../src/base/errors.ts'
+import { Limiter } from '../src/base/limiter.ts'
 import type { Logger } from '../src/base/logger.ts'
 import { isRetryable, isVolumeWait, type Controller, type TaskClients } from './exec/controller.ts'
 import { nextOp, stateAfterFailure, type TaskOp } from './exec/next-op.ts'
@@ -44,6 +45,8 @@ export class TaskManager implements AsyncDisposable {
   readonly #onStatus: TaskManagerOptions['onStatus']
   readonly #settled: SettleClients
   readonly #life = new AbortController()
+  /** The report of a fetch comes beside the steps, and must not overtake theirs or be overtaken. */
+  readonly #reports = new Limiter(1)
   readonly #ended: Promise<void>
   #task: Task
   #status: TaskStatus
@@ -53,6 +56,8 @@ export class TaskManager implements AsyncDisposable {
   #misses = 0
   /** Failed attempts to stop or to remove the task. */
   #failures = 0
+  /** The version of the service whose images were last asked for. */
+  #nextVersion: number | undefined
   /** Aborted and replaced when the desired state changes. */
   #desire = new AbortController()
   /** Interrupts the running step if it must not continue. */
@@ -67,7 +72,9 @@ export class TaskManager implements AsyncDisposable {
     this.#logger = options.logger.with({ taskId: options.task.id })
     this.#onStatus = options.onStatus
     this.#settled = options.settled
+    this.#nextVersion = options.status.fetched?.specVersion
     this.#ended = this.#run()
+    this.#fetchNext()
   }
 
   get task(): Task {
@@ -84,6 +91,7 @@ export class TaskManager implements AsyncDisposable {
     this.#task = isLower ? { ...task, desiredState: this.#task.desiredState } : task
     this.controller.update(this.#task)
     if (hasChanged) this.#wake()
+    this.#fetchNext()
   }
 
   /** Resolves when the task is deleted, or at dispose. */
@@ -112,6 +120,30 @@ export class TaskManager implements AsyncDisposable {
   get #desired(): TaskState {
     if (this.#isRemoving) return 'remove'
     return this.#isEnding && !isAtLeast(this.#task.desiredState, 'shutdown') ? 'shutdown' : this.#task.desiredState
+  }
+
+  /** An update waits for this report before it stops a task. */
+  #fetchNext(): void {
+    const next = this.#task.nextImages
+    if (next?.specVersion === this.#nextVersion) return
+    this.#nextVersion = next?.specVersion
+    if (next === undefined) return
+    const { specVersion } = next
+    const { signal } = this.#life
+    const fetch = async (): Promise<void> => {
+      const hasImages = (await this.controller.fetchNext?.(next, signal)) ?? false
+      const isAwaited = specVersion > 0 && specVersion === this.#nextVersion
+      if (!isAwaited || signal.aborted || isAtLeast(this.#desired, 'shutdown')) return
+      await this.#report({ ...this.#status, fetched: { specVersion, hasImages } })
+    }
+    fetch().catch((err: unknown) => {
+      if (!signal.aborted) this.#logger.warn('cannot report the images of an update', { err })
+    })
+  }
+
+  #report(status: TaskStatus): Promise<void> {
+    this.#status = status
+    return this.#reports.run(() => this.#onStatus(this.#task.id, status))
   }
 
   #wake(): void {
@@ -191,21 +223,19 @@ export class TaskManager implements AsyncDisposable {
   }
 
   async #leave(): Promise<void> {
-    this.#status = { ...this.#status, leaving: true }
-    await this.#onStatus(this.#task.id, this.#status)
+    await this.#report({ ...this.#status, leaving: true })
   }
 
   async #explain(err: string): Promise<void> {
     if (err === this.#status.err) return
-    this.#status = { ...this.#status, err }
-    await this.#onStatus(this.#task.id, this.#status)
+    await this.#report({ ...this.#status, err })
   }
 
   async #advance(state: TaskState, message: string, err: string): Promise<void> {
     this.#misses = this.#failures = 0
     const seen = await this.#observe(state)
-    this.#status = make('TaskStatus', { state, timestampMs: this.#clock.nowMs(), message, err, ...seen })
-    await this.#onStatus(this.#task.id, this.#status)
+    const { fetched } = this.#status
+    await this.#report(make('TaskStatus', { state, timestampMs: this.#clock.nowMs(), message, err, ...seen, fetched }))
   }
 
   async #observe(state: TaskState): Promise<Pick<TaskStatus, 'container' | 'hostPorts'>> {

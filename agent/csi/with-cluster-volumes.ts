@@ -23,6 +23,7 @@ export function withClusterVolumes(assigned: Task, inner: Controller, volumes: P
       task = newer
       inner.update(withBindMounts(task, hostPaths))
     },
+    fetchNext: async (next, signal) => inner.fetchNext?.(next, signal) ?? false,
     prepare: signal => mounted(() => inner.prepare(signal), signal),
     start: (signal, clients) => mounted(() => inner.start(signal, clients), signal),
     wait: (signal, clients) => inner.wait(signal, clients),

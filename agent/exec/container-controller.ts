@@ -1,6 +1,6 @@
 import type { ContainerInspectResponse } from '../../src/api/engine/engine-json.ts'
 import type { NetworkTable } from '../../src/api/swarm/dispatcher.ts'
-import type { Node, Task } from '../../src/api/swarm/objects.ts'
+import type { NextImages, Node, Task } from '../../src/api/swarm/objects.ts'
 import { taskContext } from '../../src/api/swarm/task-context.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { hasCode, messageOf, ShoalError } from '../../src/base/errors.ts'
@@ -61,7 +61,10 @@ export class ContainerController implements Controller {
 
   update(task: Task): void {
     this.#task = task
-    for (const image of task.nextImages?.references ?? []) this.#around.images?.prefetch(image)
+  }
+
+  async fetchNext(next: NextImages, signal: AbortSignal): Promise<boolean> {
+    return this.#around.images?.prefetch(this.#task.serviceId, next, signal) ?? false
   }
 
   async prepare(signal: AbortSignal): Promise<void> {

@@ -1,5 +1,5 @@
 import type { LogStream } from '../../src/api/swarm/logs.ts'
-import type { ContainerStatus, Task } from '../../src/api/swarm/objects.ts'
+import type { ContainerStatus, NextImages, Task } from '../../src/api/swarm/objects.ts'
 import type { PortConfig } from '../../src/api/swarm/specs.ts'
 import type { ShoalError } from '../../src/base/errors.ts'
 
@@ -13,6 +13,8 @@ import type { ShoalError } from '../../src/base/errors.ts'
 export interface Controller {
   /** Applies changes to the task: its desired state and network addresses. */
   update(task: Task): void
+  /** Fetches the images of the task's successor. Runs beside the steps. @returns whether they are here */
+  fetchNext?(next: NextImages, signal: AbortSignal): Promise<boolean>
   /** Pulls the image and creates the container. */
   prepare(signal: AbortSignal): Promise<void>
   /** Starts the task. Resolves when it is healthy, if it has a health check, and reachable. */

@@ -6,7 +6,7 @@ import { ShoalError } from '../../src/base/errors.ts'
 import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
 import { MemoryLogger } from '../../src/platform/log/memory-logger.ts'
 import type { Images } from '../engine/engine.ts'
-import { TaskImages, type Cleaning } from './pull-image.ts'
+import { STALL_MS, TaskImages, type Cleaning } from './pull-image.ts'
 
 const DIGEST = `sha256:${'a'.repeat(64)}`
 const HERE: Readonly<Record<string, readonly string[]>> = {
@@ -23,6 +23,8 @@ const HERE: Readonly<Record<string, readonly string[]>> = {
 function world(answer: (signal: AbortSignal) => Promise<void> = async () => {}, cleaning?: Cleaning) {
   const clock = new FakeClock()
   const asked: string[] = []
+  /** What the next pull reports after the answer, one each second. */
+  const lines: object[] = []
   const logger = new MemoryLogger()
   const images = {
     inspect: async (image: string) => {
@@ -37,6 +39,7 @@ function world(answer: (signal: AbortSignal) => Promise<void> = async () => {}, 
       asked.push(`${reference}${registryAuth}`)
       await answer(signal)
       yield { status: `Pulling from ${reference}` }
+      for (const line of lines.splice(0)) yield await clock.sleep(1_000, signal).then(() => line)
     },
   }
   const taskImages = new TaskImages({
@@ -47,7 +50,9 @@ function world(answer: (signal: AbortSignal) => Promise<void> = async () => {}, 
   })
   const bring = async (image: string, more: { specVersion?: number; registryAuth?: string } = {}): Promise<void> =>
     taskImages.bring(taskOf(image, more), new AbortController().signal)
-  return { clock, asked, logger, bring }
+  const prefetch = (image: string, specVersion = 1): Promise<boolean> =>
+    taskImages.prefetch('s', { references: [image], logins: ['+next'], specVersion }, new AbortController().signal)
+  return { clock, asked, logger, bring, prefetch, lines }
 }
 
 function taskOf(image: string, { specVersion = 1, registryAuth = '' }): Task {
@@ -99,4 +104,26 @@ test('a pull that runs out of space is repeated once if cleaning makes room', as
   }
   const full = 'ENOSPC: no space left on device, write'
   assert.deepEqual([await pulls(full, true), await pulls(full, false), await pulls('denied', true)], [2, 1, 1])
+})
+
+test('a task shares the pull of a prefetch, repeats one that failed, and a local image needs none', async () => {
+  const { asked, bring, prefetch } = world()
+  assert.deepEqual([await prefetch('nginx'), await prefetch('built')], [true, true])
+  await bring('nginx')
+  assert.deepEqual(asked, ['nginx+next'])
+  const refusing = world(() => Promise.reject(new Error('not found')))
+  assert.equal(await refusing.prefetch('typo'), false)
+  await refusing.bring('typo')
+  assert.deepEqual(refusing.asked, ['typo+next', 'typo'])
+})
+
+test('a prefetch lasts while bytes arrive; when they do not, it ends and the task joins its pull', async () => {
+  const { asked, bring, prefetch, clock, lines } = world()
+  lines.push(...Array.from({ length: 120 }, (_, second) => (second < 70 ? { progress: '=>' } : { status: 'Retrying' })))
+  const startMs = clock.monotonicMs()
+  const ended = prefetch('large').then(isHere => [isHere, clock.monotonicMs() - startMs])
+  await clock.advance(100_000)
+  assert.deepEqual(await ended, [false, 70_000 + STALL_MS])
+  await Promise.all([bring('large'), clock.advance(30_000)])
+  assert.deepEqual(asked, ['large+next'])
 })

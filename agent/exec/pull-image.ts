@@ -1,5 +1,5 @@
 import type { ImageInspect } from '../../src/api/engine/engine-json.ts'
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { NextImages, Task } from '../../src/api/swarm/objects.ts'
 import { imagesOfTask, loginFor } from '../../src/api/swarm/task-images.ts'
 import { abortable } from '../../src/base/abort.ts'
 import type { Clock } from '../../src/base/clock.ts'
@@ -12,6 +12,8 @@ import { familiarRepository, parseReference, splitRepository } from '../../src/a
 const PATIENCE_MS = 5_000
 /** Tasks of the same service version that start within this time share one request. */
 const SHARED_MS = 60_000
+/** An update does not wait for a node whose pulls make no progress for this long. */
+export const STALL_MS = 10_000
 /** By its text, because the failure of a pushed image only quotes the cause. */
 const NO_SPACE = /no space left on device/i
 
@@ -49,6 +51,12 @@ export interface TaskImagesOptions {
   readonly logger: Logger
 }
 
+/** An image for one version of a service. */
+interface Need extends Pick<Task, 'serviceId' | 'specVersion'> {
+  readonly image: string
+  readonly registryAuth: string
+}
+
 interface Pull {
   readonly done: Promise<void>
   readonly startedAtMs: number
@@ -67,7 +75,9 @@ export class TaskImages {
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #pulls = new Map<string, Pull>()
-  readonly #prefetches = new Map<string, Promise<void>>()
+  #progressAtMs = -Infinity
+  /** Running pulls from managers, which report no progress. */
+  #pushedPulls = 0
 
   constructor(options: TaskImagesOptions) {
     this.#pullPushed = options.pullPushed
@@ -84,28 +94,50 @@ export class TaskImages {
    * @throws ShoalError `pushed-image-unavailable`
    */
   async bring(task: Task, signal: AbortSignal): Promise<void> {
-    await Promise.all(imagesOfTask(task.spec).map(image => this.#bring(task, image, signal)))
+    signal.throwIfAborted()
+    const { serviceId, specVersion, spec } = task
+    const needs = imagesOfTask(spec).map(image => ({
+      serviceId,
+      specVersion,
+      image,
+      registryAuth: loginFor(image, spec),
+    }))
+    await abortable(Promise.all(needs.map(need => this.#bring(need))), signal)
   }
 
-  /** Starts to fetch a pushed image that a task will soon need. After a failure that task fetches it itself. */
-  prefetch(image: string): void {
-    if (this.#prefetches.has(image)) return
-    const fetch = async (): Promise<void> => {
-      if ((await this.#inspect(image)) === undefined) await this.#pullPushed?.(image, false)
+  /**
+   * Fetches the images that a task will soon need. That task repeats a pull that has failed, and joins one that stalls.
+   * @returns whether they are here
+   */
+  async prefetch(serviceId: string, next: NextImages, signal: AbortSignal): Promise<boolean> {
+    const { references, logins, specVersion } = next
+    const fetch = async (image: string, at: number): Promise<boolean> => {
+      try {
+        await this.#bring({ serviceId, specVersion, image, registryAuth: logins[at] ?? '' })
+        return (await this.#inspect(image)) !== undefined
+      } catch (err) {
+        this.#logger.debug('cannot prefetch image', { image, err })
+        return false
+      }
     }
-    const done = fetch()
-      .catch((err: unknown) => this.#logger.debug('cannot prefetch image', { image, err }))
-      .finally(() => this.#prefetches.delete(image))
-    this.#prefetches.set(image, done)
+    const over = new AbortController()
+    const fetched = Promise.all(references.map(fetch)).then(all => all.every(Boolean))
+    const stalled = this.#untilStalled(over.signal).then(() => false)
+    return abortable(Promise.race([fetched, stalled]), signal).finally(() => over.abort())
   }
 
-  async #bring(task: Task, image: string, signal: AbortSignal): Promise<void> {
-    const prefetch = this.#prefetches.get(image)
-    if (prefetch !== undefined) await abortable(prefetch, signal)
-    const here = await this.#inspect(image)
+  /** Looks at all pulls, because one shows no progress while another downloads their common layer. */
+  async #untilStalled(signal: AbortSignal): Promise<void> {
+    for (let quietMs = 0; quietMs < STALL_MS;) {
+      await this.#clock.sleep(STALL_MS - quietMs, signal)
+      quietMs = this.#pushedPulls > 0 ? 0 : this.#clock.monotonicMs() - this.#progressAtMs
+    }
+  }
+
+  async #bring(need: Need): Promise<void> {
+    const here = await this.#inspect(need.image)
     if (here?.Id !== undefined) await this.#cleaning?.noteUse(here.Id)
-    if (here !== undefined && !mayHaveMoved(image, here)) return
-    await abortable(this.#shared(task, image, here !== undefined), signal)
+    if (here === undefined || mayHaveMoved(need.image, here)) await this.#shared(need, here !== undefined)
   }
 
   async #inspect(image: string): Promise<ImageInspect | undefined> {
@@ -118,14 +150,15 @@ export class TaskImages {
   }
 
   /** A pull continues after the task that started it was stopped, because other tasks may wait for it. */
-  #shared(task: Task, image: string, isHere: boolean): Promise<void> {
+  #shared({ serviceId, specVersion, image, registryAuth }: Need, isHere: boolean): Promise<void> {
     const nowMs = this.#clock.monotonicMs()
-    for (const [key, { startedAtMs }] of this.#pulls) if (nowMs - startedAtMs > SHARED_MS) this.#pulls.delete(key)
-    const key = `${task.serviceId} ${task.specVersion} ${image}`
+    for (const [key, { startedAtMs, isOver }] of this.#pulls)
+      if (isOver && nowMs - startedAtMs > SHARED_MS) this.#pulls.delete(key)
+    const key = `${serviceId} ${specVersion} ${image}`
     const known = this.#pulls.get(key)
     // A prune may have removed the result of a finished pull.
     if (known !== undefined && (isHere || !known.isOver)) return known.done
-    const done = this.#pullWithRoom(image, loginFor(image, task.spec), isHere)
+    const done = this.#pullWithRoom(image, registryAuth, isHere)
       .catch((err: unknown) => {
         this.#logger.warn('cannot pull image', { image, isHere, err })
         if (isHere) return
@@ -150,8 +183,17 @@ export class TaskImages {
     }
   }
 
+  async #pullFromManagers(image: string, isHere: boolean): Promise<boolean> {
+    this.#pushedPulls++
+    try {
+      return (await this.#pullPushed?.(image, isHere)) ?? false
+    } finally {
+      this.#pushedPulls--
+    }
+  }
+
   async #pull(image: string, registryAuth: string, isHere: boolean): Promise<void> {
-    if (this.#pullPushed !== undefined && (await this.#pullPushed(image, isHere))) return
+    if (await this.#pullFromManagers(image, isHere)) return
     const silent = new AbortController()
     const timer = isHere
       ? this.#clock.after(PATIENCE_MS, () => {
@@ -178,7 +220,10 @@ export class TaskImages {
         silent.signal,
       )
       // The first line means that the registry has answered. A failure is thrown while the lines are read.
-      for await (const _line of lines ?? []) timer?.cancel()
+      for await (const line of lines ?? []) {
+        timer?.cancel()
+        if ('progress' in line) this.#progressAtMs = this.#clock.monotonicMs()
+      }
     } finally {
       timer?.cancel()
     }

@@ -61,7 +61,13 @@ export function applyTaskStatuses(
   for (const { taskId, status } of updates) {
     const task = tx.get('task', taskId)
     if (task === undefined || task.nodeId !== nodeId || status === undefined || !isNewStatus(task, status)) continue
-    tx.update('task', { ...task, status: { ...status, appliedAtMs: by.nowMs, appliedBy: by.managerId } })
+    // The time says since when a task runs, which a report of fetched images does not change.
+    const held = task.status && status.fetched && { ...task.status, fetched: status.fetched }
+    const isOnlyFetched = held !== undefined && !isNewStatus({ ...task, status: held }, status)
+    tx.update('task', {
+      ...task,
+      status: isOnlyFetched ? held : { ...status, appliedAtMs: by.nowMs, appliedBy: by.managerId },
+    })
   }
 }
 

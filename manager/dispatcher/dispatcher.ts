@@ -39,7 +39,7 @@ import { markDisconnected, markReconnected } from './mark-disconnected.ts'
 import { markDown } from './mark-down.ts'
 import { NetworkTableCache } from './network-table-cache.ts'
 import { NetworkTablePacer } from './network-table-pacer.ts'
-import { hasNewPushedImages } from './next-images.ts'
+import { tasksWithOtherImages } from './next-images.ts'
 import { nodeNotRegistered, RegistrationLimiter, registerNode } from './node-registration.ts'
 import { NodeSession } from './node-session.ts'
 import { HttpSecrets } from './http-secrets.ts'
@@ -347,9 +347,8 @@ export class Dispatcher implements AsyncDisposable {
       session?.wake('assignments')
     } else if (change.kind === 'service') {
       const view = this.#deps.store.view()
-      if (hasNewPushedImages(view, change.object, change.old))
-        for (const { id, nodeId } of view.tasksOfService(change.object.id))
-          this.#sessions.get(nodeId)?.wake('assignments', id)
+      for (const { id, nodeId } of tasksWithOtherImages(view, change.object, change.old))
+        this.#sessions.get(nodeId)?.wake('assignments', id)
     } else if (change.kind === 'network' && change.action === 'remove') {
       this.#balancers.forgetNetwork(change.object.id)
     } else if (change.kind === 'secret' && hasHttpIngress(this.#deps.store.view().cluster())) {

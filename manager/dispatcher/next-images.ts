@@ -1,35 +1,27 @@
-import type { Service, Task } from '../../src/api/swarm/objects.ts'
 import { supports } from '../../src/api/swarm/capability.ts'
-import { imagesOfTask } from '../../src/api/swarm/task-images.ts'
-import { isTaskDesired, isTaskLive } from '../../src/api/swarm/task-state.ts'
+import { nextImagesOf } from '../../src/api/swarm/next-images.ts'
+import type { Service, Task } from '../../src/api/swarm/objects.ts'
+import { imagesOfTask, loginFor } from '../../src/api/swarm/task-images.ts'
 import type { StoreView } from '../store/object-store.ts'
 
 /** A task as its node gets it: an outdated one names the images that its successor needs. */
 export function withNextImages(view: StoreView, task: Task): Task {
   const service = view.get('service', task.serviceId)
   if (service === undefined || service.specVersion === task.specVersion) return task
-  if (!isTaskLive(task) || !isTaskDesired(task)) return task
-  const own = imagesOfTask(task.spec)
-  const references = pushedImagesOf(view, service).filter(image => !own.includes(image))
   const node = view.get('node', task.nodeId)
-  // A node that is short of space fetches an image only when a task needs it.
-  const hasRoom = node?.description?.diskPressure === undefined
-  return references.length > 0 && hasRoom && supports(node, 'cluster-builds')
-    ? { ...task, nextImages: { references } }
-    : task
+  const references = nextImagesOf(service, task, node)
+  if (references.length === 0 || !supports(node, 'cluster-builds')) return task
+  // Older nodes fetch only the pushed ones, and need no login.
+  const logins = supports(node, 'early-pulls') ? references.map(image => loginFor(image, service.spec?.task)) : []
+  return { ...task, nextImages: { references, logins, specVersion: service.specVersion } }
 }
 
-export function hasNewPushedImages(view: StoreView, service: Service, old: Service | undefined): boolean {
-  if (old === undefined || old.specVersion === service.specVersion) return false
-  const before = imagesOfTask(old.spec?.task)
-  return pushedImagesOf(view, service).some(image => !before.includes(image))
-}
-
-/** Images of registries are left to their tasks, which have the credentials. */
-function pushedImagesOf(view: StoreView, service: Service): readonly string[] {
-  const pushed = view.cluster()?.imageCatalog?.images ?? []
-  return imagesOfTask(service.spec?.task).filter(image => {
-    const [, digest] = image.split('@')
-    return digest !== undefined && pushed.some(each => each.digest === digest)
+/** The tasks whose next images a change of their service may have changed. */
+export function tasksWithOtherImages(view: StoreView, service: Service, old: Service | undefined): readonly Task[] {
+  if (old === undefined || old.specVersion === service.specVersion) return []
+  const images = [...imagesOfTask(service.spec?.task), ...imagesOfTask(old.spec?.task)]
+  return view.tasksOfService(service.id).filter(task => {
+    const own = imagesOfTask(task.spec)
+    return images.some(image => !own.includes(image))
   })
 }

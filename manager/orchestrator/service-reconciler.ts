@@ -129,6 +129,7 @@ function concernsService(view: StoreView, task: Task, old: Task | undefined): bo
   // Its volumes may have begun to move while it was placed, or no longer hold it on a drained node.
   if ((old.volumes === undefined) !== (task.volumes === undefined)) return true
   if (task.restart?.excludesPredecessor === true && old.restart?.excludesPredecessor !== true) return true
+  if (task.status?.fetched?.specVersion !== old.status?.fetched?.specVersion) return true
   const turnsUnhealthy = task.status?.leaving === true && old.status?.leaving !== true
   if (stateOf(task) === 'running' && (stateOf(old) !== 'running' || turnsUnhealthy))
     return isSuccessor(task) || wasUpdated(view.get('service', task.serviceId))

@@ -2,6 +2,7 @@ import { updateConfigOf, type EffectiveUpdateConfig } from '../../src/api/swarm/
 import type { Service, Task } from '../../src/api/swarm/objects.ts'
 import { isTaskServing, isTerminal, occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
 import { dueToHttpErrors } from '../../src/api/swarm/update-messages.ts'
+import { awaitedImages } from './awaited-images.ts'
 import { awaitsRecovery, inheritedBy, type UpdateSlot } from './failed-slots.ts'
 import { isLeaving } from './leave-node.ts'
 import { newTask } from './new-task.ts'
@@ -144,7 +145,9 @@ function rollOn(plan: ServicePlan, split: readonly UpdateSlot[], rollout: Rollou
   const busy = countBusy(plan, noted, Math.max(config.delayMs, isFirstStep ? firstLookMs(plan) : 0))
   const free = config.parallelism === 0 ? Infinity : config.parallelism - busy
   const wait = (pending.length > 0 ? awaitedServices(plan) : undefined) ?? awaitedResponses(plan, config)
-  noteWait(plan, wait)
+  // With start-first the old task serves during the pull, and the new one may go to another node.
+  const fetching = config.order === 'stop-first' ? awaitedImages(plan, pending) : undefined
+  noteWait(plan, wait ?? fetching?.message)
   if (wait !== undefined) return
   const beforePause = slotsBeforePause(plan, split)
   let started = 0
@@ -152,6 +155,7 @@ function rollOn(plan: ServicePlan, split: readonly UpdateSlot[], rollout: Rollou
   const serves = ({ dirty }: UpdateSlot): boolean => dirty.some(isTaskServing)
   for (const slot of pending.toSorted((a, b) => Number(serves(a)) - Number(serves(b)))) {
     if (started >= beforePause || started >= free - (serves(slot) ? inherited : 0) || plan.isFull) break
+    if (fetching !== undefined && serves(slot)) break
     replace(plan, slot, config.order)
     started++
   }

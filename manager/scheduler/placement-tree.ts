@@ -8,6 +8,8 @@ export interface PlacementGroup {
   readonly serviceId: string
   /** Service and spec version, by which failures are counted. */
   readonly key: string
+  /** The nodes that have fetched the image for these tasks. */
+  readonly prepared?: ReadonlySet<string>
 }
 
 /** One placement preference, which divides the nodes into branches. */
@@ -23,6 +25,8 @@ export interface TreeLevel {
 interface Candidate {
   readonly load: NodeLoad
   readonly avoidance: number
+  /** 1 or 0. */
+  readonly prepared: number
   /** Number of the service's tasks. */
   tasks: number
 }
@@ -30,7 +34,7 @@ interface Candidate {
 /**
  * Chooses the node for the next task of a group. Each placement preference is a level of branches by label value, which
  * spreads the service's tasks over its branches or fills a preferred one first. Within the last level it takes the node
- * with the fewest tasks of the service, then the fewest in all.
+ * with the fewest tasks of the service, then one that has fetched their image, then the fewest tasks in all.
  */
 export class PlacementTree {
   readonly #branches: PlacementTree[]
@@ -45,6 +49,7 @@ export class PlacementTree {
     const candidates = loads.map(load => ({
       load,
       avoidance: avoidance(load, group.key),
+      prepared: Number(group.prepared?.has(load.node.id) === true),
       tasks: load.tasksOfService(group.serviceId),
     }))
     this.#serviceId = group.serviceId
@@ -100,7 +105,12 @@ export class PlacementTree {
 }
 
 function isBetter(a: Candidate, b: Candidate): boolean {
-  return (a.avoidance - b.avoidance || a.tasks - b.tasks || a.load.tasksTotal - b.load.tasksTotal) < 0
+  return (
+    (a.avoidance - b.avoidance ||
+      a.tasks - b.tasks ||
+      b.prepared - a.prepared ||
+      a.load.tasksTotal - b.load.tasksTotal) < 0
+  )
 }
 
 function avoidance(load: NodeLoad, group: string): number {

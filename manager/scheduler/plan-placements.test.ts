@@ -72,6 +72,20 @@ test('tasks of a service are spread evenly, counting those that are there', asyn
   )
 })
 
+test('a successor goes to the node that has fetched its image, but not to one that has failed to', async () => {
+  const placed = (fetched: { specVersion: number; hasImages: boolean }): Promise<unknown> =>
+    outcome(
+      node('a'),
+      node('b'),
+      task('other', {}, at('running', 'b', { serviceId: 'x' })),
+      task('old', {}, { nodeId: 'b', desiredState: 'shutdown', status: { state: 'running', fetched } }),
+      task('new', {}, { specVersion: 2, restart: { predecessorId: 'old' } }),
+    )
+  assert.deepEqual(await placed({ specVersion: 2, hasImages: true }), { b: 1 })
+  assert.deepEqual(await placed({ specVersion: 2, hasImages: false }), { a: 1 })
+  assert.deepEqual(await placed({ specVersion: 1, hasImages: true }), { a: 1 })
+})
+
 test('among nodes with equal tasks of the service the scheduler takes the one with fewest in all', async () => {
   const other = { serviceId: 'other' }
   assert.deepEqual(await outcome(node('a'), node('b'), task('r1', {}, at('running', 'a', other)), ...many(1)), { b: 1 })

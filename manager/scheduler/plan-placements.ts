@@ -149,7 +149,7 @@ class Run implements Disposable {
     if (free.length === 0) return
     const volumes = isSticky ? this.#homes.filterOf(this.#homes.needsOf(free[0] ?? first)) : undefined
     const all = volumes === undefined ? filters : [...filters, volumes]
-    const tree = this.#treeOf(first, [...this.#loads.values()], all)
+    const tree = this.#treeOf(first, [...this.#loads.values()], all, preparedNodes(this.#surroundings.view, free))
     for (const [index, task] of free.entries()) {
       // The task before it may have made the volume that this one shares.
       if (isSticky && index > 0 && this.#placeAtData(task, filters)) continue
@@ -196,11 +196,17 @@ class Run implements Disposable {
     return true
   }
 
-  #treeOf(task: Task, loads: readonly NodeLoad[], filters: readonly Filter[]): PlacementTree {
+  #treeOf(
+    task: Task,
+    loads: readonly NodeLoad[],
+    filters: readonly Filter[],
+    prepared?: ReadonlySet<string>,
+  ): PlacementTree {
     const fit = loads.filter(load => isFit(filters, load))
     return new PlacementTree(fit, treeLevels(task, this.#surroundings), {
       serviceId: task.serviceId,
       key: groupKey(task),
+      prepared,
     })
   }
 
@@ -246,6 +252,17 @@ class Run implements Disposable {
         this.placements.push({ kind: 'explain', taskId: task.id, err, excludesPredecessor })
     }
   }
+}
+
+/** The nodes of the tasks' predecessors that have fetched their image ahead. */
+function preparedNodes(view: StoreView, tasks: readonly Task[]): ReadonlySet<string> {
+  const nodeIds = new Set<string>()
+  for (const { restart, specVersion } of tasks) {
+    const before = restart === undefined ? undefined : view.get('task', restart.predecessorId)
+    const fetched = before?.status?.fetched
+    if (before !== undefined && fetched?.specVersion === specVersion && fetched.hasImages) nodeIds.add(before.nodeId)
+  }
+  return nodeIds
 }
 
 function wantsNeighbours([first]: readonly Task[]): boolean {

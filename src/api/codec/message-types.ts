@@ -373,6 +373,7 @@ import type {
   DiskPressure,
   Endpoint,
   FailingTask,
+  FetchReport,
   HttpCertificate,
   ImageCatalog,
   ImageOwner,
@@ -743,6 +744,7 @@ export interface MessageTypes {
   readonly ExplainPlacementResponse: ExplainPlacementResponse
   readonly ExternalCa: ExternalCa
   readonly FailingTask: FailingTask
+  readonly FetchReport: FetchReport
   readonly FilePacket: FilePacket
   readonly FileRange: FileRange
   readonly FileTarget: FileTarget

@@ -7068,12 +7068,28 @@ export const SCHEMA = {
          "type": "bool",
          "id": 9
         },
+        "fetched": {
+         "type": "FetchReport",
+         "id": 191
+        },
         "warning": {
          "type": "string",
          "id": 120,
          "options": {
           "proto3_optional": true
          }
+        }
+       }
+      },
+      "FetchReport": {
+       "fields": {
+        "specVersion": {
+         "type": "uint64",
+         "id": 1
+        },
+        "hasImages": {
+         "type": "bool",
+         "id": 2
         }
        }
       },
@@ -7302,6 +7318,15 @@ export const SCHEMA = {
          "rule": "repeated",
          "type": "string",
          "id": 1
+        },
+        "logins": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 2
+        },
+        "specVersion": {
+         "type": "uint64",
+         "id": 3
         }
        }
       },

@@ -26,6 +26,7 @@ const CAPABILITIES = [
       'followed-stacks',
     ],
   },
+  { number: 5, version: '0.2.0', adds: ['early-pulls'] },
 ] as const
 
 export type Ability = (typeof CAPABILITIES)[number]['adds'][number]

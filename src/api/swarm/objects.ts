@@ -315,8 +315,16 @@ export interface TaskStatus {
   readonly hostPorts: readonly PortConfig[]
   /** running, but excluded from load balancing, because its node is about to stop it */
   readonly leaving: boolean
+  /** absent until its node is done with next images */
+  readonly fetched?: FetchReport
   /** the task runs, but probably not as intended */
   readonly warning?: string
+}
+
+/** spec_version: that of the next images. has_images: false if a pull has failed or stalls. */
+export interface FetchReport {
+  readonly specVersion: number
+  readonly hasImages: boolean
 }
 
 export interface NetworkAttachment {
@@ -386,9 +394,14 @@ export interface Task {
   readonly nextImages?: NextImages
 }
 
-/** The pushed images of the task's successor, which its node fetches while the update is at other tasks. */
+/**
+ * The images of the task's successor, which its node fetches before the update stops a task.
+ * logins: one for each reference, maybe empty. spec_version: the successor's; 0 from a leader that awaits no report.
+ */
 export interface NextImages {
   readonly references: readonly string[]
+  readonly logins: readonly string[]
+  readonly specVersion: number
 }
 
 /**

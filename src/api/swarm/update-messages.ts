@@ -1,6 +1,7 @@
 /** Docker's UpdateStatus has only a state and a message, so managers write these texts and clients read them. */
 
 const ON_REQUEST = 'paused on request'
+const TO_FETCH = 'to fetch the image'
 const HTTP_ERRORS = /due to HTTP errors of task (\w+): ([^;]*)/
 
 export function pausedOnRequest(what: 'update' | 'rollback'): string {
@@ -19,6 +20,14 @@ export function plannedPause(replaced: number, total: number): string {
 
 export function isPlannedPause(message: string): boolean {
   return message.includes(`${ON_REQUEST} after `)
+}
+
+export function waitsForImage(nodes: string): string {
+  return `update waits for ${nodes} ${TO_FETCH}`
+}
+
+export function isWaitForImage(message: string): boolean {
+  return message.endsWith(TO_FETCH)
 }
 
 export function dueToHttpErrors(task: {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Service, Task, TaskState } from '../../api/engine/swarm-json.ts'
-import { dueToHttpErrors } from '../../api/swarm/update-messages.ts'
+import { dueToHttpErrors, waitsForImage } from '../../api/swarm/update-messages.ts'
 import { progressOf, type Earlier } from './service-progress.ts'
 
 const NEW: Earlier = { ended: new Set() }
@@ -99,4 +99,11 @@ test('an update that waits for a task with HTTP errors fails with that task, tho
     isFinal: false,
     taskId: '1',
   })
+})
+
+test('the progress names the nodes whose fetch an update waits for', () => {
+  const noteOf = (Message: string): string =>
+    progressOf({ ...SERVICE, UpdateStatus: { State: 'updating', Message } }, [], NEW).note
+  assert.equal(noteOf(waitsForImage('h2')), 'update waits for h2 to fetch the image')
+  assert.equal(noteOf('update in progress'), '')
 })

@@ -1,5 +1,5 @@
 import type { Service, Task } from '../../api/engine/swarm-json.ts'
-import { httpErrorsIn, isPausedOnRequest, isPlannedPause } from '../../api/swarm/update-messages.ts'
+import { httpErrorsIn, isPausedOnRequest, isPlannedPause, isWaitForImage } from '../../api/swarm/update-messages.ts'
 import { slotOf } from '../output/task-list.ts'
 
 /** Failures after which a service counts as failed: with the default restart delay of 5 s, some 10 s. */
@@ -57,9 +57,11 @@ export function progressOf(service: Service, tasks: readonly Task[], earlier: Ea
   const isDone = done >= wanted && !isUpdating
   const failed = present.filter(task => hasFailed(service, task) && !earlier.ended.has(task.ID ?? ''))
   const last = newest(failed)
-  const isPaused = state.endsWith('paused') && isPausedOnRequest(service.UpdateStatus?.Message ?? '')
+  const message = service.UpdateStatus?.Message ?? ''
+  const isPaused = state.endsWith('paused') && isPausedOnRequest(message)
   const isHeld = isPaused && live.every(task => stateOf(task) === 'running')
-  const common = { name, done, wanted, isDone, note: noteOf(live, last), ...(isHeld && { isHeld }) }
+  const note = noteOf(live, last) || (isWaitForImage(message) ? message : '')
+  const common = { name, done, wanted, isDone, note, ...(isHeld && { isHeld }) }
   const failure = failureOf(service, { live, failed, isDone, isPaused, before: earlier.updateStatus })
   return failure === undefined ? common : { ...common, failure }
 }

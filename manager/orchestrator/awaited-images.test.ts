@@ -1,0 +1,112 @@
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { make, type Draft } from '../../src/api/codec/codec.ts'
+import { CAPABILITY } from '../../src/api/swarm/capability.ts'
+import type { Node, Task } from '../../src/api/swarm/objects.ts'
+import { nodeDraft, serviceDraft, TaskWorld, withImage } from '../../test/support/task-world.ts'
+import { applyTaskStatuses } from '../dispatcher/apply-task-statuses.ts'
+import { IMAGE_WAIT_MS } from './awaited-images.ts'
+
+const A_WHILE_MS = 20_000
+
+/** A task on each node, whose update from image "a" has just begun. */
+async function updating({ spec = {}, change = withImage('b'), nodes = ['n1', 'n2'] } = {}) {
+  const world = await TaskWorld.create([...nodes.map(nodeDraft), serviceDraft({ global: {}, ...spec })])
+  for (const id of nodes) await changeNode(world, id, { description: { capability: CAPABILITY } })
+  await world.updateService(change)
+  await world.run()
+  return world
+}
+
+async function changeNode(world: TaskWorld, id: string, change: Draft<Node>): Promise<void> {
+  await world.store.update(tx => tx.update('node', make('Node', { ...tx.get('node', id), ...change })))
+  await world.advance(A_WHILE_MS)
+}
+
+const taskOn = (world: TaskWorld, id: string): Task =>
+  world.live().find(({ nodeId }) => nodeId === id) ?? assert.fail(id)
+const imageOn = (world: TaskWorld, id: string): string => taskOn(world, id).spec?.container?.image ?? ''
+const images = (world: TaskWorld): string => imageOn(world, 'n1') + imageOn(world, 'n2')
+const message = (world: TaskWorld): string | undefined => world.service().updateStatus?.message
+
+async function report(world: TaskWorld, nodeId: string, hasImages = true): Promise<void> {
+  const { id, status } = taskOn(world, nodeId)
+  const fetched = { specVersion: world.service().specVersion, hasImages }
+  const update = { taskId: id, status: status && { ...status, fetched } }
+  await world.store.update(tx => applyTaskStatuses(tx, nodeId, [update], { nowMs: world.nowMs, managerId: 'm' }))
+  await world.advance(A_WHILE_MS)
+}
+
+test('an update stops no task until each node has fetched the image or failed to', async () => {
+  const world = await updating()
+  const { status } = taskOn(world, 'n1')
+  await report(world, 'n1')
+  assert.equal(images(world), 'aa')
+  assert.equal(taskOn(world, 'n1').status?.appliedAtMs, status?.appliedAtMs, 'the task is no younger')
+  await report(world, 'n2', false)
+  assert.deepEqual([images(world), message(world)], ['bb', 'update completed'])
+})
+
+test('a wait is shown after some seconds, with the last nodes by name', async () => {
+  const world = await updating({ nodes: ['n1', 'n2', 'n3', 'n4'] })
+  assert.equal(message(world), 'update in progress')
+  await world.advance(A_WHILE_MS)
+  assert.equal(message(world), 'update waits for its nodes to fetch the image')
+  await report(world, 'n2')
+  assert.equal(message(world), 'update waits for n1, n3, n4 to fetch the image')
+})
+
+test('an update goes on without a report after five minutes', async () => {
+  const world = await updating()
+  await world.advance(IMAGE_WAIT_MS)
+  assert.equal(images(world), 'bb')
+})
+
+for (const [what, change, waits] of [
+  ['is down', { status: { state: 'down' } }, false],
+  ['is drained', { spec: { availability: 'drain' } }, false],
+  ['is older', { description: { capability: 4 } }, false],
+  ['is short of space', { description: { capability: CAPABILITY, diskPressure: {} } }, false],
+  ['looks for the next leader', { status: { state: 'disconnected' } }, true],
+  ['has not reached the new leader yet', { status: { state: 'unknown' } }, true],
+] as const)
+  test(`an update ${waits ? 'waits' : 'does not wait'} for a node that ${what}`, async () => {
+    const world = await updating()
+    await report(world, 'n1')
+    await changeNode(world, 'n2', change)
+    assert.equal(imageOn(world, 'n1'), waits ? 'a' : 'b')
+  })
+
+test('a task that does not serve is replaced during the wait', async () => {
+  const world = await updating()
+  await world.turnUnhealthy(taskOn(world, 'n2'))
+  await world.run()
+  assert.equal(images(world), 'ab')
+})
+
+test('a second update waits for its own image', async () => {
+  const world = await updating()
+  await report(world, 'n1')
+  await world.updateService(withImage('c'))
+  await report(world, 'n2')
+  assert.equal(images(world), 'aa')
+  await report(world, 'n1')
+  assert.equal(images(world), 'cc')
+})
+
+test('start-first and an unchanged image wait for nothing', async () => {
+  assert.equal(images(await updating({ spec: { update: { order: 'start-first' } } })), 'bb')
+  const forced = await updating({
+    change: spec => make('ServiceSpec', { ...spec, task: { ...spec.task, forceUpdate: 1 } }),
+  })
+  assert.ok(forced.live().every(task => task.spec?.forceUpdate === 1))
+})
+
+test('a rollback waits for nothing', async () => {
+  const world = await updating({ spec: { update: { failureAction: 'rollback', monitorNs: 60e9 } } })
+  for (const id of ['n1', 'n2']) await report(world, id)
+  assert.equal(images(world), 'bb')
+  await world.fail(taskOn(world, 'n2'))
+  await world.advance(A_WHILE_MS)
+  assert.equal(images(world), 'aa')
+})

@@ -1,0 +1,52 @@
+import { supports } from '../../src/api/swarm/capability.ts'
+import { nextImagesOf } from '../../src/api/swarm/next-images.ts'
+import type { Node, Task } from '../../src/api/swarm/objects.ts'
+import { isTaskServing } from '../../src/api/swarm/task-state.ts'
+import { waitsForImage } from '../../src/api/swarm/update-messages.ts'
+import type { UpdateSlot } from './failed-slots.ts'
+import type { ServicePlan } from './service-plan.ts'
+
+/** One slow node must not hold an update for long. Its task then waits for the rest of the download. */
+export const IMAGE_WAIT_MS = 5 * 60_000
+/** Shorter waits are not shown: each message is a new version of the service, which fails a client's own update. */
+const QUIET_MS = 3_000
+const NAMED_NODES_MAX = 3
+
+/**
+ * Whether a stop-first update leaves the serving tasks alone, because nodes still fetch its images. A rollback never
+ * waits: it is urgent, and nodes keep its images.
+ * @returns undefined if it does not wait
+ */
+export function awaitedImages(
+  plan: ServicePlan,
+  pending: readonly UpdateSlot[],
+): { readonly message?: string } | undefined {
+  const status = plan.service.updateStatus
+  if (status?.state !== 'updating' || plan.nowMs >= status.startedAtMs + IMAGE_WAIT_MS) return undefined
+  const nodes = fetchingNodes(plan, pending)
+  if (nodes.length === 0) return undefined
+  const isQuiet = plan.nowMs < status.startedAtMs + QUIET_MS
+  plan.wakeAt(status.startedAtMs + (isQuiet ? QUIET_MS : IMAGE_WAIT_MS))
+  if (isQuiet) return {}
+  const names = nodes.map(({ id, description }) => description?.hostname || id).sort()
+  return { message: waitsForImage(names.length > NAMED_NODES_MAX ? 'its nodes' : names.join(', ')) }
+}
+
+/** At most one more than a message names. */
+function fetchingNodes(plan: ServicePlan, pending: readonly UpdateSlot[]): readonly Node[] {
+  const nodes = new Set<Node>()
+  for (const { dirty } of pending) {
+    for (const task of dirty) {
+      const node = plan.node(task.nodeId)
+      if (node !== undefined && isFetching(plan, task, node)) nodes.add(node)
+    }
+    if (nodes.size > NAMED_NODES_MAX) break
+  }
+  return [...nodes]
+}
+
+function isFetching({ service }: ServicePlan, task: Task, node: Node): boolean {
+  if (task.status?.fetched?.specVersion === service.specVersion || !isTaskServing(task)) return false
+  // While the leader changes, nodes are disconnected or unknown, and go on fetching.
+  return node.status?.state !== 'down' && nextImagesOf(service, task, node).length > 0 && supports(node, 'early-pulls')
+}

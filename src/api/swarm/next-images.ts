@@ -1,0 +1,14 @@
+import { nodeMeetsConstraints } from './constraint.ts'
+import type { Node, Service, Task } from './objects.ts'
+import { imagesOfTask } from './task-images.ts'
+import { isTaskDesired, isTaskLive } from './task-state.ts'
+
+/** The images that the task's node fetches ahead, since the task's successor will probably need them there. */
+export function nextImagesOf(service: Service, task: Task, node: Node | undefined): readonly string[] {
+  if (node?.spec?.availability !== 'active' || service.specVersion === task.specVersion) return []
+  // A node that is short of space fetches an image only when a task needs it.
+  if (!isTaskLive(task) || !isTaskDesired(task) || node.description?.diskPressure !== undefined) return []
+  const own = imagesOfTask(task.spec)
+  const next = imagesOfTask(service.spec?.task).filter(image => !own.includes(image))
+  return next.length > 0 && nodeMeetsConstraints(service.spec?.task?.placement?.constraints, node) ? next : []
+}
