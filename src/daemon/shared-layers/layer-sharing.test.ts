@@ -1,10 +1,11 @@
 /** Real engines and ports on loopback, with the leader's board. */
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
-import { statSync } from 'node:fs'
+import { statSync, symlinkSync } from 'node:fs'
 import { Readable } from 'node:stream'
 import { afterEach, test } from 'node:test'
 import { gzipSync } from 'node:zlib'
+import { diskFull } from '../../../agent/disk/durable-file.ts'
 import type { PullDetour } from '../../../agent/engine/engine.ts'
 import type { PullSource } from '../../../agent/engine/registry/pull-image.ts'
 import { NodePort } from '../../../agent/node-port/node-port.ts'
@@ -20,6 +21,7 @@ import { CryptoRandom } from '../../platform/clock/crypto-random.ts'
 import { SystemClock } from '../../platform/clock/system-clock.ts'
 import { MemoryLogger } from '../../platform/log/memory-logger.ts'
 import { LayerSharing } from './layer-sharing.ts'
+import { readLayer } from './offered-content.ts'
 
 const LAYER_BYTES = 2 ** 20
 const ADDRESS = '127.0.0.1'
@@ -67,7 +69,7 @@ async function cluster() {
       assert.deepEqual((await engine.images.inspect(image)).RootFS?.Layers, [digestOf(tar)])
     }
     const hasData = (): boolean => engine.downloadPaths(digestOf(layer)).some(path => sizeOf(path) >= LAYER_BYTES / 2)
-    return { pull, state, hasData }
+    return { pull, state, hasData, engine }
   }
   const gets = (what: string): readonly string[] =>
     registry.requests.filter(request => request.startsWith('GET') && request.includes(what))
@@ -151,4 +153,46 @@ test('a node that the registry refuses asks no neighbour', async () => {
   registry.behaviour.auth = { kind: 'basic', username: 'user', password: 'secret' }
   await assert.rejects(b.pull(), /no basic auth credentials/)
   assert.equal(a.state.connections, 0)
+})
+
+test('a transfer outlasts its leader, and the next leader costs one more download', async () => {
+  const { leader, node, gets, layer } = await cluster()
+  const [a, b, rest] = [await node('a'), await node('b'), createLatch()]
+  const first = a.pull(halting(layer, rest.opened))
+  await until(a.hasData)
+  const second = b.pull()
+  await until(b.hasData)
+  leader.board = new BlobBoard()
+  rest.open()
+  await Promise.all([first, second])
+  assert.equal(gets(digestOf(layer)).length, 0)
+  for (const name of ['c', 'd']) await (await node(name)).pull()
+  assert.equal(gets(digestOf(layer)).length, 1)
+})
+
+for (const [what, error, attempts] of [
+  ['a full disk', diskFull('layer', undefined), 1],
+  ['an exceeded quota', Object.assign(new Error('write'), { code: 'EDQUOT' }), 1],
+  ['a failure that only quotes a full disk', new Error('bad member "no space left on device"'), 2],
+] as const)
+  test(`after ${what} the receiver ${attempts > 1 ? 'repeats' : 'does not repeat'} its pull`, async t => {
+    const { node } = await cluster()
+    const [a, b] = [await node('a'), await node('b')]
+    await a.pull()
+    const keep = t.mock.method(b.engine.imageStore.layers, 'keep', () => Promise.reject(error))
+    await assert.rejects(b.pull())
+    assert.equal(keep.mock.callCount(), attempts)
+    keep.mock.restore()
+    await b.pull()
+  })
+
+test('a holder waits for a file that is not there yet, and gives up one that it cannot open', async () => {
+  const { engine, root } = await open()
+  const [path, digest] = [`${root}/download`, digestOf(Buffer.from('layer'))]
+  const layer = { digest, diffId: digest, size: 1, hasBegun: true, isPulling: true }
+  const read = readLayer(layer, { layers: engine.imageStore.layers, downloadPaths: () => [path] }, new SystemClock())
+  const chunks = read(0, new AbortController().signal)[Symbol.asyncIterator]()
+  assert.deepEqual((await chunks.next()).value, new Uint8Array())
+  symlinkSync(path, path)
+  await assert.rejects(chunks.next(), { code: 'ELOOP' })
 })

@@ -1,12 +1,10 @@
 import type { PullDetour } from '../../../agent/engine/engine.ts'
 import type { TaskPull } from '../../../agent/exec/pull-image.ts'
-import { messageOf } from '../../base/errors.ts'
+import { hasCode, isDiskFull, messageOf } from '../../base/errors.ts'
 import { Neighbours, type NeighboursParts } from './neighbours.ts'
 import type { LayerFiles } from './offered-content.ts'
 import { OwnOffers, type OwnOffersParts } from './own-offers.ts'
 import { SharedSource } from './shared-source.ts'
-
-const NO_SPACE = /no space left on device/i
 
 export interface LayerSharingParts extends OwnOffersParts, NeighboursParts {
   readonly files: LayerFiles
@@ -37,8 +35,9 @@ export class LayerSharing implements Disposable {
           return result
         } catch (error) {
           source.end(false)
+          const isFull = isDiskFull(error) || hasCode(error, 'disk-full')
+          if (signal.aborted || !source.hasUsedNeighbours || isFull) throw error
           const reason = messageOf(error)
-          if (signal.aborted || !source.hasUsedNeighbours || NO_SPACE.test(reason)) throw error
           logger.warn('a pull with layers of other nodes failed, and is repeated with the registry', { image, reason })
           neighbours.usesRegistry = true
         }

@@ -59,13 +59,22 @@ export function readLayer(layer: ArrivingLayer, files: LayerFiles, clock: Clock)
 }
 
 async function openLayer({ digest, diffId }: ArrivingLayer, files: LayerFiles): Promise<FileHandle | undefined> {
-  const openIfThere = (path: string): Promise<FileHandle | undefined> => open(path, 'r').catch(() => undefined)
   for (const path of files.downloadPaths(digest)) {
     const file = await openIfThere(path)
     if (file !== undefined) return file
   }
   const stored = await files.layers.get(diffId)
   return stored?.blob?.digest === digest ? openIfThere(files.layers.blobPath(diffId)) : undefined
+}
+
+/** Other failures end the connection, so that the receiver turns to the next source instead of waiting. */
+async function openIfThere(path: string): Promise<FileHandle | undefined> {
+  try {
+    return await open(path, 'r')
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined
+    throw error
+  }
 }
 
 async function* follow(
