@@ -33,4 +33,6 @@ install_by_apt() {
   run_apt "$@" || { dpkg --configure -a || true; update_apt || true; run_apt "$@"; } || return
   [ ! -e "$is_haproxy_new" ] || systemctl -q disable --now haproxy 2>/dev/null || true
   rm -f "$is_haproxy_new"
+  # Apart, because it only makes pulls faster, and not every host's repositories have it.
+  command -v igzip >/dev/null || run_apt install isal 2>/dev/null || true
 }
