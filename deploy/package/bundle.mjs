@@ -20,6 +20,8 @@ const PROGRAMS = [
 const APART = ['age-encryption', 'protobufjs', 'tar-stream', 'yaml']
 /** A character that `keepAscii` escapes moves the places after it, up to the end of its line. */
 const LINE_LENGTH = 500
+/** As long as `import`, whose place it takes, so that the source maps stay right. */
+const LOAD_PART = '$part$'
 const NO_HASH = '-'.repeat(16)
 const COMMON = {
   absWorkingDir: root,
@@ -50,12 +52,28 @@ async function bundleProgram(program) {
     legalComments: 'none',
     external: ['koffi', 'classic-level'],
     banner: {
-      js: "import{createRequire as shoalRequire}from'node:module';const require=shoalRequire(import.meta.url);",
+      js:
+        `import{loadPart as ${LOAD_PART}}from'./load-part.js';` +
+        "import{createRequire as shoalRequire}from'node:module';const require=shoalRequire(import.meta.url);",
     },
     plugins: [{ name: 'places', setup: keepPlaces(dirname(join(root, 'bundle', program))) }],
   })
+  cpSync(join(import.meta.dirname, 'load-part.mjs'), join(root, 'bundle', dirname(program), 'load-part.js'))
+  for (const [file, { imports }] of Object.entries(metafile.outputs)) useLoadPart(join(root, file), imports)
   for (const file of Object.keys(metafile.outputs)) (file.endsWith('.map') ? keepLines : keepAscii)(join(root, file))
   return Object.keys(metafile.inputs)
+}
+
+/** Lets load-part.mjs import the parts that a file loads on demand. */
+function useLoadPart(file, imports) {
+  let left = imports.filter(({ kind, external }) => kind === 'dynamic-import' && !external).length
+  if (left === 0) return
+  const text = readFileSync(file, 'utf8').replace(/\bimport(?=\(\s*"\.\/part-)/g, () => {
+    left--
+    return LOAD_PART
+  })
+  if (left !== 0) throw new Error(`${file}: ${left} imports of parts were not found`)
+  writeFileSync(file, text)
 }
 
 /** One place for each line of the sources, which is enough for a stack trace and a fifth of the map. */
