@@ -7,6 +7,7 @@ import { CONTROL_RPC, MANAGER_ADMIN_RPC, RAFT_MEMBERSHIP_RPC } from '../../../sr
 import type { ManagerStatusResponse, UpdateObjectRequest } from '../../../src/api/swarm/control.ts'
 import { defaultClusterSpec } from '../../../src/api/swarm/default-cluster-spec.ts'
 import type { Config } from '../../../src/api/swarm/objects.ts'
+import { requestCertificate } from '../../../src/ca/ca-client.ts'
 import { createJoinToken } from '../../../src/ca/join-token.ts'
 import type { ManagerConfig, ManagerOrders } from '../../../src/node/manager-config.ts'
 import { MANAGER_NODE_ARGUMENTS } from '../../../src/node/manager-process.ts'
@@ -14,7 +15,8 @@ import { CertificateFiles } from '../../../src/platform/certificates/certificate
 import { CryptoRandom } from '../../../src/platform/clock/crypto-random.ts'
 import type { RpcClient } from '../../../src/base/rpc.ts'
 import { SystemClock } from '../../../src/platform/clock/system-clock.ts'
-import { createInsecureDialer } from '../../../src/platform/rpc/grpc-dialer.ts'
+import { fixedCredentials } from '../../../src/platform/rpc/credentials-source.ts'
+import { createInsecureDialer, GrpcDialer } from '../../../src/platform/rpc/grpc-dialer.ts'
 import { createTestCluster, type TestCluster } from '../../support/test-cluster.ts'
 import { eventually } from '../../support/until.ts'
 import { Child } from './child.ts'
@@ -47,6 +49,7 @@ export class ManagerCluster implements Subject {
   readonly name = 'shoal'
   readonly #folder: string
   readonly #trust: TestCluster = createTestCluster(CLUSTER_ID)
+  readonly #managerToken = createJoinToken(this.#trust.root.certPem, new CryptoRandom())
   readonly #nodeArgs: readonly string[]
   readonly #environment: Readonly<Record<string, string>>
   readonly #children: Child[] = []
@@ -85,7 +88,7 @@ export class ManagerCluster implements Subject {
       ),
     )
     const isVoter = async (): Promise<true | undefined> => {
-      await using client = this.#dialer.dial(this.#socket(i))
+      await using client = this.#dialer.dial(this.socket(i))
       const { members, selfId } = await client.unary(RAFT_MEMBERSHIP_RPC.members, {})
       const self = members.find(member => member.raftId === selfId)
       return ((await this.status(i)).hasLeader && self !== undefined && !self.learner) || undefined
@@ -95,7 +98,7 @@ export class ManagerCluster implements Subject {
   }
 
   async status(i: number): Promise<ManagerStatusResponse> {
-    await using client = this.#dialer.dial(this.#socket(i))
+    await using client = this.#dialer.dial(this.socket(i))
     return await client.unary(MANAGER_ADMIN_RPC.status, {})
   }
 
@@ -109,7 +112,14 @@ export class ManagerCluster implements Subject {
 
   /** As a daemon calls the manager of its host. */
   async caller(): Promise<RpcClient> {
-    return new CallStreamClient(this.#dialer, this.#socket(await this.leader()), new SystemClock())
+    return new CallStreamClient(this.#dialer, this.socket(await this.leader()), new SystemClock())
+  }
+
+  /** Issues a worker's certificate. @returns dials the manager of a number as that worker */
+  workerDialer(nodeId: string): (i: number) => RpcClient {
+    const credentials = this.#trust.node(nodeId, 'worker')
+    const dialer = new GrpcDialer({ credentials: fixedCredentials(credentials) })
+    return i => dialer.dial(`127.0.0.1:${FIRST_PORT + i}`)
   }
 
   /** Each key is a config; a put is an update of its one label, with the version the last one answered. */
@@ -125,7 +135,7 @@ export class ManagerCluster implements Subject {
         )),
       )
     }
-    const calls = await LeanCalls.connect(this.#socket(await this.leader()))
+    const calls = await LeanCalls.connect(this.socket(await this.leader()))
     return {
       put: async (key, value) => {
         configs[key] = await updateConfig(calls, configs[key] as Config, value)
@@ -138,18 +148,18 @@ export class ManagerCluster implements Subject {
     await Promise.all(this.#children.map(child => child[Symbol.asyncDispose]()))
   }
 
-  #socket(i: number): string {
+  /** The address for callers on the manager's host. */
+  socket(i: number): string {
     return `unix:${join(this.#folder, `manager${i}.sock`)}`
   }
 
   async #configure(i: number): Promise<string> {
-    const nodeId = `benchnode${i}`
     const stateFolder = join(this.#folder, `manager${i}`)
     const certificateFolder = join(this.#folder, `certificates${i}`)
     mkdirSync(stateFolder, { recursive: true })
-    const { rootCertsPem, certPem, keyPem } = this.#trust.node(nodeId, 'manager')
+    const { nodeId, certPem, keyPem } = await this.#certify(i)
     const files = new CertificateFiles(certificateFolder)
-    await files.saveRoot(rootCertsPem)
+    await files.saveRoot(this.#trust.root.certPem)
     await files.saveNode({ certPem, keyPem })
     const address = `127.0.0.1:${FIRST_PORT + i}`
     const config: ManagerConfig = {
@@ -157,7 +167,7 @@ export class ManagerCluster implements Subject {
       clusterId: CLUSTER_ID,
       listenAddress: address,
       advertiseAddress: address,
-      socketPath: this.#socket(i).slice('unix:'.length),
+      socketPath: this.socket(i).slice('unix:'.length),
       certificateFolder,
       stateFolder,
       logLevel: 'error',
@@ -166,6 +176,20 @@ export class ManagerCluster implements Subject {
     const path = join(this.#folder, `manager${i}.json`)
     writeFileSync(path, JSON.stringify(config))
     return path
+  }
+
+  /** All but the first join with the token, because the leader admits only nodes that its store has as managers. */
+  async #certify(i: number): Promise<{ readonly nodeId: string; readonly certPem: string; readonly keyPem: string }> {
+    if (i === 0) return { nodeId: 'benchnode', ...this.#trust.node('benchnode', 'manager') }
+    const rootCertPem = this.#trust.root.certPem
+    const { identity, certPem, keyPem } = await requestCertificate({
+      dialer: new GrpcDialer({ credentials: fixedCredentials({ rootCertsPem: rootCertPem }) }),
+      address: `127.0.0.1:${FIRST_PORT}`,
+      rootCertPem,
+      nowMs: Date.now(),
+      token: this.#managerToken,
+    })
+    return { nodeId: identity.nodeId, certPem, keyPem }
   }
 
   #orders(i: number): ManagerOrders {
@@ -179,7 +203,7 @@ export class ManagerCluster implements Subject {
         rootCertPem: root.certPem,
         rootKeyPem: root.keyPem,
         workerToken: token(),
-        managerToken: token(),
+        managerToken: this.#managerToken,
         addressPool: [],
         subnetSize: 0,
         dataPathPort: 0,
