@@ -75,3 +75,14 @@ test('a change with 100,000 entries shares all but a little', () => {
 function sortedValues(model: ReadonlyMap<string, number>): number[] {
   return [...model].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, value]) => value)
 }
+
+test('short keys, and keys beyond ASCII, are in the order of their code units', () => {
+  const random = new SeededRandom(9)
+  const letters = '\0a~\x7f\x80é\uffff'
+  const keys = Array.from({ length: 5000 }, () =>
+    Array.from({ length: randomInt(random, 7) }, () => letters.charAt(randomInt(random, letters.length))).join(''),
+  )
+  const map = keys.reduce((before, key) => before.set(key, key), SortedMap.empty<string>())
+  assert.deepEqual(map.values(), [...new Set(keys)].sort())
+  for (const key of keys) assert.equal(map.get(key), key)
+})

@@ -11,6 +11,8 @@ export type Edit = object
 interface Keys {
   /** The first key of each child, or the key of each value. Trees share this array until one of them changes it. */
   keys: string[]
+  /** headOf() each key, shared likewise. A search reads these, since each key of a large map is a miss of the cache. */
+  heads: number[]
   keysEdit: Edit | undefined
   readonly edit: Edit | undefined
 }
@@ -38,7 +40,7 @@ export class SortedMap<V> {
   }
 
   static empty<V>(): SortedMap<V> {
-    return new SortedMap<V>({ keys: [], keysEdit: undefined, edit: undefined, values: [] }, 0)
+    return new SortedMap<V>({ keys: [], heads: [], keysEdit: undefined, edit: undefined, values: [] }, 0)
   }
 
   /** Creates a map from entries in any order, each key once. Much faster than repeated set(). */
@@ -47,6 +49,7 @@ export class SortedMap<V> {
     const sorted = [...entries].sort(([a], [b]) => (a < b ? -1 : 1))
     let level: readonly Tree<V>[] = inParts(sorted, LEAF_MAX).map(part => ({
       keys: part.map(([key]) => key),
+      heads: part.map(([key]) => headOf(key)),
       keysEdit: undefined,
       edit: undefined,
       values: part.map(([, value]) => value),
@@ -56,9 +59,9 @@ export class SortedMap<V> {
   }
 
   get(key: string): V | undefined {
-    const { keys, values } = this.#leafOf(key)
-    const at = lowerBound(keys, key)
-    return keys[at] === key ? values[at] : undefined
+    const leaf = this.#leafOf(key)
+    const at = search(leaf, key)
+    return at < 0 ? undefined : leaf.values[at]
   }
 
   set(key: string, value: V, edit: Edit = {}): SortedMap<V> {
@@ -94,8 +97,7 @@ export class SortedMap<V> {
 
   /** Also true for a value that is undefined. */
   #has(key: string): boolean {
-    const leaf = this.#leafOf(key)
-    return leaf.keys[lowerBound(leaf.keys, key)] === key
+    return search(this.#leafOf(key), key) >= 0
   }
 
   #leafOf(key: string): Leaf<V> {
@@ -108,6 +110,7 @@ export class SortedMap<V> {
 function branchOf<V>(children: readonly Tree<V>[], edit: Edit | undefined): Branch<V> {
   return {
     keys: children.map(child => child.keys[0] as string),
+    heads: children.map(child => child.heads[0] as number),
     keysEdit: edit,
     edit,
     children: [...children],
@@ -123,23 +126,38 @@ function inParts<T>(items: readonly T[], countMax: number): readonly (readonly T
 /** The tree itself if this edit owns it, else a copy that it owns. */
 function editable<V>(tree: Tree<V>, edit: Edit): Tree<V> {
   if (tree.edit === edit) return tree
-  const { keys } = tree
+  const { keys, heads } = tree
   return 'children' in tree
-    ? { keys, keysEdit: undefined, edit, children: tree.children.slice() }
-    : { keys, keysEdit: undefined, edit, values: tree.values.slice() }
+    ? { keys, heads, keysEdit: undefined, edit, children: tree.children.slice() }
+    : { keys, heads, keysEdit: undefined, edit, values: tree.values.slice() }
 }
 
-/** The keys as an array that may be changed. @param tree owned by the edit */
-function ownKeys(tree: Keys): string[] {
-  if (tree.keysEdit !== tree.edit) {
-    tree.keys = tree.keys.slice()
-    tree.keysEdit = tree.edit
-  }
-  return tree.keys
+/** Makes keys and heads arrays that may be changed. @param tree owned by the edit */
+function ownKeys(tree: Keys): void {
+  if (tree.keysEdit === tree.edit) return
+  tree.keys = tree.keys.slice()
+  tree.heads = tree.heads.slice()
+  tree.keysEdit = tree.edit
 }
 
 function setKey(tree: Keys, at: number, key: string): void {
-  if (tree.keys[at] !== key) ownKeys(tree)[at] = key
+  if (tree.keys[at] === key) return
+  ownKeys(tree)
+  tree.keys[at] = key
+  tree.heads[at] = headOf(key)
+}
+
+/** Copies, because an array that grows in place takes half as much again. */
+function insertKey(tree: Keys, at: number, key: string): void {
+  tree.keys = tree.keys.toSpliced(at, 0, key)
+  tree.heads = tree.heads.toSpliced(at, 0, headOf(key))
+  tree.keysEdit = tree.edit
+}
+
+function removeKey(tree: Keys, at: number): void {
+  ownKeys(tree)
+  tree.keys.splice(at, 1)
+  tree.heads.splice(at, 1)
 }
 
 /**
@@ -149,21 +167,21 @@ function setKey(tree: Keys, at: number, key: string): void {
  */
 function insert<V>(tree: Tree<V>, key: string, value: V, isLast: boolean, edit: Edit): boolean | Tree<V> {
   if (!('children' in tree)) {
-    const at = lowerBound(tree.keys, key)
-    if (tree.keys[at] === key) {
+    const at = search(tree, key)
+    if (at >= 0) {
       tree.values[at] = value
       return false
     }
-    ownKeys(tree).splice(at, 0, key)
-    tree.values.splice(at, 0, value)
+    insertKey(tree, ~at, key)
+    tree.values.splice(~at, 0, value)
   } else {
     const at = childAt(tree, key)
     const child = editable(tree.children[at] as Tree<V>, edit)
     const outcome = insert(child, key, value, isLast && at === tree.children.length - 1, edit)
     tree.children[at] = child
-    setKey(tree, at, child.keys[0] as string)
+    if (outcome !== false) setKey(tree, at, child.keys[0] as string)
     if (typeof outcome === 'boolean') return outcome
-    ownKeys(tree).splice(at + 1, 0, outcome.keys[0] as string)
+    insertKey(tree, at + 1, outcome.keys[0] as string)
     tree.children.splice(at + 1, 0, outcome)
   }
   return cutOff(tree, isLast, edit) ?? true
@@ -177,17 +195,19 @@ function cutOff<V>(tree: Tree<V>, isLast: boolean, edit: Edit): Tree<V> | undefi
   const { length } = tree.keys
   if (length <= ('children' in tree ? BRANCH_MAX : LEAF_MAX)) return undefined
   const from = isLast ? length - 1 : length >>> 1
-  const keys = ownKeys(tree).splice(from)
+  ownKeys(tree)
+  const keys = tree.keys.splice(from)
+  const heads = tree.heads.splice(from)
   return 'children' in tree
-    ? { keys, keysEdit: edit, edit, children: tree.children.splice(from) }
-    : { keys, keysEdit: edit, edit, values: tree.values.splice(from) }
+    ? { keys, heads, keysEdit: edit, edit, children: tree.children.splice(from) }
+    : { keys, heads, keysEdit: edit, edit, values: tree.values.splice(from) }
 }
 
 /** @param tree owned by the edit; has the key */
 function remove<V>(tree: Tree<V>, key: string, edit: Edit): void {
   if (!('children' in tree)) {
-    const at = lowerBound(tree.keys, key)
-    ownKeys(tree).splice(at, 1)
+    const at = search(tree, key)
+    removeKey(tree, at)
     tree.values.splice(at, 1)
     return
   }
@@ -195,7 +215,7 @@ function remove<V>(tree: Tree<V>, key: string, edit: Edit): void {
   const child = editable(tree.children[at] as Tree<V>, edit)
   remove(child, key, edit)
   if (child.keys.length === 0) {
-    ownKeys(tree).splice(at, 1)
+    removeKey(tree, at)
     tree.children.splice(at, 1)
     return
   }
@@ -203,7 +223,7 @@ function remove<V>(tree: Tree<V>, key: string, edit: Edit): void {
   setKey(tree, at, child.keys[0] as string)
   const next = tree.children[at + 1]
   if (next === undefined || !takesIn(child, next)) return
-  ownKeys(tree).splice(at + 1, 1)
+  removeKey(tree, at + 1)
   tree.children.splice(at + 1, 1)
 }
 
@@ -217,7 +237,9 @@ function takesIn<V>(tree: Tree<V>, next: Tree<V>): boolean {
     if (length > LEAF_MAX / 2) return false
     tree.values.push(...next.values)
   } else return false
-  ownKeys(tree).push(...next.keys)
+  ownKeys(tree)
+  tree.keys.push(...next.keys)
+  tree.heads.push(...next.heads)
   return true
 }
 
@@ -238,24 +260,39 @@ function* entriesOf<V>(tree: Tree<V>, from: string): Generator<readonly [key: st
       yield* entriesOf(tree.children[at] as Tree<V>, from)
     return
   }
-  for (let at = lowerBound(tree.keys, from); at < tree.keys.length; at++)
+  const found = search(tree, from)
+  for (let at = found < 0 ? ~found : found; at < tree.keys.length; at++)
     yield [tree.keys[at] as string, tree.values[at] as V]
 }
 
 /** The last child that starts at or before `key`, else the first. */
-function childAt<V>({ keys }: Branch<V>, key: string): number {
-  const at = lowerBound(keys, key)
-  return keys[at] === key ? at : Math.max(0, at - 1)
+function childAt<V>(branch: Branch<V>, key: string): number {
+  const at = search(branch, key)
+  return at >= 0 ? at : Math.max(0, ~at - 1)
 }
 
-/** Position of the first key that is not less. */
-function lowerBound(keys: readonly string[], key: string): number {
+/** Position of the key. If it is missing, the complement (~) of the position where it belongs. */
+function search({ keys, heads }: Keys, key: string): number {
+  const head = headOf(key)
   let low = 0
-  let high = keys.length
+  let high = heads.length
   while (low < high) {
     const middle = (low + high) >>> 1
-    if ((keys[middle] as string) < key) low = middle + 1
+    const other = heads[middle] as number
+    if (other === head && keys[middle] === key) return middle
+    if (other === head ? (keys[middle] as string) < key : other < head) low = middle + 1
     else high = middle
   }
-  return low
+  return ~low
+}
+
+/** The first four characters as a small integer, which is never less for a greater key. */
+function headOf(key: string): number {
+  let head = 0
+  for (let at = 0, code = 0; at < 4; at++) {
+    // All characters beyond ASCII count as one, so those after it must not count.
+    if (code < 127) code = at < key.length ? Math.min(127, key.charCodeAt(at)) : 0
+    head = (head << 7) | code
+  }
+  return head
 }
