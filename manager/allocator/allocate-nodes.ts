@@ -13,16 +13,19 @@ export function allocateNodes(allocation: Allocation, used: UsedNetworks, nowMs:
   const ingress = allocation.ingress()
   const everywhere = ingress !== undefined && isAddressed(ingress) ? [ingress.id] : []
   const others = [...allocation.networks()].some(network => network !== ingress && isAddressed(network))
+  const unattached = new Map<string, Node>()
   for (const node of allocation.view.list('node')) {
     // Most tasks have no network of their own. Skipping them early matters with thousands of nodes.
     const own = others ? used.of(allocation.view.tasksOfNode(node.id)) : NONE
     const wanted = own.size === 0 ? everywhere : wantedNetworks(allocation, own)
     if (isAttached(allocation, node, wanted)) continue
     const attachments = attach(allocation, node, wanted)
-    if (attachments.length < wanted.length) explainHeldTasks(allocation, node, nowMs)
+    if (attachments.length < wanted.length) unattached.set(node.id, node)
     // Without a new address there must be no write, or the decision would never settle.
+    if (attachments.length === 0 && node.attachments.length === 0) continue
     if (!isDeepStrictEqual(node.attachments, attachments)) allocation.putNode({ ...node, attachments })
   }
+  if (unattached.size > 0) explainHeldTasks(allocation, unattached, nowMs)
 }
 
 function wantedNetworks(allocation: Allocation, used: ReadonlySet<string>): string[] {
@@ -65,16 +68,16 @@ function attach(allocation: Allocation, node: Node, networkIds: readonly string[
 }
 
 /** Explains why tasks with published ports wait: their node has no address on the ingress network. */
-function explainHeldTasks(allocation: Allocation, node: Node, nowMs: number): void {
+function explainHeldTasks(allocation: Allocation, nodes: ReadonlyMap<string, Node>, nowMs: number): void {
   const ingress = allocation.ingress()
   if (ingress === undefined) return
-  const hostname = node.description?.hostname ?? node.id
-  const err = `node ${hostname} has no address for published ports: ${fullNetwork(ingress)}`
-  for (const task of allocation.view.tasksOfNode(node.id)) {
+  const reason = fullNetwork(ingress)
+  for (const task of allocation.view.tasksWith('networks')) {
     const { status } = task
-    const isHeld = stateOf(task) === 'assigned' && isTaskLive(task)
-    if (!isHeld || status === undefined || status.err === err) continue
-    if (task.networks.some(({ networkId }) => networkId === ingress.id))
+    const node = stateOf(task) === 'assigned' && isTaskLive(task) ? nodes.get(task.nodeId) : undefined
+    if (node === undefined || status === undefined) continue
+    const err = `node ${node.description?.hostname ?? node.id} has no address for published ports: ${reason}`
+    if (status.err !== err && task.networks.some(({ networkId }) => networkId === ingress.id))
       allocation.putTask({ ...task, status: { ...status, err, appliedAtMs: nowMs } })
   }
 }

@@ -150,8 +150,7 @@ export class Allocation {
     for (const service of this.#services.values())
       for (const vip of service.endpoint?.virtualIps ?? []) reserveIn(vip.networkId, vip)
     for (const node of this.view.list('node')) node.attachments.forEach(reserve)
-    for (const task of this.view.list('task'))
-      if (task.networks.length > 0 && isTaskLive(task)) task.networks.forEach(reserve)
+    for (const task of this.view.tasksWith('networks')) if (isTaskLive(task)) task.networks.forEach(reserve)
     return spaces
   }
 }

@@ -23,7 +23,10 @@ export class PublicationReconciler implements Reconciler {
   keys(view: StoreView): Iterable<string> {
     return new Set([
       ...view.list('clustervolume').map(({ id }) => id),
-      ...view.list('task').flatMap(clusterVolumeIdsOf),
+      ...view
+        .list('task')
+        .filter(task => task.clusterVolumes !== undefined)
+        .flatMap(clusterVolumeIdsOf),
     ])
   }
 

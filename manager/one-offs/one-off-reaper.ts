@@ -20,7 +20,7 @@ export class OneOffReaper implements Reconciler {
 
   keys(view: StoreView): Iterable<string> {
     return view
-      .list('task')
+      .tasksWith('no-service')
       .filter(isOneOff)
       .map(({ id }) => id)
   }

@@ -28,11 +28,7 @@ export class ServiceReconciler implements Reconciler {
 
   *keys(view: StoreView): Iterable<string> {
     for (const service of view.list('service')) yield service.id
-    const gone = new Set<string>()
-    for (const { serviceId } of view.list('task')) {
-      if (serviceId !== '' && view.get('service', serviceId) === undefined) gone.add(serviceId)
-    }
-    yield* gone
+    yield* view.servicesWithTasks().filter(id => view.get('service', id) === undefined)
   }
 
   *keysOf(change: StoreChange, view: StoreView): Iterable<string> {

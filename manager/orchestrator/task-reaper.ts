@@ -28,8 +28,7 @@ export class TaskReaper implements Reconciler {
   readonly name = 'task-reaper'
 
   decide(view: StoreView, key: string, nowMs: number): Decision {
-    const tasks =
-      key === NO_SERVICE ? view.list('task').filter(task => task.serviceId === '') : view.tasksOfService(key)
+    const tasks = key === NO_SERVICE ? view.tasksWith('no-service') : view.tasksOfService(key)
     const service = view.get('service', key)
     const ended = tasks.filter(
       task => task.spec?.attachment !== undefined && isTerminal(stateOf(task)) && !isRemovable(task),
@@ -49,10 +48,7 @@ export class TaskReaper implements Reconciler {
 
   *keys(view: StoreView): Iterable<string> {
     yield NO_SERVICE
-    yield* new Set([
-      ...view.list('service').map(service => service.id),
-      ...view.list('task').map(task => task.serviceId),
-    ])
+    yield* new Set([...view.list('service').map(service => service.id), ...view.servicesWithTasks()])
   }
 
   *keysOf(change: StoreChange, view: StoreView): Iterable<string> {

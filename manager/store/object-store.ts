@@ -38,6 +38,9 @@ export type ObjectKind = keyof ObjectTypes
 /** States of tasks that wait for the allocator or for a node. */
 export type WaitingState = 'new' | 'pending'
 
+/** Tasks with an index of their own: those with a network attachment, and those without a service. */
+export type TaskTrait = 'networks' | 'no-service'
+
 /** An immutable view of all objects at one version. Cheap to take and to keep. */
 export interface StoreView {
   /** Raft index of the last applied entry. */
@@ -53,6 +56,10 @@ export interface StoreView {
   resourcesOfType(type: string): readonly Resource[]
   tasksOfService(serviceId: string): readonly Task[]
   tasksOfNode(nodeId: string): readonly Task[]
+  /** In order of id. */
+  tasksWith(trait: TaskTrait): readonly Task[]
+  /** Ids of the services that have tasks, also of removed ones. */
+  servicesWithTasks(): readonly string[]
   /** Waiting tasks in this state, service by service. Lazy, because a million may wait. */
   waitingTasks(state: WaitingState): Iterable<Task>
   /** The one cluster object; absent only before bootstrap. */

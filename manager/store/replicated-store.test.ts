@@ -172,6 +172,40 @@ test('the index of tasks by service and node follows when they are assigned', as
   assert.deepEqual(store.view().tasksOfService('none'), [])
 })
 
+test('tasks with networks, those without a service, and their services are listed, also after a restart', async () => {
+  const networks = [{ networkId: 'net' }]
+  const { store } = await createTestStore({
+    objects: [
+      { task: { id: 't1', serviceId: 'a', networks } },
+      { task: { id: 't2', serviceId: 'b', annotations: { name: 'b.1' } } },
+      { task: { id: 't3', networks } },
+    ],
+  })
+  const listed = (view: StoreView): readonly string[] => [
+    ...(['networks', 'no-service'] as const).map(trait =>
+      view
+        .tasksWith(trait)
+        .map(({ id }) => id)
+        .join(' '),
+    ),
+    view.servicesWithTasks().join(' '),
+  ]
+  const objects = store
+    .view()
+    .list('task')
+    .map(object => ({ kind: 'task', object }) as const)
+  for (const view of [store.view(), StoreState.of(1, objects)]) {
+    assert.deepEqual(listed(view), ['t1 t3', 't3', 'a b'])
+    assert.equal(view.findByName('task', 'B.1')?.id, 't2')
+  }
+  await store.update(tx => {
+    tx.remove('task', 't1')
+    tx.update('task', make('Task', { ...tx.get('task', 't2'), networks }))
+    tx.update('task', make('Task', { ...tx.get('task', 't3'), networks: [] }))
+  })
+  assert.deepEqual(listed(store.view()), ['t2', 't3', 'b'])
+})
+
 test('waiting tasks are listed service by service, also after a restart', async () => {
   const { store } = await createTestStore()
   const waiting = (view: StoreView): string => [...view.waitingTasks('new')].map(({ id }) => id).join(' ')

@@ -1,6 +1,6 @@
 import type { Cluster, Resource, Task, Volume } from '../../src/api/swarm/objects.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
-import type { ObjectKind, ObjectTypes, StoreView, WaitingState } from './object-store.ts'
+import type { ObjectKind, ObjectTypes, StoreView, TaskTrait, WaitingState } from './object-store.ts'
 import { SortedMap, type Edit } from './sorted-map.ts'
 import { nameOf, OBJECT_KINDS, type AnyObject, type KindedObject } from './store-object.ts'
 
@@ -10,6 +10,16 @@ type Tables = TablesOf<AnyObject>
 type NameTables = TablesOf<string>
 type TaskGroups = SortedMap<SortedMap<Task>>
 
+/** Each gives a task's group among the marked ones or '', and its key there. */
+const MARKS: readonly {
+  readonly groupOf: (task: Task) => WaitingState | TaskTrait | ''
+  readonly placeOf: (task: Task) => string
+}[] = [
+  { groupOf: waitingFor, placeOf: besideItsKin },
+  { groupOf: task => (task.networks.length > 0 ? 'networks' : ''), placeOf: idOf },
+  { groupOf: task => (task.serviceId === '' ? 'no-service' : ''), placeOf: idOf },
+]
+
 /** All objects at one version with their indexes. Immutable: the results of put() and drop() share everything else. */
 export class StoreState implements StoreView {
   readonly version: number
@@ -17,8 +27,8 @@ export class StoreState implements StoreView {
   readonly #names: NameTables
   readonly #byService: TaskGroups
   readonly #byNode: TaskGroups
-  /** Tasks that wait for the allocator or for a node. */
-  readonly #waiting: TaskGroups
+  /** Tasks by WaitingState and by TaskTrait. */
+  readonly #marked: TaskGroups
 
   private constructor(
     version: number,
@@ -26,14 +36,14 @@ export class StoreState implements StoreView {
     names: NameTables,
     byService: TaskGroups,
     byNode: TaskGroups,
-    waiting: TaskGroups,
+    marked: TaskGroups,
   ) {
     this.version = version
     this.#objects = objects
     this.#names = names
     this.#byService = byService
     this.#byNode = byNode
-    this.#waiting = waiting
+    this.#marked = marked
   }
 
   static empty(): StoreState {
@@ -58,13 +68,13 @@ export class StoreState implements StoreView {
       tablesOf(kind =>
         SortedMap.of(
           ofKind(kind)
-            .filter(object => nameOf(kind, object) !== '')
+            .filter(object => kind !== 'task' && nameOf(kind, object) !== '')
             .map(object => [nameKey(nameOf(kind, object), object.id), object.id]),
         ),
       ),
       grouped(tasks, task => task.serviceId),
       grouped(tasks, task => task.nodeId),
-      grouped(tasks, waitingFor, besideItsKin),
+      SortedMap.of(MARKS.flatMap(({ groupOf, placeOf }) => [...grouped(tasks, groupOf, placeOf).entriesFrom('')])),
     )
   }
 
@@ -77,11 +87,14 @@ export class StoreState implements StoreView {
   }
 
   findByName<K extends ObjectKind>(kind: K, name: string): ObjectTypes[K] | undefined {
+    // Tasks have no index of names, which would be the largest and is not needed.
+    if (kind === 'task')
+      return this.list(kind).find(task => name !== '' && nameOf(kind, task).toLowerCase() === name.toLowerCase())
     const [id] = this.holdersOfName(kind, name, 1)
     return id === undefined ? undefined : this.get(kind, id)
   }
 
-  /** Ids of at most `countMax` objects with this name (compared in lower case), in order of id. */
+  /** Ids of at most `countMax` objects with this name (compared in lower case), in order of id. Not for tasks. */
   holdersOfName(kind: ObjectKind, name: string, countMax: number): readonly string[] {
     const prefix = nameKey(name, '')
     const ids: string[] = []
@@ -114,8 +127,14 @@ export class StoreState implements StoreView {
   tasksOfNode(nodeId: string): readonly Task[] {
     return this.#byNode.get(nodeId)?.values() ?? []
   }
+  tasksWith(trait: TaskTrait): readonly Task[] {
+    return this.#marked.get(trait)?.values() ?? []
+  }
+  servicesWithTasks(): readonly string[] {
+    return Array.from(this.#byService.entriesFrom(''), ([id]) => id)
+  }
   waitingTasks(state: WaitingState): Iterable<Task> {
-    return this.#waiting.get(state) ?? []
+    return this.#marked.get(state) ?? []
   }
   cluster(): Cluster | undefined {
     return this.list('cluster')[0]
@@ -128,7 +147,7 @@ export class StoreState implements StoreView {
 
   /** The same objects at another version. */
   at(version: number): StoreState {
-    return new StoreState(version, this.#objects, this.#names, this.#byService, this.#byNode, this.#waiting)
+    return new StoreState(version, this.#objects, this.#names, this.#byService, this.#byNode, this.#marked)
   }
 
   /**
@@ -155,17 +174,20 @@ export class StoreState implements StoreView {
     edit: Edit,
   ): StoreState {
     const objects = withTable(this.#objects, kind, table)
-    const names = renamed(this.#names, kind, old, object)
+    const names = kind === 'task' ? this.#names : renamed(this.#names, kind, old, object)
     if (kind !== 'task')
-      return new StoreState(this.version, objects, names, this.#byService, this.#byNode, this.#waiting)
+      return new StoreState(this.version, objects, names, this.#byService, this.#byNode, this.#marked)
     const [before, task] = [old as Task | undefined, object as Task | undefined]
+    let marked = this.#marked
+    for (const { groupOf, placeOf } of MARKS)
+      marked = moved(marked, before && groupOf(before), before, task && groupOf(task), task, edit, placeOf)
     return new StoreState(
       this.version,
       objects,
       names,
       moved(this.#byService, before?.serviceId, before, task?.serviceId, task, edit),
       moved(this.#byNode, before?.nodeId, before, task?.nodeId, task, edit),
-      moved(this.#waiting, before && waitingFor(before), before, task && waitingFor(task), task, edit, besideItsKin),
+      marked,
     )
   }
 }

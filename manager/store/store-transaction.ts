@@ -1,7 +1,7 @@
 import type { Cluster, Resource, Task, Volume } from '../../src/api/swarm/objects.ts'
 import type { StoreAction } from '../../src/api/swarm/raft.ts'
 import { ShoalError } from '../../src/base/errors.ts'
-import type { ObjectKind, ObjectTypes, StoreTx, WaitingState } from './object-store.ts'
+import type { ObjectKind, ObjectTypes, StoreTx, TaskTrait, WaitingState } from './object-store.ts'
 import { requireOfManagers } from './outdated-managers.ts'
 import { NAMED_KINDS, nameOf, toStoreObject, versionOf, withMeta, type AnyObject } from './store-object.ts'
 import type { StoreState } from './store-state.ts'
@@ -76,6 +76,12 @@ export class StoreTransaction implements StoreTx {
   }
   tasksOfNode(nodeId: string): readonly Task[] {
     return this.#state.tasksOfNode(nodeId)
+  }
+  tasksWith(trait: TaskTrait): readonly Task[] {
+    return this.#state.tasksWith(trait)
+  }
+  servicesWithTasks(): readonly string[] {
+    return this.#state.servicesWithTasks()
   }
   waitingTasks(state: WaitingState): Iterable<Task> {
     return this.#state.waitingTasks(state)
