@@ -1,5 +1,6 @@
-import type { Meta } from '../../src/api/swarm/objects.ts'
+import type { Meta, Task } from '../../src/api/swarm/objects.ts'
 import type { Proposal } from '../../src/api/swarm/raft.ts'
+import { leanTask } from './lean-task.ts'
 import type { StoreChange } from './object-store.ts'
 import {
   fromStoreObject,
@@ -51,7 +52,7 @@ export function applyProposal(
       createdAtMs: old?.meta?.createdAtMs ?? proposal.proposedAtMs,
       updatedAtMs: proposal.proposedAtMs,
     }
-    const stored = withMeta(object, meta)
+    const stored = kind === 'task' ? leanTask(object as Task, meta, old as Task | undefined) : withMeta(object, meta)
     state = state.put(kind, stored, edit)
     changes.push(
       (old === undefined

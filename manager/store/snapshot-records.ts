@@ -1,6 +1,7 @@
 import { decodeStored, encode } from '../../src/api/codec/codec.ts'
 import type { SnapshotHeader } from '../../src/api/swarm/snapshot.ts'
 import { ShoalError } from '../../src/base/errors.ts'
+import { leanObject } from './lean-task.ts'
 import { fromStoreObject, OBJECT_KINDS, toStoreObject, type KindedObject } from './store-object.ts'
 import { StoreState } from './store-state.ts'
 
@@ -35,7 +36,7 @@ export async function readSnapshot(records: AsyncIterable<Uint8Array>): Promise<
       continue
     }
     if (record.object === undefined) throw malformed('it holds a record without an object')
-    const object = fromStoreObject(record.object)
+    const object = leanObject(fromStoreObject(record.object))
     objects.set(`${object.kind}/${object.object.id}`, object)
   }
   if (header === undefined) throw malformed('it has no header')

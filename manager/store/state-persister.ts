@@ -1,6 +1,8 @@
 import { decodeStored, encode } from '../../src/api/codec/codec.ts'
 import { messageOf, ShoalError } from '../../src/base/errors.ts'
+import { itemsPerTurn } from '../../src/base/items-per-turn.ts'
 import type { KvStore, KvWrite } from '../../src/base/storage.ts'
+import { leanObject } from './lean-task.ts'
 import type { StoreChange } from './object-store.ts'
 import {
   fromStoreObject,
@@ -20,6 +22,8 @@ const GENERATION_BATCH_BYTES = 2 * 1024 * 1024
  * restart reads up to this many from the log.
  */
 const GATHERED_MAX = 8192
+/** A large state gathers half of its objects, up to this many: more tasks start at once, and each changes five times. */
+const GATHERED_OF_LARGE_MAX = 65_536
 /**
  * Requests stored under one key. The cost of a write is mostly per key, and a key is deleted once all its requests are
  * old.
@@ -30,8 +34,6 @@ const REQUESTS_PER_KEY = 1024
  * sealed.
  */
 const GATHERED_BYTES_MAX = 8 * 1024 * 1024
-/** Objects encoded in one turn of the event loop, so that heartbeats are not delayed. */
-const ENCODED_PER_TURN = 128
 const CURRENT_KEY = 'current'
 const NOTE_KEY = 'note'
 
@@ -155,7 +157,8 @@ export class StatePersister implements AsyncDisposable {
     }
     if (requests.length > 0) this.#gather(index, requests)
     this.#current = { generation: this.#current.generation, index, count, digest: digest >>> 0 }
-    if (this.#dirty.size + this.#gatheredCount >= GATHERED_MAX || this.#dirtyBytes >= GATHERED_BYTES_MAX) this.#start()
+    const gatheredMax = Math.max(GATHERED_MAX, Math.min(count / 2, GATHERED_OF_LARGE_MAX))
+    if (this.#dirty.size + this.#gatheredCount >= gatheredMax || this.#dirtyBytes >= GATHERED_BYTES_MAX) this.#start()
   }
 
   /** Makes everything up to `index` durable. @returns index @throws ShoalError `state-write-failed` */
@@ -258,7 +261,7 @@ export class StatePersister implements AsyncDisposable {
     for (const [name, changed] of dirty) {
       const key = `${prefix}${name}`
       writes.push(changed === undefined ? { kind: 'delete', key } : { kind: 'put', key, value: encodeObject(changed) })
-      if (writes.length % ENCODED_PER_TURN === 0 && !this.#isClosing) await this.#pause()
+      if (writes.length % itemsPerTurn(dirty.size) === 0 && !this.#isClosing) await this.#pause()
     }
     await this.#kv.batch([...writes, currentWrite(current)], options)
   }
@@ -321,7 +324,7 @@ async function readObjects(
   const objects: KindedObject[] = []
   const prefix = objectPrefix(generation)
   for await (const [, value] of kv.range(prefix, after(prefix)))
-    objects.push(fromStoreObject(decodeStored('StoreObject', value)))
+    objects.push(leanObject(fromStoreObject(decodeStored('StoreObject', value))))
   const state = StoreState.of(index, objects)
   return { state, ...summaryOf(state) }
 }
@@ -361,7 +364,7 @@ function digestOf({ kind, object }: KindedObject): number {
   return digestOfVersion(digestOfName(kind, object.id), versionOf(object))
 }
 function digestOfName(kind: string, id: string): number {
-  return digestOfText(0x811c9dc5, `${kind}/${id}/`)
+  return digestOfText(digestOfText(digestOfText(digestOfText(0x811c9dc5, kind), '/'), id), '/')
 }
 function digestOfVersion(ofName: number, version: number): number {
   return digestOfText(ofName, String(version)) >>> 0

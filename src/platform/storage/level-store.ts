@@ -1,7 +1,9 @@
 import { chmod, cp, mkdir, readdir, rm, stat, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { Level } from 'level'
 import { diskFullMessage, hasCode, isDiskFull, messageOf, ShoalError } from '../../base/errors.ts'
+import { itemsPerTurn } from '../../base/items-per-turn.ts'
 import type { KvStore, KvWrite } from '../../base/storage.ts'
 
 type Database = Level<string, Uint8Array>
@@ -14,6 +16,8 @@ const OPEN_INODES = 8
 const CACHE_BYTES = 256 * 1024
 /** LevelDB's default, 4 MiB, fills with overwritten values and stays. */
 const WRITE_BUFFER_BYTES = 1024 * 1024
+/** Writes of a batch that are handed to LevelDB in one turn of the event loop. */
+const AT_ONCE_MAX = 4096
 
 /**
  * A KvStore on LevelDB: a directory that one process can open at a time. The directory is private, because LevelDB
@@ -63,14 +67,10 @@ export class LevelStore implements KvStore {
 
   /** @throws ShoalError `disk-full` (resource-exhausted); writes succeed again when there is room */
   async batch(writes: readonly KvWrite[], options: { readonly durable?: boolean } = {}): Promise<void> {
-    const operations = writes.map(write =>
-      write.kind === 'put'
-        ? ({ type: 'put', key: write.key, value: write.value } as const)
-        : ({ type: 'del', key: write.key } as const),
-    )
     if (this.#isBroken) await (this.#reopening ??= this.#reopen().finally(() => (this.#reopening = undefined)))
     try {
-      await this.#db.batch(operations, { sync: options.durable ?? true } as object)
+      const write = writes.length > AT_ONCE_MAX ? writeInTurns : writeAtOnce
+      await write(this.#db, writes, { sync: options.durable ?? true })
     } catch (cause) {
       if (!NO_ROOM.test(messageOf(cause))) throw cause
       this.#isBroken = true
@@ -103,6 +103,30 @@ export class LevelStore implements KvStore {
     await this.#db.close()
     if (this.#copy !== undefined) await rm(this.#copy, { recursive: true, force: true })
     this.#copy = undefined
+  }
+}
+
+function writeAtOnce(db: Database, writes: readonly KvWrite[], options: object): Promise<void> {
+  const operations = writes.map(write =>
+    write.kind === 'put'
+      ? ({ type: 'put', key: write.key, value: write.value } as const)
+      : ({ type: 'del', key: write.key } as const),
+  )
+  return db.batch(operations, options)
+}
+
+/** Still one atomic write. */
+async function writeInTurns(db: Database, writes: readonly KvWrite[], options: object): Promise<void> {
+  const batch = db.batch()
+  try {
+    for (const write of writes) {
+      if (write.kind === 'put') batch.put(write.key, write.value)
+      else batch.del(write.key)
+      if (batch.length % itemsPerTurn(writes.length) === 0) await nextTurn()
+    }
+    await batch.write(options)
+  } finally {
+    await batch.close()
   }
 }
 

@@ -1,11 +1,9 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { ShoalError } from '../../base/errors.ts'
+import { itemsPerTurn } from '../../base/items-per-turn.ts'
 import type { KvStore, KvWrite } from '../../base/storage.ts'
 import { Sealer, unseal, type LogKey } from './log-seal.ts'
 import { KEY_ID_BYTES } from './segment-format.ts'
-
-/** Values encrypted in one turn of the event loop. More would delay heartbeats. */
-const SEALED_PER_TURN = 128
 
 /** Size of a batch when values are encrypted again. */
 const RESEAL_BYTES_MAX = 4 * 1024 * 1024
@@ -59,7 +57,7 @@ export class SealedStore implements KvStore {
     const sealed: KvWrite[] = []
     for (const write of writes) {
       sealed.push(write.kind === 'delete' ? write : { ...write, value: this.#sealed(write.key, write.value) })
-      if (sealed.length % SEALED_PER_TURN === 0) await nextTurn()
+      if (sealed.length % itemsPerTurn(writes.length) === 0) await nextTurn()
     }
     await this.#store.batch(sealed, options)
   }

@@ -120,3 +120,13 @@ test('SealedStore changes its key during use, and the old one is unused after re
   ] as const)
     assert.deepEqual(await alone.get(key), Uint8Array.of(value))
 })
+
+test('a batch that takes several turns is written whole and in order', async () => {
+  await using store = await LevelStore.open(newPath())
+  const value = Uint8Array.of(1)
+  const puts = Array.from({ length: 5000 }, (_, at) => ({ kind: 'put', key: `k${at}`, value }) as const)
+  await store.batch([...puts, { kind: 'delete', key: 'k0' }])
+  const found = new Map<string, Uint8Array>()
+  for await (const entry of store.range('k', 'l')) found.set(...entry)
+  assert.deepEqual(found, new Map(puts.slice(1).map(({ key }) => [key, value])))
+})
