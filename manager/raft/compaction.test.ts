@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { compactionPoint, type CompactedLog } from './compaction.ts'
+import { compactionPoint, mayFlushBehind, type CompactedLog } from './compaction.ts'
 
 /** A log that begins at index 1, with entries of one size. */
 function logOf(count: number, bytes: number): CompactedLog {
@@ -18,4 +18,18 @@ test('a log that grows slowly is compacted after some minutes, if half of it can
   assert.equal(point(1200, 60_000), undefined)
   assert.equal(point(900, 600_000), undefined)
   assert.equal(point(1200, 600_000), 700)
+})
+
+test('the log of a large state grows longer, and keeps more for slow followers', () => {
+  const point = (mib: number, objectCount: number): number | undefined =>
+    compactionPoint(logOf(mib, 2 ** 20), mib, { isStart: false, ageMs: 0, objectCount })
+  assert.equal(point(24, 19_999), 24 - 8)
+  assert.equal(point(143, 1_000_000), undefined)
+  assert.equal(point(144, 1_000_000), 144 - 48)
+})
+
+test('only a large state is flushed behind the log, and only up to twice the limit', () => {
+  assert.equal(mayFlushBehind(logOf(24, 2 ** 20), 19_999), false)
+  assert.equal(mayFlushBehind(logOf(287, 2 ** 20), 1_000_000), true)
+  assert.equal(mayFlushBehind(logOf(288, 2 ** 20), 1_000_000), false)
 })

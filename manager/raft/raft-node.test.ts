@@ -97,6 +97,27 @@ test('a member that was down for long is brought up by a snapshot once the log i
   await cluster.stopAll()
 })
 
+test('writes go on while a large state is flushed, and a crash before or after its end loses none', async t => {
+  for (const ends of [false, true]) {
+    const cluster = new RaftCluster({ compaction: () => ({ entries: 10, kept: 2 }) })
+    const a = await cluster.bootstrap('a')
+    let release = (): void => {}
+    const held = new Promise<void>(resolve => (release = resolve))
+    const flush = a.store.flush.bind(a.store)
+    Object.defineProperty(a.store, 'objectCount', { value: 1_000_000 })
+    const { mock } = t.mock.method(a.store, 'flush', () => held.then(flush))
+    for (let i = 0; i < 30; i++) await cluster.write(a, `s${i}`)
+    assert.equal(mock.callCount(), 1)
+    if (ends) release()
+    for (let i = 30; i < 60; i++) await cluster.write(a, `s${i}`)
+    assert.equal(mock.callCount() > 1, ends)
+    cluster.crash('a')
+    await cluster.boot('a')
+    assert.equal(cluster.names(await cluster.leader()).length, 60)
+    await cluster.stopAll()
+  }
+})
+
 test('a restart after compaction finds state and members', async () => {
   const cluster = new RaftCluster({ compaction: () => ({ entries: 10, kept: 2 }) })
   const [a] = await cluster.three()

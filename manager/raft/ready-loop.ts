@@ -7,7 +7,7 @@ import { decodeStored } from '../../src/api/codec/codec.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { messageOf } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
-import { compactionPoint, type CompactionSettings } from './compaction.ts'
+import { compactionPoint, mayFlushBehind, type CompactionSettings } from './compaction.ts'
 import type { MajorityFirst } from './majority-first.ts'
 import type { MemberHistory } from './member-history.ts'
 import { changedTable, withRoles } from './member-table.ts'
@@ -43,6 +43,13 @@ export interface ReadyListener {
   stopped(stop: RaftStop): void
 }
 
+/** A compaction up to `point` that waits for the flush of the state. */
+interface BegunCompaction {
+  readonly point: number
+  readonly flushed: Promise<number>
+  isSettled: boolean
+}
+
 /** Dependencies of ReadyLoop. */
 export interface ReadyLoopOptions {
   readonly node: RawNode
@@ -75,6 +82,7 @@ export class ReadyLoop {
   #appliedIndex: number
   #isStart = true
   #compactedAtMs: number
+  #compaction: BegunCompaction | undefined
   #isChangingConf = false
   #isWorking = false
   #work: Promise<void> = Promise.resolve()
@@ -207,19 +215,30 @@ export class ReadyLoop {
     peers.setMembers(table.members)
   }
 
-  async #maybeCompact(): Promise<void> {
-    const { machine, log, tables, signal, compaction, clock } = this.#options
+  #beginCompaction(): BegunCompaction | undefined {
+    const { machine, log, compaction, clock } = this.#options
     // The first check after a start drops every entry that is not needed: an idle cluster would never reach the
     // interval.
     const isStart = this.#isStart && this.#appliedIndex >= log.hardState.commit
     const ageMs = clock.monotonicMs() - this.#compactedAtMs
-    const point = compactionPoint(log, this.#appliedIndex, { ...compaction(), isStart, ageMs })
+    const { objectCount } = machine
+    const point = compactionPoint(log, this.#appliedIndex, { ...compaction(), isStart, ageMs, objectCount })
     if (isStart) this.#isStart = false
-    if (point === undefined) return
+    if (point === undefined) return undefined
     this.#compactedAtMs = clock.monotonicMs()
-    const flushed = await machine.flush()
+    const begun = { point, flushed: machine.flush(), isSettled: false }
+    void Promise.allSettled([begun.flushed]).then(() => (begun.isSettled = true))
+    return begun
+  }
+
+  async #maybeCompact(): Promise<void> {
+    const { machine, log, tables, signal } = this.#options
+    const begun = (this.#compaction ??= this.#beginCompaction())
+    if (begun === undefined || (!begun.isSettled && mayFlushBehind(log, machine.objectCount))) return
+    this.#compaction = undefined
+    const flushed = await begun.flushed
     if (signal.aborted) return
-    const index = Math.min(point, flushed)
+    const index = Math.min(begun.point, flushed)
     const table = tables.at(index)
     if (table === undefined || index <= (log.base?.index ?? 0)) return
     await log.compact(index, table)

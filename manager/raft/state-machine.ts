@@ -10,6 +10,7 @@ export interface StagedSnapshot {
 /** The state machine that consensus feeds: manager/store's ReplicatedStore, which has the contract of each method. */
 export interface StateMachine {
   readonly appliedIndex: number
+  readonly objectCount: number
   applyCommitted(index: number, proposal: Proposal | undefined): void
   snapshot(members: {
     readonly members: readonly RaftMember[]

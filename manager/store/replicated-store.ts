@@ -12,6 +12,7 @@ import type { ProposalDraft, Proposer } from './proposer.ts'
 import { RecentRequests, requestText } from './recent-requests.ts'
 import { readSnapshot, writeSnapshot, type StagedState } from './snapshot-records.ts'
 import { StatePersister } from './state-persister.ts'
+import { OBJECT_KINDS } from './store-object.ts'
 import { StoreState } from './store-state.ts'
 import { StoreTransaction } from './store-transaction.ts'
 import { UpdateQueue } from './update-queue.ts'
@@ -125,6 +126,10 @@ export class ReplicatedStore implements ObjectStore, AsyncDisposable {
   /** The last few thousand changes since this process started, oldest first. */
   recentChanges(): readonly StoreChanges[] {
     return this.#history.all()
+  }
+
+  get objectCount(): number {
+    return OBJECT_KINDS.reduce((sum, kind) => sum + this.#state.count(kind), 0)
   }
 
   /** Raft index up to which all entries are applied. */

@@ -276,6 +276,9 @@ function changedMachine(
     get appliedIndex() {
       return machine.appliedIndex
     },
+    get objectCount() {
+      return machine.objectCount
+    },
     applyCommitted: (index, proposal) => machine.applyCommitted(index, change(index, proposal)),
     snapshot: members => machine.snapshot(members),
     stage: records => machine.stage(records),

@@ -111,6 +111,9 @@ function observe(
     get appliedIndex() {
       return machine.appliedIndex
     },
+    get objectCount() {
+      return machine.objectCount
+    },
     applyCommitted: (index, proposal) => {
       if (inside.raft !== undefined) invariants.members(inside.raft.table)
       const isNew = index > machine.appliedIndex
