@@ -107,3 +107,15 @@ test('a disposed loop leaves no timer behind', async () => {
   await clock.advance(5_000)
   assert.deepEqual(versions(store), { later: 0 })
 })
+
+test('a loop pauses between slow decisions, and works all keys', async t => {
+  const { clock, store, seven, loop } = await setUp('a', 'b', 'c')
+  await using _ = loop
+  t.mock.method(clock, 'monotonicMs', () => seven.decided.length * 100)
+  const pausedAfter: number[] = []
+  t.mock.method(clock, 'sleep', async () => void pausedAfter.push(seven.decided.length))
+  loop.start()
+  await clock.advance(0)
+  assert.deepEqual(pausedAfter.slice(0, 3), [1, 2, 3])
+  assert.deepEqual(versions(store), { a: 7, b: 7, c: 7 })
+})

@@ -16,6 +16,11 @@ const KEYS_PER_UPDATE_MAX = 64
  * key.
  */
 const WRITES_PER_UPDATE_MAX = 500
+/**
+ * After deciding for so long a loop lets others work. Decisions without writes wait for nothing, so a new leader would
+ * go through all its tasks without a heartbeat.
+ */
+const BUSY_MAX_MS = 25
 /** Delay before a failed key is retried. */
 const BACKOFF = { baseMs: 1_000, maxMs: 30_000 }
 /** Longest timer, so that none overflows; a wake-up that is too early does no harm. */
@@ -42,6 +47,8 @@ export class ReconcileLoop implements AsyncDisposable {
   readonly #timers = new Map<string, Timer>()
   /** Failures in a row of the keys whose last decision failed. */
   readonly #failures = new Map<string, number>()
+  /** Time spent on decisions since the last pause. */
+  #busyMs = 0
 
   constructor(options: {
     readonly store: ObjectStore
@@ -83,6 +90,10 @@ export class ReconcileLoop implements AsyncDisposable {
 
   async #work(signal: AbortSignal): Promise<void> {
     for (;;) {
+      if (this.#busyMs >= BUSY_MAX_MS) {
+        this.#busyMs = 0
+        await this.#clock.sleep(0, signal)
+      }
       await this.#queue.ready(signal)
       const keys = this.#take()
       try {
@@ -122,6 +133,7 @@ export class ReconcileLoop implements AsyncDisposable {
     const nowMs = this.#clock.nowMs()
     return this.#store.update(tx => {
       const outcomes: Outcome[] = []
+      const beganMs = this.#clock.monotonicMs()
       let writes = 0
       for (const key of keys) {
         if (writes >= WRITES_PER_UPDATE_MAX) break
@@ -129,7 +141,9 @@ export class ReconcileLoop implements AsyncDisposable {
         writes += decision.writes.length
         applyWrites(tx, decision.writes)
         outcomes.push({ key, wakeAtMs: decision.wakeAtMs })
+        if (this.#clock.monotonicMs() - beganMs >= BUSY_MAX_MS) break
       }
+      this.#busyMs += this.#clock.monotonicMs() - beganMs
       return outcomes
     }, signal)
   }
