@@ -44,6 +44,7 @@ import { nodeNotRegistered, RegistrationLimiter, registerNode } from './node-reg
 import { NodeSession } from './node-session.ts'
 import { HttpSecrets } from './http-secrets.ts'
 import { PluginSecrets } from './plugin-secrets.ts'
+import { RegistrationPacer } from './registration-pacer.ts'
 import { isSessionChanged, sessionMessage, type SessionMessageParts } from './session-message.ts'
 import { UnknownNodes } from './unknown-nodes.ts'
 
@@ -98,6 +99,7 @@ export class Dispatcher implements AsyncDisposable {
   readonly #secrets: PluginSecrets
   readonly #httpSecrets = new HttpSecrets()
   readonly #unknownNodes: UnknownNodes
+  readonly #registrations: RegistrationPacer
   #isStopping = false
 
   constructor(components: DispatcherComponents) {
@@ -122,6 +124,7 @@ export class Dispatcher implements AsyncDisposable {
       ...components,
       wake: nodeId => this.#sessions.get(nodeId)?.wake('assignments'),
     })
+    this.#registrations = new RegistrationPacer(clock)
     this.#unknownNodes = new UnknownNodes({
       store,
       clock,
@@ -254,6 +257,10 @@ export class Dispatcher implements AsyncDisposable {
     const { store, clock, random } = this.#deps
     const nodeId = callerOf(context)
     refuseUnsupported(request)
+    if (this.#unknownNodes.queues(nodeId)) {
+      await this.#registrations.wait(store.view().tasksOfNode(nodeId).length, context.signal)
+      this.#checkLeads()
+    }
     const known = this.#sessions.get(nodeId)
     const isResumed = known !== undefined && known.id === request.sessionId
     if (!isResumed) this.#limiter.admit(nodeId, clock.monotonicMs())

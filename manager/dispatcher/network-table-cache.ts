@@ -161,7 +161,7 @@ export class NetworkTableCache {
 
   #reload(view: StoreView): void {
     this.#tasks.clear()
-    for (const task of view.list('task')) if (task.networks.length > 0) this.#track(task, task)
+    for (const task of view.tasksWith('networks')) this.#track(task, task)
   }
 }
 
