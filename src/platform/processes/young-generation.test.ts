@@ -7,10 +7,28 @@ test('the young generation may grow only while the process is busy', async () =>
   const clock = new FakeClock()
   const flags: string[] = []
   let busy = 0
-  using _young = new YoungGeneration(clock, { busyShare: () => busy }, flag => flags.push(flag))
+  using _young = new YoungGeneration(
+    clock,
+    { busyShare: () => busy },
+    flag => flags.push(flag),
+    () => true,
+  )
   for (busy of [0.02, 0.1, 0.9, 0.05]) await clock.advance(10_000)
   assert.deepEqual(
     flags,
     [1, 2, 1].map(factor => `--semi-space-growth-factor=${factor}`),
   )
+})
+
+test('the young generation of a busy process stops growing when it is large for its heap', async () => {
+  const clock = new FakeClock()
+  const flags: string[] = []
+  using _young = new YoungGeneration(
+    clock,
+    { busyShare: () => 1 },
+    flag => flags.push(flag),
+    () => false,
+  )
+  await clock.advance(10_000)
+  assert.deepEqual(flags, ['--semi-space-growth-factor=1'])
 })

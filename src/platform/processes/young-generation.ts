@@ -1,4 +1,4 @@
-import { setFlagsFromString } from 'node:v8'
+import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8'
 import type { Clock, Timer } from '../../base/clock.ts'
 import { untilAligned } from '../../base/until-aligned.ts'
 import { ownMemory, type ProcessMemory } from './idle-collector.ts'
@@ -6,6 +6,8 @@ import { ownMemory, type ProcessMemory } from './idle-collector.ts'
 const LOOK_MS = 1_000
 /** Share of the time from which a process counts as busy. */
 const BUSY_SHARE_MIN = 0.5
+/** Size of both semi-spaces, beyond which they grow only while below a quarter of the old generation. */
+const USUAL_BYTES = 24 * 2 ** 20
 
 /**
  * Lets V8's young generation grow only while the process is busy. V8 doubles it whenever enough objects have survived,
@@ -16,13 +18,20 @@ export class YoungGeneration implements Disposable {
   readonly #clock: Clock
   readonly #memory: Pick<ProcessMemory, 'busyShare'>
   readonly #setFlag: (flag: string) => void
+  readonly #hasRoom: () => boolean
   #timer: Timer
   #mayGrow: boolean | undefined
 
-  constructor(clock: Clock, memory: Pick<ProcessMemory, 'busyShare'> = ownMemory(), setFlag = setFlagsFromString) {
+  constructor(
+    clock: Clock,
+    memory: Pick<ProcessMemory, 'busyShare'> = ownMemory(),
+    setFlag = setFlagsFromString,
+    hasRoom = isYoungSmall,
+  ) {
     this.#clock = clock
     this.#memory = memory
     this.#setFlag = setFlag
+    this.#hasRoom = hasRoom
     this.#timer = clock.after(LOOK_MS, this.#look)
   }
 
@@ -32,9 +41,15 @@ export class YoungGeneration implements Disposable {
 
   readonly #look = (): void => {
     this.#timer = this.#clock.after(untilAligned(this.#clock.monotonicMs(), LOOK_MS), this.#look)
-    const mayGrow = this.#memory.busyShare() >= BUSY_SHARE_MIN
+    const mayGrow = this.#memory.busyShare() >= BUSY_SHARE_MIN && this.#hasRoom()
     // V8 reads the factor at each growth; on the command line it refuses 1.
     if (mayGrow !== this.#mayGrow) this.#setFlag(`--semi-space-growth-factor=${mayGrow ? 2 : 1}`)
     this.#mayGrow = mayGrow
   }
+}
+
+function isYoungSmall(): boolean {
+  const spaces = getHeapSpaceStatistics()
+  const sizeOf = (name: string): number => spaces.find(space => space.space_name === name)?.space_size ?? 0
+  return sizeOf('new_space') < Math.max(USUAL_BYTES, sizeOf('old_space') / 4)
 }
