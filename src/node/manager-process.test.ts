@@ -16,7 +16,7 @@ import { SeededRandom } from '../platform/clock/seeded-random.ts'
 import { MemoryLogger } from '../platform/log/memory-logger.ts'
 import { MemoryNetwork } from '../platform/rpc/memory-rpc.ts'
 import type { ManagerConfig } from './manager-config.ts'
-import { ManagerProcess } from './manager-process.ts'
+import { ManagerProcess, heapArguments } from './manager-process.ts'
 
 /** Stands for a manager that outlived an earlier daemon, recognized by the configuration on its command line. */
 async function earlierManager(): Promise<{
@@ -169,4 +169,9 @@ test('a manager starts only when the one before it has closed its store, however
     ['opened', 'opened'],
   )
   await second[Symbol.asyncDispose]()
+})
+
+test("a manager's heap may take three quarters of a large host, and has Node's limit on a small one", () => {
+  assert.deepEqual(heapArguments(4 * 2 ** 30), [])
+  assert.equal(heapArguments(8 * 2 ** 30)[0], '--max-old-space-size=6144')
 })

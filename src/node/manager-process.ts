@@ -1,5 +1,6 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { totalmem } from 'node:os'
 import { dirname, join } from 'node:path'
 import { CallStreamClient } from '../api/calls/call-stream-client.ts'
 import type { ManagerStatusResponse, ObjectCount } from '../api/swarm/control.ts'
@@ -48,7 +49,21 @@ const CALL_TIMEOUT_MS = 1000
 const NOT_ENDED =
   'the manager process before it was killed but has not ended, and still uses the files: a disk may hang'
 /** Node's options for managers. V8's two middle compilers would fill 7 MiB with code that seldom runs. */
-export const MANAGER_NODE_ARGUMENTS = ['--no-warnings', '--no-sparkplug', '--no-maglev']
+export const MANAGER_NODE_ARGUMENTS = [
+  '--no-warnings',
+  '--no-sparkplug',
+  '--no-maglev',
+  ...heapArguments(Math.min(totalmem(), process.constrainedMemory() || Infinity)),
+]
+
+/**
+ * The state is in the heap, which Node limits to 2 or 4 GiB however large the host is: all managers would end at the
+ * same size of the cluster, and again at each start. YoungGeneration leaves the larger semi-spaces to large heaps.
+ */
+export function heapArguments(memoryBytes: number): readonly string[] {
+  const mib = Math.floor(memoryBytes / 2 ** 20)
+  return mib <= 4096 ? [] : [`--max-old-space-size=${Math.floor(0.75 * mib)}`, '--max-semi-space-size=64']
+}
 
 /** Dependencies of ManagerProcess. */
 export interface ManagerProcessParts {

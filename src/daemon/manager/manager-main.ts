@@ -38,6 +38,7 @@ import { withDiskUsage } from './disk-full-reason.ts'
 import type { ClusterRestore, ManagerConfig, ManagerOrders } from '../../node/manager-config.ts'
 import { markRetired, removeRetiredState } from '../../node/retired-state.ts'
 import { ManagerSecrets } from './manager-secrets.ts'
+import { limitHeapGrowth } from './old-generation.ts'
 import { SecretPlugins } from './secret-plugins.ts'
 import { UMASK } from '../umask.ts'
 import { WatchedCertificates } from './watched-certificates.ts'
@@ -53,6 +54,8 @@ async function main(config: ManagerConfig, orders: ManagerOrders): Promise<void>
   const logger = PinoLogger.create(config.logLevel).with({ process: 'manager' })
   const [clock, random] = [new SystemClock(), new CryptoRandom()]
   const youngGeneration = new YoungGeneration(clock)
+  const heap = new V8Heap()
+  limitHeapGrowth(heap)
   const ring = new KeyRing()
   ring.use({
     keys: orders.ring.keys.map(({ id, key }) => ({ id, key: Uint8Array.from(Buffer.from(key, 'base64')) })),
@@ -127,7 +130,7 @@ async function main(config: ManagerConfig, orders: ManagerOrders): Promise<void>
   failureNote().clear()
   clock.after(WARM_UP_AFTER_MS, warmCodecs)
   const collector = new IdleCollector(clock)
-  const trimmer = new HeapTrimmer(new V8Heap(), clock, mallocTrim())
+  const trimmer = new HeapTrimmer(heap, clock, mallocTrim())
   const guard = new FolderWatcher(
     [config.stateFolder, join(config.stateFolder, 'raft'), join(config.stateFolder, 'state')],
     clock,

@@ -1,0 +1,19 @@
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import { limitHeapGrowth } from './old-generation.ts'
+
+test('the growth of the heap is limited while collections leave it large', () => {
+  const callbacks: (() => void)[] = []
+  const flags: string[] = []
+  let mib = 0
+  limitHeapGrowth(
+    { afterFullCollection: callback => callbacks.push(callback) },
+    () => mib * 2 ** 20,
+    flag => flags.push(flag),
+  )
+  for (mib of [1, 768, 4096, 8192, 1]) callbacks.pop()?.()
+  assert.deepEqual(
+    flags,
+    [100, 40, 0].map(percent => `--heap-growing-percent=${percent}`),
+  )
+})
