@@ -2,7 +2,7 @@
 # npm run bench: this product beside a real dockerd. Options after "--" go to test/bench/main.ts; "placement" measures
 # the deciders alone, "scale" a whole leader with thousands of simulated nodes, "balance-scale" how soon hundreds of
 # them balance to a new task, "live-feed" what an open dashboard page costs, "dashboard" how fast that page is,
-# "troubles" the leader's look for them,
+# "troubles" the leader's look for them, "scale-raft" the nodes of "scale" with three manager processes,
 # "soak" what grows in an hour on small disks, "idle" what an idle node takes beside one of another checkout.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
@@ -15,6 +15,11 @@ if [ "${1:-}" = scale ]; then
   shift
   bash deploy/setup/install.sh run
   exec node --expose-gc --max-old-space-size=12000 --max-semi-space-size=256 dist/test/bench/scale.js "$@"
+fi
+if [ "${1:-}" = scale-raft ]; then
+  shift
+  bash deploy/setup/install.sh run
+  exec node --max-old-space-size=4096 --max-semi-space-size=128 dist/test/bench/scale-raft/main.js "$@"
 fi
 if [ "${1:-}" = troubles ]; then
   shift

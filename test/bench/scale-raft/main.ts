@@ -1,0 +1,167 @@
+/**
+ * `npm run bench -- scale-raft [nodes] [services] [tasks of each] [--grpc] [--minutes 30] [--folder /var/tmp]
+ * [--profile FOLDER]`: three manager processes as the daemon starts them, and simulated nodes in this one. Starts all
+ * tasks, then kills the leader. With `--grpc` each node has its own connection with mutual TLS, else they share trunks.
+ * After `--minutes` the leader is killed even if tasks still start.
+ */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { parseArgs } from 'node:util'
+import { make } from '../../../src/api/codec/codec.ts'
+import { CONTROL_RPC } from '../../../src/api/codec/methods.ts'
+import { messageOf } from '../../../src/base/errors.ts'
+import { createId } from '../../../src/base/ids.ts'
+import type { RpcClient } from '../../../src/base/rpc.ts'
+import { SeededRandom } from '../../../src/platform/clock/seeded-random.ts'
+import { SystemClock } from '../../../src/platform/clock/system-clock.ts'
+import { PinoLogger } from '../../../src/platform/log/pino-logger.ts'
+import { eventually } from '../../support/until.ts'
+import { ManagerCluster, POLL_MS } from '../raft/managers.ts'
+import { PROBE_RPC, type Look } from './probe-methods.ts'
+import { SimulatedNode } from './simulated-node.ts'
+import type { Trunk } from './trunk.ts'
+import { cpuSeconds, TRUNKS, WatchedManager } from './watched-manager.ts'
+
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: {
+    grpc: { type: 'boolean', default: false },
+    minutes: { type: 'string', default: '30' },
+    folder: { type: 'string', default: '/var/tmp' },
+    profile: { type: 'string' },
+  },
+})
+const [nodeCount = 5_000, serviceCount = 1_000, replicas = 1_000] = positionals.map(Number)
+/** Few with connections of their own, whose handshakes would time out. */
+const NODES_PER_WRITE = values.grpc ? 25 : 250
+const TOLD_EVERY_MS = 20_000
+const WAIT_MAX_MS = 3_600_000
+
+const [clock, random, logger] = [new SystemClock(), new SeededRandom(1), PinoLogger.create('error')]
+const folder = mkdtempSync(join(values.folder, 'shoal-bench-scale-'))
+for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, () => process.exit(1))
+const nodeArgs = ['--import', new URL('preload.js', import.meta.url).href]
+const cluster = await ManagerCluster.start(folder, 3, { nodeArgs }).finally(() =>
+  // After the handlers that kill the managers.
+  process.once('exit', () => rmSync(folder, { recursive: true, force: true, maxRetries: 5 })),
+)
+const managers = cluster.pids.map((pid, i) => new WatchedManager(pid, cluster.socket(i)))
+const nodes: SimulatedNode[] = []
+const sessionEnds = new Map<string, number>()
+let startMs = performance.now()
+
+function leader(): WatchedManager | undefined {
+  return managers.find(({ look }) => look?.isLeader)
+}
+function until<T>(what: string, check: () => T | undefined | Promise<T | undefined>): Promise<T> {
+  return eventually(what, WAIT_MAX_MS, async () => check(), POLL_MS)
+}
+async function untilLeader(what: string, holds: (look: Look) => boolean): Promise<void> {
+  await until(what, () => managers.find(({ look }) => look?.isLeader === true && holds(look)))
+}
+function untilSettled(): Promise<void> {
+  return untilLeader('all nodes are ready', look => look.readyNodes === nodes.length && nodes.every(n => n.isSettled))
+}
+function tell(text: string): void {
+  console.log(`${((performance.now() - startMs) / 1_000).toFixed(1).padStart(6)} s  ${text}`)
+}
+
+function tellState(): void {
+  const look = (leader() ?? managers.find(each => each.look))?.look
+  tell(
+    `${look?.running} of ${look?.tasks} tasks run, ${look?.readyNodes} nodes ready, ${look?.downs} declared down, ` +
+      `term ${look?.term}, the nodes' cpu ${cpuSeconds('self')} s`,
+  )
+  for (const manager of managers) console.log(`            ${manager.describe()}`)
+  for (const [reason, count] of sessionEnds) console.log(`            ${count} sessions ended: ${reason}`)
+  sessionEnds.clear()
+}
+
+function startNode(nodeId: string): void {
+  const trunk = nodes.length % TRUNKS
+  const dialGrpc = values.grpc ? cluster.workerDialer(nodeId) : undefined
+  const dial = async (): Promise<RpcClient> => {
+    const manager = await eventually('a manager leads', WAIT_MAX_MS, async () => leader(), 500)
+    return dialGrpc?.(managers.indexOf(manager)) ?? (manager.trunks[trunk] as Trunk).clientOf(nodeId)
+  }
+  const onSessionEnd = (error: unknown): void => {
+    const reason = messageOf(error).replace(nodeId, 'NODE').slice(0, 60)
+    sessionEnds.set(reason, (sessionEnds.get(reason) ?? 0) + 1)
+  }
+  const node = new SimulatedNode({ hostname: `node-${nodes.length}`, clock, random, logger, dial, onSessionEnd })
+  nodes.push(node)
+  void node.run()
+}
+
+async function registerNodes(): Promise<void> {
+  while (nodes.length < nodeCount) {
+    const ids = Array.from({ length: Math.min(NODES_PER_WRITE, nodeCount - nodes.length) }, () => createId(random))
+    await (await until('a manager leads', leader)).ask(PROBE_RPC.addNodes, ids)
+    for (const id of ids) startNode(id)
+    if (values.grpc) await untilSettled()
+  }
+  await untilSettled()
+}
+
+/** Repeats the request under one id, as a daemon does. @returns the service's id */
+function createService(number: number, tasks: number): Promise<string> {
+  const service = make('ServiceSpec', {
+    annotations: { name: `service-${number}`, labels: { 'com.docker.stack.namespace': 'scale' } },
+    replicated: { replicas: tasks },
+    task: {
+      container: { image: 'busybox:1.36', command: ['sleep', '3600'], env: ['MODE=production', `NUMBER=${number}`] },
+      resources: { reservations: { nanoCpus: 1e7, memoryBytes: 64 * 2 ** 20 } },
+      restart: { condition: 'any', delayNs: 5e9 },
+    },
+  })
+  const request = { spec: { service }, requestId: createId(random) }
+  return until(`service ${number} is created`, async () => {
+    const manager = leader() ?? managers.find(({ look }) => look)
+    return (await manager?.caller.unary(CONTROL_RPC.create, request))?.object?.service?.id
+  })
+}
+
+async function startTasks(): Promise<void> {
+  const endMs = startMs + Number(values.minutes) * 60_000
+  const isLate = (): boolean => performance.now() > endMs
+  for (let number = 0; number < serviceCount && !isLate(); number++) await createService(number, replicas)
+  await untilLeader('all tasks run', ({ running }) => running >= serviceCount * replicas || isLate())
+  tell(isLate() ? 'the time is over' : `all ${serviceCount * replicas} tasks run`)
+}
+
+async function killLeader(): Promise<void> {
+  const killed = await until('a manager leads', leader)
+  killed.kill()
+  const id = await createService(serviceCount, 1)
+  tell('the first write, a new service, is acknowledged')
+  await Promise.all([
+    until('its task runs', async () => (await leader()?.ask(PROBE_RPC.runs, id)) || undefined).then(() =>
+      tell('its task runs'),
+    ),
+    untilSettled().then(() => tell('all nodes have their assignments, and have reported all tasks again')),
+  ])
+}
+
+async function measure(name: string, work: () => Promise<void>): Promise<void> {
+  const profile = async (pathOf: (to: string, i: number) => string | null): Promise<void> => {
+    for (const [i, manager] of managers.entries())
+      if (values.profile !== undefined && manager.look) await manager.ask(PROBE_RPC.profile, pathOf(values.profile, i))
+  }
+  const term = (): number => Math.max(...managers.map(({ look }) => look?.term ?? 0))
+  console.log(name)
+  await profile(() => null)
+  startMs = performance.now()
+  const [timer, firstTerm] = [setInterval(tellState, TOLD_EVERY_MS), term()]
+  await work()
+  clearInterval(timer)
+  tellState()
+  tell(`elections: ${term() - firstTerm}`)
+  await profile((to, i) => resolve(to, `${name}-${i}.cpuprofile`))
+}
+
+for (const manager of managers) void manager.watch()
+await until('all managers answer', () => managers.every(({ look }) => look) || undefined)
+await measure('registration', registerNodes)
+await measure('start', startTasks)
+await measure('failover', killLeader)
+process.exit()

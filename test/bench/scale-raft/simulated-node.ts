@@ -1,0 +1,111 @@
+import { Reporter } from '../../../agent/reporter.ts'
+import { Session, type SessionParts } from '../../../agent/session.ts'
+import { make } from '../../../src/api/codec/codec.ts'
+import { CAPABILITY } from '../../../src/api/swarm/capability.ts'
+import type { AssignmentsMessage } from '../../../src/api/swarm/dispatcher.ts'
+import type { TaskState, TaskStatus } from '../../../src/api/swarm/objects.ts'
+import { isAtLeast } from '../../../src/api/swarm/task-state.ts'
+import { abortable } from '../../../src/base/abort.ts'
+import { Backoff } from '../../../src/base/backoff.ts'
+import type { Clock } from '../../../src/base/clock.ts'
+import type { Logger } from '../../../src/base/logger.ts'
+import type { Random } from '../../../src/base/random.ts'
+import type { RpcClient } from '../../../src/base/rpc.ts'
+
+/** From the moment that a task reaches the node to the one that it runs. */
+const START_MS = 200
+/** As an agent's. */
+const BACKOFF = { baseMs: 100, maxMs: 600 }
+const BLANK = make('TaskStatus', { container: { containerId: 'c'.repeat(64), pid: 4242 } })
+
+interface SimulatedNodeOptions {
+  readonly hostname: string
+  readonly clock: Clock
+  readonly random: Random
+  readonly logger: Logger
+  readonly dial: () => Promise<RpcClient>
+  readonly onSessionEnd: (error: unknown) => void
+}
+
+/** An agent's real Session and Reporter, around a worker that only says that its tasks prepare, and then run. */
+export class SimulatedNode {
+  readonly #options: SimulatedNodeOptions
+  readonly #reporter: Reporter
+  readonly #statuses = new Map<string, TaskStatus>()
+  #hasAssignments = false
+
+  constructor(options: SimulatedNodeOptions) {
+    this.#options = options
+    this.#reporter = new Reporter(options)
+  }
+
+  /** Whether its present session has brought the assignments, and all of its reports are acknowledged. */
+  get isSettled(): boolean {
+    return this.#hasAssignments && this.#reporter.pendingCount === 0
+  }
+
+  /** Keeps a session until the process ends. */
+  async run(): Promise<never> {
+    const { clock, random, dial, onSessionEnd } = this.#options
+    const backoff = new Backoff({ ...BACKOFF, random })
+    let previousSessionId = ''
+    const onMessage = async ({ sessionId }: { readonly sessionId: string }): Promise<void> => {
+      previousSessionId = sessionId
+      backoff.reset()
+    }
+    for (; ; await clock.sleep(backoff.next())) {
+      await using client = await dial()
+      const session = new Session({ ...this.#parts(), client, previousSessionId, onMessage })
+      await session.run(new AbortController().signal).catch(onSessionEnd)
+      this.#hasAssignments = false
+    }
+  }
+
+  #parts(): SessionParts {
+    const { hostname, clock, logger } = this.#options
+    const description = make('NodeDescription', {
+      hostname,
+      capability: CAPABILITY,
+      platform: { os: 'linux', architecture: 'x86_64' },
+      resources: { nanoCpus: 64e9, memoryBytes: 256 * 2 ** 30 },
+    })
+    return {
+      ...{ clock, logger, reporter: this.#reporter, taskAccess: undefined },
+      executor: partOf<'executor'>({
+        describe: async () => description,
+        configure: () => {},
+        networkRevisions: () => new Map(),
+        watchNetworks: () => () => {},
+      }),
+      worker: partOf<'worker'>({ statuses: () => [...this.#statuses], assign: async message => this.#take(message) }),
+      logs: partOf<'logs'>({ run: (_, signal) => abortable(new Promise<never>(() => {}), signal) }),
+    }
+  }
+
+  #take({ changes }: AssignmentsMessage): void {
+    this.#hasAssignments = true
+    for (const { assignment, action } of changes) {
+      if (assignment?.task === undefined) continue
+      const { id, desiredState } = assignment.task
+      if (action === 'remove') this.#statuses.delete(id)
+      else if (isAtLeast(desiredState, 'shutdown')) this.#becomes(id, 'shutdown')
+      else if (!this.#statuses.has(id)) {
+        this.#becomes(id, 'preparing')
+        this.#options.clock.after(START_MS, () => {
+          if (this.#statuses.get(id)?.state === 'preparing') this.#becomes(id, 'running')
+        })
+      }
+    }
+  }
+
+  #becomes(taskId: string, state: TaskState): void {
+    const status = { ...BLANK, state, message: state, timestampMs: this.#options.clock.nowMs() }
+    this.#statuses.set(taskId, status)
+    this.#reporter.report(taskId, status)
+  }
+}
+
+/** Only what a Session calls. */
+function partOf<K extends keyof SessionParts>(part: Partial<SessionParts[K]>): SessionParts[K] {
+  return part as SessionParts[K]
+}
