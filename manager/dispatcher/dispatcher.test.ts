@@ -40,6 +40,22 @@ test('registration makes the node ready, with its description and the address it
   assert.equal(node.downSinceMs, 0)
 })
 
+test('nodes of a large cluster that wait too long to register are refused, but not declared down', async t => {
+  await using world = await setUp(Array.from({ length: 501 }, (_, at) => ({ node: { id: `n${at}` } })))
+  let release = (): void => {}
+  t.mock.method(world.clock, 'sleep', () => new Promise<void>(resolve => (release = resolve)))
+  await world.clock.advance(10_000)
+  for (let at = 0; at < 50; at++) await world.register(`n${at}`)
+  await world.clock.advance(10_000)
+  const refused = ['n0', 'n50'].map(id => rejectsWith(world.register(id), 'unavailable', 'too-many-registrations'))
+  await world.clock.advance(14_000)
+  release()
+  await Promise.all(refused)
+  const states = ['n0', 'n1', 'n50', 'n51'].map(id => world.store.view().get('node', id)?.status?.state)
+  assert.deepEqual(states, ['ready', 'down', 'unknown', 'down'])
+  await world.register('n50')
+})
+
 test('a removed node cannot register', async () => {
   await using world = await setUp()
   await rejectsWith(world.register('gone'), 'not-found', 'node-not-registered')

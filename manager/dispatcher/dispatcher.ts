@@ -124,7 +124,7 @@ export class Dispatcher implements AsyncDisposable {
       ...components,
       wake: nodeId => this.#sessions.get(nodeId)?.wake('assignments'),
     })
-    this.#registrations = new RegistrationPacer(clock)
+    this.#registrations = new RegistrationPacer(components)
     this.#unknownNodes = new UnknownNodes({
       store,
       clock,
@@ -257,10 +257,7 @@ export class Dispatcher implements AsyncDisposable {
     const { store, clock, random } = this.#deps
     const nodeId = callerOf(context)
     refuseUnsupported(request)
-    if (this.#unknownNodes.queues(nodeId)) {
-      await this.#registrations.wait(store.view().tasksOfNode(nodeId).length, context.signal)
-      this.#checkLeads()
-    }
+    if (this.#registrations.isNeeded) await this.#queue(nodeId, context.signal)
     const known = this.#sessions.get(nodeId)
     const isResumed = known !== undefined && known.id === request.sessionId
     if (!isResumed) this.#limiter.admit(nodeId, clock.monotonicMs())
@@ -282,6 +279,17 @@ export class Dispatcher implements AsyncDisposable {
     this.#checkLeads()
     if (this.#sessions.get(nodeId) === session) this.#expectBeat(session, periodMs)
     return session
+  }
+
+  /** A node that asks to register is alive, however often it is refused. */
+  async #queue(nodeId: string, signal: AbortSignal): Promise<void> {
+    const { store } = this.#deps
+    const known = this.#sessions.get(nodeId)
+    // Twice the grace, because the agent may wait as long as the usual one before it asks again.
+    if (known !== undefined) this.#expectBeat(known, 2 * heartbeatPeriodMsOf(store.view().cluster()))
+    this.#unknownNodes.heard(nodeId)
+    await this.#registrations.wait(store.view().tasksOfNode(nodeId).length, signal)
+    this.#checkLeads()
   }
 
   #checkLeads(): void {

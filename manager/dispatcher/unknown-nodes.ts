@@ -6,8 +6,6 @@ import { withState } from './node-registration.ts'
 
 /** Heartbeat periods until an unknown node is down: agents have to find the new leader first. */
 const GRACE_PERIODS_UNKNOWN = 6
-/** So many nodes may register at once. */
-const UNPACED_NODES_MAX = 100
 const UNKNOWN_MESSAGE = 'Node moved to "unknown" state due to leadership change in cluster'
 
 export interface UnknownNodesParts {
@@ -46,13 +44,12 @@ export class UnknownNodes implements Disposable {
     for (const nodeId of nodeIds) if (!hasSession(nodeId)) this.#startTimer(nodeId)
   }
 
-  /** Whether so many nodes have yet to register that this one must queue. Its deadline then begins anew. */
-  queues(nodeId: string): boolean {
+  /** Begins the deadline anew for a node that waits to register. */
+  heard(nodeId: string): void {
     const timer = this.#timers.get(nodeId)
-    if (timer === undefined || this.#timers.size <= UNPACED_NODES_MAX) return false
+    if (timer === undefined) return
     timer.cancel()
     this.#startTimer(nodeId)
-    return true
   }
 
   /** Cancels the deadline of a node that registers. */
