@@ -16,7 +16,7 @@ export interface RpcPolicy {
   readonly withoutLeader?: 'stale'
   /** Reads cluster state: the leader confirms its leadership before it answers (D-600), or before a stream begins. */
   readonly isRead?: true
-  /** Each request of the stream is admitted like a new call, so that the stream does not outlive its caller's rights. */
+  /** Each request is admitted like a new call, so that the stream does not outlive its caller's rights. */
   readonly isRepeatedCall?: true
 }
 

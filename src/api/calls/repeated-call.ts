@@ -23,7 +23,7 @@ interface OpenStream<Req, Res> {
   readonly end: AbortController
 }
 
-/** Idempotent calls, one at a time, on a stream that stays open: a gRPC call costs several times its message (D-746). */
+/** Idempotent calls, one at a time, on a lasting stream: a gRPC call costs several times its message (D-746). */
 export class RepeatedCall<Req, Res> implements Disposable {
   readonly #options: RepeatedCallOptions<Req, Res>
   #open: OpenStream<Req, Res> | undefined

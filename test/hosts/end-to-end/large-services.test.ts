@@ -16,7 +16,8 @@ const COUNT_REQUESTS = `
 const server = http.createServer(({ socket }, response) => response.end(socket.localAddress + '\\n'))
 const curl = ['curl', '-sS0', '-m', '10', '--fail-early', 'http://10.99.0.1/[1-' + process.argv[1] + ']']
 server.listen(80, '0.0.0.0', () =>
-  child_process.spawn('nsenter', ['--net=/run/netns/shoallarge-lan', ...curl], { stdio: 'inherit' }).on('exit', process.exit))`
+  child_process.spawn('nsenter', ['--net=/run/netns/shoallarge-lan', ...curl], { stdio: 'inherit' })
+    .on('exit', process.exit))`
 
 let lab: Lab
 before(async () => {
