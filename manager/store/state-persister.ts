@@ -22,7 +22,7 @@ const GENERATION_BATCH_BYTES = 2 * 1024 * 1024
  * restart reads up to this many from the log.
  */
 const GATHERED_MAX = 8192
-/** A large state gathers half of its objects, up to this many: more tasks start at once, and each changes five times. */
+/** A large state gathers half its objects, up to this many: more tasks start at once, and each changes five times. */
 const GATHERED_OF_LARGE_MAX = 65_536
 /**
  * Requests stored under one key. The cost of a write is mostly per key, and a key is deleted once all its requests are

@@ -1,5 +1,5 @@
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
-import type { Heap } from '../../platform/processes/buffer-collector.ts'
+import type { Heap } from './buffer-collector.ts'
 
 const LARGE_HEAP_BYTES = 384 * 2 ** 20
 const GROWTH_BYTES = 768 * 2 ** 20
