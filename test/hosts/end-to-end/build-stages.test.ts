@@ -196,7 +196,7 @@ test('a large directory is copied as a small one is, also over other files', { s
       touch -d @1000000000 d/f5 d
     FROM busybox AS before
     RUN for t in whole each two; do mkdir -p /$t/d/old; echo old > /$t/d/f1; \\
-      ln -s /etc/passwd /$t/d/f6; done
+      ln -s /etc/passwd /$t/d/f6; touch -d @1000000000 /$t/d/old; done
     FROM before
     COPY --from=source /s /whole
     COPY --from=source --exclude=none /s /each

@@ -120,7 +120,8 @@ test('services run with every log driver of the engine, and unknown ones are ref
   ] as const)
     await create(driver, '--log-driver', driver, ...options, 'busybox', 'sh', '-c', 'echo up; exec sleep 1000')
   for (const name of ['syslog', 'journald', 'fluentd', 'gelf']) await untilTask(name, /^h\d Running/)
-  assert.match(await lab.ok(1, 'service', 'logs', '--raw', 'fluentd'), /^up$/)
+  // Plugins of the tests before have gone, so a node may be registering again.
+  assert.equal(await eventually('its log', 20_000, () => lab.ok(1, 'service', 'logs', '--raw', 'fluentd')), 'up')
   const { status, stderr } = await lab.docker(1, 'service', 'create', '--log-driver', 'splunk', 'busybox')
   assert.equal(status, 1)
   assert.match(stderr, /no log driver named 'splunk' is registered: use fluentd, .* output splunk/)
