@@ -27,6 +27,8 @@ export const START_MS = 30_000
 const RESTART_MS_MIN = 100
 /** Also the run time after which the delay begins anew. */
 const RESTART_MS_MAX = 10_000
+/** A pause up to this long after a crash counts as part of the start, so requests wait instead of failing. */
+const AWAITED_PAUSE_MS_MAX = 1_000
 
 /** Keeps enabled plugins running. Dispose leaves them running for the next daemon. */
 export class PluginSupervisor implements AsyncDisposable {
@@ -94,8 +96,7 @@ export class PluginSupervisor implements AsyncDisposable {
   ): Promise<void> {
     const { clock, random, logger } = this.#options
     const backoff = new Backoff({ baseMs: RESTART_MS_MIN, maxMs: RESTART_MS_MAX, random })
-    for (let running = first; ; running = undefined) {
-      const starting = running === undefined ? this.#tryStart(record, signal) : Promise.resolve(running)
+    for (let starting = first === undefined ? this.#tryStart(record, signal) : Promise.resolve(first); ;) {
       watch.starting = starting
       const launched = await starting
       if (launched !== undefined) {
@@ -104,7 +105,10 @@ export class PluginSupervisor implements AsyncDisposable {
         logger.warn('a plugin has exited and is restarted', { plugin: record.name, code })
         if (clock.monotonicMs() - sinceMs > RESTART_MS_MAX) backoff.reset()
       }
-      await clock.sleep(backoff.next(), signal)
+      const delayMs = backoff.next()
+      const pause = clock.sleep(delayMs, signal)
+      if (launched === undefined || delayMs > AWAITED_PAUSE_MS_MAX) await pause
+      starting = Promise.allSettled([pause]).then(() => this.#tryStart(record, signal))
     }
   }
 
