@@ -13,7 +13,8 @@ export class LogWatch {
     this.#connection = connection
     const parser = new FrameParser()
     connection.on('data', (chunk: Buffer) => {
-      if (parser.push(chunk).some(frame => frame.type === FRAME.logged)) {
+      // The monitor announces only what is written after it has attached this connection, so that counts too.
+      if (parser.push(chunk).some(({ type }) => type === FRAME.logged || type === FRAME.attach)) {
         this.#changed = true
         this.#onWrite()
       }
