@@ -7,7 +7,7 @@ import { LightAbort } from '../../../src/base/abort.ts'
 import { CallerContext } from '../../../src/base/caller-context.ts'
 import { Channel } from '../../../src/base/channel.ts'
 import { messageOf, ShoalError } from '../../../src/base/errors.ts'
-import { streamOf, UNARY_TIMEOUT_MS } from '../../../src/base/rpc.ts'
+import { UNARY_TIMEOUT_MS } from '../../../src/base/rpc.ts'
 import type { RpcCallOptions, RpcClient, RpcHandler, RpcMethod } from '../../../src/base/rpc.ts'
 import { FrameReader } from '../../../src/platform/rpc/frames.ts'
 import { MESSAGE_BYTES_MAX } from '../../../src/platform/rpc/rpc-limits.ts'
@@ -15,6 +15,8 @@ import { MESSAGE_BYTES_MAX } from '../../../src/platform/rpc/rpc-limits.ts'
 /** Length (4), call id (4), length of the text (2). */
 const HEAD_BYTES = 10
 const NOTHING = new Uint8Array()
+/** Text of a stream's requests after the first. */
+const NEXT = '+'
 
 /** The text of a call is "PATH NODE", and empty to cancel it. That of an answer is empty, or the reason for its end. */
 type OnFrame = (id: number, text: string, body: Uint8Array) => void
@@ -44,6 +46,7 @@ function exchangeFrames(socket: Socket, onFrame: OnFrame): OnFrame {
 export function serveTrunks(path: string, clusterId: string, handlers: Handlers): void {
   createServer(socket => {
     const calls = new Map<number, LightAbort>()
+    const streams = new Map<number, Channel<Uint8Array>>()
     const answer = async (id: number, text: string, body: Uint8Array): Promise<void> => {
       const [name = '', nodeId = ''] = text.split(' ')
       const abort = new LightAbort()
@@ -56,17 +59,28 @@ export function serveTrunks(path: string, clusterId: string, handlers: Handlers)
         if (method === undefined || handler === undefined) throw new Error(`no method ${name}`)
         const request = method.decodeRequest(body)
         if (handler.unary) return send(id, '', method.encodeResponse(await handler.unary(request, context)))
-        for await (const value of handler(streamOf(request), context)) send(id, '', method.encodeResponse(value))
+        const later = new Channel<Uint8Array>(Infinity)
+        streams.set(id, later)
+        const requests = async function* (): AsyncIterable<unknown> {
+          yield request
+          for await (const next of later) yield method.decodeRequest(next)
+        }
+        for await (const value of handler(requests(), context)) send(id, '', method.encodeResponse(value))
         send(id, 'the stream ended', NOTHING)
       } catch (error) {
         send(id, error instanceof ShoalError ? error.code : `failed: ${messageOf(error)}`, NOTHING)
       } finally {
         calls.delete(id)
+        streams.delete(id)
       }
     }
     const send = exchangeFrames(socket, (id, text, body) => {
-      if (text === '') calls.get(id)?.abort(new Error('the caller gave up'))
-      else void answer(id, text, body)
+      if (text === NEXT) streams.get(id)?.push(body)
+      else if (text !== '') void answer(id, text, body)
+      else {
+        streams.get(id)?.close()
+        calls.get(id)?.abort(new Error('the caller gave up'))
+      }
     })
   }).listen(path)
 }
@@ -130,14 +144,21 @@ export class Trunk {
     requests: AsyncIterable<Req>,
     { signal }: RpcCallOptions,
   ): AsyncIterable<Res> {
-    for await (const request of requests) {
-      const bodies = new Channel<Uint8Array>(Infinity)
-      const end = this.#begin(`${method.path} ${nodeId}`, method.encodeRequest(request), bodies, signal)
-      try {
-        for await (const body of bodies) yield method.decodeResponse(body)
-      } finally {
-        end(true)
-      }
+    const pending = requests[Symbol.asyncIterator]()
+    const first = await pending.next()
+    if (first.done === true) return
+    const bodies = new Channel<Uint8Array>(Infinity)
+    const end = this.#begin(`${method.path} ${nodeId}`, method.encodeRequest(first.value), bodies, signal)
+    const id = this.#lastId
+    const sendRest = async (): Promise<void> => {
+      for (let next = await pending.next(); next.done !== true; next = await pending.next())
+        this.#send(id, NEXT, method.encodeRequest(next.value))
+    }
+    sendRest().catch((error: unknown) => bodies.fail(error))
+    try {
+      for await (const body of bodies) yield method.decodeResponse(body)
+    } finally {
+      end(true)
     }
   }
 
