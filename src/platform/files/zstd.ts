@@ -13,7 +13,9 @@ type Call = KoffiFunc<(...args: unknown[]) => number | bigint>
  * would cost a fork for each frame.
  */
 export function loadZstd(): Compressor {
-  const library = koffi.load('libzstd.so.1')
+  // A Node.js with a Zstandard of its own exports it. Without `deep`, libzstd would call those functions instead of
+  // its own, with structures of another version.
+  const library = koffi.load('libzstd.so.1', { deep: true })
   // Errors are small negative numbers in a size_t.
   const compress: Call = library.func('intptr_t ZSTD_compress(void *, size_t, const void *, size_t, int)')
   const decompress: Call = library.func('intptr_t ZSTD_decompress(void *, size_t, const void *, size_t)')
