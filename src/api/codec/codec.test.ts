@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { setImmediate } from 'node:timers/promises'
 import protobuf from 'protobufjs'
 import { hasCode } from '../../base/errors.ts'
 import { SeededRandom } from '../../platform/clock/seeded-random.ts'
+import { garbageCollector } from '../../platform/processes/buffer-collector.ts'
 import { decode, decodeStored, encode, make } from './codec.ts'
 import type { MessageName } from './message-types.ts'
 import { SCHEMA } from './schema.ts'
@@ -268,4 +270,13 @@ test('stored tasks of one template share it in memory, with fields from a newer 
   assert.equal(decodeStored('Task', other).spec?.forceUpdate, 7)
   assert.deepEqual(encode('Task', { ...a, id: 't0' }), first)
   assert.notEqual(decode('Task', first).spec, a.spec, 'a message from outside has a template of its own')
+})
+
+test('a shared template is forgotten with the last task that has it', async () => {
+  const bytes = encode('Task', { spec: { container: { image: 'of an earlier deployment' } } })
+  const template = new WeakRef(decodeStored('Task', bytes).spec ?? assert.fail())
+  await setImmediate()
+  garbageCollector()()
+  assert.equal(template.deref(), undefined)
+  assert.equal(decodeStored('Task', bytes).spec?.container?.image, 'of an earlier deployment')
 })

@@ -72,7 +72,7 @@ export function make<N extends MessageName>(name: N, draft: Draft<MessageTypes[N
 
 function codecOf(name: string): MessageCodec {
   return remembered(name, () =>
-    generateCodec(typeOf(name), (message, field) =>
+    generateCodec(name, typeOf, (message, field) =>
       isSharedField(name, field)
         ? remembered(`${message}, shared`, () => shareMessages(codecOf(message)))
         : codecOf(message),

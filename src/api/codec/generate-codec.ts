@@ -86,16 +86,17 @@ const WIRE_TYPES: Readonly<Record<Field['type'], number>> = {
 }
 
 /** @param codecOf returns the codec of a nested message */
-export function generateCodec(type: protobuf.Type, codecOf: CodecOf): MessageCodec {
+export function generateCodec(name: string, typeOf: (name: string) => protobuf.Type, codecOf: CodecOf): MessageCodec {
   const codecs: MessageCodec[] = []
   const enums: EnumTables[] = []
   let known: readonly Field[] | undefined
+  // The type is not kept: with its root it is larger than the generated code.
   const fields = (): readonly Field[] =>
-    (known ??= type.fieldsArray.map((field, i) => fieldOf(field.resolve(), i, codecs, enums, codecOf)))
+    (known ??= typeOf(name).fieldsArray.map((field, i) => fieldOf(field.resolve(), i, codecs, enums, codecOf)))
   const generated = <F>(parameters: string, lines: readonly string[]): F => {
-    const source = `${Object.keys(HELPERS)
-      .map(name => `const ${name} = helpers.${name}`)
-      .join('\n')}\nreturn function ${type.name}(${parameters}) {\n${lines.join('\n')}\n}`
+    const body = lines.join('\n')
+    const used = Object.keys(HELPERS).filter(helper => body.includes(helper))
+    const source = `const { ${used.join()} } = helpers\nreturn function ${name}(${parameters}) {\n${body}\n}`
     // oxlint-disable-next-line typescript/no-implied-eval -- the source is made of the schema alone
     const create = new Function('helpers', 'codecs', 'enums', source) as (
       helpers: Helpers,
@@ -162,6 +163,10 @@ function decodeLines(fields: readonly Field[]): readonly string[] {
     'unknown = skip(r, tag, unknown)',
     '}',
     'if (r.pos !== end) throw new RangeError("a message goes on past its end")',
+    // push() leaves room for 16 more items, which a stored object would carry for good.
+    ...fields.flatMap(({ shape, variable: list }) =>
+      shape === 'list' ? [`if (${list}.length > 0) ${list} = ${list}.slice()`] : [],
+    ),
     ...resultLines(fields, field => field.variable),
   ]
 }

@@ -9,11 +9,10 @@ const SHARED_FIELDS: ReadonlySet<string> = new Set([
   'ServiceSpec.endpoint',
   'ServiceSpec.task',
   'Endpoint.spec',
+  'Task.endpoint',
   'Task.serviceAnnotations',
   'Task.spec',
 ])
-/** Size limit of the cache for the current generation; the previous one may be as large. */
-const REMEMBERED_BYTES_MAX = 8 * 2 ** 20
 const MESSAGE_BYTES_MAX = 64 * 2 ** 10
 
 export function isSharedField(message: string, field: string): boolean {
@@ -22,35 +21,25 @@ export function isSharedField(message: string, field: string): boolean {
 
 /**
  * Wraps a codec so that stored messages with equal bytes decode to one object. Stored messages are immutable, so their
- * bytes are kept and written back unchanged.
+ * bytes are kept and written back unchanged. A message is remembered only while something else holds it.
  */
 export function shareMessages(codec: MessageCodec): MessageCodec {
   const bytesOf = new WeakMap<Domain, Uint8Array>()
-  let recent = new Map<string, Domain>()
-  let older = new Map<string, Domain>()
-  let rememberedBytes = 0
-  const remember = (key: string, message: Domain): void => {
-    if (rememberedBytes + key.length > REMEMBERED_BYTES_MAX) {
-      older = recent
-      recent = new Map()
-      rememberedBytes = 0
-    }
-    recent.set(key, message)
-    rememberedBytes += key.length
-  }
+  const known = new Map<string, WeakRef<Domain>>()
+  const collected = new FinalizationRegistry<string>(key => {
+    if (known.get(key)?.deref() === undefined) known.delete(key)
+  })
   return {
     decode(reader, end) {
       const { pos: start, keepsUnknown } = reader as KeepingReader
       if (keepsUnknown !== true || end - start > MESSAGE_BYTES_MAX) return codec.decode(reader, end)
       const key = (reader.buf as Buffer).toString('latin1', start, end)
-      let message = recent.get(key)
+      let message = known.get(key)?.deref()
       if (message === undefined) {
-        message = older.get(key)
-        if (message === undefined) {
-          message = codec.decode(reader, end)
-          bytesOf.set(message, Uint8Array.from(reader.buf.subarray(start, end)))
-        }
-        remember(key, message)
+        message = codec.decode(reader, end)
+        bytesOf.set(message, Uint8Array.from(reader.buf.subarray(start, end)))
+        known.set(key, new WeakRef(message))
+        collected.register(message, key)
       }
       reader.pos = end
       return message
