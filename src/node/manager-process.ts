@@ -1,6 +1,6 @@
 import { spawn, type ChildProcess } from 'node:child_process'
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { totalmem } from 'node:os'
+import { availableParallelism, totalmem } from 'node:os'
 import { dirname, join } from 'node:path'
 import { CallStreamClient } from '../api/calls/call-stream-client.ts'
 import type { ManagerStatusResponse, ObjectCount } from '../api/swarm/control.ts'
@@ -53,6 +53,8 @@ export const MANAGER_NODE_ARGUMENTS = [
   '--no-warnings',
   '--no-sparkplug',
   '--no-maglev',
+  // Node starts four on any host. On a small one, a collection then waits for helpers that have no core.
+  `--v8-pool-size=${Math.min(4, Math.max(1, availableParallelism() - 1))}`,
   ...heapArguments(Math.min(totalmem(), process.constrainedMemory() || Infinity)),
 ]
 

@@ -84,8 +84,10 @@ export class V8Heap implements Heap {
   }
 }
 
+type CollectOptions = { readonly type: 'minor' } | { readonly type: 'major'; readonly flavor: 'last-resort' }
+
 /** V8's `gc`. Each call makes a context, so keep the result. */
-export function garbageCollector(): (options?: { readonly type: 'minor' }) => void {
+export function garbageCollector(): (options?: CollectOptions) => void {
   // The flag gives `gc` to contexts that are created afterwards.
   setFlagsFromString('--expose-gc')
   return runInNewContext('gc') as () => void

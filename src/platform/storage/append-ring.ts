@@ -89,13 +89,13 @@ export class RingReader extends RingEnd {
     return Atomics.load(this.control, SIGNAL)
   }
 
-  /** Blocks until wake() is called after `signal` was read. */
-  wait(signal: number): void {
+  /** Blocks until wake() is called after `signal` was read. @returns false after the timeout */
+  wait(signal: number, timeoutMs = Infinity): boolean {
     const awakeMs = Atomics.load(this.control, AWAKE_US) / 1000
     const endMs = awakeMs > 0 ? performance.now() + awakeMs : 0
     for (let look = 1; awakeMs > 0 && (look % LOOKS !== 0 || performance.now() < endMs); look++)
-      if (this.signal !== signal) return
-    Atomics.wait(this.control, SIGNAL, signal)
+      if (this.signal !== signal) return true
+    return Atomics.wait(this.control, SIGNAL, signal, timeoutMs) !== 'timed-out'
   }
 
   /** Returns copies of the records if the next append has this id. */

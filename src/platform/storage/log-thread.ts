@@ -4,6 +4,7 @@
  */
 import { parentPort, receiveMessageOnPort, workerData, type MessagePort } from 'node:worker_threads'
 import { assertNever, messageOf, ShoalError } from '../../base/errors.ts'
+import { ThreadCollector } from '../processes/thread-collector.ts'
 import { RingReader, type RingMemory } from './append-ring.ts'
 import { NodeLogDisk } from './log-disk.ts'
 import type { LogAnswer, LogFailure, LogRequest, LogThreadData } from './log-messages.ts'
@@ -65,6 +66,7 @@ function serve(port: MessagePort, ring: RingMemory, log: SegmentLog): void {
     })
   answer(0, { keyIds: log.keyIds })
   const requests = new Requests(port, new RingReader(ring))
+  const collector = new ThreadCollector()
   for (;;) {
     const signal = requests.signal
     for (let request = requests.next(); request !== undefined;) {
@@ -81,6 +83,8 @@ function serve(port: MessagePort, ring: RingMemory, log: SegmentLog): void {
       }
     }
     log.prepare()
+    if (requests.wait(signal, collector.quietMs)) continue
+    collector.collectIfGrown()
     requests.wait(signal)
   }
 }
@@ -100,9 +104,9 @@ class Requests {
     return this.#ring.signal
   }
 
-  /** Blocks until a request arrives after `signal` was read. */
-  wait(signal: number): void {
-    this.#ring.wait(signal)
+  /** Blocks until a request arrives after `signal` was read. @returns false after the timeout */
+  wait(signal: number, timeoutMs?: number): boolean {
+    return this.#ring.wait(signal, timeoutMs)
   }
 
   /** The next request; undefined when there is none. */
