@@ -39,7 +39,7 @@ function sameSpecVersion(store: ObjectStore, { kind, id, version }: UpdateObject
   const object = view.get(kind, id) ?? view.findByName(kind, id)
   const newest = object?.meta?.version ?? 0
   if (object === undefined || newest <= version) return version
-  const changes = store.changesSince(version)?.flatMap(each => each.changes)
+  const changes = store.changesSince(version, [kind])?.flatMap(each => each.changes)
   return changes?.every(change => change.object.id !== object.id || isSpecKept(change)) === true ? newest : version
 }
 

@@ -9,6 +9,8 @@ import { redactObject } from './redact-object.ts'
  * version that is still held.
  */
 const SILENT_CHANGES_MAX = 512
+/** Of other kinds than tasks, of which fewer are held once they are old. */
+const SILENT_OTHERS_MAX = 128
 /** Limits of one message, far below the transport's: events, and bytes of config data. */
 const MESSAGE_EVENTS_MAX = 200
 const MESSAGE_DATA_BYTES_MAX = 2 ** 20
@@ -34,11 +36,13 @@ export async function* watchObjects(
     )
   yield { events: [], version: start, clusterId }
   let silent = 0
-  for await (const { version, atMs, changes } of store.watchAfter(start, signal)) {
+  let silentOthers = 0
+  for await (const { version, atMs, changes } of store.watchAfter(start, signal, request.kinds)) {
     const wanted = changes.filter(change => isWanted(change, request))
     silent += changes.length
-    if (wanted.length === 0 && silent < SILENT_CHANGES_MAX) continue
-    silent = 0
+    silentOthers += changes.filter(({ kind }) => kind !== 'task').length
+    if (wanted.length === 0 && silent < SILENT_CHANGES_MAX && silentOthers < SILENT_OTHERS_MAX) continue
+    silent = silentOthers = 0
     const messages = portions(wanted).map(portion => portion.map(change => eventOf(change, atMs, request)))
     for (const events of messages.slice(0, -1)) yield { events, version: 0, clusterId }
     yield { events: messages.at(-1) ?? [], version, clusterId }

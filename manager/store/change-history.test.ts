@@ -81,3 +81,30 @@ test('an abort ends a reader that waits', async () => {
   stop.abort(new Error('enough'))
   await assert.rejects(waiting, /enough/)
 })
+
+function mixed(version: number, atMs: number): StoreChanges {
+  const task: StoreChange = { kind: 'task', action: 'create', object: make('Task', { id: `t${version}` }) }
+  return { version, atMs, changes: [task, ...(version % 2 === 0 ? changed(version).changes : [])] }
+}
+
+test('after a minute the changes of tasks are dropped, and only their readers have to list again', async () => {
+  const history = new ChangeHistory(0)
+  for (const version of [1, 2, 3, 4]) history.add(mixed(version, version * 25_000))
+  assert.deepEqual(history.since(1)?.length, 3)
+  history.add(mixed(5, 125_000))
+  const kinds = history.all().map(({ changes }) => changes.map(({ kind }) => kind).join())
+  assert.deepEqual(kinds, ['config', 'task', 'task,config', 'task'])
+  assert.equal(history.since(1), undefined)
+  assert.equal(history.since(1, ['config', 'task']), undefined)
+  await assert.rejects(take(history.after(1, SIGNAL), 1), { code: 'lagged' })
+  assert.deepEqual(await take(history.after(2, SIGNAL), 3), [3, 4, 5])
+  assert.deepEqual(await take(history.after(0, SIGNAL, ['config']), 2), [2, 3])
+})
+
+test('of slow changes the last 512 are held', () => {
+  const history = new ChangeHistory(0)
+  for (let version = 1; version <= 5000; version++) history.add(mixed(version, version * 61_000))
+  assert.equal(history.all().length, 513)
+  assert.equal(history.since(3974, ['config'])?.length, 513)
+  assert.equal(history.since(3973, ['config']), undefined)
+})

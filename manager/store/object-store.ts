@@ -143,10 +143,11 @@ export interface ObjectStore {
   /**
    * Streams the changes after `version`, in order and without a gap: those held, then new ones. Versions are the same
    * on every manager of a cluster.
+   * @param kinds that the reader needs; by default all. Changes of others may be missing
    * @throws ShoalError `lagged` (resource-exhausted) when some changes are no longer held: list again, and watch from
    * the version of that view
    */
-  watchAfter(version: number, signal: AbortSignal): AsyncIterable<StoreChanges>
-  /** The changes after `version`, in order and without a gap; undefined when some are no longer held. */
-  changesSince(version: number): readonly StoreChanges[] | undefined
+  watchAfter(version: number, signal: AbortSignal, kinds?: readonly ObjectKind[]): AsyncIterable<StoreChanges>
+  /** As watchAfter(), only the held changes; undefined when some are no longer held. */
+  changesSince(version: number, kinds?: readonly ObjectKind[]): readonly StoreChanges[] | undefined
 }

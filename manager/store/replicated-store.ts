@@ -6,7 +6,7 @@ import { ShoalError } from '../../src/base/errors.ts'
 import type { KvStore } from '../../src/base/storage.ts'
 import { applyProposal } from './apply-proposal.ts'
 import { ChangeHistory } from './change-history.ts'
-import type { ObjectStore, StoreChanges, StoreCommit, StoreTx, StoreView } from './object-store.ts'
+import type { ObjectKind, ObjectStore, StoreChanges, StoreCommit, StoreTx, StoreView } from './object-store.ts'
 import { ProposalAssembler } from './proposal-assembler.ts'
 import type { ProposalDraft, Proposer } from './proposer.ts'
 import { RecentRequests, requestText } from './recent-requests.ts'
@@ -117,13 +117,13 @@ export class ReplicatedStore implements ObjectStore, AsyncDisposable {
     return channel
   }
 
-  watchAfter(version: number, signal: AbortSignal): AsyncIterable<StoreChanges> {
-    return this.#history.after(version, AbortSignal.any([signal, this.#stop.signal]))
+  watchAfter(version: number, signal: AbortSignal, kinds?: readonly ObjectKind[]): AsyncIterable<StoreChanges> {
+    return this.#history.after(version, AbortSignal.any([signal, this.#stop.signal]), kinds)
   }
-  changesSince(version: number): readonly StoreChanges[] | undefined {
-    return this.#history.since(version)
+  changesSince(version: number, kinds?: readonly ObjectKind[]): readonly StoreChanges[] | undefined {
+    return this.#history.since(version, kinds)
   }
-  /** The last few thousand changes since this process started, oldest first. */
+  /** The last changes since this process started, oldest first; those of tasks only of the last minute. */
   recentChanges(): readonly StoreChanges[] {
     return this.#history.all()
   }
