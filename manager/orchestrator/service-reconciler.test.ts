@@ -65,6 +65,15 @@ test('a change of a node needs decisions on the services with tasks there and on
     [...reconciler.keysOf({ kind: 'node', action: 'update', object: down, old: node({}) }, store.view())],
     ['s', 'g'],
   )
+  const keysAfter = (old: Draft<Node>): string[] => [
+    ...reconciler.keysOf(
+      { kind: 'node', action: 'update', object: node({ spec: {} }), old: node({ spec: {}, ...old }) },
+      store.view(),
+    ),
+  ]
+  assert.deepEqual(keysAfter({ status: { state: 'unknown' } }), ['g'], 'it only registers with a new leader')
+  for (const old of [down, { spec: { availability: 'drain' } }, { description: { hostname: 'other' } }] as const)
+    assert.deepEqual(keysAfter(old), ['s', 'g'])
 })
 
 test('the keys are all services, and removed services that still have tasks', async () => {

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { Node, Service, Task } from '../../src/api/swarm/objects.ts'
 import { hasStopped, isAtLeast, isTerminal, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'
 import { assertNever } from '../../src/base/errors.ts'
@@ -6,7 +7,7 @@ import type { Decision, Reconciler } from '../store/reconciler.ts'
 import { Dependents } from '../start-order/dependencies.ts'
 import { reconcileGlobal } from './global-service.ts'
 import { reconcileGlobalJob } from './global-job.ts'
-import { isNodeLost } from './node-fitness.ts'
+import { isNodeDead, isNodeLost } from './node-fitness.ts'
 import { reconcileReplicated } from './replicated-service.ts'
 import { reconcileReplicatedJob } from './replicated-job.ts'
 import { followUpdates, markWaiting } from './start-in-order.ts'
@@ -40,12 +41,8 @@ export class ServiceReconciler implements Reconciler {
     ) {
       yield change.object.serviceId
     }
-    if (
-      change.kind === 'node' &&
-      (change.action !== 'update' || change.old === undefined || concernsTasks(change.object, change.old))
-    ) {
-      yield* servicesOfNode(view, change.object.id)
-    }
+    if (change.kind === 'node')
+      yield* servicesOfNode(view, change.object, change.action === 'update' ? change.old : undefined)
     if (change.kind === 'volume')
       for (const name of new Set(change.object.users.map(({ service }) => service))) {
         const service = view.findByName('service', name)
@@ -156,27 +153,20 @@ function wasUpdated(service: Service | undefined): boolean {
   return service?.updateStatus !== undefined || service?.previousSpec !== undefined
 }
 
-function concernsTasks(node: Node, old: Node): boolean {
-  return (
-    node.status?.state !== old.status?.state ||
-    node.status?.addr !== old.status?.addr ||
-    node.spec !== old.spec ||
-    node.role !== old.role ||
-    node.description !== old.description
-  )
-}
-
 /** Services with a task on the node, and global ones, which may need one there. */
-function servicesOfNode(view: StoreView, nodeId: string): Set<string> {
-  const ids = new Set(
-    view
-      .tasksOfNode(nodeId)
-      .map(task => task.serviceId)
-      .filter(id => id !== ''),
-  )
+function servicesOfNode(view: StoreView, node: Node, old: Node | undefined): Set<string> {
+  const ids = new Set<string>()
+  if (old === undefined || concernsTasks(node, old))
+    for (const { serviceId } of view.tasksOfNode(node.id)) if (serviceId !== '') ids.add(serviceId)
   for (const service of view.list('service')) {
     const mode = serviceMode(service)
     if (mode === 'global' || mode === 'global-job') ids.add(service.id)
   }
   return ids
+}
+
+/** Not a mere registration: after an election all nodes register, and each would have all its services decided. */
+function concernsTasks(node: Node, old: Node): boolean {
+  const facts = ({ status, spec, role, description }: Node): unknown => [status?.addr, spec, role, description]
+  return isNodeDead(node) || isNodeDead(old) || !isDeepStrictEqual(facts(node), facts(old))
 }

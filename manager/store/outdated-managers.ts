@@ -20,9 +20,11 @@ const UNNOTED_KINDS: readonly (readonly [ObjectKind, Ability])[] = [
 
 /** The managers, present or designated, that lack an ability. */
 export function managersWithout(view: StoreView, ability: Ability): readonly Node[] {
-  return view
-    .list('node')
-    .filter(node => (node.role === 'manager' || node.spec?.role === 'manager') && !supports(node, ability))
+  return view.list('node').filter(node => isOrBecomesManager(node) && !supports(node, ability))
+}
+
+export function isOrBecomesManager({ role, spec }: Node): boolean {
+  return role === 'manager' || spec?.role === 'manager'
 }
 
 /**

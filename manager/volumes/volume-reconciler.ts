@@ -5,6 +5,7 @@ import { plainVolumeMounts } from '../../src/api/swarm/volume/sticky-mounts.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { changesPlacement } from '../scheduler/plan-placements.ts'
 import type { StoreChange, StoreView } from '../store/object-store.ts'
+import { isOrBecomesManager } from '../store/outdated-managers.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'
 import type { NodeInventories } from './node-inventories.ts'
 import { reclaimData } from './reclaim-data.ts'
@@ -50,7 +51,9 @@ export class VolumeReconciler implements Reconciler {
           change.old !== undefined &&
           supports(change.object, 'sticky-volumes') !== supports(change.old, 'sticky-volumes')
         )
-          return this.keys(view)
+          return isOrBecomesManager(change.object)
+            ? this.keys(view)
+            : [change.object.id, ...ownersFor(view, change.object.id)]
         return change.action === 'remove' ||
           changesPlacement(change.object, change.old) ||
           change.object.hasUnknownVolumes !== change.old?.hasUnknownVolumes
