@@ -40,6 +40,24 @@ test("a node that does not listen makes the log stream incomplete, and the strea
   )
 })
 
+test('a subscription waits three seconds for nodes that register again', async () => {
+  await using world = await setUp([
+    ['t1', 'n1', 'running'],
+    ['t2', 'n2', 'running'],
+  ])
+  await world.store.update(tx => {
+    for (const id of ['n1', 'n2']) tx.create('node', make('Node', { id, status: { state: 'unknown' } }))
+  })
+  const read = collect(world.subscribe(false))
+  await world.clock.advance(2_900)
+  const id = (await world.listen('n1').next()).value?.id ?? ''
+  await world.broker.publish(streamOf(world.log(id, 'n1', 'late'), done(id)), world.as('n1'))
+  await world.clock.advance(100)
+  const [lines, end] = await read
+  assert.equal(new TextDecoder().decode(lines?.messages[0]?.data), 'late')
+  assert.match(end?.warning ?? '', /reasons: node n2 is not available$/)
+})
+
 test('a node that disconnects while it is asked makes the log stream incomplete', async () => {
   await using world = await setUp([['t1', 'n1', 'running']])
   const leave = new AbortController()
@@ -117,9 +135,10 @@ async function setUp(tasks: readonly (readonly [id: string, nodeId: string, stat
   const { store } = await createTestStore({
     objects: tasks.map(([id, nodeId, state]) => ({ task: { id, nodeId, serviceId: 's1', status: { state } } })),
   })
+  const clock = new FakeClock()
   const broker = new LogBroker({
     store,
-    clock: new FakeClock(),
+    clock,
     random: new SeededRandom(1),
     logger: new MemoryLogger(),
   })
@@ -134,6 +153,7 @@ async function setUp(tasks: readonly (readonly [id: string, nodeId: string, stat
   })
   return {
     store,
+    clock,
     broker,
     as,
     listen: (nodeId: string, signal = stop.signal) =>

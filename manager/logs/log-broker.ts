@@ -15,6 +15,8 @@ import { LogSubscription } from './log-subscription.ts'
 /** Subscriptions queued for one node: more than users have open at once. */
 const MESSAGES_PER_LISTENER_MAX = 1_000
 const SUBSCRIPTIONS_MAX = 500
+/** Wait for a node that is not down but does not listen: it registers again after an election or a new plugin. */
+const LISTENER_WAIT_MS = 3_000
 
 /** Dependencies of LogBroker. */
 export interface LogBrokerComponents {
@@ -54,11 +56,21 @@ export class LogBroker implements AsyncDisposable {
     const subscription = this.#open(request)
     const onAbort = (): void => subscription.pipe.close()
     context.signal.addEventListener('abort', onAbort, { once: true })
+    const timer = this.#deps.clock.after(LISTENER_WAIT_MS, () => {
+      for (const nodeId of subscription.expected) this.#ask(subscription, nodeId)
+      void subscription.endIfDone()
+    })
     try {
-      for (const nodeId of subscription.nodesOf(this.#deps.store.view())) this.#ask(subscription, nodeId)
+      const view = this.#deps.store.view()
+      for (const nodeId of subscription.nodesOf(view)) {
+        const mayReturn = (view.get('node', nodeId)?.status?.state ?? 'down') !== 'down'
+        if (mayReturn && !subscription.isFollowing && !this.#listeners.has(nodeId)) subscription.expected.add(nodeId)
+        else this.#ask(subscription, nodeId)
+      }
       await subscription.endIfDone()
       yield* subscription.pipe.read()
     } finally {
+      timer.cancel()
       context.signal.removeEventListener('abort', onAbort)
       this.#close(subscription)
     }
@@ -74,8 +86,8 @@ export class LogBroker implements AsyncDisposable {
     this.#listeners.set(nodeId, channel)
     context.signal.addEventListener('abort', onAbort, { once: true })
     for (const subscription of this.#subscriptions.values()) {
-      if (subscription.isFollowing && subscription.nodesOf(this.#deps.store.view()).has(nodeId))
-        this.#ask(subscription, nodeId)
+      const wanted = subscription.isFollowing ? subscription.nodesOf(this.#deps.store.view()) : subscription.expected
+      if (wanted.has(nodeId)) this.#ask(subscription, nodeId)
     }
     try {
       yield* channel

@@ -9,6 +9,8 @@ import { LogPipe } from './log-pipe.ts'
 export class LogSubscription {
   readonly id: string
   readonly pipe = new LogPipe()
+  /** Nodes that are asked as soon as they listen. */
+  readonly expected = new Set<string>()
   readonly #selector: LogSelector
   readonly #options: LogOptions
   readonly #waiting = new Set<string>()
@@ -56,6 +58,7 @@ export class LogSubscription {
 
   /** @returns false when the node already has the request */
   ask(nodeId: string): boolean {
+    this.expected.delete(nodeId)
     if (this.#asked.has(nodeId)) return false
     this.#asked.add(nodeId)
     this.#waiting.add(nodeId)
@@ -76,7 +79,7 @@ export class LogSubscription {
 
   /** Ends the stream once all nodes have answered; a followed one never ends by itself. */
   async endIfDone(): Promise<void> {
-    if (this.isFollowing || this.#waiting.size > 0 || this.#isEnding) return
+    if (this.isFollowing || this.#waiting.size + this.expected.size > 0 || this.#isEnding) return
     this.#isEnding = true
     if (this.#problems.length > 0) {
       const warning =
