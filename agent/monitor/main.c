@@ -539,6 +539,7 @@ int main(int argc, char **argv) {
     if (argc >= 2 && strcmp(argv[1], "--usage") == 0) return usage_main(argc, argv);
     if (argc >= 2 && strcmp(argv[1], "--changes") == 0) return changes_main(argc, argv);
     if (argc >= 2 && strcmp(argv[1], "--survey") == 0) return survey_main(argc, argv);
+    if (argc >= 2 && strcmp(argv[1], "--list") == 0) return list_main(argc, argv);
     if (argc >= 2 && strcmp(argv[1], "--remove") == 0) return remove_main(argc, argv);
     if (argc == 4 && strcmp(argv[1], "--compress") == 0) return compress_main(argv[2], atoi(argv[3]));
     parse(argc, argv);

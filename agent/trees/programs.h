@@ -6,6 +6,7 @@ int pack_body_main(int argc, char **argv);
 int usage_main(int argc, char **argv);
 int changes_main(int argc, char **argv);
 int survey_main(int argc, char **argv);
+int list_main(int argc, char **argv);
 int remove_main(int argc, char **argv);
 int unpack_main(int argc, char **argv);
 int unpack_body_main(int argc, char **argv);

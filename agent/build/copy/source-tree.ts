@@ -53,7 +53,8 @@ export class SourceTree implements AsyncDisposable {
   async newChecksum(): Promise<TreeChecksum> {
     const { parts, signal, layerChecksums } = this.#session
     const checksumOf = this.layers === undefined ? undefined : layerChecksums.of(await this.root(), this.layers)
-    return new TreeChecksum({ mounts: parts.kernel.mounts, signal, index: this.#source.index, checksumOf })
+    const { trees } = parts.store.layers
+    return new TreeChecksum({ mounts: parts.kernel.mounts, trees, signal, index: this.#source.index, checksumOf })
   }
 
   /** Answers a question about the files once, for as long as they stay the same. */

@@ -2,6 +2,7 @@ import { constants, createReadStream, lstatSync, readFileSync, readlinkSync, typ
 import type { KnownFiles } from '../../../src/api/engine/build-request.ts'
 import { createSha256, sha256Hex } from '../../../src/system/sha256.ts'
 import { nameOf, namesIn, pathOf } from '../../engine/files/file-name.ts'
+import type { FileTrees } from '../../engine/files/file-trees.ts'
 import { KEPT_ATTRIBUTE } from '../../engine/files/pack-tree.ts'
 import type { KernelMounts } from '../../kernel/kernel.ts'
 import { carriedAttributes, type Attributes } from './carried-attributes.ts'
@@ -37,6 +38,8 @@ export interface ChecksumOptions {
   readonly signal?: AbortSignal
   /** Files that are known without reading them. */
   readonly index?: KnownFiles | undefined
+  /** Reads large directories of small files several times faster. */
+  readonly trees?: Pick<FileTrees, 'list'>
   /** For large files that are not in the index; contentChecksum() by default. */
   readonly checksumOf?: ((path: string, sizeBytes: number) => Promise<string>) | undefined
 }
@@ -103,7 +106,20 @@ export class TreeChecksum {
     const attributes = carriedAttributes(this.#options.mounts, file)
     this.#note({ path, mode: stat.mode, content, owner: `${stat.uid}:${stat.gid}`, attributes, linkedTo }, isTaken)
     if (!stat.isDirectory() || (path !== '' && !this.#filter.enters(path))) return
+    if (path === '' && this.#filter === TAKES_ALL && (await this.#readListed(file))) return
     for (const name of await namesIn(file)) await this.#read(`${file}/${name}`, path === '' ? name : `${path}/${name}`)
+  }
+
+  /** @returns false if the directory is still to be read */
+  async #readListed(directory: string): Promise<boolean> {
+    const batches = await this.#options.trees?.list(directory)
+    for await (const files of batches ?? [])
+      for (const file of files) {
+        if (file.mode === 0) await this.#read(`${directory}/${file.path}`, file.path)
+        else this.#note(file, true)
+        if (this.#turns.isOver(KNOWN_BYTES)) await this.#turns.next()
+      }
+    return batches !== undefined
   }
 
   async #contentOf(file: string, stat: Stats): Promise<string> {

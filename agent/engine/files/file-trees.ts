@@ -26,7 +26,7 @@ import {
 } from './pack-arguments.ts'
 import { overlayChanges, type Change } from './overlay-changes.ts'
 import { packTree } from './pack-tree.ts'
-import type { FollowedTar, TreePrograms, UnpackReport } from './tree-programs.ts'
+import type { FollowedTar, ListedFile, TreePrograms, UnpackReport } from './tree-programs.ts'
 import { refusal, unpackError } from './unpack-errors.ts'
 import { unpackTar, type UnpackOptions } from './unpack-tar.ts'
 
@@ -232,6 +232,12 @@ export class FileTrees {
       if (error !== tooMany) throw error
       return true
     }
+  }
+
+  /** The files below a directory, in batches; undefined where reading them here is faster, or the only way. */
+  async list(directory: string): Promise<AsyncIterable<readonly ListedFile[]> | undefined> {
+    const isArgument = typeof pathOf(directory) === 'string'
+    return isArgument && (await this.isLarge(directory)) ? this.#programs?.list(directory) : undefined
   }
 
   /** A walk that only reads begins here, and is left to the program when there is much. */

@@ -2,6 +2,7 @@ import { Readable } from 'node:stream'
 import { lendsBody, type LentBody } from '../../../src/base/descriptors.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 import type { KernelProcesses, RunResult } from '../../kernel/kernel.ts'
+import { nameOfLatin1 } from './file-name.ts'
 import { refusal } from './unpack-errors.ts'
 
 export interface UnpackReport {
@@ -22,12 +23,23 @@ export interface FollowedTar {
   readonly onRead: (bytes: number) => void
 }
 
+/** A record of agent/trees/list.c. */
+export interface ListedFile {
+  readonly path: string
+  /** 0: the file, and all below it, is left to the caller. */
+  readonly mode: number
+  /** "UID:GID" */
+  readonly owner: string
+  /** SHA-256; '' for a directory. */
+  readonly content: string
+}
+
 interface UnpackOptions {
   readonly signal?: AbortSignal | undefined
   readonly refusal?: typeof refusal
 }
 
-/** The monitor's programs for trees of files: agent/trees/{follow,pack,parts,tree,unpack}.c. */
+/** The monitor's programs for trees of files: agent/trees/{follow,list,pack,parts,tree,unpack}.c. */
 export class TreePrograms {
   readonly #monitorPath: string
   readonly #processes: Pick<KernelProcesses, 'run' | 'filter'>
@@ -40,6 +52,19 @@ export class TreePrograms {
   /** Standard output of a program. */
   output(...argv: readonly string[]): AsyncIterable<Uint8Array> {
     return this.#processes.filter([this.#monitorPath, ...argv])
+  }
+
+  /** Runs `--list`. */
+  async *list(directory: string): AsyncIterable<readonly ListedFile[]> {
+    let rest = ''
+    for await (const chunk of this.output('--list', directory)) {
+      const records = `${rest}${Buffer.from(chunk).toString('latin1')}`.split('\0')
+      rest = records.pop() ?? ''
+      yield records.map(record => {
+        const [, mode, owner = '', content = '', path = ''] = /^(\d+) (\S*) (\S*) (.*)/s.exec(record) ?? []
+        return { path: nameOfLatin1(path), mode: Number(mode), owner, content }
+      })
+    }
   }
 
   /** Runs `--pack`, whose tar goes to a client's connection in chunks. @throws `tool-failed` */

@@ -21,6 +21,7 @@ const FILES = [
   ...['pack-program', 'tree-programs', 'unpack-program', 'unpack-limits', 'unpack-confinement'].map(
     name => `agent/engine/files/${name}`,
   ),
+  'agent/build/copy/tree-checksum',
   'agent/engine/image/layer-limits',
   'agent/engine/image/layer-store',
   'agent/engine/registry/incoming-layer',
