@@ -144,6 +144,7 @@ export const LONG_TESTS: readonly LongTest[] = [
     'agent/engine agent/build agent/monitor agent/trees agent/disk src/system/replace-file.ts',
   ),
   row('long/large-requests', 15, 'src/http/json src/http/server'),
+  row('long/large-state', 45, 'test/bench/scale-raft manager/store manager/dispatcher manager/raft/compaction.ts'),
   row('long/late-join', 15, 'src/node src/daemon'),
   row('long/lent-connections', 15, 'agent/trees agent/engine/files agent/build/build-context.ts src/http/server'),
   row('long/live-feed', 70, 'src/http/live src/api/dashboard manager/live manager/orchestrator agent/exec'),
