@@ -116,11 +116,11 @@ function isSameSecret(a: Secret, b: Secret | undefined): boolean {
 }
 
 /** Compares what the agent acts on. Status, version and restart data do not count: the status came from the agent. */
-function isSameTask(a: Task, b: Task): boolean {
+export function isSameTask(a: Task, b: Task): boolean {
   if (a === b) return true
-  const { status: _a, meta: _ma, restart: _ra, ...ordersA } = a
-  const { status: _b, meta: _mb, restart: _rb, ...ordersB } = b
-  return a.desiredState === b.desiredState && isDeepStrictEqual(ordersA, ordersB)
+  const isSame = (key: keyof Task): boolean =>
+    a[key] === b[key] || key === 'status' || key === 'meta' || key === 'restart' || isDeepStrictEqual(a[key], b[key])
+  return [a, b].every(task => (Object.keys(task) as (keyof Task)[]).every(isSame))
 }
 
 function withoutContent(assignment: Assignment): Assignment {

@@ -9,11 +9,14 @@ import type { NetworkTableCache } from './network-table-cache.ts'
 import { EVERYTHING, type NodeSession } from './node-session.ts'
 import type { PluginSecrets } from './plugin-secrets.ts'
 import { SendPacer } from './send-pacer.ts'
+import type { StoreRounds } from './store-rounds.ts'
 
 export interface AssignmentStreamParts {
   readonly clock: Clock
   readonly view: () => StoreView
   readonly sessionCount: () => number
+  /** Shared by all streams; a message costs 1. */
+  readonly rounds: StoreRounds
   readonly tables: NetworkTableCache
   readonly incrementalTables: IncrementalTables
   readonly secrets: PluginSecrets
@@ -38,13 +41,17 @@ export async function* streamAssignments(
       const set = assignmentsOf(parts, session, sent)
       changes = diffAssignments(sent, set)
       if (session.takesNetworkChanges) changes = parts.incrementalTables.reduce(changes, sent)
-      sent = set
+      session.sent = sent = set
     } else applyChanges(sent, changes)
     if (sequence === 0) yield { type: 'complete', appliesTo: '', resultsIn: String(++sequence), changes }
     else if (changes.length > 0)
       yield { type: 'incremental', appliesTo: String(sequence), resultsIn: String(++sequence), changes }
     await changed.ready(signal)
     await pacer.wait(signal)
+    if (parts.rounds.isNeeded && !changed.has(EVERYTHING)) {
+      await session.gatherTasks(parts.rounds.wait(() => 1))
+      signal.throwIfAborted()
+    }
     taskIds = changed.takeAll()
   }
 }

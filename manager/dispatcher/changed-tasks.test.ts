@@ -7,10 +7,21 @@ import { randomInt, type Random } from '../../src/base/random.ts'
 import { SeededRandom } from '../../src/platform/clock/seeded-random.ts'
 import { createTestStore } from '../store/test-store.ts'
 import { assignmentSet, diffAssignments } from './assignment-set.ts'
-import { applyChanges, changesOfTasks } from './changed-tasks.ts'
+import { applyChanges, changesOfTasks, shareTask } from './changed-tasks.ts'
 
 const WIRE = make('NetworkTable', { networkId: 'wire' })
 const STATES: readonly TaskState[] = ['pending', 'assigned', 'preparing', 'running', 'failed']
+
+test("a sent task gives way to the store's, unless that has orders which the node lacks", () => {
+  const sent = new Map([['task/t', { task: make('Task', { id: 't', desiredState: 'running' }) }]])
+  const running = make('Task', { id: 't', desiredState: 'running', status: { state: 'running' } })
+  for (const change of [{ desiredState: 'shutdown' }, { waitsFor: 'db' }, { id: 'other' }] as const) {
+    shareTask(sent, running)
+    shareTask(sent, { ...running, ...change })
+    assert.equal(sent.get('task/t')?.task, running)
+  }
+  assert.equal(sent.size, 1)
+})
 
 test('comparing only the changed tasks gives the same changes as comparing all of them', async () => {
   const random = new SeededRandom(5)

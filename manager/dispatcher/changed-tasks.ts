@@ -2,7 +2,14 @@ import type { Assignment, AssignmentChange } from '../../src/api/swarm/dispatche
 import type { Node, Task } from '../../src/api/swarm/objects.ts'
 import { isAtLeast, isTaskLive, stateOf } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
-import { belongsOnNode, diffAssignments, hasNetworks, networksOfHost, type AssignmentSet } from './assignment-set.ts'
+import {
+  belongsOnNode,
+  diffAssignments,
+  hasNetworks,
+  isSameTask,
+  networksOfHost,
+  type AssignmentSet,
+} from './assignment-set.ts'
 import { withNextImages } from './next-images.ts'
 
 /**
@@ -57,6 +64,13 @@ export function applyChanges(set: Map<string, Assignment>, changes: readonly Ass
     if (action === 'remove') set.delete(key)
     else set.set(key, assignment)
   }
+}
+
+/** Replaces a sent task by the store's equivalent one, or the leader would hold each task twice. */
+export function shareTask(sent: Map<string, Assignment>, task: Task): void {
+  const key = `task/${task.id}`
+  const known = sent.get(key)?.task
+  if (known !== undefined && isSameTask(known, task)) sent.set(key, { task })
 }
 
 /** A change that the task's node has to know. Most changes are statuses that the node itself reported. */

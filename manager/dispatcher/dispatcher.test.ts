@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { make, type Draft } from '../../src/api/codec/codec.ts'
 import type {
   AssignmentsMessage,
@@ -422,6 +423,34 @@ test('the assignments stream sends changes at once when idle, and gathers them u
   await create('b2')
   await world.clock.advance(100)
   assert.deepEqual(kinds(await next), ['update task b1', 'update task b2'])
+})
+
+test('a busy leader of a large cluster gathers the tasks of a node, until more than tasks has changed', async t => {
+  await using world = await setUp(Array.from({ length: 501 }, (_, at) => ({ node: { id: `n${at}` } })))
+  const sleep = t.mock.method(world.clock, 'sleep', async () => {})
+  const nodeIds = Array.from({ length: 52 }, (_, at) => `n${at}`)
+  const got = new Map<string, readonly string[]>()
+  for (const nodeId of nodeIds) {
+    const stream = await world.assignments(nodeId)
+    await stream.next()
+    void stream.next().then(message => got.set(nodeId, kinds(message)))
+  }
+  let endRound = (): void => {}
+  sleep.mock.mockImplementation(() => new Promise<void>(resolve => (endRound = resolve)))
+  for (const name of ['a', 'b']) {
+    await world.store.update(tx => {
+      for (const nodeId of nodeIds)
+        tx.create('task', make('Task', { id: `${name}-${nodeId}`, nodeId, status: { state: 'assigned' } }))
+    })
+    await nextTurn()
+    assert.equal(got.size, 50)
+  }
+  await world.store.update(tx => tx.update('node', tx.get('node', 'n51') ?? assert.fail()))
+  await nextTurn()
+  assert.deepEqual([got.get('n50'), got.get('n51')], [undefined, ['update task a-n51', 'update task b-n51']])
+  endRound()
+  await nextTurn()
+  assert.deepEqual(got.get('n50'), ['update task a-n50', 'update task b-n50'])
 })
 
 test('the dispatcher delays the next version of a large network table in proportion to its size', async () => {

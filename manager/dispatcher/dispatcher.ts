@@ -17,6 +17,7 @@ import type {
 } from '../../src/api/swarm/dispatcher.ts'
 import type { NodeLoad } from '../../src/api/swarm/load.ts'
 import type { Node, TlsInfo } from '../../src/api/swarm/objects.ts'
+import { stateOf } from '../../src/api/swarm/task-state.ts'
 import type { NodeReport } from '../../src/api/swarm/troubles.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
@@ -33,7 +34,7 @@ import type { ObjectStore, StoreChange, StoreCommit, StoreTx } from '../store/ob
 import { writeTaskStatuses } from './apply-task-statuses.ts'
 import { streamAssignments } from './assignment-stream.ts'
 import { BalancerWaits } from './balancer-waits.ts'
-import { concernsNode } from './changed-tasks.ts'
+import { concernsNode, shareTask } from './changed-tasks.ts'
 import { IncrementalTables } from './incremental-tables.ts'
 import { markDisconnected, markReconnected } from './mark-disconnected.ts'
 import { markDown } from './mark-down.ts'
@@ -46,6 +47,7 @@ import { HttpSecrets } from './http-secrets.ts'
 import { PluginSecrets } from './plugin-secrets.ts'
 import { RegistrationPacer } from './registration-pacer.ts'
 import { isSessionChanged, sessionMessage, type SessionMessageParts } from './session-message.ts'
+import { StoreRounds } from './store-rounds.ts'
 import { UnknownNodes } from './unknown-nodes.ts'
 
 /** A node is down after this many heartbeat periods without a heartbeat. */
@@ -54,6 +56,11 @@ const GRACE_PERIODS = 3
 const USUAL_PERIODS = 1.25
 /** Random part of the heartbeat period, so that the heartbeats of many agents spread. */
 const HEARTBEAT_JITTER_MS = 500
+/**
+ * Nodes of a large cluster that get their changed tasks in one round of the store. A busy scheduler places some 500
+ * tasks in that time, so about ten share each message and its reports, which cost more than their tasks.
+ */
+const MESSAGES_PER_ROUND_MAX = 50
 const GOING_DOWN = 'the machine is going down'
 
 export interface DispatcherComponents extends SessionMessageParts {
@@ -100,6 +107,7 @@ export class Dispatcher implements AsyncDisposable {
   readonly #httpSecrets = new HttpSecrets()
   readonly #unknownNodes: UnknownNodes
   readonly #registrations: RegistrationPacer
+  readonly #messageRounds: StoreRounds
   #isStopping = false
 
   constructor(components: DispatcherComponents) {
@@ -125,6 +133,7 @@ export class Dispatcher implements AsyncDisposable {
       wake: nodeId => this.#sessions.get(nodeId)?.wake('assignments'),
     })
     this.#registrations = new RegistrationPacer(components)
+    this.#messageRounds = new StoreRounds(components, MESSAGES_PER_ROUND_MAX)
     this.#unknownNodes = new UnknownNodes({
       store,
       clock,
@@ -231,6 +240,7 @@ export class Dispatcher implements AsyncDisposable {
         clock: this.#deps.clock,
         view: () => this.#deps.store.view(),
         sessionCount: () => this.#sessions.size,
+        rounds: this.#messageRounds,
         tables: this.#tables,
         incrementalTables: this.#incrementalTables,
         secrets: this.#secrets,
@@ -351,6 +361,9 @@ export class Dispatcher implements AsyncDisposable {
     if (change.kind === 'task') this.#secrets.observe(change.object, change.action === 'remove')
     if (change.kind === 'task' && (change.action === 'remove' || concernsNode(change.object, change.old))) {
       this.#sessions.get(change.object.nodeId)?.wake('assignments', change.object.id)
+    } else if (change.kind === 'task' && stateOf(change.object) === 'running') {
+      const session = this.#sessions.get(change.object.nodeId)
+      if (session !== undefined) shareTask(session.sent, change.object)
     } else if (change.kind === 'node') {
       const session = this.#sessions.get(change.object.id)
       if (change.action === 'remove' || change.object.status?.state === 'down') this.#balancers.forget(change.object.id)

@@ -1,3 +1,4 @@
+import type { Assignment } from '../../src/api/swarm/dispatcher.ts'
 import type { Timer } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { WorkQueue } from '../../src/base/work-queue.ts'
@@ -23,6 +24,8 @@ export class NodeSession {
   readonly id: string
   /** Ids of the networks whose tables the agent has. */
   networks: ReadonlySet<string> = new Set()
+  /** The assignments that the agent has. */
+  sent = new Map<string, Assignment>()
   /** The agent accepts incremental network tables. */
   takesNetworkChanges = false
   /** The leadership has ended: the session stream sends `disconnect` and closes. */
@@ -30,6 +33,7 @@ export class NodeSession {
   readonly #streams = new Map<SessionStream, OpenStream>()
   readonly #end = new AbortController()
   #expiry: Timer | undefined
+  #stopGathering: (() => void) | undefined
 
   constructor(nodeId: string, id: string) {
     this.nodeId = nodeId
@@ -55,6 +59,15 @@ export class NodeSession {
   /** Has the stream look for changes. @param taskId the only task that changed; by default anything may have */
   wake(kind: SessionStream, taskId = EVERYTHING): void {
     this.#streams.get(kind)?.changed.add(taskId)
+    if (kind === 'assignments' && taskId === EVERYTHING) this.#stopGathering?.()
+  }
+
+  /** Resolves when `turn` settles, or when more than tasks has changed: other nodes wait for network tables. */
+  gatherTasks(turn: Promise<void>): Promise<void> {
+    return new Promise(resolve => {
+      this.#stopGathering = resolve
+      turn.then(resolve, () => resolve())
+    })
   }
 
   /** Replaces the timer that ends the session unless a heartbeat arrives. */

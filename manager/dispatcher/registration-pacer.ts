@@ -1,9 +1,7 @@
 import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
-import type { ObjectStore } from '../store/object-store.ts'
+import { StoreRounds, type StoreRoundsParts } from './store-rounds.ts'
 
-/** So many nodes may all register at once. */
-const UNPACED_NODES_MAX = 500
 const TASKS_PER_ROUND_MAX = 2_500
 /** A registration itself costs as much as so many tasks. */
 const NODE_AS_TASKS = 50
@@ -16,17 +14,15 @@ const WAIT_MAX_MS = 6_000
  */
 export class RegistrationPacer {
   readonly #clock: Clock
-  readonly #store: ObjectStore
-  #last: Promise<unknown> = Promise.resolve()
-  #tasks = 0
+  readonly #rounds: StoreRounds
 
-  constructor({ clock, store }: { readonly clock: Clock; readonly store: ObjectStore }) {
-    this.#clock = clock
-    this.#store = store
+  constructor(parts: StoreRoundsParts) {
+    this.#clock = parts.clock
+    this.#rounds = new StoreRounds(parts, TASKS_PER_ROUND_MAX)
   }
 
   get isNeeded(): boolean {
-    return this.#store.view().list('node').length > UNPACED_NODES_MAX
+    return this.#rounds.isNeeded
   }
 
   /**
@@ -35,18 +31,11 @@ export class RegistrationPacer {
    */
   wait(tasks: number, signal: AbortSignal): Promise<void> {
     const endMs = this.#clock.monotonicMs() + WAIT_MAX_MS
-    const turn = this.#last.then(async () => {
-      if (this.#tasks >= TASKS_PER_ROUND_MAX) {
-        this.#tasks = 0
-        await this.#clock.sleep(0)
-        await this.#store.update(() => {})
-      }
+    return this.#rounds.wait(() => {
       signal.throwIfAborted()
       if (this.#clock.monotonicMs() > endMs)
         throw new ShoalError('unavailable', 'too-many-registrations', 'many nodes register at once; try again')
-      this.#tasks += NODE_AS_TASKS + tasks
+      return NODE_AS_TASKS + tasks
     })
-    this.#last = Promise.allSettled([turn])
-    return turn
   }
 }

@@ -7,6 +7,10 @@ export class WorkQueue<K> {
     return this.#keys.size
   }
 
+  has(key: K): boolean {
+    return this.#keys.has(key)
+  }
+
   add(key: K): void {
     this.#keys.add(key)
     const waiter = this.#waiter
