@@ -4,6 +4,14 @@ const FACTOR_MAX = 4
 const MARGIN = 4
 /** How long a delay counts. */
 const MEMORY_MS = 30_000
+/** A full garbage collection nearly stops a manager, for up to a second for so many objects. */
+const OBJECTS_PER_FACTOR = 100_000
+const FACTOR_OF_LARGE_MAX = 10
+
+/** The least multiple of the configured timeout: the pauses of a large state come without near misses. */
+export function factorOfState(objectCount: number): number {
+  return Math.min(FACTOR_OF_LARGE_MAX, 1 + Math.floor(objectCount / OBJECTS_PER_FACTOR))
+}
 
 /**
  * Stretches the election timeout while managers run late, so that a busy leader stays the leader (D-744). Only near

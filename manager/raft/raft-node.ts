@@ -418,6 +418,7 @@ export class RaftNode implements AsyncDisposable {
       node,
       clock,
       time: this.#time,
+      objectCount: () => this.#options.machine.objectCount,
       give: input => {
         this.#give(input)
       },

@@ -39,3 +39,16 @@ test('a resting leader that falls silent is replaced within the usual timeout', 
     await cluster.stopAll()
   }
 })
+
+test('a leader of a million objects may pause for eight seconds, and is replaced if it stays silent', async t => {
+  const cluster = new RaftCluster()
+  const [a, b, c] = await cluster.three()
+  const { leaderId } = b.raft.leadership
+  for (const { store } of [a, b, c]) t.mock.getter(store, 'objectCount', () => 1_000_000)
+  await cluster.clock.advance(3_000)
+  cluster.faults.stop('a')
+  await cluster.clock.advance(8_000)
+  assert.deepEqual([b.raft.leadership.leaderId, c.raft.leadership.leaderId], [leaderId, leaderId])
+  await cluster.until(() => b.raft.isLeader || c.raft.isLeader, 15_000)
+  await cluster.stopAll()
+})

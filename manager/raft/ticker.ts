@@ -1,7 +1,7 @@
 import type { Message } from 'raft-ts/message'
 import type { RawNode } from 'raft-ts/raw-node'
 import type { Clock, Timer } from '../../src/base/clock.ts'
-import { ElectionPatience } from './election-patience.ts'
+import { ElectionPatience, factorOfState } from './election-patience.ts'
 import type { RaftClock } from './raft-timing.ts'
 
 /** Heartbeats of a resting leader within one election timeout. */
@@ -13,6 +13,7 @@ export interface TickerOptions {
   readonly give: (input: (node: RawNode) => void) => void
   readonly clock: Clock
   readonly time: RaftClock
+  readonly objectCount: () => number
 }
 
 /**
@@ -80,15 +81,16 @@ export class Ticker implements Disposable {
   }
 
   #wake(): void {
-    const { give, clock, time } = this.#options
+    const { give, clock, time, objectCount } = this.#options
     const planned = this.#planned
     this.#ranLate(clock.monotonicMs() - this.#plannedAtMs - planned * time.tickMs)
     this.#quietTicks += planned
     give(node => {
       const { electionTicks, heartbeatTicks } = time.counts
       const due = this.#dueTicks(planned)
+      const factor = Math.max(this.#patience.factor(clock.monotonicMs()), factorOfState(objectCount()))
       node.setTickCounts({
-        electionTicks: electionTicks * this.#patience.factor(clock.monotonicMs()),
+        electionTicks: electionTicks * factor,
         // One heartbeat for all the ticks of a rest.
         heartbeatTicks: node.raft.role === 'leader' ? Math.max(heartbeatTicks, due) : heartbeatTicks,
       })
