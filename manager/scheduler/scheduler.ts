@@ -15,8 +15,11 @@ import { changesPlacement, placedTask, planPlacements, type Placement } from './
 /** Quiet time after a change before planning, so that a service's tasks are placed together; and the longest delay. */
 const DEBOUNCE_MS = 50
 const DEBOUNCE_MAX_MS = 1_000
-/** Tasks written in one store update, which bounds the log entry. */
-const WRITES_PER_UPDATE_MAX = 500
+/**
+ * Tasks written in one store update, which bounds the log entry. More than the allocator's, or pending tasks would pile
+ * up until one plan blocks the leader for seconds.
+ */
+const WRITES_PER_UPDATE_MAX = 750
 /** Delays after failed updates. */
 const RETRY = { baseMs: 100, maxMs: 5_000 }
 

@@ -1,14 +1,22 @@
 import { replicasOf, restartPolicyOf } from '../../src/api/swarm/defaults.ts'
 import type { Service, Task } from '../../src/api/swarm/objects.ts'
 import { taskSlotText } from '../../src/api/swarm/task-name.ts'
-import { isAtMost, isJobMode, isTaskDesired, isTaskLive, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'
+import {
+  isAtLeast,
+  isAtMost,
+  isJobMode,
+  isTaskDesired,
+  isTaskLive,
+  serviceMode,
+  stateOf,
+} from '../../src/api/swarm/task-state.ts'
 import { endedMs, hasFailed } from './crash-records.ts'
 
 /** What finders need of a service's tasks. It does not depend on the time, so it is kept until one of them changes. */
 export interface ServiceDigest {
   readonly service: Service
   readonly running: number
-  /** Tasks that are to run, and have no node or name an obstacle. */
+  /** Tasks that are to run, and have no node or name an obstacle; in order of dueMs(). */
   readonly waiting: readonly Task[]
   /** The last tasks of the slots that have failed and get no other. */
   readonly abandoned: readonly Task[]
@@ -48,7 +56,14 @@ export function digestService(service: Service, tasks: readonly Task[], crashed:
     if (isTaskDesired(task) || isSuccessor(task, failed.get(slot))) failed.delete(slot)
   }
   const abandoned = lacksTasks(service, tasks, failed.size) ? [...failed.values()].filter(mayBeLast) : []
+  waiting.sort((a, b) => dueMs(a) - dueMs(b))
   return { service, running, waiting, abandoned, retried, isActive }
+}
+
+/** Since when the task waits. On its node, that is since it has named an obstacle. */
+export function dueMs({ meta, restart, status }: Task): number {
+  const hasNode = status !== undefined && isAtLeast(status.state, 'assigned')
+  return Math.max(meta?.createdAtMs ?? 0, restart?.notBeforeMs ?? 0, hasNode ? status.appliedAtMs : 0)
 }
 
 /** Whether the run before the present one has succeeded. Jobs keep no tasks of earlier runs. */

@@ -1,13 +1,13 @@
 import { restartPolicyOf } from '../../src/api/swarm/defaults.ts'
 import { diskStateOf } from '../../src/api/swarm/node-disk.ts'
 import type { Task } from '../../src/api/swarm/objects.ts'
-import { isAtLeast, stateOf } from '../../src/api/swarm/task-state.ts'
+import { stateOf } from '../../src/api/swarm/task-state.ts'
 import { counted, safeError, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { binarySize } from '../../src/base/human-size.ts'
 import { endedMs, isLooping, type Crashes } from './crash-records.ts'
 import { MINUTE_MS, SECOND_MS, serviceSubject, unchanged, type Finding, type Scene } from './finding.ts'
 import { absenceOf } from './node-findings.ts'
-import { hasRuns, hasSucceededBefore, isOfPresentRun, type ServiceDigest } from './service-digest.ts'
+import { dueMs, hasRuns, hasSucceededBefore, isOfPresentRun, type ServiceDigest } from './service-digest.ts'
 import { explainFailure } from './task-failure.ts'
 import { updateTroubleIds } from './update-findings.ts'
 
@@ -115,10 +115,9 @@ function failedRun(scene: Scene, digest: ServiceDigest, loops: readonly Crashes[
 }
 
 function pending(scene: Scene, { service, waiting, running }: ServiceDigest): readonly Finding[] {
-  const due = waiting.filter(task => dueMs(task) <= scene.nowMs)
-  const [any] = due
-  if (any === undefined) return []
-  const first = due.reduce((a, b) => (dueMs(a) <= dueMs(b) ? a : b), any)
+  const due = waiting.findLastIndex(task => dueMs(task) <= scene.nowMs) + 1
+  const [first] = waiting
+  if (due === 0 || first === undefined) return []
   const subject = serviceSubject(service)
   const error = first.status?.err ?? ''
   // Without an obstacle, the task only waits for its turn.
@@ -137,7 +136,7 @@ function pending(scene: Scene, { service, waiting, running }: ServiceDigest): re
       effect: 'Services with tasks that cannot run elsewhere',
       ...(first.waitsFor !== undefined && { effect: 'Services that wait for it' }),
       taskId: first.id,
-      title: `${counted(due.length, 'task')} of ${subject.name} ${due.length === 1 ? 'is' : 'are'} pending`,
+      title: `${counted(due, 'task')} of ${subject.name} ${due === 1 ? 'is' : 'are'} pending`,
       cause: `${safeError(error || 'it has not been placed yet')}${wishesOf(first, error)}`,
       remedy: `"shoal task why ${subject.name}" says what each node lacks. Provide it, or ask for less.`,
     },
@@ -156,12 +155,6 @@ function wishesOf({ spec }: Task, error: string): string {
     ...(error.includes('insufficient resources') ? reserved : []),
   ]
   return wishes.length === 0 ? '' : ` It asks for ${wishes.join(', ')}.`
-}
-
-/** Since when the task waits. On its node, that is since it has named an obstacle. */
-function dueMs({ meta, restart, status }: Task): number {
-  const hasNode = status !== undefined && isAtLeast(status.state, 'assigned')
-  return Math.max(meta?.createdAtMs ?? 0, restart?.notBeforeMs ?? 0, hasNode ? status.appliedAtMs : 0)
 }
 
 function obstaclesOf({ view }: Scene, task: Task): readonly string[] {

@@ -10,10 +10,14 @@ test('the growth of the heap is limited while collections leave it large', () =>
     { afterFullCollection: callback => callbacks.push(callback) },
     () => mib * 2 ** 20,
     flag => flags.push(flag),
+    'buffers',
   )
   for (mib of [1, 768, 4096, 8192, 1]) callbacks.pop()?.()
-  assert.deepEqual(
-    flags,
-    [100, 40, 0].map(percent => `--heap-growing-percent=${percent}`),
-  )
+  assert.deepEqual(flags, [
+    '--heap-growing-percent=100',
+    '--buffers',
+    '--heap-growing-percent=40',
+    '--heap-growing-percent=0',
+    '--no-buffers',
+  ])
 })

@@ -4,6 +4,11 @@ import type { Heap } from './buffer-collector.ts'
 const LARGE_HEAP_BYTES = 384 * 2 ** 20
 const GROWTH_BYTES = 768 * 2 ** 20
 const GROWTH_PERCENT_MIN = 40
+/**
+ * Without this flag V8 marks the whole heap each time that buffers have grown by 64 MiB, which a busy log does in
+ * seconds. Only for Node 24: an unknown flag prints an error.
+ */
+const BUFFERS_FLAG = process.versions.v8.startsWith('13.') ? 'external-memory-accounted-in-global-limit' : ''
 
 /**
  * V8 lets a busy heap grow to four times its objects before the next full collection. That is cheap for a small one,
@@ -13,6 +18,7 @@ export function limitHeapGrowth(
   heap: Pick<Heap, 'afterFullCollection'>,
   heapBytes = (): number => getHeapStatistics().used_heap_size,
   setFlag = setFlagsFromString,
+  buffersFlag = BUFFERS_FLAG,
 ): void {
   // Zero leaves it to V8.
   let inForce = 0
@@ -21,6 +27,8 @@ export function limitHeapGrowth(
     const percent =
       bytes < LARGE_HEAP_BYTES ? 0 : Math.max(GROWTH_PERCENT_MIN, Math.round((100 * GROWTH_BYTES) / bytes))
     if (percent !== inForce) setFlag(`--heap-growing-percent=${percent}`)
+    if (buffersFlag !== '' && (percent === 0) !== (inForce === 0))
+      setFlag(`--${percent === 0 ? 'no-' : ''}${buffersFlag}`)
     inForce = percent
     heap.afterFullCollection(collected)
   }
