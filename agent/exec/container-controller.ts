@@ -156,7 +156,12 @@ export class ContainerController implements Controller {
   }
 
   async *logs(options: TaskLogOptions, signal: AbortSignal): AsyncIterable<readonly TaskLogEntry[]> {
-    yield* readContainerLogs(this.#around.engine.containers, this.#name, options, signal)
+    try {
+      yield* readContainerLogs(this.#around.engine.containers, this.#name, options, signal)
+    } catch (error) {
+      // The task ended before it had a container, or that was pruned. The other tasks' lines are still wanted.
+      if (!hasCode(error, 'no-such-container')) throw error
+    }
   }
 
   get #gate(): VolumeGate | undefined {
