@@ -9,6 +9,8 @@ import { compareRules, type RuleDifference } from './compare-rules.ts'
 export class KernelRules implements Disposable {
   readonly #kernel: Pick<NetworkKernel, 'netns' | 'nft'>
   readonly #scratch: string
+  /** By table and rules, which many containers have in common. */
+  readonly #listings = new Map<string, string>()
 
   /** @param scratch path at which a temporary namespace is created */
   constructor(kernel: Pick<NetworkKernel, 'netns' | 'nft'>, scratch: string) {
@@ -19,8 +21,12 @@ export class KernelRules implements Disposable {
 
   /** @param table such as "ip shoal" @param rules commands that create or replace the table */
   async differences(netns: NetnsPath, table: string, rules: string): Promise<readonly RuleDifference[]> {
-    await this.#kernel.nft.run(this.#scratch, `flush ruleset\n${rules}`)
-    const wanted = await this.#list(this.#scratch, table)
+    const key = `${table}\n${rules}`
+    let wanted = this.#listings.get(key)
+    if (wanted === undefined) {
+      await this.#kernel.nft.run(this.#scratch, `flush ruleset\n${rules}`)
+      this.#listings.set(key, (wanted = await this.#list(this.#scratch, table)))
+    }
     return compareRules(wanted, await this.#list(netns, table))
   }
 

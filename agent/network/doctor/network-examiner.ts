@@ -32,6 +32,7 @@ const NEWS_MS = 3000
 const NEWS_POLL_MS = 100
 /** Limit of containers whose DNS is tested, for each network. */
 const ASKED_MAX = 50
+const NAME_ATTEMPTS = 2
 
 type InTurn = <T>(work: () => Promise<T>) => Promise<T>
 
@@ -76,7 +77,9 @@ export class NetworkExaminer {
       ),
       Promise.all(known.map(({ wish, network }) => networkPaths(this.#parts, network, wish, signal))),
       Promise.all(
-        known.map(({ wish, network }) => this.#ask(wish, network, IsBrief ? [] : this.#containers(network), signal)),
+        known.map(({ wish, network }) =>
+          this.#ask(wish, network, IsBrief ? [] : this.#containers(network), inTurn, signal),
+        ),
       ),
       this.#closedManagers(Managers, signal),
     ])
@@ -107,16 +110,18 @@ export class NetworkExaminer {
     for (const { network, containers } of networks) {
       const isThere = (): boolean => overlays.get(network.id) === network
       faults.push(...(await inTurn(async () => (isThere() ? sandboxFaults(kernel, network, rules) : []))))
-      for (const id of containers)
-        faults.push(
-          ...(await inTurn(async () => {
-            const member = attachments.members(network.id).find(({ container }) => container.id === id)
-            const state = attachments.state(id)
-            return member === undefined || state === undefined || !isThere()
-              ? []
-              : containerFaults(kernel, { ...member, network, state, rules })
-          })),
-        )
+      for (const id of containers) {
+        const check = async (): Promise<readonly NetworkFault[]> => {
+          const member = attachments.members(network.id).find(({ container }) => container.id === id)
+          const state = attachments.state(id)
+          if (member === undefined || state === undefined || !isThere()) return []
+          const found = await containerFaults(kernel, { ...member, network, state, rules })
+          // A container that stops does not wait for its turn.
+          return attachments.state(id) === undefined ? [] : found
+        }
+        // Only a suspect takes a turn: on a busy node each one waits behind starts and tables.
+        if ((await check()).length > 0) faults.push(...(await inTurn(check)))
+      }
     }
     return faults
   }
@@ -126,20 +131,31 @@ export class NetworkExaminer {
     { Services = [], Version = 0 }: ExaminedNetwork,
     network: OverlayNetwork,
     containers: readonly string[],
+    inTurn: InTurn,
     signal: AbortSignal,
   ): Promise<readonly NetworkFault[]> {
-    const { clock, attachments } = this.#parts
+    const { clock } = this.#parts
     // The managers' newest table may still be on its way.
     const old = (): readonly string[] => (network.table.revision > Version ? [] : oldServices(network.table, Services))
     await poll(() => old().length === 0, { clock, signal, intervalMs: NEWS_POLL_MS, timeoutMs: NEWS_MS })
-    const asked = await Promise.all(
-      containers.slice(0, network.table.ingress ? 0 : ASKED_MAX).map(async id => {
-        const container = attachments.members(network.id).find(member => member.container.id === id)?.container
-        const state = attachments.state(id)
-        return container === undefined || state === undefined ? [] : nameFaults(this.#parts, network, container, state)
-      }),
-    )
+    const sample = containers.slice(0, network.table.ingress ? 0 : ASKED_MAX)
+    const asked = await Promise.all(sample.map(id => this.#nameFaults(network, id, inTurn)))
     return [...(old().length > 0 ? [tableFault(network.table, old())] : []), ...asked.flat()]
+  }
+
+  /** Only faults that last: a container may start or stop, and names may change, while it is asked. */
+  async #nameFaults(network: OverlayNetwork, id: string, inTurn: InTurn): Promise<readonly NetworkFault[]> {
+    const { attachments, kernel } = this.#parts
+    let faults: readonly NetworkFault[] = []
+    for (let attempts = 0; ; attempts++) {
+      const container = attachments.members(network.id).find(member => member.container.id === id)?.container
+      const state = attachments.state(id)
+      if (container === undefined || state === undefined || !kernel.netns.exists(state.netns)) return []
+      if (attempts === NAME_ATTEMPTS) return faults
+      faults = await nameFaults(this.#parts, network, container, state)
+      if (faults.length === 0) return []
+      await inTurn(async () => {})
+    }
   }
 
   async #closedManagers(addresses: readonly string[], signal: AbortSignal): Promise<readonly ClosedManager[]> {

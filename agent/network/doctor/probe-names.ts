@@ -3,6 +3,7 @@ import { decode, encode } from 'dns-packet'
 import type { NetworkFault } from '../../../src/api/engine/network-examination.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import { familyOf } from '../../../src/base/ip-address.ts'
+import { afterRunning } from '../../../src/base/patient-timer.ts'
 import type { NetworkKernel } from '../../kernel/network-kernel.ts'
 import type { ContainerState } from '../container-attachments.ts'
 import type { NetworkedContainer } from '../container-networks.ts'
@@ -11,7 +12,8 @@ import type { OverlayNetwork } from '../overlay/overlay-network.ts'
 import { isSameSet, RESTART } from './overlay-faults.ts'
 
 /** Short, because this process itself answers. */
-const ANSWER_MS = 1000
+const ANSWER_MS = 1200
+const USUAL_MS = 100
 
 /** Resolves a service's name as the container would, and compares the answer with the table. */
 export async function nameFaults(
@@ -55,7 +57,7 @@ async function ask(
       socket.close()
       resolve(answer)
     }
-    const timer = clock.after(ANSWER_MS, () => done(undefined))
+    const timer = afterRunning(clock, ANSWER_MS, () => done(undefined), USUAL_MS)
     socket.once('error', () => done(undefined))
     socket.once('message', bytes => done(addressesIn(bytes)))
     socket.bind({ fd: sockets.bind(netns, 'udp', '0.0.0.0', 0).fd }, () =>

@@ -1,5 +1,6 @@
 import { connect, Socket } from 'node:net'
 import type { Clock } from '../../../src/base/clock.ts'
+import { afterRunning } from '../../../src/base/patient-timer.ts'
 import type { NetnsSockets } from '../../kernel/dns-sockets.ts'
 import type { NetnsPath } from '../../kernel/netns.ts'
 
@@ -38,7 +39,7 @@ function answerOf(socket: Socket, clock: Clock): Promise<PortAnswer> {
       socket.destroy()
       resolve(answer)
     }
-    const timer = clock.after(PORT_MS, () => done('silent'))
+    const timer = afterRunning(clock, PORT_MS, () => done('silent'))
     socket.once('connect', () => done('open'))
     socket.on('error', error => done((error as NodeJS.ErrnoException).code === 'ECONNREFUSED' ? 'refused' : 'silent'))
   })

@@ -13,7 +13,7 @@ export function silentNodes(
     Code: 'node-silent',
     Nodes: [nodeName(node)],
     Network: '',
-    Problem: `it did not say how it is: ${messageOf(error)}`,
+    Problem: `it could not be examined: ${messageOf(error)}`,
     Remedy:
       'look at its daemon (systemctl status shoal, journalctl -u shoal) and at the way to the managers on 2377/tcp',
   }))

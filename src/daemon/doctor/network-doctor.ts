@@ -4,8 +4,9 @@ import type {
   NetworkExaminationRequest,
 } from '../../api/engine/network-examination.ts'
 import type { Network, Node } from '../../api/swarm/objects.ts'
+import { isTaskDesired, isTaskServing } from '../../api/swarm/task-state.ts'
 import { abortable } from '../../base/abort.ts'
-import type { Clock } from '../../base/clock.ts'
+import type { Clock, Timer } from '../../base/clock.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { withoutMask } from '../../base/ip-address.ts'
 import { addressOn } from '../../../manager/dispatcher/build-network-table.ts'
@@ -20,8 +21,10 @@ import { ownFindings } from './own-findings.ts'
 import { pathFindings } from './path-findings.ts'
 import { planExamination, servingTasks, type ClusterObjects } from './plan-examination.ts'
 
-/** Timeout for a node's checks, which take some seconds when something is broken. */
-const ANSWER_MS = 15_000
+/** Timeout for a node to take the request. */
+const CONNECT_MS = 15_000
+/** Timeout for its checks, which are slow on a busy node with many containers. */
+const ANSWER_MS = 60_000
 /** Limit for nodes that run checks concurrently. They must overlap, because each listens for the others' probes. */
 const TOGETHER_MAX = 200
 /** Default port, and the tunnel's overhead per packet. */
@@ -77,6 +80,8 @@ export class NetworkDoctor implements NetworkDoctorBackend {
     }
     const answering = answers.flatMap(answer => (answer.kind === 'answer' ? [answer.of] : []))
     const older = answers.flatMap(answer => (answer.kind === 'older' ? [nodeName(answer.node)] : []))
+    const isAnyLost = answering.some(({ examination }) => examination.Networks.some(({ Lost }) => Lost.length > 0))
+    if (isAnyLost) objects = await this.#withoutStopped(objects, signal)
     const findings = [
       ...storeFindings(concerned),
       ...silentNodes(answers.flatMap(answer => (answer.kind === 'silent' ? [answer] : []))),
@@ -94,6 +99,14 @@ export class NetworkDoctor implements NetworkDoctorBackend {
       Nodes: answering.length,
       Networks: networks.length,
     }
+  }
+
+  /** A task that has stopped during the probes is not cut off. */
+  async #withoutStopped(objects: ClusterObjects, signal: AbortSignal): Promise<ClusterObjects> {
+    // The findings matter most when the leader has just been lost.
+    const tasks = await this.#parts.control.list('task', {}, signal).catch(() => objects.tasks)
+    const serving = new Set(tasks.filter(task => isTaskServing(task) && isTaskDesired(task)).map(({ id }) => id))
+    return { ...objects, tasks: objects.tasks.filter(({ id }) => serving.has(id)) }
   }
 
   /** Diagnosis without the managers, from this host's checks alone. */
@@ -155,9 +168,11 @@ export class NetworkDoctor implements NetworkDoctorBackend {
   async #ask(node: Node, request: NetworkExaminationRequest, signal: AbortSignal): Promise<Answer> {
     const { clock, examine } = this.#parts
     const limit = new AbortController()
-    const timer = clock.after(ANSWER_MS, () =>
-      limit.abort(new ShoalError('deadline-exceeded', 'node-unreachable', `no answer within ${ANSWER_MS / 1000} s`)),
-    )
+    const abortAfter = (ms: number): Timer =>
+      clock.after(ms, () =>
+        limit.abort(new ShoalError('deadline-exceeded', 'node-unreachable', `no answer within ${ms / 1000} s`)),
+      )
+    let timer = abortAfter(CONNECT_MS)
     const either = AbortSignal.any([signal, limit.signal])
     try {
       // This host runs its checks even without a leader.
@@ -165,6 +180,8 @@ export class NetworkDoctor implements NetworkDoctorBackend {
       const place = isHere
         ? undefined
         : await abortable(this.#parts.taskAccess.find({ nodeId: node.id }, either), either)
+      timer.cancel()
+      timer = abortAfter(ANSWER_MS)
       const examination =
         place?.connection === undefined
           ? await examine(request, either)

@@ -93,6 +93,25 @@ test('network doctor finds nothing wrong with a healthy cluster', { skip }, asyn
   assert.match((await lab.shoal(1, 'network', 'doctor', 'nobody')).stderr, /no network and no service is called nobody/)
 })
 
+test('network doctor and service logs find nothing wrong while tasks come and go', { skip }, async () => {
+  const churn =
+    '--name churn --replicas 24 --network inner --endpoint-mode dnsrr --restart-delay 0s --init --no-resolve-image busybox'
+  await lab.ok(1, 'service', 'create', '-d', ...churn.split(' '), 'sh', '-c', 'echo up; sleep 1')
+  try {
+    for (let round = 0; round < 8; round++) assert.deepEqual((await diagnose()).Findings, [])
+    await lab.ok(2, 'container', 'prune', '-f')
+    const { status, stdout, stderr } = await lab.docker(1, 'service', 'logs', '--raw', 'churn')
+    assert.deepEqual([status, stderr], [0, ''])
+    assert.match(stdout, /^(up\n)+$/)
+  } finally {
+    await lab.ok(1, 'service', 'rm', 'churn')
+    for (const host of [1, 2, 3])
+      await eventually('its containers are gone', WAIT_MS, async () =>
+        (await lab.ok(host, 'ps', '-aq', '-f', 'name=churn')) === '' ? true : undefined,
+      )
+  }
+})
+
 test(
   'network doctor names blocked ports, a small MTU, firewalls and wrong checksums between nodes',
   { skip },
