@@ -6,6 +6,9 @@ import { plainTaskSpec } from '../../src/api/swarm/plain-task-spec.ts'
 import { isAtLeast, isTerminal, stateOf } from '../../src/api/swarm/task-state.ts'
 import { isSameData } from './same-data.ts'
 
+/** Tasks share their templates, and each step of an update asks about all old tasks again. */
+const PLAIN_SPECS = new WeakMap<TaskSpec, TaskSpec>()
+
 /**
  * Whether the service's template changed in a way that needs a new task. A changed placement does not while the task's
  * node satisfies it, nor do changed registry credentials once the image is there.
@@ -14,8 +17,8 @@ export function isTaskDirty(service: Service, task: Task, node: Node | undefined
   if (lacksIngress(service, task)) return true
   if (task.specVersion === service.specVersion) return false
   if (service.spec?.task === undefined || task.spec === undefined) return service.spec?.task !== task.spec
-  const wanted = plainTaskSpec(service.spec.task)
-  const actual = plainTaskSpec(task.spec)
+  const wanted = plainOf(service.spec.task)
+  const actual = plainOf(task.spec)
   if (!isSameData(endpointOf(service.spec.endpoint), endpointOf(task.endpoint?.spec))) return true
   const state = stateOf(task)
   const hasImage = isAtLeast(state, 'ready') && !isTerminal(state)
@@ -31,6 +34,12 @@ export function lacksIngress({ spec, endpoint }: Service, task: Task): boolean {
     isRouted(spec?.annotations?.labels ?? {}) &&
     endpoint.virtualIps.some(vip => !task.networks.some(({ networkId }) => networkId === vip.networkId))
   )
+}
+
+function plainOf(spec: TaskSpec): TaskSpec {
+  let plain = PLAIN_SPECS.get(spec)
+  if (plain === undefined) PLAIN_SPECS.set(spec, (plain = plainTaskSpec(spec)))
+  return plain
 }
 
 /** `wanted` with the values of `actual` in fields whose differences do not matter. */

@@ -50,3 +50,19 @@ test('one change among many is sent alone, and unchanged entries stay the same o
   assert.equal(whole.endpoints.filter((each, index) => each === from.endpoints[index]).length, 999)
   assert.equal(whole.nodes, from.nodes)
 })
+
+test('lists that share entries have the same difference in any order', () => {
+  for (let seed = 1; seed <= 200; seed++) {
+    const random = new SeededRandom(seed)
+    const table = anyTable(random, 1)
+    const part = (): NetworkTable => {
+      const endpoints = table.endpoints.filter(() => random.next() < 0.8)
+      return { ...table, endpoints: seed % 2 === 0 ? endpoints : endpoints.sort(() => random.next() - 0.5) }
+    }
+    const [from, to] = [part(), part()]
+    const only = (one: NetworkTable, other: NetworkTable): unknown =>
+      one.endpoints.filter(each => !other.endpoints.includes(each))
+    const parts = differingParts(from, to)
+    assert.deepEqual([parts.from.endpoints, parts.to.endpoints], [only(from, to), only(to, from)], `seed ${seed}`)
+  }
+})

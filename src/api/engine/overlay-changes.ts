@@ -63,16 +63,18 @@ function difference<I>(
   keyOf: (item: I) => string,
 ): { readonly before: readonly I[]; readonly after: readonly I[] } {
   if (from === to) return { before: [], after: [] }
-  // Most changes concern one or two places of a long list.
-  let start = 0
-  let [endFrom, endTo] = [from.length, to.length]
-  while (start < endFrom && start < endTo && isSame(from[start], to[start])) start++
-  while (endFrom > start && endTo > start && isSame(from[endFrom - 1], to[endTo - 1])) {
-    endFrom--
-    endTo--
+  // Lists are usually in order of key, so one pass leaves only the changed items. Another order is merely slower.
+  const before = new Map<string, I>()
+  const unmatched: I[] = []
+  let at = 0
+  for (const item of to) {
+    for (let old = from[at]; old !== undefined && old !== item && keyOf(old) < keyOf(item); old = from[++at])
+      before.set(keyOf(old), old)
+    if (from[at] === item) at++
+    else unmatched.push(item)
   }
-  const before = new Map(from.slice(start, endFrom).map(item => [keyOf(item), item]))
-  const after = to.slice(start, endTo).filter(item => {
+  for (const old of from.slice(at)) before.set(keyOf(old), old)
+  const after = unmatched.filter(item => {
     const old = before.get(keyOf(item))
     if (old === undefined || !isSame(old, item)) return true
     before.delete(keyOf(item))
