@@ -14,6 +14,7 @@ import { alignedInterval } from './aligned-interval.ts'
 import { readAll, writeAll } from './byte-stream.ts'
 import { connectTimer } from './connect-timer.ts'
 import { clientContext, SERVER_NAME, type CredentialsSource, type TlsCredentials } from './credentials-source.ts'
+import { dropLateWrites } from './drop-late-writes.ts'
 import { parseAddress } from './rpc-address.ts'
 import {
   ALIVE_NOTE_MS,
@@ -224,6 +225,7 @@ function isConnected(client: Client): boolean {
 }
 
 function createClient(address: string, credentials: TlsCredentials): Client {
+  dropLateWrites()
   const target = parseAddress(address)
   const name = target.kind === 'unix' ? address : `dns:${address}`
   return new Client(name, target.kind === 'unix' ? grpcCredentials.createInsecure() : channelCredentials(credentials), {

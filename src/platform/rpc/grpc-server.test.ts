@@ -5,6 +5,7 @@ import { connect, createServer, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { test } from 'node:test'
+import { setInterval as every, setTimeout as sleep } from 'node:timers/promises'
 import { streamOf, unaryHandler, type RpcMethod } from '../../base/rpc.ts'
 import { createTestCluster } from '../../../test/support/test-cluster.ts'
 import { until } from '../../../test/support/until.ts'
@@ -222,4 +223,20 @@ test("a stream's handler can find out that the root of its connection is no long
   await using client = new GrpcDialer({ credentials: fixedCredentials(HOME.node('w', 'worker')) }).dial(address)
   await assert.rejects(client.unary(HOLD, ''), { code: 'certificate-of-old-root' })
   assert.equal(credentials.rootCertsPem, AWAY.root.certPem)
+})
+
+test('a slow reader gets all responses of a call that the server has ended while requests still come', async () => {
+  await using server = new GrpcServer({
+    credentials: fixedCredentials(HOME.node('m', 'manager')),
+    logger: new MemoryLogger(),
+  })
+  const responses = Array.from({ length: 100 }, (_, at) => String(at))
+  server.handle(HOLD, async function* () {
+    yield* responses
+  })
+  const address = `127.0.0.1:${await server.listen('127.0.0.1:0')}`
+  await using client = new GrpcDialer({ credentials: fixedCredentials(HOME.node('w', 'worker')) }).dial(address)
+  const got: string[] = []
+  for await (const text of client.stream(HOLD, every(1, 'more'))) got.push(await sleep(2, text))
+  assert.deepEqual(got, responses)
 })
