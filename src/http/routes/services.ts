@@ -6,7 +6,7 @@ import { adjustForVersion } from '../convert/adjust-for-version.ts'
 import { parseFilters } from '../convert/filters.ts'
 import { objectVersion } from '../convert/object-version.ts'
 import { hasHostId, withNamedNetworks } from '../convert/predefined-network.ts'
-import { randomName } from '../convert/random-name.ts'
+import { randomName, withFreeName } from '../convert/random-name.ts'
 import { changeOf, control, lookup } from '../convert/rpc-error.ts'
 import { serviceToJson } from '../convert/service.ts'
 import { serviceSpecFromJson } from '../convert/service-spec.ts'
@@ -30,8 +30,9 @@ export function serviceRoutes(
   return [
     route('GET', '/services', request => list(backend, request)),
     route('POST', '/services/create', async request => {
-      const spec = await readSpec(request, { backend, networks }, random)
-      const { object, warnings } = await control(backend.create('service', spec, request.signal))
+      const { spec, isNamed } = await readSpec(request, { backend, networks }, random)
+      const create = (each: ServiceSpec) => backend.create('service', each, request.signal)
+      const { object, warnings } = await control(isNamed ? create(spec) : withFreeName(spec, random, create))
       const isOld = !isAtLeast(request.version, 44)
       return json({ ID: object.id, ...(warnings.length === 0 && isOld ? {} : warningsJson(warnings)) }, 201)
     }),
@@ -79,7 +80,7 @@ async function update(
       `unsupported registryAuthFrom value: ${registryAuthFrom.slice(0, 100)}`,
     )
   }
-  const spec = await readSpec(request, { backend, networks }, random)
+  const { spec } = await readSpec(request, { backend, networks }, random)
   const { id: ref = '' } = params
   // Clients send the id that they have read. Names and prefixes are looked up first.
   const id = SWARM_ID.test(ref) ? ref : (await lookup(backend.get('service', ref, signal))).id
@@ -116,7 +117,7 @@ async function readSpec(
     networks,
   }: { readonly backend: ServicesBackend; readonly networks: Pick<NetworksBackend, 'list' | 'inspect'> },
   random: Random,
-): Promise<ServiceSpec> {
+): Promise<{ readonly spec: ServiceSpec; readonly isNamed: boolean }> {
   const body = adjustForVersion(await request.json<ServiceSpecJson>(SERVICE_SPEC), request.version)
   if (body.TaskTemplate?.PluginSpec !== undefined)
     throw new ShoalError('not-implemented', 'not-supported', 'services of plugins are not supported by shoal')
@@ -125,8 +126,9 @@ async function readSpec(
   await checkServiceNetworks([asked], sources, { signal: request.signal })
   const spec = hasHostId(asked) ? withNamedNetworks(asked, await networks.list()) : asked
   const registryAuth = request.header('x-registry-auth') ?? ''
-  if (registryAuth === '' || spec.task?.container === undefined) return spec
-  return { ...spec, task: { ...spec.task, container: { ...spec.task.container, registryAuth } } }
+  const isNamed = Boolean(body.Name)
+  if (registryAuth === '' || spec.task?.container === undefined) return { spec, isNamed }
+  return { spec: { ...spec, task: { ...spec.task, container: { ...spec.task.container, registryAuth } } }, isNamed }
 }
 
 function readInsertDefaults(text: string): boolean {

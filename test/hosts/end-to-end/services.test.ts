@@ -656,3 +656,15 @@ test('a published port of a stack listens on the addresses of its file, and othe
   for (const [port, names] of wanted) assert.deepEqual(await answering(port), names, `${port} after an update`)
   await lab.ok(1, 'stack', 'rm', 'near')
 })
+
+test('services without a name get one that is free', async () => {
+  const api = new EngineClient(lab.socket(1))
+  const spec = { Mode: { Replicated: { Replicas: 0 } }, TaskTemplate: { ContainerSpec: { Image: 'busybox' } } }
+  // So many that some random names meet.
+  const made = await Promise.all(
+    Array.from({ length: 100 }, () => api.post<{ readonly ID: string }>('/services/create', spec)),
+  )
+  const ids = made.map(({ ID }) => ID)
+  assert.equal(new Set((await lab.ok(1, 'service', 'inspect', '-f', '{{.Spec.Name}}', ...ids)).split('\n')).size, 100)
+  await lab.ok(1, 'service', 'rm', ...ids)
+})
