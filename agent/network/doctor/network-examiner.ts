@@ -6,6 +6,7 @@ import type {
   NetworkExamination,
   NetworkExaminationRequest,
   NetworkFault,
+  NetworkPaths,
 } from '../../../src/api/engine/network-examination.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import type { Logger } from '../../../src/base/logger.ts'
@@ -75,7 +76,7 @@ export class NetworkExaminer {
         known.map(({ network }) => ({ network, containers: IsBrief ? [] : this.#containers(network) })),
         inTurn,
       ),
-      Promise.all(known.map(({ wish, network }) => networkPaths(this.#parts, network, wish, signal))),
+      Promise.all(known.map(({ wish, network }) => this.#paths(wish, network, inTurn, signal))),
       Promise.all(
         known.map(({ wish, network }) =>
           this.#ask(wish, network, IsBrief ? [] : this.#containers(network), inTurn, signal),
@@ -89,6 +90,23 @@ export class NetworkExaminer {
       ClosedManagers: managers,
       Drops: IsBrief ? [] : await this.#findDrops(),
       TimeMs: clock.nowMs(),
+    }
+  }
+
+  /** None for a network that has left this node during the probes. */
+  async #paths(
+    wish: ExaminedNetwork,
+    network: OverlayNetwork,
+    inTurn: InTurn,
+    signal: AbortSignal,
+  ): Promise<readonly NetworkPaths[]> {
+    const isThere = async (): Promise<boolean> => this.#parts.overlays.get(network.id) === network
+    try {
+      const paths = await networkPaths(this.#parts, network, wish, signal)
+      return (await isThere()) ? paths : []
+    } catch (error) {
+      if (await inTurn(isThere)) throw error
+      return []
     }
   }
 

@@ -4,7 +4,6 @@ import type {
   NetworkExaminationRequest,
 } from '../../api/engine/network-examination.ts'
 import type { Network, Node } from '../../api/swarm/objects.ts'
-import { isTaskDesired, isTaskServing } from '../../api/swarm/task-state.ts'
 import { abortable } from '../../base/abort.ts'
 import type { Clock, Timer } from '../../base/clock.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
@@ -20,6 +19,7 @@ import { nodeFindings, nodeName, storeFindings, type AnsweringNode } from './nod
 import { ownFindings } from './own-findings.ts'
 import { pathFindings } from './path-findings.ts'
 import { planExamination, servingTasks, type ClusterObjects } from './plan-examination.ts'
+import { steadyNodes, steadyTasks } from './steady-parts.ts'
 
 /** Timeout for a node to take the request. */
 const CONNECT_MS = 15_000
@@ -81,12 +81,18 @@ export class NetworkDoctor implements NetworkDoctorBackend {
     const answering = answers.flatMap(answer => (answer.kind === 'answer' ? [answer.of] : []))
     const older = answers.flatMap(answer => (answer.kind === 'older' ? [nodeName(answer.node)] : []))
     const isAnyLost = answering.some(({ examination }) => examination.Networks.some(({ Lost }) => Lost.length > 0))
-    if (isAnyLost) objects = await this.#withoutStopped(objects, signal)
+    // The findings matter most when the leader has just been lost.
+    const later = isAnyLost ? await this.#objects(signal).catch(() => objects) : objects
+    const steady = { ...later, tasks: steadyTasks(objects.tasks, later.tasks) }
     const findings = [
       ...storeFindings(concerned),
       ...silentNodes(answers.flatMap(answer => (answer.kind === 'silent' ? [answer] : []))),
       ...nodeFindings(answering),
-      ...networks.flatMap(network => pathFindings(examinedPaths(network, objects, answering))),
+      ...networks.flatMap(network =>
+        pathFindings(
+          examinedPaths(network, { ...objects, tasks: steady.tasks }, steadyNodes(network, answering, steady)),
+        ),
+      ),
     ]
     return {
       Findings: worstFirst(findings),
@@ -99,14 +105,6 @@ export class NetworkDoctor implements NetworkDoctorBackend {
       Nodes: answering.length,
       Networks: networks.length,
     }
-  }
-
-  /** A task that has stopped during the probes is not cut off. */
-  async #withoutStopped(objects: ClusterObjects, signal: AbortSignal): Promise<ClusterObjects> {
-    // The findings matter most when the leader has just been lost.
-    const tasks = await this.#parts.control.list('task', {}, signal).catch(() => objects.tasks)
-    const serving = new Set(tasks.filter(task => isTaskServing(task) && isTaskDesired(task)).map(({ id }) => id))
-    return { ...objects, tasks: objects.tasks.filter(({ id }) => serving.has(id)) }
   }
 
   /** Diagnosis without the managers, from this host's checks alone. */
@@ -211,7 +209,7 @@ async function askOver(
   if (answer.kind !== 'answer') throw new ShoalError('internal', 'node-unreachable', 'it answered something else')
   let text = ''
   for await (const chunk of answer.stream.setEncoding('utf8') as AsyncIterable<string>) text += chunk
-  if (answer.status === 404) return undefined
+  if (answer.status === 404 && text.includes('page not found')) return undefined
   if (answer.status !== 200) throw new ShoalError('unknown', 'node-unreachable', text.slice(0, 500))
   return JSON.parse(text) as NetworkExamination
 }

@@ -95,8 +95,8 @@ test('network doctor finds nothing wrong with a healthy cluster', { skip }, asyn
 
 test('network doctor and service logs find nothing wrong while tasks come and go', { skip }, async () => {
   const churn =
-    '--name churn --replicas 24 --network inner --endpoint-mode dnsrr --restart-delay 0s --init --no-resolve-image busybox'
-  await lab.ok(1, 'service', 'create', '-d', ...churn.split(' '), 'sh', '-c', 'echo up; sleep 1')
+    '--name churn --replicas 24 --network inner --endpoint-mode dnsrr --restart-delay 0s --init --no-resolve-image'
+  await lab.ok(1, 'service', 'create', '-d', ...churn.split(' '), 'busybox', 'sh', '-c', 'echo up; sleep 1')
   try {
     for (let round = 0; round < 8; round++) assert.deepEqual((await diagnose()).Findings, [])
     await lab.ok(2, 'container', 'prune', '-f')
@@ -109,6 +109,22 @@ test('network doctor and service logs find nothing wrong while tasks come and go
       await eventually('its containers are gone', WAIT_MS, async () =>
         (await lab.ok(host, 'ps', '-aq', '-f', 'name=churn')) === '' ? true : undefined,
       )
+  }
+})
+
+test('network doctor finds nothing wrong while nodes join and leave a network', { skip }, async () => {
+  await lab.ok(1, 'network', 'create', '-d', 'overlay', 'brief')
+  const create = 'service create -d --network brief --restart-delay 200ms --init --no-resolve-image --name'.split(' ')
+  await lab.ok(1, ...create, 'brief-a', '--constraint', 'node.hostname==h1', 'busybox', 'sleep', '600')
+  await lab.ok(1, ...create, 'brief-b', '--replicas', '2', 'busybox', 'sh', '-c', 'sleep 0.3; exit 1')
+  try {
+    for (let round = 0; round < 20; round++) {
+      const { stdout } = await lab.shoal(1, 'network', 'doctor', 'brief')
+      assert.match(stdout, /^Nothing is wrong .*\n$/)
+    }
+  } finally {
+    await lab.ok(1, 'service', 'rm', 'brief-a', 'brief-b')
+    await eventually('the network is removed', WAIT_MS, () => lab.ok(1, 'network', 'rm', 'brief'))
   }
 })
 
