@@ -1,8 +1,8 @@
 import { Heap } from './heap.ts'
 import type { NodeLoad } from './node-load.ts'
 
-/** Recent failures of a group on one node from which on the node is avoided. */
-const FAILURES_AVOID_MIN = 5
+/** A node is avoided after so many recent failures of a group. The default task history keeps no more of one slot. */
+const FAILURES_AVOID_MIN = 4
 
 export interface PlacementGroup {
   readonly serviceId: string

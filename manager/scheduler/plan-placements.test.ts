@@ -86,6 +86,23 @@ test('a successor goes to the node that has fetched its image, but not to one th
   assert.deepEqual(await placed({ specVersion: 1, hasImages: true }), { a: 1 })
 })
 
+test('a rollback, and the successor of a rejected task, go to the node that ran the image', async () => {
+  for (const [image, state] of [
+    ['v2', 'failed'],
+    ['v1', 'rejected'],
+  ] as const) {
+    const placed = await outcome(
+      node('a'),
+      node('b'),
+      task('other', {}, at('running', 'b', { serviceId: 'x' })),
+      task('first', { container: { image: 'v1' } }, at('shutdown', 'b')),
+      task('second', { container: { image } }, at(state, 'a', { restart: { predecessorId: 'first' } })),
+      task('third', { container: { image: 'v1' } }, { restart: { predecessorId: 'second' } }),
+    )
+    assert.deepEqual(placed, { b: 1 })
+  }
+})
+
 test('among nodes with equal tasks of the service the scheduler takes the one with fewest in all', async () => {
   const other = { serviceId: 'other' }
   assert.deepEqual(await outcome(node('a'), node('b'), task('r1', {}, at('running', 'a', other)), ...many(1)), { b: 1 })
@@ -283,7 +300,7 @@ test('tasks on encrypted networks go only to nodes with keys, and the explanatio
 })
 
 test('a node with many recent failures of the service is avoided', async () => {
-  const failures = Array.from({ length: 5 }, (_, i) => task(`f${i}`, {}, at('failed', 'a')))
+  const failures = Array.from({ length: 4 }, (_, i) => task(`f${i}`, {}, at('failed', 'a')))
   assert.deepEqual(await outcome(node('a'), node('b'), ...failures, ...many(3)), { b: 3 })
   assert.deepEqual(await outcome(node('a'), node('b'), ...failures.slice(1), ...many(2)), { a: 1, b: 1 })
 })

@@ -14,6 +14,7 @@ import { allowingNearlyFull, isNearlyFull, Replacements } from './nearly-full.ts
 import type { NodeLoad } from './node-load.ts'
 import { PlacementTree } from './placement-tree.ts'
 import { treeLevels } from './preferences.ts'
+import { preparedNodes } from './prepared-nodes.ts'
 import { constraintsAboutServices, isNear } from './service-constraints.ts'
 import { surroundingsOf } from './filter-input.ts'
 import { explainVolumes } from './explain-volumes.ts'
@@ -252,17 +253,6 @@ class Run implements Disposable {
         this.placements.push({ kind: 'explain', taskId: task.id, err, excludesPredecessor })
     }
   }
-}
-
-/** The nodes of the tasks' predecessors that have fetched their image ahead. */
-function preparedNodes(view: StoreView, tasks: readonly Task[]): ReadonlySet<string> {
-  const nodeIds = new Set<string>()
-  for (const { restart, specVersion } of tasks) {
-    const before = restart === undefined ? undefined : view.get('task', restart.predecessorId)
-    const fetched = before?.status?.fetched
-    if (before !== undefined && fetched?.specVersion === specVersion && fetched.hasImages) nodeIds.add(before.nodeId)
-  }
-  return nodeIds
 }
 
 function wantsNeighbours([first]: readonly Task[]): boolean {
