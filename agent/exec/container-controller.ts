@@ -18,7 +18,7 @@ import { volumeLabelsOf } from './container-mounts.ts'
 import { containerRequest, hostPorts, portKey, stopGraceSeconds } from './container-request.ts'
 import type { Controller, Observation, TaskClients, TaskLogEntry, TaskLogOptions } from './controller.ts'
 import type { NetworkProgrammer } from './network-programmer.ts'
-import type { TaskImages } from './pull-image.ts'
+import type { PullFailure, TaskImages } from './pull-image.ts'
 import { causeOf, taskExit, UNHEALTHY } from './task-exit.ts'
 import { taskFiles, type TaskFileStore, type TaskSecretSource } from './task-files.ts'
 import type { VolumeGate } from './volume-gate.ts'
@@ -53,6 +53,8 @@ export class ContainerController implements Controller {
   readonly #around: ContainerSurroundings
   #task: Task
   #volumeWarning: string | undefined
+  /** Known not to have run, so a new container would repeat nothing. */
+  #isUnstarted = false
 
   constructor(task: Task, around: ContainerSurroundings) {
     this.#task = task
@@ -71,16 +73,19 @@ export class ContainerController implements Controller {
     if ((await this.#find()) !== undefined) return
     checkNetworks(this.#task, this.#around.networks)
     const files = taskFiles(this.#task, this.#around.secrets, taskContext(this.#task, this.#around.node()))
-    // A failed pull from a registry is only logged: creating the container fails if the image is missing.
-    await this.#around.images?.bring(this.#task, signal)
+    const failure = await this.#around.images?.bring(this.#task, signal)
     signal.throwIfAborted()
     await this.#gate?.prepare(this.#task, volumeLabelsOf(this.#task, this.#around.node()), signal)
     const paths = await this.#around.files.write(this.#task.id, files)
     const mounts = files.map((file, i) => ({ source: paths[i] ?? '', target: file.target }))
-    await this.#around.turns.run(() => this.#create(mounts), signal)
+    await this.#around.turns.run(() => this.#create(mounts, failure), signal)
+    this.#isUnstarted = true
   }
 
   async start(signal: AbortSignal, clients: TaskClients): Promise<void> {
+    // A prune removes containers that wait for their start.
+    if (this.#isUnstarted) await this.prepare(signal)
+    this.#isUnstarted = false
     const container = await this.#require()
     const id = container.Id ?? this.#name
     // A container that has run before is not started again; wait() returns its exit status.
@@ -172,7 +177,10 @@ export class ContainerController implements Controller {
     return this.#task.annotations?.name ?? this.#task.id
   }
 
-  async #create(files: readonly { readonly source: string; readonly target: string }[]): Promise<void> {
+  async #create(
+    files: readonly { readonly source: string; readonly target: string }[],
+    failure: PullFailure | undefined,
+  ): Promise<void> {
     const { engine, node } = this.#around
     try {
       await engine.containers.create(containerRequest(this.#task, taskContext(this.#task, node()), files))
@@ -183,7 +191,9 @@ export class ContainerController implements Controller {
         throw new ShoalError(
           'not-found',
           'no-such-image',
-          `No such image: ${this.#task.spec?.container?.image ?? ''}`,
+          failure === undefined
+            ? `No such image: ${this.#task.spec?.container?.image ?? ''}`
+            : `No such image: ${failure.image} (${failure.reason})`,
           { cause: error },
         )
       throw error

@@ -283,10 +283,12 @@ test('a task ends with the reason when its host cannot make the network by itsel
   assert.deepEqual(fake.container(NAME).request.networkingConfig?.EndpointsConfig?.['n1']?.Aliases, [])
 })
 
-test('a task fails when a user removes its container', async () => {
+test('a removed container is created again before its start, but not after it', async () => {
   const { fake, executor } = world()
   const controller = executor.createController(task())
   await controller.prepare(idle())
+  fake.byName.clear()
+  await controller.start(idle(), alone)
   fake.byName.clear()
   await assert.rejects(controller.start(idle(), alone), { message: `No such container: ${NAME}` })
 })

@@ -48,7 +48,7 @@ function world(answer: (signal: AbortSignal) => Promise<void> = async () => {}, 
     logger,
     ...(cleaning && { cleaning }),
   })
-  const bring = async (image: string, more: { specVersion?: number; registryAuth?: string } = {}): Promise<void> =>
+  const bring = async (image: string, more: { specVersion?: number; registryAuth?: string } = {}): Promise<unknown> =>
     taskImages.bring(taskOf(image, more), new AbortController().signal)
   const prefetch = (image: string, specVersion = 1): Promise<boolean> =>
     taskImages.prefetch('s', { references: [image], logins: ['+next'], specVersion }, new AbortController().signal)

@@ -14,6 +14,8 @@ const PATIENCE_MS = 5_000
 const SHARED_MS = 60_000
 /** An update does not wait for a node whose pulls make no progress for this long. */
 export const STALL_MS = 10_000
+/** A registry's own words go into the task's status. */
+const REASON_CHARS_MAX = 500
 /** By its text, because the failure of a pushed image only quotes the cause. */
 const NO_SPACE = /no space left on device/i
 
@@ -57,8 +59,14 @@ interface Need extends Pick<Task, 'serviceId' | 'specVersion'> {
   readonly registryAuth: string
 }
 
+/** Why an image that is not here could not be pulled. */
+export interface PullFailure {
+  readonly image: string
+  readonly reason: string
+}
+
 interface Pull {
-  readonly done: Promise<void>
+  readonly done: Promise<PullFailure | undefined>
   readonly startedAtMs: number
   isOver: boolean
 }
@@ -89,11 +97,11 @@ export class TaskImages {
   }
 
   /**
-   * Brings the task's image and those that it mounts. A failed pull from a registry is only logged: creating the
-   * container fails if the image is missing.
+   * Brings the task's image and those that it mounts.
+   * @returns the first failure of a registry. It is not thrown, since the image may have been loaded meanwhile
    * @throws ShoalError `pushed-image-unavailable`
    */
-  async bring(task: Task, signal: AbortSignal): Promise<void> {
+  async bring(task: Task, signal: AbortSignal): Promise<PullFailure | undefined> {
     signal.throwIfAborted()
     const { serviceId, specVersion, spec } = task
     const needs = imagesOfTask(spec).map(image => ({
@@ -102,7 +110,8 @@ export class TaskImages {
       image,
       registryAuth: loginFor(image, spec),
     }))
-    await abortable(Promise.all(needs.map(need => this.#bring(need))), signal)
+    const failures = await abortable(Promise.all(needs.map(need => this.#bring(need))), signal)
+    return failures.find(failure => failure !== undefined)
   }
 
   /**
@@ -134,10 +143,10 @@ export class TaskImages {
     }
   }
 
-  async #bring(need: Need): Promise<void> {
+  async #bring(need: Need): Promise<PullFailure | undefined> {
     const here = await this.#inspect(need.image)
     if (here?.Id !== undefined) await this.#cleaning?.noteUse(here.Id)
-    if (here === undefined || mayHaveMoved(need.image, here)) await this.#shared(need, here !== undefined)
+    return here === undefined || mayHaveMoved(need.image, here) ? this.#shared(need, here !== undefined) : undefined
   }
 
   async #inspect(image: string): Promise<ImageInspect | undefined> {
@@ -150,7 +159,7 @@ export class TaskImages {
   }
 
   /** A pull continues after the task that started it was stopped, because other tasks may wait for it. */
-  #shared({ serviceId, specVersion, image, registryAuth }: Need, isHere: boolean): Promise<void> {
+  #shared({ serviceId, specVersion, image, registryAuth }: Need, isHere: boolean): Pull['done'] {
     const nowMs = this.#clock.monotonicMs()
     for (const [key, { startedAtMs, isOver }] of this.#pulls)
       if (isOver && nowMs - startedAtMs > SHARED_MS) this.#pulls.delete(key)
@@ -159,11 +168,13 @@ export class TaskImages {
     // A prune may have removed the result of a finished pull.
     if (known !== undefined && (isHere || !known.isOver)) return known.done
     const done = this.#pullWithRoom(image, registryAuth, isHere)
+      .then(() => undefined)
       .catch((err: unknown) => {
         this.#logger.warn('cannot pull image', { image, isHere, err })
-        if (isHere) return
+        if (isHere) return undefined
         this.#pulls.delete(key)
         if (hasCode(err, 'pushed-image-unavailable')) throw err
+        return { image, reason: messageOf(err).slice(0, REASON_CHARS_MAX) }
       })
       .finally(() => {
         pull.isOver = true

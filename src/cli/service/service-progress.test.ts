@@ -107,3 +107,8 @@ test('the progress names the nodes whose fetch an update waits for', () => {
   assert.equal(noteOf(waitsForImage('h2')), 'update waits for h2 to fetch the image')
   assert.equal(noteOf('update in progress'), '')
 })
+
+test('a task that is rejected during its restart delay is not called final', () => {
+  const tasks = [task('1', 'rejected'), task('2', 'rejected', { DesiredState: 'ready' })]
+  assert.equal(progressOf(SERVICE, tasks, NEW).failure, undefined)
+})

@@ -91,7 +91,8 @@ function failureOf(service: Service, situation: Situation): ServiceFailure | und
   // With the failure action `continue`.
   if (ofErrors !== undefined && state === 'updating') return { ...ofErrors, isFinal: false }
   if (!isDone && last !== undefined) {
-    if (live.length === 0)
+    // A replacement that fails during its restart delay is replaced only after it.
+    if (live.length === 0 && last.DesiredState !== 'ready')
       return { reason: `${lastText}; it is not restarted`, afterMs: NO_TASK_MS, isFinal: true, ...ofTask }
     const reason = `${lastText}${remedyOf(last)}`
     if (failed.length >= FAILURES_MAX) return { reason, afterMs: 0, isFinal: false, ...ofTask }
