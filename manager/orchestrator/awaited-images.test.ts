@@ -30,11 +30,16 @@ const images = (world: TaskWorld): string => imageOn(world, 'n1') + imageOn(worl
 const message = (world: TaskWorld): string | undefined => world.service().updateStatus?.message
 
 async function report(world: TaskWorld, nodeId: string, hasImages = true): Promise<void> {
+  await storeReport(world, nodeId, hasImages)
+  await world.advance(A_WHILE_MS)
+}
+
+async function storeReport(world: TaskWorld, nodeId: string, hasImages: boolean): Promise<void> {
   const { id, status } = taskOn(world, nodeId)
   const fetched = { specVersion: world.service().specVersion, hasImages }
   const update = { taskId: id, status: status && { ...status, fetched } }
   await world.store.update(tx => applyTaskStatuses(tx, nodeId, [update], { nowMs: world.nowMs, managerId: 'm' }))
-  await world.advance(A_WHILE_MS)
+  await world.settle()
 }
 
 test('an update stops no task until each node has fetched the image or failed to', async () => {
@@ -109,4 +114,61 @@ test('a rollback waits for nothing', async () => {
   await world.fail(taskOn(world, 'n2'))
   await world.advance(A_WHILE_MS)
   assert.equal(images(world), 'aa')
+})
+
+const newest = (world: TaskWorld): Task =>
+  world.live().find(task => task.spec?.container?.image === 'b') ?? assert.fail()
+const desired = (world: TaskWorld): string =>
+  world
+    .live()
+    .map(task => `${task.spec?.container?.image} ${task.desiredState}`)
+    .sort()
+    .join()
+
+/** The only node cannot get the image, and has rejected two new tasks. */
+async function withoutImage(): Promise<TaskWorld> {
+  const world = await updating({ nodes: ['n1'] })
+  await storeReport(world, 'n1', false)
+  for (let round = 0; round < 2; round++) {
+    await world.fail(newest(world), 'rejected')
+    await world.settle()
+    await world.wait(IMAGE_WAIT_MS)
+  }
+  assert.deepEqual([desired(world), world.service().updateStatus?.state], ['a running,b ready', 'paused'])
+  return world
+}
+
+test('a task serves until its successor has the image, and stops before that starts', async () => {
+  const world = await withoutImage()
+  await world.put(newest(world), 'ready')
+  await world.settle()
+  await world.wait(A_WHILE_MS)
+  assert.equal(desired(world), 'b ready')
+  await world.run()
+  assert.equal(desired(world), 'b running')
+})
+
+test('a spared task stays when the old image is set again', async () => {
+  const world = await withoutImage()
+  const old = world.live().filter(task => task !== newest(world))
+  await world.updateService(withImage('a'))
+  await world.advance(A_WHILE_MS)
+  assert.deepEqual(world.live(), old)
+})
+
+test('a spared task never runs beside an outdated successor, and yields to a corrected image', async () => {
+  const world = await withoutImage()
+  await world.updateService(withImage('c'))
+  await world.advance(A_WHILE_MS)
+  assert.equal(desired(world), 'a running,b ready')
+  await report(world, 'n1')
+  assert.equal(desired(world), 'c running')
+})
+
+test('a spared task stops for a successor that has no room beside it', async () => {
+  const world = await withoutImage()
+  const status = { state: 'pending', err: 'no suitable node' } as const
+  await world.store.update(tx => tx.update('task', make('Task', { ...newest(world), status })))
+  await world.settle()
+  assert.equal(desired(world), 'b ready')
 })

@@ -7,6 +7,7 @@ import { templateFor } from './replacement-template.ts'
 import { shouldRestart } from './restart-policy.ts'
 import type { ServicePlan } from './service-plan.ts'
 import type { Slot } from './slots.ts'
+import { followsSparedTask } from './spared-tasks.ts'
 
 /** Whether a desired task has ended, its volumes move, or its node is removed, down or drained. */
 export function needsRestart(plan: ServicePlan, task: Task): boolean {
@@ -54,7 +55,7 @@ export function restartTask(plan: ServicePlan, task: Task, slot: Slot): Task | u
       byUpdate: false,
       updateStartedAtMs: 0,
       runningAtMs: 0,
-      waitForPredecessor: !isTerminal(stateOf(task)) && !isNodeSilent,
+      waitForPredecessor: (!isTerminal(stateOf(task)) && !isNodeSilent) || followsSparedTask(plan, task, slot),
       ...(besideSinceMs !== undefined && { besideSinceMs }),
       ...(followsData && { moveReason: 'it follows its volumes' }),
     },
@@ -70,7 +71,7 @@ export function restartTask(plan: ServicePlan, task: Task, slot: Slot): Task | u
  * services that it depends on are ready.
  */
 export function releaseTask(plan: ServicePlan, task: Task, slot: Slot): void {
-  if (task.desiredState !== 'ready' || isTerminal(stateOf(task))) return
+  if (task.desiredState !== 'ready' || isTerminal(stateOf(task)) || followsSparedTask(plan, task, slot)) return
   const notBeforeMs = task.restart?.notBeforeMs ?? 0
   if (notBeforeMs > plan.nowMs) return plan.wakeAt(notBeforeMs)
   const limitMs = notBeforeMs + PREDECESSOR_STOP_LIMIT_MS

@@ -7,7 +7,7 @@ import type { Decision } from '../store/reconciler.ts'
 import { StartOrder } from '../start-order/start-order.ts'
 import { slotData, type SlotData } from './slot-data.ts'
 import { groupSlots, type Slot } from './slots.ts'
-import { isTaskDirty } from './task-dirty.ts'
+import { isTaskDirty, type PlainSpecs } from './task-dirty.ts'
 import { volumeHold } from './volume-hold.ts'
 
 /**
@@ -27,6 +27,7 @@ export class ServicePlan {
   readonly order: StartOrder | undefined
   /** Some tasks are marked as waiting for other services. */
   readonly hasWaiting: boolean
+  readonly plainSpecs: PlainSpecs = new Map()
   readonly #view: StoreView
   readonly #tasks: Map<string, Task>
   readonly #writes = new Map<string, StoreWrite>()

@@ -10,6 +10,7 @@ import { reconcileGlobalJob } from './global-job.ts'
 import { isNodeDead, isNodeLost } from './node-fitness.ts'
 import { reconcileReplicated } from './replicated-service.ts'
 import { reconcileReplicatedJob } from './replicated-job.ts'
+import { endsSparing } from './spared-tasks.ts'
 import { followUpdates, markWaiting } from './start-in-order.ts'
 import { ServicePlan, WRITES_PER_DECISION_MAX } from './service-plan.ts'
 
@@ -123,6 +124,7 @@ function concernsService(view: StoreView, task: Task, old: Task | undefined): bo
   if ((old.volumes === undefined) !== (task.volumes === undefined)) return true
   if (task.restart?.excludesPredecessor === true && old.restart?.excludesPredecessor !== true) return true
   if (task.status?.fetched?.specVersion !== old.status?.fetched?.specVersion) return true
+  if (endsSparing(view, task, old)) return true
   const turnsUnhealthy = task.status?.leaving === true && old.status?.leaving !== true
   if (stateOf(task) === 'running' && (stateOf(old) !== 'running' || turnsUnhealthy))
     return isSuccessor(task) || wasUpdated(view.get('service', task.serviceId))

@@ -6,19 +6,19 @@ import { plainTaskSpec } from '../../src/api/swarm/plain-task-spec.ts'
 import { isAtLeast, isTerminal, stateOf } from '../../src/api/swarm/task-state.ts'
 import { isSameData } from './same-data.ts'
 
-/** Tasks share their templates, and each step of an update asks about all old tasks again. */
-const PLAIN_SPECS = new WeakMap<TaskSpec, TaskSpec>()
+/** A cache for callers that ask about many tasks, which share their templates. */
+export type PlainSpecs = Map<TaskSpec, TaskSpec>
 
 /**
  * Whether the service's template changed in a way that needs a new task. A changed placement does not while the task's
  * node satisfies it, nor do changed registry credentials once the image is there.
  */
-export function isTaskDirty(service: Service, task: Task, node: Node | undefined): boolean {
+export function isTaskDirty(service: Service, task: Task, node: Node | undefined, cache?: PlainSpecs): boolean {
   if (lacksIngress(service, task)) return true
   if (task.specVersion === service.specVersion) return false
   if (service.spec?.task === undefined || task.spec === undefined) return service.spec?.task !== task.spec
-  const wanted = plainOf(service.spec.task)
-  const actual = plainOf(task.spec)
+  const wanted = plainOf(service.spec.task, cache)
+  const actual = plainOf(task.spec, cache)
   if (!isSameData(endpointOf(service.spec.endpoint), endpointOf(task.endpoint?.spec))) return true
   const state = stateOf(task)
   const hasImage = isAtLeast(state, 'ready') && !isTerminal(state)
@@ -36,9 +36,9 @@ export function lacksIngress({ spec, endpoint }: Service, task: Task): boolean {
   )
 }
 
-function plainOf(spec: TaskSpec): TaskSpec {
-  let plain = PLAIN_SPECS.get(spec)
-  if (plain === undefined) PLAIN_SPECS.set(spec, (plain = plainTaskSpec(spec)))
+function plainOf(spec: TaskSpec, cache: PlainSpecs | undefined): TaskSpec {
+  const plain = cache?.get(spec) ?? plainTaskSpec(spec)
+  cache?.set(spec, plain)
   return plain
 }
 

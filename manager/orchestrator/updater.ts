@@ -1,4 +1,4 @@
-import { updateConfigOf, type EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
+import type { EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
 import type { Service, Task } from '../../src/api/swarm/objects.ts'
 import { isTaskServing, isTerminal, occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
 import { dueToHttpErrors } from '../../src/api/swarm/update-messages.ts'
@@ -8,7 +8,9 @@ import { isLeaving } from './leave-node.ts'
 import { newTask } from './new-task.ts'
 import type { ServicePlan } from './service-plan.ts'
 import { type Slot, youngest } from './slots.ts'
+import { isSpared, stopForSuccessors } from './spared-tasks.ts'
 import { isTaskDirty, lacksIngress } from './task-dirty.ts'
+import { configOf } from './update-config.ts'
 import { awaitedResponses, failingTasks, firstLookMs, pauseAsAsked, slotsBeforePause } from './update-gates.ts'
 import { act, complete, dueToFailure, failedTask, monitorMsOf, noteWait, startUpdate } from './update-status.ts'
 
@@ -68,15 +70,6 @@ function isCurrent(service: Service, slot: Slot): boolean {
   return slot.live.length <= 1 && task?.specVersion === service.specVersion && !lacksIngress(service, task)
 }
 
-/** A rollback has its own config. Nobody waits for an image update, so a pause would leave the service broken. */
-function configOf(service: Service): EffectiveUpdateConfig {
-  const state = service.updateStatus?.state
-  const isRollback = state === 'rollback-started' || state === 'rollback-paused'
-  if (isRollback) return updateConfigOf(service.spec?.rollback)
-  const config = updateConfigOf(service.spec?.update)
-  return service.unattendedSpecVersion === service.specVersion ? { ...config, failureAction: 'rollback' } : config
-}
-
 /** Omits the tasks whose last status is from before a user resumed the update in spite of its failures. */
 function withoutAcceptedFailures(plan: ServicePlan, tasks: readonly Task[]): readonly Task[] {
   const acceptedAtMs = plan.service.updateStatus?.failuresAcceptedAtMs
@@ -98,7 +91,7 @@ function ownTasks(plan: ServicePlan): Task[] {
 
 function splitSlot(plan: ServicePlan, slot: Slot): UpdateSlot {
   const candidates = slot.live.length > 0 ? slot.live : [youngest(slot)].filter(task => task !== undefined)
-  const isDirty = (task: Task): boolean => isTaskDirty(plan.service, task, plan.node(task.nodeId))
+  const isDirty = (task: Task): boolean => isTaskDirty(plan.service, task, plan.node(task.nodeId), plan.plainSpecs)
   return { slot, clean: candidates.filter(task => !isDirty(task)), dirty: candidates.filter(isDirty) }
 }
 
@@ -113,7 +106,7 @@ function retireReplaced(plan: ServicePlan, { slot, clean, dirty }: UpdateSlot): 
   for (const task of staying) if (task !== kept) plan.desire(task, 'shutdown')
   const isStopFirst = configOf(plan.service).order === 'stop-first' || clean.some(hasNoPlaceBeside)
   if (isStopFirst || clean.some(task => isTaskServing(task) && occupiesSlot(task))) {
-    for (const task of dirty) plan.desire(task, 'shutdown')
+    for (const task of dirty) stopForSuccessors(plan, task, clean)
   }
 }
 
@@ -232,9 +225,10 @@ function stopsForFailure(
  */
 function replace(plan: ServicePlan, { slot, dirty }: UpdateSlot, order: 'stop-first' | 'start-first'): void {
   const isStartFirst = order === 'start-first'
-  // An interrupted start-first update may have left two old tasks: the running one stays beside the new one.
-  const predecessor = (isStartFirst ? dirty.find(task => stateOf(task) === 'running') : undefined) ?? dirty.at(-1)
-  for (const task of dirty) if (!isStartFirst || task !== predecessor) plan.desire(task, 'shutdown')
+  // An interrupted update may have left two old tasks: the running one counts.
+  const predecessor = dirty.find(task => stateOf(task) === 'running') ?? dirty.at(-1)
+  for (const task of dirty)
+    if (isStartFirst ? task !== predecessor : !isSpared(plan, task)) plan.desire(task, 'shutdown')
   plan.create(
     newTask({
       id: plan.createId(),

@@ -109,13 +109,14 @@ test('a rollback during the fetch stops no task, and a second update does not wa
   await untilRuns('web', 'latest')
 })
 
-test('a mistyped image pauses the update at its first task', async () => {
+test('a mistyped image pauses the update and stops no task', async () => {
+  const old = await containers()
   await update('web', '--image', '10.99.0.1:5000/app:typo')
   await untilSays('web', /^update paused due to failure/)
-  assert.match(await lab.ok(1, 'service', 'ps', '--no-trunc', 'web'), /No such image/)
-  await untilRuns('web', 'latest', 2)
+  assert.match(await lab.ok(1, 'service', 'ps', '--no-trunc', 'web'), /No such image: \S+:typo \(.*not found/)
   await update('web', '--rollback')
-  await untilRuns('web', 'latest')
+  await untilSays('web', /^rollback completed/)
+  assert.deepEqual(await containers(), old)
 })
 
 test('a node that gets no answer from the registry does not hold the others', async () => {
@@ -134,4 +135,27 @@ test('the only task of a service is replaced on the node that has fetched the im
   }
   await update('single', '--constraint-rm', place, '--image', await publish('two'))
   assert.deepEqual(await untilRuns('single', 'two', 1), ['h2'])
+})
+
+test('a task with a volume serves until its new image is published', async () => {
+  const mount = ['--mount', 'source=data,target=/db', '--restart-delay', '1s']
+  await lab.ok(1, 'service', 'create', '-d', ...QUICK, '--name', 'db', ...mount, await publish('early'))
+  const nodes = await untilRuns('db', 'early', 1)
+  await update('db', '--image', '10.99.0.1:5000/app:late')
+  await untilSays('db', /^update paused due to failure/)
+  assert.match(await lab.ok(1, 'service', 'ps', '-f', 'desired-state=running', 'db'), /:early .* Running +Running/)
+  await publish('late')
+  assert.deepEqual(await untilRuns('db', 'late', 1), nodes)
+  await untilRuns('db', 'early', 0)
+})
+
+test('a prune does not fail a new task that waits for the old one to stop', async () => {
+  const slow = ['--constraint', 'node.hostname==h1', '--stop-signal', 'CONT', '--stop-grace-period', '5s']
+  await lab.ok(1, 'service', 'create', '-d', ...QUICK, '--name', 'slow', ...slow, await publish('before'))
+  await untilRuns('slow', 'before', 1)
+  await update('slow', '--image', await publish('after'))
+  const waiting = (): Promise<string> => lab.ok(1, 'ps', '-aq', '-f', 'name=slow', '-f', 'status=created')
+  const id = await eventually('the new task is ready', WAIT_MS, async () => (await waiting()) || undefined)
+  assert.match(await lab.ok(1, 'system', 'prune', '-af'), new RegExp(id))
+  await untilSays('slow', /^update completed/)
 })

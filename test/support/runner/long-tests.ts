@@ -98,11 +98,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/disk-pressure', 120, 'src/daemon/disks manager/scheduler/nearly-full.ts agent/engine/container/create'),
   row('long/dockerd-beside', 30, 'agent/network agent/engine src/daemon'),
   row('long/dockerfiles', 100, 'agent/build agent/dockerfile src/api/buildkit'),
-  row(
-    'long/early-pulls',
-    45,
-    'manager/orchestrator/awaited-images.ts manager/dispatcher/next-images.ts agent/exec/pull-image.ts',
-  ),
+  row('long/early-pulls', 65, 'manager/orchestrator manager/dispatcher/next-images.ts agent/exec'),
   row('long/failed-joins', 60, 'src/node manager/raft manager/dispatcher'),
   row('long/firewalld', 60, 'agent/network/bridge agent/kernel'),
   row('long/follow', 220, 'manager/follow src/daemon/follow src/cli/follow src/dashboard/page/views/follow.tsx'),

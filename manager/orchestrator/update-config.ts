@@ -1,0 +1,11 @@
+import { updateConfigOf, type EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
+import type { Service } from '../../src/api/swarm/objects.ts'
+
+/** A rollback has its own config. Nobody waits for an image update, so a pause would leave the service broken. */
+export function configOf(service: Service): EffectiveUpdateConfig {
+  const state = service.updateStatus?.state
+  const isRollback = state === 'rollback-started' || state === 'rollback-paused'
+  if (isRollback) return updateConfigOf(service.spec?.rollback)
+  const config = updateConfigOf(service.spec?.update)
+  return service.unattendedSpecVersion === service.specVersion ? { ...config, failureAction: 'rollback' } : config
+}
