@@ -151,7 +151,7 @@ export const SYSTEM_USERS: Readonly<Record<string, readonly string[]>> = {
  */
 export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly string[]])[] = [
   [/^level$/, ['src/platform/storage']],
-  [/^@grpc\/grpc-js$/, ['src/platform/rpc']],
+  [/^@grpc\/grpc-js(\/|$)/, ['src/platform/rpc']],
   [/^protobufjs/, ['src/api']],
   [/^pino$/, ['src/platform']],
   [/^re2js$/, ['src/base']],

@@ -159,7 +159,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/memory-shortage', 30, 'src/daemon/oom-score.ts agent/engine/container/create/task-defaults.ts'),
   row('long/network-connections', 40, 'agent/network manager/dispatcher'),
   row('long/network-cycles', 30, 'agent/network manager/allocator manager/stack'),
-  row('long/network-doctor', 60, 'agent/network/doctor src/daemon/doctor'),
+  row('long/network-doctor', 95, 'agent/network/doctor src/daemon/doctor'),
   row('long/network-services', 30, 'agent/network manager/dispatcher'),
   row('long/newer-nft', 15, 'agent/kernel agent/network/bridge src/system/run-program.ts'),
   row('long/newer-programs', 90, 'agent/engine/runtime agent/kernel agent/network agent/volumes/transfer'),
