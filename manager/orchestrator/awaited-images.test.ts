@@ -4,6 +4,7 @@ import { make, type Draft } from '../../src/api/codec/codec.ts'
 import { CAPABILITY } from '../../src/api/swarm/capability.ts'
 import type { Node, Task } from '../../src/api/swarm/objects.ts'
 import { nodeDraft, serviceDraft, TaskWorld, withImage } from '../../test/support/task-world.ts'
+import { pausedStatus } from '../control/pause-update.ts'
 import { applyTaskStatuses } from '../dispatcher/apply-task-statuses.ts'
 import { IMAGE_WAIT_MS } from './awaited-images.ts'
 
@@ -171,4 +172,15 @@ test('a spared task stops for a successor that has no room beside it', async () 
   await world.store.update(tx => tx.update('task', make('Task', { ...newest(world), status })))
   await world.settle()
   assert.equal(desired(world), 'b ready')
+})
+
+test('a resume tries a rejected task again that its policy does not restart', async () => {
+  const world = await updating({ nodes: ['n1'], spec: { task: { restart: { condition: 'none' } } } })
+  await storeReport(world, 'n1', false)
+  await world.fail(newest(world), 'rejected')
+  await world.advance(A_WHILE_MS)
+  const updateStatus = pausedStatus(world.service(), false, world.nowMs)
+  await world.store.update(tx => tx.update('service', { ...world.service(), updateStatus }))
+  await world.advance(A_WHILE_MS)
+  assert.deepEqual([desired(world), message(world)], ['b running', 'update completed'])
 })

@@ -29,3 +29,8 @@ test('scaling down begins with slots that have no node or two live tasks', () =>
     [3, 4],
   )
 })
+
+test('scaling down during a failing update keeps the tasks that run', () => {
+  const failing = [task(1, 'b', 'rejected', 't1b'), task(3, 'c', 'rejected')]
+  assert.deepEqual(ranking(task(1, 'a'), task(2, 'a'), ...failing), [1, 2, 3])
+})

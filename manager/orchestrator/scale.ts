@@ -46,7 +46,7 @@ function fillSlots(plan: ServicePlan, occupied: readonly Slot[], missing: number
 
 /**
  * Slots in the order in which scaling down keeps them: the nth task on a node ranks behind every (n-1)th, and running
- * ones come first. Slots without a node or with two tasks are removed first.
+ * ones come first. Slots without a node, with two running tasks, or whose tasks fail are removed first.
  * @param data with sticky volumes the oldest data counts before all that, whether its task runs or not
  */
 export function rankSlots(slots: readonly Slot[], data?: SlotData): Slot[] {
@@ -60,7 +60,7 @@ export function rankSlots(slots: readonly Slot[], data?: SlotData): Slot[] {
     (a, b) => byData(a, b) || Number(isRunning(b)) - Number(isRunning(a)) || a.number - b.number,
   )
   const ranked = sorted.map(slot => {
-    const nodeId = data?.volumes.get(slot.number)?.nodeId ?? onlyTask(slot)?.nodeId ?? ''
+    const nodeId = data?.volumes.get(slot.number)?.nodeId ?? rankedTask(slot)?.nodeId ?? ''
     if (nodeId === '') return { slot, copy: Infinity }
     const copy = (copies.get(nodeId) ?? 0) + 1
     copies.set(nodeId, copy)
@@ -70,7 +70,10 @@ export function rankSlots(slots: readonly Slot[], data?: SlotData): Slot[] {
   return ranked.sort((a, b) => (a.copy === b.copy ? 0 : a.copy - b.copy)).map(({ slot }) => slot)
 }
 
-function onlyTask(slot: Slot): Task | undefined {
+function rankedTask(slot: Slot): Task | undefined {
+  const running = slot.live.filter(task => stateOf(task) === 'running')
+  if (running.length === 1) return running[0]
+  if (slot.tasks.some(task => ['failed', 'rejected'].includes(stateOf(task)))) return undefined
   const tasks = slot.live.length > 0 ? slot.live : slot.tasks.slice(-1)
   return tasks.length === 1 ? tasks[0] : undefined
 }

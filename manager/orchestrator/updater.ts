@@ -30,13 +30,16 @@ export function updateSlots(
   for (const slot of split) retireReplaced(plan, slot)
   const own = ownTasks(plan)
   const ownIds = new Set(own.map(({ id }) => id))
+  const judged = withoutAcceptedFailures(plan, own)
+  // A resume tries again where a task was rejected: its image may be there now.
+  const tried = new Set([...judged, ...own.filter(task => stateOf(task) !== 'rejected')].map(({ id }) => id))
   // Each slot is tried once: if a start-first task fails and is not restarted, the old one stays. The HTTP ingress may
   // have been turned on after the update.
   const pending = split.filter(
     ({ slot, clean, dirty }) =>
       clean.length === 0 &&
       dirty.length > 0 &&
-      !slot.tasks.some(task => ownIds.has(task.id) && !lacksIngress(plan.service, task)),
+      !slot.tasks.some(task => tried.has(task.id) && !lacksIngress(plan.service, task)),
   )
   if (isImmediate) {
     for (const slot of pending) if (!plan.isFull) replace(plan, slot, 'stop-first')
@@ -53,7 +56,6 @@ export function updateSlots(
   }
   const isRolling = state === 'updating' || state === 'rollback-started'
   const inherited = inheritedBy(plan, split, ownIds)
-  const judged = withoutAcceptedFailures(plan, own)
   if (isRolling && stopsForFailure(plan, judged, withoutAcceptedFailures(plan, inherited.failed), config)) return
   if (isRolling && awaitsRecovery(plan, split, judged, config)) return noteRunning(plan, own, monitorMsOf(config))
   rollOn(plan, split, { own, pending, config, isRolling, inherited: inherited.waiting.length })

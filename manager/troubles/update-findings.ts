@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { Service, Stack, Task } from '../../src/api/swarm/objects.ts'
 import { AFTER_FAILURE, stackOf } from '../../src/api/swarm/stack.ts'
 import { troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
@@ -89,7 +90,9 @@ function paused(scene: Scene, { service, running }: ServiceDigest, lastFailure: 
   const subject = serviceSubject(service)
   const why = whyFailed(scene, service, lastFailure)
   const isRollback = status.state === 'rollback-paused'
-  const back = isRollback ? '' : `, or go back: "shoal service rollback ${subject.name}"`
+  // After scaling, the previous spec is the failing one too.
+  const hasWayBack = !isRollback && !isDeepStrictEqual(service.previousSpec?.task, service.spec?.task)
+  const back = !hasWayBack ? '' : `, or go back: "shoal service rollback ${subject.name}"`
   return [
     {
       ...why,
@@ -102,7 +105,7 @@ function paused(scene: Scene, { service, running }: ServiceDigest, lastFailure: 
       tellAfterMs: 30 * SECOND_MS,
       isCritical: running === 0 || scene.open.get(troubleId('update-paused', service.id))?.severity === 'critical',
       title: `The ${isRollback ? 'rollback' : 'update'} of ${subject.name} has failed and is paused`,
-      remedy: `${why.remedy} Then deploy a correction${back}.`,
+      remedy: `${why.remedy} Then deploy a correction${back}. If the cause is gone: "shoal service resume ${subject.name}".`,
     },
   ]
 }
