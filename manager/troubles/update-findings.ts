@@ -92,7 +92,8 @@ function paused(scene: Scene, { service, running }: ServiceDigest, lastFailure: 
   const isRollback = status.state === 'rollback-paused'
   // After scaling, the previous spec is the failing one too.
   const hasWayBack = !isRollback && !isDeepStrictEqual(service.previousSpec?.task, service.spec?.task)
-  const back = !hasWayBack ? '' : `, or go back: "shoal service rollback ${subject.name}"`
+  const back = hasWayBack ? `, or go back: "shoal service rollback ${subject.name}"` : ''
+  const resume = `If the cause is gone: "shoal service resume ${subject.name}".`
   return [
     {
       ...why,
@@ -105,7 +106,7 @@ function paused(scene: Scene, { service, running }: ServiceDigest, lastFailure: 
       tellAfterMs: 30 * SECOND_MS,
       isCritical: running === 0 || scene.open.get(troubleId('update-paused', service.id))?.severity === 'critical',
       title: `The ${isRollback ? 'rollback' : 'update'} of ${subject.name} has failed and is paused`,
-      remedy: `${why.remedy} Then deploy a correction${back}. If the cause is gone: "shoal service resume ${subject.name}".`,
+      remedy: `${why.remedy} Then deploy a correction${back}. ${resume}`,
     },
   ]
 }
