@@ -197,13 +197,13 @@ export const SWARM_CASES: readonly SwarmCase[] = [
   },
   {
     args: ['service', 'ps', '--no-trunc', '--format', '{{.DesiredState}} {{.Error}}', 'fails'],
-    until: /task: non-zero exit/,
+    until: /^Shutdown .*task: non-zero exit/,
   },
   { args: say('service logs --raw fails') },
   { args: ['service', 'create', '-d', '--name', 'nocommand', '--restart-condition', 'none', 'busybox', '/nosuch'] },
   {
     args: ['service', 'ps', '--no-trunc', '--format', '{{.DesiredState}} {{.Error}}', 'nocommand'],
-    until: /starting container failed|no such file/,
+    until: /^Shutdown .*(starting container failed|no such file)/,
   },
   // Secrets, configs, networks.
   { args: say('secret create token -'), input: 'hush' },

@@ -7,6 +7,11 @@ const RUN = `busybox sh -c 'trap "exit 0" TERM; sleep 9999 & wait'`
 /** Where Shoal's answers differ from a Docker Swarm's on purpose. */
 export const CLUSTER_DIFFERENCES: readonly Difference[] = [
   {
+    line: "service ps --no-trunc --format '{{.Name}} {{.DesiredState}} {{.CurrentState}} {{.Error}}' ~image",
+    reason: 'the error also names why the pull failed',
+    ours: /Rejected <ago> "No such image: localhost:1\/nosuch:latest \(.*connection refused\)"/,
+  },
+  {
     line: "service ps --no-trunc --format '{{.CurrentState}} {{.Error}}' ~calm",
     reason: 'an unhealthy task has failed, also when its program then ends with status 0, so on-failure replaces it',
     ours: /^Failed/,
