@@ -6,7 +6,7 @@ import type { Slot } from './slots.ts'
 import { isTaskDirty } from './task-dirty.ts'
 import { act, dueToFailure, failedTask, monitorMsOf } from './update-status.ts'
 
-const FAILURES: readonly TaskState[] = ['failed', 'rejected']
+export const FAILURES: readonly TaskState[] = ['failed', 'rejected']
 
 /** A slot with its tasks, split by whether they have the current template. */
 export interface UpdateSlot {

@@ -2,6 +2,7 @@ import type { Task } from '../../src/api/swarm/objects.ts'
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import { compareClaims } from '../store/volume-records.ts'
+import { FAILURES } from './failed-slots.ts'
 import { newTask } from './new-task.ts'
 import type { ServicePlan } from './service-plan.ts'
 import { freeSlots, type SlotData } from './slot-data.ts'
@@ -73,7 +74,7 @@ export function rankSlots(slots: readonly Slot[], data?: SlotData): Slot[] {
 function rankedTask(slot: Slot): Task | undefined {
   const running = slot.live.filter(task => stateOf(task) === 'running')
   if (running.length === 1) return running[0]
-  if (slot.tasks.some(task => ['failed', 'rejected'].includes(stateOf(task)))) return undefined
+  if (slot.tasks.some(task => FAILURES.includes(stateOf(task)))) return undefined
   const tasks = slot.live.length > 0 ? slot.live : slot.tasks.slice(-1)
   return tasks.length === 1 ? tasks[0] : undefined
 }

@@ -159,3 +159,31 @@ test('a prune does not fail a new task that waits for the old one to stop', asyn
   assert.match(await lab.ok(1, 'system', 'prune', '-af'), new RegExp(id))
   await untilSays('slow', /^update completed/)
 })
+
+test('scaling up and down during a failed update keeps the serving task', async () => {
+  await lab.ok(1, 'service', 'create', '-d', ...QUICK, '--name', 'scaled', await publish('kept'))
+  await untilRuns('scaled', 'kept', 1)
+  await update('scaled', '--image', '10.99.0.1:5000/app:typo')
+  await untilSays('scaled', /^update paused due to failure/)
+  const tasks = (): Promise<string> => lab.ok(1, 'service', 'ps', 'scaled')
+  await update('scaled', '--replicas', '2')
+  await eventually(
+    'the new replica fails',
+    WAIT_MS,
+    async () => /scaled\.2 .*Rejected/.test(await tasks()) || undefined,
+  )
+  await update('scaled', '--replicas', '1')
+  await eventually('it is removed', WAIT_MS, async () => !(await tasks()).includes('scaled.2') || undefined)
+  assert.match(await tasks(), /:kept .* Running +Running/)
+})
+
+test('a resume takes an image that was published late, also without restarts', async () => {
+  const flags = [...QUICK, '--name', 'once', '--restart-condition', 'none']
+  await lab.ok(1, 'service', 'create', '-d', ...flags, await publish('old'))
+  await untilRuns('once', 'old', 1)
+  await update('once', '--image', '10.99.0.1:5000/app:new')
+  await untilSays('once', /^update paused due to failure/)
+  await publish('new')
+  assert.equal((await lab.shoal(1, 'service', 'resume', 'once')).status, 0)
+  await untilRuns('once', 'new', 1)
+})
