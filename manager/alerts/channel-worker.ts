@@ -5,6 +5,7 @@ import type { FeatureParts } from '../feature/feature.ts'
 import type { SendFailure } from '../feature/send-alert.ts'
 import { CHANNEL, takesMessages } from '../store/alert-records.ts'
 import type { Stored } from '../store/resource-kind.ts'
+import { recordDelivered } from './history.ts'
 import { createMessage, messageChannels, nextFor, trimOutbox } from './outbox.ts'
 import { attempt } from './sender.ts'
 
@@ -92,6 +93,7 @@ export class ChannelWorker {
         const dropped = Math.max(0, channel.dropped - (told?.dropped ?? 0))
         const healthy = { sentAtMs: nowMs, failingSinceMs: 0, error: '', retryAtMs: 0 }
         CHANNEL.put(tx, this.#name, { ...channel, ...healthy, delivered, dropped })
+        if (told !== undefined) recordDelivered(tx, told, this.#name)
         trimOutbox(tx)
       } else if (failure.error !== channel.error || failure.retryAfterMs !== undefined) {
         const retryAtMs = failure.retryAfterMs === undefined ? 0 : nowMs + failure.retryAfterMs

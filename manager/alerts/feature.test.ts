@@ -15,6 +15,7 @@ import { failingChannels, MESSAGE, MESSAGES_MAX } from '../store/alert-records.t
 import { createTestStore } from '../store/test-store.ts'
 import { putChannel, removeChannel } from './channels.ts'
 import { ALERTS } from './feature.ts'
+import { HISTORY_MAX } from './history.ts'
 import { listAlerts } from './list-alerts.ts'
 import { putMute } from './mutes.ts'
 import { enqueue } from './outbox.ts'
@@ -195,21 +196,42 @@ test('channels that are down, silent or limited lose nothing under a new leader,
   world.faults.set('down', { error: 'refused' }).set('silent', 'silent')
   world.faults.set('limited', { error: '429', retryAfterMs: 5 * MINUTE_MS })
   await world.during(1, WEB)
-  await world.during(1, DB)
-  const expected = ['firing web', 'firing db', 'resolved web']
+  await world.during(1, WEB, DB)
+  const expected = ['firing web', 'firing db']
   assert.deepEqual(world.told(), expected)
   assert.deepEqual(
     failingChannels(world.store.view()).map(({ name, error, waiting }) => `${name} ${waiting} ${error}`),
-    ['down 3 refused', 'limited 3 429', 'silent 3 the server has not answered within 30 s'],
+    ['down 2 refused', 'limited 2 429', 'silent 2 the server has not answered within 30 s'],
   )
   world.faults.clear()
   await world.elect()
-  await world.during(3, DB)
+  await world.during(3, WEB, DB)
   assert.equal(world.attempts.filter(({ to }) => to === 'limited').length, 1, 'its pause is kept')
-  await world.during(1, DB)
+  await world.during(1, WEB, DB)
   for (const name of ['down', 'silent', 'limited']) assert.deepEqual(world.got(name), world.got('ops'))
-  assert.equal(new Set(world.attempts.map(({ message }) => message.id)).size, 3)
+  assert.equal(new Set(world.attempts.map(({ message }) => message.id)).size, 2)
   assert.deepEqual([failingChannels(world.store.view()), MESSAGE.list(world.store.view())], [[], []])
+})
+
+test('a channel that is behind gets only the end of a trouble that is over, and the history says so', async () => {
+  await using world = await createWorld('ops', 'down')
+  const history = () =>
+    world.state().history.map(({ news, deliveries }) => {
+      const states = deliveries.map(({ channel, state }) => `${channel} ${state}`)
+      return `${news?.change} ${news?.trouble?.title} (${states.join(', ')})`
+    })
+  world.faults.set('down', { error: 'refused' })
+  await world.during(1, { ...WEB, title: 'web is down: 0 of 1', figure: '0 of 1' })
+  assert.deepEqual(history(), ['firing web is down: 0 of 1 (down waiting, ops delivered)'])
+  await world.during(1)
+  await world.elect()
+  world.faults.clear()
+  await world.during(2)
+  assert.deepEqual([world.told(), world.told('down')], [['firing web', 'resolved web'], ['resolved web']])
+  assert.deepEqual(history(), [
+    'resolved web is down (down delivered, ops delivered)',
+    'firing web is down: 0 of 1 (down dropped, ops delivered)',
+  ])
 })
 
 test('beyond the limit the oldest messages go, and the channel is told how many', async () => {
@@ -226,6 +248,8 @@ test('beyond the limit the oldest messages go, and the channel is told how many'
       .slice(0, 2),
     [7, 0],
   )
+  const { history } = world.state()
+  assert.deepEqual([history.length, history[0]?.news?.trouble?.subject?.name], [HISTORY_MAX, `s${MESSAGES_MAX + 6}`])
 })
 
 test('the failure of a channel is told to the others only', async () => {

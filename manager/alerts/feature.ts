@@ -6,6 +6,7 @@ import { CHANNEL, MESSAGE } from '../store/alert-records.ts'
 import { AlertKeeper } from './alert-keeper.ts'
 import { channelNamed, putChannel, removeChannel } from './channels.ts'
 import { Deliveries } from './deliveries.ts'
+import { HISTORY } from './history.ts'
 import { listAlerts } from './list-alerts.ts'
 import { MUTE, putMute, removeMute } from './mutes.ts'
 import { OutageWatcher } from './outage-watcher.ts'
@@ -24,7 +25,7 @@ interface AlertWork extends FeatureWork {
 
 /** Messages about troubles, and the channels that take them. */
 export const ALERTS: ManagerFeature<AlertWork> = {
-  kinds: [ALERT, CHANNEL, MESSAGE, MUTE],
+  kinds: [ALERT, CHANNEL, HISTORY, MESSAGE, MUTE],
   lead: parts => {
     const deliveries = new Deliveries(parts)
     return { deliveries, services: [deliveries, new AlertKeeper(parts, () => deliveries.refresh())] }

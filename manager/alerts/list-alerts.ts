@@ -2,11 +2,12 @@ import type { AlertState, ListAlertsResponse } from '../../src/api/swarm/alerts.
 import type { Trouble } from '../../src/api/swarm/troubles.ts'
 import type { FeatureParts } from '../feature/feature.ts'
 import { CHANNEL, sequencesAfter, takesMessages } from '../store/alert-records.ts'
+import { listHistory } from './history.ts'
 import { isMuted, mutesAt } from './mutes.ts'
 import { ALERT, isDue } from './review-alerts.ts'
 
 /**
- * Alerts with the present texts of their troubles, the channels without their addresses, and the mutes.
+ * Alerts with the present texts of their troubles, the channels without their addresses, the mutes and the history.
  * @param sentAtMs the last delivery that the leader has not stored
  */
 export function listAlerts(
@@ -35,5 +36,6 @@ export function listAlerts(
       error: value.error,
     })),
     mutes,
+    history: listHistory(view),
   }
 }

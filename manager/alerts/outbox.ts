@@ -11,6 +11,7 @@ import {
 } from '../store/alert-records.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import type { Stored } from '../store/resource-kind.ts'
+import { isForChannel, recordQueued } from './history.ts'
 
 /** More news than this at once become a digest. */
 const SINGLES_MAX = 3
@@ -63,6 +64,8 @@ export function lastSequence(view: StoreView): number {
 export function enqueue(tx: StoreTx, message: AlertMessage): void {
   const channels = messageChannels(tx)
   if (channels.length === 0) return
+  recordQueued(tx, message, channels)
+  withdrawResolved(tx, message)
   const sequences = sequencesAfter(tx, 0)
   const [oldest = 0] = sequences
   if (sequences.length >= MESSAGES_MAX) {
@@ -71,6 +74,15 @@ export function enqueue(tx: StoreTx, message: AlertMessage): void {
       if (value.delivered < oldest) CHANNEL.put(tx, name, { ...value, delivered: oldest, dropped: value.dropped + 1 })
   }
   MESSAGE.put(tx, nameOf(lastSequence(tx) + 1), message)
+}
+
+/** A channel that is behind gets only the end of a trouble that is over, and not its outdated start. */
+function withdrawResolved(tx: StoreTx, { news }: AlertMessage): void {
+  const over = new Set(news.flatMap(({ change, trouble }) => (change === 'resolved' ? trouble?.id : [])))
+  for (const { name, value } of over.size === 0 ? [] : MESSAGE.list(tx)) {
+    const rest = value.news.filter(({ change, trouble }) => change === 'resolved' || !over.has(trouble?.id))
+    if (rest.length < value.news.length) MESSAGE.put(tx, name, { ...value, news: rest })
+  }
 }
 
 /** Removes the messages that every channel has. */
@@ -87,9 +99,8 @@ export function nextFor(view: StoreView, channel: Stored<AlertChannel>, after = 
 }
 
 function shareOf(message: AlertMessage, { name, value }: Stored<AlertChannel>): AlertMessage | undefined {
-  // A channel would learn of its own failure only when that is over.
   const news = message.news
-    .filter(({ trouble }) => trouble?.subject?.type !== 'channel' || trouble.subject.name !== name)
+    .filter(one => isForChannel(one, name))
     .map(one => (value.wantsLogs ? one : { ...one, logLines: [] }))
   if (news.length === 0 || message.deliveredTo.includes(name)) return undefined
   return { ...message, news, deliveredTo: [], dropped: value.dropped }

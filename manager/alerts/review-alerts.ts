@@ -2,6 +2,7 @@
 import type { Draft } from '../../src/api/codec/codec.ts'
 import type { Alert, AlertChange, AlertMute, AlertNews } from '../../src/api/swarm/alerts.ts'
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
+import { titleWithoutFigure } from '../../src/api/swarm/trouble/new-trouble.ts'
 import type { Trouble, TroubleList } from '../../src/api/swarm/troubles.ts'
 import { delayAfter } from '../../src/base/backoff.ts'
 import type { StoreView } from '../store/object-store.ts'
@@ -116,7 +117,7 @@ function whyUnrepaired(view: StoreView, { subject }: Trouble): string {
 }
 
 export function endOf(trouble: Trouble, endedMs: number, cause = ''): AlertNews {
-  const ended = { ...trouble, cause, remedy: '', taskId: '' }
+  const ended = { ...trouble, title: titleWithoutFigure(trouble), figure: '', cause, remedy: '', taskId: '' }
   return { change: 'resolved', trouble: ended, endedMs, isFlapping: false, logLines: [] }
 }
 

@@ -1,6 +1,6 @@
 import { nodeName } from '../../src/api/dashboard/rows.ts'
 import type { Node, Service } from '../../src/api/swarm/objects.ts'
-import type { TroubleDraft } from '../../src/api/swarm/trouble/new-trouble.ts'
+import { titleWithoutFigure, type TroubleDraft } from '../../src/api/swarm/trouble/new-trouble.ts'
 import type { Trouble, TroubleSubject } from '../../src/api/swarm/troubles.ts'
 import type { StoreView } from '../store/object-store.ts'
 
@@ -35,7 +35,8 @@ export function unchanged({ open }: Scene, id: string): readonly Finding[] {
   const trouble = open.get(id)
   if (trouble?.subject === undefined) return []
   const { kind, subject, severity } = trouble
-  return [{ ...trouble, subject, key: id.slice(kind.length + 1), isCritical: severity === 'critical' }]
+  const title = titleWithoutFigure(trouble)
+  return [{ ...trouble, title, subject, key: id.slice(kind.length + 1), isCritical: severity === 'critical' }]
 }
 
 export function nodeSubject(node: Node): TroubleSubject {

@@ -1,15 +1,7 @@
 import { replicasOf, restartPolicyOf } from '../../src/api/swarm/defaults.ts'
 import type { Service, Task } from '../../src/api/swarm/objects.ts'
 import { taskSlotText } from '../../src/api/swarm/task-name.ts'
-import {
-  isAtLeast,
-  isAtMost,
-  isJobMode,
-  isTaskDesired,
-  isTaskLive,
-  serviceMode,
-  stateOf,
-} from '../../src/api/swarm/task-state.ts'
+import { isAtLeast, isAtMost, isTaskDesired, isTaskLive, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'
 import { endedMs, hasFailed } from './crash-records.ts'
 
 /** What finders need of a service's tasks. It does not depend on the time, so it is kept until one of them changes. */
@@ -24,12 +16,6 @@ export interface ServiceDigest {
   readonly retried: ReadonlySet<string>
   /** Whether a task is to run and has not ended. */
   readonly isActive: boolean
-}
-
-/** Whether the service's tasks are runs that end: it is a job, or waits for its schedule. */
-export function hasRuns(service: Service): boolean {
-  if (isJobMode(serviceMode(service))) return true
-  return service.schedule !== undefined && restartPolicyOf(service.spec?.task?.restart).condition !== 'any'
 }
 
 /** @param crashed slots whose ended tasks the store may have deleted */

@@ -1,5 +1,6 @@
 import type { Node, Task, Volume, VolumeCopy } from '../../src/api/swarm/objects.ts'
 import { isAtLeast, isTaskDesired, stateOf } from '../../src/api/swarm/task-state.ts'
+import { dataEpoch } from '../../src/api/swarm/volume/data-epoch.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { timeText } from '../../src/api/swarm/volume/volume-state.ts'
 import type { StoreView, StoreWrite } from '../store/object-store.ts'
@@ -88,9 +89,14 @@ export function takeOver(
   const waiting = [...view.waitingTasks('pending')].filter(task => users.some(user => isSameUser(user, userOf(task))))
   const noted = [...liveTasksOf(view, volumes), ...waiting]
   const leftovers = volumes.flatMap(volume => namesakeOn(view, volume, node.id) ?? [])
+  const next = (volume: Volume): Volume => {
+    const { nodeId, hostname } = volume
+    const failover = { atMs: nowMs, nodeId, hostname, epoch: dataEpoch(volume), copyAtMs: copy?.atMs ?? 0 }
+    return { ...beginEpoch(volume, epoch), ...(volume.hasData && { failover }) }
+  }
   return [
     ...leftovers.map(({ id }) => ({ action: 'remove', kind: 'volume', id }) as const),
-    ...volumes.map(volume => ({ action: 'update', kind: 'volume', object: beginEpoch(volume, epoch) }) as const),
+    ...volumes.map(volume => ({ action: 'update', kind: 'volume', object: next(volume) }) as const),
     ...noted.map(task => withNote(task, note)),
   ]
 }

@@ -3,6 +3,7 @@ import type { AccessState, AccessToken, ChangeAccessRequest, GetAccessRequest, S
 import type {
   Alert,
   AlertChannel,
+  AlertDelivery,
   AlertMessage,
   AlertMute,
   AlertNews,
@@ -21,6 +22,7 @@ import type {
   PutChannelResponse,
   RemoveChannelRequest,
   RemoveChannelResponse,
+  SentAlert,
   TryChannelRequest,
   TryChannelResponse,
 } from '../swarm/alerts.ts'
@@ -421,6 +423,7 @@ import type {
   Volume,
   VolumeBackups,
   VolumeCopy,
+  VolumeFailover,
   VolumeFailure,
   VolumeHook,
   VolumeSpec,
@@ -533,6 +536,8 @@ import type {
 } from '../swarm/stacks.ts'
 import type {
   ClusterCounts,
+  DeletedData,
+  DiskUsage,
   ListTroublesRequest,
   ListTroublesResponse,
   NodeReport,
@@ -582,6 +587,7 @@ export interface MessageTypes {
   readonly AcquireVolumesResponse: AcquireVolumesResponse
   readonly Alert: Alert
   readonly AlertChannel: AlertChannel
+  readonly AlertDelivery: AlertDelivery
   readonly AlertMessage: AlertMessage
   readonly AlertMute: AlertMute
   readonly AlertNews: AlertNews
@@ -725,10 +731,12 @@ export interface MessageTypes {
   readonly CsiVolumeCapability: CsiVolumeCapability
   readonly DashboardKeyResponse: DashboardKeyResponse
   readonly DashboardVisit: DashboardVisit
+  readonly DeletedData: DeletedData
   readonly Deployer: Deployer
   readonly DeviceMapping: DeviceMapping
   readonly DeviceRequest: DeviceRequest
   readonly DiskPressure: DiskPressure
+  readonly DiskUsage: DiskUsage
   readonly DnsConfig: DnsConfig
   readonly Driver: Driver
   readonly DropPushedImagesRequest: DropPushedImagesRequest
@@ -996,6 +1004,7 @@ export interface MessageTypes {
   readonly SecretReference: SecretReference
   readonly SecretSpec: SecretSpec
   readonly SeenImage: SeenImage
+  readonly SentAlert: SentAlert
   readonly SentFile: SentFile
   readonly Service: Service
   readonly ServiceSpec: ServiceSpec
@@ -1096,6 +1105,7 @@ export interface MessageTypes {
   readonly VolumeBackups: VolumeBackups
   readonly VolumeClaim: VolumeClaim
   readonly VolumeCopy: VolumeCopy
+  readonly VolumeFailover: VolumeFailover
   readonly VolumeFailure: VolumeFailure
   readonly VolumeHook: VolumeHook
   readonly VolumeInventory: VolumeInventory

@@ -303,6 +303,46 @@ export const SCHEMA = {
         }
        }
       },
+      "SentAlert": {
+       "fields": {
+        "messageId": {
+         "type": "string",
+         "id": 1
+        },
+        "atMs": {
+         "type": "int64",
+         "id": 2
+        },
+        "news": {
+         "type": "AlertNews",
+         "id": 3
+        },
+        "deliveries": {
+         "rule": "repeated",
+         "type": "AlertDelivery",
+         "id": 4
+        }
+       }
+      },
+      "AlertDelivery": {
+       "fields": {
+        "channel": {
+         "type": "string",
+         "id": 1
+        },
+        "state": {
+         "type": "DeliveryState",
+         "id": 2
+        }
+       }
+      },
+      "DeliveryState": {
+       "values": {
+        "waiting": 0,
+        "delivered": 1,
+        "dropped": 2
+       }
+      },
       "OutageNote": {
        "fields": {
         "message": {
@@ -409,6 +449,11 @@ export const SCHEMA = {
          "rule": "repeated",
          "type": "AlertMute",
          "id": 3
+        },
+        "history": {
+         "rule": "repeated",
+         "type": "SentAlert",
+         "id": 4
         }
        }
       },
@@ -7024,6 +7069,11 @@ export const SCHEMA = {
       },
       "TaskStatus": {
        "oneofs": {
+        "_healthOutput": {
+         "oneof": [
+          "healthOutput"
+         ]
+        },
         "_warning": {
          "oneof": [
           "warning"
@@ -7071,6 +7121,13 @@ export const SCHEMA = {
         "fetched": {
          "type": "FetchReport",
          "id": 191
+        },
+        "healthOutput": {
+         "type": "string",
+         "id": 130,
+         "options": {
+          "proto3_optional": true
+         }
         },
         "warning": {
          "type": "string",
@@ -7925,6 +7982,30 @@ export const SCHEMA = {
         }
        }
       },
+      "VolumeFailover": {
+       "fields": {
+        "atMs": {
+         "type": "int64",
+         "id": 1
+        },
+        "nodeId": {
+         "type": "string",
+         "id": 2
+        },
+        "hostname": {
+         "type": "string",
+         "id": 3
+        },
+        "epoch": {
+         "type": "uint64",
+         "id": 4
+        },
+        "copyAtMs": {
+         "type": "int64",
+         "id": 5
+        }
+       }
+      },
       "Volume": {
        "oneofs": {
         "_missing": {
@@ -8074,6 +8155,10 @@ export const SCHEMA = {
          "options": {
           "proto3_optional": true
          }
+        },
+        "failover": {
+         "type": "VolumeFailover",
+         "id": 25
         },
         "backups": {
          "type": "VolumeBackups",
@@ -8374,6 +8459,11 @@ export const SCHEMA = {
           "dashboardKey"
          ]
         },
+        "_managersBeforeRecovery": {
+         "oneof": [
+          "managersBeforeRecovery"
+         ]
+        },
         "_managerCapability": {
          "oneof": [
           "managerCapability"
@@ -8437,6 +8527,13 @@ export const SCHEMA = {
         "dashboardKey": {
          "type": "bytes",
          "id": 110,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "managersBeforeRecovery": {
+         "type": "uint32",
+         "id": 130,
          "options": {
           "proto3_optional": true
          }
@@ -10983,6 +11080,13 @@ export const SCHEMA = {
         "patch-unfinished": 18,
         "image-available": 19,
         "image-update-stuck": 20,
+        "replicas-missing": 21,
+        "volume-failover": 22,
+        "volume-lost": 23,
+        "data-expiring": 24,
+        "data-deleted": 25,
+        "single-manager": 26,
+        "route-broken": 27,
         "repository-unreachable": 30,
         "sync-failed": 31,
         "stack-drifted": 32
@@ -11060,6 +11164,10 @@ export const SCHEMA = {
         "taskId": {
          "type": "string",
          "id": 12
+        },
+        "figure": {
+         "type": "string",
+         "id": 13
         }
        }
       },
@@ -11106,6 +11214,42 @@ export const SCHEMA = {
         "backupFailure": {
          "type": "string",
          "id": 2
+        },
+        "disk": {
+         "type": "DiskUsage",
+         "id": 3
+        },
+        "deleted": {
+         "type": "DeletedData",
+         "id": 4
+        }
+       }
+      },
+      "DiskUsage": {
+       "fields": {
+        "percent": {
+         "type": "uint32",
+         "id": 1
+        },
+        "freeBytes": {
+         "type": "uint64",
+         "id": 2
+        }
+       }
+      },
+      "DeletedData": {
+       "fields": {
+        "atMs": {
+         "type": "int64",
+         "id": 1
+        },
+        "logBytes": {
+         "type": "uint64",
+         "id": 2
+        },
+        "pushedImages": {
+         "type": "uint32",
+         "id": 3
         }
        }
       },

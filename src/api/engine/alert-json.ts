@@ -37,11 +37,27 @@ export interface MuteJson {
   readonly Until: string
 }
 
+/** One alert of a message that was sent. The alerts of a digest have the same `MessageID`. */
+export interface SentAlertJson extends Omit<AlertJson, 'Remedy' | 'State'> {
+  readonly MessageID: string
+  /** When the message was written. */
+  readonly Time: string
+  readonly Severity: 'warning' | 'critical'
+  /** worse: a warning has become critical. */
+  readonly Status: 'firing' | 'worse' | 'resolved'
+  /** It reports what has happened, and is never resolved. */
+  readonly IsEvent: boolean
+  /** dropped: the channel was removed or too far behind, or the trouble ended before the delivery. */
+  readonly Channels: readonly { readonly Name: string; readonly State: 'delivered' | 'waiting' | 'dropped' }[]
+}
+
 /** GET /shoal/alerts */
 export interface AlertsJson {
   readonly Alerts: readonly AlertJson[]
   readonly Channels: readonly ChannelJson[]
   readonly Mutes: readonly MuteJson[]
+  /** Newest first. Absent before version 0.3.0. */
+  readonly History?: readonly SentAlertJson[]
 }
 
 /** POST /shoal/alerts/channels */

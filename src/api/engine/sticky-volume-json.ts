@@ -42,6 +42,11 @@ export interface StickyVolumeJson {
   readonly MoveFailure?: { readonly ID: string; readonly Message: string; readonly Time: string }
   /** How this epoch began, and what was lost with it. PauseMs: from the stop of the tasks to the switch. */
   readonly Origin?: { readonly Message: string; readonly Time: string; readonly PauseMs: number }
+  /**
+   * The last time that it continued without its newest data. CopyTime: the instant that the copy shows; absent: it
+   * started empty. When the node From is back, `Unused` lists the data left behind there, under the name SetAsideAs.
+   */
+  readonly Failover?: Readonly<{ Time: string; CopyTime?: string; From: string; SetAsideAs: string }>
   /** Its node is drained: why the data cannot leave it. */
   readonly Stuck?: string
   /** The volume that a user has chosen as its data, until its node has taken that over. */

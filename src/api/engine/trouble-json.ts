@@ -38,4 +38,6 @@ export interface TroublesJson {
   readonly Troubles: readonly TroubleJson[]
   /** Troubles beyond the limit of the list. */
   readonly Omitted: number
+  /** A new leader is still checking the cluster, so the list may be incomplete. */
+  readonly Incomplete?: boolean
 }

@@ -61,6 +61,22 @@ export interface AlertMessage {
   readonly dropped: number
 }
 
+/** The stored kind alert-history, whose name is a counter: one alert of a message, without log lines and remedy. */
+export interface SentAlert {
+  readonly messageId: string
+  readonly atMs: number
+  readonly news?: AlertNews
+  readonly deliveries: readonly AlertDelivery[]
+}
+
+export interface AlertDelivery {
+  readonly channel: string
+  readonly state: DeliveryState
+}
+
+/** dropped is not stored: it is a waiting alert that is no longer in the channel's queue. */
+export type DeliveryState = 'waiting' | 'delivered' | 'dropped'
+
 /** What a manager without a leader has sent. It keeps this on its own disk until it can report it. */
 export interface OutageNote {
   readonly message?: AlertMessage
@@ -103,6 +119,8 @@ export interface ListAlertsResponse {
   readonly alerts: readonly AlertState[]
   readonly channels: readonly ChannelState[]
   readonly mutes: readonly AlertMute[]
+  /** newest first */
+  readonly history: readonly SentAlert[]
 }
 
 export interface PutChannelRequest {

@@ -317,6 +317,8 @@ export interface TaskStatus {
   readonly leaving: boolean
   /** absent until its node is done with next images */
   readonly fetched?: FetchReport
+  /** what the health check printed, if the task failed as unhealthy */
+  readonly healthOutput?: string
   /** the task runs, but probably not as intended */
   readonly warning?: string
 }
@@ -613,6 +615,18 @@ export interface VolumeFailure {
   readonly nodeId: string
 }
 
+/**
+ * A volume continued on another node without its newest data. node_id, hostname, epoch: of the data that was left
+ * behind. copy_at_ms: the instant that the copy shows; 0: the volume started empty.
+ */
+export interface VolumeFailover {
+  readonly atMs: number
+  readonly nodeId: string
+  readonly hostname: string
+  readonly epoch: number
+  readonly copyAtMs: number
+}
+
 /** The data of a sticky volume on one node. Replicas on several nodes have one such object for each node. */
 export interface Volume {
   readonly id: string
@@ -652,6 +666,8 @@ export interface Volume {
   readonly source?: string
   /** the data descends from this epoch; copies of earlier ones show other data */
   readonly firstEpoch?: number
+  /** the last one; absent: none */
+  readonly failover?: VolumeFailover
   readonly backups?: VolumeBackups
 }
 
@@ -802,6 +818,8 @@ export interface Cluster {
   readonly imageCatalog?: ImageCatalog
   /** signs invitations to the dashboard; absent: none was made yet */
   readonly dashboardKey?: Uint8Array
+  /** managers that the last recovery or restore found, if there were several; absent: none was needed */
+  readonly managersBeforeRecovery?: number
   /** what a manager needs to read the log; absent: the stored kinds tell */
   readonly managerCapability?: number
 }

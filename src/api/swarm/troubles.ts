@@ -22,6 +22,13 @@ export type TroubleKind =
   | 'patch-unfinished'
   | 'image-available'
   | 'image-update-stuck'
+  | 'replicas-missing'
+  | 'volume-failover'
+  | 'volume-lost'
+  | 'data-expiring'
+  | 'data-deleted'
+  | 'single-manager'
+  | 'route-broken'
   | 'repository-unreachable'
   | 'sync-failed'
   | 'stack-drifted'
@@ -61,6 +68,8 @@ export interface Trouble {
   readonly explains: readonly string[]
   /** a task that shows it; empty: none */
   readonly taskId: string
+  /** the end of the title, after ": ", as "0 of 3 replicas serving"; empty: the title has none */
+  readonly figure: string
 }
 
 /** troubles: causes before their effects. */
@@ -86,6 +95,22 @@ export interface NodeReport {
   readonly responses: readonly ResponseCount[]
   /** why its last scheduled backup of the cluster failed; empty: it did not */
   readonly backupFailure: string
+  /** absent: its disk has room */
+  readonly disk?: DiskUsage
+  /** absent: cleaning has deleted nothing irreplaceable lately */
+  readonly deleted?: DeletedData
+}
+
+export interface DiskUsage {
+  readonly percent: number
+  readonly freeBytes: number
+}
+
+/** What the cleaning of a full disk has deleted since at_ms. pushed_images: earlier versions, counted. */
+export interface DeletedData {
+  readonly atMs: number
+  readonly logBytes: number
+  readonly pushedImages: number
 }
 
 export interface WatchedServices {

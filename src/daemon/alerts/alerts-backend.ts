@@ -1,6 +1,7 @@
 import { ALERTS_RPC } from '../../api/codec/methods.ts'
-import type { AlertJson, ChannelJson, ChannelKind, MuteJson } from '../../api/engine/alert-json.ts'
-import type { AlertMute, AlertState, ChannelState } from '../../api/swarm/alerts.ts'
+import type { AlertJson, ChannelJson, ChannelKind, MuteJson, SentAlertJson } from '../../api/engine/alert-json.ts'
+import type { AlertMute, AlertState, ChannelState, SentAlert } from '../../api/swarm/alerts.ts'
+import type { Trouble } from '../../api/swarm/troubles.ts'
 import type { CallManager } from '../api/call-manager.ts'
 import { badAddress, cleanAddress } from './address-text.ts'
 import type { AlertsBackend } from './routes.ts'
@@ -8,8 +9,13 @@ import type { AlertsBackend } from './routes.ts'
 export function createAlertsBackend(call: CallManager): AlertsBackend {
   return {
     list: async signal => {
-      const { alerts, channels, mutes } = await call(ALERTS_RPC.list, {}, signal)
-      return { Alerts: alerts.map(alertJson), Channels: channels.map(channelJson), Mutes: mutes.map(muteJson) }
+      const { alerts, channels, mutes, history } = await call(ALERTS_RPC.list, {}, signal)
+      return {
+        Alerts: alerts.map(alertJson),
+        Channels: channels.map(channelJson),
+        Mutes: mutes.map(muteJson),
+        History: history.map(sentAlertJson),
+      }
     },
     add: async ({ Name, Address, Kind, Logs = false, Replace = false }, signal) => {
       const { openChannel } = await import('./open-channel.ts')
@@ -36,12 +42,28 @@ export function createAlertsBackend(call: CallManager): AlertsBackend {
   }
 }
 
+function troubleFields(trouble: Trouble | undefined): Omit<AlertJson, 'Remedy' | 'State'> {
+  const { id = '', kind = '', subject, title = '', cause = '', sinceMs = 0 } = trouble ?? {}
+  return { ID: id, Kind: kind, Subject: subject?.name ?? '', Title: title, Cause: cause, Since: timeOf(sinceMs) }
+}
+
 function alertJson({ trouble, isMuted, isClearing }: AlertState): AlertJson {
-  const { id = '', kind = '', subject, title = '', cause = '', remedy = '', sinceMs = 0 } = trouble ?? {}
   return {
-    ...{ ID: id, Kind: kind, Subject: subject?.name ?? '', Title: title, Cause: cause, Remedy: remedy },
-    Since: timeOf(sinceMs),
+    ...troubleFields(trouble),
+    Remedy: trouble?.remedy ?? '',
     State: isClearing ? 'clearing' : isMuted ? 'muted' : 'open',
+  }
+}
+
+function sentAlertJson({ messageId, atMs, news, deliveries }: SentAlert): SentAlertJson {
+  return {
+    ...troubleFields(news?.trouble),
+    MessageID: messageId,
+    Time: timeOf(atMs),
+    Severity: news?.trouble?.severity ?? 'warning',
+    Status: news?.change ?? 'firing',
+    IsEvent: news?.trouble?.isEvent ?? false,
+    Channels: deliveries.map(({ channel, state }) => ({ Name: channel, State: state })),
   }
 }
 

@@ -32,6 +32,7 @@ async function read(parts: Parts, signal: AbortSignal): Promise<TroublesJson> {
       ...(counts !== undefined && { Cluster: countsToJson(counts) }),
       Troubles: list?.troubles.map(troubleToJson) ?? [],
       Omitted: list?.omitted ?? 0,
+      ...(list?.isSettled !== true && { Incomplete: true }),
     }
   } catch (error) {
     if (!(error instanceof ShoalError) || !['unavailable', 'deadline-exceeded'].includes(error.kind)) throw error

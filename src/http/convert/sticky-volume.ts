@@ -1,6 +1,7 @@
 import type { StickyVolumeJson, StickyVolumeList, VolumeTransferJson } from '../../api/engine/sticky-volume-json.ts'
 import type { Volume, VolumeTransfer } from '../../api/swarm/objects.ts'
 import { dataEpoch } from '../../api/swarm/volume/data-epoch.ts'
+import { epochName } from '../../api/swarm/volume/set-aside-names.ts'
 import { volumeName } from '../../api/swarm/volume/volume-labels.ts'
 import type { ListVolumesResponse, TransferProgress, VolumeStatus } from '../../api/swarm/volumes.ts'
 
@@ -49,7 +50,7 @@ export function volumeEvent(
 }
 
 function volumeToJson(volume: Volume, status: VolumeStatus, hostnames: Attributes): StickyVolumeJson {
-  const { move, copying, moveFailure: failure, origin, stuck } = volume
+  const { move, copying, moveFailure: failure, origin, stuck, failover } = volume
   const transfer = (each: VolumeTransfer): VolumeTransferJson => ({
     ID: each.id,
     To: hostnames[each.toNodeId] ?? each.toNodeId,
@@ -75,6 +76,14 @@ function volumeToJson(volume: Volume, status: VolumeStatus, hostnames: Attribute
     ...(copying !== undefined && { Copying: transfer(copying) }),
     ...(failure && { MoveFailure: { ID: failure.transferId, Message: failure.message, Time: time(failure.atMs) } }),
     ...(origin !== '' && { Origin: { Message: origin, Time: time(volume.epochAtMs), PauseMs: volume.pauseMs } }),
+    ...(failover && {
+      Failover: {
+        Time: time(failover.atMs),
+        ...(failover.copyAtMs > 0 && { CopyTime: time(failover.copyAtMs) }),
+        From: failover.hostname,
+        SetAsideAs: epochName(volumeName(volume), failover.epoch),
+      },
+    }),
     ...(stuck !== undefined && { Stuck: stuck }),
     ...(status.installing === true && { Installing: true }),
     ...(status.problem !== '' && { Problem: status.problem }),

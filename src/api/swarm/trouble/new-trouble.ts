@@ -2,6 +2,7 @@ import { plainOutput } from '../../../base/printable.ts'
 import type { Trouble, TroubleKind, TroubleSubject } from '../troubles.ts'
 
 const TITLE_MAX = 200
+const FIGURE_MAX = 100
 const TEXT_MAX = 1_000
 const ERROR_MAX = 400
 const NAMES_SHOWN = 5
@@ -12,6 +13,8 @@ export interface TroubleDraft {
   readonly key: string
   readonly subject: TroubleSubject
   readonly title: string
+  /** Ends the title, as "0 of 3 replicas serving". The message about the trouble's end leaves it out. */
+  readonly figure?: string | undefined
   readonly cause: string
   readonly remedy: string
   readonly isCritical?: boolean
@@ -27,13 +30,16 @@ export function troubleId(kind: TroubleKind, key: string): string {
 /** With texts of bounded length, each on one line. */
 export function newTrouble(draft: TroubleDraft, sinceMs: number): Trouble {
   const { kind, key, subject, isCritical, isEvent = false, tellAfterMs = 0, taskId = '' } = draft
+  const figure = line(draft.figure ?? '', FIGURE_MAX)
+  const suffix = figure === '' ? '' : `: ${figure}`
   return {
     id: troubleId(kind, key),
     kind,
     severity: isCritical === true ? 'critical' : 'warning',
     subject: { ...subject, name: line(subject.name, TITLE_MAX) },
     sinceMs: Math.round(sinceMs),
-    title: line(draft.title, TITLE_MAX),
+    title: line(draft.title, TITLE_MAX - suffix.length) + suffix,
+    figure,
     cause: line(draft.cause, TEXT_MAX),
     remedy: line(draft.remedy, TEXT_MAX),
     tellAfterMs,
@@ -41,6 +47,10 @@ export function newTrouble(draft: TroubleDraft, sinceMs: number): Trouble {
     explains: [],
     taskId,
   }
+}
+
+export function titleWithoutFigure({ title, figure }: Trouble): string {
+  return figure === '' ? title : title.slice(0, -`: ${figure}`.length)
 }
 
 /**

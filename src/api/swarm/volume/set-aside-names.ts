@@ -6,6 +6,11 @@ export function originOf(setAsideName: string): string {
   return setAsideName.replace(SUFFIX, '')
 }
 
+/** The name under which a node sets aside the data of an earlier epoch. */
+export function epochName(name: string, epoch: number): string {
+  return `${name}.epoch-${epoch}`
+}
+
 export function isFormerCopy(setAsideName: string): boolean {
   return SUFFIX.exec(setAsideName)?.[1] === 'copy'
 }

@@ -7,6 +7,11 @@ export const ALERT_ENTRIES: readonly Entry[] = [
     load: async () => (await import('./channels.ts')).ALERT_ADD,
   },
   {
+    names: ['alert history'],
+    summary: 'List the alerts that were sent, and whether each channel got them',
+    load: async () => (await import('./history.ts')).ALERT_HISTORY,
+  },
+  {
     names: ['alert ls', 'alert list'],
     summary: 'List the channels, the open alerts and the mutes',
     load: async () => (await import('./list.ts')).ALERT_LIST,
