@@ -218,6 +218,7 @@ export class TaskManager implements AsyncDisposable {
     return {
       mayHaveSome: this.#status.state === 'running',
       leave: () => this.#leave(),
+      reportHealth: healthOutput => this.#report({ ...this.#status, healthOutput }),
       settled: (state, signal) => this.#settled(this.#task.id, state, signal),
     }
   }

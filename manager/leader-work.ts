@@ -60,6 +60,7 @@ export class LeaderWork implements AsyncDisposable {
   constructor(components: LeaderComponents) {
     const { store, clock, random, logger, joinToken, csi, features = FEATURES } = components
     this.#ofFeatures = new Map(features.map(feature => [feature, feature.lead?.(components)]))
+    components.troubleWatch?.useInventories(() => this.inventories)
     const works = [...this.#ofFeatures.values()]
     const reconcilers = [...coreReconcilers(components), ...works.flatMap(work => work?.reconcilers ?? [])]
     const rootRotation = new RootRotation({

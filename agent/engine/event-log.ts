@@ -3,7 +3,7 @@ import { Channel } from '../../src/base/channel.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { EngineEvents } from './engine.ts'
 
-/** Number of events kept, as in dockerd. */
+/** Number of events kept of each type, so that those of containers and their health checks displace no others. */
 const RECENT_MAX = 256
 const SUBSCRIBER_QUEUE_MAX = 4096
 /** Step between events of the same time. Times are JSON numbers, which have a resolution of 256 ns. */
@@ -15,7 +15,7 @@ export type EventType = 'container' | 'image' | 'network' | 'volume' | 'plugin' 
 /** Publishes events and keeps the latest. */
 export class EventLog implements EngineEvents {
   readonly #clock: Clock
-  readonly #recent: EventMessage[] = []
+  readonly #recent = new Map<EventType, EventMessage[]>()
   readonly #subscribers = new Set<Channel<EventMessage>>()
   #lastNanos = 0n
   #count = 0
@@ -46,8 +46,10 @@ export class EventLog implements EngineEvents {
       timeNano: Number(this.#lastNanos),
     }
     this.#count++
-    this.#recent.push(event)
-    if (this.#recent.length > RECENT_MAX) this.#recent.shift()
+    const recent = this.#recent.get(type) ?? []
+    this.#recent.set(type, recent)
+    recent.push(event)
+    if (recent.length > RECENT_MAX) recent.shift()
     for (const subscriber of this.#subscribers) subscriber.push(event)
   }
 
@@ -75,6 +77,6 @@ export class EventLog implements EngineEvents {
   }
 
   recent(): readonly EventMessage[] {
-    return [...this.#recent]
+    return [...this.#recent.values()].flat().sort((a, b) => (a.timeNano ?? 0) - (b.timeNano ?? 0))
   }
 }

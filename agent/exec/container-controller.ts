@@ -11,12 +11,13 @@ import type { Engine } from '../engine/engine.ts'
 import { anonymousVolumeWarning } from './anonymous-volumes.ts'
 import { awaitPorts, notListening, type PortProbe } from './await-ports.ts'
 import { checkNetworks } from './check-networks.ts'
-import { verdictOf, waitForVerdict } from './container-health.ts'
+import { verdictOf, waitForVerdict, type Verdict } from './container-health.ts'
 import { runHooks } from './container-hooks.ts'
 import { readContainerLogs } from './container-logs.ts'
 import { volumeLabelsOf } from './container-mounts.ts'
 import { containerRequest, hostPorts, portKey, stopGraceSeconds } from './container-request.ts'
 import type { Controller, Observation, TaskClients, TaskLogEntry, TaskLogOptions } from './controller.ts'
+import { failedCheckOutput } from './health-output.ts'
 import type { NetworkProgrammer } from './network-programmer.ts'
 import type { PullFailure, TaskImages } from './pull-image.ts'
 import { causeOf, taskExit, UNHEALTHY } from './task-exit.ts'
@@ -26,6 +27,8 @@ import type { Turns } from '../engine/start-limiter.ts'
 
 /** Drain time: open connections may finish, and DNS answers with the address expire. */
 const GRACE_MS = 2_000
+/** Most health checks fail at first, and each report is a write to the managers' log. */
+const SLOW_START_MS = 20_000
 const NEVER_STARTED = /^(0001-01-01T|$)/
 
 export interface ContainerSurroundings {
@@ -53,6 +56,7 @@ export class ContainerController implements Controller {
   readonly #around: ContainerSurroundings
   #task: Task
   #volumeWarning: string | undefined
+  #healthOutput: string | undefined
   /** Known not to have run, so a new container would repeat nothing. */
   #isUnstarted = false
 
@@ -95,7 +99,7 @@ export class ContainerController implements Controller {
       await this.#admitAndStart(id, signal)
       await this.#runPostStart(id, signal)
     }
-    const verdict = await waitForVerdict(this.#around.engine, id, ['healthy', 'unhealthy', 'ended'], signal)
+    const verdict = await this.#firstVerdict(container, clients, signal)
     if (verdict === 'healthy' && !hasHealthCheck(container.Config)) await this.#awaitPorts(id, signal)
     if (verdict === 'healthy' && this.#hasClients()) await clients.settled('reachable', signal)
     if (verdict === 'unhealthy') await this.#failUnhealthy(id)
@@ -146,6 +150,7 @@ export class ContainerController implements Controller {
       state?.Running === true ? (anonymousVolumeWarning(this.#task, container) ?? this.#volumeWarning) : undefined
     return {
       ...(warning !== undefined && { warning }),
+      ...(this.#healthOutput !== undefined && { healthOutput: this.#healthOutput }),
       container: { containerId: container.Id ?? '', pid: state?.Pid ?? 0, exitCode: state?.ExitCode ?? 0 },
       // The host network has no published ports.
       hostPorts:
@@ -302,7 +307,41 @@ export class ContainerController implements Controller {
     )
   }
 
+  /** Waits for the health check to decide. If that takes long, reports once what the failing check prints. */
+  async #firstVerdict(
+    container: ContainerInspectResponse,
+    clients: TaskClients,
+    signal: AbortSignal,
+  ): Promise<Verdict> {
+    const { engine, clock, secrets } = this.#around
+    const decided = new AbortController()
+    const reportSlowStart = async (): Promise<void> => {
+      while (this.#healthOutput === undefined) {
+        await clock.sleep(SLOW_START_MS, decided.signal)
+        const output = failedCheckOutput(await this.#require(), this.#task, secrets)
+        decided.signal.throwIfAborted()
+        this.#healthOutput = output
+      }
+      await clients.reportHealth?.(this.#healthOutput)
+    }
+    // The report is optional, and usually ends by the abort.
+    if (hasHealthCheck(container.Config)) reportSlowStart().catch(() => undefined)
+    try {
+      const verdict = await waitForVerdict(
+        engine,
+        container.Id ?? this.#name,
+        ['healthy', 'unhealthy', 'ended'],
+        signal,
+      )
+      if (verdict === 'healthy') this.#healthOutput = undefined
+      return verdict
+    } finally {
+      decided.abort()
+    }
+  }
+
   async #failUnhealthy(id: string): Promise<never> {
+    this.#healthOutput = failedCheckOutput(await this.#require(), this.#task, this.#around.secrets)
     await this.#stop(id)
     const exitCode = (await this.#require()).State?.ExitCode ?? 0
     throw taskExit(exitCode, UNHEALTHY)

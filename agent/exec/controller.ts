@@ -40,6 +40,8 @@ export interface TaskClients {
   readonly mayHaveSome: boolean
   /** Asks the managers to withdraw the task from load balancing, because it is about to stop. */
   leave(): Promise<void>
+  /** Tells the managers why the task is not in load balancing yet. */
+  reportHealth?(output: string): Promise<void>
   /**
    * Resolves when all nodes have added the task to load balancing, or withdrawn it, or when they or the managers do not
    * answer in time.
@@ -52,6 +54,8 @@ export interface Observation {
   readonly hostPorts: readonly PortConfig[]
   /** The task runs, but probably not as intended. */
   readonly warning?: string
+  /** What its failing health check printed. */
+  readonly healthOutput?: string
 }
 
 export interface TaskLogOptions {

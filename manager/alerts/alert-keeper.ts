@@ -10,7 +10,7 @@ import { withTaskOutput } from './task-output.ts'
 export const LOOK_MS = 5_000
 /** News wait for the next look, so that those of one event meet. */
 const GATHER_MS = 4_000
-/** After so many messages within the window, news wait longer, and always come as one digest. */
+/** After so many messages within the window, news come as one digest, which waits longer unless it is critical. */
 const STORM = { messages: 12, windowMs: 10 * 60_000, gatherMs: 60_000 }
 
 /** Turns the leader's troubles into alerts and messages, both in one write. Without a channel it writes nothing. */
@@ -53,7 +53,7 @@ export class AlertKeeper implements LeaderService {
     const review = (view: StoreView): readonly Step[] => reviewAlerts(view, list, nowMs, id => troubles.isFound(id))
     const all = review(store.view())
     const news = all.flatMap(step => step.news ?? [])
-    const isTime = this.#isTimeToTell(news.length > 0)
+    const isTime = this.#isTimeToTell(news)
     const steps = all
       .filter(step => isTime || step.news === undefined)
       .map(step => ({ ...step, name: step.name ?? createId(random) }))
@@ -73,10 +73,11 @@ export class AlertKeeper implements LeaderService {
     this.#onMessages()
   }
 
-  #isTimeToTell(hasNews: boolean): boolean {
+  #isTimeToTell(news: readonly AlertNews[]): boolean {
     const nowMs = this.#parts.clock.monotonicMs()
-    this.#newsSinceMs = hasNews ? (this.#newsSinceMs ?? nowMs) : undefined
-    return nowMs - (this.#newsSinceMs ?? nowMs) >= (this.#isStorm() ? STORM.gatherMs : GATHER_MS)
+    this.#newsSinceMs = news.length > 0 ? (this.#newsSinceMs ?? nowMs) : undefined
+    const isUrgent = news.some(({ change, trouble }) => change !== 'resolved' && trouble?.severity === 'critical')
+    return nowMs - (this.#newsSinceMs ?? nowMs) >= (this.#isStorm() && !isUrgent ? STORM.gatherMs : GATHER_MS)
   }
 
   #isStorm(): boolean {

@@ -70,7 +70,12 @@ async function createWorld(...channels: readonly string[]) {
   }
   const parts: FeatureParts = {
     ...{ nodeId: 'n1', store, clock, random: new SeededRandom(1), logger: new MemoryLogger(), managers: () => [] },
-    troubles: { list: () => world.list, isFound: id => world.found.includes(id), lostQuorum: () => undefined },
+    troubles: {
+      list: () => world.list,
+      isFound: id => world.found.includes(id),
+      lostQuorum: () => undefined,
+      quorumSinceMs: () => 0,
+    },
     sendAlert: async ({ address: to }, message, signal) => {
       const fault = world.faults.get(to)
       world.attempts.push({ to, atMs: clock.nowMs(), message, isTaken: fault === undefined })
@@ -134,6 +139,7 @@ test('an alert stays open while another trouble explains it, and is told again o
   await world.during(2, { ...DB, explains: [WEB.id] })
   for (const severity of ['critical', 'warning', 'critical'] as const) await world.during(1, { ...WEB, severity })
   assert.deepEqual(world.told(), ['firing web', 'firing db', 'worse web', 'resolved db'])
+  assert.match(world.got('ops')[2]?.news[0]?.trouble?.cause ?? '', /now critical\. The earlier warning was: web keeps/)
 })
 
 test('an event is told each time, and has no end', async () => {
@@ -171,6 +177,16 @@ test('many troubles at once are one digest, and a long series of them one a minu
   const later = world.got('ops').slice(2)
   assert.equal(later.flatMap(({ news }) => news).length, 60)
   assert(later.length <= 16, String(later.length))
+})
+
+test('a critical trouble does not wait for the digest of a storm', async () => {
+  await using world = await createWorld('ops')
+  const series = Array.from({ length: 12 }, (_, at) => troubleOf(`s${at}`))
+  for (let count = 1; count <= series.length; count++) await world.during(1 / 6, ...series.slice(0, count))
+  await world.during(0.5, ...series, WEB)
+  assert.equal(world.told().at(-1), 'firing s11')
+  await world.during(0.2, { ...DB, severity: 'critical' }, ...series, WEB)
+  assert.equal(world.told().at(-1), 'firing db, firing web')
 })
 
 test('a mute holds back what begins, and what still lasts is told at its end', async () => {

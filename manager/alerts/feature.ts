@@ -89,7 +89,8 @@ function outageRpcs(parts: ManagerParts, deliveries: () => Deliveries): readonly
     unaryRpc(ALERTS_RPC.endOutage, MANAGER_WRITE, async ({ note }, { signal }) => {
       const own = deliveries()
       const ending = createMessage(createId(random), clock.nowMs(), originOf(store.view(), nodeId), [])
-      if (note !== undefined) await store.update(tx => endOutage(tx, note, ending), signal)
+      if (note !== undefined)
+        await store.update(tx => endOutage(tx, note, ending, parts.troubles?.quorumSinceMs() ?? Infinity), signal)
       own.refresh()
       return {}
     }),

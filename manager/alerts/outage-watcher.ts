@@ -112,7 +112,10 @@ export class OutageWatcher implements LeaderService {
     const place = new Map(Object.entries(this.#note?.delivered ?? {})).get(name)
     const waiting = nextFor(store.view(), channel, place)
     const message = waiting === undefined ? own : waiting.message
-    const failure = message && (await attempt(this.#parts, { channel: channel.value, message }, signal))
+    // The connection that has just succeeded may mean that this manager's network is back.
+    const isOutdated = async (): Promise<boolean> =>
+      troubles?.lostQuorum() === undefined || (await this.#askOthers(signal)).some(({ lacksLeader }) => !lacksLeader)
+    const failure = message && (await attempt(this.#parts, { channel: channel.value, message, isOutdated }, signal))
     const failures = failure === undefined ? 0 : (this.#failures.get(name) ?? 0) + 1
     this.#failures.set(name, failures)
     if (failures === 1)

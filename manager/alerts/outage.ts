@@ -40,10 +40,12 @@ export function mergeNotes(notes: readonly OutageNote[]): OutageNote | undefined
 }
 
 /**
- * Takes a manager's report: the channels that lack the outage's message get it now, and all get its end.
+ * Takes a manager's report, and sends the end of the outage. If the cluster had a leader all the time, only the
+ * channels that got the false alarm are sent its correction.
  * @param ending the message for that, without its news
+ * @param quorumSinceMs since when the leader knows that the cluster has had a quorum
  */
-export function endOutage(tx: StoreTx, note: OutageNote, ending: AlertMessage): void {
+export function endOutage(tx: StoreTx, note: OutageNote, ending: AlertMessage, quorumSinceMs: number): void {
   const { message } = note
   const trouble = message?.news[0]?.trouble
   if (message === undefined || trouble === undefined || isOver(tx, note)) return
@@ -53,8 +55,14 @@ export function endOutage(tx: StoreTx, note: OutageNote, ending: AlertMessage): 
     if (delivered > value.delivered) CHANNEL.put(tx, name, { ...value, delivered, dropped: 0 })
   }
   trimOutbox(tx)
-  enqueue(tx, message)
-  enqueue(tx, { ...ending, news: [endOf(trouble, ending.atMs)] })
+  const isFalseAlarm = quorumSinceMs < trouble.sinceMs
+  const unaware = messageChannels(tx).flatMap(({ name }) => (message.deliveredTo.includes(name) ? [] : name))
+  const correction = `The cluster had a leader all the time. Only ${message.origin} was cut off from it.`
+  // For the history: the end withdraws it from the queue.
+  if (message.deliveredTo.length > 0) enqueue(tx, message)
+  if (!isFalseAlarm) enqueue(tx, { ...ending, news: [endOf(trouble, ending.atMs)] })
+  else if (message.deliveredTo.length > 0)
+    enqueue(tx, { ...ending, news: [endOf(trouble, ending.atMs, correction)] }, unaware)
   // The reporter's clock may be ahead of the leader's.
   ALERT.put(tx, OUTAGE_ALERT, { trouble, isTold: true, closedMs: Math.max(ending.atMs, message.atMs) })
 }

@@ -60,11 +60,18 @@ export function lastSequence(view: StoreView): number {
   return Math.max(0, ...sequencesAfter(view, 0), ...CHANNEL.list(view).map(({ value }) => value.delivered))
 }
 
-/** At the limit the oldest message goes, and the channels that lacked it count the loss. */
-export function enqueue(tx: StoreTx, message: AlertMessage): void {
+/**
+ * At the limit the oldest message goes, and the channels that lacked it count the loss.
+ * @param skipped channels that are not to get it
+ */
+export function enqueue(tx: StoreTx, message: AlertMessage, skipped: readonly string[] = []): void {
   const channels = messageChannels(tx)
   if (channels.length === 0) return
-  recordQueued(tx, message, channels)
+  recordQueued(
+    tx,
+    message,
+    channels.filter(({ name }) => !skipped.includes(name)),
+  )
   withdrawResolved(tx, message)
   const sequences = sequencesAfter(tx, 0)
   const [oldest = 0] = sequences
@@ -73,7 +80,7 @@ export function enqueue(tx: StoreTx, message: AlertMessage): void {
     for (const { name, value } of channels)
       if (value.delivered < oldest) CHANNEL.put(tx, name, { ...value, delivered: oldest, dropped: value.dropped + 1 })
   }
-  MESSAGE.put(tx, nameOf(lastSequence(tx) + 1), message)
+  MESSAGE.put(tx, nameOf(lastSequence(tx) + 1), { ...message, deliveredTo: [...message.deliveredTo, ...skipped] })
 }
 
 /** A channel that is behind gets only the end of a trouble that is over, and not its outdated start. */

@@ -81,14 +81,18 @@ export function reviewAlerts(
 function whileListed(known: Alert | undefined, trouble: Trouble, { nowMs, mutes }: Moment): Step | undefined {
   const isNewEvent = trouble.isEvent && trouble.sinceMs > (known?.trouble?.sinceMs ?? 0)
   const isOpen = known !== undefined && known.closedMs === 0 && !isNewEvent
-  const tell = (change: AlertChange, returns: number): Step => ({
+  const tell = (change: AlertChange, returns: number, cause = trouble.cause): Step => ({
     alert: { trouble: withoutEffects(trouble), isTold: true, returns },
-    news: { change, trouble: withoutEffects(trouble), endedMs: 0, isFlapping: returns > 0, logLines: [] },
+    news: { change, trouble: { ...withoutEffects(trouble), cause }, endedMs: 0, isFlapping: returns > 0, logLines: [] },
   })
   if (isOpen) {
     const isWorse = trouble.severity === 'critical' && known.trouble?.severity !== 'critical'
     if (isWorse && !trouble.isEvent && isDue(trouble, nowMs) && !isMuted(trouble, mutes))
-      return tell('worse', known.returns)
+      return tell(
+        'worse',
+        known.returns,
+        `${trouble.cause} This is now critical. The earlier warning was: ${known.trouble?.title}.`,
+      )
     return known.goneSinceMs > 0 ? { alert: { ...known, goneSinceMs: 0 } } : undefined
   }
   if (!isDue(trouble, nowMs)) return undefined

@@ -13,7 +13,7 @@ export interface SenderParts {
 /** One attempt, with a time limit. @returns undefined if the channel took the message */
 export async function attempt(
   { clock, sendAlert }: SenderParts,
-  { channel, message, timeoutMs = SEND_TIMEOUT_MS }: Attempt,
+  { channel, message, timeoutMs = SEND_TIMEOUT_MS, isOutdated }: Attempt,
   signal: AbortSignal,
 ): Promise<SendFailure | undefined> {
   if (sendAlert === undefined) return { error: 'this manager has no network access' }
@@ -23,7 +23,7 @@ export async function attempt(
   const timer = clock.after(timeoutMs, end)
   signal.addEventListener('abort', end)
   try {
-    return await sendAlert(channel, message, call.signal)
+    return await sendAlert(channel, message, call.signal, isOutdated)
   } catch (error) {
     signal.throwIfAborted()
     if (call.signal.aborted) return { error: `the server has not answered within ${timeoutMs / 1000} s` }
@@ -38,4 +38,5 @@ interface Attempt {
   readonly channel: AlertChannel
   readonly message: AlertMessage
   readonly timeoutMs?: number
+  readonly isOutdated?: () => Promise<boolean>
 }

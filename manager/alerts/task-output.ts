@@ -1,6 +1,7 @@
 /** What a message may quote of a failed task. */
 import { decode, make } from '../../src/api/codec/codec.ts'
 import type { AlertNews } from '../../src/api/swarm/alerts.ts'
+import { maskSecrets, secretValues } from '../../src/api/swarm/mask-secrets.ts'
 import type { Task } from '../../src/api/swarm/objects.ts'
 import { plainOutput } from '../../src/base/printable.ts'
 import type { FeatureParts } from '../feature/feature.ts'
@@ -10,11 +11,6 @@ const LOG_LINES_MAX = 10
 const LINE_LENGTH_MAX = 300
 /** A message does not wait longer for a node. */
 const LOG_TIMEOUT_MS = 3_000
-/** Shorter values are numbers and switches, and masking them would give them away. */
-const SECRET_LENGTH_MIN = 4
-const SECRET_NAME = /pass|pwd|secret|token|key|cred|auth|dsn|salt|private/i
-const URL_PASSWORD = /(:\/\/[^\s/:@]{0,200}:)[^\s/]{1,200}@/g
-const MASK = '***'
 
 type Parts = Pick<FeatureParts, 'store' | 'clock' | 'logger' | 'readLogs'>
 
@@ -34,29 +30,18 @@ export async function withTaskOutput(
   const lines = task !== undefined && wantsLogs ? await lastLines(parts, task.id, signal) : []
   return {
     ...news,
-    trouble: { ...trouble, cause: masked(trouble.cause, secrets) },
+    trouble: { ...trouble, cause: maskSecrets(trouble.cause, secrets) },
     // Masked before they are cut, which could leave the start of a secret.
-    logLines: lines.map(line => masked(plainOutput(line), secrets).slice(0, LINE_LENGTH_MAX)),
+    logLines: lines.map(line => maskSecrets(plainOutput(line), secrets).slice(0, LINE_LENGTH_MAX)),
   }
 }
 
-/** The longest first, since one may contain another. */
 function secretsOf(view: StoreView, { spec }: Task): readonly string[] {
   const { secrets = [], env = [] } = spec?.container ?? {}
-  const files = secrets.map(({ secretId }) => new TextDecoder().decode(view.get('secret', secretId)?.spec?.data))
-  const assigned = (line: string): readonly string[] => {
-    const [, name = '', value = ''] = /^([^=:]*)[=:](.*)$/s.exec(line) ?? []
-    return SECRET_NAME.test(name) ? value.replace(/^\s*["']|["'],?$/g, '').split('\n') : []
-  }
-  const lines = files.flatMap(file => file.split('\n').map(line => line.trim()))
-  return [...lines, ...[...lines, ...env].flatMap(assigned)]
-    .map(plainOutput)
-    .filter(value => value.length >= SECRET_LENGTH_MIN)
-    .sort((a, b) => b.length - a.length)
-}
-
-function masked(text: string, secrets: readonly string[]): string {
-  return secrets.reduce((rest, secret) => rest.replaceAll(secret, MASK), text).replace(URL_PASSWORD, `$1${MASK}@`)
+  return secretValues(
+    secrets.map(({ secretId }) => view.get('secret', secretId)?.spec?.data),
+    env,
+  )
 }
 
 async function lastLines({ readLogs, clock, logger }: Parts, taskId: string, signal: AbortSignal): Promise<string[]> {

@@ -12,6 +12,7 @@ export interface SendFailure {
 
 /**
  * Sends one message to a channel; a heartbeat is only requested.
+ * @param isOutdated asked once the connection is open; if it says yes, the attempt fails and nothing is sent
  * @returns undefined if the channel took it
  * @throws only the signal's reason
  */
@@ -19,4 +20,5 @@ export type SendAlert = (
   channel: AlertChannel,
   message: AlertMessage,
   signal: AbortSignal,
+  isOutdated?: () => Promise<boolean>,
 ) => Promise<SendFailure | undefined>

@@ -8,4 +8,6 @@ export interface TroubleSource {
   isFound(id: string): boolean
   /** While this manager has no leader: that trouble, since the moment of the loss. An election is none. */
   lostQuorum(): Trouble | undefined
+  /** Since when this manager has run with a leader, apart from elections. */
+  quorumSinceMs(): number
 }

@@ -2,7 +2,7 @@ import { acmeSettings, type AcmeSettings } from '../../src/api/swarm/http/acme-s
 import { isWildcard, wildcardOver } from '../../src/api/swarm/http/certificate-names.ts'
 import { refusalCauseOf, refusalRemedy } from '../../src/api/swarm/http/certificate-remedies.ts'
 import { coversNames } from '../../src/api/swarm/http/certificate-status.ts'
-import { isEndingSoon, type Validity } from '../../src/api/swarm/http/certificate-validity.ts'
+import { isEndingSoon, isNotYetValid, type Validity } from '../../src/api/swarm/http/certificate-validity.ts'
 import { hasHttpIngress } from '../../src/api/swarm/http/ingress-settings.ts'
 import type { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { HttpCertificate, Secret } from '../../src/api/swarm/objects.ts'
@@ -10,10 +10,12 @@ import { safeError, sentence, troubleId } from '../../src/api/swarm/trouble/new-
 import { timeText } from '../../src/api/swarm/volume/volume-state.ts'
 import type { RefusalCause } from '../../src/base/certificate-authority.ts'
 import { serverCertificateValidity } from '../../src/ca/server-certificate.ts'
-import { SECOND_MS, unchanged, type Finding, type Scene } from './finding.ts'
+import { MINUTE_MS, SECOND_MS, unchanged, type Finding, type Scene } from './finding.ts'
 
 /** Takes 40 s. First failures are often of names that were only just entered into DNS. */
 const FAILURES_MIN = 3
+/** An order takes seconds, and minutes with a DNS provider. */
+const ORDER_MS = 5 * MINUTE_MS
 /** Causes that are the same for all names. */
 const SHARED: readonly RefusalCause[] = ['unreachable', 'directory', 'email', 'binding', 'profile', 'provider', 'limit']
 /** Renewals are due long before this share of the lifetime is left. */
@@ -48,7 +50,8 @@ export class CertificateFinder {
     if (!this.#validities.has(secret))
       this.#validities.set(secret, serverCertificateValidity(Buffer.from(secret.spec.data).toString('latin1')))
     const validity = this.#validities.get(secret)
-    if (validity === undefined || !isEndingSoon(validity, nowMs)) return []
+    const isEarly = validity !== undefined && isNotYetValid(validity, nowMs)
+    if (validity === undefined || !(isEarly || isEndingSoon(validity, nowMs))) return []
     const name = secret.spec.annotations?.name ?? ''
     const hasEnded = validity.notAfterMs <= nowMs
     return [
@@ -57,9 +60,11 @@ export class CertificateFinder {
         key: `secret:${name}`,
         subject: { type: 'secret', id: secret.id, name },
         holdMs: 0,
-        isCritical: hasEnded,
-        title: `The certificate in the secret ${name} ${hasEnded ? 'has expired' : 'expires soon'}`,
-        cause: `It is valid until ${timeText(validity.notAfterMs)}, and Shoal does not renew it.`,
+        isCritical: hasEnded || isEarly,
+        title: `The certificate in the secret ${name} ${isEarly ? 'is not valid yet' : hasEnded ? 'has expired' : 'expires soon'}`,
+        cause: isEarly
+          ? `It is valid from ${timeText(validity.notBeforeMs)}.`
+          : `It is valid until ${timeText(validity.notAfterMs)}, and Shoal does not renew it.`,
         remedy: `Put a new one into the secret: "shoal secret update ${name} FILE".`,
       },
     ]
@@ -73,15 +78,42 @@ function ordered(scene: Scene, hosts: ReadonlySet<string>, acme: AcmeSettings): 
   const firstOf = new Map<string, string>()
   return [...hosts].sort().flatMap(host => {
     const status = byHost.get(host)
-    if (status === undefined || (!isWildcard(host) && coversNames(byHost.get(wildcardOver(host)), scene.nowMs)))
-      return []
-    const cause = refusalCauseOf(status)
-    const found = notRenewed(scene, status, acme)
-    if (found.length === 0 || cause === undefined || !SHARED.includes(cause)) return found
+    if (!isWildcard(host) && coversNames(byHost.get(wildcardOver(host)), scene.nowMs)) return []
+    const failing = status === undefined ? [] : notRenewed(scene, status, acme)
+    const isMissing = failing.length === 0 && !status?.notAfterMs
+    const found = isMissing ? [missing(host, acme)] : failing
+    const cause = isMissing ? 'missing' : status && refusalCauseOf(status)
+    if (found.length === 0 || cause === undefined || (cause !== 'missing' && !SHARED.includes(cause))) return found
     const first = firstOf.get(cause) ?? troubleId('certificate', host)
     firstOf.set(cause, first)
     return found.map(each => ({ ...each, causedBy: [first], effect: 'Also affected' }))
   })
+}
+
+/** No order has succeeded, and none has failed often enough to name a cause. */
+function missing(host: string, { directory }: AcmeSettings): Finding {
+  const base = {
+    kind: 'certificate',
+    key: host,
+    subject: { type: 'host', id: '', name: host },
+    holdMs: 0,
+    title: `${host} has no certificate`,
+  } as const
+  if (directory !== '')
+    return {
+      ...base,
+      graceMs: ORDER_MS,
+      cause: 'Its order has not succeeded yet.',
+      remedy: `See "shoal ingress inspect ${host}".`,
+    }
+  return {
+    ...base,
+    graceMs: 30 * SECOND_MS,
+    tellAfterMs: ORDER_MS,
+    cause: 'The cluster has no certificate authority to order one from.',
+    remedy:
+      'Set one: "shoal swarm update --acme-directory letsencrypt". Or give the service the label shoal.http.tls=off.',
+  }
 }
 
 function notRenewed(scene: Scene, status: HttpCertificate, acme: AcmeSettings): readonly Finding[] {
@@ -110,6 +142,7 @@ function notRenewed(scene: Scene, status: HttpCertificate, acme: AcmeSettings): 
       holdMs: 0,
       isCritical: leftMs <= 0 || isLate,
       title: `The certificate of ${host} cannot be ${notAfterMs === 0 ? 'issued' : 'renewed'}`,
+      figure: isLate ? (leftMs > 0 ? 'it expires soon' : 'it has expired') : undefined,
       cause: `${why} ${end}`,
       remedy,
     },

@@ -27,6 +27,16 @@ export function endedMs(task: Task): number {
   return task.status?.appliedAtMs ?? 0
 }
 
+/** Since when the task was due to start. */
+export function startedMs({ meta, restart }: Task): number {
+  return Math.max(meta?.createdAtMs ?? 0, restart?.notBeforeMs ?? 0)
+}
+
+/** The task that has ended last. */
+export function newest(tasks: readonly Task[]): Task | undefined {
+  return tasks.reduce<Task | undefined>((a, b) => (a !== undefined && endedMs(a) >= endedMs(b) ? a : b), undefined)
+}
+
 export function hasFailed(task: Task): boolean {
   const state = stateOf(task)
   return state === 'failed' || state === 'rejected'
@@ -36,9 +46,8 @@ export function isCrash(task: Task): boolean {
   if (task.serviceId === '' || task.desiredState === 'remove') return false
   if (stateOf(task) !== 'complete') return hasFailed(task)
   const { condition, delayMs } = restartPolicyOf(task.spec?.restart)
-  const startedMs = Math.max(task.meta?.createdAtMs ?? 0, task.restart?.notBeforeMs ?? 0)
   const isRestarted = condition === 'any' && task.jobIteration === undefined
-  return isRestarted && delayMs <= HASTY_MS && endedMs(task) - startedMs <= HASTY_MS
+  return isRestarted && delayMs <= HASTY_MS && endedMs(task) - startedMs(task) <= HASTY_MS
 }
 
 /** The last crashes of each slot. The store keeps too few ended tasks to tell, and none with a history limit of 0. */

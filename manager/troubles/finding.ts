@@ -7,6 +7,8 @@ import type { StoreView } from '../store/object-store.ts'
 export const SECOND_MS = 1_000
 export const MINUTE_MS = 60 * SECOND_MS
 export const HOUR_MS = 60 * MINUTE_MS
+/** An event of last night is still listed in the morning. */
+export const EVENT_MS = 12 * HOUR_MS
 
 /** What is wrong at one moment. TroubleTracker decides whether it is listed. */
 export interface Finding extends TroubleDraft {
@@ -18,6 +20,8 @@ export interface Finding extends TroubleDraft {
   readonly holdMs?: number
   /** Ids of troubles that would explain it. The first one that exists is listed in its place. */
   readonly causedBy?: readonly string[]
+  /** Users notice it, so it is never hidden behind a cause that is not listed. */
+  readonly isSymptom?: boolean
   /** Added to the cause of that trouble, with the names of all that have the same label: "LABEL: a, b." */
   readonly effect?: string
 }

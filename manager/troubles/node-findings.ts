@@ -6,11 +6,12 @@ import { PATCH_MS, readPatchMark } from '../../src/api/swarm/patch-label.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import { diskTrouble, ingressTrouble } from '../../src/api/swarm/trouble/host-troubles.ts'
 import { counted, safeError, someNames, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
+import type { DiskUsage, NodeReport } from '../../src/api/swarm/troubles.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { MINUTE_MS, nodeSubject, SECOND_MS, unchanged, type Finding, type Scene } from './finding.ts'
 
 /** A node that was taken out of service may be off this long. */
-const PLANNED_MS = 15 * MINUTE_MS
+export const PLANNED_MS = 15 * MINUTE_MS
 
 /** A member of Raft, as the leader sees it. */
 export interface ManagerReach {
@@ -18,11 +19,11 @@ export interface ManagerReach {
   readonly isReachable: boolean
 }
 
-/** @param backupFailures of scheduled backups of the cluster, by node */
+/** @param reports by node */
 export function nodeFindings(
   scene: Scene,
   managers: readonly ManagerReach[],
-  backupFailures: ReadonlyMap<string, string>,
+  reports: ReadonlyMap<string, NodeReport>,
 ): readonly Finding[] {
   const nodes = scene.view.list('node')
   const up = nodes.filter(({ status }) => status?.state !== 'down')
@@ -30,9 +31,9 @@ export function nodeFindings(
     ...nodes.flatMap(node => (node.status?.state === 'down' ? down(scene, node, managers) : [])),
     ...managers.flatMap(manager => unreachable(scene, manager, managers)),
     ...nodes.flatMap(patch),
-    ...up.flatMap(disk),
+    ...up.flatMap(node => disk(node, reports.get(node.id)?.disk)),
     ...ingress(scene, up),
-    ...up.flatMap(node => clusterBackup(node, backupFailures.get(node.id))),
+    ...up.flatMap(node => clusterBackup(node, reports.get(node.id)?.backupFailure || undefined)),
   ]
 }
 
@@ -64,6 +65,7 @@ function down({ view }: Scene, node: Node, managers: readonly ManagerReach[]): F
     tellAfterMs: Math.max(graceMs, MINUTE_MS),
     isCritical: isMissed && spareManagers(managers) <= 0,
     title: `Node ${name} is down`,
+    figure: isMissed ? quorumFigure(managers) : undefined,
     cause: [
       node.status?.message.includes('going down') === true
         ? 'Its machine was shut down.'
@@ -96,6 +98,7 @@ function unreachable(scene: Scene, manager: ManagerReach, managers: readonly Man
       isCritical: spareManagers(managers) <= 0,
       causedBy: [troubleId('node-down', node.id), ...(isFull(node) ? [troubleId('disk-full', node.id)] : [])],
       title: `Manager ${name} is unreachable`,
+      figure: quorumFigure(managers),
       cause: `Its daemon runs, but its manager does not answer the leader. ${quorumText(managers)}`,
       remedy: `Run "shoal status" on ${name}, and check that the other managers reach its port 2377.`,
     },
@@ -108,6 +111,10 @@ function isFull({ description }: Node): boolean {
 
 function spareManagers(managers: readonly ManagerReach[]): number {
   return managers.filter(({ isReachable }) => isReachable).length - Math.floor(managers.length / 2) - 1
+}
+
+function quorumFigure(managers: readonly ManagerReach[]): string {
+  return `${managers.filter(({ isReachable }) => isReachable).length} of ${managers.length} managers left`
 }
 
 function quorumText(managers: readonly ManagerReach[]): string {
@@ -136,10 +143,12 @@ function patch(node: Node): readonly Finding[] {
   ]
 }
 
-function disk(node: Node): readonly Finding[] {
+function disk(node: Node, usage: DiskUsage | undefined): readonly Finding[] {
   const state = diskStateOf(node.description)
   // Cleaning may free a disk that a burst has filled.
-  return state === undefined ? [] : [{ ...diskTrouble(nodeSubject(node), state), graceMs: 20 * SECOND_MS }]
+  return state === undefined
+    ? []
+    : [{ ...diskTrouble(nodeSubject(node), { ...state, usage }), graceMs: 20 * SECOND_MS }]
 }
 
 function ingress({ view }: Scene, nodes: readonly Node[]): readonly Finding[] {

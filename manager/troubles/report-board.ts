@@ -28,7 +28,7 @@ export class ReportBoard {
     if (report === undefined) this.#reports.delete(nodeId)
     else {
       const responses = report.responses.slice(0, RESPONSE_COUNTS_MAX)
-      const bounded = { responses, backupFailure: report.backupFailure.slice(0, FAILURE_LENGTH_MAX) }
+      const bounded = { ...report, responses, backupFailure: report.backupFailure.slice(0, FAILURE_LENGTH_MAX) }
       this.#reports.set(nodeId, { report: bounded, atMs: this.#clock.monotonicMs() })
     }
     return this.#watched
@@ -43,17 +43,18 @@ export class ReportBoard {
     failing: readonly string[],
   ): {
     readonly responses: readonly ResponseCount[]
-    readonly backupFailures: ReadonlyMap<string, string>
+    /** By node. */
+    readonly reports: ReadonlyMap<string, NodeReport>
   } {
     const sums = new Map(failing.map((service): [string, ResponseCount] => [service, { service, total: 0, errors: 0 }]))
     const suspects = new Set(failing)
-    const backupFailures = new Map<string, string>()
+    const reports = new Map<string, NodeReport>()
     for (const [nodeId, { report, atMs }] of this.#reports) {
       if (this.#clock.monotonicMs() - atMs > PERIODS_KEPT * heartbeatPeriodMs) {
         this.#reports.delete(nodeId)
         continue
       }
-      if (report.backupFailure !== '') backupFailures.set(nodeId, report.backupFailure)
+      reports.set(nodeId, report)
       for (const count of report.responses) {
         const { total = 0, errors = 0 } = sums.get(count.service) ?? {}
         sums.set(count.service, { ...count, total: total + count.total, errors: errors + count.errors })
@@ -65,6 +66,6 @@ export class ReportBoard {
       .sort((a, b) => b.errors - a.errors)
       .slice(0, RESPONSE_COUNTS_MAX)
     this.#watched = responses.map(({ service }) => service)
-    return { responses, backupFailures }
+    return { responses, reports }
   }
 }

@@ -42,6 +42,7 @@ export function responseFindings(
         causedBy,
         effect: 'Services whose requests fail',
         title: `Requests to ${name} fail`,
+        figure: isAll ? 'nearly all responses are errors' : undefined,
         cause: `${isAll ? 'Nearly all' : 'Many'} of its responses through the HTTP ingress have a status from 500.`,
         remedy:
           `"shoal ingress check" tells a wrong port from errors of the application; ` +

@@ -1,11 +1,34 @@
 import { replicasOf, restartPolicyOf } from '../../src/api/swarm/defaults.ts'
 import type { Service, Task } from '../../src/api/swarm/objects.ts'
 import { taskSlotText } from '../../src/api/swarm/task-name.ts'
-import { isAtLeast, isAtMost, isTaskDesired, isTaskLive, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'
-import { endedMs, hasFailed } from './crash-records.ts'
+import {
+  isAtLeast,
+  isAtMost,
+  isTaskDesired,
+  isTaskLive,
+  isTaskServing,
+  serviceMode,
+  stateOf,
+} from '../../src/api/swarm/task-state.ts'
+import { groupBy } from '../../src/base/group-by.ts'
+import { endedMs, hasFailed, startedMs } from './crash-records.ts'
+
+/** The slots of a service by their state. A slot of a global service is a node. */
+interface SlotSummary {
+  /** The number of slots with a task that serves. */
+  readonly serving: number
+  /** Since when their tasks run, for those of them that have had a crash. */
+  readonly restartedMs: readonly number[]
+  /** A task of each other slot that has one to run, the oldest first. */
+  readonly starting: readonly Task[]
+  /** Whether one of those follows a crash. */
+  readonly isRetrying: boolean
+  /** The last task of each remaining slot. */
+  readonly vacant: readonly Task[]
+}
 
 /** What finders need of a service's tasks. It does not depend on the time, so it is kept until one of them changes. */
-export interface ServiceDigest {
+export interface ServiceDigest extends SlotSummary {
   readonly service: Service
   readonly running: number
   /** Tasks that are to run, and have no node or name an obstacle; in order of dueMs(). */
@@ -33,7 +56,8 @@ export function digestService(service: Service, tasks: readonly Task[], crashed:
       if (other === undefined || endedMs(other) < endedMs(task)) failed.set(taskSlotText(task), task)
     }
   }
-  const slots = new Set([...crashed, ...failed.keys()])
+  const crashedSlots = new Set(crashed)
+  const slots = new Set([...crashedSlots, ...failed.keys()])
   const retried = new Set<string>()
   for (const task of slots.size === 0 ? [] : tasks) {
     const slot = taskSlotText(task)
@@ -43,7 +67,29 @@ export function digestService(service: Service, tasks: readonly Task[], crashed:
   }
   const abandoned = lacksTasks(service, tasks, failed.size) ? [...failed.values()].filter(mayBeLast) : []
   waiting.sort((a, b) => dueMs(a) - dueMs(b))
-  return { service, running, waiting, abandoned, retried, isActive }
+  return { service, running, waiting, abandoned, retried, isActive, ...summarizeSlots(tasks, crashedSlots) }
+}
+
+function summarizeSlots(tasks: readonly Task[], crashed: ReadonlySet<string>): SlotSummary {
+  const rankOf = (task: Task): number => (!isTaskDesired(task) || !isTaskLive(task) ? 0 : isTaskServing(task) ? 2 : 1)
+  // The task that speaks for each slot: a serving one, else a starting one, else the youngest.
+  const bySlot = new Map<string, Task>()
+  for (const task of tasks) {
+    if (task.desiredState === 'remove') continue
+    const other = bySlot.get(taskSlotText(task))
+    if (other === undefined || (rankOf(task) - rankOf(other) || Number(isSuccessor(task, other))) > 0)
+      bySlot.set(taskSlotText(task), task)
+  }
+  const ranked = groupBy(bySlot.values(), rankOf)
+  const [vacant = [], starting = [], serving = []] = [0, 1, 2].map(rank => ranked.get(rank))
+  const hasCrashed = (task: Task): boolean => crashed.has(taskSlotText(task))
+  return {
+    serving: serving.length,
+    restartedMs: serving.filter(hasCrashed).map(({ status }) => status?.appliedAtMs ?? 0),
+    starting: starting.toSorted((a, b) => startedMs(a) - startedMs(b)),
+    isRetrying: starting.some(hasCrashed),
+    vacant,
+  }
 }
 
 /** Since when the task waits. On its node, that is since it has named an obstacle. */

@@ -22,10 +22,25 @@ export interface Explanation {
   readonly remedy: string
 }
 
-export function explainFailure(view: StoreView, task: Task): Explanation {
+/** @param which the subject of the first sentence */
+export function explainFailure(view: StoreView, task: Task, which = 'Its last task'): Explanation {
+  const { cause, remedy } = explainError(view, task, which)
+  return { cause: [cause, healthCheckText(task), imageText(task)].filter(text => text !== '').join(' '), remedy }
+}
+
+export function healthCheckText({ status }: Task): string {
+  return status?.healthOutput === undefined ? '' : `The health check printed: "${status.healthOutput}".`
+}
+
+/** With the start of its digest, since two versions may have the same tag. */
+export function imageText({ spec }: Pick<Task, 'spec'>): string {
+  return `Image: ${(spec?.container?.image ?? '').replace(/(@sha256:\w{12})\w+$/, '$1')}.`
+}
+
+function explainError(view: StoreView, task: Task, which: string): Explanation {
   const service = task.serviceAnnotations?.name ?? task.serviceId
   const node = view.get('node', task.nodeId)
-  const who = `Its last task${node === undefined ? '' : `, on ${nodeName(node)},`}`
+  const who = `${which}${node === undefined ? '' : `, on ${nodeName(node)},`}`
   const error = task.status?.err ?? ''
   const status = EXIT.exec(error)?.[1]
   const logs = `See why in "shoal service logs ${service}".`
@@ -43,7 +58,7 @@ export function explainFailure(view: StoreView, task: Task): Explanation {
   if (error.endsWith('unhealthy container'))
     return {
       cause: `${who} failed its health check, and was stopped with exit status ${status}.`,
-      remedy: `${logs} If it only starts slowly, raise --health-start-period.`,
+      remedy: `${task.status?.healthOutput === undefined ? logs : 'Correct what the check reports.'} If it only starts slowly, raise --health-start-period.`,
     }
   const meaning = MEANINGS[status]
   return { cause: `${who} ended with exit status ${status}${meaning ? ` (${meaning})` : ''}.`, remedy: logs }

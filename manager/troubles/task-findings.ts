@@ -5,9 +5,10 @@ import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import { counted, safeError, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { binarySize } from '../../src/base/human-size.ts'
-import { endedMs, isLooping, type Crashes } from './crash-records.ts'
+import { endedMs, isLooping, newest, type Crashes } from './crash-records.ts'
 import { MINUTE_MS, SECOND_MS, serviceSubject, unchanged, type Finding, type Scene } from './finding.ts'
 import { absenceOf } from './node-findings.ts'
+import { countReplicas } from './replica-count.ts'
 import { dueMs, hasSucceededBefore, isOfPresentRun, type ServiceDigest } from './service-digest.ts'
 import { explainFailure } from './task-failure.ts'
 import { updateTroubleIds } from './update-findings.ts'
@@ -18,7 +19,7 @@ const IN_TRANSFER = /is being (?:moved|restored)/
 
 /** Ids of the troubles that would explain why a service does not work. */
 export function outageOf(serviceId: string): readonly string[] {
-  return (['tasks-stopped', 'run-failed', 'crash-loop', 'tasks-pending'] as const).map(kind =>
+  return (['tasks-stopped', 'run-failed', 'crash-loop', 'tasks-pending', 'replicas-missing'] as const).map(kind =>
     troubleId(kind, serviceId),
   )
 }
@@ -38,14 +39,12 @@ export function taskFindings(
   return [...failures, ...pending(scene, digest)]
 }
 
-function newest(tasks: readonly Task[]): Task | undefined {
-  return tasks.reduce<Task | undefined>((a, b) => (a !== undefined && endedMs(a) >= endedMs(b) ? a : b), undefined)
-}
-
-function crashLoop(scene: Scene, { service, running }: ServiceDigest, loops: readonly Crashes[]): readonly Finding[] {
+function crashLoop(scene: Scene, digest: ServiceDigest, loops: readonly Crashes[]): readonly Finding[] {
+  const { service, running } = digest
   const last = newest(loops.map(series => series.last))
   if (last === undefined) return []
   const subject = serviceSubject(service)
+  const { serving, figure } = countReplicas(scene, digest)
   const disk = diskStateOf(scene.view.get('node', last.nodeId)?.description)
   return [
     {
@@ -57,7 +56,9 @@ function crashLoop(scene: Scene, { service, running }: ServiceDigest, loops: rea
       tellAfterMs: MINUTE_MS,
       // Tasks of a loop run for moments, and do not count.
       isCritical:
-        running <= loops.length || scene.open.get(troubleId('crash-loop', service.id))?.severity === 'critical',
+        serving === 0 ||
+        running <= loops.length ||
+        scene.open.get(troubleId('crash-loop', service.id))?.severity === 'critical',
       causedBy: [
         ...updateTroubleIds(service, last),
         troubleId('tasks-stopped', service.id),
@@ -66,16 +67,19 @@ function crashLoop(scene: Scene, { service, running }: ServiceDigest, loops: rea
       ...(disk?.level === 'full' && { effect: 'Services that fail there' }),
       taskId: last.id,
       title: `Service ${subject.name} ${stateOf(last) === 'rejected' ? 'cannot start' : 'keeps crashing'}`,
+      figure,
       ...explainFailure(scene.view, last),
     },
   ]
 }
 
-function stopped({ view }: Scene, { service, abandoned, running }: ServiceDigest): readonly Finding[] {
+function stopped(scene: Scene, digest: ServiceDigest): readonly Finding[] {
+  const { service, abandoned } = digest
   const last = newest(abandoned)
   if (last === undefined) return []
   const subject = serviceSubject(service)
-  const { cause, remedy } = explainFailure(view, last)
+  const { cause, remedy } = explainFailure(scene.view, last)
+  const { serving, figure } = countReplicas(scene, digest)
   const { condition } = restartPolicyOf(last.spec?.restart)
   return [
     {
@@ -85,10 +89,11 @@ function stopped({ view }: Scene, { service, abandoned, running }: ServiceDigest
       sinceMs: endedMs(last),
       graceMs: 10 * SECOND_MS,
       tellAfterMs: 30 * SECOND_MS,
-      isCritical: running === 0,
+      isCritical: serving === 0,
       causedBy: updateTroubleIds(service, last),
       taskId: last.id,
       title: `Service ${subject.name} has lost ${counted(abandoned.length, 'task')} for good`,
+      figure,
       cause: `${cause} Its restart policy allows ${condition === 'none' ? 'no restart' : 'no further attempt'}.`,
       remedy: `${remedy} Then start it again: "shoal service update --force ${subject.name}".`,
     },
@@ -115,7 +120,8 @@ function failedRun(scene: Scene, digest: ServiceDigest, loops: readonly Crashes[
   return known.length > 0 && hasSucceededBefore(service, scene.view.tasksOfService(service.id)) ? [] : known
 }
 
-function pending(scene: Scene, { service, waiting, running }: ServiceDigest): readonly Finding[] {
+function pending(scene: Scene, digest: ServiceDigest): readonly Finding[] {
+  const { service, waiting, running } = digest
   const due = waiting.findLastIndex(task => dueMs(task) <= scene.nowMs) + 1
   const [first] = waiting
   if (due === 0 || first === undefined) return []
@@ -138,6 +144,7 @@ function pending(scene: Scene, { service, waiting, running }: ServiceDigest): re
       ...(first.waitsFor !== undefined && { effect: 'Services that wait for it' }),
       taskId: first.id,
       title: `${counted(due, 'task')} of ${subject.name} ${due === 1 ? 'is' : 'are'} pending`,
+      figure: hasRuns(service) ? undefined : countReplicas(scene, digest).figure,
       cause: `${safeError(error || 'it has not been placed yet')}${wishesOf(first, error)}`,
       remedy: `"shoal task why ${subject.name}" says what each node lacks. Provide it, or ask for less.`,
     },
@@ -173,5 +180,13 @@ function obstaclesOf({ view }: Scene, task: Task): readonly string[] {
   const full = /\bdisk\b/.test(error)
     ? view.list('node').filter(({ description }) => (diskStateOf(description)?.level ?? 'filling') !== 'filling')
     : []
-  return [...nodeIds.flatMap(id => (id ? absenceOf(id) : [])), ...full.map(({ id }) => troubleId('disk-full', id))]
+  const service = task.serviceAnnotations?.name
+  const volumes = view
+    .list('volume')
+    .filter(({ users }) => users.some(user => user.service === service && user.slot === task.slot))
+  return [
+    ...volumes.map(({ id }) => troubleId('volume-lost', id)),
+    ...nodeIds.flatMap(id => (id ? absenceOf(id) : [])),
+    ...full.map(({ id }) => troubleId('disk-full', id)),
+  ]
 }

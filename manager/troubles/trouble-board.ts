@@ -14,6 +14,8 @@ import { TroubleWatch } from './trouble-watch.ts'
 const COPY_MS = 10 * SECOND_MS
 /** An election takes less. */
 const LEADERLESS_MS = 4 * SECOND_MS
+/** Longer than a slow election, and shorter than any loss of the quorum that is alerted. */
+const OUTAGE_MS = 30 * SECOND_MS
 const EMPTY: TroubleList = { troubles: [], omitted: 0, isSettled: false }
 
 export interface TroubleBoardParts {
@@ -37,9 +39,11 @@ export class TroubleBoard implements TroubleSource {
   readonly #parts: TroubleBoardParts
   #answer: ListTroublesResponse = {}
   #watch: TroubleWatch | undefined
+  #quorumSinceMs: number
 
   constructor(parts: TroubleBoardParts) {
     this.#parts = parts
+    this.#quorumSinceMs = parts.clock.nowMs()
   }
 
   list(): TroubleList {
@@ -48,6 +52,10 @@ export class TroubleBoard implements TroubleSource {
 
   isFound(id: string): boolean {
     return this.#watch?.isFound(id) === true
+  }
+
+  quorumSinceMs(): number {
+    return this.#quorumSinceMs
   }
 
   lostQuorum(): Trouble | undefined {
@@ -64,8 +72,8 @@ export class TroubleBoard implements TroubleSource {
         title: 'The cluster has no leader',
         cause: `${reason} Containers keep running, but nothing is restarted, moved or changed.`,
         remedy:
-          'Start the missing managers, or repair the network between them. If they are lost for good: ' +
-          '"shoal swarm init --force-new-cluster" on one that is left.',
+          'Start the missing managers, or repair the network between them. If they are lost for good, ' +
+          'run "shoal swarm recover" on one that is left: it names the manager with the newest log.',
       },
       this.#parts.clock.nowMs() - ms,
     )
@@ -113,6 +121,7 @@ export class TroubleBoard implements TroubleSource {
   async copyFromLeader(signal: AbortSignal): Promise<void> {
     for (;;) {
       await this.#parts.clock.sleep(COPY_MS, signal)
+      if ((this.#parts.leaderless()?.ms ?? 0) >= OUTAGE_MS) this.#quorumSinceMs = this.#parts.clock.nowMs()
       // The last copy stays without an answer, as from a leader of 0.1.0.
       this.#answer = (await this.#parts.askLeader(signal).catch(() => undefined)) ?? this.#answer
     }

@@ -5,15 +5,19 @@ import type { Task } from '../../src/api/swarm/objects.ts'
 import { isTaskLive } from '../../src/api/swarm/task-state.ts'
 import type { ClusterCounts } from '../../src/api/swarm/troubles.ts'
 import type { StoreCommit, StoreView } from '../store/object-store.ts'
+import type { VolumeInventories } from '../store/volume-inventories.ts'
 import { CertificateFinder } from './certificate-findings.ts'
 import { channelFindings } from './channel-findings.ts'
-import { CrashRecords, endedMs, isCrash } from './crash-records.ts'
+import { CrashRecords, endedMs, isCrash, newest } from './crash-records.ts'
+import { dataFindings } from './data-findings.ts'
 import type { Finding, Scene } from './finding.ts'
 import { followFindings } from './follow-findings.ts'
 import { imageFindings } from './image-findings.ts'
 import { nodeFindings, type ManagerReach } from './node-findings.ts'
+import { replicaFindings } from './replica-findings.ts'
 import type { ReportBoard } from './report-board.ts'
 import { responseFindings } from './response-findings.ts'
+import { routeFindings } from './route-findings.ts'
 import { digestService, type ServiceDigest } from './service-digest.ts'
 import { taskFindings } from './task-findings.ts'
 import { updateFindings } from './update-findings.ts'
@@ -49,17 +53,25 @@ export class TroubleFinder {
   }
 
   /** Causes come before their effects. @param scene with the view of the last commit that was followed */
-  find(scene: Scene, managers: readonly ManagerReach[], reports: ReportBoard): readonly Finding[] {
+  find(
+    scene: Scene,
+    managers: readonly ManagerReach[],
+    board: ReportBoard,
+    inventories: VolumeInventories,
+  ): readonly Finding[] {
     const failing = [...scene.open.values()].flatMap(({ kind, subject }) =>
       kind === 'http-errors' && subject ? subject.name : [],
     )
-    const { responses, backupFailures } = reports.read(heartbeatPeriodMsOf(scene.view.cluster()), failing)
+    const { responses, reports } = board.read(heartbeatPeriodMsOf(scene.view.cluster()), failing)
     this.#crashes.forgetOld(scene.nowMs)
     const digests = this.#digestsOf(scene.view)
     return withoutPreviews(scene.view, this.#routes, [
-      ...nodeFindings(scene, managers, backupFailures),
+      ...nodeFindings(scene, managers, reports),
+      ...dataFindings(scene, inventories, reports),
       ...updateFindings(scene, digests, (serviceId, sinceMs) => this.#lastFailure(serviceId, sinceMs)),
       ...digests.flatMap(digest => taskFindings(scene, digest, this.#crashes.of(digest.service.id))),
+      ...digests.flatMap(digest => replicaFindings(scene, digest, this.#lastFailure(digest.service.id, 0))),
+      ...routeFindings(scene, digests, this.#routes),
       ...responseFindings(scene, responses, this.#routes),
       ...this.#certificates.find(scene),
       ...followFindings(scene),
@@ -94,6 +106,6 @@ export class TroubleFinder {
 
   #lastFailure(serviceId: string, sinceMs: number): Task | undefined {
     const tasks = [...(this.#crashes.of(serviceId)?.values() ?? [])].map(({ last }) => last)
-    return tasks.filter(task => endedMs(task) >= sinceMs).sort((a, b) => endedMs(b) - endedMs(a))[0]
+    return newest(tasks.filter(task => endedMs(task) >= sinceMs))
   }
 }

@@ -1,4 +1,4 @@
-import { newTrouble, someNames, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
+import { counted, newTrouble, someNames, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import type { Trouble } from '../../src/api/swarm/troubles.ts'
 import { groupBy } from '../../src/base/group-by.ts'
 import { SECOND_MS, type Finding } from './finding.ts'
@@ -59,8 +59,12 @@ export class TroubleTracker {
     const held = [...this.#entries].filter(
       ([id, { isOpen, keptUntilMs }]) => isOpen && !found.has(id) && nowMs < keptUntilMs,
     )
-    const next = new Map<string, Entry>()
-    for (const [id, finding] of found) next.set(id, this.#entryOf(id, finding, found, nowMs))
+    // Causes come first, so a symptom sees the present state of its causes.
+    const next = [...found].map(([id, finding]) => {
+      const entry = this.#entryOf(id, finding, found, nowMs)
+      this.#entries.set(id, entry)
+      return [id, entry] as const
+    })
     this.#entries = new Map([...next, ...held])
     const effects = groupBy(this.#entries.values(), entry => this.#rootOf(entry))
     return [...this.#entries]
@@ -74,11 +78,16 @@ export class TroubleTracker {
     const wasOpen = before?.isOpen === true
     const sinceMs = (wasOpen ? undefined : finding.sinceMs) ?? before?.trouble.sinceMs ?? nowMs
     // A trouble that a person knows of does not vanish behind one that is not listed.
-    const by = finding.causedBy?.find(
-      other => other !== id && found.has(other) && (!wasOpen || this.#entries.get(other)?.isOpen === true),
-    )
+    const mayExplain = (other: string): boolean => {
+      const entry = this.#entries.get(other)
+      if (finding.isSymptom !== true) return !wasOpen || entry?.isOpen === true
+      const root = entry?.explained === undefined ? entry : this.#entries.get(this.#rootOf(entry))
+      return root?.isOpen === true && !root.trouble.isEvent
+    }
+    const by = finding.causedBy?.find(other => other !== id && found.has(other) && mayExplain(other))
+    const lingerMs = finding.isSymptom === true ? (finding.graceMs ?? 0) : LINGER_MS
     const lingering = !wasOpen && nowMs < (before?.explained?.untilMs ?? 0) ? before?.explained : undefined
-    const explained = by === undefined ? lingering : { by, untilMs: nowMs + LINGER_MS }
+    const explained = by === undefined ? lingering : { by, untilMs: nowMs + lingerMs }
     return {
       trouble: newTrouble(finding, Math.min(sinceMs, nowMs)),
       finding,
@@ -99,15 +108,37 @@ export class TroubleTracker {
 function withEffects({ trouble, finding }: Entry, effects: readonly Entry[]): Trouble {
   if (finding === undefined || effects.length === 0) return trouble
   const sentences = [...groupBy(effects, effect => effect.finding?.effect)].flatMap(([label, entries]) =>
-    label === undefined ? [] : `${label}: ${someNames(entries.map(each => each.trouble.subject?.name ?? ''))}.`,
+    label === undefined ? [] : `${label}: ${someNames(entries.map(nameOf))}.`,
   )
+  const figure = [finding.figure, figureOf(trouble, effects)].filter(text => text).join(', ')
   const isCritical = [trouble, ...effects.map(each => each.trouble)].some(({ severity }) => severity === 'critical')
   return {
-    ...newTrouble({ ...finding, isCritical, cause: [finding.cause, ...sentences].join(' ') }, trouble.sinceMs),
+    ...newTrouble({ ...finding, figure, isCritical, cause: [finding.cause, ...sentences].join(' ') }, trouble.sinceMs),
     // Those that were listed come first, so that nobody takes them for over.
     explains: effects
       .toSorted((a, b) => Number(b.isOpen) - Number(a.isOpen))
       .slice(0, Math.max(EXPLAINED_MAX, effects.filter(({ isOpen }) => isOpen).length))
       .map(each => each.trouble.id),
   }
+}
+
+function nameOf({ trouble: { subject, figure } }: Entry): string {
+  return `${subject?.name ?? ''}${figure === '' ? '' : ` (${figure})`}`
+}
+
+/** For the title of a cause: the other services that it keeps below their replicas. */
+function figureOf(cause: Trouble, effects: readonly Entry[]): string {
+  const short = effects.flatMap(({ trouble, finding }) =>
+    finding?.isSymptom === true && trouble.subject?.id !== cause.subject?.id ? trouble : [],
+  )
+  const [first] = short
+  if (first === undefined) return ''
+  if (short.length === 1) return `${first.subject?.name} has ${first.figure}`
+  const down = short.filter(({ severity }) => severity === 'critical').length
+  return [
+    down > 0 ? `${counted(down, 'service')} down` : [],
+    down < short.length ? `${counted(short.length - down, 'service')} degraded` : [],
+  ]
+    .flat()
+    .join(', ')
 }

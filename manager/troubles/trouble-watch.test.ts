@@ -10,6 +10,7 @@ import { MemoryLogger } from '../../src/platform/log/memory-logger.ts'
 import { certificatePair } from '../../test/support/certificate-pair.ts'
 import { fromStoreObject } from '../store/store-object.ts'
 import { createTestStore } from '../store/test-store.ts'
+import { NO_INVENTORIES, type SetAside } from '../store/volume-inventories.ts'
 import { HOUR_MS, MINUTE_MS } from './finding.ts'
 import type { ManagerReach } from './node-findings.ts'
 import { TROUBLES_MAX, TroubleWatch } from './trouble-watch.ts'
@@ -17,6 +18,7 @@ import { TROUBLES_MAX, TroubleWatch } from './trouble-watch.ts'
 const START_MS = 1_700_000_000_000
 const DAY_MS = 24 * HOUR_MS
 const INGRESS = { 'shoal.http.ingress': 'true', 'shoal.http.acme-directory': 'https://ca.test/directory' }
+const PLAIN = { 'shoal.http.tls': 'off' }
 
 const node = (id: string, more: Draft<Node> = {}): Draft<StoreObject> => ({
   node: { id, status: { state: 'ready' }, ...more, description: { hostname: id, ...more.description } },
@@ -46,7 +48,13 @@ async function watching(
 ) {
   const [clock, logger] = [new FakeClock(startMs), new MemoryLogger()]
   const cluster = { id: 'c', spec: { annotations: { name: 'default', labels: INGRESS } } }
-  const { store } = await createTestStore({ objects: [{ cluster }, ...objects], nowMs: () => clock.nowMs() })
+  // A service without tasks of its own gets a running one.
+  const tasks = objects.flatMap(({ service: { id } = {} }): Draft<StoreObject>[] =>
+    id === undefined || objects.some(({ task }) => task?.serviceId === id)
+      ? []
+      : [{ task: { id: `task-${id}`, serviceId: id, slot: 1, desiredState: 'running', status: { state: 'running' } } }],
+  )
+  const { store } = await createTestStore({ objects: [{ cluster }, ...objects, ...tasks], nowMs: () => clock.nowMs() })
   const state = { managers: [] as ManagerReach[], list: make('TroubleList', {}), looks: 0 }
   const watch = new TroubleWatch({
     ...{ store, clock, logger, inherited },
@@ -88,7 +96,7 @@ test('a lost manager with a stale copy and an interrupted backup is one trouble'
   )
   await using world = await watching([node('a'), down('b'), node('c'), service('db'), data])
   world.state.managers = reach('b')
-  assert.deepEqual(await world.after(5 * MINUTE_MS), ['Node b is down'])
+  assert.deepEqual(await world.after(5 * MINUTE_MS), ['Node b is down: 2 of 3 managers left'])
   const [{ cause, severity, explains } = assert.fail()] = world.state.list.troubles
   assert.match(
     cause,
@@ -108,11 +116,11 @@ test('a manager that restarts is no trouble, and one that stays away is, also un
   await using first = await watching([node('a'), node('b'), node('c')])
   first.state.managers = reach('c')
   assert.deepEqual(await first.after(30_000), [])
-  assert.deepEqual(await first.after(30_000), ['Manager c is unreachable'])
+  assert.deepEqual(await first.after(30_000), ['Manager c is unreachable: 2 of 3 managers left'])
   const inherited = first.state.list.troubles
   await using next = await watching([node('a'), node('b'), node('c', { status: { state: 'unknown' } })], inherited)
   next.state.managers = reach('c')
-  assert.deepEqual(await next.after(5_000), ['Manager c is unreachable'])
+  assert.deepEqual(await next.after(5_000), ['Manager c is unreachable: 2 of 3 managers left'])
   assert.equal(next.state.list.isSettled, false)
   await next.put(node('c'))
   await next.after(MINUTE_MS)
@@ -136,8 +144,8 @@ test('a full disk explains the tasks that wait for room', async () => {
     service('web'),
     { task: { id: 't', serviceId: 'web', slot: 1, desiredState: 'running', status } },
   ])
-  assert.deepEqual(await world.after(MINUTE_MS), ['The disk of a is full'])
-  assert.deepEqual(world.state.list.troubles[0]?.explains, ['tasks-pending/web'])
+  assert.deepEqual(await world.after(MINUTE_MS), ['The disk of a is full: web has 0 of 1 replicas serving'])
+  assert.deepEqual(world.state.list.troubles[0]?.explains, ['tasks-pending/web', 'replicas-missing/web'])
 })
 
 test('a failing copy is over only when one succeeds', async () => {
@@ -194,7 +202,7 @@ test('certificates that one fault keeps from renewal are one trouble, and a firs
       },
     },
   })
-  const objects = ['a', 'b', 'c'].map(name => routed(name))
+  const objects = [node('a'), ...['a', 'b', 'c'].map(name => routed(name))]
   await using world = await watching([
     ...objects,
     certificate('a', 3),
@@ -213,7 +221,7 @@ test('certificates that one fault keeps from renewal are one trouble, and a firs
 test("a user's own certificate is listed for the last third of its life, without its host name", async () => {
   const secret = { id: 'own', spec: { annotations: { name: 'own' }, data: Buffer.from(certificatePair('web.test')) } }
   const titlesIn = async (hours: number): Promise<readonly string[]> => {
-    const objects = [routed('web', { 'shoal.http.tls': 'secret:own' }), { secret }]
+    const objects = [node('a'), routed('web', { 'shoal.http.tls': 'secret:own' }), { secret }]
     await using world = await watching(objects, [], Date.now() + hours * HOUR_MS)
     const titles = await world.after(5_000)
     assert.doesNotMatch(JSON.stringify(world.state.list), /web\.test/)
@@ -235,7 +243,11 @@ test("a manager's failing backup of the cluster is listed while its heartbeats r
 })
 
 test('errors count by their share on all nodes, when they last, and not behind a maintenance page', async () => {
-  await using world = await watching([routed('web'), routed('shop', { 'shoal.http.maintenance': 'true' })])
+  await using world = await watching([
+    node('a'),
+    routed('web', PLAIN),
+    routed('shop', { ...PLAIN, 'shoal.http.maintenance': 'true' }),
+  ])
   const reporting = async (ms: number, errorsOfA: number, totalOfB: number): Promise<readonly string[]> => {
     for (let left = ms; left > 0; left -= 5_000) {
       const responses = ['web', 'shop'].map(service => ({ service, total: 100, errors: errorsOfA }))
@@ -281,4 +293,68 @@ test('an idle cluster is looked at once a minute, and the list is bounded', asyn
   for (let number = 0; number < TROUBLES_MAX + 5; number++) await world.put(down(`n${number}`))
   assert.equal((await world.after(10_000)).length, TROUBLES_MAX)
   assert.equal(world.state.list.omitted, 5)
+})
+
+test('a failover is an event that says where the old data is, and a reminder precedes its deletion', async () => {
+  const failover = { atMs: START_MS, nodeId: 'b', hostname: 'b', epoch: 1, copyAtMs: START_MS - 30_000 }
+  await using world = await watching([node('a'), down('b'), service('db'), volume('data', {}, { failover })])
+  const kept: SetAside[] = []
+  world.watch.useInventories(() => ({ ...NO_INVENTORIES, setAsideFrom: () => kept }))
+  const [title] = await world.after(5_000)
+  assert.equal(title, 'Volume data failed over and lost its latest writes: its copy was 30 seconds old')
+  const cause = (): string => world.state.list.troubles[0]?.cause ?? ''
+  assert.match(cause(), /copy of 2023-11-14 22:12:50 UTC.* When b is back, .* data\.epoch-1 for 7 days/)
+  await world.put(node('b'))
+  kept.push({ nodeId: 'b', name: 'data.epoch-1', expiresAtMs: START_MS + 3 * DAY_MS })
+  assert.deepEqual(await world.after(MINUTE_MS), [title])
+  assert.match(cause(), /kept on b as the volume data\.epoch-1 until 2023-11-17 22:13:20 UTC/)
+  assert.deepEqual(await world.after(12 * HOUR_MS), [])
+  assert.deepEqual(await world.after(13 * HOUR_MS), [
+    'The old data of volume data will be deleted at 2023-11-17 22:13:20 UTC',
+  ])
+  kept.pop()
+  assert.deepEqual(await world.after(MINUTE_MS), [])
+})
+
+test('a volume whose node was removed is a trouble, and so is data that cleaning has deleted', async () => {
+  const diskPressure = { reason: 'the disk of /data is more than 80 % full' }
+  await using world = await watching([
+    node('a', { description: { diskPressure } }),
+    service('db'),
+    volume('data', {}, { nodeId: 'gone' }),
+  ])
+  const [disk, deleted] = [
+    { percent: 94, freeBytes: 2 ** 30 },
+    { atMs: START_MS, logBytes: 2 ** 20, pushedImages: 2 },
+  ]
+  await world.after(30_000)
+  world.watch.reports.exchange('a', { responses: [], backupFailure: '', disk, deleted })
+  assert.deepEqual(await world.after(5_000), [
+    'The data of volume data is missing',
+    'The disk of a is filling up: 94 % used, 1GiB free',
+    'Node a deleted data to free its disk',
+  ])
+  assert.match(
+    world.state.list.troubles[2]?.cause ?? '',
+    /1MiB of logs of removed tasks and 2 earlier versions of pushed/,
+  )
+})
+
+test('routes without a certificate are troubles', async () => {
+  const own = routed('shop', { 'shoal.http.tls': 'secret:absent' })
+  await using world = await watching([node('a'), routed('one'), routed('two'), routed('plain', PLAIN), own])
+  assert.deepEqual(await world.after(MINUTE_MS), ['A route of shop does not work'])
+  await world.put({ cluster: { id: 'c', spec: { annotations: { labels: { 'shoal.http.ingress': 'true' } } } } })
+  assert.deepEqual(await world.after(10_000), ['A route of shop does not work', 'one.test has no certificate'])
+  assert.match(world.state.list.troubles[1]?.cause ?? '', /no certificate authority .* Also affected: two\.test\.$/)
+})
+
+test('a service that is down is listed, also while the cause is a planned absence that is not', async () => {
+  const status = { state: 'pending', err: 'data of volume data is on node b, which is drained' } as const
+  await using world = await watching([
+    ...[node('a'), down('b', { spec: { availability: 'drain' } }), service('db')],
+    { task: { id: 't', serviceId: 'db', slot: 1, desiredState: 'running', status, restart: { predecessorId: 'x' } } },
+  ])
+  assert.deepEqual(await world.after(50_000), ['Service db is down: 0 of 1 replicas serving'])
+  assert.deepEqual(await world.after(15 * MINUTE_MS), ['Node b is down: db has 0 of 1 replicas serving'])
 })

@@ -5,6 +5,7 @@ import { TaskGroup } from '../../src/base/task-group.ts'
 import type { LeaderService } from '../feature/feature.ts'
 import { followStore } from '../store/follow-store.ts'
 import type { ObjectStore, StoreCommit, StoreView } from '../store/object-store.ts'
+import { NO_INVENTORIES, type VolumeInventories } from '../store/volume-inventories.ts'
 import { MINUTE_MS, SECOND_MS } from './finding.ts'
 import type { ManagerReach } from './node-findings.ts'
 import { ReportBoard } from './report-board.ts'
@@ -44,6 +45,8 @@ export class TroubleWatch implements LeaderService {
   readonly #finder = new TroubleFinder()
   readonly #tracker: TroubleTracker
   readonly #startedMs: number
+  readonly #startedWallMs: number
+  #inventories = (): VolumeInventories => NO_INVENTORIES
   #view: StoreView | undefined
   #last: Look | undefined
 
@@ -53,6 +56,12 @@ export class TroubleWatch implements LeaderService {
     this.reports = new ReportBoard(parts.clock)
     this.#tracker = new TroubleTracker(parts.inherited, parts.clock.nowMs())
     this.#startedMs = parts.clock.monotonicMs()
+    this.#startedWallMs = parts.clock.nowMs()
+  }
+
+  /** The volumes that nodes report, which say where the data of a failover is kept. */
+  useInventories(inventories: () => VolumeInventories): void {
+    this.#inventories = inventories
   }
 
   start(): void {
@@ -95,15 +104,22 @@ export class TroubleWatch implements LeaderService {
   }
 
   #look(view: StoreView, managers: readonly ManagerReach[]): void {
-    const { clock, nodeId, onList } = this.#parts
+    const { clock, nodeId, inherited, onList } = this.#parts
     const nowMs = clock.nowMs()
-    const findings = this.#finder.find({ view, nowMs, open: this.#tracker.open }, managers, this.reports)
+    const findings = this.#finder.find(
+      { view, nowMs, open: this.#tracker.open },
+      managers,
+      this.reports,
+      this.#inventories(),
+    )
     const troubles = this.#tracker.update(findings, nowMs)
+    // A cluster that this leader has founded has no past to catch up with.
+    const isFounder = inherited.length === 0 && (view.cluster()?.meta?.createdAtMs ?? 0) >= this.#startedWallMs
     onList({
       list: {
         troubles: troubles.slice(0, TROUBLES_MAX),
         omitted: Math.max(0, troubles.length - TROUBLES_MAX),
-        isSettled: clock.monotonicMs() - this.#startedMs >= SETTLE_MS,
+        isSettled: isFounder || clock.monotonicMs() - this.#startedMs >= SETTLE_MS,
       },
       counts: this.#finder.count(view, managers, nodeId),
     })

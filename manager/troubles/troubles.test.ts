@@ -8,6 +8,10 @@ import type { Trouble } from '../../src/api/swarm/troubles.ts'
 import { MemorySwarm } from '../../test/support/memory-swarm.ts'
 
 const STEP_MS = 2_000
+const CRASHING = 'Service web keeps crashing: 0 of 2 replicas serving'
+const LOST = 'Node w1 is down: web has 0 of 50 replicas serving'
+const PENDING = '2 tasks of big are pending: 0 of 2 replicas serving'
+const BAD_VERSION = 'A task of the new version, on w1, ended with exit status 3. Image: bad.'
 
 function spec(name: string, replicas: number, more: Draft<ServiceSpec> = {}): Draft<ServiceSpec> {
   const task = { container: { image: 'good' }, ...more.task }
@@ -49,15 +53,19 @@ async function setImage(swarm: MemorySwarm, id: string, image: string): Promise<
 test('a crash loop is one steady trouble, also under the next leader, and ends by itself', async () => {
   await using swarm = await start(3, 1)
   await swarm.during(() => swarm.createService(spec('web', 2, { task: { container: { image: 'bad' } } })))
-  assert.deepEqual(await titlesDuring(swarm, 56_000), ['', 'Service web keeps crashing'])
+  assert.deepEqual(await titlesDuring(swarm, 56_000), ['', CRASHING])
   const [before] = await troubles(swarm)
-  assert.equal(before?.cause, 'Its last task, on w1, ended with exit status 3.')
+  assert.equal(before?.cause, 'Its last task, on w1, ended with exit status 3. Image: bad.')
   await swarm.killManager(swarm.leader() ?? '')
-  assert.deepEqual(await titlesDuring(swarm, 56_000), ['Service web keeps crashing'])
+  assert.deepEqual(await titlesDuring(swarm, 56_000), [CRASHING])
   const [after] = await troubles(swarm)
   assert.deepEqual([after?.id, after?.sinceMs, after?.severity], [before.id, before.sinceMs, 'critical'])
   swarm.script = () => ({})
-  assert.deepEqual(await titlesDuring(swarm, 74_000), ['Service web keeps crashing', ''])
+  assert.deepEqual(await titlesDuring(swarm, 74_000), [
+    CRASHING,
+    'Service web keeps crashing: 2 of 2 replicas serving',
+    '',
+  ])
   await swarm.killManager(swarm.leader() ?? '')
   await swarm.clock.advance(10_000)
   assert.match((await troubles(swarm))[0]?.cause ?? '', /^1 of 3 managers are up as seen from here, and 2 are needed/)
@@ -82,9 +90,12 @@ test('a lost node with 50 tasks that fit nowhere else is one trouble', async () 
   await swarm.until('all run', () => swarm.placement().length === 50)
   await swarm.clock.advance(1_000)
   await swarm.during(async () => swarm.node('w1').agent[Symbol.asyncDispose]())
-  assert.deepEqual(await titlesDuring(swarm, 90_000), ['', 'Node w1 is down'])
+  assert.deepEqual(await titlesDuring(swarm, 90_000), ['', LOST])
   const [lost] = await troubles(swarm)
-  assert.match(lost?.cause ?? '', /It ran 50 tasks\. Services with tasks that cannot run elsewhere: web\.$/)
+  assert.match(
+    lost?.cause ?? '',
+    /It ran 50 tasks\. Services with tasks that cannot run elsewhere: web \(0 of 50 replicas serving\)\.$/,
+  )
   await swarm.during(() => swarm.restartAgent('w1'))
   assert.deepEqual(await titlesDuring(swarm, 30_000), ['Node w1 is down', ''])
 })
@@ -98,10 +109,10 @@ test('a failed update is one trouble, whether it pauses or rolls back, and a cor
   for (const id of [paused, undone]) await setImage(swarm, id, 'bad')
   await swarm.clock.advance(60_000)
   assert.deepEqual(
-    (await troubles(swarm)).map(({ title, cause, isEvent }) => [title, cause, isEvent]),
+    (await troubles(swarm)).map(({ title, cause, isEvent }) => [title.replace(/\d of 2/, 'N of 2'), cause, isEvent]),
     [
-      ['The update of api has failed and is paused', 'Its last task, on w1, ended with exit status 3.', false],
-      ['The update of web has failed and was rolled back', 'Its last task, on w1, ended with exit status 3.', true],
+      ['The update of api has failed and is paused: N of 2 replicas serving', BAD_VERSION, false],
+      ['The update of web has failed and was rolled back: N of 2 replicas serving', BAD_VERSION, true],
     ],
   )
   for (const id of [paused, undone]) await setImage(swarm, id, 'better')
@@ -118,12 +129,15 @@ test('tasks that find no node, and one that gets no restart, are named with thei
   const found = new Map((await troubles(swarm)).map(({ title, cause }) => [title, cause]))
   assert.equal(found.size, 2)
   assert.match(
-    found.get('2 tasks of big are pending') ?? '',
+    found.get(PENDING) ?? '',
     /^No suitable node \(.*insufficient resources.* It asks for 8\.382GiB of memory\.$/,
   )
-  assert.match(found.get('Service once has lost 1 task for good') ?? '', /exit status 3\. .* allows no restart\.$/)
+  assert.match(
+    found.get('Service once has lost 1 task for good: 0 of 1 replicas serving') ?? '',
+    /exit status 3\. .* allows no restart\.$/,
+  )
   await swarm.during(() => swarm.scale(id, 0))
-  assert.equal((await titlesDuring(swarm, 20_000)).at(-1), '2 tasks of big are pending')
+  assert.equal((await titlesDuring(swarm, 20_000)).at(-1), PENDING)
 })
 
 test('a failed scheduled run stays a trouble through the next runs, until one succeeds', async () => {
@@ -136,4 +150,48 @@ test('a failed scheduled run stays a trouble through the next runs, until one su
   assert.deepEqual(await titlesDuring(swarm, 80_000), ['', 'The scheduled run of report has failed'])
   exitCode = 0
   assert.deepEqual(await titlesDuring(swarm, 60_000), ['The scheduled run of report has failed', ''])
+})
+
+test('a server that has exited with 0 is down, and a one-shot service that has finished is not', async () => {
+  await using swarm = await start(1, 2)
+  swarm.script = ({ spec, slot }) =>
+    slot === 2 ? {} : { runMs: spec?.container?.image === 'long' ? 400_000 : 3_000, exitCode: 0 }
+  const task = { restart: { condition: 'on-failure' } } as const
+  const long = { ...task, container: { image: 'long' } }
+  const checked = { ...task, container: { image: 'good', healthcheck: { test: ['CMD', 'true'] } } }
+  const waiting = { annotations: { name: 'app', labels: { 'shoal.depends-on': 'import:completed' } } }
+  for (const each of [
+    spec('web', 2, { task, endpoint: { ports: [{ targetPort: 80, publishMode: 'host' }] } }),
+    { annotations: { name: 'agent' }, global: {}, task: checked },
+    spec('worker', 1, { task: long }),
+    spec('migrate', 1, { task }),
+    spec('import', 1, { task: long }),
+    spec('seed', 1, { task: { ...long, restart: { condition: 'none' } } }),
+    spec('app', 0, waiting),
+  ])
+    await swarm.during(() => swarm.createService(each))
+  const listed = async (): Promise<readonly string[]> =>
+    (await troubles(swarm)).map(({ severity, title }) => `${severity} ${title}`).sort()
+  const servers = [
+    'critical Service agent is down: 0 of 2 replicas serving',
+    'warning Service web is degraded: 1 of 2 replicas serving',
+  ]
+  await swarm.clock.advance(50_000)
+  assert.deepEqual(await listed(), servers)
+  assert.match((await troubles(swarm))[0]?.cause ?? '', /exited with status 0, and the restart condition "on-failure"/)
+  await swarm.clock.advance(400_000)
+  assert.deepEqual(await listed(), [servers[0], 'critical Service worker is down: 0 of 1 replicas serving', servers[1]])
+})
+
+test('an update whose only task stays starting is an outage, and a slow rolling update is not', async () => {
+  await using swarm = await start(1, 1)
+  swarm.script = ({ spec }) => ({ startMs: { stuck: 3_600_000, slow: 50_000 }[spec?.container?.image ?? ''] ?? 0 })
+  const update = { parallelism: 1, order: 'stop-first' } as const
+  const rolling = await swarm.during(() => swarm.createService(spec('rolling', 4, { update })))
+  const single = await swarm.during(() => swarm.createService(spec('single', 1, { update })))
+  await swarm.until('all run', () => swarm.placement().length === 5)
+  await setImage(swarm, rolling, 'slow')
+  await setImage(swarm, single, 'stuck')
+  assert.deepEqual(await titlesDuring(swarm, 200_000), ['', 'Service single is down: 0 of 1 replicas serving'])
+  assert.equal((await troubles(swarm))[0]?.cause, 'A task on w1 has started, but is not healthy yet. Image: stuck.')
 })

@@ -5,15 +5,16 @@ import { troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { httpErrorsIn } from '../../src/api/swarm/update-messages.ts'
 import { groupBy } from '../../src/base/group-by.ts'
 import { endedMs, hasFailed } from './crash-records.ts'
-import { HOUR_MS, MINUTE_MS, SECOND_MS, serviceSubject, unchanged, type Finding, type Scene } from './finding.ts'
+import { EVENT_MS, MINUTE_MS, SECOND_MS, serviceSubject, unchanged, type Finding, type Scene } from './finding.ts'
 import { skippedImage } from './image-findings.ts'
+import { countReplicas } from './replica-count.ts'
 import type { ServiceDigest } from './service-digest.ts'
-import { explainFailure, type Explanation } from './task-failure.ts'
+import { explainFailure, imageText, type Explanation } from './task-failure.ts'
 
-/** A rollback of last night is still listed in the morning. */
-const EVENT_MS = 12 * HOUR_MS
 /** Updates of a stack that begin within this time are of one deployment. */
 const DEPLOYMENT_MS = 10 * MINUTE_MS
+
+const NEW_TASK = 'A task of the new version'
 
 /** The newest failure of a service since a time. */
 export type LastFailure = (serviceId: string, sinceMs: number) => Task | undefined
@@ -26,15 +27,24 @@ export function updateFindings(
 ): readonly Finding[] {
   const { view, nowMs } = scene
   const stacks = view.list('stack').flatMap(stack => stackRollback(scene, stack, digests, lastFailure))
-  const services = digests.map(({ service }) => service).filter(each => isRolledBack(each, nowMs))
-  const rollbacks = [...groupBy(services, ({ spec, id }) => stackOf(spec?.annotations) ?? id)].flatMap(
+  const rolledBack = new Map(
+    digests.flatMap(digest => (isRolledBack(digest.service, nowMs) ? [[digest.service, digest] as const] : [])),
+  )
+  const rollbacks = [...groupBy(rolledBack.keys(), ({ spec, id }) => stackOf(spec?.annotations) ?? id)].flatMap(
     ([name, all]) => {
       const sorted = all.toSorted((a, b) => startedMs(a) - startedMs(b))
       const ofStack = stacks.filter(({ subject }) => subject.name === name).map(({ kind, key }) => troubleId(kind, key))
       return sorted.flatMap(service => {
         const first = sorted.find(other => startedMs(service) - startedMs(other) <= DEPLOYMENT_MS) ?? service
         const causedBy = [...ofStack, rollbackId(first)]
-        return rollback(scene, service, lastFailure).map(each => ({ ...each, causedBy, effect: 'Also rolled back' }))
+        const digest = rolledBack.get(service)
+        const figure = digest && countReplicas(scene, digest).figure
+        return rollback(scene, service, lastFailure).map(each => ({
+          ...each,
+          figure,
+          causedBy,
+          effect: 'Also rolled back',
+        }))
       })
     },
   )
@@ -69,9 +79,10 @@ function isRolledBack({ updateStatus: status, previousSpec }: Service, nowMs: nu
 function whyFailed({ view }: Scene, service: Service, lastFailure: LastFailure): Explanation & { taskId?: string } {
   const { name } = serviceSubject(service)
   const errors = httpErrorsIn(service.updateStatus?.message ?? '')
+  const failing = view.get('task', errors?.taskId ?? '')
   if (errors !== undefined)
     return {
-      cause: `A new task failed: ${errors.counts}.`,
+      cause: `A new task failed: ${errors.counts}.${failing === undefined ? '' : ` ${imageText(failing)}`}`,
       remedy: `See why in "shoal ingress logs --status 5xx ${name}" and "shoal service logs ${name}".`,
       taskId: errors.taskId,
     }
@@ -80,15 +91,17 @@ function whyFailed({ view }: Scene, service: Service, lastFailure: LastFailure):
     (named !== undefined && hasFailed(named) ? named : undefined) ??
     lastFailure(service.id, startedMs(service)) ??
     view.tasksOfService(service.id).find(each => hasFailed(each) && endedMs(each) >= startedMs(service))
-  if (task !== undefined) return { ...explainFailure(view, task), taskId: task.id }
+  if (task !== undefined) return { ...explainFailure(view, task, NEW_TASK), taskId: task.id }
   return { cause: 'A new task ended or became unhealthy.', remedy: `See why in "shoal service logs ${name}".` }
 }
 
-function paused(scene: Scene, { service, running }: ServiceDigest, lastFailure: LastFailure): readonly Finding[] {
+function paused(scene: Scene, digest: ServiceDigest, lastFailure: LastFailure): readonly Finding[] {
+  const { service } = digest
   const status = service.updateStatus
   if (status?.state.endsWith('paused') !== true || status.pausedByUser === true) return []
   const subject = serviceSubject(service)
   const why = whyFailed(scene, service, lastFailure)
+  const { serving, wanted, figure } = countReplicas(scene, digest)
   const isRollback = status.state === 'rollback-paused'
   // After scaling, the previous spec is the failing one too.
   const hasWayBack = !isRollback && !isDeepStrictEqual(service.previousSpec?.task, service.spec?.task)
@@ -104,8 +117,11 @@ function paused(scene: Scene, { service, running }: ServiceDigest, lastFailure: 
       holdMs: 0,
       // A deployment that waits for its result takes it back within this time.
       tellAfterMs: 30 * SECOND_MS,
-      isCritical: running === 0 || scene.open.get(troubleId('update-paused', service.id))?.severity === 'critical',
+      isCritical:
+        (serving === 0 && wanted > 0) ||
+        scene.open.get(troubleId('update-paused', service.id))?.severity === 'critical',
       title: `The ${isRollback ? 'rollback' : 'update'} of ${subject.name} has failed and is paused`,
+      figure,
       remedy: `${why.remedy} Then deploy a correction${back}. ${resume}`,
     },
   ]
@@ -153,7 +169,7 @@ function stackRollback(
   const [task] = digests
     .filter(({ service }) => stackOf(service.spec?.annotations) === name)
     .flatMap(({ service }) => lastFailure(service.id, failed?.createdAtMs ?? 0) ?? [])
-  const why = task && explainFailure(scene.view, task)
+  const why = task && explainFailure(scene.view, task, NEW_TASK)
   return [
     {
       kind: 'rolled-back',

@@ -4,6 +4,7 @@ import { safeError, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts
 import type { TroubleSubject } from '../../src/api/swarm/troubles.ts'
 import { settingsOf, volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { newestCopy, timeText } from '../../src/api/swarm/volume/volume-state.ts'
+import type { StoreView } from '../store/object-store.ts'
 import { HOUR_MS, MINUTE_MS, SECOND_MS, unchanged, type Finding, type Scene } from './finding.ts'
 import { absenceOf } from './node-findings.ts'
 
@@ -15,9 +16,7 @@ const INTERRUPTED = /^(?:cancelled on request|its node .* is down|it is being mo
 /** Failed and overdue copies and backups of the volumes that a service uses. */
 export function volumeFindings(scene: Scene): readonly Finding[] {
   const { view } = scene
-  const volumes = view
-    .list('volume')
-    .filter(({ hasData, users }) => hasData && users.some(({ service }) => view.findByName('service', service)))
+  const volumes = view.list('volume').filter(volume => isUsed(view, volume))
   return [
     ...joined(volumes.flatMap(volume => copy(scene, volume))),
     ...joined(volumes.flatMap(volume => backup(scene, volume))),
@@ -35,7 +34,11 @@ function joined(findings: readonly Finding[]): readonly Finding[] {
   })
 }
 
-function subjectOf(volume: Volume): TroubleSubject {
+export function isUsed(view: StoreView, { hasData, users }: Volume): boolean {
+  return hasData && users.some(({ service }) => view.findByName('service', service))
+}
+
+export function volumeSubject(volume: Volume): TroubleSubject {
   return { type: 'volume', id: volume.id, name: volumeName(volume) }
 }
 
@@ -49,7 +52,7 @@ function copy({ view, nowMs, open }: Scene, volume: Volume): readonly Finding[] 
     (failure.count === 0 || failure.count >= COPY_FAILURES_MIN || open.has(troubleId('copy-failed', volume.id)))
   const dueMs = newest === undefined ? Infinity : newest.atMs + 2 * (everyMs + newest.tookMs) + 2 * MINUTE_MS
   if (!isFailing && nowMs < dueMs) return []
-  const subject = subjectOf(volume)
+  const subject = volumeSubject(volume)
   const targetId = failure?.nodeId ?? ''
   const isTargetFull = diskStateOf(view.get('node', targetId)?.description) !== undefined
   return [
@@ -74,7 +77,7 @@ function copy({ view, nowMs, open }: Scene, volume: Volume): readonly Finding[] 
 function backup(scene: Scene, volume: Volume): readonly Finding[] {
   const { schedule = '', nextAtMs = 0, failure, job } = volume.backups ?? {}
   if (schedule === '') return []
-  const subject = subjectOf(volume)
+  const subject = volumeSubject(volume)
   const base = {
     kind: 'backup-failed',
     key: volume.id,

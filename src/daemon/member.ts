@@ -35,7 +35,7 @@ export function createMember(host: Host, onAgentLoaded: () => void): Member {
     marks: () => diskMarksOf(live.current),
     clean: async (order, signal) => {
       const { cleanDisk } = await import('./disks/clean-disk.ts')
-      return cleanDisk({ ...host, swarm, agent: () => ownAgent }, order, signal)
+      return cleanDisk({ ...host, swarm, diskKeeper, agent: () => ownAgent }, order, signal)
     },
     clock,
     logger,
@@ -87,6 +87,9 @@ export function createMember(host: Host, onAgentLoaded: () => void): Member {
     new ScheduledBackups({ schedule: () => live.current, manager: () => swarm.ownManager, clock, logger }),
   )
   const moves = own(new AddressWatcher({ host: swarm, names: () => live.current.swarmManagers, clock, logger }))
-  const diskState = () => diskStateOf({ diskProblem: host.disks.problem, diskPressure: diskKeeper.pressure })
+  const diskState = (): DiskState | undefined => {
+    const state = diskStateOf({ diskProblem: host.disks.problem, diskPressure: diskKeeper.pressure })
+    return state && { ...state, usage: diskKeeper.usage }
+  }
   return { swarm, agent: () => ownAgent, backups, moves, diskKeeper, diskState }
 }

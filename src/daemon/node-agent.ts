@@ -87,7 +87,7 @@ export interface NodeAgentParts {
   readonly diskProblem: () => string | undefined
   /** Why the last scheduled backup of the cluster failed; empty if it did not. */
   readonly backupFailure: () => string
-  readonly diskKeeper: Pick<DiskKeeper, 'pressure' | 'makeRoom'>
+  readonly diskKeeper: Pick<DiskKeeper, 'pressure' | 'usage' | 'deleted' | 'makeRoom'>
   /** Tasks and their statuses; owned by the caller. */
   readonly kv: KvStore
   readonly clock: Clock

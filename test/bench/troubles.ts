@@ -4,6 +4,7 @@ import type { StoreObject } from '../../src/api/swarm/objects.ts'
 import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
 import type { StoreCommit } from '../../manager/store/object-store.ts'
 import { createTestStore } from '../../manager/store/test-store.ts'
+import { NO_INVENTORIES } from '../../manager/store/volume-inventories.ts'
 import { ReportBoard } from '../../manager/troubles/report-board.ts'
 import { TroubleFinder } from '../../manager/troubles/trouble-finder.ts'
 import { TroubleTracker } from '../../manager/troubles/trouble-tracker.ts'
@@ -32,7 +33,7 @@ function measure(what: string, changes: StoreCommit['changes']): void {
   const all = times(ROUNDS, round => {
     const [beganMs, nowMs] = [performance.now(), clock.nowMs() + round * 5_000]
     finder.follow({ view, changes })
-    tracker.update(finder.find({ view, nowMs, open: tracker.open }, [], reports), nowMs)
+    tracker.update(finder.find({ view, nowMs, open: tracker.open }, [], reports, NO_INVENTORIES), nowMs)
     finder.count(view, [], '')
     return performance.now() - beganMs
   })

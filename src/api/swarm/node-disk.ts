@@ -1,4 +1,5 @@
 import type { DiskPressure } from './objects.ts'
+import type { DiskUsage } from './troubles.ts'
 
 /**
  * - `filling`: above the mark at which cleaning begins, and cleaning frees no more. The node gets tasks as usual.
@@ -11,6 +12,8 @@ export interface DiskState {
   readonly level: DiskLevel
   /** As "the disk of /var/lib/shoal is more than 95 % full". */
   readonly reason: string
+  /** Reported with heartbeats, and not stored. */
+  readonly usage?: DiskUsage | undefined
 }
 
 /** Undefined while the node's disk has room, and for versions that do not report it. */

@@ -13,8 +13,9 @@ import { Network, type NetworkSettings } from './transport/network.ts'
 const QUOTE_LENGTH_MAX = 200
 
 export function createChannelSender(settings: NetworkSettings, clock: Clock): SendAlert {
-  const network = new Network(settings)
-  return async ({ address: text, kind, signingKey }, message, signal) => {
+  const shared = new Network(settings)
+  return async ({ address: text, kind, signingKey }, message, signal, isOutdated) => {
+    const network = isOutdated === undefined ? shared : new Network(settings, isOutdated)
     const done = new AbortController()
     const end = (): void => done.abort(signal.reason)
     signal.throwIfAborted()

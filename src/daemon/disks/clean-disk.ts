@@ -7,12 +7,13 @@ import type { SwarmNode } from '../../node/swarm-node.ts'
 import type { Host } from '../host.ts'
 import { nameOf } from '../pushed-images/holders.ts'
 import { Cleaning, describeCleaned, type CleaningSources } from './cleaning.ts'
-import type { CleaningOrder } from './disk-keeper.ts'
+import type { CleaningOrder, DiskKeeper } from './disk-keeper.ts'
 
 const CALL_TIMEOUT_MS = 5_000
 
 export interface CleanDiskParts extends Pick<Host, 'live' | 'engine' | 'imageBlobs' | 'id' | 'clock' | 'logger'> {
   readonly swarm: Pick<SwarmNode, 'localState' | 'ownManager'>
+  readonly diskKeeper: Pick<DiskKeeper, 'noteDeleted'>
   /** Undefined outside a cluster. */
   readonly agent: () => Pick<Agent, 'call'> | undefined
 }
@@ -21,7 +22,9 @@ export interface CleanDiskParts extends Pick<Host, 'live' | 'engine' | 'imageBlo
 export async function cleanDisk(parts: CleanDiskParts, order: CleaningOrder, signal: AbortSignal): Promise<boolean> {
   const { engine, id, clock, logger } = parts
   const before = await order.measure()
-  const taken = describeCleaned(await new Cleaning(sourcesOf(parts), order, logger, signal).run(clock.nowMs()))
+  const cleaned = await new Cleaning(sourcesOf(parts), order, logger, signal).run(clock.nowMs())
+  parts.diskKeeper.noteDeleted({ logBytes: cleaned.logBytes, pushedImages: cleaned.pushedImages.length })
+  const taken = describeCleaned(cleaned)
   if (Object.keys(taken).length === 0) return false
   const after = await order.measure()
   const facts = { before: `${Math.ceil(before.percent)}%`, after: `${Math.ceil(after.percent)}%`, ...taken }

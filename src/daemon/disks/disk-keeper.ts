@@ -1,5 +1,6 @@
 import { statfs } from 'node:fs/promises'
 import type { DiskPressure } from '../../api/swarm/objects.ts'
+import type { DeletedData, DiskUsage } from '../../api/swarm/troubles.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { Mutex } from '../../base/mutex.ts'
@@ -12,6 +13,8 @@ const LOOK_MS = 2_000
 const HYSTERESIS_PERCENT = 2
 /** An image that can never fit costs the build cache at most this often. */
 const MAKE_ROOM_PAUSE_MS = 60 * 60_000
+/** Deletions within this time are added up, and make one alert. */
+const DELETED_REPORT_MS = 12 * 3_600_000
 
 export interface CleaningOrder {
   readonly marks: DiskMarks
@@ -41,6 +44,8 @@ export class DiskKeeper {
   /** Set while it runs. */
   #signal: AbortSignal | undefined
   #pressure: DiskPressure | undefined
+  #use: DiskUse | undefined
+  #deleted: DeletedData | undefined
   #knownMarks = ''
   /** When the last thorough pass began, by the wall clock. */
   #thoroughAtMs = 0
@@ -53,6 +58,26 @@ export class DiskKeeper {
   /** Undefined while the disk has room, or cleaning can make some. */
   get pressure(): DiskPressure | undefined {
     return this.#pressure
+  }
+
+  /** The present figures of a disk under pressure. */
+  get usage(): DiskUsage | undefined {
+    if (this.#pressure === undefined || this.#use === undefined) return undefined
+    return {
+      percent: Math.ceil(this.#use.percent),
+      freeBytes: Math.round(this.#use.totalBytes * (1 - this.#use.bytesPercent / 100)),
+    }
+  }
+
+  /** The irreplaceable data that cleaning has deleted lately. */
+  get deleted(): DeletedData | undefined {
+    return this.#parts.clock.nowMs() < (this.#deleted?.atMs ?? 0) + DELETED_REPORT_MS ? this.#deleted : undefined
+  }
+
+  noteDeleted({ logBytes, pushedImages }: Omit<DeletedData, 'atMs'>): void {
+    if (logBytes === 0 && pushedImages === 0) return
+    const sum = this.deleted ?? { atMs: this.#parts.clock.nowMs(), logBytes: 0, pushedImages: 0 }
+    this.#deleted = { ...sum, logBytes: sum.logBytes + logBytes, pushedImages: sum.pushedImages + pushedImages }
   }
 
   /** Takes the disk for cleaned until run() has tried, so that a restart changes nothing in the cluster. */
@@ -119,6 +144,7 @@ export class DiskKeeper {
   #report(use: DiskUse, marks: DiskMarks): void {
     const { dataRoot, logger } = this.#parts
     const before = this.#pressure
+    this.#use = use
     const isAt = (mark: number, wasAt: boolean): boolean =>
       wasAt
         ? use.percent >= mark - HYSTERESIS_PERCENT

@@ -5,6 +5,7 @@ import { abortable } from '../../base/abort.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { TaskGroup } from '../../base/task-group.ts'
+import type { DiskKeeper } from '../disks/disk-keeper.ts'
 import { ResponseWindow, SAMPLE_MS } from './response-window.ts'
 
 export interface NodeReporterParts {
@@ -13,6 +14,7 @@ export interface NodeReporterParts {
   readonly hasIngress: () => boolean
   /** Why the last scheduled backup of the cluster failed; empty if it did not. */
   readonly backupFailure: () => string
+  readonly diskKeeper: Pick<DiskKeeper, 'usage' | 'deleted'>
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -31,7 +33,10 @@ export function startNodeReporter(parts: NodeReporterParts): NodeReporter & Asyn
   return {
     report: () => {
       const [responses, backupFailure] = [window.counts, parts.backupFailure()]
-      return responses.length === 0 && backupFailure === '' ? undefined : { responses, backupFailure }
+      const { usage: disk, deleted } = parts.diskKeeper
+      if (responses.length === 0 && backupFailure === '' && disk === undefined && deleted === undefined)
+        return undefined
+      return { responses, backupFailure, ...(disk && { disk }), ...(deleted && { deleted }) }
     },
     watch: services => window.watch(services),
     [Symbol.asyncDispose]: () => group[Symbol.asyncDispose](),

@@ -1,4 +1,5 @@
 /** Troubles of a host that the leader finds, and also the host itself when it has no manager. */
+import { binarySize } from '../../../base/human-size.ts'
 import type { DiskLevel, DiskState } from '../node-disk.ts'
 import type { TroubleSubject } from '../troubles.ts'
 import { safeError, sentence, someNames, type TroubleDraft } from './new-trouble.ts'
@@ -9,7 +10,7 @@ const DISK_TEXTS: Readonly<Record<DiskLevel, readonly [state: string, effect: st
   full: ['full', 'No container can start there.'],
 }
 
-export function diskTrouble(node: TroubleSubject, { level, reason }: DiskState): TroubleDraft {
+export function diskTrouble(node: TroubleSubject, { level, reason, usage }: DiskState): TroubleDraft {
   const [state, effect] = DISK_TEXTS[level]
   return {
     kind: 'disk-full',
@@ -18,6 +19,7 @@ export function diskTrouble(node: TroubleSubject, { level, reason }: DiskState):
     isCritical: level !== 'filling',
     tellAfterMs: 60_000,
     title: `The disk of ${node.name} is ${state}`,
+    figure: usage && `${usage.percent} % used, ${binarySize(usage.freeBytes, 3)} free`,
     cause: `${sentence(reason)} ${effect}`,
     remedy: `On ${node.name}, "shoal system df" shows Shoal's share, "du -xh" the rest. Free or add space.`,
   }

@@ -78,8 +78,9 @@ async function restart(context: CliContext): Promise<void> {
   })
   print(
     context,
-    `\nThis host (${nodeId}) is the cluster's only manager now, with the state of its log. Managers that come back ` +
-      'leave (docker swarm leave --force) and join again.',
+    `\nThis host (${nodeId}) is the cluster's only manager now, with the state of its log. Former managers that come ` +
+      'back rejoin by themselves as workers, with their volumes. To survive the next failure, promote two nodes: ' +
+      'shoal node promote NODE NODE',
   )
 }
 

@@ -11,6 +11,7 @@ import { INSPECT_FORMAT, renderObject } from '../../output/format.ts'
 const EXIT_TROUBLE = 2
 /** A host without a manager dates its troubles when it is asked. */
 const AGE_MIN_MS = 2_000
+const CHECKING = 'A new leader is still checking the cluster, so troubles may be missing. This takes up to a minute.'
 const HOSTS: Readonly<Record<TroublesJson['Role'], string>> = {
   manager: 'This host is a manager, and knows only its own troubles now.',
   worker: 'This host is a worker. For the troubles of its cluster, run "shoal status" on a manager.',
@@ -31,12 +32,14 @@ export const STATUS = command({
   },
 })
 
-function describeStatus({ Role, Cluster, Troubles, Omitted }: TroublesJson, nowMs: number): string {
+function describeStatus({ Role, Cluster, Troubles, Omitted, Incomplete }: TroublesJson, nowMs: number): string {
+  const none = Cluster === undefined ? 'No troubles on this host.' : 'No troubles.'
+  const isChecking = Incomplete === true && Cluster?.Leader !== ''
   return [
     Cluster === undefined ? HOSTS[Role] : describeCluster(Cluster),
     ...Troubles.map(trouble => describeTrouble(trouble, nowMs)),
     ...(Omitted > 0 ? [`And ${counted(Omitted, 'more trouble')}.`] : []),
-    ...(Troubles.length === 0 ? [Cluster === undefined ? 'No troubles on this host.' : 'No troubles.'] : []),
+    ...(isChecking ? [CHECKING] : Troubles.length === 0 ? [none] : []),
   ].join('\n\n')
 }
 

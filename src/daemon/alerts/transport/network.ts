@@ -20,10 +20,13 @@ export interface NetworkSettings {
 export class Network {
   readonly proxies: () => Promise<Proxies>
   readonly #roots: () => Promise<string>
+  readonly #isOutdated: (() => Promise<boolean>) | undefined
   /** Parsing the host's authorities costs more than a heartbeat's handshake. */
   #trust: { readonly roots: string; readonly context: SecureContext } | undefined
 
-  constructor({ proxies, roots }: NetworkSettings) {
+  /** @param isOutdated asked when a connection is open, and fails it by saying yes */
+  constructor({ proxies, roots }: NetworkSettings, isOutdated?: () => Promise<boolean>) {
+    this.#isOutdated = isOutdated
     this.proxies = proxies
     this.#roots = roots
   }
@@ -41,7 +44,9 @@ export class Network {
     const connecting = connectFirst(addresses, port, CONNECT_TIMEOUT_MS).then(socket => tied(socket, signal))
     // After an abort nobody waits for it.
     connecting.catch(() => undefined)
-    return abortable(connecting, signal)
+    const socket = await abortable(connecting, signal)
+    if ((await this.#isOutdated?.()) === true) throw new Error('the message is outdated')
+    return socket
   }
 
   async secure(socket: Socket, host: string, signal: AbortSignal): Promise<Socket> {

@@ -1,0 +1,156 @@
+/** Data that the cluster has lost, or is about to delete. */
+import type { Volume, VolumeFailover } from '../../src/api/swarm/objects.ts'
+import { counted, safeError } from '../../src/api/swarm/trouble/new-trouble.ts'
+import type { NodeReport } from '../../src/api/swarm/troubles.ts'
+import { epochName } from '../../src/api/swarm/volume/set-aside-names.ts'
+import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
+import { timeText, volumeState, whyUnavailable } from '../../src/api/swarm/volume/volume-state.ts'
+import { humanDuration } from '../../src/base/duration.ts'
+import { binarySize } from '../../src/base/human-size.ts'
+import type { SetAside, VolumeInventories } from '../store/volume-inventories.ts'
+import { EVENT_MS, HOUR_MS, nodeSubject, SECOND_MS, type Finding, type Scene } from './finding.ts'
+import { isUsed, volumeSubject } from './volume-findings.ts'
+
+/** The reminder comes this long before the data that a failover left behind is deleted. */
+const REMINDER_MS = 48 * HOUR_MS
+
+export function dataFindings(
+  scene: Scene,
+  inventories: VolumeInventories,
+  reports: ReadonlyMap<string, NodeReport>,
+): readonly Finding[] {
+  const ofVolumes = scene.view.list('volume').flatMap(volume => {
+    const { failover } = volume
+    if (failover === undefined) return lost(scene, volume)
+    const name = epochName(volumeName(volume), failover.epoch)
+    const kept = inventories
+      .setAsideFrom(volumeName(volume))
+      .findLast(each => each.nodeId === failover.nodeId && `${each.name}-`.startsWith(`${name}-`))
+    const whereabouts = whereaboutsOf(scene, failover, kept ?? name)
+    return [
+      ...lost(scene, volume),
+      ...failedOver(scene, volume, failover, whereabouts),
+      ...expiring(scene, volume, failover, kept),
+    ]
+  })
+  return [...ofVolumes, ...[...reports].flatMap(([nodeId, report]) => deleted(scene, nodeId, report))]
+}
+
+/** @param kept the data that was left behind, or its future name while the node has not reported it */
+function whereaboutsOf({ view }: Scene, { nodeId, hostname }: VolumeFailover, kept: SetAside | string): string {
+  if (typeof kept !== 'string') {
+    const until = kept.expiresAtMs === 0 ? '' : ` until ${timeText(kept.expiresAtMs)}`
+    return `The old data is kept on ${hostname} as the volume ${kept.name}${until}.`
+  }
+  return view.get('node', nodeId)?.status?.state === 'down'
+    ? `When ${hostname} is back, its data is kept there as the volume ${kept} for 7 days, and then deleted.`
+    : `No node reports the old data at present.`
+}
+
+function rescueText(volume: Volume, { hostname }: VolumeFailover): string {
+  return (
+    `"shoal volume status ${volumeName(volume)}" lists the old data. ` +
+    `Mount it in a container on ${hostname}, and copy what you need before it expires.`
+  )
+}
+
+function failedOver(
+  { nowMs }: Scene,
+  volume: Volume,
+  failover: VolumeFailover,
+  whereabouts: string,
+): readonly Finding[] {
+  const { atMs, copyAtMs, hostname } = failover
+  if (nowMs > atMs + EVENT_MS) return []
+  const subject = volumeSubject(volume)
+  const loss =
+    copyAtMs === 0
+      ? {
+          title: `Volume ${subject.name} was started empty`,
+          cause: `It lacks all the data that it had on ${hostname}.`,
+        }
+      : {
+          title: `Volume ${subject.name} failed over and lost its latest writes`,
+          figure: `its copy was ${humanDuration(atMs - copyAtMs).toLowerCase()} old`,
+          cause: `It continues from the copy of ${timeText(copyAtMs)}, without what was written on ${hostname} after that.`,
+        }
+  return [
+    {
+      ...loss,
+      kind: 'volume-failover',
+      key: `${volume.id}@${atMs}`,
+      subject,
+      sinceMs: atMs,
+      holdMs: 0,
+      isEvent: true,
+      isCritical: true,
+      cause: `${loss.cause} ${whereabouts}`,
+      remedy: rescueText(volume, failover),
+    },
+  ]
+}
+
+function expiring(
+  { nowMs }: Scene,
+  volume: Volume,
+  failover: VolumeFailover,
+  kept: SetAside | undefined,
+): readonly Finding[] {
+  if (kept === undefined || kept.expiresAtMs === 0 || nowMs < kept.expiresAtMs - REMINDER_MS) return []
+  const subject = volumeSubject(volume)
+  return [
+    {
+      kind: 'data-expiring',
+      key: `${volume.id}@${failover.atMs}`,
+      subject,
+      sinceMs: kept.expiresAtMs - REMINDER_MS,
+      isEvent: true,
+      title: `The old data of volume ${subject.name} will be deleted at ${timeText(kept.expiresAtMs)}`,
+      cause: `The volume ${kept.name} on ${failover.hostname} has the writes that the failover of ${timeText(failover.atMs)} left behind.`,
+      remedy: `${rescueText(volume, failover)} If you need none of it: "shoal volume rm ${kept.name}" on that node.`,
+    },
+  ]
+}
+
+/** The volume's node was removed, or no longer has the data. Its service may be scaled to 0, and show no symptom. */
+function lost({ view }: Scene, volume: Volume): readonly Finding[] {
+  const node = view.get('node', volume.nodeId)
+  if (volumeState(volume, node) !== 'lost' || !isUsed(view, volume)) return []
+  const subject = volumeSubject(volume)
+  const why = whyUnavailable(volume, node, view.volumesNamed(subject.name).length > 1) ?? ''
+  return [
+    {
+      kind: 'volume-lost',
+      key: volume.id,
+      subject,
+      graceMs: 15 * SECOND_MS,
+      tellAfterMs: 30 * SECOND_MS,
+      isCritical: true,
+      title: `The data of volume ${subject.name} is missing`,
+      cause: safeError(why),
+      remedy: `See "shoal volume status ${subject.name}". Bring the data back, or continue from a copy or a backup.`,
+    },
+  ]
+}
+
+function deleted({ view }: Scene, nodeId: string, { deleted: data }: NodeReport): readonly Finding[] {
+  const node = view.get('node', nodeId)
+  if (node === undefined || data === undefined) return []
+  const subject = nodeSubject(node)
+  const losses = [
+    ...(data.logBytes > 0 ? [`${binarySize(data.logBytes, 3)} of logs of removed tasks`] : []),
+    ...(data.pushedImages > 0 ? [`${counted(data.pushedImages, 'earlier version')} of pushed images`] : []),
+  ]
+  return [
+    {
+      kind: 'data-deleted',
+      key: `${nodeId}@${data.atMs}`,
+      subject,
+      sinceMs: data.atMs,
+      isEvent: true,
+      title: `Node ${subject.name} deleted data to free its disk`,
+      cause: `Cleaning deleted ${losses.join(' and ')}, which cannot be restored.`,
+      remedy: `Free or add space on ${subject.name}. There, "shoal system df" shows Shoal's share, "du -xh" the rest.`,
+    },
+  ]
+}

@@ -1,0 +1,71 @@
+import { compileConstraints } from '../../src/api/swarm/constraint.ts'
+import { replicasOf, restartPolicyOf } from '../../src/api/swarm/defaults.ts'
+import { readDependsOnLabel } from '../../src/api/swarm/depends-on.ts'
+import { orReason } from '../../src/api/swarm/label-values.ts'
+import type { Service, Task } from '../../src/api/swarm/objects.ts'
+import { mayComplete } from '../../src/api/swarm/service-lifetime.ts'
+import { stackOf } from '../../src/api/swarm/stack.ts'
+import { stateOf } from '../../src/api/swarm/task-state.ts'
+import type { StoreView } from '../store/object-store.ts'
+import { endedMs, startedMs } from './crash-records.ts'
+import { MINUTE_MS, SECOND_MS, serviceSubject, type Scene } from './finding.ts'
+import type { ServiceDigest } from './service-digest.ts'
+
+/** After a crash, a task counts as serving once it has run this long. Otherwise a crash loop would count at times. */
+const STEADY_MS = 10 * SECOND_MS
+/** Under `on-failure`, a task that ran longer than this is taken for a worker, not for a one-shot command. */
+const ONE_SHOT_MAX_MS = 5 * MINUTE_MS
+
+export interface ReplicaCount {
+  readonly serving: number
+  /** Without replicas that have finished their work. */
+  readonly wanted: number
+  /** The last tasks of wanted replicas that have ended and have no successor. */
+  readonly ended: readonly Task[]
+  /** For titles: "1 of 3 replicas serving". */
+  readonly figure: string
+}
+
+/** Counts the replicas of a replicated or global service. */
+export function countReplicas({ view, nowMs }: Scene, digest: ServiceDigest): ReplicaCount {
+  const { service } = digest
+  const isGlobal = service.spec?.global !== undefined
+  const vacant = isGlobal ? onEligibleNodes(view, service, digest.vacant) : digest.vacant
+  const ended = vacant.filter(task => !hasFinished(view, service, task))
+  const wanted = isGlobal
+    ? digest.serving + digest.starting.length + ended.length
+    : Math.max(0, replicasOf(service.spec) - (vacant.length - ended.length))
+  const serving = Math.min(wanted, digest.serving - digest.restartedMs.filter(ms => nowMs - ms < STEADY_MS).length)
+  return { serving, wanted, ended, figure: `${serving} of ${wanted} replicas serving` }
+}
+
+function onEligibleNodes(view: StoreView, { spec }: Service, tasks: readonly Task[]): readonly Task[] {
+  if (tasks.length === 0) return tasks
+  const isMet = compileConstraints(spec?.task?.placement?.constraints)
+  return tasks.filter(({ nodeId }) => {
+    const node = view.get('node', nodeId)
+    return node !== undefined && node.status?.state !== 'down' && node.spec?.availability === 'active' && isMet(node)
+  })
+}
+
+function hasFinished(view: StoreView, service: Service, task: Task): boolean {
+  if (stateOf(task) !== 'complete') return false
+  const isWorker =
+    restartPolicyOf(task.spec?.restart).condition === 'on-failure' && endedMs(task) - startedMs(task) > ONE_SHOT_MAX_MS
+  return (mayComplete(service) && !isWorker) || isAwaited(view, service)
+}
+
+/** Whether another service waits for this one to complete. */
+function isAwaited(view: StoreView, service: Service): boolean {
+  const own = serviceSubject(service).name
+  return view.list('service').some(({ spec }) => {
+    const dependencies = orReason(() => readDependsOnLabel(spec?.annotations?.labels ?? {}))
+    return (
+      typeof dependencies !== 'string' &&
+      dependencies.some(
+        ({ name, condition }) =>
+          condition === 'completed' && [name, `${stackOf(spec?.annotations)}_${name}`].includes(own),
+      )
+    )
+  })
+}

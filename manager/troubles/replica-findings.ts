@@ -1,0 +1,98 @@
+/** The catch-all for services: fewer replicas serve than are wanted, whatever the cause. */
+import { nodeName } from '../../src/api/dashboard/rows.ts'
+import { restartPolicyOf } from '../../src/api/swarm/defaults.ts'
+import type { Task } from '../../src/api/swarm/objects.ts'
+import { readPatchMark } from '../../src/api/swarm/patch-label.ts'
+import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
+import { isAtMost, stateOf } from '../../src/api/swarm/task-state.ts'
+import { safeError, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
+import type { StoreView } from '../store/object-store.ts'
+import { hasFailed, newest, startedMs } from './crash-records.ts'
+import { MINUTE_MS, SECOND_MS, serviceSubject, type Finding, type Scene } from './finding.ts'
+import { absenceOf, PLANNED_MS } from './node-findings.ts'
+import { countReplicas } from './replica-count.ts'
+import type { ServiceDigest } from './service-digest.ts'
+import { explainFailure, healthCheckText, imageText, type Explanation } from './task-failure.ts'
+import { outageOf } from './task-findings.ts'
+
+/** The grace is longer than those of the more specific troubles, so that they are listed first. */
+const OUTAGE = { graceMs: 40 * SECOND_MS, tellAfterMs: 2 * MINUTE_MS }
+/** For a first start, or one beside serving replicas. Each task has its own clock, so a long rolling update is quiet. */
+const START = { graceMs: MINUTE_MS, tellAfterMs: 5 * MINUTE_MS }
+
+/** @param lastCrash the service's most recent one */
+export function replicaFindings(scene: Scene, digest: ServiceDigest, lastCrash: Task | undefined): readonly Finding[] {
+  const { view, nowMs } = scene
+  const { service, starting } = digest
+  if (hasRuns(service)) return []
+  const { serving, wanted, ended, figure } = countReplicas(scene, digest)
+  if (serving >= wanted) return []
+  const subject = serviceSubject(service)
+  const [oldest] = starting
+  const isStart =
+    oldest !== undefined &&
+    serving + starting.length >= wanted &&
+    !digest.isRetrying &&
+    (serving > 0 || oldest.restart === undefined)
+  if (isStart && nowMs - startedMs(oldest) < START.graceMs) return []
+  const isRetry = oldest === undefined || (digest.isRetrying && nowMs - startedMs(oldest) < OUTAGE.graceMs)
+  const last = newest(ended) ?? (isRetry ? lastCrash : undefined)
+  const id = troubleId('replicas-missing', service.id)
+  return [
+    {
+      kind: 'replicas-missing',
+      key: service.id,
+      subject,
+      ...(isStart ? { ...START, sinceMs: startedMs(oldest), holdMs: 0 } : OUTAGE),
+      // "shoal machine patch" has announced the services that stop with a node.
+      ...(isPatching(view) && ended.length === 0 && { tellAfterMs: PLANNED_MS }),
+      isSymptom: true,
+      isCritical: serving === 0,
+      causedBy: [
+        troubleId('update-paused', service.id),
+        ...outageOf(service.id).filter(other => other !== id),
+        ...ended.flatMap(({ nodeId }) => absenceOf(nodeId)),
+      ],
+      taskId: (last ?? oldest)?.id,
+      title: `Service ${subject.name} is ${serving === 0 ? 'down' : 'degraded'}`,
+      figure,
+      ...(last === undefined ? explainStart(view, subject.name, oldest) : explainEnd(view, subject.name, last)),
+    },
+  ]
+}
+
+function isPatching(view: StoreView): boolean {
+  return view.list('node').some(({ spec }) => readPatchMark(spec?.annotations?.labels) !== undefined)
+}
+
+function onNode(view: StoreView, { nodeId }: Task): string {
+  const node = view.get('node', nodeId)
+  return node === undefined ? '' : ` on ${nodeName(node)}`
+}
+
+function explainEnd(view: StoreView, name: string, task: Task): Explanation {
+  const { condition } = restartPolicyOf(task.spec?.restart)
+  const isComplete = stateOf(task) === 'complete'
+  if (hasFailed(task) || (isComplete && condition === 'any')) return explainFailure(view, task)
+  const end = isComplete ? 'exited with status 0' : 'was stopped'
+  return {
+    cause: `A task${onNode(view, task)} ${end}, and the restart condition "${condition}" does not replace it. ${imageText(task)}`,
+    remedy:
+      `Start it again, and have it restarted in future: "shoal service update --force --restart-condition any ${name}". ` +
+      'If it is meant to end, make it a job.',
+  }
+}
+
+function explainStart(view: StoreView, name: string, task: Task | undefined): Explanation {
+  const remedy = `See "shoal service ps --no-trunc ${name}" and "shoal service logs ${name}".`
+  if (task === undefined) return { cause: 'No task has been created for the missing replicas.', remedy }
+  const [state, error = ''] = [stateOf(task), task.status?.err]
+  if (task.waitsFor !== undefined) return { cause: `A task is waiting for ${task.waitsFor}.`, remedy }
+  if (isAtMost(state, 'pending'))
+    return { cause: `A task has no node. ${safeError(error)}`, remedy: `See why in "shoal task why ${name}".` }
+  const step = state === 'starting' ? 'has started, but is not healthy yet' : `is still in the state "${state}"`
+  return {
+    cause: `A task${onNode(view, task)} ${step}. ${safeError(error)} ${healthCheckText(task)} ${imageText(task)}`,
+    remedy,
+  }
+}
