@@ -52,15 +52,19 @@ function checkUpdateLabels(view: StoreView, spec: ServiceSpec, before: ServiceSp
 }
 
 /**
- * Checks a service's previous spec like an update: what it names may be gone by now, or belong to another service.
+ * Checks an earlier spec of a service like an update: what it names may be gone by now, or belong to another service.
  * @throws the errors of an update
  */
-export function checkRollback(view: StoreView, service: Service, routes = new ServiceRoutes()): void {
-  const { spec, previousSpec } = service
-  if (previousSpec === undefined) return
-  const back = { ...service, spec: previousSpec, previousSpec: spec }
+export function checkRollback(
+  view: StoreView,
+  service: Service,
+  earlier: ServiceSpec | undefined,
+  routes = new ServiceRoutes(),
+): void {
+  if (earlier === undefined) return
+  const back = { ...service, spec: earlier, previousSpec: service.spec }
   try {
-    checkSpec(view, previousSpec, service, routes)
+    checkSpec(view, earlier, { ...service, previousSpec: earlier }, routes)
     refuseWaitingForItself(view, back)
     const known = sharingProblemsOf(view, service)
     const problem = sharingProblemsOf(view, back).find(each => !known.includes(each))

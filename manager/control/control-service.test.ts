@@ -227,7 +227,7 @@ test('common image references are accepted', async () => {
 
 test('an update keeps one previous spec, and forgets the status of the last update', async () => {
   const { control, store } = await setUp([
-    { service: { id: 's1', spec: serviceSpec(), updateStatus: { state: 'paused' } } },
+    { service: { id: 's1', spec: serviceSpec(), updateStatus: { state: 'completed' } } },
   ])
   const before = stored(store)
   await control.update(updateOf(before, serviceSpec({ replicated: { replicas: 3 } })), SIGNAL)

@@ -74,7 +74,7 @@ test('a failure after the monitor period does not count, though the task started
 
 test('a rollback is paused and resumed as a rollback', async () => {
   const world = await updating()
-  await world.run()
+  await world.advance(5_000)
   await request(world, { rollback: true })
   await request(world, { pauseUpdate: true })
   await world.run()

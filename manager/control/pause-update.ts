@@ -1,6 +1,4 @@
-import { isDeepStrictEqual } from 'node:util'
 import type { Service, UpdateStatus } from '../../src/api/swarm/objects.ts'
-import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
 import { pausedOnRequest } from '../../src/api/swarm/update-messages.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 
@@ -33,26 +31,10 @@ export function pausedStatus({ updateStatus: status, spec }: Service, isPause: b
     ...rest,
     state: isRollback ? 'rollback-started' : 'updating',
     message: `${what} in progress`,
+    progressAtMs: nowMs,
     // Otherwise the failures that paused it would pause it again at once.
     ...(pausedByUser !== true && { failuresAcceptedAtMs: nowMs }),
     // Other verdicts are outdated: no responses are counted during a pause.
     ...(isAccepted && { responses: { failing: [], doubted: 0, isOldFailing: false, isAccepted } }),
   }
-}
-
-/**
- * Whether the spec only scales a service whose update is paused on request or for its responses, or has been resumed
- * from the pause of its label. That must not start the update again.
- */
-export function isScaledWhilePaused({ updateStatus, spec: old }: Service, spec: ServiceSpec): boolean {
-  const { state, pausedByUser, isPastPause, responses } = updateStatus ?? {}
-  const isKept =
-    pausedByUser === true ||
-    (state === 'paused' && (responses?.failing.length ?? 0) > 0) ||
-    (state === 'updating' && isPastPause === true)
-  return (
-    isKept &&
-    !isDeepStrictEqual(old?.replicated, spec.replicated) &&
-    isDeepStrictEqual({ ...old, replicated: spec.replicated }, spec)
-  )
 }

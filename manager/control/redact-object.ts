@@ -19,8 +19,14 @@ export function redactObject<K extends ObjectKind>(kind: K, object: ObjectTypes[
   if (full.volume !== undefined) return { volume: withoutKeys(full.volume) }
   const { service } = full
   if (service === undefined) return full
+  const { spec, previousSpec, lastGood } = service
   return {
-    service: { ...service, spec: redactService(service.spec), previousSpec: redactService(service.previousSpec) },
+    service: {
+      ...service,
+      spec: redactService(spec),
+      previousSpec: redactService(previousSpec),
+      ...(lastGood !== undefined && { lastGood: { ...lastGood, spec: redactService(lastGood.spec) } }),
+    },
   }
 }
 

@@ -1,8 +1,8 @@
-import { awaitsApproval } from '../../src/api/swarm/checked-update.ts'
 import { isDeepStrictEqual } from 'node:util'
 import { make } from '../../src/api/codec/codec.ts'
 import type { UpdateObjectRequest } from '../../src/api/swarm/control.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
+import { withLastGoodSpec } from '../../src/api/swarm/last-good.ts'
 import type { Service } from '../../src/api/swarm/objects.ts'
 import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
 import { isJobMode, serviceMode } from '../../src/api/swarm/task-state.ts'
@@ -17,7 +17,8 @@ import type { PlannedServices } from './check-http-routes.ts'
 import { checkRollback, checkSpec } from './check-spec.ts'
 import { findObject } from '../store/find-object.ts'
 import { withHostSettings } from './host-settings.ts'
-import { isScaledWhilePaused, pausedStatus } from './pause-update.ts'
+import { pausedStatus } from './pause-update.ts'
+import { historyAfter, replaceSpec } from './replace-spec.ts'
 
 /**
  * Creates a service. The control loops then make its tasks and allocate addresses and ports.
@@ -52,10 +53,11 @@ export function createService(
 }
 
 /**
- * Replaces the spec and keeps the old one as the previous spec, or rolls back to it. Either cancels a running update.
+ * Replaces the spec (see replaceSpec), or rolls back to the previous or the last good one.
  * An update without a change writes nothing, so that a rollback still finds the last spec that differs.
  * @returns whether it wrote
- * @throws ShoalError `out-of-sequence` when `request.version` is not the service's; `no-previous-spec`, `not-supported`
+ * @throws ShoalError `out-of-sequence` when `request.version` is not the service's; `no-previous-spec`, `no-good-spec`,
+ * `not-supported`
  */
 export function updateService(
   tx: StoreTx,
@@ -66,9 +68,10 @@ export function updateService(
 ): boolean {
   const service = findObject(tx, 'service', request.id)
   if (request.pauseUpdate !== undefined) return pauseUpdate(tx, service, request, nowMs)
-  const respecified = request.rollback
-    ? rolledBack(tx, service, nowMs, routes)
-    : replaced(tx, service, request, routes, planned)
+  const isRollback = request.rollback || request.rollBackToLastGood === true
+  const respecified = isRollback
+    ? rolledBack(tx, service, request.rollback ? withPreviousSpec(service) : withGoodSpec(service), nowMs, routes)
+    : replaceSpec(tx, service, checkedSpec(tx, service, request, routes, planned), request, nowMs)
   const changed = routes.withTimes(respecified, service, tx.cluster(), nowMs)
   // Write with the version that the user read: the store refuses it if it is outdated.
   const tended = tendSchedule(tx, withNextIteration(changed, nowMs), nowMs)
@@ -79,7 +82,7 @@ export function updateService(
     ...(hasNewOrder(changed) && { followedUntilMs: nowMs }),
     meta: { createdAtMs: 0, updatedAtMs: 0, ...service.meta, version: request.version },
   }
-  if (request.version === service.meta?.version && !request.rollback && isSameService(service, next)) return false
+  if (request.version === service.meta?.version && !isRollback && isSameService(service, next)) return false
   tx.update('service', next)
   return true
 }
@@ -92,10 +95,10 @@ function pauseUpdate(tx: StoreTx, service: Service, request: UpdateObjectRequest
   return true
 }
 
-/** Whether the services differ only in what every update notes. An unfinished update begins again. */
+/** Whether the services differ only in what every update notes, and no unfinished update or rollback was cancelled. */
 function isSameService(old: Service, next: Service): boolean {
-  const state = old.updateStatus?.state
-  return (state === undefined || state === 'completed') && isDeepStrictEqual(withoutNotes(old), withoutNotes(next))
+  const isKept = old.updateStatus === next.updateStatus || old.updateStatus?.state === 'completed'
+  return isKept && isDeepStrictEqual(withoutNotes(old), withoutNotes(next))
 }
 
 function withoutNotes(service: Service): Partial<Service> {
@@ -104,6 +107,8 @@ function withoutNotes(service: Service): Partial<Service> {
     specVersion: _specVersion,
     previousSpec: _previousSpec,
     previousSpecVersion: _previousSpecVersion,
+    previousSpecFailed: _previousSpecFailed,
+    lastGood: _lastGood,
     updateStatus: _updateStatus,
     routeTimes: _routeTimes,
     ...rest
@@ -115,49 +120,51 @@ export function removeService(tx: StoreTx, ref: string): void {
   tx.remove('service', findObject(tx, 'service', ref).id)
 }
 
-function replaced(
+function checkedSpec(
   tx: StoreTx,
   service: Service,
   request: UpdateObjectRequest,
   routes: ServiceRoutes,
   planned: PlannedServices | undefined,
-): Service {
+): ServiceSpec {
   const asked = request.spec?.service
   if (asked === undefined) throw new ShoalError('invalid-argument', 'invalid-spec', 'the update has no service spec')
   const known = keepRegistryAuth(asked, service, request.registryAuthFrom)
   const spec = withHostSettings(known, service.spec)
   validateServiceSpec(spec)
   checkUnchangeable(service, spec)
-  const checked = checkSpec(tx, spec, service, routes, planned)
-  if (isScaledWhilePaused(service, checked)) return { ...service, spec: checked }
-  const { updateStatus: _cancelled, ...rest } = service
-  // A rollback must return to the version that ran in full.
-  if (awaitsApproval(service)) return { ...rest, spec: checked, specVersion: request.version }
-  return {
-    ...rest,
-    spec: checked,
-    specVersion: request.version,
-    previousSpecVersion: service.specVersion,
-    ...(service.spec === undefined ? {} : { previousSpec: service.spec }),
-  }
+  return checkSpec(tx, spec, service, routes, planned)
 }
 
-function rolledBack(tx: StoreTx, service: Service, nowMs: number, routes: ServiceRoutes): Service {
-  const { spec, previousSpec } = service
-  if (previousSpec === undefined) {
+function withPreviousSpec(service: Service): Service {
+  if (service.previousSpec === undefined) {
     throw new ShoalError(
       'failed-precondition',
       'no-previous-spec',
       `service ${service.id} does not have a previous spec`,
     )
   }
-  checkRollback(tx, service, routes)
+  return { ...service, spec: service.previousSpec, specVersion: service.previousSpecVersion }
+}
+
+function withGoodSpec(service: Service): Service {
+  const back = withLastGoodSpec(service)
+  if (back !== undefined) return back
+  const { lastGood, spec } = service
+  const reason =
+    lastGood !== undefined && lastGood.spec === undefined
+      ? 'no version of it has run well yet'
+      : 'its present spec is the last one that ran well'
+  const message = `service ${spec?.annotations?.name ?? ''} has no good spec to return to: ${reason}`
+  throw new ShoalError('failed-precondition', 'no-good-spec', message)
+}
+
+/** @param back the service with the spec that it returns to */
+function rolledBack(tx: StoreTx, service: Service, back: Service, nowMs: number, routes: ServiceRoutes): Service {
+  checkRollback(tx, service, back.spec, routes)
   return {
-    ...service,
-    spec: previousSpec,
-    specVersion: service.previousSpecVersion,
-    previousSpecVersion: service.specVersion,
-    ...(spec === undefined ? {} : { previousSpec: spec }),
+    ...back,
+    ...historyAfter(tx, service, back.spec, nowMs),
     updateStatus: make('UpdateStatus', {
       state: 'rollback-started',
       startedAtMs: nowMs,

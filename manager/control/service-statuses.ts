@@ -41,7 +41,7 @@ function jobStatus(service: Service, tasks: readonly Task[]): ServiceStatus {
 }
 
 function countRunning(tasks: readonly Task[]): number {
-  return tasks.filter(task => isWanted(task) && stateOf(task) === 'running').length
+  return tasks.filter(task => isWanted(task) && stateOf(task) === 'running' && task.standby !== true).length
 }
 
 function isWanted(task: Task): boolean {

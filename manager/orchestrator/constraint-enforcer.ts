@@ -1,4 +1,5 @@
 import { nodeMeetsConstraints } from '../../src/api/swarm/constraint.ts'
+import { lastGoodOf } from '../../src/api/swarm/last-good.ts'
 import type { Node, Task } from '../../src/api/swarm/objects.ts'
 import { isOneOff } from '../../src/api/swarm/one-off.ts'
 import type { GenericResource } from '../../src/api/swarm/specs.ts'
@@ -21,7 +22,7 @@ export class ConstraintEnforcer implements Reconciler {
     const misfits = view
       .tasksOfNode(key)
       .filter(task => occupiesNode(task) && isTaskDesired(task) && !isOneOff(task))
-      .filter(task => !nodeMeetsConstraints(constraintsOf(view, task), node) || !left.takeIfFits(task))
+      .filter(task => !meetsConstraints(view, task, node) || !left.takeIfFits(task))
     const writes = misfits
       .slice(0, WRITES_PER_DECISION_MAX)
       .map(task => ({ action: 'update', kind: 'task', object: rejected(task, nowMs) }) as const)
@@ -37,9 +38,12 @@ export class ConstraintEnforcer implements Reconciler {
   }
 }
 
-function constraintsOf(view: StoreView, task: Task): readonly string[] {
+/** Until a new spec has run well, the constraints of the last good one suffice: the update moves the tasks safely. */
+function meetsConstraints(view: StoreView, task: Task, node: Node): boolean {
   const service = view.get('service', task.serviceId)
-  return (service?.spec?.task ?? task.spec)?.placement?.constraints ?? []
+  const good = service && lastGoodOf(service)?.spec?.task
+  const specs = [service?.spec?.task ?? task.spec, ...(good === undefined ? [] : [good])]
+  return specs.some(spec => nodeMeetsConstraints(spec?.placement?.constraints ?? [], node))
 }
 
 function rejected(task: Task, nowMs: number): Task {

@@ -3,7 +3,6 @@ import type { Task, TaskState } from '../../src/api/swarm/objects.ts'
 import { isTaskServing, occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
 import type { ServicePlan } from './service-plan.ts'
 import type { Slot } from './slots.ts'
-import { isTaskDirty } from './task-dirty.ts'
 import { act, dueToFailure, failedTask, monitorMsOf } from './update-status.ts'
 
 export const FAILURES: readonly TaskState[] = ['failed', 'rejected']
@@ -62,7 +61,7 @@ export interface Inherited {
 }
 
 /**
- * Scaling a service or changing its labels restarts its update. Tasks of the interrupted update that do not run yet
+ * Changing a service's labels or update config restarts its update. Tasks of the interrupted update that do not run yet
  * still count, or each restart would update another slot (D-883).
  */
 export function inheritedBy(plan: ServicePlan, split: readonly UpdateSlot[], ownIds: ReadonlySet<string>): Inherited {
@@ -75,10 +74,7 @@ export function inheritedBy(plan: ServicePlan, split: readonly UpdateSlot[], own
     if (task?.restart === undefined || clean.some(isTaskServing) || slot.tasks.some(({ id }) => ownIds.has(id)))
       continue
     const before = plan.task(task.restart.predecessorId)
-    const hasFailed =
-      before !== undefined &&
-      FAILURES.includes(stateOf(before)) &&
-      !isTaskDirty(plan.service, before, plan.node(before.nodeId))
+    const hasFailed = before !== undefined && FAILURES.includes(stateOf(before)) && !plan.isDirty(before)
     if (task.restart.byUpdate || hasFailed) waiting.push(task)
     if (hasFailed && (before.status?.appliedAtMs ?? 0) >= updateStatus.startedAtMs) failed.push(before)
   }

@@ -1,7 +1,8 @@
 import { compileConstraints } from '../../src/api/swarm/constraint.ts'
-import type { Node } from '../../src/api/swarm/objects.ts'
+import type { Node, Service } from '../../src/api/swarm/objects.ts'
 import { newTask } from './new-task.ts'
 import { isNodeLost } from './node-fitness.ts'
+import { templateForNewSlot } from './replacement-template.ts'
 import type { ServicePlan } from './service-plan.ts'
 import { slotFate, tendSlot } from './slot-restarts.ts'
 import type { Slot } from './slots.ts'
@@ -21,9 +22,10 @@ export function reconcileGlobal(plan: ServicePlan): void {
   const slots = plan.slots('node')
   const occupied = new Set(slots.filter(slot => slotFate(plan, slot) !== 'dead').map(slot => slot.nodeId))
   const open = [...nodes.values()].filter(node => isOpen(node) && isMet(node))
+  const template = templateForNewSlot(plan)
   for (const node of open) {
     if (plan.isFull) return
-    if (!occupied.has(node.id)) addTask(plan, node)
+    if (!occupied.has(node.id)) addTask(plan, template, node)
   }
   const openIds = new Set(open.map(node => node.id))
   // Nodes that return after the update has ended are updated at once, without an update status.
@@ -31,7 +33,7 @@ export function reconcileGlobal(plan: ServicePlan): void {
   const isImmediate = state === 'completed' || state === 'rollback-completed' || isScheduledRun(plan.service)
   updateSlots(
     plan,
-    slots.filter(slot => openIds.has(slot.nodeId) && occupied.has(slot.nodeId)),
+    plan.slots('node').filter(slot => openIds.has(slot.nodeId)),
     { isImmediate },
   )
 }
@@ -46,11 +48,11 @@ function tendNodeSlot(plan: ServicePlan, slot: Slot, node: Node | undefined, isM
   else if (isOpen(node)) tendSlot(plan, slot)
 }
 
-function addTask(plan: ServicePlan, node: Node): void {
+function addTask(plan: ServicePlan, service: Service, node: Node): void {
   plan.create(
     newTask({
       id: plan.createId(),
-      service: plan.service,
+      service,
       cluster: plan.cluster,
       nowMs: plan.nowMs,
       slot: 0,

@@ -1,6 +1,6 @@
 import { DRAIN_HEALTH_LIMIT_MS, DRAIN_PLACE_LIMIT_MS } from '../../src/api/swarm/defaults.ts'
 import type { Task } from '../../src/api/swarm/objects.ts'
-import { isTaskServing, serviceMode } from '../../src/api/swarm/task-state.ts'
+import { isTaskHealthy, isTaskServing, serviceMode } from '../../src/api/swarm/task-state.ts'
 import { besideTask } from './new-task.ts'
 import { isNodeDead } from './node-fitness.ts'
 import { templateFor } from './replacement-template.ts'
@@ -21,7 +21,7 @@ export function isLeaving(plan: ServicePlan, task: Task, slot: Slot): boolean {
     plan.service.spec?.update?.order === 'start-first' &&
     serviceMode(plan.service) === 'replicated' &&
     task.desiredState === 'running' &&
-    isTaskServing(task) &&
+    isTaskHealthy(task) &&
     shouldRestart(task, slot.tasks, { isJob: false })
   )
 }

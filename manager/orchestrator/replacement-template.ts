@@ -1,29 +1,38 @@
+import { hasFailedUpdate } from '../../src/api/swarm/checked-update.ts'
+import { withLastGoodSpec } from '../../src/api/swarm/last-good.ts'
 import type { Service, Task } from '../../src/api/swarm/objects.ts'
 import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
-import { isSameData } from './same-data.ts'
+import { occupiesSlot } from '../../src/api/swarm/task-state.ts'
+import { hasLastGoodSpec } from './fallback.ts'
 import type { ServicePlan } from './service-plan.ts'
-import { isTaskDirty } from './task-dirty.ts'
 
 /**
- * The template for a replacement of `task`: the current one, or the previous one if an update has not reached the slot
- * yet or is paused (D-882).
+ * The template for a replacement of `task`: the current one, or the last good one if an update has not reached the
+ * slot yet or is paused (D-882).
  */
 export function templateFor(plan: ServicePlan, task: Task): Service {
-  const { service } = plan
-  const { previousSpec, previousSpecVersion, updateStatus } = service
-  const state = updateStatus?.state ?? 'none'
-  const isOpen = state === 'none' || state === 'updating' || state === 'paused'
-  if (!isOpen || previousSpec === undefined || task.specVersion !== previousSpecVersion) return service
-  if (!isTaskDirty(service, task, plan.node(task.nodeId)) || !canStillRun(plan, previousSpec)) return service
-  return { ...service, spec: previousSpec, specVersion: previousSpecVersion }
+  const good = withLastGoodSpec(plan.service)
+  const isKept = good?.spec !== undefined && plan.isDirty(task) && hasLastGoodSpec(plan, task)
+  return isKept && canStillRun(plan, good.spec) ? good : plan.service
 }
 
-/** Secrets, configs and networks that only the previous spec uses may have been removed. */
+/**
+ * The template for a slot that scaling or a new node adds. After a failed update it is the last good one, provided that
+ * this version still runs: a service that has left it entirely may have converted its data.
+ */
+export function templateForNewSlot(plan: ServicePlan): Service {
+  if (!hasFailedUpdate(plan.service)) return plan.service
+  const good = plan.tasks().find(task => occupiesSlot(task) && hasLastGoodSpec(plan, task))
+  return good === undefined ? plan.service : templateFor(plan, good)
+}
+
+/** Secrets, configs and networks that only an earlier spec uses may have been removed. */
 function canStillRun(plan: ServicePlan, { task }: ServiceSpec): boolean {
   const container = task?.container
+  const networks = plan.service.spec?.task?.networks ?? []
   return (
     (container?.secrets ?? []).every(({ secretId }) => plan.has('secret', secretId)) &&
     (container?.configs ?? []).every(({ configId }) => plan.has('config', configId)) &&
-    isSameData(task?.networks ?? [], plan.service.spec?.task?.networks ?? [])
+    (task?.networks ?? []).every(({ target }) => networks.some(network => network.target === target))
   )
 }

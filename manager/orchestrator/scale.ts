@@ -1,9 +1,11 @@
 import type { Task } from '../../src/api/swarm/objects.ts'
+import { isRolling } from '../../src/api/swarm/checked-update.ts'
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import { compareClaims } from '../store/volume-records.ts'
 import { FAILURES } from './failed-slots.ts'
 import { newTask } from './new-task.ts'
+import { templateForNewSlot } from './replacement-template.ts'
 import type { ServicePlan } from './service-plan.ts'
 import { freeSlots, type SlotData } from './slot-data.ts'
 import { clearSlot } from './slot-restarts.ts'
@@ -16,25 +18,41 @@ import type { Slot } from './slots.ts'
 export function scaleSlots(plan: ServicePlan, occupied: readonly Slot[]): readonly Slot[] {
   const replicas = replicasOf(plan.service.spec)
   if (occupied.length <= replicas) {
-    if (occupied.length < replicas) fillSlots(plan, occupied, replicas - occupied.length)
-    return occupied
+    if (occupied.length === replicas) return occupied
+    fillSlots(plan, occupied, replicas - occupied.length)
+    return plan.slots('number')
   }
-  const ranked = rankSlots(occupied, plan.slotData())
-  for (const slot of ranked.slice(replicas)) {
+  const data = plan.slotData()
+  const ranked = rankSlots(occupied, data)
+  const kept = new Set(data === undefined ? keepFallback(plan, ranked, replicas) : ranked.slice(0, replicas))
+  for (const slot of ranked.filter(each => !kept.has(each))) {
     if (plan.isFull) break
     clearSlot(plan, slot.tasks)
   }
-  return ranked.slice(0, replicas).sort((a, b) => a.number - b.number)
+  return [...kept].sort((a, b) => a.number - b.number)
+}
+
+/**
+ * The slots that stay when the service is scaled down: first those with a task to fall back on. An update that is left
+ * with one replica keeps a second slot until its version has proved itself there, or has failed.
+ */
+function keepFallback(plan: ServicePlan, ranked: readonly Slot[], replicas: number): readonly Slot[] {
+  const isFallback = (slot: Slot): boolean => slot.live.some(task => plan.fallback.has(task))
+  const isUpdated = (slot: Slot): boolean => slot.live.some(task => !plan.isDirty(task))
+  const kept = ranked.toSorted((a, b) => Number(isFallback(b)) - Number(isFallback(a))).slice(0, replicas)
+  const needsTrial = replicas === 1 && isRolling(plan.service) && kept.every(isFallback) && !kept.some(isUpdated)
+  return needsTrial ? [...kept, ...ranked.filter(isUpdated).slice(0, 1)] : kept
 }
 
 function fillSlots(plan: ServicePlan, occupied: readonly Slot[], missing: number): void {
   const taken = new Set(occupied.map(slot => slot.number))
+  const service = templateForNewSlot(plan)
   for (const number of freeSlots(taken, missing, plan.slotData())) {
     if (plan.isFull) return
     plan.create(
       newTask({
         id: plan.createId(),
-        service: plan.service,
+        service,
         cluster: plan.cluster,
         nowMs: plan.nowMs,
         slot: number,
@@ -72,7 +90,7 @@ export function rankSlots(slots: readonly Slot[], data?: SlotData): Slot[] {
 }
 
 function rankedTask(slot: Slot): Task | undefined {
-  const running = slot.live.filter(task => stateOf(task) === 'running')
+  const running = slot.live.filter(task => stateOf(task) === 'running' && task.standby !== true)
   if (running.length === 1) return running[0]
   if (slot.tasks.some(task => FAILURES.includes(stateOf(task)))) return undefined
   const tasks = slot.live.length > 0 ? slot.live : slot.tasks.slice(-1)

@@ -1,10 +1,12 @@
 import { orReason } from '../../src/api/swarm/label-values.ts'
 import type { Cluster, Node, Service, Task, TaskState } from '../../src/api/swarm/objects.ts'
+import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
 import { compareTaskStates } from '../../src/api/swarm/task-state.ts'
 import { checkRollback } from '../control/check-spec.ts'
 import type { StoreView, StoreWrite } from '../store/object-store.ts'
 import type { Decision } from '../store/reconciler.ts'
 import { StartOrder } from '../start-order/start-order.ts'
+import { Fallback } from './fallback.ts'
 import { slotData, type SlotData } from './slot-data.ts'
 import { groupSlots, type Slot } from './slots.ts'
 import { isTaskDirty, type PlainSpecs } from './task-dirty.ts'
@@ -27,7 +29,7 @@ export class ServicePlan {
   readonly order: StartOrder | undefined
   /** Some tasks are marked as waiting for other services. */
   readonly hasWaiting: boolean
-  readonly plainSpecs: PlainSpecs = new Map()
+  readonly #plainSpecs: PlainSpecs = new Map()
   readonly #view: StoreView
   readonly #tasks: Map<string, Task>
   readonly #writes = new Map<string, StoreWrite>()
@@ -35,6 +37,7 @@ export class ServicePlan {
   #slots: { readonly by: 'number' | 'node'; readonly slots: readonly Slot[] } | undefined
   readonly #nodes = new Map<string, Node | undefined>()
   #service: Service
+  #fallback: Fallback | undefined
   #wakeAtMs = Infinity
 
   constructor(options: {
@@ -63,6 +66,10 @@ export class ServicePlan {
   get cluster(): Cluster | undefined {
     return this.#view.cluster()
   }
+  /** The old tasks that an update must not stop yet. Ask it before stopping a healthy task. */
+  get fallback(): Fallback {
+    return (this.#fallback ??= new Fallback(this))
+  }
   /**
    * True when the decision has enough writes. Steps check it between slots, so that the writes of one slot stay
    * together.
@@ -84,9 +91,13 @@ export class ServicePlan {
     return slotData(this.#view, this.#service)
   }
 
-  /** Why the service cannot return to its previous spec; undefined if it can. */
-  rollbackFault(): string | undefined {
-    return orReason(() => checkRollback(this.#view, this.#service)) ?? undefined
+  /** Why the service cannot return to an earlier spec; undefined if it can. */
+  rollbackFault(earlier: ServiceSpec | undefined): string | undefined {
+    return orReason(() => checkRollback(this.#view, this.#service, earlier)) ?? undefined
+  }
+
+  isDirty(task: Task): boolean {
+    return isTaskDirty(this.#service, task, this.node(task.nodeId), this.#plainSpecs)
   }
 
   has(kind: 'secret' | 'config', id: string): boolean {

@@ -124,6 +124,7 @@ function concernsService(view: StoreView, task: Task, old: Task | undefined): bo
   if ((old.volumes === undefined) !== (task.volumes === undefined)) return true
   if (task.restart?.excludesPredecessor === true && old.restart?.excludesPredecessor !== true) return true
   if (task.status?.fetched?.specVersion !== old.status?.fetched?.specVersion) return true
+  if (task.waitsFor !== old.waitsFor && wasUpdated(view.get('service', task.serviceId))) return true
   if (endsSparing(view, task, old)) return true
   const turnsUnhealthy = task.status?.leaving === true && old.status?.leaving !== true
   if (stateOf(task) === 'running' && (stateOf(old) !== 'running' || turnsUnhealthy))

@@ -1,12 +1,13 @@
 import { hasStopped, occupiesSlot } from '../../src/api/swarm/task-state.ts'
 import type { Task } from '../../src/api/swarm/objects.ts'
 import { shouldRestart } from './restart-policy.ts'
+import { hasLastGoodSpec } from './fallback.ts'
 import { isLeaving, leaveNode } from './leave-node.ts'
 import { moveTask } from './move-task.ts'
+import { templateFor } from './replacement-template.ts'
 import { isHeldBack, needsRestart, releaseTask, restartTask } from './restart-task.ts'
 import type { ServicePlan } from './service-plan.ts'
 import { type Slot, youngest } from './slots.ts'
-import { isTaskDirty } from './task-dirty.ts'
 
 /** Restarts failed tasks of one slot, and releases tasks whose restart delay is over. */
 export function tendSlot(plan: ServicePlan, slot: Slot): void {
@@ -21,9 +22,16 @@ export function tendSlot(plan: ServicePlan, slot: Slot): void {
       created.push(...[restartTask(plan, task, slot)].filter(made => made !== undefined))
   }
   for (const [at, task] of leaving.entries()) {
-    if (at === 0) leaveNode(plan, task, findSuccessor(plan, task, [...staying, ...created]))
-    else plan.desire(task, 'shutdown')
+    if (at > 0) plan.desire(task, 'shutdown')
+    else handOver(plan, task, [...staying, ...created])
   }
+}
+
+/** The last task to fall back on hands over to one of its own version. The update then tries its slot again. */
+function handOver(plan: ServicePlan, task: Task, others: readonly Task[]): void {
+  if (!plan.fallback.mayStop(task) && templateFor(plan, task) !== plan.service)
+    for (const other of others) if (!hasLastGoodSpec(plan, other)) plan.desire(other, 'shutdown')
+  leaveNode(plan, task, findSuccessor(plan, task, others))
 }
 
 /**
@@ -36,19 +44,19 @@ function findSuccessor(plan: ServicePlan, task: Task, others: readonly Task[]): 
     return other !== undefined && occupiesSlot(other) ? [other] : []
   })
   if (candidates.length === 0) return undefined
-  const isDirty = (each: Task): boolean => isTaskDirty(plan.service, each, plan.node(each.nodeId))
-  return candidates.find(other => !isDirty(other)) ?? (isDirty(task) ? candidates[0] : undefined)
+  return candidates.find(other => !plan.isDirty(other)) ?? (plan.isDirty(task) ? candidates[0] : undefined)
 }
 
 /**
  * The state of a slot. `finished`: no task is desired and the restart policy asks for none; it stays occupied until an
- * update. `dead`: no task is desired although the policy would restart it; it is cleared. A rollback replaces finished
- * tasks too, so they count as dead.
+ * update. `dead`: no task is desired although the policy would restart it; it is cleared. A rollback replaces tasks
+ * that had finished before it too, so they count as dead.
  */
 export function slotFate(plan: ServicePlan, slot: Slot): 'live' | 'finished' | 'dead' {
   if (slot.live.length > 0) return 'live'
-  if (plan.service.updateStatus?.state === 'rollback-started') return 'dead'
   const last = youngest(slot)
+  const { state, startedAtMs = 0 } = plan.service.updateStatus ?? {}
+  if (state === 'rollback-started' && (last?.meta?.createdAtMs ?? 0) < startedAtMs) return 'dead'
   return last !== undefined && !shouldRestart(last, slot.tasks, { isJob: false }) ? 'finished' : 'dead'
 }
 

@@ -1,4 +1,6 @@
-import type { Service, Task } from '../../src/api/swarm/objects.ts'
+import { hasUnfinishedUpdate } from '../../src/api/swarm/checked-update.ts'
+import { lastGoodAfterRestart } from '../../src/api/swarm/last-good.ts'
+import type { Task } from '../../src/api/swarm/objects.ts'
 import {
   isAtLeast,
   isAtMost,
@@ -49,7 +51,7 @@ export function followUpdates(plan: ServicePlan): void {
   const { service, order } = plan
   if (order === undefined || service.spec?.task === undefined || isJobMode(serviceMode(service))) return
   const { followedMs } = order
-  if (followedMs <= (service.followedUntilMs ?? 0) || isBusy(service)) return
+  if (followedMs <= (service.followedUntilMs ?? 0) || hasUnfinishedUpdate(service)) return
   const knowsOld = (task: Task): boolean =>
     occupiesSlot(task) && isAtLeast(stateOf(task), 'starting') && (task.meta?.createdAtMs ?? 0) < followedMs
   if (!plan.tasks().some(knowsOld)) return plan.updateService({ ...service, followedUntilMs: followedMs })
@@ -60,10 +62,8 @@ export function followUpdates(plan: ServicePlan): void {
     specVersion: service.meta?.version ?? 0,
     previousSpec: service.spec,
     previousSpecVersion: service.specVersion,
+    previousSpecFailed: undefined,
+    lastGood: lastGoodAfterRestart(service),
     followedUntilMs: followedMs,
   })
-}
-
-function isBusy({ updateStatus }: Service): boolean {
-  return ['updating', 'paused', 'rollback-started', 'rollback-paused'].includes(updateStatus?.state ?? 'none')
 }

@@ -4,7 +4,7 @@ import type { Node, Service, Task } from '../../src/api/swarm/objects.ts'
 import type { EndpointSpec, RestartPolicy, TaskSpec } from '../../src/api/swarm/specs.ts'
 import { plainTaskSpec } from '../../src/api/swarm/plain-task-spec.ts'
 import { isAtLeast, isTerminal, stateOf } from '../../src/api/swarm/task-state.ts'
-import { isSameData } from './same-data.ts'
+import { isSameData } from '../../src/base/same-data.ts'
 
 /** A cache for callers that ask about many tasks, which share their templates. */
 export type PlainSpecs = Map<TaskSpec, TaskSpec>

@@ -92,8 +92,13 @@ function beyondHistory(view: StoreView, service: Service, tasks: readonly Task[]
       .slice(0, -1)
       .filter(task => !occupiesSlot(task) && hasStopped(task) && !isWatched(service, task))
     const excess = slot.tasks.length - limit
-    return excess <= 0 ? [] : stopped.slice(0, excess)
+    return stopped.filter((task, at) => at < excess || isBlank(task))
   })
+}
+
+/** Whether the task was replaced before anything happened to it, so that it would only clutter `service ps`. */
+function isBlank(task: Task): boolean {
+  return !isAtLeast(stateOf(task), 'assigned') && !task.status?.err && task.waitsFor === undefined
 }
 
 /** With a limit on restarts, the history has to include the first task and all its replacements. */

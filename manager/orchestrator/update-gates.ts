@@ -18,6 +18,11 @@ export function failingTasks(plan: ServicePlan): readonly FailingTask[] {
   return isChecked(plan) ? (plan.service.updateStatus?.responses?.failing ?? []) : []
 }
 
+/** Whether the responses of some new tasks are mostly errors, although they have not failed for that yet. */
+export function hasDoubtedTasks(plan: ServicePlan): boolean {
+  return isChecked(plan) && (plan.service.updateStatus?.responses?.doubted ?? 0) > 0
+}
+
 /** The status message of an update that must neither take a further slot nor complete; undefined if it may. */
 export function awaitedResponses(plan: ServicePlan, config: EffectiveUpdateConfig): string | undefined {
   const { responses, dirtySlotsTotal = 0 } = plan.service.updateStatus ?? {}

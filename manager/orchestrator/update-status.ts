@@ -1,8 +1,8 @@
 import type { EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
+import { withLastGoodSpec } from '../../src/api/swarm/last-good.ts'
 import type { Service, Task, UpdateState, UpdateStatus } from '../../src/api/swarm/objects.ts'
 import { isTerminal, stateOf } from '../../src/api/swarm/task-state.ts'
-import { httpErrorsIn } from '../../src/api/swarm/update-messages.ts'
 import type { ServicePlan } from './service-plan.ts'
 
 const IN_PROGRESS = 'update in progress'
@@ -28,44 +28,21 @@ export function startUpdate(plan: ServicePlan, dirtySlots: number): void {
   }
 }
 
-/** Shows in the status what the update waits for, if anything. */
+/** Shows in the status what the update waits for, if anything. Its progress deadline starts again after a wait. */
 export function noteWait(plan: ServicePlan, message = IN_PROGRESS): void {
   const status = plan.service.updateStatus
-  if (status?.state === 'updating' && status.message !== message) setStatus(plan, { ...status, message })
-}
-
-/** Completes the update after one more monitor period without failures, or at once if it had nothing to do. */
-export function complete(plan: ServicePlan, config: EffectiveUpdateConfig): void {
-  const status = plan.service.updateStatus
-  if (status === undefined) return
-  const monitorMs = status.dirtySlotsTotal === 0 ? 0 : monitorMsOf(config)
-  const replacedAtMs = status.allReplacedAtMs || plan.nowMs
-  if (replacedAtMs + monitorMs > plan.nowMs) {
-    if (status.allReplacedAtMs === 0) setStatus(plan, { ...status, allReplacedAtMs: plan.nowMs })
-    plan.wakeAt(replacedAtMs + monitorMs)
-    return
-  }
-  const isRollback = status.state === 'rollback-started'
-  // No task has failed that could tell this reason.
-  const reason = httpErrorsIn(status.message) === undefined ? '' : `; ${status.message}`
-  setStatus(plan, {
-    ...status,
-    state: isRollback ? 'rollback-completed' : 'completed',
-    message: isRollback ? `rollback completed${reason}` : 'update completed',
-    completedAtMs: plan.nowMs,
-    allReplacedAtMs: replacedAtMs,
-  })
+  if (status?.state === 'updating' && status.message !== message)
+    setStatus(plan, { ...status, message, progressAtMs: plan.nowMs })
 }
 
 /**
- * Pauses or rolls back an update with too many failed tasks. A rollback is never rolled back, and without a previous
- * spec, or with one that an update would be refused for, the update is paused.
+ * Pauses or rolls back an update that has failed. A rollback is never rolled back, and without a good spec to return
+ * to, or with one that an update would be refused for, the update is paused.
  */
 export function act(plan: ServicePlan, action: 'pause' | 'rollback', because: string): void {
   const isRollback = plan.service.updateStatus?.state === 'rollback-started'
   if (isRollback) setState(plan, 'rollback-paused', `rollback paused ${because}`)
-  else if (action === 'pause' || plan.service.previousSpec === undefined)
-    setState(plan, 'paused', `update paused ${because}`)
+  else if (action === 'pause') setState(plan, 'paused', `update paused ${because}`)
   else rollBack(plan, because)
 }
 
@@ -74,17 +51,22 @@ export function dueToFailure(task: Task): string {
 }
 
 function rollBack(plan: ServicePlan, because: string): void {
-  const { previousSpec, previousSpecVersion, updateStatus, spec: _, ...rest } = plan.service
-  if (previousSpec === undefined || updateStatus === undefined) return
-  const fault = plan.rollbackFault()
-  if (fault !== undefined) return setState(plan, 'paused', `update paused ${because}; ${fault}`)
-  const message = `update rolled back ${because}`
+  const good = withLastGoodSpec(plan.service)
+  const fault = good === undefined ? 'no other version has run well' : plan.rollbackFault(good.spec)
+  if (good?.updateStatus === undefined || fault !== undefined)
+    return setState(plan, 'paused', `update paused ${because}; ${fault}`)
+  const { previousSpec: _, previousSpecFailed: _failed, updateStatus, ...rest } = good
   const service: Service = {
     ...rest,
-    spec: previousSpec,
-    specVersion: previousSpecVersion,
     previousSpecVersion: 0,
-    updateStatus: { ...updateStatus, state: 'rollback-started', message, dirtySlotsTotal: 0, allReplacedAtMs: 0 },
+    updateStatus: {
+      ...updateStatus,
+      state: 'rollback-started',
+      message: `update rolled back ${because}`,
+      dirtySlotsTotal: 0,
+      allReplacedAtMs: 0,
+      progressAtMs: plan.nowMs,
+    },
   }
   plan.updateService(new ServiceRoutes().withTimes(service, plan.service, plan.cluster, plan.nowMs))
   plan.wakeAt(plan.nowMs)

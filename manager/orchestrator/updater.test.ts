@@ -34,7 +34,7 @@ async function failAllB(world: TaskWorld): Promise<void> {
   await world.settle()
 }
 
-test('an update by default goes slot by slot, stop-first, and completes a monitor period later', async () => {
+test('an update by default goes slot by slot, stop-first, and waits a monitor period after the first and the last', async () => {
   const world = await running({ replicated: { replicas: 3 } })
   await world.updateService(withImage('b'))
   await world.settle()
@@ -44,7 +44,10 @@ test('an update by default goes slot by slot, stop-first, and completes a monito
   )
   assert.equal(imagesOf(world), 'aab')
   assert.equal(world.live().find(task => task.spec?.container?.image === 'b')?.desiredState, 'ready')
-  await world.run()
+  await world.advance(4_999)
+  assert.equal(imagesRunning(world), 'aab')
+  assert.equal(world.service().updateStatus?.message, 'update waits until a new task has run for 5s')
+  await world.advance(1)
   assert.equal(imagesRunning(world), 'bbb')
   assert.equal(world.service().updateStatus?.state, 'updating')
   await world.advance(4_999)
@@ -57,10 +60,12 @@ test('an update by default goes slot by slot, stop-first, and completes a monito
   )
 })
 
-test('parallelism 0 updates all slots at once; otherwise the delay follows each updated slot', async () => {
+test('parallelism 0 updates all slots but the last at once; otherwise the delay follows each updated slot', async () => {
   const all = await running({ replicated: { replicas: 3 }, update: { parallelism: 0 } })
   await all.updateService(withImage('b'))
   await all.settle()
+  assert.equal(imagesOf(all), 'abb')
+  await all.advance(5_000)
   assert.equal(imagesOf(all), 'bbb')
   const two = await running({ replicated: { replicas: 5 }, update: { parallelism: 2, delayNs: 10e9 } })
   await two.updateService(withImage('b'))
@@ -173,7 +178,7 @@ test('start-first keeps the old task while the new one is unhealthy', async () =
   // The manager was away while the task was healthy: it gets both changes at once.
   await world.turnUnhealthy({ ...created, nodeId: 'n1', status: { ...created.status, state: 'running' } })
   await world.settle()
-  assert.equal(imagesOf(world), 'ab')
+  assert.equal(imagesRunning(world), 'a')
   assert.equal(world.service().updateStatus?.state, 'paused')
 })
 

@@ -1,18 +1,22 @@
+import { hasFailedUpdate, isRolling } from '../../src/api/swarm/checked-update.ts'
 import type { EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
 import type { Service, Task } from '../../src/api/swarm/objects.ts'
-import { isTaskServing, isTerminal, occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
-import { dueToHttpErrors } from '../../src/api/swarm/update-messages.ts'
+import { isTaskHealthy, isTerminal, occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
+import { dueToHttpErrors, waitsForProof } from '../../src/api/swarm/update-messages.ts'
+import { goDuration } from '../../src/base/duration.ts'
 import { awaitedImages } from './awaited-images.ts'
 import { awaitsRecovery, inheritedBy, type UpdateSlot } from './failed-slots.ts'
 import { isLeaving } from './leave-node.ts'
 import { newTask } from './new-task.ts'
+import { retireReplaced } from './retire-replaced.ts'
 import type { ServicePlan } from './service-plan.ts'
 import { type Slot, youngest } from './slots.ts'
-import { isSpared, stopForSuccessors } from './spared-tasks.ts'
-import { isTaskDirty, lacksIngress } from './task-dirty.ts'
+import { isSpared } from './spared-tasks.ts'
+import { lacksIngress } from './task-dirty.ts'
 import { configOf } from './update-config.ts'
 import { awaitedResponses, failingTasks, firstLookMs, pauseAsAsked, slotsBeforePause } from './update-gates.ts'
-import { act, complete, dueToFailure, failedTask, monitorMsOf, noteWait, startUpdate } from './update-status.ts'
+import { acceptWithoutUpdate, complete, enforceDeadline } from './update-progress.ts'
+import { act, dueToFailure, failedTask, monitorMsOf, noteWait, startUpdate } from './update-status.ts'
 
 /**
  * Replaces outdated tasks a few slots at a time, and watches for failures. All state is in the service's update status
@@ -25,16 +29,15 @@ export function updateSlots(
   slots: readonly Slot[],
   { isImmediate }: { readonly isImmediate: boolean },
 ): void {
-  if (plan.service.updateStatus === undefined && slots.every(slot => isCurrent(plan.service, slot))) return
+  const { updateStatus, lastGood } = plan.service
+  if (updateStatus === undefined && lastGood === undefined && slots.every(slot => isCurrent(plan.service, slot))) return
   const split = slots.map(slot => splitSlot(plan, slot))
-  for (const slot of split) retireReplaced(plan, slot)
+  retireReplaced(plan, split)
   const own = ownTasks(plan)
-  const ownIds = new Set(own.map(({ id }) => id))
   const judged = withoutAcceptedFailures(plan, own)
-  // A resume tries again where a task was rejected: its image may be there now.
-  const tried = new Set([...judged, ...own.filter(task => stateOf(task) !== 'rejected')].map(({ id }) => id))
-  // Each slot is tried once: if a start-first task fails and is not restarted, the old one stays. The HTTP ingress may
-  // have been turned on after the update.
+  // Each slot is tried once, and again after a resume: if a start-first task fails and is not restarted, the old one
+  // stays. The HTTP ingress may have been turned on after the update.
+  const tried = new Set(judged.filter(hasEndedByItself).map(({ id }) => id))
   const pending = split.filter(
     ({ slot, clean, dirty }) =>
       clean.length === 0 &&
@@ -43,22 +46,30 @@ export function updateSlots(
   )
   if (isImmediate) {
     for (const slot of pending) if (!plan.isFull) replace(plan, slot, 'stop-first')
-    return
+    return acceptWithoutUpdate(plan, split)
   }
-  if (plan.service.updateStatus === undefined && pending.length === 0) return
-  startUpdate(plan, pending.length)
-  const state = plan.service.updateStatus?.state
+  startUpdate(plan, pending.length + split.filter(({ clean, dirty }) => clean.length > 0 && dirty.length > 0).length)
+  acceptWithoutUpdate(plan, split)
+  if (plan.service.updateStatus === undefined) return
   const config = configOf(plan.service)
-  if (state === 'paused' || state === 'rollback-paused') {
+  if (plan.service.updateStatus.state.endsWith('paused')) {
     // The monitor period of a task that starts during the pause must not begin at the resume.
-    if (plan.service.updateStatus?.pausedByUser === true) noteRunning(plan, own, monitorMsOf(config))
+    if (!hasFailedUpdate(plan.service)) noteRunning(plan, own, monitorMsOf(config))
     return
   }
-  const isRolling = state === 'updating' || state === 'rollback-started'
-  const inherited = inheritedBy(plan, split, ownIds)
-  if (isRolling && stopsForFailure(plan, judged, withoutAcceptedFailures(plan, inherited.failed), config)) return
-  if (isRolling && awaitsRecovery(plan, split, judged, config)) return noteRunning(plan, own, monitorMsOf(config))
-  rollOn(plan, split, { own, pending, config, isRolling, inherited: inherited.waiting.length })
+  const inherited = inheritedBy(plan, split, new Set(own.map(({ id }) => id)))
+  const failed = withoutAcceptedFailures(plan, inherited.failed)
+  if (isRolling(plan.service) && stopsForFailure(plan, judged, failed, config)) return
+  noteRunning(plan, own, monitorMsOf(config))
+  const isRecovering = isRolling(plan.service) && awaitsRecovery(plan, split, judged, config)
+  if (!isRecovering) rollOn(plan, split, { own: ownTasks(plan), pending, config, inherited: inherited.waiting.length })
+  // Other services have deadlines of their own, and a job may take as long as it needs.
+  if (isRolling(plan.service) && awaitedServices(plan, split, pending) === undefined)
+    enforceDeadline(plan, split, ownTasks(plan), config)
+}
+
+function hasEndedByItself(task: Task): boolean {
+  return ['complete', 'failed', 'rejected'].includes(stateOf(task))
 }
 
 /** Whether the change is a scheduled run, which needs no rolling update and may end. */
@@ -69,7 +80,8 @@ export function isScheduledRun({ schedule, specVersion }: Service): boolean {
 /** A quick check for the common case, without a look at specs. */
 function isCurrent(service: Service, slot: Slot): boolean {
   const task = slot.live[0] ?? youngest(slot)
-  return slot.live.length <= 1 && task?.specVersion === service.specVersion && !lacksIngress(service, task)
+  const isOnly = slot.live.length <= 1 && task?.standby !== true
+  return isOnly && task?.specVersion === service.specVersion && !lacksIngress(service, task)
 }
 
 /** Omits the tasks whose last status is from before a user resumed the update in spite of its failures. */
@@ -93,76 +105,87 @@ function ownTasks(plan: ServicePlan): Task[] {
 
 function splitSlot(plan: ServicePlan, slot: Slot): UpdateSlot {
   const candidates = slot.live.length > 0 ? slot.live : [youngest(slot)].filter(task => task !== undefined)
-  const isDirty = (task: Task): boolean => isTaskDirty(plan.service, task, plan.node(task.nodeId), plan.plainSpecs)
+  const isDirty = (task: Task): boolean => plan.isDirty(task)
   return { slot, clean: candidates.filter(task => !isDirty(task)), dirty: candidates.filter(isDirty) }
-}
-
-/**
- * Stops the old tasks of a slot once the new one runs; with stop-first, or without room for both, as soon as the new
- * one exists. Of two new tasks the running one stays, unless its node is being drained.
- */
-function retireReplaced(plan: ServicePlan, { slot, clean, dirty }: UpdateSlot): void {
-  if (clean.length === 0) return
-  const staying = clean.length === 1 ? clean : clean.filter(task => !isLeaving(plan, task, slot))
-  const kept = staying.find(isTaskServing) ?? staying[0]
-  for (const task of staying) if (task !== kept) plan.desire(task, 'shutdown')
-  const isStopFirst = configOf(plan.service).order === 'stop-first' || clean.some(hasNoPlaceBeside)
-  if (isStopFirst || clean.some(task => isTaskServing(task) && occupiesSlot(task))) {
-    for (const task of dirty) stopForSuccessors(plan, task, clean)
-  }
-}
-
-/**
- * The scheduler found no room for the task until its predecessor stops: a host port is taken, or the maximum per node
- * is reached.
- */
-function hasNoPlaceBeside(task: Task): boolean {
-  return stateOf(task) === 'pending' && task.restart?.excludesPredecessor === true
 }
 
 interface Rollout {
   readonly own: readonly Task[]
   readonly pending: readonly UpdateSlot[]
   readonly config: EffectiveUpdateConfig
-  readonly isRolling: boolean
   readonly inherited: number
 }
 
 function rollOn(plan: ServicePlan, split: readonly UpdateSlot[], rollout: Rollout): void {
-  const { own, config, isRolling, inherited } = rollout
+  const { own, config, inherited } = rollout
   // Tasks that never started can be replaced at once.
   const unused = rollout.pending.filter(({ dirty }) => dirty.every(task => task.waitsFor !== undefined))
   for (const slot of unused) if (!plan.isFull) replace(plan, slot, 'stop-first')
   const pending = unused.length === 0 ? rollout.pending : rollout.pending.filter(slot => !unused.includes(slot))
-  noteRunning(plan, own, monitorMsOf(config))
-  const noted = own.map(task => plan.task(task.id) ?? task)
   const isFirstStep = own.length <= config.parallelism && pending.length > 0
-  const busy = countBusy(plan, noted, Math.max(config.delayMs, isFirstStep ? firstLookMs(plan) : 0))
-  const free = config.parallelism === 0 ? Infinity : config.parallelism - busy
-  const wait = (pending.length > 0 ? awaitedServices(plan) : undefined) ?? awaitedResponses(plan, config)
+  const busy = countBusy(plan, own, Math.max(config.delayMs, isFirstStep ? firstLookMs(plan) : 0))
+  const step = config.parallelism || Infinity
+  const wait = awaitedServices(plan, split, pending) ?? awaitedResponses(plan, config)
   // With start-first the old task serves during the pull, and the new one may go to another node.
   const fetching = config.order === 'stop-first' ? awaitedImages(plan, pending) : undefined
-  noteWait(plan, wait ?? fetching?.message)
-  if (wait !== undefined) return
+  if (wait !== undefined) return noteWait(plan, wait)
   const beforePause = slotsBeforePause(plan, split)
+  const failed = new Set(own.filter(task => failedTask(plan, task, monitorMsOf(config))).map(({ id }) => id))
+  const tolerated = new Set(split.filter(({ slot }) => slot.tasks.some(({ id }) => failed.has(id))))
+  const onTrial = split.filter(
+    slot => slot.clean.some(task => task.restart !== undefined) && !tolerated.has(slot),
+  ).length
+  // Where the old task stops first, one step is enough to try the new version. The only replica has to make room.
+  const isDisruptive = split.length > 1 && (config.order === 'stop-first' || own.some(excludesPredecessor))
   let started = 0
-  // Slots without a running task first: replacing them interrupts nothing.
-  const serves = ({ dirty }: UpdateSlot): boolean => dirty.some(isTaskServing)
-  for (const slot of pending.toSorted((a, b) => Number(serves(a)) - Number(serves(b)))) {
-    if (started >= beforePause || started >= free - (serves(slot) ? inherited : 0) || plan.isFull) break
-    if (fetching !== undefined && serves(slot)) break
+  for (const slot of pending.toSorted((a, b) => valueOf(plan, a) - valueOf(plan, b))) {
+    const serves = slot.dirty.some(isTaskHealthy)
+    if (started >= beforePause || started >= step - busy - (serves ? inherited : 0) || plan.isFull) break
+    if (fetching !== undefined && serves) break
+    const mayStop = (task: Task): boolean =>
+      !plan.fallback.has(task) || (onTrial + started < step && plan.fallback.mayStop(task))
+    if ((isDisruptive && !slot.dirty.every(mayStop)) || isHandingOver(plan, slot)) continue
     replace(plan, slot, config.order)
     started++
   }
-  const isTwofold = split.some(({ slot, clean, dirty }) => clean.length > 0 && dirty.length > 0 && slot.live.length > 1)
-  if (!isRolling || busy > 0 || isTwofold) return
-  if (pending.length === 0) complete(plan, config)
-  else if (beforePause === 0) pauseAsAsked(plan, { own: noted, slots: split.length, left: pending.length }, config)
+  const isIdle =
+    started === 0 && own.every(task => !occupiesSlot(task) || isTaskHealthy(task) || excludesPredecessor(task))
+  const awaitsProof = isIdle && split.some(({ dirty }) => dirty.some(task => plan.fallback.has(task)))
+  noteWait(
+    plan,
+    fetching?.message ?? (awaitsProof && onTrial > 0 ? waitsForProof(goDuration(config.monitorMs * 1e6)) : undefined),
+  )
+  if (!isRolling(plan.service) || busy > 0 || unused.length > 0) return
+  if (pending.length === 0) complete(plan, split, tolerated, config)
+  else if (beforePause === 0 && split.every(({ clean, dirty }) => clean.length === 0 || dirty.length === 0))
+    pauseAsAsked(plan, { own, slots: split.length, left: pending.length }, config)
+}
+
+/** The order in which slots are replaced: first those where that interrupts nothing, last those to fall back on. */
+function valueOf(plan: ServicePlan, { dirty }: UpdateSlot): number {
+  return Number(dirty.some(isTaskHealthy)) + Number(dirty.some(task => plan.fallback.has(task)))
+}
+
+function excludesPredecessor({ restart }: Task): boolean {
+  return restart?.excludesPredecessor === true
+}
+
+/** Whether an old task on a drained node waits for its successor of the same version. */
+function isHandingOver(plan: ServicePlan, { slot, dirty }: UpdateSlot): boolean {
+  return dirty.length > 1 && dirty.some(task => isLeaving(plan, task, slot) && plan.fallback.has(task))
 }
 
 /** The status message of an update that waits for other services. */
-function awaitedServices(plan: ServicePlan): string | undefined {
-  const awaited = plan.order?.awaitedByUpdate(plan.service.updateStatus)
+function awaitedServices(
+  plan: ServicePlan,
+  split: readonly UpdateSlot[],
+  pending: readonly UpdateSlot[],
+): string | undefined {
+  if (plan.order === undefined) return undefined
+  const awaited =
+    pending.length > 0
+      ? plan.order.awaitedByUpdate(plan.service.updateStatus)
+      : split.flatMap(({ clean }) => clean).find(task => task.waitsFor !== undefined)?.waitsFor
   return awaited === undefined ? undefined : `update waits for ${awaited}`
 }
 
@@ -228,7 +251,8 @@ function stopsForFailure(
 function replace(plan: ServicePlan, { slot, dirty }: UpdateSlot, order: 'stop-first' | 'start-first'): void {
   const isStartFirst = order === 'start-first'
   // An interrupted update may have left two old tasks: the running one counts.
-  const predecessor = dirty.find(task => stateOf(task) === 'running') ?? dirty.at(-1)
+  const predecessor =
+    dirty.find(task => plan.fallback.has(task)) ?? dirty.find(task => stateOf(task) === 'running') ?? dirty.at(-1)
   for (const task of dirty)
     if (isStartFirst ? task !== predecessor : !isSpared(plan, task)) plan.desire(task, 'shutdown')
   plan.create(

@@ -1,3 +1,4 @@
+import { reachableSpecsOf } from '../../src/api/swarm/last-good.ts'
 import type { TaskSpec } from '../../src/api/swarm/specs.ts'
 import { hasStopped } from '../../src/api/swarm/task-state.ts'
 import { blobIdsOf, blobIdsOfStack, isBlobNeeded, isEarlierVersion, type BlobKind } from '../store/blob-versions.ts'
@@ -23,10 +24,8 @@ export class VersionReaper implements Reconciler {
 
   /** Versions that the service, stack or task used before the change, perhaps as the last one. */
   *keysOf(change: StoreChange, view: StoreView): Iterable<string> {
-    if (change.kind === 'service' && change.old !== undefined) {
-      yield* earlierVersionsIn(view, change.old.spec?.task)
-      yield* earlierVersionsIn(view, change.old.previousSpec?.task)
-    }
+    if (change.kind === 'service' && change.old !== undefined)
+      for (const { task } of reachableSpecsOf(change.old)) yield* earlierVersionsIn(view, task)
     if (change.kind === 'stack' && change.old !== undefined)
       for (const kind of KINDS) yield* earlierVersionsOf(view, kind, blobIdsOfStack(change.old, kind))
     if (change.kind === 'task' && (change.action === 'remove' || hasStopped(change.object)))

@@ -1,4 +1,5 @@
 import { familiarRepository, parseReference, referenceKey } from '../../src/api/engine/image-reference.ts'
+import { reachableSpecsOf } from '../../src/api/swarm/last-good.ts'
 import type { PushedImage } from '../../src/api/swarm/objects.ts'
 import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
 import { imagesOfTask } from '../../src/api/swarm/task-images.ts'
@@ -138,7 +139,7 @@ function selectorOf(reference: string): (image: PushedImage) => boolean {
 
 /** The specs that services run or would roll back to. */
 function serviceSpecs(view: StoreView): readonly ServiceSpec[] {
-  return view.list('service').flatMap(({ spec, previousSpec }) => [spec ?? [], previousSpec ?? []].flat())
+  return view.list('service').flatMap(reachableSpecsOf)
 }
 
 /** Those, and the specs in the revisions of stacks. */

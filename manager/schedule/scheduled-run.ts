@@ -1,4 +1,5 @@
 import { restartPolicyOf } from '../../src/api/swarm/defaults.ts'
+import { lastGoodAfterRestart } from '../../src/api/swarm/last-good.ts'
 import type { ScheduleStatus, Service } from '../../src/api/swarm/objects.ts'
 import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
 import { isJobMode, serviceMode } from '../../src/api/swarm/task-state.ts'
@@ -23,6 +24,7 @@ export function startRun(service: Service, replicas: number, nowMs: number): Ser
       ...(spec.replicated !== undefined && { replicated: { replicas } }),
     },
     specVersion: service.meta?.version ?? 0,
+    ...(!isMeantToEnd(spec) && { lastGood: lastGoodAfterRestart(service) }),
   }
 }
 

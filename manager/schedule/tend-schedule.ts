@@ -1,6 +1,6 @@
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
 import type { ScheduleStatus, Service } from '../../src/api/swarm/objects.ts'
-import { hasStopped, serviceMode } from '../../src/api/swarm/task-state.ts'
+import { hasStopped, isJobMode, serviceMode } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { tryScheduleLabels, type ScheduleSettings } from './schedule-labels.ts'
 import { isMeantToEnd, noteRun, startRun } from './scheduled-run.ts'
@@ -74,6 +74,13 @@ function runDue(
     return withStatus(service, { ...next, message: `missed the run of ${dueText}: no manager could start it` })
   if (settings.skipsRunning && view.tasksOfService(service.id).some(task => !hasStopped(task)))
     return withStatus(service, { ...next, message: `skipped the run of ${dueText}: the one before still ran` })
+  // The restart of a server would end the pause, and carry the paused version to further replicas.
+  if (
+    service.updateStatus?.state.endsWith('paused') === true &&
+    !isMeantToEnd(service.spec) &&
+    !isJobMode(serviceMode(service))
+  )
+    return withStatus(service, { ...next, message: `skipped the run of ${dueText}: an update is paused` })
   const run = startRun(service, settings.replicas, nowMs)
   return withStatus(run, noteRun(next, run, nowMs))
 }

@@ -1,5 +1,4 @@
 import { make } from '../../src/api/codec/codec.ts'
-import { awaitsApproval } from '../../src/api/swarm/checked-update.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { Service } from '../../src/api/swarm/objects.ts'
 import type { PortConfig, ServiceSpec } from '../../src/api/swarm/specs.ts'
@@ -85,22 +84,20 @@ function updateOne(tx: StoreTx, before: Service, spec: ServiceSpec, { nowMs, rou
   const isSame = !hasNewBlobs && isSameContent(plain(askedSpec(tx, before)), plain(askedSpec(tx, { ...before, spec })))
   const auth = spec.task?.container?.registryAuth ?? ''
   const isAuthKept = auth === '' || auth === before.spec?.task?.container?.registryAuth
-  // As with the stock CLI, each deployment runs jobs again and resumes a paused update.
-  const isStopped = before.updateStatus?.state === 'paused' || before.updateStatus?.state === 'rollback-paused'
-  if (isSame && isAuthKept && !isStopped && !isJobMode(serviceMode(before)))
-    return stackChange({ kind: 'service', id, name })
+  // As with the stock CLI, each deployment runs jobs again.
+  if (isSame && isAuthKept && !isJobMode(serviceMode(before))) return stackChange({ kind: 'service', id, name })
+  // The service's history must keep the ports that giveUpPorts() has taken from its spec.
+  const present = tx.get('service', id) ?? before
+  if (!isSameContent(present.spec, before.spec)) tx.update('service', { ...present, spec: before.spec })
   const version = tx.get('service', id)?.meta?.version ?? 0
   const request = make('UpdateObjectRequest', { kind: 'service', id, version, spec: { service: spec } })
   updateService(tx, request, nowMs, routes, planned)
   const updated = tx.get('service', id)
-  if (updated !== undefined)
+  // The object may have an uncommitted version, which cannot be used as the spec version of a new update.
+  if (updated !== undefined && updated.updateStatus === undefined)
     tx.update('service', {
       ...updated,
-      // The object may have an uncommitted version, which cannot be used as a spec version.
       specVersion: Math.max(tx.version, before.specVersion + 1, before.previousSpecVersion + 1),
-      ...(before.spec !== undefined && { previousSpec: before.spec }),
-      // The previous spec skips the version whose update had been paused.
-      ...(((isSame && isStopped) || awaitsApproval(before)) && previousOf(before)),
     })
   if (isSame) return stackChange({ kind: 'service', id, name })
   return stackChange({
@@ -112,10 +109,6 @@ function updateOne(tx: StoreTx, before: Service, spec: ServiceSpec, { nowMs, rou
     after: shownSpec(tx, id),
     dataChanged: hasNewBlobs,
   })
-}
-
-function previousOf({ previousSpec, previousSpecVersion }: Service): Partial<Service> {
-  return { previousSpecVersion, ...(previousSpec !== undefined && { previousSpec }) }
 }
 
 function refuseOtherMode(before: Service, spec: ServiceSpec): void {

@@ -2,7 +2,7 @@ import type { Service, StackCommit, StackRevision } from '../../src/api/swarm/ob
 import type { Annotations, ConfigSpec, SecretSpec, ServiceSpec } from '../../src/api/swarm/specs.ts'
 import type { ChangeStackRequest, StackChange, StackContent } from '../../src/api/swarm/stacks.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
-import { AFTER_FAILURE, STACK_LABEL } from '../../src/api/swarm/stack.ts'
+import { AFTER_FAILURE, NOTED_MESSAGE, STACK_LABEL } from '../../src/api/swarm/stack.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { checkNewCertificate } from '../control/check-own-certificates.ts'
 import { keepUpdatedImage } from '../control/keep-updated-image.ts'
@@ -66,10 +66,11 @@ export function applyStack(
   for (const spec of content.configs) changes.push(applyBlob(tx, 'config', spec, nextId()))
   for (const spec of content.clusterVolumes) changes.push(applyClusterVolume(tx, spec, nextId()))
   const kept = (spec: ServiceSpec): ServiceSpec => keepUpdatedImage(spec, tx.findByName('service', nameOf({ spec })))
+  const restored = (spec: ServiceSpec): ServiceSpec => keepScaling(tx, request, spec)
   changes.push(
     ...applyServices(
       tx,
-      revision === undefined ? content.services.map(kept) : content.services,
+      revision === undefined ? content.services.map(kept) : content.services.map(restored),
       services,
       nextId,
       nowMs,
@@ -89,6 +90,18 @@ export function applyStack(
     file: content.file,
     commit: content.commit,
   }
+}
+
+/** A rollback from a failed deployment undoes that deployment, but not the scaling that somebody has done since. */
+function keepScaling(view: StoreView, request: ChangeStackRequest, spec: ServiceSpec): ServiceSpec {
+  const name = nameOf({ spec })
+  const failed = view.get('stack', request.name)?.revisions.findLast(({ message }) => message !== NOTED_MESSAGE)
+  if (request.afterFailure !== true && failed?.unconfirmed !== true) return spec
+  const deployed = failed?.services.find(each => nameOf({ spec: each }) === name)
+  const { replicated } = view.findByName('service', name)?.spec ?? {}
+  const isScaled =
+    deployed !== undefined && replicated !== undefined && replicated.replicas !== deployed.replicated?.replicas
+  return isScaled && spec.replicated !== undefined ? { ...spec, replicated } : spec
 }
 
 /** The updates of a rollback are neither judged by their responses nor paused by a label. */

@@ -1,4 +1,4 @@
-import { isSameData } from '../orchestrator/same-data.ts'
+import { isSameData } from '../../src/base/same-data.ts'
 
 /** Deep equality of specs, in which clients can omit empty fields. */
 export function isSameContent(a: unknown, b: unknown): boolean {

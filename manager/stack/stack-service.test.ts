@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make, type Draft } from '../../src/api/codec/codec.ts'
 import { CAPABILITY } from '../../src/api/swarm/capability.ts'
-import type { StoreObject } from '../../src/api/swarm/objects.ts'
+import type { Service, StoreObject } from '../../src/api/swarm/objects.ts'
 import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
 import type { ChangeStackRequest, ChangeStackResponse, StackContent } from '../../src/api/swarm/stacks.ts'
 import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
@@ -106,7 +106,7 @@ test('a deployment without changes writes nothing, and makes no revision', async
   assert.deepEqual([again.revision, store.view().list('service')[0]?.meta?.version], [1, version])
 })
 
-test('deploying the same stack again resumes a paused update', async () => {
+test('deploying the same stack again keeps a paused update paused', async () => {
   const { deploy, store } = await createWorld()
   for (const port of [80, 81]) await deploy({ services: [web(port)] })
   const paused = store.view().list('service')[0]
@@ -114,8 +114,28 @@ test('deploying the same stack again resumes a paused update', async () => {
   await store.update(tx => tx.update('service', { ...paused, updateStatus: make('UpdateStatus', { state: 'paused' }) }))
   const { changes } = await deploy({ services: [web(81)] })
   const service = store.view().list('service')[0]
-  assert.deepEqual([changes[0]?.action, service?.updateStatus], ['none', undefined])
+  assert.deepEqual([changes[0]?.action, service?.updateStatus?.state], ['none', 'paused'])
   assert.equal(service?.previousSpec?.endpoint?.ports[0]?.publishedPort, 80)
+})
+
+test('a rollback of a stack skips a revision whose update had failed, and keeps scaling done since', async () => {
+  const { deploy, store } = await createWorld()
+  const present = (): Service => store.view().list('service')[0] ?? assert.fail()
+  const change = async (more: Partial<Service>): Promise<void> =>
+    store.update(tx => void tx.update('service', { ...present(), ...more }))
+  for (const port of [80, 81]) await deploy({ services: [web(port)] })
+  await change({ updateStatus: make('UpdateStatus', { state: 'paused' }) })
+  await deploy({ services: [web(82)] })
+  assert.deepEqual(
+    store
+      .view()
+      .get('stack', 'shop')
+      ?.revisions.map(({ unapproved }) => unapproved),
+    [undefined, true, undefined],
+  )
+  await change({ spec: make('ServiceSpec', { ...present().spec, replicated: { replicas: 4 } }) })
+  await deploy(undefined, { revision: 1, afterFailure: true })
+  assert.deepEqual([present().spec?.endpoint?.ports[0]?.publishedPort, present().spec?.replicated?.replicas], [80, 4])
 })
 
 test('a port moves from a renamed or changed service to another one of the stack', async () => {

@@ -1,4 +1,6 @@
-import { awaitsApproval } from '../../src/api/swarm/checked-update.ts'
+import { hasUnfinishedUpdate } from '../../src/api/swarm/checked-update.ts'
+import { canReturnToLastGood } from '../../src/api/swarm/last-good.ts'
+import type { Service } from '../../src/api/swarm/objects.ts'
 import type {
   ChangeStackRequest,
   ChangeStackResponse,
@@ -15,7 +17,8 @@ import { ShoalError } from '../../src/base/errors.ts'
 import { createId } from '../../src/base/ids.ts'
 import type { Random } from '../../src/base/random.ts'
 import { confine } from '../control/deployer/confine.ts'
-import type { ObjectStore, StoreTx } from '../store/object-store.ts'
+import { hasRunWell } from '../control/replace-spec.ts'
+import type { ObjectStore, StoreTx, StoreView } from '../store/object-store.ts'
 import { NO_INVENTORIES } from '../store/volume-inventories.ts'
 import { applyStack, idsNeeded, type AppliedStack } from './apply-stack.ts'
 import { withForecast } from './forecast.ts'
@@ -67,7 +70,8 @@ export class StackService {
       if (tx.claim(request.requestId, name) !== undefined)
         return { planId: '', revision: newestRevision(tx, name), changes: [] }
       noteOthers(tx, name, nowMs)
-      const paused = stackObjects(tx, name).services.some(awaitsApproval) ? newestRevision(tx, name) : undefined
+      const isUnproven = stackObjects(tx, name).services.some(service => leavesUnproven(tx, service, nowMs))
+      const unproven = isUnproven ? newestRevision(tx, name) : undefined
       const { changes, message, file, commit } = apply(tx, request, ids, nowMs)
       const planId = planIdOf(tx, request, changes)
       if (request.planId !== '' && request.planId !== planId) throw outdated(request, planId)
@@ -79,7 +83,7 @@ export class StackService {
         nowMs,
       )
       const revision = newestRevision(tx, name)
-      if (paused !== undefined && paused !== revision) markUnapproved(tx, name, paused)
+      if (unproven !== undefined && unproven !== revision) markUnapproved(tx, name, unproven)
       if (isWatched) this.#leases.renew(name, revision)
       return { planId, revision, changes }
     }, signal)
@@ -128,6 +132,11 @@ function withRollbackTarget(tx: StoreTx, request: ChangeStackRequest): ChangeSta
 /** Adds a revision for what other clients deployed, so that a rollback can return to it. */
 function noteOthers(tx: StoreTx, name: string, nowMs: number): void {
   if (stackObjects(tx, name).services.length > 0) noteRevision(tx, name, { client: '', ...NOTED }, nowMs)
+}
+
+/** Whether a deployment replaces a version that rollbacks must skip: its update is paused, or has not shown it to work. */
+function leavesUnproven(view: StoreView, service: Service, nowMs: number): boolean {
+  return hasUnfinishedUpdate(service) && canReturnToLastGood(service) && !hasRunWell(view, service, nowMs)
 }
 
 function markUnapproved(tx: StoreTx, name: string, number: number): void {

@@ -1,3 +1,4 @@
+import { reachableSpecsOf } from '../../src/api/swarm/last-good.ts'
 import type { Config, Secret, Stack, Task } from '../../src/api/swarm/objects.ts'
 import type { TaskSpec } from '../../src/api/swarm/specs.ts'
 import { hasStopped } from '../../src/api/swarm/task-state.ts'
@@ -39,7 +40,8 @@ export function isBlobNeeded(view: StoreView, kind: BlobKind, id: string): boole
   return (
     view
       .list('service')
-      .some(({ spec, previousSpec }) => isUser({ spec: spec?.task }) || isUser({ spec: previousSpec?.task })) ||
+      .flatMap(reachableSpecsOf)
+      .some(({ task }) => isUser({ spec: task })) ||
     view.list('task').some(task => isUser(task) && !hasStopped(task)) ||
     view.list('stack').some(stack => blobIdsOfStack(stack, kind).includes(id))
   )

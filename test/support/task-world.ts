@@ -4,6 +4,7 @@ import { make } from '../../src/api/codec/codec.ts'
 import type { Service, StoreObject, Task, TaskState } from '../../src/api/swarm/objects.ts'
 import type { NodeAvailability, ServiceSpec } from '../../src/api/swarm/specs.ts'
 import { compareTaskStates, isTaskDesired, isTerminal, occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
+import { replaceSpec } from '../../manager/control/replace-spec.ts'
 import type { StoreCommit, StoreWrite } from '../../manager/store/object-store.ts'
 import type { Decision, Reconciler } from '../../manager/store/reconciler.ts'
 import type { ReplicatedStore } from '../../manager/store/replicated-store.ts'
@@ -95,7 +96,7 @@ export class TaskWorld {
   }
 
   /** One step of everything beside the deciders: tasks are placed on a ready node and go one state further there. */
-  async step(): Promise<void> {
+  async step(mayGoOn: (task: Task) => boolean = () => true): Promise<void> {
     const nodes = this.store
       .view()
       .list('node')
@@ -110,7 +111,7 @@ export class TaskWorld {
         continue
       }
       const next = this.#nextState(task)
-      if (next !== undefined) await this.put(task, next)
+      if (next !== undefined && (next === 'shutdown' || mayGoOn(task))) await this.put(task, next)
     }
   }
 
@@ -173,13 +174,9 @@ export class TaskWorld {
     await this.store.update(tx => {
       const service = tx.get('service', id)
       if (service?.spec === undefined) return
-      const { updateStatus: _, ...rest } = service
+      const request = make('UpdateObjectRequest', { version: service.meta?.version })
       tx.update('service', {
-        ...rest,
-        spec: change(service.spec),
-        specVersion: service.meta?.version ?? 0,
-        previousSpec: service.spec,
-        previousSpecVersion: service.specVersion,
+        ...replaceSpec(tx, service, change(service.spec), request, this.nowMs),
         ...(service.jobStatus !== undefined && {
           jobStatus: { iteration: service.jobStatus.iteration + 1, lastExecutionMs: this.nowMs },
         }),
@@ -189,7 +186,7 @@ export class TaskWorld {
 
   async setNode(
     id: string,
-    change: { readonly state?: 'ready' | 'down'; readonly availability?: NodeAvailability },
+    change: { readonly state?: 'ready' | 'down' | 'unknown'; readonly availability?: NodeAvailability },
   ): Promise<void> {
     await this.store.update(tx => {
       const node = tx.get('node', id)

@@ -382,6 +382,7 @@ import type {
   IssuedCertificate,
   JobStatus,
   JoinTokens,
+  LastGood,
   ManagerStatus,
   Meta,
   Network,
@@ -823,6 +824,7 @@ export interface MessageTypes {
   readonly JudgeCopyRequest: JudgeCopyRequest
   readonly JudgeCopyResponse: JudgeCopyResponse
   readonly KeyLoad: KeyLoad
+  readonly LastGood: LastGood
   readonly LeaveRaftRequest: LeaveRaftRequest
   readonly LeaveRaftResponse: LeaveRaftResponse
   readonly ListAlertsRequest: ListAlertsRequest

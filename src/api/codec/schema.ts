@@ -3105,6 +3105,11 @@ export const SCHEMA = {
           "pauseUpdate"
          ]
         },
+        "_rollBackToLastGood": {
+         "oneof": [
+          "rollBackToLastGood"
+         ]
+        },
         "_requestId": {
          "oneof": [
           "requestId"
@@ -3155,6 +3160,13 @@ export const SCHEMA = {
         "pauseUpdate": {
          "type": "bool",
          "id": 11,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "rollBackToLastGood": {
+         "type": "bool",
+         "id": 12,
          "options": {
           "proto3_optional": true
          }
@@ -6716,6 +6728,11 @@ export const SCHEMA = {
          "oneof": [
           "responses"
          ]
+        },
+        "_progressAtMs": {
+         "oneof": [
+          "progressAtMs"
+         ]
         }
        },
        "fields": {
@@ -6767,6 +6784,13 @@ export const SCHEMA = {
         "responses": {
          "type": "ResponseVerdict",
          "id": 10,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "progressAtMs": {
+         "type": "int64",
+         "id": 11,
          "options": {
           "proto3_optional": true
          }
@@ -6932,6 +6956,16 @@ export const SCHEMA = {
           "unattendedSpecVersion"
          ]
         },
+        "_lastGood": {
+         "oneof": [
+          "lastGood"
+         ]
+        },
+        "_previousSpecFailed": {
+         "oneof": [
+          "previousSpecFailed"
+         ]
+        },
         "_hasStickyVolumes": {
          "oneof": [
           "hasStickyVolumes"
@@ -7011,12 +7045,38 @@ export const SCHEMA = {
           "proto3_optional": true
          }
         },
+        "lastGood": {
+         "type": "LastGood",
+         "id": 16,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "previousSpecFailed": {
+         "type": "bool",
+         "id": 17,
+         "options": {
+          "proto3_optional": true
+         }
+        },
         "hasStickyVolumes": {
          "type": "bool",
          "id": 120,
          "options": {
           "proto3_optional": true
          }
+        }
+       }
+      },
+      "LastGood": {
+       "fields": {
+        "spec": {
+         "type": "ServiceSpec",
+         "id": 1
+        },
+        "specVersion": {
+         "type": "uint64",
+         "id": 2
         }
        }
       },
@@ -7264,6 +7324,11 @@ export const SCHEMA = {
          "oneof": [
           "waitsFor"
          ]
+        },
+        "_standby": {
+         "oneof": [
+          "standby"
+         ]
         }
        },
        "fields": {
@@ -7366,6 +7431,13 @@ export const SCHEMA = {
         "nextImages": {
          "type": "NextImages",
          "id": 191
+        },
+        "standby": {
+         "type": "bool",
+         "id": 20,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },
@@ -8459,9 +8531,9 @@ export const SCHEMA = {
           "dashboardKey"
          ]
         },
-        "_managersBeforeRecovery": {
+        "_managersLostAtMs": {
          "oneof": [
-          "managersBeforeRecovery"
+          "managersLostAtMs"
          ]
         },
         "_managerCapability": {
@@ -8531,8 +8603,8 @@ export const SCHEMA = {
           "proto3_optional": true
          }
         },
-        "managersBeforeRecovery": {
-         "type": "uint32",
+        "managersLostAtMs": {
+         "type": "int64",
          "id": 130,
          "options": {
           "proto3_optional": true

@@ -146,7 +146,7 @@ export interface StackRevision {
   readonly Commit?: StackCommit
   /** Its client has not seen its services run: it has failed, is under way, or was left. */
   readonly Unconfirmed?: boolean
-  /** It was replaced while an update waited at its planned pause. */
+  /** It was replaced before its updates had run well, so rollbacks skip it. */
   readonly Unapproved?: boolean
   readonly Networks: readonly NetworkCreateRequest[]
   /** Without data. The ids are those of the versions that this revision's services use. */

@@ -4,6 +4,21 @@ import type { Service } from './objects.ts'
 import { updateLabelsOf } from './update-labels.ts'
 import { isPlannedPause } from './update-messages.ts'
 
+/** Whether an update or a rollback of the service is running or paused. */
+export function hasUnfinishedUpdate({ updateStatus }: Service): boolean {
+  return ['updating', 'paused', 'rollback-started', 'rollback-paused'].includes(updateStatus?.state ?? 'none')
+}
+
+/** Whether an update or a rollback is running, and not paused. */
+export function isRolling({ updateStatus }: Service): boolean {
+  return updateStatus?.state === 'updating' || updateStatus?.state === 'rollback-started'
+}
+
+/** Whether an update or a rollback is paused because it has failed, rather than on request. */
+export function hasFailedUpdate({ updateStatus }: Service): boolean {
+  return updateStatus?.state.endsWith('paused') === true && updateStatus.pausedByUser !== true
+}
+
 /** Whether the service is being updated to a new version: not rolled back, neither alone nor with its stack. */
 export function isMovingForward({ updateStatus, specVersion, restoredSpecVersion }: Service): boolean {
   return updateStatus?.state === 'updating' && restoredSpecVersion !== specVersion

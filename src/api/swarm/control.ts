@@ -103,6 +103,8 @@ export interface UpdateObjectRequest {
   readonly signingCa?: SigningCa
   /** services: true pauses the update, false resumes it; spec is ignored */
   readonly pauseUpdate?: boolean
+  /** services: roll back to the last spec that ran well; spec is ignored */
+  readonly rollBackToLastGood?: boolean
   readonly requestId?: string
   readonly deployer?: Deployer
 }

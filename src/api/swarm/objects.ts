@@ -181,6 +181,8 @@ export interface UpdateStatus {
   readonly isPastPause?: boolean
   /** absent: the responses of its tasks have given no cause for one */
   readonly responses?: ResponseVerdict
+  /** when it was last resumed or ended a wait; its progress deadline starts again then */
+  readonly progressAtMs?: number
 }
 
 /** What the leader makes of the responses of an update's new tasks through the HTTP ingress. */
@@ -264,8 +266,18 @@ export interface Service {
   readonly restoredSpecVersion?: number
   /** the last spec_version that an image update gave it */
   readonly unattendedSpecVersion?: number
+  /** set until the present spec has run well */
+  readonly lastGood?: LastGood
+  /** the previous spec was replaced before it had run well */
+  readonly previousSpecFailed?: boolean
   /** default of shoal.volume.follow; absent: created before version 0.1.0 */
   readonly hasStickyVolumes?: boolean
+}
+
+/** The last spec of a service that ran well. Without a spec, none has. */
+export interface LastGood {
+  readonly spec?: ServiceSpec
+  readonly specVersion: number
 }
 
 /**
@@ -317,7 +329,7 @@ export interface TaskStatus {
   readonly leaving: boolean
   /** absent until its node is done with next images */
   readonly fetched?: FetchReport
-  /** what the health check printed, if the task failed as unhealthy */
+  /** what its failing health check printed; absent: nothing, or it has passed */
   readonly healthOutput?: string
   /** the task runs, but probably not as intended */
   readonly warning?: string
@@ -394,6 +406,8 @@ export interface Task {
   readonly oneOff?: OneOff
   /** only in assignments, never stored */
   readonly nextImages?: NextImages
+  /** It keeps running without traffic until the version that replaces it has proved itself. */
+  readonly standby?: boolean
 }
 
 /**
@@ -530,7 +544,7 @@ export interface StackRevision {
   readonly services: readonly ServiceSpec[]
   /** its client has not seen its services run */
   readonly unconfirmed?: boolean
-  /** it was replaced while an update waited at its planned pause */
+  /** it was replaced before its updates had run well, so rollbacks skip it */
   readonly unapproved?: boolean
   /** that it was made from, as its client says */
   readonly commit?: StackCommit
@@ -818,8 +832,8 @@ export interface Cluster {
   readonly imageCatalog?: ImageCatalog
   /** signs invitations to the dashboard; absent: none was made yet */
   readonly dashboardKey?: Uint8Array
-  /** managers that the last recovery or restore found, if there were several; absent: none was needed */
-  readonly managersBeforeRecovery?: number
+  /** when a recovery or restore left one of several managers; absent: never */
+  readonly managersLostAtMs?: number
   /** what a manager needs to read the log; absent: the stored kinds tell */
   readonly managerCapability?: number
 }

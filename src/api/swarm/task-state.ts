@@ -63,11 +63,14 @@ export function isTaskLive(task: Pick<Task, 'status'>): boolean {
   return !isTerminal(stateOf(task))
 }
 
-/**
- * True when the task can serve requests: it is running, healthy if it has a health check, and not about to be stopped.
- */
-export function isTaskServing(task: Pick<Task, 'status'>): boolean {
+/** True when the task is running, passes its health check if it has one, and is not about to be stopped by its node. */
+export function isTaskHealthy(task: Pick<Task, 'status'>): boolean {
   return stateOf(task) === 'running' && task.status?.leaving !== true
+}
+
+/** True when the task can serve requests: it is healthy, and no update keeps it on standby. */
+export function isTaskServing(task: Pick<Task, 'status' | 'standby'>): boolean {
+  return isTaskHealthy(task) && task.standby !== true
 }
 
 /** True when the task is on a node and has not ended: it may hold addresses, ports and memory there. */

@@ -8,11 +8,13 @@ export const PAUSE_AFTER_LABEL = `${PREFIX}pause-after`
 export const CHECK_RESPONSES_LABEL = `${PREFIX}check-responses`
 export const WARM_UP_LABEL = `${PREFIX}warm-up`
 export const LISTEN_TIMEOUT_LABEL = `${PREFIX}listen-timeout`
+export const PROGRESS_TIMEOUT_LABEL = `${PREFIX}progress-timeout`
 const KNOWN = [
   PAUSE_AFTER_LABEL,
   CHECK_RESPONSES_LABEL,
   WARM_UP_LABEL,
   LISTEN_TIMEOUT_LABEL,
+  PROGRESS_TIMEOUT_LABEL,
   IMAGE_POLICY_LABEL,
   ...IMAGE_POLICY_SETTINGS,
 ]
@@ -26,9 +28,17 @@ export interface UpdateLabels {
   readonly warmUpMs: number
   /** How long a new task may take to listen on its port; 0: nothing waits for that. */
   readonly listenTimeoutMs: number
+  /** How long an update may make no progress before it fails; 0: without a limit. */
+  readonly progressTimeoutMs: number
 }
 
-const DEFAULTS: UpdateLabels = { pauseAfter: 0, checksResponses: true, warmUpMs: 10_000, listenTimeoutMs: 120_000 }
+const DEFAULTS: UpdateLabels = {
+  pauseAfter: 0,
+  checksResponses: true,
+  warmUpMs: 10_000,
+  listenTimeoutMs: 120_000,
+  progressTimeoutMs: 600_000,
+}
 
 /** @throws ShoalError `invalid-spec` */
 export function readUpdateLabels(labels: Labels): UpdateLabels {
@@ -39,6 +49,7 @@ export function readUpdateLabels(labels: Labels): UpdateLabels {
     checksResponses: flagLabel(labels, CHECK_RESPONSES_LABEL, DEFAULTS.checksResponses),
     warmUpMs: durationLabelMs(labels, WARM_UP_LABEL) ?? DEFAULTS.warmUpMs,
     listenTimeoutMs: durationLabelMs(labels, LISTEN_TIMEOUT_LABEL) ?? DEFAULTS.listenTimeoutMs,
+    progressTimeoutMs: durationLabelMs(labels, PROGRESS_TIMEOUT_LABEL) ?? DEFAULTS.progressTimeoutMs,
   }
 }
 

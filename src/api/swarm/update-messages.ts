@@ -2,6 +2,8 @@
 
 const ON_REQUEST = 'paused on request'
 const TO_FETCH = 'to fetch the image'
+const FOR_PROOF = 'update waits until a new task has run for'
+const STALL = /due to (no progress for [^:;]+(?:: task (\w+) [^;]*)?)/
 const HTTP_ERRORS = /due to HTTP errors of task (\w+): ([^;]*)/
 
 export function pausedOnRequest(what: 'update' | 'rollback'): string {
@@ -28,6 +30,25 @@ export function waitsForImage(nodes: string): string {
 
 export function isWaitForImage(message: string): boolean {
   return message.endsWith(TO_FETCH)
+}
+
+export function waitsForProof(monitor: string): string {
+  return `${FOR_PROOF} ${monitor}`
+}
+
+export function isWaitForProof(message: string): boolean {
+  return message.startsWith(FOR_PROOF)
+}
+
+/** @param blocker the task that holds the update up, and its state as a predicate, such as "is still starting" */
+export function dueToStall(timeout: string, blocker?: { readonly taskId: string; readonly state: string }): string {
+  return `due to no progress for ${timeout}${blocker === undefined ? '' : `: task ${blocker.taskId} ${blocker.state}`}`
+}
+
+/** Why an update has missed its progress deadline, as a clause, and the task that held it up. */
+export function stallIn(message: string): { readonly reason: string; readonly taskId?: string } | undefined {
+  const [, reason, taskId] = STALL.exec(message) ?? []
+  return reason === undefined ? undefined : { reason, taskId }
 }
 
 export function dueToHttpErrors(task: {

@@ -3,7 +3,7 @@ import { ShoalError } from '../../base/errors.ts'
 import { printable, printableLine } from '../../base/printable.ts'
 import type { CliContext } from '../cli-context.ts'
 import { FailureWatch, withCause } from '../service/failure-watch.ts'
-import { endedBefore, heldStatus, heldText, progressOf } from '../service/service-progress.ts'
+import { endedBefore, heldStatus, heldText, pauseAdvice, progressOf } from '../service/service-progress.ts'
 import { withoutSeconds } from './live-lines.ts'
 
 const POLL_MS = 200
@@ -38,7 +38,7 @@ export async function waitForConvergence(
     const failure = failures.check(current, nowMs)
     if (failure?.isFinal === true) {
       const { reason } = await withCause(context, service, failure)
-      const text = `service ${name}: ${reason}; see: shoal service ps --no-trunc ${name}`
+      const text = `service ${name}: ${reason}; see: shoal service ps --no-trunc ${name}${pauseAdvice(service)}`
       throw new ShoalError('failed-precondition', 'service-update-stopped', text)
     }
     const count = `overall progress: ${done} out of ${wanted} tasks`

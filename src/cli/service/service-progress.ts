@@ -1,5 +1,12 @@
 import type { Service, Task } from '../../api/engine/swarm-json.ts'
-import { httpErrorsIn, isPausedOnRequest, isPlannedPause, isWaitForImage } from '../../api/swarm/update-messages.ts'
+import {
+  httpErrorsIn,
+  isPausedOnRequest,
+  isPlannedPause,
+  isWaitForImage,
+  isWaitForProof,
+  stallIn,
+} from '../../api/swarm/update-messages.ts'
 import { slotOf } from '../output/task-list.ts'
 
 /** Failures after which a service counts as failed: with the default restart delay of 5 s, some 10 s. */
@@ -60,7 +67,7 @@ export function progressOf(service: Service, tasks: readonly Task[], earlier: Ea
   const message = service.UpdateStatus?.Message ?? ''
   const isPaused = state.endsWith('paused') && isPausedOnRequest(message)
   const isHeld = isPaused && live.every(task => stateOf(task) === 'running')
-  const note = noteOf(live, last) || (isWaitForImage(message) ? message : '')
+  const note = noteOf(live, last) || (isWaitForImage(message) || isWaitForProof(message) ? message : '')
   const common = { name, done, wanted, isDone, note, ...(isHeld && { isHeld }) }
   const failure = failureOf(service, { live, failed, isDone, isPaused, before: earlier.updateStatus })
   return failure === undefined ? common : { ...common, failure }
@@ -86,7 +93,12 @@ function failureOf(service: Service, situation: Situation): ServiceFailure | und
   const ofErrors = errors && { reason: `a new task fails: ${errors.counts}`, afterMs: 0, taskId: errors.taskId }
   if (stop !== undefined && !isOldRollback(service.UpdateStatus, before))
     return ofErrors === undefined
-      ? { reason: `${stop}: ${lastText || (message ?? '')}`, afterMs: 0, isFinal: true, ...ofTask }
+      ? {
+          reason: `${stop}: ${stallIn(message ?? '')?.reason ?? (lastText || (message ?? ''))}`,
+          afterMs: 0,
+          isFinal: true,
+          ...ofTask,
+        }
       : { ...ofErrors, reason: `${stop}: ${ofErrors.reason}`, isFinal: true }
   // With the failure action `continue`.
   if (ofErrors !== undefined && state === 'updating') return { ...ofErrors, isFinal: false }
@@ -98,7 +110,9 @@ function failureOf(service: Service, situation: Situation): ServiceFailure | und
     if (failed.length >= FAILURES_MAX) return { reason, afterMs: 0, isFinal: false, ...ofTask }
   }
   const unplaced = live.find(task => task.Status?.Err?.startsWith(NO_PLACE) === true)
-  return unplaced === undefined ? undefined : { reason: noPlaceText(unplaced), afterMs: NO_PLACE_MS, isFinal: false }
+  // Its place is that of the last old task, which stops once the new version has proved itself.
+  if (unplaced === undefined || isWaitForProof(message ?? '')) return undefined
+  return { reason: noPlaceText(unplaced), afterMs: NO_PLACE_MS, isFinal: false }
 }
 
 /** For what works under Compose on the user's computer. */
@@ -128,6 +142,15 @@ export function heldText(services: readonly string[], wayBack: string): string {
     `The update of ${services.join(', ')} is paused on request; old and new tasks run side by side.\n` +
     `  to go on:    shoal service resume ${services.join(' ')}\n` +
     `  to go back:  ${wayBack}`
+  )
+}
+
+/** How to go on from an update that is paused because it has failed; empty for any other service. */
+export function pauseAdvice({ Spec, UpdateStatus }: Service): string {
+  if (UpdateStatus?.State?.endsWith('paused') !== true || isPausedOnRequest(UpdateStatus.Message ?? '')) return ''
+  return (
+    `\n  to try again:  shoal service resume ${Spec?.Name ?? ''}` +
+    `\n  to go back:    shoal service rollback --last-good ${Spec?.Name ?? ''}`
   )
 }
 

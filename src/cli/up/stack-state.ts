@@ -36,7 +36,9 @@ export function unfinishedOf({ revisions }: StackState): Revision | undefined {
 
 /** Where to go back to from a failed revision: others that never ran are skipped. */
 export function fallbackOf(revisions: readonly Revision[], failed: number): Revision | undefined {
-  return revisions.find(revision => revision.Number < failed && revision.Unconfirmed !== true)
+  return revisions.find(
+    revision => revision.Number < failed && revision.Unconfirmed !== true && revision.Unapproved !== true,
+  )
 }
 
 /** Keeps a slow build from overwriting what was deployed meanwhile. @throws ShoalError `stack-changed` */

@@ -5,7 +5,7 @@ import type {
   TaskStatus as StatusJson,
 } from '../../api/engine/swarm-json.ts'
 import type { Network, NetworkAttachment, Task, TaskStatus } from '../../api/swarm/objects.ts'
-import { isTaskDesired, WARNING_PREFIX } from '../../api/swarm/task-state.ts'
+import { isTaskDesired, isTaskLive, WARNING_PREFIX } from '../../api/swarm/task-state.ts'
 import { annotationsToJson, genericToJson, metaToJson } from './common.ts'
 import { some, timeText } from './json-value.ts'
 import { ipamOfSpec, ipamOfState, networkOptions } from './network.ts'
@@ -36,15 +36,18 @@ export function taskToJson(task: Task, networks: ReadonlyMap<string, Network>): 
 }
 
 /** The status message, with the reason of a move on both the old and the new task, and what its volumes lost. */
-function messageOf({ status, move, restart, volumes }: Task): string {
+function messageOf({ status, move, restart, volumes, standby, desiredState }: Task): string {
+  if (standby === true && desiredState === 'running') return 'on standby until the new version has proved itself'
   return [status?.message, move?.reason ?? restart?.moveReason, volumes?.note].filter(text => text).join('; ')
 }
 
 /** `docker service ps` shows errors only, so a warning stands there, and a loss of data on the task that had it. */
 function errorOf(task: Task): string {
-  const { err, warning } = task.status ?? {}
+  const { err, warning, healthOutput } = task.status ?? {}
   const note = isTaskDesired(task) ? warning && `${WARNING_PREFIX}${warning}` : task.volumes?.note
-  return [note, err].filter(text => text).join('; ')
+  // `docker service create` takes any error of a starting task for a failure.
+  const health = isTaskLive(task) ? undefined : healthOutput && `health check: ${healthOutput}`
+  return [note, err, health].filter(text => text).join('; ')
 }
 
 function statusToJson(status: TaskStatus | undefined): StatusJson {

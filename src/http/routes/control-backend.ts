@@ -65,6 +65,8 @@ export interface UpdateCall<K extends keyof ControlSpecs> {
   /** Absent for a rollback. */
   readonly spec?: ControlSpecs[K]
   readonly rollback?: boolean
+  /** Instead of `rollback`, which returns to the previous spec. */
+  readonly rollBackToLastGood?: boolean
   /** True pauses the service's update, false resumes it; without a spec. */
   readonly pauseUpdate?: boolean
   readonly registryAuthFrom?: '' | 'spec' | 'previous-spec'

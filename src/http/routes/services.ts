@@ -70,7 +70,7 @@ async function update(
   const { params, query, signal } = request
   const version = objectVersion(query.text('version'), 'service')
   const rollback = query.text('rollback')
-  if (!['', 'none', 'previous'].includes(rollback))
+  if (!['', 'none', 'previous', 'last-good'].includes(rollback))
     throw new ShoalError('invalid-argument', 'bad-parameter', `unrecognized rollback option ${rollback.slice(0, 100)}`)
   const registryAuthFrom = query.text('registryAuthFrom')
   if (registryAuthFrom !== '' && registryAuthFrom !== 'spec' && registryAuthFrom !== 'previous-spec') {
@@ -84,7 +84,8 @@ async function update(
   const { id: ref = '' } = params
   // Clients send the id that they have read. Names and prefixes are looked up first.
   const id = SWARM_ID.test(ref) ? ref : (await lookup(backend.get('service', ref, signal))).id
-  const isRollback = rollback === 'previous'
+  const change =
+    rollback === 'previous' ? { rollback: true } : rollback === 'last-good' ? { rollBackToLastGood: true } : { spec }
   const { warnings } = await control(
     backend.update(
       {
@@ -92,7 +93,7 @@ async function update(
         id,
         version,
         registryAuthFrom,
-        ...(isRollback ? { rollback: true } : { spec }),
+        ...change,
       },
       signal,
     ),

@@ -9,11 +9,13 @@ export const SERVICE_ROLLBACK = command({
   words: [1, 1],
   flags: {
     detach: toggle('Exit immediately instead of waiting until the tasks run', { short: 'd' }),
+    'last-good': toggle('Return to the last spec that ran well instead of the previous one, and keep the replicas'),
     quiet: toggle('Do not show progress', { short: 'q' }),
   },
   run: async (context, { words: [ref = ''], flags }) => {
     const service = await getService(context, ref)
-    await updateService(context, service, (service.Spec ?? {}) as JsonObject, { query: { rollback: 'previous' } })
+    const rollback = flags['last-good'] ? 'last-good' : 'previous'
+    await updateService(context, service, (service.Spec ?? {}) as JsonObject, { query: { rollback } })
     print(context, ref)
     await waitUnless(context, service.ID ?? '', flags, true)
   },

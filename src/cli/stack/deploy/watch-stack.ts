@@ -1,6 +1,7 @@
 import type { Service, Task } from '../../../api/engine/swarm-json.ts'
 import { STACK_LABEL } from '../../../api/swarm/stack.ts'
 import { WARNING_PREFIX } from '../../../api/swarm/task-state.ts'
+import { isWaitForProof } from '../../../api/swarm/update-messages.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { printError, type CliContext } from '../../cli-context.ts'
 import { LiveLines } from '../../output/live-lines.ts'
@@ -11,6 +12,7 @@ import {
   hasFailed,
   heldStatus,
   heldText,
+  pauseAdvice,
   progressOf,
   type ServiceFailure,
   type ServiceProgress,
@@ -73,14 +75,20 @@ export async function watchStack(
     for (const progress of all) {
       const failure = failures.check(progress, nowMs)
       const service = services.find(({ Spec }) => Spec?.Name === progress.name)
-      if (failure !== undefined) throw await failed(context, progress.name, await withCause(context, service, failure))
+      if (failure === undefined) continue
+      // A pause from before is not the caller's to roll back, so the user needs the way out.
+      const isOld = deployment.before.some(
+        ({ ID, Version }) => ID === service?.ID && Version?.Index === service?.Version?.Index,
+      )
+      const advice = isOld && service !== undefined ? pauseAdvice(service) : ''
+      throw await failed(context, progress.name, await withCause(context, service, failure), advice)
     }
     if (leftMs <= 0) {
       tellWarnings(context, services, tasks)
       return tellPauses(context, stack, services, all)
     }
     const state = JSON.stringify(tasks.map(task => [task.ID, task.Status?.State]))
-    if (state !== seen) movedMs = nowMs
+    if (state !== seen || all.some(({ note }) => isWaitForProof(note))) movedMs = nowMs
     seen = state
     const late = all.find(service => !isOver(service))
     if (late !== undefined && nowMs - movedMs > STALL_MS)
@@ -183,6 +191,7 @@ async function failed(
   context: CliContext,
   service: string,
   { reason, taskId }: Pick<ServiceFailure, 'reason' | 'taskId'>,
+  advice = '',
 ): Promise<ShoalError> {
   const log = taskId === undefined ? [] : await lastLogLines(context, taskId)
   const health = taskId !== undefined && reason.includes('unhealthy') ? await lastHealthLines(context, taskId) : []
@@ -190,7 +199,7 @@ async function failed(
   return new ShoalError(
     'failed-precondition',
     'stack-failed',
-    `service ${service} does not come to run: ${reason}${lines}\nAll its tasks: shoal service ps --no-trunc ${service}`,
+    `service ${service} does not come to run: ${reason}${lines}\nAll its tasks: shoal service ps --no-trunc ${service}${advice}`,
   )
 }
 

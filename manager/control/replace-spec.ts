@@ -1,0 +1,102 @@
+/** What a new spec does to a service's history (previous spec, last good spec) and to its unfinished update. */
+import { awaitsApproval, hasUnfinishedUpdate } from '../../src/api/swarm/checked-update.ts'
+import type { UpdateObjectRequest } from '../../src/api/swarm/control.ts'
+import { replicasOf, updateConfigOf } from '../../src/api/swarm/defaults.ts'
+import { haveSameTasks, lastGoodOf } from '../../src/api/swarm/last-good.ts'
+import type { Service } from '../../src/api/swarm/objects.ts'
+import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
+import { stackOf } from '../../src/api/swarm/stack.ts'
+import { isJobMode, isTaskServing, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'
+import { isSameData } from '../../src/base/same-data.ts'
+import type { StoreView } from '../store/object-store.ts'
+import { isUpToDate } from './is-up-to-date.ts'
+
+/**
+ * The service with a new spec. Scaling and a repeated deployment leave an unfinished update as it is, so that they
+ * neither end a pause nor hide its failures. Any other change cancels it, and the orchestrator starts a new one.
+ */
+export function replaceSpec(
+  view: StoreView,
+  service: Service,
+  spec: ServiceSpec,
+  request: UpdateObjectRequest,
+  nowMs: number,
+): Service {
+  const isScaled = replicasOf(spec) !== replicasOf(service.spec)
+  if (continuesUpdate(service, spec) && (isScaled || !asksToRetry(service, request))) {
+    const kept = { ...service, spec, lastGood: lastGoodOf(service) }
+    return isScaled && !keepsPreviousSpec(service) ? { ...kept, ...asPrevious(service, false) } : kept
+  }
+  const { updateStatus: _cancelled, ...rest } = service
+  const history = historyAfter(view, service, spec, nowMs)
+  // Docker's rollback must not return to a version that nobody has approved.
+  const noted = awaitsApproval(service) ? { lastGood: history.lastGood } : history
+  return { ...rest, ...noted, spec, specVersion: request.version }
+}
+
+type History = Pick<Service, 'previousSpec' | 'previousSpecVersion' | 'previousSpecFailed' | 'lastGood'>
+
+/** The history of a service once `next` has replaced its present spec. */
+export function historyAfter(view: StoreView, service: Service, next: ServiceSpec | undefined, nowMs: number): History {
+  const known = lastGoodOf(service)
+  if (isJobMode(serviceMode(service)) || (known === undefined && haveSameTasks(service.spec, next)))
+    return asPrevious(service, true)
+  const { spec, specVersion } = service
+  const isGood = hasRunWell(view, service, nowMs)
+  return { ...asPrevious(service, isGood), lastGood: isGood ? { spec, specVersion } : (known ?? { specVersion: 0 }) }
+}
+
+/** Whether the present spec is one to return to. */
+export function hasRunWell(view: StoreView, service: Service, nowMs: number): boolean {
+  const { state = 'none', allReplacedAtMs = 0, responses } = service.updateStatus ?? {}
+  const lastGood = lastGoodOf(service)
+  if (state.endsWith('completed') || (lastGood !== undefined && haveSameTasks(lastGood.spec, service.spec))) return true
+  const { monitorMs } = updateConfigOf(service.spec?.update)
+  const tasks = view.tasksOfService(service.id).filter(task => isUpToDate(service, task, view.get('node', task.nodeId)))
+  const isProven = tasks.some(task => isTaskServing(task) && (task.status?.appliedAtMs ?? 0) + monitorMs <= nowMs)
+  // A new service has had no update to judge it, so it counts as good unless its tasks fail.
+  if (lastGood === undefined)
+    return isProven || !tasks.some(task => stateOf(task) === 'failed' || stateOf(task) === 'rejected')
+  // Clients stop waiting a moment before an update completes, and may deploy again at once.
+  const hasErrors = responses !== undefined && responses.doubted + responses.failing.length > 0
+  return state === 'updating' && allReplacedAtMs > 0 && isProven && !hasErrors
+}
+
+function asPrevious({ spec, specVersion }: Service, isGood: boolean): History {
+  return { previousSpec: spec, previousSpecVersion: specVersion, previousSpecFailed: isGood ? undefined : true }
+}
+
+/** Whether the spec differs from that of an unfinished update at most in its replicas and registry credentials. */
+function continuesUpdate(service: Service, spec: ServiceSpec): boolean {
+  const others = (each: ServiceSpec | undefined): unknown => ({
+    ...each,
+    task: undefined,
+    endpoint: undefined,
+    replicated: undefined,
+  })
+  return (
+    hasUnfinishedUpdate(service) &&
+    !isJobMode(serviceMode(service)) &&
+    haveSameTasks(service.spec, spec) &&
+    isSameData(others(service.spec), others(spec))
+  )
+}
+
+/**
+ * `docker service update NAME` without a change is Docker's way to retry a paused update. It differs from a repeated
+ * `docker stack deploy` only in that it names the source of the registry credentials.
+ */
+function asksToRetry({ updateStatus, spec }: Service, { registryAuthFrom }: UpdateObjectRequest): boolean {
+  const isDeployment = stackOf(spec?.annotations) !== undefined && registryAuthFrom === ''
+  return updateStatus?.state.endsWith('paused') === true && !isDeployment
+}
+
+/** Pauses that Docker does not have advise a plain rollback, which scaling must not turn into a change of replicas. */
+function keepsPreviousSpec({ updateStatus }: Service): boolean {
+  const { state, pausedByUser, isPastPause, responses } = updateStatus ?? {}
+  return (
+    pausedByUser === true ||
+    (state === 'paused' && (responses?.failing.length ?? 0) > 0) ||
+    (state === 'updating' && isPastPause === true)
+  )
+}

@@ -1,0 +1,88 @@
+/**
+ * The safety rule of updates: the last healthy task of the old version keeps running until the new version has proved
+ * itself, which it has once one of its tasks has served for the monitor period. Updates, rollbacks, scaling and drains
+ * all ask Fallback before they stop a healthy task (D-884).
+ */
+import { hasFailedUpdate } from '../../src/api/swarm/checked-update.ts'
+import { lastGoodOf } from '../../src/api/swarm/last-good.ts'
+import type { Task } from '../../src/api/swarm/objects.ts'
+import { isTaskHealthy, isTaskServing, occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
+import { isNodeDead } from './node-fitness.ts'
+import type { ServicePlan } from './service-plan.ts'
+import { isTaskDirty } from './task-dirty.ts'
+import { configOf } from './update-config.ts'
+import { failingTasks, hasDoubtedTasks } from './update-gates.ts'
+import { failedTask } from './update-status.ts'
+
+/** Time that a node needs after it has registered to report the tasks that ended while it had no leader. */
+const REPORT_MS = 2_000
+
+/** The healthy tasks that the service could fall back on. There are none once the new version has proved itself. */
+export class Fallback {
+  readonly #plan: ServicePlan
+  readonly #ids: ReadonlySet<string>
+  readonly #tasks: readonly Task[]
+
+  constructor(plan: ServicePlan) {
+    this.#plan = plan
+    this.#tasks = fallbackTasks(plan)
+    this.#ids = new Set(this.#tasks.map(({ id }) => id))
+  }
+
+  has(task: Task): boolean {
+    return this.#ids.has(task.id)
+  }
+
+  /** False for the last of these tasks that the plan has not stopped. */
+  mayStop(task: Task): boolean {
+    const isOther = ({ id }: Task): boolean => id !== task.id && this.#plan.task(id)?.desiredState === 'running'
+    return !this.has(task) || this.#tasks.findLast(isOther) !== undefined
+  }
+}
+
+/** Outdated tasks of the last good spec; if none of those is healthy, outdated tasks of any spec. */
+function fallbackTasks(plan: ServicePlan): readonly Task[] {
+  const { maxFailureRatio, monitorMs } = configOf(plan.service)
+  // A ratio of 1 is the user's way to say that the update is to reach all replicas regardless.
+  if (maxFailureRatio >= 1) return []
+  const tasks = plan.tasks()
+  const old = tasks.filter(
+    task => occupiesSlot(task) && isTaskHealthy(task) && !isNodeDead(plan.node(task.nodeId)) && plan.isDirty(task),
+  )
+  if (old.length === 0) return []
+  const isTrusted = !hasFailedUpdate(plan.service) && !hasDoubtedTasks(plan)
+  if (isTrusted && tasks.some(task => !plan.isDirty(task) && hasProvedItself(plan, task, monitorMs))) return []
+  const good = old.filter(task => hasLastGoodSpec(plan, task))
+  return good.length > 0 ? good : old
+}
+
+export function hasLastGoodSpec(plan: ServicePlan, task: Task): boolean {
+  const { spec, specVersion = 0 } = lastGoodOf(plan.service) ?? {}
+  // Without the endpoint, which has the networks of the new spec.
+  const good = { ...plan.service, spec, specVersion, endpoint: undefined }
+  return spec !== undefined && !isTaskDirty(good, task, plan.node(task.nodeId))
+}
+
+/**
+ * Whether a task has served for `monitorMs`, or an update made it and it ended successfully. Otherwise it schedules a
+ * decision for the time when it may have.
+ */
+export function hasProvedItself(plan: ServicePlan, task: Task, monitorMs: number): boolean {
+  if (stateOf(task) === 'complete') return task.restart?.byUpdate === true && !failedTask(plan, task, monitorMs)
+  if (!occupiesSlot(task) || !isTaskServing(task) || failingTasks(plan).some(({ taskId }) => taskId === task.id))
+    return false
+  // A task that has outlasted the failed update needs no further proof for the rollback.
+  const isSurvivor = (task.meta?.createdAtMs ?? 0) < (plan.service.updateStatus?.startedAtMs ?? 0)
+  if (isSurvivor && hasLastGoodSpec(plan, task)) return true
+  const servesSinceMs = task.restart?.runningAtMs || (task.status?.appliedAtMs ?? 0)
+  const atMs = Math.max(servesSinceMs + monitorMs, reportsSinceMs(plan, task) + REPORT_MS)
+  if (atMs > plan.nowMs) plan.wakeAt(atMs)
+  return atMs <= plan.nowMs
+}
+
+/** Since when the task's node reports to this leader; now, if it does not yet. Earlier statuses may be stale. */
+export function reportsSinceMs(plan: ServicePlan, task: Task): number {
+  const node = plan.node(task.nodeId)
+  const isAwaited = node?.status?.state === 'unknown' || node?.status?.state === 'disconnected'
+  return isAwaited ? plan.nowMs : (node?.readySinceMs ?? 0)
+}

@@ -1,0 +1,98 @@
+/** How an update ends without a failed task: it completes, or it misses its progress deadline. */
+import { hasUnfinishedUpdate } from '../../src/api/swarm/checked-update.ts'
+import type { EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
+import { haveSameTasks } from '../../src/api/swarm/last-good.ts'
+import type { Task } from '../../src/api/swarm/objects.ts'
+import { isAtMost, isTaskServing, occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
+import { updateLabelsOf } from '../../src/api/swarm/update-labels.ts'
+import { dueToStall, httpErrorsIn, stallIn } from '../../src/api/swarm/update-messages.ts'
+import { goDuration } from '../../src/base/duration.ts'
+import { FAILURES, type UpdateSlot } from './failed-slots.ts'
+import { hasProvedItself, reportsSinceMs } from './fallback.ts'
+import type { ServicePlan } from './service-plan.ts'
+import { configOf } from './update-config.ts'
+import { act, monitorMsOf } from './update-status.ts'
+
+const NS_PER_MS = 1e6
+
+/**
+ * Completes an update that has replaced all slots, once each of them has run the new spec for the monitor period.
+ * @param tolerated slots whose failures the failure ratio allows, or that a user has accepted
+ */
+export function complete(
+  plan: ServicePlan,
+  split: readonly UpdateSlot[],
+  tolerated: ReadonlySet<UpdateSlot>,
+  config: EffectiveUpdateConfig,
+): void {
+  const { updateStatus, lastGood: _, ...service } = plan.service
+  if (updateStatus === undefined) return
+  const status = { ...updateStatus, allReplacedAtMs: updateStatus.allReplacedAtMs || plan.nowMs }
+  const open = split.filter(slot => !isSlotDone(plan, slot, monitorMsOf(config)))
+  const isFailing = (slot: UpdateSlot): boolean => tolerated.has(slot) && !slot.clean.some(isTaskServing)
+  if (open.length > 0 && (open.length === split.length || !open.every(isFailing))) {
+    if (updateStatus.allReplacedAtMs === 0) plan.updateService({ ...plan.service, updateStatus: status })
+    return
+  }
+  const isRollback = status.state === 'rollback-started'
+  // These reasons for a rollback leave no failed task that could tell them.
+  const isUntold = isRollback && (httpErrorsIn(status.message) ?? stallIn(status.message)) !== undefined
+  const message = [
+    isRollback ? 'rollback completed' : 'update completed',
+    ...(open.length > 0 ? [`the failure of ${open.length} of ${split.length} tasks was tolerated`] : []),
+    ...(isUntold ? [status.message] : []),
+  ].join('; ')
+  const state = isRollback ? 'rollback-completed' : 'completed'
+  plan.updateService({ ...service, updateStatus: { ...status, state, message, completedAtMs: plan.nowMs } })
+}
+
+function isSlotDone(plan: ServicePlan, { slot, clean, dirty }: UpdateSlot, monitorMs: number): boolean {
+  if (dirty.length > 0) return false
+  const hasFinished = (task: Task): boolean => !occupiesSlot(task) && stateOf(task) === 'complete'
+  return (
+    clean.some(task => hasFinished(task) && task.restart?.byUpdate !== true) ||
+    slot.tasks.some(task => !plan.isDirty(task) && hasProvedItself(plan, task, monitorMs))
+  )
+}
+
+/** Accepts a spec as good that needed no rolling update, as with no replicas, once one of its tasks has run well. */
+export function acceptWithoutUpdate(plan: ServicePlan, split: readonly UpdateSlot[]): void {
+  const { lastGood, ...service } = plan.service
+  if (lastGood === undefined || hasUnfinishedUpdate(service)) return
+  const { monitorMs } = configOf(service)
+  if (haveSameTasks(lastGood.spec, service.spec) || split.some(slot => isSlotDone(plan, slot, monitorMs)))
+    plan.updateService(service)
+}
+
+/**
+ * Fails a running update in which no new task was created or began to serve within the progress timeout. Waits that
+ * the service asks for are added to it: the monitor period or delay, and the start period of its health check.
+ * @param own the tasks of this update
+ */
+export function enforceDeadline(
+  plan: ServicePlan,
+  split: readonly UpdateSlot[],
+  own: readonly Task[],
+  config: EffectiveUpdateConfig,
+): void {
+  const { spec, updateStatus: status } = plan.service
+  const { progressTimeoutMs } = updateLabelsOf(spec?.annotations)
+  if (status === undefined || progressTimeoutMs === 0) return
+  const late = split.find(({ clean }) => clean.length > 0 && !clean.some(isTaskServing))
+  const task = late?.clean.at(-1)
+  const progressMs = own.reduce(
+    (ms, { meta, restart }) => Math.max(ms, meta?.createdAtMs || plan.nowMs, restart?.runningAtMs ?? 0),
+    Math.max(status.startedAtMs, status.progressAtMs ?? 0, task === undefined ? 0 : reportsSinceMs(plan, task)),
+  )
+  const startPeriodMs = (spec?.task?.container?.healthcheck?.startPeriodNs ?? 0) / NS_PER_MS
+  const deadlineMs = progressMs + progressTimeoutMs + monitorMsOf(config) + startPeriodMs
+  if (deadlineMs > plan.nowMs) return plan.wakeAt(deadlineMs)
+  const blocker = late && task && { taskId: task.id, state: describeBlocker(plan, late, task) }
+  const action = config.failureAction === 'rollback' ? 'rollback' : 'pause'
+  act(plan, action, dueToStall(goDuration(progressTimeoutMs * NS_PER_MS), blocker))
+}
+
+function describeBlocker(plan: ServicePlan, { slot }: UpdateSlot, task: Task): string {
+  if (slot.tasks.some(each => FAILURES.includes(stateOf(each)) && !plan.isDirty(each))) return 'keeps failing'
+  return isAtMost(stateOf(task), 'pending') ? 'has not been placed on a node' : `is still ${stateOf(task)}`
+}

@@ -1,0 +1,58 @@
+/**
+ * The last spec of a service that ran well. Automatic rollbacks return to it. Docker's previous spec cannot serve for
+ * that, because any further change, even scaling, overwrites it with the version that is failing.
+ */
+import { isSameData } from '../../base/same-data.ts'
+import { isRouted } from './http/read-http-routes.ts'
+import type { LastGood, Service } from './objects.ts'
+import { plainTaskSpec } from './plain-task-spec.ts'
+import type { ServiceSpec } from './specs.ts'
+
+/** Undefined when the present spec has run well. A result without a spec means that no spec ever has. */
+export function lastGoodOf(service: Service): LastGood | undefined {
+  const { lastGood, updateStatus, previousSpec, previousSpecVersion } = service
+  if (lastGood !== undefined) return lastGood
+  // Managers up to 0.2.0 do not store it.
+  const isUnfinished = updateStatus?.state === 'updating' || updateStatus?.state === 'paused'
+  return isUnfinished ? { ...(previousSpec && { spec: previousSpec }), specVersion: previousSpecVersion } : undefined
+}
+
+/** Whether the service has left a spec that ran well for one that has not. */
+export function canReturnToLastGood(service: Service): boolean {
+  const good = lastGoodOf(service)?.spec
+  return good !== undefined && !haveSameTasks(good, service.spec)
+}
+
+/** The service with its last good spec and its present number of replicas; undefined if there is none to return to. */
+export function withLastGoodSpec(service: Service): Service | undefined {
+  const lastGood = lastGoodOf(service)
+  if (lastGood?.spec === undefined || !canReturnToLastGood(service)) return undefined
+  const { replicated } = service.spec ?? {}
+  const spec = { ...lastGood.spec, ...(replicated && { replicated }) }
+  return { ...service, spec, specVersion: lastGood.specVersion, lastGood }
+}
+
+/** The specs that the service runs or can be rolled back to. What they refer to must not be cleaned up. */
+export function reachableSpecsOf({ spec, previousSpec, lastGood }: Service): readonly ServiceSpec[] {
+  return [spec, previousSpec, lastGood?.spec].filter(each => each !== undefined)
+}
+
+/** The last good spec after a restart that the cluster makes by itself. */
+export function lastGoodAfterRestart(service: Service): LastGood {
+  return lastGoodOf(service) ?? { spec: service.spec, specVersion: service.specVersion }
+}
+
+/** Whether the specs describe the same version: a change from one to the other needs no new tasks. */
+export function haveSameTasks(a: ServiceSpec | undefined, b: ServiceSpec | undefined): boolean {
+  return isSameData(versionOf(a), versionOf(b))
+}
+
+/** Registry credentials do not count, since pipelines send new ones with each deployment. */
+function versionOf(spec: ServiceSpec | undefined): unknown {
+  const task = spec?.task && plainTaskSpec(spec.task)
+  return {
+    task: { ...task, container: { ...task?.container, registryAuth: '' } },
+    endpoint: spec?.endpoint ?? { mode: 'vip', ports: [] },
+    isRouted: isRouted(spec?.annotations?.labels ?? {}),
+  }
+}
