@@ -1,6 +1,9 @@
 import { make } from '../../src/api/codec/codec.ts'
+import { capabilityFor } from '../../src/api/swarm/capability.ts'
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
+import { downgradeWarning } from '../../src/api/swarm/downgrade-warning.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
+import { imagePolicyOf } from '../../src/api/swarm/image-policy.ts'
 import { orReason } from '../../src/api/swarm/label-values.ts'
 import { misplacedLabels, misplacedText } from '../../src/api/swarm/misplaced-labels.ts'
 import type { Service, Volume } from '../../src/api/swarm/objects.ts'
@@ -52,7 +55,15 @@ function warningsOf(view: StoreView, service: Service): readonly string[] {
     ),
     ...all.flatMap(([use]) => looseWarning(view, use)),
     ...misplacedLabels(spec).map(misplacedText),
+    ...imageWatchWarning(view, service),
   ]
+}
+
+/** The leader stores a resource for a watched image moments later, which may be the cluster's first. */
+function imageWatchWarning(view: StoreView, { spec }: Service): readonly string[] {
+  const needed = capabilityFor('resources')
+  const isFirst = imagePolicyOf(spec) !== undefined && (view.cluster()?.managerCapability ?? 0) < needed
+  return isFirst ? [downgradeWarning(needed)] : []
 }
 
 function replicaWarning(uses: readonly (readonly [VolumeUse, readonly VolumeUse[]])[]): readonly string[] {

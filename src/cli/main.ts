@@ -1,5 +1,6 @@
 /** The `shoal` command: reads the command line, runs one command, sets the exit status. */
 import { messageOf, ShoalError } from '../base/errors.ts'
+import { UnfinishedError } from '../base/unfinished.ts'
 import { VERSION_LINE } from '../base/version.ts'
 import { SystemClock } from '../platform/clock/system-clock.ts'
 import { nameSourceLines } from '../platform/log/source-lines.ts'
@@ -44,6 +45,7 @@ async function main(): Promise<void> {
     await run(context, input)
   } catch (error) {
     if (interrupted.signal.aborted) {
+      if (error instanceof UnfinishedError) printError(context, ['\nInterrupted.', ...error.notes].join('\n'))
       setExitCode(EXIT_INTERRUPTED)
       return
     }
@@ -71,8 +73,9 @@ function createContext(input: Input<Flags>, signal: AbortSignal): CliContext {
   const environment =
     connection.config === undefined ? process.env : { ...process.env, DOCKER_CONFIG: connection.config }
   let client: ApiClient | undefined
+  const warn = (text: string): void => printError({ stderr: process.stderr }, `WARNING: ${text}`)
   return {
-    api: () => (client ??= new ApiClient(async () => resolveEndpoint({ environment, connection }))),
+    api: () => (client ??= new ApiClient(async () => resolveEndpoint({ environment, connection }), warn)),
     clock: new SystemClock(),
     // Created on demand, since few commands read standard input.
     get stdin() {

@@ -2,6 +2,7 @@ import http from 'node:http'
 import net from 'node:net'
 import type { Duplex, Readable } from 'node:stream'
 import { TUNNELLED_H2C } from '../api/engine/access-json.ts'
+import { WARNING_HEADER } from '../api/engine/warning-header.ts'
 import { ShoalError } from '../base/errors.ts'
 import { connectError } from './connect-error.ts'
 import { describeEndpoint, type Endpoint } from './endpoint.ts'
@@ -36,18 +37,23 @@ export interface ApiRequest {
  */
 export class ApiClient {
   readonly #find: () => Promise<Endpoint>
+  readonly #onWarning: ((text: string) => void) | undefined
   #found: Promise<Transport> | undefined
   /** Set for a client of another API version, which shares the connections of its origin. */
   #derived: { readonly origin: ApiClient; readonly prefix: string } | undefined
 
-  /** @param endpoint the API's endpoint, or a function that resolves it at the first request */
-  constructor(endpoint: Endpoint | (() => Promise<Endpoint>)) {
+  /**
+   * @param endpoint the API's endpoint, or a function that resolves it at the first request
+   * @param onWarning gets the warnings in the headers of responses
+   */
+  constructor(endpoint: Endpoint | (() => Promise<Endpoint>), onWarning?: (text: string) => void) {
+    this.#onWarning = onWarning
     this.#find = typeof endpoint === 'function' ? endpoint : async () => endpoint
   }
 
   /** A client that requests another API version, for older daemons; empty: none, which means the daemon's newest. */
   withVersion(version: string): ApiClient {
-    const client = new ApiClient(this.#find)
+    const client = new ApiClient(this.#find, this.#onWarning)
     client.#derived = { origin: this, prefix: version === '' ? '' : `/v${encodeURIComponent(version)}` }
     return client
   }
@@ -83,6 +89,8 @@ export class ApiClient {
     })
     if ((response.statusCode ?? 500) >= 400)
       throw apiError(response.statusCode ?? 500, await readAll(response), transport.endpoint)
+    const warning = response.headers[WARNING_HEADER]
+    if (typeof warning === 'string') this.#onWarning?.(warning)
     return response
   }
 

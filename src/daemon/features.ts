@@ -11,18 +11,16 @@ import { previews } from './previews/feature.ts'
 import { pushedImages } from './pushed-images/feature.ts'
 import { troubles } from './troubles/feature.ts'
 import { volumes } from './volumes/feature.ts'
+import { warningOfDowngrade } from './warn-of-downgrade.ts'
 
 /** The features of a daemon. Their side in the manager is listed in manager/features.ts. */
 const FEATURES: readonly DaemonFeature[] = [
-  access,
-  alerts,
-  follows,
+  ...[access, alerts, follows, previews].map(warningOfDowngrade),
   httpIngress,
   imageUpdates,
   logs,
   oneOffs,
   portForward,
-  previews,
   pushedImages,
   troubles,
   volumes,

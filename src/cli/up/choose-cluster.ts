@@ -7,7 +7,7 @@ import { variable } from '../../client/environment.ts'
 import { currentContext, hostVariable, resolveEndpoint, type Surroundings } from '../../client/resolve-endpoint.ts'
 import { shareLogin } from '../../client/shared-login.ts'
 import { KnownMachines } from '../../machine/known-machines.ts'
-import type { CliContext } from '../cli-context.ts'
+import { printError, type CliContext } from '../cli-context.ts'
 
 /** Where a deployment goes. */
 export interface Cluster extends Disposable {
@@ -26,7 +26,7 @@ export async function openCluster(given: CliContext): Promise<Cluster> {
   const connection = { ...given.connection, ...(unselected !== undefined && { context: unselected }) }
   const surroundings = { environment: given.environment, connection }
   const login = await shareLogin(await resolveEndpoint(surroundings))
-  const api = new ApiClient(login.endpoint)
+  const api = new ApiClient(login.endpoint, text => printError(given, `WARNING: ${text}`))
   const [name, address] = [currentContext(surroundings), describeEndpoint(login.endpoint)]
   return {
     ...login,

@@ -51,8 +51,18 @@ test('neither does a cluster with one such manager', async () => {
   await isRefused()
 })
 
-test('previews work once all managers are upgraded', async () => {
+test('an upgraded manager can go back to 0.1.0 while the cluster uses nothing that needs 0.2.0', async () => {
   await upgrade(2)
-  await untilSaid(1, 0, /shop-1 is up/, 'up', '-f', file(), '--preview', '1')
+  await untilSaid(1, 0, /^$/, 'token', 'ls', '-q')
+  await lab.lab('kill', '2')
+  await startBuild(lab, await releasedBuild(STICKY_VOLUMES), 2)
+  await untilSaid(2, 0, /^\w+\n$/, 'network', 'create', '-d', 'overlay', 'written')
+})
+
+test('previews work once all managers are upgraded, and the first says that it ends the way back', async () => {
+  await upgrade(2)
+  const said = /shop-1 is up[^]*WARNING: with this change, the cluster's managers need Shoal 0\.2\.0 or later/
+  await untilSaid(1, 0, said, 'up', '-f', file(), '--preview', '1')
+  assert.equal((await lab.shoal(2, 'token', 'create', 'ci', '--stack', 'shop')).stderr.includes('downgrade'), false)
   await untilSaid(2, 0, /shop-1 +1 +in 3 days/, 'stack', 'ls')
 })

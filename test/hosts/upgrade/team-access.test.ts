@@ -81,7 +81,13 @@ test('with one manager of 0.1.0 all links work at both, and tokens are refused',
 
 test('after the upgrade they work beside tokens, until all invitations are revoked', async () => {
   await upgrade(2)
-  const token = await eventually('a token', SOON_MS, () => shoalOk(lab, 1, 'token', 'create', 'ci', '--stack', 'shop'))
+  const created = await eventually('a token', SOON_MS, async () => {
+    const output = await lab.shoal(1, 'token', 'create', 'ci', '--stack', 'shop')
+    assert.equal(output.status, 0, output.stderr)
+    return output
+  })
+  assert.match(created.stderr, /WARNING: .* need Shoal 0\.2\.0 or later for good: a downgrade/)
+  const token = created.stdout.trim()
   await checkAccess()
   await shoalOk(lab, 2, 'dashboard', 'invite', '--revoke-all')
   for (const link of [made.old, made.mixed]) await offer(1, link, 401)

@@ -76,7 +76,9 @@ export class FollowLab implements AsyncDisposable {
     const login = ['-u', 'deploy', '--password-stdin', '--ca-cert', this.server.authority]
     const address = typeof source === 'string' ? source : source.https
     const args = ['stack', 'follow', '--format', 'json', '--interval', '1s', ...login, ...flags, stack, address]
-    return JSON.parse(await this.shoal(0, args, `${this.server.password}\r\n`)) as FollowResponse
+    const said = await this.shoal(0, args, `${this.server.password}\r\n`)
+    // A cluster's first followed stack gets a warning on standard error.
+    return JSON.parse(said.replace(/^WARNING: .*/m, '')) as FollowResponse
   }
 
   async remove(stack: string): Promise<void> {

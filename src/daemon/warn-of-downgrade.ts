@@ -1,0 +1,40 @@
+import { WARNING_HEADER } from '../api/engine/warning-header.ts'
+import { downgradeWarning } from '../api/swarm/downgrade-warning.ts'
+import type { RuledRoute } from '../http/access/route-rules.ts'
+import type { ControlBackend } from '../http/routes/control-backend.ts'
+import type { DaemonFeature } from './feature.ts'
+
+/**
+ * Wraps a feature that stores resources. The first resource of a cluster raises the version that its managers need,
+ * and the response to that request gets a warning.
+ */
+export function warningOfDowngrade(feature: DaemonFeature): DaemonFeature {
+  return parts => {
+    const api = feature(parts)
+    return { ...api, routes: api.routes.map(route => (mayStore(route) ? withWarning(route, parts.control) : route)) }
+  }
+}
+
+function mayStore({ method, rule }: RuledRoute): boolean {
+  return (method === 'POST' || method === 'PUT') && rule.role === 'admin' && rule.action !== undefined
+}
+
+function withWarning(route: RuledRoute, control: Pick<ControlBackend, 'list'>): RuledRoute {
+  // The route reports a missing manager in its own words.
+  const read = async (signal: AbortSignal): Promise<number | undefined> =>
+    control.list('cluster', {}, signal).then(
+      ([cluster]) => cluster?.managerCapability ?? 0,
+      () => undefined,
+    )
+  return {
+    ...route,
+    handler: async request => {
+      const before = await read(request.signal)
+      const reply = await route.handler(request)
+      if (before === undefined || (reply.kind !== 'json' && reply.kind !== 'empty')) return reply
+      const after = (await read(request.signal)) ?? before
+      if (after <= before) return reply
+      return { ...reply, headers: { ...reply.headers, [WARNING_HEADER]: downgradeWarning(after) } }
+    },
+  }
+}
