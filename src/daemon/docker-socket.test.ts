@@ -11,7 +11,12 @@ let paths: DockerSocketPaths
 
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'docker-socket-'))
-  paths = { link: join(folder, 'docker.sock'), own: join(folder, 'shoal.sock'), programs: [join(folder, 'dockerd')] }
+  paths = {
+    link: join(folder, 'docker.sock'),
+    own: join(folder, 'shoal.sock'),
+    programs: [join(folder, 'dockerd')],
+    replacedMarker: join(folder, 'replaces-dockerd'),
+  }
   writeFileSync(paths.own, '')
 })
 afterEach(() => rmSync(folder, { recursive: true, force: true }))
@@ -41,4 +46,10 @@ test("a daemon with another socket, or beside a dockerd, does not create docker'
   writeFileSync(paths.link, 'of another engine')
   make()?.[Symbol.dispose]()
   assert.equal(existsSync(paths.link) && !isLinked(), true)
+})
+
+test('a dockerd that adoption has disabled does not keep the link away', () => {
+  for (const path of [...paths.programs, paths.replacedMarker]) writeFileSync(path, '')
+  make()
+  assert.equal(isLinked(), true)
 })

@@ -10,11 +10,14 @@ export interface DockerSocketPaths {
   readonly own: string
   /** Where the programs and units of dockerd are installed. */
   readonly programs: readonly string[]
+  /** Written by `swarm adopt --finish`: an installed dockerd is disabled, and does not count. */
+  readonly replacedMarker: string
 }
 
 const PATHS: DockerSocketPaths = {
   link: '/run/docker.sock',
   own: '/run/shoal.sock',
+  replacedMarker: '/etc/shoal/replaces-dockerd',
   programs: [
     ...['/usr/bin', '/usr/sbin', '/usr/local/bin', '/usr/local/sbin', '/snap/bin'].map(folder =>
       join(folder, 'dockerd'),
@@ -39,7 +42,7 @@ export class DockerSocketLink implements Disposable {
   static make(socket: string | undefined, logger: Logger, paths = PATHS): DockerSocketLink | undefined {
     if (socket !== paths.own) return undefined
     const result = new DockerSocketLink(paths)
-    const isDockerHere = paths.programs.some(path => existsSync(path))
+    const isDockerHere = !existsSync(paths.replacedMarker) && paths.programs.some(path => existsSync(path))
     if (isDockerHere) result.#remove()
     const isFree = lstatSync(paths.link, { throwIfNoEntry: false }) === undefined
     if (isDockerHere || !isFree) return result

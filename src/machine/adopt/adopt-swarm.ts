@@ -1,10 +1,11 @@
 import type { Secret } from '../../api/engine/swarm-json.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
+import { withInterruptNote, withUnfinishedNote } from '../../base/unfinished.ts'
 import type { AdoptHost, AdoptParts, Clusters } from './adopt-host.ts'
 import { connectDocker, connectShoal, type DockerSwarm } from './connect.ts'
 import { moveToDocker } from './move-to-docker.ts'
 import { moveToShoal } from './move-to-shoal.ts'
-import { describeCluster, describeMove, titleOf } from './plan/describe-plan.ts'
+import { describeCluster, describeMove, describeUnfinishedMove, titleOf } from './plan/describe-plan.ts'
 import { swarmNotes } from './plan/notes.ts'
 import { networkObstacle } from './plan/obstacles.ts'
 import { planCluster, type ClusterPlan, type ClusterWishes } from './plan/plan-cluster.ts'
@@ -117,15 +118,19 @@ async function adoptGroup(clusters: Clusters, planned: Move, parts: AdoptParts):
   parts.report(`\nMoving ${titleOf(planned)}`)
   const { record } = planned
   if (record?.phase === 'returning' || record?.phase === 'restarting')
-    await moveToDocker(clusters, { ...planned, record }, parts)
+    await withUnfinishedNote(
+      () => describeUnfinishedMove(planned),
+      async () => moveToDocker(clusters, { ...planned, record }, parts),
+    )
   const images = new Map<string, string>()
   try {
     const { docker } = await survey(clusters)
     const configs = docker.configs.filter(({ Spec }) => configNames(planned.services).includes(Spec?.Name ?? ''))
     await copyConfigs(clusters.shoal, configs)
+    const places = { hosts: clusters.hosts, nodes: docker.nodes, all: planned.services }
     for (const service of planned.services) {
       await copyNetworks(clusters.shoal, service.networks)
-      images.set(service.name, await copyImage(service, { hosts: clusters.hosts, nodes: docker.nodes }, parts))
+      images.set(service.name, await copyImage(service, places, parts))
     }
   } catch (cause) {
     parts.signal.throwIfAborted()
@@ -137,7 +142,10 @@ async function adoptGroup(clusters: Clusters, planned: Move, parts: AdoptParts):
   const move = planMoves(state, []).find(({ services }) => specsOf(services) === specsOf(planned.services))
   if (move === undefined || move.obstacles.length > 0)
     throw refusal(`${titleOf(planned)} has changed since the plan was made: run the command again`)
-  if (isPending(move)) await moveToShoal(clusters, { ...move, docker: state.docker, images }, parts)
+  if (!isPending(move)) return
+  await withInterruptNote(parts.signal, describeUnfinishedMove(move), async () =>
+    moveToShoal(clusters, { ...move, docker: state.docker, images }, parts),
+  )
 }
 
 /** What the preparation depends on. */

@@ -12,7 +12,10 @@ export type DockerSwarm = Omit<Clusters, 'shoal'>
  * Uses dockerd's own API version: it refuses newer ones, and leaves fields of a spec out of its answers to older ones.
  */
 export async function negotiate(host: AdoptHost): Promise<AdoptHost> {
-  const { ApiVersion = '' } = await host.docker.withVersion('').get<SystemVersion>('/version')
+  const { ApiVersion = '', Components } = await host.docker.withVersion('').get<SystemVersion>('/version')
+  // Without a dockerd, its socket is a link to Shoal's. Shoal's cluster must never be dissolved in place of Docker's.
+  if (Components?.some(({ Name }) => Name === 'shoal-monitor') === true)
+    throw refusal(`${host.sockets.docker} belongs to Shoal`)
   return { ...host, docker: host.docker.withVersion(ApiVersion) }
 }
 

@@ -1,4 +1,5 @@
 import type { Config, Node } from '../../api/engine/swarm-json.ts'
+import { withUnfinishedNote } from '../../base/unfinished.ts'
 import type { ApiClient } from '../../client/api-client.ts'
 import type { AdoptHost, AdoptParts } from './adopt-host.ts'
 import type { Selection } from './adopt-swarm.ts'
@@ -47,9 +48,15 @@ export async function finishSwarm(
   // Workers first: they would keep looking for managers that have gone.
   members.sort((one, other) => Number(one.swarm.ControlAvailable ?? 0) - Number(other.swarm.ControlAvailable ?? 0))
   for (const { host, docker, swarm } of members) {
-    parts.signal.throwIfAborted()
-    if (swarm.LocalNodeState !== 'inactive') await docker?.post('/swarm/leave', undefined, { force: true })
-    await host.disableDocker()
+    const note = `The Docker swarm is partly dissolved: --finish has stopped at ${host.hostname}. Shoal is not affected.`
+    await withUnfinishedNote(
+      () => note,
+      async () => {
+        parts.signal.throwIfAborted()
+        if (swarm.LocalNodeState !== 'inactive') await docker?.post('/swarm/leave', undefined, { force: true })
+        await host.disableDocker()
+      },
+    )
     parts.report(`dockerd on ${host.hostname} has left its swarm and is disabled`)
   }
   await shoal.delete(`/configs/${FINISHING}`)

@@ -23,7 +23,7 @@ export interface MoveState {
 export interface SavedService {
   readonly id: string
   readonly name: string
-  /** Absent for a global service. */
+  /** Absent for a global service. 0 for a one-shot service that has ended, which must not run again. */
   readonly replicas?: number
   readonly ports: readonly EndpointPortConfig[]
   /** Number of tasks that ran before the move: as many must run after it. */

@@ -1,7 +1,7 @@
 import type { AdoptParts, Clusters } from './adopt-host.ts'
 import { removeRecord, updateRecord, type MoveRecord, type MoveState } from './move-record.ts'
 import { titleOf } from './plan/describe-plan.ts'
-import { nodesOfService } from './plan/placement.ts'
+import { nodesOfService, runningTasks } from './plan/placement.ts'
 import type { Move } from './plan/plan-moves.ts'
 import { waitFor } from './requests.ts'
 import { copyVolumesToDocker, removeShoalVolumes } from './steps/copy-volumes.ts'
@@ -13,7 +13,7 @@ import {
   waitUntilRunning,
   waitUntilStopped,
 } from './steps/switch-services.ts'
-import { readCluster } from './survey.ts'
+import { readCluster, readStickyVolumes } from './survey.ts'
 
 /** Returns services and their current data to Docker, from any phase of a move. */
 export async function moveToDocker(
@@ -22,7 +22,7 @@ export async function moveToDocker(
   parts: AdoptParts,
 ): Promise<void> {
   const { docker, hosts } = clusters
-  let record = await updateRecord(docker, move.record, await firstState(clusters, move.record))
+  let record = await updateRecord(docker, move.record, await firstState(clusters, move))
   if (record.phase === 'returning') {
     parts.report('  stopping the services in Shoal')
     // A deployment to the wrong cluster may have started them in Docker too.
@@ -30,7 +30,7 @@ export async function moveToDocker(
     await removeFromShoal(clusters, record)
     await waitUntilStopped(clusters, 'shoal', move.services, parts)
     await waitUntilStopped(clusters, 'docker', move.services, parts)
-    await copyVolumesToDocker(hosts, record.volumes, record.config.ID ?? '', parts)
+    await copyVolumesToDocker(clusters, record.volumes, record.config.ID ?? '', parts)
     await waitForPorts(clusters, record, parts)
     record = await updateRecord(docker, record, { phase: 'restarting' })
   }
@@ -42,16 +42,25 @@ export async function moveToDocker(
   parts.report(`${titleOf(move)} runs in Docker`)
 }
 
-async function firstState({ shoal }: Clusters, { phase, nodes }: MoveRecord): Promise<Partial<MoveState>> {
+async function firstState(
+  { shoal }: Clusters,
+  move: Move & { readonly record: MoveRecord },
+): Promise<Partial<MoveState>> {
+  const { phase, nodes } = move.record
   // Shoal has not started anything, and its copies may be incomplete.
   if (phase === 'stopping') return { phase: 'restarting' }
   if (phase === 'starting') return { phase: 'returning' }
   if (phase !== 'adopted') return {}
   // The user may have moved a service to other nodes since, and the current data is there.
   const state = await readCluster(shoal)
+  const sticky = await readStickyVolumes(shoal)
   const current = Object.entries(nodes).map(([name, before]) => {
-    const id = state.services.find(({ Spec }) => Spec?.Name === name)?.ID
-    const now = id === undefined ? [] : nodesOfService(state, id)
+    const id = state.services.find(({ Spec }) => Spec?.Name === name)?.ID ?? name
+    // A volume moves also while its service has no task.
+    const volumes = move.services.find(service => service.name === name)?.volumes ?? []
+    const homes = sticky.filter(({ Name, Secondary }) => volumes.includes(Name) && Secondary !== true)
+    const hasTasks = runningTasks(state.tasks, id).length > 0
+    const now = hasTasks || homes.length === 0 ? nodesOfService(state, id) : [...new Set(homes.map(({ Node }) => Node))]
     return [name, now.every(hostname => before.includes(hostname)) ? before : now] as const
   })
   return { phase: 'returning', nodes: Object.fromEntries(current) }

@@ -27,7 +27,7 @@ export function adoptHostOf(host: SshHost): AdoptHost {
     shoal: host.api(SHOAL_SOCKET),
     run: async script => host.run(script),
     disableDocker: async () => {
-      await host.run(withArguments(DISABLE_DOCKER, DOCKER_SOCKET))
+      await host.run(withArguments(DISABLE_DOCKER, DOCKER_SOCKET, SHOAL_SOCKET))
     },
   }
 }

@@ -1,12 +1,13 @@
+import { withUnfinishedNote } from '../../base/unfinished.ts'
 import type { AdoptHost, AdoptParts } from './adopt-host.ts'
 import type { Selection } from './adopt-swarm.ts'
-import { connectDocker, connectShoal } from './connect.ts'
+import { connectDocker, connectShoal, findShoal } from './connect.ts'
 import { moveToDocker } from './move-to-docker.ts'
 import { describeReturn, titleOf } from './plan/describe-plan.ts'
 import { planMoves } from './plan/plan-moves.ts'
 import { planReturn } from './plan/plan-return.ts'
 import { refusal } from './requests.ts'
-import { survey } from './survey.ts'
+import { readStickyVolumes, survey } from './survey.ts'
 
 /**
  * Returns adopted stacks to Docker, with the data that they have now.
@@ -15,8 +16,10 @@ import { survey } from './survey.ts'
 export async function returnSwarm(hosts: readonly AdoptHost[], options: Selection, parts: AdoptParts): Promise<void> {
   const swarm = await connectDocker(hosts)
   const state = await survey(swarm)
+  const shoal = await findShoal(swarm.hosts)
+  const sticky = shoal === undefined ? [] : await readStickyVolumes(shoal)
   const moves = planMoves(state, options.stacks).flatMap(move =>
-    move.record === undefined ? [] : { ...planReturn(move, state), record: move.record },
+    move.record === undefined ? [] : { ...planReturn(move, state, sticky), record: move.record },
   )
   if (moves.length === 0) return parts.report('Nothing has to return: it runs in Docker.')
   const clusters = { ...swarm, shoal: await connectShoal(swarm.hosts) }
@@ -26,7 +29,11 @@ export async function returnSwarm(hosts: readonly AdoptHost[], options: Selectio
     await options.confirm('Each stack is down while it returns, and its services and volumes leave Shoal. Go on?')
     for (const move of possible) {
       parts.report(`\nReturning ${titleOf(move)}`)
-      await moveToDocker(clusters, move, parts)
+      const note = `${titleOf(move)} may be down until its return is complete: it is stopped in Shoal before it starts in Docker.`
+      await withUnfinishedNote(
+        () => note,
+        async () => moveToDocker(clusters, move, parts),
+      )
     }
   }
   const blocked = moves.filter(move => !possible.includes(move))

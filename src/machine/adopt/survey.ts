@@ -1,4 +1,5 @@
 import type { ContainerSummary, Network, SystemInfo, Volume, VolumeListResponse } from '../../api/engine/engine-json.ts'
+import type { StickyVolumeJson, StickyVolumeList } from '../../api/engine/sticky-volume-json.ts'
 import type { Config, Node, Secret, Service, ServiceSpec, Task } from '../../api/engine/swarm-json.ts'
 import type { ApiClient } from '../../client/api-client.ts'
 import type { AdoptHost } from './adopt-host.ts'
@@ -88,6 +89,10 @@ export async function readCluster(api: ApiClient): Promise<ClusterState> {
     if (network !== undefined) networks.push({ ...network, Id: id })
   }
   return { nodes, services, tasks, networks, secrets, configs }
+}
+
+export async function readStickyVolumes(shoal: ApiClient): Promise<readonly StickyVolumeJson[]> {
+  return (await ifFound(shoal.get<StickyVolumeList>('/shoal/volumes')))?.Volumes ?? []
 }
 
 async function readEngine(api: ApiClient, query: { readonly all: boolean }): Promise<EngineState> {

@@ -115,7 +115,7 @@ test('a check shows the plan and changes nothing', async () => {
   assert.match(said(), /h1 \(manager\), h2 \(worker\),\nwith the ports 2378\/tcp and 4790\/udp/)
   assert.match(said(), /shop: moves\n.*shop_db: 1 replica\(s\), only-here:1, port 8081\/tcp/)
   assert.match(said(), /volume +shop_data: [\d.]+kB on h2/)
-  assert.match(said(), /shop_db gets the constraint node.hostname==h2/)
+  assert.doesNotMatch(said(), /gets the constraint/)
   assert.match(said(), /shop_db starts with an empty anonymous volume at \/scratch/)
   await assert.rejects(shoal('info'))
 })
@@ -197,6 +197,50 @@ test('a service that does not come up in Shoal is put back', async () => {
   await docker('service', 'rm', 'picky')
 })
 
+test('a seed that has completed does not run again, and its data returns from the node that it moved to', async () => {
+  // Docker leaves such stale volumes when a service changes nodes.
+  await lab.cli('docker', 1, [
+    'run',
+    '--rm',
+    '--network',
+    'none',
+    '-v',
+    'rows:/data',
+    'busybox',
+    'touch',
+    '/data/stale',
+  ])
+  await docker('node', 'update', '--availability', 'pause', 'h1')
+  const flags = ['--label', 'com.docker.stack.namespace=app', '--mount', 'src=rows,dst=/data']
+  await service('seed', 'echo seeded >>/data/rows', '--restart-condition', 'none', ...flags)
+  await service('reader', 'sleep 999', ...flags)
+  await runs('docker', 'reader 1/1')
+  await eventually('the seed', WAIT_MS, async () => /Complete/.exec(await docker('service', 'ps', 'seed')) ?? undefined)
+  await docker('node', 'update', '--availability', 'active', 'h1')
+  const rows = async (engine: EngineName, host: number): Promise<string> => {
+    const id = await eventually(
+      `reader on h${host}`,
+      WAIT_MS,
+      async () => (await lab.cli(engine, host, ['ps', '-qf', 'name=reader'])) || undefined,
+    )
+    return lab.cli(engine, host, ['exec', id, 'sh', '-c', 'ls /data; cat /data/rows'])
+  }
+  const options = lab.options({ stacks: ['app'] })
+  await adoptSwarm(lab.hosts, options, lab.parts())
+  assert.match(said(), /seed has ended, and gets 0 replicas/)
+  assert.equal(await rows('shoal', 2), 'rows\nseeded')
+
+  await lab.hosts[0]?.shoal.post('/shoal/volumes/rows/move', { To: 'h1' })
+  assert.equal(await rows('shoal', 1), 'rows\nseeded')
+  await returnSwarm(lab.hosts, options, lab.parts())
+  assert.doesNotMatch(said(), /moved the volume rows back on h2/)
+  assert.equal(await rows('docker', 1), 'rows\nseeded')
+
+  await adoptSwarm(lab.hosts, options, lab.parts())
+  assert.equal(await rows('shoal', 1), 'rows\nseeded')
+  assert.doesNotMatch(await shoal('service', 'inspect', 'reader'), /node\.hostname/)
+})
+
 test('an image with a digest is pulled, and copied from a dockerd to nodes that cannot pull it', async () => {
   const program = join(import.meta.dirname, '../../support/memory-registry-main.js')
   const registry = spawn('bash', [lab.peer.script, 'exec', '2', process.execPath, program, '5000={}'], {
@@ -229,6 +273,9 @@ test('the swarm is finished only when everything has moved, and keeps its data',
   await assert.rejects(finishSwarm(lab.hosts, lab.options(), lab.parts()), /shop has not moved/)
   await adoptSwarm(lab.hosts, lab.options(), lab.parts())
   assert.match(said(), /Not copied: secret unused/)
+  await docker('service', 'update', '-d', '--constraint-rm', 'node.id==moved-to-shoal', 'reader')
+  await assert.rejects(finishSwarm(lab.hosts, lab.options(), lab.parts()), /reader was deployed to Docker again/)
+  await docker('service', 'rm', 'reader')
   const dockerFolder = await folder('docker')
   await assert.rejects(finishSwarm(lab.hosts, lab.options(), lab.parts({ killAt: /h2 has left/ })), /killed/)
   assert.match(said(), /not in Shoal: secret unused/)

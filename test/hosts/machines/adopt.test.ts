@@ -57,9 +57,13 @@ after(async () => {
   await dispose(machines)
 })
 
-async function adopt(t: TestContext, ...flags: readonly string[]): Promise<string> {
+function adoptCommand(...flags: readonly string[]): readonly string[] {
   const hosts = NODES.map(node => `root@${machines.address(node)}`)
-  const { status, stdout, stderr } = await user.shoal('swarm', 'adopt', '--yes', '--timeout', '5m', ...flags, ...hosts)
+  return ['swarm', 'adopt', '--yes', '--timeout', '5m', ...flags, ...hosts]
+}
+
+async function adopt(t: TestContext, ...flags: readonly string[]): Promise<string> {
+  const { status, stdout, stderr } = await user.shoal(...adoptCommand(...flags))
   t.diagnostic(stdout)
   assert.equal(status, 0, stderr)
   return stdout
@@ -147,8 +151,12 @@ test('it returns to Docker with the data written meanwhile', options, async t =>
   await pageIs('third swordfish')
 })
 
-test('it is adopted again, and finished', options, async t => {
+test('it is adopted again after ctrl-C, and finished', options, async t => {
   await watchingPage(t, async () => {
+    assert.match(
+      await user.interruptAt(/copying the volume/, adoptCommand()),
+      /Interrupted\.\nshop may be down until .* --back --stack shop HOST\.\.\.\nRun the same command again/,
+    )
     await adopt(t)
     await pageIs('third swordfish')
   })
@@ -158,8 +166,15 @@ test('it is adopted again, and finished', options, async t => {
   })
   for (const node of NODES)
     assert.equal(
-      await machines.sh(node, 'for ask in is-active is-enabled; do systemctl $ask docker docker.socket || :; done'),
-      'inactive\ninactive\ndisabled\ndisabled',
+      await machines.sh(
+        node,
+        'for ask in is-active is-enabled; do systemctl $ask docker docker.socket containerd || :; done',
+      ),
+      'inactive\ninactive\ninactive\ndisabled\ndisabled\ndisabled',
     )
+  await machines.sh(3, 'systemctl restart shoal')
+  for (const node of NODES) assert.match(await machines.sh(node, `${DOCKERD} ps`), /^CONTAINER ID/)
+  assert.match(await adopt(t, '--finish'), /Nothing to finish/)
+  await pageIs('third swordfish')
   assert.equal(await machines.sh(3, 'cat /var/lib/docker/volumes/shop_data/_data/index.html'), 'third')
 })

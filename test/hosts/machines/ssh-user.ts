@@ -69,8 +69,29 @@ export class SshUser {
    * @throws if it ends before that
    */
   async killAt(pattern: RegExp, args: readonly string[], when?: () => Promise<unknown>): Promise<void> {
+    const { signal, output } = await this.#stopAt(pattern, args, when, pid => process.kill(pid, 'SIGKILL'))
+    if (signal !== 'SIGKILL') throw new Error(`shoal ended before ${String(pattern)}:\n${output}`)
+  }
+
+  /** Like ctrl-C on a terminal, which signals ssh too. Returns the output. @throws unless the exit status is 130 */
+  async interruptAt(pattern: RegExp, args: readonly string[], when?: () => Promise<unknown>): Promise<string> {
+    const { status, output } = await this.#stopAt(pattern, args, when, pid => process.kill(-pid, 'SIGINT'))
+    if (status !== 130) throw new Error(`shoal ended with status ${status}:\n${output}`)
+    return output
+  }
+
+  async #stopAt(
+    pattern: RegExp,
+    args: readonly string[],
+    when: (() => Promise<unknown>) | undefined,
+    stop: (pid: number) => void,
+  ): Promise<{ readonly status: number | null; readonly signal: string | null; readonly output: string }> {
     const env = { ...process.env, ...this.environment }
-    const child = spawn('ip', ['netns', 'exec', this.#lan, SHOAL, ...args], { env, stdio: ['ignore', 'pipe', 'pipe'] })
+    const child = spawn('ip', ['netns', 'exec', this.#lan, SHOAL, ...args], {
+      env,
+      stdio: ['ignore', 'pipe', 'pipe'],
+      detached: true,
+    })
     const ended = once(child, 'exit')
     let output = ''
     const matched = new Promise<void>(resolve => {
@@ -82,9 +103,9 @@ export class SshUser {
     try {
       await Promise.race([matched.then(when), ended])
     } finally {
-      child.kill('SIGKILL')
+      if (child.pid !== undefined && child.exitCode === null && child.signalCode === null) stop(child.pid)
     }
-    const [, signal] = (await ended) as [number | null, string | null]
-    if (signal !== 'SIGKILL') throw new Error(`shoal ended before ${String(pattern)}:\n${output}`)
+    const [status, signal] = (await ended) as [number | null, string | null]
+    return { status, signal, output }
   }
 }

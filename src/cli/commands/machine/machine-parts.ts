@@ -9,6 +9,8 @@ import { badUsage } from '../../command/parse.ts'
 const NAME_COLUMNS = 12
 const STEP_COLUMNS = 8
 
+export const RUN_AGAIN = 'Run the same command again: it continues where it stopped.'
+
 export const PACKAGE_FLAG = texts(
   'The .deb or .rpm to install, one for each kind of host (default: in this directory, installed, or downloaded)',
   { value: 'file' },

@@ -1,5 +1,6 @@
 import { createReadStream } from 'node:fs'
 import { messageOf, ShoalError } from '../../../base/errors.ts'
+import { withInterruptNote } from '../../../base/unfinished.ts'
 import type { AdoptParts } from '../../../machine/adopt/adopt-host.ts'
 import { adoptSwarm } from '../../../machine/adopt/adopt-swarm.ts'
 import { finishSwarm } from '../../../machine/adopt/finish-swarm.ts'
@@ -15,7 +16,7 @@ import { command, type Input } from '../../command/command.ts'
 import { count, duration, text, texts, toggle } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
 import { registryAuth } from '../../registry/pull-image.ts'
-import { machineParts, PACKAGE_FLAG } from '../machine/machine-parts.ts'
+import { machineParts, PACKAGE_FLAG, RUN_AGAIN } from '../machine/machine-parts.ts'
 
 const TIMEOUT_MS = 120_000
 /** Above the limit of any swarm; a wrong path, such as a device, is not read for ever. */
@@ -46,64 +47,67 @@ export const SWARM_ADOPT = command({
   usage: '[OPTIONS] USER@HOST[:PORT]...',
   words: [1],
   flags: FLAGS,
-  run: async (context, input) => {
-    const { words, flags } = input
-    checkUsage(input)
-    const secrets = await readSecretFiles(flags.secret)
-    const known = new KnownMachines(context.environment)
-    const targets = words.map(word => parseSshTarget(known.find(word)?.SSH ?? word))
-    await using logins = new Logins(machineParts(context))
-    const sshHosts = new Set<SshHost>()
-    for (const target of targets) sshHosts.add(await logins.open(target))
-    const hosts = [...sshHosts].map(adoptHostOf)
-    const parts: AdoptParts = {
-      clock: context.clock,
-      signal: context.signal,
-      report: line => print(context, line),
-      timeoutMs: flags.timeout === undefined ? TIMEOUT_MS : flags.timeout / 1e6,
-      registryHeaders: async image =>
-        (flags['with-registry-auth'] ? (await registryAuth(context, image)).headers : undefined) ?? {},
-    }
-    const selection = {
-      stacks: flags.stack,
-      isCheck: flags.check,
-      confirm: async (question: string) => (flags.yes ? undefined : askToGoOn(context, question)),
-    }
-    if (flags.back) return await returnSwarm(hosts, selection, parts)
-    if (flags.finish) return await finishSwarm(hosts, selection, parts)
-    const pools = flags['default-addr-pool'].flatMap(pool => pool.split(','))
-    const setUpOptions = {
-      clusterName: flags.cluster,
-      packageFiles: flags.package,
-      openFirewall: flags['open-firewall'],
-    }
-    let cluster: string | undefined
-    await adoptSwarm(
-      hosts,
-      {
-        ...selection,
-        cluster: {
-          swarmPort: flags['swarm-port'],
-          dataPathPort: flags['data-path-port'],
-          addressPools: pools.length === 0 ? undefined : pools,
-        },
-        setUp: async plan => {
-          cluster = await setUpShoal([...sshHosts], plan, setUpOptions, machineParts(context))
-        },
-        secrets,
-        mayReadSecrets: flags['read-secrets'],
-        askSecret: async name => askSecret(context, name),
-      },
-      parts,
-    )
-    if (cluster !== undefined)
-      print(
-        context,
-        `\nDeploy to Shoal from now on: shoal --context ${cluster} stack ls\n` +
-          'The same command with --back returns to Docker, and with --finish ends the Docker swarm.',
-      )
-  },
+  run: async (context, input) =>
+    withInterruptNote(context.signal, input.flags.check ? '' : RUN_AGAIN, async () => adopt(context, input)),
 })
+
+async function adopt(context: CliContext, input: Input<typeof FLAGS>): Promise<void> {
+  const { words, flags } = input
+  checkUsage(input)
+  const secrets = await readSecretFiles(flags.secret)
+  const known = new KnownMachines(context.environment)
+  const targets = words.map(word => parseSshTarget(known.find(word)?.SSH ?? word))
+  await using logins = new Logins(machineParts(context))
+  const sshHosts = new Set<SshHost>()
+  for (const target of targets) sshHosts.add(await logins.open(target))
+  const hosts = [...sshHosts].map(adoptHostOf)
+  const parts: AdoptParts = {
+    clock: context.clock,
+    signal: context.signal,
+    report: line => print(context, line),
+    timeoutMs: flags.timeout === undefined ? TIMEOUT_MS : flags.timeout / 1e6,
+    registryHeaders: async image =>
+      (flags['with-registry-auth'] ? (await registryAuth(context, image)).headers : undefined) ?? {},
+  }
+  const selection = {
+    stacks: flags.stack,
+    isCheck: flags.check,
+    confirm: async (question: string) => (flags.yes ? undefined : askToGoOn(context, question)),
+  }
+  if (flags.back) return await returnSwarm(hosts, selection, parts)
+  if (flags.finish) return await finishSwarm(hosts, selection, parts)
+  const pools = flags['default-addr-pool'].flatMap(pool => pool.split(','))
+  const setUpOptions = {
+    clusterName: flags.cluster,
+    packageFiles: flags.package,
+    openFirewall: flags['open-firewall'],
+  }
+  let cluster: string | undefined
+  await adoptSwarm(
+    hosts,
+    {
+      ...selection,
+      cluster: {
+        swarmPort: flags['swarm-port'],
+        dataPathPort: flags['data-path-port'],
+        addressPools: pools.length === 0 ? undefined : pools,
+      },
+      setUp: async plan => {
+        cluster = await setUpShoal([...sshHosts], plan, setUpOptions, machineParts(context))
+      },
+      secrets,
+      mayReadSecrets: flags['read-secrets'],
+      askSecret: async name => askSecret(context, name),
+    },
+    parts,
+  )
+  if (cluster !== undefined)
+    print(
+      context,
+      `\nDeploy to Shoal from now on: shoal --context ${cluster} stack ls\n` +
+        'The same command with --back returns to Docker, and with --finish ends the Docker swarm.',
+    )
+}
 
 function checkUsage({ flags, given }: Input<typeof FLAGS>): void {
   if (flags.back && flags.finish) throw badUsage('use only one of --back and --finish')

@@ -44,6 +44,14 @@ export function describeMove(move: Move, survey: Survey, disks: ReadonlyMap<stri
   ])
 }
 
+export function describeUnfinishedMove(move: Move): string {
+  const flags = move.stacks.map(name => `--stack ${name}`).join(' ')
+  return (
+    `${titleOf(move)} may be down until its move is complete: it is stopped in Docker before it starts in Shoal. ` +
+    `To return it to Docker: shoal swarm adopt --back ${flags} HOST...`
+  )
+}
+
 export function describeReturn(move: Move): string {
   return block(move, move.obstacles.length > 0 ? 'cannot return' : 'returns to Docker', [
     ['service', move.services.map(describeService)],

@@ -1,9 +1,10 @@
 /** What the user should know before a move, although it does not prevent one. Pure. */
 import { FOLLOW_LABEL } from '../../../api/swarm/volume/volume-labels.ts'
 import type { Survey } from '../survey.ts'
-import { pins } from './placement.ts'
+import { pinsInShoal } from './data-placement.ts'
+import { hasEnded, staysInDocker } from './placement.ts'
 import { anonymousVolumes, SERVICE_ID_LABEL, usesVolumePerNode, type PlannedService } from './service-needs.ts'
-import { isDockerSocket, isJob, mountsOf } from './service-specs.ts'
+import { isDockerSocket, mountsOf } from './service-specs.ts'
 
 export function* serviceNotes(
   service: PlannedService,
@@ -11,11 +12,13 @@ export function* serviceNotes(
   { docker, hosts }: Survey,
 ): Iterable<string> {
   const { id, name, spec, replicas, running } = service
-  const constraints = pins(spec, docker.nodes, service.nodes)
+  const constraints = pinsInShoal(service, all, docker.nodes)
   if (constraints.length > 0)
     yield `${name} gets the constraint ${constraints.join(', ')} to stay with its data: add it to the stack file`
   if (usesVolumePerNode(service, all))
     yield `${name} gets the label ${FOLLOW_LABEL}=never to use the volume of each node: add it to the stack file`
+  if (docker.services.some(each => each.ID === id && hasEnded(each, docker.tasks)))
+    yield `${name} has ended, and gets 0 replicas so that it does not run again: set that in the stack file too`
   if (running === 0 && replicas !== 0) yield `${name} has no running task: it is started again, but not waited for`
   if (mountsOf(spec).some(isDockerSocket)) yield `${name} mounts Docker's socket and gets Shoal's in its place`
   for (const { hostname, docker: engine } of hosts) {
@@ -35,7 +38,7 @@ export function* serviceNotes(
 /** Notes on the swarm as a whole. */
 export function swarmNotes({ docker, hosts }: Survey): readonly string[] {
   const notes = docker.services
-    .filter(({ Spec }) => isJob(Spec ?? {}))
+    .filter(service => staysInDocker(service, docker.tasks))
     .map(({ Spec }) => `the job ${Spec?.Name ?? ''} does not move, because creating it in Shoal would run it again`)
   for (const { hostname, docker: engine } of hosts) {
     const { LoggingDriver = 'json-file', RegistryConfig, HttpProxy = '', HttpsProxy = '', Swarm } = engine.info

@@ -1,7 +1,9 @@
 /** Where tasks run, and the constraints that keep them with their data. Pure. */
-import type { Node, ServiceSpec, Task } from '../../../api/engine/swarm-json.ts'
+import type { Node, Service, ServiceSpec, Task, TaskState } from '../../../api/engine/swarm-json.ts'
 import type { ClusterState } from '../survey.ts'
-import { constraintsOf } from './service-specs.ts'
+import { constraintsOf, isJob, isParked } from './service-specs.ts'
+
+export const ENDED: readonly TaskState[] = ['complete', 'shutdown', 'failed', 'rejected', 'remove', 'orphaned']
 
 export function hostnameOf(node: Node | undefined): string {
   return node?.Description?.Hostname ?? ''
@@ -12,6 +14,23 @@ export function runningTasks(tasks: readonly Task[], serviceId: string | undefin
     ({ ServiceID, Status, DesiredState }) =>
       ServiceID === serviceId && Status?.State === 'running' && DesiredState === 'running',
   )
+}
+
+/** Whether a service has run to its end, and its restart policy does not start it again: a seed or a migration. */
+export function hasEnded({ ID, Spec }: Service, tasks: readonly Task[]): boolean {
+  const condition = Spec?.TaskTemplate?.RestartPolicy?.Condition ?? 'any'
+  const states = tasks
+    .filter(({ ServiceID }) => ServiceID === ID)
+    .sort((one, other) => Date.parse(other.CreatedAt ?? '') - Date.parse(one.CreatedAt ?? ''))
+    .map(({ Status }) => Status?.State ?? 'new')
+  const isFinal = states[0] === 'complete' ? condition !== 'any' : states[0] === 'failed' && condition === 'none'
+  return isFinal && states.every(state => ENDED.includes(state))
+}
+
+/** Jobs, and global services that have ended: they cannot be created in Shoal without running again. */
+export function staysInDocker(service: Service, tasks: readonly Task[]): boolean {
+  const spec = service.Spec ?? {}
+  return isJob(spec) || (Boolean(spec.Mode?.Global) && !isParked(spec) && hasEnded(service, tasks))
 }
 
 /** Host names of the nodes that run the service; without running tasks, that of the last one that had a container. */

@@ -1,10 +1,9 @@
 /** What prevents the end of the Docker swarm, and what is lost or left with it. Pure. */
 import type { Survey } from '../survey.ts'
 import { titleOf } from './describe-plan.ts'
-import { runningTasks } from './placement.ts'
-import { planMoves } from './plan-moves.ts'
+import { runningTasks, staysInDocker } from './placement.ts'
+import { findRedeployed, planMoves } from './plan-moves.ts'
 import { containerName, isUserNetwork, SERVICE_ID_LABEL } from './service-needs.ts'
-import { isJob } from './service-specs.ts'
 
 export interface FinishPlan {
   readonly obstacles: readonly string[]
@@ -19,6 +18,7 @@ export function planFinish(survey: Survey): FinishPlan {
   const obstacles = planMoves(survey, [])
     .filter(({ record }) => record?.phase !== 'adopted')
     .map(move => `${titleOf(move)} has not moved to Shoal: adopt it, or remove it from Docker`)
+  obstacles.push(...records.flatMap(record => findRedeployed(record, docker)))
   for (const { ID, Spec } of shoal?.services ?? []) {
     const saved = records.flatMap(({ services }) => services).find(({ name }) => name === Spec?.Name)
     const isWanted = (saved?.running ?? 0) > 0 && Spec?.Mode?.Replicated?.Replicas !== 0
@@ -42,7 +42,9 @@ export function planFinish(survey: Survey): FinishPlan {
     ...docker.networks
       .filter(network => isUserNetwork(network) && shoal?.networks.some(({ Name }) => Name === network.Name) !== true)
       .map(({ Name = '' }) => `network ${Name}`),
-    ...docker.services.filter(({ Spec }) => isJob(Spec ?? {})).map(({ Spec }) => `job ${Spec?.Name ?? ''}`),
+    ...docker.services
+      .filter(service => staysInDocker(service, docker.tasks))
+      .map(({ Spec }) => `job ${Spec?.Name ?? ''}`),
   ]
   const moved = records.flatMap(({ volumes }) => volumes)
   const kept = hosts.map(({ hostname, docker: { info, volumes } }) => {

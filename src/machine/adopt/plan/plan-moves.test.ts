@@ -4,6 +4,7 @@ import type { Mount, Volume } from '../../../api/engine/engine-json.ts'
 import type { Service, ServiceSpec, Task, TaskSpec } from '../../../api/engine/swarm-json.ts'
 import type { MoveRecord } from '../move-record.ts'
 import type { ClusterState, EngineState, Survey } from '../survey.ts'
+import { pinsInShoal } from './data-placement.ts'
 import { pins } from './placement.ts'
 import { planCluster } from './plan-cluster.ts'
 import { planFinish } from './plan-finish.ts'
@@ -91,6 +92,34 @@ test('a service is pinned to the nodes where it runs, not to those with a stale 
   assert.deepEqual(pinsOf({ ...volume('data'), Placement: { Constraints: ['node.labels.ssd == 1'] } }, ['c']), [])
   assert.deepEqual(pinsOf(volume('data'), ['b'], { type: 'nfs', device: ':/export' }), [])
   assert.deepEqual(pinsOf({}, ['b']), [])
+})
+
+test('a service gets no constraint in Shoal where sticky volumes keep it with its data', () => {
+  const pinsOf = (db: Service, options: Volume['Options'] = null): readonly string[] => {
+    const { services } = only(
+      swarm({ services: [db], tasks: [task('db', 'b')] }, { volumes: [local('data', options)] }),
+    )
+    return services.flatMap(each => pinsInShoal(each, services, NODES))
+  }
+  assert.deepEqual(pinsOf(service('db', volume('data'))), [])
+  for (const pinned of [
+    pinsOf(service('db', volume('data'), { Mode: { Replicated: { Replicas: 2 } } })),
+    pinsOf(service('db', volume('data'), { Labels: { 'shoal.volume.follow': 'never' } })),
+    pinsOf(service('db', volume('data')), { type: 'ext4', device: '/dev/sdb' }),
+    pinsOf(service('db', mounting({ Type: 'volume', Source: 'data' }, { Type: 'bind', Source: '/srv' }))),
+  ])
+    assert.deepEqual(pinned, ['node.hostname==b'])
+})
+
+test('a service that has ended for good gets no replicas; a global one stays in Docker like a job', () => {
+  const plan = (Condition: 'none' | 'on-failure' | 'any', State: 'complete' | 'failed', more: ServiceSpec = {}) => {
+    const services = [service('seed', { RestartPolicy: { Condition } }, more)]
+    const tasks = [{ ...task('seed', 'a'), Status: { State } }]
+    return planMoves(swarm({ services, tasks }), []).flatMap(move => move.services.map(({ replicas }) => replicas))
+  }
+  assert.deepEqual([plan('none', 'complete'), plan('none', 'failed'), plan('on-failure', 'complete')], [[0], [0], [0]])
+  assert.deepEqual([plan('any', 'complete'), plan('on-failure', 'failed')], [[1], [1]])
+  assert.deepEqual(plan('none', 'complete', { Mode: { Global: {} } }), [])
 })
 
 test('templates in the names of volumes are resolved, unless the name could differ in Shoal', () => {

@@ -3,12 +3,13 @@ import type { Secret } from '../../../api/engine/swarm-json.ts'
 import { humanSize } from '../../../base/human-size.ts'
 import type { MoveRecord } from '../move-record.ts'
 import { refusal } from '../requests.ts'
-import type { DiskState, Survey } from '../survey.ts'
+import type { ClusterState, DiskState, Survey } from '../survey.ts'
 import { groupServices, type ServiceGroup } from './group-services.ts'
 import { serviceNotes } from './notes.ts'
 import { findObstacles } from './obstacles.ts'
+import { staysInDocker } from './placement.ts'
 import { planService, type PlannedService } from './service-needs.ts'
-import { isJob, isParked } from './service-specs.ts'
+import { isParked } from './service-specs.ts'
 
 /** A group of stacks that moves in one step. */
 export interface Move extends ServiceGroup {
@@ -25,7 +26,7 @@ export interface Move extends ServiceGroup {
  */
 export function planMoves(survey: Survey, stacks: readonly string[]): readonly Move[] {
   const services = survey.docker.services
-    .filter(({ Spec }) => !isJob(Spec ?? {}))
+    .filter(service => !staysInDocker(service, survey.docker.tasks))
     .map(service => planService(service, survey))
     .sort((one, other) => one.name.localeCompare(other.name))
   const begun = survey.records.map(record => begunMove(record, services, survey))
@@ -96,15 +97,24 @@ function newMove(group: ServiceGroup, survey: Survey): Move {
 
 function begunMove(record: MoveRecord, all: readonly PlannedService[], { docker }: Survey): Move {
   const services = all.filter(({ id }) => record.services.some(each => each.id === id))
-  const isInShoal = record.phase !== 'stopping' && record.phase !== 'restarting'
-  const notes = record.services.flatMap(({ id, name }) => {
-    const spec = docker.services.find(({ ID }) => ID === id)?.Spec ?? undefined
-    if (spec === undefined) return `${name} was removed from Docker, and cannot go back`
-    return isInShoal && !isParked(spec)
-      ? `${name} was deployed to Docker again, where its volumes are stale: deploy to Shoal, and remove it or go back`
-      : []
-  })
+  const notes = [
+    ...record.services
+      .filter(({ id }) => !docker.services.some(({ ID }) => ID === id))
+      .map(({ name }) => `${name} was removed from Docker, and cannot go back`),
+    ...findRedeployed(record, docker),
+  ]
   return { stacks: record.stacks, services, ties: [], record, volumes: record.volumes, obstacles: [], notes }
+}
+
+/** A sentence for each service that was deployed to Docker after its move: Shoal lacks that deployment. */
+export function findRedeployed({ phase, services }: MoveRecord, docker: ClusterState): readonly string[] {
+  if (phase === 'stopping' || phase === 'restarting') return []
+  return services
+    .filter(({ id }) => docker.services.some(({ ID, Spec }) => ID === id && !isParked(Spec ?? {})))
+    .map(
+      ({ name }) =>
+        `${name} was deployed to Docker again, where its volumes are stale: deploy to Shoal, and remove it from Docker or go back`,
+    )
 }
 
 export function withObstacles(move: Move, more: readonly string[]): Move {

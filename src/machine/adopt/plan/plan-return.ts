@@ -1,4 +1,5 @@
 /** What prevents going back to Docker, and what stays behind in Shoal. Pure. */
+import type { StickyVolumeJson } from '../../../api/engine/sticky-volume-json.ts'
 import type { Survey } from '../survey.ts'
 import { withObstacles, type Move } from './plan-moves.ts'
 import { containerName, SERVICE_ID_LABEL } from './service-needs.ts'
@@ -6,13 +7,20 @@ import { mountsOf } from './service-specs.ts'
 
 const ANONYMOUS = /^[0-9a-f]{64}$/
 
-export function planReturn(move: Move, { docker, shoal, hosts }: Survey): Move {
+export function planReturn(
+  move: Move,
+  { docker, shoal, hosts }: Survey,
+  sticky: readonly StickyVolumeJson[] = [],
+): Move {
   const saved = move.record?.services ?? []
   const all = shoal?.services ?? []
   const own = all.filter(({ Spec }) => saved.some(({ name }) => name === Spec?.Name))
   const obstacles = saved
     .filter(({ id }) => !docker.services.some(({ ID }) => ID === id))
     .map(({ name }) => `service ${name} was removed from Docker: copy the volumes and deploy the stack by hand`)
+  for (const { Name, State, Installing } of sticky)
+    if (move.record?.phase === 'adopted' && move.volumes.includes(Name) && (State === 'moving' || Installing === true))
+      obstacles.push(`the volume ${Name} is being moved: wait for that, or run shoal volume move --cancel ${Name}`)
   const notes: string[] = []
   for (const service of all) {
     const { Name = '', Labels } = service.Spec ?? {}

@@ -3,9 +3,9 @@ import { VOLUME_LABEL_PREFIX } from '../../../api/swarm/volume/volume-labels.ts'
 import type { ContainerSummary, Mount, Network } from '../../../api/engine/engine-json.ts'
 import type { Service, ServiceSpec } from '../../../api/engine/swarm-json.ts'
 import type { SavedService } from '../move-record.ts'
-import { networkTargets, type Survey } from '../survey.ts'
-import { nodesOfService, runningTasks } from './placement.ts'
-import { isDockerSocket, mountsOf, publishedPorts, unparked, withScale } from './service-specs.ts'
+import { hasOwnData, networkTargets, type Survey } from '../survey.ts'
+import { hasEnded, nodesOfService, runningTasks } from './placement.ts'
+import { isDockerSocket, mountsOf, publishedPorts, unparked, withoutPins, withScale } from './service-specs.ts'
 
 export const SERVICE_ID_LABEL = 'com.docker.swarm.service.id'
 const STACK_LABEL = 'com.docker.stack.namespace'
@@ -21,6 +21,8 @@ export interface PlannedService extends SavedService {
   readonly networks: readonly Network[]
   /** Names of volumes, with templates resolved. */
   readonly volumes: readonly string[]
+  /** Whether one of its volumes mounts a device or a server's share, and so cannot be sticky. */
+  readonly hasDeviceVolume: boolean
   /** Host paths that it may write to. */
   readonly paths: readonly string[]
   /** Host names of the nodes with its data; absent if it keeps none on its nodes, or runs on all. */
@@ -31,7 +33,7 @@ export function planService(service: Service, survey: Survey): PlannedService {
   const { ID: id = '', UpdateStatus } = service
   const record = survey.records.find(({ services }) => services.some(each => each.id === id))
   const saved = record?.services.find(each => each.id === id) ?? save(service, survey)
-  const spec = withScale(unparked(service.Spec ?? {}, saved), saved.replicas, saved.ports)
+  const spec = withScale(withoutPins(unparked(service.Spec ?? {}, saved)), saved.replicas, saved.ports)
   const volumes = [...new Set(mountsOf(spec).flatMap(mount => volumeNames(mount, saved.name, survey)))]
   const paths = mountsOf(spec)
     .filter(mount => mount.Type === 'bind' && mount.ReadOnly !== true && !isDockerSocket(mount))
@@ -51,6 +53,9 @@ export function planService(service: Service, survey: Survey): PlannedService {
       ({ Id = '', Name = '' }) => networkTargets(spec).includes(Id) && !PREDEFINED_NETWORKS.includes(Name),
     ),
     volumes,
+    hasDeviceVolume: survey.hosts.some(({ docker }) =>
+      docker.volumes.some(volume => volumes.includes(volume.Name ?? '') && !hasOwnData(volume)),
+    ),
     paths,
     ...(nodes === undefined ? {} : { nodes }),
   }
@@ -79,7 +84,8 @@ export function volumePlaceholders(spec: ServiceSpec): readonly string[] {
 }
 
 function save(service: Service, { docker }: Survey): SavedService {
-  const replicas = service.Spec?.Mode?.Replicated?.Replicas
+  const wanted = service.Spec?.Mode?.Replicated?.Replicas
+  const replicas = wanted !== undefined && hasEnded(service, docker.tasks) ? 0 : wanted
   return {
     id: service.ID ?? '',
     name: service.Spec?.Name ?? '',
@@ -115,7 +121,18 @@ function nodesWithData(
     docker.volumes.some(({ Name = '', Options }) => volumes.includes(Name) && !isOnServer(Options ?? {})),
   )
   if (holders.length === 0 && paths.length === 0) return undefined
-  const nodes = nodesOfService(survey.docker, id)
+  const { services, tasks } = survey.docker
+  // A service without a running task, such as a migration, belongs where another service now uses its volume.
+  const user =
+    runningTasks(tasks, id).length > 0 || paths.length > 0
+      ? undefined
+      : services.find(
+          ({ ID, Spec }) =>
+            Spec?.Mode?.Replicated &&
+            runningTasks(tasks, ID).length > 0 &&
+            mountsOf(Spec).some(({ Type, Source = '' }) => Type === 'volume' && volumes.includes(Source)),
+        )
+  const nodes = nodesOfService(survey.docker, user?.ID ?? id)
   return nodes.length > 0 ? nodes : holders.map(({ hostname }) => hostname)
 }
 

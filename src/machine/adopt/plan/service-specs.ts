@@ -6,6 +6,8 @@ import type { ClusterState } from '../survey.ts'
 
 /** No node has this id, so a service with this constraint has no tasks; global services cannot be scaled to 0. */
 const PARKED = 'node.id==moved-to-shoal'
+/** Label of a service that has returned to Docker: the constraints that keep it with its data there, as JSON. */
+const PINS_LABEL = 'shoal.adopt.constraints'
 const DOCKER_SOCKETS = ['/var/run/docker.sock', '/run/docker.sock']
 
 export function constraintsOf(spec: ServiceSpec): readonly string[] {
@@ -55,6 +57,19 @@ export function unparked(spec: ServiceSpec, { replicas, ports }: SavedService): 
 
 export function withConstraints(spec: ServiceSpec, more: readonly string[]): ServiceSpec {
   return more.length === 0 ? spec : replaceConstraints(spec, [...new Set([...constraintsOf(spec), ...more])])
+}
+
+/** Adds constraints for Docker, which has no sticky volumes, and records them so that the next move drops them. */
+export function withPins(spec: ServiceSpec, pins: readonly string[]): ServiceSpec {
+  if (pins.length === 0) return spec
+  return { ...withConstraints(spec, pins), Labels: { ...spec.Labels, [PINS_LABEL]: JSON.stringify(pins) } }
+}
+
+export function withoutPins(spec: ServiceSpec): ServiceSpec {
+  const { [PINS_LABEL]: pins, ...Labels } = spec.Labels ?? {}
+  if (pins === undefined) return spec
+  const own = constraintsOf(spec).filter(constraint => !pins.includes(JSON.stringify(constraint)))
+  return { ...replaceConstraints(spec, own), Labels }
 }
 
 export interface Translation {

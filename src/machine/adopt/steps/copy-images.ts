@@ -7,7 +7,8 @@ import { messageOf } from '../../../base/errors.ts'
 import { Limiter } from '../../../base/limiter.ts'
 import type { ApiClient } from '../../../client/api-client.ts'
 import type { AdoptHost, AdoptParts } from '../adopt-host.ts'
-import { allowedNodes, hostnameOf, pins } from '../plan/placement.ts'
+import { pinsInShoal } from '../plan/data-placement.ts'
+import { allowedNodes, hostnameOf } from '../plan/placement.ts'
 import type { PlannedService } from '../plan/service-needs.ts'
 import { withConstraints } from '../plan/service-specs.ts'
 import { ifFound, inParallel, refusal } from '../requests.ts'
@@ -31,11 +32,15 @@ interface Source {
  */
 export async function copyImage(
   service: PlannedService,
-  { hosts, nodes }: { readonly hosts: readonly AdoptHost[]; readonly nodes: readonly Node[] },
+  {
+    hosts,
+    nodes,
+    all,
+  }: { readonly hosts: readonly AdoptHost[]; readonly nodes: readonly Node[]; readonly all: readonly PlannedService[] },
   parts: AdoptParts,
 ): Promise<string> {
   const name = service.spec.TaskTemplate?.ContainerSpec?.Image ?? ''
-  const allowed = allowedNodes(withConstraints(service.spec, pins(service.spec, nodes, service.nodes)), nodes)
+  const allowed = allowedNodes(withConstraints(service.spec, pinsInShoal(service, all, nodes)), nodes)
   const targets = hosts.filter(({ hostname }) => allowed.includes(hostname))
   const found = await inParallel(hosts, async host => ({ host, image: await inspect(host.docker, name) }))
   const sources = found.filter((each): each is Source => each.image !== undefined)

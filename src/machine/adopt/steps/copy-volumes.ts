@@ -1,10 +1,11 @@
 /** Copies volumes between the two engines of each host. The data never leaves its host. */
 import type { ContainerSummary, Volume } from '../../../api/engine/engine-json.ts'
+import { messageOf } from '../../../base/errors.ts'
 import type { ApiClient } from '../../../client/api-client.ts'
-import type { AdoptHost, AdoptParts, EngineName } from '../adopt-host.ts'
+import type { AdoptHost, AdoptParts, Clusters, EngineName } from '../adopt-host.ts'
 import { anonymousVolumes, containerName, SERVICE_ID_LABEL, type PlannedService } from '../plan/service-needs.ts'
-import { ifFound, inParallel, refusal } from '../requests.ts'
-import { hasOwnData } from '../survey.ts'
+import { ifFound, inParallel, refusal, waitFor } from '../requests.ts'
+import { hasOwnData, readStickyVolumes } from '../survey.ts'
 import { withArguments } from '../../ssh/with-arguments.ts'
 import { TEXT as COPY_VOLUME } from '../../scripts/copy-volume.sh.js'
 
@@ -20,14 +21,42 @@ export async function copyVolumesToShoal(
   })
 }
 
+/** Tells Shoal's managers which node has the current data: Docker leaves stale volumes of the same name on others. */
+export async function chooseVolumes(
+  { shoal, hosts }: Clusters,
+  names: readonly string[],
+  node: string,
+  parts: AdoptParts,
+): Promise<void> {
+  const host = hosts.find(({ hostname }) => hostname === node)
+  for (const name of names) {
+    if (host === undefined || (await ifFound(host.shoal.get(pathOf(name)))) === undefined) continue
+    // The request is refused until the node has reported its new volume.
+    await waitFor(parts, parts.timeoutMs, async () =>
+      shoal.post(`/shoal${pathOf(name)}/use`, { Node: node }).then(
+        () => [],
+        (error: unknown) => [messageOf(error)],
+      ),
+    )
+  }
+}
+
 /** @param moveId names the folder that keeps Docker's earlier data */
 export async function copyVolumesToDocker(
-  hosts: readonly AdoptHost[],
+  { hosts, shoal }: Clusters,
   names: readonly string[],
   moveId: string,
   parts: AdoptParts,
 ): Promise<void> {
+  const sticky = await readStickyVolumes(shoal)
   await forEachCopy(hosts, names, 'shoal', async (host, name, from, to) => {
+    // A move in Shoal leaves an empty volume on the old node, which must not replace Docker's data there.
+    const homes = sticky.filter(({ Name }) => Name === name).map(({ Node }) => Node)
+    const hasMoved = homes.length > 0 && !homes.includes(host.hostname)
+    if (hasMoved && (await host.run(withArguments('ls -A "$1" | head -n 1', from))) === '')
+      return parts.report(
+        `  the volume ${name} has moved to ${homes.join(', ')}; ${host.hostname} keeps Docker's outdated copy`,
+      )
     const kept = `${to}.before-${moveId}`
     const output = await host.run(withArguments(COPY_VOLUME, from, to, to.replace(/\/[^/]*$/, ''), kept))
     const note = output.includes('kept') ? `; its data from before the move is kept in ${kept}` : ''

@@ -5,13 +5,12 @@ import { messageOf } from '../../../base/errors.ts'
 import type { ApiClient } from '../../../client/api-client.ts'
 import type { AdoptParts, Clusters, EngineName } from '../adopt-host.ts'
 import type { MoveRecord } from '../move-record.ts'
-import { pins, runningTasks } from '../plan/placement.ts'
+import { ENDED, pins, runningTasks } from '../plan/placement.ts'
 import type { PlannedService } from '../plan/service-needs.ts'
-import { isParked, parked, unparked, withConstraints } from '../plan/service-specs.ts'
+import { isParked, parked, unparked, withoutPins, withPins } from '../plan/service-specs.ts'
 import { ifFound, inParallel, pollPending, waitFor } from '../requests.ts'
 
 const SERVICE_NAME_LABEL = 'com.docker.swarm.service.name'
-const ENDED: readonly TaskState[] = ['complete', 'shutdown', 'failed', 'rejected', 'remove', 'orphaned']
 const UNASSIGNED: readonly TaskState[] = ['new', 'allocated', 'pending']
 /** A task counts as up when it has run this long: Docker's default for monitoring an update. */
 const STABLE_MS = 5000
@@ -28,8 +27,8 @@ export async function unparkInDocker({ docker }: Clusters, record: MoveRecord): 
   for (const saved of record.services)
     await updateService(docker, saved.id, spec => {
       if (!isParked(spec)) return undefined
-      const restored = unparked(spec, saved)
-      return withConstraints(restored, pins(restored, nodes, record.nodes[saved.name]))
+      const restored = withoutPins(unparked(spec, saved))
+      return withPins(restored, pins(restored, nodes, record.nodes[saved.name]))
     })
 }
 

@@ -1,0 +1,35 @@
+/** How a service stays with its data in Shoal: by sticky volumes where they suffice, otherwise by constraints. Pure. */
+import type { Mount } from '../../../api/engine/engine-json.ts'
+import type { Node } from '../../../api/engine/swarm-json.ts'
+import { FOLLOW_LABEL } from '../../../api/swarm/volume/volume-labels.ts'
+import { pins } from './placement.ts'
+import { volumePlaceholders, type PlannedService } from './service-needs.ts'
+import { mountsOf } from './service-specs.ts'
+
+/**
+ * The node with the service's data, if sticky volumes are enough to keep the service there. They are not for host
+ * paths, nor for several replicas: a replica could start on a further node, with an empty or stale volume.
+ * @param all the services that move with it
+ */
+export function stickyNodeOf(service: PlannedService, all: readonly PlannedService[]): string | undefined {
+  const { spec, paths, volumes, replicas = Infinity } = service
+  const sharers = all.filter(other => other.volumes.some(name => volumes.includes(name)))
+  const [node, ...others] = new Set(sharers.flatMap(({ nodes = [] }) => nodes))
+  const isSticky = ({ VolumeOptions }: Mount): boolean =>
+    Object.keys(VolumeOptions?.DriverConfig?.Options ?? {}).length === 0 &&
+    { ...spec.Labels, ...VolumeOptions?.Labels }[FOLLOW_LABEL] !== 'never'
+  const areAllSticky =
+    volumePlaceholders(spec).every(placeholder => placeholder === '.Service.Name') &&
+    mountsOf(spec).every(mount => mount.Type !== 'volume' || isSticky(mount))
+  const isPlain = replicas <= 1 && paths.length === 0 && others.length === 0 && !service.hasDeviceVolume
+  return service.nodes !== undefined && isPlain && areAllSticky ? node : undefined
+}
+
+/** The constraints that the service gets in Shoal. */
+export function pinsInShoal(
+  service: PlannedService,
+  all: readonly PlannedService[],
+  nodes: readonly Node[],
+): readonly string[] {
+  return stickyNodeOf(service, all) === undefined ? pins(service.spec, nodes, service.nodes) : []
+}
