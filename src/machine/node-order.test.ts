@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Node } from '../api/engine/swarm-json.ts'
 import { majorityProblem } from './remove-machines.ts'
-import { upgradeOrder } from './upgrade-machines.ts'
+import { describeUpgrade, upgradeOrder } from './upgrade-machines.ts'
 
 const worker = (ID: string): Node => ({ ID, Spec: { Role: 'worker' }, Status: { State: 'ready' } })
 const manager = (ID: string, state: 'leader' | 'reachable' | 'unreachable' = 'reachable'): Node => ({
@@ -27,4 +27,15 @@ test('a removal keeps a working majority of the managers, unless the whole clust
   const damaged = [manager('a', 'leader'), manager('b'), manager('c', 'unreachable')]
   assert.match(majorityProblem(damaged, ['b']) ?? '', /no working majority/)
   assert.equal(majorityProblem(damaged, ['c']), undefined)
+})
+
+test('the report of an upgrade names two versions only if they differ', () => {
+  assert.deepEqual(
+    [
+      describeUpgrade('0.2.0', '0.2.1', true),
+      describeUpgrade('0.2.1', '0.2.1', true),
+      describeUpgrade('', '0.2.1', true),
+    ],
+    ['0.2.0 to 0.2.1, ready', '0.2.1 reinstalled, ready', 'installation of 0.2.1 completed, ready'],
+  )
 })

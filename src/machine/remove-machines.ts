@@ -1,11 +1,13 @@
 import type { StickyVolumeJson, StickyVolumeList } from '../api/engine/sticky-volume-json.ts'
 import type { Node, Task } from '../api/engine/swarm-json.ts'
 import { messageOf, ShoalError } from '../base/errors.ts'
+import { withUnfinishedNote } from '../base/unfinished.ts'
 import type { ApiClient } from '../client/api-client.ts'
 import { changeNode, isNodeReady, NODE_LIMIT_MS, openManager, readMembership, repointCluster } from './cluster.ts'
+import { checkDrain, DrainedNodes, refuseStrandedData, whyVolumeStays } from './drain-nodes.ts'
 import { openDriver, SSH_DRIVER } from './drivers/driver-table.ts'
 import { KnownMachines, type KnownMachine } from './known-machines.ts'
-import { machineProblem, waitFor, type MachineParts } from './machine-parts.ts'
+import { machineProblem, onAll, waitFor, type MachineParts } from './machine-parts.ts'
 import { forgetHostKey } from './ssh/ssh-config.ts'
 import { SshHost } from './ssh/ssh-host.ts'
 import { parseSshTarget } from './ssh/ssh-target.ts'
@@ -21,6 +23,11 @@ export interface RemoveOptions {
   readonly confirm: (plan: readonly string[]) => Promise<boolean>
 }
 
+interface RemoveParts extends MachineParts {
+  readonly isForced: boolean
+  readonly known: KnownMachines
+}
+
 /** Why these nodes cannot be taken from a cluster that goes on; undefined if they can. */
 export function majorityProblem(nodes: readonly Node[], ids: readonly (string | undefined)[]): string | undefined {
   const staying = nodes.filter(({ ID }) => !ids.includes(ID))
@@ -34,62 +41,113 @@ export function majorityProblem(nodes: readonly Node[], ids: readonly (string | 
     : 'the remaining managers would have no working majority. Repair or remove those that are down first'
 }
 
-/** Drains, demotes and removes nodes, deletes the machines that a driver created, and forgets their contexts. */
+/**
+ * Drains, demotes and removes nodes, deletes the machines that a driver created, and forgets their contexts. After a
+ * failure, the nodes that have not begun to leave get their availability and role back.
+ */
 export async function removeMachines(
   machines: readonly KnownMachine[],
   { isForced, confirm }: RemoveOptions,
-  parts: MachineParts,
+  given: MachineParts,
 ): Promise<void> {
-  const known = new KnownMachines(parts.environment)
-  const attempt = async <T>(name: string, step: () => Promise<T>): Promise<T | undefined> => {
-    try {
-      return await step()
-    } catch (error) {
-      parts.signal.throwIfAborted()
-      if (!isForced) throw machineProblem(`${messageOf(error)}\nIf ${name} is lost, add --force`)
-      parts.report(name, 'remove', `going on without it: ${messageOf(error).split('\n')[0] ?? ''}`)
-      return undefined
-    }
-  }
+  const parts = { ...given, isForced, known: new KnownMachines(given.environment) }
   for (const cluster of new Set(machines.map(({ Cluster }) => Cluster))) {
     const going = machines.filter(({ Cluster }) => Cluster === cluster)
     const ids = going.map(({ NodeID }) => NodeID)
-    const staying = known.membersOf(cluster ?? '').filter(({ NodeID }) => !ids.includes(NodeID))
-    await using manager =
+    const staying = parts.known.membersOf(cluster ?? '').filter(({ NodeID }) => !ids.includes(NodeID))
+    await using host =
       cluster === undefined
         ? undefined
-        : await attempt(cluster, async () => openManager(cluster, [...staying, ...going], parts))
-    const nodes = (await manager?.api().get<Node[]>('/nodes')) ?? []
+        : await attempt(cluster, parts, async () => openManager(cluster, [...staying, ...going], parts))
+    const manager = host?.api()
+    const nodes = (await manager?.get<Node[]>('/nodes')) ?? []
     const problem = majorityProblem(nodes, ids)
     if (problem !== undefined) throw machineProblem(problem)
     const isEnding = nodes.length > 0 && nodes.every(({ ID }) => ids.includes(ID))
     const end = isEnding ? [`The cluster ${cluster ?? ''} ends, with its services, secrets and configs.`] : []
-    const lost = manager === undefined ? [] : volumesLost(going, await listVolumes(manager.api()), isEnding)
+    const volumes = manager === undefined ? [] : await listVolumes(manager)
+    const lost = volumesLost(going, volumes, isEnding)
     if (lost.length > 0 && !isEnding && !isForced)
       throw machineProblem(
         `${lost.join('\n')}\nMove each with \`shoal volume move\`, remove it with \`docker volume rm\`, or add --force`,
       )
-    if (!(await confirm([...going.map(describeRemoval), ...lost, ...end]))) continue
-    // No tasks may move from one of them to the next.
     const members = isEnding ? [] : nodes.filter(({ ID }) => ids.includes(ID))
-    for (const { ID = '' } of members)
-      if (manager !== undefined)
-        await changeNode(manager.api(), ID, parts, spec => ({ ...spec, Availability: 'drain' }))
+    if (!isForced) await onAll(going, async machine => checkAccess(machine, parts))
+    if (manager !== undefined) await checkDrain(manager, members, volumes, parts)
+    if (await confirm([...going.map(describeRemoval), ...lost, ...end])) await removeAll(going, members, manager, parts)
+  }
+}
+
+/** With --force, a step that fails is skipped. */
+async function attempt<T>(name: string, parts: RemoveParts, step: () => Promise<T>): Promise<T | undefined> {
+  try {
+    return await step()
+  } catch (error) {
+    parts.signal.throwIfAborted()
+    if (!parts.isForced) throw machineProblem(`${messageOf(error)}\nIf ${name} is lost, add --force`)
+    parts.report(name, 'remove', `going on without it: ${messageOf(error).split('\n')[0] ?? ''}`)
+    return undefined
+  }
+}
+
+/** The last step needs the host or its provider, and must not be the first to notice that it is unreachable. */
+async function checkAccess({ Name, SSH, Cluster, Driver, Options = {} }: KnownMachine, parts: RemoveParts) {
+  if (Driver !== SSH_DRIVER) await (await openDriver(Driver, parts)).find(Name, Options, parts.signal)
+  else if (Cluster !== undefined)
+    await attempt(Name, parts, async () => {
+      await using host = await SshHost.open(parseSshTarget(SSH), parts)
+      await readMembership(host)
+    })
+}
+
+/** @param members the nodes to drain; none if their cluster ends */
+async function removeAll(
+  going: readonly KnownMachine[],
+  members: readonly Node[],
+  manager: ApiClient | undefined,
+  parts: RemoveParts,
+): Promise<void> {
+  const drained = new DrainedNodes(manager, parts)
+  const removeEach = async (): Promise<void> => {
+    // All at once, so that no task moves from one of them to the next.
+    for (const node of members) await drained.add(node)
     for (const machine of going) {
-      const node = members.find(({ ID }) => ID === machine.NodeID)
+      const { Name, NodeID } = machine
+      const node = members.find(({ ID }) => ID === NodeID)
       if (manager !== undefined && node !== undefined) {
-        await attempt(machine.Name, async () => awaitVolumes(machine, node, manager.api(), parts))
-        await retire(machine, node, manager.api(), parts)
+        await awaitVolumes(machine, node, manager, parts)
+        await retire(machine, node, manager, parts)
+        drained.keep(node)
       }
-      const mustLeave = cluster !== undefined && machine.Driver === SSH_DRIVER
-      if (mustLeave) await attempt(machine.Name, async () => leave(machine, parts))
-      if (machine.Driver !== SSH_DRIVER) await deleteAtProvider(machine, parts)
-      if (node !== undefined) await manager?.api().delete(`/nodes/${node.ID ?? ''}`, { force: true })
-      await known.forget(machine.Name)
-      if (cluster !== undefined) await repointCluster(cluster, known)
-      parts.report(machine.Name, 'remove', 'done')
+      await withUnfinishedNote(
+        () => `${Name} is partly removed. To finish: shoal machine rm ${namesFrom(going, machine)}`,
+        async () => removeOne(machine, node, manager, parts),
+      )
     }
   }
+  await withUnfinishedNote(async () => drained.restore(), removeEach)
+}
+
+function namesFrom(machines: readonly KnownMachine[], first: KnownMachine): string {
+  return machines
+    .slice(machines.indexOf(first))
+    .map(({ Name }) => Name)
+    .join(' ')
+}
+
+async function removeOne(
+  machine: KnownMachine,
+  node: Node | undefined,
+  manager: ApiClient | undefined,
+  parts: RemoveParts,
+): Promise<void> {
+  const { Name, Driver, Cluster } = machine
+  if (Driver !== SSH_DRIVER) await deleteAtProvider(machine, parts)
+  else if (Cluster !== undefined) await attempt(Name, parts, async () => leave(machine, parts))
+  if (node !== undefined) await manager?.delete(`/nodes/${node.ID ?? ''}`, { force: true })
+  await parts.known.forget(Name)
+  if (Cluster !== undefined) await repointCluster(Cluster, parts.known)
+  parts.report(Name, 'remove', 'done')
 }
 
 function describeRemoval({ Name, Driver, Cluster }: KnownMachine): string {
@@ -123,19 +181,14 @@ async function listVolumes(manager: ApiClient): Promise<readonly StickyVolumeJso
 }
 
 /** Waits until the drain has moved the volumes of services. @throws if one cannot leave the node */
-async function awaitVolumes(
-  { Name }: KnownMachine,
-  node: Node,
-  manager: ApiClient,
-  parts: MachineParts,
-): Promise<void> {
+async function awaitVolumes({ Name }: KnownMachine, node: Node, manager: ApiClient, parts: RemoveParts): Promise<void> {
   for (let reported = ''; ; await parts.clock.sleep(VOLUME_POLL_MS, parts.signal)) {
     const left = (await listVolumes(manager)).filter(
       ({ NodeID, Services }) => NodeID === node.ID && Services.length > 0,
     )
     if (left.length === 0) return
-    const blocked = left.find(({ Stuck, State }) => Stuck !== undefined || State === 'away' || State === 'lost')
-    if (blocked !== undefined) throw machineProblem(blocked.Problem ?? `volume ${blocked.Name} cannot leave ${Name}`)
+    const problems = left.flatMap(volume => whyVolumeStays(volume) ?? [])
+    if (problems.length > 0) return refuseStrandedData(Name, problems, parts)
     const failure = left.find(({ MoveFailure }) => MoveFailure !== undefined)?.MoveFailure?.Message
     const names = left.map(each => each.Name).join(', ')
     const text = `moving the volumes ${names}${failure ? `; last failure: ${failure}` : ''}`

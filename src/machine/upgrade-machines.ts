@@ -1,8 +1,9 @@
 import type { Node } from '../api/engine/swarm-json.ts'
+import { withUnfinishedNote } from '../base/unfinished.ts'
 import { VERSION } from '../base/version.ts'
 import { isNodeReady, nameOfNode, NODE_LIMIT_MS, openManager } from './cluster.ts'
 import { KnownMachines, type KnownMachine } from './known-machines.ts'
-import { machineProblem, refuse, waitFor, type MachineParts } from './machine-parts.ts'
+import { machineProblem, onAll, refuse, waitFor, type MachineParts } from './machine-parts.ts'
 import { SshHost } from './ssh/ssh-host.ts'
 import { parseSshTarget } from './ssh/ssh-target.ts'
 import { readFacts } from './steps/host-facts.ts'
@@ -46,8 +47,45 @@ export async function upgradeMachines(
             `${nameOfNode(node)}: this manager is down, and an upgrade restarts others. Repair or remove it first`,
         ),
     )
-    for (const machine of upgradeOrder(members, nodes)) await upgradeOne(machine, manager, packages, parts)
+    await onAll(members, async machine => checkMachine(machine, packages, parts))
+    const order = upgradeOrder(members, nodes)
+    for (const [at, machine] of order.entries())
+      await withUnfinishedNote(
+        () => describeProgress(order, at),
+        async () => upgradeOne(machine, manager, packages, parts),
+      )
   }
+}
+
+/** @throws ShoalError `machine-problems` if the machine cannot be upgraded */
+async function checkMachine({ Name, SSH }: KnownMachine, packages: Packages, parts: MachineParts): Promise<void> {
+  await using host = await SshHost.open(parseSshTarget(SSH), parts)
+  const { shoalVersion, problems, architecture, family } = await readFacts(host)
+  refuse(problems.map(problem => `${Name}: ${problem}`))
+  if (!packages.areNamed && isNewer(shoalVersion, VERSION))
+    throw machineProblem(
+      `${Name}: it has ${shoalVersion}, and this command line would install ${VERSION}. ` +
+        'Upgrade the command line, or go back on purpose with --package',
+    )
+  await packages.fileFor(architecture, family)
+}
+
+function describeProgress(order: readonly KnownMachine[], at: number): string {
+  const names = order.map(({ Name }) => Name)
+  const [done, waiting] = [names.slice(0, at), names.slice(at + 1)]
+  return [
+    `The upgrade of ${names[at]} is unfinished.`,
+    ...(done.length > 0 ? [`Upgraded: ${done.join(', ')}.`] : []),
+    ...(waiting.length > 0 ? [`Not started: ${waiting.join(', ')}.`] : []),
+    'Run the same command again to finish.',
+  ].join(' ')
+}
+
+/** @param before empty if an interrupted run left the package half installed */
+export function describeUpgrade(before: string, version: string, isChanged: boolean): string {
+  if (before === '') return `installation of ${version} completed, ready`
+  if (before !== version) return `${before} to ${version}, ready`
+  return isChanged ? `${version} reinstalled, ready` : `${version} is there`
 }
 
 async function upgradeOne(
@@ -58,13 +96,6 @@ async function upgradeOne(
 ): Promise<void> {
   await using host = await SshHost.open(parseSshTarget(SSH), parts)
   const facts = await readFacts(host)
-  const { shoalVersion } = facts
-  refuse(facts.problems.map(problem => `${Name}: ${problem}`))
-  if (!packages.areNamed && isNewer(shoalVersion, VERSION))
-    throw machineProblem(
-      `${Name}: it has ${shoalVersion}, and this command line would install ${VERSION}. ` +
-        'Upgrade the command line, or go back on purpose with --package',
-    )
   const { version, isChanged } = await installPackage(host, facts, packages, parts)
   await startDaemon(host, parts)
   if (manager !== undefined) {
@@ -80,5 +111,5 @@ async function upgradeOne(
       )
     })
   }
-  parts.report(Name, 'upgrade', isChanged ? `${shoalVersion} to ${version}, ready` : `${version} is there`)
+  parts.report(Name, 'upgrade', describeUpgrade(facts.shoalVersion, version, isChanged))
 }

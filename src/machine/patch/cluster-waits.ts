@@ -41,7 +41,7 @@ export async function findBlockers(api: ApiClient, ignored: readonly string[]): 
   return (await api.get<Node[]>('/nodes'))
     .filter(node => !isNodeReady(node) && (node.Spec?.Role === 'manager' || node.Spec?.Availability !== 'drain'))
     .filter(({ ID = '' }) => !isIgnored({ ID: `node-down/${ID}`, Kind: 'node-down' }, ignored))
-    .map(node => `${nameOfNode(node)} is not ready`)
+    .map(node => `${nameOfNode(node)} is not ready (node-down/${node.ID ?? ''})`)
 }
 
 /** The services that ignored troubles keep from being whole, also as effects of a node's trouble. */

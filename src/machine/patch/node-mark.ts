@@ -16,6 +16,7 @@ export class NodeMark {
   readonly #link: ClusterLink
   readonly #nodeId: string
   readonly #mark: PatchMark
+  #isHeld = true
 
   private constructor(link: ClusterLink, nodeId: string, mark: PatchMark) {
     this.#link = link
@@ -41,6 +42,11 @@ export class NodeMark {
     if (other === undefined || isResumed) return taken
     await taken.release()
     throw machineProblem(`another "shoal machine patch" works on ${nameOfNode(other)}`)
+  }
+
+  /** False once the node has its availability back, or another run has taken it over. */
+  get isHeld(): boolean {
+    return this.#isHeld
   }
 
   get availability(): PatchMark['availability'] {
@@ -78,6 +84,7 @@ export class NodeMark {
       )
       return ''
     })
+    if (lost !== '' || how === 'release') this.#isHeld = false
     if (lost !== '') throw machineProblem(`${lost}: another "shoal machine patch" has taken it over`)
   }
 }

@@ -1,8 +1,8 @@
 /** What stops while a node reboots. */
-import type { TaskPlacement } from '../../api/engine/placement-json.ts'
 import type { StickyVolumeList } from '../../api/engine/sticky-volume-json.ts'
 import type { Node, Service, Swarm, Task } from '../../api/engine/swarm-json.ts'
 import { someNames } from '../../api/swarm/trouble/new-trouble.ts'
+import { canMove } from '../can-move.ts'
 import type { ClusterLink } from './cluster-link.ts'
 
 export interface Outages {
@@ -27,7 +27,11 @@ export async function findOutages(link: ClusterLink, nodeId: string): Promise<Ou
     const { Name = '', Mode } = services.get(serviceId)?.Spec ?? {}
     if (task.Spec?.RestartPolicy?.Condition === 'none') ending.push(Name)
     // A global service is meant to lose the task of a node that is away.
-    else if (Name !== '' && (isAlone || (!Mode?.Global && !(await canMove(link, task))))) fixed.push(Name)
+    else if (
+      Name !== '' &&
+      (isAlone || (!Mode?.Global && !(await link.until('a manager to answer', api => canMove(api, task, [nodeId])))))
+    )
+      fixed.push(Name)
   }
   const notes = [
     ...(fixed.length > 0 ? [`tasks of ${someNames(fixed)} stop, since no other node can run them`] : []),
@@ -35,15 +39,6 @@ export async function findOutages(link: ClusterLink, nodeId: string): Promise<Ou
     ...(await managerNotes(link, nodes, nodeId)),
   ]
   return { isAlone, hasFixedTasks: fixed.length + ending.length > 0, notes }
-}
-
-/** A drain takes sticky volumes along, so their place is no obstacle. */
-async function canMove(link: ClusterLink, { ID = '', NodeID }: Task): Promise<boolean> {
-  // A task that has ended meanwhile needs no place.
-  const placement = await link.try(api => api.get<TaskPlacement>(`/shoal/tasks/${ID}/placement`)).catch(() => undefined)
-  return (
-    placement?.Nodes.some(node => node.ID !== NodeID && node.Lacks.every(({ Filter }) => Filter === 'volumes')) ?? true
-  )
 }
 
 async function managerNotes(link: ClusterLink, nodes: readonly Node[], nodeId: string): Promise<readonly string[]> {

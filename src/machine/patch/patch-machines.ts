@@ -77,7 +77,7 @@ async function patchCluster(
   if (blockers.length > 0)
     throw machineProblem(
       ['the cluster has troubles:', ...blockers.map(line => `  ${line}`)].join('\n') +
-        '\nSee "shoal status". To patch all the same, name each with --ignore',
+        '\nSee "shoal status". To patch all the same, give each id in parentheses to --ignore',
     )
   const all = [
     ...unfinished,

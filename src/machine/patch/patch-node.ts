@@ -2,6 +2,7 @@ import type { StickyVolumeList } from '../../api/engine/sticky-volume-json.ts'
 import type { Node } from '../../api/engine/swarm-json.ts'
 import { counted } from '../../api/swarm/trouble/new-trouble.ts'
 import { storedVolumeSettings } from '../../api/swarm/volume/volume-labels.ts'
+import { withUnfinishedNote } from '../../base/unfinished.ts'
 import { isNodeReady, readMembership } from '../cluster.ts'
 import type { KnownMachine } from '../known-machines.ts'
 import { machineProblem, type MachineParts } from '../machine-parts.ts'
@@ -10,7 +11,7 @@ import { SshHost } from '../ssh/ssh-host.ts'
 import { parseSshTarget } from '../ssh/ssh-target.ts'
 import { awaitDrain, awaitNode, awaitServices, type WaitParts } from './cluster-waits.ts'
 import { NodeMark } from './node-mark.ts'
-import { findOutages, hasAutolock, volumesOn } from './outages.ts'
+import { findOutages, hasAutolock, volumesOn, type Outages } from './outages.ts'
 import { installUpdates, type SystemUpdates } from './system-updates.ts'
 
 export type RebootPolicy = 'needed' | 'always' | 'never'
@@ -37,11 +38,23 @@ export async function patchAlone(patch: Patch, parts: MachineParts): Promise<voi
 
 /** Takes a node out of service, patches it, and puts it back. */
 export async function patchNode(patch: Patch, nodeId: string, parts: WaitParts): Promise<void> {
-  const { link, report } = parts
+  await parts.link.avoid(patch.machine)
+  const outages = await findOutages(parts.link, nodeId)
+  const mark = await NodeMark.take(parts.link, nodeId)
+  await withUnfinishedNote(
+    () =>
+      mark.isHeld ? `${patch.machine.Name} stays out of service until "shoal machine patch" has finished it.` : '',
+    async () => patchMarked(patch, { nodeId, mark, ...outages }, parts),
+  )
+}
+
+async function patchMarked(
+  patch: Patch,
+  { nodeId, mark, isAlone, hasFixedTasks, notes }: Outages & { readonly nodeId: string; readonly mark: NodeMark },
+  parts: WaitParts,
+): Promise<void> {
+  const { report } = parts
   const { Name } = patch.machine
-  await link.avoid(patch.machine)
-  const { isAlone, hasFixedTasks, notes } = await findOutages(link, nodeId)
-  const mark = await NodeMark.take(link, nodeId)
   const drain = async (): Promise<void> => {
     await mark.drain()
     report(Name, 'drain', 'begun')

@@ -12,7 +12,7 @@ if [ "$1" = apt ]; then
   file=./shoal.deb
   field() { dpkg-deb -f "$file" "$1"; }
   is_same() {
-    [ "$(dpkg-query -W -f='${db:Status-Status}' shoal 2>/dev/null)" = installed ] &&
+    [ "$(dpkg-query -W -f='${db:Status-Status} ${Version}' shoal 2>/dev/null)" = "installed $(field Version)" ] &&
       dpkg-deb -I "$file" md5sums | cmp -s - /var/lib/dpkg/info/shoal.md5sums
   }
   install_file() { install_by_apt --reinstall "$file"; }

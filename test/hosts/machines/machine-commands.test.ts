@@ -94,7 +94,7 @@ test('the command is killed in every step, names a closed port, and then makes t
   const all = [...add, ...MANAGERS.map(root)]
   const seen = async (machine: number, condition: string): Promise<unknown> =>
     eventually(condition, WAIT_MS, async () => machines.sh(machine, condition), 200)
-  await user.killAt(/reach/, all)
+  assert.match(await user.interruptAt(/reach/, all), /Interrupted\.\nRun the same command again/)
   await user.killAt(/fit/, all, async () => seen(1, 'ls /var/tmp/shoal-install.*/shoal.deb'))
   await user.killAt(/fit/, all, async () => seen(1, 'pgrep -x dpkg'))
   await machines.sh(
@@ -238,10 +238,69 @@ test('an upgrade of three managers and two workers under load loses no request',
   assert.match(await user.ok(...upgrade, 'm4'), /is there$/)
 })
 
+test('an interrupted upgrade says how far it got, and the next run finishes it', options, async () => {
+  const upgrade = ['machine', 'upgrade', '--package', await packageFile(), 'm4', 'm5']
+  const said = await user.interruptAt(/m5 +package/, upgrade, async () =>
+    eventually('dpkg runs', WAIT_MS, async () => machines.sh(CROWDED, 'pgrep -x dpkg'), 100),
+  )
+  assert.match(said, /Interrupted\.\nThe upgrade of m5 is unfinished\. Upgraded: m4\. Run the same command again/)
+  assert.match(await user.ok(...upgrade), /m4 +upgrade +[\d.]+ is there\n[^]*\nm5 +upgrade +\S.*(, ready|is there)$/)
+})
+
+test('rm leaves a node in service if its data cannot move, and says what ctrl-C has left', options, async () => {
+  const docker = async (words: string): Promise<string> => machines.sh(1, `docker ${words}`)
+  const state = async (): Promise<string> =>
+    `${await docker('node inspect m3 -f {{.Spec.Availability}}')} ${await docker('service ps -q db')}`
+  const refused = async (): Promise<string> => {
+    const { status, stdout, stderr } = await user.shoal('machine', 'rm', '-y', 'm3')
+    assert.equal(status, 1, stdout + stderr)
+    return stderr
+  }
+  const create = 'service create -q --no-resolve-image --update-monitor 0s --constraint node.hostname==m3'
+  await docker(`${create} --name db --init --mount src=data,dst=/data busybox sh -c 'echo row >/data/rows; sleep 9999'`)
+  const before = await state()
+  assert.match(await refused(), /the volume data cannot leave m3, because no other node can run its service db\n/)
+  assert.equal(await state(), before)
+  // Without a task, only the drain shows that the volume cannot leave.
+  await docker('service scale db=0')
+  assert.match(await refused(), /data cannot leave m3: [^]*m3 was not removed, and its availability is active again/)
+  assert.match(await state(), /^active/)
+  await docker('service rm db')
+
+  // Its task ignores SIGTERM, so that the drain lasts.
+  await docker(`${create} --name slow --stop-grace-period 10s busybox sleep 9999`)
+  const said = await user.interruptAt(
+    /m3 +outage +no other node can run slow/,
+    ['machine', 'rm', '-y', 'm3'],
+    async () =>
+      eventually(
+        'the drain',
+        WAIT_MS,
+        async () => docker('node inspect m3 -f {{.Spec.Availability}} | grep drain'),
+        100,
+      ),
+  )
+  const undo = /m3 is drained, and not removed\..*: shoal (node update .*)/.exec(said)?.[1] ?? said
+  await user.ok('--context', 'swarm', ...undo.split(' '))
+  assert.equal(await docker('node inspect m3 -f "{{.Spec.Availability}} {{.Spec.Role}}"'), 'active manager')
+  await docker('service rm slow')
+})
+
 test('rm keeps the majority of the managers, and leaves neither node nor context', options, async () => {
   assert.match((await user.shoal('machine', 'rm', '-y', 'm1', 'm2')).stderr, /would take 2 of 3 managers/)
   await machines.machine(['off', CROWDED])
   await eventually('m5 is down', WAIT_MS, async () => /m5 Down/.exec(await nodes()) ?? undefined)
+  const [listed, removed, upgraded, patched] = await Promise.all([
+    user.shoal('machine', 'ls'),
+    user.shoal('machine', 'rm', '-y', 'm4', 'm5'),
+    user.shoal('machine', 'upgrade', '--package', await packageFile()),
+    user.shoal('machine', 'patch'),
+  ])
+  assert.equal(listed.status, 2, listed.stdout)
+  assert.match(removed.stderr, /If m5 is lost, add --force/)
+  assert.doesNotMatch(await machines.sh(1, 'docker node ls'), /Drain/)
+  assert.deepEqual([upgraded.status, upgraded.stdout], [1, ''])
+  assert.match(patched.stderr, /m5 is .* \(node-down\/\w+\)/)
   await user.ok('machine', 'rm', '-f', 'm5')
   await user.ok('machine', 'rm', '-y', 'm1', 'm4')
   assert.match(await nodes(), /^m2 Ready \w+\nm3 Ready \w+$/)

@@ -1,4 +1,5 @@
 import { hasCode, messageOf } from '../../../base/errors.ts'
+import { UnfinishedError } from '../../../base/unfinished.ts'
 import { addMachines, type NewMachine } from '../../../machine/add-machines.ts'
 import { createMachines, describeBilled } from '../../../machine/create-machines.ts'
 import { SSH_DRIVER } from '../../../machine/drivers/driver-table.ts'
@@ -14,7 +15,7 @@ import { command, type Input } from '../../command/command.ts'
 import { badUsage } from '../../command/parse.ts'
 import { ADD_FLAGS, daemonSettings } from './add-flags.ts'
 import { driverOptions } from './driver-flags.ts'
-import { machineParts } from './machine-parts.ts'
+import { machineParts, RUN_AGAIN } from './machine-parts.ts'
 
 const MACHINES_MAX = 1_000
 const NOTHING_IN_THE_WAY = 'Nothing is in the way, and nothing was changed.'
@@ -60,8 +61,7 @@ export const MACHINE_ADD = command({
       print(context, flags.check ? NOTHING_IN_THE_WAY : `\nNext: shoal --context ${next}`)
     } catch (error) {
       const billed = orders === undefined ? '' : describeBilled(orders, parts)
-      // The error of an interrupted command is not shown.
-      if (parts.signal.aborted && billed !== '') context.stderr.write(`${billed}\n`)
+      if (parts.signal.aborted && !flags.check) throw new UnfinishedError(error, `${RUN_AGAIN}\n${billed}`.trimEnd())
       if (!hasCode(error, 'machine-problems') && billed === '') throw error
       const again = 'Then run the same command again: it goes on where it stopped.'
       throw machineProblem(`\n${messageOf(error)}\n\n${again}\n${billed}`.trimEnd())

@@ -1,3 +1,6 @@
+import { hasCode } from '../../../base/errors.ts'
+import { withUnfinishedNote } from '../../../base/unfinished.ts'
+import { machineProblem } from '../../../machine/machine-parts.ts'
 import { powerMachine, restartMachine } from '../../../machine/power-machine.ts'
 import { removeMachines } from '../../../machine/remove-machines.ts'
 import { upgradeMachines } from '../../../machine/upgrade-machines.ts'
@@ -12,12 +15,29 @@ export function powerCommand(action: 'start' | 'stop' | 'kill' | 'restart'): Com
     usage: 'MACHINE [MACHINE...]',
     words: [1],
     flags: {},
-    run: async (context, { words }) =>
-      forEach(context, words, async name => {
-        const [machine, parts] = [namedMachine(context, name), machineParts(context)]
-        await (action === 'restart' ? restartMachine(machine, parts) : powerMachine(machine, action, parts))
+    run: async (context, { words }) => {
+      let current = ''
+      let missing: string | undefined
+      const act = async (name: string): Promise<string> => {
+        // Rebooting further managers could cost the quorum.
+        if (missing !== undefined) throw machineProblem(`${name}: not restarted, because ${missing} has not come back`)
+        const [machine, parts] = [namedMachine(context, (current = name)), machineParts(context)]
+        try {
+          await (action === 'restart' ? restartMachine(machine, parts) : powerMachine(machine, action, parts))
+        } catch (error) {
+          if (action === 'restart' && hasCode(error, 'machine-timeout')) missing = name
+          throw error
+        }
         return name
-      }),
+      }
+      const describe = (): string => {
+        if (!context.signal.aborted) return ''
+        const rest = words.slice(words.indexOf(current) + 1)
+        const next = rest.length === 0 ? '' : `\nTo continue: shoal machine ${action} ${rest.join(' ')}`
+        return `${current} may still ${action === 'kill' ? 'power off' : action}: "shoal machine ls" shows its state.${next}`
+      }
+      await withUnfinishedNote(describe, async () => forEach(context, words, act))
+    },
   })
 }
 

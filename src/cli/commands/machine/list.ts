@@ -12,6 +12,7 @@ import { DRIVER_FLAGS, driverOptions, pairOf } from './driver-flags.ts'
 import { machineParts } from './machine-parts.ts'
 import { activeMachine, STATUS_SECONDS } from './show.ts'
 
+const EXIT_FINDINGS = 2
 const FILTERS = { name: 'Name', driver: 'DriverName', state: 'State', cluster: 'Cluster', role: 'Role' } as const
 const FLAGS = {
   ...DRIVER_FLAGS,
@@ -64,6 +65,10 @@ export const MACHINE_LIST = command({
       filters.every(([field]) => filters.some(([same, value]) => same === field && row[field].toLowerCase() === value)),
     )
     print(context, renderList({ columns: COLUMNS, rows }, { ...flags, idField: 'Name' }))
+    // A script that filters by state, or wants only the names, has asked for such machines.
+    const isQuery = flags.quiet || filters.some(([field]) => field === 'State')
+    if (!isQuery && rows.some(({ State }) => State === 'Timeout' || State === 'Error'))
+      context.setExitCode(EXIT_FINDINGS)
   },
 })
 

@@ -1,11 +1,11 @@
 import { TROUBLE_KINDS } from '../../../api/swarm/trouble/trouble-kinds.ts'
+import { withInterruptNote } from '../../../base/unfinished.ts'
 import { patchMachines } from '../../../machine/patch/patch-machines.ts'
 import { confirm } from '../../ask.ts'
-import { printError } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { duration, texts, toggle } from '../../command/flag.ts'
 import { badUsage } from '../../command/parse.ts'
-import { machineParts, namedOrAllMachines } from './machine-parts.ts'
+import { machineParts, namedOrAllMachines, RUN_AGAIN } from './machine-parts.ts'
 
 const EXIT_FINDINGS = 2
 const TIMEOUT_MS = 30 * 60_000
@@ -37,13 +37,10 @@ export const MACHINE_PATCH = command({
         return isAgreed
       },
     } as const
-    try {
-      const hasWork = await patchMachines(namedOrAllMachines(context, words), options, machineParts(context))
-      if (hasWork && options.isDryRun) context.setExitCode(EXIT_FINDINGS)
-    } finally {
-      if (context.signal.aborted && !options.isDryRun)
-        printError(context, 'A node may still be out of service. Run the command again to finish it.')
-    }
+    const hasWork = await withInterruptNote(context.signal, options.isDryRun ? '' : RUN_AGAIN, async () =>
+      patchMachines(namedOrAllMachines(context, words), options, machineParts(context)),
+    )
+    if (hasWork && options.isDryRun) context.setExitCode(EXIT_FINDINGS)
   },
 })
 

@@ -1,0 +1,110 @@
+/** The drain of `machine rm`: what it checks first, and how it is undone. */
+import type { StickyVolumeJson } from '../api/engine/sticky-volume-json.ts'
+import type { Node, Service, Task } from '../api/engine/swarm-json.ts'
+import type { ApiClient } from '../client/api-client.ts'
+import { canMove } from './can-move.ts'
+import { changeNode, nameOfNode } from './cluster.ts'
+import { machineProblem, onAll, type MachineParts } from './machine-parts.ts'
+
+type DrainParts = MachineParts & { readonly isForced: boolean }
+
+/**
+ * Reports the services that a drain would stop, because no remaining node can run them.
+ * @throws ShoalError `machine-problems` if their data would stay behind, unless the removal is forced
+ */
+export async function checkDrain(
+  manager: ApiClient,
+  nodes: readonly Node[],
+  volumes: readonly StickyVolumeJson[],
+  parts: DrainParts,
+): Promise<void> {
+  const ids = nodes.map(({ ID = '' }) => ID)
+  await onAll(nodes, async node => {
+    const name = nameOfNode(node)
+    const stranded = await findStranded(manager, node, ids)
+    const problems = volumes
+      .filter(({ NodeID, Services }) => NodeID === node.ID && Services.length > 0)
+      .flatMap(volume => {
+        const service = volume.Services.find(each => stranded.includes(each))
+        if (service === undefined) return whyVolumeStays(volume) ?? []
+        return `the volume ${volume.Name} cannot leave ${name}, because no other node can run its service ${service}`
+      })
+    if (problems.length > 0 && !parts.isForced) refuseStrandedData(name, problems, parts)
+    if (stranded.length > 0) parts.report(name, 'outage', `no other node can run ${stranded.join(', ')}`)
+  })
+}
+
+/** Names of the services with a task on the node that has nowhere to go. Tasks of global services never move. */
+async function findStranded(manager: ApiClient, { ID = '' }: Node, drainedIds: readonly string[]): Promise<string[]> {
+  const filters = JSON.stringify({ node: [ID], 'desired-state': ['running'] })
+  const tasks = await manager.get<Task[]>('/tasks', { filters })
+  const names: string[] = []
+  for (const { ID: serviceId, Spec } of await manager.get<Service[]>('/services')) {
+    const task = Spec?.Mode?.Replicated ? tasks.find(({ ServiceID }) => ServiceID === serviceId) : undefined
+    if (task !== undefined && !(await canMove(manager, task, drainedIds))) names.push(Spec?.Name ?? '')
+  }
+  return names
+}
+
+/** Why the managers cannot move a volume off its node; undefined if they know of no obstacle. */
+export function whyVolumeStays({ Name, Node, State, Stuck, Problem }: StickyVolumeJson): string | undefined {
+  if (State === 'away' || State === 'lost') return Problem ?? `the volume ${Name} is not available on ${Node}`
+  return Stuck === undefined ? undefined : `the volume ${Name} cannot leave ${Node}: ${Stuck}`
+}
+
+/** @throws ShoalError `machine-problems`; a forced removal only reports the problems */
+export function refuseStrandedData(name: string, problems: readonly string[], parts: DrainParts): void {
+  const remedy =
+    'Let another node run each service ("shoal task why SERVICE" shows the constraints and resources in the way), or ' +
+    `remove the service. With --force, ${name} is removed and that data stays behind`
+  if (!parts.isForced) throw machineProblem([...problems, remedy].join('\n'))
+  for (const problem of problems) parts.report(name, 'remove', `going on although ${problem}`)
+}
+
+/** The nodes that a command has drained, as they were before. */
+export class DrainedNodes {
+  readonly #manager: ApiClient | undefined
+  readonly #parts: MachineParts
+  readonly #before = new Set<Node>()
+
+  constructor(manager: ApiClient | undefined, parts: MachineParts) {
+    this.#manager = manager
+    this.#parts = parts
+  }
+
+  async add(node: Node): Promise<void> {
+    this.#before.add(node)
+    await this.#change(node, { Availability: 'drain' })
+  }
+
+  /** Exempts a node from `restore`, once it begins to leave its cluster. */
+  keep(node: Node): void {
+    this.#before.delete(node)
+  }
+
+  /**
+   * Gives the nodes their availability and role back. That is not possible after ctrl-C, which also ends ssh.
+   * @returns a line for each node with its state, and the command that restores it if this has failed
+   */
+  async restore(): Promise<string> {
+    const lines = await onAll([...this.#before], async node => {
+      const { Availability = 'active', Role = 'worker' } = node.Spec ?? {}
+      const name = nameOfNode(node)
+      try {
+        this.#parts.signal.throwIfAborted()
+        await this.#change(node, { Availability, Role })
+        return `${name} was not removed, and its availability is ${Availability} again.`
+      } catch {
+        return (
+          `${name} is drained, and not removed. Run the same command again to finish, or undo the drain: ` +
+          `shoal node update --availability ${Availability} --role ${Role} ${name}`
+        )
+      }
+    })
+    return lines.join('\n')
+  }
+
+  async #change({ ID = '' }: Node, change: NonNullable<Node['Spec']>): Promise<void> {
+    if (this.#manager !== undefined) await changeNode(this.#manager, ID, this.#parts, spec => ({ ...spec, ...change }))
+  }
+}
