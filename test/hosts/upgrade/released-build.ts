@@ -7,7 +7,9 @@ export const RELEASED = 'b26646b'
 export const CLASSIC_BUILDER = '0811581'
 /** Version 0.1.0, the first with sticky volumes, the HTTP ingress and pushed images. */
 export const STICKY_VOLUMES = '4bd95a0d'
-export const RELEASES = [RELEASED, CLASSIC_BUILDER, STICKY_VOLUMES]
+/** Version 0.2.0, the first with alerts, tokens, followed stacks, previews and kept logs. */
+export const VERSION_0_2 = '5f61597f'
+export const RELEASES = [RELEASED, CLASSIC_BUILDER, STICKY_VOLUMES, VERSION_0_2]
 /** With npm's packages and a compiler on a busy machine. */
 const BUILD_TIMEOUT_MS = 900_000
 

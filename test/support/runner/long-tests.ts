@@ -18,7 +18,7 @@ const row = (name: string, seconds: number, covers: string): LongTest => ({
 const SECONDS_OFF = 30
 
 export const LONG_TESTS: readonly LongTest[] = [
-  row('long/adopt', 130, 'src/machine/adopt agent/network agent/engine/volume'),
+  row('long/adopt', 165, 'src/machine/adopt agent/network agent/engine/volume'),
   row('long/alert-channels', 210, 'src/daemon/alerts src/cli/commands/alert manager/alerts'),
   row('long/alert-night', 340, 'manager/alerts manager/troubles src/daemon/alerts'),
   row('long/alert-simulation', 170, 'manager/alerts manager/troubles'),
@@ -262,7 +262,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('machines/from-windows', 120, 'src/machine/ssh src/client deploy/package/cli'),
   row('machines/local-driver', 300, 'src/machine/drivers'),
   row('machines/first-deployment', 150, 'src/cli/up src/cli/commands/up src/machine src/compose/project'),
-  row('machines/machine-commands', 240, 'src/machine src/cli/commands/machine src/client deploy'),
+  row('machines/machine-commands', 310, 'src/machine src/cli/commands/machine src/client deploy'),
   row('machines/machine-origins', 60, 'src/machine src/cli/commands/machine deploy'),
   row('machines/machine-patch', 420, 'src/machine/patch src/machine/scripts src/cli/commands/machine/patch.ts'),
   row(
@@ -296,17 +296,22 @@ export const LONG_TESTS: readonly LongTest[] = [
     60,
     'src/daemon/data-format.ts proto src/api/codec agent src/daemon src/system manager/store manager/stack',
   ),
-  row('upgrade/previews', 45, 'manager/previews src/cli/stack/preview src/daemon/previews'),
+  row(
+    'upgrade/previews',
+    55,
+    'src/daemon/warn-of-downgrade.ts manager/previews src/cli/stack/preview src/daemon/previews',
+  ),
   row('upgrade/pushed-images', 30, 'manager/pushed-images src/daemon/pushed-images'),
   row(
     'upgrade/rolling',
-    90,
+    120,
     'src/node/manager-process.ts manager/raft manager/store src/platform/storage proto src/api/codec src/node',
   ),
   row('upgrade/shared-layers', 50, 'manager/shared-layers src/daemon/shared-layers manager/dispatcher/next-images.ts'),
   row('upgrade/team-access', 25, 'manager/access src/daemon/access src/dashboard/gate'),
   row('upgrade/volume-history', 185, 'test/hosts/long/volume-history'),
   row('upgrade/volumes', 40, 'agent/volumes agent/engine/volume manager/volumes'),
+  row('upgrade/working-cluster', 70, 'manager/orchestrator manager/alerts manager/follow manager/previews proto'),
 ]
 
 export const longTestOf = (file: string): LongTest | undefined => LONG_TESTS.find(test => test.file === file)
