@@ -112,7 +112,7 @@ test('a failure ratio of 1 replaces all replicas at once, but does not call a fa
   assert.deepEqual([good(world).length, stateOfUpdate(world)], [0, 'updating'])
 })
 
-test('an automatic rollback returns to the last good spec with the present replicas, and leaves no blank task', async () => {
+test('an automatic rollback returns to the last good spec and the present replicas, without blank tasks', async () => {
   const world = await running({ replicated: { replicas: 3 }, update: { parallelism: 1, failureAction: 'rollback' } })
   for (const change of [withImage('exits-4'), scaled(4), withImage('exits-2')]) {
     await world.updateService(change)

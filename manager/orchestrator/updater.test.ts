@@ -34,7 +34,7 @@ async function failAllB(world: TaskWorld): Promise<void> {
   await world.settle()
 }
 
-test('an update by default goes slot by slot, stop-first, and waits a monitor period after the first and the last', async () => {
+test('an update by default goes slot by slot, stop-first, and monitors the first and the last', async () => {
   const world = await running({ replicated: { replicas: 3 } })
   await world.updateService(withImage('b'))
   await world.settle()
@@ -60,7 +60,7 @@ test('an update by default goes slot by slot, stop-first, and waits a monitor pe
   )
 })
 
-test('parallelism 0 updates all slots but the last at once; otherwise the delay follows each updated slot', async () => {
+test('parallelism 0 updates all slots but the last at once; otherwise the delay follows each slot', async () => {
   const all = await running({ replicated: { replicas: 3 }, update: { parallelism: 0 } })
   await all.updateService(withImage('b'))
   await all.settle()

@@ -134,7 +134,7 @@ function noteOthers(tx: StoreTx, name: string, nowMs: number): void {
   if (stackObjects(tx, name).services.length > 0) noteRevision(tx, name, { client: '', ...NOTED }, nowMs)
 }
 
-/** Whether a deployment replaces a version that rollbacks must skip: its update is paused, or has not shown it to work. */
+/** Whether a deployment replaces a version that rollbacks must skip: its update has not shown it to work. */
 function leavesUnproven(view: StoreView, service: Service, nowMs: number): boolean {
   return hasUnfinishedUpdate(service) && canReturnToLastGood(service) && !hasRunWell(view, service, nowMs)
 }

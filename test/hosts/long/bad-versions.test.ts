@@ -25,7 +25,8 @@ mkdir -p /www/cgi-bin
 case $VERSION in
   exits-0) exit 3 ;;
   unhealthy) exec sleep 600 ;;
-  errors) printf '#!/bin/sh\\nprintf "HTTP/1.0 500 X\\\\r\\\\n\\\\r\\\\n"' >/www/cgi-bin/index.cgi; chmod +x /www/cgi-bin/* ;;
+  errors) printf '#!/bin/sh\\nprintf "HTTP/1.0 500 X\\\\r\\\\n\\\\r\\\\n"' >/www/cgi-bin/index.cgi
+    chmod +x /www/cgi-bin/index.cgi ;;
   *) echo "$VERSION" >/www/index.html ;;
 esac
 httpd -h /www -p 80
@@ -248,7 +249,8 @@ for (const [round, [what, interfere]] of Object.entries(INTERFERENCES).entries()
     for (const { cell, service, versions } of rows) {
       const replicas = replicasOf(service)
       context.diagnostic(
-        `${cell.key}: ${stateOf(service)}, ${countGood(versions)} of ${replicas} good, never fewer than ${table.fewest.get(cell.key)}`,
+        `${cell.key}: ${stateOf(service)}, ${countGood(versions)} of ${replicas} good, ` +
+          `never fewer than ${table.fewest.get(cell.key)}`,
       )
     }
     assert.deepEqual(untrue, [], 'only what runs in full is called completed')

@@ -26,6 +26,11 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/attachable', 40, 'manager/network-attacher.ts agent/network manager/allocator agent/engine/container'),
   row('long/automation', 40, 'manager/autoscale manager/schedule'),
   row('long/backup-repositories', 200, 'src/api/swarm/volume agent/volumes/backup'),
+  row(
+    'long/bad-versions',
+    240,
+    'manager/orchestrator/fallback.ts manager/orchestrator/retire manager/control/replace-spec.ts',
+  ),
   row('long/build-cache', 40, 'agent/build'),
   row('long/build-contexts', 35, 'agent/build/contexts agent/build src/api/buildkit'),
   row('long/build-copies', 35, 'agent/build/copy agent/build agent/trees'),

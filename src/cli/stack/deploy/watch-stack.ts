@@ -199,7 +199,8 @@ async function failed(
   return new ShoalError(
     'failed-precondition',
     'stack-failed',
-    `service ${service} does not come to run: ${reason}${lines}\nAll its tasks: shoal service ps --no-trunc ${service}${advice}`,
+    `service ${service} does not come to run: ${reason}${lines}\n` +
+      `All its tasks: shoal service ps --no-trunc ${service}${advice}`,
   )
 }
 
