@@ -25,3 +25,10 @@ test('event times are unique and increasing, and follow a clock that was set', (
     assert.deepEqual([last?.time, Math.round((last?.timeNano ?? 0) / 1e6)], [Math.floor(nowMs / 1000), nowMs])
   }
 })
+
+test('the events of containers displace no rare ones', () => {
+  const log = new EventLog(new FakeClock())
+  log.publish('daemon', 'clean', 'host', {})
+  for (let count = 0; count < 1000; count++) log.publish('container', 'exec_start', 'web', {})
+  assert.deepEqual([log.recent()[0]?.Action, log.recent().length], ['clean', 257])
+})

@@ -124,6 +124,17 @@ static bool add_line(int stream, const char *text, size_t n) {
     return done;
 }
 
+/* The length of the text without an unfinished UTF-8 character at its end, which JSON could not hold. */
+static size_t whole_characters(const char *text, size_t n) {
+    for (size_t back = 1; back <= 3 && back < n; back++) {
+        unsigned char byte = (unsigned char)text[n - back];
+        if ((byte & 0xc0) == 0x80) continue;
+        size_t length = byte >= 0xf0 ? 4 : byte >= 0xe0 ? 3 : byte >= 0xc0 ? 2 : 1;
+        return length > back ? n - back : n;
+    }
+    return n;
+}
+
 /* Lines are written when complete. Each has its own time, so that equal lines are distinguishable. */
 static bool append_lines(int stream, const char *data, size_t n) {
     struct buffer *open = &unfinished[stream == F_STDERR];
@@ -135,12 +146,15 @@ static bool append_lines(int stream, const char *data, size_t n) {
         size_t room = LINE_MAX_BYTES - buffer_length(open), piece = end != NULL ? (size_t)(end - data) + 1 : n;
         bool whole = piece >= room || end != NULL;
         if (piece > room) piece = room;
-        if (whole && buffer_length(open) == 0) done = add_line(stream, data, piece) && done;
+        bool is_cut = whole && data[piece - 1] != '\n';
+        if (whole && !is_cut && buffer_length(open) == 0) done = add_line(stream, data, piece) && done;
         else {
             buffer_append(open, data, piece);
             if (whole) {
-                done = add_line(stream, open->data + open->start, buffer_length(open)) && done;
-                buffer_drop(open, buffer_length(open));
+                const char *text = open->data + open->start;
+                size_t length = is_cut ? whole_characters(text, buffer_length(open)) : buffer_length(open);
+                done = add_line(stream, text, length) && done;
+                buffer_drop(open, length);
             }
         }
         data += piece;

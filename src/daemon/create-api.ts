@@ -11,6 +11,7 @@ import type { TaskAccessBackend } from '../http/task-access/task-access-backend.
 import { createInvitationsBackend } from './access/invitations-backend.ts'
 import { createControlBackend } from './api/control-client.ts'
 import { createLiveBackend } from './api/live-backend.ts'
+import { withLocalLogs } from './api/local-logs.ts'
 import { Staleness } from './api/staleness.ts'
 import { createSwarmBackend } from './api/swarm-backend.ts'
 import { createSystemBackend } from './api/system-backend.ts'
@@ -80,7 +81,7 @@ export function createApi(host: Host, member: Member, parts: ApiParts): HttpServ
     backends: {
       system: parts.system,
       ...engineBackends(host),
-      ...clusterBackends(host, member, { control, taskAccess }, parts),
+      ...clusterBackends(host, member, { control: withLocalLogs(control, engine.containers), taskAccess }, parts),
       describeClusterImage: describeImage,
       stackFiles: createStackFilesBackend(
         control,

@@ -1,3 +1,4 @@
+import { wholeCharactersEnd } from '../../../src/base/whole-characters.ts'
 import { Readable } from 'node:stream'
 import { ShoalError } from '../../../src/base/errors.ts'
 import type { LogOptions } from '../../../src/api/engine/engine-calls.ts'
@@ -125,7 +126,7 @@ class LineFramer implements LineWriter {
     for (let at = text.indexOf(10); at >= 0; at = text.indexOf(10, at + 1)) ends.push(at + 1)
     const whole = ends.at(-1) ?? 0
     // Emits a line longer than a read in pieces, to limit memory.
-    if (whole === 0 && text.length > READ_BYTES) ends.push(text.length)
+    if (whole === 0 && text.length > READ_BYTES) ends.push(wholeCharactersEnd(text))
     const taken = ends.at(-1) ?? 0
     if (taken < text.length) this.#open.set(stream, text.subarray(taken))
     else this.#open.delete(stream)
@@ -215,8 +216,10 @@ class LineSplitter implements LineWriter {
     this.#open.set(stream, open)
     // Emits a line longer than a read in pieces, to limit memory.
     if (open.bytes.length <= READ_BYTES) return
-    this.#open.delete(stream)
-    if (this.#surplus === 0) this.#emit(stream, open.atNs, open.bytes)
+    const end = wholeCharactersEnd(open.bytes)
+    if (end === open.bytes.length) this.#open.delete(stream)
+    else this.#open.set(stream, { atNs, bytes: open.bytes.subarray(end) })
+    if (this.#surplus === 0) this.#emit(stream, open.atNs, open.bytes.subarray(0, end))
   }
 
   #emit(stream: number, atNs: bigint, line: Buffer): void {

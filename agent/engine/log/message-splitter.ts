@@ -1,3 +1,4 @@
+import { wholeCharactersEnd } from '../../../src/base/whole-characters.ts'
 import type { LogPosition } from './log-cursor.ts'
 import { RECORD_HEAD } from './record-head.ts'
 import type { LinePart, LogMessage } from './log-sink.ts'
@@ -59,8 +60,9 @@ export class MessageSplitter {
         const { id, ordinal } = this.#parts.get(stream) ?? { id: lineId(record, stream), ordinal: 0 }
         const part = { id, ordinal: ordinal + 1, isLast: false }
         this.#parts.set(stream, part)
-        yield { stream, atNs, line: text.subarray(0, LINE_MAX), part }
-        text = text.subarray(LINE_MAX)
+        const end = wholeCharactersEnd(text, LINE_MAX)
+        yield { stream, atNs, line: text.subarray(0, end), part }
+        text = text.subarray(end)
       } else {
         const isOld = before !== undefined && text.length > record.bytes.length
         this.#open.set(stream, { ...(isOld ? before : record), atNs, bytes: Buffer.from(text) })

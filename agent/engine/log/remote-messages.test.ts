@@ -85,6 +85,8 @@ test('the message splitter divides long lines, and resumes before unsent text', 
     '1:7232#3',
   ])
   assert.deepEqual(textOf(splitter.rest()), ['1:end'])
+  const accents = splitter.push(rec(5n, 1, `x${'é'.repeat(9000)}\n`), { inode: 8, offset: 50_000 })
+  assert.deepEqual(textOf(accents), ['1:16383#1+', '1:1618#2'], 'no character is split')
 })
 
 test("a Fluentd event has dockerd's fields, with a time in seconds or as EventTime", () => {

@@ -1,5 +1,6 @@
 import { STREAM } from '../../api/engine/stream-frame.ts'
 import { ShoalError } from '../../base/errors.ts'
+import { wholeCharactersEnd } from '../../base/whole-characters.ts'
 
 /** One piece of output: 1 standard output, 2 standard error. */
 export interface Frame {
@@ -55,7 +56,7 @@ async function* readLines(source: AsyncIterable<Buffer>): AsyncIterable<Frame> {
   for await (const chunk of source) {
     rest = Buffer.concat([rest, chunk])
     for (let end = rest.indexOf(NEWLINE); end >= 0 || rest.length >= LINE_BYTES_MAX; end = rest.indexOf(NEWLINE)) {
-      const length = end < 0 ? rest.length : end + 1
+      const length = end < 0 ? wholeCharactersEnd(rest) : end + 1
       yield { stream: 1, data: rest.subarray(0, length) }
       rest = rest.subarray(length)
     }

@@ -1,3 +1,4 @@
+import { wholeCharactersEnd } from '../../base/whole-characters.ts'
 import { decode, make } from '../../api/codec/codec.ts'
 import { ContextCache, readLogBatch, type EncodedLine } from '../../api/codec/log-batch.ts'
 import type { LogsRequest } from '../../api/dashboard/live.ts'
@@ -69,7 +70,8 @@ function subscription({ services, tasks, tail }: LogsRequest, sinceMs: number): 
 }
 
 function textOf({ bytes, dataStart, dataEnd }: EncodedLine): string {
-  if (dataEnd - dataStart > LINE_BYTES_MAX) return `${bytes.toString('utf8', dataStart, dataStart + LINE_BYTES_MAX)}…`
+  if (dataEnd - dataStart > LINE_BYTES_MAX)
+    return `${bytes.toString('utf8', dataStart, wholeCharactersEnd(bytes, dataStart + LINE_BYTES_MAX))}…`
   return bytes.toString('utf8', dataStart, dataEnd).replace(/\r?\n$/, '')
 }
 

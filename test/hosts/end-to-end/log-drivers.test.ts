@@ -219,7 +219,7 @@ async function fluentServer(options: FluentServerOptions = {}): Promise<{
   return { port: server.port ?? 0, entries }
 }
 
-function logged(driver: 'fluentd' | 'gelf', options: Readonly<Record<string, string>>): Parameters<typeof request>[1] {
+function logged(driver: string, options: Readonly<Record<string, string>>): Parameters<typeof request>[1] {
   return { hostConfig: { LogConfig: { Type: driver, Config: options } } }
 }
 
@@ -343,6 +343,15 @@ test('the gelf driver sends compressed datagrams, and over TCP', { skip }, async
     tcp.text.split('\0', 2).map(text => (JSON.parse(text) as Readonly<Record<string, unknown>>)['short_message']),
     ['one', 'two'],
   )
+})
+
+test('a long line keeps the characters that lie across the limit of its pieces', { skip }, async () => {
+  const line = `x${'é€😀'.repeat(10_000)}\n`
+  for (const driver of ['json-file', 'local']) {
+    const { id, exit } = await run(fixture.engine, request(['printf', '%s', line], logged(driver, {})))
+    await exit
+    assert((await logsOf(fixture.engine, id)) === line, driver)
+  }
 })
 
 test('rotated log files are compressed, and docker logs reads and follows all of them', { skip }, async () => {

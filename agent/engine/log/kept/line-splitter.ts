@@ -1,3 +1,4 @@
+import { wholeCharactersEnd } from '../../../../src/base/whole-characters.ts'
 import { RECORD_HEAD } from '../record-head.ts'
 import { readJsonPieces, type TakePiece } from './json-pieces.ts'
 import type { BlockBuilder } from './line-block.ts'
@@ -58,7 +59,9 @@ export class LineSplitter {
       if (to < end && open.length === 0) this.#add(bytes, from, to, isError)
       else {
         open.append(bytes, from, to)
-        if (to < end || open.length >= LINE_BYTES_JOINED) this.#addOpen(open, isError)
+        if (to < end) this.#addOpen(open, isError)
+        else if (open.length >= LINE_BYTES_JOINED)
+          this.#addOpen(open, isError, wholeCharactersEnd(open.bytes, open.length))
       }
       from = to + 1
     }
@@ -72,9 +75,9 @@ export class LineSplitter {
     return to
   }
 
-  #addOpen(open: OpenLine, isError: boolean): void {
-    this.#add(open.bytes, 0, open.length, isError)
-    open.length = 0
+  #addOpen(open: OpenLine, isError: boolean, end = open.length): void {
+    this.#add(open.bytes, 0, end, isError)
+    open.length = open.bytes.copy(open.bytes, 0, end, open.length)
   }
 
   #add(bytes: Buffer, from: number, to: number, isError: boolean): void {
