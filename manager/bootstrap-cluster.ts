@@ -5,7 +5,7 @@ import type { ClusterSpec, NodeAvailability } from '../src/api/swarm/specs.ts'
 import { parseJoinToken } from '../src/ca/join-token.ts'
 import { createId } from '../src/base/ids.ts'
 import type { Random } from '../src/base/random.ts'
-import type { ObjectStore } from './store/object-store.ts'
+import type { ObjectStore, StoreTx } from './store/object-store.ts'
 
 /** Initial data of a new cluster, made by the daemon together with the first manager's certificate. */
 export interface ManagerBootstrap {
@@ -91,8 +91,9 @@ export async function bootstrapCluster(
 }
 
 /** Makes the other managers workers after a forced new cluster, which they are no raft members of. */
-export async function demoteOtherManagers(store: ObjectStore, nodeId: string): Promise<void> {
+export async function demoteOtherManagers(store: ObjectStore, nodeId: string, nowMs: number): Promise<void> {
   await store.update(tx => {
+    noteLostManagers(tx, nowMs)
     for (const node of tx.list('node')) {
       if (node.id === nodeId || (node.role === 'worker' && node.spec?.role !== 'manager')) continue
       tx.update('node', {
@@ -102,4 +103,10 @@ export async function demoteOtherManagers(store: ObjectStore, nodeId: string): P
       })
     }
   })
+}
+
+/** Records that a cluster of several managers is about to have one, for the trouble `single-manager`. */
+export function noteLostManagers(tx: StoreTx, nowMs: number): void {
+  const [cluster, managers] = [tx.cluster(), tx.list('node').filter(({ role }) => role === 'manager')]
+  if (cluster !== undefined && managers.length > 1) tx.update('cluster', { ...cluster, managersLostAtMs: nowMs })
 }

@@ -500,7 +500,7 @@ export class Manager implements AsyncDisposable {
       try {
         if (bootstrap !== undefined) await bootstrapCluster(store, random, { clusterId, nodeId, bootstrap })
         if (restore !== undefined) await adoptRestoredState(store, { ...restore, nodeId, nowMs: clock.nowMs() })
-        if (forceNewCluster === true && !this.#isForced) await demoteOtherManagers(store, nodeId)
+        if (forceNewCluster === true && !this.#isForced) await demoteOtherManagers(store, nodeId, clock.nowMs())
         this.#isForced = true
         await work.start()
         this.#work = work

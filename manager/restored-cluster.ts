@@ -1,5 +1,6 @@
 import { make } from '../src/api/codec/codec.ts'
 import type { NodeAvailability } from '../src/api/swarm/specs.ts'
+import { noteLostManagers } from './bootstrap-cluster.ts'
 import type { ObjectStore } from './store/object-store.ts'
 
 /** A saved state from which a manager starts a new cluster. */
@@ -23,6 +24,7 @@ export async function adoptRestoredState(
   const { nodeId, nowMs, availability, workerGraceMs } = options
   await store.update(tx => {
     if (tx.get('node', nodeId) !== undefined) return
+    noteLostManagers(tx, nowMs)
     for (const known of tx.list('node')) {
       // Its volumes may be newer than the backup.
       const node = { ...known, hasUnknownVolumes: true }

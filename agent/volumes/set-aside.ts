@@ -91,8 +91,11 @@ export async function removeExpired({ engine, clock }: VolumeHost): Promise<void
   for (const { name } of expired) if (!kept.has(name)) await removeUnused({ engine }, name)
 }
 
+/** The containers of ended tasks do not count as users: they stay only for their logs. */
 export async function removeUnused({ engine }: Pick<VolumeHost, 'engine'>, name: string): Promise<void> {
-  await engine.volumes.remove(name, true).catch((error: unknown) => {
+  const filters = { volume: [name], status: ['exited'], label: ['com.docker.swarm.task.id'] }
+  const ended = (await engine.containers.list({ all: true, filters })).map(({ Id = '' }) => Id)
+  await engine.keptVolumes.removeDespite(name, ended).catch((error: unknown) => {
     if (!hasCode(error, 'volume-in-use')) throw error
   })
 }

@@ -72,7 +72,6 @@ export function enqueue(tx: StoreTx, message: AlertMessage, skipped: readonly st
     message,
     channels.filter(({ name }) => !skipped.includes(name)),
   )
-  withdrawResolved(tx, message)
   const sequences = sequencesAfter(tx, 0)
   const [oldest = 0] = sequences
   if (sequences.length >= MESSAGES_MAX) {
@@ -81,6 +80,7 @@ export function enqueue(tx: StoreTx, message: AlertMessage, skipped: readonly st
       if (value.delivered < oldest) CHANNEL.put(tx, name, { ...value, delivered: oldest, dropped: value.dropped + 1 })
   }
   MESSAGE.put(tx, nameOf(lastSequence(tx) + 1), { ...message, deliveredTo: [...message.deliveredTo, ...skipped] })
+  withdrawResolved(tx, message)
 }
 
 /** A channel that is behind gets only the end of a trouble that is over, and not its outdated start. */
@@ -88,7 +88,8 @@ function withdrawResolved(tx: StoreTx, { news }: AlertMessage): void {
   const over = new Set(news.flatMap(({ change, trouble }) => (change === 'resolved' ? trouble?.id : [])))
   for (const { name, value } of over.size === 0 ? [] : MESSAGE.list(tx)) {
     const rest = value.news.filter(({ change, trouble }) => change === 'resolved' || !over.has(trouble?.id))
-    if (rest.length < value.news.length) MESSAGE.put(tx, name, { ...value, news: rest })
+    if (rest.length === 0) MESSAGE.remove(tx, name)
+    else if (rest.length < value.news.length) MESSAGE.put(tx, name, { ...value, news: rest })
   }
 }
 

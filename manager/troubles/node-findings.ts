@@ -8,10 +8,12 @@ import { diskTrouble, ingressTrouble } from '../../src/api/swarm/trouble/host-tr
 import { counted, safeError, someNames, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import type { DiskUsage, NodeReport } from '../../src/api/swarm/troubles.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
-import { MINUTE_MS, nodeSubject, SECOND_MS, unchanged, type Finding, type Scene } from './finding.ts'
+import { HOUR_MS, MINUTE_MS, nodeSubject, SECOND_MS, unchanged, type Finding, type Scene } from './finding.ts'
 
 /** A node that was taken out of service may be off this long. */
 export const PLANNED_MS = 15 * MINUTE_MS
+/** After this time, a cluster that has kept one manager since its recovery is taken to be meant so. */
+const SINGLE_MANAGER_MS = 7 * 24 * HOUR_MS
 
 /** A member of Raft, as the leader sees it. */
 export interface ManagerReach {
@@ -31,6 +33,7 @@ export function nodeFindings(
     ...nodes.flatMap(node => (node.status?.state === 'down' ? down(scene, node, managers) : [])),
     ...managers.flatMap(manager => unreachable(scene, manager, managers)),
     ...nodes.flatMap(patch),
+    ...singleManager(scene, managers),
     ...up.flatMap(node => disk(node, reports.get(node.id)?.disk)),
     ...ingress(scene, up),
     ...up.flatMap(node => clusterBackup(node, reports.get(node.id)?.backupFailure || undefined)),
@@ -115,6 +118,25 @@ function spareManagers(managers: readonly ManagerReach[]): number {
 
 function quorumFigure(managers: readonly ManagerReach[]): string {
   return `${managers.filter(({ isReachable }) => isReachable).length} of ${managers.length} managers left`
+}
+
+function singleManager({ view, nowMs }: Scene, managers: readonly ManagerReach[]): readonly Finding[] {
+  const { id = '', managersLostAtMs: sinceMs } = view.cluster() ?? {}
+  if (managers.length !== 1 || sinceMs === undefined || nowMs > sinceMs + SINGLE_MANAGER_MS) return []
+  return [
+    {
+      kind: 'single-manager',
+      key: 'cluster',
+      subject: { type: 'cluster', id, name: '' },
+      sinceMs,
+      holdMs: 0,
+      // Whoever has recovered the cluster is probably promoting nodes right now.
+      tellAfterMs: PLANNED_MS,
+      title: 'The cluster has only one manager left',
+      cause: 'A recovery made the other managers workers. If this one fails, nothing is restarted or changed.',
+      remedy: 'Promote two nodes: "shoal node promote NODE NODE".',
+    },
+  ]
 }
 
 function quorumText(managers: readonly ManagerReach[]): string {

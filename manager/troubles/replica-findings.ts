@@ -12,7 +12,7 @@ import { MINUTE_MS, SECOND_MS, serviceSubject, type Finding, type Scene } from '
 import { absenceOf, PLANNED_MS } from './node-findings.ts'
 import { countReplicas } from './replica-count.ts'
 import type { ServiceDigest } from './service-digest.ts'
-import { explainFailure, healthCheckText, imageText, type Explanation } from './task-failure.ts'
+import { explainFailure, taskDetails, type Explanation } from './task-failure.ts'
 import { outageOf } from './task-findings.ts'
 
 /** The grace is longer than those of the more specific troubles, so that they are listed first. */
@@ -76,7 +76,7 @@ function explainEnd(view: StoreView, name: string, task: Task): Explanation {
   if (hasFailed(task) || (isComplete && condition === 'any')) return explainFailure(view, task)
   const end = isComplete ? 'exited with status 0' : 'was stopped'
   return {
-    cause: `A task${onNode(view, task)} ${end}, and the restart condition "${condition}" does not replace it. ${imageText(task)}`,
+    cause: `A task${onNode(view, task)} ${end}, and the restart condition "${condition}" does not replace it. ${taskDetails(task)}`,
     remedy:
       `Start it again, and have it restarted in future: "shoal service update --force --restart-condition any ${name}". ` +
       'If it is meant to end, make it a job.',
@@ -92,7 +92,7 @@ function explainStart(view: StoreView, name: string, task: Task | undefined): Ex
     return { cause: `A task has no node. ${safeError(error)}`, remedy: `See why in "shoal task why ${name}".` }
   const step = state === 'starting' ? 'has started, but is not healthy yet' : `is still in the state "${state}"`
   return {
-    cause: `A task${onNode(view, task)} ${step}. ${safeError(error)} ${healthCheckText(task)} ${imageText(task)}`,
+    cause: `A task${onNode(view, task)} ${step}. ${safeError(error)} ${taskDetails(task)}`,
     remedy,
   }
 }

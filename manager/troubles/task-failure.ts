@@ -25,16 +25,13 @@ export interface Explanation {
 /** @param which the subject of the first sentence */
 export function explainFailure(view: StoreView, task: Task, which = 'Its last task'): Explanation {
   const { cause, remedy } = explainError(view, task, which)
-  return { cause: [cause, healthCheckText(task), imageText(task)].filter(text => text !== '').join(' '), remedy }
+  return { cause: `${cause} ${taskDetails(task)}`, remedy }
 }
 
-export function healthCheckText({ status }: Task): string {
-  return status?.healthOutput === undefined ? '' : `The health check printed: "${status.healthOutput}".`
-}
-
-/** With the start of its digest, since two versions may have the same tag. */
-export function imageText({ spec }: Pick<Task, 'spec'>): string {
-  return `Image: ${(spec?.container?.image ?? '').replace(/(@sha256:\w{12})\w+$/, '$1')}.`
+/** What its health check printed, and its image with the start of the digest, since versions may share a tag. */
+export function taskDetails({ status, spec }: Task): string {
+  const health = status?.healthOutput === undefined ? '' : `The health check printed: "${status.healthOutput}". `
+  return `${health}Image: ${(spec?.container?.image ?? '').replace(/(@sha256:\w{12})\w+$/, '$1')}.`
 }
 
 function explainError(view: StoreView, task: Task, which: string): Explanation {

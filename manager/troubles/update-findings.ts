@@ -1,15 +1,15 @@
-import { isDeepStrictEqual } from 'node:util'
+import { canReturnToLastGood } from '../../src/api/swarm/last-good.ts'
 import type { Service, Stack, Task } from '../../src/api/swarm/objects.ts'
 import { AFTER_FAILURE, stackOf } from '../../src/api/swarm/stack.ts'
 import { troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
-import { httpErrorsIn } from '../../src/api/swarm/update-messages.ts'
+import { httpErrorsIn, stallIn } from '../../src/api/swarm/update-messages.ts'
 import { groupBy } from '../../src/base/group-by.ts'
 import { endedMs, hasFailed } from './crash-records.ts'
 import { EVENT_MS, MINUTE_MS, SECOND_MS, serviceSubject, unchanged, type Finding, type Scene } from './finding.ts'
 import { skippedImage } from './image-findings.ts'
 import { countReplicas } from './replica-count.ts'
 import type { ServiceDigest } from './service-digest.ts'
-import { explainFailure, imageText, type Explanation } from './task-failure.ts'
+import { explainFailure, taskDetails, type Explanation } from './task-failure.ts'
 
 /** Updates of a stack that begin within this time are of one deployment. */
 const DEPLOYMENT_MS = 10 * MINUTE_MS
@@ -78,15 +78,23 @@ function isRolledBack({ updateStatus: status, previousSpec }: Service, nowMs: nu
 /** From the task that the status names, else from the crashes, else from the tasks that are left. */
 function whyFailed({ view }: Scene, service: Service, lastFailure: LastFailure): Explanation & { taskId?: string } {
   const { name } = serviceSubject(service)
-  const errors = httpErrorsIn(service.updateStatus?.message ?? '')
-  const failing = view.get('task', errors?.taskId ?? '')
+  const message = service.updateStatus?.message ?? ''
+  const [errors, stall] = [httpErrorsIn(message), stallIn(message)]
+  const blamed = view.get('task', errors?.taskId ?? stall?.taskId ?? '')
+  const details = blamed === undefined ? '' : ` ${taskDetails(blamed)}`
+  if (stall !== undefined)
+    return {
+      cause: `It made ${stall.reason}.${details}`,
+      remedy: `See why in "shoal service ps --no-trunc ${name}" and "shoal service logs ${name}".`,
+      ...(blamed && { taskId: blamed.id }),
+    }
   if (errors !== undefined)
     return {
-      cause: `A new task failed: ${errors.counts}.${failing === undefined ? '' : ` ${imageText(failing)}`}`,
+      cause: `A new task failed: ${errors.counts}.${details}`,
       remedy: `See why in "shoal ingress logs --status 5xx ${name}" and "shoal service logs ${name}".`,
       taskId: errors.taskId,
     }
-  const named = view.get('task', /of task (\w+)/.exec(service.updateStatus?.message ?? '')?.[1] ?? '')
+  const named = view.get('task', /of task (\w+)/.exec(message)?.[1] ?? '')
   const task =
     (named !== undefined && hasFailed(named) ? named : undefined) ??
     lastFailure(service.id, startedMs(service)) ??
@@ -103,9 +111,7 @@ function paused(scene: Scene, digest: ServiceDigest, lastFailure: LastFailure): 
   const why = whyFailed(scene, service, lastFailure)
   const { serving, wanted, figure } = countReplicas(scene, digest)
   const isRollback = status.state === 'rollback-paused'
-  // After scaling, the previous spec is the failing one too.
-  const hasWayBack = !isRollback && !isDeepStrictEqual(service.previousSpec?.task, service.spec?.task)
-  const back = hasWayBack ? `, or go back: "shoal service rollback ${subject.name}"` : ''
+  const back = canReturnToLastGood(service) ? `, or go back: "shoal service rollback --last-good ${subject.name}"` : ''
   const resume = `If the cause is gone: "shoal service resume ${subject.name}".`
   return [
     {
@@ -130,9 +136,11 @@ function paused(scene: Scene, digest: ServiceDigest, lastFailure: LastFailure): 
 function rollback(scene: Scene, service: Service, lastFailure: LastFailure): readonly Finding[] {
   const subject = serviceSubject(service)
   // The failed task may be deleted, and later failures are not the cause.
-  const known = service.updateStatus?.state === 'rollback-completed' ? scene.open.get(rollbackId(service)) : undefined
+  const isDone = service.updateStatus?.state === 'rollback-completed'
+  const known = isDone ? scene.open.get(rollbackId(service)) : undefined
+  const title = `The update of ${subject.name} has failed and ${isDone ? 'was' : 'is being'} rolled back`
   if (known !== undefined)
-    return unchanged(scene, known.id).map(each => ({ ...each, cause: withoutEffects(each.cause) }))
+    return unchanged(scene, known.id).map(each => ({ ...each, title, cause: withoutEffects(each.cause) }))
   const why = whyFailed(scene, service, lastFailure)
   return [
     {
@@ -144,7 +152,7 @@ function rollback(scene: Scene, service: Service, lastFailure: LastFailure): rea
       sinceMs: startedMs(service),
       holdMs: 0,
       isEvent: true,
-      title: `The update of ${subject.name} has failed and was rolled back`,
+      title,
       remedy: `${why.remedy} Then deploy a correction.`,
     },
   ]

@@ -63,7 +63,12 @@ function copy({ view, nowMs, open }: Scene, volume: Volume): readonly Finding[] 
       graceMs: 30 * SECOND_MS,
       tellAfterMs: 75 * SECOND_MS,
       causedBy: [
-        ...[volume.nodeId, targetId, ...volume.copies.map(({ nodeId }) => nodeId)].flatMap(absenceOf),
+        ...[
+          volume.nodeId,
+          targetId,
+          volume.failover?.nodeId ?? '',
+          ...volume.copies.map(({ nodeId }) => nodeId),
+        ].flatMap(absenceOf),
         ...(isTargetFull ? [troubleId('disk-full', targetId)] : []),
       ],
       effect: 'Volumes without a fresh copy',

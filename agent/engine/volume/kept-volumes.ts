@@ -22,6 +22,7 @@ export interface KeptVolumesOptions {
   readonly root: string
   readonly index: VolumeRecords
   readonly create: (name: string, labels: Readonly<Record<string, string>>) => Promise<unknown>
+  readonly remove: (name: string, despite: readonly string[]) => Promise<void>
   readonly events: EventLog
   readonly clock: Clock
   readonly logger: Logger
@@ -61,6 +62,11 @@ export class KeptVolumes {
   async rewrite(name: string): Promise<void> {
     const record = this.#options.index.find(name)
     if (record !== undefined) await this.#options.index.save(record)
+  }
+
+  /** Removes a volume although these containers, which never start again, refer to it. @throws `volume-in-use` */
+  async removeDespite(name: string, containerIds: readonly string[]): Promise<void> {
+    await this.#options.remove(name, containerIds)
   }
 
   /** Renames a folder into the new volume `NAME.SUFFIX`, which is deleted after a week unless it is kept for good. */

@@ -74,7 +74,8 @@ export class LocalVolumes implements Volumes {
     this.#records = new VolumeRecords(options)
     this.#local = new LocalDriver(options)
     const create = (Name: string, Labels: VolumeRecord['labels']) => this.create({ Name, Labels: { ...Labels } })
-    this.kept = new KeptVolumes({ ...options, index: this.#records, create })
+    const remove = (name: string, despite: readonly string[]) => this.remove(name, true, despite)
+    this.kept = new KeptVolumes({ ...options, index: this.#records, create, remove })
     this.#plugins = new VolumePlugins({
       clock: options.clock,
       managed: options.managedPlugins,
@@ -239,12 +240,15 @@ export class LocalVolumes implements Volumes {
     return { Volumes: await Promise.all(measured), Warnings: [] }
   }
 
-  /** @param force ignores a missing volume, and drops one whose plugin fails */
-  async remove(name: string, force: boolean): Promise<void> {
+  /**
+   * @param force ignores a missing volume, and drops one whose plugin fails
+   * @param despite containers whose references to it do not count
+   */
+  async remove(name: string, force: boolean, despite: readonly string[] = []): Promise<void> {
     await this.#locks.run(name, async () => {
       const record = this.#records.find(name) ?? (await this.#foreignRecord(name, force))
       if (record === undefined) return
-      const users = this.#usersOf(name)
+      const users = this.#usersOf(name).filter(id => !despite.includes(id))
       if (users.length > 0)
         throw new ShoalError('conflict', 'volume-in-use', `remove ${name}: volume is in use - [${users.join(', ')}]`)
       if (this.kept.isMarked(name)) await this.#setAside(name)

@@ -219,7 +219,10 @@ async function fluentServer(options: FluentServerOptions = {}): Promise<{
   return { port: server.port ?? 0, entries }
 }
 
-function logged(driver: string, options: Readonly<Record<string, string>>): Parameters<typeof request>[1] {
+function logged(
+  driver: 'fluentd' | 'gelf' | 'json-file' | 'local',
+  options: Readonly<Record<string, string>>,
+): Parameters<typeof request>[1] {
   return { hostConfig: { LogConfig: { Type: driver, Config: options } } }
 }
 
@@ -347,7 +350,7 @@ test('the gelf driver sends compressed datagrams, and over TCP', { skip }, async
 
 test('a long line keeps the characters that lie across the limit of its pieces', { skip }, async () => {
   const line = `x${'é€😀'.repeat(10_000)}\n`
-  for (const driver of ['json-file', 'local']) {
+  for (const driver of ['json-file', 'local'] as const) {
     const { id, exit } = await run(fixture.engine, request(['printf', '%s', line], logged(driver, {})))
     await exit
     assert((await logsOf(fixture.engine, id)) === line, driver)

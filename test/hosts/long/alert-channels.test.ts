@@ -184,7 +184,7 @@ test('updates, drains and elections send nothing; a crash loop reaches channels 
   const app = ['-e', 'API_TOKEN=env-s3cret', 'busybox', 'sh', '-c', `echo '${LOG_LINE}'; sleep 2; exit 3`]
   await lab.ok(3, 'service', 'create', '-d', '--name', 'app', ...flags, ...app)
   const first = await eventually('the first message', WAIT_MS, async () => hooks.bodies('/hook')[0])
-  assert.equal(first.data.title, 'Service app keeps crashing')
+  assert.equal(first.data.title, 'Service app keeps crashing: 0 of 1 replicas serving')
   assert.doesNotMatch(first.data.text, /everyone/)
   await ok('service rm app')
   await eventually('the end', WAIT_MS, async () => hooks.bodies('/hook')[1])
@@ -194,7 +194,7 @@ test('updates, drains and elections send nothing; a crash loop reaches channels 
     async () => {
       assert.match(
         await ok('alert ls'),
-        /^slack +slack, with logs +failing +2 [^]*^telegram: .* not answered within 30 s/m,
+        /^slack +slack, with logs +failing +1 [^]*^telegram: .* not answered within 30 s/m,
       )
       assert.match((await shoal('status')).stdout, /channel slack[^]*closed the connection/)
       return true
@@ -216,6 +216,9 @@ test('updates, drains and elections send nothing; a crash loop reaches channels 
     assert.deepEqual([...new Set(textsOf(name).map(body => /message (\w{8})"/.exec(body)?.[1]))], ids, name)
   assert((limitedAtMs[1] ?? 0) - (limitedAtMs[0] ?? 0) >= 40_000)
   assert(textsOf('hooks.slack.com')[0]?.includes('| &lt;!channel&gt; @everyone *bold* `code` &amp; ***'))
+  const history = await ok('alert history')
+  assert.match(history, /resolved +critical +Service app keeps crashing +.*slack: delivered/)
+  assert.match(history, /firing +critical +Service app keeps crashing: 0 of 1 .*slack: dropped/)
   assert(textsOf('hc-ping.com').length >= 2)
   assert.doesNotMatch(
     NAMES.filter(name => name !== 'ntfy.sh')

@@ -132,6 +132,8 @@ test('a manager that starts alone tells of the quorum, and its recovery ends the
   await world.swarm.restartManager('m2', { forceNewCluster: true })
   await world.pass(30)
   assert.deepEqual(changes(world), LOST_AND_BACK)
+  await world.pass(15 * 60)
+  assert.deepEqual(world.told('single-manager'), ['firing single-manager'])
 })
 
 test('messages that waited come before that of the quorum, and none comes twice', async () => {
@@ -149,7 +151,7 @@ test('messages that waited come before that of the quorum, and none comes twice'
   assert.deepEqual([changes(world), world.sent.length], [LOST_AND_BACK, 3])
 })
 
-test('an outage that nobody could tell is told afterwards, and a muted one is not', async () => {
+test('of an outage that nobody could report only the end is sent, and nothing of a muted one', async () => {
   await using world = await AlertSwarm.start(3, 0, 200)
   const outage = async (): Promise<void> => {
     await world.pass(5)
@@ -162,8 +164,8 @@ test('an outage that nobody could tell is told afterwards, and a muted one is no
   }
   for (const name of ['m1', 'm2', 'm3']) world.offline.add(name)
   await outage()
-  assert.deepEqual(changes(world), LOST_AND_BACK)
+  assert.deepEqual(changes(world), ['resolved'])
   await world.swarm.during(() => world.swarm.local().unary(ALERTS_RPC.mute, { match: '', durationMs: HOUR_MS }))
   await outage()
-  assert.equal(outages(world).length, 2)
+  assert.equal(outages(world).length, 1)
 })

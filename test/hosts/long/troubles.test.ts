@@ -151,7 +151,10 @@ test('faults at once are one trouble each, without secrets, and the same under t
       t.diagnostic(stdout)
       assert.equal(status, 2)
       assert.doesNotMatch(stdout, /hunter2/)
-      assert.match(found.get('crash-loop crash')?.Cause ?? '', /exit status 3\. Services whose requests fail: crash/)
+      assert.match(
+        found.get('crash-loop crash')?.Cause ?? '',
+        /exit status 3\. Image: busybox.* Services whose requests fail: crash/,
+      )
       assert.match(found.get('rolled-back shop')?.Cause ?? '', /shop_app did not start.* exit status 4/)
       assert.match(found.get('backup-failed data')?.Cause ?? '', /hook ended with 9\./)
       await checkMetrics(await leader(1), all.length)
