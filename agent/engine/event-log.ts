@@ -15,7 +15,7 @@ export type EventType = 'container' | 'image' | 'network' | 'volume' | 'plugin' 
 /** Publishes events and keeps the latest. */
 export class EventLog implements EngineEvents {
   readonly #clock: Clock
-  readonly #recent = new Map<EventType, EventMessage[]>()
+  readonly #recent = new Map<EventType, { readonly order: number; readonly event: EventMessage }[]>()
   readonly #subscribers = new Set<Channel<EventMessage>>()
   #lastNanos = 0n
   #count = 0
@@ -48,7 +48,7 @@ export class EventLog implements EngineEvents {
     this.#count++
     const recent = this.#recent.get(type) ?? []
     this.#recent.set(type, recent)
-    recent.push(event)
+    recent.push({ order: this.#count, event })
     if (recent.length > RECENT_MAX) recent.shift()
     for (const subscriber of this.#subscribers) subscriber.push(event)
   }
@@ -77,6 +77,9 @@ export class EventLog implements EngineEvents {
   }
 
   recent(): readonly EventMessage[] {
-    return [...this.#recent.values()].flat().sort((a, b) => (a.timeNano ?? 0) - (b.timeNano ?? 0))
+    return [...this.#recent.values()]
+      .flat()
+      .sort((a, b) => a.order - b.order)
+      .map(({ event }) => event)
   }
 }
