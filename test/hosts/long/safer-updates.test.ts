@@ -138,7 +138,7 @@ describe('side by side', { concurrency: 3 }, () => {
       }
     })
     assert.match((await statusOf('broken')).Message ?? '', /^rollback completed; .* HTTP errors of task/)
-    await untilTrouble('broken', new RegExp(`was rolled back: A new task failed: ${COUNTS}`))
+    await untilTrouble('broken', new RegExp(`was rolled back: .* serving: A new task failed: ${COUNTS}`))
   })
 
   test('a pause for errors can be resumed, and the rollback of a stack to such a version is not judged', async () => {
@@ -148,7 +148,7 @@ describe('side by side', { concurrency: 3 }, () => {
         failed(await deploy('accept', 'v2', { ...BROKEN, replicas: 1 })),
         /its update has stopped: a new task/,
       )
-      await untilTrouble('accept', new RegExp(`is paused: A new task failed: ${COUNTS}`))
+      await untilTrouble('accept', new RegExp(`is paused: .* serving: A new task failed: ${COUNTS}`))
       succeeded(await lab.shoal(1, 'service', 'resume', 'accept_web'))
       await untilState('accept', 'completed')
       succeeded(await deploy('accept', 'v3', { replicas: 1 }))
