@@ -105,6 +105,16 @@ test('a status from before an election proves nothing', async () => {
   assert.equal(good(world).length, 0)
 })
 
+test('a failure counts before a proof that comes in the same moment', async () => {
+  const world = await running({ replicated: { replicas: 3 }, update: { order: 'start-first', parallelism: 1 } })
+  await world.updateService(withImage('b'))
+  await world.run()
+  world.nowMs += 5_000
+  await world.fail(world.live().find(task => imageOf(task) === 'b'))
+  await world.run()
+  assert.deepEqual([good(world).length, stateOfUpdate(world)], [1, 'paused'])
+})
+
 test('a failure ratio of 1 replaces all replicas at once, but does not call a failed update completed', async () => {
   const world = await running({ replicated: { replicas: 3 }, update: { parallelism: 0, maxFailureRatio: 1 } })
   await world.updateService(withImage('exits-2'))

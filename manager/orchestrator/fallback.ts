@@ -11,7 +11,7 @@ import { isNodeDead } from './node-fitness.ts'
 import type { ServicePlan } from './service-plan.ts'
 import { isTaskDirty } from './task-dirty.ts'
 import { configOf } from './update-config.ts'
-import { failingTasks, hasDoubtedTasks } from './update-gates.ts'
+import { awaitedResponses, failingTasks, hasDoubtedTasks } from './update-gates.ts'
 import { failedTask } from './update-status.ts'
 
 /** Time that a node needs after it has registered to report the tasks that ended while it had no leader. */
@@ -42,16 +42,17 @@ export class Fallback {
 
 /** Outdated tasks of the last good spec; if none of those is healthy, outdated tasks of any spec. */
 function fallbackTasks(plan: ServicePlan): readonly Task[] {
-  const { maxFailureRatio, monitorMs } = configOf(plan.service)
+  const config = configOf(plan.service)
   // A ratio of 1 is the user's way to say that the update is to reach all replicas regardless.
-  if (maxFailureRatio >= 1) return []
+  if (config.maxFailureRatio >= 1) return []
   const tasks = plan.tasks()
   const old = tasks.filter(
     task => occupiesSlot(task) && isTaskHealthy(task) && !isNodeDead(plan.node(task.nodeId)) && plan.isDirty(task),
   )
   if (old.length === 0) return []
-  const isTrusted = !hasFailedUpdate(plan.service) && !hasDoubtedTasks(plan)
-  if (isTrusted && tasks.some(task => !plan.isDirty(task) && hasProvedItself(plan, task, monitorMs))) return []
+  const isTrusted =
+    !hasFailedUpdate(plan.service) && !hasDoubtedTasks(plan) && awaitedResponses(plan, config) === undefined
+  if (isTrusted && tasks.some(task => !plan.isDirty(task) && hasProvedItself(plan, task, config.monitorMs))) return []
   const good = old.filter(task => hasLastGoodSpec(plan, task))
   return good.length > 0 ? good : old
 }

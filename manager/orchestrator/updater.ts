@@ -32,7 +32,6 @@ export function updateSlots(
   const { updateStatus, lastGood } = plan.service
   if (updateStatus === undefined && lastGood === undefined && slots.every(slot => isCurrent(plan.service, slot))) return
   const split = slots.map(slot => splitSlot(plan, slot))
-  retireReplaced(plan, split)
   const own = ownTasks(plan)
   const judged = withoutAcceptedFailures(plan, own)
   // Each slot is tried once, and again after a resume: if a start-first task fails and is not restarted, the old one
@@ -44,23 +43,23 @@ export function updateSlots(
       dirty.length > 0 &&
       !slot.tasks.some(task => tried.has(task.id) && !lacksIngress(plan.service, task)),
   )
-  if (isImmediate) {
-    for (const slot of pending) if (!plan.isFull) replace(plan, slot, 'stop-first')
-    return acceptWithoutUpdate(plan, split)
-  }
-  startUpdate(plan, pending.length + split.filter(({ clean, dirty }) => clean.length > 0 && dirty.length > 0).length)
-  acceptWithoutUpdate(plan, split)
-  if (plan.service.updateStatus === undefined) return
+  const twofold = split.filter(({ clean, dirty }) => clean.length > 0 && dirty.length > 0)
+  if (!isImmediate) startUpdate(plan, pending.length + twofold.length)
   const config = configOf(plan.service)
-  if (plan.service.updateStatus.state.endsWith('paused')) {
-    // The monitor period of a task that starts during the pause must not begin at the resume.
-    if (!hasFailedUpdate(plan.service)) noteRunning(plan, own, monitorMsOf(config))
-    return
-  }
   const inherited = inheritedBy(plan, split, new Set(own.map(({ id }) => id)))
   const failed = withoutAcceptedFailures(plan, inherited.failed)
-  if (isRolling(plan.service) && stopsForFailure(plan, judged, failed, config)) return
+  // Failures are judged first, so that no old task is stopped for a version that has just failed.
+  if (!isImmediate && isRolling(plan.service) && stopsForFailure(plan, judged, failed, config)) return
+  retireReplaced(plan, split)
+  acceptWithoutUpdate(plan, split)
+  if (isImmediate) {
+    for (const slot of pending) if (!plan.isFull) replace(plan, slot, 'stop-first')
+    return
+  }
+  if (plan.service.updateStatus === undefined || hasFailedUpdate(plan.service)) return
+  // Also during a pause on request: the monitor period of a task that starts then must not begin at the resume.
   noteRunning(plan, own, monitorMsOf(config))
+  if (plan.service.updateStatus.pausedByUser === true) return
   const isRecovering = isRolling(plan.service) && awaitsRecovery(plan, split, judged, config)
   if (!isRecovering) rollOn(plan, split, { own: ownTasks(plan), pending, config, inherited: inherited.waiting.length })
   // Other services have deadlines of their own, and a job may take as long as it needs.

@@ -19,7 +19,7 @@ export interface Doubt {
 
 export interface Evidence {
   readonly service: Service
-  /** The tasks that updates made of the service's present template, and those of the versions that it replaces. */
+  /** The new tasks of the service's present template, and those of the versions that it replaces. */
   readonly fresh: readonly Task[]
   readonly old: readonly Task[]
   /** The last responses, by the name of the task. */

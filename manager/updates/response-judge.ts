@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { checksResponses } from '../../src/api/swarm/checked-update.ts'
 import { hasHttpIngress, isIngressNode } from '../../src/api/swarm/http/ingress-settings.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
-import type { ResponseVerdict, Service } from '../../src/api/swarm/objects.ts'
+import type { ResponseVerdict, Service, Task } from '../../src/api/swarm/objects.ts'
 import { isTaskDesired } from '../../src/api/swarm/task-state.ts'
 import type { TaskResponses } from '../../src/api/swarm/updates.ts'
 import { poll } from '../../src/base/poll.ts'
@@ -139,5 +139,8 @@ function versionsOf(
     task => versions.has(task.specVersion) && (responses.has(task.annotations?.name ?? '') || hasCrashed(task)),
   )
   const old = new Set(telling.filter(task => isTaskDirty(service, task, view.get('node', task.nodeId))))
-  return { fresh: telling.filter(task => !old.has(task) && task.restart?.byUpdate === true), old: [...old] }
+  // Tasks that a drain or scaling has made since have the new version too.
+  const isNew = (task: Task): boolean =>
+    task.restart?.byUpdate === true || (task.meta?.createdAtMs ?? 0) >= (startedAtMs ?? 0)
+  return { fresh: telling.filter(task => !old.has(task) && isNew(task)), old: [...old] }
 }

@@ -105,7 +105,7 @@ class Table {
     const services = Object.fromEntries(CELLS.map(cell => [cell.key, this.#serviceOf(cell, versionOf(cell))]))
     const file = join(lab.folder, `${this.#stack}.yaml`)
     writeFileSync(file, JSON.stringify({ version: '3.13', services }))
-    await lab.ok(1, 'stack', 'deploy', '--detach=true', '--resolve-image=never', '-c', file, this.#stack)
+    await retried('stack', 'deploy', '--detach=true', '--resolve-image=never', '-c', file, this.#stack)
   }
 
   /** Reads all services and their running tasks, and checks what must hold at any moment. */
@@ -152,6 +152,13 @@ class Table {
   }
 }
 
+/** A command fails, as in Docker, if an automatic rollback changes a spec that it has just read. */
+async function retried(...args: readonly string[]): Promise<void> {
+  const { status, stderr } = await lab.docker(1, ...args)
+  if (stderr.includes('update out of sequence')) return retried(...args)
+  assert.equal(status, 0, stderr)
+}
+
 const versionIn = (spec: Task['Spec']): string => spec?.ContainerSpec?.Env?.[0]?.replace('VERSION=', '') ?? ''
 const replicasOf = (service: Service): number => service.Spec?.Mode?.Replicated?.Replicas ?? 0
 const isOver = (service: Service): boolean => ['paused', 'rollback_completed'].includes(stateOf(service))
@@ -191,7 +198,7 @@ const INTERFERENCES: Readonly<Record<string, (table: Table) => Promise<unknown>>
   'does nothing': async () => {},
   'deploys the same file again': async table => table.deploy(({ kind }) => kind),
   scales: async table =>
-    lab.ok(1, 'service', 'scale', '-d', ...CELLS.map(cell => `${table.nameOf(cell)}=${cell.isChecked ? 2 : 4}`)),
+    retried('service', 'scale', '-d', ...CELLS.map(cell => `${table.nameOf(cell)}=${cell.isChecked ? 2 : 4}`)),
   'deploys a second bad version': async table => table.deploy(secondVersionOf),
   'drains a node': async () => lab.ok(1, 'node', 'update', '--availability', 'drain', 'h2'),
 }
