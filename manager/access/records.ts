@@ -1,16 +1,13 @@
 import type { AccessState, ChangeAccessRequest } from '../../src/api/swarm/access.ts'
 import { servedDashboard } from '../../src/api/swarm/http/ingress-settings.ts'
 import { ShoalError } from '../../src/base/errors.ts'
+import { TOKEN, TRUST } from '../store/access-records.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { resourceKind, type ResourceKind } from '../store/resource-kind.ts'
 
-export const TOKENS_MAX = 2_000
-export const TRUSTS_MAX = 500
 /** So long an expired token is listed, for whoever looks for the cause of a failed job. */
 const EXPIRED_KEPT_MS = 30 * 86_400_000
 
-const TOKEN = resourceKind({ type: 'token', message: 'AccessToken', countMax: TOKENS_MAX, bytesMax: 8_192 })
-const TRUST = resourceKind({ type: 'trust', message: 'Trust', countMax: TRUSTS_MAX, bytesMax: 16_384 })
 const SIGN_ON = resourceKind({ type: 'sign-on', message: 'SignOn', countMax: 1, bytesMax: 65_536 })
 export const ACCESS_KINDS = [TOKEN, TRUST, SIGN_ON] as const
 

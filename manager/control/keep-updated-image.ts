@@ -5,10 +5,11 @@ import { orReason } from '../../src/api/swarm/label-values.ts'
 import type { Service } from '../../src/api/swarm/objects.ts'
 import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
 import { STACK_IMAGE_LABEL } from '../../src/api/swarm/stack.ts'
+import { isInRange } from '../../src/api/swarm/version-range.ts'
 
 /**
  * For a service that updates its image, the image in its stack file is only where it starts. So a deployment of that
- * same image, by any client, keeps the one that runs. A digest that the client has just resolved for the running tag is
+ * same image, by any client, keeps the one that runs, if its range allows that. A digest that the client has just resolved for the running tag is
  * no step back, and counts.
  */
 export function keepUpdatedImage(asked: ServiceSpec, service: Service | undefined): ServiceSpec {
@@ -20,7 +21,8 @@ export function keepUpdatedImage(asked: ServiceSpec, service: Service | undefine
   const { repository, tag, digest } = policy.image
   if (repository !== file.repository || repository !== current.image.repository || tag !== (file.tag ?? 'latest'))
     return asked
-  const isStepBack = tag === current.image.tag ? digest === file.digest : policy.range !== undefined
+  const isAllowed = policy.range !== undefined && isInRange(current.image.tag, policy.range)
+  const isStepBack = tag === current.image.tag ? digest === file.digest : isAllowed
   return isStepBack ? withImage(asked, imageOf(service.spec)) : asked
 }
 

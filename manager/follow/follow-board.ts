@@ -1,5 +1,4 @@
 import { make } from '../../src/api/codec/codec.ts'
-import { awaitsApproval } from '../../src/api/swarm/checked-update.ts'
 import type { FollowedStack, FollowJobs, FollowStatus } from '../../src/api/swarm/follow.ts'
 import { TaskGroup } from '../../src/base/task-group.ts'
 import { Wakeup } from '../../src/base/wakeup.ts'
@@ -50,14 +49,15 @@ export class FollowBoard implements LeaderService {
 
   statusOf(name: string, followed: FollowedStack): FollowStatus {
     const view = this.#parts.store.view()
-    const { keys, login, run } = followed
+    const { lastDeployment: _, ...shown } = followed
+    const { keys, login, run } = shown
     const revisions = view.get('stack', name)?.revisions ?? []
     const { services } = stackObjects(view, name)
     const deployed = run?.heldBy ? revisions.find(({ number }) => number === run.heldBy)?.commit : followed.synced
     return make('FollowStatus', {
       name,
       followed: {
-        ...followed,
+        ...shown,
         keys: { publicKey: keys?.publicKey, ageRecipient: keys?.ageRecipient },
         login: { server: login?.server, knownHosts: login?.knownHosts },
         registryAuth: '',
@@ -66,14 +66,14 @@ export class FollowBoard implements LeaderService {
       deployed: services.length === 0 ? undefined : deployed,
       checks: this.#of(name).checks,
       checkedAtMs: this.#of(name).checkedAtMs,
-      isPaused: services.some(awaitsApproval),
+      isPaused: services.some(({ updateStatus }) => updateStatus?.state.endsWith('paused')),
     })
   }
 
   /** None once this leadership has ended. */
   jobs(): FollowJobs['jobs'] {
     return (this.#hasEnded ? [] : FOLLOWED.list(this.#parts.store.view())).map(({ name, value }) => {
-      const { result: _, ...needed } = value
+      const { result: _, lastDeployment: __, ...needed } = value
       return { name, followed: { ...needed, fingerprints: {} }, nudges: this.#of(name).nudges }
     })
   }

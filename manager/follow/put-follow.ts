@@ -27,7 +27,9 @@ export function putFollow(tx: StoreTx, request: PutFollowRequest): void {
   if (isSame && old?.intervalMs === request.intervalMs) return
   // The version keeps a new record's number apart from those of a removed one.
   const news = isSame ? {} : { generation: Math.max(tx.version, (old?.generation ?? 0) + 1), sourceError: '' }
-  FOLLOWED.put(tx, request.name, { ...old, ...settings, ...news, intervalMs: request.intervalMs })
+  const [before, now] = [old?.source, settings.source]
+  const files = before?.folder === now.folder && before.files.join() === now.files.join() ? (old?.files ?? []) : []
+  FOLLOWED.put(tx, request.name, { ...old, ...settings, ...news, files, intervalMs: request.intervalMs })
 }
 
 /** @throws ShoalError `not-followed`, `out-of-scope` */

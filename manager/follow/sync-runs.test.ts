@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { make, type Draft } from '../../src/api/codec/codec.ts'
 import { verdictOf } from '../../src/api/swarm/follow-state.ts'
 import type { PutFollowRequest, ReportHeadRequest, SyncResult } from '../../src/api/swarm/follow.ts'
+import { FOLLOWED } from '../store/follow-records.ts'
 import { createTestStore } from '../store/test-store.ts'
 import { followedStack, orderSync, putFollow } from './put-follow.ts'
 import { reportHead, reportSync } from './sync-runs.ts'
@@ -27,6 +28,14 @@ async function following() {
       (await report({ head: { id }, begins: true, ...(order !== undefined && { order }) })).run !== undefined,
     end: (result: Draft<SyncResult>, generation = record().generation) =>
       store.update(tx => reportSync(tx, { name, generation, result: make('SyncResult', result) }, time.nowMs)),
+    /** Handles a commit as the daemon does. @returns whether it was deployed */
+    push: async (id: string, digest: string, result: Draft<SyncResult> = { outcome: 'synced' }) => {
+      time.nowMs += 1_000
+      const isUnchanged = (await report({ head: { id }, begins: true })).digests.includes(digest)
+      const ended = make('SyncResult', { ...(isUnchanged ? { isUnchanged } : result), digests: [digest] })
+      await store.update(tx => reportSync(tx, { name, generation: record().generation, result: ended }, time.nowMs))
+      return !isUnchanged
+    },
     order: (isScoped = false) => store.update(tx => orderSync(tx, { name, isScoped })),
   }
 }
@@ -94,4 +103,49 @@ test('new options keep the keys and void the old run, and a password stays with 
   await end({ outcome: 'synced' }, generation)
   assert.deepEqual([state(), record().keys?.ageIdentity, record().login?.password], ['pending', 'first', ''])
   await assert.rejects(order(true), { code: 'out-of-scope' })
+})
+
+test('a commit that asks for the same as the last deployment takes over its failure, until a sync', async () => {
+  const { push, state, record, order } = await following()
+  assert.deepEqual([await push('a', 'good'), await push('b', 'good'), record().synced?.id], [true, false, 'b'])
+  await push('c', 'bad', { outcome: 'rolled-back', hasTouched: true })
+  await push('d', 'broken file', { outcome: 'failed' })
+  assert.deepEqual([await push('e', 'bad'), state()], [false, 'rolled back'])
+  assert.deepEqual([record().run?.commit?.id, record().resultCommit?.id, record().synced?.id], ['e', 'c', 'b'])
+  await order()
+  assert.deepEqual([await push('e', 'bad'), state()], [true, 'synced'])
+})
+
+test('an unrelated commit neither ends nor hastens the retries of a deployment', async () => {
+  const { push, begins, time } = await following()
+  await push('a', 'new', { outcome: 'rolled-back', hasTouched: true, retry: 'always' })
+  assert.deepEqual([await push('b', 'new'), await begins('b')], [false, false])
+  time.nowMs += 10_000
+  assert(await push('b', 'new'))
+})
+
+test('after an interrupted deployment, a commit that reverts it is deployed', async () => {
+  const { push, begins, store, time } = await following()
+  await push('a', 'one')
+  await begins('b')
+  const revisions = [{ number: 2, createdAtMs: time.nowMs + 1, commit: { id: 'b' } }]
+  await store.update(tx => tx.create('stack', make('Stack', { id: name, revisions })))
+  assert(await push('c', 'one'))
+})
+
+test('a record of 0.2.0 gets its ref and its files at the first poll, and a new folder forgets the files', async () => {
+  for (const [output, files] of [
+    ['Deploying a.yml and b.yml as the stack shop to this cluster\nshop is up', ['a.yml', 'b.yml']],
+    ['compose.yaml:1:1: broken', ['*']],
+  ] as const) {
+    const { store, record, report, put } = await following()
+    const [commit, { generation }] = [{ id: 'a' }, record()]
+    const old = make('FollowedStack', { ...record(), run: { commit, generation }, synced: commit, result: { output } })
+    await store.update(tx => FOLLOWED.put(tx, name, old))
+    await report({ head: commit, ref: 'refs/tags/v1' })
+    await put({ source: { remote: 'a:b', prunes: true } })
+    assert.deepEqual([record().resolvedRef, record().files], ['refs/tags/v1', files])
+    await put({ source: { remote: 'a:b', folder: 'other' } })
+    assert.deepEqual(record().files, [])
+  }
 })

@@ -12,22 +12,30 @@ import type { StoreTx, StoreView } from '../store/object-store.ts'
 /** After this time `shoal up` no longer takes back a deployment that it did not see run. */
 const UNCONFIRMED_MS = 3_600_000
 
-/** When the service may get its next image; Infinity if none is offered, or a running update must end first. */
-export function dueAtMs(
-  view: StoreView,
-  service: Service,
-  watch: ImageWatch,
-  policy: ImagePolicy,
-  nowMs: number,
-): number {
+export interface Due {
+  /** Infinity if no image is offered, or the time is not known. */
+  readonly atMs: number
+  /** Why an offered image is not deployed now; empty if it is, or the label only asks for a message. */
+  readonly waitsFor: string
+}
+
+/** When the service may get its next image. */
+export function dueOf(view: StoreView, service: Service, watch: ImageWatch, policy: ImagePolicy, nowMs: number): Due {
   const state = service.updateStatus?.state ?? 'none'
-  const isBusy = state !== 'none' && !state.endsWith('completed')
   const isUnverified = watch.problem !== '' && !watch.isExpected
-  if (!policy.updates || watch.offered.length === 0 || isBusy || isUnverified) return Infinity
+  if (!policy.updates || watch.offered.length === 0 || isUnverified) return { atMs: Infinity, waitsFor: '' }
+  if (state !== 'none' && !state.endsWith('completed'))
+    return { atMs: Infinity, waitsFor: `the service's ${state.endsWith('paused') ? 'paused' : 'running'} update` }
   const ripeMs = Math.min(...watch.offered.map(({ sinceMs }) => sinceMs)) + policy.minAgeMs
   const last = view.get('stack', stackOf(service.spec?.annotations) ?? '')?.revisions.at(-1)
   const settledMs = last?.unconfirmed === true ? last.createdAtMs + UNCONFIRMED_MS : 0
-  return windowOpensMs(policy.window, Math.max(nowMs, ripeMs, settledMs))
+  const atMs = windowOpensMs(policy.window, Math.max(nowMs, ripeMs, settledMs))
+  const waits = [
+    [nowMs, ''],
+    [ripeMs, 'the minimum age'],
+    [settledMs, `revision ${last?.number}, which "shoal up" did not see run; running it without --detach confirms it`],
+  ] as const
+  return { atMs, waitsFor: waits.find(([untilMs]) => untilMs >= atMs)?.[1] ?? 'the update window' }
 }
 
 /** Gives a service an offered image, with a revision of its stack. @throws the errors of an update */

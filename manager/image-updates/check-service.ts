@@ -9,7 +9,7 @@ import { imagesOf } from '../pushed-images/catalog.ts'
 import { isSameContent } from '../stack/same-content.ts'
 import { IMAGE_WATCH, referenceOf, ripeOffer, watchOf } from '../store/image-watches.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
-import { applyUpdate, dueAtMs } from './apply-update.ts'
+import { applyUpdate, dueOf } from './apply-update.ts'
 import { findOffers, withProblem } from './find-offers.ts'
 import type { RegistryCache } from './registry-cache.ts'
 
@@ -37,7 +37,7 @@ export async function checkService(parts: CheckParts, subject: Subject, signal: 
   const { service, policy } = subject
   const dueInMs = (watch: ImageWatch): number => {
     const nowMs = clock.nowMs()
-    return dueAtMs(store.view(), service, watch, policy, nowMs) - nowMs
+    return dueOf(store.view(), service, watch, policy, nowMs).atMs - nowMs
   }
   let found = await look(parts, subject, policy.everyMs, signal)
   if (dueInMs(found.watch) <= 0 && found.ageMs > FRESH_MS) found = await look(parts, subject, FRESH_MS, signal)
@@ -65,7 +65,7 @@ async function look(
     // A deployment may have brought a newer digest than the last answer has.
     if (topic === 'digest' && answer.values[0] !== known.running?.digest && answer.askedAtMs < imageSinceMs)
       answer = await since(imageSinceMs)
-    if (topic !== 'manifests') oldestMs = Math.min(oldestMs, answer.askedAtMs)
+    if (topic === 'tags' || topic === 'digest') oldestMs = Math.min(oldestMs, answer.askedAtMs)
     return answer
   }
   const watch = await findOffers(known, { policy, architectures: architecturesOf(view), clock, ask })
@@ -86,7 +86,7 @@ async function keep(parts: CheckParts, subject: Subject, watch: ImageWatch, sign
   const offer = ripeOffer(watch, policy, nowMs)
   try {
     const dueMs = await ifUnchanged((tx, service) => {
-      const atMs = dueAtMs(tx, service, watch, policy, nowMs)
+      const { atMs } = dueOf(tx, service, watch, policy, nowMs)
       if (atMs <= nowMs && offer !== undefined) applyUpdate(tx, service, watch, offer, nowMs)
       else put(tx, service.id, watch)
       return atMs

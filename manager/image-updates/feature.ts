@@ -6,7 +6,7 @@ import type { FeatureWork, ManagerFeature } from '../feature/feature.ts'
 import { MANAGER_READ, MANAGER_WRITE, rpc, streamHandler, unaryRpc } from '../feature/rpc.ts'
 import { IMAGE_WATCH, watchOf } from '../store/image-watches.ts'
 import type { StoreView } from '../store/object-store.ts'
-import { dueAtMs } from './apply-update.ts'
+import { dueOf } from './apply-update.ts'
 import { ImageWatcher } from './image-watcher.ts'
 import { RegistryRelay } from './registry-relay.ts'
 
@@ -50,7 +50,7 @@ function statusesOf(view: StoreView, watcher: ImageWatcher, nowMs: number): read
     const policy = imagePolicyOf(spec)
     if (policy === undefined) return []
     const watch = watchOf(view, service, policy, nowMs)
-    const dueMs = dueAtMs(view, service, watch, policy, nowMs)
+    const { atMs: dueMs, waitsFor } = dueOf(view, service, watch, policy, nowMs)
     return {
       serviceId: id,
       service: spec?.annotations?.name ?? '',
@@ -58,6 +58,7 @@ function statusesOf(view: StoreView, watcher: ImageWatcher, nowMs: number): read
       watch,
       checkedAtMs: Math.round(watcher.checkedAtMs(id)),
       dueAtMs: dueMs === Infinity ? 0 : Math.round(dueMs),
+      waitsFor,
     }
   })
 }

@@ -2,13 +2,18 @@ import { make } from '../../src/api/codec/codec.ts'
 import type { ImagePolicy } from '../../src/api/swarm/image-policy.ts'
 import type { ImageWatch, RegistryTopic, SeenImage } from '../../src/api/swarm/image-updates.ts'
 import { safeError } from '../../src/api/swarm/trouble/new-trouble.ts'
-import { tagsFrom } from '../../src/api/swarm/version-tags.ts'
+import { isInRange } from '../../src/api/swarm/version-range.ts'
+import { higherOfOtherForm, tagsFrom, versionOfTag } from '../../src/api/swarm/version-tags.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { shortReference } from '../store/image-watches.ts'
 import type { Answer } from './registry-relay.ts'
 
 /** Versions that wait for their least age at the same time. */
 const OFFERED_MAX = 6
+/** A higher major version that was built this long before the running image belongs to an abandoned numbering. */
+const OUTDATED_MS = 365 * 86_400_000
+/** Reproducible builds give their images a fixed date before this one. */
+const REAL_DATES_MS = Date.UTC(2013, 0)
 
 export interface Check {
   readonly policy: ImagePolicy
@@ -24,32 +29,83 @@ class Problem extends Error {}
 /** The record after a look at the registry. Without news it is equal to the one before. */
 export async function findOffers(watch: ImageWatch, check: Check): Promise<ImageWatch> {
   try {
-    const heads = await Promise.all((await tagsToCheck(watch, check)).map(async tag => headOf(tag, check)))
-    return await withHeads(watch, heads, check)
+    const { range, image } = check.policy
+    if (range !== undefined) return await followRange(watch, range, check)
+    return await withHeads({ ...watch, outdated: [] }, [await headOf(image.tag, check)], check)
   } catch (error) {
     if (error instanceof Problem) return withProblem(watch, error.message, check.clock.nowMs())
     throw error
   }
 }
 
-/** The first text of a problem stays: later ones may differ in a port or a time, and each would be a write. */
+/** A problem keeps its first text while later ones differ only in numbers, such as a port: each would be a write. */
 export function withProblem(watch: ImageWatch, problem: string, nowMs: number, isExpected = false): ImageWatch {
   if (problem === '') return { ...watch, problem, problemSinceMs: 0, isExpected: false }
-  if (watch.problem !== '' && watch.isExpected === isExpected) return watch
-  return { ...watch, problem, problemSinceMs: nowMs, isExpected }
+  if (watch.problem === '' || watch.isExpected !== isExpected)
+    return { ...watch, problem, problemSinceMs: nowMs, isExpected }
+  const wordsOf = (text: string): string => text.replace(/[\da-f]*\d[\da-f]*/g, '')
+  return wordsOf(watch.problem) === wordsOf(problem) ? watch : { ...watch, problem }
 }
 
-/** Newest first. Older ones than the highest count only if they were the highest once, and are still growing up. */
-async function tagsToCheck({ offered }: ImageWatch, check: Check): Promise<readonly string[]> {
-  const { range, image } = check.policy
-  if (range === undefined) return [image.tag]
-  const { default: satisfies } = await import('semver/functions/satisfies.js')
-  const tags = tagsFrom(image.tag, await valuesOf('tags', image.repository, check), each => satisfies(each, range))
-  if (tags.length === 0)
+async function followRange(known: ImageWatch, range: string, check: Check): Promise<ImageWatch> {
+  const { image } = check.policy
+  const all = await valuesOf('tags', image.repository, check)
+  const inRange = (release: string): boolean => isInRange(release, range)
+  const sameForm = tagsFrom(image.tag, all, inRange)
+  const outdated: string[] = []
+  const isCurrent = (tag: string): boolean => !outdated.some(old => majorOf(old) === majorOf(tag))
+  const isOutdated = async (tag: string): Promise<boolean> => {
+    if (majorOf(tag) === majorOf(image.tag) || !isCurrent(tag)) return !isCurrent(tag)
+    if (known.outdated.includes(tag) || (await isMuchOlder(tag, known, all, check))) outdated.push(tag)
+    return !isCurrent(tag)
+  }
+  let highest: string | undefined
+  for (const tag of sameForm) if (highest === undefined && !(await isOutdated(tag))) highest = tag
+  if (highest === undefined)
     throw new Problem(
       `The registry has no tag in the range ${range} that has the form of ${image.tag}, and is not older.`,
     )
-  return tags.filter((tag, at) => at === 0 || tag === image.tag || offered.some(each => each.tag === tag))
+  // Lower versions count only if they were the highest once, and still wait for their minimum age.
+  const tags = sameForm.filter(
+    tag => tag === highest || tag === image.tag || (isCurrent(tag) && known.offered.some(each => each.tag === tag)),
+  )
+  const heads = await Promise.all(tags.map(async tag => headOf(tag, check)))
+  let other = higherOfOtherForm(highest, all.filter(isCurrent), inRange)
+  while (other !== undefined && (await isOutdated(other.tag)))
+    other = higherOfOtherForm(highest, all.filter(isCurrent), inRange)
+  const watch = await withHeads({ ...known, outdated }, heads, check)
+  if (other === undefined || watch.offered.length > 0 || watch.problem !== '') return watch
+  const problem = `The registry has ${other.tag}, but only tags of the form of ${image.tag} are followed.`
+  const { problem: before, problemSinceMs, isExpected } = known
+  // Variants such as -alpine are often published a little later than the first tag of a version.
+  return withProblem(
+    { ...watch, problem: before, problemSinceMs, isExpected },
+    problem,
+    check.clock.nowMs(),
+    !other.isSimilar,
+  )
+}
+
+function majorOf(tag: string): number | undefined {
+  return versionOfTag(tag)?.numbers[0]
+}
+
+/** A forged date can only keep an image from being deployed, so the image's own is good enough here. */
+async function isMuchOlder(
+  tag: string,
+  { running }: ImageWatch,
+  all: readonly string[],
+  check: Check,
+): Promise<boolean> {
+  const { repository, tag: own } = check.policy.image
+  const createdMs = async (name: string, known = ''): Promise<number> => {
+    const digest = known || (await headOf(name, check)).digest
+    return Date.parse((await valuesOf('created', `${repository}@${digest}`, check))[0] ?? '')
+  }
+  // The registry may have deleted the running image, and its tag too.
+  const ownMs = await createdMs(own, running?.digest).catch(async () => (all.includes(own) ? createdMs(own) : NaN))
+  const otherMs = await createdMs(tag)
+  return otherMs > REAL_DATES_MS && otherMs < ownMs - OUTDATED_MS
 }
 
 async function headOf(tag: string, check: Check): Promise<SeenImage> {

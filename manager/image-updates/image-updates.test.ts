@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-// Loaded now, since the fake clock would run on while the watcher reads it from the disk.
-import 'semver/functions/satisfies.js'
 import { make } from '../../src/api/codec/codec.ts'
 import { CAPABILITY } from '../../src/api/swarm/capability.ts'
 import { imageOf } from '../../src/api/swarm/image-policy.ts'
@@ -31,6 +29,7 @@ async function createWorld() {
   const registry = {
     tags: { '1': 1, '1.4.0': 1 } as Record<string, number>,
     manifests: new Map<number, string[]>(),
+    created: new Map<number, string>(),
     error: '',
   }
   const asked: string[] = []
@@ -38,7 +37,12 @@ async function createWorld() {
     asked.push(topic)
     const digit = topic === 'digest' ? (registry.tags[reference.replace(/.*:/, '')] ?? 0) : Number(reference.at(-1))
     const manifests = registry.manifests.get(digit) ?? [`amd64=${digit}`]
-    const values = { tags: Object.keys(registry.tags), digest: [digestOf(digit)], manifests }[topic]
+    const values = {
+      tags: Object.keys(registry.tags),
+      digest: [digestOf(digit)],
+      manifests,
+      created: [registry.created.get(digit) ?? ''],
+    }[topic]
     return { values, error: registry.error }
   }
   const lead = (): ImageWatcher => {
@@ -223,6 +227,65 @@ test('a range follows tags of the same form, by their numbers', () => {
   assert.equal(from('17'), '18 17')
   assert.equal(from('2.1-ls9', '2.1-ls10 2.1-ls8 2.1-rc11'), '2.1-ls10')
   assert.equal(from('2.1-pg16', '2.2-pg17 2.2-pg16'), '2.2-pg16')
+})
+
+test('a prerelease is followed by its release, and a build number after an underscore may change', async () => {
+  for (const [tag, range, others, expected] of [
+    ['1.2.3-rc.1', '^1', '1.2.3-rc.2', '1.2.3-rc.2'],
+    ['1.2.3-rc.1', '^1', '1.2.3-rc.2 1.2.3', '1.2.3'],
+    ['1.2.3-rc1', '~1.2', '1.2.3-rc10 1.2.3 1.2.4', '1.2.4'],
+    ['1.2.3-beta.1', '^1', '1.3.0 1.4.0-beta.1', '1.3.0'],
+    ['1.2.3-beta2-alpine', '^1', '1.2.3-rc1-alpine 1.2.3-alpha9-alpine', '1.2.3-rc1-alpine'],
+    ['21.0.4_7-jre', '^21', '21.0.6_7-jre 21.0.7_6-jre', '21.0.7_6-jre'],
+    ['1.4', '^1', '1.4.7 1.5-rc1 1.5-nightly 2.0-alpine', '1.4'],
+  ] as const) {
+    await using world = await createWorld()
+    world.registry.tags = { [tag]: 1, ...Object.fromEntries(others.split(' ').map((each, at) => [each, at + 2])) }
+    await world.deploy(range, {}, { tag })
+    assert.deepEqual([(await world.after(50)).split(' ')[0], world.troubles()], [expected, []])
+  }
+})
+
+test('a higher version in the range that has another form is reported, and written once', async () => {
+  for (const [tag, label, other, hours] of [
+    ['1.41.3.9314-a0bfb8370', '^1', '1.42.1.10060-4e8b05daf', 1],
+    ['1.25.3-alpine3.18', 'notify ^1', '1.27.3-alpine3.20', 1],
+    ['1.4.0-bullseye', '^1', '1.5.0-bookworm', 49],
+    ['1.4.0', '^1', 'v1.5.0', 49],
+  ] as const) {
+    await using world = await createWorld()
+    world.registry.tags = { [tag]: 1, [other]: 2 }
+    await world.deploy(label, {}, { tag })
+    await world.after(0.25)
+    const { version } = world.store.view()
+    assert.deepEqual([await world.after(hours), world.store.view().version], [`${tag} 1`, version])
+    assert.equal(
+      world.troubles()[0]?.cause,
+      `The registry has ${other}, but only tags of the form of ${tag} are followed.`,
+    )
+  }
+})
+
+test('an open range passes over a higher version that was built years before the running one', async () => {
+  await using world = await createWorld()
+  world.registry.tags = { '5.2.3': 1, '5.2.4': 2, '20.04.1': 3, '20.03.0': 3, '14.3.9-ubuntu': 3 }
+  world.registry.created.set(1, '2026-01-01T00:00:00Z').set(2, '2026-01-02T00:00:00Z').set(3, '2021-05-01T00:00:00Z')
+  await world.deploy('*', {}, { tag: '5.2.3' })
+  assert.deepEqual([await world.after(50), world.troubles()], ['5.2.4 2', []])
+  assert.deepEqual(IMAGE_WATCH.list(world.store.view())[0]?.value.outdated, ['20.04.1', '14.3.9-ubuntu'])
+  // A reproducible build has no real date.
+  world.registry.tags['6.0.0'] = 4
+  world.registry.created.set(4, '1970-01-01T00:00:00Z')
+  assert.equal(await world.after(2), '6.0.0 4')
+})
+
+test('a range that no longer has the updated image does not keep it', async () => {
+  await using world = await createWorld()
+  await world.deploy('^1', {}, { tag: '1.4.0' })
+  world.registry.tags['1.5.0'] = 2
+  assert.equal(await world.after(2), '1.5.0 2')
+  await world.deploy('~1.4', {}, { tag: '1.4.0' })
+  assert.deepEqual([await world.after(2), world.troubles()], ['1.4.0 1', []])
 })
 
 test('labels that cannot work are refused with their cause', async () => {

@@ -31,7 +31,7 @@ export class RegistryCache {
     const { topic, reference, registryAuth } = question
     const key = `${topic} ${reference} ${registryAuth}`
     const known = this.#entries.get(key)
-    const isFinal = topic === 'manifests' && known?.state !== 'failed'
+    const isFinal = (topic === 'manifests' || topic === 'created') && known?.state !== 'failed'
     const entry = known !== undefined && (isFinal || known.askedAtMs >= sinceMs) ? known : this.#begin(question, signal)
     entry.keepUntilMs = Math.max(entry.keepUntilMs, this.#clock.monotonicMs() + keepMs)
     this.#entries.set(key, entry)

@@ -22,6 +22,7 @@ import type { ObjectStore, StoreTx, StoreView } from '../store/object-store.ts'
 import { NO_INVENTORIES } from '../store/volume-inventories.ts'
 import { applyStack, idsNeeded, type AppliedStack } from './apply-stack.ts'
 import { withForecast } from './forecast.ts'
+import { refuseMissingBlobs } from './missing-blobs.ts'
 import { planIdOf } from './plan-id.ts'
 import { removeStack } from './remove-stack.ts'
 import { NOTED, noteRevision, revisionBeforeFailure } from './revisions.ts'
@@ -120,6 +121,7 @@ function checkStack({ name, deployer }: Pick<ChangeStackRequest, 'name' | 'deplo
 }
 
 function apply(tx: StoreTx, request: ChangeStackRequest, ids: readonly string[], nowMs: number): AppliedStack {
+  if (request.content !== undefined) refuseMissingBlobs(tx, request.content)
   const asked = { deployer: request.deployer, services: request.content?.services }
   return confine(tx, asked, confined => applyStack(confined, request, eachOnce(ids), nowMs))
 }

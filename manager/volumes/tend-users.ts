@@ -88,6 +88,11 @@ function mergeSettings(name: string, asked: readonly (readonly [Service, Labels]
   }))
   const [hooked, ...otherHooks] = all.filter(({ before, after }) => before + after !== '')
   const backedUp = all.find(({ backup }) => backup.secret !== '')
+  // Of the stacks shop and shop_eu, shop_eu_data is the latter's.
+  const stack = all
+    .flatMap(each => (name.startsWith(`${each.stack}_`) ? (each.stack ?? []) : []))
+    .sort()
+    .at(-1)
   const ownerOf = (key: string) => {
     if (HOOK_LABELS.includes(key)) return hooked
     if (BACKUP_LABELS.includes(key)) return backedUp
@@ -100,6 +105,7 @@ function mergeSettings(name: string, asked: readonly (readonly [Service, Labels]
     hookService: hooked?.service ?? '',
     otherHooks: otherHooks.map(({ service, before, after }) => ({ service, before, after })),
     ...(backedUp?.stack && { backupStack: backedUp.stack }),
+    ...(stack !== undefined && { stack }),
   }
 }
 

@@ -16,6 +16,7 @@ import { givenConnection } from './context/connection-flags.ts'
 import { resolveEndpoint } from '../client/resolve-endpoint.ts'
 import { explainFileError } from './file-error.ts'
 import { HOST_PROGRAMS, needWholeShoal } from './installation.ts'
+import { explainLostStream } from './lost-stream.ts'
 import { otherEngineHint } from './other-engine.ts'
 
 const EXIT_INTERRUPTED = 130
@@ -50,7 +51,8 @@ async function main(): Promise<void> {
       return
     }
     const details = input.flags['debug'] === true && error instanceof Error ? `\n${error.stack ?? ''}` : ''
-    printError(context, `${explainFileError(error)}${await otherEngineHint(context, error)}${details}`)
+    const message = (await explainLostStream(context, error)) ?? explainFileError(error)
+    printError(context, `${message}${await otherEngineHint(context, error)}${details}`)
     setExitCode(isUsage(error) ? EXIT_USAGE : 1)
   }
 }

@@ -88,7 +88,7 @@ export class ApiClient {
       send(outgoing, request.body)
     })
     if ((response.statusCode ?? 500) >= 400)
-      throw apiError(response.statusCode ?? 500, await readAll(response), transport.endpoint)
+      throw apiError(response.statusCode ?? 500, await readAll(response), transport.endpoint, path)
     const warning = response.headers[WARNING_HEADER]
     if (typeof warning === 'string') this.#onWarning?.(warning)
     return response
@@ -105,7 +105,10 @@ export class ApiClient {
         resolve(transport.endpoint.kind === 'npipe' ? endByEmptyMessage(socket) : socket)
       })
       outgoing.once('response', response => {
-        readAll(response).then(text => reject(apiError(response.statusCode ?? 500, text, transport.endpoint)), reject)
+        readAll(response).then(
+          text => reject(apiError(response.statusCode ?? 500, text, transport.endpoint, path)),
+          reject,
+        )
       })
       outgoing.once('error', (error: Error) => reject(connectError(error, transport.endpoint)))
       send(outgoing, request.body)
@@ -253,7 +256,9 @@ async function readAll(stream: Readable): Promise<string> {
   return Buffer.concat(chunks).toString('utf8')
 }
 
-function apiError(status: number, text: string, from: Endpoint): ShoalError {
+const RPC_PREFIX = /^rpc error: code = \w+ desc = /
+
+function apiError(status: number, text: string, from: Endpoint, path: string): ShoalError {
   // The answer of a proxy before the gate, or of a gate whose manager is starting.
   if ('token' in from && [502, 503, 504].includes(status) && /^(?!\{)|"dashboard-needs-manager"/.test(text))
     return new ShoalError(
@@ -267,9 +272,13 @@ function apiError(status: number, text: string, from: Endpoint): ShoalError {
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error
   }
+  // Docker has neither roles nor these routes, so no script expects its prefixes before their refusals.
+  const isOwnRefusal = (status === 403 || (status < 500 && path.startsWith('/shoal/'))) && RPC_PREFIX.test(message)
   return new ShoalError(
     status === 404 ? 'not-found' : status === 409 ? 'conflict' : 'unknown',
     'api-error',
-    `Error response from daemon: ${message || `HTTP status ${status}`}`,
+    isOwnRefusal
+      ? message.replace(RPC_PREFIX, '')
+      : `Error response from daemon: ${message || `HTTP status ${status}`}`,
   )
 }

@@ -160,7 +160,7 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
   [/^(jose|openid-client)$/, ['src/daemon/access']],
   [/^nodemailer$/, ['src/daemon/alerts']],
   [/^age-encryption$/, ['src/compose/sops', 'src/daemon/follow']],
-  [/^semver\//, ['manager/image-updates']],
+  [/^semver\//, ['src/api']],
   [/^croner$/, ['manager/schedule']],
   [/^prom-client$/, ['src/daemon/metrics']],
   [/^raft-ts\//, ['manager']],

@@ -101,8 +101,11 @@ function volumeFault(owner: Ownership, mount: Mount): string | undefined {
   const wasMounted = owner.view
     .list('volume')
     .filter(volume => isNamedBy(mount, volumeName(volume)))
-    .some(({ users }) => users.some(({ service }) => !owner.hasService(service)))
-  return isMounted || wasMounted ? `the volume ${source} is used by a service of somebody else` : undefined
+    .some(
+      ({ users, spec }) =>
+        !owner.hasStack(spec?.stack ?? owner.stack) || users.some(({ service }) => !owner.hasService(service)),
+    )
+  return isMounted || wasMounted ? `the volume ${source} is used by a service of somebody else, or was` : undefined
 }
 
 /** The settings of a repository name paths and commands of the nodes, so an admin writes them. */

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make, type Draft } from '../../../src/api/codec/codec.ts'
 import type { ContainerSpec, ServiceSpec } from '../../../src/api/swarm/specs.ts'
+import { STACK_LABEL } from '../../../src/api/swarm/stack.ts'
 import {
   createDeployerWorld,
   DEPLOYER,
@@ -10,6 +11,7 @@ import {
   refusalOf,
   serviceSpec,
 } from '../../../test/support/deployer-world.ts'
+import { TOKEN } from '../../store/access-records.ts'
 
 const DATA = Buffer.from('x')
 const SHARED = { 'shoal.shared-with': 'blog, shop*' }
@@ -169,4 +171,26 @@ test('a service stays on a network to which an admin has attached it, and no oth
   await deploy({ services: [web({ args: ['new'] }, {}, networks)] })
   const other = serviceSpec('shop_job', {}, {}, networks)
   assert.match(await refusalOf(() => deploy({ services: [other] })), /deploy the service once/)
+})
+
+test("a new stack's name may not extend a deployer's by an underscore, unless that deployer has both", async () => {
+  const { deploy, store } = await createWorld()
+  const grant = async (...stacks: string[]) =>
+    store.update(tx => TOKEN.put(tx, 't', make('AccessToken', { name: 'ci', stacks })), NEVER)
+  const attempt = (name: string) =>
+    deploy({ services: [serviceSpec(`${name}_db`, {}, { [STACK_LABEL]: name })] }, { name })
+  await grant('shop')
+  await assert.rejects(attempt('shop_us'), /begin with shop_, and the token ci may use such names.* shop-us/)
+  await attempt('shop_eu')
+  await attempt('shop-us')
+  await grant('shop', 'shop_us')
+  await attempt('shop_us')
+})
+
+test('a secret or config that does not exist is named', async () => {
+  const { deploy } = await createWorld()
+  const secrets = [{ secretName: 'nosuch', file: { name: 's' } }]
+  await assert.rejects(deploy({ services: [web({ secrets })] }, {}), /service shop_web: secret not found: nosuch/)
+  const configs = [{ configName: 'nosuch', file: { name: 'c' } }]
+  await assert.rejects(deploy({ services: [web({ configs })] }), /service shop_web: config not found: nosuch/)
 })

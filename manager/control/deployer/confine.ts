@@ -11,6 +11,7 @@ import type { ObjectKind, StoreTx, StoreView } from '../../store/object-store.ts
 import { isBackupSecret, serviceFaults } from './check-service.ts'
 import { Ownership, type Labelled } from './ownership.ts'
 import { CONFIG_FIELDS, NETWORK_FIELDS, refusedFields, SECRET_FIELDS, SERVICE_FIELDS } from './spec-fields.ts'
+import { refuseExtendedName } from './stack-names.ts'
 
 const FIELDS = { service: SERVICE_FIELDS, network: NETWORK_FIELDS, secret: SECRET_FIELDS, config: CONFIG_FIELDS }
 type Kind = keyof typeof FIELDS
@@ -36,6 +37,7 @@ export interface Asked {
  * @throws ShoalError `out-of-scope` (permission-denied), which discards the transaction
  */
 export function confine<T>(tx: StoreTx, { deployer, services = [] }: Asked, change: (tx: StoreTx) => T): T {
+  for (const spec of services) refuseExtendedName(tx, spec)
   if (deployer === undefined) return change(tx)
   const scope = deployer.stacks
   const written = new Map<string, Written>()

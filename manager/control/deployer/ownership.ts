@@ -23,7 +23,11 @@ export class Ownership {
   }
 
   isOwn(object: Labelled | undefined): boolean {
-    return isInScope(this.#scope, stackOf(object?.spec?.annotations))
+    return this.hasStack(stackOf(object?.spec?.annotations))
+  }
+
+  hasStack(name: string | undefined): boolean {
+    return isInScope(this.#scope, name)
   }
 
   mayUse(object: Labelled | undefined): boolean {

@@ -142,7 +142,8 @@ export const SERVICE_FIELDS: FieldTable = {
     mode: 'allowed',
     ports: {
       ...all('allowed', 'name protocol targetPort'),
-      publishedPort: (port: number) => isFreePort(port) || "only 80, 443, and ports from 1024 but the cluster's own",
+      publishedPort: (port: number) =>
+        isFreePort(port) || 'only 80, 443, and ports from 1024 that the cluster does not use itself',
       publishMode: oneOf('ingress'),
     },
   },
@@ -179,8 +180,9 @@ export function refusedFields(table: FieldTable, message: object, prefix = ''): 
     if (typeof decision !== 'function')
       return [value].flat().flatMap(item => {
         const { source } = item as { readonly source?: string }
+        const hint = source === '/etc/localtime' || source === '/etc/timezone' ? '; set the variable TZ instead' : ''
         return refusedFields(decision, item as object, `${path}.`).map(fault =>
-          source ? `${fault} (${source})` : fault,
+          source ? `${fault} (${source})${hint}` : fault,
         )
       })
     const verdict = decision(value as never)

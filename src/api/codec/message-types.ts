@@ -311,6 +311,7 @@ import type {
   ReportHeadRequest,
   ReportHeadResponse,
   ReportSyncRequest,
+  SyncDeployment,
   SyncOrder,
   SyncResult,
   SyncRun,
@@ -1056,6 +1057,7 @@ export interface MessageTypes {
   readonly SurveyRequest: SurveyRequest
   readonly SurveyResponse: SurveyResponse
   readonly SurveyedManager: SurveyedManager
+  readonly SyncDeployment: SyncDeployment
   readonly SyncOrder: SyncOrder
   readonly SyncResult: SyncResult
   readonly SyncRun: SyncRun

@@ -5285,6 +5285,20 @@ export const SCHEMA = {
         "hasTouched": {
          "type": "bool",
          "id": 7
+        },
+        "files": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 8
+        },
+        "digests": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 9
+        },
+        "isUnchanged": {
+         "type": "bool",
+         "id": 10
         }
        }
       },
@@ -5321,6 +5335,26 @@ export const SCHEMA = {
         "heldBy": {
          "type": "uint64",
          "id": 8
+        }
+       }
+      },
+      "SyncDeployment": {
+       "fields": {
+        "run": {
+         "type": "SyncRun",
+         "id": 1
+        },
+        "result": {
+         "type": "SyncResult",
+         "id": 2
+        },
+        "commit": {
+         "type": "StackCommit",
+         "id": 3
+        },
+        "endedAtMs": {
+         "type": "int64",
+         "id": 4
         }
        }
       },
@@ -5403,6 +5437,23 @@ export const SCHEMA = {
         "driftSinceMs": {
          "type": "int64",
          "id": 19
+        },
+        "resolvedRef": {
+         "type": "string",
+         "id": 20
+        },
+        "files": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 21
+        },
+        "lastDeployment": {
+         "type": "SyncDeployment",
+         "id": 22
+        },
+        "isRefError": {
+         "type": "bool",
+         "id": 23
         }
        }
       },
@@ -5575,6 +5626,14 @@ export const SCHEMA = {
         "begins": {
          "type": "bool",
          "id": 6
+        },
+        "ref": {
+         "type": "string",
+         "id": 7
+        },
+        "isRefError": {
+         "type": "bool",
+         "id": 8
         }
        }
       },
@@ -5587,6 +5646,16 @@ export const SCHEMA = {
         "missingImage": {
          "type": "string",
          "id": 2
+        },
+        "files": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 3
+        },
+        "digests": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 4
         }
        }
       },
@@ -5666,6 +5735,11 @@ export const SCHEMA = {
         "isExpected": {
          "type": "bool",
          "id": 8
+        },
+        "outdated": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 9
         }
        }
       },
@@ -5694,6 +5768,10 @@ export const SCHEMA = {
         "dueAtMs": {
          "type": "int64",
          "id": 6
+        },
+        "waitsFor": {
+         "type": "string",
+         "id": 7
         }
        }
       },
@@ -5713,7 +5791,8 @@ export const SCHEMA = {
        "values": {
         "tags": 0,
         "digest": 1,
-        "manifests": 2
+        "manifests": 2,
+        "created": 3
        }
       },
       "RegistryQuestion": {
@@ -7888,6 +7967,11 @@ export const SCHEMA = {
          "oneof": [
           "backupStack"
          ]
+        },
+        "_stack": {
+         "oneof": [
+          "stack"
+         ]
         }
        },
        "fields": {
@@ -7907,6 +7991,13 @@ export const SCHEMA = {
         "backupStack": {
          "type": "string",
          "id": 4,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "stack": {
+         "type": "string",
+         "id": 5,
          "options": {
           "proto3_optional": true
          }

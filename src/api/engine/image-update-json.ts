@@ -13,5 +13,9 @@ export interface ImageUpdateJson {
   readonly CheckedAt?: string
   /** When an offered image will be deployed. Absent: none is offered, only a message is wanted, or an update runs. */
   readonly DueAt?: string
+  /** Why an offered image is not deployed yet, such as `the minimum age`. */
+  readonly WaitsFor?: string
+  /** Higher tags that are passed over, since their images were built over a year before the running one. */
+  readonly Outdated?: readonly string[]
   readonly Problem?: string
 }

@@ -4,6 +4,8 @@ import type { StackCommit } from './objects.ts'
 /** The hidden command that deploys a checkout. It reads a CheckoutOrder as JSON, and prints a SyncResult. */
 export const CHECKOUT_COMMAND = '__deploy-checkout'
 export const OUTPUT_LENGTH_MAX = 16_000
+/** In `files`, for a stack of 0.2.0 whose record does not name its Compose files. */
+export const ANY_COMPOSE_FILE = '*'
 
 export interface CheckoutOrder {
   readonly stack: string
@@ -14,4 +16,10 @@ export interface CheckoutOrder {
   readonly ageIdentity: string
   readonly registryAuth: string
   readonly missingImage: string
+  /** The files that the stack is deployed from; empty before its first deployment. */
+  readonly files: readonly string[]
+  /** A commit that has one of these digests does not change the stack, and is not deployed. */
+  readonly digests: readonly string[]
+  /** Submodules and files of Git LFS, from the top of the repository. */
+  readonly unfetched: readonly string[]
 }

@@ -19,7 +19,7 @@ export function verdictOf(name: string, followed: FollowedStack, isPaused: boole
   if ((run.isRunning && run.heldBy === 0) || (order?.number ?? 0) > answered) return plain('syncing')
   const paused: Verdict = {
     state: 'paused',
-    reason: 'An update waits at its planned pause.',
+    reason: 'The update of a service is paused, so not all of its tasks run this commit.',
     remedy: `Go on with "shoal service resume", or back with "shoal stack rollback ${name}".`,
   }
   return (
@@ -27,12 +27,18 @@ export function verdictOf(name: string, followed: FollowedStack, isPaused: boole
     failureOf(name, followed) ??
     planOf(name, followed) ??
     driftOf(name, followed) ??
-    (isPaused ? paused : plain('synced'))
+    (isPaused ? paused : { ...plain('synced'), reason: followed.result?.reason ?? '' })
   )
 }
 
-export function outageOf(name: string, { sourceError }: FollowedStack): Verdict | undefined {
+export function outageOf(name: string, { sourceError, isRefError }: FollowedStack): Verdict | undefined {
   if (sourceError === '') return undefined
+  if (isRefError)
+    return {
+      state: 'unreachable',
+      reason: safeError(sourceError),
+      remedy: 'Correct the repository, or repeat "shoal stack follow" with #refs/heads/NAME or #refs/tags/NAME.',
+    }
   const remedy = /host key/i.test(sourceError)
     ? 'If its host key was really replaced, repeat "shoal stack follow" with --new-host-key.'
     : /Permission denied/.test(sourceError)
@@ -42,7 +48,7 @@ export function outageOf(name: string, { sourceError }: FollowedStack): Verdict 
         : /certificate/.test(sourceError)
           ? 'If it has an authority of its own, repeat "shoal stack follow" with --ca-cert.'
           : 'The stack runs on, and the leader keeps trying. To correct the address, repeat "shoal stack follow".'
-  return { state: 'unreachable', reason: `The repository cannot be read. ${safeError(sourceError)}`, remedy }
+  return { state: 'unreachable', reason: safeError(`The repository cannot be read: ${sourceError}`), remedy }
 }
 
 export function failureOf(name: string, { result, resultCommit, run }: FollowedStack): Verdict | undefined {
@@ -52,7 +58,7 @@ export function failureOf(name: string, { result, resultCommit, run }: FollowedS
   const reason = `Commit ${commit} is not deployed. ${result.reason}`
   if (result.outcome === 'unconfirmed') {
     const flags = run?.order?.prunes === true ? '--prune --yes' : '--yes'
-    const remedy = `${look} If it is intended: "shoal stack sync ${name} --commit ${commit} ${flags}".`
+    const remedy = `${look} If it is intended: "shoal stack sync ${name} --commit ${run?.commit?.id.slice(0, 7) ?? commit} ${flags}".`
     return { state: 'unconfirmed', reason, remedy }
   }
   const isRetried = run !== undefined && run.retryAtMs > 0 && run.heldBy === 0
@@ -66,7 +72,7 @@ export function driftOf(name: string, { drift, run }: FollowedStack): Verdict | 
   return {
     state: 'drifted',
     reason: `Changed by other means than git: ${someNames(drift)}.`,
-    remedy: `Commit the change, or take it back with "shoal stack sync ${name}". The next commit takes it back too.`,
+    remedy: `Commit the change, or take it back with "shoal stack sync ${name}". The next commit that changes this stack takes it back too.`,
   }
 }
 
@@ -76,7 +82,7 @@ export function hasFailed({ outcome }: SyncResult): boolean {
 
 function holdOf(name: string, { run }: FollowedStack): Verdict | undefined {
   if (!run?.heldBy) return undefined
-  const reason = `Revision ${run.heldBy} is a rollback, which holds until the next commit.`
+  const reason = `Revision ${run.heldBy} is a rollback, which holds until the next commit that changes this stack.`
   return { state: 'held', reason, remedy: `Push a correction, or end it with "shoal stack sync ${name}".` }
 }
 

@@ -54,7 +54,10 @@ export type SyncRetry = 'never' | 'twice' | 'always'
 /**
  * reason: a sentence for viewers. output: the end of what `shoal up` has printed, for admins and the stack's deployers.
  * revision: the one that runs the commit. missing_image: the next attempt deploys only once its registry has it.
- * has_touched: a failed attempt has changed the stack.
+ * has_touched: a failed attempt has changed the stack. files: its Compose files or Dockerfile, from the followed
+ * folder.
+ * digests: of what the commit asks for; the first with the contexts of its builds, the second with the built images.
+ * is_unchanged: a digest is one of the last deployment's, so nothing was deployed.
  */
 export interface SyncResult {
   readonly outcome: SyncOutcome
@@ -64,6 +67,9 @@ export interface SyncResult {
   readonly revision: number
   readonly missingImage: string
   readonly hasTouched: boolean
+  readonly files: readonly string[]
+  readonly digests: readonly string[]
+  readonly isUnchanged: boolean
 }
 
 /**
@@ -81,12 +87,22 @@ export interface SyncRun {
   readonly heldBy: number
 }
 
+/** A run that has reached the stack's services, whether or not they started. */
+export interface SyncDeployment {
+  readonly run?: SyncRun
+  readonly result?: SyncResult
+  readonly commit?: StackCommit
+  readonly endedAtMs: number
+}
+
 /**
  * The payload of the stored kind `followed-stack`, named by the stack.
  * generation: changes with all that can make the same commit end otherwise. registry_auth: as docker's config.json.
  * order: the last one. answered: the number of the last one that has ended. refusal: why that one was not carried out.
  * result: of the last attempt that has ended, for result_commit. synced: the last commit that was seen to run.
  * fingerprints: of the stack's objects as the last deployment left them, by "KIND NAME". drift: those that differ now.
+ * resolved_ref: the full name that source.ref had when it was first found. files: those of the first deployment.
+ * is_ref_error: the repository can be read, and source_error is about source.ref.
  */
 export interface FollowedStack {
   readonly source?: FollowSource
@@ -108,6 +124,10 @@ export interface FollowedStack {
   readonly fingerprints: Readonly<Record<string, string>>
   readonly drift: readonly string[]
   readonly driftSinceMs: number
+  readonly resolvedRef: string
+  readonly files: readonly string[]
+  readonly lastDeployment?: SyncDeployment
+  readonly isRefError: boolean
 }
 
 /**
@@ -125,7 +145,7 @@ export interface PutFollowRequest {
 
 /**
  * followed: without private keys, passwords and fingerprints. deployed: the commit of the newest revision that has one.
- * checks, checked_at_ms: the looks at the branch under this leader. is_paused: an update waits at its planned pause.
+ * checks, checked_at_ms: the looks at the branch under this leader. is_paused: the update of a service is paused.
  */
 export interface FollowStatus {
   readonly name: string
@@ -181,7 +201,7 @@ export interface FollowJobs {
 
 /**
  * A look at the branch, which has found head or source_error. order: the newest number that was known before it.
- * begins: head is fetched, and is deployed now if it is due.
+ * begins: head is fetched, and is deployed now if it is due. ref: the full name of the branch or tag at head.
  */
 export interface ReportHeadRequest {
   readonly name: string
@@ -190,12 +210,18 @@ export interface ReportHeadRequest {
   readonly head?: StackCommit
   readonly sourceError: string
   readonly begins: boolean
+  readonly ref: string
+  readonly isRefError: boolean
 }
 
-/** run: absent if nothing is due. */
+/**
+ * run: absent if nothing is due. files: as in FollowedStack. digests: a commit that has one of them is not deployed.
+ */
 export interface ReportHeadResponse {
   readonly run?: SyncRun
   readonly missingImage: string
+  readonly files: readonly string[]
+  readonly digests: readonly string[]
 }
 
 export interface ReportSyncRequest {

@@ -51,6 +51,12 @@ export function readImagePolicy(spec: ServiceSpec | undefined): ImagePolicy | un
   return { updates, range, everyMs, minAgeMs, window, image: followedImage(imageOf(spec), range) }
 }
 
+/** The range in the label of a service that updates itself; undefined for any other label. */
+export function updatedRangeIn(labels: Labels): string | undefined {
+  const read = orReason(() => ({ range: rangeOf(labels[IMAGE_POLICY_LABEL]?.trim().toLowerCase() ?? '', labels) }))
+  return typeof read === 'string' ? undefined : read.range
+}
+
 /** Of a stored service. An earlier version may have stored an invalid label, which then asks for nothing. */
 export function imagePolicyOf(spec: ServiceSpec | undefined): ImagePolicy | undefined {
   if (spec?.annotations?.labels[IMAGE_POLICY_LABEL] === undefined) return undefined

@@ -17,6 +17,7 @@ export interface SeenImage {
  * image: of the service's spec when this was written. running: the same; without a digest there, the first one seen.
  * offered: newer ones, the newest first. behind_since_ms: since when there have been any.
  * skipped: those that somebody else has taken the service away from, the last one first.
+ * outdated: the highest tags of higher major versions whose images were built long before the running one.
  * problem: of the last check. is_expected: it usually ends by itself.
  */
 export interface ImageWatch {
@@ -28,9 +29,13 @@ export interface ImageWatch {
   readonly problem: string
   readonly problemSinceMs: number
   readonly isExpected: boolean
+  readonly outdated: readonly string[]
 }
 
-/** policy: the label's value. checked_at_ms: 0: not under this leader. due_at_ms: of the next update; 0: none. */
+/**
+ * policy: the label's value. checked_at_ms: 0: not under this leader. due_at_ms: of the next update; 0: none.
+ * waits_for: why an offered image is not deployed now, for viewers.
+ */
 export interface ImageUpdateStatus {
   readonly serviceId: string
   readonly service: string
@@ -38,6 +43,7 @@ export interface ImageUpdateStatus {
   readonly watch?: ImageWatch
   readonly checkedAtMs: number
   readonly dueAtMs: number
+  readonly waitsFor: string
 }
 
 export interface ListImageUpdatesRequest {}
@@ -48,8 +54,9 @@ export interface ListImageUpdatesResponse {
 
 /**
  * tags: those of a repository that begin as versions do. digest: of a tag. manifests: of a digest, as in SeenImage.
+ * created: the time in the configuration of a digest's image, if it has one.
  */
-export type RegistryTopic = 'tags' | 'digest' | 'manifests'
+export type RegistryTopic = 'tags' | 'digest' | 'manifests' | 'created'
 
 export interface RegistryQuestion {
   readonly id: number

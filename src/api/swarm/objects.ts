@@ -566,12 +566,14 @@ export interface Stack {
  * annotations.name: the local volume's name. annotations.labels: the settings (shoal.volume.*) of its services.
  * hook_service: the service whose hooks the labels have. other_hooks: those of further services.
  * backup_stack: the stack of the service that asks for backups, in which their secret is looked up first.
+ * stack: the stack that has used the volume and whose name it bears. It stays when that stack is removed.
  */
 export interface VolumeSpec {
   readonly annotations?: Annotations
   readonly hookService: string
   readonly otherHooks: readonly VolumeHook[]
   readonly backupStack?: string
+  readonly stack?: string
 }
 
 /** Shell commands that run in a container of the service around a copy or backup. */

@@ -1,23 +1,39 @@
+const VERSION_TAG = /^(v?)(\d{1,15}(?:\.\d{1,15}){0,3})(?:_(\d{1,15})(?=-|$))?([-_].*)?$/
+/** `-dev` and `-nightly` name variants that are followed like `-alpine`. */
+const PRERELEASE = /[-_](alpha|beta|pre|preview|rc)(?:[.-]?(\d{1,15}))?(?=[-_.]|$)/i
+const UNSTABLE = /\b(dev|edge|nightly|snapshot|canary|unstable)/i
 /** A counter of builds may end a tag. Other numbers there name a variant, as in `-pg16` and `-jdk21`. */
-const VERSION_TAG = /^(v?)(\d{1,15}(?:\.\d{1,15}){0,3})([-_].*?)??(?:(-(?:r|rc|ls)?)(\d{1,15}))?$/
+const COUNTER = /(?<=-(?:r|ls)?)\d{1,15}$/
+const STAGES = ['alpha', 'beta', 'pre', 'preview', 'rc']
 
 /** A tag as a version. */
 export interface TagVersion {
-  /** The same for tags that can follow each other: prefix, count of numbers, and suffix. */
+  /** The same for tags that can follow each other: prefix, count of numbers, and suffix without a prerelease. */
   readonly form: string
   /** The first three numbers. */
   readonly release: string
+  /** The numbers with dots between them. */
   readonly numbers: readonly number[]
+  readonly isPrerelease: boolean
+  /** Orders tags with the same numbers: the stage of a prerelease, its number, and counters of builds. */
+  readonly builds: readonly number[]
 }
 
+type Versioned = TagVersion & { readonly tag: string }
+
 export function versionOfTag(tag: string): TagVersion | undefined {
-  const [, prefix, dotted, variant = '', counted = '', counter] = VERSION_TAG.exec(tag) ?? []
+  const [, prefix, dotted, build, suffix = ''] = VERSION_TAG.exec(tag) ?? []
   if (dotted === undefined) return undefined
   const numbers = dotted.split('.').map(Number)
+  const [, stage, candidate] = PRERELEASE.exec(suffix) ?? []
+  const variant = suffix.replace(PRERELEASE, '')
+  const rank = stage === undefined ? STAGES.length : STAGES.indexOf(stage.toLowerCase())
   return {
-    form: `${prefix}${numbers.length} ${variant}${counted}`,
+    form: `${prefix}${numbers.length} ${build === undefined ? '' : '_#'}${variant.replace(COUNTER, '#')}`,
     release: [...numbers, 0, 0].slice(0, 3).join('.'),
-    numbers: counter === undefined ? numbers : [...numbers, Number(counter)],
+    numbers,
+    isPrerelease: stage !== undefined,
+    builds: [rank, ...[candidate, build, COUNTER.exec(variant)?.[0]].map(text => Number(text ?? 0))],
   }
 }
 
@@ -25,16 +41,48 @@ export function versionOfTag(tag: string): TagVersion | undefined {
 export function tagsFrom(own: string, tags: readonly string[], isInRange: (release: string) => boolean): string[] {
   const start = versionOfTag(own)
   if (start === undefined) return []
+  const found = candidates(start, tags, isInRange).filter(each => each.form === start.form && compare(each, start) >= 0)
+  return found.map(({ tag }) => tag)
+}
+
+/**
+ * The highest release in the range that is above `own` and has another form, so that it is never deployed.
+ * @returns also whether the forms differ only in numbers, such as a commit's id or the version of a base image
+ */
+export function higherOfOtherForm(
+  own: string,
+  tags: readonly string[],
+  isInRange: (release: string) => boolean,
+): { readonly tag: string; readonly isSimilar: boolean } | undefined {
+  const start = versionOfTag(own)
+  if (start === undefined) return undefined
+  const shapeOf = ({ form }: TagVersion): string => form.replace(/(?<= .*)([\da-f]{7,}|[\d.#]+)/g, '#')
+  // The tag 1.4 moves with 1.4.7, which therefore is not above it.
+  const higher = candidates(start, tags, isInRange).filter(
+    each => each.form !== start.form && !each.isPrerelease && difference(start.numbers, each.numbers) < 0,
+  )
+  const similar = higher.find(each => shapeOf(each) === shapeOf(start))
+  const { tag } = similar ?? higher.find(({ form }) => !UNSTABLE.test(form)) ?? {}
+  return tag === undefined ? undefined : { tag, isSimilar: similar !== undefined }
+}
+
+/** Newest first. A prerelease is followed by those of its own version, and then only by releases. */
+function candidates(start: TagVersion, tags: readonly string[], isInRange: (release: string) => boolean): Versioned[] {
   const digits = ({ numbers }: TagVersion): number => String(numbers[0]).length
   const found = tags.flatMap(tag => {
     const version = versionOfTag(tag)
-    if (version?.form !== start.form || compare(version, start) < 0) return []
+    if (version === undefined || (version.isPrerelease && difference(version.numbers, start.numbers) !== 0)) return []
     // Repositories with 17 and 18 also have dates and numbers of builds.
-    return digits(version) <= digits(start) + 1 && isInRange(version.release) ? { tag, version } : []
+    return digits(version) <= digits(start) + 1 && isInRange(version.release) ? { ...version, tag } : []
   })
-  return found.sort((a, b) => compare(b.version, a.version)).map(({ tag }) => tag)
+  return found.sort((a, b) => compare(b, a))
 }
 
 function compare(a: TagVersion, b: TagVersion): number {
-  return a.numbers.map((number, at) => number - (b.numbers[at] ?? 0)).find(difference => difference !== 0) ?? 0
+  return difference(a.numbers, b.numbers) || difference(a.builds, b.builds)
+}
+
+/** Compares as many numbers as `a` has. */
+function difference(a: readonly number[], b: readonly number[]): number {
+  return a.map((number, at) => number - (b[at] ?? 0)).find(each => each !== 0) ?? 0
 }

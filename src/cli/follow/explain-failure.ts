@@ -1,5 +1,7 @@
 import type { SyncResult } from '../../api/swarm/follow.ts'
+import { sentence } from '../../api/swarm/trouble/new-trouble.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
+import { Unconfirmed, type Risk } from '../up/check-plan.ts'
 
 /** What the network, a registry or a proxy says while it is away or overloaded. */
 const OUTAGE = /dial tcp|ECONN|connection reset|time(d )?out|too ?many ?requests|\b(429|50[0234]) [A-Z]/i
@@ -8,6 +10,13 @@ const NO_IMAGE = /No such image: ([^\s"]+?)[.,;:)]?(?:[\s"]|$)/
 
 /** In the warning of `shoal up`. */
 export const UNSET = ' is not set and counts as empty'
+/** In the same warning for a line of an environment file, where the "$" is often part of a password. */
+export const UNSET_IN_VALUE = ` has a variable that${UNSET}`
+const RISKS: Readonly<Record<Risk['kind'], string>> = {
+  foreign: "It has none of the stack's services.",
+  data: 'It would part a service from its data.',
+  downgrade: 'It would take a service back to an older version than image updates gave it.',
+}
 const AGE_KEY = '(from SHOAL_AGE_KEY)'
 const NOT_ALLOWED = { reason: 'It needs more than the rights of a deployer of this stack.' }
 
@@ -18,6 +27,8 @@ export type Failure = Pick<SyncResult, 'reason'> & Partial<SyncResult>
  * nothing of files or logs. Outages are retried; what the commit itself has caused is not.
  */
 export function explainFailure(error: unknown): Failure {
+  if (error instanceof Unconfirmed)
+    return { outcome: 'unconfirmed', reason: [...new Set(error.risks.map(({ kind }) => RISKS[kind]))].join(' ') }
   const code = error instanceof ShoalError ? error.code : ''
   const text = messageOf(error)
   const cause = error instanceof Error && error.cause !== undefined ? messageOf(error.cause) : ''
@@ -31,6 +42,8 @@ export function explainFailure(error: unknown): Failure {
         : // Its steps may download something too.
           { reason: 'A build has failed.', retry: 'twice' }
     case 'bad-stack-file': {
+      if (text.includes(UNSET_IN_VALUE))
+        return { reason: 'A value in an environment file has a "$" that is read as a variable. Single quotes keep it.' }
       if (text.includes(UNSET)) return { reason: 'Its files use a variable that is not set. Is the .env in git?' }
       if (text.includes(AGE_KEY)) return { reason: "A file is not encrypted for the stack's age recipient." }
       const place = /^[\w./-]{1,100}:\d+:\d+(?=:)/m.exec(text)?.[0]
@@ -38,11 +51,9 @@ export function explainFailure(error: unknown): Failure {
     }
     case 'nothing-to-deploy':
       return { reason: 'It has no Compose file with a service in the followed folder, and no Dockerfile.' }
-    case 'not-confirmed':
-      return {
-        outcome: 'unconfirmed',
-        reason: "It would part a service from its data, or has none of the stack's services.",
-      }
+    case 'source-changed':
+    case 'checkout-incomplete':
+      return { reason: sentence(text) }
     case 'ingress-off':
       return { reason: 'It has host names, and the HTTP ingress is off.', retry: 'always' }
     case 'stack-changed':

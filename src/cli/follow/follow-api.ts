@@ -20,11 +20,16 @@ export async function listFollows(context: CliContext): Promise<readonly FollowJ
   return askFollows(context, 'GET', FOLLOWS_PATH)
 }
 
-/** After a removal. The stack keeps following, since its keys may be the only ones to its secrets. */
+/** For a deployment or a removal by hand. The stack keeps following, since its keys may be the only ones to its secrets. */
 export async function warnOfFollow(context: CliContext, stack: string): Promise<void> {
   try {
-    if (!(await keepsStacks(context)) || !(await listFollows(context)).some(({ Stack }) => Stack === stack)) return
-    printError(context, `The next commit deploys ${stack} again. To end that: shoal stack unfollow ${stack}`)
+    const follow = (await keepsStacks(context)) && (await listFollows(context)).find(({ Stack }) => Stack === stack)
+    if (!follow) return
+    printError(
+      context,
+      `Warning: this stack follows ${follow.Repository}. The next commit deploys ${stack} again if it changes the ` +
+        `stack's files, and so does a sync. To end that: shoal stack unfollow ${stack}`,
+    )
   } catch (error) {
     if (!hasCode(error, 'managers-outdated') && !hasCode(error, 'api-error')) throw error
   }

@@ -1,7 +1,6 @@
 import { withTag } from '../../api/engine/image-reference.ts'
 import type { StackRequest } from '../../api/engine/stack-json.ts'
 import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
-import { IMAGE_POLICY_LABEL } from '../../api/swarm/image-policy.ts'
 import type { CliContext } from '../cli-context.ts'
 import { describeImage } from '../registry/describe-image.ts'
 import { registryAuth } from '../registry/pull-image.ts'
@@ -10,6 +9,7 @@ import type { ConvertedStack } from '../../compose/convert/convert-stack.ts'
 import { pinImage, withImage, type ResolveImage } from '../../compose/convert/pin-images.ts'
 import { stackServices } from './deploy/stack-services.ts'
 import type { StoredImage } from './images/stored-image.ts'
+import { hasLeftFile, updatesItself } from './moved-image.ts'
 
 export interface PinOptions {
   /** When undefined, the stack file decides; then `byDefault`, which is always. */
@@ -39,10 +39,11 @@ export async function pinRequest(
     if (built !== undefined) return withImage(wanted, built.reference, built.platforms)
     const auth = options.withRegistryAuth ? await registryAuth(context, Labels?.[IMAGE_LABEL] ?? '') : {}
     // Its least age, its window and its skipped images would count for nothing.
-    const updatesItself = /^(?!notify|off|false)./i.test(Labels?.[IMAGE_POLICY_LABEL]?.trim() ?? '')
-    const resolve =
-      options.resolveImage ?? resolveImage[Name] ?? options.byDefault ?? (updatesItself ? 'changed' : 'always')
-    const pinned = await pinImage(wanted, existing.get(Name), resolve, async image =>
+    const byDefault = options.byDefault ?? (updatesItself(Labels) ? 'changed' : 'always')
+    const resolve = options.resolveImage ?? resolveImage[Name] ?? byDefault
+    // The flag keeps its meaning of the docker CLI, which compares only the file's earlier text.
+    const hasLeft = options.resolveImage === undefined && (await hasLeftFile(wanted, existing.get(Name)))
+    const pinned = await pinImage(wanted, hasLeft ? undefined : existing.get(Name), resolve, async image =>
       describeImage(context, image, auth),
     )
     if (pinned.unknown !== undefined) unknown.add(pinned.unknown)

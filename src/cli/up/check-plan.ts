@@ -1,11 +1,29 @@
 import type { ContainerInspectResponse } from '../../api/engine/engine-json.ts'
 import type { StackChange, StackPlan, StackRequest } from '../../api/engine/stack-json.ts'
 import type { Service, ServiceSpec, Task } from '../../api/engine/swarm-json.ts'
+import { updatedRangeIn } from '../../api/swarm/image-policy.ts'
+import { STACK_IMAGE_LABEL } from '../../api/swarm/stack.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { confirm } from '../ask.ts'
 import { printError, type CliContext } from '../cli-context.ts'
+import { imageIn, updatesItself } from '../stack/moved-image.ts'
 
 type Mount = NonNullable<NonNullable<NonNullable<ServiceSpec['TaskTemplate']>['ContainerSpec']>['Mounts']>[number]
+
+/** A change that a person should agree to first. */
+export interface Risk {
+  readonly kind: 'foreign' | 'data' | 'downgrade'
+  readonly text: string
+}
+
+export class Unconfirmed extends ShoalError {
+  readonly risks: readonly Risk[]
+
+  constructor(risks: readonly Risk[]) {
+    super('failed-precondition', 'not-confirmed', 'nothing was deployed; if this is intended, add --yes')
+    this.risks = risks
+  }
+}
 
 /** The names of the stack's services that the request does not have. */
 export function orphansOf(request: StackRequest, running: readonly Service[]): readonly string[] {
@@ -13,14 +31,15 @@ export function orphansOf(request: StackRequest, running: readonly Service[]): r
   return running.map(({ Spec }) => Spec?.Name ?? '').filter(name => !wanted.has(name.toLowerCase()))
 }
 
-/** What a person should agree to first, a sentence each: mostly that a service is parted from its data. */
+/** What a person should agree to first: mostly that a service is parted from its data. */
 export async function risksOf(
   context: CliContext,
   plan: StackPlan,
   request: StackRequest,
   running: readonly Service[],
-): Promise<readonly string[]> {
+): Promise<readonly Risk[]> {
   const isForeign = running.length > 0 && orphansOf(request, running).length === running.length
+  const foreign = `the stack ${plan.Name} has none of these services: it may be another project's (see -p)`
   const ofServices = plan.Changes.filter(({ Kind }) => Kind === 'service').map(async change => {
     const service = running.find(({ Spec }) => Spec?.Name === change.Name)
     if (service === undefined || change.Action === 'none') return []
@@ -36,9 +55,25 @@ export async function risksOf(
     ]
   })
   return [
-    ...(isForeign ? [`the stack ${plan.Name} has none of these services: it may be another project's (see -p)`] : []),
-    ...(await Promise.all(ofServices)).flat(),
+    ...(isForeign ? [{ kind: 'foreign', text: foreign } as const] : []),
+    ...(await Promise.all(ofServices)).flat().map(text => ({ kind: 'data', text }) as const),
   ]
+}
+
+/** Services that go back to the file's unchanged tag, after image updates have moved them to a newer version. */
+export function downgradesOf({ Services }: StackRequest, running: readonly Service[]): readonly Risk[] {
+  return (Services ?? []).flatMap(wanted => {
+    const { Name, Labels } = wanted
+    const before = running.find(({ Spec }) => Spec?.Name === Name)?.Spec
+    if (!updatesItself(before?.Labels) || before?.Labels?.[STACK_IMAGE_LABEL] !== Labels?.[STACK_IMAGE_LABEL]) return []
+    const [from, to] = [imageIn(before).tag, imageIn(wanted).tag]
+    const text =
+      `image updates have moved ${Name} to ${from}, and it would go back to ${to}, which may not read the newer ` +
+      `version's data. To stay, write ${from} in the file`
+    return from === to || updatedRangeIn(Labels ?? {}) === updatedRangeIn(before?.Labels ?? {})
+      ? []
+      : { kind: 'downgrade', text }
+  })
 }
 
 /** The new service that has the mounts of one that is removed. */
@@ -61,18 +96,22 @@ export async function tellUnnamedVolumes(context: CliContext, services: readonly
 }
 
 /** Adds what `up` can do about a port that another service has. */
-export function withConflictRemedy(error: unknown): unknown {
+export function withConflictRemedy(error: unknown, stack: string): unknown {
   if (!(error instanceof ShoalError) || !/is already in use by service/.test(error.message)) return error
-  const remedy = 'If the service was renamed, add --prune; if the folder was, give the name of its stack with -p.'
+  const [, own = '', other = ''] = /service (\S+): port .* by service '([^']*)'/.exec(error.message) ?? []
+  const remedy = other.startsWith(`${stack}_`)
+    ? 'If the service was renamed, add --prune.'
+    : `${other} is not in the stack ${stack}: publish another port for ${own}. If only the folder was renamed, give ` +
+      'the name of its stack with -p.'
   return new ShoalError(error.kind, error.code, `${error.message}\n${remedy}`, { cause: error })
 }
 
 /** @throws ShoalError `not-confirmed` */
-export async function confirmRisks(context: CliContext, risks: readonly string[], isAgreed: boolean): Promise<void> {
+export async function confirmRisks(context: CliContext, risks: readonly Risk[], isAgreed: boolean): Promise<void> {
   if (risks.length === 0) return
-  for (const risk of risks) printError(context, `Warning: ${risk}`)
+  for (const { text } of risks) printError(context, `Warning: ${text}`)
   if (isAgreed || (isAttended(context) && (await confirm(context, 'Deploy anyway?')))) return
-  throw new ShoalError('failed-precondition', 'not-confirmed', 'nothing was deployed; if this is intended, add --yes')
+  throw new Unconfirmed(risks)
 }
 
 export function isAttended({ stdin, stdout }: CliContext): boolean {

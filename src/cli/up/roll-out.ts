@@ -3,7 +3,7 @@ import { print, printError, type CliContext } from '../cli-context.ts'
 import { sendRequest } from '../stack/deploy/deploy-to-shoal.ts'
 import { countChanges, showChanges } from '../stack/deploy/show-changes.ts'
 import { watchStack, type Watched } from '../stack/deploy/watch-stack.ts'
-import { confirmRisks, orphansOf, risksOf } from './check-plan.ts'
+import { confirmRisks, downgradesOf, orphansOf, risksOf } from './check-plan.ts'
 import { followRollout, report, type FollowOptions, type Rollout } from './follow-rollout.ts'
 import { reconnecting } from './reconnect.ts'
 import type { StackState } from './stack-state.ts'
@@ -15,6 +15,8 @@ export interface RollOutOptions extends FollowOptions {
   readonly withRegistryAuth: boolean
   /** Risks need no confirmation. */
   readonly isAgreed: boolean
+  /** With --pull, which asks for the file's own tags. */
+  readonly mayDowngrade: boolean
   readonly isDryRun: boolean
   readonly wait: boolean
 }
@@ -24,6 +26,8 @@ export interface Outcome extends Watched {
   readonly isIdle: boolean
   /** The names of the deployed services. */
   readonly services: readonly string[]
+  /** The names of the services that the files no longer have, and that were not removed. */
+  readonly orphans: readonly string[]
   readonly revision: number
 }
 interface Step extends Turn {
@@ -51,6 +55,7 @@ export async function rollOut(
     isIdle: rollout === undefined,
     revision: rollout?.revision ?? plan.Revision,
     services: namesOf(request),
+    orphans: options.prune ? [] : orphansOf(request, state.services),
     paused: [],
   }
   if (options.isDryRun || !options.wait) return outcome
@@ -83,7 +88,10 @@ async function planAndDeploy(
   print(context, `Plan: ${countChanges(plan.Changes)}`)
   await confirmRisks(
     context,
-    await risksOf(context, plan, request, state.services),
+    [
+      ...(await risksOf(context, plan, request, state.services)),
+      ...(options.mayDowngrade ? [] : downgradesOf(request, state.services)),
+    ],
     options.isAgreed || options.isDryRun,
   )
   if (options.isDryRun) return { plan, state }

@@ -1,7 +1,6 @@
 /** What becomes of a revision whose command was interrupted, or has failed without a rollback. */
 import type { StackRequest } from '../../api/engine/stack-json.ts'
 import type { Service } from '../../api/engine/swarm-json.ts'
-import { isPausedOnRequest } from '../../api/swarm/update-messages.ts'
 import { print, type CliContext } from '../cli-context.ts'
 import { hasFailed, progressOf } from '../service/service-progress.ts'
 import { sendRequest } from '../stack/deploy/deploy-to-shoal.ts'
@@ -13,7 +12,7 @@ import { fallbackOf, unfinishedOf, type Revision, type StackState } from './stac
 const SETTLED_MS = 3_600_000
 
 /**
- * With nothing to change: tries again what has failed and cannot be rolled back, since the cause may have been outside.
+ * With nothing to change: runs again the jobs that have failed and cannot be rolled back, since the cause may have been outside.
  * @returns the rollout that an earlier command has left
  */
 export async function resumeUnfinished(
@@ -28,14 +27,9 @@ export async function resumeUnfinished(
   const unfinished = last === undefined || isSettled(context, last, state) ? undefined : last
   const mayGoBack = rollback && unfinished !== undefined && fallbackOf(state.revisions, unfinished.Number) !== undefined
   const again = (request.Services ?? []).filter(({ Name }) => {
-    const {
-      Spec,
-      UpdateStatus: update,
-      ServiceStatus: tasks,
-    } = state.services.find(each => each.Spec?.Name === Name) ?? {}
+    const { Spec, ServiceStatus: tasks } = state.services.find(each => each.Spec?.Name === Name) ?? {}
     if (Spec?.Mode?.ReplicatedJob != null || Spec?.Mode?.GlobalJob != null)
       return !mayGoBack && last !== undefined && !tasks?.RunningTasks && !tasks?.CompletedTasks
-    if (update?.State?.endsWith('paused') === true) return !mayGoBack && !isPausedOnRequest(update.Message ?? '')
     // New credentials are no change in a plan.
     return withRegistryAuth
   })

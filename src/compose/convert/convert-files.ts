@@ -1,10 +1,13 @@
 import type { ConfigReference, ConfigSpec, SecretReference, SecretSpec } from '../../api/engine/swarm-json.ts'
 import { encodingWarning } from '../../base/decode-text.ts'
 import type { ConfigModel, SecretModel } from '../model.ts'
+import { isGitCrypt } from '../git-crypt.ts'
 import type { FileReferenceModel } from '../model-parts.ts'
 import type { ServiceModel } from '../model-service.ts'
 import { decryptedLabel } from './decrypted-fields.ts'
 import { faultAt, keyText, nameOf, placeText, withNamespace, type Scope } from './scope.ts'
+
+const GIT_CRYPT = 'is encrypted by git-crypt, and is sent as ciphertext; unlock the repository, or encrypt it with sops'
 
 const MODE_DEFAULT = 0o444
 type Kind = 'secrets' | 'configs'
@@ -33,7 +36,7 @@ export function convertConfigs(scope: Scope): readonly ConfigSpec[] {
 export function fileWarnings(scope: Scope): readonly string[] {
   return (['secrets', 'configs'] as const).flatMap(kind =>
     own(scope, kind).flatMap(([key, { data }]) => {
-      const [warning, path] = [data && encodingWarning(data), [kind, key]]
+      const [warning, path] = [data && (isGitCrypt(data) ? GIT_CRYPT : encodingWarning(data)), [kind, key]]
       return warning === undefined ? [] : [`${placeText(scope.model, path)}${keyText(path)}: ${warning}`]
     }),
   )

@@ -1,9 +1,9 @@
 import { readHttpRoutes } from '../../api/swarm/http/read-http-routes.ts'
 import { orReason } from '../../api/swarm/label-values.ts'
-import { HTTP_KEY, httpLabels } from '../http-labels.ts'
+import { HTTP_KEY, httpLabels, type HttpLabel } from '../http-labels.ts'
 import type { TextMap } from '../model-parts.ts'
 import type { ServiceModel } from '../model-service.ts'
-import { faultAt, type Scope } from './scope.ts'
+import { faultAt, nameOf, type Scope } from './scope.ts'
 
 /**
  * The labels for `x-shoal-http`, checked as the managers do, who could not name the place in the file.
@@ -13,7 +13,7 @@ export function convertHttp(scope: Scope, name: string, service: ServiceModel): 
   if (service[HTTP_KEY] === undefined) return {}
   const own = httpLabels(service[HTTP_KEY])
   if (own.length === 0) throw faultAt(scope, ['services', name, HTTP_KEY], 'the key host is missing')
-  const labels = Object.fromEntries(own.map(label => [label.name, label.value]))
+  const labels = Object.fromEntries(own.map(label => [label.name, withSecretName(scope, label)]))
   const ports = (service.ports ?? [])
     .filter(({ protocol = 'tcp', mode }) => protocol.toLowerCase() === 'tcp' && mode?.toLowerCase() !== 'host')
     .flatMap(({ target }) => target ?? [])
@@ -26,4 +26,11 @@ export function convertHttp(scope: Scope, name: string, service: ServiceModel): 
       ? read.replace(/^label shoal\.http\.([\w.-]+) is missing/, 'the key $1 is missing')
       : read.slice(`label ${wrong.name}: `.length)
   throw faultAt(scope, ['services', name, ...(wrong?.path ?? [HTTP_KEY])], reason)
+}
+
+/** In `auth` and `tls`, `secret:NAME` means the file's secret of that name, and else the cluster's. */
+function withSecretName(scope: Scope, { path, value }: HttpLabel): string {
+  const key = ['auth', 'tls'].includes(String(path.at(-1))) ? /^secret:(.+)$/.exec(value)?.[1] : undefined
+  const { secrets } = scope.model
+  return key !== undefined && Object.hasOwn(secrets, key) ? `secret:${nameOf(scope, key, secrets[key])}` : value
 }

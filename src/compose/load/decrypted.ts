@@ -132,5 +132,11 @@ function decryptedLines(opened: SopsDocument, file: string, faults: Faults, pars
       `${file}: line ${line} of the decrypted file${opened.format === 'dotenv' ? ', not counting comments,' : ''} ` +
         'is not NAME=value with closed quotes; single quotes keep a "$"',
     )
-  return typeof text === 'string' ? parse(text, report) : []
+  if (typeof text !== 'string') return []
+  const [lines, written] = [parse(text, report), text.split('\n')]
+  // Nobody sees the value of an encrypted file, which is usually a password that was pasted as it is.
+  for (const { name, value = '', line } of lines)
+    if (/^[^=]*=[^#]*\$\$/.test(written[line - 1] ?? '') && !value.includes('$$'))
+      faults.warn({ file, line, column: 1 }, [], `"$$" in the value of ${name} becomes "$"; single quotes keep both`)
+  return lines
 }

@@ -4,6 +4,7 @@ import { join, win32 } from 'node:path'
 import { test } from 'node:test'
 import { ProjectFolder, type ProjectFiles } from '../../../test/support/project-folder.ts'
 import { messageOf } from '../../base/errors.ts'
+import { convertStack } from '../convert/convert-stack.ts'
 import { loadStack } from '../load/load-stack.ts'
 import type { ServiceModel } from '../model-service.ts'
 import { adaptProject, type Project, type ProjectOptions } from './adapt-project.ts'
@@ -254,4 +255,22 @@ test('braces in variables stay text, unless they name the fields of a task', asy
     B: '{{.Node.ID}}',
     C: '{{"{{"}}.Values.Node.x}}',
   })
+})
+
+test('files that arrive as ciphertext get a warning', async () => {
+  const sops =
+    'A=ENC[AES256_GCM,data:AA==,iv:AA==,tag:AA==,type:str]\nsops_mac=ENC[AES256_GCM,data:AA==]\nsops_version=3.9.0\n'
+  for (const text of [sops, '\0GITCRYPT\0data']) {
+    const { warnings } = await adapt(mounting('./conf:/conf:ro'), { 'conf/a.env': text, 'conf/plain': 'x' })
+    assert.match(warnings.join(), /conf\/a\.env is encrypted, and is sent as it is/)
+  }
+  const { model } = await adapt(`${web('secrets: [key]')}\nsecrets: {key: {file: key}}`, { key: '\0GITCRYPT\0data' })
+  assert.match(convertStack({ stack: 'shop', model, isShoal: true }).warnings.join(), /encrypted by git-crypt/)
+})
+
+test("x-shoal-http names the file's own secrets by their keys, and others as the cluster does", async () => {
+  const http = 'x-shoal-http: {host: a.test, port: 80, auth: "secret:users", tls: "secret:wildcard"}'
+  const { model } = await adapt(`${web(http)}\nsecrets: {users: {file: users}}`, { users: 'x' })
+  const labels = convertStack({ stack: 'shop', model, isShoal: true }).request.Services?.[0]?.Labels
+  assert.deepEqual([labels?.['shoal.http.auth'], labels?.['shoal.http.tls']], ['secret:shop_users', 'secret:wildcard'])
 })

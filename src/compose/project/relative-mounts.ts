@@ -30,6 +30,8 @@ export interface WrittenSource {
 export interface Shipment {
   /** From the project's folder, with slashes: the same on each computer. */
   readonly path: string
+  /** The absolute path on this computer, without symbolic links. */
+  readonly source: string
   readonly tree: LocalTree
 }
 
@@ -129,7 +131,7 @@ function examine(use: MountUse, rules: MountRules): Shipment | string {
   if (typeof tree === 'string')
     return `is not sent: ${tree}. Mount only the part that is needed, COPY it in a Dockerfile, ${NODE_PATH}`
   if (tree.entries.length === 0) return `is a socket, a pipe or a device, which cannot be sent: remove it, ${NODE_PATH}`
-  return { path: pathFrom(rules.folder, source).replaceAll(sep, '/'), tree }
+  return { path: pathFrom(rules.folder, source).replaceAll(sep, '/'), source: real, tree }
 }
 
 function warningsOf({ read_only: isReadOnly }: MountModel, tree: LocalTree, { root }: MountRules): readonly string[] {

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { posix } from 'node:path'
 import { previewIdOf, withPreviewMark } from '../../api/swarm/preview.ts'
 import { CONFIG_BYTES_MAX, SECRET_BYTES_MAX } from '../../api/swarm/validate-blob-spec.ts'
+import { isGitCrypt } from '../git-crypt.ts'
 import type { Faults } from '../load/faults.ts'
 import type { FileReferenceModel } from '../model-parts.ts'
 import type { MountModel, ServiceModel } from '../model-service.ts'
@@ -20,12 +21,16 @@ const OBJECT_NAME_MAX = 64
 const IMAGE_NAME_MAX = 40
 /** Configs and secrets are in the managers' memory, and in each request. Further files become images. */
 const INLINE_BYTES_MAX = 8 * 2 ** 20
+/** Larger files of a mounted folder are not searched for signs of encryption. */
+const SCANNED_BYTES_MAX = 64 * 1024
 const PREVIEW_FILE = /compose\.preview\.ya?ml$/
 const CONFIDENTIAL_NAME = /(^|\.)(env|htpasswd|key|p12|pfx|jks)(\.|$)|secret|password|credential/i
 
 /** Files that must be stored as an image. Until then, mounts have `name` as their source. */
 export interface ShippedFolder {
   readonly name: string
+  /** The absolute path on this computer. */
+  readonly source: string
   readonly entries: readonly TreeEntry[]
 }
 export interface StoredFolder {
@@ -108,8 +113,10 @@ export class MountShipper {
       } else if (decided !== undefined) {
         const isProductions = previewIdOf(service.deploy?.labels) !== undefined && !PREVIEW_FILE.test(use.file)
         const inline = this.#inline(decided, mount, findings, isProductions)
-        if (inline === undefined) volumes.set(at, this.#image(decided, mount, service))
-        else result = { ...result, [inline.kind]: [...(result[inline.kind] ?? []), inline.reference] }
+        if (inline === undefined) {
+          warnOfEncrypted(decided, findings)
+          volumes.set(at, this.#image(decided, mount, service))
+        } else result = { ...result, [inline.kind]: [...(result[inline.kind] ?? []), inline.reference] }
       }
     }
     this.#origins.set(name, [...volumes.keys()])
@@ -159,13 +166,26 @@ export class MountShipper {
     return undefined
   }
 
-  #image({ path, tree }: Shipment, { target = '' }: MountModel, service: ServiceModel): MountModel {
+  #image({ path, source, tree }: Shipment, { target = '' }: MountModel, service: ServiceModel): MountModel {
     const { entries, added } = withMountPoints(tree.entries, target, service)
     const plain = nameForPath([path, ...added].join(' '), IMAGE_NAME_MAX)
     const name = withPreviewMark(plain, previewIdOf(service.deploy?.labels))
-    this.#folders.set(name, { name, entries })
+    this.#folders.set(name, { name, source, entries })
     return { type: 'image', source: name, target, read_only: true }
   }
+}
+
+/** Files in an image are not decrypted, since an image is on the nodes' disks. */
+function warnOfEncrypted({ path, tree }: Shipment, findings: Findings): void {
+  const found = tree.entries.find(({ path: file, size }) => {
+    const data = file === undefined || size > SCANNED_BYTES_MAX ? undefined : readFileSync(file)
+    return data !== undefined && (isGitCrypt(data) || (data.includes('ENC[AES256_GCM,') && isSops(data)))
+  })
+  if (found !== undefined)
+    findings.warn(
+      [],
+      `${posix.join(path, found.name)} is encrypted, and is sent as it is: only a sops file that is mounted by itself is decrypted`,
+    )
 }
 
 function withConstraint(service: ServiceModel, constraint: string): ServiceModel {

@@ -76,9 +76,10 @@ export function gateParts(
       server.serve(incoming, response, { role, stacks, via: isToken ? 'token' : 'dashboard', name: () => name }),
     passPublic: (incoming, response, address) =>
       server.serve(incoming, response, { role: undefined, via: 'dashboard', name: () => address }),
-    onAccess: ({ address, status, visitor = { name: 'unknown', role: 'viewer' } }) => {
+    onAccess: ({ address, status, token, visitor = { name: token?.name ?? 'unknown', role: 'viewer' } }) => {
       const { name: Who, role: Role } = visitor
-      record({ Who, Role, Via: 'dashboard', Action: 'dashboard sign-in', Object: address, Status: status })
+      const Via = token === undefined ? 'dashboard' : 'token'
+      record({ Who, Role, Via, Action: `${Via} sign-in`, Object: address, Status: status })
     },
   }
 }

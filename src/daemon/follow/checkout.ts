@@ -2,10 +2,9 @@ import { chown, mkdir, readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { FollowedStack } from '../../api/swarm/follow.ts'
 import type { StackCommit } from '../../api/swarm/objects.ts'
-import { someNames } from '../../api/swarm/trouble/new-trouble.ts'
-import { ShoalError } from '../../base/errors.ts'
 import { plainOutput } from '../../base/printable.ts'
 import { CHECKOUT_BYTES_MAX, git, tooLarge, type GitCall, type GitParts } from './git.ts'
+import { candidateRefs, isCommitId, resolveRef, type Head } from './resolve-ref.ts'
 import { SANDBOX_USER } from './sandbox.ts'
 
 const LIST_MS = 30_000
@@ -19,12 +18,6 @@ const SUBMODULE_MODE = '160000'
 const HEAD_REF = 'refs/heads/followed'
 /** Where sandboxes have the files. */
 export const TREE = '/repository'
-
-export interface Head {
-  /** The whole name of the branch or tag. */
-  readonly ref: string
-  readonly id: string
-}
 
 /** The last commit of a followed branch in a folder of this host. Only what has changed is fetched and written. */
 export class Checkout implements AsyncDisposable {
@@ -53,22 +46,15 @@ export class Checkout implements AsyncDisposable {
     return this.#isUsable ? this.#fetched : undefined
   }
 
-  /** Asks the server, and writes nothing. @throws the errors of git() */
-  async findHead(signal: AbortSignal): Promise<Head> {
-    const { remote = '', ref = '' } = this.#followed.source ?? {}
-    const isDefault = ref === '' || ref === 'HEAD'
-    const names = isDefault ? ['HEAD'] : ref.startsWith('refs/') ? [ref] : [`refs/heads/${ref}`, `refs/tags/${ref}`]
+  /** Asks the server, and writes nothing. @throws the errors of git() and resolveRef() */
+  async findHead(followed: FollowedStack, signal: AbortSignal): Promise<Head> {
+    const { remote = '', ref = '' } = followed.source ?? {}
+    if (isCommitId(ref)) return { ref, id: ref }
+    const names = candidateRefs(followed)
     // These flags keep a forge from sending the refs of all its pull requests.
-    const kinds = names.length > 1 ? ['--heads', '--tags'] : []
+    const kinds = names.every(name => /^refs\/(heads|tags)\//.test(name)) ? ['--heads', '--tags'] : []
     const args = ['ls-remote', ...kinds, '--', remote, ...names.flatMap(name => [name, `${name}^{}`])]
-    const listed = await git(this.#parts, args, { signal, limitMs: LIST_MS, remote: this.#followed })
-    const ids = new Map(listed.split('\n').map(line => line.split('\t').reverse() as [string, string]))
-    for (const name of names) {
-      const id = ids.get(`${name}^{}`) ?? ids.get(name)
-      if (id !== undefined) return { ref: name, id }
-    }
-    const what = isDefault ? 'no default branch with a commit' : `no branch or tag ${ref}`
-    throw new ShoalError('unavailable', 'git-failed', `it has ${what}`)
+    return resolveRef(followed, await git(this.#parts, args, { signal, limitMs: LIST_MS, remote: followed }))
   }
 
   /** @returns the commit, which may be newer than `head` @throws the errors of git() */
@@ -85,26 +71,24 @@ export class Checkout implements AsyncDisposable {
     return { id, subject: [...plainOutput(subject)].slice(0, SUBJECT_LENGTH_MAX).join('') }
   }
 
-  /** @throws ShoalError `checkout-too-large`, `checkout-incomplete`; the errors of git() */
-  async write({ id }: StackCommit, signal: AbortSignal): Promise<void> {
+  /**
+   * @returns the submodules and files of Git LFS, which are not fetched
+   * @throws ShoalError `checkout-too-large`; the errors of git()
+   */
+  async write({ id }: StackCommit, signal: AbortSignal): Promise<readonly string[]> {
     // Before anything is written: a small pack can name the same tree a billion times.
     const entries = namesIn(await this.#git(['ls-tree', '-r', '-t', '-l', '-z', id], signal))
     if (entries.length > FILES_MAX) throw tooLarge(`it has more than ${FILES_MAX} files and folders`)
     const bytes = entries.reduce((sum, entry) => sum + (Number(/^\S+ blob \S+ +(\d+)/.exec(entry)?.[1]) || 0), 0)
     if (bytes > CHECKOUT_BYTES_MAX) throw tooLarge('its files have more than 1 GiB')
     await this.#git(['checkout', '-q', '--force', '--detach', id], signal)
-    if (this.#followed.source?.mayBeIncomplete === true) return
+    if (this.#followed.source?.mayBeIncomplete === true) return []
     const pathOf = (entry: string): string => entry.slice(entry.indexOf('\t') + 1)
     const hasAttributes = entries.some(entry => entry.endsWith('.gitattributes'))
-    const absent = [
+    return [
       ...entries.filter(entry => entry.startsWith(SUBMODULE_MODE)).map(pathOf),
       ...(hasAttributes ? namesIn(await this.#git(['ls-files', '-z', ':(attr:filter=lfs)'], signal)) : []),
     ]
-    if (absent.length === 0) return
-    const message =
-      `submodules and files of Git LFS are not fetched: ${someNames(absent).slice(0, 300)}. If the stack does not ` +
-      'need them, repeat "shoal stack follow" with --allow-incomplete'
-    throw new ShoalError('failed-precondition', 'checkout-incomplete', message)
   }
 
   async #beginAnew({ id }: Head, signal: AbortSignal): Promise<void> {

@@ -1,7 +1,13 @@
 import { Alarm } from '../../../agent/volumes/alarm.ts'
 import { make } from '../../api/codec/codec.ts'
 import { FOLLOWS_RPC } from '../../api/codec/methods.ts'
-import type { FollowedStack, FollowJob, ReportHeadRequest, SyncResult, SyncRun } from '../../api/swarm/follow.ts'
+import type {
+  FollowedStack,
+  FollowJob,
+  ReportHeadRequest,
+  ReportHeadResponse,
+  SyncResult,
+} from '../../api/swarm/follow.ts'
 import type { StackCommit } from '../../api/swarm/objects.ts'
 import { sentence } from '../../api/swarm/trouble/new-trouble.ts'
 import { abortable } from '../../base/abort.ts'
@@ -100,36 +106,38 @@ export class Follower implements AsyncDisposable {
         signal,
       ).catch(async (error: unknown) => {
         signal.throwIfAborted()
-        await report({ sourceError: messageOf(error) })
+        await report({ sourceError: messageOf(error), isRefError: hasCode(error, 'unresolved-ref') })
         return undefined
       })
     // After a webhook there is probably a commit, and fetching at once saves a login.
     const known = this.#seenNudges === this.#nudges ? undefined : this.#checkout.fetched
     this.#seenNudges = this.#nudges
     const early = known && (await read(() => this.#checkout.fetch(known, signal)))
-    const head = known ? early && { ...known, id: early.id } : await read(() => this.#checkout.findHead(signal))
+    const head = known
+      ? early && { ...known, id: early.id }
+      : await read(() => this.#checkout.findHead(this.#followed, signal))
     if (head === undefined) return false
-    if ((await report({ head: { id: head.id, subject: '' } })).run === undefined) return true
+    if ((await report({ head: { id: head.id, subject: '' }, ref: head.ref })).run === undefined) return true
     const commit = early ?? (await read(() => this.#checkout.fetch(head, signal)))
     if (commit === undefined) return false
-    const { run, missingImage } = await report({ head: commit, begins: true })
-    if (run === undefined) return true
+    const due = await report({ head: commit, begins: true })
+    if (due.run === undefined) return true
     const result = await abortable(
-      deployments.run(() => this.#deploy(commit, run, missingImage, signal)),
+      deployments.run(() => this.#deploy(commit, due, signal)),
       signal,
     )
-    logger.info('a commit was handled', { stack: this.#name, commit: commit.id, outcome: result.outcome })
+    logger.info('a commit was handled', {
+      stack: this.#name,
+      commit: commit.id,
+      outcome: result.isUnchanged ? 'unchanged' : result.outcome,
+    })
     await manager.unary(FOLLOWS_RPC.reportSync, { ...about, result }, { signal })
     return true
   }
 
-  async #deploy(
-    commit: StackCommit,
-    { order }: SyncRun,
-    missingImage: string,
-    signal: AbortSignal,
-  ): Promise<SyncResult> {
+  async #deploy(commit: StackCommit, { run, ...known }: ReportHeadResponse, signal: AbortSignal): Promise<SyncResult> {
     const { source: stored = make('FollowSource', {}), keys, registryAuth } = this.#followed
+    const order = run?.order
     const source = {
       ...stored,
       prunes: stored.prunes || order?.prunes === true,
@@ -142,14 +150,14 @@ export class Follower implements AsyncDisposable {
       commit,
       ageIdentity: keys?.ageIdentity ?? '',
       registryAuth,
-      missingImage,
+      ...known,
     }
     try {
-      await this.#checkout.write(commit, signal)
-      return await deployCheckout(this.#parts, this.#checkout.tree, given, signal)
+      const unfetched = await this.#checkout.write(commit, signal)
+      return await deployCheckout(this.#parts, this.#checkout.tree, { ...given, unfetched }, signal)
     } catch (error) {
       signal.throwIfAborted()
-      const isFinal = hasCode(error, 'checkout-too-large') || hasCode(error, 'checkout-incomplete')
+      const isFinal = hasCode(error, 'checkout-too-large')
       return make('SyncResult', { reason: sentence(messageOf(error)), retry: isFinal ? 'never' : 'always' })
     }
   }

@@ -6,8 +6,8 @@ import { createHmacSha256, sha256 } from '../../system/sha256.ts'
 const BODY_BYTES_MAX = 25 * 2 ** 20
 /** Of Standard Webhooks, whose key is the base64 after it. The others take the whole text as their key. */
 export const SECRET_PREFIX = 'whsec_'
-/** GitHub's, with `sha256=` before the digits; Gitea's and Forgejo's. */
-const HEX_HEADERS = ['x-hub-signature-256', 'x-gitea-signature', 'x-forgejo-signature']
+/** GitHub's, with `sha256=` before the digits; Gitea's and Forgejo's; Bitbucket's, in which GitHub has SHA-1. */
+const HEX_HEADERS = ['x-hub-signature-256', 'x-gitea-signature', 'x-forgejo-signature', 'x-hub-signature']
 
 type Delivery = Pick<ApiRequest, 'header'> & { readonly body: AsyncIterable<Uint8Array> }
 

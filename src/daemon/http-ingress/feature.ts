@@ -14,7 +14,7 @@ import { ingressOfNodes } from './remote-ingress.ts'
 /**
  * The routes, certificates and problems of the HTTP ingress, its check and its access log. All are for admins: host
  * names come from labels, which other roles do not see, and the log has clients' addresses and paths with tokens.
- * Deployers see their own routes.
+ * Deployers see and check their own routes.
  */
 export function httpIngress(parts: Pick<FeatureParts, 'control' | 'clock' | 'taskAccess' | 'ingress'>): FeatureApi {
   const { control: backend, clock, taskAccess } = parts
@@ -43,9 +43,11 @@ export function httpIngress(parts: Pick<FeatureParts, 'control' | 'clock' | 'tas
         const { findClosedPorts } = await import('./check-routes.ts')
         return json(await findClosedPorts(ingress, objects, checkParts(), signal))
       }),
-      ruledRoute('POST', '/shoal/ingress/check', ADMIN, async ({ query, signal }) => {
+      ruledRoute('POST', '/shoal/ingress/check', scoped(ADMIN), async request => {
+        const [{ query, signal }, scope] = [request, scopeOf(request)]
         const objects = await readObjects(signal)
-        const ingress = ingressToJson(objects, clock.nowMs())
+        const whole = ingressToJson(objects, clock.nowMs())
+        const ingress = scope === undefined ? whole : forDeployersCheck(whole, objects, scope)
         const { checkRoutes } = await import('./check-routes.ts')
         return json(await checkRoutes(ingress, objects, query.text('host'), checkParts(), signal))
       }),
@@ -73,4 +75,17 @@ function ofDeployer(ingress: HttpIngress, { services }: IngressObjects, scope: S
   const Routes = ingress.Routes.filter(({ Service }) => names.includes(Service))
   const Certificates = ingress.Certificates.filter(({ Host }) => Routes.some(route => route.Host === Host))
   return { IsOn: ingress.IsOn, Authority: ingress.Authority, Routes, Certificates, Nodes: [], Problems: [] }
+}
+
+/** Its own routes and their problems, and the nodes, whose addresses its host names must have. */
+function forDeployersCheck(ingress: HttpIngress, objects: IngressObjects, scope: StackScope): HttpIngress {
+  const own = objects.services.flatMap(({ spec }) =>
+    isInScope(scope, stackOf(spec?.annotations)) ? (spec?.annotations?.name ?? []) : [],
+  )
+  const Routes = ingress.Routes.filter(({ Service }) => own.includes(Service))
+  const Problems = ingress.Problems.filter(({ Service, Hosts }) =>
+    Service === undefined ? Hosts?.every(host => Routes.some(({ Host }) => Host === host)) : own.includes(Service),
+  )
+  const Nodes = ingress.Nodes.map(node => ({ ...node, Problem: '' }))
+  return { ...ofDeployer(ingress, objects, scope), Routes, Problems, Nodes }
 }

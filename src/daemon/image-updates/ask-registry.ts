@@ -24,6 +24,7 @@ export async function askRegistry(
   return repositories.reading(image, registryAuth || undefined, signal, async client => {
     if (topic === 'tags') return versionTags(client, signal)
     if (topic === 'digest') return [await digestOf(client, image.tag ?? 'latest', signal)]
+    if (topic === 'created') return createdOf(client, image.digest ?? '', signal)
     return manifestsOf(client, image.digest ?? '', signal)
   })
 }
@@ -62,4 +63,17 @@ async function manifestsOf(client: RepositoryClient, digest: string, signal: Abo
     )
     .sort()
     .slice(0, MANIFESTS_MAX)
+}
+
+/** The images of an index are built together, so the first one for Linux stands for all. */
+async function createdOf(client: RepositoryClient, digest: string, signal: AbortSignal): Promise<readonly string[]> {
+  const read = async (wanted: string) => {
+    const { bytes, mediaType } = await client.manifest(wanted, signal)
+    return parseManifest(bytes, mediaType)
+  }
+  const top = await read(digest)
+  const first = top.kind === 'index' ? top.manifests.find(({ platform }) => platform?.os === 'linux') : undefined
+  const manifest = first === undefined ? top : await read(first.digest)
+  if (manifest.kind === 'index') return []
+  return [parseImageConfig(await client.smallBlob(manifest.config.digest, CONFIG_BYTES_MAX, signal)).created ?? '']
 }

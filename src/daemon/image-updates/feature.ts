@@ -4,24 +4,37 @@ import { versionNeeded } from '../../api/swarm/capability.ts'
 import { writtenName } from '../../api/swarm/image-policy.ts'
 import type { ImageUpdateStatus, SeenImage } from '../../api/swarm/image-updates.ts'
 import { ShoalError } from '../../base/errors.ts'
-import { ruledRoute, VIEWER } from '../../http/access/route-rules.ts'
+import { deployerControl } from '../../http/access/deployer-control.ts'
+import { ruledRoute, scoped, VIEWER } from '../../http/access/route-rules.ts'
 import { timeText } from '../../http/convert/json-value.ts'
+import { scopeOf } from '../../http/server/caller.ts'
 import { json } from '../../http/server/reply.ts'
 import { managerCaller } from '../api/call-manager.ts'
 import type { FeatureApi, FeatureParts } from '../feature.ts'
 
 /** The list of services with the label `shoal.update`. answer-questions.ts is the daemon's part in their checks. */
-export function imageUpdates({ swarm }: Pick<FeatureParts, 'swarm'>): FeatureApi {
+export function imageUpdates({ swarm, control }: Pick<FeatureParts, 'swarm' | 'control'>): FeatureApi {
   const message = `image updates need ${versionNeeded('update-labels')} on all managers: upgrade them`
   const call = managerCaller(swarm, () => new ShoalError('not-implemented', 'managers-outdated', message))
-  const list = ruledRoute('GET', '/shoal/image-updates', VIEWER, async ({ signal }) =>
-    json((await call(IMAGE_UPDATES_RPC.list, {}, signal)).services.map(toJson)),
-  )
+  const list = ruledRoute('GET', '/shoal/image-updates', scoped(VIEWER), async request => {
+    const [scope, { signal }] = [scopeOf(request), request]
+    const { services } = await call(IMAGE_UPDATES_RPC.list, {}, signal)
+    const own = scope && (await deployerControl(control, scope).list('service', {}, signal))
+    return json(services.filter(({ serviceId }) => own?.some(({ id }) => id === serviceId) ?? true).map(toJson))
+  })
   return { routes: [list] }
 }
 
-function toJson({ serviceId, service, policy, watch, checkedAtMs, dueAtMs }: ImageUpdateStatus): ImageUpdateJson {
-  const { image = '', offered = [], skipped = [], problem = '' } = watch ?? {}
+function toJson({
+  serviceId,
+  service,
+  policy,
+  watch,
+  checkedAtMs,
+  dueAtMs,
+  waitsFor,
+}: ImageUpdateStatus): ImageUpdateJson {
+  const { image = '', offered = [], skipped = [], outdated = [], problem = '' } = watch ?? {}
   const nameOf = ({ tag, digest }: SeenImage): string => `${writtenName(image)}:${tag}@${digest}`
   return {
     ServiceID: serviceId,
@@ -32,6 +45,8 @@ function toJson({ serviceId, service, policy, watch, checkedAtMs, dueAtMs }: Ima
     Skipped: skipped.map(nameOf),
     ...(checkedAtMs > 0 && { CheckedAt: timeText(checkedAtMs) }),
     ...(dueAtMs > 0 && { DueAt: timeText(dueAtMs) }),
+    ...(waitsFor !== '' && { WaitsFor: waitsFor }),
+    ...(outdated.length > 0 && { Outdated: outdated }),
     ...(problem !== '' && { Problem: problem }),
   }
 }

@@ -2,7 +2,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { isIP, type AddressInfo } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { KEY_PROTOCOL_PREFIX, PUBLIC_PATH, SOCKET_PROTOCOL } from '../../api/dashboard/access.ts'
-import { SIGN_ON_PATH, TUNNELLED_H2C } from '../../api/engine/access-json.ts'
+import { SIGN_ON_PATH, TOKEN_PREFIX, TUNNELLED_H2C } from '../../api/engine/access-json.ts'
 import { messageOf, ShoalError, type ErrorKind } from '../../base/errors.ts'
 import { PageFiles, pageFileAt } from './page-files.ts'
 import { SECURITY_HEADERS } from './security-headers.ts'
@@ -45,6 +45,8 @@ export interface Access {
   readonly status: number
   /** Absent: refused. */
   readonly visitor?: Pick<Visitor, 'name' | 'role'>
+  /** The request had a token that is not valid. */
+  readonly token?: { readonly name: string | undefined }
 }
 
 /** Serves the dashboard's page, and passes the requests of its sessions to the API. */
@@ -108,7 +110,8 @@ export class Gate implements AsyncDisposable {
       if (response.headersSent) return void response.destroy()
       const { kind, code } = error instanceof ShoalError ? error : { kind: 'unknown' as const, code: undefined }
       const status = code === 'foreign-host' ? MISDIRECTED : (STATUS[kind] ?? 502)
-      if (kind === 'unauthenticated' || kind === 'permission-denied') this.#report(incoming, { status })
+      if (kind === 'unauthenticated' || kind === 'permission-denied')
+        this.#report(incoming, { status, ...this.#tokenIn(incoming) })
       if (kind === 'unauthenticated') response.setHeader('WWW-Authenticate', 'Bearer')
       // Closes the connection, so that the rest of a refused body is not read.
       response.setHeader('Connection', 'close')
@@ -146,7 +149,7 @@ export class Gate implements AsyncDisposable {
     const protocols = isWebSocket ? (headers['sec-websocket-protocol'] ?? '').split(',').map(each => each.trim()) : []
     const key =
       protocols.find(each => each.startsWith(KEY_PROTOCOL_PREFIX))?.slice(KEY_PROTOCOL_PREFIX.length) ??
-      /^Bearer (\S+)$/i.exec(headers.authorization ?? '')?.[1]
+      bearerIn(headers)
     const visitor = key === undefined ? undefined : this.#parts.sessions.find(key)
     if (visitor === undefined) throw notSignedIn(headers)
     if (headers.upgrade === TUNNELLED_H2C) headers.upgrade = 'h2c'
@@ -169,6 +172,13 @@ export class Gate implements AsyncDisposable {
     await passPublic(incoming, response, this.#addressOf(incoming))
   }
 
+  #tokenIn({ headers }: IncomingMessage): Pick<Access, 'token'> {
+    const token = bearerIn(headers)
+    return token?.startsWith(TOKEN_PREFIX) === true
+      ? { token: { name: this.#parts.sessions.nameOfToken?.(token) } }
+      : {}
+  }
+
   #report(incoming: IncomingMessage, access: Omit<Access, 'address'>): void {
     this.#parts.onAccess?.({ ...access, address: this.#addressOf(incoming) })
   }
@@ -177,6 +187,10 @@ export class Gate implements AsyncDisposable {
     const address = String(this.#parts.isBehindIngress === true ? headers['x-real-ip'] : socket.remoteAddress)
     return isIP(address) === 0 ? '' : address
   }
+}
+
+function bearerIn({ authorization = '' }: IncomingMessage['headers']): string | undefined {
+  return /^Bearer (\S+)$/i.exec(authorization)?.[1]
 }
 
 function notSignedIn({ authorization, 'sec-fetch-site': site }: IncomingMessage['headers']): ShoalError {

@@ -18,4 +18,6 @@ export interface Sessions {
   open(token: string): Session | undefined
   /** Undefined for a key that is not valid. */
   find(key: string): Visitor | undefined
+  /** The name of a token that has expired or was revoked, as far as it is known. */
+  nameOfToken?(token: string): string | undefined
 }

@@ -9,6 +9,7 @@ import type { Sessions, Visitor } from './sessions.ts'
 
 /** Open connections look at the wall clock at least so often: it may jump, and timers have a limit. */
 const EXPIRY_REVIEW_MS = 60_000
+const TOKEN_NAMES_MAX = 10_000
 
 interface Known {
   readonly key: Uint8Array
@@ -21,6 +22,8 @@ interface Known {
 export class TeamSessions implements Sessions {
   readonly #clock: Clock
   readonly #reviews = new Set<() => void>()
+  /** By digest. Revoked tokens stay, for the audit log. */
+  readonly #tokenNames = new Map<string, string>()
   #known: Known | undefined
 
   constructor(clock: Clock) {
@@ -33,6 +36,8 @@ export class TeamSessions implements Sessions {
    */
   use(state: AccessState | undefined): void {
     this.#known = state && knownOf(state)
+    if (this.#tokenNames.size > TOKEN_NAMES_MAX) this.#tokenNames.clear()
+    for (const [digest, { name }] of this.#known?.tokens ?? []) this.#tokenNames.set(digest, name)
     for (const review of [...this.#reviews]) review()
   }
 
@@ -51,6 +56,10 @@ export class TeamSessions implements Sessions {
     const { name, role, stacks } = grant
     const isToken = key.startsWith(TOKEN_PREFIX) || role === 'deployer'
     return { name, role, stacks, isToken, onEnd: end => this.#watch(key, end) }
+  }
+
+  nameOfToken(token: string): string | undefined {
+    return this.#tokenNames.get(sha256Hex(token))
   }
 
   #grantOf(text: string): Grant | undefined {

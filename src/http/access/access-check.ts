@@ -17,6 +17,10 @@ export type RecordCall = (entry: Omit<AuditEntry, 'Time'>) => void
 
 /** Applies the rules to each call, and records changes and refusals. */
 export function createAccessCheck(record: RecordCall, rules = ROUTE_RULES): AccessCheck {
+  // A deployer is refused by the handler, also at a plan or a read, which are not recorded otherwise.
+  const recordRefusal: RecordCall = entry => {
+    if (entry.Status === 403) record(entry)
+  }
   return (call, handle) => {
     const { role } = call.caller
     const rule = rules[call.route] ?? { role: 'admin', action: call.route }
@@ -25,7 +29,7 @@ export function createAccessCheck(record: RecordCall, rules = ROUTE_RULES): Acce
       throw refusal(call, what, needed)
     }
     if (rule.role === 'anyone' || (role === 'deployer' && rule.isScoped === true))
-      return rule.action === undefined || isPlan(call) ? handle() : recorded(call, rule, handle, record)
+      return recorded(call, rule, handle, rule.action === undefined || isPlan(call) ? recordRefusal : record)
     if (role === undefined) return refuse(call.route, rule.role)
     if (role === 'deployer' || ROLES.indexOf(role) < ROLES.indexOf(rule.role)) {
       // The docker CLI tries the next kind of object after an error with the words "not supported".

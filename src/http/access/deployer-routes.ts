@@ -1,5 +1,5 @@
 import type { ContainerInspectResponse } from '../../api/engine/engine-json.ts'
-import { outOfScope, type StackScope } from '../../api/swarm/stack-scope.ts'
+import { checkInScope, outOfScope, type StackScope } from '../../api/swarm/stack-scope.ts'
 import type { Clock } from '../../base/clock.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { Random } from '../../base/random.ts'
@@ -66,11 +66,15 @@ function routesOver({ control, clock, random }: DeployerParts): readonly Route[]
   ]
 }
 
-/** Routes whose ordinary answer is cut down. */
+/** Routes whose ordinary answer is checked or cut down. */
 const NARROWED: Readonly<
   Record<string, (request: ApiRequest, handler: Handler, control: ControlBackend) => Promise<Reply>>
 > = {
   'GET /info': async (request, handler) => json(views.DEPLOYER_INFO(await bodyOf(await handler(request)))),
+  'GET /shoal/stacks/{name}/file': async (request, handler) => {
+    checkInScope(scopeOf(request) ?? [], request.params['name'])
+    return handler(request)
+  },
   'GET /containers/{id}/json': async (request, handler, control) => {
     const container = (await bodyOf(await handler(request))) as ContainerInspectResponse | undefined
     const taskId = container?.Config?.Labels?.[TASK_LABEL]

@@ -91,7 +91,7 @@ export const ROUTE_RULES: Readonly<Record<string, RouteRule>> = {
   'GET /shoal/stacks/{name}': scoped(ADMIN),
   'GET /shoal/stacks/{name}/revisions': scoped(ADMIN),
   'GET /shoal/stacks/{name}/diff': scoped(ADMIN),
-  'GET /shoal/stacks/{name}/file': ADMIN,
+  'GET /shoal/stacks/{name}/file': scoped(ADMIN),
   'POST /shoal/stacks/{name}/file': admin('stack deploy'),
   'POST /shoal/stacks/{name}/plan': scoped(ADMIN),
   'POST /shoal/stacks/{name}/deploy': scoped(admin('stack deploy')),

@@ -89,7 +89,10 @@ test('the stock docker CLI deploys and removes a stack with it', async () => {
 })
 
 test('nothing of another stack or of the hosts is read or changed', async () => {
-  assert.match(await shoal(1, 'up', '-f', 'bind.yaml'), /may not do this:\n.*not bind.*\n.*not 22/)
+  assert.match(
+    await shoal(1, 'up', '-f', 'bind.yaml'),
+    /^a deployer may not do this:\nbind.yaml:1:\d+: services.web.volumes: not bind.*\n.*web.ports: not 22/m,
+  )
   assert.match(await shoal(1, 'up', '-p', 'bank', '-f', 'plain.yaml'), /no access to the stack bank/)
   await shoal(1, 'stack', 'rm', 'bank')
   const task = await admin('service', 'ps', '-q', 'bank_vault')
@@ -105,6 +108,21 @@ test('nothing of another stack or of the hosts is read or changed', async () => 
   for (const path of objects) assert.match(await curl(path), / 404$/, path)
   for (const path of ['/swarm', '/events', '/shoal/tokens', '/shoal/stacks/bank/file', '/volumes'])
     assert.match(await curl(path), / 403$/, path)
+})
+
+test('a deployer reads the running file, the image updates and the route checks of its own stack', async () => {
+  assert.match(await shoal(0, 'stack', 'config', '--running', 'shop'), /running specs of the stack shop/)
+  for (const service of ['shop_db', 'bank_vault'])
+    await admin('service', 'update', '-d', '--label-add', 'shoal.update=notify', '--image', '127.0.0.1:9/app', service)
+  assert.match(await shoal(0, 'service', 'updates'), /^(?![^]*bank)[^]*shop_db/)
+  assert.match(await shoal(0, 'ingress', 'check'), /^(?![^]*shoal\.example)[^]*Nothing is wrong/)
+})
+
+test('a new token lists the stacks that its pattern admits, and an open stream says why it ends', async () => {
+  const created = await run(SHOAL, ['-H', `unix://${lab.socket(1)}`, 'token', 'create', 'logs', '--stack', 'b*'])
+  assert.match(created.stderr, /These exist now: bank/)
+  const variables = { SHOAL_TOKEN: await admin('token', 'create', 'short', '--role', 'viewer', '--for', '15s') }
+  assert.match(await job.run(1, [SHOAL, 'events'], variables), /connection to the daemon was closed.*token has expired/)
 })
 
 test('a token goes to no other kind of address', async () => {
@@ -150,6 +168,15 @@ test('the audit log names the token, whose value is in no log and on no disk', a
   )
   assert.ok(entries.includes('ci deployer token stack deploy shop 200'), entries.join('\n'))
   assert.ok(entries.includes('ci deployer token stack remove bank 403'), entries.join('\n'))
+  for (const entry of [
+    'ci deployer token POST /shoal/stacks/{name}/plan shop 403',
+    'brief viewer token token sign-in',
+    'ci viewer token token sign-in',
+  ])
+    assert.ok(
+      entries.some(each => each.startsWith(entry)),
+      entry,
+    )
   for (const host of [1, 2]) {
     const found = await lab.lab('exec', String(host), 'grep', '-rlsF', '-D', 'skip', token, `${lab.folder}/h${host}`)
     assert.equal(found.stdout, '')

@@ -79,11 +79,11 @@ test('a missing file removes nothing, and submodules, LFS and huge trees are ref
   const tasks = await world.tasks('odd')
   const reason = async (commit: string) => (await world.reaches('odd', 'failed', commit)).Reason
   assert.match(await reason(repository.push('Gone', { 'app/compose.yaml': null, 'app/x': '' })), /no Compose file/)
-  const lfs = { 'app/compose.yaml': sleeperFile(), '.gitattributes': '*.bin filter=lfs\n', 'big.bin': 'pointer' }
+  const lfs = { 'app/compose.yaml': sleeperFile(), '.gitattributes': '*.bin filter=lfs\n', 'app/big.bin': 'pointer' }
   repository.save(lfs)
-  mkdirSync(join(repository.clone, 'theme'))
-  repository.git('update-index', '--add', '--cacheinfo', `160000,${good},theme`)
-  assert.match(await reason(repository.push('Parts')), /not fetched: big.bin, theme.*--allow-incomplete/)
+  mkdirSync(join(repository.clone, 'app/theme'))
+  repository.git('update-index', '--add', '--cacheinfo', `160000,${good},app/theme`)
+  assert.match(await reason(repository.push('Parts')), /not fetched: app.big.bin, app.theme.*--allow-incomplete/)
   await world.follow('odd', `${repository.https}#:app`, '--allow-incomplete')
   await world.reaches('odd', 'synced')
   const zeros = repository.git('hash-object', '-w', await sparseFile(join(world.lab.folder, 'zeros')))
@@ -185,6 +185,7 @@ test("webhooks need each forge's proof, and an unknown stack is refused like a w
     const standard = createHmac('sha256', Buffer.from(key.slice(6), 'base64')).update(`id.1700000000.${body}`)
     return [
       [`X-Hub-Signature-256: sha256=${hex}`],
+      [`X-Hub-Signature: sha256=${hex}`],
       [`X-Gitea-Signature: ${hex}`],
       [`X-Forgejo-Signature: ${hex}`],
       [`X-Gitlab-Token: ${key}`],

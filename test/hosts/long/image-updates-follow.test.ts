@@ -48,4 +48,20 @@ test('an updated image is no drift, and neither a sync nor the next commit takes
     await inspect('{{with .Spec.TaskTemplate.ContainerSpec}}{{.Hostname}} {{.Image}}{{end}}'),
     /^second .*1\.4\.1@/,
   )
+
+  for (const label of ['"off"', '"=1.4.0"']) {
+    const file = fileWith('hostname: second')['compose.yaml'].replace('"~1.4"', label)
+    const { Reason } = await world.reaches('shop', 'unconfirmed', repository.push(label, { 'compose.yaml': file }))
+    assert.match(Reason, /back to an older version than image updates gave it/)
+  }
+  await world.shoal(0, ['stack', 'sync', '--wait', '--yes', 'shop'])
+  assert.match(await inspect('{{.Spec.TaskTemplate.ContainerSpec.Image}}'), /1\.4\.0@/)
+
+  await lab.ok(1, 'service', 'update', '-d', '--label-add', 'shoal.update=notify *', 'shop_app')
+  await push('2.0.0-alpine')
+  await lab.ok(1, 'service', 'update', '-d', '--image', `${REGISTRY}/app:1.4.1`, 'shop_app')
+  await eventually('the tag of another form is reported', LIMIT_MS, async () => {
+    assert.match(await world.shoal(0, ['service', 'updates']), /stuck[^]*has 2.0.0-alpine, but only tags of the form/)
+    return true
+  })
 })

@@ -197,6 +197,12 @@ test('an encrypted environment file means what the plain one does, in each forma
   assert.match(await faultsOf({ 'stack.yaml': stack, vars }, up()), /vars: A is a list or a mapping/)
 })
 
+test('an encrypted environment file warns of a "$$" that becomes "$"', { skip }, async () => {
+  const vars = encrypt(key, 'a.env', "# comment\nQUOTED='a$$b'\nPW=pa$$w0rd\n")
+  const { warnings } = await loadTexts({ 'stack.yaml': service('env_file: vars'), vars }, up())
+  assert.deepEqual(warnings, ['vars:2:1: "$$" in the value of PW becomes "$"; single quotes keep both'])
+})
+
 test(
   'the merged file has no decrypted value, wherever it went, and cannot be deployed by mistake',
   { skip },

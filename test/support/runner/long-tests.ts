@@ -109,6 +109,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/follow', 220, 'manager/follow src/daemon/follow src/cli/follow src/dashboard/page/views/follow.tsx'),
   row('long/follow-faults', 150, 'manager/follow src/daemon/follow src/cli/follow'),
   row('long/follow-guards', 150, 'src/daemon/follow src/cli/commands/up/deploy-checkout.ts'),
+  row('long/follow-unattended', 90, 'manager/follow src/daemon/follow src/cli/follow manager/control/deployer'),
   row('long/full-node', 40, 'agent src/daemon src/platform/storage src/node'),
   row('long/fuzz', 80, 'src/http src/base src/daemon/api agent/engine'),
   row('long/generated-builds', 120, 'agent/build agent/dockerfile src/api/buildkit'),

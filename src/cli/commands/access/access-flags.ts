@@ -1,4 +1,6 @@
 import type { GateJson } from '../../../api/engine/access-json.ts'
+import type { StackSummary } from '../../../api/engine/stack-json.ts'
+import { isInScope } from '../../../api/swarm/stack-scope.ts'
 import { parseDurationWithDaysNs } from '../../../base/duration.ts'
 import { printError, type CliContext } from '../../cli-context.ts'
 import { texts, type Flag } from '../../command/flag.ts'
@@ -42,4 +44,14 @@ export function tellIfClosed(context: CliContext, { Origin }: GateJson): string 
     'This manager knows of no HTTPS address for the cluster. Give it one: shoal swarm update --dashboard HOST',
   )
   return 'https://HOST'
+}
+
+/** A pattern that is meant for previews also matches other stacks whose names begin alike. */
+export async function tellMatchedStacks(context: CliContext, patterns: readonly string[]): Promise<void> {
+  const wildcards = patterns.filter(pattern => pattern.endsWith('*'))
+  if (wildcards.length === 0) return
+  const stacks = await context.api().get<readonly StackSummary[]>('/shoal/stacks')
+  const matched = stacks.map(({ Name }) => Name).filter(name => isInScope(wildcards, name))
+  const now = matched.length === 0 ? 'No such stack exists yet' : `These exist now: ${matched.join(', ')}`
+  printError(context, `${wildcards.join(', ')} admits every stack whose name begins so, not only previews. ${now}.`)
 }

@@ -6,7 +6,7 @@ import { text, toggle } from '../../command/flag.ts'
 import { forEach } from '../../command/for-each.ts'
 import { badUsage } from '../../command/parse.ts'
 import { FORMAT_HELP, renderList } from '../../output/list.ts'
-import { lifetime, listOf, STACK_FLAG, tellIfClosed } from './access-flags.ts'
+import { lifetime, listOf, STACK_FLAG, tellIfClosed, tellMatchedStacks } from './access-flags.ts'
 
 const PATH = '/shoal/tokens'
 
@@ -25,6 +25,7 @@ export const TOKEN_CREATE = command({
     print(context, token.Token)
     const rights = token.Role === 'deployer' ? `may deploy ${token.Stacks.join(', ')}` : `is ${token.Role}`
     printError(context, `Its holder ${rights} until ${token.ExpiresAt.slice(0, 16).replace('T', ' ')} UTC.`)
+    await tellMatchedStacks(context, token.Stacks)
     printError(context, `It is not shown again. Set it as SHOAL_TOKEN, with SHOAL_HOST=${tellIfClosed(context, token)}`)
   },
 })

@@ -5,7 +5,7 @@ import { text, texts, toggle } from '../../command/flag.ts'
 import { forEach } from '../../command/for-each.ts'
 import { badUsage } from '../../command/parse.ts'
 import { FORMAT_HELP, renderList } from '../../output/list.ts'
-import { lifetime, listOf, pairsOf, STACK_FLAG, tellIfClosed } from './access-flags.ts'
+import { lifetime, listOf, pairsOf, STACK_FLAG, tellIfClosed, tellMatchedStacks } from './access-flags.ts'
 
 const PATH = '/shoal/trusts'
 const ISSUERS = new Map([
@@ -36,6 +36,7 @@ export const TRUST_ADD = command({
     const trust = await context.api().post<TrustJson & GateJson>(PATH, request)
     const origin = tellIfClosed(context, trust)
     print(context, `Jobs of ${trust.Issuer} with ${claimsText(trust)} may deploy ${trust.Stacks.join(', ')}.`)
+    await tellMatchedStacks(context, trust.Stacks)
     print(context, `They need SHOAL_HOST=${origin}, and an OIDC token for the audience ${trust.Audience || origin}`)
   },
 })

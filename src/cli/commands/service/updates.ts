@@ -18,6 +18,7 @@ export const SERVICE_UPDATES = command({
         ...{ Service: each.Service, Policy: each.Policy, Image: each.Image, Problem: each.Problem ?? '' },
         NewerImage: each.Offered[0]?.Image ?? '',
         DueAt: each.DueAt ?? '',
+        WaitsFor: each.WaitsFor ?? '',
         Newer: short(each.Offered[0]?.Image ?? '').replace(/^[^@]*:(?=[^:]*@)/, ''),
         State: stateOf(each, nowMs),
         Checked: each.CheckedAt === undefined ? 'not yet' : `${humanDuration(nowMs - Date.parse(each.CheckedAt))} ago`,
@@ -32,7 +33,7 @@ export const SERVICE_UPDATES = command({
     ] as const
     print(context, renderList({ columns, rows }, flags))
     if (flags.format !== undefined) return
-    for (const { Service, Problem } of rows) if (Problem !== '') printError(context, `${Service}: ${Problem}`)
+    for (const each of services) for (const note of notesOf(each)) printError(context, `${each.Service}: ${note}`)
   },
 })
 
@@ -42,6 +43,14 @@ function stateOf({ Offered, Skipped, CheckedAt, DueAt, Problem }: ImageUpdateJso
   if (Offered.length > 0) return 'available'
   if (CheckedAt === undefined) return 'unknown'
   return Skipped.length > 0 ? `up to date, ${Skipped.length} skipped` : 'up to date'
+}
+
+function notesOf({ Problem, WaitsFor, Outdated }: ImageUpdateJson): readonly string[] {
+  return [
+    Problem,
+    WaitsFor && `The update waits for ${WaitsFor}.`,
+    Outdated && `Passed over, since built more than a year before the running image: ${Outdated.join(', ')}.`,
+  ].flatMap(note => note ?? [])
 }
 
 function short(image: string): string {

@@ -2,6 +2,7 @@ import type { ResolveImage } from '../../../compose/convert/pin-images.ts'
 import { projectFolder } from '../../../compose/load/load-stack.ts'
 import type { CliContext } from '../../cli-context.ts'
 import type { FlagValues } from '../../command/flag.ts'
+import { warnOfFollow } from '../../follow/follow-api.ts'
 import { buildImages } from '../../stack/build-images.ts'
 import { deployRequest, type DeployOptions } from '../../stack/deploy/deploy-to-shoal.ts'
 import { stackFiles } from '../../stack/load-for-command.ts'
@@ -9,6 +10,7 @@ import { withImageNames } from '../../stack/name-images.ts'
 import { pinRequest } from '../../stack/pin-request.ts'
 import { readProject } from '../../stack/project/read-project.ts'
 import { storeProject } from '../../stack/project/store-project.ts'
+import { withFilePlaces } from '../../stack/refusal-places.ts'
 import { planInTurn, replanning } from '../../up/take-turns.ts'
 import { readState } from '../../up/stack-state.ts'
 import { readStack, type FILE_FLAGS } from './stack-input.ts'
@@ -22,6 +24,7 @@ export async function buildAndDeploy(
 ): Promise<void> {
   const folder = projectFolder({ files: stackFiles(context, flags), folder: process.cwd() })
   const start = await readState(context, name)
+  await warnOfFollow(context, name)
   const stack = await readStack(context, name, flags, async model => {
     const project = await readProject(context, name, withImageNames(name, model), { folder, keepsMeanings: true })
     return storeProject(context, project)
@@ -31,5 +34,7 @@ export async function buildAndDeploy(
   await replanning(async () => {
     const { plan } = await planInTurn(context, name, request, start, options)
     await deployRequest(context, name, request, { ...options, planId: plan.ID })
+  }).catch((error: unknown) => {
+    throw withFilePlaces(error, name, stack.model)
   })
 }

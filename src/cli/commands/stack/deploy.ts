@@ -1,6 +1,7 @@
 import { ShoalError } from '../../../base/errors.ts'
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
+import { warnOfFollow } from '../../follow/follow-api.ts'
 import { tellUnbuilt } from '../../stack/build-images.ts'
 import { deployRequest } from '../../stack/deploy/deploy-to-shoal.ts'
 import { readPlan } from '../../stack/deploy/plan-file.ts'
@@ -8,6 +9,7 @@ import { keepsStacks, needStacks, stackServices } from '../../stack/deploy/stack
 import { watchStack } from '../../stack/deploy/watch-stack.ts'
 import { deployStack } from '../../stack/deploy/deploy-to-docker.ts'
 import { pinRequest } from '../../stack/pin-request.ts'
+import { withFilePlaces } from '../../stack/refusal-places.ts'
 import {
   checkedName,
   DETACH_FLAG,
@@ -64,7 +66,12 @@ export const STACK_DEPLOY = command({
     if (options.rollbackOnFailure && !stack.isShoal) await needStacks(context)
     tellUnbuilt(context, stack.builds)
     const request = await pinRequest(context, name, stack, { ...options, resolveImage })
-    if (stack.isShoal) return deployRequest(context, name, request, options)
+    if (stack.isShoal) {
+      await warnOfFollow(context, name)
+      return deployRequest(context, name, request, options).catch((error: unknown) => {
+        throw withFilePlaces(error, name, stack.model)
+      })
+    }
     const before = options.wait ? await stackServices(context, name) : []
     await deployStack(context, name, request, options)
     const services = (request.Services ?? []).map(({ Name = '' }) => Name)

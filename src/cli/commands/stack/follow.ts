@@ -2,6 +2,7 @@ import type { FollowJson, FollowRequest, FollowResponse } from '../../../api/eng
 import { readGitSource } from '../../../api/swarm/git-source.ts'
 import { decodeText } from '../../../base/decode-text.ts'
 import { ShoalError } from '../../../base/errors.ts'
+import { poll } from '../../../base/poll.ts'
 import { askHidden, confirm } from '../../ask.ts'
 import { print, printError, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
@@ -14,6 +15,8 @@ import { CredentialStore, serverAddress } from '../../registry/credential-store.
 import { pathOf } from '../../stack/deploy/stack-services.ts'
 import { readStdin } from '../../stack/load-for-command.ts'
 
+const FIRST_CHECK = { intervalMs: 200, timeoutMs: 10_000 }
+
 const FLAGS = {
   'allow-incomplete': toggle('Also deploy commits with submodules or files of Git LFS, which are not fetched'),
   'ca-cert': text('Trust the authority in this file for the HTTPS of the repository', { value: 'file' }),
@@ -21,7 +24,7 @@ const FLAGS = {
   file: texts('Compose file or Dockerfile in the repository (default: compose.yaml)', { short: 'f', value: 'path' }),
   format: text('Output format: text or json'),
   host: texts('Serve a service under this host name', { value: '[service=]name[:port]' }),
-  interval: duration('Time between two looks at the branch (default 1m)'),
+  interval: duration('Polling interval (default 1m)'),
   'known-hosts': text('Pin the SSH host keys in this file, and not those that the server shows', { value: 'file' }),
   'new-host-key': toggle('Pin the SSH host keys that the server shows now, in place of the earlier ones'),
   'password-stdin': toggle('Read the password or token for HTTPS from standard input'),
@@ -45,8 +48,19 @@ export const STACK_FOLLOW = command({
     const request = { Repository: repository, ...optionsOf(flags), ...(await credentialsOf(context, flags)) }
     const answer = await askFollows<FollowResponse>(context, 'PUT', pathOf(stack, 'follow'), request)
     print(context, flags.format === 'json' ? JSON.stringify(answer) : instructionsOf(answer))
+    if (flags.format !== 'json') await warnIfUnreachable(context, answer)
   },
 })
+
+/** Waits for the leader's first poll. Its failure is only a warning: the key or the branch may be added later. */
+async function warnIfUnreachable(context: CliContext, { Stack, Checks }: FollowResponse): Promise<void> {
+  const checked = async (): Promise<FollowJson | undefined> => {
+    const follow = await askFollows<FollowJson>(context, 'GET', pathOf(Stack, 'follow'))
+    return follow.State !== 'pending' || follow.Checks > Checks ? follow : undefined
+  }
+  const follow = await poll(checked, { ...FIRST_CHECK, clock: context.clock, signal: context.signal })
+  if (follow?.State === 'unreachable') printError(context, `Warning: ${follow.Reason} ${follow.Remedy}`)
+}
 
 export const STACK_UNFOLLOW = command({
   usage: '[OPTIONS] STACK',

@@ -37,7 +37,9 @@ export async function readStack(
   name: string,
   flags: FlagValues<typeof FILE_FLAGS>,
   prepare?: (model: StackModel) => Promise<StackModel>,
-): Promise<ConvertedStack & { readonly isShoal: boolean; readonly builds: readonly StackBuild[] }> {
+): Promise<
+  ConvertedStack & { readonly isShoal: boolean; readonly builds: readonly StackBuild[]; readonly model: StackModel }
+> {
   const stack = checkedName(name)
   const loaded = await loadForCommand(context, flags)
   const isShoal = await keepsStacks(context)
@@ -49,6 +51,7 @@ export async function readStack(
   return {
     ...converted,
     isShoal,
+    model,
     builds: isShoal ? convertBuilds(scope) : [],
     request: { ...withPauseAfter(converted.request, flags['pause-after']), File: writeStack(model) },
   }

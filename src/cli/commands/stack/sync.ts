@@ -36,7 +36,7 @@ export const STACK_SYNC = command({
     // A later sync has taken the place of this one.
     if (follow.Answered > number && Deployed?.ID.startsWith(flags.commit?.trim().toLowerCase() ?? '') !== true)
       throw failure(`The stack ${stack} is at ${commitText(Deployed)}, and not at ${flags.commit}`)
-    if (Reason !== '') printError(context, `${Reason} ${Remedy}`)
+    if (Reason !== '') printError(context, `${Reason} ${Remedy}`.trim())
     print(context, `${stack} is at ${commitText(Deployed)}`)
   },
 })

@@ -2,8 +2,9 @@
 import { existsSync, realpathSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { Writable } from 'node:stream'
-import { OUTPUT_LENGTH_MAX, type CheckoutOrder } from '../../../api/swarm/follow-order.ts'
+import { ANY_COMPOSE_FILE, OUTPUT_LENGTH_MAX, type CheckoutOrder } from '../../../api/swarm/follow-order.ts'
 import type { SyncResult } from '../../../api/swarm/follow.ts'
+import { someNames } from '../../../api/swarm/trouble/new-trouble.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { maskValues } from '../../../base/mask-values.ts'
 import { composeVariables, findComposeFiles, findDockerfile } from '../../../compose/load/find-files.ts'
@@ -12,7 +13,8 @@ import { isWithin } from '../../../compose/project/local-tree.ts'
 import { printError, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { explainFileError } from '../../file-error.ts'
-import { explainFailure, missingImage, UNSET } from '../../follow/explain-failure.ts'
+import { readInputs, type CommitInputs } from '../../follow/commit-inputs.ts'
+import { explainFailure, missingImage, UNSET, UNSET_IN_VALUE } from '../../follow/explain-failure.ts'
 import { describeImage } from '../../registry/describe-image.ts'
 import { registryAuth } from '../../registry/pull-image.ts'
 import type { SopsFiles } from '../../../compose/sops/sops-files.ts'
@@ -30,6 +32,15 @@ const AUTH_VARIABLE = 'DOCKER_AUTH_CONFIG'
 const HINTS: Readonly<Record<string, string>> = {
   'ingress-off': 'For a followed stack: shoal swarm update --acme-directory letsencrypt',
 }
+
+/** What is known of a commit so far. It is part of the result also if the deployment fails. */
+interface Resolved {
+  readonly files: string[]
+  readonly digests: string[]
+}
+
+/** Ends `shoal up` for a commit that asks for the same as the last deployment. */
+class Unchanged extends Error {}
 
 export const DEPLOY_CHECKOUT = command({
   usage: '',
@@ -53,14 +64,16 @@ export const DEPLOY_CHECKOUT = command({
       sops,
       setExitCode: () => undefined,
     })
-    const result = await deploy(context, order).catch((thrown: unknown) => {
+    const resolved: Resolved = { files: [], digests: [] }
+    const result = await deploy(context, order, resolved).catch((thrown: unknown) => {
+      if (thrown instanceof Unchanged) return { isUnchanged: true }
       const error = isOutage(thrown) ? connectionLost(thrown) : thrown
       printError(context, explainFileError(error))
       if (error instanceof ShoalError && error.code in HINTS) printError(context, HINTS[error.code] ?? '')
       const failure = explainFailure(error)
       return { ...failure, reason: maskValues(failure.reason, sops.values) }
     })
-    given.stdout.write(JSON.stringify({ ...result, output: maskValues(output, sops.values).trimEnd() }))
+    given.stdout.write(JSON.stringify({ ...result, ...resolved, output: maskValues(output, sops.values).trimEnd() }))
   },
 })
 
@@ -69,7 +82,7 @@ function variablesOf({ commit }: CheckoutOrder): Readonly<Record<string, string>
   return { HOME: '/nonexistent', SHOAL_COMMIT: commit.id }
 }
 
-async function deploy(context: CliContext, order: CheckoutOrder): Promise<Partial<SyncResult>> {
+async function deploy(context: CliContext, order: CheckoutOrder, resolved: Resolved): Promise<Partial<SyncResult>> {
   const { commit, missingImage: image } = order
   // Spares the stack a deployment and a rollback for each attempt.
   if (image !== '' && (await describeImage(context, image, await registryAuth(context, image))) === undefined) {
@@ -79,15 +92,26 @@ async function deploy(context: CliContext, order: CheckoutOrder): Promise<Partia
   using cluster = await openCluster(context)
   const [flags, sops] = [flagsOf(order), sopsFilesOf(context)]
   const source = await sops.run(() => sourceOf(order, sops))
-  const { hasChanges, revision } = await up({ ...cluster, title: 'this cluster' }, source, flags, {
+  resolved.files.push(...source.files.map(file => relative(process.cwd(), file)))
+  const compare = (digest: string): void => {
+    resolved.digests.push(digest)
+    if (order.digests.includes(digest)) throw new Unchanged()
+  }
+  const { hasChanges, revision, orphans } = await up({ ...cluster, title: 'this cluster' }, source, flags, {
     commit: { ID: commit.id, Subject: commit.subject },
     variables: variablesOf(order),
-    check: model => {
-      refuseUnset(model)
-      refuseCredentials(order.stack, model)
+    check: async project => {
+      refuseUnset(project.model)
+      refuseCredentials(order.stack, project.model)
+      const inputs = await readInputs(project, order.tree, order.ageIdentity, context.signal)
+      refuseIncomplete(order, inputs)
+      compare(inputs.digest)
+      return request => compare(inputs.digestAfterBuild(request))
     },
   })
-  return hasChanges && flags['dry-run'] ? { outcome: 'planned' } : { outcome: 'synced', revision }
+  if (hasChanges && flags['dry-run']) return { outcome: 'planned' }
+  const reason = orphans.length === 0 ? '' : `No longer in the files, and left running: ${someNames(orphans)}.`
+  return { outcome: 'synced', revision, reason }
 }
 
 function flagsOf({ stack, source, registryAuth: auth }: CheckoutOrder): UpFlags {
@@ -116,19 +140,43 @@ function sourceOf(order: CheckoutOrder, sops: SopsFiles): Source {
   process.chdir(folder)
   const [here, variables] = [process.cwd(), variablesOf(order)]
   const settings = composeVariables(here, variables, source.envFiles, sops)
-  const [found] = findComposeFiles(here, settings).files
-  if (source.files.length > 0 || settings['COMPOSE_FILE'] || (found !== undefined && dirname(found) === here))
-    return findSource(here, variables, { ...source, sops })
+  if (source.files.length > 0 || settings['COMPOSE_FILE']) return findSource(here, variables, { ...source, sops })
+  const hasCompose = findComposeFiles(here).files.some(file => dirname(file) === here)
   const dockerfile = findDockerfile(here)
-  if (dockerfile === undefined)
+  if (!hasCompose && dockerfile === undefined)
     throw nothing(`no compose.yaml and no Dockerfile in ${relative(tree, here) || 'its top folder'}`)
-  return findSource(here, variables, { ...source, files: [dockerfile] })
+  const found = findSource(here, variables, { ...source, sops, files: hasCompose ? [] : [dockerfile ?? ''] })
+  refuseOtherFiles(order, found)
+  return found
+}
+
+/** A file that appears or vanishes changes what `shoal up` reads by default, and nobody is there to notice. */
+function refuseOtherFiles({ files }: CheckoutOrder, source: Source): void {
+  const found = source.files.map(file => relative(process.cwd(), file))
+  const isAny = files[0] === ANY_COMPOSE_FILE
+  if (files.length === 0 || (isAny ? !source.isDockerfile : found.join() === files.join())) return
+  const message =
+    `the stack is deployed from ${isAny ? 'a Compose file' : files.join(' and ')}, but this commit would be deployed ` +
+    `from ${found.join(' and ')}. If that is intended, repeat "shoal stack follow" with -f ${found.join(' -f ')}`
+  throw new ShoalError('failed-precondition', 'source-changed', message)
+}
+
+/** Submodules and files of Git LFS are not fetched. Those that only other stacks use do not matter. */
+function refuseIncomplete({ tree, unfetched }: CheckoutOrder, inputs: CommitInputs): void {
+  const needed = unfetched.filter(path => isWithin(process.cwd(), join(tree, path)) || inputs.uses(join(tree, path)))
+  if (needed.length === 0) return
+  const message =
+    `submodules and files of Git LFS are not fetched: ${someNames(needed).slice(0, 300)}. If the stack does not ` +
+    'need them, repeat "shoal stack follow" with --allow-incomplete'
+  throw new ShoalError('failed-precondition', 'checkout-incomplete', message)
 }
 
 /** Nobody reads the warning, and a `.env` that git ignores would blank every password. */
 function refuseUnset({ warnings }: StackModel): void {
   const unset = warnings.filter(warning => warning.includes(UNSET))
-  const remedy = 'A followed stack refuses that: commit the .env, encrypted, or write ${NAME:-} for an empty value'
+  const remedy = unset.some(warning => warning.includes(UNSET_IN_VALUE))
+    ? `A followed stack refuses that. Put a value that contains a "$", such as a password hash, in single quotes`
+    : 'A followed stack refuses that: commit the .env, encrypted, or write ${NAME:-} for an empty value'
   if (unset.length > 0) throw new ShoalError('invalid-argument', 'bad-stack-file', [...unset, remedy].join('\n'))
 }
 

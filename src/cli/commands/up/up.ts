@@ -1,14 +1,15 @@
 import { relative } from 'node:path'
 import type { SystemInfo } from '../../../api/engine/engine-json.ts'
 import type { HttpIngress } from '../../../api/engine/ingress-json.ts'
-import type { StackCommit } from '../../../api/engine/stack-json.ts'
+import type { StackCommit, StackRequest } from '../../../api/engine/stack-json.ts'
 import type { Service } from '../../../api/engine/swarm-json.ts'
 import { abortable } from '../../../base/abort.ts'
 import type { LoadOptions } from '../../../compose/load/load-stack.ts'
-import type { StackModel } from '../../../compose/model.ts'
+import type { Project } from '../../../compose/project/adapt-project.ts'
 import { print, printError, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { badUsage } from '../../command/parse.ts'
+import { warnOfFollow } from '../../follow/follow-api.ts'
 import { needStacks, stackServices } from '../../stack/deploy/stack-services.ts'
 import { withImageNames } from '../../stack/name-images.ts'
 import { withPauseAfter } from '../../stack/pause-after.ts'
@@ -16,6 +17,7 @@ import { loadMaybePreview } from '../../stack/preview/load-preview.ts'
 import { readPreviewFlags } from '../../stack/preview/preview-flags.ts'
 import { readProject } from '../../stack/project/read-project.ts'
 import { secretCommands } from '../../stack/project/secret-commands.ts'
+import { withFilePlaces } from '../../stack/refusal-places.ts'
 import { sopsFilesOf } from '../../stack/sops-files.ts'
 import { authorityLabels } from '../../swarm/http-settings.ts'
 import { hostOf, tellAddresses } from '../../up/addresses.ts'
@@ -24,6 +26,7 @@ import { changedContext, openCluster, type Cluster } from '../../up/choose-clust
 import { findSource, type Source } from '../../up/find-source.ts'
 import { withHostNames } from '../../up/host-names.ts'
 import { awaitCertificates, prepareIngress, readIngress } from '../../up/ingress.ts'
+import { stateText } from '../../up/last-word.ts'
 import { loadOptionsOf, loadSource } from '../../up/load-source.ts'
 import { makeRequest } from '../../up/make-request.ts'
 import { connectionLost, isOutage, reconnecting } from '../../up/reconnect.ts'
@@ -44,7 +47,8 @@ export interface Checkout {
   readonly commit: StackCommit
   /** The files read these, and not the command's own. */
   readonly variables: CliContext['environment']
-  readonly check: (model: StackModel) => void
+  /** Runs before the builds, and its result after them. Either may end the deployment by an error. */
+  readonly check: (project: Project) => Promise<(built: StackRequest) => void>
 }
 
 export const UP = command({
@@ -70,7 +74,7 @@ export const UP = command({
           given,
           '\nInterrupted. The cluster goes on with what it has received; run the command again to finish.',
         )
-      throw isOutage(error) ? connectionLost(error) : withConflictRemedy(error)
+      throw isOutage(error) ? connectionLost(error) : error
     }
   },
 })
@@ -89,9 +93,10 @@ export async function up(cluster: Cluster, source: Source, flags: UpFlags, check
       readProject(context, stack, withImageNames(stack, model), { ...source, mayBind }),
       readIngress(context),
       context.api().get<SystemInfo>('/info'),
+      checkout === undefined && !isPreview ? warnOfFollow(context, stack) : undefined,
     ]),
   )
-  checkout?.check(project.model)
+  const checkBuilt = await checkout?.check(project)
   const mayAsk = !flags.yes && !isPreview
   await prepareIngress(context, model, ingress, {
     authority: flags['acme-directory'],
@@ -106,14 +111,18 @@ export async function up(cluster: Cluster, source: Source, flags: UpFlags, check
     push: flags.push && !flags['dry-run'],
     publishesExposed: source.isDockerfile && !isPreview,
   })
+  checkBuilt?.(made)
   const request = { ...withPauseAfter(made, flags['pause-after']), ...(checkout && { Commit: checkout.commit }) }
   const outcome = await rollOut(context, stack, request, start, {
     ...common,
     prune: flags.prune || flags['remove-orphans'] || isPreview,
     isAgreed: flags.yes || isPreview,
+    mayDowngrade: flags.pull,
     isDryRun: flags['dry-run'],
     wait: !flags.detach,
     rollback: !flags['no-rollback'],
+  }).catch((error: unknown) => {
+    throw withFilePlaces(withConflictRemedy(error, stack), stack, model)
   })
   if (!flags['dry-run']) await tellOutcome(cluster, stack, outcome, { ...start, ingress, info }, flags)
   else if (outcome.hasChanges) context.setExitCode(EXIT_CHANGES)
@@ -152,7 +161,7 @@ async function tellOutcome(
 ): Promise<void> {
   const { context, endpoint, unselected } = cluster
   const [services, ingress] =
-    outcome.isIdle && flags['acme-directory'] === undefined
+    outcome.isIdle && flags['acme-directory'] === undefined && start.services.every(isSteady)
       ? [start.services, start.ingress]
       : await reconnecting(context, async () =>
           Promise.all([
@@ -163,10 +172,19 @@ async function tellOutcome(
   const isNew = ({ ID, Version }: Service): boolean =>
     !start.services.some(old => old.ID === ID && old.Version?.Index === Version?.Index)
   if (!flags.detach) await reconnecting(context, async () => tellUnnamedVolumes(context, services.filter(isNew)))
-  const changed = flags.detach ? 'is being deployed' : 'is up'
-  const state = outcome.paused.length > 0 ? 'is paused' : outcome.isIdle ? 'is up to date' : changed
-  print(context, `${stack} ${state} (revision ${outcome.revision})`)
+  const servers = [
+    ...ingress.Routes.map(route => route.Service),
+    ...services.flatMap(({ Spec }) => (Spec?.EndpointSpec?.Ports?.length ? (Spec.Name ?? '') : [])),
+  ]
+  const { text, isDown } = stateText(outcome, services, { hasWaited: !flags.detach, servers })
+  print(context, `${stack} ${text} (revision ${outcome.revision})`)
+  if (isDown && !flags.detach) context.setExitCode(1)
   tellAddresses(context, services, ingress, hostOf(endpoint, start.info.Swarm?.NodeAddr ?? ''))
   if (unselected !== undefined && outcome.hasChanges)
     printError(context, `To send all other commands to this cluster too: shoal context use ${unselected}`)
+}
+
+/** Whether waiting for a service changes nothing, so that it need not be read again. */
+function isSteady({ ServiceStatus: tasks, UpdateStatus: update }: Service): boolean {
+  return tasks?.RunningTasks === tasks?.DesiredTasks && (update?.State ?? 'completed').endsWith('completed')
 }

@@ -1,0 +1,32 @@
+import { messageOf, ShoalError } from '../../base/errors.ts'
+import { keyText, placeText } from '../../compose/convert/scope.ts'
+import type { StackModel } from '../../compose/model.ts'
+
+/** The keys of a Compose file for the fields of a service that the managers refuse to a deployer. */
+const KEYS: Readonly<Record<string, string>> = {
+  mounts: 'volumes',
+  endpoint: 'ports',
+  capabilityAdd: 'cap_add',
+  logDriver: 'logging',
+  privileges: 'security_opt',
+  pidMode: 'pid',
+  ipcMode: 'ipc',
+  utsMode: 'uts',
+  cgroupnsMode: 'cgroup',
+  deviceRequests: 'gpus',
+  annotations: 'deploy.labels',
+  resources: 'deploy.resources',
+}
+const FAULT = /^service (\S+): ([a-z]\w*)(?:\.[\w.]+)?(:| needs an admin)/gm
+
+/** Rewrites the managers' refusal of a deployer, which names fields of the API, with the keys and lines of the file. */
+export function withFilePlaces(error: unknown, stack: string, model: Pick<StackModel, 'placeOf'>): unknown {
+  if (!(error instanceof ShoalError) || !error.message.includes('a deployer may not')) return error
+  const message = messageOf(error).replace(FAULT, (line, service: string, field: string, rest: string) => {
+    const key = KEYS[field] ?? field.replace(/[A-Z]/g, letter => `_${letter.toLowerCase()}`)
+    const path = ['services', service.slice(stack.length + 1), ...key.split('.')]
+    const detail = rest === ':' || !line.includes('.') ? rest : `: ${line.slice(line.indexOf(field))}`
+    return `${placeText(model, path)}${keyText(path)}${detail}`
+  })
+  return new ShoalError(error.kind, error.code, message, { cause: error })
+}
