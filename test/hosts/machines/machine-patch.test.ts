@@ -180,7 +180,7 @@ test('a failed installation puts the node back and stops; so do a lost repositor
 
   await docker('service create -qd --no-resolve-image --name big --reserve-memory 1000g busybox true')
   await eventually('the trouble', WAIT_MS, () => machines.sh(MANAGER, '! shoal status'), 2_000)
-  assert.match(await refusal(), /has troubles:\n +1 task of big is pending \(tasks-pending\/\w+\)/)
+  assert.match(await refusal(), /has troubles:\n +1 task of big is pending.* \(tasks-pending\/\w+\)/)
   assert.equal((await user.shoal('machine', 'patch', '--ignore', 'pending')).status, 125)
   assert.match(await patch([], '--ignore', 'tasks-pending', 'm3'), /m3 +plan +1 update \(tool\)[^]*m3 +patch +done/)
   assert.equal(await machines.sh(OTHER, 'dpkg --audit'), '')

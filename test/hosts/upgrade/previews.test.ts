@@ -61,6 +61,8 @@ test('an upgraded manager can go back to 0.1.0 while the cluster uses nothing th
 
 test('previews work once all managers are upgraded, and the first says that it ends the way back', async () => {
   await upgrade(2)
+  // Only the first attempt that stores a preview gets the warning, so the cluster must have its leader.
+  await untilSaid(1, 0, /^$/, 'token', 'ls', '-q')
   const said = /shop-1 is up[^]*WARNING: with this change, the cluster's managers need Shoal 0\.2\.0 or later/
   await untilSaid(1, 0, said, 'up', '-f', file(), '--preview', '1')
   assert.equal((await lab.shoal(2, 'token', 'create', 'ci', '--stack', 'shop')).stderr.includes('downgrade'), false)

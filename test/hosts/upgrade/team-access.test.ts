@@ -81,6 +81,7 @@ test('with one manager of 0.1.0 all links work at both, and tokens are refused',
 
 test('after the upgrade they work beside tokens, until all invitations are revoked', async () => {
   await upgrade(2)
+  await eventually('a leader', SOON_MS, () => shoalOk(lab, 1, 'token', 'ls'))
   const created = await eventually('a token', SOON_MS, async () => {
     const output = await lab.shoal(1, 'token', 'create', 'ci', '--stack', 'shop')
     assert.equal(output.status, 0, output.stderr)
