@@ -39,6 +39,7 @@ export class ApiClient {
   readonly #find: () => Promise<Endpoint>
   readonly #onWarning: ((text: string) => void) | undefined
   #found: Promise<Transport> | undefined
+  #hasWarnedOfStale = false
   /** Set for a client of another API version, which shares the connections of its origin. */
   #derived: { readonly origin: ApiClient; readonly prefix: string } | undefined
 
@@ -91,6 +92,13 @@ export class ApiClient {
       throw apiError(response.statusCode ?? 500, await readAll(response), transport.endpoint, path)
     const warning = response.headers[WARNING_HEADER]
     if (typeof warning === 'string') this.#onWarning?.(warning)
+    const staleSeconds = response.headers['shoal-stale']
+    if (typeof staleSeconds === 'string' && !this.#hasWarnedOfStale) {
+      this.#hasWarnedOfStale = true
+      this.#onWarning?.(
+        `the cluster has no leader, so this is the state of ${staleSeconds} s ago or earlier; see "shoal status"`,
+      )
+    }
     return response
   }
 

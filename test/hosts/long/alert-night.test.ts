@@ -176,6 +176,7 @@ async function play(): Promise<void> {
 }
 
 async function checkWithoutQuorum(): Promise<void> {
+  assert.match((await lab.shoal(SURVIVOR, 'service', 'ls')).stderr, /^WARNING: the cluster has no leader, .* \d+ s ago/)
   const logs = await lab.shoal(SURVIVOR, 'service', 'logs', 'api')
   assert.match(logs.stdout, /^api\.1\.\w+@h3 .* login with/m)
   assert.match(logs.stderr, /only the tasks on this node are shown/)

@@ -20,7 +20,7 @@ const SECONDS_OFF = 30
 export const LONG_TESTS: readonly LongTest[] = [
   row('long/adopt', 165, 'src/machine/adopt agent/network agent/engine/volume'),
   row('long/alert-channels', 210, 'src/daemon/alerts src/cli/commands/alert manager/alerts'),
-  row('long/alert-night', 340, 'manager/alerts manager/troubles src/daemon/alerts'),
+  row('long/alert-night', 410, 'manager/alerts manager/troubles src/daemon/alerts'),
   row('long/alert-simulation', 170, 'manager/alerts manager/troubles'),
   row('long/apps', 40, 'src/compose src/cli/stack manager/stack'),
   row('long/attachable', 40, 'manager/network-attacher.ts agent/network manager/allocator agent/engine/container'),
