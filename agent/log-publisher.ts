@@ -85,14 +85,18 @@ export class LogPublisher {
     const errors: string[] = []
     const read = (manager: TaskManager, isNew: boolean): void => {
       const { task } = manager
-      if (
-        started.has(task.id) ||
-        !isSelected(task, this.#nodeId, selector) ||
-        !isAtLeast(manager.status.state, 'running')
-      )
-        return
+      const { state } = manager.status
+      // A task that awaits its health check has output already. That is read if the task was there before the reader.
+      const isReadable = isAtLeast(state, isNew ? 'running' : 'starting')
+      if (started.has(task.id) || !isSelected(task, this.#nodeId, selector) || !isReadable) return
       started.add(task.id)
       const reading = this.#readTask(manager, isNew ? forNewTask(subscription) : subscription, pipe, signal)
+        .then(hasLines => {
+          if (hasLines || state !== 'starting' || !isFollowing || signal.aborted) return
+          // Its container had not started yet, so the task is read again once it runs.
+          started.delete(task.id)
+          read(manager, true)
+        })
         .catch((error: unknown) => {
           if (!signal.aborted) errors.push(`${task.annotations?.name ?? task.id}: ${messageOf(error)}`)
         })
@@ -108,17 +112,21 @@ export class LogPublisher {
     pipe.close()
   }
 
+  /** @returns whether the task had any lines */
   async #readTask(
     manager: TaskManager,
     subscription: SubscriptionMessage,
     pipe: Pipe<Uint8Array>,
     signal: AbortSignal,
-  ): Promise<void> {
+  ): Promise<boolean> {
     const { task } = manager
+    let hasLines = false
     const context = { serviceId: task.serviceId, nodeId: this.#nodeId, taskId: task.id }
     for await (const entries of manager.controller.logs(optionsOf(subscription), signal)) {
-      if (!(await pipe.put(encodePublishedLogs(subscription.id, context, entries)))) return
+      hasLines = true
+      if (!(await pipe.put(encodePublishedLogs(subscription.id, context, entries)))) break
     }
+    return hasLines
   }
 }
 

@@ -11,10 +11,10 @@ import { MemoryLogger } from '../../src/platform/log/memory-logger.ts'
 import { createTestStore } from '../store/test-store.ts'
 import { LogBroker } from './log-broker.ts'
 
-test('a subscription asks the nodes with tasks that have run, and ends when they are done', async () => {
+test('a subscription asks the nodes with tasks that have started, and ends when they are done', async () => {
   await using world = await setUp([
     ['t1', 'n1', 'running'],
-    ['t2', 'n2', 'starting'],
+    ['t2', 'n2', 'preparing'],
   ])
   const node = world.listen('n1')
   const asked = node.next()

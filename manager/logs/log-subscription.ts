@@ -96,6 +96,6 @@ export class LogSubscription {
   }
 
   #isWanted(task: Task): boolean {
-    return task.nodeId !== '' && (this.isFollowing || isAtLeast(stateOf(task), 'running'))
+    return task.nodeId !== '' && (this.isFollowing || isAtLeast(stateOf(task), 'starting'))
   }
 }
