@@ -24,14 +24,27 @@ async function createBoard(nodes: number): Promise<{ readonly board: LoadBoard; 
   return { board: new LoadBoard({ store, clock }), clock }
 }
 
-test('the leader wants load only while it is being read', async () => {
+test('the leader wants every sample while it is being read, and else one in 30 s', async () => {
   const { board, clock } = await createBoard(1)
-  assert.equal(board.exchange('n0', undefined), false)
+  assert.equal(board.exchange('n0', undefined), true)
+  assert.equal(board.exchange('n0', loadOf(0)), false)
   board.read({ keys: ['cluster'] })
   assert.equal(board.exchange('n0', loadOf(0)), true)
   await clock.advance(26_000)
   assert.equal(board.exchange('n0', loadOf(0)), false)
-  assert.deepEqual(board.read({ keys: ['node:*'] }), { loads: [], complete: false })
+  assert.deepEqual(board.read({ keys: ['node:*'] }), { loads: [], complete: false, recent: [] })
+})
+
+test('the last half hour of a silent node is still known, although nobody was reading', async () => {
+  const { board, clock } = await createBoard(1)
+  let isWanted = false
+  for (const beat of range(1000)) {
+    isWanted = board.exchange('n0', isWanted ? { ...loadOf(0), memoryBytes: beat } : undefined)
+    await clock.advance(5_000)
+  }
+  await clock.advance(8 * 3_600_000)
+  const { recent } = board.read({ keys: ['recent:node:n0'] })
+  assert.deepEqual([recent.length, recent.at(-1)?.memoryBytes], [60, 995])
 })
 
 test('the leader sums 1,000 nodes, and does not wait for ever for one that never reports', async () => {

@@ -351,7 +351,7 @@ import type {
   WatchImagesRequest,
 } from '../swarm/images.ts'
 import type { DashboardKeyResponse, GetDashboardKeyRequest } from '../swarm/invitations.ts'
-import type { KeyLoad, NodeLoad, ReadLoadRequest, ReadLoadResponse, TaskLoad } from '../swarm/load.ts'
+import type { KeyLoad, NodeLoad, ReadLoadRequest, ReadLoadResponse, RecentLoad, TaskLoad } from '../swarm/load.ts'
 import type {
   ListenSubscriptionsRequest,
   LogAttribute,
@@ -947,6 +947,7 @@ export interface MessageTypes {
   readonly ReadFileResponse: ReadFileResponse
   readonly ReadLoadRequest: ReadLoadRequest
   readonly ReadLoadResponse: ReadLoadResponse
+  readonly RecentLoad: RecentLoad
   readonly RecordImageRequest: RecordImageRequest
   readonly RecordImageResponse: RecordImageResponse
   readonly RegistryAnswer: RegistryAnswer

@@ -6187,6 +6187,26 @@ export const SCHEMA = {
         }
        }
       },
+      "RecentLoad": {
+       "fields": {
+        "atMs": {
+         "type": "uint64",
+         "id": 1
+        },
+        "microCpus": {
+         "type": "uint64",
+         "id": 2
+        },
+        "memoryBytes": {
+         "type": "uint64",
+         "id": 3
+        },
+        "diskPermille": {
+         "type": "uint32",
+         "id": 4
+        }
+       }
+      },
       "ReadLoadResponse": {
        "fields": {
         "loads": {
@@ -6197,6 +6217,11 @@ export const SCHEMA = {
         "complete": {
          "type": "bool",
          "id": 2
+        },
+        "recent": {
+         "rule": "repeated",
+         "type": "RecentLoad",
+         "id": 3
         }
        }
       },

@@ -17,7 +17,9 @@ export interface NodeLoad {
   readonly tasks: readonly TaskLoad[]
 }
 
-/** keys: "cluster", "node:ID", "service:ID", "task:ID", "node:*" or "service:*". */
+/**
+ * keys: "cluster", "node:ID", "service:ID", "task:ID", "node:*" or "service:*"; "recent:node:ID" asks for `recent`.
+ */
 export interface ReadLoadRequest {
   readonly keys: readonly string[]
 }
@@ -29,8 +31,17 @@ export interface KeyLoad {
   readonly diskPermille?: number
 }
 
-/** complete: the nodes have had time to report. Before that, the sums of the cluster and of services are left out. */
+/** A sample of a whole host, with the time at which the leader received it. */
+export interface RecentLoad {
+  readonly atMs: number
+  readonly microCpus: number
+  readonly memoryBytes: number
+  readonly diskPermille: number
+}
+
+/** recent: oldest first. complete: the nodes have had time to report. Before that, all sums are left out. */
 export interface ReadLoadResponse {
   readonly loads: readonly KeyLoad[]
   readonly complete: boolean
+  readonly recent: readonly RecentLoad[]
 }

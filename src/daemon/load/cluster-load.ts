@@ -1,7 +1,7 @@
 import type { LoadKey, LoadMessage, LoadRequest, LoadSample } from '../../api/dashboard/live.ts'
 import { LOAD_RANGES, type LoadRange } from '../../api/dashboard/load-ranges.ts'
 import type { KeyLoad, NodeLoad, ReadLoadResponse } from '../../api/swarm/load.ts'
-import { isSumKey, LOAD_INTERVAL_MS, selectLoad } from '../../api/swarm/select-load.ts'
+import { isSumKey, LOAD_INTERVAL_MS, RECENT_KEY_PREFIX, selectLoad } from '../../api/swarm/select-load.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { LoadBackend } from '../../http/live/load-backend.ts'
 import type { ControlBackend } from '../../http/routes/control-backend.ts'
@@ -141,8 +141,19 @@ export class ClusterLoad implements LoadBackend {
       onResult: () => send({ history: { [key]: sum.samples(nowMs) } }),
     }
     await this.#survey.run(nodeIds, { keys: [key], range }, listener, signal)
+    if (isManager && range === '1h' && key.startsWith('node:') && sum.samples(nowMs).length === 0)
+      await this.#sendRecent(key, send, signal)
     if (nodeIds.length > FEW_NODES && !signal.aborted && this.#cache.size < HISTORIES_MAX)
       this.#cache.set(`${range} ${key}`, { atMs: clock.monotonicMs(), samples: sum.samples(nowMs) })
+  }
+
+  /** Sends the leader's last samples of a node that does not answer. */
+  async #sendRecent(key: LoadKey, send: Send, signal: AbortSignal): Promise<void> {
+    const read = await this.#parts.readLeader([key.replace('node:', RECENT_KEY_PREFIX)], signal).catch(() => undefined)
+    const samples = (read?.recent ?? []).map(({ atMs, microCpus, memoryBytes, diskPermille }) =>
+      loadSample(atMs, microCpus / 1e6, memoryBytes, diskPermille / 1000),
+    )
+    if (samples.length > 0) send({ history: { [key]: samples } })
   }
 
   /** The nodes that may have samples of a key. */

@@ -66,7 +66,11 @@ test('a manager of 1,000 nodes answers at once, omits silent and older nodes, an
     clock,
     self: () => ({ nodeId: 'n0', isManager: true }),
     control: { list: async () => nodes, get: () => Promise.reject(new Error('none')) } as ClusterLoadParts['control'],
-    readLeader: async () => ({ loads: [{ key: 'cluster', microCpus: ++calls, memoryBytes: 1 }], complete: true }),
+    readLeader: async () => ({
+      loads: [{ key: 'cluster', microCpus: ++calls, memoryBytes: 1 }],
+      complete: true,
+      recent: [],
+    }),
     askNode: async (nodeId, { keys }) => {
       calls++
       return nodeId === 'n1' ? new Promise(() => undefined) : nodeId === 'n2' ? undefined : sampler.answer(keys)
@@ -111,7 +115,7 @@ test('a long range adds up the means of the nodes that keep them, and is sent an
     clock,
     self: () => ({ nodeId: 'own', isManager: true }),
     control: { list: async () => nodes, get: () => Promise.reject(new Error('none')) } as ClusterLoadParts['control'],
-    readLeader: async () => ({ loads: [], complete: true }),
+    readLeader: async () => ({ loads: [], complete: true, recent: [] }),
     askNode: async (nodeId, { keys, range }) => sampler.history(keys, nodeId === 'old' ? '1h' : range),
   }
   const { messages } = follow(t, parts, { latest: [], history: ['cluster'], range: '7d' })
