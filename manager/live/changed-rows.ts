@@ -9,9 +9,11 @@ import type { EventRow, NodeRow, TaskRow } from '../../src/api/dashboard/live.ts
 import type { RowChanges } from '../../src/api/dashboard/row-changes.ts'
 import { nodeRow, serviceRow, taskRow } from '../../src/api/dashboard/rows.ts'
 import type { ManagerStatus, Node, Task } from '../../src/api/swarm/objects.ts'
+import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import { isTaskDirty } from '../orchestrator/task-dirty.ts'
 import type { StoreChange, StoreChanges, StoreView } from '../store/object-store.ts'
+import { hasFinished } from '../troubles/replica-count.ts'
 
 /** Rows that are converted in one turn of the event loop, and sent in one message. */
 const PART_ROWS = 2_000
@@ -112,7 +114,9 @@ function taskRows(view: StoreView, tasks: readonly Task[]): TaskRow[] {
     .filter(task => task.serviceId !== '')
     .map(task => {
       const service = view.get('service', task.serviceId)
-      return taskRow(task, service !== undefined && !isTaskDirty(service, task, view.get('node', task.nodeId)))
+      if (service === undefined) return taskRow(task, false)
+      const hasExitedEarly = stateOf(task) === 'complete' && !hasRuns(service) && !hasFinished(view, service, task)
+      return taskRow(task, !isTaskDirty(service, task, view.get('node', task.nodeId)), hasExitedEarly)
     })
 }
 

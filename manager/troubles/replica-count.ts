@@ -48,7 +48,8 @@ function onEligibleNodes(view: StoreView, { spec }: Service, tasks: readonly Tas
   })
 }
 
-function hasFinished(view: StoreView, service: Service, task: Task): boolean {
+/** Whether the task has exited with 0 because its work is done. */
+export function hasFinished(view: StoreView, service: Service, task: Task): boolean {
   if (stateOf(task) !== 'complete') return false
   const isWorker =
     restartPolicyOf(task.spec?.restart).condition === 'on-failure' && endedMs(task) - startedMs(task) > ONE_SHOT_MAX_MS

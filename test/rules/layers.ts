@@ -61,7 +61,6 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
       'manager/autoscale',
     ],
   ],
-  ['manager/live', ['src/base', 'src/api', 'manager/store', 'manager/orchestrator']],
   [
     'manager/volumes',
     ['src/base', 'src/api', 'manager/store', 'manager/feature', 'manager/scheduler', 'manager/schedule'],
@@ -94,6 +93,7 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
     ],
   ],
   ['manager/troubles', ['src/base', 'src/api', 'src/ca', 'manager/store', 'manager/feature']],
+  ['manager/live', ['src/base', 'src/api', 'manager/store', 'manager/orchestrator', 'manager/troubles']],
   ['manager/*', ['src/base', 'src/api', 'manager/store', 'manager/feature']],
   ['manager', ['src/base', 'src/api', 'src/ca', 'manager']],
 

@@ -14,6 +14,14 @@ export interface ScaleRequest extends ActionRequest {
   readonly Replicas: number
 }
 
+/** `last-good`: the last spec that ran well, with the present number of replicas. */
+export type RollbackTarget = 'previous' | 'last-good'
+
+export interface RollbackRequest extends ActionRequest {
+  /** Absent: `previous`. */
+  readonly To?: RollbackTarget
+}
+
 export interface AvailabilityRequest extends ActionRequest {
   readonly Availability: 'active' | 'pause' | 'drain'
 }

@@ -1,5 +1,6 @@
 /** Messages of the WebSocket `GET /shoal/live`, in JSON. Nothing in them is hidden from the role `viewer`. */
 import type { DiskState } from '../swarm/node-disk.ts'
+import type { RollbackTarget } from './actions.ts'
 import type { LoadRange } from './load-ranges.ts'
 
 /** From the client. A field replaces the earlier subscription of its kind; null ends it. */
@@ -49,6 +50,8 @@ export interface NodeRow {
   readonly state: 'ready' | 'down' | 'unknown' | 'disconnected'
   readonly message: string
   readonly updatedMs: number
+  /** Absent: it is not down. */
+  readonly downSinceMs?: number
   readonly availability: 'active' | 'pause' | 'drain'
   /** Absent: a worker. */
   readonly manager?: 'leader' | 'reachable' | 'unreachable'
@@ -79,12 +82,19 @@ export interface ServiceRow {
   readonly mode: 'replicated' | 'global' | 'replicated-job' | 'global-job'
   /** Of a replicated service. */
   readonly replicas?: number
+  /** Its tasks are meant to end, as those of a job or a schedule. */
+  readonly hasRuns?: true
   /** Such as `8080:80/tcp`. */
   readonly ports: readonly string[]
   readonly reserved: Resources
   readonly limit: Resources
-  /** The image of the spec to which a rollback would return; absent: there is no such spec. */
+  /** The image before the last change; absent: there is no previous spec. */
   readonly previousImage?: string
+  /** The spec that a rollback should return to; absent: none is known to work. */
+  readonly rollback?: {
+    readonly to: RollbackTarget
+    readonly image: string
+  }
   /** Absent: it was never updated. */
   readonly update?: {
     readonly state: 'updating' | 'paused' | 'completed' | 'rollback_started' | 'rollback_paused' | 'rollback_completed'
@@ -104,6 +114,10 @@ export const TASK_WANTED = 1
 /** Its spec is the service's present one: an update would not replace it. */
 export const TASK_CURRENT = 2
 export const TASK_OUT_OF_MEMORY = 4
+/** It runs, but gets no requests: it is about to stop, or is the standby of an update. */
+export const TASK_OUT_OF_ROTATION = 8
+/** It exited with 0, but was meant to keep running. */
+export const TASK_EXITED_EARLY = 16
 
 /** An array, since there may be tens of thousands. Ended tasks are there as long as the cluster keeps them. */
 export type TaskRow = readonly [

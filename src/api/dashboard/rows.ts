@@ -1,13 +1,17 @@
 import { shownVersion } from '../swarm/capability.ts'
 import { replicasOf, updateConfigOf } from '../swarm/defaults.ts'
+import { canReturnToLastGood, lastGoodOf } from '../swarm/last-good.ts'
 import { diskStateOf } from '../swarm/node-disk.ts'
 import type { ManagerStatus, Node, Service, Task, UpdateState } from '../swarm/objects.ts'
+import { hasRuns } from '../swarm/service-lifetime.ts'
 import type { PortConfig, ServiceSpec } from '../swarm/specs.ts'
 import { stackOf } from '../swarm/stack.ts'
-import { isOutOfMemory, isTaskDesired, serviceMode, stateOf } from '../swarm/task-state.ts'
+import { isOutOfMemory, isTaskDesired, isTaskServing, serviceMode, stateOf } from '../swarm/task-state.ts'
 import {
   TASK_CURRENT,
+  TASK_EXITED_EARLY,
   TASK_OUT_OF_MEMORY,
+  TASK_OUT_OF_ROTATION,
   TASK_WANTED,
   type NodeRow,
   type Resources,
@@ -40,6 +44,7 @@ export function nodeRow(node: Node, manager: ManagerStatus | undefined): NodeRow
     state: status?.state ?? 'unknown',
     message: status?.message ?? '',
     updatedMs: node.meta?.updatedAtMs ?? 0,
+    ...(node.downSinceMs > 0 && { downSinceMs: node.downSinceMs }),
     availability: spec?.availability ?? 'active',
     ...(manager !== undefined && { manager: managerState(manager) }),
     ...resourcesOf(description?.resources),
@@ -71,16 +76,25 @@ export function serviceRow(service: Service): ServiceRow {
     image: imageOf(spec),
     mode,
     ...(mode === 'replicated' && spec?.replicated !== undefined && { replicas: replicasOf(spec) }),
+    ...(hasRuns(service) && { hasRuns: true }),
     ports: (service.endpoint?.ports ?? spec?.endpoint?.ports ?? []).map(portText),
     reserved: resourcesOf(spec?.task?.resources?.reservations),
     limit: resourcesOf(spec?.task?.resources?.limits),
     ...(previousSpec !== undefined && { previousImage: imageOf(previousSpec) }),
+    ...rollbackOf(service),
     ...(status !== undefined &&
       status.state !== 'none' && {
         update: { state: UPDATE_STATES[status.state], startedMs: status.startedAtMs, message: status.message },
       }),
     updateRule: { parallelism, delayMs, order, failureAction },
   }
+}
+
+/** After a good update there is no last good spec to return to, but the previous one will do unless it failed. */
+function rollbackOf(service: Service): Pick<ServiceRow, 'rollback'> {
+  if (canReturnToLastGood(service)) return { rollback: { to: 'last-good', image: imageOf(lastGoodOf(service)?.spec) } }
+  if (service.previousSpec === undefined || service.previousSpecFailed === true) return {}
+  return { rollback: { to: 'previous', image: imageOf(service.previousSpec) } }
 }
 
 /** The image without its digest, if it has a tag. */
@@ -90,8 +104,11 @@ export function imageOf(spec: ServiceSpec | undefined): string {
   return name.lastIndexOf(':') > name.lastIndexOf('/') ? name : image
 }
 
-/** @param isCurrent whether an update would keep the task */
-export function taskRow(task: Task, isCurrent: boolean): TaskRow {
+/**
+ * @param isCurrent whether an update would keep the task
+ * @param hasExitedEarly see TASK_EXITED_EARLY
+ */
+export function taskRow(task: Task, isCurrent: boolean, hasExitedEarly = false): TaskRow {
   const { status } = task
   const { cpus, memoryBytes } = resourcesOf(task.spec?.resources?.reservations)
   const createdMs = task.meta?.createdAtMs ?? 0
@@ -104,7 +121,9 @@ export function taskRow(task: Task, isCurrent: boolean): TaskRow {
     stateOf(task),
     (isTaskDesired(task) ? TASK_WANTED : 0) |
       (isCurrent ? TASK_CURRENT : 0) |
-      (isOutOfMemory(task) ? TASK_OUT_OF_MEMORY : 0),
+      (hasExitedEarly ? TASK_EXITED_EARLY : 0) |
+      (isOutOfMemory(task) ? TASK_OUT_OF_MEMORY : 0) |
+      (stateOf(task) === 'running' && !isTaskServing(task) ? TASK_OUT_OF_ROTATION : 0),
     createdMs,
     status?.timestampMs || createdMs,
     shortError(error),

@@ -1,6 +1,8 @@
 import {
   TASK_CURRENT,
+  TASK_EXITED_EARLY,
   TASK_OUT_OF_MEMORY,
+  TASK_OUT_OF_ROTATION,
   TASK_WANTED,
   type EventRow,
   type LiveInfo,
@@ -19,7 +21,7 @@ const FAILED = new Set(['failed', 'rejected', 'orphaned'])
 const ENDED = new Set([...FAILED, 'complete', 'shutdown', 'remove'])
 
 /** The states that the page tells apart, each with a shape of its own. */
-export type Phase = 'running' | 'starting' | 'pending' | 'failed' | 'ended'
+export type Phase = 'running' | 'starting' | 'pending' | 'failed' | 'ended' | 'unknown'
 
 export interface Task {
   readonly id: string
@@ -32,6 +34,7 @@ export interface Task {
   readonly isWanted: boolean
   readonly isCurrent: boolean
   readonly isOutOfMemory: boolean
+  readonly isOutOfRotation: boolean
   readonly createdMs: number
   readonly sinceMs: number
   readonly error: string
@@ -95,11 +98,12 @@ function taskOf(row: TaskRow): Task {
   const [id, serviceId, slot, nodeId, state, flags, createdMs, sinceMs, error, reservedCpus, reservedBytes] = row
   return {
     ...{ id, serviceId, slot, nodeId, state, createdMs, sinceMs, error, reservedCpus, reservedBytes },
-    phase: phaseOf(state),
+    phase: (flags & TASK_EXITED_EARLY) !== 0 ? 'failed' : phaseOf(state),
     hasEnded: ENDED.has(state),
     isWanted: (flags & TASK_WANTED) !== 0,
     isCurrent: (flags & TASK_CURRENT) !== 0,
     isOutOfMemory: (flags & TASK_OUT_OF_MEMORY) !== 0,
+    isOutOfRotation: (flags & TASK_OUT_OF_ROTATION) !== 0,
   }
 }
 

@@ -12,6 +12,7 @@ import {
 } from '../../api/dashboard/live.ts'
 import { chartLines } from './chart-lines.ts'
 import { ClusterState } from './cluster-state.ts'
+import { foldRepeats } from './events.ts'
 import { failureReason } from './failures.ts'
 import { lineFilter, mergeLines } from './log-lines.ts'
 import { readSearch, searchPath } from './log-search.ts'
@@ -146,6 +147,14 @@ test('changes of a spec name their paths, and lists their members', () => {
       { path: 'a.Image', before: 'x:1', after: 'x:2' },
       { path: 'a.Env', before: 'A=1' },
     ],
+  )
+})
+
+test('events that repeat in a row are one line with their count', () => {
+  const events = ['failed', 'failed', 'updated', 'failed'].map(text => ({ name: 'web', text }))
+  assert.deepEqual(
+    foldRepeats(events).map(({ text }) => text),
+    ['failed, 2 times', 'updated', 'failed'],
   )
 })
 

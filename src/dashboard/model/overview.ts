@@ -1,9 +1,14 @@
 import type { NodeRow, ServiceRow } from '../../api/dashboard/live.ts'
+import type { TroubleJson } from '../../api/engine/trouble-json.ts'
+import { groupBy } from '../../base/group-by.ts'
 import type { ClusterState, Phase, Task } from './cluster-state.ts'
+import { serviceHealth, type Health, type HealthContext, type ServiceFacts } from './health.ts'
 
 /** A replacement has recovered when it has run this long, and twice as long as the attempt that failed. */
 const RECOVERED_MS = 60_000
 const RECENT_FAILURE_MS = 600_000
+/** After this many recent failures a replica is in a crash loop, and its moments of running do not count. */
+const LOOP_FAILURES_MIN = 2
 
 /** A replica with its attempts, which users know as one task: `web.3`. */
 export interface Slot {
@@ -17,14 +22,14 @@ export interface Slot {
   readonly attempts: readonly Task[]
   /** Failures of the service's present spec from which it has not recovered, newest first. */
   readonly failures: readonly Task[]
+  /** `unknown` on a node that is down, and in place of `running` while the rows are stale. */
   readonly phase: Phase
+  /** One of its attempts serves requests. */
+  readonly isServing: boolean
 }
 
-export interface ServiceSummary {
-  readonly service: ServiceRow
-  readonly slots: readonly Slot[]
-  readonly wanted: number
-  readonly running: number
+export interface ServiceSummary extends ServiceFacts {
+  readonly health: Health
   /** Running with the present spec. */
   readonly updated: number
 }
@@ -32,6 +37,8 @@ export interface ServiceSummary {
 export interface NodeSummary {
   readonly node: NodeRow
   readonly slots: Slot[]
+  /** Of a node that is down: the replicas that it had, wherever they are now. */
+  readonly lostSlots: Slot[]
   reservedCpus: number
   reservedBytes: number
 }
@@ -44,13 +51,24 @@ export interface Overview {
   readonly slots: ReadonlyMap<string, Slot>
 }
 
-export function overviewOf(state: ClusterState, nowMs: number): Overview {
+/** @param isStale see HealthContext */
+export function overviewOf(
+  state: ClusterState,
+  nowMs: number,
+  troubles: readonly TroubleJson[] = [],
+  isStale = false,
+): Overview {
+  const context: HealthContext = { nodes: state.nodes, nowMs, isStale, isPartial: state.info?.role === 'worker' }
+  const troublesOf = groupBy(troubles, ({ Subject }) => Subject.ID)
   const { compare } = new Intl.Collator('en', { numeric: true })
   const byName = (one: { name: string }, other: { name: string }): number => compare(one.name, other.name)
   const nodes = new Map(
     [...state.nodes.values()]
       .sort(byName)
-      .map((node): [string, NodeSummary] => [node.id, { node, slots: [], reservedCpus: 0, reservedBytes: 0 }]),
+      .map((node): [string, NodeSummary] => [
+        node.id,
+        { node, slots: [], lostSlots: [], reservedCpus: 0, reservedBytes: 0 },
+      ]),
   )
   const attemptsOf = new Map<string, Map<number | string, Task[]>>()
   for (const task of state.tasks.values()) {
@@ -67,19 +85,27 @@ export function overviewOf(state: ClusterState, nowMs: number): Overview {
   const slots = new Map<string, Slot>()
   const services = new Map<string, ServiceSummary>()
   for (const service of [...state.services.values()].sort(byName)) {
-    const all = [...(attemptsOf.get(service.id)?.values() ?? [])].flatMap(each => slotOf(service, each, state, nowMs))
-    for (const slot of all) slots.set(slot.key, slot)
-    const shown = all.filter(({ task, failures }) => (task.isWanted && !task.hasEnded) || failures.length > 0)
+    const all = [...(attemptsOf.get(service.id)?.values() ?? [])].flatMap(each => slotOf(service, each, context))
+    for (const slot of all) {
+      slots.set(slot.key, slot)
+      // No agent reports the end of a lost node's tasks, so they keep their last state until they are orphaned.
+      const lost = slot.attempts.filter(task => (!task.hasEnded || task.state === 'orphaned') && isLost(task, context))
+      for (const nodeId of new Set(lost.map(task => task.nodeId))) nodes.get(nodeId)?.lostSlots.push(slot)
+    }
+    const shown = replicasOf(service, all, context)
     shown.sort((one, other) => one.task.slot - other.task.slot || byName(one, other))
     for (const slot of shown) nodes.get(slot.task.nodeId)?.slots.push(slot)
-    const isUp = ({ phase, nodeId }: Task): boolean => phase === 'running' && state.nodes.get(nodeId)?.state !== 'down'
-    services.set(service.id, {
+    const facts: ServiceFacts = {
       service,
       slots: shown,
-      wanted: service.replicas ?? shown.length,
-      running: shown.filter(({ attempts }) => attempts.some(isUp)).length,
-      updated: shown.filter(({ task }) => isUp(task) && task.isCurrent).length,
-    })
+      wanted: wantedOf(service, all, shown),
+      running: shown.filter(({ isServing }) => isServing).length,
+      troubles: troublesOf.get(service.id) ?? [],
+    }
+    const updated = shown.filter(
+      ({ task, isServing }) => isServing && task.phase === 'running' && task.isCurrent,
+    ).length
+    services.set(service.id, { ...facts, updated, health: serviceHealth(facts, context) })
   }
   return { services, nodes, slots }
 }
@@ -88,7 +114,39 @@ export function slotKey({ name }: ServiceRow, { slot, nodeId }: Task): string {
   return `${name}.${slot || nodeId}`
 }
 
-function slotOf(service: ServiceRow, attempts: Task[], state: ClusterState, nowMs: number): readonly Slot[] {
+function isLost({ nodeId }: Task, { nodes }: HealthContext): boolean {
+  return nodes.get(nodeId)?.state === 'down'
+}
+
+function isLive({ task }: Slot): boolean {
+  return task.isWanted && !task.hasEnded
+}
+
+/** The slots that have a task to run, and those that should have one: not those that were scaled away or drained. */
+function replicasOf(service: ServiceRow, all: readonly Slot[], context: HealthContext): Slot[] {
+  const live = all.filter(isLive)
+  if (context.isPartial) return live
+  const dead = all.filter(
+    slot => !isLive(slot) && (slot.failures.length > 0 || (!slot.task.hasEnded && isLost(slot.task, context))),
+  )
+  if (service.replicas !== undefined) return [...live, ...dead.slice(0, Math.max(0, service.replicas - live.length))]
+  // A global service lacks no replica on a node that is down, unless that leaves it with none.
+  const isMissed = ({ task }: Slot): boolean =>
+    isLost(task, context)
+      ? live.length === 0 && !service.hasRuns
+      : service.hasRuns || context.nodes.get(task.nodeId)?.availability === 'active'
+  return [...live, ...dead.filter(isMissed)]
+}
+
+/** Replicas that have finished their work are not wanted any more. */
+function wantedOf({ replicas, hasRuns }: ServiceRow, all: readonly Slot[], shown: readonly Slot[]): number {
+  if (hasRuns || replicas === undefined) return shown.length
+  const finished = all.filter(({ task, failures }) => task.state === 'complete' && failures.length === 0)
+  return Math.min(replicas, Math.max(shown.length, replicas - finished.length))
+}
+
+function slotOf(service: ServiceRow, attempts: Task[], context: HealthContext): readonly Slot[] {
+  const { nodes, nowMs, isStale } = context
   // After a rollback of start-first, the wanted task is older than the failed one.
   const rank = ({ isWanted, hasEnded }: Task): number => Number(isWanted && !hasEnded)
   const [task, last] = attempts.sort((one, other) => rank(other) - rank(one) || other.createdMs - one.createdMs)
@@ -102,13 +160,15 @@ function slotOf(service: ServiceRow, attempts: Task[], state: ClusterState, nowM
       each.isCurrent &&
       (each === task || nowMs - each.sinceMs < RECENT_FAILURE_MS),
   )
-  const place = task.slot || (state.nodes.get(task.nodeId)?.name ?? task.nodeId)
-  const phase = failures.length > 0 && task.phase !== 'pending' ? 'failed' : task.phase
-  return [{ key: slotKey(service, task), name: `${service.name}.${place}`, service, task, attempts, failures, phase }]
-}
-
-export function isUpdating({ update }: ServiceRow): boolean {
-  return update !== undefined && !update.state.endsWith('completed')
+  const isLooping = failures.length >= LOOP_FAILURES_MIN
+  const isServing = attempts.some(
+    each =>
+      each.phase === 'running' && !each.isOutOfRotation && !isLost(each, context) && !(isLooping && each.isCurrent),
+  )
+  const name = `${service.name}.${task.slot || (nodes.get(task.nodeId)?.name ?? task.nodeId)}`
+  const known = failures.length > 0 && task.phase !== 'pending' ? 'failed' : task.phase
+  const phase = (isStale && known === 'running') || (isLost(task, context) && !task.hasEnded) ? 'unknown' : known
+  return [{ key: slotKey(service, task), name, service, task, attempts, failures, phase, isServing }]
 }
 
 /** The name within its stack. */

@@ -1,27 +1,38 @@
 import type { BackupStatusJson } from '../../api/engine/backup-json.ts'
 import type { StickyVolumeJson, StickyVolumeList, VolumeTransferJson } from '../../api/engine/sticky-volume-json.ts'
+import type { TroubleJson } from '../../api/engine/trouble-json.ts'
 import { percent } from './words.ts'
+
+const LEVELS = ['severe', 'warning', 'well'] as const
 
 export interface VolumeSummary {
   readonly volume: StickyVolumeJson
   readonly backup: BackupStatusJson | undefined
   /** What a person should know or do. */
   readonly problems: readonly string[]
+  /** The open troubles whose subject is this volume. */
+  readonly troubles: readonly TroubleJson[]
+  readonly level: (typeof LEVELS)[number]
 }
 
-/** Those with problems first, else by name. Replicas have volumes of one name on several nodes. */
+/** The worst first, else by name. Replicas have volumes of one name on several nodes. */
 export function volumeSummaries(
   { Volumes }: StickyVolumeList,
   backups: readonly BackupStatusJson[],
+  allTroubles: readonly TroubleJson[],
 ): readonly VolumeSummary[] {
   const statuses = new Map(backups.map(status => [`${status.Node}/${status.Name}`, status]))
-  const isWell = ({ problems }: VolumeSummary): number => Number(problems.length === 0)
+  const rank = ({ level }: VolumeSummary): number => LEVELS.indexOf(level)
   return Volumes.map((volume): VolumeSummary => {
     const backup = statuses.get(`${volume.Node}/${volume.Name}`)
     const failure = backup?.Failure && `The last backup failed: ${backup.Failure.Message}`
     const problems = [volume.Problem, failure, backup?.Problem, backup?.Last?.Warning].flatMap(text => text || [])
-    return { volume, backup, problems }
-  }).sort((a, b) => isWell(a) - isWell(b) || a.volume.Name.localeCompare(b.volume.Name, 'en', { numeric: true }))
+    const troubles = allTroubles.filter(({ Subject }) => Subject.ID === volume.ID)
+    const isSevere =
+      ['away', 'lost'].includes(volume.State) || Boolean(failure) || troubles.some(each => each.Severity === 'critical')
+    const level = isSevere ? 'severe' : problems.length + troubles.length > 0 ? 'warning' : 'well'
+    return { volume, backup, problems, troubles, level }
+  }).sort((a, b) => rank(a) - rank(b) || a.volume.Name.localeCompare(b.volume.Name, 'en', { numeric: true }))
 }
 
 /** `to tern, 40 %` */

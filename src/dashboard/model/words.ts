@@ -40,6 +40,11 @@ export function tagOf(image: string): string {
   return /:([^:/]+)$/.exec(image)?.[1]?.slice(0, 20) ?? image
 }
 
+/** The first sentence of a text, without its full stop. */
+export function firstSentence(text: string): string {
+  return text.replace(/\.(\s[^]*)?$/, '')
+}
+
 /** With a capital letter and a full stop. */
 export function sentence(text: string): string {
   return `${text.charAt(0).toUpperCase()}${text.slice(1)}${/[.!?]$/.test(text) ? '' : '.'}`

@@ -5,10 +5,11 @@ import type { LoadRange } from '../../api/dashboard/load-ranges.ts'
 import { SIGN_ON_PATH } from '../../api/engine/access-json.ts'
 import type { TroublesJson } from '../../api/engine/trouble-json.ts'
 import { overviewOf } from '../model/overview.ts'
+import { outageHeadline, problemsOf } from '../model/problems.ts'
 import { duration, sentence } from '../model/words.ts'
-import { DashboardContext, linkTo, troubleCount, useDashboard, useMay } from './dashboard.ts'
+import { DashboardContext, linkTo, useDashboard, useMay } from './dashboard.ts'
 import type { LiveFeed } from './live-feed.ts'
-import { Heading, Icon, Missing, type IconName } from './parts.tsx'
+import { Heading, Icon, Mark, Missing, type IconName } from './parts.tsx'
 import { usePoll } from './polling.ts'
 import { request } from './session.ts'
 import { AlertsView } from './views/alerts.tsx'
@@ -85,9 +86,14 @@ export function App({ session, feed }: { readonly session: Session; readonly fee
   }, [view, name])
   const { state } = feed
   const nowMs = feed.nowMs()
-  const overview = useMemo(() => overviewOf(state, nowMs), [state.revision, Math.floor(nowMs / TICK_MS)])
   const troubles = usePoll<TroublesJson>(session, feed.isSignedOut ? undefined : '/shoal/troubles', TROUBLES_POLL_MS)
-  const count = troubleCount(troubles)
+  const isStale = (feed.outage ?? state.stale) !== undefined
+  const { overview, problems } = useMemo(() => {
+    const open = troubles.value?.Troubles ?? []
+    const overview = overviewOf(state, nowMs, open, isStale)
+    return { overview, problems: problemsOf(overview.services, open) }
+  }, [state.revision, Math.floor(nowMs / TICK_MS), troubles.value, isStale])
+  const count = problems.length
   useEffect(() => {
     document.title = count > 0 ? `(${count}) Shoal` : 'Shoal'
   }, [count])
@@ -99,10 +105,24 @@ export function App({ session, feed }: { readonly session: Session; readonly fee
   ]
   return (
     <DashboardContext.Provider
-      value={{ session, feed, state, overview, troubles, range, setRange, nowMs, showDialog, showNotice }}
+      value={{
+        session,
+        feed,
+        state,
+        overview,
+        troubles,
+        problems,
+        isStale,
+        range,
+        setRange,
+        nowMs,
+        showDialog,
+        showNotice,
+      }}
     >
       <Rail current={menu} />
-      <main ref={main} tabIndex={-1}>
+      <main ref={main} tabIndex={-1} class={isStale ? 'stale' : ''}>
+        {view !== '' && <OutageBar />}
         <Banner />
         {state.info?.role === 'none' ? (
           <Heading title={`${state.info.hostname} is not in a cluster`} text="Create one with: docker swarm init" />
@@ -127,10 +147,8 @@ export function App({ session, feed }: { readonly session: Session; readonly fee
 }
 
 function Rail({ current }: { readonly current: string }): VNode {
-  const { session, feed, state, troubles } = useDashboard()
+  const { session, state, problems, isStale } = useDashboard()
   const isAdmin = useMay('admin')
-  const count = troubleCount(troubles)
-  const isLive = (feed.outage ?? state.stale) === undefined
   return (
     <header class="rail">
       <a class="brand" href={linkTo('')}>
@@ -142,14 +160,16 @@ function Rail({ current }: { readonly current: string }): VNode {
           <a key={view} href={linkTo(view)} aria-current={view === current ? 'page' : undefined}>
             <Icon name={icon} />
             {text}
-            {view === '' && count > 0 && <b class="badge">{count}</b>}
+            {view === '' && problems.length > 0 && (
+              <b class={problems[0]?.isSevere ? 'badge severe' : 'badge'}>{problems.length}</b>
+            )}
           </a>
         ))}
       </nav>
       <div class="session">
-        <span class={`mark ${isLive ? 'running' : 'pending'}`} />
+        <span class={`mark ${isStale ? 'pending' : 'running'}`} />
         <div>
-          <b>{isLive ? `Live from ${state.info?.hostname ?? '…'}` : 'Not live'}</b>
+          <b>{isStale ? 'Not live' : `Live from ${state.info?.hostname ?? '…'}`}</b>
           <small>
             {session.Name}, {session.Role}
           </small>
@@ -159,14 +179,34 @@ function Rail({ current }: { readonly current: string }): VNode {
   )
 }
 
+/** Names what is down on every page but the cluster's, whose headline does that. */
+function OutageBar(): VNode | null {
+  const { problems } = useDashboard()
+  const headline = outageHeadline(problems)
+  if (headline === undefined) return null
+  const names = problems
+    .filter(problem => problem.class === 'service-down' || problem.class === 'node-down')
+    .map(({ summary, troubles }) => summary?.service.name ?? troubles[0]?.Subject.Name)
+  const [worst] = problems
+  return (
+    <a class="outage-bar" href={linkTo('')}>
+      <Mark phase="failed" />
+      <b>{headline}</b>
+      <span>{worst?.class === 'no-leader' ? worst.title : names.join(', ')}</span>
+    </a>
+  )
+}
+
 /** Old or partial data must not pass for the cluster's present state. */
 function Banner(): VNode | null {
-  const { feed, state, nowMs } = useDashboard()
+  const { feed, state, problems, nowMs } = useDashboard()
   const old = feed.outage ?? state.stale
+  const isReasonListed = feed.outage === undefined && problems[0]?.class === 'no-leader'
   if (old !== undefined)
     return (
       <p class="banner" role="alert">
-        <b>As of {duration(nowMs - old.sinceMs)} ago.</b> {sentence(old.reason)}
+        <b>As of {duration(nowMs - old.sinceMs)} ago.</b>{' '}
+        {isReasonListed ? 'This page shows the last known state.' : sentence(old.reason)}
       </p>
     )
   if (state.info?.role !== 'worker') return null

@@ -7,6 +7,7 @@ import type { TroublesJson } from '../../api/engine/trouble-json.ts'
 import type { ClusterState } from '../model/cluster-state.ts'
 import { mergeLines } from '../model/log-lines.ts'
 import type { Overview } from '../model/overview.ts'
+import type { Problem } from '../model/problems.ts'
 import type { LiveFeed } from './live-feed.ts'
 import type { Polled } from './polling.ts'
 import { request } from './session.ts'
@@ -18,6 +19,10 @@ export interface Dashboard {
   readonly state: ClusterState
   readonly overview: Overview
   readonly troubles: Polled<TroublesJson>
+  /** The troubles and the services that are unwell, worst first. */
+  readonly problems: readonly Problem[]
+  /** The rows may be out of date: there is no leader, or no connection. */
+  readonly isStale: boolean
   /** Of the charts, as the person has chosen. */
   readonly range: LoadRange
   readonly setRange: (range: LoadRange) => void
@@ -41,9 +46,9 @@ export function useMay(role: Role): boolean {
 }
 
 /** Subscribes to load while the view is shown; one call for each view. */
-export function useLoad(latest: readonly LoadKey[], history: readonly LoadKey[]): void {
+export function useLoad(latest: readonly LoadKey[], history: readonly LoadKey[], onlyRange?: LoadRange): void {
   const { feed, range: chosen } = useDashboard()
-  const range = history.some(key => key.startsWith('task:')) ? '1h' : chosen
+  const range = onlyRange ?? chosen
   useEffect(() => {
     feed.state.range = range
     feed.subscribe({ load: { latest: [...new Set([...latest, ...history])], history, range } })
@@ -110,11 +115,6 @@ export function useGet<T>(
     }
   }, [path, trigger])
   return result.path === path ? result : {}
-}
-
-/** Those beyond the limit of the list too. */
-export function troubleCount({ value }: Polled<TroublesJson>): number {
-  return value === undefined ? 0 : value.Troubles.length + value.Omitted
 }
 
 /** The address of a view. */

@@ -1,6 +1,7 @@
 import type { ComponentChildren, VNode } from 'preact'
 import type { Phase } from '../model/cluster-state.ts'
-import type { Slot } from '../model/overview.ts'
+import { HEALTH_TONES, updateText } from '../model/health.ts'
+import type { ServiceSummary, Slot } from '../model/overview.ts'
 import { duration, sentence } from '../model/words.ts'
 import { linkTo, useDashboard } from './dashboard.ts'
 
@@ -40,9 +41,22 @@ export function Mark({ phase }: { readonly phase: Phase }): VNode {
   return <span class={`mark ${phase}`} role="img" aria-label={phase} />
 }
 
+/** The class that turns the amber and purple of waiting and updating red while the service is down. */
+export function outageClass(summary: ServiceSummary | undefined): string {
+  return summary?.health.level === 'down' ? 'outage' : ''
+}
+
+/** A service's health in a word; nothing for a healthy one. */
+export function HealthTag({ summary: { health, service } }: { readonly summary: ServiceSummary }): VNode | null {
+  if (health.level === 'healthy') return null
+  const text = health.level === 'updating' ? updateText(service) : health.level
+  return <span class={`tag ${HEALTH_TONES[health.level]}`}>{text}</span>
+}
+
 export function SlotLink({ slot, children }: Children & { readonly slot: Slot }): VNode {
+  const { services } = useDashboard().overview
   return (
-    <a class="slot-link" href={linkTo('task', slot.key)}>
+    <a class={`slot-link ${outageClass(services.get(slot.service.id))}`} href={linkTo('task', slot.key)}>
       <Mark phase={slot.phase} />
       {children ?? slot.name}
     </a>
@@ -111,13 +125,21 @@ interface ButtonProps extends Children {
   readonly onClick: () => void
   readonly icon?: IconName
   readonly isPrimary?: boolean
+  /** It keeps the focus, which a disabled button would lose. */
+  readonly isDisabled?: boolean
   /** For screen readers, where several buttons have one text. */
   readonly label?: string
 }
 
-export function Button({ onClick, icon, isPrimary, label, children }: ButtonProps): VNode {
+export function Button({ onClick, icon, isPrimary, isDisabled, label, children }: ButtonProps): VNode {
   return (
-    <button type="button" class={isPrimary ? 'button primary' : 'button'} aria-label={label} onClick={onClick}>
+    <button
+      type="button"
+      class={isPrimary ? 'button primary' : 'button'}
+      aria-label={label}
+      aria-disabled={isDisabled}
+      onClick={onClick}
+    >
       {icon && <Icon name={icon} />}
       {children}
     </button>
@@ -218,8 +240,13 @@ export function When({ time }: { readonly time: string }): VNode {
   )
 }
 
-/** Only the name, if there is no such service. */
+/** With its health if it is unwell. Only the name, if there is no such service. */
 export function ServiceLink({ name }: { readonly name: string }): VNode {
-  const isKnown = [...useDashboard().state.services.values()].some(service => service.name === name)
-  return isKnown ? <a href={linkTo('service', name)}>{name}</a> : <>{name}</>
+  const summary = [...useDashboard().overview.services.values()].find(({ service }) => service.name === name)
+  if (summary === undefined) return <>{name}</>
+  return (
+    <>
+      <a href={linkTo('service', name)}>{name}</a> {summary.health.reason !== '' && <HealthTag summary={summary} />}
+    </>
+  )
 }

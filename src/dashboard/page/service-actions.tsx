@@ -2,7 +2,7 @@ import type { VNode } from 'preact'
 import type { ServiceRow } from '../../api/dashboard/live.ts'
 import type { Service } from '../../api/engine/swarm-json.ts'
 import { parseBinarySize } from '../../base/human-size.ts'
-import { isUpdating } from '../model/overview.ts'
+import { isUpdating } from '../model/health.ts'
 import { size } from '../model/words.ts'
 import { useDashboard, useMay, type Dashboard } from './dashboard.ts'
 import { Dialog, Field } from './dialog.tsx'
@@ -70,12 +70,17 @@ export function Scale({ service }: OfService): VNode {
 export function UpdateActions({ service }: OfService): VNode | null {
   const dashboard = useDashboard()
   if (!useMay('operator')) return null
-  const { name, update, previousImage } = service
+  const { name, update, rollback } = service
   const isPaused = update?.state.endsWith('paused') === true
-  const rollBack = (
-    <Dialog title={`Roll back ${name}?`} action="Roll back" onSubmit={async () => act(dashboard, service, 'rollback')}>
+  const rollBack = rollback && (
+    <Dialog
+      title={`Roll back ${name}?`}
+      action="Roll back"
+      onSubmit={async () => act(dashboard, service, 'rollback', { To: rollback.to })}
+    >
       <p>
-        Its tasks are replaced by the previous configuration, with the image <code>{previousImage}</code>.
+        It returns to {rollback.to === 'last-good' ? 'the last version that ran well' : 'its previous configuration'},
+        with the image <code>{rollback.image}</code>.{rollback.to === 'last-good' && ' The number of replicas stays.'}
       </p>
     </Dialog>
   )
@@ -89,7 +94,7 @@ export function UpdateActions({ service }: OfService): VNode | null {
           {isPaused ? 'Resume' : 'Pause'}
         </Button>
       )}
-      {previousImage !== undefined && (
+      {rollBack && (
         <Button icon="undo" onClick={() => dashboard.showDialog(rollBack)}>
           Roll back…
         </Button>

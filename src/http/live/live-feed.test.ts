@@ -139,6 +139,8 @@ test('invalid actions are refused', async () => {
     ['services/service-1/scale', { Replicas: 1, Version: -1 }, 400],
     ['services/service-1/pause', {}, 400],
     ['services/service-1/rollback', {}, 400],
+    ['services/service-1/rollback', { To: 'last-good' }, 400],
+    ['services/service-0/rollback', { To: 'first' }, 400],
     ['services/none/restart', {}, 404],
     ['nodes/node-1/availability', { Availability: 'off' }, 400],
   ] as const)

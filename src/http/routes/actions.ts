@@ -1,4 +1,4 @@
-import type { ActionRequest, AvailabilityRequest, ScaleRequest } from '../../api/dashboard/actions.ts'
+import type { ActionRequest, AvailabilityRequest, RollbackRequest, ScaleRequest } from '../../api/dashboard/actions.ts'
 import { describeServiceChange } from '../../api/dashboard/describe-spec-change.ts'
 import { nodeName } from '../../api/dashboard/rows.ts'
 import { make } from '../../api/codec/codec.ts'
@@ -16,6 +16,7 @@ export type ActionsBackend = Pick<ControlBackend, 'get' | 'update'>
 
 const ACTION = object({ Version: 'integer' })
 const SCALE = object({ Version: 'integer', Replicas: 'integer' })
+const ROLLBACK = object({ Version: 'integer', To: 'string' })
 const AVAILABILITY = object({ Version: 'integer', Availability: 'string' })
 const AVAILABILITIES: readonly unknown[] = ['active', 'pause', 'drain']
 /** Attempts of an action without a version, while others change the object. */
@@ -24,7 +25,9 @@ const TRIES_MAX = 5
 interface Action<K extends 'service' | 'node'> {
   readonly kind: K
   readonly version: number | undefined
-  readonly change: (object: ControlObjects[K]) => Pick<UpdateCall<K>, 'spec' | 'rollback' | 'pauseUpdate'>
+  readonly change: (
+    object: ControlObjects[K],
+  ) => Pick<UpdateCall<K>, 'spec' | 'rollback' | 'rollBackToLastGood' | 'pauseUpdate'>
   /** What another change has made of the object. */
   readonly describe: (object: ControlObjects[K]) => string
 }
@@ -45,7 +48,12 @@ export function actionRoutes(backend: ActionsBackend): readonly Route[] {
     }),
     onService('pause', () => ({ pauseUpdate: true })),
     onService('resume', () => ({ pauseUpdate: false })),
-    onService('rollback', () => ({ rollback: true })),
+    route('POST', '/shoal/services/{id}/rollback', async request => {
+      const { Version: version, To: to = 'previous' } = (await request.optionalJson<RollbackRequest>(ROLLBACK)) ?? {}
+      if (!['previous', 'last-good'].includes(to)) throw badAction('To must be previous or last-good')
+      const call = to === 'last-good' ? { rollBackToLastGood: true } : { rollback: true }
+      return act(backend, request, { kind: 'service', version, change: () => call, describe: describeService })
+    }),
     onService('restart', service => ({ spec: restarted(service) })),
     route('POST', '/shoal/nodes/{id}/availability', async request => {
       const { Version: version, Availability: availability } = await request.json<AvailabilityRequest>(AVAILABILITY)

@@ -2,13 +2,15 @@
 import assert from 'node:assert/strict'
 import { after, afterEach, before, test } from 'node:test'
 import type { Browser } from 'playwright-core'
+import { deployOffice, startBadNight } from '../../support/bad-night.ts'
 import { DESKTOP, launchBrowser, PHONE, Visitor } from '../../support/browser.ts'
-import { dashboardLab, dashboardLink, deployStack } from '../../support/dashboard-lab.ts'
+import { dashboardLab, dashboardLink, deployStack, shoalOk } from '../../support/dashboard-lab.ts'
 import { dispose } from '../../support/dispose.ts'
 import type { Lab } from '../../support/lab.ts'
 import { eventually } from '../../support/until.ts'
 
 const WAIT_MS = 60_000
+const MENU_HEIGHT = 60
 const MARKUP = '<img src=x onerror=alert(1)><b>bold</b>'
 const STACK = `
 services:
@@ -54,6 +56,16 @@ async function confirm(question: RegExp, action: string): Promise<void> {
   await visitor.sees(question, 'dialog')
   await visitor.press(action)
 }
+async function assertAccessible(views: readonly string[]): Promise<void> {
+  for (const view of views) {
+    await visitor.go(view)
+    await visitor.page.locator('.panel').first().waitFor()
+    for (const colorScheme of ['light', 'dark'] as const) {
+      await visitor.page.emulateMedia({ colorScheme })
+      assert.deepEqual(await visitor.accessibilityFaults(), [], `${view}, ${colorScheme}`)
+    }
+  }
+}
 const inspect = async (service: string, format: string): Promise<string> =>
   lab.ok(1, 'service', 'inspect', '-f', format, service)
 
@@ -90,7 +102,9 @@ test('a task that cannot be placed shows what each node lacks', async () => {
   const hog = 'echo loading the index; dd if=/dev/zero of=/dev/null bs=48M count=1 && exec sleep 999'
   await create('index', '--limit-memory', '16m', '--restart-delay', '3s', 'busybox', 'sh', '-c', hog)
   await visitor.press(/^Cluster/)
-  await visitor.sees(/things? needs? attention[^]*1 task of search is pending/)
+  await visitor.sees(/search is down 0\/1\s+No suitable node/)
+  await visitor.press(/^search is down/)
+  await visitor.sees(/Cause\s+No suitable node[^]*Remedy/)
   await visitor.press('Compare nodes')
   const rows = (await visitor.sees(/(h\d\s[^]*){5}/, 'tbody')).split(/^(?=h\d)/m)
   assert.deepEqual(rows.map(row => [row.slice(0, 2), /memory/.test(row), /node\.role/.test(row)]).sort(), [
@@ -104,7 +118,8 @@ test('a task that cannot be placed shows what each node lacks', async () => {
 
 test('a task that ran out of memory says so, and runs once its limit is raised', async () => {
   await visitor.press(/^Cluster/)
-  await visitor.sees(/Service index keeps crashing.*\s+.*memory limit of 16 ?MiB/)
+  await visitor.sees(/index is down 0\/1\s+Keeps crashing: out of memory \(limit 16 MiB\)/)
+  await visitor.press(/^index is down/)
   await visitor.press('Last lines')
   await visitor.sees(/used more than its memory limit[^]*loading the index/)
   await visitor.press('Raise the limit…')
@@ -207,14 +222,62 @@ test('every view meets WCAG AA in both themes, and none scrolls sideways on a ph
     'files',
     'events',
   ]
-  for (const view of views) {
-    await visitor.go(view)
-    await visitor.page.locator('.panel').first().waitFor()
-    for (const colorScheme of ['light', 'dark'] as const) {
-      await visitor.page.emulateMedia({ colorScheme })
-      assert.deepEqual(await visitor.accessibilityFaults(), [], `${view}, ${colorScheme}`)
-    }
+  await assertAccessible(views)
+})
+
+test('in a bad night the first screen says what is down and why, and shows the nodes', async () => {
+  await lab.ok(1, 'service', 'rm', 'search', 'index', 'broken', 'shop_queue')
+  await deployOffice(lab)
+  await startBadNight(lab)
+  await visitor.go('')
+  const lines = [
+    /^4 services and 1 node are down/,
+    /office_billing is down 0\/1\s+Exited with status 0, and was not restarted/,
+    /office_mailer is down 0\/1\s+Keeps crashing: exited with status 3 \(update to 2\.1 paused\)/,
+    /office_reports is down 0\/1\s+Its task is still starting after .* \(update to 1\.9\)/,
+    /office_wiki is down 0\/1\s+Its node h5 is down/,
+    /Node h5 is down[^]*Volume office_orders failed over and lost its latest writes/,
+  ]
+  for (const line of lines.toReversed()) await visitor.sees(line, 'main')
+  for (const viewport of [DESKTOP, PHONE]) {
+    await visitor.page.setViewportSize(viewport)
+    await visitor.page.evaluate('scrollTo(0, 0)')
+    const box = await visitor.page.getByRole('link', { name: /\bh5$/ }).first().boundingBox()
+    assert.ok(box !== null && box.y + box.height < viewport.height - MENU_HEIGHT, JSON.stringify(box))
   }
+  await assertAccessible(['', 'services', 'service/office_mailer', 'node/h5', 'volumes', 'alerts'])
+  await visitor.sees(/office_billing, office_mailer, office_reports, office_wiki, h5/, '.outage-bar')
+})
+
+test('the pages of a failing service, a lost node and a volume that failed over say what happened', async () => {
+  await visitor.go('services')
+  await visitor.sees(/billing\s*down[^]*wiki\s*down[^]*^db\s+1 \/ 1[^]*^web\s/m)
+  await visitor.go('service/office_mailer')
+  await visitor.sees(/Remedy[^]*Last lines[^]*Exited with status 3\.[^]*error: SMTP_URL is not set/)
+  await visitor.go('service/office_reports')
+  await visitor.sees(/The task is starting\.[^]*\d\s+waiting for the schema lock/)
+  assert.match(await shoalOk(lab, 1, 'service', 'logs', 'office_reports'), /waiting for the schema lock/)
+  await visitor.go('node/h5')
+  await visitor.sees(/tasks ran here[^]*office_wiki\.1\s+pending[^]*office_db\.1\s+running on h[34]/)
+  await visitor.sees(/Its last known load[^]*Memory\s+[\d.]+ [MG]iB/)
+  await visitor.go('volumes')
+  await visitor.sees(/office_orders\s*lost writes/, 'tbody')
+  await visitor.go('events')
+  await visitor.sees(/^1 to 20 of \d+/m)
+  await visitor.press('Older')
+  await visitor.sees(/^21 to 40 of \d+/m)
+  assert.equal(await visitor.page.locator('.timeline li').count(), 20)
+  await lab.lab('mend', '5')
+})
+
+test('a rollback skips a second broken version, keeps the replicas, and is not offered back to it', async () => {
+  await lab.ok(1, 'service', 'update', '-d', '--env-add', 'FIX=1', '--replicas', '2', 'office_mailer')
+  await visitor.go('service/office_mailer')
+  await visitor.sees(/office_mailer is down 0\/2.*\s.*paused/)
+  await visitor.press('Roll back…')
+  await confirm(/last version that ran well, with the image office\/mailer:2\.0/, 'Roll back')
+  const text = await visitor.sees(/2 of 2 tasks running · office\/mailer:2\.0[^]*Last one\s+[\d:]+, rolled back/)
+  assert.doesNotMatch(text, /Roll back…/)
 })
 
 test('the page goes on when the leading manager is killed, and names it', async t => {
@@ -230,4 +293,13 @@ test('the page goes on when the leading manager is killed, and names it', async 
   await visitor.sees(/Not live[^]*As of \d+ s ago/)
   await lab.start(2)
   await visitor.sees(/Live from h2/)
+})
+
+test('without a quorum no task and no service is green', async () => {
+  await Promise.all(['1', '3'].map(async host => lab.lab('cut', host)))
+  await visitor.sees(/The present state is unknown\s+Last known: [^]*The cluster has no leader/)
+  assert.equal(await visitor.page.locator('.mark.running').count(), 0)
+  await visitor.go('services')
+  await visitor.sees(/web\s*unknown/)
+  assert.equal(await visitor.page.locator('.meter.good').count(), 0)
 })

@@ -5,19 +5,23 @@ import type {
   AlertsJson,
   ChannelJson,
   MuteJson,
+  SentAlertJson,
   TestChannelResponse,
 } from '../../../api/engine/alert-json.ts'
+import type { TroubleJson } from '../../../api/engine/trouble-json.ts'
 import { parseDurationWithDaysNs } from '../../../base/duration.ts'
-import { counted } from '../../model/words.ts'
+import { counted, dayAndTime } from '../../model/words.ts'
 import { useDashboard, useMay } from '../dashboard.ts'
 import { Dialog, Field } from '../dialog.tsx'
+import { usePages } from '../pages.tsx'
 import { Button, Heading, Mark, Panel, Table, Unread, When } from '../parts.tsx'
 import { usePoll } from '../polling.ts'
 import { request } from '../session.ts'
-import { ProblemCard, TroubleCard } from '../trouble-card.tsx'
+import { ProblemDetails, ProblemLine, ProblemList } from '../problem-list.tsx'
 
 const PATH = '/shoal/alerts'
 const POLL_MS = 3_000
+const HISTORY_PAGE_ROWS = 10
 const STATES: Readonly<Record<AlertJson['State'], string>> = { open: 'alert', muted: 'muted', clearing: 'clearing' }
 
 interface Changes {
@@ -26,7 +30,7 @@ interface Changes {
 
 /** What is wrong, who is told, and do the messages arrive? */
 export function AlertsView(): VNode {
-  const { session, state, troubles, showDialog } = useDashboard()
+  const { session, state, troubles, problems, showDialog } = useDashboard()
   const { value, error, refresh } = usePoll<AlertsJson>(
     session,
     state.info?.role === 'manager' ? PATH : undefined,
@@ -37,6 +41,34 @@ export function AlertsView(): VNode {
   const alerts = new Map(value?.Alerts.map(alert => [alert.ID, alert]))
   const clearing = [...alerts.values()].filter(({ ID }) => !open.some(trouble => trouble.ID === ID))
   const mute = (match: string): void => showDialog(<MuteDialog match={match} onChange={refresh} />)
+  const stateOf = ({ ID, Kind, Subject }: TroubleJson): AlertJson['State'] | undefined =>
+    alerts.get(ID)?.State ??
+    (value?.Mutes.some(({ Match }) => ['', ID, Kind, Subject.Name].includes(Match)) ? 'muted' : undefined)
+  const lines = problems
+    .filter(problem => problem.troubles.length > 0)
+    .map(problem => {
+      const states = problem.troubles.map(stateOf)
+      const shown = states.includes('open') ? 'open' : states[0]
+      const tag = value && (
+        <span class={shown === 'open' ? 'tag failure' : 'tag'}>{shown ? STATES[shown] : 'no alert yet'}</span>
+      )
+      return (
+        <ProblemDetails key={problem.key} problem={problem} tag={tag}>
+          {problem.troubles
+            .filter(trouble => mayChange && stateOf(trouble) !== 'muted')
+            .map(({ ID, Kind, Title }) => (
+              <Button label={`Mute: ${Title}`} onClick={() => mute(ID)}>
+                {problem.troubles.length > 1 ? `Mute ${Kind}…` : 'Mute…'}
+              </Button>
+            ))}
+        </ProblemDetails>
+      )
+    })
+  const clearingLines = clearing.map(({ ID, Title, State }) => (
+    <ProblemLine key={ID} title={Title} isSevere={false} note={<span class="tag">{STATES[State]}</span>}>
+      <p>It is no longer among the troubles.</p>
+    </ProblemLine>
+  ))
   const text = `${counted(open.length, 'open trouble')}${value ? `, ${counted(value.Channels.length, 'channel')}` : ''}`
   return (
     <>
@@ -45,35 +77,40 @@ export function AlertsView(): VNode {
       </Heading>
       <Unread what="The troubles" error={troubles.error} />
       <Unread what="Channels and mutes" error={error} />
-      {open.length + clearing.length > 0 && (
-        <div class="troubles">
-          {open.map(trouble => {
-            const matches = ['', trouble.ID, trouble.Kind, trouble.Subject.Name]
-            const isMuted = value?.Mutes.some(({ Match }) => matches.includes(Match))
-            const told = alerts.get(trouble.ID)?.State ?? (isMuted ? 'muted' : undefined)
-            return (
-              <TroubleCard key={trouble.ID} trouble={trouble}>
-                {value && (
-                  <span class={told === 'open' ? 'tag failure' : 'tag'}>{told ? STATES[told] : 'no alert yet'}</span>
-                )}
-                {mayChange && told !== 'muted' && (
-                  <Button label={`Mute: ${trouble.Title}`} onClick={() => mute(trouble.ID)}>
-                    Mute…
-                  </Button>
-                )}
-              </TroubleCard>
-            )
-          })}
-          {clearing.map(({ ID, Title, State }) => (
-            <ProblemCard key={ID} title={Title} isSevere={false} texts={['It is no longer among the troubles.']}>
-              <span class="tag">{STATES[State]}</span>
-            </ProblemCard>
-          ))}
-        </div>
-      )}
+      <ProblemList lines={[...lines, ...clearingLines]} />
+      {value?.History && <History sent={value.History} />}
       {value && <Channels channels={value.Channels} onChange={refresh} />}
       {value && <Mutes mutes={value.Mutes} onChange={refresh} />}
     </>
+  )
+}
+
+/** What was sent, and whether it arrived. */
+function History({ sent }: { readonly sent: readonly SentAlertJson[] }): VNode {
+  const { rows, pager } = usePages(sent, HISTORY_PAGE_ROWS)
+  return (
+    <Panel title="History" side={pager}>
+      {rows.length === 0 ? (
+        <p class="dim">No alert has been sent</p>
+      ) : (
+        <Table isStacked label="Sent alerts" columns={['Alert', 'Status', 'Time', 'Channels']}>
+          {rows.map(({ Time, Title, Status, Severity, Channels }) => (
+            <tr>
+              <th scope="row" class="wrap">
+                {Title}
+              </th>
+              <td>
+                <span class={Status === 'resolved' ? 'tag' : Severity === 'critical' ? 'tag failure' : 'tag warning'}>
+                  {Status === 'firing' ? Severity : Status}
+                </span>
+              </td>
+              <td class="dim">{dayAndTime(Date.parse(Time))}</td>
+              <td class="dim wrap">{Channels.map(({ Name, State }) => `${Name}: ${State}`).join(', ')}</td>
+            </tr>
+          ))}
+        </Table>
+      )}
+    </Panel>
   )
 }
 

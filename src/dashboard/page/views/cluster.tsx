@@ -1,73 +1,64 @@
 import type { VNode } from 'preact'
-import { isUpdating, spareManagers, type NodeSummary } from '../../model/overview.ts'
+import { foldRepeats } from '../../model/events.ts'
+import { isUpdating } from '../../model/health.ts'
+import { spareManagers, type NodeSummary } from '../../model/overview.ts'
+import { outageHeadline } from '../../model/problems.ts'
 import { counted, percent, size, timeOfDay } from '../../model/words.ts'
-import { linkTo, troubleCount, useDashboard, useLoad } from '../dashboard.ts'
+import { linkTo, useDashboard, useLoad } from '../dashboard.ts'
 import { Find } from '../find.tsx'
 import { Chart, RangeChoice } from '../load-chart.tsx'
-import { Gauge, Heading, Panel, Unread } from '../parts.tsx'
-import { TroubleCard } from '../trouble-card.tsx'
+import { Gauge, Heading, More, Panel, Unread } from '../parts.tsx'
+import { ProblemDetails, ProblemList } from '../problem-list.tsx'
 import { NodeMap } from './node-map.tsx'
 import { Rollout } from './rollout.tsx'
 
-const TROUBLES_MAX = 12
 const ROLLOUTS_MAX = 6
 const EVENTS_MAX = 7
 
 /** Is all well, what comes first, where does what run, and may a manager fail? */
 export function ClusterView(): VNode {
-  const { overview, troubles, state, feed } = useDashboard()
+  const { overview, troubles, problems, isStale, state, feed } = useDashboard()
   useLoad(['node:*'], ['cluster'])
   const services = [...overview.services.values()]
   const total = (field: 'running' | 'wanted'): number => services.reduce((sum, service) => sum + service[field], 0)
-  // One that has paused after a failure has its card.
-  const failed = new Set(
-    troubles.value?.Troubles.flatMap(({ Kind, Subject }) => (Kind === 'update-paused' ? [Subject.ID] : [])),
-  )
-  const updates = services.filter(({ service }) => isUpdating(service) && !failed.has(service.id))
-  const count = troubleCount(troubles)
-  const isUnknown = state.stale !== undefined || troubles.error !== undefined
-  const calm = isUnknown ? 'The present state is unknown' : troubles.value ? 'Nothing needs attention' : 'Cluster'
+  // A service with a problem has its line there.
+  const listed = new Set(problems.map(({ key }) => key))
+  const updates = services.filter(({ service }) => isUpdating(service) && !listed.has(service.id))
+  const isUnknown = isStale || troubles.error !== undefined
+  const checked = troubles.value?.Incomplete ? 'No problems found so far' : 'Nothing needs attention'
+  const calm = isUnknown ? 'The present state is unknown' : troubles.value ? checked : 'Cluster'
+  const outage = outageHeadline(problems)
+  const title = problems.length === 0 ? calm : `${counted(problems.length, 'thing needs', 'things need')} attention`
   const text =
-    `${total('running').toLocaleString('en')} of ${counted(total('wanted'), 'task')} running on ` +
-    `${counted(overview.nodes.size, 'node')}.` +
+    `${isStale ? 'Last known: ' : ''}${total('running').toLocaleString('en')} of ${counted(total('wanted'), 'task')} ` +
+    `running on ${counted(overview.nodes.size, 'node')}.` +
     (updates.length > 0 ? ` ${counted(updates.length, 'update')} in progress.` : '')
   return (
     <>
-      <Heading title={count === 0 ? calm : `${counted(count, 'thing needs', 'things need')} attention`} text={text}>
+      <Heading title={outage === undefined ? title : <span class="failure">{outage}</span>} text={text}>
         <Find />
       </Heading>
       {feed.outage === undefined && <Unread what="The troubles" error={troubles.error} />}
+      <ProblemList
+        lines={problems.map(problem => (
+          <ProblemDetails key={problem.key} problem={problem} />
+        ))}
+      />
+      <More count={troubles.value?.Omitted ?? 0} />
       <div class="columns">
         <div>
-          {count > 0 && (
-            <div class="troubles">
-              {troubles.value?.Troubles.slice(0, TROUBLES_MAX).map(trouble => (
-                <TroubleCard key={trouble.ID} trouble={trouble} />
-              ))}
-              {count > TROUBLES_MAX && (
-                <p class="dim">
-                  And {count - TROUBLES_MAX} more, in{' '}
-                  <a class="link" href={linkTo('alerts')}>
-                    Alerts
-                  </a>
-                  .
-                </p>
-              )}
-            </div>
-          )}
-          {updates.slice(0, ROLLOUTS_MAX).map(summary => (
-            <Rollout key={summary.service.id} summary={summary} />
-          ))}
           <NodeMap />
         </div>
         <div>
+          {updates.slice(0, ROLLOUTS_MAX).map(summary => (
+            <Rollout key={summary.service.id} summary={summary} />
+          ))}
           <ClusterLoad />
           {state.info?.role === 'manager' && <Managers />}
           <Panel title="Recent events" side={<a href={linkTo('events')}>All events</a>}>
             <ol class="recent">
-              {state.events
-                .slice(-EVENTS_MAX)
-                .reverse()
+              {foldRepeats(state.events.toReversed())
+                .slice(0, EVENTS_MAX)
                 .map(({ atMs, name, text, tone }) => (
                   <li>
                     <time>{timeOfDay(atMs).slice(0, 5)}</time>
@@ -113,10 +104,10 @@ function ClusterLoad(): VNode {
 }
 
 function Managers(): VNode {
-  const { overview, state } = useDashboard()
+  const { overview, isStale } = useDashboard()
   const managers = [...overview.nodes.values()].flatMap(({ node }) => (node.manager === undefined ? [] : [node]))
   const spare = spareManagers(managers)
-  const leader = state.stale === undefined ? managers.find(({ manager }) => manager === 'leader') : undefined
+  const leader = isStale ? undefined : managers.find(({ manager }) => manager === 'leader')
   const missing = managers.filter(({ manager }) => manager === 'unreachable').map(({ name }) => name)
   return (
     <Panel title="Managers">
@@ -124,7 +115,7 @@ function Managers(): VNode {
         {managers.map(({ name, manager = '' }) => (
           <i class={manager} role="img" aria-label={`${name}: ${manager}`} title={`${name}: ${manager}`} />
         ))}
-        <b>{leader === undefined ? 'No leader' : spare > 0 ? `${spare} may fail` : 'None may fail'}</b>
+        <b>{leader === undefined ? 'No leader known' : spare > 0 ? `${spare} may fail` : 'None may fail'}</b>
       </p>
       <p class="dim">
         {leader !== undefined && `${leader.name} is the leader. `}

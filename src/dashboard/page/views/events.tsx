@@ -2,11 +2,14 @@ import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import type { AuditEntry } from '../../../api/dashboard/access.ts'
 import type { EventRow } from '../../../api/dashboard/live.ts'
+import { foldRepeats } from '../../model/events.ts'
 import { timeOfDay } from '../../model/words.ts'
 import { useDashboard, useGet } from '../dashboard.ts'
 import { Choice, Heading, Panel } from '../parts.tsx'
+import { usePages } from '../pages.tsx'
 
-const ROWS_MAX = 300
+const REQUESTS_MAX = 300
+const PAGE_ROWS = 20
 const REFRESH_MS = 3_000
 const FILTERS = {
   all: () => true,
@@ -23,7 +26,7 @@ export function EventsView(): VNode {
   const { state, nowMs } = useDashboard()
   const [filter, setFilter] = useState<keyof typeof FILTERS>('all')
   const [text, setText] = useState('')
-  const audit = useGet<AuditEntry[]>(`/shoal/audit?limit=${ROWS_MAX}`, Math.floor(nowMs / REFRESH_MS))
+  const audit = useGet<AuditEntry[]>(`/shoal/audit?limit=${REQUESTS_MAX}`, Math.floor(nowMs / REFRESH_MS))
   const requests = (audit.value ?? []).map(({ Time, Who, Via, Action, Object: id, Status }): Row => {
     const object = (state.services.get(id) ?? state.nodes.get(id))?.name ?? id
     const outcome = Status >= 400 ? `, refused with status ${Status}` : ''
@@ -37,10 +40,10 @@ export function EventsView(): VNode {
       tone,
     }
   })
-  const rows = [...state.events.toReversed(), ...requests]
+  const matching = [...state.events.toReversed(), ...requests]
     .filter(row => FILTERS[filter](row) && `${row.name} ${row.text}`.toLowerCase().includes(text.trim().toLowerCase()))
     .sort((one, other) => other.atMs - one.atMs)
-    .slice(0, ROWS_MAX)
+  const { rows, pager } = usePages(foldRepeats(matching), PAGE_ROWS, `${filter} ${text}`)
   const dayOf = ({ atMs }: Row): string => new Date(atMs).toDateString()
   return (
     <>
@@ -58,6 +61,7 @@ export function EventsView(): VNode {
           value={filter}
           onChange={setFilter}
         />
+        {pager}
       </div>
       {audit.error !== undefined && <p class="banner">The audit log cannot be read: {audit.error}</p>}
       {rows.length === 0 && <p class="dim">No events</p>}
@@ -71,8 +75,7 @@ export function EventsView(): VNode {
                   <time>{timeOfDay(atMs)}</time>
                   <i class={tone} />
                   <div>
-                    <b>{name}</b> <small>{kind}</small>
-                    <p>{text}</p>
+                    <b>{name}</b> <small>{kind}</small> <span class="dim">{text}</span>
                   </div>
                 </li>
               ))}

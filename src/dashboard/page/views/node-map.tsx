@@ -3,10 +3,11 @@ import { useState } from 'preact/hooks'
 import type { NodeRow } from '../../../api/dashboard/live.ts'
 import type { DiskState } from '../../../api/swarm/node-disk.ts'
 import { zoneOf } from '../../../api/swarm/node-zone.ts'
-import { isUpdating, shortName, type NodeSummary } from '../../model/overview.ts'
-import { counted, percent, size } from '../../model/words.ts'
+import { isUpdating } from '../../model/health.ts'
+import { shortName, type NodeSummary } from '../../model/overview.ts'
+import { counted, duration, percent, size } from '../../model/words.ts'
 import { linkTo, useDashboard } from '../dashboard.ts'
-import { Choice, Mark, Meter, Panel } from '../parts.tsx'
+import { Choice, Mark, Meter, outageClass, Panel } from '../parts.tsx'
 
 /** Up to these numbers of nodes, tasks have names, or are dots. Beyond them a node is one square. */
 const NAMED_MAX = 12
@@ -15,6 +16,7 @@ const TASKS_SHOWN_MAX = 40
 const HURT_MAX = 40
 const SHADES = ['reserved', 'memory', 'CPU'] as const
 
+const isDown = ({ node }: NodeSummary): boolean => node.state === 'down'
 const isHurt = ({ node, slots }: NodeSummary): boolean =>
   node.state !== 'ready' ||
   node.manager === 'unreachable' ||
@@ -32,17 +34,19 @@ function zoneText({ labels }: NodeRow): string {
 
 /** One map at three scales. What is in trouble keeps its name at each of them. */
 export function NodeMap(): VNode {
-  const { overview, state } = useDashboard()
+  const { overview, state, isStale } = useDashboard()
   const [shade, setShade] = useState<(typeof SHADES)[number]>('reserved')
   const nodes = [...overview.nodes.values()]
   const zoneLabel = nodes.map(({ node }) => zoneOf(node.labels)?.label).find(label => label !== undefined) ?? ''
   if (nodes.length <= NAMED_MAX)
     return (
-      <Panel title="Nodes">
+      <Panel title="Nodes" side={<NodeStrip nodes={nodes} isStale={isStale} />}>
         <div class="node-cards">
-          {nodes.map(summary => (
-            <NodeCard key={summary.node.id} summary={summary} zone={zoneText(summary.node)} />
-          ))}
+          {nodes
+            .toSorted((one, other) => Number(isDown(other)) - Number(isDown(one)))
+            .map(summary => (
+              <NodeCard key={summary.node.id} summary={summary} zone={zoneText(summary.node)} />
+            ))}
         </div>
       </Panel>
     )
@@ -103,6 +107,24 @@ export function NodeMap(): VNode {
   )
 }
 
+/** All nodes in one line, for a phone's first screen. */
+function NodeStrip({ nodes, isStale }: { readonly nodes: readonly NodeSummary[]; readonly isStale: boolean }): VNode {
+  return (
+    <div class="chips node-strip">
+      {nodes.map(({ node: { id, name, state, manager, disk } }) => {
+        const isUnwell = state !== 'ready' || manager === 'unreachable' || disk !== undefined
+        const phase = state === 'down' ? 'failed' : isStale ? 'unknown' : isUnwell ? 'pending' : 'running'
+        return (
+          <a key={id} class={`chip ${phase}`} href={linkTo('node', id)}>
+            <Mark phase={phase} />
+            {name}
+          </a>
+        )
+      })}
+    </div>
+  )
+}
+
 /** No stop of the Tab key: there are hundreds, and the search reaches each. */
 function square(summary: NodeSummary, level: number): VNode {
   const { node, slots } = summary
@@ -133,33 +155,46 @@ function DottedNode({ summary: { node, slots } }: { readonly summary: NodeSummar
 }
 
 function NodeCard({ summary, zone }: { readonly summary: NodeSummary; readonly zone: string }): VNode {
-  const { node, slots, reservedCpus, reservedBytes } = summary
-  const { state } = useDashboard()
+  const { node, lostSlots, reservedCpus, reservedBytes } = summary
+  const { state, overview, nowMs } = useDashboard()
   const sample = node.state === 'ready' ? state.latest.get(`node:${node.id}`) : undefined
   const [, cpus = 0, bytes = 0, disk] = sample ?? []
+  const slots = isDown(summary) ? lostSlots : summary.slots
   const shown = slots.filter(({ phase }, at) => at < TASKS_SHOWN_MAX || phase === 'failed')
   return (
-    <article class="node-card">
+    <article class={isDown(summary) ? 'node-card down' : 'node-card'}>
       <h3>
         <a href={linkTo('node', node.id)}>{node.name}</a>
         <NodeTags node={node} />
         <small>{zone}</small>
       </h3>
-      <div class="meters">
-        <small>CPU</small>
-        <Meter used={cpus / node.cpus} reserved={reservedCpus / node.cpus} />
-        <small>{sample ? percent(cpus / node.cpus) : '–'}</small>
-        <small>Memory</small>
-        <Meter used={bytes / node.memoryBytes} reserved={reservedBytes / node.memoryBytes} />
-        <small>{sample ? size(bytes) : '–'}</small>
-        <small>Disk</small>
-        <Meter used={disk ?? 0} tone={node.disk ? 'warning' : ''} />
-        <small>{disk === undefined ? '–' : percent(disk)}</small>
-      </div>
+      {isDown(summary) ? (
+        <p>
+          Down for {duration(nowMs - (node.downSinceMs ?? node.updatedMs))}. It ran {counted(slots.length, 'task')}
+          {slots.length > 0 ? ':' : '.'}
+        </p>
+      ) : (
+        <div class="meters">
+          <small>CPU</small>
+          <Meter used={cpus / node.cpus} reserved={reservedCpus / node.cpus} />
+          <small>{sample ? percent(cpus / node.cpus) : '–'}</small>
+          <small>Memory</small>
+          <Meter used={bytes / node.memoryBytes} reserved={reservedBytes / node.memoryBytes} />
+          <small>{sample ? size(bytes) : '–'}</small>
+          <small>Disk</small>
+          <Meter used={disk ?? 0} tone={node.disk ? 'warning' : ''} />
+          <small>{disk === undefined ? '–' : percent(disk)}</small>
+        </div>
+      )}
       <div class="chips">
         {shown.map(({ key, name, phase, service, task }) => (
-          <a key={key} class={`chip ${phase}`} href={linkTo('task', key)} title={name}>
-            <Mark phase={phase} />
+          <a
+            key={key}
+            class={`chip ${phase} ${outageClass(overview.services.get(service.id))}`}
+            href={linkTo('task', key)}
+            title={name}
+          >
+            <Mark phase={isDown(summary) ? 'unknown' : phase} />
             {shortName(service)}
             {task.slot > 0 && `.${task.slot}`}
           </a>

@@ -1,11 +1,11 @@
 import type { VNode } from 'preact'
 import type { NodeSummary, Slot } from '../../model/overview.ts'
-import { counted, duration, percent, size } from '../../model/words.ts'
-import { useDashboard, useLoad } from '../dashboard.ts'
+import { counted, duration, percent, size, timeOfDay } from '../../model/words.ts'
+import { linkTo, useDashboard, useLoad } from '../dashboard.ts'
 import { Chart, RangeChoice } from '../load-chart.tsx'
 import { Availability, NodeLabels, RemoveNode } from '../node-actions.tsx'
-import { Facts, Heading, Missing, Panel, SlotLink, Table } from '../parts.tsx'
-import { TroubleCard } from '../trouble-card.tsx'
+import { Facts, Heading, HealthTag, Missing, More, Panel, SlotLink, Table } from '../parts.tsx'
+import { OwnProblems } from '../problem-list.tsx'
 import { NodeTags } from './node-map.tsx'
 
 const ROWS_MAX = 200
@@ -22,16 +22,19 @@ export function NodeView({ name }: { readonly name: string }): VNode {
   return summary === undefined ? <Missing what={`node ${name}`} /> : <NodePage summary={summary} />
 }
 
-function NodePage({ summary: { node, slots, reservedCpus, reservedBytes } }: { readonly summary: NodeSummary }): VNode {
-  const { state, troubles, nowMs } = useDashboard()
+function NodePage({ summary }: { readonly summary: NodeSummary }): VNode {
+  const { node, slots, reservedCpus, reservedBytes } = summary
+  const { state, nowMs } = useDashboard()
+  const isDown = node.state === 'down'
   const key = `node:${node.id}`
   const shown = slots.slice(0, ROWS_MAX)
   useLoad(
     shown.map(({ task }) => `task:${task.id}`),
     [key],
+    isDown ? '1h' : undefined,
   )
-  const [latest, samples] = [node.state === 'ready' ? state.latest.get(key) : undefined, state.history.get(key)]
-  const own = troubles.value?.Troubles.filter(({ Subject }) => Subject.ID === node.id) ?? []
+  const samples = state.history.get(key)
+  const latest = node.state === 'ready' ? state.latest.get(key) : samples?.at(-1)
   const bytesOf = ({ task }: Slot): number => state.latest.get(`task:${task.id}`)?.[2] ?? 0
   return (
     <>
@@ -43,65 +46,75 @@ function NodePage({ summary: { node, slots, reservedCpus, reservedBytes } }: { r
         }
         text={`${node.address} · ${counted(node.cpus, 'CPU')} · ${size(node.memoryBytes)}`}
       >
-        <RangeChoice />
+        {!isDown && <RangeChoice />}
         <Availability node={node} slots={slots} />
         <RemoveNode node={node} />
       </Heading>
-      {own.map(trouble => (
-        <TroubleCard key={trouble.ID} trouble={trouble}>
-          {false}
-        </TroubleCard>
-      ))}
+      <OwnProblems id={node.id} />
       <div class="columns">
         <div>
-          <div class="thirds">
-            <Panel title="CPU" side={<b>{latest ? percent(latest[1] / node.cpus) : '–'}</b>}>
-              <Chart
-                isTall
-                samples={samples}
-                of="cpu"
-                print={used => percent(used / node.cpus)}
-                limit={node.cpus}
-                reserved={reservedCpus}
-              />
+          {isDown && <LostTasks summary={summary} />}
+          {isDown && (
+            <p class="dim">
+              {latest
+                ? `Its last known load, until ${timeOfDay(latest[0])}.`
+                : 'The leader has no samples of its load.'}{' '}
+              The full history is stored on the node, and is shown when it returns.
+            </p>
+          )}
+          {(!isDown || latest) && (
+            <div class="thirds">
+              <Panel title="CPU" side={<b>{latest ? percent(latest[1] / node.cpus) : '–'}</b>}>
+                <Chart
+                  isTall
+                  samples={samples}
+                  of="cpu"
+                  print={used => percent(used / node.cpus)}
+                  limit={node.cpus}
+                  reserved={reservedCpus}
+                />
+              </Panel>
+              <Panel title="Memory" side={<b>{latest ? size(latest[2]) : '–'}</b>}>
+                <Chart
+                  isTall
+                  samples={samples}
+                  of="memory"
+                  print={size}
+                  limit={node.memoryBytes}
+                  reserved={reservedBytes}
+                />
+              </Panel>
+              <Panel title="Disk" side={<b>{latest?.[3] === undefined ? '–' : percent(latest[3])}</b>}>
+                <Chart isTall samples={samples} of="disk" print={percent} limit={1} />
+              </Panel>
+            </div>
+          )}
+          {!isDown && (
+            <Panel title={counted(slots.length, 'task')} side="most memory first">
+              <Table label="Tasks" columns={['Task', 'CPU', 'Memory', 'Reserved', 'State']}>
+                {shown
+                  .toSorted((one, other) => bytesOf(other) - bytesOf(one))
+                  .map(slot => {
+                    const { id, reservedBytes, state: taskState, sinceMs } = slot.task
+                    const sample = state.latest.get(`task:${id}`)
+                    return (
+                      <tr key={slot.key}>
+                        <th scope="row">
+                          <SlotLink slot={slot} />
+                        </th>
+                        <td>{sample?.[1].toFixed(2) ?? '–'}</td>
+                        <td>{sample ? size(sample[2]) : '–'}</td>
+                        <td class="dim">{reservedBytes > 0 ? size(reservedBytes) : '–'}</td>
+                        <td class="dim">
+                          {slot.phase === 'unknown' ? 'was ' : ''}
+                          {taskState} {duration(nowMs - sinceMs)}
+                        </td>
+                      </tr>
+                    )
+                  })}
+              </Table>
             </Panel>
-            <Panel title="Memory" side={<b>{latest ? size(latest[2]) : '–'}</b>}>
-              <Chart
-                isTall
-                samples={samples}
-                of="memory"
-                print={size}
-                limit={node.memoryBytes}
-                reserved={reservedBytes}
-              />
-            </Panel>
-            <Panel title="Disk" side={<b>{latest?.[3] === undefined ? '–' : percent(latest[3])}</b>}>
-              <Chart isTall samples={samples} of="disk" print={percent} limit={1} />
-            </Panel>
-          </div>
-          <Panel title={counted(slots.length, 'task')} side="most memory first">
-            <Table label="Tasks" columns={['Task', 'CPU', 'Memory', 'Reserved', 'State']}>
-              {shown
-                .toSorted((one, other) => bytesOf(other) - bytesOf(one))
-                .map(slot => {
-                  const { id, reservedBytes, state: taskState, sinceMs } = slot.task
-                  const sample = state.latest.get(`task:${id}`)
-                  return (
-                    <tr key={slot.key}>
-                      <th scope="row">
-                        <SlotLink slot={slot} />
-                      </th>
-                      <td>{sample?.[1].toFixed(2) ?? '–'}</td>
-                      <td>{sample ? size(sample[2]) : '–'}</td>
-                      <td class="dim">{reservedBytes > 0 ? size(reservedBytes) : '–'}</td>
-                      <td class="dim">
-                        {taskState} {duration(nowMs - sinceMs)}
-                      </td>
-                    </tr>
-                  )
-                })}
-            </Table>
-          </Panel>
+          )}
         </div>
         <div>
           <Panel title="Details">
@@ -122,5 +135,42 @@ function NodePage({ summary: { node, slots, reservedCpus, reservedBytes } }: { r
         </div>
       </div>
     </>
+  )
+}
+
+/** What ran on a node that is down, and what has become of it; the replicas that are still missing first. */
+function LostTasks({ summary: { lostSlots } }: { readonly summary: NodeSummary }): VNode {
+  const { state, overview } = useDashboard()
+  const sorted = lostSlots.toSorted((one, other) => Number(one.isServing) - Number(other.isServing))
+  return (
+    <Panel title={`${counted(lostSlots.length, 'task')} ran here`}>
+      <Table isStacked label="Tasks that ran here" columns={['Task', 'Now', 'Service']}>
+        {sorted.slice(0, ROWS_MAX).map(slot => {
+          const { task, service } = slot
+          const [host, summary] = [state.nodes.get(task.nodeId), overview.services.get(service.id)]
+          return (
+            <tr key={slot.key}>
+              <th scope="row">
+                <SlotLink slot={slot} />
+              </th>
+              <td class="wrap">
+                {host === undefined
+                  ? `${task.state}${task.error && `: ${task.error}`}`
+                  : host.state === 'down'
+                    ? 'not replaced'
+                    : `${task.state} on ${host.name}`}
+              </td>
+              <td>
+                <a href={linkTo('service', service.name)}>
+                  {summary?.running} of {summary?.wanted} running
+                </a>{' '}
+                {summary && <HealthTag summary={summary} />}
+              </td>
+            </tr>
+          )
+        })}
+      </Table>
+      <More count={lostSlots.length - ROWS_MAX} />
+    </Panel>
   )
 }

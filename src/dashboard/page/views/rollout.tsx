@@ -1,21 +1,17 @@
 import type { VNode } from 'preact'
+import { updateText } from '../../model/health.ts'
 import type { ServiceSummary } from '../../model/overview.ts'
 import { duration, tagOf } from '../../model/words.ts'
 import { linkTo, useDashboard } from '../dashboard.ts'
-import { Meter } from '../parts.tsx'
+import { Meter, outageClass } from '../parts.tsx'
 import { UpdateActions } from '../service-actions.tsx'
 
 /** Beyond this, one bar stands for all slots. */
 const SLOTS_MAX = 60
-const STATES: Readonly<Record<string, string>> = {
-  updating: 'updating',
-  paused: 'update paused',
-  rollback_started: 'rolling back',
-  rollback_paused: 'rollback paused',
-}
 
 /** An update in progress, slot by slot. */
-export function Rollout({ summary: { service, slots, updated, wanted } }: { readonly summary: ServiceSummary }): VNode {
+export function Rollout({ summary }: { readonly summary: ServiceSummary }): VNode {
+  const { service, slots, updated, wanted } = summary
   const { nowMs } = useDashboard()
   const { name, image, previousImage = image, update, updateRule } = service
   const { state = '', startedMs = nowMs } = update ?? {}
@@ -24,10 +20,10 @@ export function Rollout({ summary: { service, slots, updated, wanted } }: { read
   const byDelaysMs =
     state === 'updating' ? Math.ceil((wanted - updated) / (updateRule.parallelism || wanted)) * updateRule.delayMs : 0
   return (
-    <article class="card rollout">
+    <article class={`card rollout ${outageClass(summary)}`}>
       <div>
         <h2>
-          <a href={linkTo('service', name)}>{name}</a> <span class="tag change">{STATES[state]}</span>
+          <a href={linkTo('service', name)}>{name}</a> <span class="tag change">{updateText(service)}</span>
         </h2>
         <p>
           {previousImage !== image && (

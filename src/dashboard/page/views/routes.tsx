@@ -1,20 +1,31 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
+import type { ServiceRow } from '../../../api/dashboard/live.ts'
 import type { HttpIngress, IngressCertificate } from '../../../api/engine/ingress-json.ts'
 import type { IngressTraffic, RouteTraffic } from '../../../api/engine/ingress-traffic-json.ts'
 import { isAnswering, routeSummaries, type RouteSummary } from '../../model/routes.ts'
 import { counted, timeOfDay } from '../../model/words.ts'
-import { useDashboard } from '../dashboard.ts'
+import { useDashboard, useMay } from '../dashboard.ts'
 import { Heading, Mark, More, Panel, ServiceLink, Table, Unread, When } from '../parts.tsx'
 import { usePoll } from '../polling.ts'
-import { ProblemCard } from '../trouble-card.tsx'
+import { CauseAndRemedy, ProblemLine, ProblemList } from '../problem-list.tsx'
 
 const POLL_MS = 5_000
 /** Each node reads its access log for it. */
 const TRAFFIC_POLL_MS = 20_000
+const ADDRESSES_POLL_MS = 20_000
 const ROWS_MAX = 200
-const PROBLEMS_MAX = 12
 const COLUMNS = ['Route', 'Service', 'Certificate', 'Last hour', 'Requests', '4xx', '5xx']
+
+/** Returns the host names and published ports of a service. Only administrators may read the routes. */
+export function useAddresses(): (service: ServiceRow) => readonly string[] {
+  const path = useMay('admin') ? '/shoal/ingress' : undefined
+  const routes = usePoll<HttpIngress>(useDashboard().session, path, ADDRESSES_POLL_MS).value?.Routes ?? []
+  return ({ name, ports }) => [
+    ...routes.filter(({ Service }) => Service === name).map(({ Host, Path }) => (Path === '/' ? Host : Host + Path)),
+    ...ports,
+  ]
+}
 
 /** Which names answer, with which certificate, and how well? */
 export function RoutesView(): VNode {
@@ -43,14 +54,15 @@ export function RoutesView(): VNode {
       </Heading>
       <Unread what="The routes" error={error} />
       <Unread what="The requests" error={traffic.error} />
-      {Problems.length > 0 && (
-        <div class="troubles">
-          {Problems.slice(0, PROBLEMS_MAX).map(({ Level, Message, Remedy }) => (
-            <ProblemCard title={Message} isSevere={Level === 'error' && ingress?.IsOn === true} texts={[Remedy]} />
-          ))}
-          <More count={Problems.length - PROBLEMS_MAX} />
-        </div>
-      )}
+      <ProblemList
+        lines={Problems.toSorted((a, b) => Number(b.Level === 'error') - Number(a.Level === 'error')).map(
+          ({ Level, Message, Remedy }) => (
+            <ProblemLine key={Message} title={Message} isSevere={Level === 'error' && ingress?.IsOn === true}>
+              <CauseAndRemedy cause="" remedy={Remedy} />
+            </ProblemLine>
+          ),
+        )}
+      />
       {ingress && (
         <Panel title="Routes and their requests">
           {shown.length === 0 ? (
@@ -85,7 +97,9 @@ function RouteRow({ summary, isCounted }: { readonly summary: RouteSummary; read
           {Host}
           {Path === '/' ? '' : Path}
         </span>
-        {State !== 'ready' && <span class={isAnswering(route) ? 'tag' : 'tag warning'}>{State}</span>}
+        {State !== 'ready' && (
+          <span class={isAnswering(route) ? 'tag' : State === 'ordering' ? 'tag change' : 'tag failure'}>{State}</span>
+        )}
       </th>
       <td>
         <ServiceLink name={Service} /> <small>{`${RunningTasks}/${DesiredTasks}`}</small>

@@ -2,19 +2,23 @@ import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import type { Resources, ServiceRow } from '../../../api/dashboard/live.ts'
 import type { Service } from '../../../api/engine/swarm-json.ts'
-import { failureReason } from '../../model/failures.ts'
-import { isUpdating, shortName, type ServiceSummary } from '../../model/overview.ts'
+import { failureReason, shortFailure } from '../../model/failures.ts'
+import { isUpdating } from '../../model/health.ts'
+import { shortName, type ServiceSummary, type Slot } from '../../model/overview.ts'
 import { specChanges, type SpecChange } from '../../model/spec-changes.ts'
 import { counted, duration, size, timeOfDay } from '../../model/words.ts'
-import { linkTo, useDashboard, useGet, useLoad, useMay } from '../dashboard.ts'
+import { linkTo, useDashboard, useGet, useLoad, useLogs, useMay } from '../dashboard.ts'
 import { Chart, RangeChoice } from '../load-chart.tsx'
-import { Choice, Facts, Gauge, Heading, Mark, Missing, More, Panel, SlotLink, Table } from '../parts.tsx'
+import { Choice, Facts, Gauge, Heading, HealthTag, Mark, Missing, More, Panel, SlotLink, Table } from '../parts.tsx'
+import { OwnProblems } from '../problem-list.tsx'
 import { Edit, Restart, Scale, UpdateActions } from '../service-actions.tsx'
-import { logsLink, searchLink } from './logs.tsx'
+import { LogLines, logsLink, searchLink } from './logs.tsx'
 import { Rollout } from './rollout.tsx'
+import { useAddresses } from './routes.tsx'
 
 /** Rows of the table; those in trouble come first if there are more. */
 const ROWS_MAX = 100
+const LAST_LINES = 8
 /** Repeats the image. */
 const IMAGE_LABEL = 'Labels.com.docker.stack.image'
 const OUTCOMES = { completed: 'completed', rollback_completed: 'rolled back' } as Readonly<Record<string, string>>
@@ -35,13 +39,21 @@ export function ServiceView({ name }: { readonly name: string }): VNode {
 function ServicePage({ summary }: { readonly summary: ServiceSummary }): VNode {
   const { service, running, wanted } = summary
   const { update, updateRule } = service
+  const { isStale } = useDashboard()
+  const addresses = useAddresses()(service)
   return (
     <>
       <Heading
-        title={<ServiceName service={service} />}
+        title={
+          <>
+            <ServiceName service={service} /> <HealthTag summary={summary} />
+          </>
+        }
         text={
           <>
+            {isStale && 'Last known: '}
             {running} of {counted(wanted, 'task')} running · <code>{service.image}</code>
+            {addresses.length > 0 && ` · ${addresses.join(', ')}`}
           </>
         }
       >
@@ -53,8 +65,10 @@ function ServicePage({ summary }: { readonly summary: ServiceSummary }): VNode {
         <Restart service={service} />
         <Edit service={service}>Edit…</Edit>
       </Heading>
+      <OwnProblems id={service.id} />
       <div class="columns">
         <div>
+          <LastLines summary={summary} />
           {isUpdating(service) && <Rollout summary={summary} />}
           <Tasks summary={summary} />
         </div>
@@ -99,12 +113,37 @@ function ServiceName({ service }: { readonly service: ServiceRow }): VNode {
   return (
     <>
       {service.stack !== '' && (
-        <a class="parent" href={linkTo('services')}>
-          {service.stack} /{' '}
-        </a>
+        <>
+          <a class="parent" href={linkTo('services')}>
+            {service.stack}
+          </a>{' '}
+          <span class="dim">/</span>{' '}
+        </>
       )}
       {shortName(service)}
     </>
+  )
+}
+
+/** How the task behind a service's problem ended, and what it printed last. */
+function LastLines({ summary: { service, health, troubles } }: { readonly summary: ServiceSummary }): VNode | null {
+  const { state } = useDashboard()
+  const found = health.slot?.failures[0] ?? health.slot?.task ?? state.tasks.get(troubles[0]?.TaskID ?? '')
+  const node = state.nodes.get(found?.nodeId ?? '')
+  const task = node?.state === 'ready' ? found : undefined
+  const { lines, error } = useLogs([], task ? [task.id] : [], LAST_LINES)
+  if (task === undefined) return null
+  return (
+    <Panel title="Last lines" side={<a href={logsLink([service.name])}>All logs</a>}>
+      <p class="outcome">
+        {task.hasEnded ? <b class="failure">{failureReason(task, service)}</b> : <b>The task is {task.state}.</b>}{' '}
+        <span class="dim">
+          On {node?.name}, {task.hasEnded ? 'at' : 'since'} {timeOfDay(task.sinceMs)}.
+        </span>
+      </p>
+      <LogLines lines={lines.slice(-LAST_LINES)} hasSources={false} />
+      {lines.length === 0 && <p class="dim">{error || 'It has written nothing'}</p>}
+    </Panel>
   )
 }
 
@@ -158,8 +197,9 @@ function Tasks({ summary: { service, slots } }: { readonly summary: ServiceSumma
               <td>{sample?.[1].toFixed(2) ?? '–'}</td>
               <td>{sample ? size(sample[2]) : '–'}</td>
               <td class="dim wrap">
-                {task.phase === 'failed' ? failureReason(task, service) : task.state} {duration(nowMs - task.sinceMs)}
+                {task.phase === 'failed' ? shortFailure(task, service) : task.state}, {duration(nowMs - task.sinceMs)}
                 {task.hasEnded && ' ago'}
+                {which === 'current' && <SlotNote slot={slot} />}
               </td>
             </tr>
           )
@@ -168,6 +208,15 @@ function Tasks({ summary: { service, slots } }: { readonly summary: ServiceSumma
       <More count={all.length - rows.length} />
     </Panel>
   )
+}
+
+/** What the state of a slot's newest task leaves unsaid. */
+function SlotNote({ slot: { phase, task, failures, service } }: { readonly slot: Slot }): VNode | null {
+  if (phase === 'unknown') return <div>as last reported</div>
+  const [failure] = failures
+  if (failure !== undefined && failure !== task)
+    return <div class="failure">last attempt: {shortFailure(failure, service)}</div>
+  return task.error === '' || task.hasEnded ? null : <div>{task.error}</div>
 }
 
 /** The sum of all tasks, beside what it was when the last update began. */
@@ -188,9 +237,7 @@ function ServiceLoad({ summary: { service, slots, running } }: { readonly summar
       </Gauge>
       <p class="legend">
         {before && '"Was" is before the last update. '}
-        {failures > 0
-          ? `${counted(failures, 'recent failure')} of the current version.`
-          : 'No task of the current version is failing.'}
+        {failures > 0 && `${counted(failures, 'recent failure')} of the current version.`}
       </p>
     </Panel>
   )

@@ -1,24 +1,28 @@
 import type { VNode } from 'preact'
-import { isUpdating, shortName, type ServiceSummary } from '../../model/overview.ts'
+import { HEALTH_TONES } from '../../model/health.ts'
+import { shortName, type ServiceSummary } from '../../model/overview.ts'
 import { counted, size } from '../../model/words.ts'
 import { linkTo, useDashboard, useLoad, useMay } from '../dashboard.ts'
 import { Find } from '../find.tsx'
-import { Heading, Meter, Panel, Table } from '../parts.tsx'
+import { Heading, HealthTag, Meter, Panel, Table } from '../parts.tsx'
 import { Scale } from '../service-actions.tsx'
 import { FollowLine, useFollows } from './follow.tsx'
+import { useAddresses } from './routes.tsx'
 
-const COLUMNS = ['Service', 'Tasks', 'Image', 'Ports', 'CPU', 'Memory', 'Replicas']
+const COLUMNS = ['Service', 'Tasks', 'Image', 'Address', 'CPU', 'Memory', 'Replicas']
 
 /** What runs, how many of how many, and in which version? */
 export function ServicesView(): VNode {
-  const { overview } = useDashboard()
+  const { overview, problems } = useDashboard()
   const mayDeploy = useMay('admin')
   useLoad(['service:*'], [])
-  const services = [...overview.services.values()]
+  const addressesOf = useAddresses()
   const follows = useFollows()
-  const stacks = [
-    ...new Set([...services.map(({ service }) => service.stack), ...follows.map(({ Stack }) => Stack)]),
-  ].sort()
+  const unwell = problems.flatMap(({ summary }) => summary ?? [])
+  // The worst services come first, and so do their stacks.
+  const services = [...new Set([...unwell, ...overview.services.values()])]
+  const byName = [...services.map(({ service }) => service.stack), ...follows.map(({ Stack }) => Stack)].sort()
+  const stacks = [...new Set([...unwell.map(({ service }) => service.stack), ...byName])]
   const text = `${counted(services.length, 'service')}, ${counted(stacks.filter(Boolean).length, 'stack')}`
   return (
     <>
@@ -42,7 +46,7 @@ export function ServicesView(): VNode {
               {services
                 .filter(({ service }) => service.stack === stack)
                 .map(summary => (
-                  <ServiceLine key={summary.service.id} summary={summary} />
+                  <ServiceLine key={summary.service.id} summary={summary} addresses={addressesOf(summary.service)} />
                 ))}
             </Table>
           </div>
@@ -52,25 +56,30 @@ export function ServicesView(): VNode {
   )
 }
 
-function ServiceLine({ summary: { service, slots, running, wanted } }: { readonly summary: ServiceSummary }): VNode {
+interface LineProps {
+  readonly summary: ServiceSummary
+  readonly addresses: readonly string[]
+}
+
+function ServiceLine({ summary, addresses }: LineProps): VNode {
+  const { service, health, running, wanted, troubles } = summary
   const sample = useDashboard().state.latest.get(`service:${service.id}`)
-  const [pending, failing] = ['pending', 'failed'].map(which => slots.filter(({ phase }) => phase === which).length)
+  const tone = HEALTH_TONES[health.level]
   return (
-    <tr>
+    <tr class={tone === 'failure' ? 'severe' : ''}>
       <th scope="row">
         <a href={linkTo('service', service.name)}>{shortName(service)}</a>
-        {isUpdating(service) && <span class="tag change">{service.update?.state.replace('_', ' ')}</span>}
-        {pending !== 0 && <span class="tag warning">{pending} pending</span>}
-        {failing !== 0 && <span class="tag failure">{failing} failing</span>}
+        <HealthTag summary={summary} />
+        <small>{health.reason || troubles[0]?.Title}</small>
       </th>
-      <td>
+      <td class={tone === 'failure' ? tone : ''}>
         <b>{running}</b> / {wanted}
-        <Meter used={wanted === 0 ? 0 : running / wanted} tone={running < wanted ? 'warning' : 'good'} />
+        <Meter used={running / wanted} tone={tone || 'plain'} />
       </td>
       <td>
         <code>{service.image}</code>
       </td>
-      <td class="dim">{service.ports.join(', ') || '–'}</td>
+      <td class="dim">{addresses.join(', ')}</td>
       <td>{sample?.[1].toFixed(2) ?? '–'}</td>
       <td>{sample ? size(sample[2]) : '–'}</td>
       <td>

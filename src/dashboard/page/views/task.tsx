@@ -32,7 +32,9 @@ export function TaskView({ name }: { readonly name: string }): VNode {
   )
   const text = (
     <>
-      <Mark phase={task.phase} /> {task.state} for {duration(nowMs - task.sinceMs)}
+      <Mark phase={slot.phase === 'running' || slot.phase === 'unknown' ? slot.phase : task.phase} />{' '}
+      {slot.phase === 'unknown' && 'last known: '}
+      {task.state} for {duration(nowMs - task.sinceMs)}
       {node && (
         <>
           {' '}
@@ -49,7 +51,7 @@ export function TaskView({ name }: { readonly name: string }): VNode {
   return (
     <>
       <Heading title={title} text={text}>
-        {mayEnter && task.phase === 'running' && (
+        {mayEnter && task.phase === 'running' && node?.state !== 'down' && (
           <Button icon="terminal" onClick={() => setTerminalOf(task.id)}>
             Terminal
           </Button>
@@ -88,7 +90,7 @@ function Attempts({ slot: { service, task, attempts, failures, name } }: { reado
   const [failure] = failures
   // Of a task that fails, the attempt that failed says more than the one that has just begun.
   const key = `task:${(failure ?? task).id}`
-  useLoad([], [key])
+  useLoad([], [key], '1h')
   const logs = useLogs(
     [],
     attempts.slice(0, 3).map(({ id }) => id),
@@ -120,7 +122,10 @@ function Attempts({ slot: { service, task, attempts, failures, name } }: { reado
               {attempts.map(each => (
                 <tr key={each.id}>
                   <td>
-                    <Mark phase={each.phase} /> {timeOfDay(each.createdMs)}
+                    <Mark
+                      phase={!each.hasEnded && state.nodes.get(each.nodeId)?.state === 'down' ? 'unknown' : each.phase}
+                    />{' '}
+                    {timeOfDay(each.createdMs)}
                   </td>
                   <td>{state.nodes.get(each.nodeId)?.name ?? '–'}</td>
                   <td>{each.hasEnded ? duration(each.sinceMs - each.createdMs) : '–'}</td>

@@ -7,8 +7,8 @@ import { size } from '../../model/words.ts'
 import { linkTo, useDashboard } from '../dashboard.ts'
 import { Button, Facts, Heading, Missing, More, Panel, Table, Unread, When } from '../parts.tsx'
 import { request } from '../session.ts'
-import { ProblemCard, Prose } from '../trouble-card.tsx'
-import { NextBackup, useVolumes, VolumeTags } from './volumes.tsx'
+import { OwnProblems, ProblemList, Prose } from '../problem-list.tsx'
+import { NextBackup, useVolumes, VolumeProblem, VolumeTags } from './volumes.tsx'
 
 const BACKUPS_MAX = 100
 /** restic's short form. */
@@ -21,7 +21,7 @@ export function VolumeView({ name }: { readonly name: string }): VNode {
   const summary = summaries.find(({ volume }) => volume.ID === name || volume.Name === name)
   if (list === undefined) return <Unread what="The volume" error={error} />
   if (summary === undefined) return <Missing what={`volume ${name}`} />
-  const { volume, backup, problems } = summary
+  const { volume, backup, problems, troubles } = summary
   const backUp = (): void =>
     void request(session, 'POST', `/shoal/volumes/${encodeURIComponent(volume.Name)}/backup`, {
       From: volume.Node,
@@ -34,7 +34,7 @@ export function VolumeView({ name }: { readonly name: string }): VNode {
     )
   const title = (
     <>
-      {volume.Name} <VolumeTags volume={volume} />
+      {volume.Name} <VolumeTags volume={volume} troubles={troubles} />
     </>
   )
   const text = (
@@ -52,7 +52,8 @@ export function VolumeView({ name }: { readonly name: string }): VNode {
         {backup?.Secret && <Button onClick={backUp}>Back up now</Button>}
       </Heading>
       <Unread what="The volume" error={error} />
-      {problems.length > 0 && <ProblemCard title="Needs attention" isSevere texts={problems} />}
+      <OwnProblems id={volume.ID} />
+      {problems.length > 0 && <ProblemList lines={[<VolumeProblem summary={summary} isOpen />]} />}
       <div class="columns">
         <div>
           <Copies volume={volume} />
@@ -90,7 +91,7 @@ function Copies({ volume: { Copies: copies, Copying } }: { readonly volume: Stic
 }
 
 /** On request, since a node must open the repository, which may cost time and money. */
-function Backups({ volume, backup }: Omit<VolumeSummary, 'problems'>): VNode {
+function Backups({ volume, backup }: Pick<VolumeSummary, 'volume' | 'backup'>): VNode {
   const { session } = useDashboard()
   const [found, setFound] = useState<{ readonly backups?: readonly BackupJson[]; readonly text?: string }>({})
   const read = (): void => {
@@ -148,7 +149,7 @@ function Schedule({ backup }: Pick<VolumeSummary, 'backup'>): VNode {
   )
 }
 
-function History({ volume: { Origin, MoveFailure }, backup }: Omit<VolumeSummary, 'problems'>): VNode | null {
+function History({ volume: { Origin, MoveFailure }, backup }: Pick<VolumeSummary, 'volume' | 'backup'>): VNode | null {
   const failure = MoveFailure ?? backup?.RestoreFailure
   const entries = [
     Origin ?? [],

@@ -1,17 +1,17 @@
 import type { VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import type { BackupStatusJson } from '../../../api/engine/backup-json.ts'
-import type { StickyVolumeJson, StickyVolumeList } from '../../../api/engine/sticky-volume-json.ts'
+import type { StickyVolumeList } from '../../../api/engine/sticky-volume-json.ts'
 import { transferText, volumeSummaries, type VolumeSummary } from '../../model/volumes.ts'
-import { counted, percent } from '../../model/words.ts'
+import { counted, firstSentence, percent } from '../../model/words.ts'
 import { linkTo, useDashboard } from '../dashboard.ts'
 import { Heading, Mark, More, Panel, ServiceLink, Table, Unread, When } from '../parts.tsx'
 import { usePoll } from '../polling.ts'
-import { ProblemCard } from '../trouble-card.tsx'
+import { CauseAndRemedy, ProblemDetails, ProblemLine, ProblemList, Prose } from '../problem-list.tsx'
 
 const POLL_MS = 3_000
 const ROWS_MAX = 200
-const PROBLEMS_MAX = 12
+const MARKS = { severe: 'failed', warning: 'pending', well: 'running' } as const
 
 interface Volumes {
   /** Undefined until volumes and backups are known. */
@@ -22,11 +22,11 @@ interface Volumes {
 }
 
 export function useVolumes(): Volumes {
-  const { session } = useDashboard()
+  const { session, troubles } = useDashboard()
   const volumes = usePoll<StickyVolumeList>(session, '/shoal/volumes', POLL_MS)
   const backups = usePoll<BackupStatusJson[]>(session, '/shoal/backups', POLL_MS)
   const list = backups.value && volumes.value
-  const summaries = list === undefined ? [] : volumeSummaries(list, backups.value ?? [])
+  const summaries = list === undefined ? [] : volumeSummaries(list, backups.value ?? [], troubles.value?.Troubles ?? [])
   return { list, summaries, error: volumes.error ?? backups.error, refresh: backups.refresh }
 }
 
@@ -69,53 +69,69 @@ export function VolumesView(): VNode {
           <More count={shown.length - ROWS_MAX} />
         </Panel>
       )}
-      {list?.Unused !== undefined && list.Unused.length > 0 && <Unused unused={list.Unused} />}
+      <Unused unused={list?.Unused ?? []} />
     </>
   )
 }
 
-function Problems({ list, summaries }: { readonly list: StickyVolumeList } & Pick<Volumes, 'summaries'>): VNode | null {
-  const cards = [
-    ...(list.Undecided ?? []).map(({ Name, Problem }) => <ProblemCard title={Name} isSevere texts={[Problem]} />),
-    ...summaries
-      .filter(({ problems }) => problems.length > 0)
-      .map(({ volume: { ID, Name, Node, State }, backup, problems }) => (
-        <ProblemCard
-          title={<a href={linkTo('volume', ID)}>{`${Name} on ${Node}`}</a>}
-          isSevere={State === 'away' || State === 'lost' || backup?.Failure !== undefined}
-          texts={problems}
-        />
-      )),
-    ...list.Loose.map(({ Name, Service }) => (
-      <ProblemCard
-        title={Name}
-        isSevere={false}
-        texts={[
-          `Service ${Service} would start with an empty volume on another node`,
-          `"shoal volume follow ${Service}" keeps it with its data`,
-        ]}
-      />
+function Problems({ list, summaries }: { readonly list: StickyVolumeList } & Pick<Volumes, 'summaries'>): VNode {
+  const { problems } = useDashboard()
+  const lines = [
+    ...(list.Undecided ?? []).map(({ Name, Problem }) => (
+      <ProblemLine key={`undecided ${Name}`} title={Name} isSevere reason={firstSentence(Problem)}>
+        <Prose text={Problem} />
+      </ProblemLine>
     )),
+    ...summaries.flatMap(summary => {
+      const listed = problems.filter(({ troubles }) => troubles[0]?.Subject.ID === summary.volume.ID)
+      if (listed.length > 0) return listed.map(problem => <ProblemDetails key={problem.key} problem={problem} />)
+      return summary.problems.length > 0 ? [<VolumeProblem key={summary.volume.ID} summary={summary} />] : []
+    }),
+    ...list.Loose.map(({ Name, Service }) => {
+      const cause = `Service ${Service} would start with an empty volume on another node`
+      return (
+        <ProblemLine key={`${Service} ${Name}`} title={Name} isSevere={false} reason={cause}>
+          <CauseAndRemedy cause={cause} remedy={`"shoal volume follow ${Service}" keeps it with its data`} />
+        </ProblemLine>
+      )
+    }),
   ]
-  if (cards.length === 0) return null
+  return <ProblemList lines={lines} />
+}
+
+/** What the volume's own status reports. */
+export function VolumeProblem({
+  summary,
+  isOpen,
+}: {
+  readonly summary: VolumeSummary
+  readonly isOpen?: boolean
+}): VNode {
+  const { volume, problems, level } = summary
   return (
-    <div class="troubles">
-      {cards.slice(0, PROBLEMS_MAX)}
-      <More count={cards.length - PROBLEMS_MAX} />
-    </div>
+    <ProblemLine
+      title={`${volume.Name} on ${volume.Node}`}
+      isSevere={level === 'severe'}
+      reason={firstSentence(problems[0] ?? '')}
+      isOpen={isOpen}
+    >
+      {problems.map(text => (
+        <Prose text={text} />
+      ))}
+    </ProblemLine>
   )
 }
 
-function VolumeRow({ summary: { volume, backup } }: { readonly summary: VolumeSummary }): VNode {
+function VolumeRow({ summary: { volume, backup, level, troubles } }: { readonly summary: VolumeSummary }): VNode {
   const { ID, Name, Node, NodeID, State, Services, Copies, Copying } = volume
   return (
     <tr>
       <th scope="row">
         <a class="slot-link" href={linkTo('volume', ID)}>
-          <Mark phase={State === 'here' ? 'running' : State === 'moving' ? 'starting' : 'failed'} />
+          <Mark phase={State === 'moving' ? 'starting' : MARKS[level]} />
           {Name}
         </a>
-        <VolumeTags volume={volume} />
+        <VolumeTags volume={volume} troubles={troubles} />
       </th>
       <td>
         <a href={linkTo('node', NodeID)}>{Node}</a>
@@ -154,9 +170,13 @@ function VolumeRow({ summary: { volume, backup } }: { readonly summary: VolumeSu
   )
 }
 
-export function VolumeTags({ volume: { State, Move, Secondary } }: { readonly volume: StickyVolumeJson }): VNode {
+export function VolumeTags({
+  volume: { State, Move, Secondary },
+  troubles,
+}: Pick<VolumeSummary, 'volume' | 'troubles'>): VNode {
   return (
     <>
+      {troubles.some(({ Kind }) => Kind === 'volume-failover') && <span class="tag failure">lost writes</span>}
       {Move && <span class="tag change">moving {transferText(Move)}</span>}
       {(State === 'away' || State === 'lost') && <span class="tag failure">{State}</span>}
       {Secondary && <span class="tag">of a further replica</span>}
@@ -173,19 +193,35 @@ export function NextBackup({ backup }: Pick<VolumeSummary, 'backup'>): VNode {
 }
 
 function Unused({ unused }: { readonly unused: NonNullable<StickyVolumeList['Unused']> }): VNode {
-  return (
-    <Panel title="Data that no service uses">
-      <Table label="Unused data" columns={['Volume', 'Node', 'Data of', 'Is removed']}>
-        {unused.slice(0, ROWS_MAX).map(({ Name, Of, Node, Expires = 'never' }) => (
+  const setAside = unused.filter(({ Expires }) => Expires !== undefined)
+  const leftOver = unused.filter(({ Expires }) => Expires === undefined)
+  const table = (label: string, rows: typeof unused): VNode => (
+    <>
+      <Table isStacked label={label} columns={['Volume', 'Node', 'Data of', 'Expires']}>
+        {rows.slice(0, ROWS_MAX).map(({ Name, Of, Node, Expires = 'never' }) => (
           <tr>
             <th scope="row">{Name}</th>
             <td>{Node}</td>
             <td>{Of}</td>
-            <td class="dim">{Expires === 'never' ? 'by you' : <When time={Expires} />}</td>
+            <td class="dim">{Expires === 'never' ? 'never' : <When time={Expires} />}</td>
           </tr>
         ))}
       </Table>
-      <More count={unused.length - ROWS_MAX} />
-    </Panel>
+      <More count={rows.length - ROWS_MAX} />
+    </>
+  )
+  return (
+    <>
+      {setAside.length > 0 && (
+        <Panel title="Earlier data, set aside">
+          {table('Earlier data', setAside)}
+          <p class="legend">
+            Kept when a volume was moved, restored or failed over. After a failover, this is the only place that has the
+            writes made since the last copy.
+          </p>
+        </Panel>
+      )}
+      {leftOver.length > 0 && <Panel title="Data that no service uses">{table('Unused data', leftOver)}</Panel>}
+    </>
   )
 }

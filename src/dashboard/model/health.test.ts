@@ -1,0 +1,141 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import {
+  TASK_CURRENT,
+  TASK_EXITED_EARLY,
+  TASK_OUT_OF_ROTATION,
+  TASK_WANTED,
+  type NodeRow,
+  type ServiceRow,
+  type TaskRow,
+} from '../../api/dashboard/live.ts'
+import type { TroubleJson } from '../../api/engine/trouble-json.ts'
+import { ClusterState } from './cluster-state.ts'
+import { overviewOf, type Overview } from './overview.ts'
+import { outageHeadline, problemsOf } from './problems.ts'
+
+const NOW_MS = 10_000_000
+const LIVE = TASK_WANTED | TASK_CURRENT
+const NONE = { cpus: 0, memoryBytes: 0 }
+const EXIT_3 = { error: 'task: non-zero exit (3)' }
+const UPDATING = { update: { state: 'updating', startedMs: 0, message: '' } } as const
+const GLOBAL = { mode: 'global', replicas: undefined } as const
+
+function node(name: string, state: NodeRow['state']): NodeRow {
+  const details = { version: 1, address: '', message: '', updatedMs: 0, platform: '', engineVersion: '', labels: {} }
+  return { ...details, ...NONE, id: name, name, state, availability: 'active' }
+}
+
+function service(name: string, changes: Partial<ServiceRow> = {}): ServiceRow {
+  const updateRule = { parallelism: 1, delayMs: 0, order: 'stop-first', failureAction: 'pause' } as const
+  const details = { version: 1, stack: '', ports: [], reserved: NONE, limit: NONE, updateRule }
+  return { ...details, id: name, name, image: 'web:2', mode: 'replicated', replicas: 1, ...changes }
+}
+
+function task(state: string, flags: number, agoS: number, { slot = 1, on = 'tern', error = '' } = {}): TaskRow {
+  const atMs = NOW_MS - agoS * 1000
+  return [`${slot}-${on}-${agoS}`, 'web', slot, state === 'pending' ? '' : on, state, flags, atMs, atMs, error, 0, 0]
+}
+
+function trouble(Kind: string, Type: string, ID: string, changes: Partial<TroubleJson> = {}): TroubleJson {
+  const texts = { Title: `${Kind} of ${ID}`, Cause: 'The cause. More of it.', Remedy: '', Since: '' }
+  const Subject = { Type, ID, Name: ID }
+  return { ...texts, ID: `${Kind}/${ID}`, Kind, Subject, Severity: 'warning', IsEvent: false, ...changes }
+}
+
+function overview(
+  services: readonly ServiceRow[],
+  tasks: readonly TaskRow[],
+  troubles: readonly TroubleJson[] = [],
+  isStale = false,
+): Overview {
+  const state = new ClusterState()
+  state.apply({ reset: true, nodes: [node('tern', 'ready'), node('skua', 'down')], services, tasks })
+  return overviewOf(state, NOW_MS, troubles, isStale)
+}
+
+function health(changes: Partial<ServiceRow>, tasks: readonly TaskRow[], ...troubles: TroubleJson[]): string {
+  const summary = overview([service('web', changes)], tasks, troubles).services.get('web')
+  return `${summary?.health.level} ${summary?.running}/${summary?.wanted} ${summary?.health.reason}`.trim()
+}
+
+test('a service that serves nothing is down, whatever the cause, and says why', () => {
+  const exited = 'down 0/1 exited with status 0, and was not restarted'
+  assert.equal(health({}, [task('complete', TASK_CURRENT | TASK_EXITED_EARLY, 9)]), exited)
+  assert.equal(health(GLOBAL, [task('complete', TASK_CURRENT | TASK_EXITED_EARLY, 9, { slot: 0 })]), exited)
+  assert.equal(
+    health(UPDATING, [task('shutdown', 0, 900), task('starting', LIVE, 600)]),
+    'down 0/1 its task is still starting after 10 min (update to 2)',
+  )
+  assert.equal(health({}, [task('pending', LIVE, 40, { error: 'no suitable node' })]), 'down 0/1 no suitable node')
+  const lost = 'down 0/1 its node skua is down'
+  assert.equal(health({}, [task('running', TASK_CURRENT, 900, { on: 'skua' }), task('pending', LIVE, 5)]), lost)
+  assert.equal(health(GLOBAL, [task('running', TASK_CURRENT, 900, { slot: 0, on: 'skua' })]), lost)
+})
+
+test('a crash loop is down also in the moments in which its task runs; a single restart is not', () => {
+  const [first, second] = [task('failed', TASK_CURRENT, 20, EXIT_3), task('failed', TASK_CURRENT, 10, EXIT_3)]
+  assert.equal(health({}, [first, second, task('running', LIVE, 1)]), 'down 0/1 keeps crashing: exited with status 3')
+  assert.equal(health({}, [second, task('running', LIVE, 1)]), 'degraded 1/1 restarted: exited with status 3')
+})
+
+test('a service whose replicas all run is not healthy while it has a lasting trouble', () => {
+  const tasks = [task('running', LIVE, 900)]
+  const errors = trouble('http-errors', 'service', 'web', { Severity: 'critical' })
+  assert.equal(health({}, tasks, errors), 'failing 1/1 The cause')
+  assert.equal(health({}, tasks, trouble('rolled-back', 'service', 'web', { IsEvent: true })), 'healthy 1/1')
+  assert.equal(health({}, tasks, trouble('image-available', 'service', 'web')), 'healthy 1/1')
+})
+
+test('routine operations are no faults', () => {
+  assert.equal(health({}, [task('preparing', LIVE, 5)]), 'starting 0/1')
+  assert.equal(health({ replicas: 0 }, []), 'idle 0/0')
+  assert.equal(health({}, [task('complete', TASK_CURRENT, 900)]), 'idle 0/0')
+  assert.equal(health({ hasRuns: true }, [task('complete', LIVE, 900)]), 'idle 0/0')
+  const running = task('running', LIVE, 900)
+  assert.equal(health({}, [running, task('failed', TASK_CURRENT, 5, { slot: 2 })]), 'healthy 1/1')
+  const elsewhere = task('running', TASK_CURRENT, 900, { slot: 0, on: 'skua' })
+  assert.equal(health(GLOBAL, [task('running', LIVE, 900, { slot: 0 }), elsewhere]), 'healthy 1/1')
+  assert.equal(health({ ...UPDATING, replicas: 2 }, [running, task('starting', LIVE, 90, { slot: 2 })]), 'updating 1/2')
+  const standby = task('running', TASK_WANTED | TASK_OUT_OF_ROTATION, 900)
+  assert.equal(health(UPDATING, [standby, task('running', LIVE, 2)]), 'updating 1/1')
+})
+
+test('a task out of rotation is no replica', () => {
+  assert.match(health(UPDATING, [task('running', TASK_WANTED | TASK_OUT_OF_ROTATION, 900)]), /^down 0\/1/)
+})
+
+test('while the rows are stale, no service is healthy and no task is running', () => {
+  const summary = overview([service('web')], [task('running', LIVE, 900)], [], true).services.get('web')
+  assert.deepEqual([summary?.health.level, summary?.slots[0]?.phase], ['unknown', 'unknown'])
+})
+
+test('a node that is down keeps the replicas that it had', () => {
+  const tasks = [task('running', TASK_CURRENT, 900, { on: 'skua' }), task('running', LIVE, 5)]
+  const lost = overview([service('web')], tasks).nodes.get('skua')?.lostSlots
+  assert.deepEqual(
+    lost?.map(slot => [slot.name, slot.task.nodeId]),
+    [['web.1', 'tern']],
+  )
+})
+
+test('problems are sorted worst first, and a service has one line for all its troubles', () => {
+  const troubles = [
+    trouble('disk-full', 'node', 'tern'),
+    trouble('node-down', 'node', 'skua'),
+    trouble('rolled-back', 'service', 'web', { IsEvent: true }),
+    trouble('tasks-stopped', 'service', 'web'),
+  ]
+  const { services } = overview([service('web')], [task('failed', TASK_CURRENT, 9, EXIT_3)], troubles)
+  const problems = problemsOf(services, troubles)
+  assert.deepEqual(
+    problems.map(each => [each.title, each.figure, each.reason, each.isSevere, each.troubles.length]),
+    [
+      ['web is down', '0/1', 'exited with status 3, and was not restarted', true, 2],
+      ['node-down of skua', '', 'The cause', true, 1],
+      ['disk-full of tern', '', 'The cause', false, 1],
+    ],
+  )
+  assert.equal(outageHeadline(problems), '1 service and 1 node are down')
+  assert.equal(outageHeadline(problems.slice(2)), undefined)
+})

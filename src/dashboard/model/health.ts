@@ -1,0 +1,121 @@
+import type { NodeRow, ServiceRow } from '../../api/dashboard/live.ts'
+import type { TroubleJson } from '../../api/engine/trouble-json.ts'
+import { shortFailure } from './failures.ts'
+import type { Slot } from './overview.ts'
+import { duration, firstSentence, tagOf } from './words.ts'
+
+/** How long a task may be pending, or starting, before that is a fault even without a trouble. */
+const PENDING_GRACE_MS = 30_000
+const START_GRACE_MS = 300_000
+/** Troubles that say nothing about how well a service runs. */
+const ADVISORY_KINDS = ['image-available', 'image-update-stuck']
+const UPDATE_TEXTS: Readonly<Record<string, string>> = {
+  updating: 'updating',
+  paused: 'update paused',
+  rollback_started: 'rolling back',
+  rollback_paused: 'rollback paused',
+}
+
+/** The levels of a service's health, worst first, each with its colour. */
+export const HEALTH_TONES = {
+  down: 'failure',
+  failing: 'failure',
+  degraded: 'warning',
+  unknown: '',
+  starting: 'change',
+  updating: 'change',
+  healthy: 'good',
+  idle: '',
+} as const
+export type HealthLevel = keyof typeof HEALTH_TONES
+
+export interface Health {
+  readonly level: HealthLevel
+  /** A few words on why the service is down, failing or degraded; empty at the other levels. */
+  readonly reason: string
+  /** The replica that the reason is about. */
+  readonly slot?: Slot | undefined
+  /** The node whose loss is the reason. */
+  readonly lostNodeId?: string | undefined
+}
+
+export interface ServiceFacts {
+  readonly service: ServiceRow
+  readonly slots: readonly Slot[]
+  readonly wanted: number
+  /** Replicas that serve requests. */
+  readonly running: number
+  /** The open troubles whose subject is this service. */
+  readonly troubles: readonly TroubleJson[]
+}
+
+export interface HealthContext {
+  readonly nodes: ReadonlyMap<string, NodeRow>
+  readonly nowMs: number
+  /** The rows may be out of date: there is no leader, or no connection. */
+  readonly isStale: boolean
+  /** The rows are those of a worker, which does not know the replicas on other nodes. */
+  readonly isPartial: boolean
+}
+
+/** Decides a service's health for all views. Only `healthy` is green. Stale rows can show a fault, but not its absence. */
+export function serviceHealth(facts: ServiceFacts, context: HealthContext): Health {
+  const { service, slots, wanted, running } = facts
+  const troubles = facts.troubles.filter(({ IsEvent, Kind }) => !IsEvent && !ADVISORY_KINDS.includes(Kind))
+  const faulty = slots.find(({ phase }) => phase === 'failed') ?? slots.find(slot => isStuck(slot, context))
+  const isFaulty = faulty !== undefined || troubles.length > 0
+  const unwell = (level: HealthLevel): Health => {
+    const slot = faulty ?? slots.find(({ isServing }) => !isServing)
+    const lost = slot && lostNodeOf(slot, context.nodes)
+    if (lost !== undefined) return { level, reason: `its node ${lost.name} is down`, slot, lostNodeId: lost.id }
+    const reason = slot ? slotReason(slot, context.nowMs) : firstSentence(troubles[0]?.Cause ?? 'it has no task')
+    return { level, reason: reason + updateNote(service), slot }
+  }
+  const well = (level: HealthLevel): Health => ({ level: context.isStale ? 'unknown' : level, reason: '' })
+  if (service.hasRuns) return isFaulty ? unwell('failing') : well(running > 0 ? 'healthy' : 'idle')
+  if (wanted === 0) return well('idle')
+  const isFirstStart = service.update === undefined && slots.every(({ attempts }) => attempts.length === 1)
+  if (running === 0 && (isFaulty || !isFirstStart)) return unwell(context.isPartial ? 'failing' : 'down')
+  if (isFaulty) return unwell(troubles.some(({ Severity }) => Severity === 'critical') ? 'failing' : 'degraded')
+  return well(isUpdating(service) ? 'updating' : running < wanted ? 'starting' : 'healthy')
+}
+
+export function isUpdating({ update }: ServiceRow): boolean {
+  return update !== undefined && !update.state.endsWith('completed')
+}
+
+/** The state of the update in progress. */
+export function updateText({ update }: ServiceRow): string {
+  return UPDATE_TEXTS[update?.state ?? ''] ?? ''
+}
+
+/** Whether a replica that does not serve has lost its node, or has had enough time to start. */
+function isStuck(slot: Slot, { nodes, nowMs }: HealthContext): boolean {
+  const { isServing, service, task } = slot
+  if (isServing || service.hasRuns) return false
+  const graceMs = task.phase === 'pending' ? PENDING_GRACE_MS : START_GRACE_MS
+  return lostNodeOf(slot, nodes) !== undefined || nowMs - task.createdMs > graceMs
+}
+
+/** The node that is down and has the slot's task, or had the task that a pending one is to replace. */
+function lostNodeOf({ task, attempts }: Slot, nodes: HealthContext['nodes']): NodeRow | undefined {
+  const node = nodes.get((task.phase === 'pending' ? attempts[1] : task)?.nodeId ?? '')
+  return node?.state === 'down' ? node : undefined
+}
+
+function slotReason({ task, failures, service }: Slot, nowMs: number): string {
+  if (task.phase === 'pending' && task.error !== '') return task.error
+  if (task.hasEnded) return `${shortFailure(task, service)}, and was not restarted`
+  const [failure] = failures
+  if (failure !== undefined)
+    return `${failures.length > 1 ? 'keeps crashing' : 'restarted'}: ${shortFailure(failure, service)}`
+  if (task.error !== '') return task.error
+  if (task.phase === 'running') return 'its task is out of rotation'
+  return `its task is still ${task.phase} after ${duration(nowMs - task.createdMs)}`
+}
+
+function updateNote({ update, image }: ServiceRow): string {
+  if (update === undefined || update.state.endsWith('completed')) return ''
+  const what = update.state.startsWith('rollback') ? 'rollback' : 'update'
+  return ` (${what} to ${tagOf(image)}${update.state.endsWith('paused') ? ' paused' : ''})`
+}

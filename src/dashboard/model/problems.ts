@@ -1,0 +1,65 @@
+import type { TroubleJson } from '../../api/engine/trouble-json.ts'
+import type { ServiceSummary } from './overview.ts'
+import { counted, firstSentence } from './words.ts'
+
+/** The classes of problems, worst first. All but the last two are red. */
+const CLASSES = ['no-leader', 'service-down', 'node-down', 'critical', 'degraded', 'warning'] as const
+type ProblemClass = (typeof CLASSES)[number]
+
+/** One line in a list of problems: a service with all its troubles, or any other trouble. */
+export interface Problem {
+  readonly key: string
+  readonly class: ProblemClass
+  readonly isSevere: boolean
+  readonly title: string
+  /** Serving and wanted replicas, such as `0/3`; empty unless the title is a service's health. */
+  readonly figure: string
+  readonly reason: string
+  /** Empty for a service whose fault is too new to be a trouble, or follows from the trouble of a node. */
+  readonly troubles: readonly TroubleJson[]
+  readonly summary?: ServiceSummary
+}
+
+/** All that needs a person, worst first. */
+export function problemsOf(services: ReadonlyMap<string, ServiceSummary>, all: readonly TroubleJson[]): Problem[] {
+  const others = all.filter(({ Subject }) => Subject.Type !== 'service' || !services.has(Subject.ID))
+  return [...[...services.values()].flatMap(serviceProblem), ...others.map(troubleProblem)].sort(
+    (one, other) => CLASSES.indexOf(one.class) - CLASSES.indexOf(other.class),
+  )
+}
+
+/** What is down, such as `2 services and 1 node are down`; undefined if nothing is known to be. */
+export function outageHeadline(problems: readonly Problem[]): string | undefined {
+  const count = (which: ProblemClass): number => problems.filter(problem => problem.class === which).length
+  if (count('no-leader') > 0) return 'The present state is unknown'
+  const [services, nodes] = [count('service-down'), count('node-down')]
+  if (services + nodes === 0) return undefined
+  const parts = [
+    ...(services > 0 ? [counted(services, 'service')] : []),
+    ...(nodes > 0 ? [counted(nodes, 'node')] : []),
+  ]
+  return `${parts.join(' and ')} ${services + nodes === 1 ? 'is' : 'are'} down`
+}
+
+function serviceProblem(summary: ServiceSummary): readonly Problem[] {
+  const { service, health, running, wanted, troubles } = summary
+  const worst = troubles.find(({ Severity }) => Severity === 'critical') ?? troubles[0]
+  const own = { key: service.id, troubles, summary }
+  const isTroubleClearer = health.reason === '' || running >= wanted || service.hasRuns
+  if (worst !== undefined && isTroubleClearer)
+    return [{ ...troubleProblem(worst), ...(health.level === 'failing' && classed('critical')), ...own }]
+  if (health.reason === '') return []
+  const which = health.level === 'down' ? 'service-down' : health.level === 'failing' ? 'critical' : 'degraded'
+  const title = `${service.name} is ${health.level}`
+  return [{ ...own, ...classed(which), title, figure: `${running}/${wanted}`, reason: health.reason }]
+}
+
+function troubleProblem(trouble: TroubleJson): Problem {
+  const { ID, Kind, Severity, Title, Cause } = trouble
+  const which = Kind === 'quorum-lost' ? 'no-leader' : Kind === 'node-down' ? Kind : Severity
+  return { key: ID, ...classed(which), title: Title, figure: '', reason: firstSentence(Cause), troubles: [trouble] }
+}
+
+function classed(which: ProblemClass): Pick<Problem, 'class' | 'isSevere'> {
+  return { class: which, isSevere: CLASSES.indexOf(which) <= CLASSES.indexOf('critical') }
+}
