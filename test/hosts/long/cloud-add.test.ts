@@ -94,3 +94,15 @@ test('ctrl-C says how to find what was being created', async t => {
   fake.afterRequest = () => !child.killed && fake.remains().includes('servers tern') && child.kill('SIGINT')
   assert.match(await said, /shoal machine ls --left-over --driver hetzner --region hel1\nstatus 130$/)
 })
+
+test('ctrl-C during a power command names the machine in progress and those that are left', async t => {
+  const { fake, add, begin } = await start(t)
+  fake.quota = 1
+  await add('tern', 'gannet').said
+  const { child, said } = begin('stop', 'tern', 'gannet')
+  fake.afterRequest = () => !child.killed && child.kill('SIGINT')
+  assert.match(
+    await said,
+    /Interrupted\.\ntern may still stop: .*\nTo continue: shoal machine stop gannet\nstatus 130$/,
+  )
+})
