@@ -77,7 +77,7 @@ function entryOf(call: Call, rule: RouteRule, rest: Pick<AuditEntry, 'Who' | 'St
     ...rest,
     Role: caller.role ?? 'viewer',
     Via: caller.via,
-    Action: rule.action ?? call.route,
+    Action: rule.action ?? rule.refusedAction ?? call.route,
     Object: rule.isName?.(name) === false ? '' : name,
   }
 }

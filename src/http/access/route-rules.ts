@@ -11,6 +11,8 @@ export interface RouteRule {
   readonly isScoped?: true
   /** Its name in the audit log. Absent: only refusals are recorded. */
   readonly action?: string
+  /** Its name in the audit log if only refusals are recorded. Absent: the route. */
+  readonly refusedAction?: string
   /** What roles below admin get of each object in the answer. Absent: all of it. */
   readonly view?: views.View
   /** Its filters can compare fields that the view hides. */
@@ -93,7 +95,7 @@ export const ROUTE_RULES: Readonly<Record<string, RouteRule>> = {
   'GET /shoal/stacks/{name}/diff': scoped(ADMIN),
   'GET /shoal/stacks/{name}/file': scoped(ADMIN),
   'POST /shoal/stacks/{name}/file': admin('stack deploy'),
-  'POST /shoal/stacks/{name}/plan': scoped(ADMIN),
+  'POST /shoal/stacks/{name}/plan': scoped({ ...ADMIN, refusedAction: 'stack plan' }),
   'POST /shoal/stacks/{name}/deploy': scoped(admin('stack deploy')),
   'POST /shoal/stacks/{name}/rollout': scoped(ADMIN),
   'POST /shoal/stacks/{name}/rollback': scoped(admin('stack rollback')),

@@ -169,7 +169,7 @@ test('the audit log names the token, whose value is in no log and on no disk', a
   assert.ok(entries.includes('ci deployer token stack deploy shop 200'), entries.join('\n'))
   assert.ok(entries.includes('ci deployer token stack remove bank 403'), entries.join('\n'))
   for (const entry of [
-    'ci deployer token POST /shoal/stacks/{name}/plan shop 403',
+    'ci deployer token stack plan shop 403',
     'brief viewer token token sign-in',
     'ci viewer token token sign-in',
   ])

@@ -126,7 +126,7 @@ test('a refused commit is in the audit log, and its output names the line of the
   assert.match(Output, /^a deployer may not do this:\ncompose.yaml:7:\d+: services.app.volumes: not bind.*TZ/m)
   const entries = await world.get<readonly AuditEntry[]>('/shoal/audit')
   const refusal = entries.find(({ Who }) => Who === `commit ${commit.slice(0, 7)}`)
-  assert.deepEqual([refusal?.Via, refusal?.Object, refusal?.Status], ['git', 'audit', 403])
+  assert.deepEqual([refusal?.Via, refusal?.Action, refusal?.Status], ['git', 'stack plan', 403])
   const missing = sleeperFile('secrets: [key]', 'secrets: { key: { external: true } }')
   const failed = await world.reaches('audit', 'failed', repository.push('Missing', { 'compose.yaml': missing }))
   assert.match(failed.Output ?? '', /secret not found: key/)
