@@ -64,4 +64,20 @@ test('an updated image is no drift, and neither a sync nor the next commit takes
     assert.match(await world.shoal(0, ['service', 'updates']), /stuck[^]*has 2.0.0-alpine, but only tags of the form/)
     return true
   })
+
+  repository.save({ 'old/Dockerfile': 'FROM busybox\nLABEL numbering=old\n' })
+  const old = `${REGISTRY}/app:20.04.1`
+  await world.shoal(0, [
+    'build',
+    '--build-arg',
+    'SOURCE_DATE_EPOCH=1600000000',
+    '-t',
+    old,
+    join(repository.clone, 'old'),
+  ])
+  await lab.ok(1, 'push', old)
+  await eventually('the tag of an older image is passed over', LIMIT_MS, async () => {
+    assert.match(await world.shoal(0, ['service', 'updates']), /Passed over, since built more than a year .*: 20.04.1/)
+    return true
+  })
 })
