@@ -196,7 +196,7 @@ test('the output of a failing health check is shown, and the remedy for a port t
   const sick = developer.folder('sick', { 'compose.yaml': web(`restart: "no", ${check}`) })
   assert.match(await sick.shoal(1, 'up'), /Its health check printed:\n {2}port closed/)
   sick.save({ 'compose.yaml': web('ports: ["8080:80"]') })
-  assert.match(await sick.shoal(1, 'up'), /already in use by service 'myshop_web'[^]*add --prune/)
+  assert.match(await sick.shoal(1, 'up'), /already in use by service 'myshop_web'.*\nmyshop_web is not in the stack/)
 })
 
 test('stack deploy --build finds its file, and needs neither an image name nor a registry', async () => {

@@ -177,6 +177,12 @@ test('an upgraded worker works with a manager and a worker of 0.2.0', async () =
 
 test('an upgraded manager works with a worker of 0.2.0, and keeps the updates where they were', async () => {
   await upgrade(MANAGER)
+  repository.push('An override', { 'compose.override.yml': stackFile(round) })
+  await until('the followed stack keeps to the file that 0.2.0 deployed it from', async () => {
+    const api = new ApiClient({ kind: 'unix', path: lab.socket(MANAGER) })
+    assert.match((await api.get<FollowJson>('/shoal/stacks/shop/follow')).Reason, /is deployed from compose.yaml, but/)
+  })
+  repository.save({ 'compose.override.yml': null })
   await checkFeatures()
   for (const name of ['good', 'failing']) await untilService(name, 'updating', '1,1')
   await untilService('paused', 'paused', '1,1')
