@@ -90,6 +90,7 @@ test('the task on standby gets its traffic back at the first failure', async () 
   await world.updateService(withImage('exits-2'))
   await play(world, 30_000, () => assert.notEqual(serving(world), ''))
   assert.deepEqual([world.live().map(({ id }) => id), serving(world), stateOfUpdate(world)], [[old?.id], 'a', 'paused'])
+  assert.deepEqual(world.tasks().map(stateOf).sort(), ['failed', 'running'])
 })
 
 test('a status from before an election proves nothing', async () => {

@@ -13,7 +13,7 @@ import {
 import type { StoreChange, StoreView } from '../store/object-store.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'
 import { WRITES_PER_DECISION_MAX } from './service-plan.ts'
-import { groupSlots } from './slots.ts'
+import { groupSlots, youngest } from './slots.ts'
 
 /** Key of the tasks without a service: containers attached to a network. */
 const NO_SERVICE = ''
@@ -87,10 +87,11 @@ function beyondHistory(view: StoreView, service: Service, tasks: readonly Task[]
   const limit = historyLimit(view, service)
   if (isJobMode(mode) || limit < 0) return []
   return groupSlots(tasks, mode === 'global' ? 'node' : 'number').flatMap(slot => {
-    // The youngest task always stays: it may be what keeps a finished slot from being filled again.
-    const stopped = slot.tasks
-      .slice(0, -1)
-      .filter(task => !occupiesSlot(task) && hasStopped(task) && !isWatched(service, task))
+    // The youngest task stays in a slot without a desired one: it may be what keeps the slot from being filled again.
+    const isKept = (task: Task): boolean => task === youngest(slot) && (slot.live.length === 0 || !isBlank(task))
+    const stopped = slot.tasks.filter(
+      task => !isKept(task) && !occupiesSlot(task) && hasStopped(task) && !isWatched(service, task),
+    )
     const excess = slot.tasks.length - limit
     return stopped.filter((task, at) => at < excess || isBlank(task))
   })

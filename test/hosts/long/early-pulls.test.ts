@@ -145,6 +145,7 @@ test('a task with a volume serves until its new image is published', async () =>
   await untilSays('db', /^update paused due to failure/)
   assert.match(await lab.ok(1, 'service', 'ps', '-f', 'desired-state=running', 'db'), /:early .* Running +Running/)
   await publish('late')
+  assert.equal((await lab.shoal(1, 'service', 'resume', 'db')).status, 0)
   assert.deepEqual(await untilRuns('db', 'late', 1), nodes)
   await untilRuns('db', 'early', 0)
 })
@@ -167,13 +168,13 @@ test('scaling up and down during a failed update keeps the serving task', async 
   await untilSays('scaled', /^update paused due to failure/)
   const tasks = (): Promise<string> => lab.ok(1, 'service', 'ps', 'scaled')
   await update('scaled', '--replicas', '2')
-  await eventually(
-    'the new replica fails',
-    WAIT_MS,
-    async () => /scaled\.2 .*Rejected/.test(await tasks()) || undefined,
-  )
+  await untilRuns('scaled', 'kept', 2)
   await update('scaled', '--replicas', '1')
-  await eventually('it is removed', WAIT_MS, async () => !(await tasks()).includes('scaled.2') || undefined)
+  await eventually(
+    'it is removed',
+    WAIT_MS,
+    async () => new Set((await tasks()).match(/scaled\.\d/g)).size === 1 || undefined,
+  )
   assert.match(await tasks(), /:kept .* Running +Running/)
 })
 
