@@ -50,7 +50,10 @@ export class AlertKeeper implements LeaderService {
     const { store, clock, random, troubles, nodeId } = this.#parts
     if (troubles === undefined || messageChannels(store.view()).length === 0) return
     const [list, nowMs] = [troubles.list(), clock.nowMs()]
-    const review = (view: StoreView): readonly Step[] => reviewAlerts(view, list, nowMs, id => troubles.isFound(id))
+    const isOutdated = ({ news }: Step): boolean =>
+      news?.trouble !== undefined && news.change !== 'resolved' && troubles.isEnding(news.trouble.id)
+    const review = (view: StoreView): readonly Step[] =>
+      reviewAlerts(view, list, nowMs, id => troubles.isFound(id)).filter(step => !isOutdated(step))
     const all = review(store.view())
     const news = all.flatMap(step => step.news ?? [])
     const isTime = this.#isTimeToTell(news)

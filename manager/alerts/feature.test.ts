@@ -73,6 +73,7 @@ async function createWorld(...channels: readonly string[]) {
     troubles: {
       list: () => world.list,
       isFound: id => world.found.includes(id),
+      isEnding: () => false,
       lostQuorum: () => undefined,
       quorumSinceMs: () => 0,
     },

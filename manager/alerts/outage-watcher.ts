@@ -114,7 +114,7 @@ export class OutageWatcher implements LeaderService {
     const message = waiting === undefined ? own : waiting.message
     // The connection that has just succeeded may mean that this manager's network is back.
     const isOutdated = async (): Promise<boolean> =>
-      troubles?.lostQuorum() === undefined || (await this.#askOthers(signal)).some(({ lacksLeader }) => !lacksLeader)
+      troubles.lostQuorum() === undefined || (await this.#askOthers(signal)).some(({ lacksLeader }) => !lacksLeader)
     const failure = message && (await attempt(this.#parts, { channel: channel.value, message, isOutdated }, signal))
     const failures = failure === undefined ? 0 : (this.#failures.get(name) ?? 0) + 1
     this.#failures.set(name, failures)

@@ -6,6 +6,8 @@ export interface TroubleSource {
   list(): TroubleList
   /** Whether the leader finds this trouble, also if it has not lasted long enough to be listed. */
   isFound(id: string): boolean
+  /** Whether a listed trouble seems to be over, and is kept only in case it comes back. */
+  isEnding(id: string): boolean
   /** While this manager has no leader: that trouble, since the moment of the loss. An election is none. */
   lostQuorum(): Trouble | undefined
   /** Since when this manager has run with a leader, apart from elections. */

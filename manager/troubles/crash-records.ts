@@ -93,6 +93,11 @@ export function isLooping(crashes: Crashes, nowMs: number): boolean {
   return nowMs < restartMs(crashes) + Math.max(QUIET_MIN_MS, 2 * lifetimeMs)
 }
 
+/** Whether the slot's task has clearly outlived the one before, although the loop is not over yet. */
+export function isRecovering(crashes: Crashes, nowMs: number): boolean {
+  return nowMs > restartMs(crashes) + HASTY_MS + 2 * crashes.lifetimeMs
+}
+
 function restartMs({ last }: Crashes): number {
   return endedMs(last) + restartPolicyOf(last.spec?.restart).delayMs
 }

@@ -20,6 +20,8 @@ export interface Finding extends TroubleDraft {
   readonly holdMs?: number
   /** Ids of troubles that would explain it. The first one that exists is listed in its place. */
   readonly causedBy?: readonly string[]
+  /** It is probably over: it stays listed, but raises no new alert. */
+  readonly isRecovering?: boolean
   /** Users notice it, so it is never hidden behind a cause that is not listed. */
   readonly isSymptom?: boolean
   /** Added to the cause of that trouble, with the names of all that have the same label: "LABEL: a, b." */

@@ -5,7 +5,7 @@ import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import { counted, safeError, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { binarySize } from '../../src/base/human-size.ts'
-import { endedMs, isLooping, newest, type Crashes } from './crash-records.ts'
+import { endedMs, isLooping, isRecovering, newest, type Crashes } from './crash-records.ts'
 import { MINUTE_MS, SECOND_MS, serviceSubject, unchanged, type Finding, type Scene } from './finding.ts'
 import { absenceOf } from './node-findings.ts'
 import { countReplicas } from './replica-count.ts'
@@ -44,7 +44,7 @@ function crashLoop(scene: Scene, digest: ServiceDigest, loops: readonly Crashes[
   const last = newest(loops.map(series => series.last))
   if (last === undefined) return []
   const subject = serviceSubject(service)
-  const { serving, figure } = countReplicas(scene, digest)
+  const { serving, wanted, figure } = countReplicas(scene, digest)
   const disk = diskStateOf(scene.view.get('node', last.nodeId)?.description)
   return [
     {
@@ -54,6 +54,7 @@ function crashLoop(scene: Scene, digest: ServiceDigest, loops: readonly Crashes[
       sinceMs: loops.reduce((ms, { firstMs }) => Math.min(ms, firstMs), Infinity),
       holdMs: 0,
       tellAfterMs: MINUTE_MS,
+      isRecovering: serving >= wanted && loops.every(series => isRecovering(series, scene.nowMs)),
       // Tasks of a loop run for moments, and do not count.
       isCritical:
         serving === 0 ||

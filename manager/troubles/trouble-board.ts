@@ -54,6 +54,10 @@ export class TroubleBoard implements TroubleSource {
     return this.#watch?.isFound(id) === true
   }
 
+  isEnding(id: string): boolean {
+    return this.#watch?.isEnding(id) === true
+  }
+
   quorumSinceMs(): number {
     return this.#quorumSinceMs
   }

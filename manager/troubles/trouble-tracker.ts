@@ -26,6 +26,7 @@ interface Entry {
 /** Makes a steady list of findings: one trouble for each cause, after its grace, until its hold ends. */
 export class TroubleTracker {
   #entries = new Map<string, Entry>()
+  #found: ReadonlyMap<string, Finding> = new Map()
 
   /** @param inherited the last list of the previous leader */
   constructor(inherited: readonly Trouble[], nowMs: number) {
@@ -49,6 +50,12 @@ export class TroubleTracker {
     return this.#entries.has(id)
   }
 
+  /** Only held, inherited, or found to be recovering. */
+  isEnding(id: string): boolean {
+    const finding = this.#found.get(id)
+    return finding === undefined || finding.isRecovering === true
+  }
+
   get open(): ReadonlyMap<string, Trouble> {
     return new Map([...this.#entries].flatMap(([id, { isOpen, trouble }]) => (isOpen ? [[id, trouble] as const] : [])))
   }
@@ -56,6 +63,7 @@ export class TroubleTracker {
   /** @returns the troubles: critical ones first, else in the order of their findings */
   update(findings: readonly Finding[], nowMs: number): readonly Trouble[] {
     const found = new Map(findings.map(finding => [troubleId(finding.kind, finding.key), finding]))
+    this.#found = found
     const held = [...this.#entries].filter(
       ([id, { isOpen, keptUntilMs }]) => isOpen && !found.has(id) && nowMs < keptUntilMs,
     )

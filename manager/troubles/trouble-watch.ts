@@ -93,6 +93,10 @@ export class TroubleWatch implements LeaderService {
     return this.#tracker.has(id)
   }
 
+  isEnding(id: string): boolean {
+    return this.#tracker.isEnding(id)
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#group[Symbol.asyncDispose]()
     this.#view = undefined

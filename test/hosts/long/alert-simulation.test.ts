@@ -88,6 +88,20 @@ test('a day of updates, drains, reboots and elections sends nothing', async t =>
   assert.deepEqual(world.told(), ['firing node-down w1'])
 })
 
+test('a crash loop that has ended before its alert is due is not sent, and one that goes on is', async () => {
+  await using world = await AlertSwarm.start(1, 1, 200)
+  const { swarm } = world
+  const untilMs = swarm.clock.nowMs() + 40_000
+  swarm.script = ({ spec }) =>
+    spec?.container?.image === 'bad' || swarm.clock.nowMs() < untilMs ? { runMs: 500, exitCode: 1 } : {}
+  for (const name of ['late', 'bad'])
+    await swarm.during(() =>
+      swarm.createService({ annotations: { name }, replicated: { replicas: 1 }, task: { container: { image: name } } }),
+    )
+  await world.pass(300)
+  assert.deepEqual(world.told(), ['firing crash-loop bad'])
+})
+
 test('two survivors of five send one message, also after their restarts, and one when it is over', async () => {
   await using world = await AlertSwarm.start(5, 0, 200)
   await world.stop('m1', 'm2', 'm3')
