@@ -73,8 +73,8 @@ export const SWITCHES: readonly Switch[] = [
   off(
     'A task leaves a host that no longer suits it',
     'manager/orchestrator/constraint-enforcer',
-    'constraintsOf',
-    '() => []',
+    'meetsConstraints',
+    '() => true',
   ),
   off('A host takes no more tasks of a service than it may', 'manager/scheduler/filters', 'replicasMaxFilter', NOTHING),
   off('Reservations keep hosts from being overfull', 'manager/scheduler/filters', 'resourceFilter', NOTHING),
