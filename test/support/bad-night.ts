@@ -6,6 +6,7 @@ import { eventually } from './until.ts'
 const WAIT_MS = 90_000
 const IMAGES = ['billing:4.2', 'reports:1.8', 'reports:1.9', 'mailer:2.0', 'mailer:2.1', 'wiki:7.3', 'db:17']
 const WRITER = `[sh, -c, 'while true; do date >>/data/rows; sleep 1; done']`
+const SERVER = 'trap "echo received SIGTERM; exit 0" TERM; echo listening on port 80; httpd; sleep 9999 & wait'
 const CRASH = 'echo mailer 2.1 starting; echo reading /etc/mailer.conf; echo error: SMTP_URL is not set; exit 3'
 
 /** @param isBroken with the new versions of `reports` and `mailer` */
@@ -13,7 +14,7 @@ const office = (isBroken: boolean): string => `
 services:
   billing:
     image: office/billing:4.2
-    command: [sh, -c, 'trap "echo received SIGTERM, shutting down; exit 0" TERM; echo listening on port 80; httpd; sleep 9999 & wait']
+    command: [sh, -c, '${SERVER}']
     ports: ['8081:80']
     deploy:
       restart_policy: { condition: on-failure }

@@ -76,6 +76,8 @@ test('a service that serves nothing is down, whatever the cause, and says why', 
 test('a crash loop is down also in the moments in which its task runs; a single restart is not', () => {
   const [first, second] = [task('failed', TASK_CURRENT, 20, EXIT_3), task('failed', TASK_CURRENT, 10, EXIT_3)]
   assert.equal(health({}, [first, second, task('running', LIVE, 1)]), 'down 0/1 keeps crashing: exited with status 3')
+  const older = [40, 30].map(agoS => task('failed', TASK_CURRENT, agoS, EXIT_3))
+  assert.match(health({}, [...older, task('running', LIVE, 20)]), /^degraded 1\/1 keeps crashing/)
   assert.equal(health({}, [second, task('running', LIVE, 1)]), 'degraded 1/1 restarted: exited with status 3')
 })
 
@@ -121,19 +123,19 @@ test('a node that is down keeps the replicas that it had', () => {
 
 test('problems are sorted worst first, and a service has one line for all its troubles', () => {
   const troubles = [
-    trouble('disk-full', 'node', 'tern'),
+    trouble('disk-full', 'node', 'tern', { Title: 'Disk full: 94 %' }),
     trouble('node-down', 'node', 'skua'),
     trouble('rolled-back', 'service', 'web', { IsEvent: true }),
     trouble('tasks-stopped', 'service', 'web'),
   ]
-  const { services } = overview([service('web')], [task('failed', TASK_CURRENT, 9, EXIT_3)], troubles)
-  const problems = problemsOf(services, troubles)
+  const all = overview([service('web')], [task('failed', TASK_CURRENT, 9, EXIT_3)], troubles)
+  const problems = problemsOf(all, [...troubles, trouble('node-down', 'node', 'tern')])
   assert.deepEqual(
     problems.map(each => [each.title, each.figure, each.reason, each.isSevere, each.troubles.length]),
     [
       ['web is down', '0/1', 'exited with status 3, and was not restarted', true, 2],
       ['node-down of skua', '', 'The cause', true, 1],
-      ['disk-full of tern', '', 'The cause', false, 1],
+      ['Disk full', '', '94 %. The cause', false, 1],
     ],
   )
   assert.equal(outageHeadline(problems), '1 service and 1 node are down')

@@ -58,7 +58,7 @@ export interface HealthContext {
   readonly isPartial: boolean
 }
 
-/** Decides a service's health for all views. Only `healthy` is green. Stale rows can show a fault, but not its absence. */
+/** Decides a service's health for all views. Only `healthy` is green. Stale rows can show a fault, but not health. */
 export function serviceHealth(facts: ServiceFacts, context: HealthContext): Health {
   const { service, slots, wanted, running } = facts
   const troubles = facts.troubles.filter(({ IsEvent, Kind }) => !IsEvent && !ADVISORY_KINDS.includes(Kind))

@@ -4,11 +4,12 @@ import { groupBy } from '../../base/group-by.ts'
 import type { ClusterState, Phase, Task } from './cluster-state.ts'
 import { serviceHealth, type Health, type HealthContext, type ServiceFacts } from './health.ts'
 
-/** A replacement has recovered when it has run this long, and twice as long as the attempt that failed. */
+/** A replacement has recovered when it has run this long; in a crash loop also twice as long as the last attempt. */
 const RECOVERED_MS = 60_000
 const RECENT_FAILURE_MS = 600_000
-/** After this many recent failures a replica is in a crash loop, and its moments of running do not count. */
+/** After this many recent failures a replica is in a crash loop. It then serves once it has run for STEADY_MS. */
 const LOOP_FAILURES_MIN = 2
+const STEADY_MS = 10_000
 
 /** A replica with its attempts, which users know as one task: `web.3`. */
 export interface Slot {
@@ -151,19 +152,16 @@ function slotOf(service: ServiceRow, attempts: Task[], context: HealthContext): 
   const rank = ({ isWanted, hasEnded }: Task): number => Number(isWanted && !hasEnded)
   const [task, last] = attempts.sort((one, other) => rank(other) - rank(one) || other.createdMs - one.createdMs)
   if (task === undefined) return []
-  const recoveredMs = Math.max(RECOVERED_MS, 2 * ((last?.sinceMs ?? 0) - (last?.createdMs ?? 0)))
-  const hasRecovered = task.phase === 'ended' || (task.phase === 'running' && nowMs - task.sinceMs > recoveredMs)
-  const failures = attempts.filter(
-    each =>
-      !hasRecovered &&
-      each.phase === 'failed' &&
-      each.isCurrent &&
-      (each === task || nowMs - each.sinceMs < RECENT_FAILURE_MS),
+  const recent = attempts.filter(
+    each => each.phase === 'failed' && each.isCurrent && (each === task || nowMs - each.sinceMs < RECENT_FAILURE_MS),
   )
-  const isLooping = failures.length >= LOOP_FAILURES_MIN
+  const isLooping = recent.length >= LOOP_FAILURES_MIN
+  const recoveredMs = Math.max(RECOVERED_MS, isLooping ? 2 * ((last?.sinceMs ?? 0) - (last?.createdMs ?? 0)) : 0)
+  const hasRecovered = task.phase === 'ended' || (task.phase === 'running' && nowMs - task.sinceMs > recoveredMs)
+  const failures = hasRecovered ? [] : recent
+  const isSteady = (each: Task): boolean => !isLooping || nowMs - each.sinceMs >= STEADY_MS
   const isServing = attempts.some(
-    each =>
-      each.phase === 'running' && !each.isOutOfRotation && !isLost(each, context) && !(isLooping && each.isCurrent),
+    each => each.phase === 'running' && !each.isOutOfRotation && !isLost(each, context) && isSteady(each),
   )
   const name = `${service.name}.${task.slot || (nodes.get(task.nodeId)?.name ?? task.nodeId)}`
   const known = failures.length > 0 && task.phase !== 'pending' ? 'failed' : task.phase

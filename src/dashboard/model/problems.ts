@@ -1,5 +1,5 @@
 import type { TroubleJson } from '../../api/engine/trouble-json.ts'
-import type { ServiceSummary } from './overview.ts'
+import type { Overview, ServiceSummary } from './overview.ts'
 import { counted, firstSentence } from './words.ts'
 
 /** The classes of problems, worst first. All but the last two are red. */
@@ -21,8 +21,11 @@ export interface Problem {
 }
 
 /** All that needs a person, worst first. */
-export function problemsOf(services: ReadonlyMap<string, ServiceSummary>, all: readonly TroubleJson[]): Problem[] {
-  const others = all.filter(({ Subject }) => Subject.Type !== 'service' || !services.has(Subject.ID))
+export function problemsOf({ services, nodes }: Overview, all: readonly TroubleJson[]): Problem[] {
+  // The managers keep a trouble listed for a while after its end.
+  const isOver = ({ Kind, Subject }: TroubleJson): boolean =>
+    Kind === 'node-down' && nodes.get(Subject.ID)?.node.state === 'ready'
+  const others = all.filter(trouble => !services.has(trouble.Subject.ID) && !isOver(trouble))
   return [...[...services.values()].flatMap(serviceProblem), ...others.map(troubleProblem)].sort(
     (one, other) => CLASSES.indexOf(one.class) - CLASSES.indexOf(other.class),
   )
@@ -57,7 +60,11 @@ function serviceProblem(summary: ServiceSummary): readonly Problem[] {
 function troubleProblem(trouble: TroubleJson): Problem {
   const { ID, Kind, Severity, Title, Cause } = trouble
   const which = Kind === 'quorum-lost' ? 'no-leader' : Kind === 'node-down' ? Kind : Severity
-  return { key: ID, ...classed(which), title: Title, figure: '', reason: firstSentence(Cause), troubles: [trouble] }
+  // A title may end in a figure. That of a lost node is about its services, which have their own lines.
+  const [title = '', ...figure] = Title.split(': ')
+  const lead = figure.length === 0 || Kind === 'node-down' ? '' : `${figure.join(': ')}. `
+  const reason = lead + firstSentence(Cause)
+  return { key: ID, ...classed(which), title, figure: '', reason, troubles: [trouble] }
 }
 
 function classed(which: ProblemClass): Pick<Problem, 'class' | 'isSevere'> {

@@ -91,7 +91,7 @@ export function App({ session, feed }: { readonly session: Session; readonly fee
   const { overview, problems } = useMemo(() => {
     const open = troubles.value?.Troubles ?? []
     const overview = overviewOf(state, nowMs, open, isStale)
-    return { overview, problems: problemsOf(overview.services, open) }
+    return { overview, problems: problemsOf(overview, open) }
   }, [state.revision, Math.floor(nowMs / TICK_MS), troubles.value, isStale])
   const count = problems.length
   useEffect(() => {

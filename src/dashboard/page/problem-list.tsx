@@ -109,7 +109,7 @@ export function ProblemDetails({ problem, isOnOwnPage, tag, children }: DetailsP
     <ProblemLine {...{ title, isSevere, figure, reason, note }} isOpen={isOnOwnPage}>
       {explained.map(({ Title, Cause, Remedy }) => (
         <>
-          {Title !== title && <h3>{Title}</h3>}
+          {!Title.startsWith(title) && <h3>{Title}</h3>}
           <CauseAndRemedy cause={Cause} remedy={Remedy} />
         </>
       ))}

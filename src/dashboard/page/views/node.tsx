@@ -138,10 +138,11 @@ function NodePage({ summary }: { readonly summary: NodeSummary }): VNode {
   )
 }
 
-/** What ran on a node that is down, and what has become of it; the replicas that are still missing first. */
+/** What ran on a node that is down, and what has become of it; those of services that are unwell first. */
 function LostTasks({ summary: { lostSlots } }: { readonly summary: NodeSummary }): VNode {
   const { state, overview } = useDashboard()
-  const sorted = lostSlots.toSorted((one, other) => Number(one.isServing) - Number(other.isServing))
+  const isWell = ({ service }: Slot): number => Number(overview.services.get(service.id)?.health.reason === '')
+  const sorted = lostSlots.toSorted((one, other) => isWell(one) - isWell(other))
   return (
     <Panel title={`${counted(lostSlots.length, 'task')} ran here`}>
       <Table isStacked label="Tasks that ran here" columns={['Task', 'Now', 'Service']}>

@@ -3,7 +3,7 @@ import type { NodePlacement, TaskPlacement } from '../../../api/engine/placement
 import type { Slot } from '../../model/overview.ts'
 import { counted, sentence } from '../../model/words.ts'
 import { linkTo, useDashboard, useGet } from '../dashboard.ts'
-import { Meter, Panel, Table } from '../parts.tsx'
+import { Meter, outageClass, Panel, Table } from '../parts.tsx'
 
 const REFRESH_MS = 5_000
 const NODES_MAX = 50
@@ -15,13 +15,13 @@ function distance({ Lacks }: NodePlacement): number {
 
 /** What each node lacks for a pending task. */
 export function Placement({ slot: { task } }: { readonly slot: Slot }): VNode {
-  const { nowMs } = useDashboard()
+  const { overview, nowMs } = useDashboard()
   const { value, error } = useGet<TaskPlacement>(`/shoal/tasks/${task.id}/placement`, Math.floor(nowMs / REFRESH_MS))
   const nodes = value?.Nodes.toSorted((one, other) => distance(one) - distance(other)) ?? []
   const isUnplaced = nodes.length > 0 && !nodes.some(({ Fits }) => Fits)
   return (
     <>
-      <article class="answer pending">
+      <article class={`answer ${outageClass(overview.services.get(task.serviceId))}`}>
         <h2>{sentence(task.error || value?.Summary || 'not scheduled yet')}</h2>
         <p>
           {error ?? 'It starts by itself as soon as it can.'}{' '}

@@ -32,8 +32,7 @@ export function TaskView({ name }: { readonly name: string }): VNode {
   )
   const text = (
     <>
-      <Mark phase={slot.phase === 'running' || slot.phase === 'unknown' ? slot.phase : task.phase} />{' '}
-      {slot.phase === 'unknown' && 'last known: '}
+      <Mark phase={slot.phase} /> {slot.phase === 'unknown' && 'last known: '}
       {task.state} for {duration(nowMs - task.sinceMs)}
       {node && (
         <>
