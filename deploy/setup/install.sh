@@ -55,6 +55,7 @@ declare -A why=(
   [iperf3]='measures the throughput of networks'
   [chromium]='is the browser in which the dashboard is tested'
   [fonts-inter]='is the font in pictures of the dashboard'
+  [pngquant]='shrinks pictures of the dashboard'
   [wrk]='measures the HTTP ingress'
   [iptables]='is another firewall of the host in tests'
   [git]='fetches the repositories of builds and of followed stacks'
@@ -102,7 +103,7 @@ fi
 if [ "$level" = peer ] || { [ "$level" = test ] && ! command -v docker >/dev/null; }; then packages+=(docker.io); fi
 
 [ "$level" != peer ] || packages+=(chromium docker-compose fonts-inter golang-go iperf3 postgresql-15 wrk xfsprogs)
-[ "$level" != peer ] || packages+=(clang libclang-rt-dev llvm openssl apache2-bin gunicorn litmus rclone)
+[ "$level" != peer ] || packages+=(clang libclang-rt-dev llvm openssl apache2-bin gunicorn litmus rclone pngquant)
 [[ $level != peer || $(uname -m) != x86_64 ]] || packages+=(wine64)
 [ "$level" != release ] || packages=(apt-utils createrepo-c gnupg rpm)
 

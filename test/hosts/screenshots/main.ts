@@ -1,15 +1,18 @@
-/** npm run screenshots: makes a cluster with some troubles, and pictures of the dashboard's views for its guide. */
-import { mkdirSync } from 'node:fs'
+/** npm run screenshots: takes the pictures of the dashboard's guide, on a cluster that goes through a bad night. */
+import { execFileSync } from 'node:child_process'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { AcmeServer } from '../../support/acme-server.ts'
-import { launchBrowser, Visitor } from '../../support/browser.ts'
+import { deployOffice, startBadNight } from '../../support/bad-night.ts'
+import { DESKTOP, launchBrowser, PHONE, Visitor } from '../../support/browser.ts'
 import { listener, WebReceiver } from '../../support/channel-servers.ts'
 import { createBackupSecret, dashboardLab, dashboardLink, deployStack, shoalOk } from '../../support/dashboard-lab.ts'
+import { eventually } from '../../support/until.ts'
 
 const FOLDER = 'docs/guide/pictures'
 /** For the charts to have some samples, and for troubles to become alerts. */
 const WARM_UP_MS = 130_000
-const SETTLE_MS = 1_500
+const SETTLE_MS = 2_500
 const talk = (...lines: readonly string[]): string =>
   `[sh, -c, 'while true; do ${lines.map(line => `echo "${line}"; sleep 2`).join('; ')}; done']`
 const SERVE = 'echo shop >/index.html; httpd -h /'
@@ -24,12 +27,13 @@ services:
       replicas: 4
       resources: { reservations: { memory: 256M } }
       labels: { shoal.http: shop.example.com, shoal.http.port: '80' }
-  db:
+  postgres:
     image: shop/db:17
     init: true
     command: [sh, -c, 'seq 3000000 >/data/rows; sleep 9999']
     volumes: ['db:/data', 'uploads:/uploads']
     deploy:
+      placement: { constraints: [node.hostname != h5] }
       labels: { shoal.volume.copies: '2', shoal.volume.backup: backups, shoal.volume.backup.schedule: '30 3 * * *' }
   api:
     image: shop/api:${version}
@@ -61,20 +65,39 @@ services:
       - 'x=$$(seq 400000); for i in $$(seq 40 40 4000); do echo $$i mailboxes indexed; all=$$all$$x; sleep 4; done'
     deploy: { resources: { limits: { memory: 64M } }, restart_policy: { delay: 2s } }
 `
-const VIEWS = {
+const DAY_VIEWS = {
   cluster: '',
-  services: 'services',
   service: 'service/shop_api',
   task: 'task/mail_imap.1',
   pending: 'task/shop_search.1',
   node: 'node/h4',
-  volumes: 'volumes',
   routes: 'routes',
   logs: 'logs?of=shop_api&of=shop_web',
   search: 'search?kind=stack&name=shop&text=timed+out',
-  alerts: 'alerts',
   files: 'files/stack%2Fshop',
+}
+const NIGHT_VIEWS = {
+  night: '',
+  services: 'services',
+  'failing-service': 'service/office_mailer',
+  'lost-node': 'node/h5',
+  alerts: 'alerts',
   events: 'events',
+}
+
+async function takePictures(visitor: Visitor, views: Readonly<Record<string, string>>): Promise<void> {
+  for (const [name, view] of Object.entries(views)) {
+    await visitor.go(view)
+    await sleep(SETTLE_MS)
+    for (const colorScheme of ['light', 'dark'] as const) {
+      await visitor.page.emulateMedia({ colorScheme })
+      const input = await visitor.page.screenshot()
+      writeFileSync(
+        `${FOLDER}/${name}-${colorScheme}.png`,
+        execFileSync('pngquant', ['--nofs', '--strip', '-'], { input }),
+      )
+    }
+  }
 }
 
 await using authority = await AcmeServer.create({ validityS: 90 * 86_400 })
@@ -101,6 +124,7 @@ await shoalOk(lab, 1, 'alert', 'add', 'ops', `http://${receiver.place}/ops`)
 await shoalOk(lab, 1, 'alert', 'add', 'on-call', `http://${receiver.place}/on-call`)
 await deployStack(lab, 'shop', shop('2.14'))
 await deployStack(lab, 'mail', MAIL)
+await deployOffice(lab)
 await using browser = await launchBrowser()
 await using visitor = await Visitor.open(browser, await dashboardLink(lab))
 for (const endMs = Date.now() + WARM_UP_MS; Date.now() < endMs; await sleep(SETTLE_MS)) {
@@ -110,14 +134,26 @@ for (const endMs = Date.now() + WARM_UP_MS; Date.now() < endMs; await sleep(SETT
 await shoalOk(lab, 1, 'volume', 'backup', 'shop_db')
 await shoalOk(lab, 1, 'alert', 'test', 'ops')
 await deployStack(lab, 'shop', shop('2.15'))
-await visitor.sees(/mail_imap keeps crashing[^]*3 of 8 replaced/)
+await visitor.sees(/mail_imap[^]*3 of 8 replaced/)
 mkdirSync(FOLDER, { recursive: true })
-for (const [name, view] of Object.entries(VIEWS)) {
-  await visitor.go(view)
-  await sleep(SETTLE_MS)
-  for (const colorScheme of ['light', 'dark'] as const) {
-    await visitor.page.emulateMedia({ colorScheme })
-    await visitor.page.screenshot({ path: `${FOLDER}/${name}-${colorScheme}.png` })
-  }
-}
+await takePictures(visitor, DAY_VIEWS)
+
+await lab.ok(1, 'service', 'rm', 'mail_imap', 'shop_search', 'shop_api')
+await eventually('their end', WARM_UP_MS, async () => !(await lab.ok(5, 'ps', '-a')).includes('shop_api') || undefined)
+await sleep(SETTLE_MS)
+await startBadNight(lab)
+await visitor.go('')
+await visitor.sees(/4 services and 1 node are down/)
+await visitor.sees(/office_orders/, '.problems')
+await sleep(WARM_UP_MS)
+await takePictures(visitor, NIGHT_VIEWS)
+await visitor.page.setViewportSize(PHONE)
+await takePictures(visitor, { 'night-phone': '', 'services-phone': 'services' })
+await visitor.page.setViewportSize(DESKTOP)
+
+// The writes that the failover lost are listed once their node is back.
+await lab.lab('mend', '5')
+await visitor.go('volumes')
+await visitor.sees(/office_orders\.epoch/)
+await takePictures(visitor, { volumes: 'volumes' })
 if (visitor.faults.length > 0) throw new Error(visitor.faults.join('\n'))
