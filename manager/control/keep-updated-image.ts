@@ -9,8 +9,8 @@ import { isInRange } from '../../src/api/swarm/version-range.ts'
 
 /**
  * For a service that updates its image, the image in its stack file is only where it starts. So a deployment of that
- * same image, by any client, keeps the one that runs, if its range allows that. A digest that the client has just resolved for the running tag is
- * no step back, and counts.
+ * same image, by any client, keeps the one that runs, if its range allows that. A digest that the client has just
+ * resolved for the running tag is no step back, and counts.
  */
 export function keepUpdatedImage(asked: ServiceSpec, service: Service | undefined): ServiceSpec {
   const [policy, current] = [imagePolicyOf(asked), imagePolicyOf(service?.spec)]

@@ -58,7 +58,8 @@ export function failureOf(name: string, { result, resultCommit, run }: FollowedS
   const reason = `Commit ${commit} is not deployed. ${result.reason}`
   if (result.outcome === 'unconfirmed') {
     const flags = run?.order?.prunes === true ? '--prune --yes' : '--yes'
-    const remedy = `${look} If it is intended: "shoal stack sync ${name} --commit ${run?.commit?.id.slice(0, 7) ?? commit} ${flags}".`
+    const newest = run?.commit?.id.slice(0, 7) ?? commit
+    const remedy = `${look} If it is intended: "shoal stack sync ${name} --commit ${newest} ${flags}".`
     return { state: 'unconfirmed', reason, remedy }
   }
   const isRetried = run !== undefined && run.retryAtMs > 0 && run.heldBy === 0
@@ -72,7 +73,9 @@ export function driftOf(name: string, { drift, run }: FollowedStack): Verdict | 
   return {
     state: 'drifted',
     reason: `Changed by other means than git: ${someNames(drift)}.`,
-    remedy: `Commit the change, or take it back with "shoal stack sync ${name}". The next commit that changes this stack takes it back too.`,
+    remedy:
+      `Commit the change, or take it back with "shoal stack sync ${name}". ` +
+      'The next commit that changes this stack takes it back too.',
   }
 }
 

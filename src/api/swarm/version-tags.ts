@@ -66,6 +66,12 @@ export function higherOfOtherForm(
   return tag === undefined ? undefined : { tag, isSimilar: similar !== undefined }
 }
 
+/** Whether both tags are versions, and the first is the higher one. */
+export function isNewerTag(tag: string, other: string): boolean {
+  const [version, otherVersion] = [versionOfTag(tag), versionOfTag(other)]
+  return version !== undefined && otherVersion !== undefined && compare(version, otherVersion) > 0
+}
+
 /** Newest first. A prerelease is followed by those of its own version, and then only by releases. */
 function candidates(start: TagVersion, tags: readonly string[], isInRange: (release: string) => boolean): Versioned[] {
   const digits = ({ numbers }: TagVersion): number => String(numbers[0]).length

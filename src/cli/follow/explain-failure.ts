@@ -15,7 +15,7 @@ export const UNSET_IN_VALUE = ` has a variable that${UNSET}`
 const RISKS: Readonly<Record<Risk['kind'], string>> = {
   foreign: "It has none of the stack's services.",
   data: 'It would part a service from its data.',
-  downgrade: 'It would take a service back to an older version than image updates gave it.',
+  downgrade: 'It would take a service back to an older version than it runs.',
 }
 const AGE_KEY = '(from SHOAL_AGE_KEY)'
 const NOT_ALLOWED = { reason: 'It needs more than the rights of a deployer of this stack.' }

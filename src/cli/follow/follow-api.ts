@@ -20,7 +20,7 @@ export async function listFollows(context: CliContext): Promise<readonly FollowJ
   return askFollows(context, 'GET', FOLLOWS_PATH)
 }
 
-/** For a deployment or a removal by hand. The stack keeps following, since its keys may be the only ones to its secrets. */
+/** For a manual deployment or removal. The stack keeps following: its keys may be the only ones to its secrets. */
 export async function warnOfFollow(context: CliContext, stack: string): Promise<void> {
   try {
     const follow = (await keepsStacks(context)) && (await listFollows(context)).find(({ Stack }) => Stack === stack)

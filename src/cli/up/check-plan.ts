@@ -1,12 +1,12 @@
 import type { ContainerInspectResponse } from '../../api/engine/engine-json.ts'
 import type { StackChange, StackPlan, StackRequest } from '../../api/engine/stack-json.ts'
 import type { Service, ServiceSpec, Task } from '../../api/engine/swarm-json.ts'
-import { updatedRangeIn } from '../../api/swarm/image-policy.ts'
 import { STACK_IMAGE_LABEL } from '../../api/swarm/stack.ts'
+import { isNewerTag } from '../../api/swarm/version-tags.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { confirm } from '../ask.ts'
 import { printError, type CliContext } from '../cli-context.ts'
-import { imageIn, updatesItself } from '../stack/moved-image.ts'
+import { hasLeftFile, imageIn } from '../stack/moved-image.ts'
 
 type Mount = NonNullable<NonNullable<NonNullable<ServiceSpec['TaskTemplate']>['ContainerSpec']>['Mounts']>[number]
 
@@ -60,20 +60,20 @@ export async function risksOf(
   ]
 }
 
-/** Services that go back to the file's unchanged tag, after image updates have moved them to a newer version. */
-export function downgradesOf({ Services }: StackRequest, running: readonly Service[]): readonly Risk[] {
-  return (Services ?? []).flatMap(wanted => {
-    const { Name, Labels } = wanted
-    const before = running.find(({ Spec }) => Spec?.Name === Name)?.Spec
-    if (!updatesItself(before?.Labels) || before?.Labels?.[STACK_IMAGE_LABEL] !== Labels?.[STACK_IMAGE_LABEL]) return []
-    const [from, to] = [imageIn(before).tag, imageIn(wanted).tag]
+/** Services that go back to the file's unchanged tag, after image updates or a person moved them to a newer one. */
+export async function downgradesOf({ Services }: StackRequest, running: readonly Service[]): Promise<readonly Risk[]> {
+  const risks: Risk[] = []
+  for (const wanted of Services ?? []) {
+    const service = running.find(({ Spec }) => Spec?.Name === wanted.Name)
+    if (service?.Spec?.Labels?.[STACK_IMAGE_LABEL] !== wanted.Labels?.[STACK_IMAGE_LABEL]) continue
+    const [from, to] = [imageIn(service?.Spec).tag, imageIn(wanted).tag]
+    if (!isNewerTag(from, to) || !(await hasLeftFile(wanted, service))) continue
     const text =
-      `image updates have moved ${Name} to ${from}, and it would go back to ${to}, which may not read the newer ` +
-      `version's data. To stay, write ${from} in the file`
-    return from === to || updatedRangeIn(Labels ?? {}) === updatedRangeIn(before?.Labels ?? {})
-      ? []
-      : { kind: 'downgrade', text }
-  })
+      `${wanted.Name} runs ${from}, and would go back to ${to}, which may not read the newer version's data. ` +
+      `To stay, write ${from} in the file`
+    risks.push({ kind: 'downgrade', text })
+  }
+  return risks
 }
 
 /** The new service that has the mounts of one that is removed. */

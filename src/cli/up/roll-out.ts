@@ -90,7 +90,7 @@ async function planAndDeploy(
     context,
     [
       ...(await risksOf(context, plan, request, state.services)),
-      ...(options.mayDowngrade ? [] : downgradesOf(request, state.services)),
+      ...(options.mayDowngrade ? [] : await downgradesOf(request, state.services)),
     ],
     options.isAgreed || options.isDryRun,
   )

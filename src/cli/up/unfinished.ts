@@ -12,7 +12,8 @@ import { fallbackOf, unfinishedOf, type Revision, type StackState } from './stac
 const SETTLED_MS = 3_600_000
 
 /**
- * With nothing to change: runs again the jobs that have failed and cannot be rolled back, since the cause may have been outside.
+ * With nothing to change: runs again the jobs that have failed and cannot be rolled back, since the cause may have
+ * been outside.
  * @returns the rollout that an earlier command has left
  */
 export async function resumeUnfinished(

@@ -184,7 +184,8 @@ function warnOfEncrypted({ path, tree }: Shipment, findings: Findings): void {
   if (found !== undefined)
     findings.warn(
       [],
-      `${posix.join(path, found.name)} is encrypted, and is sent as it is: only a sops file that is mounted by itself is decrypted`,
+      `${posix.join(path, found.name)} is encrypted, and is sent as it is: ` +
+        'only a sops file that is mounted by itself is decrypted',
     )
 }
 

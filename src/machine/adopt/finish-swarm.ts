@@ -48,7 +48,7 @@ export async function finishSwarm(
   // Workers first: they would keep looking for managers that have gone.
   members.sort((one, other) => Number(one.swarm.ControlAvailable ?? 0) - Number(other.swarm.ControlAvailable ?? 0))
   for (const { host, docker, swarm } of members) {
-    const note = `The Docker swarm is partly dissolved: --finish has stopped at ${host.hostname}. Shoal is not affected.`
+    const note = `The Docker swarm is partly dissolved: --finish stopped at ${host.hostname}. Shoal is not affected.`
     await withUnfinishedNote(
       () => note,
       async () => {

@@ -29,7 +29,9 @@ export async function returnSwarm(hosts: readonly AdoptHost[], options: Selectio
     await options.confirm('Each stack is down while it returns, and its services and volumes leave Shoal. Go on?')
     for (const move of possible) {
       parts.report(`\nReturning ${titleOf(move)}`)
-      const note = `${titleOf(move)} may be down until its return is complete: it is stopped in Shoal before it starts in Docker.`
+      const note =
+        `${titleOf(move)} may be down until its return is complete: ` +
+        'it is stopped in Shoal before it starts in Docker.'
       await withUnfinishedNote(
         () => note,
         async () => moveToDocker(clusters, move, parts),

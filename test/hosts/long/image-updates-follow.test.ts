@@ -52,7 +52,7 @@ test('an updated image is no drift, and neither a sync nor the next commit takes
   for (const label of ['"off"', '"=1.4.0"']) {
     const file = fileWith('hostname: second')['compose.yaml'].replace('"~1.4"', label)
     const { Reason } = await world.reaches('shop', 'unconfirmed', repository.push(label, { 'compose.yaml': file }))
-    assert.match(Reason, /back to an older version than image updates gave it/)
+    assert.match(Reason, /back to an older version than it runs/)
   }
   await world.shoal(0, ['stack', 'sync', '--wait', '--yes', 'shop'])
   assert.match(await inspect('{{.Spec.TaskTemplate.ContainerSpec.Image}}'), /1\.4\.0@/)

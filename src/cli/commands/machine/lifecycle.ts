@@ -34,7 +34,8 @@ export function powerCommand(action: 'start' | 'stop' | 'kill' | 'restart'): Com
         if (!context.signal.aborted) return ''
         const rest = words.slice(words.indexOf(current) + 1)
         const next = rest.length === 0 ? '' : `\nTo continue: shoal machine ${action} ${rest.join(' ')}`
-        return `${current} may still ${action === 'kill' ? 'power off' : action}: "shoal machine ls" shows its state.${next}`
+        const verb = action === 'kill' ? 'power off' : action
+        return `${current} may still ${verb}: "shoal machine ls" shows its state.${next}`
       }
       await withUnfinishedNote(describe, async () => forEach(context, words, act))
     },

@@ -113,7 +113,8 @@ export function findRedeployed({ phase, services }: MoveRecord, docker: ClusterS
     .filter(({ id }) => docker.services.some(({ ID, Spec }) => ID === id && !isParked(Spec ?? {})))
     .map(
       ({ name }) =>
-        `${name} was deployed to Docker again, where its volumes are stale: deploy to Shoal, and remove it from Docker or go back`,
+        `${name} was deployed to Docker again, where its volumes are stale: ` +
+        'deploy to Shoal, and remove it from Docker or go back',
     )
 }
 

@@ -1,0 +1,20 @@
+import assert from 'node:assert/strict'
+import test from 'node:test'
+import type { ServiceSpec } from '../../api/engine/swarm-json.ts'
+import { downgradesOf } from './check-plan.ts'
+
+function spec(tag: string, fileTag: string, policy?: string): ServiceSpec {
+  const Labels = { 'com.docker.stack.image': `app:${fileTag}`, ...(policy && { 'shoal.update': policy }) }
+  return { Name: 'shop_app', Labels, TaskTemplate: { ContainerSpec: { Image: `app:${tag}` } } }
+}
+
+test("a return to the file's older tag needs consent, however the service has left it", async () => {
+  const asks = async (running: ServiceSpec, wanted: ServiceSpec): Promise<boolean> =>
+    (await downgradesOf({ Services: [wanted] }, [{ Spec: running }])).length > 0
+  assert.equal(await asks(spec('1.1.0', '1.0.0', '^1'), spec('1.0.0', '1.0.0')), true, 'updates are turned off')
+  assert.equal(await asks(spec('1.1.0', '1.0.0', '^1'), spec('1.0.0', '1.0.0', '~1.0')), true, 'or narrowed')
+  assert.equal(await asks(spec('1.1.0', '1.0.0'), spec('1.0.0', '1.0.0')), true, 'or had ended before')
+  assert.equal(await asks(spec('1.1.0', '1.0.0', '^1'), spec('1.0.0', '1.0.0', '^1')), false, 'the service stays')
+  assert.equal(await asks(spec('1.1.0', '1.1.0'), spec('1.0.0', '1.0.0')), false, 'the file asks for it')
+  assert.equal(await asks(spec('0.9.0', '1.0.0'), spec('1.0.0', '1.0.0')), false, 'it is no downgrade')
+})
