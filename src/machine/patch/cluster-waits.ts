@@ -2,6 +2,7 @@
 import type { StickyVolumeList } from '../../api/engine/sticky-volume-json.ts'
 import type { Node, Service, Task } from '../../api/engine/swarm-json.ts'
 import type { TroubleJson } from '../../api/engine/trouble-json.ts'
+import { PATCH_LABEL } from '../../api/swarm/patch-label.ts'
 import { someNames } from '../../api/swarm/trouble/new-trouble.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
 import { poll } from '../../base/poll.ts'
@@ -33,12 +34,16 @@ function isIgnored({ ID, Kind }: Pick<TroubleJson, 'ID' | 'Kind'>, ignored: read
 
 /** Why no further node may be taken out of service now, a line each. */
 export async function findBlockers(api: ApiClient, ignored: readonly string[]): Promise<readonly string[]> {
+  const nodes = await api.get<Node[]>('/nodes')
+  // An interrupted patch keeps the pinned services of its node down, and only its next run brings them back.
+  const isPatching = nodes.some(({ Spec }) => Spec?.Labels?.[PATCH_LABEL] !== undefined)
+  const expected = ['patch-unfinished', ...(isPatching ? ['replicas-missing'] : [])]
   const open = (await readTroubles(api)).Troubles.filter(
-    trouble => !trouble.IsEvent && trouble.Kind !== 'patch-unfinished' && !isIgnored(trouble, ignored),
+    trouble => !trouble.IsEvent && !isIgnored(trouble, [...expected, ...ignored]),
   )
   if (open.length > 0) return open.map(({ Title, ID }) => `${Title} (${ID})`)
   // Before they count as troubles, and those that are drained: a manager is missed all the same.
-  return (await api.get<Node[]>('/nodes'))
+  return nodes
     .filter(node => !isNodeReady(node) && (node.Spec?.Role === 'manager' || node.Spec?.Availability !== 'drain'))
     .filter(({ ID = '' }) => !isIgnored({ ID: `node-down/${ID}`, Kind: 'node-down' }, ignored))
     .map(node => `${nameOfNode(node)} is not ready (node-down/${node.ID ?? ''})`)
