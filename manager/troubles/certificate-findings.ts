@@ -54,6 +54,7 @@ export class CertificateFinder {
     if (validity === undefined || !(isEarly || isEndingSoon(validity, nowMs))) return []
     const name = secret.spec.annotations?.name ?? ''
     const hasEnded = validity.notAfterMs <= nowMs
+    const state = isEarly ? 'is not valid yet' : hasEnded ? 'has expired' : 'expires soon'
     return [
       {
         kind: 'certificate',
@@ -61,7 +62,7 @@ export class CertificateFinder {
         subject: { type: 'secret', id: secret.id, name },
         holdMs: 0,
         isCritical: hasEnded || isEarly,
-        title: `The certificate in the secret ${name} ${isEarly ? 'is not valid yet' : hasEnded ? 'has expired' : 'expires soon'}`,
+        title: `The certificate in the secret ${name} ${state}`,
         cause: isEarly
           ? `It is valid from ${timeText(validity.notBeforeMs)}.`
           : `It is valid until ${timeText(validity.notAfterMs)}, and Shoal does not renew it.`,

@@ -72,7 +72,9 @@ function failedOver(
       : {
           title: `Volume ${subject.name} failed over and lost its latest writes`,
           figure: `its copy was ${humanDuration(atMs - copyAtMs).toLowerCase()} old`,
-          cause: `It continues from the copy of ${timeText(copyAtMs)}, without what was written on ${hostname} after that.`,
+          cause:
+            `It continues from the copy of ${timeText(copyAtMs)}, ` +
+            `without what was written on ${hostname} after that.`,
         }
   return [
     {
@@ -106,7 +108,9 @@ function expiring(
       sinceMs: kept.expiresAtMs - REMINDER_MS,
       isEvent: true,
       title: `The old data of volume ${subject.name} will be deleted at ${timeText(kept.expiresAtMs)}`,
-      cause: `The volume ${kept.name} on ${failover.hostname} has the writes that the failover of ${timeText(failover.atMs)} left behind.`,
+      cause:
+        `The volume ${kept.name} on ${failover.hostname} has the writes ` +
+        `that the failover of ${timeText(failover.atMs)} left behind.`,
       remedy: `${rescueText(volume, failover)} If you need none of it: "shoal volume rm ${kept.name}" on that node.`,
     },
   ]

@@ -17,7 +17,7 @@ import { outageOf } from './task-findings.ts'
 
 /** The grace is longer than those of the more specific troubles, so that they are listed first. */
 const OUTAGE = { graceMs: 40 * SECOND_MS, tellAfterMs: 2 * MINUTE_MS }
-/** For a first start, or one beside serving replicas. Each task has its own clock, so a long rolling update is quiet. */
+/** For a first start, or one beside serving replicas. Each task has its own clock, so a long update is quiet. */
 const START = { graceMs: MINUTE_MS, tellAfterMs: 5 * MINUTE_MS }
 
 /** @param lastCrash the service's most recent one */
@@ -76,9 +76,12 @@ function explainEnd(view: StoreView, name: string, task: Task): Explanation {
   if (hasFailed(task) || (isComplete && condition === 'any')) return explainFailure(view, task)
   const end = isComplete ? 'exited with status 0' : 'was stopped'
   return {
-    cause: `A task${onNode(view, task)} ${end}, and the restart condition "${condition}" does not replace it. ${taskDetails(task)}`,
+    cause:
+      `A task${onNode(view, task)} ${end}, and the restart condition "${condition}" does not replace it. ` +
+      taskDetails(task),
     remedy:
-      `Start it again, and have it restarted in future: "shoal service update --force --restart-condition any ${name}". ` +
+      'Start it again, and have it restarted in future: ' +
+      `"shoal service update --force --restart-condition any ${name}". ` +
       'If it is meant to end, make it a job.',
   }
 }

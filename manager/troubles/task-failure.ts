@@ -55,7 +55,9 @@ function explainError(view: StoreView, task: Task, which: string): Explanation {
   if (error.endsWith('unhealthy container'))
     return {
       cause: `${who} failed its health check, and was stopped with exit status ${status}.`,
-      remedy: `${task.status?.healthOutput === undefined ? logs : 'Correct what the check reports.'} If it only starts slowly, raise --health-start-period.`,
+      remedy:
+        `${task.status?.healthOutput === undefined ? logs : 'Correct what the check reports.'} ` +
+        'If it only starts slowly, raise --health-start-period.',
     }
   const meaning = MEANINGS[status]
   return { cause: `${who} ended with exit status ${status}${meaning ? ` (${meaning})` : ''}.`, remedy: logs }

@@ -182,7 +182,7 @@ async function checkWithoutQuorum(): Promise<void> {
   assert.match(logs.stderr, /only the tasks on this node are shown/)
 }
 
-test('lost nodes, silent outages, a failover, a crash loop, failed backups and renewals, and a lost quorum', async t => {
+test('lost nodes, silent outages, a failover, a crash loop, failed backups and renewals, a lost quorum', async t => {
   await shoal('alert', 'add', '--logs', 'ops', `http://${channel.place}/night`)
   const startMs = Date.now()
   const delayOf = ({ title, atMs }: ReturnType<typeof news>[number]): number =>
