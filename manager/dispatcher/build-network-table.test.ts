@@ -26,6 +26,7 @@ test('a table lists as backends only tasks that serve and are desired to run', a
       task('4', { status: { state: 'running', leaving: true } }),
       task('5', { status: { state: 'running' }, desiredState: 'shutdown' }),
       task('6', { status: { state: 'failed' } }),
+      task('7', { status: { state: 'running' }, standby: true }),
     ],
   })
   const network = store.view().get('network', 'net')
@@ -42,6 +43,31 @@ test('a table lists as backends only tasks that serve and are desired to run', a
       ['3', false],
       ['4', false],
       ['5', false],
+      ['7', false],
+    ],
+  )
+})
+
+test('the short name of a guest on a shared network is known only to its own stack', async () => {
+  const db = (stack: string): Draft<StoreObject> => ({
+    service: {
+      id: stack,
+      spec: {
+        annotations: { name: `${stack}_db`, labels: { 'com.docker.stack.namespace': stack } },
+        task: { networks: [{ target: 'net', aliases: ['db'] }] },
+      },
+    },
+  })
+  const annotations = { name: 'proxy', labels: { 'shoal.shared-with': 'shop' } }
+  const { store } = await createTestStore({
+    objects: [{ network: { id: 'net', spec: { annotations } } }, db('billing'), db('shop')],
+  })
+  const network = store.view().get('network', 'net') ?? assert.fail()
+  assert.deepEqual(
+    buildSharedTable(store.view(), network, []).services.map(({ names, nameInGroup }) => [names, nameInGroup]),
+    [
+      [['billing_db', 'db'], 'db'],
+      [['shop_db'], 'db'],
     ],
   )
 })

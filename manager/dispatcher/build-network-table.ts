@@ -12,7 +12,7 @@ import { isTaskDesired, isTaskLive, isTaskServing } from '../../src/api/swarm/ta
 import { withoutMask } from '../../src/base/ip-address.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { encryptionFor, networkEncryption } from './network-encryption.ts'
-import { groupOf, removedServices } from './service-groups.ts'
+import { groupOf, publicAliases, removedServices } from './service-groups.ts'
 import { withReach } from './service-reach.ts'
 
 /** The part of the store that tables are built from. */
@@ -185,7 +185,7 @@ function servicesOf(
       serviceId: service.id,
       name,
       virtualIp: withoutMask(vip?.address ?? ''),
-      names: [...new Set([name, ...(config?.aliases ?? [])])],
+      names: [...new Set([name, ...publicAliases(network, service.spec?.annotations, config?.aliases ?? [])])],
       backends: (backends.get(service.id) ?? []).flatMap(({ address }) => (address === '' ? [] : [address])),
       ports: network.spec?.ingress === true ? ingressPorts(service) : [],
       hostIps: network.spec?.ingress === true ? ingressHostIps(service) : {},

@@ -1,14 +1,30 @@
 import type { NetworkService } from '../../src/api/swarm/dispatcher.ts'
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Network, Task } from '../../src/api/swarm/objects.ts'
 import { originOf } from '../../src/api/swarm/one-off.ts'
 import type { Annotations } from '../../src/api/swarm/specs.ts'
 import { nameInStack, stackOf } from '../../src/api/swarm/stack.ts'
+import { isInScope, scopeIn, SHARED_WITH } from '../../src/api/swarm/stack-scope.ts'
 import type { StoreView } from '../store/object-store.ts'
 
 /** The service's stack, and its short name inside that stack. */
 export function groupOf(annotations: Annotations | undefined): Pick<NetworkService, 'group' | 'nameInGroup'> {
   const group = stackOf(annotations)
   return group === undefined ? {} : { group, nameInGroup: nameInStack(group, annotations?.name ?? '') }
+}
+
+/**
+ * The aliases that all clients of a network resolve. A stack that is only a guest there keeps its short names to
+ * itself, or it would get the connections for another stack's `db` whenever that service is missing.
+ */
+export function publicAliases(
+  network: Network,
+  annotations: Annotations | undefined,
+  aliases: readonly string[],
+): readonly string[] {
+  const { group, nameInGroup } = groupOf(annotations)
+  const owner = network.spec?.annotations
+  const isGuest = group !== stackOf(owner) && isInScope(scopeIn(owner, SHARED_WITH), group)
+  return isGuest ? aliases.filter(alias => alias !== nameInGroup) : aliases
 }
 
 /**
