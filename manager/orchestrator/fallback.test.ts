@@ -231,6 +231,16 @@ for (const [failureAction, state, left] of [
     assert.match(world.service().updateStatus?.message ?? '', /due to no progress for 20s: task \w+ is still starting$/)
   })
 
+test('resuming a failing update never costs the good version its last replica, even while that restarts', async () => {
+  const world = await running({ replicated: { replicas: 2 } })
+  await world.updateService(withImage('exits-2'))
+  await play(world, 4_000)
+  await ask(world, { pauseUpdate: false })
+  await world.fail(good(world)[0])
+  await play(world, 20_000)
+  assert.deepEqual([good(world).length, stateOfUpdate(world)], [1, 'paused'])
+})
+
 test('the constraints of a failed version do not evict the good one', async () => {
   const world = await running({ replicated: { replicas: 3 } })
   const placement = { constraints: ['node.hostname==typo'] }

@@ -6,7 +6,14 @@
 import { hasFailedUpdate } from '../../src/api/swarm/checked-update.ts'
 import { lastGoodOf } from '../../src/api/swarm/last-good.ts'
 import type { Task } from '../../src/api/swarm/objects.ts'
-import { isTaskHealthy, isTaskServing, occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
+import {
+  isAtLeast,
+  isTaskHealthy,
+  isTaskServing,
+  isTerminal,
+  occupiesSlot,
+  stateOf,
+} from '../../src/api/swarm/task-state.ts'
 import { isNodeDead } from './node-fitness.ts'
 import type { ServicePlan } from './service-plan.ts'
 import { isTaskDirty } from './task-dirty.ts'
@@ -17,7 +24,7 @@ import { failedTask } from './update-status.ts'
 /** Time that a node needs after it has registered to report the tasks that ended while it had no leader. */
 const REPORT_MS = 2_000
 
-/** The healthy tasks that the service could fall back on. There are none once the new version has proved itself. */
+/** The tasks that the service could fall back on. There are none once the new version has proved itself. */
 export class Fallback {
   readonly #plan: ServicePlan
   readonly #ids: ReadonlySet<string>
@@ -33,28 +40,49 @@ export class Fallback {
     return this.#ids.has(task.id)
   }
 
-  /** False for the last of these tasks that the plan has not stopped. */
+  /** False for the last of these tasks that the plan has not stopped. A restarting task is no substitute for it. */
   mayStop(task: Task): boolean {
-    const isOther = ({ id }: Task): boolean => id !== task.id && this.#plan.task(id)?.desiredState === 'running'
-    return !this.has(task) || this.#tasks.findLast(isOther) !== undefined
+    const isSubstitute = (other: Task): boolean =>
+      other.id !== task.id &&
+      isTaskHealthy(other) === isTaskHealthy(task) &&
+      occupiesSlot(this.#plan.task(other.id) ?? other)
+    return !this.has(task) || this.#tasks.findLast(isSubstitute) !== undefined
   }
 }
 
-/** Outdated tasks of the last good spec; if none of those is healthy, outdated tasks of any spec. */
+/**
+ * The healthy outdated tasks of the last good spec. If there are none: those of any spec, and, once the new version has
+ * had a failure, the tasks of the last good spec that are restarting.
+ */
 function fallbackTasks(plan: ServicePlan): readonly Task[] {
   const config = configOf(plan.service)
   // A ratio of 1 is the user's way to say that the update is to reach all replicas regardless.
   if (config.maxFailureRatio >= 1) return []
   const tasks = plan.tasks()
-  const old = tasks.filter(
-    task => occupiesSlot(task) && isTaskHealthy(task) && !isNodeDead(plan.node(task.nodeId)) && plan.isDirty(task),
-  )
+  const isLost = ({ nodeId }: Task): boolean => nodeId !== '' && isNodeDead(plan.node(nodeId))
+  const old = tasks.filter(task => occupiesSlot(task) && !isLost(task) && plan.isDirty(task))
   if (old.length === 0) return []
   const isTrusted =
     !hasFailedUpdate(plan.service) && !hasDoubtedTasks(plan) && awaitedResponses(plan, config) === undefined
   if (isTrusted && tasks.some(task => !plan.isDirty(task) && hasProvedItself(plan, task, config.monitorMs))) return []
   const good = old.filter(task => hasLastGoodSpec(plan, task))
-  return good.length > 0 ? good : old
+  if (good.some(isTaskHealthy)) return good.filter(isTaskHealthy)
+  return [...old.filter(isTaskHealthy), ...(looksSound(plan) ? [] : good.filter(isStarting))]
+}
+
+function isStarting(task: Task): boolean {
+  return !isAtLeast(stateOf(task), 'running')
+}
+
+/** Whether no task of the new version has ended by itself, turned unhealthy or answered with errors. */
+export function looksSound(plan: ServicePlan): boolean {
+  const hasFailed = (task: Task): boolean =>
+    isTerminal(stateOf(task)) ? stateOf(task) !== 'shutdown' : task.status?.leaving === true && occupiesSlot(task)
+  return (
+    !hasDoubtedTasks(plan) &&
+    failingTasks(plan).length === 0 &&
+    !plan.tasks().some(task => hasFailed(task) && !plan.isDirty(task))
+  )
 }
 
 export function hasLastGoodSpec(plan: ServicePlan, task: Task): boolean {

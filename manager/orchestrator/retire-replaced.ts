@@ -1,28 +1,41 @@
 /** What happens to the old task of a slot that has a task of the new version too. */
 import { hasFailedUpdate } from '../../src/api/swarm/checked-update.ts'
 import type { Task } from '../../src/api/swarm/objects.ts'
-import { isTaskHealthy, isTaskServing, isTerminal, occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
+import { isTaskHealthy, isTaskServing, occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
 import type { UpdateSlot } from './failed-slots.ts'
+import { looksSound } from './fallback.ts'
 import { isLeaving } from './leave-node.ts'
 import type { ServicePlan } from './service-plan.ts'
 import { stopForSuccessors } from './spared-tasks.ts'
 import { configOf } from './update-config.ts'
-import { failingTasks, hasDoubtedTasks } from './update-gates.ts'
 
 /**
  * Stops the old tasks whose slots have been taken over. The last one to fall back on goes on standby instead, and gets
- * its traffic back at the first sign of trouble.
+ * its traffic back at the first sign of trouble. New tasks go on standby while their errors keep the update paused.
  */
 export function retireReplaced(plan: ServicePlan, split: readonly UpdateSlot[]): void {
+  const erring = erringTasks(plan, split)
   for (const each of split) {
     const spare = each.clean.length === 0 ? undefined : retireInSlot(plan, each, split.length === 1)
     const standby = spare !== undefined && looksSound(plan) ? spare : undefined
     for (const { id } of each.slot.live) {
-      const task = plan.task(id)
-      if (task !== undefined && occupiesSlot(task) && (task.standby === true) !== (id === standby?.id))
-        plan.update({ ...task, standby: id === standby?.id || undefined })
+      const [task, isIdle] = [plan.task(id), id === standby?.id || erring.has(id)]
+      if (task !== undefined && occupiesSlot(task) && (task.standby === true) !== isIdle)
+        plan.update({ ...task, standby: isIdle || undefined })
     }
   }
+}
+
+/**
+ * The new tasks whose errors have paused the update, or all new tasks if most of them answer with errors. None, unless
+ * an old task can take their traffic.
+ */
+function erringTasks(plan: ServicePlan, split: readonly UpdateSlot[]): ReadonlySet<string> {
+  const { failing = [], doubted = 0 } = (hasFailedUpdate(plan.service) && plan.service.updateStatus?.responses) || {}
+  if (failing.length === 0 || !plan.tasks().some(task => plan.fallback.has(task) && isTaskHealthy(task)))
+    return new Set()
+  const fresh = split.flatMap(({ clean }) => clean.map(({ id }) => id))
+  return new Set(2 * (failing.length + doubted) > fresh.length ? fresh : failing.map(({ taskId }) => taskId))
 }
 
 /**
@@ -55,15 +68,4 @@ function retireInSlot(plan: ServicePlan, { slot, clean, dirty }: UpdateSlot, isO
  */
 function hasNoPlaceBeside(task: Task): boolean {
   return stateOf(task) === 'pending' && task.restart?.excludesPredecessor === true
-}
-
-/** Whether no task of the new version has ended by itself, turned unhealthy or answered with errors. */
-function looksSound(plan: ServicePlan): boolean {
-  const hasFailed = (task: Task): boolean =>
-    isTerminal(stateOf(task)) ? stateOf(task) !== 'shutdown' : task.status?.leaving === true && occupiesSlot(task)
-  return (
-    !hasDoubtedTasks(plan) &&
-    failingTasks(plan).length === 0 &&
-    !plan.tasks().some(task => hasFailed(task) && !plan.isDirty(task))
-  )
 }

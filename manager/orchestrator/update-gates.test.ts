@@ -6,6 +6,7 @@ import { HTTP_INGRESS } from '../../src/api/swarm/http/ingress-settings.ts'
 import type { ResponseVerdict } from '../../src/api/swarm/objects.ts'
 import type { UpdateConfig } from '../../src/api/swarm/specs.ts'
 import { readUpdateLabels } from '../../src/api/swarm/update-labels.ts'
+import { isTaskServing } from '../../src/api/swarm/task-state.ts'
 import { nodeDraft, serviceDraft, TaskWorld, withImage } from '../../test/support/task-world.ts'
 import { updateService } from '../control/service-commands.ts'
 
@@ -93,6 +94,16 @@ test('failing responses get the failure action and ratio, and stay in the messag
       'failureAction' in update,
     )
   }
+})
+
+test('tasks whose errors have paused an update get no traffic until it is resumed', async () => {
+  const world = await updating(ROUTE)
+  const serving = (): number => world.live().filter(isTaskServing).length
+  await world.run()
+  await judge(world, FAILING)
+  assert.deepEqual([await outcome(world), serving()], ['aaab paused', 3])
+  await request(world, { pauseUpdate: false })
+  assert.deepEqual([await outcome(world), serving()], ['bbbb completed', 4])
 })
 
 test('a service in maintenance, or with the label, is not held for its responses', async () => {

@@ -155,9 +155,27 @@ function rollOn(plan: ServicePlan, split: readonly UpdateSlot[], rollout: Rollou
     fetching?.message ?? (awaitsProof && onTrial > 0 ? waitsForProof(goDuration(config.monitorMs * 1e6)) : undefined),
   )
   if (!isRolling(plan.service) || busy > 0 || unused.length > 0) return
+  if (started + onTrial === 0 && pending.some(({ dirty }) => dirty.some(task => !plan.fallback.mayStop(task))))
+    failIfHopeless(plan, config)
   if (pending.length === 0) complete(plan, split, tolerated, config)
   else if (beforePause === 0 && split.every(({ clean, dirty }) => clean.length === 0 || dirty.length === 0))
     pauseAsAsked(plan, { own, slots: split.length, left: pending.length }, config)
+}
+
+/**
+ * An update whose failures were all tolerated has only the last old task left, which must not stop. It fails when a
+ * restarted task fails again, rather than at its progress deadline.
+ */
+function failIfHopeless(plan: ServicePlan, { failureAction }: EffectiveUpdateConfig): void {
+  const startedAtMs = plan.service.updateStatus?.startedAtMs ?? 0
+  const again = withoutAcceptedFailures(plan, plan.tasks()).findLast(
+    task =>
+      hasEndedByItself(task) &&
+      task.restart?.byUpdate === false &&
+      (task.meta?.createdAtMs ?? 0) >= startedAtMs &&
+      !plan.isDirty(task),
+  )
+  if (again !== undefined && failureAction !== 'continue') act(plan, failureAction, dueToFailure(again))
 }
 
 /** The order in which slots are replaced: first those where that interrupts nothing, last those to fall back on. */

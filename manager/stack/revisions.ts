@@ -60,7 +60,7 @@ export function withNewRevision(view: StoreView, name: string, note: RevisionNot
   const inherited = note.message === NOTED_MESSAGE && last?.unconfirmed === true ? { unconfirmed: true } : {}
   const number = (last?.number ?? 0) + 1
   const revision: StackRevision = { number, createdAtMs: nowMs, ...note, ...inherited, ...content }
-  const isFailed = last?.client === IMAGE_UPDATES && isUndone(view, name, last)
+  const isFailed = last !== undefined && isUndone(view, name, last)
   const earlier = stack?.revisions.map(each => (isFailed && each === last ? { ...each, unapproved: true } : each))
   return {
     ...(stack ?? { id: name, spec: { annotations: { name, labels: {} } } }),

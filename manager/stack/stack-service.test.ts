@@ -136,6 +136,10 @@ test('a rollback of a stack skips a revision whose update had failed, and keeps 
   await change({ spec: make('ServiceSpec', { ...present().spec, replicated: { replicas: 4 } }) })
   await deploy(undefined, { revision: 1, afterFailure: true })
   assert.deepEqual([present().spec?.endpoint?.ports[0]?.publishedPort, present().spec?.replicated?.replicas], [80, 4])
+  await deploy({ services: [web(83)] })
+  await deploy(undefined, { revision: 5, afterFailure: true })
+  await deploy(undefined, {})
+  assert.deepEqual([present().spec?.endpoint?.ports[0]?.publishedPort, present().spec?.replicated?.replicas], [80, 1])
 })
 
 test('a port moves from a renamed or changed service to another one of the stack', async () => {

@@ -84,7 +84,8 @@ export class StackService {
         nowMs,
       )
       const revision = newestRevision(tx, name)
-      if (unproven !== undefined && unproven !== revision) markUnapproved(tx, name, unproven)
+      const isUndone = (number: number): boolean => request.afterFailure === true && number > request.revision
+      markUnapproved(tx, name, number => number !== revision && (number === unproven || isUndone(number)))
       if (isWatched) this.#leases.renew(name, revision)
       return { planId, revision, changes }
     }, signal)
@@ -141,10 +142,11 @@ function leavesUnproven(view: StoreView, service: Service, nowMs: number): boole
   return hasUnfinishedUpdate(service) && canReturnToLastGood(service) && !hasRunWell(view, service, nowMs)
 }
 
-function markUnapproved(tx: StoreTx, name: string, number: number): void {
+function markUnapproved(tx: StoreTx, name: string, isMeant: (number: number) => boolean): void {
   const stack = tx.get('stack', name)
-  const revisions = stack?.revisions.map(each => (each.number === number ? { ...each, unapproved: true } : each))
-  if (stack !== undefined && revisions !== undefined) tx.update('stack', { ...stack, revisions })
+  if (stack?.revisions.some(({ number }) => isMeant(number)) !== true) return
+  const revisions = stack.revisions.map(each => (isMeant(each.number) ? { ...each, unapproved: true } : each))
+  tx.update('stack', { ...stack, revisions })
 }
 
 function eachOnce(ids: readonly string[]): () => string {

@@ -66,10 +66,12 @@ export class CrashRecords {
     const before = slots.get(slot)
     if (before !== undefined && atMs <= endedMs(before.last)) return
     const lifetimeMs = before === undefined ? Infinity : Math.max(0, atMs - restartMs(before))
+    // Several updates that fail and are rolled back are no crash loop.
+    const added = task.restart?.byUpdate === true ? 0 : 1
     slots.set(
       slot,
       before !== undefined && lifetimeMs <= LIFETIME_MAX_MS
-        ? { count: before.count + 1, firstMs: before.firstMs, last: task, lifetimeMs }
+        ? { count: before.count + added, firstMs: before.firstMs, last: task, lifetimeMs }
         : { count: 1, firstMs: atMs, last: task, lifetimeMs: 0 },
     )
   }

@@ -119,6 +119,17 @@ test('a failed update is one trouble, whether it pauses or rolls back, and a cor
   assert.deepEqual((await titlesDuring(swarm, 80_000)).slice(-1), [''])
 })
 
+test('several updates that are rolled back are no crash loop', async () => {
+  await using swarm = await start(1, 1)
+  const update = { order: 'start-first', failureAction: 'rollback' } as const
+  const id = await swarm.during(() => swarm.createService(spec('web', 1, { update })))
+  await swarm.clock.advance(10_000)
+  for (let attempt = 0; attempt < 4; attempt++) {
+    await setImage(swarm, id, 'bad')
+    assert.doesNotMatch((await titlesDuring(swarm, 20_000)).join(), /crashing/)
+  }
+})
+
 test('tasks that find no node, and one that gets no restart, are named with their causes', async () => {
   await using swarm = await start(1, 1)
   const resources = { reservations: { memoryBytes: 9e9 } }

@@ -406,7 +406,7 @@ export interface Task {
   readonly oneOff?: OneOff
   /** only in assignments, never stored */
   readonly nextImages?: NextImages
-  /** It keeps running without traffic until the version that replaces it has proved itself. */
+  /** An update keeps it running without traffic: to fall back on, or because it answers with errors. */
   readonly standby?: boolean
 }
 

@@ -149,8 +149,8 @@ export function heldText(services: readonly string[], wayBack: string): string {
 export function pauseAdvice({ Spec, UpdateStatus }: Service): string {
   if (UpdateStatus?.State?.endsWith('paused') !== true || isPausedOnRequest(UpdateStatus.Message ?? '')) return ''
   return (
-    `\n  to try again:  shoal service resume ${Spec?.Name ?? ''}` +
-    `\n  to go back:    shoal service rollback --last-good ${Spec?.Name ?? ''}`
+    `\n  to go on anyway:  shoal service resume ${Spec?.Name ?? ''}` +
+    `\n  to go back:       shoal service rollback --last-good ${Spec?.Name ?? ''}`
   )
 }
 

@@ -14,6 +14,7 @@ export function failureReason(task: Task, service: ServiceRow): string {
 /** Why a task ended, in a few words. */
 export function shortFailure({ isOutOfMemory, isCurrent, error, state }: Task, { limit }: ServiceRow): string {
   if (state === 'complete') return 'exited with status 0'
+  if (error.endsWith('unhealthy container')) return 'failed its health check'
   if (isOutOfMemory)
     return `out of memory${isCurrent && limit.memoryBytes > 0 ? ` (limit ${size(limit.memoryBytes)})` : ''}`
   return (error || state).replace(/^task: non-zero exit \((\d+)\)/, 'exited with status $1').replace('dockerexec: ', '')

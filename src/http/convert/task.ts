@@ -37,7 +37,7 @@ export function taskToJson(task: Task, networks: ReadonlyMap<string, Network>): 
 
 /** The status message, with the reason of a move on both the old and the new task, and what its volumes lost. */
 function messageOf({ status, move, restart, volumes, standby, desiredState }: Task): string {
-  if (standby === true && desiredState === 'running') return 'on standby until the new version has proved itself'
+  if (standby === true && desiredState === 'running') return 'on standby: the update gives it no traffic'
   return [status?.message, move?.reason ?? restart?.moveReason, volumes?.note].filter(text => text).join('; ')
 }
 
