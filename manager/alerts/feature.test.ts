@@ -143,6 +143,12 @@ test('an alert stays open while another trouble explains it, and is told again o
   assert.match(world.got('ops')[2]?.news[0]?.trouble?.cause ?? '', /now critical\. The earlier warning was: web keeps/)
 })
 
+test('the alert about a failed commit is not resolved by another commit that fails', async () => {
+  await using world = await createWorld('ops')
+  for (const id of ['first', 'second']) await world.during(2, { ...WEB, kind: 'sync-failed', id })
+  assert.deepEqual(world.told(), ['firing web', 'firing web'])
+})
+
 test('an event is told each time, and has no end', async () => {
   await using world = await createWorld('ops')
   await world.during(2, { ...WEB, isEvent: true })

@@ -68,7 +68,7 @@ export function reviewAlerts(
   for (const [id = '', { name, value }] of byId) {
     if (value.closedMs > 0) {
       if (room < 0 || nowMs >= value.closedMs + MEMORY_MS) steps.push({ name })
-    } else if (explained.has(id) || isFound(id)) {
+    } else if (explained.has(id) || isFound(id) || failsAgain(value, list)) {
       if (value.goneSinceMs > 0) steps.push({ name, alert: { ...value, goneSinceMs: 0 } })
     } else if (isComplete) {
       const step = whileGone(view, value, nowMs)
@@ -76,6 +76,14 @@ export function reviewAlerts(
     }
   }
   return steps
+}
+
+/** Each commit of a followed stack that fails has its own alert, which a further failed commit does not resolve. */
+function failsAgain({ trouble }: Alert, { troubles }: TroubleList): boolean {
+  return (
+    trouble?.kind === 'sync-failed' &&
+    troubles.some(({ kind, subject }) => kind === trouble.kind && subject?.id === trouble.subject?.id)
+  )
 }
 
 function whileListed(known: Alert | undefined, trouble: Trouble, { nowMs, mutes }: Moment): Step | undefined {

@@ -29,14 +29,17 @@ export class DriftNoter implements Reconciler {
 export function withDrift(view: StoreView, name: string, followed: FollowedStack, nowMs: number): FollowedStack {
   const { run, result } = followed
   if (run === undefined) return followed
-  const drift = run.isRunning ? followed.drift : driftIn(view, name, followed.fingerprints)
+  const fromHead = run.isRunning ? followed.drift : driftIn(view, name, followed.fingerprints)
   const revisions = view.get('stack', name)?.revisions ?? []
   const rollback = revisions.findLast(
     ({ message, createdAtMs }) =>
       createdAtMs >= run.beganAtMs && message.startsWith('rollback') && !message.endsWith(AFTER_FAILURE),
   )
-  const isBackAtHead = !run.isRunning && result?.outcome === 'synced' && drift.length === 0
+  const isBackAtHead = !run.isRunning && result?.outcome === 'synced' && fromHead.length === 0
   const heldBy = isBackAtHead ? 0 : (rollback?.number ?? run.heldBy)
+  // A rollback is no drift, but what is changed after it is.
+  const held = revisions.find(({ number }) => number === heldBy)
+  const drift = held === undefined ? fromHead : driftIn(view, name, fingerprintsOf(held))
   if (heldBy === run.heldBy && drift.join() === followed.drift.join()) return followed
   const driftSinceMs = followed.drift.length === 0 ? nowMs : followed.driftSinceMs
   return { ...followed, run: { ...run, heldBy }, drift, driftSinceMs }

@@ -1,8 +1,12 @@
+import { parseReference } from '../../src/api/engine/image-reference.ts'
 import { imagePolicyOf } from '../../src/api/swarm/image-policy.ts'
+import { orReason } from '../../src/api/swarm/label-values.ts'
 import type { StackRevision } from '../../src/api/swarm/objects.ts'
 import { plainServiceSpec } from '../../src/api/swarm/plain-task-spec.ts'
 import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
+import { STACK_IMAGE_LABEL } from '../../src/api/swarm/stack.ts'
 import { serviceMode } from '../../src/api/swarm/task-state.ts'
+import { isInRange } from '../../src/api/swarm/version-range.ts'
 import { sha256Hex } from '../../src/system/sha256.ts'
 import { tryAutoscaleLabels } from '../autoscale/autoscale-labels.ts'
 import { tryScheduleLabels } from '../schedule/schedule-labels.ts'
@@ -35,8 +39,19 @@ function asked(given: ServiceSpec): unknown {
   return {
     ...spec,
     ...(isScaled && { replicated: undefined, replicatedJob: undefined }),
-    ...(imagePolicyOf(given)?.updates === true && { task: { ...task, ...anyImage } }),
+    ...(hasUpdatedImage(given) && { task: { ...task, ...anyImage } }),
   }
+}
+
+/** Whether the image is one that the service's image updates may have chosen. */
+function hasUpdatedImage(spec: ServiceSpec): boolean {
+  const policy = imagePolicyOf(spec)
+  if (policy?.updates !== true) return false
+  const file = orReason(() => parseReference(spec.annotations?.labels[STACK_IMAGE_LABEL] ?? ''))
+  if (typeof file === 'string') return true
+  const { repository, tag } = policy.image
+  const isAllowed = tag === (file.tag ?? 'latest') || (policy.range !== undefined && isInRange(tag, policy.range))
+  return isAllowed && repository === file.repository
 }
 
 function inOrder(_key: string, value: unknown): unknown {

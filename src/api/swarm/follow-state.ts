@@ -67,9 +67,8 @@ export function failureOf(name: string, { result, resultCommit, run }: FollowedS
   return { state: result.outcome === 'rolled-back' ? 'rolled back' : 'failed', reason, remedy: `${look} ${next}` }
 }
 
-/** A rollback is no drift. */
-export function driftOf(name: string, { drift, run }: FollowedStack): Verdict | undefined {
-  if (drift.length === 0 || run?.heldBy !== 0) return undefined
+export function driftOf(name: string, { drift }: FollowedStack): Verdict | undefined {
+  if (drift.length === 0) return undefined
   return {
     state: 'drifted',
     reason: `Changed by other means than git: ${someNames(drift)}.`,

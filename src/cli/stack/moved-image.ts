@@ -7,8 +7,11 @@ export function updatesItself(labels: ServiceSpec['Labels']): boolean {
   return /^(?!notify|off|false)./i.test(labels?.[IMAGE_POLICY_LABEL]?.trim() ?? '')
 }
 
-export function imageIn(spec: Service['Spec']): { repository: string; tag: string; digest?: string | undefined } {
-  const text = spec?.TaskTemplate?.ContainerSpec?.Image ?? ''
+export function imageIn(spec: Service['Spec']): ReturnType<typeof parseImage> {
+  return parseImage(spec?.TaskTemplate?.ContainerSpec?.Image ?? '')
+}
+
+export function parseImage(text: string): { repository: string; tag: string; digest?: string | undefined } {
   const image = orReason(() => parseReference(text))
   return typeof image === 'string' ? { repository: text, tag: '' } : { ...image, tag: image.tag ?? 'latest' }
 }

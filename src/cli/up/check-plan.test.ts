@@ -15,6 +15,8 @@ test("a return to the file's older tag needs consent, however the service has le
   assert.equal(await asks(spec('1.1.0', '1.0.0', '^1'), spec('1.0.0', '1.0.0', '~1.0')), true, 'or narrowed')
   assert.equal(await asks(spec('1.1.0', '1.0.0'), spec('1.0.0', '1.0.0')), true, 'or had ended before')
   assert.equal(await asks(spec('1.1.0', '1.0.0', '^1'), spec('1.0.0', '1.0.0', '^1')), false, 'the service stays')
+  assert.equal(await asks(spec('1.2.0', '1.0.0', '^1'), spec('1.1.0', '1.1.0', '^1')), true, 'the file lags behind')
+  assert.equal(await asks(spec('2.0.0', '1.0.0', '^1'), spec('1.0.0', '1.0.0', '^1')), true, 'set by hand')
   assert.equal(await asks(spec('1.1.0', '1.1.0'), spec('1.0.0', '1.0.0')), false, 'the file asks for it')
   assert.equal(await asks(spec('0.9.0', '1.0.0'), spec('1.0.0', '1.0.0')), false, 'it is no downgrade')
 })

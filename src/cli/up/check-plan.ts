@@ -6,7 +6,7 @@ import { isNewerTag } from '../../api/swarm/version-tags.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { confirm } from '../ask.ts'
 import { printError, type CliContext } from '../cli-context.ts'
-import { hasLeftFile, imageIn } from '../stack/moved-image.ts'
+import { hasLeftFile, imageIn, parseImage } from '../stack/moved-image.ts'
 
 type Mount = NonNullable<NonNullable<NonNullable<ServiceSpec['TaskTemplate']>['ContainerSpec']>['Mounts']>[number]
 
@@ -60,14 +60,16 @@ export async function risksOf(
   ]
 }
 
-/** Services that go back to the file's unchanged tag, after image updates or a person moved them to a newer one. */
+/** Services that go back from a version that no file has named: image updates or a person have moved them to it. */
 export async function downgradesOf({ Services }: StackRequest, running: readonly Service[]): Promise<readonly Risk[]> {
   const risks: Risk[] = []
   for (const wanted of Services ?? []) {
     const service = running.find(({ Spec }) => Spec?.Name === wanted.Name)
-    if (service?.Spec?.Labels?.[STACK_IMAGE_LABEL] !== wanted.Labels?.[STACK_IMAGE_LABEL]) continue
+    const named = service?.Spec?.Labels?.[STACK_IMAGE_LABEL]
     const [from, to] = [imageIn(service?.Spec).tag, imageIn(wanted).tag]
-    if (!isNewerTag(from, to) || !(await hasLeftFile(wanted, service))) continue
+    if (named === undefined || from === parseImage(named).tag || !isNewerTag(from, to)) continue
+    // With the same line in the file, a service keeps an image that its label allows.
+    if (named === wanted.Labels?.[STACK_IMAGE_LABEL] && !(await hasLeftFile(wanted, service))) continue
     const text =
       `${wanted.Name} runs ${from}, and would go back to ${to}, which may not read the newer version's data. ` +
       `To stay, write ${from} in the file`

@@ -80,7 +80,7 @@ export function followToJson(status: FollowStatus, hasOutput: boolean): FollowJs
     Remedy: remedy,
     ...(run?.commit !== undefined && { Head: commitToJson(run.commit) }),
     ...(deployed !== undefined && { Deployed: commitToJson(deployed) }),
-    Drift: run?.heldBy ? [] : followed.drift,
+    Drift: followed.drift,
     ...(hasOutput && { Output: result?.output ?? '' }),
     ...(run?.retryAtMs && !run.isRunning && run.heldBy === 0 && { RetryAt: timeText(run.retryAtMs) }),
     Checks: checks,

@@ -126,6 +126,8 @@ test('a rollback holds until the next commit', async () => {
   assert.match(Reason, /rollback, which holds until the next commit/)
   assert.deepEqual([Deployed?.Subject, await world.lab.fetch(1, 8080)], ['New site', 'v2'])
   assert.deepEqual(await world.troubles('shop'), [])
+  await world.shoal(0, ['service', 'update', '-d', '--label-add', 'by=hand', 'shop_proxy'])
+  assert.match((await world.trouble('shop', 'stack-drifted')).Cause, /: service shop_proxy\.$/)
   await world.reaches('shop', 'synced', ops.push('Mended <i>', { 'shop/version': 'v4' }))
   assert.equal(await world.lab.fetch(1, 8080), 'v4')
 })

@@ -10,25 +10,25 @@ import { pathOf } from '../../stack/deploy/stack-services.ts'
 import { reconnecting } from '../../up/reconnect.ts'
 
 const POLL_MS = 300
-const GOOD: readonly FollowState[] = ['synced', 'paused', 'drifted']
+const GOOD: readonly FollowState[] = ['synced', 'drifted']
 
 export const STACK_SYNC = command({
   usage: '[OPTIONS] STACK',
   words: [1, 1],
   flags: {
-    commit: text('Refuse unless the branch is at this commit', { value: 'id' }),
+    commit: text('Refuse unless the branch is at this commit; implies --wait', { value: 'id' }),
     prune: toggle('This time, remove services that the file no longer has'),
     wait: toggle('Wait for the end, and exit with 1 if the commit is not deployed'),
     yes: toggle('This time, deploy also if a service is parted from its data', { short: 'y' }),
   },
   run: async (context, { words: [stack = ''], flags }) => {
+    if (flags.commit?.trim() === '') throw failure('--commit is empty. Check that its variable is set')
     const request: SyncRequest = { Commit: flags.commit ?? '', Prune: flags.prune, Yes: flags.yes }
     const { Number: number } = await askFollows<SyncResponse>(context, 'POST', pathOf(stack, 'sync'), request)
-    if (!flags.wait)
+    if (!flags.wait && flags.commit === undefined)
       return print(context, `The leader syncs ${stack} now. To see the result: shoal stack status ${stack}`)
     const follow = await untilAnswered(context, stack, number)
     const { State, Reason, Remedy, Refusal, Output = '', Deployed } = follow
-    const failure = (message: string): Error => new ShoalError('failed-precondition', 'not-synced', message)
     if (State === 'unreachable') throw failure(`${Reason}\n${Remedy}`)
     if (follow.Answered === number && Refusal !== '') throw failure(`The stack ${stack} was not synced. ${Refusal}`)
     print(context, Output)
@@ -40,6 +40,10 @@ export const STACK_SYNC = command({
     print(context, `${stack} is at ${commitText(Deployed)}`)
   },
 })
+
+function failure(message: string): Error {
+  return new ShoalError('failed-precondition', 'not-synced', message)
+}
 
 /** A commit that was pushed meanwhile is waited for too, since it replaces the result. */
 async function untilAnswered(context: CliContext, stack: string, number: number): Promise<FollowJson> {
