@@ -1,5 +1,4 @@
-import { createReadStream } from 'node:fs'
-import { readdir } from 'node:fs/promises'
+import { closeSync, fstatSync, openSync, readdirSync, readSync } from 'node:fs'
 import { join } from 'node:path'
 import type { LoggedRequest } from './access-log.ts'
 
@@ -23,7 +22,10 @@ export interface LogPart {
   readonly end: LogPosition
 }
 
-/** The files in which the keeper collects the access log (agent/monitor/access-log.c). */
+/**
+ * The files in which the keeper collects the access log (agent/monitor/access-log.c). They are small and in memory, and
+ * are read synchronously: while many containers start, the thread pool can be busy for longer than an update monitors.
+ */
 export class AccessLogFiles {
   readonly #folder: string
 
@@ -33,29 +35,27 @@ export class AccessLogFiles {
 
   /** Each file as one part, the newest first. */
   async *backwards(): AsyncIterable<LogPart> {
-    for (const file of (await this.#numbers()).reverse()) yield await this.#read({ file, offset: 0 })
+    for (const file of this.#numbers().reverse()) yield this.#read({ file, offset: 0 })
   }
 
   /** What was written after a position. `hasGap`: the position's file has been removed, and lines with it. */
   async *after(position: LogPosition): AsyncIterable<LogPart & { readonly hasGap: boolean }> {
-    const numbers = (await this.#numbers()).filter(file => file >= position.file)
+    const numbers = this.#numbers().filter(file => file >= position.file)
     for (const [at, file] of numbers.entries()) {
-      const part = await this.#read(file === position.file ? position : { file, offset: 0 })
+      const part = this.#read(file === position.file ? position : { file, offset: 0 })
       yield { ...part, hasGap: at === 0 && position.file !== 0 && file !== position.file }
     }
   }
 
-  async #numbers(): Promise<number[]> {
-    const names = await readdir(this.#folder).catch(whenMissing([]))
-    return names
+  #numbers(): number[] {
+    return (unlessMissing(() => readdirSync(this.#folder)) ?? [])
       .flatMap(name => /^access\.(\d+)\.jsonl$/.exec(name)?.[1] ?? [])
       .map(Number)
       .sort((a, b) => a - b)
   }
 
-  async #read({ file, offset }: LogPosition): Promise<LogPart> {
-    const stream = createReadStream(join(this.#folder, `access.${file}.jsonl`), { start: offset })
-    const bytes = Buffer.concat((await stream.toArray().catch(whenMissing([]))) as Buffer[])
+  #read({ file, offset }: LogPosition): LogPart {
+    const bytes = unlessMissing(() => readFrom(join(this.#folder, `access.${file}.jsonl`), offset)) ?? Buffer.alloc(0)
     const length = bytes.lastIndexOf('\n') + 1
     const lines = bytes.toString('utf8', 0, length).split('\n').flatMap(parseLine)
     return { lines, end: { file, offset: offset + length } }
@@ -73,10 +73,22 @@ function parseLine(text: string): readonly LogLine[] {
   }
 }
 
+function readFrom(path: string, offset: number): Buffer {
+  const fd = openSync(path, 'r')
+  try {
+    const bytes = Buffer.allocUnsafe(Math.max(0, fstatSync(fd).size - offset))
+    return bytes.subarray(0, readSync(fd, bytes, 0, bytes.length, offset))
+  } finally {
+    closeSync(fd)
+  }
+}
+
 /** The keeper removes old files, and the folder goes with the ingress. */
-function whenMissing<T>(value: T): (error: unknown) => T {
-  return error => {
+function unlessMissing<T>(read: () => T): T | undefined {
+  try {
+    return read()
+  } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
-    return value
+    return undefined
   }
 }
