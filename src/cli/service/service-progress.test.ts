@@ -65,6 +65,7 @@ test('a job has completed when the tasks of its current run have, and failed whe
   const job: Service = { ID: 'j', Spec: { Name: 'job', Mode: { ReplicatedJob: { TotalCompletions: 1 } } } }
   const ended = task('1', 'complete', { DesiredState: 'complete' })
   assert.equal(progressOf(job, [ended], NEW).isDone, true)
+  assert.equal(progressOf(job, [task('1', 'running')], NEW).isDone, false)
   const everywhere = { ID: 'g', Spec: { Name: 'job', Mode: { GlobalJob: {} } } }
   const onNodes = [{ ...ended, NodeID: 'n1' }, task('2', 'failed', { NodeID: 'n2' })]
   assert.equal(progressOf(everywhere, onNodes, NEW).isDone, false)

@@ -57,8 +57,8 @@ export function progressOf(service: Service, tasks: readonly Task[], earlier: Ea
   const present = tasks.filter(task => isOfThisRun(service, task))
   const wanted = wantedOf(service, present)
   const live = present.filter(isLive)
-  const done =
-    live.filter(task => stateOf(task) === 'running').length + present.filter(task => isFinished(service, task)).length
+  const running = mustComplete(service) ? [] : live.filter(task => stateOf(task) === 'running')
+  const done = running.length + present.filter(task => isFinished(service, task)).length
   const state = service.UpdateStatus?.State ?? ''
   const isUpdating = state === 'updating' || state === 'rollback_started'
   const isDone = done >= wanted && !isUpdating
@@ -186,6 +186,12 @@ function wantedOf(service: Service, tasks: readonly Task[]): number {
 function isOfThisRun(service: Service, task: Task): boolean {
   const run = service.JobStatus?.JobIteration?.Index
   return run === undefined || (task.JobIteration?.Index ?? 0) === run
+}
+
+/** A job that runs may still fail. Runs that a schedule has started are not waited for. */
+function mustComplete({ Spec }: Service): boolean {
+  const { ReplicatedJob, GlobalJob } = Spec?.Mode ?? {}
+  return (ReplicatedJob != null || GlobalJob != null) && Spec?.Labels?.['swarm.cronjob.enable'] === undefined
 }
 
 function isFinished(service: Service, task: Task): boolean {
