@@ -33,7 +33,9 @@ export function tendCopies(plan: VolumePlan, group: VolumeGroup, inventories: Vo
     kept.has(treeId) || (kept.size < wanted && view.get('node', nodeId) !== undefined)
   if (group.some(({ copies }) => !copies.every(isKept)))
     return plan.update(group, volume => ({ ...volume, copies: volume.copies.filter(isKept) }))
-  if (wanted === 0 && first.copyFailure !== undefined) return plan.update(group, withoutFailure)
+  // A failure without attempts says that copies are missing, which ends when their holder returns.
+  const isComplete = first.copyFailure?.count === 0 && usable.length >= wanted
+  if (isComplete || (wanted === 0 && first.copyFailure !== undefined)) return plan.update(group, withoutFailure)
   if (wanted === 0 || !canSend(plan.node, group)) return
   if (plan.waitsUntil(retryAtMs(first.copyFailure, Math.min(everyMs / 2, RETRY_LIMIT_MS)))) return
   const oldest = usable.at(-1)
