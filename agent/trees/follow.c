@@ -12,6 +12,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/sendfile.h>
@@ -62,7 +63,10 @@ __attribute__((noreturn)) static void run_tool(const char *tool, int output) {
     bool is_nobody = setgroups(0, NULL) == 0 && setgid(NOBODY) == 0 && setuid(NOBODY) == 0;
     if (!is_nobody && errno != EPERM && errno != EINVAL) die("setuid");
     if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0) die("no_new_privs");
-    execl(tool, tool, "-dc", (char *)NULL);
+    /* zstd refuses windows above 128 MiB unless it is told otherwise. dockerd reads up to 512 MiB. */
+    const char *name = strrchr(tool, '/');
+    bool is_zstd = strcmp(name == NULL ? tool : name + 1, "zstd") == 0;
+    execl(tool, tool, "-dc", is_zstd ? "--long=29" : NULL, (char *)NULL);
     die(tool);
 }
 

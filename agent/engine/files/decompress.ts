@@ -11,7 +11,8 @@ const TOOLS: readonly (readonly [magic: RegExp, argv: readonly string[]])[] = [
   [/^fd377a585a00/, ['xz', '-dc']],
   [/^425a68/, ['bzip2', '-dc']],
   // A frame, or a skippable frame before it, as pzstd writes (RFC 8878, 3.1.2).
-  [/^(28b52ffd|5.2a4d18)/, ['zstd', '-dc']],
+  // Windows of up to 512 MiB are read, as by dockerd; agent/trees/follow.c says the same.
+  [/^(28b52ffd|5.2a4d18)/, ['zstd', '-dc', '--long=29']],
 ]
 
 /** Decompresses a stream (gzip, bzip2, xz, zstd or none). Detects the format by its first bytes. */

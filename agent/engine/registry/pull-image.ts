@@ -6,7 +6,8 @@ import { Limiter } from '../../../src/base/limiter.ts'
 import { IncomingLayer } from './incoming-layer.ts'
 import type { LayerDownloads } from './layer-downloads.ts'
 import { parseManifest, type Descriptor, type Manifest } from './manifest.ts'
-import { choosePlatform, platformText, type Platform } from '../image/platform.ts'
+import { platformManifest, type ImageManifest } from './platform-manifest.ts'
+import { platformText, type Platform } from '../image/platform.ts'
 import { shortDigest, type Progress } from '../image/progress.ts'
 import { RegistryRefusal } from './registry-error.ts'
 import type { FetchedManifest, RepositoryClient } from './repository-client.ts'
@@ -110,20 +111,14 @@ function markOf({ isForTask }: PullSurroundings): 'task' | undefined {
 async function imageManifest(
   manifest: Manifest,
   { client, platform, signal }: PullSurroundings,
-): Promise<Manifest & { readonly kind: 'image' }> {
-  if (manifest.kind === 'image') return manifest
-  const chosen = choosePlatform(manifest.manifests, platform)
-  if (chosen === undefined)
-    throw new ShoalError(
-      'not-found',
-      'no-matching-manifest',
-      `no matching manifest for ${platformText(platform)} in the manifest list entries`,
-    )
-  const { bytes, mediaType } = await client.manifest(chosen.digest, signal)
-  const inner = parseManifest(bytes, mediaType)
-  if (inner.kind === 'index')
-    throw new RegistryRefusal(200, 'MANIFEST_INVALID', `${chosen.digest} is a list within a list of manifests`)
-  return inner
+): Promise<ImageManifest> {
+  const found = await platformManifest(manifest, platform, client, signal)
+  if (found !== undefined) return found
+  throw new ShoalError(
+    'not-found',
+    'no-matching-manifest',
+    `no matching manifest for ${platformText(platform)} in the manifest list entries`,
+  )
 }
 
 /** Downloads several layers at once, unpacks each while it arrives, and stores them from the bottom up. */

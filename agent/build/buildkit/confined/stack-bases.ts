@@ -5,9 +5,10 @@ import type { BuilderParts } from '../../../engine/builder-parts.ts'
 import { parseImageConfig } from '../../../engine/image/image-config.ts'
 import type { LayerStore } from '../../../engine/image/layer-store.ts'
 import { malformedImage } from '../../../engine/image/malformed-image.ts'
-import { choosePlatform, platformText, type Platform } from '../../../engine/image/platform.ts'
+import { platformText, type Platform } from '../../../engine/image/platform.ts'
 import { digester } from '../../../engine/registry/digest.ts'
 import { parseManifest, type Descriptor } from '../../../engine/registry/manifest.ts'
+import { platformManifest } from '../../../engine/registry/platform-manifest.ts'
 import type { RepositoryClient } from '../../../engine/registry/repository-client.ts'
 import { sha256Digest } from '../../../../src/system/sha256.ts'
 import type { BuildClient } from '../session/client-session.ts'
@@ -62,14 +63,9 @@ export class StackBases {
 
 async function pull(top: string, platform: Platform, source: Source, store: BuilderParts['store']): Promise<string> {
   const { registry, signal } = source
-  const read = async (reference: string) => {
-    const { bytes, mediaType } = await registry.manifest(reference, signal)
-    return parseManifest(bytes, mediaType)
-  }
-  const first = await read(top)
-  const chosen = first.kind === 'index' ? choosePlatform(first.manifests, platform) : undefined
-  const manifest = chosen === undefined ? first : await read(chosen.digest)
-  if (manifest.kind === 'index') throw notBuiltFor(platform)
+  const { bytes, mediaType } = await registry.manifest(top, signal)
+  const manifest = await platformManifest(parseManifest(bytes, mediaType), platform, registry, signal)
+  if (manifest === undefined) throw notBuiltFor(platform)
   const config = await registry.smallBlob(manifest.config.digest, CONFIG_BYTES_MAX, signal)
   const { architecture, rootfs } = parseImageConfig(config)
   if (architecture && architecture !== platform.architecture) throw notBuiltFor(platform)

@@ -1,8 +1,9 @@
 import { parseReference, splitRepository } from '../../../../src/api/engine/image-reference.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import type { BuilderParts } from '../../../engine/builder-parts.ts'
-import { choosePlatform, platformText, type Platform } from '../../../engine/image/platform.ts'
+import { platformText, type Platform } from '../../../engine/image/platform.ts'
 import { parseManifest } from '../../../engine/registry/manifest.ts'
+import { platformManifest } from '../../../engine/registry/platform-manifest.ts'
 import type { BuildClient } from '../session/client-session.ts'
 import { credentialsFor } from '../session/credentials.ts'
 
@@ -34,10 +35,8 @@ export async function resolveImage(
   const auth = await credentialsFor(client, splitRepository(reference.repository).domain, signal)
   return registry.reading(reference, auth, signal, async repository => {
     const top = await repository.manifest(reference.digest ?? reference.tag ?? 'latest', signal)
-    let manifest = parseManifest(top.bytes, top.mediaType)
-    const chosen = manifest.kind === 'index' ? choosePlatform(manifest.manifests, platform) : undefined
-    if (chosen !== undefined) manifest = parseManifest((await repository.manifest(chosen.digest, signal)).bytes, '')
-    if (manifest.kind === 'index')
+    const manifest = await platformManifest(parseManifest(top.bytes, top.mediaType), platform, repository, signal)
+    if (manifest === undefined)
       throw new ShoalError('not-found', 'no-matching-manifest', `${name} has no image for ${platformText(platform)}`)
     const config = await repository.smallBlob(manifest.config.digest, CONFIG_BYTES_MAX, signal)
     return { isLocal: false, digest: top.digest, configDigest: manifest.config.digest, config }
