@@ -64,6 +64,7 @@ export async function bootstrapCluster(
         addressPool: bootstrap.addressPool.length > 0 ? bootstrap.addressPool : POOL_DEFAULT,
         subnetSize: bootstrap.subnetSize || SUBNET_SIZE_DEFAULT,
         dataPathPort: bootstrap.dataPathPort || DATA_PATH_PORT_DEFAULT,
+        beganClosed: true,
       }),
     )
     tx.create(

@@ -10,6 +10,7 @@ import { GATEWAY_PRIORITY, LINK_LOCAL_IPS, listOption } from '../../src/api/swar
 import { hostIpsOf } from '../../src/api/swarm/host/host-ips.ts'
 import { isPredefinedNetwork } from '../../src/api/swarm/predefined-networks.ts'
 import type { Task } from '../../src/api/swarm/objects.ts'
+import { labelsForPorts } from '../../src/api/swarm/port-sources.ts'
 import type { ContainerSpec, HealthConfig, PortConfig, Privileges } from '../../src/api/swarm/specs.ts'
 import { expandTemplate, type TemplateContext } from '../../src/api/swarm/template.ts'
 import { ShoalError } from '../../src/base/errors.ts'
@@ -71,7 +72,7 @@ function containerConfig(task: Task, spec: ContainerSpec, context: TemplateConte
     // The end of its client's input is the end of its own. A terminal outlasts a broken connection.
     ...(task.oneOff !== undefined && { StdinOnce: spec.openStdin && !spec.tty }),
     Env: [...spec.env.map(entry => expandEnv(entry, context)), ...resourceEnv(task)],
-    Labels: { ...spec.labels, ...systemLabels(task) },
+    Labels: { ...spec.labels, ...hostPortLabels(task), ...systemLabels(task) },
     ...(spec.command.length > 0 ? { Entrypoint: spec.command } : {}),
     ...(spec.args.length > 0 ? { Cmd: spec.args } : {}),
     ...(spec.stopSignal === '' ? {} : { StopSignal: spec.stopSignal }),
@@ -131,6 +132,15 @@ function hostConfig(
     RestartPolicy: { Name: 'no' },
     ...(task.oneOff !== undefined && spec.tty && { ConsoleSize: [task.oneOff.rows, task.oneOff.columns] }),
   }
+}
+
+/** The service's labels that restrict the ports in host mode, which the container publishes itself. */
+function hostPortLabels({ endpoint, serviceAnnotations }: Task): Readonly<Record<string, string>> {
+  const ports = (endpoint?.ports ?? []).filter(({ publishMode }) => publishMode === 'host')
+  return labelsForPorts(
+    serviceAnnotations?.labels,
+    ports.map(({ publishedPort }) => publishedPort),
+  )
 }
 
 /** Labels by which swarm tools find a task's container. They override the user's. */

@@ -1,6 +1,6 @@
 import { make } from '../../src/api/codec/codec.ts'
 import { OWN_CAPABILITY } from '../../src/api/swarm/capability.ts'
-import type { DiskPressure, NodeDescription, NodeEncryption, TlsInfo } from '../../src/api/swarm/objects.ts'
+import type { DiskPressure, NodeDescription, NodeEncryption, NodeLinks, TlsInfo } from '../../src/api/swarm/objects.ts'
 import type { GenericResource } from '../../src/api/swarm/specs.ts'
 import type { Drivers } from '../engine/drivers.ts'
 
@@ -21,6 +21,7 @@ export interface HostFacts {
   readonly genericResources: readonly GenericResource[]
   /** IP address for VXLAN traffic from other nodes. */
   readonly dataAddress: string
+  readonly links?: NodeLinks
   readonly tlsInfo?: TlsInfo | undefined
   readonly encryption?: NodeEncryption | undefined
   /** Why the HTTP ingress does not serve its newest routes. */
@@ -45,6 +46,7 @@ export function nodeDescription(facts: HostFacts): NodeDescription {
     engineLabels: facts.engineLabels,
     plugins: pluginsOf(facts.drivers),
     dataAddress: facts.dataAddress,
+    ...(facts.links === undefined ? {} : { links: facts.links }),
     ...OWN_CAPABILITY,
     ...(facts.tlsInfo === undefined ? {} : { tlsInfo: facts.tlsInfo }),
     ...(facts.encryption === undefined ? {} : { encryption: facts.encryption }),

@@ -20,6 +20,8 @@ export interface LegacyInterface {
 export interface LegacyFilter {
   readonly rules: readonly LegacyRule[]
   readonly forward: number
+  /** Index of the first rule of each user-defined chain, by name. */
+  readonly chains?: ReadonlyMap<string, number>
 }
 
 /** The tables of `iptables-legacy`, which apply in addition to nftables. */

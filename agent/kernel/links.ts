@@ -106,8 +106,8 @@ export type LinkOperation =
       readonly mtu?: number
       readonly master?: string
     }
-  /** Hairpin mode lets a bridge port send frames back where they came from. */
-  | { readonly kind: 'set-port'; readonly name: string; readonly hairpin: boolean }
+  /** Hairpin mode lets a bridge port send frames back where they came from. No frame passes between isolated ports. */
+  | { readonly kind: 'set-port'; readonly name: string; readonly hairpin: boolean; readonly isIsolated?: boolean }
   /** IPv6 addresses skip duplicate address detection, because they are unique already. */
   | { readonly kind: 'add-address' | 'delete-address'; readonly link: string; readonly cidr: string }
   /**

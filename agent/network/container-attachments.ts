@@ -4,6 +4,8 @@ import type { Logger } from '../../src/base/logger.ts'
 import type { UserNamespace } from '../kernel/netns.ts'
 import type { NetworkKernel } from '../kernel/network-kernel.ts'
 import type { AttachableNetwork } from './attachable-network.ts'
+import { linkedPorts } from './bridge/container-links.ts'
+import type { HostFirewall } from './bridge/host-firewall.ts'
 import { checkPorts, type PortPublisher } from './bridge/port-publisher.ts'
 import type { ContainerSandbox, NetworkedContainer } from './container-networks.ts'
 import { ContainerResolvers } from './dns/container-resolvers.ts'
@@ -16,6 +18,7 @@ import type { EndpointRecord, SandboxRecord } from './network-records.ts'
 import type { NetworkRegistry } from './network-registry.ts'
 import { networkRefs } from './overlay/attachable-endpoints.ts'
 import { IngressReplies } from './overlay/ingress-replies.ts'
+import type { OverlayNetwork } from './overlay/overlay-network.ts'
 import type { Overlays } from './overlay/overlays.ts'
 import { removeLeftovers } from './remove-leftovers.ts'
 import { SandboxSettings } from './sandbox-settings.ts'
@@ -28,6 +31,7 @@ export interface AttachmentParts {
   readonly known: KnownNetworks
   readonly sandboxes: Sandboxes
   readonly publisher: PortPublisher
+  readonly firewall: HostFirewall
   readonly dns: DnsServer
   readonly logger: Logger
   readonly netnsFolder: string
@@ -58,6 +62,8 @@ export class ContainerAttachments implements AsyncDisposable {
   readonly #resolvers: ContainerResolvers
   readonly #replies: IngressReplies
   readonly #settings: SandboxSettings
+  /** MTU that the containers on an overlay have. */
+  readonly #mtus = new WeakMap<OverlayNetwork, number>()
 
   constructor(parts: AttachmentParts) {
     this.#parts = parts
@@ -105,8 +111,29 @@ export class ContainerAttachments implements AsyncDisposable {
   /** To be called after the table of an overlay changed. */
   async tableChanged(networkId: string): Promise<void> {
     this.#resolvers.invalidate([{ networkId }])
-    if (this.#parts.overlays.get(networkId)?.table.ingress !== true) return
-    for (const { container } of this.members(networkId)) await this.#changeReplies(container.id)
+    const network = this.#parts.overlays.get(networkId)
+    if (network === undefined) return
+    this.#adjust(network)
+    if (network.table.ingress)
+      for (const { container } of this.members(networkId)) await this.#changeReplies(container.id)
+  }
+
+  /** Updates the interfaces of running containers: once after the daemon's start, and when the MTU has changed. */
+  #adjust(network: OverlayNetwork): void {
+    if (this.#mtus.get(network) === network.mtu) return
+    this.#mtus.set(network, network.mtu)
+    for (const { container, endpoint } of this.members(network.id)) {
+      try {
+        network.adjust(this.#parts.sandboxes.get(container.id)?.netnsPath ?? '', endpoint)
+      } catch (err) {
+        this.#parts.logger.warn('failed to update the interface of a container', { container: container.id, err })
+      }
+    }
+  }
+
+  async #updateLinks(): Promise<void> {
+    const { registry, firewall, sandboxes } = this.#parts
+    if (registry.byName('bridge')?.bridge?.icc === false) await firewall.setLinks(linkedPorts(sandboxes.all()))
   }
 
   /** @throws `no-such-network` (not-found), `invalid-network-mode`, `invalid-port` */
@@ -126,6 +153,7 @@ export class ContainerAttachments implements AsyncDisposable {
       const record = this.#resolvers.asksByHost(created) ? this.#parts.sandboxes.askByHost(created) : created
       await this.#resolvers.open(record, false)
       await this.#replies.open(record, false)
+      await this.#updateLinks()
       return this.#settings.ofSandbox(record)
     } catch (error) {
       await this.detach(container.id)
@@ -141,6 +169,7 @@ export class ContainerAttachments implements AsyncDisposable {
     this.#replies.forget(record)
     await this.#parts.sandboxes.remove(containerId, id => this.#network(id))
     this.#resolvers.invalidate(record.endpoints)
+    await this.#updateLinks()
   }
 
   /** Connects a running container to one more network. */
@@ -233,6 +262,8 @@ export class ContainerAttachments implements AsyncDisposable {
         await this.detach(record.container.id)
       }
     }
+    for (const network of this.#parts.overlays.all()) this.#adjust(network)
+    await this.#updateLinks()
     await this.departed()
     await removeLeftovers(this.#parts)
     return gone
@@ -261,6 +292,7 @@ export class ContainerAttachments implements AsyncDisposable {
     this.#resolvers.invalidate([{ networkId }])
     await this.#resolvers.open(record, false)
     await this.#changeReplies(record.container.id)
+    await this.#updateLinks()
     return this.#settings.ofSandbox(record)
   }
 

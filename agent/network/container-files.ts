@@ -24,6 +24,7 @@ const PUBLIC_SERVERS = ['8.8.8.8', '8.8.4.4', '2001:4860:4860::8888', '2001:4860
 export function hostsFile(
   container: NetworkedContainer,
   options: {
+    /** Endpoints whose addresses the container's own name means. */
     readonly endpoints: readonly EndpointRecord[]
     /** Addresses for "host-gateway". */
     readonly hostGateways: readonly string[]
@@ -33,7 +34,7 @@ export function hostsFile(
   const lines = [...LOCALHOST_LINES]
   for (const extra of container.extraHosts) lines.push(...extraHostLines(extra, options.hostGateways))
   for (const { address, names } of options.linked) lines.push(`${address}\t${names.join(' ')}`)
-  for (const { address, address6 = '' } of options.endpoints.filter(each => !each.isHidden)) {
+  for (const { address, address6 = '' } of options.endpoints) {
     for (const ip of [address, address6]) if (ip !== '') lines.push(`${ip}\t${ownNames(container)}`)
   }
   return `${lines.join('\n')}\n`

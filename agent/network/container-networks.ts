@@ -19,6 +19,8 @@ export interface NetworkedContainer {
   >
   readonly exposedPorts: readonly string[]
   readonly publishAllPorts: boolean
+  /** Labels that restrict the sources of published ports. Absent in older records. */
+  readonly portLabels?: Readonly<Record<string, string>>
   readonly dns: readonly string[]
   readonly dnsSearch: readonly string[]
   readonly dnsOptions: readonly string[]

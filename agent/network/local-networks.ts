@@ -201,7 +201,7 @@ export class LocalNetworks implements Networks, ContainerNetworks, AsyncDisposab
   }
 
   warnings(): readonly string[] {
-    return this.#parts.firewall.warnings()
+    return [...this.#parts.firewall.warnings(), ...this.#parts.firewall.notes(), ...this.#parts.ingress.warnings()]
   }
 
   async examine(request: NetworkExaminationRequest, signal: AbortSignal): Promise<NetworkExamination> {

@@ -56,7 +56,7 @@ export interface BridgeSettings extends SubnetSettings {
   readonly hasNoAddress?: boolean
   /** Prefix of interface names in containers: "eth" for eth0, eth1, … */
   readonly linkPrefix?: string
-  /** Host interfaces from which containers may be reached directly. */
+  /** Host interfaces from which published ports may be reached at the containers' own addresses. */
   readonly trusted?: readonly string[]
   /** The interface existed before the network, and is kept when the network is removed. */
   readonly isForeign?: boolean
@@ -114,6 +114,8 @@ export interface PublishedPort {
   readonly hostPort: number
   readonly containerIp: string
   readonly containerPort: number
+  /** Addresses and subnets that may reach the port; absent: all. */
+  readonly sources?: readonly string[]
 }
 
 /** A container's network namespace with its endpoints and published ports. */

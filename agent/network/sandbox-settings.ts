@@ -1,17 +1,20 @@
 import type { EndpointSettings } from '../../src/api/engine/engine-json.ts'
 import { ShoalError } from '../../src/base/errors.ts'
+import { linksOf } from './bridge/container-links.ts'
 import { extraHostLines, hostsFile, resolvConf } from './container-files.ts'
 import type { ContainerSandbox, NetworkedContainer } from './container-networks.ts'
 import type { ContainerResolvers } from './dns/container-resolvers.ts'
 import type { HostResolver } from './dns/host-resolver.ts'
 import { endpointJson, portsJson } from './network-json.ts'
-import { hasIpv6, type SandboxRecord } from './network-records.ts'
+import { hasIpv6, type EndpointRecord, type SandboxRecord } from './network-records.ts'
 import type { NetworkRegistry } from './network-registry.ts'
+import type { Overlays } from './overlay/overlays.ts'
 import type { Sandboxes } from './sandboxes.ts'
 
 export interface SandboxSettingsParts {
   readonly registry: NetworkRegistry
   readonly sandboxes: Sandboxes
+  readonly overlays: Overlays
   readonly resolvers: ContainerResolvers
   readonly hostResolver: () => HostResolver
   /** Text of the host's /etc/hosts, for containers in its namespace. */
@@ -44,7 +47,7 @@ export class SandboxSettings {
           ? portsJson(container, record.ports)
           : {},
       hosts: hostsFile(container, {
-        endpoints: record.endpoints,
+        endpoints: this.#withoutIngress(visible),
         hostGateways: this.#hostGateways(),
         linked: this.#linked(container),
       }),
@@ -88,6 +91,12 @@ export class SandboxSettings {
     return { ...this.ofSandbox(target), endpoints: {}, ports: {} }
   }
 
+  /** Other containers cannot reach an address on the ingress network, so it is the container's own only as a last resort. */
+  #withoutIngress(endpoints: readonly EndpointRecord[]): readonly EndpointRecord[] {
+    const others = endpoints.filter(({ networkId }) => this.#parts.overlays.get(networkId)?.table.ingress !== true)
+    return others.length > 0 ? others : endpoints
+  }
+
   #bareEndpoint(name: string): EndpointSettings {
     return {
       IPAMConfig: null,
@@ -113,15 +122,9 @@ export class SandboxSettings {
 
   /** Links on the default bridge are lines of the hosts file, because that network has no resolver. */
   #linked(container: NetworkedContainer): readonly { readonly address: string; readonly names: readonly string[] }[] {
-    return container.links.flatMap(link => {
-      const [target = '', alias = target] = link.replace(/^\//, '').split(':')
-      const record = this.#parts.sandboxes
-        .all()
-        .find(each => each.container.name === target || each.container.id.startsWith(target))
-      const address = record?.endpoints.find(endpoint => endpoint.networkName === 'bridge')?.address
-      return record === undefined || address === undefined
-        ? []
-        : [{ address, names: [alias, record.container.id.slice(0, 12), record.container.name] }]
-    })
+    return linksOf(container, this.#parts.sandboxes.all()).map(({ alias, target, endpoint }) => ({
+      address: endpoint.address,
+      names: [alias, target.id.slice(0, 12), target.name],
+    }))
   }
 }

@@ -4,7 +4,7 @@ import { connect as connectTls, createServer as createTlsServer, type TLSSocket 
 import { abortable } from '../../src/base/abort.ts'
 
 /** Docker Swarm's port for traffic between all nodes, which firewalls of swarms already have open. */
-const PORT = 7946
+export const NODE_PORT = 7946
 const HANDSHAKE_TIMEOUT_MS = 30_000
 /** Keepalive delay: a node must notice a peer that has vanished. */
 export const KEEPALIVE_MS = 5_000
@@ -101,7 +101,7 @@ export class NodePort {
     server.maxConnections = CONNECTIONS_MAX
     // Lets a server that was closed just now release the port.
     await Promise.resolve()
-    for (const port of address === '' ? [] : [PORT, 0]) {
+    for (const port of address === '' ? [] : [NODE_PORT, 0]) {
       const listens = await new Promise<boolean>(resolve =>
         server.on('error', () => resolve(false)).listen(port, address, () => resolve(true)),
       )

@@ -1,6 +1,8 @@
-import { versionNeeded, withVersions } from '../../src/api/swarm/capability.ts'
+import { supports, versionNeeded, withVersions, type Ability } from '../../src/api/swarm/capability.ts'
+import { EARLY_NAMES_LABEL } from '../../src/api/swarm/early-names.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { Service } from '../../src/api/swarm/objects.ts'
+import { portSourceLabels } from '../../src/api/swarm/port-sources.ts'
 import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
 import { imagePolicyOf } from '../../src/api/swarm/image-policy.ts'
 import { updateLabelNames } from '../../src/api/swarm/update-labels.ts'
@@ -35,20 +37,28 @@ export function checkSpec(
   refuseImpossible(checked, before?.spec)
   checkHttpRoutes(view, checked, routes, before, planned)
   checkPowers(view, spec, before?.spec)
-  checkUpdateLabels(view, spec, before?.spec)
+  checkLabelVersions(view, spec, before?.spec)
   if (imagePolicyOf(spec) !== undefined && imagePolicyOf(before?.spec) === undefined) refuseMoreWatches(view)
   return checked
 }
 
-/** An older manager would ignore them once it leads. */
-function checkUpdateLabels(view: StoreView, spec: ServiceSpec, before: ServiceSpec | undefined): void {
-  const known = before?.annotations?.labels ?? {}
-  const label = updateLabelNames(spec.annotations?.labels ?? {}).find(name => !(name in known))
-  const older = label === undefined ? [] : managersWithout(view, 'update-labels').filter(node => node.description)
-  if (older.length > 0)
-    throw invalidSpec(
-      `label ${label} needs ${versionNeeded('update-labels')} on all managers; upgrade ${withVersions(older)}`,
-    )
+/** Refuses new labels that an older node would ignore: a manager once it leads, a worker on its own host. */
+function checkLabelVersions(view: StoreView, spec: ServiceSpec, before: ServiceSpec | undefined): void {
+  const [labels, known] = [spec.annotations?.labels ?? {}, before?.annotations?.labels ?? {}]
+  const needs: readonly (readonly [names: readonly string[], ability: Ability, of: 'managers' | 'nodes'])[] = [
+    [updateLabelNames(labels), 'update-labels', 'managers'],
+    [Object.keys(portSourceLabels(labels)), 'closed-ports', 'nodes'],
+    [EARLY_NAMES_LABEL in labels ? [EARLY_NAMES_LABEL] : [], 'early-names', 'nodes'],
+  ]
+  for (const [names, ability, of] of needs) {
+    const label = names.find(name => !(name in known))
+    if (label === undefined) continue
+    const without =
+      of === 'managers' ? managersWithout(view, ability) : view.list('node').filter(node => !supports(node, ability))
+    const older = without.filter(node => node.description)
+    if (older.length > 0)
+      throw invalidSpec(`label ${label} needs ${versionNeeded(ability)} on all ${of}; upgrade ${withVersions(older)}`)
+  }
 }
 
 /**

@@ -1,3 +1,4 @@
+import { keepClosedPorts } from '../../src/api/swarm/closed-ports.ts'
 import type { UpdateObjectRequest } from '../../src/api/swarm/control.ts'
 import { nodeCertExpiryMsOf } from '../../src/api/swarm/defaults.ts'
 import { keepExposure } from '../../src/api/swarm/http/traefik-exposure.ts'
@@ -34,7 +35,7 @@ export function updateCluster(
   const asked = request.spec?.cluster ?? cluster.spec
   if (asked === undefined) throw invalidSpec('the update has no cluster spec')
   validate(asked, cluster)
-  const spec = keepExposure(cluster, asked)
+  const spec = keepClosedPorts(cluster, keepExposure(cluster, asked))
   checkIngressPorts(tx, spec)
   checkExposure(tx, { ...cluster, spec })
   checkDashboard(tx, { ...cluster, spec })

@@ -4,9 +4,11 @@ import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { readAffinityLabel } from '../../src/api/swarm/affinity.ts'
 import { readDependsOnLabel } from '../../src/api/swarm/depends-on.ts'
+import { readEarlyNamesLabel } from '../../src/api/swarm/early-names.ts'
 import { readImagePolicy } from '../../src/api/swarm/image-policy.ts'
 import { readReachesLabel } from '../../src/api/swarm/isolation.ts'
 import { orReason } from '../../src/api/swarm/label-values.ts'
+import { checkServicePortSources } from '../../src/api/swarm/port-sources.ts'
 import { readUpdateLabels } from '../../src/api/swarm/update-labels.ts'
 import { volumeLabelProblems } from '../../src/api/swarm/volume/check-volumes.ts'
 import { tryAutoscaleLabels } from '../autoscale/autoscale-labels.ts'
@@ -59,6 +61,8 @@ function impossible(spec: ServiceSpec): readonly string[] {
     affinity,
     reaches,
     dependsOn,
+    orReason(() => checkServicePortSources(spec)),
+    orReason(() => readEarlyNamesLabel(spec.annotations?.labels)),
     orReason(() => readUpdateLabels(spec.annotations?.labels ?? {})),
     orReason(() => windowOpensMs(readImagePolicy(spec)?.window, 0)),
   ])

@@ -2,11 +2,14 @@ import type { NetworkEndpoint, NetworkNode, NetworkService, NetworkTable } from 
 import type { Cluster, Network, NetworkAttachment, Node, Service, Task } from '../../src/api/swarm/objects.ts'
 import { readAffinityLabel } from '../../src/api/swarm/affinity.ts'
 import { checksResponses } from '../../src/api/swarm/checked-update.ts'
+import { closesPorts } from '../../src/api/swarm/closed-ports.ts'
+import { readEarlyNamesLabel } from '../../src/api/swarm/early-names.ts'
 import { hasHttpIngress, isIngressNode, proxySettings } from '../../src/api/swarm/http/ingress-settings.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { hostIpsOf } from '../../src/api/swarm/host/host-ips.ts'
 import { orReason } from '../../src/api/swarm/label-values.ts'
 import { isOneOff, originOf } from '../../src/api/swarm/one-off.ts'
+import { portSources } from '../../src/api/swarm/port-sources.ts'
 import { hostnameOf } from '../../src/api/swarm/task-context.ts'
 import { isTaskDesired, isTaskLive, isTaskServing } from '../../src/api/swarm/task-state.ts'
 import { withoutMask } from '../../src/base/ip-address.ts'
@@ -49,6 +52,7 @@ export function buildSharedTable(
   const isOverlay = isOverlayNetwork(network)
   // Other drivers keep their endpoints on each host (D-925).
   const endpoints = isOverlay ? endpointsOf(view, network.id, tasks, known) : []
+  const members = view.list('node').filter(node => attachmentOn(node, network.id) !== undefined)
   const config = network.state?.ipam?.configs[0]
   const options = network.state?.options ?? {}
   return {
@@ -65,7 +69,9 @@ export function buildSharedTable(
     encrypted: 'encrypted' in options,
     vxlanPort: view.cluster()?.dataPathPort || VXLAN_PORT_DEFAULT,
     endpoints,
-    nodes: nodesOf(view, network.id),
+    nodes: members.flatMap(node => nodeOf(node, network.id) ?? []),
+    ...linkMtuOf(members),
+    ...(closesPorts(view.cluster()) && { closesPorts: true }),
     services: isOverlay
       ? [...withReach(view, network, servicesOf(view, network, endpoints, routes)), ...removedServices(view, tasks)]
       : [],
@@ -120,9 +126,15 @@ function endpointsOf(
     const endpoint = before?.node === node ? before.endpoint : endpointOf(networkId, task, node)
     if (endpoint === undefined) continue
     if (endpoint !== before?.endpoint) known.set(task, { node, endpoint })
-    endpoints.push(endpoint)
+    endpoints.push(!endpoint.ready && isNamedEarly(view, task, node) ? { ...endpoint, namedEarly: true } : endpoint)
   }
   return endpoints.sort((a, b) => compare(a.taskId, b.taskId))
+}
+
+/** Reads the service's label, not the task's copy, so that adding it helps tasks that already wait for their peers. */
+function isNamedEarly(view: NetworkObjects, task: Task, node: Node): boolean {
+  if (task.desiredState !== 'running' || node.status?.state === 'down' || isOneOff(task)) return false
+  return orReason(() => readEarlyNamesLabel(view.get('service', task.serviceId)?.spec?.annotations?.labels)) === true
 }
 
 function endpointOf(networkId: string, task: Task, node: Node): NetworkEndpoint | undefined {
@@ -152,13 +164,19 @@ function namesOf(task: Task): string[] {
   return [task.annotations?.name || task.id, containerId.slice(0, SHORT_ID_LENGTH)].filter(name => name !== '')
 }
 
-function nodesOf(view: NetworkObjects, networkId: string): NetworkNode[] {
-  return view.list('node').flatMap(node => {
-    const attachment = attachmentOn(node, networkId)
-    return attachment !== undefined && hasAddress(attachment)
-      ? [{ nodeId: node.id, ...addressesOf(attachment), dataAddress: dataAddressOf(node) }]
-      : []
-  })
+function nodeOf(node: Node, networkId: string): NetworkNode | undefined {
+  const attachment = attachmentOn(node, networkId)
+  if (attachment === undefined || !hasAddress(attachment)) return undefined
+  const dataAddress = dataAddressOf(node)
+  // Behind NAT, a node's packets come from the address that it registered from.
+  const others = new Set([node.status?.addr ?? '', ...(node.description?.links?.addresses ?? [])])
+  const otherAddresses = [...others].filter(ip => ip !== '' && ip !== dataAddress).join(',')
+  return { nodeId: node.id, ...addressesOf(attachment), dataAddress, ...(otherAddresses !== '' && { otherAddresses }) }
+}
+
+function linkMtuOf(nodes: readonly Node[]): Pick<NetworkTable, 'linkMtu'> {
+  const linkMtu = nodes.reduce((least, node) => Math.min(least, node.description?.links?.mtu || Infinity), Infinity)
+  return linkMtu === Infinity ? {} : { linkMtu }
 }
 
 function servicesOf(
@@ -189,6 +207,7 @@ function servicesOf(
       backends: (backends.get(service.id) ?? []).flatMap(({ address }) => (address === '' ? [] : [address])),
       ports: network.spec?.ingress === true ? ingressPorts(service) : [],
       hostIps: network.spec?.ingress === true ? ingressHostIps(service) : {},
+      ...(network.spec?.ingress === true && ingressSources(service)),
       reaches: [],
       httpLabels: {},
       ...(network.spec?.ingress === true && routingOf(service, view.cluster(), routes)),
@@ -237,6 +256,15 @@ function ingressHostIps({ spec, endpoint }: Service): NetworkService['hostIps'] 
       return ips.length === 0 ? [] : [[`${port.publishedPort}/${port.protocol}`, ips.join(',')]]
     }),
   )
+}
+
+/** A label that is not valid can only stem from an earlier version. It closes the port. */
+function ingressSources(service: Service): Pick<NetworkService, 'portSources'> {
+  const entries = ingressPorts(service).flatMap(({ publishedPort }) => {
+    const sources = orReason(() => portSources(service.spec?.annotations?.labels ?? {}, publishedPort))
+    return sources === undefined ? [] : [[publishedPort, typeof sources === 'string' ? '' : sources.join(',')] as const]
+  })
+  return entries.length === 0 ? {} : { portSources: { byPort: Object.fromEntries(entries) } }
 }
 
 /** Whether the table has the node's present addresses on the network. */

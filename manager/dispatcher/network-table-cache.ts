@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
+import { closesPorts } from '../../src/api/swarm/closed-ports.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { NetworkTable } from '../../src/api/swarm/dispatcher.ts'
 import type { Node, Service, Task } from '../../src/api/swarm/objects.ts'
@@ -128,7 +129,7 @@ export class NetworkTableCache {
         ]
       case 'cluster':
         return [...this.#shared.values()]
-          .filter(table => table.encrypted || table.ingress)
+          .filter(table => table.encrypted || table.ingress || closesPorts(change.object) !== closesPorts(change.old))
           .map(table => table.networkId)
       default:
         return []

@@ -3,6 +3,7 @@ import { isRouted } from '../../src/api/swarm/http/read-http-routes.ts'
 import type { Node, Service, Task } from '../../src/api/swarm/objects.ts'
 import type { EndpointSpec, RestartPolicy, TaskSpec } from '../../src/api/swarm/specs.ts'
 import { plainTaskSpec } from '../../src/api/swarm/plain-task-spec.ts'
+import { portSourceLabels } from '../../src/api/swarm/port-sources.ts'
 import { isAtLeast, isTerminal, stateOf } from '../../src/api/swarm/task-state.ts'
 import { isSameData } from '../../src/base/same-data.ts'
 
@@ -20,6 +21,7 @@ export function isTaskDirty(service: Service, task: Task, node: Node | undefined
   const wanted = plainOf(service.spec.task, cache)
   const actual = plainOf(task.spec, cache)
   if (!isSameData(endpointOf(service.spec.endpoint), endpointOf(task.endpoint?.spec))) return true
+  if (hasOtherPortSources(service, task)) return true
   const state = stateOf(task)
   const hasImage = isAtLeast(state, 'ready') && !isTerminal(state)
   const keepsNode = node !== undefined && nodeMeetsConstraints(wanted.placement?.constraints, node)
@@ -33,6 +35,14 @@ export function lacksIngress({ spec, endpoint }: Service, task: Task): boolean {
   return (
     isRouted(spec?.annotations?.labels ?? {}) &&
     endpoint.virtualIps.some(vip => !task.networks.some(({ networkId }) => networkId === vip.networkId))
+  )
+}
+
+/** The sources of ports in host mode are labels of the task's container. Those of the routing mesh change in place. */
+function hasOtherPortSources({ spec }: Service, task: Task): boolean {
+  return (
+    spec?.endpoint?.ports.some(({ publishMode }) => publishMode === 'host') === true &&
+    !isSameData(portSourceLabels(spec.annotations?.labels), portSourceLabels(task.serviceAnnotations?.labels))
   )
 }
 

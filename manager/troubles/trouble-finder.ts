@@ -1,3 +1,4 @@
+import { openPortsNote } from '../../src/api/swarm/closed-ports.ts'
 import { nodeName } from '../../src/api/dashboard/rows.ts'
 import { heartbeatPeriodMsOf } from '../../src/api/swarm/defaults.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
@@ -83,7 +84,9 @@ export class TroubleFinder {
 
   count(view: StoreView, managers: readonly ManagerReach[], leaderId: string): ClusterCounts {
     const [nodes, digests, leader] = [view.list('node'), this.#digestsOf(view), view.get('node', leaderId)]
+    const note = openPortsNote(view.cluster(), nodes)
     return {
+      ...(note !== undefined && { note }),
       nodes: nodes.length,
       readyNodes: nodes.filter(({ status }) => status?.state === 'ready').length,
       managers: managers.length,

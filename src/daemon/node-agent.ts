@@ -26,6 +26,7 @@ import type { Kernel } from '../../agent/kernel/kernel.ts'
 import { ChallengeServer } from '../../agent/network/dns/challenge-server.ts'
 import { toHost } from '../../agent/kernel/id-mapping.ts'
 import { FULL_VERSION } from '../base/version.ts'
+import { hostLinks } from '../node/host-links.ts'
 import { MemoryFiles } from '../platform/files/memory-files.ts'
 import type { DaemonConfig } from './config/daemon-config.ts'
 import type { NodeAgent, NodeAgentOptions } from '../node/swarm-node-parts.ts'
@@ -327,6 +328,7 @@ function describe(
     engineVersion: FULL_VERSION,
     drivers,
     dataAddress: options.dataAddress(),
+    links: hostLinks(options.dataAddress()),
     engineLabels: Object.fromEntries(
       config.labels.map(label => [label.slice(0, label.indexOf('=')), label.slice(label.indexOf('=') + 1)]),
     ),

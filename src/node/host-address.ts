@@ -7,7 +7,7 @@ import { hostOf, portOf } from './address-parts.ts'
 
 const MANAGER_PORT = 2377
 /** Interfaces of containers and bridges, whose addresses other hosts cannot reach. */
-const OWN_INTERFACES = /^(lo|docker0|docker_gwbridge|veth|br-|shoal|sb-)/
+export const OWN_INTERFACES = /^(lo|docker0|docker_gwbridge|veth|br-|shoal|sb-)/
 
 /**
  * Resolves "ip", "ip:port", "interface" or "interface:port" to "ip:port", with brackets for IPv6.

@@ -46,7 +46,7 @@ const IFLA = { address: 1, name: 3, mtu: 4, link: 5, master: 10, portInfo: 12, l
 const INFO = { kind: 1, data: 2 }
 const VETH_INFO_PEER = 1
 const BRIDGE = { multicastSnooping: 23, callIptables: 36, callIp6tables: 37 }
-const PORT = { hairpin: 4 }
+const PORT = { hairpin: 4, isolated: 33 }
 const VXLAN = { id: 1, learning: 7, proxy: 11, port: 15, group6: 16 }
 const VLAN_ID = 1
 /** linux/if_link.h: enum macvlan_mode, and IFLA_MACVLAN_MODE, IFLA_IPVLAN_MODE, IFLA_IPVLAN_FLAGS */
@@ -167,7 +167,11 @@ export function linkRequest(operation: LinkOperation, lookups: Lookups): LinkReq
         flags: 0,
         parts: [
           linkHeader(lookups.index(operation.name), { family: AF_BRIDGE }),
-          nested(IFLA.portInfo, attribute(PORT.hairpin, u8(Number(operation.hairpin)))),
+          nested(
+            IFLA.portInfo,
+            attribute(PORT.hairpin, u8(Number(operation.hairpin))),
+            attribute(PORT.isolated, u8(Number(operation.isIsolated === true))),
+          ),
         ],
       }
     case 'add-address':

@@ -92,7 +92,19 @@ export function parseFilter(entries: Buffer, forward: number, family: 4 | 6): Le
   return {
     forward: places.get(forward) ?? 0,
     rules: offsets.map(offset => ruleOf(entries.subarray(offset), layout, places)),
+    chains: new Map(
+      offsets.flatMap((offset, place) => {
+        const name = chainBegunBy(entries.subarray(offset + entries.readUInt16LE(offset + layout.target)))
+        return name === undefined ? [] : [[name, place + 1] as const]
+      }),
+    ),
   }
+}
+
+/** A user-defined chain begins after an entry with the target ERROR, whose data is the chain's name. */
+function chainBegunBy(target: Buffer): string | undefined {
+  const isHead = textOf(target.subarray(2, NAME_BYTES - 1)) === 'ERROR'
+  return isHead ? textOf(target.subarray(NAME_BYTES, 2 * NAME_BYTES)) : undefined
 }
 
 function ruleOf(entry: Buffer, layout: Layout, places: ReadonlyMap<number, number>): LegacyRule {

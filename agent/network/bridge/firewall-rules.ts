@@ -1,4 +1,5 @@
 import { familyOf } from '../../../src/base/ip-address.ts'
+import { accessRules } from './access-rules.ts'
 import type { BridgeSettings, PublishedPort } from '../network-records.ts'
 
 /** nftables tables in the host's namespace, one for each family. Other firewalls' tables are not part of them. */
@@ -12,12 +13,35 @@ export interface IngressPort {
   readonly address: string
   /** Host address that clients connect to. 0.0.0.0 and :: mean all of a family, an empty one all. */
   readonly hostIp: string
+  /** Addresses and subnets that may reach the port; absent: all. */
+  readonly sources?: readonly string[]
+}
+
+/** A port that one container may reach on another, although their bridge has no icc. */
+export interface LinkedPort {
+  readonly from: string
+  readonly to: string
+  readonly protocol: PublishedPort['protocol']
+  readonly port: number
+}
+
+/** Ports of the host that only the cluster's nodes may reach. */
+export interface ClusterPorts {
+  readonly udp: readonly number[]
+  readonly tcp: readonly number[]
+  /** Addresses of the other nodes. */
+  readonly nodes: readonly string[]
 }
 
 export interface HostRules {
   readonly bridges: readonly BridgeSettings[]
   readonly ports: readonly PublishedPort[]
   readonly ingress: readonly IngressPort[]
+  readonly links?: readonly LinkedPort[]
+  /** Absent: open to all. */
+  readonly cluster?: ClusterPorts | undefined
+  /** The user filters published ports in the chain DOCKER-USER, which relayed connections would not pass. */
+  readonly hasUserRules?: boolean
   /**
    * Families in which the host forwards only containers' packets, each with the bridges that no other engine uses
    * (D-805).
@@ -37,14 +61,16 @@ export function noTables(families: readonly Family[]): string {
  * closed in both directions. Containers' outgoing packets are masqueraded. Published ports work from outside, from the
  * host's own addresses, from 127.0.0.1, and from containers; a container that connects to its own published port is
  * masqueraded, or the reply would bypass the translation. Packets for 127.0.0.0/8 that arrive on a link are not
- * translated, so that the kernel drops them as it does for ::1 (D-770).
+ * translated, so that the kernel drops them as it does for ::1 (D-770). The MSS of containers' TCP connections is
+ * clamped to the host's link, which may be narrower than their bridge.
  */
 export function hostTables(rules: HostRules, families: readonly Family[]): string {
   return (
     families.map(family => skeleton(family, rules.closed?.[family])).join('') +
     rules.bridges.map(bridge => addBridge(bridge, families)).join('') +
-    rules.ports.map(port => addPort(port, families)).join('') +
-    rules.ingress.map(port => addIngressPort(port, families)).join('')
+    addPorts(rules.ports, families) +
+    rules.ingress.map(port => addIngressPort(port, families)).join('') +
+    accessRules(rules, families)
   )
 }
 
@@ -66,6 +92,18 @@ table ${table} {
   }
   set unprotected {
     type ifname
+  }
+  set routed {
+    type ifname
+  }
+  set trusted {
+    type ifname . ifname
+  }
+  set targets {
+    typeof ${ip} daddr . meta l4proto . th dport
+  }
+  set linked {
+    typeof ${ip} saddr . ${ip} daddr . meta l4proto . th dport
   }
   set opened {
     typeof ${ip} daddr . meta l4proto . th dport
@@ -98,7 +136,13 @@ ${
     iifname @bridges ip daddr 127.0.0.0/8 drop
   }
 `
-}  chain to_published {
+}  chain published_sources {
+    type filter hook prerouting priority -110; policy accept
+  }
+  chain own_sources {
+    type filter hook input priority filter; policy accept
+  }
+  chain to_published {
     dnat ${ip} to ${ip} daddr . meta l4proto . th dport map @published_on
     fib daddr type local dnat ${ip} to meta l4proto . th dport map @published
     fib daddr type local dnat ${ip} to meta l4proto . th dport map @ingress
@@ -117,14 +161,22 @@ ${
     ${fromLoopback}ct status dnat oifname . ${ip} saddr @own masquerade
     ${ip} saddr @outgoing oifname != @bridges masquerade
   }
+  chain segments {
+    iifname @bridges tcp option maxseg size set rt mtu
+    oifname @bridges tcp option maxseg size set rt mtu
+  }
   chain forward {
     type filter hook forward priority filter; policy accept
+    tcp flags & (syn | rst) == syn jump segments
     ct state established,related accept
     iifname . oifname @within accept
     iifname @internal drop
     oifname @internal drop
     oifname @bridges ct status dnat accept
     oifname @bridges ${ip} daddr . meta l4proto . th dport @opened accept
+    iifname . oifname @trusted ${ip} daddr . meta l4proto . th dport @targets accept
+    iifname @bridges ${ip} saddr . ${ip} daddr . meta l4proto . th dport @linked accept
+    oifname @routed meta l4proto ${family === 4 ? 'icmp' : 'ipv6-icmp'} accept
     oifname @unprotected iifname != @bridges accept
     oifname @bridges drop
 ${idleBridges === undefined ? '' : onlyForContainers(idleBridges)}  }
@@ -145,11 +197,12 @@ export function addBridge(bridge: BridgeSettings, families: readonly Family[]): 
 export function removeBridge(bridge: BridgeSettings, families: readonly Family[]): string {
   return bridgeElements('delete', bridge, families)
 }
-export function addPort(port: PublishedPort, families: readonly Family[]): string {
-  return portElement('add', port, families)
+export function addPorts(ports: readonly PublishedPort[], families: readonly Family[]): string {
+  return portElements('add', ports, families)
 }
-export function removePort(port: PublishedPort, families: readonly Family[]): string {
-  return portElement('delete', port, families)
+/** @param ports all ports that lead to a container's address: they share elements */
+export function removePorts(ports: readonly PublishedPort[], families: readonly Family[]): string {
+  return portElements('delete', ports, families)
 }
 export function addIngressPort(port: IngressPort, families: readonly Family[]): string {
   return ingressElement('add', port, families)
@@ -189,9 +242,10 @@ function bridgeElements(verb: 'add' | 'delete', bridge: BridgeSettings, families
         element('bridges', name) +
         (subnet === '' ? '' : element('own', `${name} . ${subnet}`)) +
         (bridge.icc ? element('within', `${name} . ${name}`) : '') +
-        (bridge.trusted ?? []).map(link => element('within', `"${link}" . ${name}`)).join('') +
+        (bridge.trusted ?? []).map(link => element('trusted', `"${link}" . ${name}`)).join('') +
         (bridge.internal ? element('internal', name) : '') +
         (mode === 'nat-unprotected' ? element('unprotected', name) : '') +
+        (mode === 'routed' ? element('routed', name) : '') +
         (hides ? element('outgoing', subnet) : '')
       )
     })
@@ -215,17 +269,20 @@ function isAnyIp(hostIp: string): boolean {
   return hostIp === '' || hostIp === '0.0.0.0' || hostIp === '::'
 }
 
-/** Empty for a port that the daemon proxies between address families. */
-function portElement(verb: 'add' | 'delete', port: PublishedPort, families: readonly Family[]): string {
-  const family = familyOf(port.containerIp)
-  if (!families.includes(family) || (port.hostIp !== '' && familyOf(port.hostIp) !== family)) return ''
-  const table = tableOf(family)
-  if (port.hostIp === '')
-    return `${verb} element ${table} opened { ${port.containerIp} . ${port.protocol} . ${port.containerPort} }\n`
-  const isAny = isAnyIp(port.hostIp)
-  const key = `${isAny ? '' : `${port.hostIp} . `}${port.protocol} . ${port.hostPort}`
-  return (
-    `${verb} element ${table} ${isAny ? 'published' : 'published_on'} { ` +
-    `${key}${verb === 'add' ? ` : ${port.containerIp} . ${port.containerPort}` : ''} }\n`
-  )
+/** A container's port may be published several times, and deleting an element twice would fail. */
+function portElements(verb: 'add' | 'delete', ports: readonly PublishedPort[], families: readonly Family[]): string {
+  return [...new Set(ports.flatMap(port => elementsOfPort(verb, port, families)))].join('')
+}
+
+/** None for a port that the daemon proxies between address families. */
+function elementsOfPort(verb: 'add' | 'delete', port: PublishedPort, families: readonly Family[]): readonly string[] {
+  const { protocol, hostIp, hostPort, containerIp, containerPort } = port
+  const family = familyOf(containerIp)
+  if (!families.includes(family) || (hostIp !== '' && familyOf(hostIp) !== family)) return []
+  const element = (set: string, value: string): string => `${verb} element ${tableOf(family)} ${set} { ${value} }\n`
+  const target = `${containerIp} . ${protocol} . ${containerPort}`
+  if (hostIp === '') return [element('opened', target)]
+  const key = `${isAnyIp(hostIp) ? '' : `${hostIp} . `}${protocol} . ${hostPort}`
+  const value = verb === 'add' ? ` : ${containerIp} . ${containerPort}` : ''
+  return [element(isAnyIp(hostIp) ? 'published' : 'published_on', `${key}${value}`), element('targets', target)]
 }

@@ -3,6 +3,9 @@ import type { NftChain, NftObject, NftRule } from '../../kernel/nft.ts'
 /** Chain in other firewalls' tables that accepts packets from and to the engine's bridges. */
 export const OWN_CHAIN = 'SHOAL-FORWARD'
 
+/** Chain for the user's own rules about containers. */
+export const USER_CHAIN = 'DOCKER-USER'
+
 /** dockerd's chain that isolates its bridges from each other. */
 export const DOCKER_ISOLATION = 'DOCKER-ISOLATION-STAGE-2'
 
@@ -53,13 +56,16 @@ export function forwardTable(family: string, name: string, objects: readonly Nft
     chains: chains.filter(isForwardHook).map(chain => describe(chain, rules)),
     hasOwnChain: rules.has(OWN_CHAIN),
     hasDockerIsolation: name === 'filter' && rules.has(DOCKER_ISOLATION),
-    interfaces: new Set(objects.flatMap(({ rule }) => rule?.expr.flatMap(interfaceIn) ?? [])),
+    interfaces: new Set(objects.flatMap(({ rule }) => (rule === undefined ? [] : interfacesOf(rule)))),
   }
 }
 
-function interfaceIn({ match }: Readonly<Record<string, unknown>>): readonly unknown[] {
-  const { left, right } = (match ?? {}) as { left?: { meta?: { key?: string } }; right?: unknown }
-  return left?.meta?.key === 'iifname' ? [right] : []
+/** Interfaces that the rule compares with. */
+export function interfacesOf({ expr }: NftRule): readonly unknown[] {
+  return expr.flatMap(({ match }) => {
+    const { left, right } = (match ?? {}) as { left?: { meta?: { key?: string } }; right?: unknown }
+    return left?.meta?.key === 'iifname' || left?.meta?.key === 'oifname' ? [right] : []
+  })
 }
 
 export function isForwardHook({ hook, type }: NftChain): boolean {
@@ -81,7 +87,8 @@ function describe(chain: NftChain, rules: ReadonlyMap<string, readonly NftRule[]
 }
 
 function fateIn(chain: string, rules: ReadonlyMap<string, readonly NftRule[]>, depth: number): Fate {
-  if (depth > DEPTH_MAX || chain === OWN_CHAIN) return UNDECIDED
+  // A drop in USER_CHAIN is meant for containers, so OWN_CHAIN must not get ahead of it.
+  if (depth > DEPTH_MAX || chain === OWN_CHAIN || chain === USER_CHAIN) return UNDECIDED
   for (const rule of rules.get(chain) ?? []) {
     const verdict = verdictOf(rule)
     if (verdict === undefined) continue
@@ -107,7 +114,12 @@ function verdictOf(rule: NftRule): Verdict | undefined {
   return target === undefined ? undefined : { target, isFinal: 'goto' in statement }
 }
 
-function targetOf(rule: NftRule): string | undefined {
+/** Whether the rule changes no packet's fate, like the final RETURN that dockerd puts into USER_CHAIN. */
+export function isEmptyRule(rule: NftRule): boolean {
+  return verdictOf(rule) === 'return'
+}
+
+export function targetOf(rule: NftRule): string | undefined {
   const statement = rule.expr.find(each => 'jump' in each || 'goto' in each)
   return ((statement?.['jump'] ?? statement?.['goto']) as { readonly target?: string } | undefined)?.target
 }

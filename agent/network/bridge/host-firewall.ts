@@ -2,7 +2,9 @@ import type { Clock, Timer } from '../../../src/base/clock.ts'
 import { hasCode, messageOf } from '../../../src/base/errors.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import type { NetworkKernel } from '../../kernel/network-kernel.ts'
-import type { NftObject } from '../../kernel/nft.ts'
+import type { NftChain } from '../../kernel/nft.ts'
+import { accessRules, relayedPorts } from './access-rules.ts'
+import { DockerUserChain } from './docker-user.ts'
 import { KeyedRules } from './keyed-rules.ts'
 import type { HostForwarding } from './host-forwarding.ts'
 import { legacyWarnings } from './legacy-firewall.ts'
@@ -11,14 +13,16 @@ import type { BridgeSettings, PublishedPort } from '../network-records.ts'
 import {
   addBridge,
   addIngressPort,
-  addPort,
+  addPorts,
   hostTables,
   noTables,
   removeBridge,
   removeIngressPort,
-  removePort,
+  removePorts,
+  type ClusterPorts,
   type HostRules,
   type IngressPort,
+  type LinkedPort,
 } from './firewall-rules.ts'
 import { explainRefusal } from './nft-needs.ts'
 
@@ -29,6 +33,9 @@ const PAUSE_MS = 1000
 
 /** Retry interval after a failed change. */
 const RETRY_MS = 5000
+
+/** Bridge that every node of a Docker Swarm has. */
+const DOCKER_GATEWAY = 'docker_gwbridge'
 
 type Family = 4 | 6
 
@@ -43,7 +50,14 @@ export class HostFirewall implements Disposable {
   readonly #families: readonly Family[]
   readonly #forwarding: HostForwarding
   readonly #others: OtherFirewalls
+  readonly #userChain: DockerUserChain
   readonly #rules = new KeyedRules()
+  #links: readonly LinkedPort[] = []
+  #cluster: ClusterPorts | undefined
+  /** A Docker Swarm on this host uses TCP port 7946 among its own nodes. */
+  #hasDockerSwarm = false
+  /** The result of accessRules() that the kernel has. */
+  #access = ''
   /**
    * Changes are ignored until the first replace(), which receives the complete state. Until then the rules from before
    * the restart apply.
@@ -71,6 +85,7 @@ export class HostFirewall implements Disposable {
     this.#families = options.families
     this.#forwarding = options.forwarding
     this.#others = new OtherFirewalls(kernel, options)
+    this.#userChain = new DockerUserChain(kernel, options.families)
   }
 
   /** Whether the daemon manages IP forwarding and has bridges that need it. */
@@ -78,13 +93,25 @@ export class HostFirewall implements Disposable {
     return this.#forwarding.isAllowed && this.#rules.bridgeNames().length > 0
   }
 
-  /** Warnings for `docker info` about firewalls that drop containers' packets. */
+  /** Warnings for `docker info` about firewalls that drop containers' packets, or fail to. */
   warnings(): readonly string[] {
     const bridges = this.#rules.bridgeNames()
     return [
       ...(this.#blockedBy === undefined ? [] : [`WARNING: ${this.#blockedBy}`]),
       ...this.#others.warnings(bridges),
+      ...this.#userChain.warnings(bridges),
       ...legacyWarnings(this.#kernel.legacyTables, { 4: this.#bridgesOf(4), 6: this.#bridgesOf(6) }),
+    ]
+  }
+
+  /** Warnings for `docker info` about what is closed on purpose, which `shoal network doctor` does not count as faults. */
+  notes(): readonly string[] {
+    const isClosed = this.#userChain.hasRules && this.#families.includes(6)
+    if (!isClosed || relayedPorts(this.#rules.all()).length === 0) return []
+    return [
+      "WARNING: services' ports do not answer other hosts over IPv6, because such connections would bypass the rules " +
+        'in DOCKER-USER. To open them, give the ingress network IPv6, or name their sources in the label ' +
+        'shoal.ports.allow.',
     ]
   }
 
@@ -94,6 +121,7 @@ export class HostFirewall implements Disposable {
    */
   async replace(rules: HostRules): Promise<void> {
     this.#rules.replace(rules)
+    this.#hasDockerSwarm = this.#findsDockerSwarm()
     for (const family of this.#forwarded()) this.#forwarding.prepare(family, this.#rules.bridgeNames())
     await this.#removeTables(([4, 6] as const).filter(family => !this.#families.includes(family)))
     try {
@@ -115,6 +143,18 @@ export class HostFirewall implements Disposable {
     this.#rules.replace({ bridges: [], ports: [], ingress: [] })
     await this.#removeTables(this.#kernel.hasIpv6 ? [4, 6] : [4])
     await this.#openOthers({ isNew: true })
+    await this.#userChain.disconnect(await this.#chains())
+  }
+
+  /** @param cluster undefined opens the ports to all hosts */
+  async setClusterPorts(cluster: ClusterPorts | undefined): Promise<void> {
+    this.#cluster = cluster
+    await this.#changeAccess()
+  }
+
+  async setLinks(links: readonly LinkedPort[]): Promise<void> {
+    this.#links = links
+    await this.#changeAccess()
   }
 
   async addBridge(bridge: BridgeSettings): Promise<void> {
@@ -150,10 +190,7 @@ export class HostFirewall implements Disposable {
   }): Promise<void> {
     await this.#change(
       this.#rules.withPorts(change),
-      () => [
-        ...change.remove.map(port => removePort(port, this.#families)),
-        ...change.add.map(port => addPort(port, this.#families)),
-      ],
+      () => [removePorts(change.remove, this.#families), addPorts(change.add, this.#families)],
       change.add.length === 0,
     )
     await this.#forgetUdp(
@@ -189,15 +226,19 @@ export class HostFirewall implements Disposable {
    * @param isRemoval succeeds also while changes are blocked, and reaches the kernel afterwards
    */
   async #change(undo: () => void, commands: () => readonly string[], isRemoval = false): Promise<void> {
-    const text = commands().join('')
-    if (!this.#isReady || text === '') return
+    if (!this.#isReady) return
+    const access = accessRules(this.#all(), this.#families)
+    const text = [...commands(), access === this.#access ? '' : access].join('')
+    if (text === '') return
     try {
+      this.#access = access
       await this.#kernel.nft.run(undefined, text)
     } catch (err) {
       try {
         // Another program deleted our tables or a part of them: write them all again.
         await this.#write()
       } catch (error) {
+        this.#access = ''
         if (this.#noteBlock(error) && isRemoval) return
         undo()
         throw err
@@ -206,8 +247,17 @@ export class HostFirewall implements Disposable {
     }
   }
 
+  async #changeAccess(): Promise<void> {
+    await this.#change(
+      () => undefined,
+      () => [],
+      true,
+    )
+  }
+
   async #write(): Promise<void> {
     const text = this.rules()
+    this.#access = accessRules(this.#all(), this.#families)
     if (text !== '') await this.#kernel.nft.run(undefined, text)
   }
 
@@ -246,7 +296,18 @@ export class HostFirewall implements Disposable {
         return idle === undefined ? [] : [[family, idle]]
       }),
     )
-    return hostTables({ ...this.#rules.all(), closed }, this.#families)
+    return hostTables({ ...this.#all(), closed }, this.#families)
+  }
+
+  #all(): HostRules {
+    const cluster = this.#cluster !== undefined && this.#hasDockerSwarm ? { ...this.#cluster, tcp: [] } : this.#cluster
+    return { ...this.#rules.all(), links: this.#links, cluster, hasUserRules: this.#userChain.hasRules }
+  }
+
+  /** dockerd changes its rules when it creates this bridge, so a check follows. */
+  #findsDockerSwarm(): boolean {
+    const isOurs = this.#rules.bridgeNames().includes(DOCKER_GATEWAY)
+    return !isOurs && this.#kernel.links.names(undefined).includes(DOCKER_GATEWAY)
   }
 
   /** Ignores kernels without nftables. */
@@ -310,18 +371,21 @@ export class HostFirewall implements Disposable {
     }
   }
 
-  async #openOthers(options: { readonly isNew: boolean }): Promise<void> {
-    let chains: readonly NftObject[] = []
+  async #chains(): Promise<readonly NftChain[]> {
     try {
-      chains = await this.#kernel.nft.list(undefined, 'list chains\n')
+      return (await this.#kernel.nft.list(undefined, 'list chains\n')).flatMap(({ chain }) => chain ?? [])
     } catch (err) {
       this.#logger.debug('there are no firewalls to look at', { err })
+      return []
     }
-    await this.#others.open(
-      chains.flatMap(({ chain }) => chain ?? []),
-      this.#rules.bridgeNames(),
-      options,
-    )
+  }
+
+  async #openOthers(options: { readonly isNew: boolean }): Promise<void> {
+    const chains = await this.#chains()
+    if (this.#isReady) await this.#userChain.connect(chains)
+    await this.#others.open(chains, this.#rules.bridgeNames(), options)
+    this.#hasDockerSwarm = this.#findsDockerSwarm()
+    await this.#changeAccess()
     // The kernel sends no event when a table is removed because the process that owns it exited.
     if (this.#watch !== undefined && this.#others.warnings(this.#rules.bridgeNames()).length > 0)
       this.#checkIn(RETRY_MS)

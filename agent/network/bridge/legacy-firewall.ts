@@ -1,12 +1,14 @@
 import type { LegacyFilter, LegacyInterface, LegacyRule, LegacyTables } from '../../kernel/legacy-tables.ts'
+import { USER_CHAIN } from './forward-chains.ts'
 
 const COMMANDS = { 4: 'iptables-legacy', 6: 'ip6tables-legacy' } as const
 /** Limit for nested chains, which are not deeper in practice. The kernel refuses loops. */
 const DEPTH_MAX = 100
 
 /**
- * Warnings about bridges whose packets `iptables-legacy` drops, with the commands that accept them. The daemon does not
- * change these tables: the kernel replaces each as a whole, which would race with other programs.
+ * Warnings about bridges whose packets `iptables-legacy` drops and about the user's rules that it skips, with the
+ * commands that mend it. The daemon does not change these tables: the kernel replaces each as a whole, which would race
+ * with other programs.
  */
 export function legacyWarnings(
   tables: LegacyTables,
@@ -14,15 +16,27 @@ export function legacyWarnings(
 ): readonly string[] {
   return ([4, 6] as const).flatMap(family => {
     const filter = bridges[family].length === 0 ? undefined : tables.filter(family)
-    const closed = filter === undefined ? [] : bridges[family].filter(bridge => dropsForwarded(filter, bridge))
-    if (closed.length === 0) return []
+    if (filter === undefined) return []
+    const closed = bridges[family].filter(bridge => dropsForwarded(filter, bridge))
     const command = COMMANDS[family]
-    return [
+    const dropping =
       `WARNING: the chain FORWARD of ${command} drops what containers send and receive on ${closed.join(', ')}. ` +
-        `Accept it: for i in ${closed.join(' ')}; do ${command} -I FORWARD -i $i -j ACCEPT; ` +
-        `${command} -I FORWARD -o $i -j ACCEPT; done`,
-    ]
+      `Accept it: for i in ${closed.join(' ')}; do ${command} -I FORWARD -i $i -j ACCEPT; ` +
+      `${command} -I FORWARD -o $i -j ACCEPT; done` +
+      (filter.chains?.has(USER_CHAIN) === true ? `; ${command} -I FORWARD -j ${USER_CHAIN}` : '')
+    const unused =
+      `WARNING: the rules in the chain ${USER_CHAIN} of ${command} have no effect. ` +
+      `Lead packets there at each boot: ${command} -I FORWARD -j ${USER_CHAIN}`
+    return [...(closed.length > 0 ? [dropping] : []), ...(hasUnusedRules(filter) ? [unused] : [])]
   })
+}
+
+/** Whether the user has rules in USER_CHAIN that no rule leads to. */
+function hasUnusedRules({ rules, chains }: LegacyFilter): boolean {
+  const start = chains?.get(USER_CHAIN)
+  const first = start === undefined ? undefined : rules[start]
+  if (first === undefined || rules.some(({ verdict }) => verdict === start)) return false
+  return first.verdict !== 'return' || first.hasMore || first.from.name !== '' || first.to.name !== ''
 }
 
 /** Whether the chain drops a new connection from or to this bridge. Rules with further conditions are ignored. Pure. */

@@ -1,3 +1,4 @@
+import { checkPortSources, portSources } from '../../../src/api/swarm/port-sources.ts'
 import { randomInt, type Random } from '../../../src/base/random.ts'
 import { familyOf, formatIp, parseIp, withoutMask } from '../../../src/base/ip-address.ts'
 import { hasCode, messageOf, ShoalError } from '../../../src/base/errors.ts'
@@ -73,12 +74,13 @@ export class PortPublisher {
     try {
       for (const wanted of this.#wantedPorts(container, target))
         ports.push(...this.#takeOne(wanted, `${container.name} (${target.endpointId})`))
-      await this.#firewall.changePorts({ add: ports, remove: [] })
+      const restricted = ports.map(port => withSources(port, container))
+      await this.#firewall.changePorts({ add: restricted, remove: [] })
+      return restricted
     } catch (error) {
       for (const port of ports) this.release(port.protocol, port.hostIp, port.hostPort)
       throw error
     }
-    return ports
   }
 
   async unpublish(ports: readonly PublishedPort[]): Promise<void> {
@@ -277,6 +279,11 @@ export class PortPublisher {
   }
 }
 
+function withSources(port: PublishedPort, { portLabels = {} }: NetworkedContainer): PublishedPort {
+  const sources = portSources(portLabels, isOpenedOnly(port) ? port.containerPort : port.hostPort)
+  return sources === undefined ? port : { ...port, sources }
+}
+
 /** Expands an empty address to the wildcards of both families. */
 function everyIp(hostIps: readonly string[]): readonly string[] {
   return hostIps.flatMap(ip => (ip === '' ? [ANY4, ANY6] : [ip]))
@@ -310,9 +317,14 @@ function portRequests(container: NetworkedContainer): readonly PortRequest[] {
   return requests
 }
 
-/** @throws `invalid-port` when a binding cannot be served; for checking a container before it starts */
+/** @throws `invalid-port` when a binding cannot be served, `invalid-spec`; for checking a container before it starts */
 export function checkPorts(container: NetworkedContainer): void {
-  portRequests(container)
+  const requests = portRequests(container)
+  // A range leaves the number open, as 0 does.
+  checkPortSources(
+    container.portLabels ?? {},
+    requests.map(({ first, last }) => (first === last ? first : 0)),
+  )
 }
 
 function parsePortKey(key: string): { readonly protocol: PortProtocol; readonly containerPort: number } {

@@ -34,7 +34,8 @@ export function bridgeNames(network: string, members: readonly NamedEndpoint[]):
  * Names of an overlay: services (virtual IP or all backends), tasks.<service>, tasks, and containers of this host that
  * are not in the table yet. A known name without running tasks resolves to nothing and is not forwarded.
  */
-export function overlayNames(table: OverlayTable, members: readonly NamedEndpoint[]): NameTable {
+export function overlayNames(received: OverlayTable, members: readonly NamedEndpoint[]): NameTable {
+  const table = withEarlyNames(received)
   const known = new Set(table.endpoints.flatMap(addressesIn))
   const strangers = members.filter(({ endpoint }) => !addressesIn(endpoint).some(ip => known.has(ip)))
   const plain = build(table.name, [
@@ -53,6 +54,22 @@ export function overlayNames(table: OverlayTable, members: readonly NamedEndpoin
   ])
   const groups = new GroupNames(table, new Set(members.flatMap(({ endpoint }) => addressesIn(endpoint))))
   return { ...plain, hostnames, groups, isolation: viewsOf(table).flatMap(view => isolationOf(view) ?? []) }
+}
+
+/** The table as DNS sees it: tasks that are named before they are healthy count as ready. */
+function withEarlyNames(table: OverlayTable): OverlayTable {
+  const early = new Map<string, string[]>()
+  for (const endpoint of table.endpoints.filter(({ namedEarly }) => namedEarly === true))
+    early.set(endpoint.serviceId, [...(early.get(endpoint.serviceId) ?? []), ...addressesIn(endpoint)])
+  if (early.size === 0) return table
+  return {
+    ...table,
+    endpoints: table.endpoints.map(each => (each.namedEarly === true ? { ...each, ready: true } : each)),
+    services: table.services.map(each => ({
+      ...each,
+      backends: [...each.backends, ...(early.get(each.serviceId) ?? [])],
+    })),
+  }
 }
 
 /**

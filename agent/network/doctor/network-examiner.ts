@@ -15,7 +15,8 @@ import type { Random } from '../../../src/base/random.ts'
 import type { NetworkKernel } from '../../kernel/network-kernel.ts'
 import type { HostFirewall } from '../bridge/host-firewall.ts'
 import type { ContainerAttachments } from '../container-attachments.ts'
-import { VXLAN_PORT, type OverlayNetwork } from '../overlay/overlay-network.ts'
+import { vxlanPortOf } from '../overlay/overlay-links.ts'
+import type { OverlayNetwork } from '../overlay/overlay-network.ts'
 import type { Overlays } from '../overlay/overlays.ts'
 import { containerFaults } from './container-faults.ts'
 import { findDrops } from './find-drops.ts'
@@ -196,7 +197,7 @@ export class NetworkExaminer {
       overlays
         .all()
         .flatMap(({ table }) =>
-          table.encrypted ? overlays.encryption().keys.map(({ port }) => port) : [table.vxlanPort || VXLAN_PORT],
+          table.encrypted ? overlays.encryption().keys.map(({ port }) => port) : [vxlanPortOf(table)],
         ),
     )
     try {

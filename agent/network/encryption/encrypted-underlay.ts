@@ -7,13 +7,11 @@ import { TaskGroup } from '../../../src/base/task-group.ts'
 import type { NetworkKernel } from '../../kernel/network-kernel.ts'
 import { Mutex } from '../../../src/base/mutex.ts'
 import type { RecordFiles } from '../../disk/record-files.ts'
+import { mtuOf, VXLAN_BYTES } from '../overlay/overlay-links.ts'
 import { chooseGeneration, isOpen } from './choose-key.ts'
 import { firstKeys, newestOf, renewKeys, withOtherPort, type OwnKey, type OwnKeys } from './own-keys.ts'
 import { TunnelDevices } from './tunnel-devices.ts'
 
-/** VXLAN header size, and the minimum MTU of a WireGuard device. */
-const VXLAN_BYTES = 50
-const MTU_MIN = 1420
 /** Intervals for checking peers and keys: during a key rotation, and otherwise. */
 const BUSY_MS = 1_000
 const QUIET_MS = 10_000
@@ -152,7 +150,7 @@ export class EncryptedUnderlay implements AsyncDisposable {
     address: string,
     peers: readonly EncryptionPeer[],
   ): Promise<ReadonlyMap<string, number>> {
-    const mtu = Math.max(MTU_MIN, ...[...this.#tables.values()].map(table => table.mtu + VXLAN_BYTES))
+    const mtu = Math.max(...[...this.#tables.values()].map(mtuOf)) + VXLAN_BYTES
     for (;;) {
       const key = this.#keyOf(generation)
       // The device was missing, and its routes with it.

@@ -7,6 +7,8 @@ export const KEY_LIFE_MS = 12 * 3_600_000
 /** Port below VXLAN's. Two key generations need two ports; if they are taken, the next lower ones are used. */
 const PORT_MAX = 4788
 const PORT_MIN = 4780
+/** The ports of both generations, unless other programs have them. */
+export const KEY_PORTS: readonly number[] = [PORT_MAX - 1, PORT_MAX]
 /** DER prefix of an X25519 private key in PKCS #8 (RFC 8410). */
 const PKCS8_PREFIX = Buffer.from('302e020100300506032b656e04220420', 'hex')
 

@@ -1,3 +1,5 @@
+import type { OverlayTable } from '../../../src/api/engine/overlay.ts'
+import { hasCode } from '../../../src/base/errors.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import type { NetworkKernel } from '../../kernel/network-kernel.ts'
 import type { BridgeNetwork } from '../bridge/bridge-network.ts'
@@ -19,6 +21,7 @@ import { isBalanced, ownPorts, SANDBOX_GATEWAY } from './load-balancing-rules.ts
 import type { PortPublisher } from '../bridge/port-publisher.ts'
 
 const HOST_LINK = 'shvingress'
+const SSH_PORT = 22
 
 /**
  * Connects the ingress sandbox to the host: published ports at any host address lead into the sandbox, which balances
@@ -38,6 +41,8 @@ export class IngressGateway {
   #addresses: readonly string[] = []
   #bridgeId: string | undefined
   #ports: readonly IngressPort[] = []
+  /** The mesh takes a port away from a program of the host, as Docker's does, but not that of the SSH server. */
+  #sparesSsh = false
 
   /** @param options.bridge returns the host's gateway bridge, created on first use */
   constructor(options: {
@@ -70,31 +75,38 @@ export class IngressGateway {
       await this.#plug(network)
     }
     this.#network = network
-    const own = ownPorts(network.table).map(port => ({ protocol: 'tcp' as const, port: Number(port), hostIps: [] }))
-    const published = network.table.services.flatMap(({ ports, hostIps = {} }) =>
-      ports.filter(isBalanced).map(({ protocol, publishedPort: port }) => ({
-        ...{ protocol, port },
-        hostIps: hostIps[`${port}/${protocol}`]?.split(',') ?? [],
-      })),
-    )
-    const ports = [...own, ...published]
     const addresses = this.#addresses.filter(address => network.has(familyOf(address)))
-    await this.#change(
-      onePerPort(ports).flatMap(({ protocol, port, hostIps }) =>
-        hostIps.length === 0
-          ? addresses.map(address => ({ protocol, port, address, hostIp: '' }))
-          : hostIps.flatMap(text => {
-              const ip = parseIp(text)
-              const hostIp = ip === undefined ? '' : formatIp(ip)
-              return hostIp === '' ? [] : [{ protocol, port, address: nearest(addresses, hostIp), hostIp }]
-            }),
-      ),
-    )
+    const wanted = meshPorts(network.table, addresses)
+    this.#sparesSsh = wanted.filter(isSsh).some(port => this.#sparesSsh || this.#isTaken(port))
+    await this.#change(this.#sparesSsh ? wanted.filter(port => !isSsh(port)) : wanted)
+  }
+
+  /** Warnings for `docker info`. */
+  warnings(): readonly string[] {
+    if (!this.#sparesSsh) return []
+    return [
+      `WARNING: a service's port ${SSH_PORT} is not published on this host, whose SSH server has that port. ` +
+        'Move one of them to another port; after moving SSH, restart the daemon.',
+    ]
+  }
+
+  /** Whether another program has the port. */
+  #isTaken({ protocol, port, hostIp }: IngressPort): boolean {
+    if (this.#ports.some(each => each.protocol === protocol && each.port === port)) return false
+    return (hostIp === '' ? ['0.0.0.0', '::'] : [hostIp]).some(ip => {
+      try {
+        this.#kernel.sockets.close(this.#kernel.sockets.bind(undefined, protocol, ip, port).fd)
+        return false
+      } catch (error) {
+        return hasCode(error, 'address-in-use')
+      }
+    })
   }
 
   async remove(network: OverlayNetwork): Promise<void> {
     if (this.#network?.id !== network.id) return
     this.#network = undefined
+    this.#sparesSsh = false
     await this.#change([])
     const bridge = await this.#bridge({ hasIpv6: false })
     await bridge.unplug(network.sandboxPath, endpointOf(network, { address: '', prefix: 0, address6: '', prefix6: 0 }))
@@ -140,7 +152,10 @@ export class IngressGateway {
     const after = new Set(wanted.map(key))
     const add = wanted.filter(port => !before.has(key(port)))
     const remove = this.#ports.filter(port => !after.has(key(port)))
-    await this.#firewall.changeIngress({ add, remove })
+    // A port whose sources changed keeps its sockets and its connections.
+    const sources = new Map(this.#ports.map(port => [key(port), port.sources?.join()]))
+    const restricted = wanted.filter(port => before.has(key(port)) && sources.get(key(port)) !== port.sources?.join())
+    await this.#firewall.changeIngress({ add: [...add, ...restricted], remove })
     for (const { protocol, port, hostIp } of remove) this.#publisher.letGo(protocol, port, [hostIp])
     for (const { protocol, port } of onePerPort(add)) {
       const same = add.filter(each => each.protocol === protocol && each.port === port)
@@ -151,6 +166,30 @@ export class IngressGateway {
     }
     this.#ports = wanted
   }
+}
+
+/** @param addresses of the sandbox, one for each family of the network */
+function meshPorts(table: OverlayTable, addresses: readonly string[]): readonly IngressPort[] {
+  const own = ownPorts(table).map(port => ({ protocol: 'tcp' as const, port: Number(port), hostIps: [] }))
+  const published = table.services.flatMap(({ ports, hostIps = {}, portSources }) =>
+    ports.filter(isBalanced).map(({ protocol, publishedPort: port }) => {
+      const sources = portSources?.byPort[port]?.split(',')
+      return { protocol, port, hostIps: hostIps[`${port}/${protocol}`]?.split(',') ?? [], ...(sources && { sources }) }
+    }),
+  )
+  return onePerPort([...own, ...published]).flatMap(({ hostIps, ...port }) =>
+    hostIps.length === 0
+      ? addresses.map(address => ({ ...port, address, hostIp: '' }))
+      : hostIps.flatMap(text => {
+          const ip = parseIp(text)
+          const hostIp = ip === undefined ? '' : formatIp(ip)
+          return hostIp === '' ? [] : [{ ...port, address: nearest(addresses, hostIp), hostIp }]
+        }),
+  )
+}
+
+function isSsh({ protocol, port }: IngressPort): boolean {
+  return protocol === 'tcp' && port === SSH_PORT
 }
 
 /** Sandbox address for connections to a host address, of the same family if there is one. */

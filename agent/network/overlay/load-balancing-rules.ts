@@ -2,8 +2,9 @@ import type { OverlayPort, OverlayService, OverlayTable } from '../../../src/api
 import { familyOf } from '../../../src/base/ip-address.ts'
 import { backendsOf } from '../dns/all-addresses.ts'
 import { affinityRules, changeMemory } from './affinity-rules.ts'
+import { guardedSets, ingressGuard } from './ingress-guard.ts'
 import { changeIsolation, isolationChain } from './isolation-rules.ts'
-import { ownAddress, ownMac, viewOf, viewsOf } from './overlay-family.ts'
+import { ownAddress, ownMac, subnetOf, viewOf, viewsOf, type Family } from './overlay-family.ts'
 import { groupedRoundRobin, lastResort, roundRobin, type Balancing } from './round-robin.ts'
 
 /** Interfaces in the sandbox. */
@@ -18,6 +19,9 @@ export const PROBE_MARK = 0x53490001
 
 /** Each port has its own groups of backends: a range of ports would have thousands of chains. */
 const GROUPED_PORTS_MAX = 8
+
+/** Headers of IP and TCP, by address family. */
+const TCP_HEADER_BYTES = { 4: 40, 6: 60 }
 
 /** Load balancing of one virtual IP or one published port. */
 interface Balancer extends Balancing {
@@ -93,7 +97,7 @@ table ${table} {
     ct mark 1 oifname "${SANDBOX_BRIDGE}" snat to ${own}
     ct status dnat ${ip} saddr . ${ip} daddr @self snat to ${own}
   }
-${view.ingress ? meshChains(view, mac) : ''}${isolationChain(view, own)}  chain input {
+${view.ingress ? meshChains(view, mac) + ingressGuard(view, mac) : ''}${isolationChain(view, own)}  chain input {
     type filter hook input priority filter; policy accept
     ${ip} daddr @known_vips meta l4proto { icmp, ipv6-icmp } accept
     ${ip} daddr @known_vips meta l4proto tcp reject with tcp reset
@@ -108,6 +112,20 @@ ${view.ingress ? meshChains(view, mac) : ''}${isolationChain(view, own)}  chain 
   }
 }
 `
+}
+
+/** Keeps TCP segments within `mtu`, on a network whose interfaces cannot be that narrow because it has IPv6. */
+export function clampSegments(table: OverlayTable, mtu: number): string {
+  const clamp = (subnet: string, hook: string): string => `table ${tableFor(subnet)} {
+  chain narrow_${hook} {
+    type filter hook ${hook} priority mangle; policy accept
+    tcp flags & (syn | rst) == syn tcp option maxseg size set ${mtu - TCP_HEADER_BYTES[familyOf(subnet)]}
+  }
+}
+`
+  return viewsOf(table)
+    .flatMap(({ subnet }) => [clamp(subnet, 'prerouting'), clamp(subnet, 'output')])
+    .join('')
 }
 
 export function addNearSource(subnet: string): string {
@@ -147,8 +165,19 @@ export function changeRules(from: OverlayTable | undefined, to: OverlayTable, wh
     .map(view => {
       const family = familyOf(view.subnet)
       const all = { from: viewOf(whole.from, family), to: viewOf(whole.to, family) ?? view }
-      return changeView({ from: viewOf(from, family), to: view }, all)
+      return changeView({ from: viewOf(from, family), to: view }, all) + changeGuard({ from, to }, family)
     })
+    .join('')
+}
+
+function changeGuard({ from, to }: Change, family: Family): string {
+  if (!to.ingress) return ''
+  const before = from === undefined ? undefined : guardedSets(from, family)
+  return [...guardedSets(to, family)]
+    .flatMap(([set, elements]) =>
+      changeSet(`${tableFor(subnetOf(to, family))} ${set}`, before?.get(set) ?? [], elements),
+    )
+    .map(command => `${command}\n`)
     .join('')
 }
 
@@ -204,11 +233,10 @@ export function virtualIps(table: OverlayTable | undefined): readonly string[] {
 
 function balancers(table: OverlayTable): Balancer[] {
   const live = table.services.filter(service => service.backends.length > 0)
-  const vips = live.filter(service => service.virtualIp !== '').map(vipBalancer)
-  const ports = table.ingress
+  // Tasks may not call each other on the ingress network, so its virtual IPs lead nowhere.
+  return table.ingress
     ? live.flatMap(service => service.ports.filter(isBalanced).map(port => ingressBalancer(service, port)))
-    : []
-  return [...vips, ...ports]
+    : live.filter(service => service.virtualIp !== '').map(vipBalancer)
 }
 
 function vipBalancer(service: OverlayService): Balancer {

@@ -2,19 +2,33 @@ import type { OverlayTable } from '../../../src/api/engine/overlay.ts'
 import type { LinkOperation } from '../../kernel/links.ts'
 import { bitsOf, familyOf, withoutMask } from '../../../src/base/ip-address.ts'
 import { macOf } from '../addresses/mac-address.ts'
-import { FAMILIES, ownAddress, viewsOf, type Family } from './overlay-family.ts'
+import { FAMILIES, ownAddress, subnetOf, viewsOf, type Family } from './overlay-family.ts'
 import { SANDBOX_BRIDGE, SANDBOX_TUNNEL, SANDBOX_TUNNEL6, virtualIps } from './load-balancing-rules.ts'
 
-/** VXLAN over IPv4 adds 50 bytes to a packet, over IPv6 70. */
-const OVERLAY_MTU = 1450
-const OVERLAY_MTU6 = 1430
-/** WireGuard adds at most 80 bytes to VXLAN over IPv4. */
-const ENCRYPTED_MTU = 1370
+/** IANA port of VXLAN, the default of a cluster. */
+const VXLAN_PORT = 4789
+/** Bytes that a tunnel adds to a packet. WireGuard adds at most 80 to VXLAN over IPv4. */
+export const VXLAN_BYTES = 50
+const VXLAN6_BYTES = 70
+const ENCRYPTED_BYTES = 130
+/** Wider links count only if the network's option asks for it: routers between them rarely carry more. */
+const ETHERNET_MTU = 1500
+/** Linux turns IPv6 off on a link with a smaller MTU. */
+const IPV6_MTU_MIN = 1280
 
+export function vxlanPortOf({ vxlanPort }: OverlayTable): number {
+  return vxlanPort === 0 ? VXLAN_PORT : vxlanPort
+}
+
+/** The largest packet that fits through the tunnel between any two hosts of the network (D-776). */
+export function fittingMtu(table: OverlayTable): number {
+  const tunnel = table.encrypted ? ENCRYPTED_BYTES : tunnelFamilies(table).includes(6) ? VXLAN6_BYTES : VXLAN_BYTES
+  return Math.min(table.mtu || ETHERNET_MTU - tunnel, (table.linkMtu ?? Infinity) - tunnel)
+}
+
+/** MTU of the network's interfaces. */
 export function mtuOf(table: OverlayTable): number {
-  if (table.mtu !== 0) return table.mtu
-  if (table.encrypted) return ENCRYPTED_MTU
-  return tunnelFamilies(table).includes(6) ? OVERLAY_MTU6 : OVERLAY_MTU
+  return Math.max(fittingMtu(table), subnetOf(table, 6) === '' ? 0 : IPV6_MTU_MIN)
 }
 
 /**

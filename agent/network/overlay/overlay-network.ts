@@ -11,10 +11,11 @@ import type { AddressSource, Allocation, WantedAddresses } from '../addresses/ne
 import type { EndpointRecord } from '../network-records.ts'
 import { ForgottenConnections } from './forgotten-connections.ts'
 import { FAMILIES, ownMac, subnetOf } from './overlay-family.ts'
-import { changeLinks, mtuOf, overlayLinks, tunnelFamilies } from './overlay-links.ts'
+import { changeLinks, fittingMtu, mtuOf, overlayLinks, tunnelFamilies, vxlanPortOf } from './overlay-links.ts'
 import {
   addNearSource,
   changeRules,
+  clampSegments,
   PROBE_MARK,
   removedBackends,
   SANDBOX_BRIDGE,
@@ -24,8 +25,6 @@ import {
   sandboxTable,
 } from './load-balancing-rules.ts'
 
-/** IANA port of VXLAN, the default of a cluster. */
-export const VXLAN_PORT = 4789
 /** Idle time after which a UDP client may get another backend, as in Docker. */
 const UDP_IDLE_S = 300
 
@@ -98,7 +97,7 @@ export class OverlayNetwork implements AttachableNetwork, AddressSource {
     const old = previous === undefined ? undefined : overlayLinks(previous, this.#hostAddresses)
     const wanted = overlayLinks(this.#table, this.#hostAddresses)
     this.#kernel.links.apply(this.sandboxPath, [...removals(old, wanted), ...changeLinks(undefined, wanted)])
-    await this.#kernel.nft.run(this.sandboxPath, sandboxTable(this.#table, this.#nearSources()))
+    await this.#kernel.nft.run(this.sandboxPath, this.#rules(this.#table))
     // The sysctl exists only after the first rule has enabled conntrack.
     this.#kernel.netns.writeSysctl(this.sandboxPath, 'netfilter/nf_conntrack_udp_timeout_stream', String(UDP_IDLE_S))
   }
@@ -129,9 +128,10 @@ export class OverlayNetwork implements AttachableNetwork, AddressSource {
 
   /** Programs the differences. Rules change after new addresses were added and before old ones are removed. */
   async change(next: OverlayTable, hostAddresses: ReadonlySet<string>): Promise<void> {
-    if (tunnelFamilies(next).length > tunnelFamilies(this.#table).length)
+    const isResized = fittingMtu(next) !== fittingMtu(this.#table)
+    if (isResized || tunnelFamilies(next).length > tunnelFamilies(this.#table).length)
       this.#addTunnels(next, new Set(this.#kernel.links.names(this.sandboxPath)))
-    const isWhole = this.#isDirty || ownAddresses(this.#table) !== ownAddresses(next)
+    const isWhole = this.#isDirty || isResized || ownAddresses(this.#table) !== ownAddresses(next)
     // Only changed entries are programmed, unless this host's own addresses changed (D-957).
     const isNear =
       !isWhole &&
@@ -149,9 +149,7 @@ export class OverlayNetwork implements AttachableNetwork, AddressSource {
       this.sandboxPath,
       operations.filter(operation => !isRemoval(operation)),
     )
-    const rules = isWhole
-      ? sandboxTable(next, this.#nearSources())
-      : changeRules(parts.from, parts.to, { from: this.#table, to: next })
+    const rules = isWhole ? this.#rules(next) : changeRules(parts.from, parts.to, { from: this.#table, to: next })
     if (rules !== '') await this.#kernel.nft.run(this.sandboxPath, rules)
     this.#kernel.links.apply(this.sandboxPath, operations.filter(isRemoval))
     this.#forgetConnections(parts.from, parts.to, next)
@@ -232,12 +230,24 @@ export class OverlayNetwork implements AttachableNetwork, AddressSource {
     const { hostLink, link, mac } = endpoint
     return {
       here: [
-        { kind: 'add-veth', name: hostLink, mtu: this.#mtu, peer: { name: link, netns, mac } },
+        { kind: 'add-veth', name: hostLink, mtu: this.mtu, peer: { name: link, netns, mac } },
         { kind: 'set-link', name: hostLink, master: SANDBOX_BRIDGE, up: true },
-        { kind: 'set-port', name: hostLink, hairpin: true },
+        this.#port(hostLink),
       ],
       inside: endpointOperations(endpoint),
     }
+  }
+
+  /** Brings the interface of a running container up to date, after a change of the MTU or an upgrade. */
+  adjust(netns: string, { hostLink, link }: EndpointRecord): void {
+    const mtu = this.mtu
+    this.#kernel.links.apply(this.sandboxPath, [this.#port(hostLink), { kind: 'set-link', name: hostLink, mtu }])
+    this.#kernel.links.apply(netns, [{ kind: 'set-link', name: link, mtu }])
+  }
+
+  /** Containers on the ingress network have nothing to say to each other. */
+  #port(name: string): LinkOperation {
+    return { kind: 'set-port', name, hairpin: true, ...(this.#table.ingress && { isIsolated: true }) }
   }
 
   async unplug(_netns: string, endpoint: EndpointRecord): Promise<void> {
@@ -254,7 +264,7 @@ export class OverlayNetwork implements AttachableNetwork, AddressSource {
         ...this.#ports(this.#table),
         ...changeLinks(undefined, overlayLinks(this.#table, this.#hostAddresses)),
       ],
-      rules: sandboxTable(this.#table, this.#nearSources()),
+      rules: this.#rules(this.#table),
     }
   }
 
@@ -270,8 +280,13 @@ export class OverlayNetwork implements AttachableNetwork, AddressSource {
     this.#kernel.netns.remove(this.sandboxPath)
   }
 
-  get #mtu(): number {
+  get mtu(): number {
     return mtuOf(this.#table)
+  }
+
+  #rules(table: OverlayTable): string {
+    const fitting = fittingMtu(table)
+    return sandboxTable(table, this.#nearSources()) + (fitting < mtuOf(table) ? clampSegments(table, fitting) : '')
   }
 
   /** Subnets of the bridge that the ingress sandbox is connected to, if any. */
@@ -292,7 +307,7 @@ export class OverlayNetwork implements AttachableNetwork, AddressSource {
     const there = new Set(links.list(this.sandboxPath).map(link => link.name))
     if (!there.has(SANDBOX_BRIDGE))
       links.apply(this.sandboxPath, [
-        { kind: 'add-bridge', name: SANDBOX_BRIDGE, mac: ownMac(this.#table), mtu: this.#mtu },
+        { kind: 'add-bridge', name: SANDBOX_BRIDGE, mac: ownMac(this.#table), mtu: this.mtu },
       ])
     this.#addTunnels(this.#table, there)
   }
@@ -310,7 +325,7 @@ export class OverlayNetwork implements AttachableNetwork, AddressSource {
       kind: 'add-vxlan',
       name: family === 4 ? SANDBOX_TUNNEL : SANDBOX_TUNNEL6,
       vni: table.vni,
-      port: table.vxlanPort === 0 ? VXLAN_PORT : table.vxlanPort,
+      port: vxlanPortOf(table),
       mtu: mtuOf(table),
       into: this.sandboxPath,
       family,
@@ -318,10 +333,11 @@ export class OverlayNetwork implements AttachableNetwork, AddressSource {
   }
 
   #ports(table: OverlayTable): readonly LinkOperation[] {
+    const mtu = mtuOf(table)
     return [
-      { kind: 'set-link', name: SANDBOX_BRIDGE, mac: ownMac(table), up: true },
+      { kind: 'set-link', name: SANDBOX_BRIDGE, mac: ownMac(table), mtu, up: true },
       ...this.#tunnels(table).map(
-        ({ name }) => ({ kind: 'set-link', name, master: SANDBOX_BRIDGE, up: true }) as const,
+        ({ name }) => ({ kind: 'set-link', name, master: SANDBOX_BRIDGE, mtu, up: true }) as const,
       ),
     ]
   }

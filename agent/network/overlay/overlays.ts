@@ -5,13 +5,16 @@ import { hasCode, ShoalError } from '../../../src/base/errors.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import type { NetworkKernel } from '../../kernel/network-kernel.ts'
 import { needBridgeFilter } from '../bridge/bridge-filter.ts'
+import type { HostFirewall } from '../bridge/host-firewall.ts'
+import { clusterPorts } from './cluster-ports.ts'
 import { EndedTasks, isAt, type ContainerAddresses } from './ended-tasks.ts'
 import { IngressGateway } from './ingress-gateway.ts'
 import type { OverlayRecord } from '../network-records.ts'
 import type { EncryptedUnderlay } from '../encryption/encrypted-underlay.ts'
 import { findTunnel } from './find-tunnel.ts'
 import { LostHosts } from './lost-hosts.ts'
-import { OverlayNetwork, VXLAN_PORT } from './overlay-network.ts'
+import { vxlanPortOf } from './overlay-links.ts'
+import { OverlayNetwork } from './overlay-network.ts'
 import { OverlayRecords } from './overlay-records.ts'
 import type { RecordFiles } from '../../disk/record-files.ts'
 
@@ -24,6 +27,7 @@ export class Overlays implements AsyncDisposable {
   readonly #records: OverlayRecords
   readonly #folder: string
   readonly #ingress: IngressGateway
+  readonly #firewall: HostFirewall
   readonly #encryption: EncryptedUnderlay
   readonly #logger: Logger
   readonly #clock: Clock
@@ -41,6 +45,7 @@ export class Overlays implements AsyncDisposable {
     readonly files: RecordFiles<OverlayRecord>
     readonly netnsFolder: string
     readonly ingress: IngressGateway
+    readonly firewall: HostFirewall
     /** Owned by this object. */
     readonly encryption: EncryptedUnderlay
     readonly logger: Logger
@@ -52,6 +57,7 @@ export class Overlays implements AsyncDisposable {
     this.#records = new OverlayRecords(options.files)
     this.#folder = options.netnsFolder
     this.#ingress = options.ingress
+    this.#firewall = options.firewall
     this.#encryption = options.encryption
     this.#logger = options.logger
     this.#clock = options.clock
@@ -168,6 +174,8 @@ export class Overlays implements AsyncDisposable {
 
   async #change(network: OverlayNetwork, table: OverlayTable): Promise<void> {
     this.#records.write(table, network.table)
+    if (table.nodes !== network.table.nodes || table.closesPorts !== network.table.closesPorts)
+      await this.#closePorts(table)
     if (table.encrypted) await this.#encryption.apply(table)
     await network.change(table, this.#hostAddresses(table))
     if (table.ingress) await this.#ingress.apply(network)
@@ -184,6 +192,7 @@ export class Overlays implements AsyncDisposable {
     this.#leaving.delete(networkId)
     this.#ended.forget(networkId)
     this.#records.remove(networkId)
+    await this.#closePorts()
     // After a restart, the ingress network that is being removed may have been connected last.
     const ingress = this.named().find(each => each.table.ingress)
     if (network?.table.ingress === true && ingress !== undefined) await this.#ingress.apply(ingress)
@@ -191,6 +200,7 @@ export class Overlays implements AsyncDisposable {
 
   async #open(table: OverlayTable, previous: OverlayTable | undefined): Promise<void> {
     await needBridgeFilter(this.#kernel)
+    await this.#closePorts(table)
     if (table.encrypted) await this.#encryption.apply(table)
     const network = new OverlayNetwork(this.#kernel, table, {
       sandboxPath: join(this.#folder, `${SANDBOX_PREFIX}${table.networkId}`),
@@ -209,13 +219,20 @@ export class Overlays implements AsyncDisposable {
     if (table.ingress) await this.#ingress.apply(network)
   }
 
+  /** @param next a table that is about to be applied: the firewall must know its hosts before the tunnel does */
+  async #closePorts(...next: readonly OverlayTable[]): Promise<void> {
+    const others = this.all().filter(({ id }) => id !== next[0]?.networkId)
+    await this.#firewall.setClusterPorts(clusterPorts([...others.map(({ table }) => table), ...next]))
+  }
+
   /**
    * Removes another tunnel with the same VXLAN id. Ids are unique in a cluster, so it belongs to an earlier cluster or
    * to another program.
    * @throws `vxlan-id-taken` (conflict) if it is in use
    */
-  async #freeTunnel({ vni, vxlanPort, networkId, name }: OverlayTable): Promise<void> {
-    const port = vxlanPort === 0 ? VXLAN_PORT : vxlanPort
+  async #freeTunnel(table: OverlayTable): Promise<void> {
+    const { vni, networkId, name } = table
+    const port = vxlanPortOf(table)
     const holder = findTunnel(this.#kernel, { vni, port })
     if (holder === undefined) return
     const { netns, link } = holder

@@ -284,6 +284,7 @@ import type {
   NetworkRevision,
   NetworkService,
   NetworkTable,
+  PortSources,
   SessionMessage,
   SessionRequest,
   TaskIds,
@@ -393,6 +394,7 @@ import type {
   Node,
   NodeDescription,
   NodeEncryption,
+  NodeLinks,
   NodeStatus,
   OneOff,
   Plugin,
@@ -895,6 +897,7 @@ export interface MessageTypes {
   readonly NodeDescription: NodeDescription
   readonly NodeEncryption: NodeEncryption
   readonly NodeKey: NodeKey
+  readonly NodeLinks: NodeLinks
   readonly NodeLoad: NodeLoad
   readonly NodePlacement: NodePlacement
   readonly NodePluginInfo: NodePluginInfo
@@ -921,6 +924,7 @@ export interface MessageTypes {
   readonly PollAssignmentsRequest: PollAssignmentsRequest
   readonly PollAssignmentsResponse: PollAssignmentsResponse
   readonly PortConfig: PortConfig
+  readonly PortSources: PortSources
   readonly Preview: Preview
   readonly PreviewStatus: PreviewStatus
   readonly Privileges: Privileges

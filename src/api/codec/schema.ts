@@ -4467,6 +4467,16 @@ export const SCHEMA = {
           "httpIngress"
          ]
         },
+        "_linkMtu": {
+         "oneof": [
+          "linkMtu"
+         ]
+        },
+        "_closesPorts": {
+         "oneof": [
+          "closesPorts"
+         ]
+        },
         "_changes": {
          "oneof": [
           "changes"
@@ -4597,6 +4607,20 @@ export const SCHEMA = {
         "httpIngress": {
          "type": "HttpIngress",
          "id": 60,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "linkMtu": {
+         "type": "uint32",
+         "id": 70,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "closesPorts": {
+         "type": "bool",
+         "id": 71,
          "options": {
           "proto3_optional": true
          }
@@ -4780,6 +4804,11 @@ export const SCHEMA = {
          "oneof": [
           "hostname"
          ]
+        },
+        "_namedEarly": {
+         "oneof": [
+          "namedEarly"
+         ]
         }
        },
        "fields": {
@@ -4839,6 +4868,13 @@ export const SCHEMA = {
          "options": {
           "proto3_optional": true
          }
+        },
+        "namedEarly": {
+         "type": "bool",
+         "id": 70,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },
@@ -4847,6 +4883,11 @@ export const SCHEMA = {
         "_address6": {
          "oneof": [
           "address6"
+         ]
+        },
+        "_otherAddresses": {
+         "oneof": [
+          "otherAddresses"
          ]
         }
        },
@@ -4869,6 +4910,13 @@ export const SCHEMA = {
          "options": {
           "proto3_optional": true
          }
+        },
+        "otherAddresses": {
+         "type": "string",
+         "id": 70,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },
@@ -4887,6 +4935,11 @@ export const SCHEMA = {
         "_nameInGroup": {
          "oneof": [
           "nameInGroup"
+         ]
+        },
+        "_portSources": {
+         "oneof": [
+          "portSources"
          ]
         },
         "_routeTimes": {
@@ -4974,6 +5027,13 @@ export const SCHEMA = {
          "type": "string",
          "id": 55
         },
+        "portSources": {
+         "type": "PortSources",
+         "id": 70,
+         "options": {
+          "proto3_optional": true
+         }
+        },
         "httpLabels": {
          "keyType": "string",
          "type": "string",
@@ -5006,6 +5066,15 @@ export const SCHEMA = {
          "options": {
           "proto3_optional": true
          }
+        }
+       }
+      },
+      "PortSources": {
+       "fields": {
+        "byPort": {
+         "keyType": "string",
+         "type": "string",
+         "id": 1
         }
        }
       },
@@ -6637,6 +6706,23 @@ export const SCHEMA = {
         "diskPressure": {
          "type": "DiskPressure",
          "id": 63
+        },
+        "links": {
+         "type": "NodeLinks",
+         "id": 70
+        }
+       }
+      },
+      "NodeLinks": {
+       "fields": {
+        "addresses": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 1
+        },
+        "mtu": {
+         "type": "uint32",
+         "id": 2
         }
        }
       },
@@ -8656,6 +8742,11 @@ export const SCHEMA = {
          "oneof": [
           "managerCapability"
          ]
+        },
+        "_beganClosed": {
+         "oneof": [
+          "beganClosed"
+         ]
         }
        },
        "fields": {
@@ -8729,6 +8820,13 @@ export const SCHEMA = {
         "managerCapability": {
          "type": "uint32",
          "id": 11,
+         "options": {
+          "proto3_optional": true
+         }
+        },
+        "beganClosed": {
+         "type": "bool",
+         "id": 70,
          "options": {
           "proto3_optional": true
          }
@@ -11454,6 +11552,13 @@ export const SCHEMA = {
        "fields": {}
       },
       "ClusterCounts": {
+       "oneofs": {
+        "_note": {
+         "oneof": [
+          "note"
+         ]
+        }
+       },
        "fields": {
         "nodes": {
          "type": "uint32",
@@ -11482,6 +11587,13 @@ export const SCHEMA = {
         "leader": {
          "type": "string",
          "id": 7
+        },
+        "note": {
+         "type": "string",
+         "id": 8,
+         "options": {
+          "proto3_optional": true
+         }
         }
        }
       },

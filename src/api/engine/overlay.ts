@@ -11,8 +11,12 @@ export interface OverlayTable {
   readonly subnet: string
   /** IP without mask */
   readonly gateway: string
-  /** 0: 1450 */
+  /** MTU from the network's option; 0: none. */
   readonly mtu: number
+  /** MTU of the narrowest link of the network's hosts; absent: unknown. */
+  readonly linkMtu?: number
+  /** The cluster's own ports are closed to hosts that are not in `nodes`. */
+  readonly closesPorts?: boolean
   readonly internal: boolean
   readonly ingress: boolean
   readonly attachable: boolean
@@ -92,6 +96,8 @@ export interface OverlayEndpoint {
   readonly lost?: boolean
   /** Resolves to the address, unless another container has the same name. */
   readonly hostname?: string
+  /** Its names resolve although it is not ready. */
+  readonly namedEarly?: boolean
 }
 
 /** A host's own address on the network. */
@@ -100,6 +106,8 @@ export interface OverlayNode {
   readonly address: string
   readonly dataAddress: string
   readonly address6?: string
+  /** Further IPs that the host's packets may come from, separated by commas. */
+  readonly otherAddresses?: string
 }
 
 /** A service name with its virtual IP (empty: DNS round robin over the backends). */
@@ -117,6 +125,8 @@ export interface OverlayService {
   readonly ports: readonly OverlayPort[]
   /** Host addresses, separated by commas, that a port is bound to, by port: "8080/tcp". */
   readonly hostIps?: Readonly<Record<string, string>>
+  /** Addresses and subnets that may reach a published port, separated by commas, by its number. */
+  readonly portSources?: { readonly byPort: Readonly<Record<string, string>> }
   readonly virtualIp6?: string
   readonly backends6?: readonly string[]
   /** Services of one group (a stack) resolve each other by `nameInGroup` first. */

@@ -27,6 +27,8 @@ export interface ClusterCountsJson {
   readonly RunningTasks: number
   /** The leader's host name; empty if there is none. */
   readonly Leader: string
+  /** Advice about the cluster's settings, which is no trouble. */
+  readonly Note?: string
 }
 
 export interface TroublesJson {

@@ -156,7 +156,7 @@ export interface NetworkTable {
   readonly subnet: string
   /** IP, no mask */
   readonly gateway: string
-  /** 0: 1450 */
+  /** of the network's option; 0: none */
   readonly mtu: number
   readonly internal: boolean
   readonly ingress: boolean
@@ -184,6 +184,10 @@ export interface NetworkTable {
   readonly encryption?: NetworkEncryption
   /** ingress network, if this node serves the HTTP ingress */
   readonly httpIngress?: HttpIngress
+  /** of the narrowest link of the network's nodes; absent: unknown */
+  readonly linkMtu?: number
+  /** the cluster's own ports are closed to hosts that are no nodes */
+  readonly closesPorts?: boolean
   /** present: only new or changed endpoints, nodes and services are listed */
   readonly changes?: NetworkChanges
 }
@@ -266,6 +270,8 @@ export interface NetworkEndpoint {
   readonly lost?: boolean
   /** resolves to address, unless another container has the name */
   readonly hostname?: string
+  /** not ready yet, but its service wants it in DNS */
+  readonly namedEarly?: boolean
 }
 
 /** Another node's own address on the network. */
@@ -274,6 +280,8 @@ export interface NetworkNode {
   readonly address: string
   readonly dataAddress: string
   readonly address6?: string
+  /** further IPs that its packets may come from, separated by commas */
+  readonly otherAddresses?: string
 }
 
 export interface NetworkService {
@@ -297,6 +305,8 @@ export interface NetworkService {
   readonly reaches: readonly string[]
   /** ingress network: host addresses, separated by commas, that a port is bound to, by port: "8080/tcp" */
   readonly hostIps: Readonly<Record<string, string>>
+  /** ingress network; absent: its ports are open to all */
+  readonly portSources?: PortSources
   /** ingress network: labels with routes of the HTTP ingress */
   readonly httpLabels: Readonly<Record<string, string>>
   /** with http_labels */
@@ -307,6 +317,11 @@ export interface NetworkService {
   readonly countsResponses?: boolean
   /** source-IP affinity: a client always gets the same backend */
   readonly clientAffinity?: boolean
+}
+
+/** Addresses and subnets that may reach a published port, separated by commas, by its number. */
+export interface PortSources {
+  readonly byPort: Readonly<Record<string, string>>
 }
 
 /**

@@ -86,6 +86,17 @@ export interface NodeDescription {
   readonly diskProblem?: string
   /** absent: its disk has room, or cleaning has made some */
   readonly diskPressure?: DiskPressure
+  /** absent: the node's version does not report them */
+  readonly links?: NodeLinks
+}
+
+/**
+ * addresses: those beside data_address that the node's packets may come from. mtu: of its way to other nodes; 0:
+ * unknown.
+ */
+export interface NodeLinks {
+  readonly addresses: readonly string[]
+  readonly mtu: number
 }
 
 /**
@@ -838,6 +849,8 @@ export interface Cluster {
   readonly managersLostAtMs?: number
   /** what a manager needs to read the log; absent: the stored kinds tell */
   readonly managerCapability?: number
+  /** its ports are closed to other hosts unless a label says otherwise */
+  readonly beganClosed?: boolean
 }
 
 /** An object of a feature, which managers keep without reading its payload. id: "TYPE/NAME". */

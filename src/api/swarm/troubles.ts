@@ -129,6 +129,8 @@ export interface ClusterCounts {
   readonly runningTasks: number
   /** its host name; empty: there is none */
   readonly leader: string
+  /** advice about the cluster's settings, which is no trouble */
+  readonly note?: string
 }
 
 export interface ListTroublesResponse {

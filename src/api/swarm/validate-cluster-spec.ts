@@ -1,6 +1,8 @@
 import { parseIpv4Block } from '../../base/ip-address.ts'
+import { CLOSED_PORTS } from './closed-ports.ts'
 import { defaultClusterSpec } from './default-cluster-spec.ts'
 import { validateIngressLabels } from './http/ingress-settings.ts'
+import { flagLabel } from './label-values.ts'
 import { validateRebalanceLabel } from './rebalance.ts'
 import type { ClusterSpec } from './specs.ts'
 import { invalidSpec } from './validate-annotations.ts'
@@ -16,6 +18,7 @@ const DATA_PATH_PORT_MAX = 49_151
 export function validateClusterSpec(spec: ClusterSpec): void {
   validateRebalanceLabel(spec.annotations?.labels)
   validateIngressLabels(spec.annotations?.labels)
+  flagLabel(spec.annotations?.labels ?? {}, CLOSED_PORTS, false)
   if (spec.heartbeatPeriodNs < 0) throw invalidSpec('heartbeat time period cannot be a negative duration')
   if (spec.nodeCertExpiryNs !== 0 && spec.nodeCertExpiryNs < NODE_CERT_EXPIRY_MIN_NS)
     throw invalidSpec('minimum certificate expiry time is: 1h0m0s')

@@ -1,3 +1,4 @@
+import { labelsForPorts, portSourceLabels } from '../../api/swarm/port-sources.ts'
 import type { MountModel, ServiceModel } from '../model-service.ts'
 import { withoutDataCare } from './preview-labels.ts'
 import { isConfidential, isShared, toShare } from './preview-objects.ts'
@@ -41,7 +42,22 @@ function withoutPorts(scope: PreviewScope, name: string, service: ServiceModel):
   const { ports = [], ...rest } = service
   const kept = ports.filter((_, at) => scope.isNamed(['services', name, 'ports', at]))
   if (kept.length < ports.length) scope.tell('no published ports', name)
-  return kept.length === 0 ? rest : { ...rest, ports: kept }
+  return withPortLabels(kept.length === 0 ? rest : { ...rest, ports: kept })
+}
+
+/** Leaves out the labels that restrict ports which the service no longer publishes. */
+function withPortLabels(service: ServiceModel): ServiceModel {
+  const { deploy, ports = [] } = service
+  if (deploy?.labels === undefined) return service
+  const all = portSourceLabels(deploy.labels)
+  const kept = labelsForPorts(
+    all,
+    ports.map(({ published = 0 }) => published),
+  )
+  return {
+    ...service,
+    deploy: { ...deploy, labels: without(deploy.labels, label => label in all && !(label in kept)) },
+  }
 }
 
 function withOneTask(scope: PreviewScope, name: string, service: ServiceModel): ServiceModel {

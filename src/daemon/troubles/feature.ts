@@ -86,5 +86,6 @@ function countsToJson(counts: ClusterCounts): ClusterCountsJson {
     Services: counts.services,
     RunningTasks: counts.runningTasks,
     Leader: counts.leader,
+    ...(counts.note !== undefined && { Note: counts.note }),
   }
 }

@@ -1,3 +1,4 @@
+import { portSourceLabels } from '../../../../src/api/swarm/port-sources.ts'
 import type { NetworkedContainer } from '../../../network/container-networks.ts'
 import type { ContainerRecord } from './container-record.ts'
 import { endpointsByNetwork } from './main-endpoint.ts'
@@ -18,6 +19,7 @@ export function networkedContainer(
     portBindings: hostConfig.PortBindings ?? {},
     exposedPorts: Object.keys(config.ExposedPorts ?? {}),
     publishAllPorts: hostConfig.PublishAllPorts === true,
+    portLabels: portSourceLabels(config.Labels ?? {}),
     dns: hostConfig.Dns ?? [],
     dnsSearch: hostConfig.DnsSearch ?? [],
     dnsOptions: hostConfig.DnsOptions ?? [],

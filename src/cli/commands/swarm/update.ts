@@ -1,3 +1,4 @@
+import { CLOSED_PORTS } from '../../../api/swarm/closed-ports.ts'
 import { ENCRYPTED_NETWORKS, IMMUTABLE_SECRETS, KEYS_RENEWED } from '../../../api/swarm/defaults.ts'
 import { ALLOWED_POWERS, HOST_POWERS } from '../../../api/swarm/host/host-powers.ts'
 import { EXPOSED_BY_DEFAULT } from '../../../api/swarm/http/traefik-exposure.ts'
@@ -12,6 +13,7 @@ import { printUnlockKey } from '../../swarm/unlock-key.ts'
 
 /** Docker has no such settings, so they are labels of the cluster. */
 const LABELS = {
+  'closed-ports': CLOSED_PORTS,
   'immutable-secrets': IMMUTABLE_SECRETS,
   'encrypted-networks': ENCRYPTED_NETWORKS,
   'http-exposed-by-default': EXPOSED_BY_DEFAULT,
@@ -26,6 +28,9 @@ export const SWARM_UPDATE = command({
     ...DASHBOARD_FLAGS,
     allow: texts(`Host access that services may request: ${HOST_POWERS.join(', ')}, or none`),
     autolock: toggle('Require the unlock key to restart a manager (autolock): true or false', { takesWord: true }),
+    'closed-ports': toggle("Close the cluster's own ports to hosts that are not nodes: true or false", {
+      takesWord: true,
+    }),
     'encrypted-networks': toggle('Encrypt all new overlay networks: true or false', {
       takesWord: true,
     }),

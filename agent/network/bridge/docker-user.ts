@@ -1,0 +1,106 @@
+import { messageOf } from '../../../src/base/errors.ts'
+import type { NetworkKernel } from '../../kernel/network-kernel.ts'
+import type { NftChain, NftRule } from '../../kernel/nft.ts'
+import { interfacesOf, isEmptyRule, targetOf, USER_CHAIN } from './forward-chains.ts'
+
+type Family = 4 | 6
+
+/** Interfaces of dockerd, and ours that take their place (D-772). */
+const SUCCESSORS = { docker0: 'shoal0', docker_gwbridge: 'shoal_gwbridge' }
+
+/**
+ * The chain DOCKER-USER of iptables, where Docker's manual has users restrict their containers. As dockerd does, this
+ * creates it and leads all forwarded packets through it first (D-774).
+ */
+export class DockerUserChain {
+  readonly #kernel: NetworkKernel
+  readonly #families: readonly Family[]
+  #rules: readonly NftRule[] = []
+  #failures: readonly string[] = []
+
+  constructor(kernel: NetworkKernel, families: readonly Family[]) {
+    this.#kernel = kernel
+    this.#families = families
+  }
+
+  /** Whether the user had rules in the chain at the last call of connect(). */
+  get hasRules(): boolean {
+    return this.#rules.length > 0
+  }
+
+  /** Warnings for `docker info` about rules that have no effect. */
+  warnings(bridges: readonly string[]): readonly string[] {
+    const named = new Set(this.#rules.flatMap(interfacesOf))
+    const missed = Object.entries(SUCCESSORS).filter(
+      ([dockers, ours]) => named.has(dockers) && bridges.includes(ours) && !named.has(ours),
+    )
+    return [
+      ...(this.hasRules ? this.#failures : []).map(
+        failure => `WARNING: the rules in ${USER_CHAIN} have no effect. The chain FORWARD was not changed: ${failure}`,
+      ),
+      ...missed.map(
+        ([dockers, ours]) =>
+          `WARNING: rules in ${USER_CHAIN} name the interface ${dockers}, and miss containers on ${ours}. ` +
+          `Add the same rules for ${ours}.`,
+      ),
+    ]
+  }
+
+  /** Creates what is missing of the chain and the jump to it. @param chains all chains of the host */
+  async connect(chains: readonly NftChain[]): Promise<void> {
+    const rules: NftRule[] = []
+    const failures: string[] = []
+    for (const family of this.#families) {
+      try {
+        rules.push(...(await this.#rulesOf(family, USER_CHAIN, chains)).filter(rule => !isEmptyRule(rule)))
+        if (!(await this.#rulesOf(family, 'FORWARD', chains)).some(isJump))
+          await this.#kernel.nft.run(undefined, jumpCommands(family))
+      } catch (error) {
+        failures.push(messageOf(error))
+      }
+    }
+    this.#rules = rules
+    this.#failures = failures
+  }
+
+  /** Deletes the table if it has nothing but what connect() made. The user's rules stay in effect. */
+  async disconnect(chains: readonly NftChain[]): Promise<void> {
+    for (const family of this.#families) {
+      const all = chains.filter(chain => isInFilter(chain, family))
+      const isOurs = ({ name, policy }: NftChain): boolean =>
+        ['FORWARD', USER_CHAIN].includes(name) && policy !== 'drop'
+      if (all.length !== 2 || !all.every(isOurs)) continue
+      const table = await this.#kernel.nft.list(undefined, `list table ${tableOf(family)}\n`)
+      if (table.every(({ rule }) => rule === undefined || isJump(rule)))
+        await this.#kernel.nft.run(undefined, `delete table ${tableOf(family)}\n`)
+    }
+  }
+
+  async #rulesOf(family: Family, name: string, chains: readonly NftChain[]): Promise<readonly NftRule[]> {
+    if (!chains.some(chain => isInFilter(chain, family) && chain.name === name)) return []
+    const objects = await this.#kernel.nft.list(undefined, `list chain ${tableOf(family)} ${name}\n`)
+    return objects.flatMap(({ rule }) => (rule?.chain === name ? [rule] : []))
+  }
+}
+
+/** The same objects as iptables makes, so that it can list and change them. An existing FORWARD keeps its policy. */
+function jumpCommands(family: Family): string {
+  const table = tableOf(family)
+  return `add table ${table}
+add chain ${table} ${USER_CHAIN}
+add chain ${table} FORWARD { type filter hook forward priority filter; }
+insert rule ${table} FORWARD counter jump ${USER_CHAIN}
+`
+}
+
+function isJump(rule: NftRule): boolean {
+  return targetOf(rule) === USER_CHAIN
+}
+
+function isInFilter(chain: NftChain, family: Family): boolean {
+  return `${chain.family} ${chain.table}` === tableOf(family)
+}
+
+function tableOf(family: Family): string {
+  return family === 4 ? 'ip filter' : 'ip6 filter'
+}

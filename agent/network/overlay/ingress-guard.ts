@@ -1,0 +1,53 @@
+import type { OverlayTable } from '../../../src/api/engine/overlay.ts'
+import { familyOf, withoutMask } from '../../../src/base/ip-address.ts'
+import { macOf } from '../addresses/mac-address.ts'
+import { addressesIn } from '../dns/all-addresses.ts'
+import { viewOf, type Family } from './overlay-family.ts'
+
+/**
+ * Rules of the ingress sandbox: only hosts open connections on the ingress network, and tasks only answer them (D-269).
+ * A frame for a task of this host has come through the tunnel, because the tasks' bridge ports are isolated. So a task
+ * gains nothing by taking a host's address.
+ * @param view one family's view of the table
+ * @param mac of this host's sandbox
+ */
+export function ingressGuard({ subnet }: OverlayTable, mac: string): string {
+  const ip = familyOf(subnet) === 4 ? 'ip' : 'ip6'
+  return `  set host_macs {
+    type ether_addr
+  }
+  set host_addresses {
+    type ipv${familyOf(subnet)}_addr
+  }
+  set task_macs {
+    type ether_addr
+  }
+  chain guard {
+    type filter hook prerouting priority -120; policy accept
+    iifname "gw0" ${ip} daddr ${subnet} drop
+    iifname != "br0" accept
+    ether daddr ${mac} ct state established,related accept
+    ether daddr @host_macs accept
+    ether daddr @task_macs ether saddr @host_macs accept
+    ether daddr ${mac} ${ip} saddr @host_addresses fib daddr type local accept
+    ${ip === 'ip' ? '' : 'icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept\n    '}drop
+  }
+`
+}
+
+/** Elements of the guard's sets, by set. */
+export function guardedSets(table: OverlayTable, family: Family): ReadonlyMap<string, readonly string[]> {
+  const macs = (all: readonly { readonly address: string; readonly address6?: string }[]): readonly string[] => [
+    ...new Set(all.flatMap(each => addressesIn(each).slice(0, 1)).map(ip => macOf(withoutMask(ip)))),
+  ]
+  const { nodes, endpoints, nodeDataAddress } = table
+  return new Map([
+    ['host_macs', macs(nodes)],
+    [
+      'host_addresses',
+      (viewOf(table, family)?.nodes ?? []).map(({ address }) => withoutMask(address)).filter(ip => ip !== ''),
+    ],
+    // Managers of 0.1.0 do not say which host this is.
+    ['task_macs', macs(endpoints.filter(({ dataAddress }) => dataAddress === (nodeDataAddress ?? dataAddress)))],
+  ])
+}

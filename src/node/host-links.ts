@@ -1,0 +1,41 @@
+import { readFileSync } from 'node:fs'
+import { networkInterfaces, type NetworkInterfaceInfo } from 'node:os'
+import type { NodeLinks } from '../api/swarm/objects.ts'
+import { OWN_INTERFACES } from './host-address.ts'
+
+type Interfaces = Readonly<Record<string, readonly NetworkInterfaceInfo[] | undefined>>
+
+/** Every node gets the addresses of all others. */
+const ADDRESSES_MAX = 16
+const LINK_LOCAL = /^(169\.254\.|fe[89ab])/
+
+/**
+ * What other nodes must know of this host's links: the addresses that its packets may come from, and the MTU of the
+ * link that has the data path address. If that address is a router's, the narrowest link counts.
+ */
+export function hostLinks(
+  dataAddress: string,
+  interfaces: Interfaces = networkInterfaces(),
+  mtuOf = readMtu,
+): NodeLinks {
+  const all = Object.entries(interfaces).flatMap(([name, infos = []]) =>
+    infos.filter(({ address }) => !LINK_LOCAL.test(address)).map(({ address }) => ({ name, address })),
+  )
+  const outer = all.filter(({ name }) => !OWN_INTERFACES.test(name))
+  const data = all.find(({ address }) => address === dataAddress)
+  const mtus = (data === undefined ? outer : [data]).flatMap(({ name }) => mtuOf(name) ?? [])
+  const nearestFirst = [...outer.filter(({ name }) => name === data?.name), ...outer].map(({ address }) => address)
+  return {
+    addresses: [...new Set(nearestFirst)].filter(address => address !== dataAddress).slice(0, ADDRESSES_MAX),
+    mtu: mtus.length === 0 ? 0 : Math.min(...mtus),
+  }
+}
+
+/** Undefined if the link has gone. `eth0:1` names a further address of `eth0`. */
+function readMtu(name: string): number | undefined {
+  try {
+    return Number(readFileSync(`/sys/class/net/${name.replace(/:.*/, '')}/mtu`, 'utf8'))
+  } catch {
+    return undefined
+  }
+}
