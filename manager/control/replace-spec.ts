@@ -50,7 +50,8 @@ export function historyAfter(view: StoreView, service: Service, next: ServiceSpe
 export function hasRunWell(view: StoreView, service: Service, nowMs: number): boolean {
   const { state = 'none', allReplacedAtMs = 0, responses } = service.updateStatus ?? {}
   const lastGood = lastGoodOf(service)
-  if (state.endsWith('completed') || (lastGood !== undefined && haveSameTasks(lastGood.spec, service.spec))) return true
+  // An update that completed without replicas leaves the last good spec in place.
+  if (lastGood === undefined ? state.endsWith('completed') : haveSameTasks(lastGood.spec, service.spec)) return true
   const { monitorMs } = updateConfigOf(service.spec?.update)
   const tasks = view.tasksOfService(service.id).filter(task => isUpToDate(service, task, view.get('node', task.nodeId)))
   const isProven = tasks.some(task => isTaskServing(task) && (task.status?.appliedAtMs ?? 0) + monitorMs <= nowMs)

@@ -333,3 +333,45 @@ test('a failing update that is scaled to one replica keeps the good task', async
   await play(world, 20_000, () => assert(good(world).length > 0))
   assert.deepEqual([world.live().map(imageOf), stateOfUpdate(world)], [['a'], 'paused'])
 })
+
+test('a good task that is killed or drained during the monitor period comes back with its own version', async () => {
+  for (const loss of ['killed', 'drained']) {
+    const world = await running({ replicated: { replicas: 2 }, update: { parallelism: 1, monitorNs: 60e9 } })
+    await world.updateService(withImage('exits-20'))
+    await play(world, 5_000)
+    const [last = assert.fail()] = good(world)
+    if (loss === 'killed') await world.fail(last)
+    else await drain(world, last.nodeId)
+    await play(world, 10_000)
+    assert.equal(serving(world), 'a exits-20', loss)
+  }
+})
+
+test('scaling to zero during an update does not make its version the good one', async () => {
+  const world = await running({ replicated: { replicas: 2 }, update: { parallelism: 1, monitorNs: 20e9 } })
+  await world.updateService(withImage('exits-12'))
+  await play(world, 3_000)
+  for (const replicas of [0, 2]) {
+    await world.updateService(scaled(replicas))
+    await play(world, 30_000)
+  }
+  await ask(world, { rollBackToLastGood: true })
+  await play(world, 30_000)
+  assert.equal(serving(world), 'a a')
+})
+
+test('an update that also scales to one replica tries the new version beside the old one', async () => {
+  for (const image of ['unhealthy', 'exits-2', 'b']) {
+    const world = await running({ replicated: { replicas: 3 } })
+    await world.updateService(spec => scaled(1)(withImage(image)(spec)))
+    await play(world, 60_000, () => assert(image === 'b' || good(world).length >= 1, image))
+    assert.deepEqual([serving(world), world.live().length], [image === 'b' ? 'b' : 'a', 1])
+  }
+})
+
+async function drain(world: TaskWorld, nodeId: string): Promise<void> {
+  await world.store.update(tx => {
+    const node = tx.get('node', nodeId) ?? assert.fail()
+    tx.update('node', { ...node, spec: make('NodeSpec', { ...node.spec, availability: 'drain' }) })
+  })
+}

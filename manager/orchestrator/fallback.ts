@@ -51,8 +51,8 @@ export class Fallback {
 }
 
 /**
- * The healthy outdated tasks of the last good spec. If there are none: those of any spec, and, once the new version has
- * had a failure, the tasks of the last good spec that are restarting.
+ * The healthy outdated tasks of the last good spec. If there are none: those of any spec, and the tasks of the last
+ * good spec that are restarting.
  */
 function fallbackTasks(plan: ServicePlan): readonly Task[] {
   const config = configOf(plan.service)
@@ -67,7 +67,7 @@ function fallbackTasks(plan: ServicePlan): readonly Task[] {
   if (isTrusted && tasks.some(task => !plan.isDirty(task) && hasProvedItself(plan, task, config.monitorMs))) return []
   const good = old.filter(task => hasLastGoodSpec(plan, task))
   if (good.some(isTaskHealthy)) return good.filter(isTaskHealthy)
-  return [...old.filter(isTaskHealthy), ...(looksSound(plan) ? [] : good.filter(isStarting))]
+  return [...old.filter(isTaskHealthy), ...good.filter(isStarting)]
 }
 
 function isStarting(task: Task): boolean {

@@ -10,6 +10,7 @@ import type { ServicePlan } from './service-plan.ts'
 import { freeSlots, type SlotData } from './slot-data.ts'
 import { clearSlot } from './slot-restarts.ts'
 import type { Slot } from './slots.ts'
+import { configOf } from './update-config.ts'
 
 /**
  * Scales the number of occupied slots to the number of replicas.
@@ -40,8 +41,11 @@ function keepFallback(plan: ServicePlan, ranked: readonly Slot[], replicas: numb
   const isFallback = (slot: Slot): boolean => slot.live.some(task => plan.fallback.has(task))
   const isUpdated = (slot: Slot): boolean => slot.live.some(task => !plan.isDirty(task))
   const kept = ranked.toSorted((a, b) => Number(isFallback(b)) - Number(isFallback(a))).slice(0, replicas)
-  const needsTrial = replicas === 1 && isRolling(plan.service) && kept.every(isFallback) && !kept.some(isUpdated)
-  return needsTrial ? [...kept, ...ranked.filter(isUpdated).slice(0, 1)] : kept
+  const isUnderWay = isRolling(plan.service) || plan.service.updateStatus === undefined
+  if (replicas !== 1 || !isUnderWay || !kept.every(isFallback) || kept.some(isUpdated)) return kept
+  const stopsFirst = configOf(plan.service).order === 'stop-first'
+  const trial = ranked.find(isUpdated) ?? ranked.find(slot => stopsFirst && !kept.includes(slot))
+  return trial === undefined ? kept : [...kept, trial]
 }
 
 function fillSlots(plan: ServicePlan, occupied: readonly Slot[], missing: number): void {

@@ -43,7 +43,9 @@ export function complete(
     ...(isUntold ? [status.message] : []),
   ].join('; ')
   const state = isRollback ? 'rollback-completed' : 'completed'
-  plan.updateService({ ...service, updateStatus: { ...status, state, message, completedAtMs: plan.nowMs } })
+  // Without replicas the new spec has not run, so the last good one stays until it has.
+  const proved = split.length > 0 ? service : plan.service
+  plan.updateService({ ...proved, updateStatus: { ...status, state, message, completedAtMs: plan.nowMs } })
 }
 
 function isSlotDone(plan: ServicePlan, { slot, clean, dirty }: UpdateSlot, monitorMs: number): boolean {

@@ -1,8 +1,11 @@
+import { hasUnfinishedUpdate } from '../../src/api/swarm/checked-update.ts'
+import { canReturnToLastGood, haveSameTasks } from '../../src/api/swarm/last-good.ts'
 import type { Service, Stack, StackBlob, StackCommit, StackRevision } from '../../src/api/swarm/objects.ts'
 import { plainServiceSpec } from '../../src/api/swarm/plain-task-spec.ts'
 import { NOTED_MESSAGE } from '../../src/api/swarm/stack.ts'
 import { serviceMode } from '../../src/api/swarm/task-state.ts'
 import { ShoalError } from '../../src/base/errors.ts'
+import { hasRunWell } from '../control/replace-spec.ts'
 import type { Blob } from '../store/blob-versions.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { isSameContent } from './same-content.ts'
@@ -60,7 +63,7 @@ export function withNewRevision(view: StoreView, name: string, note: RevisionNot
   const inherited = note.message === NOTED_MESSAGE && last?.unconfirmed === true ? { unconfirmed: true } : {}
   const number = (last?.number ?? 0) + 1
   const revision: StackRevision = { number, createdAtMs: nowMs, ...note, ...inherited, ...content }
-  const isFailed = last !== undefined && isUndone(view, name, last)
+  const isFailed = last !== undefined && (isUndone(view, name, last) || hasUnprovenVersion(view, name, last, revision))
   const earlier = stack?.revisions.map(each => (isFailed && each === last ? { ...each, unapproved: true } : each))
   return {
     ...(stack ?? { id: name, spec: { annotations: { name, labels: {} } } }),
@@ -85,6 +88,21 @@ function isSameRevision(a: ReturnType<typeof currentContent>, b: ReturnType<type
     services.map(spec => serviceMode({ spec })),
   ]
   return isSameContent(compared(a), compared(b))
+}
+
+/** Whether a deployment replaces a version that rollbacks must skip: its update has not shown it to work. */
+export function leavesUnproven(view: StoreView, service: Service, nowMs: number): boolean {
+  return hasUnfinishedUpdate(service) && canReturnToLastGood(service) && !hasRunWell(view, service, nowMs)
+}
+
+/** Whether `last` brought a version that has not run well, and another client has changed something else since. */
+function hasUnprovenVersion(view: StoreView, name: string, last: StackRevision, next: StackRevision): boolean {
+  if (next.message !== NOTED_MESSAGE || !isSameContent([last.secrets, last.configs], [next.secrets, next.configs]))
+    return false
+  return stackObjects(view, name).services.some(service => {
+    const deployed = last.services.find(spec => spec.annotations?.name === service.spec?.annotations?.name)
+    return leavesUnproven(view, service, next.createdAtMs) && haveSameTasks(deployed, askedSpec(view, service))
+  })
 }
 
 export function isRollingBack({ updateStatus }: Service): boolean {

@@ -142,6 +142,17 @@ test('a rollback of a stack skips a revision whose update had failed, and keeps 
   assert.deepEqual([present().spec?.endpoint?.ports[0]?.publishedPort, present().spec?.replicated?.replicas], [80, 1])
 })
 
+test('a rollback of a stack skips the failed revision also when the service was scaled after it', async () => {
+  const { deploy, plan, store } = await createWorld()
+  const present = (): Service => store.view().list('service')[0] ?? assert.fail()
+  for (const port of [80, 81]) await deploy({ services: [web(port)] })
+  const spec = make('ServiceSpec', { ...present().spec, replicated: { replicas: 3 } })
+  const updateStatus = make('UpdateStatus', { state: 'paused' })
+  await store.update(tx => void tx.update('service', { ...present(), spec, updateStatus }))
+  await deploy(undefined, { planId: plan().planId })
+  assert.equal(present().spec?.endpoint?.ports[0]?.publishedPort, 80)
+})
+
 test('a port moves from a renamed or changed service to another one of the stack', async () => {
   const { deploy, names, store } = await createWorld()
   await deploy({ services: [web(80), web(81, {}, 'shop_b')] })

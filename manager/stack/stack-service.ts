@@ -1,6 +1,3 @@
-import { hasUnfinishedUpdate } from '../../src/api/swarm/checked-update.ts'
-import { canReturnToLastGood } from '../../src/api/swarm/last-good.ts'
-import type { Service } from '../../src/api/swarm/objects.ts'
 import type {
   ChangeStackRequest,
   ChangeStackResponse,
@@ -17,15 +14,14 @@ import { ShoalError } from '../../src/base/errors.ts'
 import { createId } from '../../src/base/ids.ts'
 import type { Random } from '../../src/base/random.ts'
 import { confine } from '../control/deployer/confine.ts'
-import { hasRunWell } from '../control/replace-spec.ts'
-import type { ObjectStore, StoreTx, StoreView } from '../store/object-store.ts'
+import type { ObjectStore, StoreTx } from '../store/object-store.ts'
 import { NO_INVENTORIES } from '../store/volume-inventories.ts'
 import { applyStack, idsNeeded, type AppliedStack } from './apply-stack.ts'
 import { withForecast } from './forecast.ts'
 import { refuseMissingBlobs } from './missing-blobs.ts'
 import { planIdOf } from './plan-id.ts'
 import { removeStack } from './remove-stack.ts'
-import { NOTED, noteRevision, revisionBeforeFailure } from './revisions.ts'
+import { leavesUnproven, NOTED, noteRevision, revisionBeforeFailure } from './revisions.ts'
 import { confirmRevision, replacedBy, RolloutLeases } from './rollouts.ts'
 import { stackObjects } from './stack-objects.ts'
 
@@ -135,11 +131,6 @@ function withRollbackTarget(tx: StoreTx, request: ChangeStackRequest): ChangeSta
 /** Adds a revision for what other clients deployed, so that a rollback can return to it. */
 function noteOthers(tx: StoreTx, name: string, nowMs: number): void {
   if (stackObjects(tx, name).services.length > 0) noteRevision(tx, name, { client: '', ...NOTED }, nowMs)
-}
-
-/** Whether a deployment replaces a version that rollbacks must skip: its update has not shown it to work. */
-function leavesUnproven(view: StoreView, service: Service, nowMs: number): boolean {
-  return hasUnfinishedUpdate(service) && canReturnToLastGood(service) && !hasRunWell(view, service, nowMs)
 }
 
 function markUnapproved(tx: StoreTx, name: string, isMeant: (number: number) => boolean): void {
