@@ -58,3 +58,15 @@ test('the explanation for a placed task does not count its own resources', async
   assert.equal(summary, 'waits for host-a to have its image, networks and volumes')
   assert.deepEqual(nodes, { a: [] })
 })
+
+test('a constraint that the service no longer has does not keep its running task on the node', async () => {
+  const placement = { constraints: ['node.hostname == host-a'] }
+  const { nodes } = await explained(
+    't',
+    node('a'),
+    node('b'),
+    { service: { id: 's', specVersion: 2, spec: { annotations: { name: 'pinned' }, task: {} } } },
+    task('t', { nodeId: 'a', specVersion: 1, status: { state: 'running' }, spec: { placement } }),
+  )
+  assert.deepEqual(nodes, { a: [], b: [] })
+})

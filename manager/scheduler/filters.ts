@@ -12,13 +12,15 @@ import { encryptionFilter } from './encryption-filter.ts'
 import { onNodes, type Filter, type Surroundings } from './filter.ts'
 import { lackingResources, unmetConstraints } from './missing-resources.ts'
 import { createPluginCheck } from './plugin-check.ts'
+import { withPresentPlacement } from './present-placement.ts'
 import { createServiceFilters } from './service-filters.ts'
 
 /**
  * The filters for a task, which are the same for all tasks of its service and spec version. Only the first that fails
  * counts.
  */
-export function createFilters(task: Task, surroundings: Surroundings): readonly Filter[] {
+export function createFilters(given: Task, surroundings: Surroundings): readonly Filter[] {
+  const task = withPresentPlacement(surroundings.view, given)
   return [
     readyFilter(),
     resourceFilter(task),

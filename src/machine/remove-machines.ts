@@ -35,7 +35,10 @@ export function majorityProblem(nodes: readonly Node[], ids: readonly (string | 
   const [managers, kept] = [nodes.filter(isManager), staying.filter(isManager)]
   if (staying.length === 0 || kept.length === managers.length) return undefined
   if (kept.length * 2 < managers.length)
-    return `that would take ${managers.length - kept.length} of ${managers.length} managers. Promote other nodes first`
+    return (
+      `that would take ${managers.length - kept.length} of ${managers.length} managers. Promote other nodes first` +
+      (kept.length > 0 ? ', or remove one manager at a time' : '')
+    )
   return kept.filter(isNodeReady).length * 2 > kept.length
     ? undefined
     : 'the remaining managers would have no working majority. Repair or remove those that are down first'
@@ -143,7 +146,8 @@ async function removeOne(
 ): Promise<void> {
   const { Name, Driver, Cluster } = machine
   if (Driver !== SSH_DRIVER) await deleteAtProvider(machine, parts)
-  else if (Cluster !== undefined) await attempt(Name, parts, async () => leave(machine, parts))
+  else if (Cluster !== undefined && (await attempt(Name, parts, async () => leave(machine, parts))) === undefined)
+    parts.report(Name, 'remove', 'its containers may still run. To stop them, run there: shoal swarm leave --force')
   if (node !== undefined) await manager?.delete(`/nodes/${node.ID ?? ''}`, { force: true })
   await parts.known.forget(Name)
   if (Cluster !== undefined) await repointCluster(Cluster, parts.known)
@@ -213,12 +217,13 @@ async function retire({ Name }: KnownMachine, node: Node, manager: ApiClient, pa
   })
 }
 
-async function leave({ SSH, NodeID }: KnownMachine, parts: MachineParts): Promise<void> {
+async function leave({ SSH, NodeID }: KnownMachine, parts: MachineParts): Promise<'left'> {
   await using host = await SshHost.open(parseSshTarget(SSH), parts)
   const { NodeID: present = '', LocalNodeState } = await readMembership(host)
   // It may have left in an interrupted run, or joined another cluster since.
   if (LocalNodeState !== 'inactive' && [NodeID, ''].includes(present))
     await host.api().post('/swarm/leave', undefined, { force: true })
+  return 'left'
 }
 
 async function deleteAtProvider({ Name, SSH, Driver, Options = {} }: KnownMachine, parts: MachineParts): Promise<void> {

@@ -1,6 +1,6 @@
 import type { SwarmInfo, SystemInfo, SystemVersion } from '../../api/engine/engine-json.ts'
 import type { Node } from '../../api/engine/swarm-json.ts'
-import { messageOf } from '../../base/errors.ts'
+import { hasCode, messageOf } from '../../base/errors.ts'
 import type { ApiClient } from '../../client/api-client.ts'
 import type { AdoptHost, Clusters } from './adopt-host.ts'
 import { inParallel, refusal } from './requests.ts'
@@ -15,7 +15,10 @@ export async function negotiate(host: AdoptHost): Promise<AdoptHost> {
   const { ApiVersion = '', Components } = await host.docker.withVersion('').get<SystemVersion>('/version')
   // Without a dockerd, its socket is a link to Shoal's. Shoal's cluster must never be dissolved in place of Docker's.
   if (Components?.some(({ Name }) => Name === 'shoal-monitor') === true)
-    throw refusal(`${host.sockets.docker} belongs to Shoal`)
+    throw refusal(
+      `${host.sockets.docker} on ${host.hostname} belongs to Shoal. After --finish there is no Docker swarm to go ` +
+        'back to; before it, start dockerd',
+    )
   return { ...host, docker: host.docker.withVersion(ApiVersion) }
 }
 
@@ -27,6 +30,7 @@ export async function swarmOf(api: ApiClient): Promise<SwarmInfo> {
 export async function connectDocker(given: readonly AdoptHost[]): Promise<DockerSwarm> {
   const members = await inParallel(given, async each => {
     const host = await negotiate(each).catch((error: unknown) => {
+      if (hasCode(error, 'adopt-refused')) throw error
       throw refusal(`dockerd does not answer on ${each.hostname}; start it: ${messageOf(error)}`)
     })
     const swarm = await swarmOf(host.docker)

@@ -30,7 +30,10 @@ export function planFinish(survey: Survey): FinishPlan {
       // The reader of secrets, whose service the survey leaves out, may be left from a killed run.
       const service = container.Labels?.[SERVICE_ID_LABEL]
       if (service === undefined || docker.services.some(({ ID }) => ID === service))
-        obstacles.push(`container ${containerName(container)} still runs in dockerd on ${host.hostname}: stop it`)
+        obstacles.push(
+          `container ${containerName(container)} still runs in dockerd on ${host.hostname}: ` +
+            (service === undefined ? 'stop it' : 'move or remove its service'),
+        )
     }
   const onlyInDocker = (kind: 'secrets' | 'configs'): readonly string[] =>
     docker[kind]

@@ -114,7 +114,7 @@ export function findRedeployed({ phase, services }: MoveRecord, docker: ClusterS
     .map(
       ({ name }) =>
         `${name} was deployed to Docker again, where its volumes are stale: ` +
-        'deploy to Shoal, and remove it from Docker or go back',
+        'use --back, or deploy to Shoal and remove it from Docker, which ends its way back',
     )
 }
 

@@ -1,0 +1,16 @@
+import { nodeMeetsConstraints } from '../../src/api/swarm/constraint.ts'
+import type { Task } from '../../src/api/swarm/objects.ts'
+import { occupiesNode } from '../../src/api/swarm/task-state.ts'
+import type { StoreView } from '../store/object-store.ts'
+
+/**
+ * The task with the placement that its successor would get. A changed placement replaces no task whose node satisfies
+ * it, so the task's own copy may have constraints that the service no longer has.
+ */
+export function withPresentPlacement(view: StoreView, task: Task): Task {
+  const service = occupiesNode(task) ? view.get('service', task.serviceId) : undefined
+  if (service === undefined || task.spec === undefined || service.specVersion === task.specVersion) return task
+  const [node, placement] = [view.get('node', task.nodeId), service.spec?.task?.placement]
+  if (node === undefined || !nodeMeetsConstraints(placement?.constraints, node)) return task
+  return { ...task, spec: { ...task.spec, placement } }
+}
