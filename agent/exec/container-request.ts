@@ -10,7 +10,7 @@ import { GATEWAY_PRIORITY, LINK_LOCAL_IPS, listOption } from '../../src/api/swar
 import { hostIpsOf } from '../../src/api/swarm/host/host-ips.ts'
 import { isPredefinedNetwork } from '../../src/api/swarm/predefined-networks.ts'
 import type { Task } from '../../src/api/swarm/objects.ts'
-import { labelsForPorts } from '../../src/api/swarm/port-sources.ts'
+import { labelsForPorts, portSourceLabels } from '../../src/api/engine/port-sources.ts'
 import type { ContainerSpec, HealthConfig, PortConfig, Privileges } from '../../src/api/swarm/specs.ts'
 import { expandTemplate, type TemplateContext } from '../../src/api/swarm/template.ts'
 import { ShoalError } from '../../src/base/errors.ts'
@@ -72,7 +72,7 @@ function containerConfig(task: Task, spec: ContainerSpec, context: TemplateConte
     // The end of its client's input is the end of its own. A terminal outlasts a broken connection.
     ...(task.oneOff !== undefined && { StdinOnce: spec.openStdin && !spec.tty }),
     Env: [...spec.env.map(entry => expandEnv(entry, context)), ...resourceEnv(task)],
-    Labels: { ...spec.labels, ...hostPortLabels(task), ...systemLabels(task) },
+    Labels: { ...ownLabels(task, spec), ...systemLabels(task) },
     ...(spec.command.length > 0 ? { Entrypoint: spec.command } : {}),
     ...(spec.args.length > 0 ? { Cmd: spec.args } : {}),
     ...(spec.stopSignal === '' ? {} : { StopSignal: spec.stopSignal }),
@@ -134,13 +134,17 @@ function hostConfig(
   }
 }
 
-/** The service's labels that restrict the ports in host mode, which the container publishes itself. */
-function hostPortLabels({ endpoint, serviceAnnotations }: Task): Readonly<Record<string, string>> {
-  const ports = (endpoint?.ports ?? []).filter(({ publishMode }) => publishMode === 'host')
-  return labelsForPorts(
-    serviceAnnotations?.labels,
-    ports.map(({ publishedPort }) => publishedPort),
-  )
+/** The container publishes the ports in host mode itself, so it gets the service's labels that restrict those. */
+function ownLabels(
+  { endpoint, serviceAnnotations }: Task,
+  { labels }: ContainerSpec,
+): Readonly<Record<string, string>> {
+  const ports = (endpoint?.ports ?? []).flatMap(port => (port.publishMode === 'host' ? port.publishedPort : []))
+  const misplaced = portSourceLabels(labels)
+  return {
+    ...Object.fromEntries(Object.entries(labels).filter(([name]) => !(name in misplaced))),
+    ...labelsForPorts(serviceAnnotations?.labels, ports),
+  }
 }
 
 /** Labels by which swarm tools find a task's container. They override the user's. */

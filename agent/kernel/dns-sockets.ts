@@ -15,6 +15,8 @@ export interface NetnsSockets {
    * @throws `socket-failed` (internal) without a route, `protocol-unsupported`
    */
   connect(netns: NetnsPath, address: string, port: number): number
+  /** MTU of the way to another host, as far as the kernel knows it; undefined without a route. Sends nothing. */
+  pathMtu(address: string): number | undefined
   /** Makes a TCP socket refuse other listeners on its port. */
   listen(fd: number): void
   /**

@@ -158,6 +158,7 @@ export class FakeNetworkKernel implements NetworkKernel {
     connect: (): number => {
       throw new ShoalError('internal', 'socket-failed', 'connection refused')
     },
+    pathMtu: (): number | undefined => undefined,
     listen: (): void => {},
     forward: (): void => {},
     close: (fd: number): void => {

@@ -200,6 +200,10 @@ export class LocalNetworks implements Networks, ContainerNetworks, AsyncDisposab
     return this.#parts.overlays.encryption()
   }
 
+  pathMtu(): number | undefined {
+    return this.#parts.overlays.pathMtu()
+  }
+
   warnings(): readonly string[] {
     return [...this.#parts.firewall.warnings(), ...this.#parts.firewall.notes(), ...this.#parts.ingress.warnings()]
   }

@@ -26,6 +26,8 @@ export interface Networks {
   overlayRevisions(): ReadonlyMap<string, number>
   /** Public keys of this host for encrypted overlays. Absent: not supported. */
   encryption?(): HostEncryption
+  /** MTU of the narrowest way to another host of an overlay; undefined without such hosts. */
+  pathMtu?(): number | undefined
   /** Warnings for `docker info` about problems that cut containers off. */
   warnings?(): readonly string[]
   /** Diagnoses connections between containers of this host and others. */

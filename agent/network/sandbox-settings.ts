@@ -91,7 +91,7 @@ export class SandboxSettings {
     return { ...this.ofSandbox(target), endpoints: {}, ports: {} }
   }
 
-  /** Other containers cannot reach an address on the ingress network, so it is the container's own only as a last resort. */
+  /** Other containers cannot reach an address on the ingress network, so it counts only if there is no other. */
   #withoutIngress(endpoints: readonly EndpointRecord[]): readonly EndpointRecord[] {
     const others = endpoints.filter(({ networkId }) => this.#parts.overlays.get(networkId)?.table.ingress !== true)
     return others.length > 0 ? others : endpoints

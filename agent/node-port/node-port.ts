@@ -1,10 +1,9 @@
 import { createServer, type AddressInfo, type Server } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { connect as connectTls, createServer as createTlsServer, type TLSSocket } from 'node:tls'
+import { NODE_PORT } from '../../src/api/engine/overlay.ts'
 import { abortable } from '../../src/base/abort.ts'
 
-/** Docker Swarm's port for traffic between all nodes, which firewalls of swarms already have open. */
-export const NODE_PORT = 7946
 const HANDSHAKE_TIMEOUT_MS = 30_000
 /** Keepalive delay: a node must notice a peer that has vanished. */
 export const KEEPALIVE_MS = 5_000

@@ -2,7 +2,7 @@ import { supports, versionNeeded, withVersions, type Ability } from '../../src/a
 import { EARLY_NAMES_LABEL } from '../../src/api/swarm/early-names.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { Service } from '../../src/api/swarm/objects.ts'
-import { portSourceLabels } from '../../src/api/swarm/port-sources.ts'
+import { portSourceLabels } from '../../src/api/engine/port-sources.ts'
 import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
 import { imagePolicyOf } from '../../src/api/swarm/image-policy.ts'
 import { updateLabelNames } from '../../src/api/swarm/update-labels.ts'

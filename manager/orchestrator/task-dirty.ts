@@ -3,7 +3,7 @@ import { isRouted } from '../../src/api/swarm/http/read-http-routes.ts'
 import type { Node, Service, Task } from '../../src/api/swarm/objects.ts'
 import type { EndpointSpec, RestartPolicy, TaskSpec } from '../../src/api/swarm/specs.ts'
 import { plainTaskSpec } from '../../src/api/swarm/plain-task-spec.ts'
-import { portSourceLabels } from '../../src/api/swarm/port-sources.ts'
+import { portSourceLabels } from '../../src/api/engine/port-sources.ts'
 import { isAtLeast, isTerminal, stateOf } from '../../src/api/swarm/task-state.ts'
 import { isSameData } from '../../src/base/same-data.ts'
 

@@ -169,6 +169,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
         describe(config(), await engine.findDrivers(), {
           ...options,
           encryption: engine.networks.encryption?.(),
+          pathMtu: engine.networks.pathMtu?.(),
           httpProblem: proxy.problem,
           httpFaults: [...proxy.faults, ...challenges.faults],
           diskProblem: parts.diskProblem() ?? agent.storeProblem,
@@ -314,6 +315,7 @@ function describe(
   drivers: Drivers,
   options: Pick<NodeAgentOptions, 'dataAddress' | 'tlsInfo'> & {
     readonly encryption: NodeEncryption | undefined
+    readonly pathMtu: number | undefined
     readonly httpProblem: string | undefined
     readonly httpFaults: readonly string[]
     readonly diskProblem: string | undefined
@@ -328,7 +330,7 @@ function describe(
     engineVersion: FULL_VERSION,
     drivers,
     dataAddress: options.dataAddress(),
-    links: hostLinks(options.dataAddress()),
+    links: hostLinks(options.dataAddress(), options.pathMtu),
     engineLabels: Object.fromEntries(
       config.labels.map(label => [label.slice(0, label.indexOf('=')), label.slice(label.indexOf('=') + 1)]),
     ),

@@ -11,10 +11,11 @@ const LINK_LOCAL = /^(169\.254\.|fe[89ab])/
 
 /**
  * What other nodes must know of this host's links: the addresses that its packets may come from, and the MTU of the
- * link that has the data path address. If that address is a router's, the narrowest link counts.
+ * link that has the data path address, or of a narrower way to other nodes.
  */
 export function hostLinks(
   dataAddress: string,
+  pathMtu: number | undefined,
   interfaces: Interfaces = networkInterfaces(),
   mtuOf = readMtu,
 ): NodeLinks {
@@ -23,7 +24,7 @@ export function hostLinks(
   )
   const outer = all.filter(({ name }) => !OWN_INTERFACES.test(name))
   const data = all.find(({ address }) => address === dataAddress)
-  const mtus = (data === undefined ? outer : [data]).flatMap(({ name }) => mtuOf(name) ?? [])
+  const mtus = [data && mtuOf(data.name), pathMtu].filter(mtu => mtu !== undefined)
   const nearestFirst = [...outer.filter(({ name }) => name === data?.name), ...outer].map(({ address }) => address)
   return {
     addresses: [...new Set(nearestFirst)].filter(address => address !== dataAddress).slice(0, ADDRESSES_MAX),

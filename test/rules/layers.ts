@@ -117,7 +117,7 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
     ],
   ],
   ['agent/http-ingress', ['src/base', 'src/api', 'agent/kernel', 'agent/disk']],
-  ['agent/node-port', ['src/base']],
+  ['agent/node-port', ['src/base', 'src/api/engine']],
   ['agent/volumes', ['src/base', 'src/api', 'agent/kernel', 'agent/disk', 'agent/engine', 'agent/node-port']],
   ['agent/exec', ['src/base', 'src/api', 'agent/network', 'agent/engine']],
   ['agent/csi', ['src/base', 'src/api', 'agent/kernel', 'agent/engine', 'agent/exec']],

@@ -51,6 +51,7 @@ export class CrashMachine {
           return bound
         },
         connect: () => sockets.connect(),
+        pathMtu: () => undefined,
         listen: () => sockets.listen(),
         forward: () => sockets.forward(),
         close: fd => sockets.close(fd),

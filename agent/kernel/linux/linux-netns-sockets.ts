@@ -13,6 +13,9 @@ const AF_INET = 2
 const AF_INET6 = 10
 const SOCK_CLOEXEC = 0x80000
 const SOCK_NONBLOCK = 0x800
+const IP_MTU = { level: 0, option: 14 }
+const IPV6_MTU = { level: 41, option: 24 }
+const DISCARD_PORT = 9
 const SOCKET_TYPE = { tcp: 1, udp: 2, sctp: 1 }
 const IPPROTO_SCTP = 132
 const IPPROTO_IPV6 = 41
@@ -57,6 +60,21 @@ export class LinuxNetnsSockets implements NetnsSockets {
       closeSync(fd)
       throw new ShoalError('internal', 'socket-failed', `cannot connect to ${address}: ${reason}`)
     })
+  }
+
+  pathMtu(address: string): number | undefined {
+    const family = address.includes(':') ? AF_INET6 : AF_INET
+    const fd = this.#open(family, 'udp')
+    try {
+      const bytes = socketAddress(address, DISCARD_PORT)
+      const [mtu, length] = [Buffer.alloc(4), Buffer.of(4, 0, 0, 0)]
+      const { level, option } = family === AF_INET ? IP_MTU : IPV6_MTU
+      const isKnown =
+        this.#libc.connect(fd, bytes, bytes.length) === 0 && this.#libc.getsockopt(fd, level, option, mtu, length) === 0
+      return isKnown ? mtu.readUInt32LE() : undefined
+    } finally {
+      closeSync(fd)
+    }
   }
 
   #open(family: number, protocol: 'tcp' | 'udp' | 'sctp', flags = 0): number {

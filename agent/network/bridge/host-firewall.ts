@@ -104,7 +104,7 @@ export class HostFirewall implements Disposable {
     ]
   }
 
-  /** Warnings for `docker info` about what is closed on purpose, which `shoal network doctor` does not count as faults. */
+  /** Warnings for `docker info` about what is closed on purpose. They are no faults for the network doctor. */
   notes(): readonly string[] {
     const isClosed = this.#userChain.hasRules && this.#families.includes(6)
     if (!isClosed || relayedPorts(this.#rules.all()).length === 0) return []

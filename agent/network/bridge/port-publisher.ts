@@ -1,4 +1,4 @@
-import { checkPortSources, portSources } from '../../../src/api/swarm/port-sources.ts'
+import { checkPortSources, portSources } from '../../../src/api/engine/port-sources.ts'
 import { randomInt, type Random } from '../../../src/base/random.ts'
 import { familyOf, formatIp, parseIp, withoutMask } from '../../../src/base/ip-address.ts'
 import { hasCode, messageOf, ShoalError } from '../../../src/base/errors.ts'

@@ -1,5 +1,4 @@
-import type { OverlayTable } from '../../../src/api/engine/overlay.ts'
-import { NODE_PORT } from '../../node-port/node-port.ts'
+import { NODE_PORT, type OverlayTable } from '../../../src/api/engine/overlay.ts'
 import type { ClusterPorts } from '../bridge/firewall-rules.ts'
 import { KEY_PORTS } from '../encryption/own-keys.ts'
 import { vxlanPortOf } from './overlay-links.ts'

@@ -2,6 +2,7 @@ import { basename, dirname, join } from 'node:path'
 import type { HostEncryption, OverlayTable } from '../../../src/api/engine/overlay.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import { hasCode, ShoalError } from '../../../src/base/errors.ts'
+import { familyOf, parseIp } from '../../../src/base/ip-address.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import type { NetworkKernel } from '../../kernel/network-kernel.ts'
 import { needBridgeFilter } from '../bridge/bridge-filter.ts'
@@ -20,6 +21,9 @@ import type { RecordFiles } from '../../disk/record-files.ts'
 
 /** File name prefix of overlay sandboxes in the namespace folder. */
 export const SANDBOX_PREFIX = 'ov-'
+
+/** A host behind a narrow way finds it on the way to any of the others. */
+const PATHS_MAX = 16
 
 /** Overlay networks of this host, built from the managers' tables. */
 export class Overlays implements AsyncDisposable {
@@ -84,6 +88,18 @@ export class Overlays implements AsyncDisposable {
   /** This host's public keys, for the other hosts. */
   encryption(): HostEncryption {
     return this.#encryption.describe()
+  }
+
+  /** MTU of the narrowest way to another host; undefined without such hosts. A route may be narrower than its link. */
+  pathMtu(): number | undefined {
+    const hosts = new Set(
+      this.all().flatMap(({ table }) => table.nodes.slice(0, PATHS_MAX).map(node => node.dataAddress)),
+    )
+    const mtus = [...hosts]
+      .filter(host => parseIp(host) !== undefined && (this.#kernel.hasIpv6 || familyOf(host) === 4))
+      .slice(0, PATHS_MAX)
+      .flatMap(host => this.#kernel.sockets.pathMtu(host) ?? [])
+    return mtus.length === 0 ? undefined : Math.min(...mtus)
   }
 
   get(networkId: string): OverlayNetwork | undefined {

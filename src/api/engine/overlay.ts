@@ -1,3 +1,6 @@
+/** Docker Swarm's port for traffic between all nodes, which firewalls of swarms already have open. */
+export const NODE_PORT = 7946
+
 /**
  * One overlay network as this host must program it. The engine does not know the cluster: the managers compute the
  * table and send it with a growing revision. Has the same structure as the dispatcher protocol's NetworkTable.

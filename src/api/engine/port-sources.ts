@@ -1,8 +1,7 @@
-import { readAddresses } from './http/http-values.ts'
-import type { Labels } from './label-values.ts'
-import { misplacedLabels, misplacedText } from './misplaced-labels.ts'
-import type { ServiceSpec } from './specs.ts'
-import { invalidSpec } from './validate-annotations.ts'
+import { ShoalError } from '../../base/errors.ts'
+import { bitsOf, parseIp } from '../../base/ip-address.ts'
+
+type Labels = Readonly<Record<string, string>>
 
 /** Label of a service or a container: the sources that may reach its published ports. */
 const PORT_SOURCES_LABEL = 'shoal.ports.allow'
@@ -10,6 +9,7 @@ const PORT_SOURCES_LABEL = 'shoal.ports.allow'
 const NAME = /^shoal\.ports\.(?:([1-9]\d{0,4})\.)?allow$/
 /** Includes likely mistakes, such as `shoal.port.allow`, which would leave a port open. */
 const NEAR_NAME = /^shoal\.ports?\b/i
+const SOURCES_MAX = 1_000
 
 /** The labels that restrict ports, or are meant to. */
 export function portSourceLabels(labels: Labels | undefined): Labels {
@@ -34,7 +34,7 @@ function portOfLabel(name: string): number | undefined {
  */
 export function portSources(labels: Labels, publishedPort: number): readonly string[] | undefined {
   const name = [`shoal.ports.${publishedPort}.allow`, PORT_SOURCES_LABEL].find(each => each in labels)
-  return name === undefined ? undefined : readAddresses({ name, value: labels[name] ?? '' })
+  return name === undefined ? undefined : readSources(name, labels[name] ?? '')
 }
 
 /**
@@ -45,19 +45,30 @@ export function portSources(labels: Labels, publishedPort: number): readonly str
 export function checkPortSources(labels: Labels, publishedPorts: readonly number[]): void {
   for (const [name, value] of Object.entries(portSourceLabels(labels))) {
     if (!NAME.test(name))
-      throw invalidSpec(`label ${name} is unknown; write ${PORT_SOURCES_LABEL}, or shoal.ports.PORT.allow for one port`)
-    readAddresses({ name, value })
+      throw badLabel(`label ${name} is unknown; write ${PORT_SOURCES_LABEL}, or shoal.ports.PORT.allow for one port`)
+    readSources(name, value)
     const port = portOfLabel(name)
     if (publishedPorts.length === 0)
-      throw invalidSpec(`label ${name}: no port is published. For a host name, use the label shoal.http.allow`)
+      throw badLabel(`label ${name}: no port is published. For a host name, use the label shoal.http.allow`)
     if (port !== undefined && !publishedPorts.includes(port))
-      throw invalidSpec(`label ${name}: port ${port} is not published. Name the host's port, not the container's`)
+      throw badLabel(`label ${name}: port ${port} is not published. Name the host's port, not the container's`)
   }
 }
 
-/** @throws ShoalError `invalid-spec` */
-export function checkServicePortSources(spec: ServiceSpec): void {
-  const misplaced = misplacedLabels(spec).find(name => NEAR_NAME.test(name))
-  if (misplaced !== undefined) throw invalidSpec(misplacedText(misplaced))
-  checkPortSources(spec.annotations?.labels ?? {}, spec.endpoint?.ports.map(port => port.publishedPort) ?? [])
+function readSources(name: string, value: string): readonly string[] {
+  const sources = value.split(/[\s,]+/).filter(text => text !== '')
+  if (sources.length > SOURCES_MAX) throw badLabel(`label ${name}: more than ${SOURCES_MAX} addresses; join subnets`)
+  const wrong = sources.length === 0 ? '' : sources.find(text => !isSource(text))
+  if (wrong === undefined) return sources
+  throw badLabel(`label ${name}: "${wrong.slice(0, 60)}" is not an address or a subnet such as 192.0.2.7 or 10.0.0.0/8`)
+}
+
+function isSource(text: string): boolean {
+  const [, address = '', prefix = '0'] = /^([^/]+)(?:\/(\d{1,3}))?$/.exec(text) ?? []
+  const ip = parseIp(address)
+  return ip !== undefined && Number(prefix) <= bitsOf(ip.family)
+}
+
+function badLabel(message: string): ShoalError {
+  return new ShoalError('invalid-argument', 'invalid-spec', message)
 }

@@ -29,7 +29,8 @@ export function openPortsNote(cluster: Cluster | undefined, nodes: readonly Node
   if (closesPorts(cluster)) {
     const older = nodes.filter(node => node.description !== undefined && !supports(node, 'closed-ports')).length
     if (older === 0) return undefined
-    return `The cluster's ports are open to other hosts on ${counted(older, 'node')}: closing them needs ${versionNeeded('closed-ports')}.`
+    const needed = versionNeeded('closed-ports')
+    return `The cluster's ports are open to other hosts on ${counted(older, 'node')}: closing them needs ${needed}.`
   }
   if (cluster?.spec?.annotations?.labels[CLOSED_PORTS] !== undefined) return undefined
   return (

@@ -1,4 +1,4 @@
-import { labelsForPorts, portSourceLabels } from '../../api/swarm/port-sources.ts'
+import { labelsForPorts, portSourceLabels } from '../../api/engine/port-sources.ts'
 import type { MountModel, ServiceModel } from '../model-service.ts'
 import { withoutDataCare } from './preview-labels.ts'
 import { isConfidential, isShared, toShare } from './preview-objects.ts'

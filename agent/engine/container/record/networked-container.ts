@@ -1,4 +1,4 @@
-import { portSourceLabels } from '../../../../src/api/swarm/port-sources.ts'
+import { portSourceLabels } from '../../../../src/api/engine/port-sources.ts'
 import type { NetworkedContainer } from '../../../network/container-networks.ts'
 import type { ContainerRecord } from './container-record.ts'
 import { endpointsByNetwork } from './main-endpoint.ts'
