@@ -39,7 +39,8 @@ declare -A why=(
   [golang-go]="compiles the program with Docker's Go SDK, which the long tests run"
   [dnsutils]='asks the name server in tests'
   [docker-registry]='the registry that tests push to and pull from'
-  [etcd-server]='what consensus is measured beside'
+  [etcd-server]='is a cluster whose members find each other in tests, and what consensus is measured beside'
+  [etcd-client]='is the health check of that cluster'
   [wireguard-go]='encrypts networks of tests where the kernel has no WireGuard'
   [openssl]='makes the certificate of the etcd that consensus is measured beside'
   [mmdebstrap]='makes the disk of whole machines (deploy/lab/machine.sh)'
@@ -95,7 +96,7 @@ if [ "$level" = list ]; then echo "${packages[@]}"; exit; fi
   packages=(qemu-system-arm busybox-static kmod gcc-aarch64-linux-gnu libc6-dev-arm64-cross docker-registry)
 [ "$level" != wine ] || packages=(wine64)
 [ "$level" = bench ] && packages+=(etcd-server openssl)
-[ "$level" != peer ] || packages+=(apprise knot lego unbound)
+[ "$level" != peer ] || packages+=(apprise etcd-client etcd-server knot lego unbound)
 if [[ $level = test || $level = peer ]]; then
   packages+=(acl apparmor attr dnsutils docker-registry iptables lua-check openssh-server pebble shellcheck skopeo)
   packages+=(wireguard-go)
