@@ -10,6 +10,7 @@ import { Api } from './api.ts'
 import { balance } from './balance.ts'
 import { BUILDS, builds } from './builds.ts'
 import { controlPlane, failovers } from './control-plane.ts'
+import { dataPath } from './data-path.ts'
 import { deploy } from './deploy.ts'
 import { follow } from './follow.ts'
 import { density, logs, run, runWithoutNetwork, type Subject } from './engine-workloads.ts'
@@ -41,6 +42,7 @@ const MANY = 'many'
 const FAILOVER = 'failover'
 const SPREAD = 'spread'
 const NETWORK = 'network'
+const DATA_PATH = 'data-path'
 const BALANCE = 'balance'
 const HTTP = 'http'
 const HTTP_SCALE = 'http-scale'
@@ -75,6 +77,7 @@ const names = [
   FAILOVER,
   SPREAD,
   NETWORK,
+  DATA_PATH,
   BALANCE,
   HTTP,
   HTTP_SCALE,
@@ -142,6 +145,7 @@ const lines = [
   ...(chosen.includes(FAILOVER) ? await failovers('shoalbench3') : []),
   ...(chosen.includes(SPREAD) ? await spread() : []),
   ...(chosen.includes(NETWORK) ? await network(sizes.rounds) : []),
+  ...(chosen.includes(DATA_PATH) ? await dataPath(sizes.rounds) : []),
   ...(chosen.includes(BALANCE) ? await balance(sizes.rounds) : []),
   ...(chosen.includes(HTTP) ? await http(sizes.rounds) : []),
   ...(chosen.includes(HTTP_SCALE) ? await httpScale(Number(values.services), sizes.rounds) : []),

@@ -82,7 +82,9 @@ export const CLUSTER_PORTS = ['udp 4787', 'udp 4788', 'udp 4789', 'tcp 7946']
 /** Sends a packet to each of the cluster's ports of a host. @returns those whose packet passed the host's firewall */
 export async function passedPorts(lab: Lab, from: Place, host: number, address = `10.99.0.${host}`): Promise<string[]> {
   // The source port tells these packets from the cluster's own. The chain comes after all of the daemon's.
-  const counters = CLUSTER_PORTS.map(port => `th sport ${PROBE_PORT} ${port.replace(' ', ' dport ')} counter`)
+  const counters = CLUSTER_PORTS.map(
+    port => `${port.replace(' ', ` sport ${PROBE_PORT} th dport `)} counter comment "${port}"`,
+  )
   const chain = `chain passed { type filter hook input priority 100; ${counters.join('; ')}; }`
   await shell(onHost(lab, host), `nft 'table ip probe { ${chain}; }'`)
   const send = `
@@ -94,5 +96,5 @@ export async function passedPorts(lab: Lab, from: Place, host: number, address =
   const [program = '', ...words] = from
   assert.equal((await run(program, [...words, process.execPath, '-e', send])).stderr, '')
   const listed = await shell(onHost(lab, host), 'nft list table ip probe; nft delete table ip probe')
-  return CLUSTER_PORTS.filter(port => new RegExp(`${port.replace(' ', ' dport ')} counter packets [1-9]`).test(listed))
+  return CLUSTER_PORTS.filter(port => new RegExp(`packets [1-9].* comment "${port}"`).test(listed))
 }

@@ -1,3 +1,4 @@
+import { JOINING_MARK } from '../../../src/api/engine/overlay.ts'
 import { familyOf, formatIp, formatIpSubnet, parseIp, parseIpSubnet } from '../../../src/base/ip-address.ts'
 import type { ClusterPorts, HostRules, IngressPort, LinkedPort } from './firewall-rules.ts'
 
@@ -94,7 +95,7 @@ function clusterRules(
   )
   const toNodes = `iifname @bridges ${strangers}${ipOf(family)} daddr ${setOf(nodes)}`
   return {
-    incoming: ports.map(port => `${port} ${strangers}drop`),
+    incoming: ports.map(port => `${port} ${strangers}meta mark != ${JOINING_MARK} drop`),
     outgoing: nodes.length === 0 ? [] : ports.map(port => `${port} ${toNodes} drop`),
   }
 }

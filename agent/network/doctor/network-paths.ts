@@ -3,7 +3,7 @@ import { withoutMask } from '../../../src/base/ip-address.ts'
 import type { NetworkKernel } from '../../kernel/network-kernel.ts'
 import { addressesIn } from '../dns/all-addresses.ts'
 import { isolationOf } from '../overlay/isolation.ts'
-import { mtuOf } from '../overlay/overlay-links.ts'
+import { fittingMtu } from '../overlay/overlay-links.ts'
 import type { OverlayNetwork } from '../overlay/overlay-network.ts'
 import { probePaths, SMALL_BYTES, type ProbeParts } from './probe-paths.ts'
 import { askClosedPort } from './probe-ports.ts'
@@ -40,7 +40,7 @@ export async function networkPaths(
     netns,
     {
       addresses: [...nodes, ...tasks],
-      fullBytes: mtuOf(table),
+      fullBytes: fittingMtu(table),
     },
     signal,
   )

@@ -1,5 +1,7 @@
 /** Docker Swarm's port for traffic between all nodes, which firewalls of swarms already have open. */
 export const NODE_PORT = 7946
+/** Packet mark that passes the cluster's closed ports, for the test of the way from a host that is about to join. */
+export const JOINING_MARK = 0x53490002
 
 /**
  * One overlay network as this host must program it. The engine does not know the cluster: the managers compute the

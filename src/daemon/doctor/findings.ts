@@ -29,12 +29,15 @@ export function noLeader(error: unknown, node: string): NetworkFinding {
   }
 }
 
-/** Sorts by severity. Reports a blocked path once for all networks. */
+/** Sorts by severity. Reports a blocked or narrow path once for all networks, with its smallest size. */
 export function worstFirst(findings: readonly NetworkFinding[]): readonly NetworkFinding[] {
   const unique = new Map<string, NetworkFinding>()
   for (const finding of findings) {
-    const key = `${finding.Code} ${finding.Nodes.join()} ${finding.Problem}`
-    unique.set(key, unique.has(key) ? { ...finding, Network: '' } : finding)
+    const { Code, Nodes, Problem } = finding
+    const key = `${Code} ${Nodes.join()} ${Code === 'path-narrow' ? Problem.replace(/\d+/, '') : Problem}`
+    const known = unique.get(key)
+    const isKept = known !== undefined && known.Problem.localeCompare(Problem, 'en', { numeric: true }) < 0
+    unique.set(key, known === undefined ? finding : { ...(isKept ? known : finding), Network: '' })
   }
   const rank = ({ Code }: NetworkFinding): number => FAULT_CODES.indexOf(Code)
   const nodesOf = ({ Nodes }: NetworkFinding): string => Nodes.join()

@@ -111,19 +111,21 @@ function natRemedy({ tunnelPort, isEncrypted }: ExaminedPaths, node: ExaminedNod
 }
 
 function narrow(network: ExaminedPaths): readonly NetworkFinding[] {
-  return groupByFaultyNode(pairs(network, 'large'), () => 1).map(({ node, breaks }) => {
+  // Of two nodes that are equally likely, the same one is named for every network.
+  const byName = pairs(network, 'large').toSorted((a, b) => a.from.name.localeCompare(b.from.name))
+  return groupByFaultyNode(byName, () => 1).map(({ node, breaks }) => {
     const sizes = breaks.flatMap(({ from, to }) =>
       lostBy(network, from, 'large').filter(({ Address }) => Address === to.address),
     )
-    const passed = Math.min(...sizes.map(({ PassedBytes = 0 }) => PassedBytes))
+    const passed = Math.min(...sizes.map(({ PassedBytes = 0 }) => PassedBytes)) + network.tunnelBytes
     const wanted = Math.max(...sizes.map(({ WantedBytes = 0 }) => WantedBytes))
     return finding('path-narrow', node, network, {
       Problem:
         `packets of more than ${passed} bytes are lost between it and ${names(others(breaks, node))}: ` +
         'short answers arrive, long ones hang',
       Remedy:
-        `raise the MTU on the way to ${wanted + network.tunnelBytes}, or make the network anew with ` +
-        `--opt com.docker.network.driver.mtu=${passed}`,
+        `raise the MTU on the way to ${wanted + network.tunnelBytes}, or lower that of the link of ${node.name} ` +
+        `(ip link set LINK mtu ${passed}, and in its network configuration): all overlay networks follow`,
     })
   })
 }

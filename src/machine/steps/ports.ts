@@ -1,3 +1,4 @@
+import { JOINING_MARK } from '../../api/engine/overlay.ts'
 import { familyOf, formatIp, parseIp } from '../../base/ip-address.ts'
 import { onAll } from '../machine-parts.ts'
 import type { SshHost } from '../ssh/ssh-host.ts'
@@ -31,7 +32,7 @@ export interface Blocked {
  */
 export async function probePorts(peers: readonly Peer[], ports: readonly Port[]): Promise<readonly Blocked[]> {
   const othersOf = (peer: Peer): readonly Peer[] => peers.filter(other => other !== peer && (other.isNew || peer.isNew))
-  await onAll(peers, async ({ host, address }) => host.run('nft -f -', { input: counters(address, ports) }))
+  await onAll(peers, async peer => peer.host.run('nft -f -', { input: counters(peer.address, othersOf(peer), ports) }))
   await onAll(peers, async peer => peer.host.run('bash -s', { input: probes(othersOf(peer), ports) }))
   const found = await onAll(peers, async to => {
     const seen = readCounters(await to.host.run(`nft -j list table ${TABLE}; nft delete table ${TABLE}`))
@@ -48,7 +49,7 @@ export async function probePorts(peers: readonly Peer[], ports: readonly Port[])
   return found.flat()
 }
 
-function counters(address: string, ports: readonly Port[]): string {
+function counters(address: string, senders: readonly Peer[], ports: readonly Port[]): string {
   const [ip, type] = familyOf(address) === 4 ? ['ip', 'ipv4_addr'] : ['ip6', 'ipv6_addr']
   const stage = (name: string, hook: string): readonly string[] => [
     `set ${name} { type ${type} . inet_proto . inet_service; flags dynamic; size 65535; }`,
@@ -59,7 +60,20 @@ function counters(address: string, ports: readonly Port[]): string {
     }),
     '}',
   ]
-  const stages = [...stage('arrived', 'prerouting priority -500'), ...stage('passed', 'input priority 1000')]
+  // A node has closed these ports to a host that has not joined yet, and will open them by itself.
+  const marks = senders
+    .filter(sender => familyOf(sender.address) === familyOf(address))
+    .flatMap(sender =>
+      ports.map(port => {
+        const [number = '', protocol = ''] = port.split('/')
+        return `${ip} saddr ${sender.address} ${protocol} dport ${number} meta mark set ${JOINING_MARK}`
+      }),
+    )
+  const stages = [
+    ...stage('arrived', 'prerouting priority -500'),
+    ...['chain joining { type filter hook input priority -500;', ...marks, '}'],
+    ...stage('passed', 'input priority 1000'),
+  ]
   // A killed run may have left the table.
   return [`table ${TABLE}`, `delete table ${TABLE}`, `table ${TABLE} {`, ...stages, '}', ''].join('\n')
 }

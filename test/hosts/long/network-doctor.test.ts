@@ -140,7 +140,7 @@ test(
     await plant('way', 'nft flush chain bridge f c')
     for (const side of ['iifname', 'oifname']) await plant('way', `nft 'add rule bridge f c ${side} "p3" ${large}'`)
     await finds([
-      ['path-narrow', 'h3', /more than 1230 bytes are lost between it and h1 and h2.* -> .*driver.mtu=1230/],
+      ['path-narrow', 'h3', /more than 1280 bytes are lost between it and h1 and h2.* -> .*set LINK mtu 1280/],
     ])
     await plant('way', 'nft delete table bridge f')
 

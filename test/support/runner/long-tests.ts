@@ -301,6 +301,7 @@ export const LONG_TESTS: readonly LongTest[] = [
     120,
     'proto src/api manager/store manager/raft manager/dispatcher src/node src/platform src/ca',
   ),
+  row('upgrade/networks', 60, 'agent/network src/api/swarm/closed-ports.ts'),
   row(
     'upgrade/one-host',
     60,
