@@ -40,6 +40,8 @@ export class Overlays implements AsyncDisposable {
   readonly #networks = new Map<string, OverlayNetwork>()
   readonly #created = new Map<string, string>()
   readonly #previous = new Map<string, OverlayTable>()
+  /** Networks whose table is from disk. An earlier version has left out the fields that it did not know. */
+  readonly #restored = new Set<string>()
   readonly #ended = new EndedTasks()
   /** Networks to remove once their last container has left. */
   readonly #leaving = new Set<string>()
@@ -134,6 +136,7 @@ export class Overlays implements AsyncDisposable {
       try {
         if (previous !== undefined) this.#previous.set(id, previous)
         await this.#open(table, previous)
+        this.#restored.add(id)
         this.#lostHosts.look(table)
       } catch (err) {
         this.#logger.error('an overlay network could not be set up again', { network: id, err })
@@ -148,7 +151,8 @@ export class Overlays implements AsyncDisposable {
   async apply(received: OverlayTable): Promise<void> {
     this.#leaving.delete(received.networkId)
     const known = this.#networks.get(received.networkId)
-    if (known !== undefined && received.revision <= known.table.revision) return
+    if (known !== undefined && received.revision < known.table.revision) return
+    if (!this.#restored.delete(received.networkId) && received.revision === known?.table.revision) return
     const table = this.#ended.without(this.#kernel.hasIpv6 ? received : withoutIpv6(received))
     if (known !== undefined && !isSameShape(known.table, table)) this.#rebuildRefused(known.table, table)
     if (known !== undefined) return await this.#change(known, table)
@@ -206,6 +210,7 @@ export class Overlays implements AsyncDisposable {
     this.#networks.delete(networkId)
     this.#created.delete(networkId)
     this.#leaving.delete(networkId)
+    this.#restored.delete(networkId)
     this.#ended.forget(networkId)
     this.#records.remove(networkId)
     await this.#closePorts()
