@@ -5,7 +5,6 @@ import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import { counted, safeError, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { binarySize } from '../../src/base/human-size.ts'
-import { isSameData } from '../../src/base/same-data.ts'
 import { endedMs, isLooping, isRecovering, newest, type Crashes } from './crash-records.ts'
 import { MINUTE_MS, SECOND_MS, serviceSubject, unchanged, type Finding, type Scene } from './finding.ts'
 import { absenceOf } from './node-findings.ts'
@@ -44,9 +43,6 @@ function crashLoop(scene: Scene, digest: ServiceDigest, loops: readonly Crashes[
   const { service, running } = digest
   const last = newest(loops.map(series => series.last))
   if (last === undefined) return []
-  // The crash ended an update, and the service has left that version.
-  const isLeft = last.restart?.byUpdate === true && !isSameData(last.spec?.container, service.spec?.task?.container)
-  if (isLeft && !scene.open.has(troubleId('crash-loop', service.id))) return []
   const subject = serviceSubject(service)
   const { serving, wanted, figure } = countReplicas(scene, digest)
   const disk = diskStateOf(scene.view.get('node', last.nodeId)?.description)

@@ -42,6 +42,11 @@ const FORMATS: readonly (readonly [string, (tar: Buffer) => Buffer, Setting])[] 
   ['gzip', tar => Buffer.concat([gzipSync(tar.subarray(0, 700)), gzipSync(tar.subarray(700))]), {}],
   ['gzip without igzip', tar => gzipSync(tar), { kernel: withoutIgzip }],
   ['zstd', by('zstd'), {}],
+  [
+    'zstd with a window of 256 MiB',
+    tar => execFileSync('zstd', ['-1c', '--long=28'], { input: tar, maxBuffer: 64 * MIB }),
+    {},
+  ],
   ['plain tar', tar => tar, {}],
 ]
 

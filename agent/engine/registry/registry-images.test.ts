@@ -156,6 +156,25 @@ test('a pull selects the image for its platform from an index, and accepts no ot
   ])
 })
 
+test('a pull finds its image in an index within an index, and gives up on an endless chain of them', async () => {
+  const world = await open()
+  const { registry } = world
+  const INDEX = 'application/vnd.oci.image.index.v1+json'
+  const index = (tag: string, ...entries: readonly object[]): string => {
+    const manifests = entries.map(entry => ({ mediaType: INDEX, size: 1, ...entry }))
+    return registry.addManifest('team/app', tag, { schemaVersion: 2, manifests }, INDEX)
+  }
+  const inner = ['arm64', 'amd64'].map(architecture => {
+    const digest = registry.addImage('team/app', architecture, [layerOf(architecture)], { architecture })
+    return { digest: index(`all-${architecture}`, { digest, platform: { os: 'linux', architecture } }) }
+  })
+  let digest = index('1', ...inner)
+  await pull(world)
+  assert.equal((await world.engine.images.inspect(`${registry.domain}/team/app:1`)).Architecture, 'amd64')
+  for (let depth = 0; depth < 20; depth++) digest = index('deep', { digest })
+  await assert.rejects(pull(world, 'team/app:deep'), /more than 16 lists of manifests/)
+})
+
 test('a pull refuses foreign layers, schema 1, plugins and oversized images with the reason', async () => {
   const world = await open()
   const { registry } = world

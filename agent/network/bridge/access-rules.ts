@@ -89,7 +89,12 @@ function clusterRules(
   family: Family,
 ): { readonly incoming: readonly string[]; readonly outgoing: readonly string[] } {
   if (cluster === undefined) return { incoming: [], outgoing: [] }
-  const [nodes, strangers] = [ofFamily(cluster.nodes, family), notFrom(cluster.nodes, family)]
+  // Nodes report their own addresses, which nobody has checked.
+  const nodes = ofFamily(
+    cluster.nodes.filter(address => parseIp(address) !== undefined),
+    family,
+  )
+  const strangers = notFrom(nodes, family)
   const ports = (['udp', 'tcp'] as const).flatMap(protocol =>
     cluster[protocol].length === 0 ? [] : [`${protocol} dport ${setOf(cluster[protocol])}`],
   )
@@ -112,7 +117,7 @@ function notFrom(sources: readonly string[], family: Family): string {
   return own.length === 0 ? '' : `${ipOf(family)} saddr != ${setOf(own)} `
 }
 
-/** Addresses and subnets as nftables reads them. Other text is left out: nodes report their own addresses. */
+/** The family's addresses and subnets, as nftables reads them. */
 function ofFamily(sources: readonly string[], family: Family): readonly string[] {
   return sources.flatMap(text => {
     const [address = '', prefix] = text.split('/')

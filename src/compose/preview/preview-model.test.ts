@@ -259,3 +259,12 @@ test("a variable with production's host name is pointed out", async () => {
   const { notes } = await preview(web(`x-shoal-http: {host: shop.example.com, port: 80}, ${variables}`))
   assert.match(notes, /SHOAL_PREVIEW_URL.*: URL of web$/m)
 })
+
+test('a preview drops the sources of ports that it does not publish, and keeps those of its own', async () => {
+  const labels = 'deploy: {labels: {shoal.ports.allow: 10.0.0.0/8, shoal.ports.8080.allow: 192.0.2.7}}'
+  const main = web(`ports: ['8080:80'], ${labels}`)
+  const restricting = async (own: string): Promise<readonly string[]> =>
+    Object.keys((await preview(main, own)).web.Labels ?? {}).filter(name => name.startsWith('shoal.ports'))
+  assert.deepEqual(await restricting(''), [])
+  assert.deepEqual(await restricting(patch("ports: ['9090:80']")), ['shoal.ports.allow'])
+})

@@ -173,7 +173,8 @@ test('routed networks open published ports at the container, nat-unprotected one
     assert.equal(fetchFrom(client, `http://[${endpoint?.GlobalIPv6Address}]`), 'fd99::2', name)
   }
   const ping = (ip = ''): string => run('ip', 'netns', 'exec', client, 'busybox', 'ping', '-c1', '-W1', ip)
-  assert.throws(() => ping(routed.endpoints['routed']?.IPAddress), 'only the published port')
+  for (const address of [routed.endpoints['routed']?.IPAddress, routed.endpoints['routed']?.GlobalIPv6Address])
+    assert.match(ping(address), /1 packets received/)
   assert.match(ping(open.endpoints['open']?.GlobalIPv6Address), /1 packets received/)
   await detachAll('ro', 'op')
   for (const name of ['routed', 'open']) await host.call('remove', name)

@@ -363,11 +363,7 @@ test('a container sees the client of a published port, through every host, over 
       site2: 2,
     })
   }
-  assert.deepEqual(
-    namesOf(Array.from({ length: 2 }, () => fetchInside(site1, 'http://10.0.0.2'))),
-    { site1: 1, site2: 1 },
-    'the virtual IP',
-  )
+  assert.throws(() => fetchInside(site1, 'http://10.0.0.2'), 'the virtual IP of the ingress network leads nowhere')
   assert.match(inside(site1, 'busybox', 'ping', '-c1', '-W2', '10.98.0.100'), /1 packets received/)
   assert.deepEqual(count(manyFrom(lan, { port: 8080, rounds: 200, hosts: UNDERLAY })), {
     'site1 10.98.0.100': 200,

@@ -158,6 +158,18 @@ test('docker info names a firewall that owns its nftables table, and the remedy'
   await checkTraffic('without that firewall')
 })
 
+test('docker info names rules in the DOCKER-USER of iptables-legacy that nothing leads to', async () => {
+  const legacy = async (words: string): Promise<unknown> => on(HOST, 'iptables-legacy', ...words.split(' '))
+  const warnings = async (): Promise<string> => (await lab.docker(HOST, 'info')).stderr
+  for (const words of ['-N DOCKER-USER', '-A DOCKER-USER -j RETURN']) await legacy(words)
+  assert.doesNotMatch(await warnings(), /DOCKER-USER/)
+  await legacy('-I DOCKER-USER -s 192.0.2.1 -j DROP')
+  assert.match(await warnings(), /DOCKER-USER of iptables-legacy have no effect.* -I FORWARD -j DOCKER-USER/)
+  await legacy('-I FORWARD -j DOCKER-USER')
+  assert.doesNotMatch(await warnings(), /DOCKER-USER/)
+  for (const words of ['-F', '-X']) await legacy(words)
+})
+
 test('docker info and network doctor name an iptables-legacy chain that drops packets', async () => {
   await lab.ok(HOST, 'swarm', 'init', '--advertise-addr', `10.99.0.${HOST}`)
   const warnings = async (): Promise<string> => lab.ok(HOST, 'info', '-f', '{{json .Warnings}}')
