@@ -18,9 +18,10 @@ const ALWAYS = ['iifname "lo" accept', 'ct direction reply accept']
 
 /**
  * Commands that replace the part of the host's tables which depends on the sender: the sources of published ports, the
- * cluster's own ports, and links. It is small and changes rarely, so it is always written whole.
+ * cluster's own ports, relayed clients and links. It is small and changes rarely, so it is always written whole.
  */
 export function accessRules(rules: HostRules, families: readonly Family[]): string {
+  const proxies = rules.ingress.flatMap(({ isProxy, address }) => (isProxy === true ? address : []))
   return families
     .flatMap(family => {
       const table = `${ipOf(family)} shoal`
@@ -28,13 +29,23 @@ export function accessRules(rules: HostRules, families: readonly Family[]): stri
         `flush chain ${table} ${name}`,
         ...[...ALWAYS, ...all].map(rule => `add rule ${table} ${name} ${rule}`),
       ]
+      const set = (name: string, elements: readonly string[]): readonly string[] => [
+        `flush set ${table} ${name}`,
+        ...(elements.length === 0 ? [] : [`add element ${table} ${name} ${setOf(elements)}`]),
+      ]
       const cluster = clusterRules(rules.cluster, family)
-      const links = (rules.links ?? []).filter(({ to }) => familyOf(to) === family).map(linkElement)
       return [
         ...chain('published_sources', [...cluster.outgoing, ...sourceRules(restrictedPorts(rules), family)]),
         ...chain('own_sources', [...cluster.incoming, ...relayRules(rules, family)]),
-        `flush set ${table} linked`,
-        ...(links.length === 0 ? [] : [`add element ${table} linked ${setOf(links)}`]),
+        ...set(
+          'proxy',
+          proxies.filter(address => familyOf(address) === family),
+        ),
+        ...set(
+          'nodes',
+          (rules.cluster?.nodes ?? []).filter(address => familyOf(address) === family),
+        ),
+        ...set('linked', (rules.links ?? []).filter(({ to }) => familyOf(to) === family).map(linkElement)),
       ]
     })
     .map(command => `${command}\n`)
@@ -88,20 +99,13 @@ function clusterRules(
   cluster: ClusterPorts | undefined,
   family: Family,
 ): { readonly incoming: readonly string[]; readonly outgoing: readonly string[] } {
-  if (cluster === undefined) return { incoming: [], outgoing: [] }
-  // Nodes report their own addresses, which nobody has checked.
-  const nodes = ofFamily(
-    cluster.nodes.filter(address => parseIp(address) !== undefined),
-    family,
-  )
-  const strangers = notFrom(nodes, family)
   const ports = (['udp', 'tcp'] as const).flatMap(protocol =>
-    cluster[protocol].length === 0 ? [] : [`${protocol} dport ${setOf(cluster[protocol])}`],
+    cluster === undefined || cluster[protocol].length === 0 ? [] : [`${protocol} dport ${setOf(cluster[protocol])}`],
   )
-  const toNodes = `iifname @bridges ${strangers}${ipOf(family)} daddr ${setOf(nodes)}`
+  const ip = ipOf(family)
   return {
-    incoming: ports.map(port => `${port} ${strangers}meta mark != ${JOINING_MARK} drop`),
-    outgoing: nodes.length === 0 ? [] : ports.map(port => `${port} ${toNodes} drop`),
+    incoming: ports.map(port => `${port} ${ip} saddr != @nodes meta mark != ${JOINING_MARK} drop`),
+    outgoing: ports.map(port => `${port} iifname @bridges ${ip} saddr != @nodes ${ip} daddr @nodes drop`),
   }
 }
 

@@ -15,6 +15,8 @@ export interface IngressPort {
   readonly hostIp: string
   /** Addresses and subnets that may reach the port; absent: all. */
   readonly sources?: readonly string[]
+  /** The HTTP ingress answers it. */
+  readonly isProxy?: boolean
 }
 
 /** A port that one container may reach on another, although their bridge has no icc. */
@@ -50,6 +52,12 @@ export interface HostRules {
 }
 
 type Family = 4 | 6
+
+/**
+ * What the HTTP ingress sees of clients that the daemon relays from the other address family (D-941): a dummy address
+ * (RFC 7600, RFC 6666). The bridge's own address is a private one, which lists of allowed clients often include.
+ */
+const RELAYED_CLIENT = { 4: '192.0.0.8', 6: '100::1' }
 
 /** Deletes the tables of families that rules are no longer wanted for. */
 export function noTables(families: readonly Family[]): string {
@@ -101,6 +109,12 @@ table ${table} {
   }
   set targets {
     typeof ${ip} daddr . meta l4proto . th dport
+  }
+  set proxy {
+    type ipv${family}_addr
+  }
+  set nodes {
+    type ipv${family}_addr
   }
   set linked {
     typeof ${ip} saddr . ${ip} daddr . meta l4proto . th dport
@@ -158,6 +172,7 @@ ${
   }
   chain postrouting {
     type nat hook postrouting priority srcnat; policy accept
+    ct original ${ip} daddr @proxy tcp dport { 80, 443 } snat to ${RELAYED_CLIENT[family]}
     ${fromLoopback}ct status dnat oifname . ${ip} saddr @own masquerade
     ${ip} saddr @outgoing oifname != @bridges masquerade
   }

@@ -1,4 +1,5 @@
 import { NODE_PORT, type OverlayTable } from '../../../src/api/engine/overlay.ts'
+import { formatIp, parseIp } from '../../../src/base/ip-address.ts'
 import type { ClusterPorts } from '../bridge/firewall-rules.ts'
 import { KEY_PORTS } from '../encryption/own-keys.ts'
 import { vxlanPortOf } from './overlay-links.ts'
@@ -15,6 +16,10 @@ export function clusterPorts(tables: readonly OverlayTable[]): ClusterPorts | un
   return {
     udp: [...new Set([...tables.map(vxlanPortOf), ...KEY_PORTS])],
     tcp: tables.some(({ ingress }) => ingress) ? [NODE_PORT] : [],
-    nodes: [...new Set(addresses)].sort(),
+    // Nodes report their own addresses, which nobody has checked.
+    nodes: [...new Set(addresses)]
+      .flatMap(text => parseIp(text) ?? [])
+      .map(formatIp)
+      .sort(),
   }
 }

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { OverlayTable } from '../../../src/api/engine/overlay.ts'
 import { hasCode } from '../../../src/base/errors.ts'
 import type { Logger } from '../../../src/base/logger.ts'
@@ -148,14 +149,13 @@ export class IngressGateway {
 
   async #change(wanted: readonly IngressPort[]): Promise<void> {
     const key = (port: IngressPort): string => `${port.protocol} ${port.port} ${port.address} ${port.hostIp}`
-    const before = new Set(this.#ports.map(key))
+    const before = new Map(this.#ports.map(port => [key(port), port]))
     const after = new Set(wanted.map(key))
     const add = wanted.filter(port => !before.has(key(port)))
     const remove = this.#ports.filter(port => !after.has(key(port)))
-    // A port whose sources changed keeps its sockets and its connections.
-    const sources = new Map(this.#ports.map(port => [key(port), port.sources?.join()]))
-    const restricted = wanted.filter(port => before.has(key(port)) && sources.get(key(port)) !== port.sources?.join())
-    await this.#firewall.changeIngress({ add: [...add, ...restricted], remove })
+    // A port whose settings changed keeps its sockets and its connections.
+    const changed = wanted.filter(port => before.has(key(port)) && !isDeepStrictEqual(before.get(key(port)), port))
+    await this.#firewall.changeIngress({ add: [...add, ...changed], remove })
     for (const { protocol, port, hostIp } of remove) this.#publisher.letGo(protocol, port, [hostIp])
     for (const { protocol, port } of onePerPort(add)) {
       const same = add.filter(each => each.protocol === protocol && each.port === port)
@@ -170,10 +170,15 @@ export class IngressGateway {
 
 /** @param addresses of the sandbox, one for each family of the network */
 function meshPorts(table: OverlayTable, addresses: readonly string[]): readonly IngressPort[] {
-  const own = ownPorts(table).map(port => ({ protocol: 'tcp' as const, port: Number(port), hostIps: [] }))
+  const own = ownPorts(table).map(port => ({
+    protocol: 'tcp' as const,
+    port: Number(port),
+    hostIps: [],
+    isProxy: true,
+  }))
   const published = table.services.flatMap(({ ports, hostIps = {}, portSources }) =>
     ports.filter(isBalanced).map(({ protocol, publishedPort: port }) => {
-      const sources = portSources?.byPort[port]?.split(',')
+      const sources = portSources?.byPort[String(port)]?.split(',')
       return { protocol, port, hostIps: hostIps[`${port}/${protocol}`]?.split(',') ?? [], ...(sources && { sources }) }
     }),
   )

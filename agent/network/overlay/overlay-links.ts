@@ -13,6 +13,8 @@ const VXLAN6_BYTES = 70
 const ENCRYPTED_BYTES = 130
 /** Wider links count only if the network's option asks for it: routers between them rarely carry more. */
 const ETHERNET_MTU = 1500
+/** What every IPv4 host must take. One node that reports less must not break the network for all. */
+const LINK_MTU_MIN = 576
 /** Linux turns IPv6 off on a link with a smaller MTU. */
 const IPV6_MTU_MIN = 1280
 
@@ -23,7 +25,7 @@ export function vxlanPortOf({ vxlanPort }: OverlayTable): number {
 /** The largest packet that fits through the tunnel between any two hosts of the network (D-776). */
 export function fittingMtu(table: OverlayTable): number {
   const tunnel = table.encrypted ? ENCRYPTED_BYTES : tunnelFamilies(table).includes(6) ? VXLAN6_BYTES : VXLAN_BYTES
-  return Math.min(table.mtu || ETHERNET_MTU - tunnel, (table.linkMtu ?? Infinity) - tunnel)
+  return Math.min(table.mtu || ETHERNET_MTU - tunnel, Math.max(table.linkMtu ?? Infinity, LINK_MTU_MIN) - tunnel)
 }
 
 /** MTU of the network's interfaces. */

@@ -88,6 +88,17 @@ test('new sources of a port in host mode replace its task', { skip }, async () =
   assert.equal(await net.reaches(onHost(lab, 3), '10.99.0.2:8081'), false)
 })
 
+test('an IPv6 client of the HTTP ingress does not pass for one from a private subnet', { skip }, async () => {
+  await net.shoal(lab, 'swarm', 'update', '--http-ingress')
+  const route = ['shoal.http=web.test', 'shoal.http.port=80', 'shoal.http.tls=off']
+  const labels = [...route, 'shoal.http.allow=10.0.0.0/8,172.16.0.0/12,192.168.0.0/16']
+  await lab.ok(1, 'service', 'update', '-d', ...labels.flatMap(label => ['--label-add', label]), 'web')
+  const status = async (host: string): Promise<string> =>
+    shell(outside(lab), `curl -sg -m 5 -o /dev/null -w '%{http_code}' -H 'Host: web.test' ${host}`)
+  await eventually('the route answers', WAIT_MS, async () => (await status('10.99.0.1')) === '200' || undefined)
+  assert.equal(await status(HOST6), '403')
+})
+
 test('a label that would restrict nothing is refused', { skip }, async () => {
   for (const [flag, label, reason] of [
     ['--label-add', 'shoal.ports.80.allow=10.0.0.1', /port 80 is not published/],
