@@ -46,6 +46,15 @@ export class Peer implements AsyncDisposable {
     }
   }
 
+  /** Hosts on which no dockerd runs yet. */
+  static async idle(name: string, hosts: number): Promise<Peer> {
+    await unpackCurrentDocker()
+    const peer = new Peer(name, hosts, CURRENT_DOCKER)
+    await peer.lab('down')
+    await peer.#must(['up', String(hosts)])
+    return peer
+  }
+
   socket(host = 1): string {
     return join(this.folder, `h${host}`, 'docker.sock')
   }
@@ -82,7 +91,7 @@ export class Peer implements AsyncDisposable {
   }
 
   /** Starts a host's dockerd and waits until it answers. */
-  async start(host = 1): Promise<void> {
+  async start(host = 1, ...flags: readonly string[]): Promise<void> {
     const dir = join(this.folder, `h${host}`)
     const log = openSync(join(dir, 'docker.log'), 'a')
     spawn(
@@ -104,6 +113,7 @@ export class Peer implements AsyncDisposable {
         'native.cgroupdriver=cgroupfs',
         '--cgroup-parent',
         `/${this.name}-lab/h${host}`,
+        ...flags,
       ],
       {
         env: { ...process.env, LAB: this.name, PATH: this.#release.path },

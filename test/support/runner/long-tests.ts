@@ -188,6 +188,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/prometheus-rules', 5, 'deploy/prometheus'),
   row('long/public-registries', 15, 'agent/engine/registry'),
   row('long/pushed-images', 60, 'src/machine/push src/daemon/pushed-images manager/pushed-images agent/exec'),
+  row('long/reachability', 120, 'agent/network/bridge agent/network'),
   row('long/reboot', 45, 'agent/engine agent/network agent/exec src/daemon src/node'),
   row(
     'long/refused-connections',
@@ -276,6 +277,7 @@ export const LONG_TESTS: readonly LongTest[] = [
     520,
     'deploy/release deploy/package src/machine/release src/machine/steps src/machine/scripts',
   ),
+  row('machines/reachability', 360, 'agent/network/overlay agent/network'),
   row('machines/shared-storage', 300, 'agent/engine/volume'),
   row('machines/system-services', 150, 'deploy/systemd agent/network/bridge/firewalld agent/kernel/firewalld.ts'),
   row('upgrade/build-cache', 40, 'agent/build/solver agent/build agent/engine/image agent/engine/snapshot'),

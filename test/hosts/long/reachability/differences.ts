@@ -1,0 +1,44 @@
+import { PORTS, type Layout } from './layout.ts'
+import { ACCEPT_RULE } from './make-layout.ts'
+import type { Outcome, Probe } from './prober.ts'
+
+export interface Difference {
+  readonly layout: Layout
+  readonly probe: Probe
+  /** Undefined where it is closed. */
+  readonly shoal: Outcome | undefined
+  readonly docker: Outcome | undefined
+}
+
+interface Intended {
+  readonly reason: string
+  matches(difference: Difference): boolean
+}
+
+const linesOf = ({ savedRules, steps }: Layout): readonly string[] => [...savedRules, ...steps.map(step => step.line)]
+
+export const INTENDED: readonly Intended[] = [
+  {
+    reason: 'An ACCEPT in DOCKER-USER opens nothing: the tables of Shoal decide about the packet too.',
+    matches: ({ layout, probe: { from, family, protocol, port }, shoal }) =>
+      shoal === undefined &&
+      from.name === 'neighbour' &&
+      protocol === 'tcp' &&
+      port === PORTS[2] &&
+      linesOf(layout).includes(`${family === 4 ? 'iptables' : 'ip6tables'} -I DOCKER-USER ${ACCEPT_RULE}`),
+  },
+  {
+    reason: 'Ports of the routing mesh answer over IPv6 too, where those of Docker hang (D-941).',
+    matches: ({ layout, probe: { to, family, port }, shoal }) =>
+      family === 6 &&
+      /^h\d$/.test(to.owner) &&
+      layout.members.some(
+        ({ name, ports }) => name === shoal?.by && ports.some(each => each.on === 'ingress' && each.published === port),
+      ),
+  },
+  {
+    reason: 'Tasks cannot ping each other on the ingress network, which carries only calls of published ports.',
+    matches: ({ probe: { from, to, protocol }, shoal }) =>
+      shoal === undefined && from.member !== undefined && to.network === 'ingress' && protocol === 'icmp',
+  },
+]
