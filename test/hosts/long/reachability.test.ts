@@ -12,7 +12,7 @@ import { assertSameReach, buildBoth, chooseSeeds, type Built } from './reachabil
 import { lanAddress, subnetOf, type Layout } from './reachability/layout.ts'
 import { makeBridges, NEIGHBOUR, SECOND } from './reachability/make-layout.ts'
 import { listProbes } from './reachability/prober.ts'
-import { buildLayout, buildProbe, importImage, labHost, labMachine, prepareMachines } from './reachability/site.ts'
+import { BRIDGE, buildLayout, buildProbe, importImage, labHost, labMachine, prepareMachines } from './reachability/site.ts'
 
 const NAME = 'shoallongreach'
 const probe = await buildProbe()
@@ -24,7 +24,7 @@ after(async () => {
 async function build(lab: Lab | Peer, layout: Layout): Promise<Built> {
   const host = labHost(lab, 1)
   const neighbour = labMachine(lab, 'neighbour', NEIGHBOUR)
-  const site = { hosts: [host], others: [neighbour, labMachine(lab, 'stranger', 254)] }
+  const site = { hosts: [host], others: [neighbour, labMachine(lab, 'stranger', BRIDGE)] }
   copyFileSync(join(probe.folder, 'probe'), join(lab.folder, 'probe'))
   await prepareMachines(site)
   const routes = layout.networks.flatMap(network =>

@@ -15,6 +15,7 @@ import { lanAddress, subnetOf, type Layout } from '../long/reachability/layout.t
 import { makeCluster } from '../long/reachability/make-layout.ts'
 import { listProbes, networkOf, type Target } from '../long/reachability/prober.ts'
 import {
+  BRIDGE,
   buildLayout,
   buildProbe,
   hostOf,
@@ -59,13 +60,19 @@ async function bootDocker(number: number): Promise<Host> {
     ...['containerd', 'containerd-shim-runc-v2'].map(name => join(dirname(CURRENT_DOCKER.docker), name)),
   ]
   await machines.machine(['put', number, ...programs, join(probe.folder, 'probe'), FOLDER])
-  await host.sh(`systemd-run --unit dockerd -p Restart=on-failure ${FOLDER}/dockerd -H ${endpoint} --tls=false`)
+  // dockerd gives a containerd of its own less time to start than emulation needs. All machines of one picture have the
+  // same link-local address, and one without any forwards no IPv6.
+  await host.sh(
+    `ip address add fe80::${host.number}/64 dev eth0 nodad
+    systemd-run --unit peer-containerd -p Type=notify -p Delegate=yes ${FOLDER}/containerd
+    systemd-run --unit peer-dockerd -p Restart=on-failure ${FOLDER}/dockerd -H ${endpoint} --tls=false`,
+  )
   await eventually('dockerd answers', WAIT_MS, async () => host.docker('version'), 1000)
   return host
 }
 
 async function formSwarm(hosts: readonly Host[], beside: Lab): Promise<Site> {
-  const site = { hosts, others: [labMachine(beside, 'outside', 254)] }
+  const site = { hosts, others: [labMachine(beside, 'outside', BRIDGE)] }
   const [manager, worker] = [hostOf(site, 1), hostOf(site, 2)]
   copyFileSync(join(probe.folder, 'probe'), join(beside.folder, 'probe'))
   await prepareMachines(site)

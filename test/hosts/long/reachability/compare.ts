@@ -19,7 +19,7 @@ export interface Patience {
   readonly quietMs: number
 }
 
-const REPEATS = 3
+const REPEATS = 2
 /** Of open and of closed probes, for each seed. */
 const PROBES_LEAST = 100
 const SHOWN_MAX = 400

@@ -1,6 +1,6 @@
 /** The machines of one engine, and the places on them that probes come from and go to. */
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { CURRENT_DOCKER } from '../../../support/current-docker.ts'
@@ -9,6 +9,8 @@ import { eventually } from '../../../support/until.ts'
 import { HEARD_FILE, IMAGE, lanAddress, serveWords, type Layout } from './layout.ts'
 
 export const WAIT_MS = 300_000
+/** The number of the machine that has the lab's bridge. */
+export const BRIDGE = 254
 
 export interface Machine {
   readonly name: string
@@ -68,15 +70,18 @@ export async function buildProbe(): Promise<{ readonly folder: string } & Dispos
 interface Hosts {
   readonly name: string
   readonly folder: string
-  readonly script: string
   socket(host: number): string
 }
 
-/** A host of the lab, or with the number 254 the namespace of its bridge. */
+/** A host of the lab, or the namespace of its bridge. */
 export function labMachine(lab: Omit<Hosts, 'socket'>, name: string, number: number): Machine {
-  const enter = [lab.script, ...(number === 254 ? ['client'] : ['exec', String(number)])]
+  // As lab.sh enters it, in fewer processes.
+  const enter =
+    number === BRIDGE
+      ? [`--net=/run/netns/${lab.name}-lan`]
+      : ['-t', readFileSync(join(lab.folder, `h${number}/host.pid`), 'utf8').trim(), '--mount', '--net']
   const sh = async (script: string, input = ''): Promise<string> =>
-    printed(run('bash', [...enter, 'bash', '-ec', script], { env: { LAB: lab.name }, input }), script)
+    printed(run('nsenter', [...enter, 'sh', '-ec', script], { input }), script)
   return { name, number, folder: lab.folder, sh }
 }
 
@@ -96,8 +101,8 @@ export async function prepareMachines({ hosts, others }: Site): Promise<void> {
   for (const machine of others) await machine.sh('echo 0 >/proc/sys/net/ipv4/ip_forward')
   for (const machine of [...hosts, ...others])
     await machine.sh(
-      `ip address add ${lanAddress(machine.number, 6)}/64 dev ${machine.number === 254 ? 'br0' : 'eth0'} nodad
-      ${machine.number === 254 ? '' : `ip route add default via ${lanAddress(254, 6)}`}
+      `ip address add ${lanAddress(machine.number, 6)}/64 dev ${machine.number === BRIDGE ? 'br0' : 'eth0'} nodad
+      ${machine.number === BRIDGE ? '' : `ip route add default via ${lanAddress(BRIDGE, 6)}`}
       setsid ${machine.folder}/probe ${serveWords(machine.name, heardFileOf(machine))} </dev/null >/dev/null 2>&1 &`,
     )
 }
@@ -119,14 +124,12 @@ export async function buildLayout(site: Site, layout: Layout): Promise<readonly 
   const findPlaces = async (): Promise<readonly Place[]> => {
     const containers = (await Promise.all(site.hosts.map(findContainers))).flat()
     assert.equal(containers.length, layout.containerCount, 'containers that run')
-    const machines = [...site.hosts, ...site.others].map(machine => ({
-      name: machine.name,
-      member: undefined,
-      machine,
-      namespace: 'own',
-      heardFile: heardFileOf(machine),
-    }))
-    return Promise.all([...machines, ...containers].map(withAddresses))
+    const placesOf = async (machine: Machine): Promise<readonly Place[]> =>
+      withAddresses(machine, [
+        { name: machine.name, member: undefined, machine, namespace: 'own', heardFile: heardFileOf(machine) },
+        ...containers.filter(container => container.machine === machine),
+      ])
+    return (await Promise.all([...site.hosts, ...site.others].map(placesOf))).flat()
   }
   return eventually('all containers listen', WAIT_MS, findPlaces, 500)
 }
@@ -147,11 +150,14 @@ async function findContainers(host: Host): Promise<readonly Omit<Place, 'address
   })
 }
 
-/** @throws while the place does not listen yet, or cannot use an IPv6 address yet */
-async function withAddresses(place: Omit<Place, 'addresses'>): Promise<Place> {
-  const enter = place.member === undefined ? '' : `nsenter --net=${place.namespace}`
-  const text = await place.machine.sh(`test -e ${place.heardFile}; ${enter} ip -o address`)
-  const lines = text.split('\n').filter(line => line.includes('scope global'))
-  assert.doesNotMatch(lines.join('\n'), /tentative/)
-  return { ...place, addresses: lines.flatMap(line => /inet6? ([^/ ]+)/.exec(line)?.[1] ?? []) }
+/** @throws while a place of the machine does not listen yet, or cannot use an IPv6 address yet */
+async function withAddresses(machine: Machine, places: readonly Omit<Place, 'addresses'>[]): Promise<readonly Place[]> {
+  const commands = places.map(({ member, namespace, heardFile }) => {
+    const enter = member === undefined ? '' : `nsenter --net=${namespace}`
+    return `test -e ${heardFile}; ${enter} ip -o address show scope global; echo ===`
+  })
+  const text = await machine.sh(commands.join('\n'))
+  assert.doesNotMatch(text, /tentative/)
+  const parts = text.split('===')
+  return places.map((place, at) => ({ ...place, addresses: parts[at]?.match(/(?<=inet6? )[^/ ]+/g) ?? [] }))
 }
