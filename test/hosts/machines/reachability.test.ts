@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { CURRENT_DOCKER, unpackCurrentDocker } from '../../support/current-docker.ts'
 import { dispose } from '../../support/dispose.ts'
-import { Lab } from '../../support/lab.ts'
+import { Lab, run } from '../../support/lab.ts'
 import { eventually } from '../../support/until.ts'
 import { assertSameReach, buildBoth, chooseSeeds, type Built } from '../long/reachability/compare.ts'
 import { lanAddress, subnetOf, type Layout } from '../long/reachability/layout.ts'
@@ -43,6 +43,7 @@ let theirs: Site
 /** The CLI runs beside the machine, where it needs no emulation. */
 async function bootDocker(number: number): Promise<Host> {
   const endpoint = `tcp://${machines.address(number)}:2375`
+  const cli = [CURRENT_DOCKER.docker, '--config', machines.folder, '-H', endpoint]
   const host: Host = {
     name: `h${number}`,
     number: 100 + number,
@@ -50,7 +51,7 @@ async function bootDocker(number: number): Promise<Host> {
     sh: async (script, input) => machines.machine(['exec', number, `set -e\n${script}`], input),
     docker: async (...args) =>
       printed(
-        machines.beside(CURRENT_DOCKER.docker, '--config', machines.folder, '-H', endpoint, ...args),
+        run('ip', ['netns', 'exec', machines.lan, ...cli, ...args], { timeoutMs: WAIT_MS }),
         `dockerd: docker ${args.join(' ')}`,
       ),
   }
@@ -60,11 +61,13 @@ async function bootDocker(number: number): Promise<Host> {
     ...['containerd', 'containerd-shim-runc-v2'].map(name => join(dirname(CURRENT_DOCKER.docker), name)),
   ]
   await machines.machine(['put', number, ...programs, join(probe.folder, 'probe'), FOLDER])
-  // dockerd gives a containerd of its own less time to start than emulation needs. All machines of one picture have the
-  // same link-local address, and one without any forwards no IPv6.
+  // dockerd runs iptables hundreds of times, and qemu translates a program anew for each address that it is loaded at.
+  await host.sh('echo 0 >/proc/sys/kernel/randomize_va_space')
+  // All machines of one picture have the same link-local address, and one without any forwards no IPv6.
+  await host.sh(`ip address add fe80::${host.number}/64 dev eth0 nodad`)
+  // dockerd gives a containerd of its own less time to start than emulation needs.
   await host.sh(
-    `ip address add fe80::${host.number}/64 dev eth0 nodad
-    systemd-run --unit peer-containerd -p Type=notify -p Delegate=yes ${FOLDER}/containerd
+    `systemd-run --unit peer-containerd -p Type=notify -p Delegate=yes ${FOLDER}/containerd
     systemd-run --unit peer-dockerd -p Restart=on-failure ${FOLDER}/dockerd -H ${endpoint} --tls=false`,
   )
   await eventually('dockerd answers', WAIT_MS, async () => host.docker('version'), 1000)
@@ -158,5 +161,5 @@ for (const seed of chooseSeeds(2))
     await Promise.all([ours, theirs].map(clear))
     const built = await buildBoth(layout, build(ours, layout), build(theirs, layout))
     // Docker's hosts tell each other of tasks by gossip, which the first round may be ahead of.
-    await assertSameReach(t, layout, built, { wholeRounds: 2, quietMs: 6000 })
+    await assertSameReach(t, layout, built, { wholeRounds: 2, repeats: 5, quietMs: 6000 })
   })

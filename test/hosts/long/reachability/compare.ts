@@ -14,12 +14,13 @@ export interface Built {
 }
 
 export interface Patience {
-  /** Rounds of all probes. Later ones repeat only those that differ. */
+  /** Rounds of all probes. */
   readonly wholeRounds: number
+  /** Further rounds of those that differ. */
+  readonly repeats: number
   readonly quietMs: number
 }
 
-const REPEATS = 2
 /** Of open and of closed probes, for each seed. */
 const PROBES_LEAST = 100
 const SHOWN_MAX = 400
@@ -68,7 +69,7 @@ export async function assertSameReach(
   t: TestContext,
   layout: Layout,
   [ours, theirs]: readonly [Built, Built],
-  { wholeRounds, quietMs }: Patience,
+  { wholeRounds, repeats, quietMs }: Patience,
 ): Promise<void> {
   // An address that only one engine has is closed in the other.
   const probes = new Map([...theirs.probes, ...ours.probes].map(probe => [keyOf(probe), probe]))
@@ -80,7 +81,7 @@ export async function assertSameReach(
   const findFaults = (): readonly Difference[] =>
     findDifferences().filter(difference => !INTENDED.some(row => row.matches(difference)))
 
-  for (let round = 0; round < wholeRounds + REPEATS; round++) {
+  for (let round = 0; round < wholeRounds + repeats; round++) {
     const keys = new Set(round < wholeRounds ? probes.keys() : findFaults().map(fault => keyOf(fault.probe)))
     if (keys.size === 0) break
     await Promise.all([shoal, docker].map(async survey => survey.probe(keys, round, quietMs)))

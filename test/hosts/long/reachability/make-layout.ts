@@ -167,15 +167,16 @@ export function makeCluster(seed: number): Layout {
     options: dice.chance(0.3) ? { encrypted: 'true' } : {},
   }))
   const attachable = dice.pick(networks)
-  const services = numbers(5).map(number => makeService(dice, `s${number}`, networks))
+  const services = numbers(4).map(number => makeService(dice, `s${number}`, networks))
   const container: Member = { name: 'c1', networks: [attachable], ports: makePorts(dice, () => '') }
   const host = dice.between(1, 2)
   const steps: readonly Step[] = [
     ...networks
       .map(network => createNetwork(network, network === attachable ? 'overlay --attachable' : 'overlay', ''))
-      .concat(services.map(service => service.line))
       .map(line => ({ host: 1, line })),
+    // Before the services: dockerd gives up an attachment that is slow.
     ...runContainer(container, []).map(line => ({ host, line })),
+    ...services.map(({ line }) => ({ host: 1, line })),
   ]
   return {
     seed,

@@ -131,7 +131,7 @@ export async function buildLayout(site: Site, layout: Layout): Promise<readonly 
       ])
     return (await Promise.all([...site.hosts, ...site.others].map(placesOf))).flat()
   }
-  return eventually('all containers listen', WAIT_MS, findPlaces, 500)
+  return eventually('all containers listen', WAIT_MS, findPlaces, 1000)
 }
 
 async function findContainers(host: Host): Promise<readonly Omit<Place, 'addresses'>[]> {
