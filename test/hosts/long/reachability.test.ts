@@ -12,7 +12,15 @@ import { assertSameReach, buildBoth, chooseSeeds, type Built } from './reachabil
 import { lanAddress, subnetOf, type Layout } from './reachability/layout.ts'
 import { makeBridges, NEIGHBOUR, SECOND } from './reachability/make-layout.ts'
 import { listProbes } from './reachability/prober.ts'
-import { BRIDGE, buildLayout, buildProbe, importImage, labHost, labMachine, prepareMachines } from './reachability/site.ts'
+import {
+  BRIDGE,
+  buildLayout,
+  buildProbe,
+  importImage,
+  labHost,
+  labMachine,
+  prepareMachines,
+} from './reachability/site.ts'
 
 const NAME = 'shoallongreach'
 const probe = await buildProbe()

@@ -1,4 +1,4 @@
-import { PORTS, type Layout } from './layout.ts'
+import { PORTS, type Family, type Layout } from './layout.ts'
 import { ACCEPT_RULE } from './make-layout.ts'
 import type { Outcome, Probe } from './prober.ts'
 
@@ -15,7 +15,13 @@ interface Intended {
   matches(difference: Difference): boolean
 }
 
-const linesOf = ({ savedRules, steps }: Layout): readonly string[] => [...savedRules, ...steps.map(step => step.line)]
+function userRules({ savedRules, steps }: Layout, family: Family): readonly string[] {
+  const start = `${family === 4 ? 'iptables' : 'ip6tables'} -I DOCKER-USER `
+  const lines = [...savedRules, ...steps.map(step => step.line)]
+  return lines.filter(line => line.startsWith(start)).map(line => line.slice(start.length))
+}
+
+const isRefusal = (rule: string, match: string): boolean => [`${match} -j DROP`, `${match} -j REJECT`].includes(rule)
 
 export const INTENDED: readonly Intended[] = [
   {
@@ -25,7 +31,26 @@ export const INTENDED: readonly Intended[] = [
       from.name === 'neighbour' &&
       protocol === 'tcp' &&
       port === PORTS[2] &&
-      linesOf(layout).includes(`${family === 4 ? 'iptables' : 'ip6tables'} -I DOCKER-USER ${ACCEPT_RULE}`),
+      userRules(layout, family).includes(ACCEPT_RULE),
+  },
+  {
+    reason:
+      "DOCKER-USER also filters a container's calls of published ports. Docker's proxy takes them past the chain.",
+    matches: ({ layout, probe: { from, to, family, port }, shoal }) =>
+      shoal === undefined &&
+      from.member !== undefined &&
+      to.owner === 'h1' &&
+      layout.members.some(({ networks, ports }) =>
+        ports.some(
+          ({ published, protocol, target }) =>
+            published === port &&
+            userRules(layout, family).some(
+              rule =>
+                isRefusal(rule, `-p ${protocol} --dport ${target}`) ||
+                networks.some(({ name }) => isRefusal(rule, `-o br-${name} -p ${protocol}`)),
+            ),
+        ),
+      ),
   },
   {
     reason: 'Ports of the routing mesh answer over IPv6 too, where those of Docker hang (D-941).',

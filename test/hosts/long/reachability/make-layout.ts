@@ -90,14 +90,17 @@ function makeBridge(dice: Dice, number: number): Network {
   return { name: `n${number}`, number, hasIpv6, isInternal, options }
 }
 
-function makePorts(dice: Dice, chooseOn: () => string): readonly Port[] {
-  return dice.several(0, 2, () => ({
+function makePort(dice: Dice, chooseOn: () => string): Port {
+  return {
     protocol: dice.pick(['tcp', 'udp'] as const),
     published: FIRST_PUBLISHED + dice.serial(),
     target: dice.pick(PORTS.slice(0, -1)),
     on: chooseOn(),
-  }))
+  }
 }
+
+const makePorts = (dice: Dice, chooseOn: () => string): readonly Port[] =>
+  dice.several(0, 2, () => makePort(dice, chooseOn))
 
 function createNetwork(network: Network, driver: string, optionPrefix: string): string {
   return words(
@@ -167,7 +170,7 @@ export function makeCluster(seed: number): Layout {
     options: dice.chance(0.3) ? { encrypted: 'true' } : {},
   }))
   const attachable = dice.pick(networks)
-  const services = numbers(4).map(number => makeService(dice, `s${number}`, networks))
+  const services = numbers(4).map(number => makeService(dice, number, networks))
   const container: Member = { name: 'c1', networks: [attachable], ports: makePorts(dice, () => '') }
   const host = dice.between(1, 2)
   const steps: readonly Step[] = [
@@ -189,18 +192,24 @@ export function makeCluster(seed: number): Layout {
   }
 }
 
+/** The first two have a port on the mesh, and all take turns on the hosts: each layout has traffic between hosts. */
 function makeService(
   dice: Dice,
-  name: string,
+  number: number,
   overlays: readonly Network[],
 ): { readonly member: Member; readonly line: string; readonly taskCount: number } {
   const networks = [...new Set(dice.several(dice.chance(0.15) ? 0 : 1, 2, () => dice.pick(overlays)))]
-  const hasVip = dice.chance(0.75)
-  const ports = makePorts(dice, () => (hasVip && dice.chance(0.75) ? 'ingress' : 'host'))
+  const name = `s${number}`
+  const isOnMesh = number <= 2
+  const hasVip = isOnMesh || dice.chance(0.5)
+  const ports = [
+    ...(isOnMesh ? [makePort(dice, () => 'ingress')] : []),
+    ...makePorts(dice, () => (hasVip && dice.chance(0.5) ? 'ingress' : 'host')),
+  ]
   const isGlobal = dice.chance(0.4)
   const line = words(
     `docker service create -d --no-resolve-image --name ${name} --endpoint-mode ${hasVip ? 'vip' : 'dnsrr'}`,
-    isGlobal ? '--mode global' : `--constraint node.labels.host==${dice.between(1, 2)}`,
+    isGlobal ? '--mode global' : `--constraint node.labels.host==${1 + (number % 2)}`,
     networks.map(network => `--network ${network.name}`),
     ports.map(port => `-p mode=${port.on},published=${port.published},target=${port.target},protocol=${port.protocol}`),
     program(name),

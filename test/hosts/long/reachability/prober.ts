@@ -75,6 +75,8 @@ export function listProbes(layout: Layout, places: readonly Place[], vips: reado
 /** Some addresses mean something else on each machine. The outside has a route to the first host's gateway bridge. */
 function isMeant(from: Place, to: Place, { network }: Target): boolean {
   if (network === 'loopback') return from === to
+  // Such a call never leaves the container.
+  if (from === to && from.member !== undefined) return false
   if (network !== 'gateway-bridge') return true
   return 'docker' in from.machine ? from.machine === to.machine : to.machine.name === 'h1'
 }
