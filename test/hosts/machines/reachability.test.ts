@@ -139,17 +139,18 @@ async function build(site: Site, layout: Layout): Promise<Built> {
 
 /** Removes what an earlier seed has made, and waits until the hosts have. */
 async function clear(site: Site): Promise<void> {
-  const remove = async (host: Host, list: string, command: string): Promise<string> => {
+  const remove = async (host: Host, list: string, command: string): Promise<void> => {
     const ids = await host.docker(...list.split(' '))
     if (ids !== '') await host.docker(...command.split(' '), ...ids.split('\n'))
-    return ids
   }
   await remove(hostOf(site, 1), 'service ls -q', 'service rm')
   for (const host of site.hosts) await remove(host, 'ps -aq -f name=^c1$', 'rm -f')
+  const overlaysOf = async (host: Host): Promise<readonly string[]> =>
+    (await host.docker('network', 'ls', '--format', '{{.Name}}')).match(/^n\d$/gm) ?? []
   const isClear = async (): Promise<true> => {
     for (const host of site.hosts) assert.equal(await host.docker('ps', '-q'), '')
-    assert.equal(await remove(hostOf(site, 1), 'network ls -q -f driver=overlay -f name=^n[0-9]', 'network rm'), '')
-    for (const host of site.hosts) assert.doesNotMatch(await host.docker('network', 'ls'), / n\d /)
+    for (const name of await overlaysOf(hostOf(site, 1))) await hostOf(site, 1).docker('network', 'rm', name)
+    for (const host of site.hosts) assert.deepEqual(await overlaysOf(host), [])
     return true
   }
   await eventually('the earlier layout is gone', WAIT_MS, isClear, 1000)
