@@ -23,7 +23,38 @@ function userRules({ savedRules, steps }: Layout, family: Family): readonly stri
 
 const isRefusal = (rule: string, match: string): boolean => [`${match} -j DROP`, `${match} -j REJECT`].includes(rule)
 
+/** The caller is on a bridge that has a way out, and no masquerade. */
+function isUnmasqueraded({ layout, probe }: Difference): boolean {
+  const caller = layout.members.find(member => member.name === probe.from.member)
+  return caller?.networks.some(each => !each.isInternal && each.options['enable_ip_masquerade'] === 'false') ?? false
+}
+
 export const INTENDED: readonly Intended[] = [
+  {
+    reason: 'Containers without masquerade reach published ports like all others. Docker takes that for two bridges.',
+    matches: difference =>
+      isUnmasqueraded(difference) &&
+      difference.probe.to.owner === 'h1' &&
+      difference.docker === undefined &&
+      difference.layout.members.some(({ ports }) =>
+        ports.some(({ published, on }) => published === difference.probe.port && !['127.0.0.1', '[::1]'].includes(on)),
+      ),
+  },
+  {
+    // Datagrams show that the call itself is let through by both.
+    reason: 'Containers without masquerade get their answers. Docker drops all packets for them from other links.',
+    matches: difference => {
+      const { layout, probe, shoal, docker } = difference
+      const network = layout.networks.find(each => each.name === probe.to.network)
+      const isRouted = network?.options[`gateway_mode_ipv${probe.family}`] === 'routed' && !network.isInternal
+      return (
+        isUnmasqueraded(difference) &&
+        (probe.to.owner === 'neighbour' || isRouted) &&
+        shoal?.isAnswered === true &&
+        (probe.protocol !== 'udp' || docker?.by === shoal.by)
+      )
+    },
+  },
   {
     reason: 'An ACCEPT in DOCKER-USER opens nothing: the tables of Shoal decide about the packet too.',
     matches: ({ layout, probe: { from, family, protocol, port }, shoal }) =>
