@@ -37,6 +37,8 @@ export class AttachmentController implements Controller {
       checkNetworks(this.#task, this.#around.networks)
     } catch (error) {
       if (!isRetryable(error)) this.#around.attachments.refused(this.#task.id, error)
+      // A container that has given up needs no network, and its task would keep the network from being removed.
+      else if (!this.#around.attachments.isWanted(this.#task.id, this.#containerId)) return
       throw error
     }
   }

@@ -134,16 +134,16 @@ function hostConfig(
   }
 }
 
-/** The container publishes the ports in host mode itself, so it gets the service's labels that restrict those. */
+/** The container publishes the ports in host mode itself, so it gets only the labels that restrict those. */
 function ownLabels(
   { endpoint, serviceAnnotations }: Task,
   { labels }: ContainerSpec,
 ): Readonly<Record<string, string>> {
   const ports = (endpoint?.ports ?? []).flatMap(port => (port.publishMode === 'host' ? port.publishedPort : []))
-  const misplaced = portSourceLabels(labels)
+  const restricting = portSourceLabels({ ...labels, ...serviceAnnotations?.labels })
   return {
-    ...Object.fromEntries(Object.entries(labels).filter(([name]) => !(name in misplaced))),
-    ...labelsForPorts(serviceAnnotations?.labels, ports),
+    ...Object.fromEntries(Object.entries(labels).filter(([name]) => !(name in restricting))),
+    ...labelsForPorts(restricting, ports),
   }
 }
 

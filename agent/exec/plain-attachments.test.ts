@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { make } from '../../src/api/codec/codec.ts'
 import { RESOURCE_ALLOCATOR_RPC } from '../../src/api/codec/methods.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
 import { MemoryLogger } from '../../src/platform/log/memory-logger.ts'
+import { AttachmentController, type AttachmentSurroundings } from './attachment-controller.ts'
+import type { NetworkProgrammer } from './network-programmer.ts'
 import { PlainAttachments, type ManagerCalls } from './plain-attachments.ts'
 
 const REQUEST = { networkRef: 'ov', containerId: 'c1', address: '', names: ['one'] }
@@ -42,6 +45,18 @@ test('an attachment task that does not arrive in time is an error, and is ended 
   await refused
   attachments.started('t1')
   await attachments.untilReleased(T1, async () => false, never)
+})
+
+test('an attachment task stops waiting for its network when its container has given up', async () => {
+  const { attachments, clock } = setUp()
+  const networks = { isReady: () => false, failureOf: () => undefined } as unknown as NetworkProgrammer
+  const task = make('Task', { id: 't1', spec: { attachment: { containerId: 'c1' } }, networks: [{ networkId: 'n1' }] })
+  const controller = new AttachmentController(task, { networks, attachments } as AttachmentSurroundings)
+  const refused = assert.rejects(attachments.acquire(REQUEST), { code: 'attachment-timeout' })
+  await assert.rejects(controller.prepare(), { code: 'dependency-missing' })
+  await clock.advance(20_000)
+  await refused
+  await controller.prepare()
 })
 
 test('a container fails at once with the reason why this host cannot create the network', async () => {

@@ -136,6 +136,11 @@ export class PlainAttachments implements OverlayAttachments {
     return this.#holdOf(taskId) !== undefined
   }
 
+  /** Whether the container has the attachment, or waits for it. The task may arrive before the manager's answer. */
+  isWanted(taskId: string, containerId: string): boolean {
+    return [...this.#holds].some(hold => hold.containerId === containerId && [taskId, ''].includes(hold.taskId))
+  }
+
   /** The attachment task was removed. */
   ended(taskId: string): void {
     this.#started.delete(taskId)

@@ -23,7 +23,8 @@ export interface Nft {
 export interface NftObject {
   /** The first object of each list, with the library's version. */
   readonly metainfo?: { readonly version: string }
-  readonly table?: { readonly family: string; readonly name: string }
+  /** The kernel gives each new table another handle. */
+  readonly table?: { readonly family: string; readonly name: string; readonly handle?: number }
   readonly chain?: NftChain
   readonly rule?: NftRule
 }

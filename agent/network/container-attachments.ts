@@ -1,10 +1,11 @@
 import type { EndpointSettings } from '../../src/api/engine/engine-json.ts'
+import { refusePortSources } from '../../src/api/engine/port-sources.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { UserNamespace } from '../kernel/netns.ts'
 import type { NetworkKernel } from '../kernel/network-kernel.ts'
 import type { AttachableNetwork } from './attachable-network.ts'
-import { linkedPorts } from './bridge/container-links.ts'
+import { linkedPorts, linksOf } from './bridge/container-links.ts'
 import type { HostFirewall } from './bridge/host-firewall.ts'
 import { checkPorts, type PortPublisher } from './bridge/port-publisher.ts'
 import type { ContainerSandbox, NetworkedContainer } from './container-networks.ts'
@@ -93,6 +94,20 @@ export class ContainerAttachments implements AsyncDisposable {
     return (this.#parts.sandboxes.get(containerId)?.endpoints ?? []).filter(endpoint => !endpoint.isHidden)
   }
 
+  /** Ids of the running containers that have a link to this one. */
+  linkedTo(containerId: string): readonly string[] {
+    const all = this.#parts.sandboxes.all()
+    return all
+      .filter(({ container }) => linksOf(container, all).some(({ target }) => target.id === containerId))
+      .map(({ container }) => container.id)
+  }
+
+  /** The present settings of a running container; undefined without a namespace of its own. */
+  settingsOf(containerId: string): ContainerSandbox | undefined {
+    const record = this.#parts.sandboxes.get(containerId)
+    return record === undefined ? undefined : this.#settings.ofSandbox(record)
+  }
+
   state(containerId: string): ContainerState | undefined {
     const record = this.#parts.sandboxes.get(containerId)
     if (record === undefined) return undefined
@@ -138,8 +153,12 @@ export class ContainerAttachments implements AsyncDisposable {
 
   /** @throws `no-such-network` (not-found), `invalid-network-mode`, `invalid-port` */
   validate(container: NetworkedContainer): void {
+    const { portLabels = {}, mode } = container
+    if (!isPlain(container) && mode !== 'none') refusePortSources(portLabels, `the network ${mode}`)
     checkPorts(container)
-    if (isPlain(container)) this.#joinings(container)
+    const direct = isPlain(container) ? this.#joinings(container).find(isDirect) : undefined
+    if (direct !== undefined)
+      refusePortSources(portLabels, `the ${direct.network.driver} network ${direct.network.name}`)
   }
 
   async attach(container: NetworkedContainer, userns?: UserNamespace): Promise<ContainerSandbox> {
@@ -235,7 +254,7 @@ export class ContainerAttachments implements AsyncDisposable {
         `container ${container.name} has no network namespace of its own`,
       )
     return await this.#changed(
-      await this.#parts.sandboxes.afterLeave({ ...record, container }, this.#networksOf(record)),
+      await this.#parts.sandboxes.followWayOut({ ...record, container }, this.#networksOf(record)),
       networkId,
     )
   }
@@ -361,4 +380,9 @@ export class ContainerAttachments implements AsyncDisposable {
 
 function isPlain(container: NetworkedContainer): boolean {
   return container.mode !== 'host' && container.mode !== 'none' && !container.mode.startsWith('container:')
+}
+
+/** Whether the container gets an address on a link of the host. */
+function isDirect({ network }: Joining): boolean {
+  return network.driver === 'macvlan' || network.driver === 'ipvlan'
 }

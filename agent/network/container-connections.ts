@@ -51,6 +51,15 @@ export class ContainerConnections {
     await this.#byContainer.run(id, () => this.#disconnectNow(network, id, force))
   }
 
+  /** Writes a running container's hosts file again, after a container that it links to has got a new address. */
+  async renewLinks(containerId: string): Promise<void> {
+    await this.#byContainer.run(containerId, async () => {
+      const { container } = await this.#parts.containers().find(containerId)
+      const sandbox = this.#parts.attachments.settingsOf(containerId)
+      await this.#parts.containers().endpointsChanged(containerId, container, sandbox)
+    })
+  }
+
   /**
    * Repairs a running container after a connect or disconnect that a crash interrupted. The container's record decides
    * which networks it is on; endpoints on others are removed.

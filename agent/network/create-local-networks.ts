@@ -193,6 +193,7 @@ export async function createLocalNetworks(options: LocalNetworksOptions): Promis
     firewall,
     examiner: new NetworkExaminer({ kernel, overlays, attachments, firewall, clock, random, logger, netnsFolder }),
     clock,
+    logger,
     containers: options.containers,
     emit: (action, subject) => options.onEvent?.(networkEvent(action, subject, clock.nowMs())),
     overlayAttachments: options.overlayAttachments,

@@ -3,6 +3,7 @@ import type { NetworkExamination, NetworkExaminationRequest } from '../../src/ap
 import type { HostEncryption, OverlayTable } from '../../src/api/engine/overlay.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
+import type { Logger } from '../../src/base/logger.ts'
 import { Mutex } from '../../src/base/mutex.ts'
 import type { UserNamespace } from '../kernel/netns.ts'
 import { AttachableEndpoints, modeNetwork, networkRefs } from './overlay/attachable-endpoints.ts'
@@ -41,6 +42,7 @@ export interface LocalNetworksParts {
   readonly firewall: HostFirewall
   readonly examiner: NetworkExaminer
   readonly clock: Clock
+  readonly logger: Logger
   readonly containers: () => ConnectableContainers
   readonly emit: EmitNetworkEvent
   readonly overlayAttachments: OverlayAttachments | undefined
@@ -218,6 +220,11 @@ export class LocalNetworks implements Networks, ContainerNetworks, AsyncDisposab
     for (const { networkId, networkName, driver } of this.#parts.attachments.endpoints(container.id)) {
       this.#parts.emit('connect', { id: networkId, name: networkName, type: driver, container: container.id })
     }
+    // Not awaited: such a container may be busy with a stop, or wait for this one.
+    for (const id of this.#parts.attachments.linkedTo(container.id))
+      this.#connections.renewLinks(id).catch((err: unknown) => {
+        this.#parts.logger.warn('failed to update the hosts file of a linked container', { container: id, err })
+      })
     return sandbox
   }
 

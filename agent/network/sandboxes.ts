@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import type { EndpointSettings } from '../../src/api/engine/engine-json.ts'
 import { hasCode, ShoalError } from '../../src/base/errors.ts'
 import { createHexId } from '../../src/base/ids.ts'
+import { familyOf } from '../../src/base/ip-address.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Random } from '../../src/base/random.ts'
 import type { UserNamespace } from '../kernel/netns.ts'
@@ -155,12 +156,13 @@ export class Sandboxes {
     try {
       this.#save(joined)
       joining.network.plug(record.netnsPath, endpoint)
-      this.#routeOut(joined)
-      return joined.ports.length > 0 ? joined : await this.#publish(joined, networks)
+      return await this.followWayOut(joined, networks)
     } catch (error) {
+      const left = { ...record, ports: this.#records.get(record.container.id)?.ports ?? [] }
       await joining.network.unplug(record.netnsPath, endpoint)
       joining.network.addresses.release(endpoint)
-      this.#save(record)
+      this.#save(left)
+      if (left.ports.length < record.ports.length) await this.followWayOut(left, networks, record.ports)
       throw error
     }
   }
@@ -195,13 +197,24 @@ export class Sandboxes {
       throw error
     }
     network.addresses.release(endpoint)
-    return await this.afterLeave(left, networks)
+    return await this.followWayOut(left, networks, record.ports)
   }
 
-  /** Moves the default route and the published ports to the remaining networks. */
-  async afterLeave(record: SandboxRecord, networks: readonly AttachableNetwork[]): Promise<SandboxRecord> {
+  /**
+   * Moves the default route and the published ports to the network that now leads out, as Docker does.
+   * @param earlier ports whose numbers to keep
+   */
+  async followWayOut(
+    record: SandboxRecord,
+    networks: readonly AttachableNetwork[],
+    earlier = record.ports,
+  ): Promise<SandboxRecord> {
     this.#routeOut(record)
-    return record.ports.length > 0 ? record : await this.#publish(record, networks)
+    if (record.ports.length > 0 && record.ports.length === earlier.length && arePortsOnWayOut(record)) return record
+    await this.#publisher.unpublish(record.ports)
+    const closed = { ...record, ports: [] }
+    this.#save(closed)
+    return await this.#publish(closed, networks, earlier)
   }
 
   /**
@@ -326,9 +339,12 @@ export class Sandboxes {
     this.#kernel.links.apply(record.netnsPath, [...defaultRoute(out4, 4), ...defaultRoute(out6, 6)])
   }
 
-  async #publish(record: SandboxRecord, networks: readonly AttachableNetwork[]): Promise<SandboxRecord> {
-    const bridged = record.endpoints.filter(endpoint => endpoint.driver === 'bridge')
-    const [way4, way6] = [wayOut(bridged, 4), wayOut(bridged, 6)]
+  async #publish(
+    record: SandboxRecord,
+    networks: readonly AttachableNetwork[],
+    earlier: readonly PublishedPort[] = [],
+  ): Promise<SandboxRecord> {
+    const [way4, way6] = bridgesOut(record)
     const way = way4 ?? way6
     let published = record
     if (way !== undefined) {
@@ -338,6 +354,7 @@ export class Sandboxes {
         address6: way6?.address6 ?? '',
         defaultHostIp: network?.defaultHostIp ?? '0.0.0.0',
         endpointId: way.id,
+        earlier,
         isRouted4: isRouted(networks, way4, 4),
         isRouted6: isRouted(networks, way6, 6),
       })
@@ -359,19 +376,41 @@ export class Sandboxes {
 }
 
 /**
- * Endpoint of the default route for an address family: the one with the highest priority, then by network name, as in
- * Docker.
+ * Endpoint of the default route for an address family: the one with the highest priority, then one that leads out for
+ * both families, then by network name, as in Docker.
  */
 export function wayOut(endpoints: readonly EndpointRecord[], family: 4 | 6): EndpointRecord | undefined {
-  const leads = (endpoint: EndpointRecord): boolean =>
-    (family === 4 ? endpoint.gateway !== '' : (endpoint.gateway6 ?? '') !== '') ||
-    (endpoint.isDirect === true && (family === 4 ? endpoint.address : (endpoint.address6 ?? '')) !== '')
+  const isDual = (endpoint: EndpointRecord): number => Number(leadsOut(endpoint, 4) && leadsOut(endpoint, 6))
   return endpoints
-    .filter(leads)
+    .filter(endpoint => leadsOut(endpoint, family))
     .sort(
       (a, b) =>
-        b.priority - a.priority || Number(a.isHidden) - Number(b.isHidden) || (a.networkName < b.networkName ? -1 : 1),
+        b.priority - a.priority ||
+        Number(a.isHidden) - Number(b.isHidden) ||
+        isDual(b) - isDual(a) ||
+        (a.networkName < b.networkName ? -1 : 1),
     )[0]
+}
+
+function leadsOut(
+  { gateway, gateway6 = '', address, address6 = '', isDirect }: EndpointRecord,
+  family: 4 | 6,
+): boolean {
+  return (family === 4 ? gateway : gateway6) !== '' || (isDirect === true && (family === 4 ? address : address6) !== '')
+}
+
+/** The endpoints that published ports lead to, for IPv4 and for IPv6. */
+function bridgesOut({ endpoints }: SandboxRecord): readonly (EndpointRecord | undefined)[] {
+  const bridged = endpoints.filter(endpoint => endpoint.driver === 'bridge')
+  return [wayOut(bridged, 4), wayOut(bridged, 6)]
+}
+
+function arePortsOnWayOut(record: SandboxRecord): boolean {
+  const [way4, way6] = bridgesOut(record)
+  return record.ports.every(({ hostIp, containerIp }) => {
+    const isIpv6 = familyOf(hostIp || containerIp) === 6 && way6 !== undefined
+    return containerIp === (isIpv6 ? way6.address6 : way4?.address)
+  })
 }
 
 function defaultRoute(endpoint: EndpointRecord | undefined, family: 4 | 6): readonly LinkOperation[] {

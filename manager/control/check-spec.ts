@@ -2,7 +2,7 @@ import { supports, versionNeeded, withVersions, type Ability } from '../../src/a
 import { EARLY_NAMES_LABEL } from '../../src/api/swarm/early-names.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { Service } from '../../src/api/swarm/objects.ts'
-import { portSourceLabels } from '../../src/api/engine/port-sources.ts'
+import { portLabelsOf } from '../../src/api/swarm/port-labels.ts'
 import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
 import { imagePolicyOf } from '../../src/api/swarm/image-policy.ts'
 import { updateLabelNames } from '../../src/api/swarm/update-labels.ts'
@@ -44,10 +44,10 @@ export function checkSpec(
 
 /** Refuses new labels that an older node would ignore: a manager once it leads, a worker on its own host. */
 function checkLabelVersions(view: StoreView, spec: ServiceSpec, before: ServiceSpec | undefined): void {
-  const [labels, known] = [spec.annotations?.labels ?? {}, before?.annotations?.labels ?? {}]
+  const [labels, known] = [spec.annotations?.labels ?? {}, { ...before?.annotations?.labels, ...portLabelsOf(before) }]
   const needs: readonly (readonly [names: readonly string[], ability: Ability, of: 'managers' | 'nodes'])[] = [
     [updateLabelNames(labels), 'update-labels', 'managers'],
-    [Object.keys(portSourceLabels(labels)), 'closed-ports', 'nodes'],
+    [Object.keys(portLabelsOf(spec)), 'closed-ports', 'nodes'],
     [EARLY_NAMES_LABEL in labels ? [EARLY_NAMES_LABEL] : [], 'early-names', 'nodes'],
   ]
   for (const [names, ability, of] of needs) {

@@ -1,4 +1,5 @@
 import { make } from '../../src/api/codec/codec.ts'
+import { MTU_OPTION } from '../../src/api/swarm/defaults.ts'
 import type { Network } from '../../src/api/swarm/objects.ts'
 import type { NetworkSpec, ServiceSpec } from '../../src/api/swarm/specs.ts'
 import { isAtMost, isTaskLive } from '../../src/api/swarm/task-state.ts'
@@ -17,6 +18,10 @@ import {
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { checkEncryption, withEncryption } from './encrypt-network.ts'
 import { findObject } from '../store/find-object.ts'
+
+/** What Linux accepts for an interface. */
+const MTU_MIN = 68
+const MTU_MAX = 65_535
 
 const PREDEFINED = /^(bridge|host|none|null|default)$/
 /** Drivers whose networks each host creates by itself, for the tasks that it runs (D-925). */
@@ -96,11 +101,18 @@ function validateShape(spec: NetworkSpec): void {
     throw notSupported(
       `overlay networks have no configuration on hosts; leave --config-from out, or use ${DRIVERS_OF_HOSTS.join(', ')}`,
     )
+  validateMtu(spec.driver?.options[MTU_OPTION])
   if (spec.ingress && spec.attachable) throw invalidSpec('ingress network cannot be attachable')
   if (spec.ipv4Disabled === true && !spec.ipv6Enabled) throw invalidSpec('IPv4 or IPv6 must be enabled')
   for (const family of [4, 6] as const)
     if ((spec.ipam?.configs ?? []).filter(config => familyOf(config.subnet) === family).length > 1)
       throw notSupported(`an overlay network has one subnet of each family; give one --subnet of IPv${family}`)
+}
+
+function validateMtu(text = '0'): void {
+  const mtu = /^\d+$/.test(text) ? Number(text) : -1
+  if (mtu !== 0 && (mtu < MTU_MIN || mtu > MTU_MAX))
+    throw invalidSpec(`option ${MTU_OPTION}: "${text}" is not a number from ${MTU_MIN} to ${MTU_MAX}`)
 }
 
 /** Refuses settings that only one host can know: the cluster does not store them. */

@@ -1,6 +1,6 @@
 import { encode } from '../../src/api/codec/codec.ts'
 import { missingLogDriver } from '../../src/api/engine/log-drivers.ts'
-import { checkPortSources, portSourceLabels } from '../../src/api/engine/port-sources.ts'
+import { checkPortSources, refusePortSources } from '../../src/api/engine/port-sources.ts'
 import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { readAffinityLabel } from '../../src/api/swarm/affinity.ts'
@@ -9,7 +9,7 @@ import { readEarlyNamesLabel } from '../../src/api/swarm/early-names.ts'
 import { readImagePolicy } from '../../src/api/swarm/image-policy.ts'
 import { readReachesLabel } from '../../src/api/swarm/isolation.ts'
 import { orReason } from '../../src/api/swarm/label-values.ts'
-import { misplacedLabels, misplacedText } from '../../src/api/swarm/misplaced-labels.ts'
+import { portLabelsOf } from '../../src/api/swarm/port-labels.ts'
 import { readUpdateLabels } from '../../src/api/swarm/update-labels.ts'
 import { volumeLabelProblems } from '../../src/api/swarm/volume/check-volumes.ts'
 import { tryAutoscaleLabels } from '../autoscale/autoscale-labels.ts'
@@ -62,7 +62,7 @@ function impossible(spec: ServiceSpec): readonly string[] {
     affinity,
     reaches,
     dependsOn,
-    orReason(() => checkPortLabels(spec)),
+    orReason(() => checkPortLabels(spec, isOnHost)),
     orReason(() => readEarlyNamesLabel(spec.annotations?.labels)),
     orReason(() => readUpdateLabels(spec.annotations?.labels ?? {})),
     orReason(() => windowOpensMs(readImagePolicy(spec)?.window, 0)),
@@ -71,10 +71,8 @@ function impossible(spec: ServiceSpec): readonly string[] {
   return reasons
 }
 
-/** A label on the containers would leave the ports of the routing mesh open, which nobody would notice. */
-function checkPortLabels(spec: ServiceSpec): void {
-  const onContainers = portSourceLabels(spec.task?.container?.labels)
-  const misplaced = misplacedLabels(spec).find(name => name in onContainers)
-  if (misplaced !== undefined) throw invalidSpec(misplacedText(misplaced))
-  checkPortSources(spec.annotations?.labels ?? {}, spec.endpoint?.ports.map(port => port.publishedPort) ?? [])
+function checkPortLabels(spec: ServiceSpec, isOnHost: boolean): void {
+  const labels = portLabelsOf(spec)
+  if (isOnHost || spec.task?.container?.host?.networkMode === 'host') refusePortSources(labels, 'the host network')
+  checkPortSources(labels, spec.endpoint?.ports.map(port => port.publishedPort) ?? [])
 }

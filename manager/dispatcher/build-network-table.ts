@@ -3,6 +3,7 @@ import type { Cluster, Network, NetworkAttachment, Node, Service, Task } from '.
 import { readAffinityLabel } from '../../src/api/swarm/affinity.ts'
 import { checksResponses } from '../../src/api/swarm/checked-update.ts'
 import { closesPorts } from '../../src/api/swarm/closed-ports.ts'
+import { MTU_OPTION } from '../../src/api/swarm/defaults.ts'
 import { readEarlyNamesLabel } from '../../src/api/swarm/early-names.ts'
 import { hasHttpIngress, isIngressNode, proxySettings } from '../../src/api/swarm/http/ingress-settings.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
@@ -10,6 +11,7 @@ import { hostIpsOf } from '../../src/api/swarm/host/host-ips.ts'
 import { orReason } from '../../src/api/swarm/label-values.ts'
 import { isOneOff, originOf } from '../../src/api/swarm/one-off.ts'
 import { portSources } from '../../src/api/engine/port-sources.ts'
+import { portLabelsOf } from '../../src/api/swarm/port-labels.ts'
 import { hostnameOf } from '../../src/api/swarm/task-context.ts'
 import { isTaskDesired, isTaskLive, isTaskServing } from '../../src/api/swarm/task-state.ts'
 import { withoutMask } from '../../src/base/ip-address.ts'
@@ -22,7 +24,6 @@ import { withReach } from './service-reach.ts'
 export type NetworkObjects = Pick<StoreView, 'version' | 'get' | 'list' | 'cluster'>
 
 const VXLAN_PORT_DEFAULT = 4789
-const MTU_OPTION = 'com.docker.network.driver.mtu'
 const SHORT_ID_LENGTH = 12
 
 /** The part of a network's table that is the same for all nodes. */
@@ -260,8 +261,9 @@ function ingressHostIps({ spec, endpoint }: Service): NetworkService['hostIps'] 
 
 /** A label that is not valid can only stem from an earlier version. It closes the port. */
 function ingressSources(service: Service): Pick<NetworkService, 'portSources'> {
+  const labels = portLabelsOf(service.spec)
   const entries = ingressPorts(service).flatMap(({ publishedPort }) => {
-    const sources = orReason(() => portSources(service.spec?.annotations?.labels ?? {}, publishedPort))
+    const sources = orReason(() => portSources(labels, publishedPort))
     return sources === undefined ? [] : [[publishedPort, typeof sources === 'string' ? '' : sources.join(',')] as const]
   })
   return entries.length === 0 ? {} : { portSources: { byPort: Object.fromEntries(entries) } }

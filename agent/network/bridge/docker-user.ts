@@ -52,9 +52,9 @@ export class DockerUserChain {
     const failures: string[] = []
     for (const family of this.#families) {
       try {
-        rules.push(...(await this.#rulesOf(family, USER_CHAIN, chains)).filter(rule => !isEmptyRule(rule)))
-        if (!(await this.#rulesOf(family, 'FORWARD', chains)).some(isJump))
-          await this.#kernel.nft.run(undefined, jumpCommands(family))
+        const all = await this.#rulesOf(family, chains)
+        rules.push(...all.filter(rule => rule.chain === USER_CHAIN && !isEmptyRule(rule)))
+        if (!all.some(isJump)) await this.#kernel.nft.run(undefined, jumpCommands(family))
       } catch (error) {
         failures.push(messageOf(error))
       }
@@ -70,16 +70,16 @@ export class DockerUserChain {
       const isOurs = ({ name, policy }: NftChain): boolean =>
         ['FORWARD', USER_CHAIN].includes(name) && policy !== 'drop'
       if (all.length !== 2 || !all.every(isOurs)) continue
-      const table = await this.#kernel.nft.list(undefined, `list table ${tableOf(family)}\n`)
-      if (table.every(({ rule }) => rule === undefined || isJump(rule)))
+      if ((await this.#rulesOf(family, chains)).every(isJump))
         await this.#kernel.nft.run(undefined, `delete table ${tableOf(family)}\n`)
     }
   }
 
-  async #rulesOf(family: Family, name: string, chains: readonly NftChain[]): Promise<readonly NftRule[]> {
-    if (!chains.some(chain => isInFilter(chain, family) && chain.name === name)) return []
-    const objects = await this.#kernel.nft.list(undefined, `list chain ${tableOf(family)} ${name}\n`)
-    return objects.flatMap(({ rule }) => (rule?.chain === name ? [rule] : []))
+  /** Lists the whole table, because libnftables 1.1.3 can crash when it lists one chain. */
+  async #rulesOf(family: Family, chains: readonly NftChain[]): Promise<readonly NftRule[]> {
+    if (!chains.some(chain => isInFilter(chain, family))) return []
+    const objects = await this.#kernel.nft.list(undefined, `list table ${tableOf(family)}\n`)
+    return objects.flatMap(({ rule }) => rule ?? [])
   }
 }
 
@@ -94,7 +94,7 @@ insert rule ${table} FORWARD counter jump ${USER_CHAIN}
 }
 
 function isJump(rule: NftRule): boolean {
-  return targetOf(rule) === USER_CHAIN
+  return rule.chain === 'FORWARD' && targetOf(rule) === USER_CHAIN
 }
 
 function isInFilter(chain: NftChain, family: Family): boolean {

@@ -98,6 +98,9 @@ table ${table} {
   set within {
     type ifname . ifname
   }
+  set apart {
+    type ifname . ifname
+  }
   set unprotected {
     type ifname
   }
@@ -188,10 +191,11 @@ ${
     iifname @internal drop
     oifname @internal drop
     oifname @bridges ct status dnat accept
-    oifname @bridges ${ip} daddr . meta l4proto . th dport @opened accept
-    iifname . oifname @trusted ${ip} daddr . meta l4proto . th dport @targets accept
     iifname @bridges ${ip} saddr . ${ip} daddr . meta l4proto . th dport @linked accept
     oifname @routed meta l4proto ${family === 4 ? 'icmp' : 'ipv6-icmp'} accept
+    iifname . oifname @apart drop
+    oifname @bridges ${ip} daddr . meta l4proto . th dport @opened accept
+    iifname . oifname @trusted iifname != @bridges ${ip} daddr . meta l4proto . th dport @targets accept
     oifname @unprotected iifname != @bridges accept
     oifname @bridges drop
 ${idleBridges === undefined ? '' : onlyForContainers(idleBridges)}  }
@@ -256,7 +260,7 @@ function bridgeElements(verb: 'add' | 'delete', bridge: BridgeSettings, families
       return (
         element('bridges', name) +
         (subnet === '' ? '' : element('own', `${name} . ${subnet}`)) +
-        (bridge.icc ? element('within', `${name} . ${name}`) : '') +
+        element(bridge.icc ? 'within' : 'apart', `${name} . ${name}`) +
         (bridge.trusted ?? []).map(link => element('trusted', `"${link}" . ${name}`)).join('') +
         (bridge.internal ? element('internal', name) : '') +
         (mode === 'nat-unprotected' ? element('unprotected', name) : '') +

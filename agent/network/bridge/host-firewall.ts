@@ -58,6 +58,8 @@ export class HostFirewall implements Disposable {
   #hasDockerSwarm = false
   /** The result of accessRules() that the kernel has. */
   #access = ''
+  /** The result of #handles() after the last write. */
+  #written = ''
   /**
    * Changes are ignored until the first replace(), which receives the complete state. Until then the rules from before
    * the restart apply.
@@ -258,7 +260,15 @@ export class HostFirewall implements Disposable {
   async #write(): Promise<void> {
     const text = this.rules()
     this.#access = accessRules(this.#all(), this.#families)
-    if (text !== '') await this.#kernel.nft.run(undefined, text)
+    if (text === '') return
+    await this.#kernel.nft.run(undefined, text)
+    this.#written = await this.#handles()
+  }
+
+  /** Identifies our tables. An old copy of them, from a saved ruleset that was loaded again, has other handles. */
+  async #handles(): Promise<string> {
+    const objects = await this.#kernel.nft.list(undefined, 'list tables\n')
+    return objects.flatMap(({ table }) => (table?.name === 'shoal' ? [table.handle] : [])).join()
   }
 
   /** Forwarding begins only when the rules that limit it are in place. */
@@ -351,8 +361,9 @@ export class HostFirewall implements Disposable {
       this.#logger.info('firewall rules can be changed again, and are written anew')
       return this.#openOthers({ isNew: true })
     }
+    const isReplaced = (await this.#handles()) !== this.#written
     for (const family of this.#families) {
-      if (await this.#isThere(family)) continue
+      if (!isReplaced && (await this.#isThere(family))) continue
       this.#logger.warn('another program has removed the rules of the networks; they are written anew')
       await this.#write()
       break

@@ -22,6 +22,8 @@ export interface PublishTarget {
   readonly isRouted4: boolean
   readonly isRouted6: boolean
   readonly endpointId: string
+  /** The container's ports on another network: automatically chosen numbers stay if they are free. */
+  readonly earlier?: readonly PublishedPort[]
 }
 
 /** One container port with the host addresses to publish it at, all with the same host port. */
@@ -73,7 +75,7 @@ export class PortPublisher {
     const ports: PublishedPort[] = []
     try {
       for (const wanted of this.#wantedPorts(container, target))
-        ports.push(...this.#takeOne(wanted, `${container.name} (${target.endpointId})`))
+        ports.push(...this.#takeOne(wanted, `${container.name} (${target.endpointId})`, target.earlier ?? []))
       const restricted = ports.map(port => withSources(port, container))
       await this.#firewall.changePorts({ add: restricted, remove: [] })
       return restricted
@@ -153,11 +155,14 @@ export class PortPublisher {
     }
   }
 
-  #takeOne(wanted: WantedPort, endpoint: string): readonly PublishedPort[] {
+  #takeOne(wanted: WantedPort, endpoint: string, earlier: readonly PublishedPort[]): readonly PublishedPort[] {
     const { protocol, containerPort, binds } = wanted
     const isDynamic = wanted.first === 0
     const span = isDynamic ? DYNAMIC_LAST - DYNAMIC_FIRST + 1 : wanted.last - wanted.first + 1
-    const start = isDynamic ? randomInt(this.#random, span) : 0
+    const kept = earlier.find(
+      port => port.protocol === protocol && port.containerPort === containerPort && port.hostPort >= DYNAMIC_FIRST,
+    )
+    const start = !isDynamic ? 0 : kept === undefined ? randomInt(this.#random, span) : kept.hostPort - DYNAMIC_FIRST
     const tries = Math.min(span, isDynamic ? DYNAMIC_TRIES : span)
     const opened = binds
       .filter(bind => bind.hostIp === '')

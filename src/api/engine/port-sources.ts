@@ -55,8 +55,18 @@ export function checkPortSources(labels: Labels, publishedPorts: readonly number
   }
 }
 
+/** For a container or service whose ports are open without being published: no rule would see their traffic. */
+export function refusePortSources(labels: Labels, network: string): void {
+  const [name] = Object.keys(portSourceLabels(labels))
+  if (name !== undefined)
+    throw badLabel(
+      `label ${name} cannot restrict ports on ${network}: use a firewall, or publish them from a bridge or overlay`,
+    )
+}
+
 function readSources(name: string, value: string): readonly string[] {
-  const sources = value.split(/[\s,]+/).filter(text => text !== '')
+  // Logs of servers show an IPv4 client as ::ffff:192.0.2.7.
+  const sources = value.split(/[\s,]+/).flatMap(text => text.replace(/^::ffff:(?=[\d.]+$)/i, '') || [])
   if (sources.length > SOURCES_MAX) throw badLabel(`label ${name}: more than ${SOURCES_MAX} addresses; join subnets`)
   const wrong = sources.length === 0 ? '' : sources.find(text => !isSource(text))
   if (wrong === undefined) return sources

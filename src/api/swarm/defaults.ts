@@ -19,6 +19,8 @@ export const IMMUTABLE_SECRETS = 'shoal.secrets.immutable'
 
 /** Cluster labels: when true, new overlays are encrypted; Unix milliseconds before which keys must be replaced. */
 export const ENCRYPTED_NETWORKS = 'shoal.networks.encrypted'
+/** Network option: the MTU of its containers. */
+export const MTU_OPTION = 'com.docker.network.driver.mtu'
 export const KEYS_RENEWED = 'shoal.networks.keys-renewed'
 
 /** Durations on the wire are nanoseconds, as in the Engine API. */

@@ -1,4 +1,5 @@
 import { flagLabel, type Labels } from './label-values.ts'
+import { invalidSpec } from './validate-annotations.ts'
 
 export const EARLY_NAMES_LABEL = 'shoal.dns.before-healthy'
 
@@ -8,5 +9,7 @@ export const EARLY_NAMES_LABEL = 'shoal.dns.before-healthy'
  * @throws ShoalError `invalid-spec` for an invalid label
  */
 export function readEarlyNamesLabel(labels: Labels | undefined): boolean {
+  const unknown = Object.keys(labels ?? {}).find(name => name.startsWith('shoal.dns') && name !== EARLY_NAMES_LABEL)
+  if (unknown !== undefined) throw invalidSpec(`label ${unknown} is unknown; did you mean ${EARLY_NAMES_LABEL}?`)
   return flagLabel(labels ?? {}, EARLY_NAMES_LABEL, false)
 }

@@ -1,8 +1,9 @@
+import { portLabelsOf } from './port-labels.ts'
 import type { ServiceSpec } from './specs.ts'
 
 /** Settings for the managers that are only among the labels of the containers, where they do nothing. */
 export function misplacedLabels(spec: ServiceSpec | undefined): readonly string[] {
-  const own = spec?.annotations?.labels ?? {}
+  const own = { ...spec?.annotations?.labels, ...portLabelsOf(spec) }
   return Object.keys(spec?.task?.container?.labels ?? {}).filter(key => key.startsWith('shoal.') && !(key in own))
 }
 

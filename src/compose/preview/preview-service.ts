@@ -1,4 +1,5 @@
 import { labelsForPorts, portSourceLabels } from '../../api/engine/port-sources.ts'
+import type { TextMap } from '../model-parts.ts'
 import type { MountModel, ServiceModel } from '../model-service.ts'
 import { withoutDataCare } from './preview-labels.ts'
 import { isConfidential, isShared, toShare } from './preview-objects.ts'
@@ -47,16 +48,16 @@ function withoutPorts(scope: PreviewScope, name: string, service: ServiceModel):
 
 /** Leaves out the labels that restrict ports which the service no longer publishes. */
 function withPortLabels(service: ServiceModel): ServiceModel {
-  const { deploy, ports = [] } = service
-  if (deploy?.labels === undefined) return service
-  const all = portSourceLabels(deploy.labels)
-  const kept = labelsForPorts(
-    all,
-    ports.map(({ published = 0 }) => published),
-  )
+  const { labels, deploy, ports = [] } = service
+  const published = ports.map(port => port.published ?? 0)
+  const cut = (all: TextMap): TextMap => ({
+    ...without(all, label => label in portSourceLabels(all)),
+    ...labelsForPorts(all, published),
+  })
   return {
     ...service,
-    deploy: { ...deploy, labels: without(deploy.labels, label => label in all && !(label in kept)) },
+    ...(labels && { labels: cut(labels) }),
+    ...(deploy?.labels && { deploy: { ...deploy, labels: cut(deploy.labels) } }),
   }
 }
 

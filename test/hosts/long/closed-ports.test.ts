@@ -104,10 +104,33 @@ test('a label that would restrict nothing is refused', { skip }, async () => {
     ['--label-add', 'shoal.ports.80.allow=10.0.0.1', /port 80 is not published/],
     ['--label-add', 'shoal.port.allow=10.0.0.1', /is unknown/],
     ['--label-add', 'shoal.ports.allow=10.0.0.0/33', /not an address or a subnet/],
-    ['--container-label-add', 'shoal.ports.allow=10.0.0.1', /put it on the service/],
+    ['--container-label-add', 'shoal.ports.81.allow=10.0.0.1', /port 81 is not published/],
+    ['--label-add', 'shoal.dns.before_healthy=true', /did you mean shoal.dns.before-healthy/],
   ] as const)
     assert.match((await lab.docker(1, 'service', 'update', '-d', flag, label, 'web')).stderr, reason)
   assert.match((await lab.docker(1, 'create', '-l', 'shoal.ports.allow=::1', 'busybox')).stderr, /no port is published/)
+  const onHostNetwork = ['--network', 'host', '-l', 'shoal.ports.allow=::1']
+  for (const command of [
+    ['create', '-p', '7000:7000'],
+    ['service', 'create', '-d', '--no-resolve-image', '-p', 'mode=host,published=7000,target=7000'],
+  ])
+    assert.match((await lab.docker(1, ...command, ...onHostNetwork, 'busybox')).stderr, /cannot restrict ports on the/)
+})
+
+test("a label of a service's containers restricts its mesh ports too, as under Compose", { skip }, async () => {
+  await net.serveOn(lab, 2, 'composed', ['-p', '8083:80', '--container-label', `shoal.ports.allow=::ffff:${OUTSIDE}`])
+  await awaitReach(outside(lab), '10.99.0.1:8083', true)
+  assert.equal(await net.reaches(onHost(lab, 3), '10.99.0.1:8083'), false)
+})
+
+test('an old copy of the rules, from a saved ruleset that is loaded again, is replaced', { skip }, async () => {
+  const saved = `${lab.folder}/nftables.conf`
+  await shell(onHost(lab, 1), `(echo flush ruleset; nft list ruleset) >${saved}`)
+  await lab.ok(1, 'service', 'update', '-d', '--label-add', 'shoal.ports.allow=10.99.0.13', 'composed')
+  await awaitReach(onHost(lab, 3), '10.99.0.1:8083', true)
+  await shell(onHost(lab, 1), `nft -f ${saved}`)
+  await awaitReach(onHost(lab, 3), '10.99.0.1:8083', true)
+  assert.equal(await net.reaches(outside(lab), '10.99.0.1:8083'), false)
 })
 
 test("a service that publishes port 22 leaves a host's SSH server alone", { skip }, async () => {

@@ -122,3 +122,11 @@ test('running tasks adapt when a node with a narrower link joins', { skip }, asy
   await transferAll(3)
   await net.shoal(lab, 'network', 'doctor')
 })
+
+test('an MTU that no interface can have is refused', { skip }, async () => {
+  for (const mtu of ['abc', '10']) {
+    const option = `com.docker.network.driver.mtu=${mtu}`
+    const { stderr } = await lab.docker(1, 'network', 'create', '-d', 'overlay', '-o', option, 'odd')
+    assert.match(stderr, /is not a number from 68 to 65535/)
+  }
+})

@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { dispose } from '../../support/dispose.ts'
 import { Lab, run } from '../../support/lab.ts'
-import { addressOn, containerOn, serveOn } from '../../support/network-lab.ts'
+import { addressOn, containerOn, serveOn, SERVER } from '../../support/network-lab.ts'
 import { eventually } from '../../support/until.ts'
 
 const skip = process.getuid?.() === 0 && existsSync('/usr/bin/etcdctl') ? false : 'needs root and etcd'
@@ -64,6 +64,13 @@ test(
     assert.equal(await reaches('sick'), false)
   },
 )
+
+test('a link follows its container to the address that a restart gives it', { skip }, async () => {
+  await lab.ok(1, 'run', '-d', '--init', '--name', 'db', 'busybox', 'sh', '-c', SERVER)
+  await lab.ok(1, 'run', '-d', '--init', '--name', 'app', '--link', 'db', 'busybox', 'sleep', '900')
+  await lab.ok(1, 'restart', 'db')
+  await eventually('db answers', WAIT_MS, async () => lab.ok(1, 'exec', 'app', 'timeout', '3', 'wget', '-qO-', 'db'))
+})
 
 test('etcd forms although its health check needs a quorum', { skip }, async () => {
   await lab.ok(

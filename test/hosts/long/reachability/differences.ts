@@ -1,4 +1,4 @@
-import { PORTS, type Family, type Layout } from './layout.ts'
+import { PORTS, type Family, type Layout, type Network } from './layout.ts'
 import { ACCEPT_RULE } from './make-layout.ts'
 import type { Outcome, Probe } from './prober.ts'
 
@@ -52,6 +52,44 @@ export const INTENDED: readonly Intended[] = [
         (probe.to.owner === 'neighbour' || isRouted) &&
         shoal?.isAnswered === true &&
         (probe.protocol !== 'udp' || docker?.by === shoal.by)
+      )
+    },
+  },
+  {
+    reason: "The daemon's relay for IPv6 answers a datagram from the address that the route to its sender prefers.",
+    matches: ({ probe: { to, family, protocol }, shoal, docker }) =>
+      to.owner === 'h1' && family === 6 && protocol === 'udp' && shoal?.isAnswered === false && shoal.by === docker?.by,
+  },
+  {
+    reason: 'A routed bridge without IPv6 has no port on the host. Docker relays one from IPv6.',
+    matches: ({ layout, probe: { to, family, port }, shoal }) =>
+      shoal === undefined &&
+      to.owner === 'h1' &&
+      family === 6 &&
+      layout.members.some(
+        ({ networks, ports }) =>
+          ports.some(({ published }) => published === port) &&
+          networks.some(({ hasIpv6, options }) => !hasIpv6 && options['gateway_mode_ipv4'] === 'routed'),
+      ),
+  },
+  {
+    reason:
+      "Shoal keeps the caller's address, where Docker hides it. So a container on two networks may answer by the " +
+      'other one, on which the answer is dropped.',
+    matches: ({ layout, probe: { from, to, port }, shoal }) => {
+      const [caller, called] = [
+        layout.members.find(({ name }) => name === from.member),
+        layout.members.find(({ name, ports }) =>
+          to.owner === 'h1' ? ports.some(({ published }) => published === port) : to.owner === `${name}@h1`,
+        ),
+      ]
+      const isShared = (network: Network): boolean =>
+        network.name !== to.network && caller?.networks.some(({ name }) => name === network.name) === true
+      return (
+        shoal?.isAnswered !== true &&
+        called !== undefined &&
+        called.networks.length > 1 &&
+        called.networks.some(isShared)
       )
     },
   },
