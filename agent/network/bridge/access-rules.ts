@@ -25,18 +25,28 @@ export function accessRules(rules: HostRules, families: readonly Family[]): stri
   return families
     .flatMap(family => {
       const table = `${ipOf(family)} shoal`
-      const chain = (name: string, all: readonly string[]): readonly string[] => [
-        `flush chain ${table} ${name}`,
-        ...[...ALWAYS, ...all].map(rule => `add rule ${table} ${name} ${rule}`),
-      ]
+      // A chain costs every packet some time, so it exists only while it has something to drop.
+      const chain = (name: string, hook: string, first: readonly string[], drops: readonly string[]): string[] => {
+        const add = `add chain ${table} ${name} { type filter hook ${hook}; }`
+        const rules = [...first, ...drops].map(rule => `add rule ${table} ${name} ${rule}`)
+        return drops.length === 0 ? [] : [add, `flush chain ${table} ${name}`, ...rules]
+      }
       const set = (name: string, elements: readonly string[]): readonly string[] => [
         `flush set ${table} ${name}`,
         ...(elements.length === 0 ? [] : [`add element ${table} ${name} ${setOf(elements)}`]),
       ]
       const cluster = clusterRules(rules.cluster, family)
       return [
-        ...chain('published_sources', [...cluster.outgoing, ...sourceRules(restrictedPorts(rules), family)]),
-        ...chain('own_sources', [...cluster.incoming, ...relayRules(rules, family)]),
+        ...chain('published_sources', 'prerouting priority -110', ALWAYS, sourceRules(restrictedPorts(rules), family)),
+        ...chain('relay_sources', 'input priority 0', ALWAYS, relayRules(rules, family)),
+        ...chain(
+          'cluster_sources',
+          'input priority 0',
+          [`${ipOf(family)} saddr @nodes accept`, ...ALWAYS],
+          cluster.incoming,
+        ),
+        `flush chain ${table} to_nodes`,
+        ...[...cluster.outgoing, 'return'].map(rule => `add rule ${table} to_nodes ${rule}`),
         ...set(
           'proxy',
           proxies.filter(address => familyOf(address) === family),
@@ -50,6 +60,14 @@ export function accessRules(rules: HostRules, families: readonly Family[]): stri
     })
     .map(command => `${command}\n`)
     .join('')
+}
+
+/** Commands that lead from one result of accessRules() to the next. */
+export function changeAccessRules(from: string, to: string): string {
+  if (from === to) return ''
+  const chainsOf = (text: string): readonly string[] => text.match(/(?<=^add )chain \S+ \S+ \S+/gm) ?? []
+  const gone = chainsOf(from).filter(chain => !chainsOf(to).includes(chain))
+  return gone.map(chain => `flush ${chain}\ndelete ${chain}\n`).join('') + to
 }
 
 /** Mesh ports that the daemon relays from IPv6 to IPv4 (D-941), unless they name their sources. */
@@ -104,8 +122,8 @@ function clusterRules(
   )
   const ip = ipOf(family)
   return {
-    incoming: ports.map(port => `${port} ${ip} saddr != @nodes meta mark != ${JOINING_MARK} drop`),
-    outgoing: ports.map(port => `${port} iifname @bridges ${ip} saddr != @nodes ${ip} daddr @nodes drop`),
+    incoming: ports.map(port => `${port} meta mark != ${JOINING_MARK} drop`),
+    outgoing: ports.map(port => `${port} iifname @bridges ${ip} saddr != @nodes drop`),
   }
 }
 

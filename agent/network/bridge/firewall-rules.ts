@@ -153,13 +153,7 @@ ${
     iifname @bridges ip daddr 127.0.0.0/8 drop
   }
 `
-}  chain published_sources {
-    type filter hook prerouting priority -110; policy accept
-  }
-  chain own_sources {
-    type filter hook input priority filter; policy accept
-  }
-  chain to_published {
+}  chain to_published {
     dnat ${ip} to ${ip} daddr . meta l4proto . th dport map @published_on
     fib daddr type local dnat ${ip} to meta l4proto . th dport map @published
     fib daddr type local dnat ${ip} to meta l4proto . th dport map @ingress
@@ -183,10 +177,13 @@ ${
     iifname @bridges tcp option maxseg size set rt mtu
     oifname @bridges tcp option maxseg size set rt mtu
   }
+  chain to_nodes {
+  }
   chain forward {
     type filter hook forward priority filter; policy accept
     tcp flags & (syn | rst) == syn jump segments
     ct state established,related accept
+    ${ip} daddr @nodes jump to_nodes
     iifname . oifname @within accept
     iifname @internal drop
     oifname @internal drop

@@ -3,7 +3,7 @@ import { hasCode, messageOf } from '../../../src/base/errors.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import type { NetworkKernel } from '../../kernel/network-kernel.ts'
 import type { NftChain } from '../../kernel/nft.ts'
-import { accessRules, relayedPorts } from './access-rules.ts'
+import { accessRules, changeAccessRules, relayedPorts } from './access-rules.ts'
 import { DockerUserChain } from './docker-user.ts'
 import { KeyedRules } from './keyed-rules.ts'
 import type { HostForwarding } from './host-forwarding.ts'
@@ -230,7 +230,7 @@ export class HostFirewall implements Disposable {
   async #change(undo: () => void, commands: () => readonly string[], isRemoval = false): Promise<void> {
     if (!this.#isReady) return
     const access = accessRules(this.#all(), this.#families)
-    const text = [...commands(), access === this.#access ? '' : access].join('')
+    const text = [...commands(), changeAccessRules(this.#access, access)].join('')
     if (text === '') return
     try {
       this.#access = access

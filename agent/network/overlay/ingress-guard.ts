@@ -7,7 +7,7 @@ import { viewOf, type Family } from './overlay-family.ts'
 /**
  * Rules of the ingress sandbox: only hosts open connections on the ingress network, and tasks only answer them (D-269).
  * A frame for a task of this host has come through the tunnel, because the tasks' bridge ports are isolated. So a task
- * gains nothing by taking a host's address.
+ * gains nothing by taking a host's address. The rules for the routing mesh come first, since every packet passes them.
  * @param view one family's view of the table
  * @param mac of this host's sandbox
  */
@@ -24,11 +24,12 @@ export function ingressGuard({ subnet }: OverlayTable, mac: string): string {
   }
   chain guard {
     type filter hook prerouting priority -120; policy accept
+    ct status dnat accept
+    ether daddr @host_macs accept
+    ether daddr @task_macs ether saddr @host_macs accept
     iifname "gw0" ${ip} daddr ${subnet} drop
     iifname != "br0" accept
     ether daddr ${mac} ct state established,related accept
-    ether daddr @host_macs accept
-    ether daddr @task_macs ether saddr @host_macs accept
     ether daddr ${mac} ${ip} saddr @host_addresses fib daddr type local accept
     ${ip === 'ip' ? '' : 'icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept\n    '}drop
   }
