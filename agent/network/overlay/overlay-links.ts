@@ -22,7 +22,7 @@ export function vxlanPortOf({ vxlanPort }: OverlayTable): number {
   return vxlanPort === 0 ? VXLAN_PORT : vxlanPort
 }
 
-/** The largest packet that fits through the tunnel between any two hosts of the network (D-776). */
+/** The largest packet that fits through the tunnel between any two hosts of the network (D-778). */
 export function fittingMtu(table: OverlayTable): number {
   const tunnel = table.encrypted ? ENCRYPTED_BYTES : tunnelFamilies(table).includes(6) ? VXLAN6_BYTES : VXLAN_BYTES
   return Math.min(table.mtu || ETHERNET_MTU - tunnel, Math.max(table.linkMtu ?? Infinity, LINK_MTU_MIN) - tunnel)
