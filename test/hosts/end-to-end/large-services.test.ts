@@ -36,7 +36,7 @@ function tableOf(first: number, count: number): OverlayTable {
     ports: [make('PortConfig', { protocol: 'tcp', publishedPort: 8080, targetPort: 80 })],
   })
   const subnets = { subnet: '10.50.0.0/16', gateway: '10.50.0.1', ipv6Subnet: 'fd00::/64', ipv6Gateway: 'fd00::1' }
-  return make('NetworkTable', { ...subnets, ingress: true, services: [service] })
+  return make('NetworkTable', { ...subnets, services: [service] })
 }
 
 test('each backend gets one connection of a round, while a service grows, is replaced and shrinks', async () => {
@@ -53,4 +53,16 @@ test('each backend gets one connection of a round, while a service grows, is rep
   }
   await kernel.nft.run(NETNS, changeRules(last, tableOf(0, 0)))
   assert.deepEqual(await rules.allDifferences(NETNS, sandboxTable(tableOf(0, 0))), [])
+})
+
+test('the changes of a large published port leave the rules that its whole table gives', async () => {
+  const kernel = createLinuxNetworkKernel()
+  using rules = new KernelRules(kernel, join(lab.folder, 'scratch'))
+  let last: OverlayTable | undefined
+  for (const each of [tableOf(10, 100), tableOf(95, 400), tableOf(95, 3), tableOf(900, 300), tableOf(0, 0)]) {
+    const table = { ...each, ingress: true }
+    await kernel.nft.run(NETNS, last === undefined ? sandboxTable(table) : changeRules(last, table))
+    last = table
+    assert.deepEqual(await rules.allDifferences(NETNS, sandboxTable(table)), [])
+  }
 })
