@@ -89,9 +89,9 @@ test(`service updates complete while ${UPDATE_KILLS} leaders are killed in the m
 })
 
 test('the simulation has met every kind of fault and recovery often enough', async t => {
-  // What is still missing after those without a profile is of a certain one.
-  for (const profile of [undefined, ...DIRECTED_CLUSTER_PROFILES]) {
-    for (let more = 1; more <= MORE_SEEDS_MAX; more++) {
+  // The profiles take turns, because what is missing may happen in only one of them.
+  for (let more = 1; more <= MORE_SEEDS_MAX; more++) {
+    for (const profile of [undefined, ...DIRECTED_CLUSTER_PROFILES]) {
       if (missingEvents(events, LEAST).length > 0)
         await run((profile === undefined ? SEEDS : DIRECTED_SEEDS) + more, profile)
     }
