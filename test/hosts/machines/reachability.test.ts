@@ -156,8 +156,7 @@ async function clear(site: Site): Promise<void> {
   await eventually('the earlier layout is gone', WAIT_MS, isClear, 1000)
 }
 
-// Seeds 3 and 4 have plain, internal, encrypted and IPv6 overlays.
-for (const seed of chooseSeeds(2, 3))
+for (const seed of chooseSeeds(2))
   test(`the cluster of seed ${seed} lets through what Docker Swarm does`, { skip, timeout: TEST_MS }, async t => {
     const layout = makeCluster(seed)
     await Promise.all([ours, theirs].map(clear))

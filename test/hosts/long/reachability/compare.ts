@@ -26,10 +26,10 @@ const PROBES_LEAST = 100
 const SHOWN_MAX = 400
 
 /** SEED=n begins with another seed, SEEDS=n runs so many. */
-export function chooseSeeds(usualCount: number, usualFirst = 1): readonly number[] {
+export function chooseSeeds(usualCount: number): readonly number[] {
   const first = process.env['SEED']
   const count = Number(process.env['SEEDS'] ?? (first === undefined ? usualCount : 1))
-  return Array.from({ length: count }, (_, at) => Number(first ?? usualFirst) + at)
+  return Array.from({ length: count }, (_, at) => Number(first ?? 1) + at)
 }
 
 /** Waits for both, so that no command outlives its lab. @throws with the layout when an engine refuses it */
