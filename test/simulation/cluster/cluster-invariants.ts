@@ -138,7 +138,7 @@ export class ClusterInvariants {
 
   /**
    * Never two tasks of one slot that are both to run and live, on nodes that are reachable; nor three where an update
-   * starts the new one first.
+   * starts the new one first, unless the old version is kept to fall back on while the new task leaves a drained node.
    */
   checkSlots(view: StoreView): void {
     const seen = new Map<string, readonly Task[]>()
@@ -147,13 +147,18 @@ export class ClusterInvariants {
       if (service === undefined || task.desiredState !== 'running' || !isTaskLive(task)) continue
       if (task.nodeId !== '' && view.get('node', task.nodeId)?.status?.state === 'down') continue
       const slot = slotOf(service, task)
-      const tasks = [...(seen.get(slot) ?? []), task]
-      if (tasks.length > (isStartFirst(service) ? 2 : 1))
+      seen.set(slot, [...(seen.get(slot) ?? []), task])
+    }
+    for (const [slot, tasks] of seen) {
+      const service = view.get('service', tasks[0]?.serviceId ?? '')
+      const fresh = tasks.filter(task => task.specVersion === service?.specVersion)
+      const isMoving =
+        fresh.length === 2 && fresh.some(task => view.get('node', task.nodeId)?.spec?.availability === 'drain')
+      if (tasks.length > (service === undefined || !isStartFirst(service) ? 1 : isMoving ? 3 : 2))
         this.violated(
           'OneTaskPerSlot',
           `${tasks.map(describe).join(' and ')} are all to run in slot ${slot}, at version ${view.version}`,
         )
-      seen.set(slot, tasks)
     }
   }
 
