@@ -152,10 +152,14 @@ export class Overlays implements AsyncDisposable {
     this.#leaving.delete(received.networkId)
     const known = this.#networks.get(received.networkId)
     if (known !== undefined && received.revision < known.table.revision) return
-    if (!this.#restored.delete(received.networkId) && received.revision === known?.table.revision) return
+    if (received.revision === known?.table.revision && !this.#restored.has(received.networkId)) return
     const table = this.#ended.without(this.#kernel.hasIpv6 ? received : withoutIpv6(received))
     if (known !== undefined && !isSameShape(known.table, table)) this.#rebuildRefused(known.table, table)
-    if (known !== undefined) return await this.#change(known, table)
+    if (known !== undefined) {
+      await this.#change(known, table)
+      this.#restored.delete(table.networkId)
+      return
+    }
     this.#records.write(table, undefined)
     await this.#open(table, undefined)
     this.#lostHosts.look(table)
