@@ -127,7 +127,8 @@ test('after a renewal new message channels use the new certificates, and live on
   }
   const before = openOne()
   await until(() => before.told.length === 1 && senders.length === 1)
-  serverCredentials.renew(AWAY.node('m', 'manager'))
+  // The old root stays trusted, as during a rotation. Otherwise the server closes its channels within a second.
+  serverCredentials.renew({ ...AWAY.node('m', 'manager'), rootCertsPem: HOME.root.certPem + AWAY.root.certPem })
   clientCredentials.renew(AWAY.node('a', 'manager'))
   const after = openOne()
   await until(() => after.told.length === 1 && senders.length === 2)

@@ -35,6 +35,7 @@ export interface Container {
   readonly slot: string
   readonly id: string
   readonly pid: number
+  readonly round: string
 }
 
 /** A lab's cluster with a memory of what was acknowledged. */
@@ -236,11 +237,11 @@ export class ChaosCluster {
     if (ids.length === 0) return []
     const format =
       '{{.Id}} {{.State.Pid}} {{index .Config.Labels "com.docker.swarm.task.id"}} {{index .Config.Labels ' +
-      '"com.docker.swarm.task.name"}}'
+      '"com.docker.swarm.task.name"}} {{.Config.Env}}'
     return lines(await this.lab.ok(host, 'inspect', '--format', format, ...ids)).map(line => {
       const [id = '', pid = '', task = '', name = ''] = line.split(' ')
       const [service = '', slot = ''] = name.split('.')
-      return { host, id, pid: Number(pid), task, service, slot }
+      return { host, id, pid: Number(pid), task, service, slot, round: /ROUND=(\d+)/.exec(line)?.[1] ?? '' }
     })
   }
 
@@ -323,6 +324,9 @@ export class ChaosCluster {
       )
       if (round !== `ROUND=${promised.round}`)
         throw new Error(`${name}: ROUND=${promised.round} was acknowledged, ${round} is there`)
+      // An update keeps the last old task until a new one has proved itself, so full replicas do not mean that it is over.
+      const old = containers.find(each => each.service === name && each.round !== promised.round)
+      if (old !== undefined) throw new Error(`${name}: task ${old.task} still runs with ROUND=${old.round}`)
       expected.push(...tasks.map(task => `${task.ID}@${task.Node}`))
     }
     const there = containers
