@@ -1,4 +1,4 @@
-import { Manager } from '../../../manager/manager.ts'
+import { Manager, type ManagerOptions } from '../../../manager/manager.ts'
 import type { ManagerBootstrap } from '../../../manager/bootstrap-cluster.ts'
 import { RaftLogStore } from '../../../manager/raft/raft-log-store.ts'
 import type { RaftStop } from '../../../manager/raft/raft-stop.ts'
@@ -33,6 +33,8 @@ export interface SimManagerOptions {
   readonly via: () => string
   /** It reported damage on a disk that the simulation had not damaged. */
   readonly onDamage: (nodeId: string, error: unknown) => void
+  /** Further options, asked for at each start. */
+  readonly managerOptions?: () => Partial<ManagerOptions>
 }
 
 /** A manager host: the real manager on a simulated disk and network. */
@@ -78,6 +80,9 @@ export class SimManager {
   }
   get isLeader(): boolean {
     return this.#manager?.status().leader === true
+  }
+  get hasLeader(): boolean {
+    return this.#manager?.status().hasLeader === true
   }
 
   /** Begins to run; the rest happens as time goes. */
@@ -176,6 +181,7 @@ export class SimManager {
         clusterId: world.clusterId,
         pid: 1,
         onStop: () => {},
+        ...this.#options.managerOptions?.(),
         ...(this.#isFounder && bootstrap !== undefined ? { bootstrap } : { joinAddress: this.#joinAddress }),
       })
       if (this.#process === process) this.#manager = manager

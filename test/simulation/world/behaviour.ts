@@ -1,0 +1,18 @@
+/** What a simulated container does. Its image's name says it, so a story reads without a legend: `crashes-2s:7`. */
+export type Behaviour =
+  /** Serves until it is stopped. */
+  | { readonly kind: 'app' }
+  /** Exits after some time, with status 1 or 0. */
+  | { readonly kind: 'crashes' | 'exits'; readonly afterMs: number }
+  /** Fails its health check, never finishes it, cannot be pulled, or answers every request with 500. */
+  | { readonly kind: 'unhealthy' | 'stuck' | 'missing' | 'errors' }
+
+export function behaviourOf(image: string): Behaviour {
+  const [, ending, seconds] = /\b(crashes|exits)-(\d+)s\b/.exec(image) ?? []
+  if (ending === 'crashes' || ending === 'exits') return { kind: ending, afterMs: Number(seconds) * 1000 }
+  return { kind: (['unhealthy', 'stuck', 'missing', 'errors'] as const).find(kind => image.includes(kind)) ?? 'app' }
+}
+
+export function isGoodImage(image: string): boolean {
+  return behaviourOf(image).kind === 'app'
+}

@@ -1,0 +1,96 @@
+import type { Task } from '../../../src/api/swarm/objects.ts'
+import type { Timer } from '../../../src/base/clock.ts'
+import { behaviourOf, type Behaviour } from './behaviour.ts'
+import type { Host } from './host.ts'
+import type { World } from './world.ts'
+
+/** `stopping`: Shoal has sent the stop signal. */
+export type ContainerEvent = 'started' | 'healthy' | 'unhealthy' | 'stopping' | 'exited'
+
+const HEALTHY_MS_MAX = 3_000
+const UNHEALTHY_MS = 6_000
+const STOP_MS_MAX = 1_500
+
+/** A task's container. It is the truth that invariants compare the cluster's state with, and it outlives the daemon. */
+export class Container {
+  readonly task: Task
+  readonly host: Host
+  readonly image: string
+  readonly behaviour: Behaviour
+  state: 'created' | ContainerEvent = 'created'
+  exitCode = 0
+  #healthyAtMs: number | undefined
+  #servedUntilMs: number | undefined
+  readonly #world: World
+  readonly #timers: Timer[] = []
+  readonly #waiters = new Set<() => void>()
+
+  constructor(world: World, host: Host, task: Task) {
+    this.#world = world
+    this.host = host
+    this.task = task
+    this.image = task.spec?.container?.image ?? ''
+    this.behaviour = behaviourOf(this.image)
+  }
+
+  /** Such as `shop_web.2 (app:7) on h3`. */
+  get name(): string {
+    const { serviceAnnotations, slot } = this.task
+    return `${serviceAnnotations?.name}${slot === 0 ? '' : `.${slot}`} (${this.image}) on ${this.host.name}`
+  }
+  get isRunning(): boolean {
+    return this.state !== 'created' && this.state !== 'exited'
+  }
+  /** How long it has been healthy, or was. Undefined if it never was. */
+  get servedMs(): number | undefined {
+    return this.#healthyAtMs === undefined ? undefined : (this.#servedUntilMs ?? this.#world.nowMs) - this.#healthyAtMs
+  }
+
+  start(): void {
+    const { behaviour } = this
+    this.#become('started')
+    if (behaviour.kind === 'crashes' || behaviour.kind === 'exits')
+      this.#after(behaviour.afterMs, () => this.exit(behaviour.kind === 'crashes' ? 1 : 0))
+    if (behaviour.kind === 'unhealthy') this.#after(UNHEALTHY_MS, () => this.#become('unhealthy'))
+    else if (behaviour.kind === 'stuck') return
+    else if (this.task.spec?.container?.healthcheck === undefined) this.#become('healthy')
+    else this.#after(this.#world.dice.between(100, HEALTHY_MS_MAX), () => this.#become('healthy'))
+  }
+
+  /** Sends the stop signal. */
+  stop(): void {
+    if (!this.isRunning || this.state === 'stopping') return
+    this.#become('stopping')
+    this.#cancelTimers()
+    this.#after(this.#world.dice.between(10, STOP_MS_MAX), () => this.exit(143))
+  }
+
+  exit(exitCode: number): void {
+    if (!this.isRunning) return
+    this.exitCode = exitCode
+    this.#cancelTimers()
+    this.#become('exited')
+  }
+
+  /** Calls back at each change of state. Returns the function that unsubscribes. */
+  watch(callback: () => void): () => void {
+    this.#waiters.add(callback)
+    return () => this.#waiters.delete(callback)
+  }
+
+  #become(state: ContainerEvent): void {
+    if (state === 'healthy') this.#healthyAtMs = this.#world.nowMs
+    else if (this.state === 'healthy') this.#servedUntilMs = this.#world.nowMs
+    this.state = state
+    this.#world.report(this, state)
+    for (const waiter of [...this.#waiters]) waiter()
+  }
+
+  #after(delayMs: number, callback: () => void): void {
+    this.#timers.push(this.#world.clock.after(delayMs, callback))
+  }
+
+  #cancelTimers(): void {
+    for (const timer of this.#timers.splice(0)) timer.cancel()
+  }
+}

@@ -1,0 +1,27 @@
+import { FAULTS } from './faults/feature.ts'
+import type { WorldFeature } from './feature.ts'
+import { NETWORKS, ROUTES } from './networks/feature.ts'
+import { NODES, PLACEMENT } from './nodes/feature.ts'
+import { AUTOSCALING, JOBS, START_ORDER } from './schedules/feature.ts'
+import { SECRETS } from './secrets/feature.ts'
+import { STACKS } from './stacks/feature.ts'
+import { ALERTS, STATUS } from './status/feature.ts'
+import { BAD_VERSIONS, UPDATES } from './updates/feature.ts'
+
+/** The features of the simulated world, in the order in which they add to a service. Each story begins with STACKS. */
+export const WORLD_FEATURES: readonly WorldFeature[] = [
+  STACKS,
+  UPDATES,
+  BAD_VERSIONS,
+  NETWORKS,
+  ROUTES,
+  SECRETS,
+  PLACEMENT,
+  JOBS,
+  START_ORDER,
+  AUTOSCALING,
+  NODES,
+  FAULTS,
+  STATUS,
+  ALERTS,
+]

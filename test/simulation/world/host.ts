@@ -1,0 +1,133 @@
+import { Agent } from '../../../agent/agent.ts'
+import type { ManagerBootstrap } from '../../../manager/bootstrap-cluster.ts'
+import type { Node } from '../../../src/api/swarm/objects.ts'
+import type { Clock } from '../../../src/base/clock.ts'
+import type { Logger } from '../../../src/base/logger.ts'
+import type { MessageDialer } from '../../../src/base/message-channel.ts'
+import { messageOf } from '../../../src/base/errors.ts'
+import { CrashDisk } from '../../../src/platform/storage/crash-disk.ts'
+import { ProcessClock } from '../cluster/sim-clock.ts'
+import { SimManager } from '../cluster/sim-manager.ts'
+import { SimProcess } from '../cluster/sim-process.ts'
+import type { Container } from './container.ts'
+import { SimController } from './controller.ts'
+import { SimExecutor } from './executor.ts'
+import type { TaskHooks } from './feature.ts'
+import type { World } from './world.ts'
+
+/** One run of a host's daemon. Once it is killed, its clock stands still and its calls hang. */
+export interface Daemon {
+  readonly world: World
+  readonly host: Host
+  readonly agent: Agent
+  readonly executor: SimExecutor
+  readonly clock: Clock
+  readonly dialer: MessageDialer
+  readonly logger: Logger
+}
+
+const TOKEN = `SWMTKN-1-${'0'.repeat(50)}-${'0'.repeat(25)}`
+const BOOTSTRAP: ManagerBootstrap = {
+  ...{ rootCertPem: 'certificate', rootKeyPem: 'key', workerToken: TOKEN, managerToken: TOKEN },
+  ...{ addressPool: [], subnetSize: 0, dataPathPort: 0 },
+}
+
+/** A machine with the real agent, the real manager while it has that role, and simulated containers. */
+export class Host {
+  /** Its host name, and the id of its node. */
+  readonly name: string
+  readonly manager: SimManager
+  /** By task id. */
+  readonly containers = new Map<string, Container>()
+  /** Reported to the managers while its disk is full. */
+  diskProblem: string | undefined
+  /** It is switched off for good. */
+  isGone = false
+  readonly #world: World
+  readonly #disk: CrashDisk
+  #role: Node['role']
+  #process: SimProcess | undefined
+  #daemon: Daemon | undefined
+
+  constructor(world: World, name: string, role: Node['role'] | 'founder') {
+    this.#world = world
+    this.name = name
+    this.#role = role === 'worker' ? 'worker' : 'manager'
+    this.manager = new SimManager(
+      {
+        world: world.sim,
+        nodeId: name,
+        ...(role === 'founder' && { bootstrap: BOOTSTRAP }),
+        via: () => (world.leader ?? world.hosts.find(host => host !== this && host.isManager) ?? this).manager.address,
+        onDamage: (_, error) => world.violate('AcknowledgedLasts', `${name} reports damage: ${messageOf(error)}`),
+        managerOptions: () => world.managerOptions(this),
+      },
+      role !== 'worker',
+    )
+    this.#disk = new CrashDisk(new ProcessClock(world.sim.clock, this.manager.time), world.sim.random)
+  }
+
+  get isManager(): boolean {
+    return this.manager.isMember
+  }
+  /** Undefined while it does not run. */
+  get daemon(): Daemon | undefined {
+    return this.#daemon
+  }
+
+  /** Starts the processes that do not run. */
+  start(): void {
+    if (this.isGone) return
+    this.manager.isHeldDown = false
+    this.manager.start()
+    if (this.#process === undefined) this.#startDaemon()
+  }
+
+  /** Its containers and its manager keep running. */
+  async killDaemon(): Promise<void> {
+    const process = this.#process
+    this.#process = this.#daemon = undefined
+    this.#disk.kill()
+    await process?.kill()
+  }
+
+  async cutPower(): Promise<void> {
+    this.manager.isHeldDown = true
+    const ended = [this.killDaemon(), this.manager.crash()]
+    this.#disk.crash()
+    for (const container of this.containers.values()) container.exit(255)
+    await Promise.all(ended)
+  }
+
+  #startDaemon(): void {
+    const world = this.#world
+    const { name: nodeId, manager } = this
+    const identity = { nodeId, role: this.#role, clusterId: world.sim.clusterId }
+    const process = new SimProcess(world.sim, { host: nodeId, time: manager.time, identity })
+    const { clock, random, dialer } = process
+    const { logger } = manager
+    const hooks: TaskHooks[] = []
+    const executor = new SimExecutor(world, this, task => new SimController(task, daemon, hooks))
+    const agent = new Agent({
+      ...{ clock, random, logger, nodeId, dialer, executor },
+      kv: this.#disk.openKv(),
+      managers: world.hosts.filter(host => host.isManager).map(host => host.manager.address),
+      events: { onNode: node => void clock.after(0, () => void this.#takeRole(node.role)) },
+    })
+    const daemon: Daemon = { world, host: this, agent, executor, clock, dialer, logger }
+    this.#process = process
+    this.#daemon = daemon
+    hooks.push(...world.observers.flatMap(observer => observer.onDaemon?.(daemon) ?? []))
+    void agent.start()
+  }
+
+  /** A new role comes with a new certificate, which the daemon's restart stands for. */
+  async #takeRole(role: Node['role']): Promise<void> {
+    if (role === this.#role && (role === 'manager') === this.isManager) return
+    this.#role = role
+    if (role === 'manager') this.manager.join()
+    else await this.manager.retire()
+    await this.killDaemon()
+    if (!this.manager.isHeldDown) this.start()
+  }
+}

@@ -1,0 +1,100 @@
+import type { StoreView } from '../../../../manager/store/object-store.ts'
+import type { Task } from '../../../../src/api/swarm/objects.ts'
+import { isTaskServing, occupiesSlot } from '../../../../src/api/swarm/task-state.ts'
+import { isGoodImage } from '../behaviour.ts'
+import type { Container, ContainerEvent } from '../container.ts'
+import type { Commit, Observer } from '../feature.ts'
+import { nameOf } from '../services.ts'
+import type { World } from '../world.ts'
+
+/** After a fault, all nodes have their sessions and tables again within this time. */
+const RECOVERY_MS = 60_000
+
+/** Checks that addresses, ports and host names have one owner, and that the balancers name the tasks that serve. */
+export class NetworkObserver implements Observer {
+  readonly #world: World
+
+  constructor(world: World) {
+    this.#world = world
+  }
+
+  onCommit({ view, changes }: Commit): void {
+    if (!changes.some(({ kind }) => kind === 'service' || kind === 'node')) return
+    const owners = new Map<string, string>()
+    for (const [what, owner] of claimsIn(view)) {
+      if ((owners.get(what) ?? owner) !== owner) this.#violate(what, owners.get(what), owner)
+      owners.set(what, owner)
+    }
+  }
+
+  onContainer(container: Container, event: ContainerEvent): void {
+    if (event === 'started') this.#checkAddresses(container)
+    if (event !== 'stopping' || container.servedMs === undefined || !this.#world.isCalm(RECOVERY_MS)) return
+    const host = this.#world.hosts.find(({ daemon }) =>
+      daemon?.executor.tables.some(({ endpoints }) =>
+        endpoints.some(({ taskId, ready }) => ready && taskId === container.task.id),
+      ),
+    )
+    if (host !== undefined)
+      this.#world.violate('KeepsServing', `${container.name} is stopped while ${host.name} sends clients to it`)
+  }
+
+  /** Each node's balancers name exactly the tasks that serve. Those of bad versions may be coming or going. */
+  atRest(): void {
+    const { view, hosts } = this.#world
+    for (const { name, daemon } of hosts)
+      for (const { networkId, endpoints, services } of daemon?.executor.tables ?? [])
+        for (const { serviceId, backends, name: serviceName } of services)
+          for (const task of view.tasksOfService(serviceId)) {
+            const address = addressOn(task, networkId)
+            if (address === undefined || !isGoodImage(task.spec?.container?.image ?? '')) continue
+            const isLost = endpoints.some(({ taskId, lost }) => taskId === task.id && lost === true)
+            const serves = isTaskServing(task) && occupiesSlot(task) && !isLost
+            if (serves && !backends.includes(address))
+              this.#world.violate('KeepsServing', `${name} sends no clients of ${serviceName} to ${address}`)
+          }
+  }
+
+  #checkAddresses(container: Container): void {
+    const { view } = this.#world
+    const own = claimsOf(container)
+    for (const other of this.#world.containers) {
+      const shared = other !== container && other.isRunning && claimsOf(other).find(claim => own.includes(claim))
+      // The cluster cannot stop a container on a node that it does not reach.
+      const isReached = view.get('node', other.host.name)?.status?.state === 'ready' && this.#world.isCalm(RECOVERY_MS)
+      if (typeof shared === 'string' && isReached) this.#violate(shared, other.name, container.name)
+    }
+    for (const service of view.list('service'))
+      for (const { networkId, address } of service.endpoint?.virtualIps ?? [])
+        if (own.includes(`address ${address} on ${networkId}`) && this.#world.isCalm(RECOVERY_MS))
+          this.#violate(`address ${address}`, nameOf(service), container.name)
+  }
+
+  #violate(what: string, first: string | undefined, second: string): void {
+    this.#world.violate('OneOwner', `${what} belongs to both ${first} and ${second}`)
+  }
+}
+
+function addressOn({ networks }: Task, networkId: string): string | undefined {
+  return networks.find(network => network.networkId === networkId)?.addresses[0]?.split('/')[0]
+}
+
+function claimsOf({ task, host }: Container): readonly string[] {
+  const hostPorts = task.endpoint?.ports.filter(({ publishMode }) => publishMode === 'host') ?? []
+  return [
+    ...task.networks.flatMap(({ networkId, addresses }) => addresses.map(each => `address ${each} on ${networkId}`)),
+    ...hostPorts.map(({ publishedPort }) => `port ${publishedPort} of ${host.name}`),
+  ]
+}
+
+function* claimsIn(view: StoreView): Iterable<readonly [what: string, owner: string]> {
+  for (const service of view.list('service')) {
+    const owner = nameOf(service)
+    const { virtualIps = [], ports = [] } = service.endpoint ?? {}
+    for (const { networkId, address } of virtualIps) yield [`address ${address} on ${networkId}`, owner]
+    for (const { publishedPort, publishMode } of ports)
+      if (publishMode === 'ingress') yield [`port ${publishedPort}`, owner]
+    const host = service.spec?.annotations?.labels['shoal.http']
+    if (host !== undefined) yield [`host name ${host}`, owner]
+  }
+}

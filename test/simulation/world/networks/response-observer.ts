@@ -1,0 +1,57 @@
+import { UPDATES_RPC } from '../../../../src/api/codec/methods.ts'
+import { HTTP_INGRESS } from '../../../../src/api/swarm/http/ingress-settings.ts'
+import type { TaskResponses } from '../../../../src/api/swarm/updates.ts'
+import type { Observer } from '../feature.ts'
+import type { Daemon } from '../host.ts'
+import type { World } from '../world.ts'
+
+const REQUESTS_PER_S = 10
+const REPORT_MS = 1_000
+const SECONDS_KEPT = 3
+
+/** Stands in for HAProxy and its clients: while an update is checked, each node reports its tasks' responses. */
+export class ResponseObserver implements Observer {
+  readonly #world: World
+  readonly #reporting = new WeakSet<Daemon>()
+
+  constructor(world: World) {
+    this.#world = world
+  }
+
+  /** Switches the ingress on in the stories that have routes. */
+  async setUp(): Promise<void> {
+    if (!JSON.stringify(this.#world.story.steps).includes('"shoal.http"')) return
+    const control = this.#world.control()
+    const [{ id = '', meta, spec } = {}] = await control.list('cluster', {})
+    const annotations = { name: 'default', labels: { ...spec?.annotations?.labels, [HTTP_INGRESS]: 'true' } }
+    await control.update({ kind: 'cluster', id, version: meta?.version ?? 0, spec: spec && { ...spec, annotations } })
+  }
+
+  onProvide({ daemon }: Daemon['host']): void {
+    if (daemon === undefined || this.#reporting.has(daemon)) return
+    this.#reporting.add(daemon)
+    const report = (): void => {
+      const tasks = this.#responses(daemon)
+      if (tasks === undefined) return void this.#reporting.delete(daemon)
+      // As in the daemon, a report that fails is dropped.
+      daemon.agent.call(UPDATES_RPC.reportResponses, { tasks }, { timeoutMs: 2 * REPORT_MS }).catch(() => undefined)
+      daemon.clock.after(REPORT_MS, report)
+    }
+    report()
+  }
+
+  /** Undefined while no update is checked. */
+  #responses({ executor }: Daemon): readonly TaskResponses[] | undefined {
+    const { services = [], endpoints = [] } = executor.tables.find(table => table.httpIngress !== undefined) ?? {}
+    const counted = services.filter(({ countsResponses }) => countsResponses).map(({ serviceId }) => serviceId)
+    if (counted.length === 0) return undefined
+    return endpoints.flatMap(({ taskId, serviceId, ready }) => {
+      const container = ready && counted.includes(serviceId) ? this.#world.containerOf(taskId) : undefined
+      if (container?.state !== 'healthy') return []
+      const errors = container.behaviour.kind === 'errors' ? REQUESTS_PER_S : 0
+      const length = Math.min(SECONDS_KEPT, Math.ceil((container.servedMs ?? 0) / 1000))
+      const seconds = Array.from({ length }, (_, ageS) => ({ ageS, total: REQUESTS_PER_S, errors, refused: 0 }))
+      return { task: container.task.annotations?.name ?? '', seconds }
+    })
+  }
+}

@@ -1,0 +1,102 @@
+import type { StoreView } from '../../../../manager/store/object-store.ts'
+import { isRolling } from '../../../../src/api/swarm/checked-update.ts'
+import type { Service, Task } from '../../../../src/api/swarm/objects.ts'
+import { hasStopped, isTaskServing, occupiesSlot, stateOf } from '../../../../src/api/swarm/task-state.ts'
+import { isGoodImage } from '../behaviour.ts'
+import type { Commit, Observer } from '../feature.ts'
+import { describeTasks, imageOf, isServer, nameOf, nodesFor, taskImageOf, wantedReplicas } from '../services.ts'
+import type { World } from '../world.ts'
+
+/** A cluster with nothing to do must not have written for this long. */
+const QUIET_MS = 30_000
+
+/** Checks that the cluster arrives at what was declared, stops writing, and leaves nothing behind. */
+export class ConvergenceObserver implements Observer {
+  readonly #world: World
+  #lastWrite = { atMs: 0, what: '' }
+
+  constructor(world: World) {
+    this.#world = world
+  }
+
+  onCommit({ changes }: Commit): void {
+    this.#lastWrite = { atMs: this.#world.nowMs, what: changes.map(({ kind, action }) => `${action} ${kind}`).join() }
+  }
+
+  pending(): string | undefined {
+    const { view, hosts, leader } = this.#world
+    if (leader === undefined) return 'no manager leads'
+    for (const { id, status, role, spec } of view.list('node')) {
+      if (hosts.some(({ name, isGone }) => name === id && isGone)) continue
+      if (status?.state !== 'ready' || role !== spec?.role) return `${id} is a ${role}, and ${status?.state}`
+    }
+    for (const service of view.list('service').filter(isServer)) {
+      const open = openWork(view, service)
+      if (open !== undefined) return `${nameOf(service)} ${open}: ${describeTasks(view, service)}`
+    }
+    const stray = this.#world.containers.find(({ isRunning, task, image }) => {
+      const known = view.get('task', task.id)
+      return isRunning && isGoodImage(image) && (known === undefined || known.desiredState === 'shutdown')
+    })
+    return stray && `${stray.name} still runs`
+  }
+
+  atRest(): void {
+    for (const task of this.#world.view.list('task'))
+      if (isTaskServing(task) && isGoodImage(taskImageOf(task)) && this.#isDead(task))
+        this.#world.violate('StatusIsTrue', `${task.annotations?.name} is said to run, but its container does not`)
+  }
+
+  leftover(): string | undefined {
+    const { view, hosts, nowMs } = this.#world
+    for (const kind of ['service', 'task', 'secret', 'config', 'stack'] as const)
+      if (view.list(kind).length > 0) return `the store has a ${kind}: ${JSON.stringify(view.list(kind)[0])}`
+    if (view.list('network').length > 1) return 'the store has a network beside ingress'
+    for (const { name, containers, daemon, isGone } of hosts) {
+      const [container] = containers.values()
+      if (container !== undefined && !isGone) return `${container.name} is not removed`
+      for (const dependency of daemon?.executor.dependencies.values() ?? []) {
+        if (dependency.kind !== 'network' || !dependency.value.ingress) return `${name} has a ${dependency.kind}`
+        const { endpoints, services } = dependency.value
+        if (endpoints.length + services.length > 0) return `${name} has addresses on the ingress network`
+      }
+    }
+    return nowMs - this.#lastWrite.atMs < QUIET_MS ? `the cluster keeps writing: ${this.#lastWrite.what}` : undefined
+  }
+
+  #isDead({ id, nodeId }: Task): boolean {
+    return this.#world.containerOf(id)?.isRunning !== true && !this.#world.host(nodeId).isGone
+  }
+}
+
+/** What the cluster still owes a service. Bad versions, and tasks that say why they wait, are owed nothing. */
+function openWork(view: StoreView, service: Service): string | undefined {
+  const { updateStatus, spec } = service
+  if (isRolling(service) && !/waits for \S+ to /.test(updateStatus?.message ?? '')) return 'is being updated'
+  const tasks = view.tasksOfService(service.id).filter(occupiesSlot)
+  const isSettled = updateStatus === undefined || updateStatus.state.endsWith('completed')
+  const good = tasks.filter(task => isGoodImage(taskImageOf(task)))
+  if (good.some(task => stateOf(task) !== 'running' && !mayWait(view, service, task))) return 'has tasks to start'
+  if (!isSettled || !isGoodImage(imageOf(spec))) return undefined
+  if (tasks.some(task => taskImageOf(task) !== imageOf(spec) || task.standby === true)) return 'has outdated tasks'
+  // Tasks stay on a paused node, and a restart policy may leave slots empty.
+  const isExact = spec?.global === undefined && view.tasksOfService(service.id).every(isRestarted)
+  return isExact && tasks.length !== wantedReplicas(view, service) ? 'has the wrong number of tasks' : undefined
+}
+
+function isRestarted(task: Task): boolean {
+  return (task.spec?.restart?.condition ?? 'any') === 'any' || !hasStopped(task)
+}
+
+/** A task may wait for another service, and for a node if it says so and something limits its choice. */
+function mayWait(view: StoreView, service: Service, task: Task): boolean {
+  if (task.waitsFor !== undefined) return true
+  const { placement, resources, container } = task.spec ?? {}
+  const isLimited =
+    nodesFor(view, service).length === 0 ||
+    service.spec?.global !== undefined ||
+    (placement?.constraints.length ?? 0) + (placement?.replicasMax ?? 0) + (container?.mounts.length ?? 0) > 0 ||
+    resources?.reservations !== undefined ||
+    task.endpoint?.ports.some(({ publishMode }) => publishMode === 'host') === true
+  return isLimited && (task.status?.err ?? '') !== ''
+}

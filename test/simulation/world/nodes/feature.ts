@@ -1,0 +1,84 @@
+/** Nodes and placement: drains, roles, labels, removals, and services that fit only on some nodes. */
+import type { NodeSpec } from '../../../../src/api/swarm/specs.ts'
+import { action, type WorldFeature } from '../feature.ts'
+import type { World } from '../world.ts'
+import { ConvergenceObserver } from './convergence-observer.ts'
+
+async function updateNode(world: World, host: string, change: (spec: NodeSpec) => NodeSpec): Promise<void> {
+  const control = world.control()
+  const { id, meta, spec } = await control.get('node', host)
+  if (spec !== undefined) await control.update({ kind: 'node', id, version: meta?.version ?? 0, spec: change(spec) })
+}
+
+export const NODES: WorldFeature = {
+  name: 'nodes',
+  share: 0.6,
+  actions: [
+    action<{ readonly host: string; readonly availability: 'drain' | 'pause'; readonly forMs?: number }>({
+      kind: 'node drain',
+      weight: 3,
+      draw: draft => ({
+        host: draft.anyHost(),
+        availability: draft.dice.chance(0.85) ? 'drain' : 'pause',
+        ...(draft.dice.chance(0.8) && { forMs: draft.dice.wide(500, 150_000) }),
+      }),
+      tell: ({ host, availability, forMs }) =>
+        `docker node update --availability ${availability} ${host}` +
+        (forMs === undefined ? '' : `, and active ${(forMs / 1000).toFixed(1)} s later`),
+      run: async (world, { host, availability, forMs }) => {
+        await updateNode(world, host, spec => ({ ...spec, availability }))
+        if (forMs === undefined) return
+        await world.clock.sleep(forMs)
+        world.log(`docker node update --availability active ${host}`)
+        await updateNode(world, host, spec => ({ ...spec, availability: 'active' }))
+      },
+    }),
+    action<{ readonly host: string; readonly role: 'manager' | 'worker' }>({
+      kind: 'node promote or demote',
+      weight: 0.5,
+      draw: draft => ({ host: draft.anyHost(), role: draft.dice.pick(['manager', 'worker'] as const) }),
+      tell: ({ host, role }) => `docker node ${role === 'manager' ? 'promote' : 'demote'} ${host}`,
+      // The daemon restarts for its new role, which counts as a fault.
+      run: (world, { host, role }) => world.during(() => updateNode(world, host, spec => ({ ...spec, role }))),
+    }),
+    action<{ readonly host: string }>({
+      kind: 'node rm',
+      weight: 0.3,
+      draw: draft => ({ host: draft.anyHost() }),
+      tell: ({ host }) => `${host} is switched off for good, if it is a worker; docker node rm --force ${host}`,
+      run: async (world, args) => {
+        const host = world.host(args.host)
+        if (world.view.get('node', host.name)?.spec?.role !== 'worker' || host.isManager) return
+        host.isGone = true
+        await world.during(() => host.cutPower())
+        await world.control().remove('node', host.name, { force: true })
+      },
+    }),
+  ],
+  observe: world => new ConvergenceObserver(world),
+}
+
+export const PLACEMENT: WorldFeature = {
+  name: 'placement',
+  share: 0.4,
+  decorate: (service, _stack, draft) => {
+    const { dice } = draft
+    const constraint = dice.pick([`node.hostname!=${draft.anyHost()}`, 'node.role==manager', 'node.labels.zone!=b'])
+    return {
+      ...service,
+      ...(dice.chance(0.25) && { constraint }),
+      ...(dice.chance(0.2) && service.mode === undefined && { maxPerNode: dice.between(1, 2) }),
+      ...(dice.chance(0.2) && { memoryGb: dice.pick([1, 3, 5]) }),
+    }
+  },
+  actions: [
+    action<{ readonly host: string; readonly zone: string }>({
+      kind: 'node update --label-add',
+      weight: 1,
+      draw: draft => ({ host: draft.anyHost(), zone: draft.dice.pick(['a', 'b']) }),
+      tell: ({ host, zone }) => `docker node update --label-add zone=${zone} ${host}`,
+      run: (world, { host, zone }) =>
+        updateNode(world, host, spec => ({ ...spec, annotations: { name: '', labels: { zone } } })),
+    }),
+  ],
+}

@@ -1,0 +1,105 @@
+/** Plays a story: starts the cluster, takes the steps, lets it come to rest, removes everything, and checks throughout. */
+import { make } from '../../../src/api/codec/codec.ts'
+import { messageOf, ShoalError } from '../../../src/base/errors.ts'
+import type { EventCounts } from '../sim-events.ts'
+import type { Observer, WorldFeature } from './feature.ts'
+import { typeOf, type Step, type Story } from './story.ts'
+import { World } from './world.ts'
+
+const CHECK_MS = 5_000
+/** Longer than every wait of the product that stories meet; the longest is the progress timeout of ten minutes, twice. */
+const SETTLE_MS_MAX = 30 * 60_000
+/** Long enough for the alert about a service below its replicas, which is due after two minutes. */
+const REST_MS = 200_000
+
+export interface Outcome {
+  readonly failure: Error | undefined
+  readonly timeline: readonly string[]
+  readonly events: EventCounts
+  /** Two runs of a story have the same. */
+  readonly fingerprint: number
+}
+
+/** @param only the invariant that may fail the run; by default all */
+export async function playStory(story: Story, features: readonly WorldFeature[], only?: string): Promise<Outcome> {
+  const world = new World(story, features, only)
+  let isOver = false
+  void play(world, features)
+    .catch((error: unknown) => fail(world, error))
+    .finally(() => (isOver = true))
+  await world.sim.clock.run(Infinity, () => isOver || world.failure !== undefined)
+  const { failure, timeline, sim } = world
+  const outcome = { failure, timeline: [...timeline], events: sim.events.counts, fingerprint: sim.events.fingerprint }
+  await Promise.all(world.hosts.flatMap(host => [host.killDaemon(), host.manager.kill()]))
+  return outcome
+}
+
+async function play(world: World, features: readonly WorldFeature[]): Promise<void> {
+  const { observers, clock } = world
+  await startCluster(world)
+  for (const observer of observers) await observer.setUp?.()
+  const running: Promise<void>[] = []
+  for (const step of world.story.steps) {
+    await clock.sleep(step.afterMs)
+    running.push(take(world, step, features))
+  }
+  await Promise.all(running)
+  world.log('faults and commands have ended')
+  await settle(world, observer => observer.pending?.(), REST_MS)
+  for (const observer of observers) await observer.atRest?.()
+  world.log('everything is removed')
+  // In reverse, so that nothing deploys again what the first features remove.
+  for (const observer of observers.toReversed()) await observer.cleanUp?.()
+  await settle(world, observer => observer.leftover?.(), 0)
+  for (const observer of observers) observer.atEnd?.()
+}
+
+async function startCluster(world: World): Promise<void> {
+  const [founder, ...others] = world.hosts
+  const until = async (isTrue: () => boolean): Promise<void> => {
+    for (; !isTrue(); await world.clock.sleep(250))
+      if (world.nowMs > SETTLE_MS_MAX) throw new Error('the cluster failed to start')
+  }
+  founder?.start()
+  await until(() => world.leader !== undefined)
+  await world.write(tx => {
+    for (const { name: id, isManager } of others) {
+      const role = isManager ? 'manager' : 'worker'
+      tx.create('node', make('Node', { id, role, spec: { annotations: {}, role, availability: 'active' } }))
+    }
+  })
+  for (const host of others) host.start()
+  await until(() => world.view.list('node').every(({ status }) => status?.state === 'ready'))
+  await until(() => world.hosts.every(({ isManager, manager }) => !isManager || manager.hasLeader))
+}
+
+async function take(world: World, step: Step, features: readonly WorldFeature[]): Promise<void> {
+  const type = typeOf(step, features)
+  const text = type.tell(step.args)
+  world.log(text)
+  world.count(`step: ${step.kind}`)
+  try {
+    await type.run(world, step.args)
+  } catch (error) {
+    if (!(error instanceof ShoalError) || error.kind === 'internal') return fail(world, error)
+    world.log(`refused: ${text.split('\n')[0]}: ${messageOf(error)}`)
+    world.count(`refused: ${step.kind}`)
+  }
+}
+
+/** Waits until no observer has named anything for `quietMs`. */
+async function settle(world: World, ask: (observer: Observer) => string | undefined, quietMs: number): Promise<void> {
+  const endMs = world.nowMs + SETTLE_MS_MAX
+  for (let busyAtMs = world.nowMs; ;) {
+    await world.clock.sleep(CHECK_MS)
+    const open = world.observers.map(ask).find(answer => answer !== undefined)
+    if (open === undefined && world.nowMs - busyAtMs >= quietMs) return
+    if (open === undefined) continue
+    busyAtMs = world.nowMs
+    if (busyAtMs > endMs) return world.violate('Converges', `after ${SETTLE_MS_MAX / 60_000} minutes: ${open}`)
+  }
+}
+
+function fail(world: World, error: unknown): void {
+  world.failure ??= error instanceof Error ? error : new Error(String(error))
+}

@@ -1,0 +1,64 @@
+import { addEvents, type EventCounts } from '../sim-events.ts'
+import { WORLD_FEATURES } from './features.ts'
+import { shrink } from './shrink.ts'
+import type { Result, StoryPool } from './story-pool.ts'
+import { drawStory, tellStory, type Story } from './story.ts'
+
+export interface Batch {
+  readonly from: number
+  readonly count: number
+  /** Stories that are played at once. */
+  readonly workers: number
+  readonly only?: string | undefined
+  /** Asked before each seed. */
+  readonly isOver?: (failures: readonly Failure[]) => boolean
+  readonly onFailure?: (failure: Failure) => void
+}
+
+export interface Failure {
+  readonly seed: number
+  readonly invariant: string
+  readonly message: string
+}
+
+export interface BatchResult {
+  readonly seeds: number
+  readonly failures: readonly Failure[]
+  readonly events: EventCounts
+}
+
+export async function runSeeds(pool: StoryPool, batch: Batch): Promise<BatchResult> {
+  const failures: Failure[] = []
+  let events: EventCounts = {}
+  let seeds = 0
+  const work = async (): Promise<void> => {
+    while (seeds < batch.count && batch.isOver?.(failures) !== true) {
+      const seed = batch.from + seeds++
+      const result = await pool.play({ story: drawStory(seed, WORLD_FEATURES), only: batch.only })
+      events = addEvents(events, result.events)
+      if (result.violation === undefined) continue
+      failures.push({ seed, ...result.violation })
+      batch.onFailure?.({ seed, ...result.violation })
+    }
+  }
+  await Promise.all(Array.from({ length: batch.workers }, work))
+  return { seeds, failures: failures.sort((a, b) => a.seed - b.seed), events }
+}
+
+/** The shortest story that was found to violate the same invariant. */
+export function shrinkFailure(pool: StoryPool, story: Story, invariant: string): Promise<Story> {
+  return shrink(story, async candidate => {
+    const { violation } = await pool.play({ story: candidate, only: invariant })
+    return violation?.invariant === invariant
+  })
+}
+
+/** The story, the last of what happened, and the violation. */
+export function describeRun(story: Story, { timeline, violation }: Result, lines: number): string {
+  const happened = timeline.slice(-lines).map(entry => entry.split('\n')[0])
+  return [tellStory(story, WORLD_FEATURES), '', ...happened, '', violation?.message ?? 'No violation.'].join('\n')
+}
+
+export function repeatCommand({ seed }: Failure): string {
+  return `npm run sim:world -- --seed ${seed}`
+}

@@ -1,0 +1,78 @@
+/** What several features ask about services, or do to them. */
+import { replicasOf } from '../../../src/api/swarm/defaults.ts'
+import type { Node, Service, Task } from '../../../src/api/swarm/objects.ts'
+import { nodeMeetsConstraints } from '../../../src/api/swarm/constraint.ts'
+import type { ServiceSpec } from '../../../src/api/swarm/specs.ts'
+import { isJobMode, serviceMode } from '../../../src/api/swarm/task-state.ts'
+import type { StoreView } from '../../../manager/store/object-store.ts'
+import type { Container } from './container.ts'
+import type { World } from './world.ts'
+
+export function nameOf(object: { readonly spec?: { readonly annotations?: { readonly name: string } } }): string {
+  return object.spec?.annotations?.name ?? ''
+}
+
+export function imageOf(spec: ServiceSpec | undefined): string {
+  return spec?.task?.container?.image ?? ''
+}
+
+export function taskImageOf(task: Task): string {
+  return task.spec?.container?.image ?? ''
+}
+
+/** Whether its tasks are meant to keep running: it is neither a job nor started by a schedule. */
+export function isServer(service: Service): boolean {
+  return !isJobMode(serviceMode(service)) && service.spec?.annotations?.labels['swarm.cronjob.enable'] === undefined
+}
+
+export function isAvailable(node: Node | undefined): boolean {
+  return node?.status?.state === 'ready' && node.spec?.availability === 'active'
+}
+
+/** The nodes that may get new tasks of the service. */
+export function nodesFor(view: StoreView, { spec }: Service): readonly Node[] {
+  return view
+    .list('node')
+    .filter(node => isAvailable(node) && nodeMeetsConstraints(spec?.task?.placement?.constraints, node))
+}
+
+export function wantedReplicas(view: StoreView, service: Service): number {
+  return serviceMode(service) === 'global' ? nodesFor(view, service).length : replicasOf(service.spec)
+}
+
+export function healthyContainers(world: World, service: Service): readonly Container[] {
+  return world.hosts.flatMap(({ containers }) =>
+    [...containers.values()].filter(({ task, state }) => task.serviceId === service.id && state === 'healthy'),
+  )
+}
+
+/** As `docker service update`: reads the service, and writes it back with a change. */
+export async function updateService(
+  world: World,
+  name: string,
+  change: (spec: ServiceSpec) => ServiceSpec,
+): Promise<void> {
+  const control = world.control()
+  const { id, meta, spec } = await control.get('service', name)
+  if (spec === undefined) return
+  const version = meta?.version ?? 0
+  await control.update({ kind: 'service', id, version, spec: change(spec), registryAuthFrom: 'spec' })
+}
+
+export function withImage(spec: ServiceSpec, image: string): ServiceSpec {
+  const { task } = spec
+  return task?.container === undefined ? spec : { ...spec, task: { ...task, container: { ...task.container, image } } }
+}
+
+/** The tasks of a service in a few words each, for messages. */
+export function describeTasks(view: StoreView, service: Service): string {
+  return view
+    .tasksOfService(service.id)
+    .filter(task => task.desiredState !== 'shutdown' || task.status?.state === 'running')
+    .map(task => {
+      const { state = 'new', err = '' } = task.status ?? {}
+      const notes = [task.standby === true ? 'on standby' : '', task.waitsFor ?? '', err].filter(Boolean).join(', ')
+      return `${task.slot} ${taskImageOf(task)} ${state}->${task.desiredState} ${task.nodeId} ${notes}`.trim()
+    })
+    .join('; ')
+}

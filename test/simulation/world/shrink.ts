@@ -1,0 +1,77 @@
+/** Shrinks a failing story to the few steps and settings that it takes. */
+import type { Story } from './story.ts'
+
+/**
+ * Takes away steps, hosts, services and settings for as long as the story still fails.
+ * @param fails whether a candidate fails as the original did
+ */
+export async function shrink(story: Story, fails: (candidate: Story) => Promise<boolean>): Promise<Story> {
+  let best = story
+  for (let before; before !== best;) {
+    before = best
+    for (const simplify of [withoutSteps, withFewerHosts, withoutServices, withoutSettings]) {
+      // After a success the same position holds the next candidate.
+      for (let at = 0, candidate; (candidate = simplify(best)[at]) !== undefined;)
+        if (await fails(candidate)) best = candidate
+        else at++
+    }
+  }
+  return best
+}
+
+/** The last steps first. The others keep their times, or else move up. */
+function withoutSteps(story: Story): readonly Story[] {
+  return story.steps
+    .flatMap(({ afterMs }, at) => {
+      const steps = story.steps.toSpliced(at, 1)
+      const next = steps[at]
+      const kept = next === undefined ? [] : [steps.with(at, { ...next, afterMs: afterMs + next.afterMs })]
+      return [steps, ...kept].map(each => ({ ...story, steps: each }))
+    })
+    .reverse()
+}
+
+function withFewerHosts(story: Story): readonly Story[] {
+  const { managers, workers } = story
+  return [
+    ...(managers > 1 ? [{ ...story, managers: 1, workers: workers + managers - 1 }] : []),
+    ...(workers > 0 ? [{ ...story, workers: workers - 1 }] : []),
+  ]
+}
+
+type Service = Readonly<Record<string, unknown>> & { readonly name: string; readonly labels?: object }
+
+function withoutServices(story: Story): readonly Story[] {
+  const names = new Set(servicesIn(story).map(({ name }) => name))
+  return names.size < 2 ? [] : [...names].map(name => mapServices(story, all => all.filter(each => each.name !== name)))
+}
+
+/** A setting goes from all files at once, since a difference between two of them would be an update. */
+function withoutSettings(story: Story): readonly Story[] {
+  const keys = new Set(
+    servicesIn(story).flatMap(service => [...Object.keys(service), ...Object.keys(service.labels ?? {})]),
+  )
+  const without = (object: object, key: string): object =>
+    Object.fromEntries(Object.entries(object).filter(([each]) => each !== key))
+  return [...keys]
+    .filter(key => key !== 'name' && key !== 'image')
+    .map(key =>
+      mapServices(story, all =>
+        all.map(
+          service => without({ ...service, labels: service.labels && without(service.labels, key) }, key) as Service,
+        ),
+      ),
+    )
+}
+
+function servicesIn(story: Story): readonly Service[] {
+  const found: Service[] = []
+  mapServices(story, all => (found.push(...all), all))
+  return found
+}
+
+/** Changes the services of every stack file, wherever an action has one in its arguments. */
+function mapServices(story: Story, change: (services: readonly Service[]) => readonly Service[]): Story {
+  const revive = (key: string, value: unknown): unknown => (key === 'services' ? change(value as Service[]) : value)
+  return JSON.parse(JSON.stringify(story), revive) as Story
+}

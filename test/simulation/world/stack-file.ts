@@ -1,0 +1,125 @@
+/** Stack files as plain data, which stories keep and the shrinker can simplify key by key. */
+import type { ServiceSpec } from '../../../src/api/engine/swarm-json.ts'
+import { STACK_LABEL } from '../../../src/api/swarm/stack.ts'
+import type { StackContent } from '../../../src/api/swarm/stacks.ts'
+import { stackContentFromJson } from '../../../src/http/convert/stack.ts'
+import { API_VERSION_MAX } from '../../../src/http/server/api-version.ts'
+
+const NS_PER_S = 1e9
+
+/** A key that is absent has Docker's default. */
+export interface ServiceFile {
+  readonly name: string
+  readonly image: string
+  readonly mode?: 'global' | 'replicated-job' | 'global-job'
+  /** For a replicated job, its completions. */
+  readonly replicas?: number
+  readonly order?: 'start-first'
+  readonly parallelism?: number
+  readonly monitorS?: number
+  readonly delayS?: number
+  readonly failureAction?: 'rollback' | 'continue'
+  readonly failureRatio?: number
+  readonly restart?: 'none' | 'on-failure'
+  readonly restartDelayS?: number
+  readonly healthcheck?: true
+  readonly network?: true
+  readonly port?: number
+  readonly hostPort?: number
+  readonly secret?: true
+  readonly config?: true
+  /** Full names, as with `name:` in a stack file. */
+  readonly volumes?: readonly { readonly name: string; readonly readOnly?: true }[]
+  readonly constraint?: string
+  readonly maxPerNode?: number
+  readonly memoryGb?: number
+  readonly labels?: Readonly<Record<string, string>>
+}
+
+export interface StackFile {
+  readonly name: string
+  readonly services: readonly ServiceFile[]
+  /** The data of the stack's secret and of its config. */
+  readonly data?: string
+}
+
+/** What `shoal stack deploy` sends for the file. */
+export function contentOf(file: StackFile): StackContent {
+  const { name, services, data = 'first' } = file
+  const own = (key: 'network' | 'secret' | 'config') =>
+    services.some(service => service[key] === true) ? [{ Name: `${name}_${key}`, Labels: { [STACK_LABEL]: name } }] : []
+  const Data = Buffer.from(data).toString('base64')
+  return stackContentFromJson(
+    {
+      Networks: own('network').map(network => ({ ...network, Driver: 'overlay' })),
+      Secrets: own('secret').map(secret => ({ ...secret, Data })),
+      Configs: own('config').map(config => ({ ...config, Data })),
+      Services: services.map(service => serviceJson(name, service)),
+    },
+    API_VERSION_MAX,
+  )
+}
+
+function serviceJson(stack: string, service: ServiceFile): ServiceSpec {
+  const { mode, replicas = 1, port, hostPort, constraint, memoryGb } = service
+  const File = { Name: 'file', UID: '0', GID: '0', Mode: 0o444 }
+  const rollout = {
+    Order: service.order ?? 'stop-first',
+    Parallelism: service.parallelism ?? 1,
+    Monitor: (service.monitorS ?? 5) * NS_PER_S,
+    Delay: (service.delayS ?? 0) * NS_PER_S,
+    MaxFailureRatio: service.failureRatio ?? 0,
+  }
+  return {
+    Name: `${stack}_${service.name}`,
+    Labels: { ...service.labels, [STACK_LABEL]: stack },
+    TaskTemplate: {
+      ContainerSpec: {
+        Image: service.image,
+        Labels: { [STACK_LABEL]: stack },
+        Healthcheck: service.healthcheck && { Test: ['CMD', 'check'] },
+        Secrets: service.secret && [{ SecretName: `${stack}_secret`, File }],
+        Configs: service.config && [{ ConfigName: `${stack}_config`, File }],
+        Mounts: service.volumes?.map(({ name, readOnly }) => ({
+          Type: 'volume',
+          Source: name,
+          Target: `/${name}`,
+          ReadOnly: readOnly,
+          VolumeOptions: { Labels: { [STACK_LABEL]: stack } },
+        })),
+      },
+      Resources: memoryGb === undefined ? {} : { Reservations: { MemoryBytes: memoryGb * 2 ** 30 } },
+      RestartPolicy: { Condition: service.restart ?? 'any', Delay: (service.restartDelayS ?? 5) * NS_PER_S },
+      Placement: { Constraints: constraint === undefined ? [] : [constraint], MaxReplicas: service.maxPerNode },
+      Networks: service.network && [{ Target: `${stack}_network`, Aliases: [service.name] }],
+    },
+    Mode: {
+      replicated: { Replicated: { Replicas: replicas } },
+      global: { Global: {} },
+      'replicated-job': { ReplicatedJob: { TotalCompletions: replicas, MaxConcurrent: service.parallelism || 1 } },
+      'global-job': { GlobalJob: {} },
+    }[mode ?? 'replicated'],
+    ...(mode?.endsWith('job') !== true && {
+      UpdateConfig: { ...rollout, FailureAction: service.failureAction ?? 'pause' },
+      RollbackConfig: { ...rollout, FailureAction: 'pause' },
+    }),
+    EndpointSpec: {
+      Ports: [
+        ...(port === undefined ? [] : [{ TargetPort: 80, PublishedPort: port, PublishMode: 'ingress' as const }]),
+        ...(hostPort === undefined ? [] : [{ TargetPort: 80, PublishedPort: hostPort, PublishMode: 'host' as const }]),
+      ],
+    },
+  }
+}
+
+/** The file for a story, one line for each service. */
+export function describeFile({ services, data }: StackFile): string {
+  const lines = services.map(({ name, labels, volumes, ...keys }) => {
+    const mounts = volumes?.map(volume => `${volume.name}${volume.readOnly === true ? ':ro' : ''}`).join()
+    const all = Object.entries({ ...keys, ...(mounts !== undefined && { volumes: mounts }), ...labels })
+    return `${name}: ${all.map(([key, value]) => (value === true ? key : `${key}=${value}`)).join(' ')}`
+  })
+  return [...lines, ...(data === undefined ? [] : [`data of its secret and config: ${data}`])]
+    .map(line => `\n    ${line}`)
+    .join('')
+}

@@ -1,0 +1,91 @@
+import type { StoreView } from '../../../../manager/store/object-store.ts'
+import type { Service } from '../../../../src/api/swarm/objects.ts'
+import { stackOf } from '../../../../src/api/swarm/stack.ts'
+import { ShoalError } from '../../../../src/base/errors.ts'
+import type { Commit, Observer } from '../feature.ts'
+import { imageOf, nameOf } from '../services.ts'
+import type { StackFile } from '../stack-file.ts'
+import type { World } from '../world.ts'
+
+/** Errors after which a request may have taken effect all the same. */
+const UNCERTAIN: readonly ShoalError['kind'][] = ['unavailable', 'deadline-exceeded', 'cancelled', 'unknown']
+
+/** Checks that deployments are atomic, and that the rollback of a stack returns to a state that the stack has had. */
+export class StackObserver implements Observer {
+  readonly #world: World
+  /** The images of each deployment under way that the cluster has never had, and whether it has got all or some. */
+  readonly #deployments = new Set<Deployment>()
+  readonly #knownImages = new Set<string>()
+  /** Every version that each service has had: its image with the data of its secrets and configs. */
+  readonly #versions = new Set<string>()
+
+  constructor(world: World) {
+    this.#world = world
+  }
+
+  /** Runs a deployment, and compares its answer with its effect. */
+  async deploys(file: StackFile, deploy: () => Promise<unknown>): Promise<void> {
+    const deployment: Deployment = { file, isApplied: hasApplied(this.#world.view, file), isAlone: true }
+    for (const other of this.#deployments) other.isAlone = deployment.isAlone = false
+    const fresh = file.services.map(({ image }) => image).filter(image => !this.#knownImages.has(image))
+    this.#deployments.add(deployment)
+    try {
+      await deploy()
+      if (!deployment.isApplied)
+        this.#world.violate('DeploysWhole', `the stack ${file.name} has at no moment been as its deployed file says`)
+    } catch (error) {
+      const isRefusal = error instanceof ShoalError && !UNCERTAIN.includes(error.kind)
+      const applied = fresh.find(image => this.#knownImages.has(image))
+      if (isRefusal && deployment.isAlone && this.#world.isCalm() && applied !== undefined)
+        this.#world.violate('DeploysWhole', `a refused deployment of ${file.name} has brought ${applied}`)
+      throw error
+    } finally {
+      this.#deployments.delete(deployment)
+    }
+  }
+
+  onCommit({ before, view, changes }: Commit): void {
+    for (const deployment of this.#deployments) deployment.isApplied ||= hasApplied(view, deployment.file)
+    for (const { kind, action, object } of changes) {
+      if (kind !== 'service' || action === 'remove') continue
+      const version = versionOf(view, object)
+      const isRestored = object.restoredSpecVersion !== before.get('service', object.id)?.restoredSpecVersion
+      if (isRestored && !this.#versions.has(version))
+        this.#world.violate('DeploysWhole', `the rollback of a stack has brought ${version}, which it never had`)
+      this.#knownImages.add(imageOf(object.spec))
+      this.#versions.add(version)
+    }
+  }
+
+  async cleanUp(): Promise<void> {
+    const { view } = this.#world
+    const objects = (['service', 'network', 'secret', 'config'] as const).flatMap(kind => view.list(kind))
+    for (const stack of new Set(objects.flatMap(({ spec }) => stackOf(spec?.annotations) ?? [])))
+      await this.#world.control().removeStack(stack)
+  }
+}
+
+interface Deployment {
+  readonly file: StackFile
+  isApplied: boolean
+  /** No other one was under way, whose file could have the same images. */
+  isAlone: boolean
+}
+
+function hasApplied(view: StoreView, { name, services }: StackFile): boolean {
+  return services.every(wanted => {
+    const { spec } = view.findByName('service', `${name}_${wanted.name}`) ?? {}
+    // Image updates keep the newer image that they have found.
+    return imageOf(spec) === wanted.image || spec?.annotations?.labels['shoal.update'] !== undefined
+  })
+}
+
+function versionOf(view: StoreView, service: Service): string {
+  const { secrets = [], configs = [] } = service.spec?.task?.container ?? {}
+  const blobs = [
+    ...secrets.map(({ secretId }) => view.get('secret', secretId)),
+    ...configs.map(({ configId }) => view.get('config', configId)),
+  ]
+  const data = blobs.map(blob => Buffer.from(blob?.spec?.data ?? []).toString())
+  return [nameOf(service), imageOf(service.spec), ...data].join(' ')
+}

@@ -1,0 +1,115 @@
+import type { ManagerOptions } from '../../../../manager/manager.ts'
+import { make } from '../../../../src/api/codec/codec.ts'
+import { ALERTS_RPC } from '../../../../src/api/codec/methods.ts'
+import type { AlertMessage } from '../../../../src/api/swarm/alerts.ts'
+import type { Service } from '../../../../src/api/swarm/objects.ts'
+import { isTaskDesired, isTaskLive, stateOf } from '../../../../src/api/swarm/task-state.ts'
+import type { Trouble } from '../../../../src/api/swarm/troubles.ts'
+import { behaviourOf, isGoodImage } from '../behaviour.ts'
+import type { Commit, Observer } from '../feature.ts'
+import { describeTasks, isServer, nameOf, taskImageOf } from '../services.ts'
+import type { World } from '../world.ts'
+import { isAbout } from './status-observer.ts'
+
+/** A shortfall is alerted after two minutes; the rest is for a channel that has just come back. */
+const ALERTED_MS = 190_000
+
+/** The channel of alerts. Checks that a lasting problem is told once and resolved once, and routine work not at all. */
+export class AlertObserver implements Observer {
+  readonly #world: World
+  readonly #downForMs: (service: Service) => number
+  readonly #messageIds = new Set<string>()
+  /** The troubles that were told and not resolved, by id. */
+  readonly #open = new Map<string, Trouble>()
+  /** Every trouble that was told, also those that only report an event. */
+  readonly told: Trouble[] = []
+  #outages = 0
+  /** Whether anything has happened that is more than routine. */
+  #hadCause = false
+
+  constructor(world: World, downForMs: (service: Service) => number) {
+    this.#world = world
+    this.#downForMs = downForMs
+  }
+
+  /** Lets another feature say that it has caused a problem, which an alert may report. */
+  noteCause(): void {
+    this.#hadCause = true
+  }
+
+  async failFor(forMs: number): Promise<void> {
+    this.#outages++
+    await this.#world.clock.sleep(forMs)
+    this.#outages--
+  }
+
+  managerOptions(): Partial<ManagerOptions> {
+    return { sendAlert: async (_channel, message) => (this.#outages > 0 ? { error: 'down' } : this.#receive(message)) }
+  }
+
+  async setUp(): Promise<void> {
+    const channel = make('PutChannelRequest', { name: 'ops', kind: 'ntfy', address: 'ntfy://ops' })
+    await this.#world.call(ALERTS_RPC.putChannel, channel)
+  }
+
+  onCommit({ changes }: Commit): void {
+    for (const { kind, object: task } of changes) {
+      if (kind !== 'task') continue
+      const image = taskImageOf(task)
+      const isJobRun =
+        behaviourOf(image).kind === 'exits' && task.restart === undefined && task.jobIteration !== undefined
+      const waits = stateOf(task) === 'pending' && ((task.status?.err ?? '') !== '' || task.waitsFor !== undefined)
+      this.#hadCause ||=
+        !(isGoodImage(image) || isJobRun) || waits || (task.spec?.restart?.condition ?? 'any') !== 'any'
+    }
+  }
+
+  atRest(): void {
+    const { view } = this.#world
+    for (const service of view.list('service').filter(isServer)) {
+      const isTold = [...this.#open.values()].some(trouble => isAbout(trouble, service))
+      // A task that is starting gets five minutes.
+      const isStarting = view
+        .tasksOfService(service.id)
+        .some(task => isTaskDesired(task) && isTaskLive(task) && stateOf(task) === 'starting')
+      if (this.#downForMs(service) > ALERTED_MS && !isTold && !isStarting && this.#open.size === 0)
+        this.#violate(`${nameOf(service)} is below its replicas, and no alert is open: ${describeTasks(view, service)}`)
+    }
+  }
+
+  /** The end of a trouble that has come back is told after ten minutes or more, so only the others must have ended. */
+  leftover(): string | undefined {
+    const isFirst = ({ id }: Trouble): boolean => this.told.filter(each => each.id === id).length === 1
+    const open = [...this.#open.values()].find(trouble => trouble.subject?.type === 'service' && isFirst(trouble))
+    return open && `the alert "${open.title}" is not resolved`
+  }
+
+  #receive({ id, news }: AlertMessage): undefined {
+    // After a crash a message may come twice, with the same id.
+    if (this.#messageIds.has(id)) return
+    this.#messageIds.add(id)
+    for (const { change, trouble } of news) {
+      if (trouble === undefined) continue
+      this.#world.log(`  alert, ${change}: ${trouble.title}`)
+      this.#world.count(`alert: ${change} ${trouble.kind}`)
+      if (!this.#hadCause && this.#world.isCalm()) this.#violate(`routine work has sent "${trouble.title}"`)
+      // Managers without a leader write by themselves, and each side of a partition may.
+      if (change === 'firing' && this.#open.has(trouble.id) && trouble.kind !== 'quorum-lost' && !this.#hadOutage())
+        this.#violate(`"${trouble.title}" is sent twice`)
+      if (change === 'resolved' && !this.#open.has(trouble.id) && this.#world.isCalm())
+        this.#violate(`"${trouble.title}" is resolved, but was not open`)
+      if (change === 'resolved') this.#open.delete(trouble.id)
+      else if (!trouble.isEvent) this.#open.set(trouble.id, trouble)
+      if (change === 'firing') this.told.push(trouble)
+    }
+  }
+
+  /** A channel that is behind gets only the newest news of a trouble. */
+  #hadOutage(): boolean {
+    return this.#world.story.steps.some(({ kind }) => kind === 'channel outage')
+  }
+
+  #violate(message: string): void {
+    this.#world.violate('AlertsOnce', message)
+  }
+}

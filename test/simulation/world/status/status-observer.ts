@@ -1,0 +1,147 @@
+import type { StoreView } from '../../../../manager/store/object-store.ts'
+import { TROUBLES_RPC } from '../../../../src/api/codec/methods.ts'
+import { hasFailedUpdate } from '../../../../src/api/swarm/checked-update.ts'
+import { replicasOf } from '../../../../src/api/swarm/defaults.ts'
+import type { Service } from '../../../../src/api/swarm/objects.ts'
+import { occupiesSlot, stateOf } from '../../../../src/api/swarm/task-state.ts'
+import type { Trouble } from '../../../../src/api/swarm/troubles.ts'
+import { behaviourOf, isGoodImage } from '../behaviour.ts'
+import type { Commit, Observer } from '../feature.ts'
+import {
+  describeTasks,
+  healthyContainers,
+  imageOf,
+  isServer,
+  nameOf,
+  taskImageOf,
+  wantedReplicas,
+} from '../services.ts'
+import type { World } from '../world.ts'
+
+/** A shortfall is listed after at most a minute; the rest is for the task that was starting when it began. */
+const LISTED_MS = 150_000
+/** A crash loop stays listed until a task has run for a minute, and an effect for a minute after its cause. */
+const CLEARED_MS = 150_000
+const SERVICE_TROUBLES: readonly Trouble['kind'][] = [
+  'replicas-missing',
+  'crash-loop',
+  'tasks-pending',
+  'update-paused',
+]
+
+/** Compares the states of updates and the list of `shoal status` with the containers. */
+export class StatusObserver implements Observer {
+  readonly #world: World
+  /** By service id: when it was last seen with all its replicas, and with fewer. Sampled after the last step. */
+  readonly #samples = new Map<string, { wholeAtMs: number; shortAtMs: number }>()
+
+  constructor(world: World) {
+    this.#world = world
+  }
+
+  /** For how long the service has had fewer healthy containers than it wants. */
+  downForMs({ id }: Service): number {
+    return this.#world.nowMs - (this.#samples.get(id)?.wholeAtMs ?? Infinity)
+  }
+
+  onCommit({ view, changes }: Commit): void {
+    for (const change of changes) {
+      if (change.kind !== 'service' || change.action !== 'update') continue
+      const state = change.object.updateStatus?.state
+      if (state?.endsWith('completed') === true && state !== change.old?.updateStatus?.state)
+        this.#checkCompleted(view, change.object)
+    }
+  }
+
+  pending(): undefined {
+    const { view, nowMs } = this.#world
+    for (const service of view.list('service').filter(isServer)) {
+      const sample = this.#samples.get(service.id) ?? { wholeAtMs: nowMs, shortAtMs: nowMs }
+      const healthy = healthyContainers(this.#world, service)
+      if (healthy.length >= wantedReplicas(view, service) || mayHaveFinished(view, service)) sample.wholeAtMs = nowMs
+      if (
+        sample.wholeAtMs < nowMs ||
+        !view
+          .tasksOfService(service.id)
+          .filter(occupiesSlot)
+          .every(task => isGoodImage(taskImageOf(task)) && stateOf(task) === 'running') ||
+        mayHaveFinished(view, service)
+      )
+        sample.shortAtMs = nowMs
+      this.#samples.set(service.id, sample)
+    }
+  }
+
+  async atRest(): Promise<void> {
+    const { troubles = [] } = (await this.#world.call(TROUBLES_RPC.list, {})).list ?? {}
+    const { view, nowMs, hosts } = this.#world
+    for (const service of view.list('service').filter(isServer)) {
+      const name = nameOf(service)
+      const said = troubles.filter(trouble => isAbout(trouble, service))
+      if (said.length === 0 && this.downForMs(service) > LISTED_MS)
+        this.#violate(view, service, `is below its replicas, and shoal status lists ${titlesOf(troubles)}`)
+      if (said.length === 0 && hasFailedUpdate(service) && replicasOf(service.spec) > 0)
+        this.#violate(view, service, `has a failed update, and shoal status lists ${titlesOf(troubles)}`)
+      const untrue = said.filter(({ kind, subject }) => SERVICE_TROUBLES.includes(kind) && subject?.name === name)
+      const isWell =
+        nowMs - (this.#samples.get(service.id)?.shortAtMs ?? nowMs) > CLEARED_MS && !hasFailedUpdate(service)
+      if (isWell && untrue.length > 0)
+        this.#violate(view, service, `is well, and shoal status lists ${titlesOf(untrue)}`)
+    }
+    for (const { kind, subject, title } of troubles)
+      if (
+        ['node-down', 'quorum-lost', 'manager-unreachable', 'disk-full'].includes(kind) &&
+        !hosts.some(host => host.isGone && host.name === subject?.name)
+      )
+        this.#world.violate('StatusIsTrue', `all nodes are well, and shoal status lists "${title}"`)
+  }
+
+  #checkCompleted(view: StoreView, service: Service): void {
+    const tasks = view.tasksOfService(service.id).filter(occupiesSlot)
+    if (!isServer(service) || service.updateStatus?.message.includes('tolerated') === true) return
+    const image = imageOf(service.spec)
+    // The task of a slot may have been killed or moved since it proved the version.
+    const hasServed = (slot: number, nodeId: string): boolean =>
+      this.#world.containers.some(
+        ({ task, servedMs, ...container }) =>
+          task.serviceId === service.id &&
+          container.image === image &&
+          servedMs !== undefined &&
+          (slot === 0 ? task.nodeId === nodeId : task.slot === slot),
+      )
+    if (tasks.some(task => taskImageOf(task) !== image || !hasServed(task.slot, task.nodeId)))
+      this.#violate(view, service, `says "${service.updateStatus?.message}" before all replicas run ${image}`)
+  }
+
+  #violate(view: StoreView, service: Service, what: string): void {
+    this.#world.violate('StatusIsTrue', `${nameOf(service)} ${what}. Its tasks: ${describeTasks(view, service)}`)
+  }
+}
+
+/** Whether the trouble is the service's own, or a cause that explains or names it. */
+export function isAbout({ subject, explains, title, cause }: Trouble, service: Service): boolean {
+  const isNamed = `${title} ${cause}`.includes(nameOf(service))
+  return subject?.id === service.id || explains.some(id => id.includes(service.id)) || isNamed
+}
+
+/** A service that does not look like a server has finished when its task exits with 0 and is not restarted. */
+function mayHaveFinished(view: StoreView, service: Service): boolean {
+  const { endpoint, task, annotations } = service.spec ?? {}
+  const looksLikeServer =
+    (endpoint?.ports.length ?? 0) > 0 ||
+    task?.container?.healthcheck !== undefined ||
+    annotations?.labels['shoal.http'] !== undefined
+  const isAwaited = view
+    .list('service')
+    .some(({ spec }) => spec?.annotations?.labels['shoal.depends-on']?.endsWith(':completed') === true)
+  const hasExited = view
+    .tasksOfService(service.id)
+    .some(each => behaviourOf(taskImageOf(each)).kind === 'exits' && (each.spec?.restart?.condition ?? 'any') !== 'any')
+  // A task that waits for another service is listed only after half an hour.
+  const waits = view.tasksOfService(service.id).some(each => each.waitsFor !== undefined && occupiesSlot(each))
+  return (hasExited && (!looksLikeServer || isAwaited)) || waits
+}
+
+function titlesOf(troubles: readonly Trouble[]): string {
+  return troubles.length === 0 ? 'nothing' : troubles.map(({ title }) => `"${title}"`).join(', ')
+}

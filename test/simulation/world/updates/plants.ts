@@ -1,0 +1,3 @@
+import type { Plant } from '../feature.ts'
+
+export const UPDATE_PLANTS: readonly Plant[] = []

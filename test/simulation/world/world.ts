@@ -1,0 +1,189 @@
+import type { ManagerFeature } from '../../../manager/feature/feature.ts'
+import { FEATURES } from '../../../manager/features.ts'
+import type { ManagerOptions } from '../../../manager/manager.ts'
+import { noLeader } from '../../../manager/raft/not-leader.ts'
+import type { ObjectStore, StoreTx, StoreView } from '../../../manager/store/object-store.ts'
+import type { Clock } from '../../../src/base/clock.ts'
+import { ShoalError } from '../../../src/base/errors.ts'
+import type { RpcClient, RpcMethod } from '../../../src/base/rpc.ts'
+import { createControlBackend } from '../../../src/daemon/api/control-client.ts'
+import { Staleness } from '../../../src/daemon/api/staleness.ts'
+import type { ControlBackend } from '../../../src/http/routes/control-backend.ts'
+import { SeededRandom } from '../../../src/platform/clock/seeded-random.ts'
+import { FaultyNetwork } from '../../../src/platform/rpc/faulty-network.ts'
+import { MemoryNetwork } from '../../../src/platform/rpc/memory-rpc.ts'
+import { ProcessClock, SimClock } from '../cluster/sim-clock.ts'
+import type { SimWorld } from '../cluster/sim-process.ts'
+import { SafetyViolation } from '../core/core-invariants.ts'
+import { SimEvents } from '../sim-events.ts'
+import { CommitFeed } from './commit-feed.ts'
+import type { Container, ContainerEvent } from './container.ts'
+import { Dice } from './dice.ts'
+import type { Observer, WorldFeature } from './feature.ts'
+import { Host } from './host.ts'
+import { hostNames, type Story } from './story.ts'
+
+/** Longer than the product's 100 ms, because the ticks of an idle cluster would take most of a run's time. */
+const RAFT_TICK_MS = 500
+/** What a daemon waits for its manager that is being started. */
+const START_WAIT_MS = 5_000
+const CALL_TIMEOUT_MS = 20_000
+
+/** The hosts of one run, what has happened to them, and the ways to ask them. */
+export class World {
+  readonly story: Story
+  readonly sim: SimWorld
+  /** The time of users and containers, which no fault stops. */
+  readonly clock: Clock
+  readonly dice: Dice
+  readonly staleness = new Staleness()
+  readonly hosts: readonly Host[]
+  readonly observers: readonly Observer[]
+  /** What has happened, for the reader of a failure. */
+  readonly timeline: string[] = []
+  /** The first violation, or an unexpected error. */
+  failure: Error | undefined
+  readonly #only: string | undefined
+  readonly #byFeature: ReadonlyMap<WorldFeature, Observer | undefined>
+  readonly #commits = new CommitFeed(commit => {
+    for (const observer of this.observers) observer.onCommit?.(commit)
+  })
+  readonly #clients = new Map<Host, RpcClient>()
+  readonly #stores = new Map<Host, ObjectStore>()
+  readonly #containers = new Map<string, Container>()
+  #faults = 0
+  #calmSinceMs = -Infinity
+
+  /** @param only the invariant that may fail the run; by default all */
+  constructor(story: Story, features: readonly WorldFeature[], only?: string) {
+    const [simClock, random] = [new SimClock(), new SeededRandom(story.seed)]
+    const clock = new ProcessClock(simClock)
+    const faults = new FaultyNetwork({ clock, random })
+    faults.faults = { lossRate: 0, delayMinMs: 1, delayMaxMs: 5 }
+    const network = new MemoryNetwork({ clock })
+    this.sim = { clock: simClock, random, network, faults, clusterId: 'simulated', events: new SimEvents() }
+    this.story = story
+    this.clock = clock
+    this.dice = new Dice(random)
+    this.#only = only
+    this.hosts = hostNames(story).map(
+      (name, at) => new Host(this, name, at === 0 ? 'founder' : at < story.managers ? 'manager' : 'worker'),
+    )
+    this.#byFeature = new Map(features.map(feature => [feature, feature.observe?.(this)]))
+    this.observers = [...this.#byFeature.values()].filter(observer => observer !== undefined)
+  }
+
+  get nowMs(): number {
+    return this.sim.clock.nowMs
+  }
+  /** The newest committed state. */
+  get view(): StoreView {
+    return this.#commits.view
+  }
+  get leader(): Host | undefined {
+    return this.hosts.find(({ manager }) => manager.isLeader)
+  }
+  /** Every container that has started, also those that are gone by now. */
+  get containers(): readonly Container[] {
+    return [...this.#containers.values()]
+  }
+
+  containerOf(taskId: string): Container | undefined {
+    return this.#containers.get(taskId)
+  }
+
+  host(name: string): Host {
+    const host = this.hosts.find(each => each.name === name)
+    if (host === undefined) throw new ShoalError('not-found', 'no-such-object', `the story has no host ${name}`)
+    return host
+  }
+
+  observerOf<Watcher extends Observer>(feature: WorldFeature<Watcher>): Watcher {
+    return this.#byFeature.get(feature) as Watcher
+  }
+
+  /** The daemon's own client, with its retries, on a manager that a user would reach. */
+  control(host = this.#anyManager()): ControlBackend {
+    const { clock, staleness } = this
+    return createControlBackend({
+      ...{ clock, staleness, random: this.sim.random },
+      manager: () => this.#clientOf(host),
+      failure: () => '',
+      untilManagerAnswers: () => clock.sleep(START_WAIT_MS),
+    })
+  }
+
+  /** Calls a feature's RPC, as its routes in the daemon do. */
+  call<Req, Res>(method: RpcMethod<Req, Res>, request: Req, host = this.#anyManager()): Promise<Res> {
+    return this.#clientOf(host).unary(method, request, { timeoutMs: CALL_TIMEOUT_MS })
+  }
+
+  /** Writes to the leader's store, in place of what is not simulated, such as the certificate of a node that joins. */
+  async write(change: (tx: StoreTx) => void): Promise<void> {
+    const store = this.leader && this.#stores.get(this.leader)
+    if (store === undefined) throw noLeader()
+    await store.update(change)
+  }
+
+  /** Marks the time of a fault, during and shortly after which some guarantees have limits. */
+  async during(fault: () => Promise<void>): Promise<void> {
+    this.#faults++
+    await fault().finally(() => {
+      this.#faults--
+      this.#calmSinceMs = this.nowMs
+    })
+  }
+
+  /** Whether there has been no fault for this long; by default, none at all. */
+  isCalm(forMs = Infinity): boolean {
+    return this.#faults === 0 && this.nowMs - this.#calmSinceMs >= forMs
+  }
+
+  violate(invariant: string, message: string): void {
+    if (this.failure !== undefined || (this.#only ?? invariant) !== invariant) return
+    this.log(`VIOLATION of ${invariant}`)
+    this.failure = new SafetyViolation(invariant, message)
+  }
+
+  log(text: string): void {
+    if (this.failure !== undefined) return
+    this.timeline.push(`${(this.nowMs / 1000).toFixed(1).padStart(7)} s  ${text}`)
+    this.sim.events.trace(text)
+  }
+
+  /** Counts an event, so that a batch of seeds shows what it has reached. */
+  count(event: string): void {
+    this.sim.events.note(event)
+  }
+
+  report(container: Container, event: ContainerEvent): void {
+    this.#containers.set(container.task.id, container)
+    this.log(`  ${container.name}: ${event}${event === 'exited' ? ` with ${container.exitCode}` : ''}`)
+    for (const observer of this.observers) observer.onContainer?.(container, event)
+  }
+
+  managerOptions(host: Host): Partial<ManagerOptions> {
+    const probe: ManagerFeature = {
+      attend: ({ store }) => {
+        this.#stores.set(host, store)
+        return this.#commits.follow(store)
+      },
+    }
+    return this.observers.reduce<Partial<ManagerOptions>>(
+      (options, observer) => ({ ...options, ...observer.managerOptions?.(host) }),
+      { features: [...FEATURES, probe], raftTickMs: RAFT_TICK_MS },
+    )
+  }
+
+  #anyManager(): Host {
+    const managers = this.hosts.filter(host => host.isManager && !host.isGone)
+    const running = managers.filter(({ manager }) => manager.isUp && !manager.time.isStopped)
+    return this.dice.pick(running) ?? managers[0] ?? this.host('h1')
+  }
+
+  #clientOf(host: Host): RpcClient {
+    const client = this.#clients.get(host) ?? this.sim.network.createDialer().dial(host.manager.localAddress)
+    this.#clients.set(host, client)
+    return client
+  }
+}
