@@ -40,13 +40,13 @@ export class StackNoter implements Reconciler {
   *keysOf(change: StoreChange): Iterable<string> {
     if (change.kind === 'volume' || change.kind === 'clustervolume' || change.kind === 'resource') return
     if (change.kind === 'node' || change.kind === 'task' || change.kind === 'cluster' || change.kind === 'stack') return
-    if (change.kind === 'service' && change.old !== undefined && !isNews(change.object, change.old)) return
+    if (change.kind === 'service' && change.action === 'update' && !isNews(change.object, change.old)) return
     const names = [change.object, change.old].map(object => stackOf(object?.spec?.annotations))
     for (const name of new Set(names)) if (name !== undefined) yield name
   }
 }
 
 /** Whether the spec changed; progress of updates and allocated addresses do not count. */
-function isNews(service: Service, old: Service): boolean {
-  return service.specVersion !== old.specVersion || service.updateStatus?.state !== old.updateStatus?.state
+function isNews(service: Service, old: Service | undefined): boolean {
+  return service.specVersion !== old?.specVersion || service.updateStatus?.state !== old.updateStatus?.state
 }
