@@ -6,7 +6,7 @@ import { NOTED_MESSAGE } from '../../src/api/swarm/stack.ts'
 import { serviceMode } from '../../src/api/swarm/task-state.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { hasRunWell } from '../control/replace-spec.ts'
-import type { Blob } from '../store/blob-versions.ts'
+import { blobIdsOf, blobNameOf, type Blob, type BlobKind } from '../store/blob-versions.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { isSameContent } from './same-content.ts'
 import { askedSpec, stackObjects } from './stack-objects.ts'
@@ -43,8 +43,8 @@ export function currentContent(
   const { services, networks, secrets, configs } = stackObjects(view, name)
   return {
     networks: networks.flatMap(({ spec }) => spec ?? []),
-    secrets: secrets.map(blobOf),
-    configs: configs.map(blobOf),
+    secrets: secrets.map(secret => versionInUse(view, 'secret', secret, services)),
+    configs: configs.map(config => versionInUse(view, 'config', config, services)),
     services: services.flatMap(service => askedSpec(view, service) ?? []),
   }
 }
@@ -151,6 +151,16 @@ function previousOf(revisions: readonly StackRevision[]): StackRevision | undefi
   return revisions.slice(0, -1).findLast(each => each.unapproved !== true && last && !isSameRevision(each, last))
 }
 
-function blobOf({ id, spec }: Blob): StackBlob {
-  return { id, ...(spec?.annotations !== undefined && { annotations: spec.annotations }) }
+/**
+ * The newest version of a secret or config that a service uses. Data that was stored since has never run, so a
+ * rollback must not bring it.
+ */
+function versionInUse(view: StoreView, kind: BlobKind, newest: Blob, services: readonly Service[]): StackBlob {
+  const ids = services.flatMap(({ spec }) => blobIdsOf(spec?.task, kind))
+  const used = ids.includes(newest.id)
+    ? []
+    : ids.flatMap(id => view.get(kind, id) ?? []).filter(blob => blobNameOf(blob) === blobNameOf(newest))
+  const { id } = used.toSorted((a, b) => (b.meta?.version ?? 0) - (a.meta?.version ?? 0))[0] ?? newest
+  const { annotations } = newest.spec ?? {}
+  return { id, ...(annotations !== undefined && { annotations }) }
 }
