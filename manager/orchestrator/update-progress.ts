@@ -37,15 +37,22 @@ export function complete(
   const isRollback = status.state === 'rollback-started'
   // These reasons for a rollback leave no failed task that could tell them.
   const isUntold = isRollback && (httpErrorsIn(status.message) ?? stallIn(status.message)) !== undefined
+  const skipped = plan.tasks().filter(task => occupiesSlot(task) && plan.isDirty(task) && isPaused(plan, task)).length
   const message = [
     isRollback ? 'rollback completed' : 'update completed',
     ...(open.length > 0 ? [`the failure of ${open.length} of ${split.length} tasks was tolerated`] : []),
+    ...(skipped > 0 ? [`tasks on paused nodes (${skipped}) are replaced once those are active`] : []),
     ...(isUntold ? [status.message] : []),
   ].join('; ')
   const state = isRollback ? 'rollback-completed' : 'completed'
   // Without replicas the new spec has not run, so the last good one stays until it has.
   const proved = split.length > 0 ? service : plan.service
   plan.updateService({ ...proved, updateStatus: { ...status, state, message, completedAtMs: plan.nowMs } })
+}
+
+/** Updates of global services skip paused nodes, as in Docker. */
+function isPaused(plan: ServicePlan, { nodeId }: Task): boolean {
+  return plan.node(nodeId)?.spec?.availability === 'pause'
 }
 
 function isSlotDone(plan: ServicePlan, { slot, clean, dirty }: UpdateSlot, monitorMs: number): boolean {
