@@ -47,9 +47,10 @@ async function playOne(pool: StoryPool): Promise<boolean> {
     values.story === undefined
       ? drawStory(Number(values.seed), WORLD_FEATURES)
       : (JSON.parse(readFileSync(values.story, 'utf8')) as Story)
-  const { violation } = await pool.play({ story, only: plant?.invariant })
+  const first = await pool.play({ story, only: plant?.invariant })
+  const { violation } = first
   if (violation !== undefined && values.story === undefined && values.whole !== true)
-    story = await shrinkFailure(pool, story, violation.invariant)
+    story = await shrinkFailure(pool, story, first)
   const result = await pool.play({ story, only: violation?.invariant, wantsTimeline: true })
   console.log(describeRun(story, result, Number(values.lines ?? 40)))
   if (values.save !== undefined) writeFileSync(values.save, `${JSON.stringify(story)}\n`)

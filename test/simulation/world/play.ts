@@ -9,27 +9,46 @@ import { World } from './world.ts'
 const CHECK_MS = 5_000
 /** Longer than every wait of the product that stories meet; the longest is the progress timeout of ten minutes, twice. */
 const SETTLE_MS_MAX = 30 * 60_000
+const REMOVAL_MS_MAX = 5 * 60_000
 /** Long enough for the alert about a service below its replicas, which is due after two minutes. */
 const REST_MS = 200_000
 
 export interface Outcome {
   readonly failure: Error | undefined
+  readonly endMs: number
   readonly timeline: readonly string[]
   readonly events: EventCounts
   /** Two runs of a story have the same. */
   readonly fingerprint: number
 }
 
-/** @param only the invariant that may fail the run; by default all */
-export async function playStory(story: Story, features: readonly WorldFeature[], only?: string): Promise<Outcome> {
+export interface PlayOptions {
+  /** The invariant that may fail the run; by default all. */
+  readonly only?: string | undefined
+  /** Ends the run early, at this simulated time. */
+  readonly untilMs?: number
+}
+
+export async function playStory(
+  story: Story,
+  features: readonly WorldFeature[],
+  options: PlayOptions,
+): Promise<Outcome> {
+  const { only, untilMs = Infinity } = options
   const world = new World(story, features, only)
   let isOver = false
   void play(world, features)
     .catch((error: unknown) => fail(world, error))
     .finally(() => (isOver = true))
-  await world.sim.clock.run(Infinity, () => isOver || world.failure !== undefined)
+  await world.sim.clock.run(untilMs, () => isOver || world.failure !== undefined)
   const { failure, timeline, sim } = world
-  const outcome = { failure, timeline: [...timeline], events: sim.events.counts, fingerprint: sim.events.fingerprint }
+  const outcome = {
+    failure,
+    endMs: world.nowMs,
+    timeline: [...timeline],
+    events: sim.events.counts,
+    fingerprint: sim.events.fingerprint,
+  }
   await Promise.all(world.hosts.flatMap(host => [host.killDaemon(), host.manager.kill()]))
   return outcome
 }
@@ -45,12 +64,12 @@ async function play(world: World, features: readonly WorldFeature[]): Promise<vo
   }
   await Promise.all(running)
   world.log('faults and commands have ended')
-  await settle(world, observer => observer.pending?.(), REST_MS)
+  await settle(world, observer => observer.pending?.(), { quietMs: REST_MS, maxMs: SETTLE_MS_MAX })
   for (const observer of observers) await observer.atRest?.()
   world.log('everything is removed')
   // In reverse, so that nothing deploys again what the first features remove.
   for (const observer of observers.toReversed()) await observer.cleanUp?.()
-  await settle(world, observer => observer.leftover?.(), 0)
+  await settle(world, observer => observer.leftover?.(), { quietMs: 0, maxMs: REMOVAL_MS_MAX })
   for (const observer of observers) observer.atEnd?.()
 }
 
@@ -88,15 +107,19 @@ async function take(world: World, step: Step, features: readonly WorldFeature[])
 }
 
 /** Waits until no observer has named anything for `quietMs`. */
-async function settle(world: World, ask: (observer: Observer) => string | undefined, quietMs: number): Promise<void> {
-  const endMs = world.nowMs + SETTLE_MS_MAX
+async function settle(
+  world: World,
+  ask: (observer: Observer) => string | undefined,
+  { quietMs, maxMs }: { readonly quietMs: number; readonly maxMs: number },
+): Promise<void> {
+  const endMs = world.nowMs + maxMs
   for (let busyAtMs = world.nowMs; ;) {
     await world.clock.sleep(CHECK_MS)
     const open = world.observers.map(ask).find(answer => answer !== undefined)
     if (open === undefined && world.nowMs - busyAtMs >= quietMs) return
     if (open === undefined) continue
     busyAtMs = world.nowMs
-    if (busyAtMs > endMs) return world.violate('Converges', `after ${SETTLE_MS_MAX / 60_000} minutes: ${open}`)
+    if (busyAtMs > endMs) return world.violate('Converges', `after ${maxMs / 60_000} minutes: ${open}`)
   }
 }
 

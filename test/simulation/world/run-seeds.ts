@@ -4,6 +4,9 @@ import { shrink } from './shrink.ts'
 import type { Result, StoryPool } from './story-pool.ts'
 import { drawStory, tellStory, type Story } from './story.ts'
 
+/** A shorter story fails no later than this after the longer one, or is given up. */
+const SHRINK_MARGIN_MS = 20_000
+
 export interface Batch {
   readonly from: number
   readonly count: number
@@ -46,10 +49,14 @@ export async function runSeeds(pool: StoryPool, batch: Batch): Promise<BatchResu
 }
 
 /** The shortest story that was found to violate the same invariant. */
-export function shrinkFailure(pool: StoryPool, story: Story, invariant: string): Promise<Story> {
+export function shrinkFailure(pool: StoryPool, story: Story, failed: Result): Promise<Story> {
+  const only = failed.violation?.invariant
+  let { endMs } = failed
   return shrink(story, async candidate => {
-    const { violation } = await pool.play({ story: candidate, only: invariant })
-    return violation?.invariant === invariant
+    const result = await pool.play({ story: candidate, only, untilMs: endMs + SHRINK_MARGIN_MS })
+    if (result.violation?.invariant !== only) return false
+    endMs = result.endMs
+    return true
   })
 }
 

@@ -7,26 +7,29 @@ import type { Story } from './story.ts'
  */
 export async function shrink(story: Story, fails: (candidate: Story) => Promise<boolean>): Promise<Story> {
   let best = story
-  for (let before; before !== best;) {
-    before = best
-    for (const simplify of [withoutSteps, withFewerHosts, withoutServices, withoutSettings]) {
-      // After a success the same position holds the next candidate.
-      for (let at = 0, candidate; (candidate = simplify(best)[at]) !== undefined;)
-        if (await fails(candidate)) best = candidate
-        else at++
-    }
-  }
+  // Each is a pass over its candidates. The cheap cuts come first, and steps again once the files are simple.
+  for (const simplify of [withoutEnd, withoutServices, withoutStep, withFewerHosts, withoutSettings, withoutStep])
+    // After a success the same position holds the next candidate.
+    for (let at = 0, candidate; (candidate = simplify(best)[at]) !== undefined;)
+      if (await fails(candidate)) best = candidate
+      else at++
   return best
 }
 
-/** The last steps first. The others keep their times, or else move up. */
-function withoutSteps(story: Story): readonly Story[] {
+function withoutEnd(story: Story): readonly Story[] {
+  const { steps } = story
+  return steps.length < 4
+    ? []
+    : [2, 4].map(part => ({ ...story, steps: steps.slice(0, -Math.floor(steps.length / part)) }))
+}
+
+/** The last step first. The others keep their times. */
+function withoutStep(story: Story): readonly Story[] {
   return story.steps
-    .flatMap(({ afterMs }, at) => {
-      const steps = story.steps.toSpliced(at, 1)
-      const next = steps[at]
-      const kept = next === undefined ? [] : [steps.with(at, { ...next, afterMs: afterMs + next.afterMs })]
-      return [steps, ...kept].map(each => ({ ...story, steps: each }))
+    .map(({ afterMs }, at) => {
+      const rest = story.steps.toSpliced(at, 1)
+      const steps = rest.map((step, i) => (i === at ? { ...step, afterMs: afterMs + step.afterMs } : step))
+      return { ...story, steps }
     })
     .reverse()
 }

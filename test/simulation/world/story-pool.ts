@@ -1,21 +1,16 @@
 import { fork, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import type { EventCounts } from '../sim-events.ts'
 import type { Edit } from './feature.ts'
+import type { Outcome, PlayOptions } from './play.ts'
 import type { Story } from './story.ts'
 
-export interface Job {
+export interface Job extends PlayOptions {
   readonly story: Story
-  /** The invariant that may fail the run; by default all. */
-  readonly only?: string | undefined
   readonly wantsTimeline?: boolean
 }
 
-export interface Result {
+export interface Result extends Omit<Outcome, 'failure'> {
   readonly violation: { readonly invariant: string; readonly message: string } | undefined
-  readonly timeline: readonly string[]
-  readonly events: EventCounts
-  readonly fingerprint: number
 }
 
 /** Plays stories in child processes, whose product may have a planted bug. It starts one for each story under way. */

@@ -15,11 +15,11 @@ process.on('unhandledRejection', error => (unhandled ??= error instanceof Error 
 process.on('message', (job: Job) => void play(job).then(result => process.send?.(result)))
 process.send?.('ready')
 
-async function play({ story, only, wantsTimeline }: Job): Promise<Result> {
+async function play({ story, wantsTimeline, ...options }: Job): Promise<Result> {
   unhandled = undefined
   // Each abort makes an error, and collecting the stacks would take a fifth of the time.
   Error.stackTraceLimit = wantsTimeline === true ? 10 : 0
-  const { failure = unhandled, timeline, ...rest } = await playStory(story, WORLD_FEATURES, only)
+  const { failure = unhandled, timeline, ...rest } = await playStory(story, WORLD_FEATURES, options)
   const violation =
     failure instanceof SafetyViolation
       ? { invariant: failure.invariant, message: failure.message }

@@ -1,9 +1,11 @@
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import type { Task } from '../../../../src/api/swarm/objects.ts'
 import { isTaskServing, occupiesSlot } from '../../../../src/api/swarm/task-state.ts'
+import { ShoalError } from '../../../../src/base/errors.ts'
 import { isGoodImage } from '../behaviour.ts'
 import type { Container, ContainerEvent } from '../container.ts'
-import type { Commit, Observer } from '../feature.ts'
+import type { Commit, Observer, TaskHooks } from '../feature.ts'
+import type { Daemon } from '../host.ts'
 import { nameOf } from '../services.ts'
 import type { World } from '../world.ts'
 
@@ -25,6 +27,24 @@ export class NetworkObserver implements Observer {
       if ((owners.get(what) ?? owner) !== owner) this.#violate(what, owners.get(what), owner)
       owners.set(what, owner)
     }
+  }
+
+  /**
+   * A task that no longer meets its constraints counts as ended while its container still stops, as in Docker. A new
+   * task that wants its host port meanwhile fails to bind it.
+   */
+  onDaemon({ host }: Daemon): TaskHooks {
+    const admit = async (_task: Task, container: Container): Promise<void> => {
+      const isTaken = [...host.containers.values()].some(
+        other =>
+          other.isRunning &&
+          this.#world.view.get('task', other.task.id)?.status?.state !== 'running' &&
+          other.task.spec?.placement?.constraints.some(constraint => constraint.includes('labels')) === true &&
+          claimsOf(other).some(claim => claim.startsWith('port') && claimsOf(container).includes(claim)),
+      )
+      if (isTaken) throw new ShoalError('unknown', 'task-exited', 'port is already allocated')
+    }
+    return { admit }
   }
 
   onContainer(container: Container, event: ContainerEvent): void {

@@ -1,3 +1,4 @@
+import { blobNameOf } from '../../../../manager/store/blob-versions.ts'
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import type { Service } from '../../../../src/api/swarm/objects.ts'
 import { stackOf } from '../../../../src/api/swarm/stack.ts'
@@ -16,8 +17,8 @@ export class StackObserver implements Observer {
   /** The images of each deployment under way that the cluster has never had, and whether it has got all or some. */
   readonly #deployments = new Set<Deployment>()
   readonly #knownImages = new Set<string>()
-  /** Every version that each service has had: its image with the data of its secrets and configs. */
-  readonly #versions = new Set<string>()
+  /** The images that each service has had, and the data of secrets and configs that any service has had. */
+  readonly #parts = new Set<string>()
 
   constructor(world: World) {
     this.#world = world
@@ -48,12 +49,13 @@ export class StackObserver implements Observer {
     for (const deployment of this.#deployments) deployment.isApplied ||= hasApplied(view, deployment.file)
     for (const { kind, action, object } of changes) {
       if (kind !== 'service' || action === 'remove') continue
-      const version = versionOf(view, object)
+      const parts = partsOf(view, object)
       const isRestored = object.restoredSpecVersion !== before.get('service', object.id)?.restoredSpecVersion
-      if (isRestored && !this.#versions.has(version))
-        this.#world.violate('DeploysWhole', `the rollback of a stack has brought ${version}, which it never had`)
+      const unknown = parts.find(part => !this.#parts.has(part))
+      if (isRestored && unknown !== undefined)
+        this.#world.violate('DeploysWhole', `the rollback of a stack has brought ${unknown}, which it never ran`)
       this.#knownImages.add(imageOf(object.spec))
-      this.#versions.add(version)
+      for (const part of parts) this.#parts.add(part)
     }
   }
 
@@ -80,12 +82,14 @@ function hasApplied(view: StoreView, { name, services }: StackFile): boolean {
   })
 }
 
-function versionOf(view: StoreView, service: Service): string {
+function partsOf(view: StoreView, service: Service): readonly string[] {
   const { secrets = [], configs = [] } = service.spec?.task?.container ?? {}
   const blobs = [
     ...secrets.map(({ secretId }) => view.get('secret', secretId)),
     ...configs.map(({ configId }) => view.get('config', configId)),
   ]
-  const data = blobs.map(blob => Buffer.from(blob?.spec?.data ?? []).toString())
-  return [nameOf(service), imageOf(service.spec), ...data].join(' ')
+  const data = blobs.flatMap(blob =>
+    blob ? `${blobNameOf(blob)} with ${Buffer.from(blob.spec?.data ?? []).toString()}` : [],
+  )
+  return [`${nameOf(service)} with ${imageOf(service.spec)}`, ...data]
 }

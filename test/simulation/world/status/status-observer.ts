@@ -98,7 +98,7 @@ export class StatusObserver implements Observer {
 
   #checkCompleted(view: StoreView, service: Service): void {
     const tasks = view.tasksOfService(service.id).filter(occupiesSlot)
-    if (!isServer(service) || service.updateStatus?.message.includes('tolerated') === true) return
+    if (!isServer(service) || /tolerated|paused nodes/.test(service.updateStatus?.message ?? '')) return
     const image = imageOf(service.spec)
     // The task of a slot may have been killed or moved since it proved the version.
     const hasServed = (slot: number, nodeId: string): boolean =>

@@ -58,7 +58,8 @@ export class UpdateObserver implements Observer {
     const tasks = view.tasksOfService(service.id).filter(occupiesSlot)
     const mustMakeRoom = config.order === 'stop-first' || isCrowded(service)
     const slots = new Set(tasks.map(slotOf))
-    if (!(mustMakeRoom && slots.size <= 1) && !tasks.some(other => this.#canReplace(other, config)))
+    const isKept = !(mustMakeRoom && slots.size <= 1) && this.#hasServed(task, config.monitorMs + REPORT_MS)
+    if (isKept && !tasks.some(other => this.#canReplace(other, config)))
       this.#violate(view, service, `its last good task, in slot ${slotOf(task)}, is stopped`)
     if (tasks.some(other => slotOf(other) === slotOf(task) && isTaskHealthy(other)) || !slots.has(slotOf(task))) return
     const known = [...(this.#interrupted.get(service.id) ?? [])].filter(slot => slots.has(slot))
@@ -75,14 +76,16 @@ export class UpdateObserver implements Observer {
 
   /** Whether the task is healthy, and either of a good version or of one that has served for the monitor period. */
   #canReplace(task: Task, { monitorMs }: EffectiveUpdateConfig): boolean {
-    const image = taskImageOf(task)
-    const hasProved = this.#world.containers.some(
-      each =>
-        each.task.serviceId === task.serviceId &&
-        each.image === image &&
-        (each.servedMs ?? -Infinity) + REPORT_MS >= monitorMs,
+    const isProved = isGoodImage(taskImageOf(task)) || this.#hasServed(task, monitorMs - REPORT_MS)
+    return isTaskHealthy(task) && (isProved || !this.#world.isCalm(RECOVERY_MS))
+  }
+
+  /** Whether any container of the task's version has been healthy for this long. */
+  #hasServed(task: Task, forMs: number): boolean {
+    return this.#world.containers.some(
+      ({ task: { serviceId }, image, servedMs = -Infinity }) =>
+        serviceId === task.serviceId && image === taskImageOf(task) && servedMs >= forMs,
     )
-    return isTaskHealthy(task) && (isGoodImage(image) || hasProved || !this.#world.isCalm(RECOVERY_MS))
   }
 
   #onService(view: StoreView, service: Service, old: Service | undefined): void {
