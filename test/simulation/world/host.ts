@@ -26,10 +26,12 @@ export interface Daemon {
   readonly logger: Logger
 }
 
+/** Networks of 30 addresses, so that addresses are used again and can run out. */
+const SUBNET_SIZE = 27
 const TOKEN = `SWMTKN-1-${'0'.repeat(50)}-${'0'.repeat(25)}`
 const BOOTSTRAP: ManagerBootstrap = {
   ...{ rootCertPem: 'certificate', rootKeyPem: 'key', workerToken: TOKEN, managerToken: TOKEN },
-  ...{ addressPool: [], subnetSize: 0, dataPathPort: 0 },
+  ...{ addressPool: [], subnetSize: SUBNET_SIZE, dataPathPort: 0 },
 }
 
 /** A machine with the real agent, the real manager while it has that role, and simulated containers. */

@@ -1,5 +1,7 @@
 /** npm run sim:world: plays seeds of the simulated world, and shrinks a failure to a story. */
-import { readFileSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { WORLD_FEATURES } from './features.ts'
 import { describeRun, repeatCommand, runSeeds, shrinkFailure } from './run-seeds.ts'
@@ -12,6 +14,7 @@ const USAGE = `usage: npm run sim:world -- [OPTION...]
   --minutes M     stop after this time; 1 if neither this nor --seeds is given
   --workers N     processes; 2 if not given
   --events        print how often each command, fault and event happened
+  --coverage      print the share of the branches of manager/ that were reached, by folder
   --seed S        play one seed, shrink it if it fails, and print its story
   --story FILE    the same for a stored story, without shrinking
   --save FILE     store the story of --seed
@@ -24,7 +27,7 @@ const flag = { type: 'boolean' } as const
 const { values } = parseArgs({
   options: {
     ...{ from: text, seeds: text, minutes: text, workers: text, seed: text, story: text, save: text, lines: text },
-    ...{ plant: text, events: flag, whole: flag, help: flag },
+    ...{ plant: text, events: flag, coverage: flag, whole: flag, help: flag },
   },
 })
 const plants = WORLD_FEATURES.flatMap(feature => feature.plants ?? [])
@@ -36,10 +39,16 @@ if (values.help === true || isWrong) {
   process.exit(isWrong ? 2 : 0)
 }
 
+const coverageFolder = values.coverage === true ? mkdtempSync(join(tmpdir(), 'shoal-coverage-')) : undefined
+if (coverageFolder !== undefined) process.env['NODE_V8_COVERAGE'] = coverageFolder
 {
   await using pool = new StoryPool(plant?.edits)
   const isOne = values.seed !== undefined || values.story !== undefined
   process.exitCode = (await (isOne ? playOne(pool) : playMany(pool))) ? 0 : 1
+}
+if (coverageFolder !== undefined) {
+  console.log((await import('./coverage.ts')).describeCoverage(coverageFolder))
+  rmSync(coverageFolder, { recursive: true })
 }
 
 async function playOne(pool: StoryPool): Promise<boolean> {

@@ -2,7 +2,7 @@ import type { Suite } from './run-suite.ts'
 
 export type SuiteName = 'unit' | 'simulation' | 'end-to-end' | 'long' | 'machines' | 'upgrade'
 
-const SIMULATION = /^test\/simulation\/(cluster|core|cycles)\//
+const SIMULATION = /^test\/simulation\/(cluster|core|cycles|world)\//
 /** Repeatable, so that a red run is about the change. */
 const FUZZ_SEED = '6'
 /** Sorts test files into suites. */

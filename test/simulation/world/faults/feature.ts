@@ -89,4 +89,18 @@ export const FAULTS: WorldFeature<DurabilityObserver> = {
     }),
   ],
   observe: world => new DurabilityObserver(world),
+  plants: [
+    {
+      name: 'stale-read',
+      what: 'followers answer reads from their own state',
+      invariant: 'AcknowledgedLasts',
+      edits: [
+        {
+          file: 'manager/leader-proxy.ts',
+          from: 'await this.#forward(call,',
+          to: 'policy.isRead ? await call.unary(request, caller) : await this.#forward(call,',
+        },
+      ],
+    },
+  ],
 }

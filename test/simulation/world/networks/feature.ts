@@ -21,6 +21,14 @@ export const NETWORKS: WorldFeature = {
     labels: { ...service.labels, ...(draft.dice.chance(0.1) && { 'shoal.dns.before-healthy': 'true' }) },
   }),
   observe: world => new NetworkObserver(world),
+  plants: [
+    {
+      name: 'address-twice',
+      what: 'the allocator forgets the addresses of tasks',
+      invariant: 'OneOwner',
+      edits: [{ file: 'manager/allocator/allocation.ts', from: 'task.networks.forEach(reserve)', to: '' }],
+    },
+  ],
 }
 
 export const ROUTES: WorldFeature = {

@@ -90,7 +90,7 @@ function isRestarted(task: Task): boolean {
 
 /** A task may wait for another service, and for a node if it says so and something limits its choice. */
 function mayWait(view: StoreView, service: Service, task: Task): boolean {
-  if (task.waitsFor !== undefined) return true
+  if (task.waitsFor !== undefined || task.status?.err.includes('address') === true) return true
   const { placement, resources, container } = task.spec ?? {}
   const isLimited =
     nodesFor(view, service).length === 0 ||

@@ -56,6 +56,14 @@ export const NODES: WorldFeature = {
     }),
   ],
   observe: world => new ConvergenceObserver(world),
+  plants: [
+    {
+      name: 'stack-outlives-services',
+      what: 'a stack stays after its last service is removed',
+      invariant: 'Converges',
+      edits: [{ file: 'manager/stack/stack-noter.ts', from: "change.action === 'update' &&", to: '' }],
+    },
+  ],
 }
 
 export const PLACEMENT: WorldFeature = {

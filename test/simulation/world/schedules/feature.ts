@@ -21,6 +21,20 @@ export const JOBS: WorldFeature = {
     return dice.chance(0.3) ? { ...job, labels } : { ...once, replicas: 0, labels }
   },
   observe: world => new RunObserver(world),
+  plants: [
+    {
+      name: 'run-twice',
+      what: 'a run that starts late is not recorded as done',
+      invariant: 'RunsOnce',
+      edits: [
+        {
+          file: 'manager/schedule/tend-schedule.ts',
+          from: 'noteRun(next, run, nowMs)',
+          to: 'noteRun(nowMs - status.nextRunMs > 1000 ? { ...next, nextRunMs: nowMs + 1000 } : next, run, nowMs)',
+        },
+      ],
+    },
+  ],
 }
 
 export const START_ORDER: WorldFeature = {

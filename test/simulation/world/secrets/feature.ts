@@ -1,11 +1,6 @@
 /** Secrets and configs: their rotation, their removal, and the nodes that they reach. */
-import type { Dependency } from '../../../../agent/exec/executor.ts'
-import { blobIdsOf, blobIdsOfStack } from '../../../../manager/store/blob-versions.ts'
-import { hasStopped, isTaskDesired } from '../../../../src/api/swarm/task-state.ts'
-import { action, type Commit, type Observer, type WorldFeature } from '../feature.ts'
-import type { Host } from '../host.ts'
-import { nameOf } from '../services.ts'
-import type { World } from '../world.ts'
+import { action, type WorldFeature } from '../feature.ts'
+import { SecretObserver } from './secret-observer.ts'
 
 export const SECRETS: WorldFeature = {
   name: 'secrets',
@@ -40,63 +35,24 @@ export const SECRETS: WorldFeature = {
     }),
   ],
   observe: world => new SecretObserver(world),
-}
-
-/** Checks that a secret reaches only nodes that were given a task with it, and that needed versions are kept. */
-class SecretObserver implements Observer {
-  readonly #world: World
-  /** "node/secret id" */
-  readonly #entitled = new Set<string>()
-
-  constructor(world: World) {
-    this.#world = world
-  }
-
-  onCommit({ view, changes }: Commit): void {
-    for (const { kind, action, object } of changes) {
-      if (kind === 'task')
-        for (const id of blobIdsOf(object.spec, 'secret')) this.#entitled.add(`${object.nodeId}/${id}`)
-      if ((kind !== 'secret' && kind !== 'config') || action !== 'remove') continue
-      const uses = (spec: Parameters<typeof blobIdsOf>[0]): boolean => blobIdsOf(spec, kind).includes(object.id)
-      // The newest version goes only when a person removes it, and takes the earlier ones along.
-      const isCleanup = view.findByName(kind, object.earlierVersionOf) !== undefined
-      const users = [
-        ...view
-          .list('service')
-          .filter(({ spec }) => uses(spec?.task))
-          .map(nameOf),
-        ...view
-          .list('task')
-          .flatMap(task =>
-            isTaskDesired(task) && !hasStopped(task) && uses(task.spec) && view.get('service', task.serviceId)
-              ? `the task ${task.annotations?.name}`
-              : [],
-          ),
-        ...view
-          .list('service')
-          .flatMap(each => (isCleanup && uses(each.lastGood?.spec?.task) ? `the rollback of ${nameOf(each)}` : [])),
-        ...view
-          .list('stack')
-          .flatMap(stack =>
-            isCleanup && blobIdsOfStack(stack, kind).includes(object.id) ? `a revision of ${stack.id}` : [],
-          ),
-      ]
-      if (users.length > 0) this.#world.violate('CleanupKeepsNeeded', `a ${kind} is gone that ${users[0]} needs`)
-    }
-  }
-
-  onProvide(host: Host, { kind, value }: Dependency): void {
-    if (kind === 'secret' && !this.#entitled.has(`${host.name}/${value.id}`))
-      this.#world.violate('SecretsStayPrivate', `${host.name} got the secret ${nameOf(value)}, and has no task with it`)
-  }
-
-  atRest(): void {
-    const { view, hosts } = this.#world
-    for (const { name, daemon } of hosts) {
-      const needed = view.tasksOfNode(name).flatMap(task => blobIdsOf(task.spec, 'secret'))
-      for (const { kind, id } of daemon?.executor.provided() ?? [])
-        if (kind === 'secret' && !needed.includes(id))
-          this.#world.violate('SecretsStayPrivate', `${name} keeps a secret that none of its tasks has`)
-    }
-  }
+  plants: [
+    {
+      name: 'secrets-to-all',
+      what: 'every node gets every secret',
+      invariant: 'SecretsStayPrivate',
+      edits: [
+        {
+          file: 'manager/dispatcher/assignment-set.ts',
+          from: 'const secret of httpSecrets',
+          to: "const secret of view.list('secret')",
+        },
+      ],
+    },
+    {
+      name: 'revision-loses-secret',
+      what: 'earlier versions of secrets are deleted although a revision needs them',
+      invariant: 'CleanupKeepsNeeded',
+      edits: [{ file: 'manager/store/blob-versions.ts', from: "view.list('stack').some(", to: '[].some(' }],
+    },
+  ],
 }

@@ -56,4 +56,23 @@ export const STACKS: WorldFeature<StackObserver> = {
     }),
   ],
   observe: world => new StackObserver(world),
+  plants: [
+    {
+      name: 'half-deployed',
+      what: 'a deployment skips the services that are refused',
+      invariant: 'DeploysWhole',
+      edits: [
+        {
+          file: 'manager/stack/apply-services.ts',
+          from: 'const changes = wanted.map(spec => {',
+          to: 'const changes = wanted.flatMap(spec => { try {',
+        },
+        {
+          file: 'manager/stack/apply-services.ts',
+          from: 'service), { nowMs, routes, planned }));',
+          to: 'service), { nowMs, routes, planned })) } catch { return [] }',
+        },
+      ],
+    },
+  ],
 }

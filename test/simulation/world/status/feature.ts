@@ -8,6 +8,22 @@ export const STATUS: WorldFeature<StatusObserver> = {
   name: 'status',
   share: 1,
   observe: world => new StatusObserver(world),
+  plants: [
+    {
+      name: 'down-without-trouble',
+      what: 'a service below its replicas is no trouble by itself',
+      invariant: 'StatusIsTrue',
+      edits: [{ file: 'manager/troubles/replica-findings.ts', from: 'serving >= wanted)', to: 'true)' }],
+    },
+    {
+      name: 'completes-early',
+      what: 'an update completes when its last task is created',
+      invariant: 'StatusIsTrue',
+      edits: [
+        { file: 'manager/orchestrator/update-progress.ts', from: 'open = split.filter(', to: 'open = [].filter(' },
+      ],
+    },
+  ],
 }
 
 export const ALERTS: WorldFeature<AlertObserver> = {
@@ -24,4 +40,18 @@ export const ALERTS: WorldFeature<AlertObserver> = {
     }),
   ],
   observe: world => new AlertObserver(world, service => world.observerOf(STATUS).downForMs(service)),
+  plants: [
+    {
+      name: 'alert-repeats',
+      what: 'an open alert is sent again when its title changes',
+      invariant: 'AlertsOnce',
+      edits: [
+        {
+          file: 'manager/alerts/review-alerts.ts',
+          from: '&& !isNewEvent',
+          to: '&& !isNewEvent && known.trouble.title === trouble.title',
+        },
+      ],
+    },
+  ],
 }

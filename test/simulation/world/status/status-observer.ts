@@ -1,7 +1,6 @@
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { TROUBLES_RPC } from '../../../../src/api/codec/methods.ts'
 import { hasFailedUpdate } from '../../../../src/api/swarm/checked-update.ts'
-import { replicasOf } from '../../../../src/api/swarm/defaults.ts'
 import type { Service } from '../../../../src/api/swarm/objects.ts'
 import { occupiesSlot, stateOf } from '../../../../src/api/swarm/task-state.ts'
 import type { Trouble } from '../../../../src/api/swarm/troubles.ts'
@@ -20,14 +19,11 @@ import type { World } from '../world.ts'
 
 /** A shortfall is listed after at most a minute; the rest is for the task that was starting when it began. */
 const LISTED_MS = 150_000
-/** A crash loop stays listed until a task has run for a minute, and an effect for a minute after its cause. */
+/** An effect stays listed for a minute after its cause. */
 const CLEARED_MS = 150_000
-const SERVICE_TROUBLES: readonly Trouble['kind'][] = [
-  'replicas-missing',
-  'crash-loop',
-  'tasks-pending',
-  'update-paused',
-]
+/** A crash loop is missing here: it stays listed for up to ten minutes, to see whether the next task lasts. */
+const SERVICE_TROUBLES: readonly Trouble['kind'][] = ['replicas-missing', 'tasks-pending', 'update-paused']
+const NODE_TROUBLES: readonly Trouble['kind'][] = ['node-down', 'quorum-lost', 'manager-unreachable', 'disk-full']
 
 /** Compares the states of updates and the list of `shoal status` with the containers. */
 export class StatusObserver implements Observer {
@@ -56,44 +52,39 @@ export class StatusObserver implements Observer {
   pending(): undefined {
     const { view, nowMs } = this.#world
     for (const service of view.list('service').filter(isServer)) {
-      const sample = this.#samples.get(service.id) ?? { wholeAtMs: nowMs, shortAtMs: nowMs }
+      const { wholeAtMs = nowMs, shortAtMs = nowMs } = this.#samples.get(service.id) ?? {}
       const healthy = healthyContainers(this.#world, service)
-      if (healthy.length >= wantedReplicas(view, service) || mayHaveFinished(view, service)) sample.wholeAtMs = nowMs
-      if (
-        sample.wholeAtMs < nowMs ||
-        !view
-          .tasksOfService(service.id)
-          .filter(occupiesSlot)
-          .every(task => isGoodImage(taskImageOf(task)) && stateOf(task) === 'running') ||
-        mayHaveFinished(view, service)
-      )
-        sample.shortAtMs = nowMs
-      this.#samples.set(service.id, sample)
+      const isWhole = healthy.length >= wantedReplicas(view, service)
+      const tasks = view.tasksOfService(service.id).filter(occupiesSlot)
+      const isWell = isWhole && tasks.every(task => isGoodImage(taskImageOf(task)) && stateOf(task) === 'running')
+      this.#samples.set(service.id, {
+        wholeAtMs: isWhole || mayBeShort(view, service) ? nowMs : wholeAtMs,
+        shortAtMs: isWell ? shortAtMs : nowMs,
+      })
     }
   }
 
   async atRest(): Promise<void> {
     const { troubles = [] } = (await this.#world.call(TROUBLES_RPC.list, {})).list ?? {}
-    const { view, nowMs, hosts } = this.#world
-    for (const service of view.list('service').filter(isServer)) {
-      const name = nameOf(service)
-      const said = troubles.filter(trouble => isAbout(trouble, service))
-      if (said.length === 0 && this.downForMs(service) > LISTED_MS)
-        this.#violate(view, service, `is below its replicas, and shoal status lists ${titlesOf(troubles)}`)
-      if (said.length === 0 && hasFailedUpdate(service) && replicasOf(service.spec) > 0)
-        this.#violate(view, service, `has a failed update, and shoal status lists ${titlesOf(troubles)}`)
-      const untrue = said.filter(({ kind, subject }) => SERVICE_TROUBLES.includes(kind) && subject?.name === name)
-      const isWell =
-        nowMs - (this.#samples.get(service.id)?.shortAtMs ?? nowMs) > CLEARED_MS && !hasFailedUpdate(service)
-      if (isWell && untrue.length > 0)
-        this.#violate(view, service, `is well, and shoal status lists ${titlesOf(untrue)}`)
-    }
-    for (const { kind, subject, title } of troubles)
-      if (
-        ['node-down', 'quorum-lost', 'manager-unreachable', 'disk-full'].includes(kind) &&
-        !hosts.some(host => host.isGone && host.name === subject?.name)
-      )
-        this.#world.violate('StatusIsTrue', `all nodes are well, and shoal status lists "${title}"`)
+    const { view, hosts } = this.#world
+    for (const service of view.list('service').filter(isServer)) this.#checkListed(view, service, troubles)
+    const isGone = (name: string | undefined): boolean => hosts.some(host => host.isGone && host.name === name)
+    const untrue = troubles.filter(({ kind, subject }) => NODE_TROUBLES.includes(kind) && !isGone(subject?.name))
+    if (untrue.length > 0)
+      this.#world.violate('StatusIsTrue', `all nodes are well, and shoal status lists ${titlesOf(untrue)}`)
+  }
+
+  #checkListed(view: StoreView, service: Service, troubles: readonly Trouble[]): void {
+    const said = troubles.filter(trouble => isAbout(trouble, service))
+    const hasFailed = hasFailedUpdate(service)
+    if (said.length === 0 && this.downForMs(service) > LISTED_MS)
+      this.#violate(view, service, `is below its replicas, and shoal status lists ${titlesOf(troubles)}`)
+    if (said.length === 0 && hasFailed && wantedReplicas(view, service) > 0)
+      this.#violate(view, service, `has a failed update, and shoal status lists ${titlesOf(troubles)}`)
+    const wellForMs = this.#world.nowMs - (this.#samples.get(service.id)?.shortAtMs ?? Infinity)
+    const untrue = said.filter(({ kind, subject }) => SERVICE_TROUBLES.includes(kind) && subject?.id === service.id)
+    if (wellForMs > CLEARED_MS && !hasFailed && untrue.length > 0)
+      this.#violate(view, service, `is well, and shoal status lists ${titlesOf(untrue)}`)
   }
 
   #checkCompleted(view: StoreView, service: Service): void {
@@ -124,8 +115,11 @@ export function isAbout({ subject, explains, title, cause }: Trouble, service: S
   return subject?.id === service.id || explains.some(id => id.includes(service.id)) || isNamed
 }
 
-/** A service that does not look like a server has finished when its task exits with 0 and is not restarted. */
-function mayHaveFinished(view: StoreView, service: Service): boolean {
+/**
+ * Whether missing replicas are no trouble yet. A service that does not look like a server has finished when its task
+ * exits with 0 and is not restarted. A task that waits for another service is listed only after half an hour.
+ */
+function mayBeShort(view: StoreView, service: Service): boolean {
   const { endpoint, task, annotations } = service.spec ?? {}
   const looksLikeServer =
     (endpoint?.ports.length ?? 0) > 0 ||
@@ -137,7 +131,6 @@ function mayHaveFinished(view: StoreView, service: Service): boolean {
   const hasExited = view
     .tasksOfService(service.id)
     .some(each => behaviourOf(taskImageOf(each)).kind === 'exits' && (each.spec?.restart?.condition ?? 'any') !== 'any')
-  // A task that waits for another service is listed only after half an hour.
   const waits = view.tasksOfService(service.id).some(each => each.waitsFor !== undefined && occupiesSlot(each))
   return (hasExited && (!looksLikeServer || isAwaited)) || waits
 }

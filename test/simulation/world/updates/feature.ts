@@ -4,7 +4,6 @@ import type { UpdateCall } from '../../../../src/http/routes/control-backend.ts'
 import { action, type ActionType, type WorldFeature } from '../feature.ts'
 import { updateService, withImage } from '../services.ts'
 import { nextImage, runsOnce } from '../stacks/edit-file.ts'
-import { UPDATE_PLANTS } from './plants.ts'
 import { UpdateObserver } from './update-observer.ts'
 
 /** A command that only names its service. */
@@ -81,7 +80,27 @@ export const UPDATES: WorldFeature = {
     command('shoal service resume', 1.5, { pauseUpdate: false }),
   ],
   observe: world => new UpdateObserver(world),
-  plants: UPDATE_PLANTS,
+  plants: [
+    {
+      name: 'early-crash-takes-all',
+      what: 'an update goes on before its version has proved itself',
+      invariant: 'KeepsServing',
+      edits: [{ file: 'manager/orchestrator/fallback.ts', from: 'config.maxFailureRatio >= 1', to: 'true' }],
+    },
+    {
+      name: 'rollback-to-broken',
+      what: 'an automatic rollback returns to the previous spec, whatever it is',
+      invariant: 'DeploysWhole',
+      edits: [
+        {
+          file: 'manager/control/replace-spec.ts',
+          from: 'isGood = hasRunWell(view, service, nowMs)',
+          to: 'isGood = true',
+        },
+        { file: 'manager/control/replace-spec.ts', from: 'if (continuesUpdate(service, spec) &&', to: 'if (false &&' },
+      ],
+    },
+  ],
 }
 
 /** Only a switch, which nextImage() reads. A few services are bad from their first version on. */

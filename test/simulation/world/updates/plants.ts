@@ -1,3 +1,0 @@
-import type { Plant } from '../feature.ts'
-
-export const UPDATE_PLANTS: readonly Plant[] = []
