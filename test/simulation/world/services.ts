@@ -1,5 +1,5 @@
 /** What several features ask about services, or do to them. */
-import { replicasOf } from '../../../src/api/swarm/defaults.ts'
+import { replicasOf, updateConfigOf, type EffectiveUpdateConfig } from '../../../src/api/swarm/defaults.ts'
 import type { Node, Service, Task } from '../../../src/api/swarm/objects.ts'
 import { nodeMeetsConstraints } from '../../../src/api/swarm/constraint.ts'
 import type { ServiceSpec } from '../../../src/api/swarm/specs.ts'
@@ -23,6 +23,11 @@ export function taskImageOf(task: Task): string {
 /** Whether its tasks are meant to keep running: it is neither a job nor started by a schedule. */
 export function isServer(service: Service): boolean {
   return !isJobMode(serviceMode(service)) && service.spec?.annotations?.labels['swarm.cronjob.enable'] === undefined
+}
+
+/** The settings of its present update or rollback. */
+export function rolloutOf({ spec, updateStatus }: Service): EffectiveUpdateConfig {
+  return updateConfigOf(updateStatus?.state.startsWith('rollback') === true ? spec?.rollback : spec?.update)
 }
 
 export function isAvailable(node: Node | undefined): boolean {

@@ -29,6 +29,11 @@ const RAFT_TICK_MS = 500
 const START_WAIT_MS = 5_000
 const CALL_TIMEOUT_MS = 20_000
 
+/** After a fault, all nodes have their sessions again within this time, and the leader knows what has happened. */
+const RECOVERY_MS = 60_000
+/** The time for which the leader may not know of a container's change, in a cluster without faults. */
+export const REPORT_MS = 500
+
 /** The hosts of one run, what has happened to them, and the ways to ask them. */
 export class World {
   readonly story: Story
@@ -82,6 +87,9 @@ export class World {
   }
   get leader(): Host | undefined {
     return this.hosts.find(({ manager }) => manager.isLeader)
+  }
+  get hasRecovered(): boolean {
+    return this.isCalm(RECOVERY_MS)
   }
   /** Every container that has started, also those that are gone by now. */
   get containers(): readonly Container[] {

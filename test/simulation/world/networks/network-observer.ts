@@ -1,16 +1,13 @@
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import type { Task } from '../../../../src/api/swarm/objects.ts'
-import { isTaskServing, occupiesSlot } from '../../../../src/api/swarm/task-state.ts'
+import { isTaskLive, isTaskServing, occupiesSlot } from '../../../../src/api/swarm/task-state.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import { isGoodImage } from '../behaviour.ts'
 import type { Container, ContainerEvent } from '../container.ts'
 import type { Commit, Observer, TaskHooks } from '../feature.ts'
 import type { Daemon } from '../host.ts'
-import { nameOf } from '../services.ts'
+import { nameOf, taskImageOf } from '../services.ts'
 import type { World } from '../world.ts'
-
-/** After a fault, all nodes have their sessions and tables again within this time. */
-const RECOVERY_MS = 60_000
 
 /** Checks that addresses, ports and host names have one owner, and that the balancers name the tasks that serve. */
 export class NetworkObserver implements Observer {
@@ -49,7 +46,7 @@ export class NetworkObserver implements Observer {
 
   onContainer(container: Container, event: ContainerEvent): void {
     if (event === 'started') this.#checkAddresses(container)
-    if (event !== 'stopping' || container.servedMs === undefined || !this.#world.isCalm(RECOVERY_MS)) return
+    if (event !== 'stopping' || container.servedMs === undefined || !this.#world.hasRecovered) return
     const host = this.#world.hosts.find(({ daemon }) =>
       daemon?.executor.tables.some(({ endpoints }) =>
         endpoints.some(({ taskId, ready }) => ready && taskId === container.task.id),
@@ -63,16 +60,17 @@ export class NetworkObserver implements Observer {
   atRest(): void {
     const { view, hosts } = this.#world
     for (const { name, daemon } of hosts)
-      for (const { networkId, endpoints, services } of daemon?.executor.tables ?? [])
-        for (const { serviceId, backends, name: serviceName } of services)
-          for (const task of view.tasksOfService(serviceId)) {
-            const address = addressOn(task, networkId)
-            if (address === undefined || !isGoodImage(task.spec?.container?.image ?? '')) continue
-            const isLost = endpoints.some(({ taskId, lost }) => taskId === task.id && lost === true)
-            const serves = isTaskServing(task) && occupiesSlot(task) && !isLost
-            if (serves && !backends.includes(address))
-              this.#world.violate('KeepsServing', `${name} sends no clients of ${serviceName} to ${address}`)
-          }
+      for (const { networkId, services } of daemon?.executor.tables ?? [])
+        for (const { serviceId, backends, name: service } of services) {
+          const tasks = view.tasksOfService(serviceId).filter(task => occupiesSlot(task) && isTaskLive(task))
+          if (!tasks.every(task => isGoodImage(taskImageOf(task))) || tasks.length === 0) continue
+          const serving = tasks.filter(isTaskServing).flatMap(task => addressOn(task, networkId) ?? [])
+          if (serving.toSorted().join() !== backends.toSorted().join())
+            this.#world.violate(
+              'KeepsServing',
+              `${name} sends clients of ${service} to [${backends.join()}], not [${serving.join()}]`,
+            )
+        }
   }
 
   #checkAddresses(container: Container): void {
@@ -81,12 +79,12 @@ export class NetworkObserver implements Observer {
     for (const other of this.#world.containers) {
       const shared = other !== container && other.isRunning && claimsOf(other).find(claim => own.includes(claim))
       // The cluster cannot stop a container on a node that it does not reach.
-      const isReached = view.get('node', other.host.name)?.status?.state === 'ready' && this.#world.isCalm(RECOVERY_MS)
+      const isReached = view.get('node', other.host.name)?.status?.state === 'ready' && this.#world.hasRecovered
       if (typeof shared === 'string' && isReached) this.#violate(shared, other.name, container.name)
     }
     for (const service of view.list('service'))
       for (const { networkId, address } of service.endpoint?.virtualIps ?? [])
-        if (own.includes(`address ${address} on ${networkId}`) && this.#world.isCalm(RECOVERY_MS))
+        if (own.includes(`address ${address} on ${networkId}`) && this.#world.hasRecovered)
           this.#violate(`address ${address}`, nameOf(service), container.name)
   }
 

@@ -72,16 +72,21 @@ export class ConvergenceObserver implements Observer {
 /** What the cluster still owes a service. Bad versions, and tasks that say why they wait, are owed nothing. */
 function openWork(view: StoreView, service: Service): string | undefined {
   const { updateStatus, spec } = service
-  if (isRolling(service) && !/waits for \S+ to /.test(updateStatus?.message ?? '')) return 'is being updated'
-  const tasks = view.tasksOfService(service.id).filter(occupiesSlot)
+  if (isRolling(service) && !/waits for (shop|blog)\S*_/.test(updateStatus?.message ?? '')) return 'is being updated'
+  const tasks = view.tasksOfService(service.id).filter(task => occupiesSlot(task) && !isOnPausedNode(view, task))
   const isSettled = updateStatus === undefined || updateStatus.state.endsWith('completed')
   const good = tasks.filter(task => isGoodImage(taskImageOf(task)))
   if (good.some(task => stateOf(task) !== 'running' && !mayWait(view, service, task))) return 'has tasks to start'
   if (!isSettled || !isGoodImage(imageOf(spec))) return undefined
   if (tasks.some(task => taskImageOf(task) !== imageOf(spec) || task.standby === true)) return 'has outdated tasks'
-  // Tasks stay on a paused node, and a restart policy may leave slots empty.
-  const isExact = spec?.global === undefined && view.tasksOfService(service.id).every(isRestarted)
-  return isExact && tasks.length !== wantedReplicas(view, service) ? 'has the wrong number of tasks' : undefined
+  // A restart policy may leave slots empty.
+  if (!view.tasksOfService(service.id).every(isRestarted)) return undefined
+  return tasks.length === wantedReplicas(view, service) ? undefined : 'has the wrong number of tasks'
+}
+
+/** A global service neither updates nor restarts such a task. */
+function isOnPausedNode(view: StoreView, { slot, nodeId }: Task): boolean {
+  return slot === 0 && view.get('node', nodeId)?.spec?.availability === 'pause'
 }
 
 function isRestarted(task: Task): boolean {

@@ -1,8 +1,9 @@
 import { jobSizeOf } from '../../../../src/api/swarm/defaults.ts'
 import type { Service } from '../../../../src/api/swarm/objects.ts'
-import { stateOf } from '../../../../src/api/swarm/task-state.ts'
+import { isTaskDesired, isTaskLive, stateOf } from '../../../../src/api/swarm/task-state.ts'
 import type { Commit, Observer } from '../feature.ts'
-import { nameOf } from '../services.ts'
+import { behaviourOf } from '../behaviour.ts'
+import { describeTasks, imageOf, nameOf } from '../services.ts'
 import type { World } from '../world.ts'
 
 const MINUTE_MS = 60_000
@@ -35,6 +36,23 @@ export class RunObserver implements Observer {
       if (tasks.size > totalCompletions)
         this.#world.violate('RunsOnce', `${nameOf(service)} has completed ${tasks.size} of ${totalCompletions} times`)
     }
+  }
+
+  /** A job whose runs succeed, and are restarted after a fault, gets all its completions, or says what it waits for. */
+  pending(): string | undefined {
+    const { view } = this.#world
+    for (const service of view.list('service')) {
+      const { replicatedJob, task: template } = service.spec ?? {}
+      if (replicatedJob === undefined || service.schedule !== undefined || template?.restart?.condition === 'none')
+        continue
+      const tasks = view.tasksOfService(service.id).filter(isTaskDesired)
+      const waits = tasks.some(task => isTaskLive(task) && (task.waitsFor !== undefined || task.status?.err))
+      const isDone =
+        tasks.filter(task => stateOf(task) === 'complete').length >= jobSizeOf(replicatedJob).totalCompletions
+      if (behaviourOf(imageOf(service.spec)).kind === 'exits' && !waits && !isDone)
+        return `the job ${nameOf(service)} is not complete: ${describeTasks(view, service)}`
+    }
+    return undefined
   }
 
   atRest(): void {

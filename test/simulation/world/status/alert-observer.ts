@@ -72,7 +72,7 @@ export class AlertObserver implements Observer {
       const isStarting = view
         .tasksOfService(service.id)
         .some(task => isTaskDesired(task) && isTaskLive(task) && stateOf(task) === 'starting')
-      if (this.#downForMs(service) > ALERTED_MS && !isTold && !isStarting && this.#open.size === 0)
+      if (this.#downForMs(service) > ALERTED_MS && !isTold && !isStarting)
         this.#violate(`${nameOf(service)} is below its replicas, and no alert is open: ${describeTasks(view, service)}`)
     }
   }

@@ -4,7 +4,8 @@ import type { UpdateCall } from '../../../../src/http/routes/control-backend.ts'
 import { action, type ActionType, type WorldFeature } from '../feature.ts'
 import { updateService, withImage } from '../services.ts'
 import { nextImage, runsOnce } from '../stacks/edit-file.ts'
-import { UpdateObserver } from './update-observer.ts'
+import { StopObserver } from './stop-observer.ts'
+import { VerdictObserver } from './verdict-observer.ts'
 
 /** A command that only names its service. */
 function command(text: string, weight: number, call: Partial<UpdateCall<'service'>>): ActionType {
@@ -79,7 +80,7 @@ export const UPDATES: WorldFeature = {
     command('shoal service pause', 0.7, { pauseUpdate: true }),
     command('shoal service resume', 1.5, { pauseUpdate: false }),
   ],
-  observe: world => new UpdateObserver(world),
+  observe: world => new StopObserver(world),
   plants: [
     {
       name: 'early-crash-takes-all',
@@ -103,9 +104,10 @@ export const UPDATES: WorldFeature = {
   ],
 }
 
-/** Only a switch, which nextImage() reads. A few services are bad from their first version on. */
+/** While it is on, nextImage() draws bad versions too. A few services are bad from their first version on. */
 export const BAD_VERSIONS: WorldFeature = {
   name: 'bad versions',
   share: 0.7,
   decorate: (service, _stack, draft) => (draft.dice.chance(0.15) ? { ...service, image: nextImage(draft) } : service),
+  observe: world => new VerdictObserver(world),
 }

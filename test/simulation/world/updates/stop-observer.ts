@@ -1,0 +1,133 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { StoreView } from '../../../../manager/store/object-store.ts'
+import { nodeMeetsConstraints } from '../../../../src/api/swarm/constraint.ts'
+import { DRAIN_PLACE_LIMIT_MS, type EffectiveUpdateConfig } from '../../../../src/api/swarm/defaults.ts'
+import type { Service, Task } from '../../../../src/api/swarm/objects.ts'
+import { isTaskHealthy, isTerminal, occupiesSlot, stateOf } from '../../../../src/api/swarm/task-state.ts'
+import { isGoodImage } from '../behaviour.ts'
+import type { Commit, Observer } from '../feature.ts'
+import { describeTasks, isServer, nameOf, rolloutOf, taskImageOf, wantedReplicas } from '../services.ts'
+import { REPORT_MS, type World } from '../world.ts'
+
+/**
+ * Judges each decision to stop a healthy task by what the containers really do. It reads none of the fields in which
+ * the orchestrator keeps its own verdicts.
+ */
+export class StopObserver implements Observer {
+  readonly #world: World
+  /** By service id: the slots whose healthy task an update has stopped, until another one serves there or fails. */
+  readonly #interrupted = new Map<string, Set<string>>()
+  /** By node id. */
+  readonly #drainedAtMs = new Map<string, number>()
+
+  constructor(world: World) {
+    this.#world = world
+  }
+
+  onCommit({ before, view, changes }: Commit): void {
+    for (const { kind, action, object } of changes) {
+      if (kind === 'node' && object.spec?.availability !== before.get('node', object.id)?.spec?.availability)
+        this.#drainedAtMs.set(object.id, this.#world.nowMs)
+      if (kind !== 'task') continue
+      const [old, service] = [before.get('task', object.id), view.get('service', object.serviceId)]
+      if (old === undefined || service === undefined || !isServer(service)) continue
+      const hasFailed = !isTerminal(stateOf(old)) && ['failed', 'rejected', 'complete'].includes(stateOf(object))
+      if (hasFailed || (isTaskHealthy(object) && occupiesSlot(object)))
+        this.#interrupted.get(service.id)?.delete(slotOf(object))
+      const isStopped = occupiesSlot(old) && (action === 'remove' || !occupiesSlot(object))
+      const serves = isTaskHealthy(object) && this.#world.containerOf(object.id)?.state === 'healthy'
+      if (isStopped && serves && isGoodImage(taskImageOf(object)) && !isExcused(view, service, object))
+        this.#onStop(view, service, object)
+    }
+  }
+
+  #onStop(view: StoreView, service: Service, task: Task): void {
+    this.#world.count('a healthy task is stopped')
+    const tasks = view.tasksOfService(service.id).filter(occupiesSlot)
+    const isReplaced = tasks.some(other => slotOf(other) === slotOf(task) && isTaskHealthy(other))
+    const fault =
+      view.get('node', task.nodeId)?.spec?.availability === 'drain'
+        ? this.#judgeDrain(service, task, isReplaced || tasks.every(other => slotOf(other) !== slotOf(task)))
+        : (this.#judgeLastTask(service, task, tasks) ?? (isReplaced ? undefined : this.#judgeGap(service, task, tasks)))
+    if (fault !== undefined)
+      this.#world.violate('KeepsServing', `${nameOf(service)}: ${fault}. Its tasks: ${describeTasks(view, service)}`)
+  }
+
+  /** With start-first, a drain waits for the successor for some time. */
+  #judgeDrain(service: Service, task: Task, isNeedless: boolean): string | undefined {
+    const waits =
+      service.spec?.update?.order === 'start-first' &&
+      rolloutOf(service).order === 'start-first' &&
+      task.slot !== 0 &&
+      task.volumes === undefined &&
+      task.spec?.restart?.condition !== 'none' &&
+      !isCrowded(service)
+    const waitedMs = this.#world.nowMs - (this.#drainedAtMs.get(task.nodeId) ?? 0)
+    const isEarly = waits && !isNeedless && waitedMs + REPORT_MS < DRAIN_PLACE_LIMIT_MS
+    return isEarly ? `a drain stops the task of slot ${task.slot} before another serves there` : undefined
+  }
+
+  #judgeLastTask(service: Service, task: Task, others: readonly Task[]): string | undefined {
+    const config = rolloutOf(service)
+    const isOnlyReplica = mustMakeRoom(service) && new Set(others.map(slotOf)).size <= 1
+    const isKept = !isOnlyReplica && this.#hasServed(task, config.monitorMs + REPORT_MS)
+    if (!isKept || others.some(other => this.#canReplace(other, config))) return undefined
+    return `its last good task, in slot ${slotOf(task)}, is stopped`
+  }
+
+  /** A task is stopped, and its slot has none that serves. */
+  #judgeGap(service: Service, task: Task, others: readonly Task[]): string | undefined {
+    const slots = new Set(others.map(slotOf))
+    if (!slots.has(slotOf(task))) return undefined
+    if (service.updateStatus === undefined && isDeepStrictEqual(task.spec, service.spec?.task) && this.#world.isCalm())
+      return `the task of slot ${slotOf(task)} is replaced without a reason`
+    const known = [...(this.#interrupted.get(service.id) ?? [])].filter(slot => slots.has(slot))
+    const interrupted = new Set([...known, slotOf(task)])
+    this.#interrupted.set(service.id, interrupted)
+    const allowed = mustMakeRoom(service) ? rolloutOf(service).parallelism || Infinity : 0
+    if (interrupted.size <= allowed) return undefined
+    return `${interrupted.size} replicas are stopped at once, and its settings allow ${allowed}`
+  }
+
+  /** Whether the task is healthy, and either of a good version or of one that has served for the monitor period. */
+  #canReplace(task: Task, { monitorMs }: EffectiveUpdateConfig): boolean {
+    const isProved = isGoodImage(taskImageOf(task)) || this.#hasServed(task, monitorMs - REPORT_MS)
+    return isTaskHealthy(task) && (isProved || !this.#world.hasRecovered)
+  }
+
+  /** Whether any container of the task's version has been healthy for this long. */
+  #hasServed(task: Task, forMs: number): boolean {
+    return this.#world.containers.some(
+      ({ task: { serviceId }, image, servedMs = -Infinity }) =>
+        serviceId === task.serviceId && image === taskImageOf(task) && servedMs >= forMs,
+    )
+  }
+}
+
+/** The limits of the guarantee: a user has asked for the stop, the node is lost, or the task follows its volume. */
+function isExcused(view: StoreView, service: Service, task: Task): boolean {
+  const node = view.get('node', task.nodeId)
+  return (
+    node?.status?.state !== 'ready' ||
+    wantedReplicas(view, service) === 0 ||
+    rolloutOf(service).maxFailureRatio >= 1 ||
+    !nodeMeetsConstraints(service.spec?.task?.placement?.constraints, node) ||
+    task.volumes?.ids.some(id => view.get('volume', id)?.move !== undefined) === true
+  )
+}
+
+function mustMakeRoom(service: Service): boolean {
+  return rolloutOf(service).order === 'stop-first' || isCrowded(service)
+}
+
+/** Whether a new task may find no room beside the old one. */
+function isCrowded({ spec }: Service): boolean {
+  return (
+    spec?.endpoint?.ports.some(({ publishMode }) => publishMode === 'host') === true ||
+    (spec?.task?.placement?.replicasMax ?? 0) > 0
+  )
+}
+
+function slotOf(task: Task): string {
+  return task.slot === 0 ? task.nodeId : String(task.slot)
+}

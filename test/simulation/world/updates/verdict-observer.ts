@@ -1,0 +1,66 @@
+import type { StoreView } from '../../../../manager/store/object-store.ts'
+import type { Service } from '../../../../src/api/swarm/objects.ts'
+import { isTaskHealthy } from '../../../../src/api/swarm/task-state.ts'
+import { behaviourOf, isGoodImage } from '../behaviour.ts'
+import type { Commit, Observer } from '../feature.ts'
+import { imageOf, nameOf, rolloutOf, taskImageOf } from '../services.ts'
+import { REPORT_MS, type World } from '../world.ts'
+
+/** Compares how each update ends, and where an automatic rollback leads, with what its version really does. */
+export class VerdictObserver implements Observer {
+  readonly #world: World
+  /** By service id: the last image whose update has completed. */
+  readonly #lastGood = new Map<string, string>()
+
+  constructor(world: World) {
+    this.#world = world
+  }
+
+  onCommit({ view, changes }: Commit): void {
+    for (const change of changes) {
+      if (change.kind !== 'service' || change.action === 'remove') continue
+      const [service, status, old] = [change.object, change.object.updateStatus, change.old?.updateStatus]
+      if (status?.state !== old?.state || status?.message !== old?.message)
+        this.#world.log(`  ${nameOf(service)} (${imageOf(service.spec)}): ${status?.message ?? 'no update'}`)
+      if (status === undefined || status.state === old?.state) continue
+      this.#world.count(`update: ${status.state}`)
+      if (status.state.endsWith('completed')) this.#onCompleted(view, service)
+      if (status.message.startsWith('update rolled back') && status.state === 'rollback-started')
+        this.#onRollback(service)
+      const blamed = /termination of task (\w+)/.exec(status.message)?.[1]
+      if (blamed !== undefined) this.#onFailure(view, service, blamed)
+    }
+  }
+
+  #onCompleted(view: StoreView, service: Service): void {
+    const image = imageOf(service.spec)
+    if (view.tasksOfService(service.id).some(task => isTaskHealthy(task) && taskImageOf(task) === image))
+      this.#lastGood.set(service.id, image)
+  }
+
+  #onRollback(service: Service): void {
+    const [image, good] = [imageOf(service.spec), this.#lastGood.get(service.id) ?? this.#firstImage(service)]
+    if (good !== undefined && isGoodImage(good) && cannotServe(image, rolloutOf(service).monitorMs))
+      this.#world.violate('DeploysWhole', `${nameOf(service)} rolls back to ${image}, although ${good} has run well`)
+  }
+
+  /** Without faults, no task of a good version fails. */
+  #onFailure(view: StoreView, service: Service, taskId: string): void {
+    const task = view.get('task', taskId)
+    if (task === undefined || !isGoodImage(taskImageOf(task)) || task.volumes !== undefined || !this.#world.isCalm())
+      return
+    const why = `${task.status?.state}: ${task.status?.err}`
+    this.#world.violate('StatusIsTrue', `the update of ${nameOf(service)} blames a task of a good version (${why})`)
+  }
+
+  #firstImage(service: Service): string | undefined {
+    const first = this.#world.containers.find(({ task }) => task.serviceId === service.id)
+    return (first?.servedMs ?? 0) > rolloutOf(service).monitorMs + REPORT_MS ? first?.image : undefined
+  }
+}
+
+/** Whether no task of the image can last for the monitor period. */
+function cannotServe(image: string, monitorMs: number): boolean {
+  const behaviour = behaviourOf(image)
+  return 'afterMs' in behaviour ? behaviour.afterMs < monitorMs : !['app', 'errors'].includes(behaviour.kind)
+}
