@@ -1,6 +1,5 @@
-import { existsSync } from 'node:fs'
 import type { VolumeInventory } from '../../src/api/swarm/volumes.ts'
-import { expiryOf, isEmpty } from '../engine/volume/kept-volumes.ts'
+import { expiryOf } from '../engine/volume/kept-volumes.ts'
 import type { VolumeRecord } from '../engine/volume/volume-records.ts'
 import type { OwnerMarks } from './owner-marks.ts'
 import { dataFolderOf } from './set-aside.ts'
@@ -19,7 +18,7 @@ export async function takeInventory(host: VolumeHost, marks: OwnerMarks): Promis
   const ids = new Map(marks.entries().map(([name, mark]) => [name, mark.isBlank === true ? undefined : mark.id]))
   const listed = named.toSorted((a, b) => Number(ids.has(b.name)) - Number(ids.has(a.name))).slice(0, INVENTORY_MAX)
   const hasData = (name: string): boolean =>
-    (!ids.has(name) || ids.get(name) !== undefined) && existsSync(dataFolderOf(host, name))
+    (!ids.has(name) || ids.get(name) !== undefined) && host.files.exists(dataFolderOf(host, name))
   const plain = listed.filter(record => isPlain(record) && hasData(record.name))
   const unmarked = plain.filter(({ name }) => !ids.has(name))
   const empty: string[] = []
@@ -45,5 +44,5 @@ export async function hasFilled(host: VolumeHost, { empty }: VolumeInventory): P
 
 /** A folder that cannot be read may hold data. */
 async function isVolumeEmpty(host: VolumeHost, name: string): Promise<boolean> {
-  return isEmpty(dataFolderOf(host, name)).catch(() => false)
+  return host.files.isEmpty(dataFolderOf(host, name)).catch(() => false)
 }

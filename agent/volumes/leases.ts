@@ -1,26 +1,33 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs'
-import { dirname, join } from 'node:path'
-import type { Duplex } from 'node:stream'
 import { VOLUME_NODE_RPC } from '../../src/api/codec/methods.ts'
 import type { Volume } from '../../src/api/swarm/objects.ts'
 import { settingsOf, volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
-import { createId } from '../../src/base/ids.ts'
-import { writeDurablySync } from '../disk/durable-file.ts'
-import { TEXT as WATCHDOG } from './lease-watchdog.sh.js'
 import { writersOf, type VolumeHost } from './volume-host.ts'
-import { reportWatchdogs, watchdogLog } from './watchdog-log.ts'
 
 export const RENEW_MS = 3_000
+
+/** Kills each container whose lease has ended. It outlives the daemon, as containers do, but not a reboot. */
+export interface Fence extends Disposable {
+  /** The clock of the leases. */
+  uptimeSeconds(): number
+  /** Those with a lease. */
+  containerIds(): readonly string[]
+  has(containerId: string): boolean
+  set(containerId: string, untilSeconds: number): void
+  delete(containerId: string): void
+  /** Makes sure that the leases which were set are enforced. */
+  enforce(): void
+  /** Logs what it has done since the last call. */
+  report(): void
+}
 
 /** Self-fencing for volumes with automatic failover: their containers run only while the leader renews the lease. */
 export class Leases implements Disposable {
   readonly #host: VolumeHost
-  readonly #folder: string
-  #watchdog: Duplex | undefined
+  readonly #fence: Fence
 
-  constructor(host: VolumeHost) {
+  constructor(host: VolumeHost, fence: Fence) {
     this.#host = host
-    this.#folder = join(host.runFolder, 'leases')
+    this.#fence = fence
   }
 
   /** Renews the leases of running containers, and ends those that no volume needs. @param owned all of this node */
@@ -28,19 +35,16 @@ export class Leases implements Disposable {
     const leased = owned.filter(volume => settingsOf(volume).failoverMs !== undefined)
     // First, so that a container which starts meanwhile is seen in one of the two states.
     const idle: string[] = []
-    for (const file of existsSync(this.#folder) ? readdirSync(this.#folder) : []) {
-      const id = /^(.*)\.lease$/.exec(file)?.[1]
-      if (id !== undefined && !(await this.#isStarting(id))) idle.push(id)
-    }
+    for (const id of this.#fence.containerIds()) if (!(await this.#isStarting(id))) idle.push(id)
     const users = new Map<string, Volume[]>()
     for (const volume of leased)
       for (const { id } of await writersOf(this.#host, [volumeName(volume)]))
         users.set(id, [...(users.get(id) ?? []), volume])
-    for (const id of idle) if (!users.has(id)) rmSync(this.#pathOf(id), { force: true })
+    for (const id of idle) if (!users.has(id)) this.#fence.delete(id)
     try {
       if (leased.length > 0) await this.#renew(leased, users, signal)
     } finally {
-      reportWatchdogs(this.#host)
+      this.#fence.report()
     }
   }
 
@@ -50,9 +54,8 @@ export class Leases implements Disposable {
     return leased.length === 0 || this.#renew(leased, new Map([[containerId, leased]]), signal)
   }
 
-  /** The watchdog goes on. */
   [Symbol.dispose](): void {
-    this.#watchdog?.destroy()
+    this.#fence[Symbol.dispose]()
   }
 
   async #renew(
@@ -61,10 +64,10 @@ export class Leases implements Disposable {
     signal: AbortSignal,
   ): Promise<boolean> {
     // Counted from before the request, so that the lease ends here before the leader thinks so.
-    const askedAt = Number.parseFloat(readFileSync('/proc/uptime', 'latin1'))
+    const askedAt = this.#fence.uptimeSeconds()
     // The leader learns of a lease only once it is enforced.
-    for (const [id, used] of users) if (!existsSync(this.#pathOf(id))) this.#write(id, used, askedAt)
-    if (users.size > 0) this.#watch()
+    for (const [id, used] of users) if (!this.#fence.has(id)) this.#write(id, used, askedAt)
+    if (users.size > 0) this.#fence.enforce()
     const leases = Object.fromEntries(volumes.map(volume => [volume.id, settingsOf(volume).failoverMs ?? 0]))
     const { ids } = await this.#host.leader.call(
       VOLUME_NODE_RPC.renewLease,
@@ -72,36 +75,17 @@ export class Leases implements Disposable {
       { signal, timeoutMs: RENEW_MS },
     )
     for (const [id, used] of users) if (used.every(volume => ids.includes(volume.id))) this.#write(id, used, askedAt)
-    if (users.size > 0) this.#watch()
+    if (users.size > 0) this.#fence.enforce()
     return volumes.every(({ id }) => ids.includes(id))
   }
 
   #write(containerId: string, volumes: readonly Volume[], fromSeconds: number): void {
-    const cgroup = this.#host.engine.cgroupOf(containerId)
-    if (cgroup === undefined) return
     const leaseMs = Math.min(...volumes.map(volume => settingsOf(volume).failoverMs ?? 0))
-    const folder = dirname(this.#host.kernel.cgroups.filePath(cgroup, 'freezer', 'cgroup.procs'))
-    mkdirSync(this.#folder, { recursive: true, mode: 0o700 })
-    writeDurablySync(this.#pathOf(containerId), `${Math.floor(fromSeconds + leaseMs / 1000)} ${folder}\n`, {
-      sync: false,
-    })
-  }
-
-  #watch(): void {
-    if (this.#watchdog?.destroyed === false || !existsSync(this.#folder)) return
-    const token = createId(this.#host.random)
-    writeDurablySync(join(this.#folder, 'owner'), `${token}\n`, { sync: false })
-    const argv = ['/bin/sh', '-c', WATCHDOG, 'shoal-volume-lease', this.#folder, token]
-    const { control } = this.#host.kernel.processes.spawnMonitor(argv, { stderrPath: watchdogLog(this.#host) })
-    this.#watchdog = control.on('error', () => undefined).resume()
+    this.#fence.set(containerId, Math.floor(fromSeconds + leaseMs / 1000))
   }
 
   async #isStarting(containerId: string): Promise<boolean> {
     const container = await this.#host.engine.containers.inspect(containerId).catch(() => undefined)
     return container?.State?.Status === 'created'
-  }
-
-  #pathOf(containerId: string): string {
-    return join(this.#folder, `${containerId}.lease`)
   }
 }

@@ -1,12 +1,10 @@
-import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Labels } from '../../src/api/swarm/label-values.ts'
 import type { Volume } from '../../src/api/swarm/objects.ts'
 import { dataEpoch } from '../../src/api/swarm/volume/data-epoch.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { messageOf } from '../../src/base/errors.ts'
-import { syncDirectory } from '../../src/system/replace-file.ts'
-import { EXPIRES_LABEL, isEmpty, MARK_FILE } from '../engine/volume/kept-volumes.ts'
+import { EXPIRES_LABEL, MARK_FILE } from '../engine/volume/kept-volumes.ts'
 import type { VolumeRecord } from '../engine/volume/volume-records.ts'
 import { isPlain } from './inventory.ts'
 import type { OwnerMark, OwnerMarks } from './owner-marks.ts'
@@ -78,7 +76,7 @@ export class LocalData {
     const { engine } = this.#host
     const name = volumeName(volume)
     const chosen = engine.volumeIndex.find(source)
-    if (chosen === undefined || !isPlain(chosen) || !existsSync(dataFolderOf(this.#host, source)))
+    if (chosen === undefined || !isPlain(chosen) || !this.#host.files.exists(dataFolderOf(this.#host, source)))
       return missing(`the chosen volume ${source} is gone`)
     const mark = { id: volume.id, epoch: dataEpoch(volume), ...(source !== name && { taking: source }) }
     if (source !== name) {
@@ -120,7 +118,8 @@ export class LocalData {
       await setAside(this.#host, volume, mark)
       await this.#marks.set(name, { id: mark.id, epoch: mark.epoch, isBlank: true, isRetired: true })
     }
-    if (volume.nodeId === this.#host.nodeId || !(await isEmpty(dataFolderOf(this.#host, name)))) return true
+    if (volume.nodeId === this.#host.nodeId || !(await this.#host.files.isEmpty(dataFolderOf(this.#host, name))))
+      return true
     await removeUnused(this.#host, name)
     if (engine.volumeIndex.find(name) === undefined) this.#marks.drop(name)
     return true
@@ -134,27 +133,27 @@ export class LocalData {
     if (installing !== undefined || taking !== undefined) {
       const tree =
         taking === undefined ? this.#trees.dataOf(volume.id, installing ?? '') : dataFolderOf(this.#host, taking)
-      if (existsSync(tree)) renameSync(tree, data)
-      await syncDirectory(join(this.#host.volumesFolder, name))
+      if (this.#host.files.exists(tree)) this.#host.files.rename(tree, data)
+      await this.#host.files.syncFolder(join(this.#host.volumesFolder, name))
       await this.#marks.set(name, { id: mark.id, epoch: mark.epoch })
       this.#host.engine.eventLog.publish('volume', 'install', name, { driver: 'local', origin: volume.origin })
       if (taking !== undefined) await this.#dropEmptied(taking)
     }
-    if (mark.hasOwnDisk === true && ownDiskOf(this.#host, name) === undefined && (await isEmpty(data)))
+    if (mark.hasOwnDisk === true && ownDiskOf(this.#host, name) === undefined && (await this.#host.files.isEmpty(data)))
       return missing(`the disk that was mounted at ${data} is not there`)
-    return existsSync(data) ? { kind: 'ready' } : missing(`the folder ${data} is gone`)
+    return this.#host.files.exists(data) ? { kind: 'ready' } : missing(`the folder ${data} is gone`)
   }
 
   /** Containers that refer to it keep it as an empty volume, which must not pass for a service's data. */
   async #dropEmptied(name: string): Promise<void> {
     if (this.#host.engine.volumeIndex.find(name) === undefined) return
-    rmSync(join(this.#host.volumesFolder, name, MARK_FILE), { force: true })
-    mkdirSync(dataFolderOf(this.#host, name), { recursive: true, mode: 0o755 })
+    this.#host.files.remove(join(this.#host.volumesFolder, name, MARK_FILE))
+    this.#host.files.makeFolderSync(dataFolderOf(this.#host, name), 0o755)
     await removeUnused(this.#host, name)
   }
 
   #whyMissing(name: string, record: VolumeRecord | undefined, mark: OwnerMark | undefined): string {
-    if (record === undefined || !existsSync(dataFolderOf(this.#host, name)))
+    if (record === undefined || !this.#host.files.exists(dataFolderOf(this.#host, name)))
       return `${this.#host.volumesFolder} has no such volume (is its disk mounted?)`
     if (mark?.isRetired === true) return 'it was set aside when the volume went on without this node'
     const whose = mark === undefined ? 'has no mark of the cluster' : 'holds other data'

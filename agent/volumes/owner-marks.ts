@@ -1,6 +1,4 @@
-import { existsSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { makeDirectory, readJson, writeDurably } from '../disk/durable-file.ts'
 import { MARK_FILE } from '../engine/volume/kept-volumes.ts'
 import { TREES_FOLDER, type VolumeRecord } from '../engine/volume/volume-records.ts'
 import type { VolumeHost } from './volume-host.ts'
@@ -37,9 +35,11 @@ export class OwnerMarks {
   }
 
   async open(): Promise<void> {
-    const { engine, logger } = this.#host
+    const { engine, files, logger } = this.#host
     const read = <T>(path: string): Promise<T | undefined> =>
-      readJson<T>(path).catch((err: unknown) => void logger.error('cannot read the state of a volume', { path, err }))
+      files
+        .readJson<T>(path)
+        .catch((err: unknown) => void logger.error('cannot read the state of a volume', { path, err }))
     this.#removed = (await read<string[]>(this.#removedPath)) ?? []
     for (const record of engine.volumeIndex.all()) {
       const mark = record.anonymous ? undefined : await read<OwnerMark>(this.#path(record.name))
@@ -50,7 +50,7 @@ export class OwnerMarks {
   /** Undefined also if the volume's folder has vanished under the engine. */
   get(name: string): OwnerMark | undefined {
     const mark = this.#marks.get(name)?.mark
-    return mark !== undefined && existsSync(this.#path(name)) ? mark : undefined
+    return mark !== undefined && this.#host.files.exists(this.#path(name)) ? mark : undefined
   }
 
   entries(): readonly (readonly [name: string, mark: OwnerMark])[] {
@@ -62,7 +62,7 @@ export class OwnerMarks {
 
   async set(name: string, mark: OwnerMark): Promise<void> {
     const record = this.#host.engine.volumeIndex.find(name)
-    await writeDurably(this.#path(name), JSON.stringify(mark), { sync: true })
+    await this.#host.files.writeJson(this.#path(name), mark)
     if (record !== undefined) this.#marks.set(name, { mark, record })
   }
 
@@ -88,8 +88,8 @@ export class OwnerMarks {
   async #saveRemoved(ids: readonly string[]): Promise<void> {
     // First, so that the leader hears of a removal also while the disk is full.
     this.#removed = ids
-    await makeDirectory(dirname(this.#removedPath), 0o700)
-    await writeDurably(this.#removedPath, JSON.stringify(ids), { sync: true })
+    await this.#host.files.makeFolder(dirname(this.#removedPath), 0o700)
+    await this.#host.files.writeJson(this.#removedPath, ids)
   }
 
   get #removedPath(): string {

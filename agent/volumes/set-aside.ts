@@ -1,11 +1,9 @@
-import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { VOLUME_NODE_RPC } from '../../src/api/codec/methods.ts'
 import type { Volume } from '../../src/api/swarm/objects.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { hasCode, ShoalError } from '../../src/base/errors.ts'
-import { syncDirectory } from '../../src/system/replace-file.ts'
-import { expiryOf, isEmpty } from '../engine/volume/kept-volumes.ts'
+import { expiryOf } from '../engine/volume/kept-volumes.ts'
 import type { OwnerMark } from './owner-marks.ts'
 import type { TreeNote } from './tree-store.ts'
 import type { VolumeHost } from './volume-host.ts'
@@ -25,13 +23,13 @@ export function dataFolderOf({ volumesFolder }: Pick<VolumeHost, 'volumesFolder'
 export async function setAside(host: VolumeHost, volume: Volume, mark: OwnerMark | undefined): Promise<void> {
   const name = volumeName(volume)
   const data = dataFolderOf(host, name)
-  if (!(await isEmpty(data))) {
+  if (!(await host.files.isEmpty(data))) {
     refuseOwnDisk(host, name)
     const suffix = `epoch-${mark?.epoch ?? 0}`
     await host.engine.keptVolumes.setAside({ name, suffix, data, isForGood: mark?.id !== volume.id })
   }
-  mkdirSync(data, { recursive: true, mode: 0o755 })
-  await syncDirectory(join(host.volumesFolder, name))
+  host.files.makeFolderSync(data, 0o755)
+  await host.files.syncFolder(join(host.volumesFolder, name))
   await host.engine.keptVolumes.rewrite(name)
 }
 

@@ -9,7 +9,7 @@ import type { TakeSnapshot } from './volume-job.ts'
  * Snapshots of this node's volumes: a clone where the file system has reflinks, else a copy on the same disk, made as
  * for another node. Without a freeze they are the live folders, and the last hook runs at disposal.
  */
-export function snapshotTaker({ host, trees, check }: Omit<TransferParts, 'arrivalsOf'>): TakeSnapshot {
+export function snapshotTaker({ host, trees, check }: Omit<TransferParts, 'arrivalsOf' | 'carrier'>): TakeSnapshot {
   return async (volumes, signal) => {
     for (const volume of volumes) await check(volume)
     const treeId = createId(host.random)

@@ -1,11 +1,8 @@
-import { existsSync, renameSync } from 'node:fs'
-import { mkdir, readdir, rmdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Labels } from '../../src/api/swarm/label-values.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { Mutex } from '../../src/base/mutex.ts'
-import { syncDirectory } from '../../src/system/replace-file.ts'
-import { readJson, writeDurably } from '../disk/durable-file.ts'
+import type { VolumeFiles } from '../engine/volume/volume-files.ts'
 import { TREES_FOLDER } from '../engine/volume/volume-records.ts'
 import type { VolumeHost } from './volume-host.ts'
 import type { TreeFolders } from './volume-job.ts'
@@ -38,12 +35,14 @@ export interface Retention {
 /** Copies of volumes that are not mounted anywhere: `.trees/VOLUME/TREE/data`, with `tree.json` once complete. */
 export class TreeStore implements TreeFolders {
   readonly #host: Pick<VolumeHost, 'kernel'>
+  readonly #files: VolumeFiles
   readonly #root: string
   readonly #held = new Set<string>()
   readonly #spareLock = new Mutex()
 
-  constructor(host: Pick<VolumeHost, 'kernel' | 'volumesFolder'>) {
+  constructor(host: Pick<VolumeHost, 'kernel' | 'files' | 'volumesFolder'>) {
     this.#host = host
+    this.#files = host.files
     this.#root = join(host.volumesFolder, TREES_FOLDER)
   }
 
@@ -53,20 +52,20 @@ export class TreeStore implements TreeFolders {
 
   async open(volumeId: string, treeId: string): Promise<string> {
     // Closed to other users: the trees hold files with the owners and setuid bits of containers.
-    await mkdir(this.#folderOf(volumeId, treeId), { recursive: true, mode: 0o700 })
-    await mkdir(this.dataOf(volumeId, treeId), { recursive: true, mode: 0o755 })
+    await this.#files.makeFolder(this.#folderOf(volumeId, treeId), 0o700)
+    await this.#files.makeFolder(this.dataOf(volumeId, treeId), 0o755)
     return this.dataOf(volumeId, treeId)
   }
 
   async complete(volumeId: string, treeId: string, note: TreeNote = {}): Promise<void> {
     await this.#host.kernel.mounts.sync(this.dataOf(volumeId, treeId))
-    await writeDurably(join(this.#folderOf(volumeId, treeId), 'tree.json'), JSON.stringify(note), { sync: true })
+    await this.#files.writeJson(join(this.#folderOf(volumeId, treeId), 'tree.json'), note)
   }
 
   /** Undefined unless the tree is complete. */
   async noteOf(volumeId: string, treeId: string): Promise<TreeNote | undefined> {
-    if (treeId === '' || !existsSync(this.dataOf(volumeId, treeId))) return undefined
-    return readJson<TreeNote>(join(this.#folderOf(volumeId, treeId), 'tree.json'))
+    if (treeId === '' || !this.#files.exists(this.dataOf(volumeId, treeId))) return undefined
+    return this.#files.readJson<TreeNote>(join(this.#folderOf(volumeId, treeId), 'tree.json'))
   }
 
   /** Keeps the trees of this id, though no record names them, until the result is disposed; then deletes them. */
@@ -88,9 +87,9 @@ export class TreeStore implements TreeFolders {
     return this.#spareLock.run(async () => {
       const source = (await this.#spareNote(id))?.source
       if (source?.epoch !== epoch) return undefined
-      renameSync(this.#folderOf(id, SPARE), this.#folderOf(id, treeId))
+      this.#files.rename(this.#folderOf(id, SPARE), this.#folderOf(id, treeId))
       // Else a power failure could leave a half-written spare.
-      await syncDirectory(join(this.#root, id))
+      await this.#files.syncFolder(join(this.#root, id))
       return source.sinceMs
     })
   }
@@ -98,12 +97,12 @@ export class TreeStore implements TreeFolders {
   /** Deletes all trees that are not wanted, but for one spare of each volume. @returns false if one had to stay */
   async retain({ isWanted, wantsSpare, descendsFrom, release }: Retention): Promise<boolean> {
     let isDone = true
-    for (const volumeId of await foldersIn(this.#root)) {
+    for (const volumeId of await this.#idsIn(this.#root)) {
       const isSpare = (note: TreeNote | undefined): boolean =>
         note?.source !== undefined && wantsSpare(volumeId, note.source.epoch)
       const spare = this.#folderOf(volumeId, SPARE)
       await this.#spareLock.run(async () => {
-        if (existsSync(spare) && !isSpare(await this.#spareNote(volumeId))) await this.remove(volumeId, SPARE)
+        if (this.#files.exists(spare) && !isSpare(await this.#spareNote(volumeId))) await this.remove(volumeId, SPARE)
       })
       const trees = await this.#treesOf(volumeId)
       for (const [at, { treeId, note }] of trees.entries()) {
@@ -111,10 +110,10 @@ export class TreeStore implements TreeFolders {
         const isReplaced =
           trees.slice(at + 1).some(later => later.note?.copyOf !== undefined) &&
           descendsFrom(volumeId, note?.source?.epoch ?? 0)
-        if (isReplaced && isSpare(note) && !existsSync(spare)) {
+        if (isReplaced && isSpare(note) && !this.#files.exists(spare)) {
           const folder = this.#folderOf(volumeId, treeId)
-          renameSync(join(folder, 'tree.json'), join(folder, 'spare.json'))
-          renameSync(folder, spare)
+          this.#files.rename(join(folder, 'tree.json'), join(folder, 'spare.json'))
+          this.#files.rename(folder, spare)
           continue
         }
         if (
@@ -132,7 +131,7 @@ export class TreeStore implements TreeFolders {
   /** Without the spare, and the oldest data first. */
   async #treesOf(volumeId: string): Promise<readonly { readonly treeId: string; readonly note?: TreeNote }[]> {
     const trees: { treeId: string; note?: TreeNote }[] = []
-    for (const treeId of await foldersIn(join(this.#root, volumeId))) {
+    for (const treeId of await this.#idsIn(join(this.#root, volumeId))) {
       const note = await this.noteOf(volumeId, treeId)
       if (treeId !== SPARE) trees.push({ treeId, ...(note && { note }) })
     }
@@ -148,11 +147,15 @@ export class TreeStore implements TreeFolders {
     const folder = this.#folderOf(volumeId, treeId)
     const notes = ['tree.json', 'spare.json'].map(name => join(folder, name))
     await this.#host.kernel.processes.run(['rm', '-rf', '--one-file-system', '--', ...notes, folder])
-    await rmdir(join(this.#root, volumeId)).catch(() => undefined)
+    await this.#files.removeIfEmpty(join(this.#root, volumeId))
+  }
+
+  async #idsIn(folder: string): Promise<readonly string[]> {
+    return (await this.#files.foldersIn(folder)).filter(name => ID.test(name))
   }
 
   #spareNote(volumeId: string): Promise<TreeNote | undefined> {
-    return readJson<TreeNote>(join(this.#folderOf(volumeId, SPARE), 'spare.json'))
+    return this.#files.readJson<TreeNote>(join(this.#folderOf(volumeId, SPARE), 'spare.json'))
   }
 
   #folderOf(volumeId: string, treeId: string): string {
@@ -160,9 +163,4 @@ export class TreeStore implements TreeFolders {
       throw new ShoalError('invalid-argument', 'malformed-message', `${volumeId}/${treeId} is no id of a volume's copy`)
     return join(this.#root, volumeId, treeId)
   }
-}
-
-async function foldersIn(path: string): Promise<readonly string[]> {
-  const entries = await readdir(path, { withFileTypes: true }).catch(() => [])
-  return entries.filter(entry => entry.isDirectory() && ID.test(entry.name)).map(({ name }) => name)
 }

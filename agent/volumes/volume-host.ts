@@ -7,6 +7,7 @@ import type { Logger } from '../../src/base/logger.ts'
 import type { Random } from '../../src/base/random.ts'
 import type { RpcCallOptions, RpcMethod } from '../../src/base/rpc.ts'
 import type { LocalEngine } from '../engine/local-engine.ts'
+import type { VolumeFiles } from '../engine/volume/volume-files.ts'
 import type { Kernel } from '../kernel/kernel.ts'
 import type { NodePort } from '../node-port/node-port.ts'
 
@@ -32,6 +33,7 @@ export interface VolumeHost {
   /** A folder of its own below the exec root, for state that a reboot ends. */
   readonly runFolder: string
   readonly engine: Pick<LocalEngine, 'containers' | 'volumes' | 'volumeIndex' | 'keptVolumes' | 'cgroupOf' | 'eventLog'>
+  readonly files: VolumeFiles
   readonly kernel: Kernel
   readonly monitorPath: string
   readonly leader: VolumeLeader

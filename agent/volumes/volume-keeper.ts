@@ -1,4 +1,3 @@
-import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { make } from '../../src/api/codec/codec.ts'
 import { VOLUME_NODE_RPC } from '../../src/api/codec/methods.ts'
@@ -20,12 +19,14 @@ import { Alarm } from './alarm.ts'
 import { answerSearches, backupJobs } from './backup/node-backups.ts'
 import { hasFilled, takeInventory } from './inventory.ts'
 import { JobRunner } from './job-runner.ts'
-import { Leases, RENEW_MS } from './leases.ts'
+import { LeaseWatchdog } from './lease-watchdog.ts'
+import { Leases, RENEW_MS, type Fence } from './leases.ts'
 import { LocalData, type DataState } from './local-data.ts'
 import { checkOtherWriters } from './other-writers.ts'
 import { OwnerMarks } from './owner-marks.ts'
 import { findNeeded, releaseCopy, removeExpired } from './set-aside.ts'
 import { snapshotTaker } from './take-snapshot.ts'
+import { RSYNC_CARRIER, type Carrier } from './transfer/carrier.ts'
 import { transferJobs } from './transfer/transfer-jobs.ts'
 import { TreeStore, type Retention } from './tree-store.ts'
 import type { VolumeHost } from './volume-host.ts'
@@ -61,18 +62,18 @@ export class VolumeKeeper implements AsyncDisposable {
   #inventory: VolumeInventory = make('VolumeInventory', {})
   #watch: { readonly findings: string; readonly end: AbortController } | undefined
 
-  constructor(host: VolumeHost) {
+  constructor(host: VolumeHost, fence: Fence = new LeaseWatchdog(host), carrier: Carrier = RSYNC_CARRIER) {
     this.#host = host
     this.#marks = new OwnerMarks(host)
     this.#trees = new TreeStore(host)
     this.#data = new LocalData(host, this.#marks, this.#trees)
-    this.#leases = new Leases(host)
+    this.#leases = new Leases(host, fence)
     this.#group = new TaskGroup(host.logger)
     this.#review = new Alarm(host.clock)
     this.#sweep = new Alarm(host.clock)
     this.#foundEmpty = new Alarm(host.clock)
     const parts = { host, trees: this.#trees, check: (volume: Volume) => this.#require(volume) }
-    const transfers = transferJobs({ ...parts, arrivalsOf: id => this.#latest?.arrivals[id]?.tasks ?? [] })
+    const transfers = transferJobs({ ...parts, carrier, arrivalsOf: id => this.#latest?.arrivals[id]?.tasks ?? [] })
     const backups = backupJobs(host, this.#trees, snapshotTaker(parts))
     this.#jobs = new JobRunner([transfers, backups], host.logger, () => this.#review.ring())
   }
@@ -80,7 +81,7 @@ export class VolumeKeeper implements AsyncDisposable {
   async start(): Promise<void> {
     await this.#marks.open()
     this.#inventory = await takeInventory(this.#host, this.#marks)
-    await rm(join(this.#host.runFolder, 'transfers'), { recursive: true, force: true })
+    this.#host.files.remove(join(this.#host.runFolder, 'transfers'))
     this.#group.run('watch the volumes', signal => this.#follow(signal))
     this.#group.run('list backups', signal => answerSearches(this.#host, signal))
     this.#group.run('keep the volumes', signal => this.#keep(signal))

@@ -1,10 +1,8 @@
-import { existsSync, renameSync } from 'node:fs'
-import { opendir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Clock } from '../../../src/base/clock.ts'
 import type { Logger } from '../../../src/base/logger.ts'
-import { syncDirectory } from '../../../src/system/replace-file.ts'
 import type { EventLog } from '../event-log.ts'
+import type { VolumeFiles } from './volume-files.ts'
 import type { VolumeRecord, VolumeRecords } from './volume-records.ts'
 
 /** Beside the data of a volume that a service of a cluster has used. It stays when the host leaves the cluster. */
@@ -20,10 +18,11 @@ export type FindNeeded = (names: readonly string[]) => Promise<readonly string[]
 
 export interface KeptVolumesOptions {
   readonly root: string
-  readonly index: VolumeRecords
+  readonly files: VolumeFiles
+  readonly index: Pick<VolumeRecords, 'find' | 'save'>
   readonly create: (name: string, labels: Readonly<Record<string, string>>) => Promise<unknown>
   readonly remove: (name: string, despite: readonly string[]) => Promise<void>
-  readonly events: EventLog
+  readonly events: Pick<EventLog, 'publish'>
   readonly clock: Clock
   readonly logger: Logger
 }
@@ -44,7 +43,7 @@ export class KeptVolumes {
   }
 
   isMarked(name: string): boolean {
-    return existsSync(join(this.#options.root, name, MARK_FILE))
+    return this.#options.files.exists(join(this.#options.root, name, MARK_FILE))
   }
 
   /** The names of those that only a removal by name may take. */
@@ -71,14 +70,14 @@ export class KeptVolumes {
 
   /** Renames a folder into the new volume `NAME.SUFFIX`, which is deleted after a week unless it is kept for good. */
   async setAside(aside: Readonly<{ name: string; suffix: string; data: string; isForGood: boolean }>): Promise<void> {
-    const { root, index, create, events, clock, logger } = this.#options
+    const { root, files, index, create, events, clock, logger } = this.#options
     const first = `${aside.name.slice(0, BASE_LENGTH_MAX)}.${aside.suffix}`
     let name = first
     for (let count = 2; index.find(name) !== undefined; count++) name = `${first}-${count}`
     const expires = aside.isForGood ? 'never' : new Date(clock.nowMs() + KEPT_MS).toISOString()
     await create(name, { [EXPIRES_LABEL]: expires })
-    renameSync(aside.data, join(root, name, '_data'))
-    await syncDirectory(join(root, name))
+    files.rename(aside.data, join(root, name, '_data'))
+    await files.syncFolder(join(root, name))
     events.publish('volume', 'set-aside', aside.name, { driver: 'local', as: name, expires })
     logger.info('data of a volume is set aside', { volume: aside.name, as: name, expires })
   }
@@ -88,17 +87,4 @@ export class KeptVolumes {
 export function expiryOf({ labels }: VolumeRecord): number | undefined {
   const text = labels?.[EXPIRES_LABEL]
   return text === undefined ? undefined : Date.parse(text) || Infinity
-}
-
-/** True also if the folder is missing. */
-export async function isEmpty(folder: string): Promise<boolean> {
-  const entries = await opendir(folder).catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== 'ENOENT') throw error
-  })
-  if (entries === undefined) return true
-  try {
-    return (await entries.read()) === null
-  } finally {
-    await entries.close()
-  }
 }

@@ -12,10 +12,11 @@ import { booleanFilter, checkFilters, matchesPruneLabels } from '../filters.ts'
 import { KeyedMutex } from '../../../src/base/keyed-mutex.ts'
 import type { FileTrees } from '../files/file-trees.ts'
 import { copyUp, fillAtOnce, fillSubpath, wantsCopyUp } from './copy-up.ts'
-import { isEmpty, KeptVolumes } from './kept-volumes.ts'
+import { KeptVolumes } from './kept-volumes.ts'
 import { LocalDriver } from './local-driver.ts'
 import { isMountedVolume } from './local-options.ts'
 import type { DriverVolume, VolumeDriver } from './volume-driver.ts'
+import { HOST_FILES, isEmpty } from './volume-files.ts'
 import { volumeFilter } from './volume-filters.ts'
 import { checkVolumeName } from './volume-name.ts'
 import { VolumeRecords, type VolumeIndex, type VolumeRecord } from './volume-records.ts'
@@ -75,7 +76,7 @@ export class LocalVolumes implements Volumes {
     this.#local = new LocalDriver(options)
     const create = (Name: string, Labels: VolumeRecord['labels']) => this.create({ Name, Labels: { ...Labels } })
     const remove = (name: string, despite: readonly string[]) => this.remove(name, true, despite)
-    this.kept = new KeptVolumes({ ...options, index: this.#records, create, remove })
+    this.kept = new KeptVolumes({ ...options, files: HOST_FILES, index: this.#records, create, remove })
     this.#plugins = new VolumePlugins({
       clock: options.clock,
       managed: options.managedPlugins,

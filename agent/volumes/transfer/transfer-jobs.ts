@@ -11,12 +11,8 @@ import { refuseOwnDisk } from '../set-aside.ts'
 import type { TreeStore } from '../tree-store.ts'
 import { writersOf, type VolumeHost } from '../volume-host.ts'
 import type { FindJobs, LatestVolumes, VolumeJob } from '../volume-job.ts'
-import { LocalSource } from './local-source.ts'
-import { Replica } from './replica.ts'
-import { requireRsync } from './rsync.ts'
-import { RemoteSource, serveCall } from './source-protocol.ts'
+import type { Carrier, Receiver } from './carrier.ts'
 import { transferFailed } from './source.ts'
-import { offerTransfer, sourceDialer } from './transfer-links.ts'
 
 const PROGRESS_MS = 1_000
 const REPORT_RETRY = { baseMs: 250, maxMs: 4_000 }
@@ -24,6 +20,7 @@ const REPORT_RETRY = { baseMs: 250, maxMs: 4_000 }
 export interface TransferParts {
   readonly host: VolumeHost
   readonly trees: TreeStore
+  readonly carrier: Carrier
   /** Resolves if this node's volume holds the record's data. */
   readonly check: (volume: Volume) => Promise<void>
   /** The tasks that follow a move to this node. */
@@ -50,7 +47,7 @@ export function transferJobs(parts: TransferParts): FindJobs {
       const run = async (signal: AbortSignal, latest: LatestVolumes): Promise<void> => {
         const work: Work = { ...parts, transfer, volumes, purpose: move === undefined ? 'copy' : 'move', signal }
         try {
-          await requireRsync(host.kernel.processes, host.hostname)
+          await parts.carrier.require(host)
           await (nodeId === host.nodeId ? send(work) : receive(work, latest))
         } catch (error) {
           signal.throwIfAborted()
@@ -91,13 +88,8 @@ async function send(work: Work): Promise<void> {
   const { host, transfer, signal } = work
   if (transfer.endpoint !== undefined) throw transferFailed('its daemon was restarted')
   for (const volume of work.volumes) await work.check(volume)
-  await using source = new LocalSource(work)
-  await offerTransfer(
-    host,
-    transfer,
-    connection => void serveCall(source, connection, host.clock),
-    endpoint => reportStep(host, { transferId: transfer.id, step: 'ready', endpoint }, signal),
-    signal,
+  await work.carrier.offer(work, transfer, endpoint =>
+    reportStep(host, { transferId: transfer.id, step: 'ready', endpoint }, signal),
   )
 }
 
@@ -112,8 +104,7 @@ async function receive(work: Work, latest: LatestVolumes): Promise<void> {
   if (work.transfer.phase !== 'copying') throw transferFailed('its daemon was restarted')
   if (purpose === 'move') await checkArrival(work)
   const transfer = await until(({ endpoint }) => endpoint !== undefined)
-  const source = new RemoteSource(sourceDialer(host, transfer, signal))
-  const replica = new Replica({ ...work, source, treeId: transferId })
+  const replica = work.carrier.receiver({ ...work, treeId: transferId }, transfer)
   await using reporting = new TaskGroup(host.logger)
   reporting.run('report the progress of a transfer', stop => reportProgress(work, replica, stop))
   await replica.catchUp()
@@ -141,7 +132,7 @@ async function checkArrival({ host, volumes, transfer, arrivalsOf, signal }: Wor
   for (const task of arrivalsOf(transfer.id)) await host.prepareFor(task, signal)
 }
 
-async function reportProgress({ host, transfer }: Work, replica: Replica, signal: AbortSignal): Promise<void> {
+async function reportProgress({ host, transfer }: Work, replica: Receiver, signal: AbortSignal): Promise<void> {
   for (;;) {
     await host.clock.sleep(PROGRESS_MS, signal)
     const report = make('ReportTransferRequest', { transferId: transfer.id, progress: replica.progress })

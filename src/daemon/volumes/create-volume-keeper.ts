@@ -5,6 +5,7 @@ import type { Duplex } from 'node:stream'
 import type { Agent } from '../../../agent/agent.ts'
 import type { LocalEngine } from '../../../agent/engine/local-engine.ts'
 import { requireAnswer } from '../../../agent/engine/volume/require-answer.ts'
+import { HOST_FILES } from '../../../agent/engine/volume/volume-files.ts'
 import { runHooks } from '../../../agent/exec/container-hooks.ts'
 import type { TaskImages } from '../../../agent/exec/pull-image.ts'
 import { withRelayId } from '../../../agent/task-access.ts'
@@ -39,6 +40,7 @@ export function createVolumeKeeper(parts: VolumeKeeperParts): VolumeKeeper {
   return new VolumeKeeper({
     ...parts,
     hostname: hostname(),
+    files: HOST_FILES,
     freezeTurns: new KeyedMutex(),
     volumesFolder: join(config.dataRoot, 'volumes'),
     runFolder: join(config.execRoot, 'sticky-volumes'),
