@@ -53,6 +53,8 @@ export interface Observer {
   managerOptions?(host: Host): Partial<ManagerOptions>
   /** Called at each start of a host's daemon, before its agent starts. */
   onDaemon?(daemon: Daemon): TaskHooks | undefined
+  /** The host has lost its power: its daemon is dead, and its containers have exited. */
+  onPowerCut?(host: Host): void
   /** Prepares the running cluster, before the first step. */
   setUp?(): Promise<void>
   onCommit?(commit: Commit): void

@@ -98,6 +98,7 @@ export class Host {
     const ended = [this.killDaemon(), this.manager.crash()]
     this.#disk.crash()
     for (const container of this.containers.values()) container.exit(255)
+    for (const observer of this.#world.observers) observer.onPowerCut?.(this)
     await Promise.all(ended)
   }
 
