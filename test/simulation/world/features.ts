@@ -7,6 +7,7 @@ import { SECRETS } from './secrets/feature.ts'
 import { STACKS } from './stacks/feature.ts'
 import { ALERTS, STATUS } from './status/feature.ts'
 import { BAD_VERSIONS, UPDATES } from './updates/feature.ts'
+import { VOLUMES } from './volumes/feature.ts'
 
 /** The features of the simulated world, in the order in which they add to a service. Each story begins with STACKS. */
 export const WORLD_FEATURES: readonly WorldFeature[] = [
@@ -20,6 +21,7 @@ export const WORLD_FEATURES: readonly WorldFeature[] = [
   JOBS,
   START_ORDER,
   AUTOSCALING,
+  VOLUMES,
   NODES,
   FAULTS,
   STATUS,

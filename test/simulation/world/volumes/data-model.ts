@@ -1,0 +1,157 @@
+import type { Service, Task } from '../../../../src/api/swarm/objects.ts'
+import { occupiesSlot } from '../../../../src/api/swarm/task-state.ts'
+import type { Container } from '../container.ts'
+import type { Commit } from '../feature.ts'
+import { describeTasks, nameOf } from '../services.ts'
+import type { World } from '../world.ts'
+import { Content, type Lineage } from './content.ts'
+import { mountsOf, SLOT, volumeMounts, type TaskMount } from './mounts.ts'
+import { Permits } from './permits.ts'
+
+export const INVARIANT = 'VolumeKeepsData'
+
+/** What the users expect under one volume name. */
+interface Expected {
+  /** All data that containers have had under this name. */
+  readonly lineages: Set<Lineage>
+  primary: Lineage | undefined
+  /** By service id and slot: the data to which a replica returns. */
+  readonly slots: Map<string, Lineage>
+}
+
+/** Knows which data each container must find, from what earlier containers wrote and what people asked for. */
+export class DataModel {
+  readonly permits = new Permits()
+  /** The names of the volumes that have lost writes in an automatic failover. */
+  readonly failedOver = new Set<string>()
+  readonly #world: World
+  readonly #names = new Map<string, Expected>()
+  /** By task id: the volumes of which it may get one of its own, as a further replica. */
+  readonly #mayHaveOwn = new Map<string, readonly string[]>()
+
+  constructor(world: World) {
+    this.#world = world
+  }
+
+  lineagesOf(name: string): readonly Lineage[] {
+    return [...this.#expected(name).lineages]
+  }
+
+  onCommit({ view, changes }: Commit): void {
+    for (const change of changes) {
+      if (change.kind === 'task' && change.object.nodeId !== '' && (change.old?.nodeId ?? '') === '')
+        this.#onAssigned(change.object)
+      if (change.kind !== 'service') continue
+      // A service that stops mounting a volume gives up the claims of its slots.
+      const spec = view.get('service', change.object.id)?.spec?.task
+      for (const [name, { slots }] of this.#names)
+        for (const key of slots.keys()) {
+          const [id, slot] = key.split('.')
+          const isMounted = mountsOf({ spec, slot: Number(slot) }).some(mount => mount.name === name)
+          if (id === change.object.id && !isMounted) slots.delete(key)
+        }
+    }
+  }
+
+  /** Judges the data that a container finds. @returns that data, or the first that a writer makes */
+  onStart(
+    container: Container,
+    mount: TaskMount,
+    found: Content | undefined,
+    admittedAtMs: number,
+  ): Content | undefined {
+    const { task, host } = container
+    const expected = this.#expected(mount.name)
+    const wrong = this.#whyWrong(task, mount.name, found) ?? (found && this.#whyOlder(mount.name, found))
+    if (wrong !== undefined)
+      this.#world.violate(
+        INVARIANT,
+        `${container.name} starts with ${found?.title ?? 'nothing'} in ${mount.name}, ${wrong}`,
+      )
+    if (found === undefined && mount.isReadOnly) return undefined
+    const content =
+      found ?? new Content({ title: `the data that began as ${mount.name} on ${host.name}`, branch: 0, newest: 0 })
+    const { lineage } = content
+    if (!content.isNewest) content.takeOver()
+    // Which of several first replicas has the primary volume is the cluster's choice. From then on the model knows.
+    if (expected.primary === undefined || this.permits.mayReplace(expected.primary)) {
+      const record = this.#world.view.volumesNamed(mount.name).find(({ nodeId }) => nodeId === host.name)
+      if (record !== undefined && record.isSecondary !== true) expected.primary = lineage
+      else if (expected.primary === lineage) expected.primary = undefined
+    }
+    for (const [key, own] of expected.slots) if (this.permits.mayReplace(own)) expected.slots.delete(key)
+    expected.lineages.add(lineage)
+    expected.slots.set(slotOf(task), lineage)
+    this.permits.useUp(lineage, admittedAtMs)
+    return content
+  }
+
+  /** A volume has arrived on the node of a replica that no longer runs, whose own data is then set aside. */
+  displace(name: string, lineage: Lineage): void {
+    const { primary, slots } = this.#expected(name)
+    for (const [key, own] of slots) if (own === lineage && own !== primary) slots.delete(key)
+  }
+
+  /** Checks that scaling has kept the replica with the primary volume. */
+  checkPrimary(service: Service): void {
+    const { view } = this.#world
+    const tasks = view.tasksOfService(service.id).filter(occupiesSlot)
+    if (tasks.length === 0 || tasks.length !== service.spec?.replicated?.replicas) return
+    for (const { source } of volumeMounts(service.spec.task)) {
+      const { primary, slots } = this.#expected(source)
+      if (primary === undefined || this.permits.mayReplace(primary)) continue
+      const hadPrimary = [...slots].some(([key, own]) => key.startsWith(service.id) && own === primary)
+      if (hadPrimary && tasks.every(task => (slots.get(slotOf(task)) ?? primary) !== primary))
+        this.#world.violate(
+          INVARIANT,
+          `${nameOf(service)} is left without ${primary.title}. Its tasks: ${describeTasks(view, service)}`,
+        )
+    }
+  }
+
+  #onAssigned(task: Task): void {
+    const { view } = this.#world
+    const { spec } = view.get('service', task.serviceId) ?? {}
+    const hasSibling = view.tasksOfService(task.serviceId).some(each => each.slot !== task.slot && occupiesSlot(each))
+    if (!hasSibling && (spec?.replicated?.replicas ?? 1) <= 1) return
+    const others = view.list('service').filter(({ id }) => id !== task.serviceId)
+    const shared = others.flatMap(other => volumeMounts(other.spec?.task)).map(({ source }) => source)
+    const own = volumeMounts(task.spec).filter(
+      ({ source, readOnly }) => !readOnly && !source.includes(SLOT) && !shared.includes(source),
+    )
+    this.#mayHaveOwn.set(
+      task.id,
+      own.map(({ source }) => source),
+    )
+  }
+
+  #whyWrong(task: Task, name: string, found: Content | undefined): string | undefined {
+    const { lineages, primary, slots } = this.#expected(name)
+    if (found !== undefined && this.permits.isChosen(found)) return undefined
+    if (found !== undefined && !lineages.has(found.lineage)) return 'which is the data of another volume'
+    const own = slots.get(slotOf(task))
+    if (own !== undefined && !this.permits.mayReplace(own))
+      return own === found?.lineage ? undefined : `although its slot had ${own.title}`
+    if (primary === undefined || primary === found?.lineage || this.permits.mayReplace(primary)) return undefined
+    return this.#mayHaveOwn.get(task.id)?.includes(name) ? undefined : `although there is ${primary.title}`
+  }
+
+  #whyOlder(name: string, found: Content): string | undefined {
+    if (found.isNewest || this.permits.isChosen(found)) return undefined
+    const permits = this.permits.of(found.lineage).filter(({ allows }) => allows === 'older')
+    if (permits.length === 0) return `whose last write is ${found.lineage.newest}`
+    this.#world.count('volume: a container continues from a copy')
+    if (permits.every(({ isAutomatic }) => isAutomatic)) this.failedOver.add(name)
+    return undefined
+  }
+
+  #expected(name: string): Expected {
+    const expected = this.#names.get(name) ?? { lineages: new Set(), primary: undefined, slots: new Map() }
+    this.#names.set(name, expected)
+    return expected
+  }
+}
+
+function slotOf({ serviceId, slot }: Task): string {
+  return `${serviceId}.${slot}`
+}
