@@ -266,7 +266,8 @@ async function readAll(stream: Readable): Promise<string> {
 
 const RPC_PREFIX = /^rpc error: code = \w+ desc = /
 
-function apiError(status: number, text: string, from: Endpoint, path: string): ShoalError {
+/** The error for an answer with this status and body. */
+export function apiError(status: number, text: string, from: Endpoint, path: string): ShoalError {
   // The answer of a proxy before the gate, or of a gate whose manager is starting.
   if ('token' in from && [502, 503, 504].includes(status) && /^(?!\{)|"dashboard-needs-manager"/.test(text))
     return new ShoalError(

@@ -12,7 +12,7 @@ import { createApi, createSystem } from './create-api.ts'
 import { DockerSocketLink } from './docker-socket.ts'
 import { followStacks } from './follow/follow-stacks.ts'
 import { openHost, type Host } from './host.ts'
-import { answerQuestions } from './image-updates/answer-questions.ts'
+import { answerQuestions, askingAt } from './image-updates/answer-questions.ts'
 import { listenOnHosts } from './listen.ts'
 import { createMember, type Member } from './member.ts'
 
@@ -82,7 +82,7 @@ export class Daemon implements AsyncDisposable {
     await swarm.restore()
     this.#own(new TaskGroup(logger)).run('serve the dashboard', signal => serveIngressVisits(team, signal))
     this.#own(new TaskGroup(logger)).run('follow repositories', signal => followStacks(team, signal))
-    const asking = { manager: () => swarm.ownManager, repositories: engine.buildParts.registry, clock, logger }
+    const asking = { manager: () => swarm.ownManager, ask: askingAt(engine.buildParts.registry), clock, logger }
     this.#own(new TaskGroup(logger)).run('ask registries', signal => answerQuestions(asking, signal))
     member.backups.start()
     member.moves.start()

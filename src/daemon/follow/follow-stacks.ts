@@ -1,13 +1,13 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { FOLLOWS_RPC } from '../../api/codec/methods.ts'
-import type { FollowJobs } from '../../api/swarm/follow.ts'
+import type { FollowJob, FollowJobs } from '../../api/swarm/follow.ts'
 import { Limiter } from '../../base/limiter.ts'
 import { streamOf, type RpcClient } from '../../base/rpc.ts'
 import type { TeamAccessParts } from '../access/team-access.ts'
 import type { DaemonConfig } from '../config/daemon-config.ts'
 import { proxiesOf } from '../config/proxies.ts'
-import type { Follower } from './follower.ts'
+import type { Follower, FollowerParts } from './follower.ts'
 
 /** Interval for checking whether this host has become a manager, and for reconnecting to its manager. */
 const RECONNECT_MS = 2_000
@@ -16,17 +16,34 @@ const DEPLOYMENTS_AT_ONCE = 4
 
 type Parts = Pick<TeamAccessParts, 'live' | 'server' | 'manager' | 'clock' | 'logger'>
 
+export interface JobParts extends Pick<Parts, 'manager' | 'clock' | 'logger'> {
+  readonly follow: (job: FollowJob, parts: FollowerParts) => Promise<Follower>
+}
+
 export function sandboxRoot({ execRoot }: Pick<DaemonConfig, 'execRoot'>): string {
   return join(execRoot, 'follow', 'root')
 }
 
 /** Follows the repositories of stacks while this host's manager leads, until the signal aborts. */
 export async function followStacks(parts: Parts, signal: AbortSignal): Promise<void> {
-  const { live, clock, logger } = parts
+  const { live, server, logger } = parts
   for (const root of [live.current.dataRoot, live.current.execRoot])
     await rm(join(root, 'follow'), { recursive: true, force: true }).catch((err: unknown) =>
       logger.warn('cannot remove the checkouts of an earlier daemon', { err }),
     )
+  const follow: JobParts['follow'] = async (job, shared) =>
+    (await import('./follower.ts')).followInFolder(job, join(live.current.dataRoot, 'follow', job.name), {
+      ...shared,
+      server,
+      root: sandboxRoot(live.current),
+      proxies: () => proxiesOf(live.current, process.env),
+    })
+  await runFollowJobs({ ...parts, follow }, signal)
+}
+
+/** Keeps a follower for each job of this host's manager, until the signal aborts. */
+export async function runFollowJobs(parts: JobParts, signal: AbortSignal): Promise<void> {
+  const { clock, logger } = parts
   for (; ; await clock.sleep(RECONNECT_MS, signal)) {
     const manager = parts.manager()
     if (manager === undefined) continue
@@ -38,13 +55,10 @@ export async function followStacks(parts: Parts, signal: AbortSignal): Promise<v
   }
 }
 
-async function serve(all: AsyncIterable<FollowJobs>, manager: RpcClient, given: Parts): Promise<void> {
-  const { live } = given
+async function serve(all: AsyncIterable<FollowJobs>, manager: RpcClient, given: JobParts): Promise<void> {
   const parts = {
     ...given,
     manager,
-    root: sandboxRoot(live.current),
-    proxies: () => proxiesOf(live.current, process.env),
     fetches: new Limiter(FETCHES_AT_ONCE),
     deployments: new Limiter(DEPLOYMENTS_AT_ONCE),
   }
@@ -59,9 +73,8 @@ async function serve(all: AsyncIterable<FollowJobs>, manager: RpcClient, given: 
       const generations = new Map(jobs.map(({ name, followed }) => [name, followed?.generation]))
       await end([...followers].flatMap(([name, { generation }]) => (generations.get(name) === generation ? [] : name)))
       for (const job of jobs) {
-        const folder = join(live.current.dataRoot, 'follow', job.name)
         if (followers.has(job.name)) followers.get(job.name)?.update(job)
-        else followers.set(job.name, new (await import('./follower.ts')).Follower(job, folder, parts))
+        else followers.set(job.name, await given.follow(job, parts))
       }
     }
   } finally {

@@ -1,6 +1,7 @@
 import { Alarm } from '../../../agent/volumes/alarm.ts'
 import { make } from '../../api/codec/codec.ts'
 import { FOLLOWS_RPC } from '../../api/codec/methods.ts'
+import type { CheckoutOrder } from '../../api/swarm/follow-order.ts'
 import type {
   FollowedStack,
   FollowJob,
@@ -12,6 +13,7 @@ import type { StackCommit } from '../../api/swarm/objects.ts'
 import { sentence } from '../../api/swarm/trouble/new-trouble.ts'
 import { abortable } from '../../base/abort.ts'
 import { delayAfter } from '../../base/backoff.ts'
+import type { Clock } from '../../base/clock.ts'
 import { hasCode, messageOf } from '../../base/errors.ts'
 import type { Limiter } from '../../base/limiter.ts'
 import type { Logger } from '../../base/logger.ts'
@@ -25,12 +27,30 @@ import type { GitParts } from './git.ts'
 const PAUSE_MS = 500
 const RETRY_BASE_MS = 2_000
 
-export interface FollowerParts extends GitParts, DeployParts {
+export interface FollowerParts {
   readonly manager: RpcClient
+  readonly clock: Clock
   readonly logger: Logger
   /** Shared by all stacks. */
   readonly fetches: Limiter
   readonly deployments: Limiter
+}
+
+/** What a follower does outside this process: git, and `shoal up` for a fetched commit. */
+export interface Workspace {
+  readonly checkout: Pick<Checkout, 'fetched' | 'findHead' | 'fetch' | 'write'> & AsyncDisposable
+  deploy(order: Omit<CheckoutOrder, 'tree'>, signal: AbortSignal): Promise<SyncResult>
+}
+
+/** A follower whose clone is in this folder. */
+export function followInFolder(
+  job: FollowJob,
+  folder: string,
+  parts: FollowerParts & GitParts & DeployParts,
+): Follower {
+  const checkout = new Checkout(folder, job.followed ?? make('FollowedStack', {}), parts)
+  const deploy: Workspace['deploy'] = (order, signal) => deployCheckout(parts, checkout.tree, order, signal)
+  return new Follower(job, { checkout, deploy }, parts)
 }
 
 /** Keeps one stack at its branch, for one generation of its record. One deployment at a time, and none is queued. */
@@ -38,7 +58,8 @@ export class Follower implements AsyncDisposable {
   readonly generation: number
   readonly #parts: FollowerParts
   readonly #name: string
-  readonly #checkout: Checkout
+  readonly #checkout: Workspace['checkout']
+  readonly #workspace: Workspace
   readonly #group: TaskGroup
   readonly #alarm: Alarm
   #followed: FollowedStack
@@ -46,13 +67,18 @@ export class Follower implements AsyncDisposable {
   /** The number of webhooks at the last look. */
   #seenNudges: number
 
-  constructor({ name, followed = make('FollowedStack', {}), nudges }: FollowJob, folder: string, parts: FollowerParts) {
+  constructor(
+    { name, followed = make('FollowedStack', {}), nudges }: FollowJob,
+    workspace: Workspace,
+    parts: FollowerParts,
+  ) {
     this.generation = followed.generation
     this.#parts = parts
     this.#name = name
     this.#followed = followed
     this.#nudges = this.#seenNudges = nudges
-    this.#checkout = new Checkout(folder, followed, parts)
+    this.#workspace = workspace
+    this.#checkout = workspace.checkout
     this.#alarm = new Alarm(parts.clock)
     this.#group = new TaskGroup(parts.logger)
     this.#group.run(`follow the repository of ${name}`, signal => this.#work(signal))
@@ -154,7 +180,7 @@ export class Follower implements AsyncDisposable {
     }
     try {
       const unfetched = await this.#checkout.write(commit, signal)
-      return await deployCheckout(this.#parts, this.#checkout.tree, { ...given, unfetched }, signal)
+      return await this.#workspace.deploy({ ...given, unfetched }, signal)
     } catch (error) {
       signal.throwIfAborted()
       const isFinal = hasCode(error, 'checkout-too-large')

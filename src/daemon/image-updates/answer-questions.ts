@@ -19,9 +19,14 @@ const ANSWER_MS = 120_000
 
 export interface AnswerParts {
   readonly manager: () => { readonly nodeId: string; readonly client: RpcClient } | undefined
-  readonly repositories: Pick<Repositories, 'reading'>
+  readonly ask: (question: RegistryQuestion, signal: AbortSignal) => Promise<readonly string[]>
   readonly clock: Clock
   readonly logger: Logger
+}
+
+/** Loads the code for registries at the first question. */
+export function askingAt(repositories: Pick<Repositories, 'reading'>): AnswerParts['ask'] {
+  return async (question, signal) => (await import('./ask-registry.ts')).askRegistry(repositories, question, signal)
 }
 
 /** Asks registries for this host's manager whenever that leads, until the signal aborts. */
@@ -60,15 +65,14 @@ async function serve(
   }
 }
 
-async function answerOf({ repositories, clock }: AnswerParts, question: RegistryQuestion, signal: AbortSignal) {
-  const { askRegistry } = await import('./ask-registry.ts')
+async function answerOf({ ask, clock }: AnswerParts, question: RegistryQuestion, signal: AbortSignal) {
   const late = new AbortController()
   const timer = clock.after(ANSWER_MS, () => late.abort(new Error('the registry did not answer in time')))
   const end = (): void => late.abort(signal.reason)
   signal.addEventListener('abort', end)
   try {
     signal.throwIfAborted()
-    return { id: question.id, values: await askRegistry(repositories, question, late.signal), error: '' }
+    return { id: question.id, values: await ask(question, late.signal), error: '' }
   } catch (error) {
     signal.throwIfAborted()
     return { id: question.id, values: [], error: messageOf(error) || 'the registry did not answer' }

@@ -2,7 +2,7 @@
 import { existsSync, realpathSync } from 'node:fs'
 import { dirname, join, relative } from 'node:path'
 import { Writable } from 'node:stream'
-import { ANY_COMPOSE_FILE, OUTPUT_LENGTH_MAX, type CheckoutOrder } from '../../../api/swarm/follow-order.ts'
+import { OUTPUT_LENGTH_MAX, type CheckoutOrder } from '../../../api/swarm/follow-order.ts'
 import type { SyncResult } from '../../../api/swarm/follow.ts'
 import { someNames } from '../../../api/swarm/trouble/new-trouble.ts'
 import { ShoalError } from '../../../base/errors.ts'
@@ -15,6 +15,7 @@ import { command } from '../../command/command.ts'
 import { explainFileError } from '../../file-error.ts'
 import { readInputs, type CommitInputs } from '../../follow/commit-inputs.ts'
 import { explainFailure, missingImage, UNSET, UNSET_IN_VALUE } from '../../follow/explain-failure.ts'
+import { refuseOtherFiles, resultOf } from '../../follow/judge-commit.ts'
 import { describeImage } from '../../registry/describe-image.ts'
 import { registryAuth } from '../../registry/pull-image.ts'
 import type { SopsFiles } from '../../../compose/sops/sops-files.ts'
@@ -92,12 +93,12 @@ async function deploy(context: CliContext, order: CheckoutOrder, resolved: Resol
   using cluster = await openCluster(context)
   const [flags, sops] = [flagsOf(order), sopsFilesOf(context)]
   const source = await sops.run(() => sourceOf(order, sops))
-  resolved.files.push(...source.files.map(file => relative(process.cwd(), file)))
+  resolved.files.push(...namesOf(source))
   const compare = (digest: string): void => {
     resolved.digests.push(digest)
     if (order.digests.includes(digest)) throw new Unchanged()
   }
-  const { hasChanges, revision, orphans } = await up({ ...cluster, title: 'this cluster' }, source, flags, {
+  const outcome = await up({ ...cluster, title: 'this cluster' }, source, flags, {
     commit: { ID: commit.id, Subject: commit.subject },
     variables: variablesOf(order),
     check: async project => {
@@ -109,9 +110,12 @@ async function deploy(context: CliContext, order: CheckoutOrder, resolved: Resol
       return request => compare(inputs.digestAfterBuild(request))
     },
   })
-  if (hasChanges && flags['dry-run']) return { outcome: 'planned' }
-  const reason = orphans.length === 0 ? '' : `No longer in the files, and left running: ${someNames(orphans)}.`
-  return { outcome: 'synced', revision, reason }
+  return resultOf(outcome, flags['dry-run'])
+}
+
+/** From the followed folder. */
+function namesOf({ files }: Source): readonly string[] {
+  return files.map(file => relative(process.cwd(), file))
 }
 
 function flagsOf({ stack, source, registryAuth: auth }: CheckoutOrder): UpFlags {
@@ -146,19 +150,8 @@ function sourceOf(order: CheckoutOrder, sops: SopsFiles): Source {
   if (!hasCompose && dockerfile === undefined)
     throw nothing(`no compose.yaml and no Dockerfile in ${relative(tree, here) || 'its top folder'}`)
   const found = findSource(here, variables, { ...source, sops, files: hasCompose ? [] : [dockerfile ?? ''] })
-  refuseOtherFiles(order, found)
+  refuseOtherFiles(order, namesOf(found), found.isDockerfile)
   return found
-}
-
-/** A file that appears or vanishes changes what `shoal up` reads by default, and nobody is there to notice. */
-function refuseOtherFiles({ files }: CheckoutOrder, source: Source): void {
-  const found = source.files.map(file => relative(process.cwd(), file))
-  const isAny = files[0] === ANY_COMPOSE_FILE
-  if (files.length === 0 || (isAny ? !source.isDockerfile : found.join() === files.join())) return
-  const message =
-    `the stack is deployed from ${isAny ? 'a Compose file' : files.join(' and ')}, but this commit would be deployed ` +
-    `from ${found.join(' and ')}. If that is intended, repeat "shoal stack follow" with -f ${found.join(' -f ')}`
-  throw new ShoalError('failed-precondition', 'source-changed', message)
 }
 
 /** Submodules and files of Git LFS are not fetched. Those that only other stacks use do not matter. */

@@ -1,0 +1,28 @@
+import type { Plant } from '../feature.ts'
+
+export const FOLLOW_PLANTS: readonly Plant[] = [
+  {
+    name: 'compose-file-gone',
+    what: 'a commit without the Compose file deploys the bare Dockerfile over the stack',
+    invariant: 'FollowsGit',
+    edits: [{ file: 'src/cli/follow/judge-commit.ts', from: 'files.length === 0 ||', to: 'true ||' }],
+  },
+  {
+    name: 'other-folder-undoes-rollback',
+    what: 'each new commit counts as a change of the stack, also one in another folder',
+    invariant: 'FollowsGit',
+    edits: [{ file: 'manager/follow/sync-runs.ts', from: '(result?.digests ?? [])', to: '[]' }],
+  },
+  {
+    name: 'updates-off-keeps-image',
+    what: 'a commit that turns image updates off leaves the service on the image that they have found',
+    invariant: 'FollowsGit',
+    edits: [
+      {
+        file: 'src/cli/stack/moved-image.ts',
+        from: 'const range = updatedRangeIn(',
+        to: 'if (updatesItself(service.Spec?.Labels) && !updatesItself(wanted.Labels)) return false; const range = updatedRangeIn(',
+      },
+    ],
+  },
+]

@@ -1,0 +1,89 @@
+/** A deployer with one stack, whose files and commands often name something of the others. */
+import { stackOf } from '../../../../src/api/swarm/stack.ts'
+import { deployerControl } from '../../../../src/http/access/deployer-control.ts'
+import type { ControlBackend } from '../../../../src/http/routes/control-backend.ts'
+import { action, type WorldFeature } from '../feature.ts'
+import { nameOf, withImage } from '../services.ts'
+import { contentOf, describeFile, type StackFile } from '../stack-file.ts'
+import type { World } from '../world.ts'
+import { contentWith, drawReach, REACHES, tellReach, type Reach } from './reach.ts'
+import { ScopeObserver, TEAM } from './scope-observer.ts'
+
+export const STACK_REQUEST = { revision: 0, prune: true, planId: '', client: 'shoal' }
+
+interface Target {
+  readonly stack: string
+  readonly service: string
+}
+
+/** They go to the managers past the daemon's own checks, which would answer most of them. */
+const COMMANDS = {
+  'stack rm': (control, { stack }) => control.removeStack(stack),
+  'stack rollback': (control, { stack }) => control.deployStack({ ...STACK_REQUEST, name: stack }),
+  'stack deploy': (control, { stack: name }) =>
+    control.deployStack({ ...STACK_REQUEST, name, content: contentOf({ name, services: [] }) }),
+  'secret rm': (control, { stack }) => control.remove('secret', `${stack}_secret`),
+  'network rm': (control, { stack }) => control.remove('network', `${stack}_network`),
+  'service rm': (control, { service }) => control.remove('service', service),
+  'service update': async (control, { service }) => {
+    const { id, meta, spec } = await control.get('service', service)
+    return control.update({ kind: 'service', id, version: meta?.version ?? 0, spec: spec && withImage(spec, 'app:0') })
+  },
+} satisfies Record<string, (control: ControlBackend, target: Target) => Promise<unknown>>
+
+export const DEPLOYERS: WorldFeature = {
+  name: 'deployers',
+  share: 0.2,
+  actions: [
+    action<{ readonly file: StackFile; readonly reach?: Reach }>({
+      kind: 'stack deploy by a deployer',
+      weight: 6,
+      draw: draft => ({
+        file: { name: TEAM, services: [draft.drawService('web', { name: TEAM, services: [] })] },
+        reach: drawReach(draft, REACHES),
+      }),
+      tell: ({ file, reach }) => `as its deployer: shoal stack deploy ${TEAM}${tellReach(reach)}${describeFile(file)}`,
+      run: async (world, { file, reach }) => {
+        await asDeployer(world).deployStack({ ...STACK_REQUEST, name: TEAM, content: contentWith(file, reach) })
+      },
+    }),
+    action<Target & { readonly command: keyof typeof COMMANDS }>({
+      kind: 'command of a deployer',
+      weight: 4,
+      draw: draft => {
+        const service = (draft.dice.chance(0.6) ? draft.forService()?.service : undefined) ?? `${TEAM}_web`
+        const command = draft.dice.pick(Object.keys(COMMANDS) as (keyof typeof COMMANDS)[])
+        return command && { command, service, stack: service.replace(/_.*/, '') }
+      },
+      tell: ({ command, stack, service }) =>
+        `as the deployer of ${TEAM}: shoal ${command} ${command.startsWith('service') ? service : stack}`,
+      run: async (world, { command, ...target }) => {
+        await checkSight(world)
+        await COMMANDS[command](asDeployer(world), target)
+        if (target.stack !== TEAM)
+          world.violate('SecretsStayPrivate', `the deployer of ${TEAM} has run ${command} in ${target.stack}`)
+      },
+    }),
+  ],
+  observe: world => new ScopeObserver(world),
+  plants: [
+    {
+      name: 'deployer-reads-secret',
+      what: "a deployer's service may name the secrets and configs of other stacks",
+      invariant: 'SecretsStayPrivate',
+      edits: [{ file: 'manager/control/deployer/check-service.ts', from: '...blobFaults(owner, spec),', to: '' }],
+    },
+  ],
+}
+
+function asDeployer(world: World): ControlBackend {
+  return world.control().asDeployer({ stacks: [TEAM] })
+}
+
+async function checkSight(world: World): Promise<void> {
+  const control = deployerControl(world.control(), [TEAM])
+  for (const kind of ['service', 'secret', 'config', 'network'] as const)
+    for (const object of await control.list(kind, {}))
+      if (stackOf(object.spec?.annotations) !== TEAM)
+        world.violate('SecretsStayPrivate', `the deployer of ${TEAM} sees the ${kind} ${nameOf(object)}`)
+}
