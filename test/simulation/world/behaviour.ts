@@ -8,6 +8,8 @@ export type Behaviour =
   | { readonly kind: 'unhealthy' | 'stuck' | 'missing' | 'errors' }
 
 export function behaviourOf(image: string): Behaviour {
+  // The tags that image updates follow have one form, so only the digest can tell a bad build.
+  if (image.includes('@sha256:bad')) return { kind: 'crashes', afterMs: 2_000 }
   const [, ending, seconds] = /\b(crashes|exits)-(\d+)s\b/.exec(image) ?? []
   if (ending === 'crashes' || ending === 'exits') return { kind: ending, afterMs: Number(seconds) * 1000 }
   return { kind: (['unhealthy', 'stuck', 'missing', 'errors'] as const).find(kind => image.includes(kind)) ?? 'app' }

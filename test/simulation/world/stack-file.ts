@@ -1,6 +1,7 @@
 /** Stack files as plain data, which stories keep and the shrinker can simplify key by key. */
+import type { StackRequest } from '../../../src/api/engine/stack-json.ts'
 import type { ServiceSpec } from '../../../src/api/engine/swarm-json.ts'
-import { STACK_LABEL } from '../../../src/api/swarm/stack.ts'
+import { STACK_IMAGE_LABEL, STACK_LABEL } from '../../../src/api/swarm/stack.ts'
 import type { StackContent } from '../../../src/api/swarm/stacks.ts'
 import { stackContentFromJson } from '../../../src/http/convert/stack.ts'
 import { API_VERSION_MAX } from '../../../src/http/server/api-version.ts'
@@ -43,21 +44,23 @@ export interface StackFile {
   readonly data?: string
 }
 
-/** What `shoal stack deploy` sends for the file. */
+/** What the managers get for the file. */
 export function contentOf(file: StackFile): StackContent {
+  return stackContentFromJson(requestOf(file), API_VERSION_MAX)
+}
+
+/** What `shoal stack deploy` sends for the file. */
+export function requestOf(file: StackFile): StackRequest {
   const { name, services, data = 'first' } = file
   const own = (key: 'network' | 'secret' | 'config') =>
     services.some(service => service[key] === true) ? [{ Name: `${name}_${key}`, Labels: { [STACK_LABEL]: name } }] : []
   const Data = Buffer.from(data).toString('base64')
-  return stackContentFromJson(
-    {
-      Networks: own('network').map(network => ({ ...network, Driver: 'overlay' })),
-      Secrets: own('secret').map(secret => ({ ...secret, Data })),
-      Configs: own('config').map(config => ({ ...config, Data })),
-      Services: services.map(service => serviceJson(name, service)),
-    },
-    API_VERSION_MAX,
-  )
+  return {
+    Networks: own('network').map(network => ({ ...network, Driver: 'overlay' })),
+    Secrets: own('secret').map(secret => ({ ...secret, Data })),
+    Configs: own('config').map(config => ({ ...config, Data })),
+    Services: services.map(service => serviceJson(name, service)),
+  }
 }
 
 function serviceJson(stack: string, service: ServiceFile): ServiceSpec {
@@ -72,7 +75,7 @@ function serviceJson(stack: string, service: ServiceFile): ServiceSpec {
   }
   return {
     Name: `${stack}_${service.name}`,
-    Labels: { ...service.labels, [STACK_LABEL]: stack },
+    Labels: { ...service.labels, [STACK_LABEL]: stack, [STACK_IMAGE_LABEL]: service.image },
     TaskTemplate: {
       ContainerSpec: {
         Image: service.image,
