@@ -11,7 +11,7 @@ import type {
   SyncResult,
   SyncRun,
 } from '../../src/api/swarm/follow.ts'
-import type { StackCommit } from '../../src/api/swarm/objects.ts'
+import type { StackCommit, StackRevision } from '../../src/api/swarm/objects.ts'
 import { delayAfter } from '../../src/base/backoff.ts'
 import { fingerprintsOf } from '../stack/fingerprints.ts'
 import { currentContent } from '../stack/revisions.ts'
@@ -107,12 +107,20 @@ function afterAttempt(
     resultCommit: run.commit,
     resultSinceMs: isSameNews ? followed.resultSinceMs : nowMs,
     ...(result.outcome === 'synced' && { synced: run.commit }),
-    ...((result.outcome === 'synced' || result.hasTouched) && {
+    ...((result.outcome === 'synced' || result.hasTouched || hasLeftRevision(view, name, run, result)) && {
       fingerprints: baselineOf(view, name, result),
       files: result.files,
       lastDeployment: { run: ended, result, commit: run.commit, endedAtMs: nowMs },
     }),
   })
+}
+
+/** An attempt that was replaced or lost its connection does not know that it has changed the stack. The store does. */
+function hasLeftRevision(view: StoreView, name: string, run: SyncRun, { digests }: SyncResult): boolean {
+  const isOwn = ({ commit, message, createdAtMs }: StackRevision): boolean =>
+    commit?.id === run.commit?.id && message === '' && createdAtMs >= run.beganAtMs
+  // Without digests, this attempt has ended before it read the files.
+  return digests.length > 0 && view.get('stack', name)?.revisions.some(isOwn) === true
 }
 
 function dueRun(
