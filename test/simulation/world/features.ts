@@ -1,7 +1,13 @@
 import { FAULTS } from './faults/feature.ts'
 import type { WorldFeature } from './feature.ts'
+import { FOLLOW } from './follow/feature.ts'
+import { IMAGE_UPDATES } from './image-updates/feature.ts'
 import { NETWORKS, ROUTES } from './networks/feature.ts'
 import { NODES, PLACEMENT } from './nodes/feature.ts'
+import { ONE_OFFS } from './one-offs/feature.ts'
+import { DEPLOYERS } from './previews/deployers.ts'
+import { PREVIEWS } from './previews/feature.ts'
+import { PUSHED_IMAGES } from './pushed-images/feature.ts'
 import { AUTOSCALING, JOBS, START_ORDER } from './schedules/feature.ts'
 import { SECRETS } from './secrets/feature.ts'
 import { STACKS } from './stacks/feature.ts'
@@ -22,6 +28,12 @@ export const WORLD_FEATURES: readonly WorldFeature[] = [
   START_ORDER,
   AUTOSCALING,
   VOLUMES,
+  IMAGE_UPDATES,
+  FOLLOW,
+  DEPLOYERS,
+  PREVIEWS,
+  PUSHED_IMAGES,
+  ONE_OFFS,
   NODES,
   FAULTS,
   STATUS,

@@ -6,14 +6,19 @@ import { imageOf } from '../services.ts'
 import type { ServiceFile, StackFile } from '../stack-file.ts'
 
 /** The first way in which the stack is not as the file has it, apart from what the cluster may change by itself. */
-export function differenceFrom(view: StoreView, { name: stack, services, data = 'first' }: StackFile): string | undefined {
+export function differenceFrom(
+  view: StoreView,
+  { name: stack, services, data = 'first' }: StackFile,
+): string | undefined {
   for (const wanted of services) {
     const name = `${stack}_${wanted.name}`
     const spec = view.findByName('service', name)?.spec
     if (spec === undefined) return `${name} does not exist`
     if (!allows(wanted, imageOf(spec))) return `${name} has ${imageOf(spec)}, and its file says ${wanted.image}`
     if (spec.annotations?.labels[POLICY] !== wanted.labels?.[POLICY]) return `${name} has another label ${POLICY}`
-    const isScaled = Object.keys(wanted.labels ?? {}).some(label => /^swarm\.(autoscaler|cronjob)|autoscale/.test(label))
+    const isScaled = Object.keys(wanted.labels ?? {}).some(label =>
+      /^swarm\.(autoscaler|cronjob)|autoscale/.test(label),
+    )
     if (wanted.mode === undefined && !isScaled && replicasOf(spec) !== (wanted.replicas ?? 1))
       return `${name} has ${replicasOf(spec)} replicas, and its file says ${wanted.replicas ?? 1}`
     const { secrets = [], configs = [] } = spec.task?.container ?? {}

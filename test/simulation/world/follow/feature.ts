@@ -3,24 +3,26 @@ import { FOLLOW as MANAGER_FOLLOW } from '../../../../manager/follow/feature.ts'
 import { FOLLOWED } from '../../../../manager/store/follow-records.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import { FOLLOWS_RPC } from '../../../../src/api/codec/methods.ts'
-import { action, type WorldFeature } from '../feature.ts'
-import { withDrawnPolicy } from '../image-updates/policy.ts'
+import { action, type ActionType, type WorldFeature } from '../feature.ts'
+import { drawOtherPolicy } from '../image-updates/policy.ts'
 import { describeFile, type StackFile } from '../stack-file.ts'
-import { drawFile, runsOnce } from '../stacks/edit-file.ts'
+import { drawFile } from '../stacks/edit-file.ts'
 import type { Draft } from '../story.ts'
 import type { World } from '../world.ts'
+import {
+  drawFollow,
+  followedStacks,
+  forFollowed,
+  putFollow,
+  tellFlags,
+  tellFollow,
+  type Flag,
+  type Follow,
+} from './follow-command.ts'
 import { FollowObserver } from './follow-observer.ts'
 import { FOLLOW_PLANTS } from './plants.ts'
 import { loneDockerfile, type Folder } from './repository.ts'
 import { commandContext, up } from './up.ts'
-
-type Flag = 'prune' | 'yes' | 'trusted' | 'plan-only'
-
-interface Follow {
-  readonly stack: string
-  readonly intervalS: number
-  readonly flags: readonly Flag[]
-}
 
 interface Push {
   /** The forge sends a webhook. */
@@ -32,20 +34,8 @@ export const FOLLOW: WorldFeature<FollowObserver> = {
   share: 0.35,
   covers: [MANAGER_FOLLOW],
   actions: [
-    action<Push & { readonly file: StackFile; readonly follow?: Follow }>({
-      kind: 'git push',
-      weight: 30,
-      draw: draft => {
-        const file = drawCommit(draft)
-        const isNew = !followedStacks(draft).includes(file.name)
-        return { file, webhook: draft.dice.chance(0.7), ...(isNew && { follow: drawFollow(file.name, draft) }) }
-      },
-      tell: ({ file, follow }) => `git push of ${file.name}${follow ? `; ${tellFollow(follow)}` : ''}${describeFile(file)}`,
-      run: async (world, { file, follow, webhook }) => {
-        await push(world, file.name, { source: 'compose.yaml', file }, webhook)
-        if (follow !== undefined) await putFollow(world, follow)
-      },
-    }),
+    pushOf('git push', 24, drawFile),
+    pushOf('git push of a policy for images', 16, drawOtherPolicy),
     action<Push>({
       kind: 'git push in another folder',
       weight: 10,
@@ -57,7 +47,11 @@ export const FOLLOW: WorldFeature<FollowObserver> = {
       kind: 'git push without the Compose file',
       weight: 7,
       draw: draft =>
-        forFollowed(draft, stack => ({ stack, hasDockerfile: draft.dice.chance(0.75), webhook: draft.dice.chance(0.7) })),
+        forFollowed(draft, stack => ({
+          stack,
+          hasDockerfile: draft.dice.chance(0.75),
+          webhook: draft.dice.chance(0.7),
+        })),
       tell: ({ stack, hasDockerfile }) => `git push that deletes ${stack}${hasDockerfile ? '/compose.yaml' : ''}`,
       run: (world, { stack, hasDockerfile, webhook }) =>
         push(world, stack, hasDockerfile ? loneDockerfile(stack) : undefined, webhook),
@@ -71,7 +65,8 @@ export const FOLLOW: WorldFeature<FollowObserver> = {
           flags: (['prune', 'yes'] as const).filter(() => draft.dice.chance(0.4)),
           ...(draft.dice.chance(0.15) && { commit: 'abcdef0' }),
         })),
-      tell: ({ stack, flags, commit }) => `shoal stack sync${tellFlags(flags)}${commit ? ` --commit ${commit}` : ''} ${stack}`,
+      tell: ({ stack, flags, commit }) =>
+        `shoal stack sync${tellFlags(flags)}${commit ? ` --commit ${commit}` : ''} ${stack}`,
       run: async (world, { stack: name, flags, commit }) => {
         const order = make('SyncOrder', { commit, prunes: flags.includes('prune'), isAgreed: flags.includes('yes') })
         await world.call(FOLLOWS_RPC.order, { name, order, isScoped: false })
@@ -106,11 +101,18 @@ export const FOLLOW: WorldFeature<FollowObserver> = {
     action<{ readonly file: StackFile; readonly flags: readonly Flag[] }>({
       kind: 'up',
       weight: 2,
-      draw: draft => ({ file: drawFile(draft), flags: (['prune', 'yes'] as const).filter(() => draft.dice.chance(0.6)) }),
+      draw: draft => ({
+        file: drawFile(draft),
+        flags: (['prune', 'yes'] as const).filter(() => draft.dice.chance(0.6)),
+      }),
       tell: ({ file, flags }) => `shoal up${tellFlags(flags)} -p ${file.name}${describeFile(file)}`,
       run: async (world, { file, flags }) => {
         const context = commandContext(world, world.control(), world.clock, new AbortController().signal)
-        await up(world, context, file, { prune: flags.includes('prune'), isAgreed: flags.includes('yes'), isDryRun: false })
+        await up(world, context, file, {
+          prune: flags.includes('prune'),
+          isAgreed: flags.includes('yes'),
+          isDryRun: false,
+        })
       },
     }),
   ],
@@ -118,52 +120,24 @@ export const FOLLOW: WorldFeature<FollowObserver> = {
   plants: FOLLOW_PLANTS,
 }
 
-/** The next version of a file. Where services update their images, some commits change only that policy. */
-function drawCommit(draft: Draft): StackFile {
-  const known = draft.anyStack()
-  const chosen = draft.dice.pick(known?.services.filter(service => !runsOnce(service)) ?? [])
-  if (known === undefined || !draft.has('image updates') || draft.dice.chance(0.6)) return drawFile(draft)
-  const services = known.services.map(each =>
-    each === chosen ? { ...each, labels: withDrawnPolicy(each.labels, draft) } : each,
-  )
-  draft.stacks.set(known.name, { ...known, services })
-  return { ...known, services }
-}
-
-function followedStacks({ steps }: Draft): readonly string[] {
-  return steps.flatMap(({ args }) => (args as { readonly follow?: Follow }).follow?.stack ?? [])
-}
-
-function forFollowed<Args>(draft: Draft, draw: (stack: string) => Args): Args | undefined {
-  const stack = draft.dice.pick(followedStacks(draft))
-  return stack === undefined ? undefined : draw(stack)
-}
-
-function drawFollow(stack: string, { dice }: Draft): Follow {
-  const shares: readonly (readonly [Flag, number])[] = [
-    ['prune', 0.6],
-    ['yes', 0.6],
-    ['trusted', 0.5],
-    ['plan-only', 0.08],
-  ]
-  return { stack, intervalS: dice.pick([20, 60]), flags: shares.flatMap(([flag, share]) => (dice.chance(share) ? flag : [])) }
-}
-
-function tellFollow({ stack, intervalS, flags }: Follow): string {
-  return `shoal stack follow --interval ${intervalS}s${tellFlags(flags)} ${stack}`
-}
-
-function tellFlags(flags: readonly Flag[]): string {
-  return flags.map(flag => ` --${flag}`).join('')
-}
-
-async function putFollow(world: World, { stack: name, intervalS, flags }: Follow): Promise<void> {
-  const source = {
-    ...{ remote: 'https://git.example.test/ops.git', ref: 'main', folder: name },
-    ...{ prunes: flags.includes('prune'), isAgreed: flags.includes('yes') },
-    ...{ isTrusted: flags.includes('trusted'), isPlanOnly: flags.includes('plan-only') },
-  }
-  await world.call(FOLLOWS_RPC.put, make('PutFollowRequest', { name, source, intervalMs: intervalS * 1000 }))
+/** The push of a file. With the first one, its stack begins to follow the repository. */
+function pushOf(kind: string, weight: number, draw: (draft: Draft) => StackFile | undefined): ActionType {
+  return action<Push & { readonly file: StackFile; readonly follow?: Follow }>({
+    kind,
+    weight,
+    draw: draft => {
+      const file = draw(draft)
+      if (file === undefined) return undefined
+      const isNew = !followedStacks(draft).includes(file.name)
+      return { file, webhook: draft.dice.chance(0.7), ...(isNew && { follow: drawFollow(file.name, draft) }) }
+    },
+    tell: ({ file, follow }) =>
+      `git push of ${file.name}${follow ? `; ${tellFollow(follow)}` : ''}${describeFile(file)}`,
+    run: async (world, { file, follow, webhook }) => {
+      await push(world, file.name, { source: 'compose.yaml', file }, webhook)
+      if (follow !== undefined) await putFollow(world, follow)
+    },
+  })
 }
 
 async function push(world: World, name: string, folder: Folder | undefined, hasWebhook: boolean): Promise<void> {

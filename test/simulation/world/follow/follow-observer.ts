@@ -22,9 +22,11 @@ const STOP_MS = 5_000
 /** The last version of its folder that git has brought to a stack. */
 interface Deployed {
   readonly content: string
+  /** The name of its file. */
+  readonly source: string
   readonly generation: number
   /** Why the same version must not be deployed again unasked; undefined while another attempt is in order. */
-  isOver?: string
+  closedBy?: string
 }
 
 /** Runs the daemons' followers, and compares followed stacks and their states with the repository. */
@@ -58,14 +60,17 @@ export class FollowObserver implements Observer {
       const known = before.get('stack', name)?.revisions.at(-1)?.number ?? 0
       for (const revision of view.get('stack', name)?.revisions ?? [])
         if (revision.number > known) this.#onRevision(name, followed, revision)
-      if (old?.run?.isRunning === true && followed.run?.isRunning === false) this.#onResult(view, name, followed)
+      if (old?.run?.isRunning !== true) continue
+      if (followed.run?.isRunning === false) this.#onResult(view, name, followed)
+      // A deployment that lost its leader or its options, and was never finished, leaves no knowledge of its files.
+      else if (followed.run?.beganAtMs !== old.run.beganAtMs) this.#deployed.delete(name)
     }
   }
 
   pending(): string | undefined {
     for (const { name, value: followed } of FOLLOWED.list(this.#world.view)) {
       const { state } = verdictOf(name, followed, false)
-      const isBehind = followed.run?.commit?.id !== this.repository.head.id || followed.run.isRunning
+      const isBehind = followed.run?.commit?.id !== this.repository.head.id
       if (isBehind || ['pending', 'syncing', 'unreachable'].includes(state))
         return `the followed stack ${name} is ${state} at ${followed.run?.commit?.subject}`
     }
@@ -97,7 +102,7 @@ export class FollowObserver implements Observer {
     this.#world.log(`  revision ${number} of ${name}: ${message || (commit?.subject ?? 'deployed')}`)
     if (message.startsWith('rollback') && !message.endsWith(AFTER_FAILURE)) {
       this.#rolledBack.add(name)
-      if (last !== undefined) last.isOver = 'a person has rolled it back'
+      if (last !== undefined) last.closedBy = 'a person has rolled it back'
     }
     const folder = message === '' ? this.repository.folderOf(name, commit) : undefined
     if (folder === undefined) return
@@ -105,10 +110,9 @@ export class FollowObserver implements Observer {
     if (source !== folder.source)
       this.#violate(name, `was deployed from ${source}, and ${commit?.subject} deploys its ${folder.source} over it`)
     const isUnasked = run?.order === undefined && generation === last?.generation
-    if (isUnasked && last.content === content && last.isOver !== undefined)
-      this.#violate(name, `gets the same version again from ${commit?.subject}, although ${last.isOver}`)
-    this.#sources.set(name, source)
-    this.#deployed.set(name, { content, generation: run?.generation ?? 0 })
+    if (isUnasked && last.content === content && last.closedBy !== undefined)
+      this.#violate(name, `gets the same version again from ${commit?.subject}, although ${last.closedBy}`)
+    this.#deployed.set(name, { content, source, generation: run?.generation ?? 0 })
   }
 
   #onResult(view: StoreView, name: string, followed: FollowedStack): void {
@@ -117,12 +121,17 @@ export class FollowObserver implements Observer {
     this.#world.log(`  ${name} is ${state} at ${run?.commit?.subject}. ${reason}`)
     this.#world.count(`followed stack: ${state}`)
     if (state === 'synced') this.#checkSynced(view, name, run?.commit)
+    const source = this.#deployed.get(name)?.source
+    if (source !== undefined) this.#sources.set(name, source)
     if (result === undefined || (result.outcome !== 'synced' && !result.hasTouched)) return
-    const content = contentKeyOf(this.repository.folderOf(name, resultCommit))
-    const last = this.#deployed.get(name)
+    const folder = this.repository.folderOf(name, resultCommit)
+    if (folder === undefined) return
+    const [content, last] = [contentKeyOf(folder), this.#deployed.get(name)]
+    this.#sources.set(name, folder.source)
     const ending = result.retry === 'never' ? `its deployment has ended as ${result.outcome}` : undefined
     const isSame = last?.content === content && last.generation === generation
-    this.#deployed.set(name, { content, generation, isOver: (isSame ? last.isOver : undefined) ?? ending })
+    const closedBy = (isSame ? last.closedBy : undefined) ?? ending
+    this.#deployed.set(name, { content, source: folder.source, generation, closedBy })
   }
 
   #checkSynced(view: StoreView, name: string, commit: { readonly id: string } | undefined): void {

@@ -42,7 +42,10 @@ export class Repository {
 
 /** What `shoal up` makes of a folder that has only its Dockerfile. */
 export function loneDockerfile(stack: string): Folder {
-  return { source: 'Dockerfile', file: { name: stack, services: [{ name: 'web', image: 'built:1', order: 'start-first' }] } }
+  return {
+    source: 'Dockerfile',
+    file: { name: stack, services: [{ name: 'web', image: 'built:1', order: 'start-first' }] },
+  }
 }
 
 /** Equal for folders that ask for the same, whatever the order of their keys. */

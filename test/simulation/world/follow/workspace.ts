@@ -83,7 +83,10 @@ async function deploy(parts: Parts, order: Omit<CheckoutOrder, 'tree'>, signal: 
       if (order.digests.includes(contentKeyOf(folder))) throw new Unchanged()
     }
     const flags = { prune: source.prunes, isAgreed: source.isAgreed, isDryRun: source.isPlanOnly }
-    return resultOf(await up(world, context, folder.file, { ...flags, commit: commitToJson(commit), check }), flags.isDryRun)
+    return resultOf(
+      await up(world, context, folder.file, { ...flags, commit: commitToJson(commit), check }),
+      flags.isDryRun,
+    )
   }
   const result = await attempt().catch((error: unknown): Partial<SyncResult> => {
     signal.throwIfAborted()

@@ -4,7 +4,7 @@ import { action, type WorldFeature } from '../feature.ts'
 import { runsOnce } from '../stacks/edit-file.ts'
 import { ALERTS } from '../status/feature.ts'
 import { ImageObserver } from './image-observer.ts'
-import { withDrawnPolicy } from './policy.ts'
+import { LATEST_RELEASE, withDrawnPolicy } from './policy.ts'
 import { partsOf, type BuildKind } from './registry.ts'
 
 export const IMAGE_UPDATES: WorldFeature<ImageObserver> = {
@@ -24,7 +24,8 @@ export const IMAGE_UPDATES: WorldFeature<ImageObserver> = {
         const known = dice.pick(draft.anyStack()?.services ?? [])?.image
         const kinds: readonly BuildKind[] = draft.has('bad versions') ? ['bad', 'bad', 'bad', 'foreign', 'ancient'] : []
         return {
-          image: known?.startsWith('app:') === true && dice.chance(0.35) ? known : `app:${draft.next()}`,
+          image:
+            known?.startsWith('app:') === true && dice.chance(0.35) ? known : `app:${LATEST_RELEASE + draft.next()}`,
           build: (dice.chance(0.4) ? dice.pick(kinds) : undefined) ?? 'good',
         }
       },

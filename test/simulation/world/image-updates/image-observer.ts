@@ -70,7 +70,8 @@ export class ImageObserver implements Observer {
     if (imageOf(old.spec) === imageOf(service.spec) || build === undefined) return
     this.#world.count(`image update: ${build.kind}`)
     const tried = this.#tried.get(service.id) ?? new Set()
-    const isInRange = to.tag === from.tag || (Number(to.tag) > Number(from.tag) && Number(to.tag) < (policy?.below ?? 0))
+    const isInRange =
+      to.tag === from.tag || (Number(to.tag) > Number(from.tag) && Number(to.tag) < (policy?.below ?? 0))
     const [fault] = Object.entries({
       'its label does not allow': policy?.onlyNotifies !== false || !isInRange,
       'is younger than its minimum age': this.#world.nowMs - build.pushedAtMs < (policy?.minAgeMs ?? 0),
@@ -94,7 +95,8 @@ export class ImageObserver implements Observer {
       tag === own.tag || (Number(tag) > Number(own.tag) && Number(tag) < (policy.below ?? 0) && !outdated.includes(tag))
     const [newest] = this.registry
       .headsOf(own.name)
-      .filter(isWanted)
+      // A number with two more digits counts as a date.
+      .filter(build => isWanted(build) && build.tag.length <= own.tag.length + 1)
       .sort((a, b) => Number(b.tag) - Number(a.tag))
     // A service without a digest is taken to run the one that the first check has found.
     const isCurrent = newest?.tag === own.tag && (own.digest ?? newest.digest) === newest.digest

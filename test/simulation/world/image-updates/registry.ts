@@ -4,6 +4,7 @@ import { ShoalError } from '../../../../src/base/errors.ts'
 import { sha256Hex } from '../../../../src/system/sha256.ts'
 import { behaviourOf } from '../behaviour.ts'
 import type { World } from '../world.ts'
+import { LATEST_RELEASE } from './policy.ts'
 
 /** `foreign`: for another architecture only. `ancient`: built years before all others. */
 export type BuildKind = 'good' | 'bad' | 'foreign' | 'ancient'
@@ -29,6 +30,7 @@ export class Registry {
 
   constructor(world: World) {
     this.#world = world
+    this.push('app', String(LATEST_RELEASE), 'good')
   }
 
   push(name: string, tag: string, kind: BuildKind): Build {

@@ -75,7 +75,9 @@ function observer(world: World): Observer {
     pending: () => {
       const isGone = (nodeId: string): boolean => world.hosts.some(host => host.name === nodeId && host.isGone)
       const task = world.view.list('task').find(each => isOneOff(each) && !isGone(each.nodeId))
-      return task && `the one-off task ${task.annotations?.name} is ${stateOf(task)}, and ${task.desiredState} is desired`
+      return (
+        task && `the one-off task ${task.annotations?.name} is ${stateOf(task)}, and ${task.desiredState} is desired`
+      )
     },
   }
 }

@@ -33,11 +33,11 @@ const COMMANDS = {
 
 export const DEPLOYERS: WorldFeature = {
   name: 'deployers',
-  share: 0.2,
+  share: 0.25,
   actions: [
     action<{ readonly file: StackFile; readonly reach?: Reach }>({
       kind: 'stack deploy by a deployer',
-      weight: 6,
+      weight: 10,
       draw: draft => ({
         file: { name: TEAM, services: [draft.drawService('web', { name: TEAM, services: [] })] },
         reach: drawReach(draft, REACHES),
@@ -68,10 +68,10 @@ export const DEPLOYERS: WorldFeature = {
   observe: world => new ScopeObserver(world),
   plants: [
     {
-      name: 'deployer-reads-secret',
-      what: "a deployer's service may name the secrets and configs of other stacks",
+      name: 'deployer-uses-others',
+      what: "a deployer's service may name the secrets, configs, networks and host names of other stacks",
       invariant: 'SecretsStayPrivate',
-      edits: [{ file: 'manager/control/deployer/check-service.ts', from: '...blobFaults(owner, spec),', to: '' }],
+      edits: [{ file: 'manager/control/deployer/ownership.ts', from: 'this.isOwn(object) ||', to: 'true ||' }],
     },
   ],
 }

@@ -3,7 +3,7 @@ import type { ServiceSpec } from '../../../../src/api/engine/swarm-json.ts'
 import type { StackContent } from '../../../../src/api/swarm/stacks.ts'
 import { stackContentFromJson } from '../../../../src/http/convert/stack.ts'
 import { API_VERSION_MAX } from '../../../../src/http/server/api-version.ts'
-import { requestOf, type StackFile } from '../stack-file.ts'
+import { requestOf, type ServiceFile, type StackFile } from '../stack-file.ts'
 import type { Draft } from '../story.ts'
 
 export const HOST_LABEL = 'shoal.http'
@@ -18,11 +18,19 @@ export interface Reach {
   readonly host?: string
 }
 
+/** Prefers what the other stack has, since a name that does not exist is refused for that reason. */
 export function drawReach(draft: Draft, kinds: readonly Reach['kind'][]): Reach | undefined {
-  const [other, kind] = [draft.anyStack(), draft.dice.pick(kinds)]
-  if (other === undefined || kind === undefined || draft.dice.chance(0.5)) return undefined
-  const host = draft.dice.pick(other.services.flatMap(({ labels }) => labels?.[HOST_LABEL] ?? []))
-  return { kind, stack: other.name, ...(kind === 'host name' && host !== undefined && { host }) }
+  const { dice } = draft
+  const other = draft.anyStack()
+  if (other === undefined || dice.chance(0.4)) return undefined
+  const host = dice.pick(other.services.flatMap(({ labels }) => labels?.[HOST_LABEL] ?? []))
+  const has = (key: keyof ServiceFile): boolean => other.services.some(service => service[key] !== undefined)
+  const exists: Readonly<Record<Reach['kind'], boolean>> = {
+    ...{ secret: has('secret'), config: has('config'), network: has('network'), volume: has('volumes') },
+    ...{ 'host name': host !== undefined, 'name of a secret': has('secret') },
+  }
+  const kind = dice.weighted(kinds, each => (exists[each] ? 10 : 1))
+  return kind && { kind, stack: other.name, ...(kind === 'host name' && host !== undefined && { host }) }
 }
 
 export function tellReach(reach: Reach | undefined): string {
@@ -34,7 +42,10 @@ export function contentWith(file: StackFile, reach: Reach | undefined): StackCon
   const Data = Buffer.from(GUEST_DATA).toString('base64')
   const taken = reach?.kind === 'name of a secret' ? [{ Name: `${reach.stack}_secret`, Data }] : []
   const Services = request.Services?.map((service, at) => (at === 0 && reach ? reaching(service, reach) : service))
-  return stackContentFromJson({ ...request, Services, Secrets: [...(request.Secrets ?? []), ...taken] }, API_VERSION_MAX)
+  return stackContentFromJson(
+    { ...request, Services, Secrets: [...(request.Secrets ?? []), ...taken] },
+    API_VERSION_MAX,
+  )
 }
 
 function reaching(service: ServiceSpec, { kind, stack, host }: Reach): ServiceSpec {

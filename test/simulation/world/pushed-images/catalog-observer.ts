@@ -46,7 +46,9 @@ export class CatalogObserver implements Observer {
     // The call of a daemon that is killed never ends.
     const answer = await Promise.race([asked, this.#world.clock.sleep(ASK_MS)])
     const after = needsIn(this.#world.view, hostName)
-    const lost = before.find(({ image }) => after.some(each => each.image === image) && !answer?.references.includes(image))
+    const lost = before.find(
+      ({ image }) => after.some(each => each.image === image) && !answer?.references.includes(image),
+    )
     if (answer !== undefined && lost !== undefined)
       this.#violate(`${hostName} may clean away ${lost.image}, which ${lost.user} needs`)
   }
@@ -66,11 +68,13 @@ function needsIn(view: StoreView, nodeId?: string): readonly Need[] {
         user: `${nameOf(service)} or its rollback`,
       })),
     ),
-    ...view.list('stack').flatMap(({ id, revisions }) =>
-      revisions.flatMap(({ number, services }) =>
-        services.map(spec => ({ image: imageOf(spec), user: `revision ${number} of ${id}`, isGuarded: false })),
+    ...view
+      .list('stack')
+      .flatMap(({ id, revisions }) =>
+        revisions.flatMap(({ number, services }) =>
+          services.map(spec => ({ image: imageOf(spec), user: `revision ${number} of ${id}`, isGuarded: false })),
+        ),
       ),
-    ),
     ...tasks
       .filter(task => isTaskDesired(task) && !hasStopped(task) && view.get('service', originOf(task)) !== undefined)
       .map(task => ({ image: taskImageOf(task), user: `the task ${task.annotations?.name}`, isGuarded: false })),

@@ -29,7 +29,10 @@ export const PUSHED_IMAGES: WorldFeature<CatalogObserver> = {
         `${by} pushes ${isBad ? 'the bad ' : ''}version ${version} of the image ${service}, and that service gets it`,
       run: async (world, { service, version, by, isBad }) => {
         const stack = service.replace(/_.*/, '')
-        const owner = { ...(by !== 'a user' && { stack }), ...(by.includes('deployer') && { deployer: { stacks: [stack] } }) }
+        const owner = {
+          ...(by !== 'a user' && { stack }),
+          ...(by.includes('deployer') && { deployer: { stacks: [stack] } }),
+        }
         const image = await pushImage(world, { name: service, version, isBad, ...owner })
         await updateService(world, service, spec => withImage(spec, image))
       },
