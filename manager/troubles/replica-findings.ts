@@ -33,6 +33,8 @@ export function replicaFindings(scene: Scene, digest: ServiceDigest, lastCrash: 
     oldest !== undefined &&
     serving + starting.length >= wanted &&
     !digest.isRetrying &&
+    // A task in its restart delay is not starting, also after an exit with status 0.
+    starting.every(task => startedMs(task) <= nowMs) &&
     (serving > 0 || oldest.restart === undefined)
   if (isStart && nowMs - startedMs(oldest) < START.graceMs) return []
   const isRetry = oldest === undefined || (digest.isRetrying && nowMs - startedMs(oldest) < OUTAGE.graceMs)
