@@ -8,6 +8,13 @@ import type { StoreChange, StoreView } from '../store/object-store.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'
 import { WRITES_PER_DECISION_MAX } from './service-plan.ts'
 
+const REJECTED = 'task rejected by constraint enforcer'
+
+/** Whether the task has ended because its node has changed, which says nothing about its version. */
+export function isEvicted({ status }: Task): boolean {
+  return status?.message === REJECTED
+}
+
 /**
  * Rejects tasks whose node no longer meets the service's constraints, reservations or generic resources, so that the
  * orchestrator replaces them elsewhere. Leaves paused and drained nodes alone. Key: a node id.
@@ -55,7 +62,7 @@ function rejected(task: Task, nowMs: number): Task {
       state: 'rejected',
       timestampMs: nowMs,
       appliedAtMs: nowMs,
-      message: 'task rejected by constraint enforcer',
+      message: REJECTED,
       err: 'assigned node no longer meets constraints',
     },
   }

@@ -3,6 +3,7 @@ import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { withLastGoodSpec } from '../../src/api/swarm/last-good.ts'
 import type { Service, Task, UpdateState, UpdateStatus } from '../../src/api/swarm/objects.ts'
 import { isTerminal, stateOf } from '../../src/api/swarm/task-state.ts'
+import { isEvicted } from './constraint-enforcer.ts'
 import type { ServicePlan } from './service-plan.ts'
 
 const IN_PROGRESS = 'update in progress'
@@ -88,13 +89,14 @@ export function monitorMsOf(config: EffectiveUpdateConfig): number {
 
 /**
  * Whether a task of the update ended or became unhealthy before it ran, or within the monitor period. Completing counts
- * too, unless the task is meant to; being stopped, as on a drained node, does not.
+ * too, unless the task is meant to; being stopped, as on a drained or relabelled node, does not.
  */
 export function failedTask(plan: ServicePlan, task: Task, monitorMs: number): boolean {
   const state = stateOf(task)
   if (state === 'complete' && runsOnce(plan, task)) return false
   const isOver = isTerminal(state) || task.status?.leaving === true
-  if (!isOver || task.desiredState === 'remove' || state === 'shutdown' || state === 'orphaned') return false
+  if (!isOver || task.desiredState === 'remove' || state === 'shutdown' || state === 'orphaned' || isEvicted(task))
+    return false
   const runningAtMs = task.restart?.runningAtMs ?? 0
   return runningAtMs === 0 || (task.status?.appliedAtMs ?? 0) - runningAtMs <= monitorMs
 }

@@ -5,6 +5,7 @@ import { isTaskHealthy, isTerminal, occupiesSlot, stateOf } from '../../src/api/
 import { dueToHttpErrors, waitsForProof } from '../../src/api/swarm/update-messages.ts'
 import { goDuration } from '../../src/base/duration.ts'
 import { awaitedImages } from './awaited-images.ts'
+import { isEvicted } from './constraint-enforcer.ts'
 import { awaitsRecovery, inheritedBy, type UpdateSlot } from './failed-slots.ts'
 import { isLeaving } from './leave-node.ts'
 import { newTask } from './new-task.ts'
@@ -68,7 +69,7 @@ export function updateSlots(
 }
 
 function hasEndedByItself(task: Task): boolean {
-  return ['complete', 'failed', 'rejected'].includes(stateOf(task))
+  return ['complete', 'failed', 'rejected'].includes(stateOf(task)) && !isEvicted(task)
 }
 
 /** Whether the change is a scheduled run, which needs no rolling update and may end. */
@@ -267,9 +268,10 @@ function stopsForFailure(
  */
 function replace(plan: ServicePlan, { slot, dirty }: UpdateSlot, order: 'stop-first' | 'start-first'): void {
   const isStartFirst = order === 'start-first'
-  // An interrupted update may have left two old tasks: the running one counts.
+  // An interrupted update may have left two old tasks: the running one counts, and of two such the one to fall back on.
+  const ranked = dirty.toSorted((a, b) => Number(plan.fallback.has(b)) - Number(plan.fallback.has(a)))
   const predecessor =
-    dirty.find(task => plan.fallback.has(task)) ?? dirty.find(task => stateOf(task) === 'running') ?? dirty.at(-1)
+    ranked.find(task => stateOf(task) === 'running') ?? dirty.find(task => plan.fallback.has(task)) ?? dirty.at(-1)
   for (const task of dirty)
     if (isStartFirst ? task !== predecessor : !isSpared(plan, task)) plan.desire(task, 'shutdown')
   plan.create(
