@@ -112,6 +112,8 @@ function isExcused(view: StoreView, service: Service, task: Task): boolean {
     wantedReplicas(view, service) === 0 ||
     rolloutOf(service).maxFailureRatio >= 1 ||
     !nodeMeetsConstraints(service.spec?.task?.placement?.constraints, node) ||
+    // Scaling down keeps the slots with the data, whichever tasks serve.
+    (task.volumes !== undefined && task.desiredState === 'remove') ||
     task.volumes?.ids.some(id => view.get('volume', id)?.move !== undefined) === true
   )
 }
