@@ -38,6 +38,8 @@ export class StackNoter implements Reconciler {
   }
 
   *keysOf(change: StoreChange): Iterable<string> {
+    // A file without services leaves a stack that has no objects.
+    if (change.kind === 'stack' && change.action === 'create') yield change.object.id
     if (change.kind === 'volume' || change.kind === 'clustervolume' || change.kind === 'resource') return
     if (change.kind === 'node' || change.kind === 'task' || change.kind === 'cluster' || change.kind === 'stack') return
     if (change.kind === 'service' && change.action === 'update' && !isNews(change.object, change.old)) return
