@@ -3,17 +3,10 @@ import { lastGoodOf } from '../../src/api/swarm/last-good.ts'
 import type { Node, Task } from '../../src/api/swarm/objects.ts'
 import { isOneOff } from '../../src/api/swarm/one-off.ts'
 import type { GenericResource } from '../../src/api/swarm/specs.ts'
-import { isTaskDesired, occupiesNode } from '../../src/api/swarm/task-state.ts'
+import { EVICTED, isTaskDesired, occupiesNode } from '../../src/api/swarm/task-state.ts'
 import type { StoreChange, StoreView } from '../store/object-store.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'
 import { WRITES_PER_DECISION_MAX } from './service-plan.ts'
-
-const REJECTED = 'task rejected by constraint enforcer'
-
-/** Whether the task has ended because its node has changed, which says nothing about its version. */
-export function isEvicted({ status }: Task): boolean {
-  return status?.message === REJECTED
-}
 
 /**
  * Rejects tasks whose node no longer meets the service's constraints, reservations or generic resources, so that the
@@ -62,7 +55,7 @@ function rejected(task: Task, nowMs: number): Task {
       state: 'rejected',
       timestampMs: nowMs,
       appliedAtMs: nowMs,
-      message: REJECTED,
+      message: EVICTED,
       err: 'assigned node no longer meets constraints',
     },
   }

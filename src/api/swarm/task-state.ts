@@ -98,6 +98,14 @@ export function isOutOfMemory(task: Pick<Task, 'status'>): boolean {
   return OUT_OF_MEMORY_ERROR.test(task.status?.err ?? '')
 }
 
+/** The message of a task that was rejected because its node no longer suits it. */
+export const EVICTED = 'task rejected by constraint enforcer'
+
+/** True when the task has ended because its node has changed, which says nothing about its version. */
+export function isEvicted(task: Pick<Task, 'status'>): boolean {
+  return task.status?.message === EVICTED
+}
+
 export type ServiceMode = 'replicated' | 'global' | 'replicated-job' | 'global-job'
 
 /** The mode of a service. Validation refuses a spec without one; it counts as replicated. */

@@ -324,7 +324,7 @@ export class ChaosCluster {
       )
       if (round !== `ROUND=${promised.round}`)
         throw new Error(`${name}: ROUND=${promised.round} was acknowledged, ${round} is there`)
-      // An update keeps the last old task until a new one has proved itself, so full replicas do not mean that it is over.
+      // An update keeps its last old task for a while, so it may not be over when all replicas run.
       const old = containers.find(each => each.service === name && each.round !== promised.round)
       if (old !== undefined) throw new Error(`${name}: task ${old.task} still runs with ROUND=${old.round}`)
       expected.push(...tasks.map(task => `${task.ID}@${task.Node}`))

@@ -48,7 +48,7 @@ export interface Commit {
   readonly changes: readonly StoreChange[]
 }
 
-/** Watches one run, and reports with World.violate(). It may also model the parts outside Shoal that its feature needs. */
+/** Watches one run, and reports with World.violate(). It may also model what lies outside Shoal. */
 export interface Observer {
   managerOptions?(host: Host): Partial<ManagerOptions>
   /** Called at each start of a host's daemon, before its agent starts. */

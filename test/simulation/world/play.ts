@@ -1,4 +1,4 @@
-/** Plays a story: starts the cluster, takes the steps, lets it come to rest, removes everything, and checks throughout. */
+/** Plays a story: starts the cluster, takes the steps, lets it come to rest, and removes everything. */
 import { make } from '../../../src/api/codec/codec.ts'
 import { messageOf, ShoalError } from '../../../src/base/errors.ts'
 import type { EventCounts } from '../sim-events.ts'
@@ -7,7 +7,7 @@ import { typeOf, type Step, type Story } from './story.ts'
 import { World } from './world.ts'
 
 const CHECK_MS = 5_000
-/** Longer than every wait of the product that stories meet; the longest is the progress timeout of ten minutes, twice. */
+/** The longest wait in a story is an update and its rollback, each with a progress timeout of ten minutes. */
 const SETTLE_MS_MAX = 30 * 60_000
 const REMOVAL_MS_MAX = 5 * 60_000
 /** Long enough for the alert about a service below its replicas, which is due after two minutes. */

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { shrink } from './shrink.ts'
 import type { Story } from './story.ts'
 
-test('shrinking keeps only the steps, hosts, services and settings that the failure needs, and their times', async () => {
+test('shrinking keeps only the steps, hosts, services and settings that the failure needs', async () => {
   const web = { name: 'web', image: 'app:1', replicas: 3, port: 80, labels: { a: '1', b: '2' } }
   const deploy = (...services: readonly object[]) => ({ afterMs: 10, kind: 'deploy', args: { file: { services } } })
   const step = (kind: string, afterMs = 10) => ({ afterMs, kind, args: {} })

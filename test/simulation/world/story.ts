@@ -39,6 +39,7 @@ export class Draft {
   readonly steps: Step[] = []
   readonly #features: readonly WorldFeature[]
   #number = 0
+  #lastService = ''
 
   constructor(dice: Dice, hosts: readonly string[], features: readonly WorldFeature[]) {
     this.dice = dice
@@ -66,11 +67,19 @@ export class Draft {
 
   /** The arguments of a command on a service of one of the files: its full name. Undefined if none is wanted. */
   forService(isWanted: (service: ServiceFile) => boolean = () => true): { readonly service: string } | undefined {
-    return this.dice.pick(
-      [...this.stacks.values()].flatMap(({ name, services }) =>
-        services.filter(isWanted).map(service => ({ service: `${name}_${service.name}` })),
-      ),
+    const names = [...this.stacks.values()].flatMap(({ name, services }) =>
+      services.filter(isWanted).map(service => `${name}_${service.name}`),
     )
+    const service = this.pickBusy(names, name => name)
+    return service === undefined ? undefined : { service }
+  }
+
+  /** Picks a service, mostly the one that was picked last: faults hide between two commands on the same service. */
+  pickBusy<T>(values: readonly T[], fullNameOf: (value: T) => string): T | undefined {
+    const last = values.find(value => fullNameOf(value) === this.#lastService)
+    const picked = last !== undefined && this.dice.chance(0.5) ? last : this.dice.pick(values)
+    if (picked !== undefined) this.#lastService = fullNameOf(picked)
+    return picked
   }
 
   /** A new service for `stack`, to which each feature may add. */

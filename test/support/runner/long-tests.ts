@@ -214,7 +214,8 @@ export const LONG_TESTS: readonly LongTest[] = [
     100,
     'manager agent/agent.ts agent/worker.ts agent/session.ts agent/reporter.ts agent/task-manager.ts',
   ),
-  row('long/simulation-plants', 75, 'test/simulation manager'),
+  row('long/simulation-plants', 75, 'test/simulation/cluster test/simulation manager'),
+  row('long/world-plants', 600, 'test/simulation/world'),
   row(
     'long/shared-layers',
     30,

@@ -21,7 +21,9 @@ export const FOLLOW_PLANTS: readonly Plant[] = [
       {
         file: 'src/cli/stack/moved-image.ts',
         from: 'const range = updatedRangeIn(',
-        to: 'if (updatesItself(service.Spec?.Labels) && !updatesItself(wanted.Labels)) return false; const range = updatedRangeIn(',
+        to:
+          'if (updatesItself(service.Spec?.Labels) && !updatesItself(wanted.Labels)) return false;' +
+          'const range = updatedRangeIn(',
       },
     ],
   },

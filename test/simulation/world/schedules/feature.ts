@@ -24,13 +24,13 @@ export const JOBS: WorldFeature = {
   plants: [
     {
       name: 'run-twice',
-      what: 'a run that starts late is not recorded as done',
+      what: 'the next run is planned before the schedule has one',
       invariant: 'RunsOnce',
       edits: [
         {
           file: 'manager/schedule/tend-schedule.ts',
           from: 'noteRun(next, run, nowMs)',
-          to: 'noteRun(nowMs - status.nextRunMs > 1000 ? { ...next, nextRunMs: nowMs + 1000 } : next, run, nowMs)',
+          to: 'noteRun({ ...next, nextRunMs: nowMs + 30000 }, run, nowMs)',
         },
       ],
     },

@@ -45,7 +45,7 @@ function freeName({ services }: StackFile, { dice }: Draft): string | undefined 
 
 function edit(file: StackFile, draft: Draft): StackFile {
   const { dice } = draft
-  const chosen = dice.pick(file.services)
+  const chosen = draft.pickBusy(file.services, ({ name }) => `${file.name}_${name}`)
   if (chosen === undefined) return addService(file, draft)
   const replace = (...services: readonly ServiceFile[]): StackFile => ({
     ...file,

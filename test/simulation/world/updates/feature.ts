@@ -34,7 +34,7 @@ export const UPDATES: WorldFeature = {
     ...(dice.chance(0.15) && { delayS: dice.pick([2, 8]) }),
     ...(dice.chance(0.5) && { failureAction: dice.pick(['rollback', 'rollback', 'rollback', 'continue'] as const) }),
     ...(dice.chance(0.08) && { failureRatio: dice.pick([0.5, 1]) }),
-    ...(dice.chance(0.1) && { restart: dice.pick(['on-failure', 'on-failure', 'none'] as const) }),
+    ...(dice.chance(0.15) && { restart: dice.pick(['on-failure', 'on-failure', 'none'] as const) }),
     ...(dice.chance(0.4) && { healthcheck: true }),
     labels: {
       ...service.labels,

@@ -32,7 +32,8 @@ export class StopObserver implements Observer {
       const [old, service] = [before.get('task', object.id), view.get('service', object.serviceId)]
       if (old === undefined || service === undefined || !isServer(service)) continue
       const hasFailed = !isTerminal(stateOf(old)) && ['failed', 'rejected', 'complete'].includes(stateOf(object))
-      if (hasFailed || (isTaskHealthy(object) && occupiesSlot(object)))
+      const isScaledAway = object.desiredState === 'remove'
+      if (hasFailed || isScaledAway || (isTaskHealthy(object) && occupiesSlot(object)))
         this.#interrupted.get(service.id)?.delete(slotOf(object))
       const isStopped = occupiesSlot(old) && (action === 'remove' || !occupiesSlot(object))
       const serves = isTaskHealthy(object) && this.#world.containerOf(object.id)?.state === 'healthy'

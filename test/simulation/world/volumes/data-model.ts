@@ -1,5 +1,5 @@
 import type { Service, Task } from '../../../../src/api/swarm/objects.ts'
-import { occupiesSlot } from '../../../../src/api/swarm/task-state.ts'
+import { isTaskDesired, occupiesSlot } from '../../../../src/api/swarm/task-state.ts'
 import type { Container } from '../container.ts'
 import type { Commit } from '../feature.ts'
 import { describeTasks, nameOf } from '../services.ts'
@@ -112,7 +112,7 @@ export class DataModel {
   #onAssigned(task: Task): void {
     const { view } = this.#world
     const { spec } = view.get('service', task.serviceId) ?? {}
-    const hasSibling = view.tasksOfService(task.serviceId).some(each => each.slot !== task.slot && occupiesSlot(each))
+    const hasSibling = view.tasksOfService(task.serviceId).some(each => each.slot !== task.slot && isTaskDesired(each))
     if (!hasSibling && (spec?.replicated?.replicas ?? 1) <= 1) return
     const others = view.list('service').filter(({ id }) => id !== task.serviceId)
     const shared = others.flatMap(other => volumeMounts(other.spec?.task)).map(({ source }) => source)
