@@ -8,12 +8,13 @@ import { StoryPool } from '../../simulation/world/story-pool.ts'
 const SEEDS_MAX = 200
 
 describe('planted bugs', { concurrency: 2 }, () => {
-  for (const { name, what, invariant, edits } of WORLD_FEATURES.flatMap(({ plants = [] }) => plants))
-    test(`${invariant} notices ${name}: ${what}`, async t => {
-      await using pool = new StoryPool(edits)
-      const batch = { from: 1, count: SEEDS_MAX, workers: 1, only: invariant }
-      const { seeds, failures } = await runSeeds(pool, { ...batch, isOver: found => found.length > 0 })
-      assert.equal(failures[0]?.invariant, invariant, `after ${seeds} seeds: ${failures[0]?.message}`)
-      t.diagnostic(`after ${seeds} seeds`)
-    })
+  for (const { name: needs, plants = [] } of WORLD_FEATURES)
+    for (const { name, what, invariant, edits } of plants)
+      test(`${invariant} notices ${name}: ${what}`, async t => {
+        await using pool = new StoryPool(edits)
+        const batch = { from: 1, count: SEEDS_MAX, workers: 1, only: invariant, needs }
+        const { seeds, failures } = await runSeeds(pool, { ...batch, isOver: found => found.length > 0 })
+        assert.equal(failures[0]?.invariant, invariant, `after ${seeds} seeds: ${failures[0]?.message}`)
+        t.diagnostic(`after ${seeds} seeds`)
+      })
 })

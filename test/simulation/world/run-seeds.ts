@@ -13,6 +13,8 @@ export interface Batch {
   /** Stories that are played at once. */
   readonly workers: number
   readonly only?: string | undefined
+  /** Seeds without this feature count, but are not played. */
+  readonly needs?: string
   /** Asked before each seed. */
   readonly isOver?: (failures: readonly Failure[]) => boolean
   readonly onFailure?: (failure: Failure) => void
@@ -37,7 +39,9 @@ export async function runSeeds(pool: StoryPool, batch: Batch): Promise<BatchResu
   const work = async (): Promise<void> => {
     while (seeds < batch.count && batch.isOver?.(failures) !== true) {
       const seed = batch.from + seeds++
-      const result = await pool.play({ story: drawStory(seed, WORLD_FEATURES), only: batch.only })
+      const story = drawStory(seed, WORLD_FEATURES)
+      if (batch.needs !== undefined && story.features?.includes(batch.needs) !== true) continue
+      const result = await pool.play({ story, only: batch.only })
       events = addEvents(events, result.events)
       if (result.violation === undefined) continue
       failures.push({ seed, ...result.violation })

@@ -11,6 +11,8 @@ export interface Story {
   readonly managers: number
   readonly workers: number
   readonly steps: readonly Step[]
+  /** The names of the features that it was drawn with. */
+  readonly features?: readonly string[]
 }
 
 export interface Step {
@@ -106,7 +108,7 @@ export function drawStory(seed: number, all: readonly WorldFeature[]): Story {
     const afterMs = dice.chance(0.15) ? dice.between(0, 50) : dice.wide(300, pauseMsMax)
     if (args !== undefined) draft.steps.push({ afterMs, kind: type.kind, args })
   }
-  return { seed, ...hosts, steps: draft.steps }
+  return { seed, ...hosts, steps: draft.steps, features: features.map(({ name }) => name) }
 }
 
 export function typeOf({ kind }: Step, features: readonly WorldFeature[]): ActionType {
