@@ -64,6 +64,12 @@ export async function updateService(
   await control.update({ kind: 'service', id, version, spec: change(spec), registryAuthFrom: 'spec' })
 }
 
+/** As `docker kill` on one of the service's containers. */
+export function killContainer(world: World, name: string, which: 'any' | 'oldest' = 'any'): Promise<void> {
+  const running = world.containers.filter(each => each.isRunning && each.task.serviceAnnotations?.name === name)
+  return world.during(async () => (which === 'any' ? world.dice.pick(running) : running[0])?.exit(137))
+}
+
 export function withImage(spec: ServiceSpec, image: string): ServiceSpec {
   const { task } = spec
   return task?.container === undefined ? spec : { ...spec, task: { ...task, container: { ...task.container, image } } }

@@ -1,6 +1,7 @@
 /** Faults of processes, machines, links and disks. Each ends by itself. */
 import { action, type ActionType, type WorldFeature } from '../feature.ts'
 import type { Host } from '../host.ts'
+import { killContainer } from '../services.ts'
 import type { World } from '../world.ts'
 import { DurabilityObserver } from './durability-observer.ts'
 
@@ -74,11 +75,7 @@ export const FAULTS: WorldFeature<DurabilityObserver> = {
       weight: 2,
       draw: draft => draft.forService(),
       tell: ({ service }) => `docker kill a container of ${service}`,
-      run: (world, { service }) =>
-        world.during(async () => {
-          const own = world.containers.filter(each => each.isRunning && each.task.serviceAnnotations?.name === service)
-          world.dice.pick(own)?.exit(137)
-        }),
+      run: (world, { service }) => killContainer(world, service),
     }),
     action<{ readonly name: string }>({
       kind: 'config create',

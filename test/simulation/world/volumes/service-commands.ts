@@ -1,5 +1,6 @@
 /** The general commands that matter most to a service with data. */
 import { action, type ActionType } from '../feature.ts'
+import { killContainer } from '../services.ts'
 import type { StackFile } from '../stack-file.ts'
 import { STACKS } from '../stacks/feature.ts'
 import { typeOf } from '../story.ts'
@@ -50,13 +51,15 @@ const SCALE_BACK = amid<Resize>(
   },
 )
 
-/** A service gets one replica too many, and that is corrected. */
+/** A service gets one replica too many, and that is corrected, at times while its first replica restarts. */
 export const RESIZE = action<Resize>({
   ...(SCALE_BACK as ActionType<Resize>),
   tell: args => `${SCALE.tell({ ...args, replicas: args.replicas + 1 })}, and then ${SCALE_BACK.tell(args)}`,
   run: async (world, args) => {
     await SCALE.run(world, { ...args, replicas: args.replicas + 1 })
     await world.clock.sleep(NOTICED_MS)
+    if (world.dice.chance(0.6))
+      await killContainer(world, args.service, 'oldest').then(() => world.clock.sleep(NOTICED_MS))
     await SCALE_BACK.run(world, args)
   },
 })
