@@ -2,6 +2,7 @@ import { hasUnfinishedUpdate } from '../../src/api/swarm/checked-update.ts'
 import { canReturnToLastGood, haveSameTasks } from '../../src/api/swarm/last-good.ts'
 import type { Service, Stack, StackBlob, StackCommit, StackRevision } from '../../src/api/swarm/objects.ts'
 import { plainServiceSpec } from '../../src/api/swarm/plain-task-spec.ts'
+import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
 import { NOTED_MESSAGE } from '../../src/api/swarm/stack.ts'
 import { serviceMode } from '../../src/api/swarm/task-state.ts'
 import { ShoalError } from '../../src/base/errors.ts'
@@ -95,13 +96,18 @@ export function leavesUnproven(view: StoreView, service: Service, nowMs: number)
   return hasUnfinishedUpdate(service) && canReturnToLastGood(service) && !hasRunWell(view, service, nowMs)
 }
 
-/** Whether `last` brought a version that has not run well, and another client has changed something else since. */
+/** Whether `last` brought a version that has not run well, and another client has changed the stack since. */
 function hasUnprovenVersion(view: StoreView, name: string, last: StackRevision, next: StackRevision): boolean {
-  if (next.message !== NOTED_MESSAGE || !isSameContent([last.secrets, last.configs], [next.secrets, next.configs]))
-    return false
+  if (next.message !== NOTED_MESSAGE) return false
+  const hasSameData = isSameContent([last.secrets, last.configs], [next.secrets, next.configs])
   return stackObjects(view, name).services.some(service => {
     const deployed = last.services.find(spec => spec.annotations?.name === service.spec?.annotations?.name)
-    return leavesUnproven(view, service, next.createdAtMs) && haveSameTasks(deployed, askedSpec(view, service))
+    const isDeployed = (spec: ServiceSpec | undefined): boolean =>
+      spec !== undefined && haveSameTasks(deployed, askedSpec(view, { ...service, spec }))
+    if (isDeployed(service.spec)) return hasSameData && leavesUnproven(view, service, next.createdAtMs)
+    // A version without tasks, as with no replicas, has had no chance to run well.
+    const wasTried = view.tasksOfService(service.id).some(task => task.specVersion === service.previousSpecVersion)
+    return wasTried && service.previousSpecFailed === true && isDeployed(service.previousSpec)
   })
 }
 

@@ -11,6 +11,8 @@ export class VerdictObserver implements Observer {
   readonly #world: World
   /** By service id: the last image whose update has completed. */
   readonly #lastGood = new Map<string, string>()
+  /** "service id/image": the versions that have followed a good one, and whose update has not completed. */
+  readonly #unproven = new Set<string>()
 
   constructor(world: World) {
     this.#world = world
@@ -22,6 +24,7 @@ export class VerdictObserver implements Observer {
       const [service, status, old] = [change.object, change.object.updateStatus, change.old?.updateStatus]
       if (status?.state !== old?.state || status?.message !== old?.message)
         this.#world.log(`  ${nameOf(service)} (${imageOf(service.spec)}): ${status?.message ?? 'no update'}`)
+      if (imageOf(service.spec) !== imageOf(change.old?.spec)) this.#onImage(service, change.old)
       if (status === undefined || status.state === old?.state) continue
       this.#world.count(`update: ${status.state}`)
       if (status.state.endsWith('completed')) this.#onCompleted(view, service)
@@ -32,14 +35,28 @@ export class VerdictObserver implements Observer {
     }
   }
 
+  #onImage(service: Service, old: Service | undefined): void {
+    const image = imageOf(service.spec)
+    const isStackRollback = old !== undefined && service.restoredSpecVersion !== old.restoredSpecVersion
+    if (isStackRollback && this.#unproven.has(`${service.id}/${image}`))
+      this.#world.violate(
+        'DeploysWhole',
+        `the rollback of its stack returns ${nameOf(service)} to ${image}, which failed`,
+      )
+    const good = this.#goodImage(service)
+    if (good !== undefined && isGoodImage(good) && cannotServe(image, rolloutOf(service).monitorMs))
+      this.#unproven.add(`${service.id}/${image}`)
+  }
+
   #onCompleted(view: StoreView, service: Service): void {
     const image = imageOf(service.spec)
+    this.#unproven.delete(`${service.id}/${image}`)
     if (view.tasksOfService(service.id).some(task => isTaskHealthy(task) && taskImageOf(task) === image))
       this.#lastGood.set(service.id, image)
   }
 
   #onRollback(service: Service): void {
-    const [image, good] = [imageOf(service.spec), this.#lastGood.get(service.id) ?? this.#firstImage(service)]
+    const [image, good] = [imageOf(service.spec), this.#goodImage(service)]
     if (good !== undefined && isGoodImage(good) && cannotServe(image, rolloutOf(service).monitorMs))
       this.#world.violate('DeploysWhole', `${nameOf(service)} rolls back to ${image}, although ${good} has run well`)
   }
@@ -53,7 +70,9 @@ export class VerdictObserver implements Observer {
     this.#world.violate('StatusIsTrue', `the update of ${nameOf(service)} blames a task of a good version (${why})`)
   }
 
-  #firstImage(service: Service): string | undefined {
+  /** The last image whose update has completed, or else the first if it has served. */
+  #goodImage(service: Service): string | undefined {
+    if (this.#lastGood.has(service.id)) return this.#lastGood.get(service.id)
     const first = this.#world.containers.find(({ task }) => task.serviceId === service.id)
     return (first?.servedMs ?? 0) > rolloutOf(service).monitorMs + REPORT_MS ? first?.image : undefined
   }
