@@ -96,7 +96,7 @@ export class DataModel {
   checkPrimary(service: Service): void {
     const { view } = this.#world
     const tasks = view.tasksOfService(service.id).filter(occupiesSlot)
-    if (tasks.length === 0 || tasks.length !== service.spec?.replicated?.replicas) return
+    if (tasks.length === 0 || new Set(tasks.map(slotOf)).size !== service.spec?.replicated?.replicas) return
     for (const { source } of volumeMounts(service.spec.task)) {
       const { primary, slots } = this.#expected(source)
       if (primary === undefined || this.permits.mayReplace(primary)) continue
@@ -129,7 +129,11 @@ export class DataModel {
     const { lineages, primary, slots } = this.#expected(name)
     if (found !== undefined && this.permits.isChosen(found)) return undefined
     if (found !== undefined && !lineages.has(found.lineage)) return 'which is the data of another volume'
+    // A one-off task gets the data of the replica on the node that it is sent to.
+    if (found !== undefined && task.oneOff !== undefined) return undefined
     const own = slots.get(slotOf(task))
+    // A copy may be older than the first write.
+    if (found === undefined && this.#mayContinueFromCopy(name, own ?? primary)) return undefined
     if (own !== undefined && !this.permits.mayReplace(own))
       return own === found?.lineage ? undefined : `although its slot had ${own.title}`
     if (primary === undefined || primary === found?.lineage || this.permits.mayReplace(primary)) return undefined
@@ -138,11 +142,15 @@ export class DataModel {
 
   #whyOlder(name: string, found: Content): string | undefined {
     if (found.isNewest || this.permits.isChosen(found)) return undefined
-    const permits = this.permits.of(found.lineage).filter(({ allows }) => allows === 'older')
-    if (permits.length === 0) return `whose last write is ${found.lineage.newest}`
+    return this.#mayContinueFromCopy(name, found.lineage) ? undefined : `whose last write is ${found.lineage.newest}`
+  }
+
+  #mayContinueFromCopy(name: string, lineage: Lineage | undefined): boolean {
+    const permits = lineage === undefined ? [] : this.permits.of(lineage).filter(({ allows }) => allows === 'older')
+    if (permits.length === 0) return false
     this.#world.count('volume: a container continues from a copy')
     if (permits.every(({ isAutomatic }) => isAutomatic)) this.failedOver.add(name)
-    return undefined
+    return true
   }
 
   #expected(name: string): Expected {
