@@ -54,7 +54,7 @@ function hasRecovered(plan: ServicePlan, clean: readonly Task[], monitorMs: numb
 
 /** Tasks with the update's template that earlier updates made. */
 export interface Inherited {
-  /** Tasks that do not serve yet, made by an earlier update or as replacements of failed ones. */
+  /** Tasks that do not serve yet, made by an earlier update, or as replacements of failed or lost ones. */
   readonly waiting: readonly Task[]
   /** Tasks that failed during this update. */
   readonly failed: readonly Task[]
@@ -71,12 +71,26 @@ export function inheritedBy(plan: ServicePlan, split: readonly UpdateSlot[], own
   if (updateStatus?.state !== 'updating') return { waiting, failed }
   for (const { slot, clean } of split) {
     const task = clean.find(occupiesSlot)
-    if (task?.restart === undefined || clean.some(isTaskServing) || slot.tasks.some(({ id }) => ownIds.has(id)))
+    if (task?.restart === undefined || clean.some(isTaskServing)) continue
+    const own = slot.tasks.filter(({ id }) => ownIds.has(id))
+    if (own.length > 0) {
+      if (own.every(wasGivenUp)) waiting.push(task)
       continue
+    }
     const before = plan.task(task.restart.predecessorId)
     const hasFailed = before !== undefined && FAILURES.includes(stateOf(before)) && !plan.isDirty(before)
     if (task.restart.byUpdate || hasFailed) waiting.push(task)
     if (hasFailed && (before.status?.appliedAtMs ?? 0) >= updateStatus.startedAtMs) failed.push(before)
   }
   return { waiting, failed }
+}
+
+/** Whether a task of the update lost its node before it ran. Its slot is still down, so it still counts as a step. */
+function wasGivenUp(task: Task): boolean {
+  return (
+    !occupiesSlot(task) &&
+    task.restart?.runningAtMs === 0 &&
+    !FAILURES.includes(stateOf(task)) &&
+    stateOf(task) !== 'complete'
+  )
 }

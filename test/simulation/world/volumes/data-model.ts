@@ -129,8 +129,8 @@ export class DataModel {
     const { lineages, primary, slots } = this.#expected(name)
     if (found !== undefined && this.permits.isChosen(found)) return undefined
     if (found !== undefined && !lineages.has(found.lineage)) return 'which is the data of another volume'
-    // A one-off task gets the data of the replica on the node that it is sent to.
-    if (found !== undefined && task.oneOff !== undefined) return undefined
+    // A one-off task gets the volume of the replica on the node that it is sent to, which may be a new one.
+    if (task.oneOff !== undefined && (found !== undefined || task.slot > 1)) return undefined
     const own = slots.get(slotOf(task))
     // A copy may be older than the first write.
     if (found === undefined && this.#mayContinueFromCopy(name, own ?? primary)) return undefined
