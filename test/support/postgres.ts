@@ -50,6 +50,7 @@ export class PostgresWriter implements AsyncDisposable {
   readonly acknowledged = new Map<number, number>()
   readonly #lab: Lab
   readonly #port: number
+  readonly #pauseMs: number
   readonly #ended: Promise<void>
   #psql: ChildProcessWithoutNullStreams | undefined
   #isOver = false
@@ -57,9 +58,11 @@ export class PostgresWriter implements AsyncDisposable {
   /** The host whose port it connects to. */
   host = 1
 
-  constructor(lab: Lab, port: number) {
+  /** @param pauseMs between an acknowledgement and the next write */
+  constructor(lab: Lab, port: number, pauseMs = WRITE_PAUSE_MS) {
     this.#lab = lab
     this.#port = port
+    this.#pauseMs = pauseMs
     this.#ended = this.#write()
   }
 
@@ -113,7 +116,7 @@ export class PostgresWriter implements AsyncDisposable {
       for await (const line of createInterface(psql.stdout)) {
         this.acknowledged.set(Number(line), Date.now())
         limit.refresh()
-        await sleep(WRITE_PAUSE_MS)
+        await sleep(this.#pauseMs)
         insert()
       }
       clearTimeout(limit)
