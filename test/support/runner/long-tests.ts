@@ -114,6 +114,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/full-node', 40, 'agent src/daemon src/platform/storage src/node'),
   row('long/fuzz', 80, 'src/http src/base src/daemon/api agent/engine'),
   row('long/generated-builds', 120, 'agent/build agent/dockerfile src/api/buildkit'),
+  row('long/guarantees', 180, 'manager/orchestrator manager/stack manager/volumes manager/troubles agent/volumes'),
   row('long/hand-over', 40, 'agent/network agent/exec manager/orchestrator manager/dispatcher'),
   row('long/host-firewall', 35, 'agent/network'),
   row('long/host-network', 40, 'agent/network/dns agent/network agent/kernel'),
