@@ -49,7 +49,9 @@ export async function give(cluster: Cluster, command: Command): Promise<Output> 
 async function deploy(cluster: Cluster, release: Release, mistake?: Mistake): Promise<Output> {
   const [file, secretFile] = [join(cluster.lab.folder, 'stack.yaml'), join(cluster.lab.folder, 'token')]
   writeFileSync(secretFile, release.secret)
-  writeFileSync(file, JSON.stringify(stackFile(release, secretFile, mistake)))
+  // Version 0.2.0 does not report a failover, and on a busy machine even a short outage can lead to one.
+  const hasFailover = cluster.isUpgraded
+  writeFileSync(file, JSON.stringify(stackFile(release, { secretFile, hasFailover, mistake })))
   return cluster.shoal(['stack', 'deploy', '-d', '--resolve-image', 'never', '-c', file, STACK])
 }
 

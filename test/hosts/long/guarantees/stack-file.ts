@@ -30,14 +30,20 @@ export function versionOf(spec: Task['Spec']): string {
 /** Both services of a stack file carry these labels, which tell from which file a spec is. */
 export const labelsOf = ({ version, secret }: Release): Readonly<Record<string, string>> => ({ version, secret })
 
-/** @param secretFile holds the release's secret */
-export function stackFile(release: Release, secretFile: string, mistake?: Mistake): object {
+interface FileOptions {
+  /** Holds the release's secret. */
+  readonly secretFile: string
+  readonly hasFailover: boolean
+  readonly mistake: Mistake | undefined
+}
+
+export function stackFile(release: Release, { secretFile, hasFailover, mistake }: FileOptions): object {
   const rival = { image: 'busybox', command: 'sleep 100000', ports: [`${WEB_PORT}:80`] }
   return {
     version: '3.13',
     services: {
       web: webService(release),
-      db: databaseService(release, mistake === 'second-writer' ? 2 : 1),
+      db: databaseService(release, mistake === 'second-writer' ? 2 : 1, hasFailover),
       ...(mistake === 'taken-port' && { rival }),
     },
     volumes: { data: {} },
@@ -72,7 +78,7 @@ function webService(release: Release): object {
   }
 }
 
-function databaseService(release: Release, replicas: number): object {
+function databaseService(release: Release, replicas: number, hasFailover: boolean): object {
   return {
     image: 'postgres',
     volumes: ['data:/data'],
@@ -86,7 +92,7 @@ function databaseService(release: Release, replicas: number): object {
         'shoal.volume.single-writer': 'true',
         'shoal.volume.copies': '1',
         'shoal.volume.every': '15s',
-        'shoal.volume.failover': '20s',
+        ...(hasFailover && { 'shoal.volume.failover': '20s' }),
       },
     },
   }

@@ -67,7 +67,7 @@ interface Repertoire {
   readonly outagesMs: readonly number[]
 }
 
-/** Version 0.2.0 has known faults with bad versions, pruned volumes and unreported failovers, so it is spared these. */
+/** Version 0.2.0 has known faults with bad versions and pruned volumes, so it is spared these. */
 const OLD: Repertoire = { commands: COMMANDS, behaviours: ['good'], outagesMs: [1_000, 5_000, 12_000] }
 /** A node counts as down after 15 s, and the longest outage also outlasts the wait for a failover. */
 const PRESENT: Repertoire = {
