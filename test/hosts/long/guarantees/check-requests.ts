@@ -17,17 +17,20 @@ interface FailedRequest {
   readonly host: number
 }
 
-function explains({ kind, host, fromMs, toMs, bypassedMs = Infinity }: Outage, request: FailedRequest): boolean {
+function explains({ kind, host, fromMs, toMs, takeover }: Outage, request: FailedRequest): boolean {
   if (request.beganMs < fromMs - UNDER_WAY_MS || request.beganMs > toMs + SPREAD_MS) return false
+  const isTakenOver = takeover !== undefined && request.beganMs > takeover.toMs + SPREAD_MS
+  const isDown = takeover !== undefined && request.beganMs >= takeover.fromMs
   switch (kind) {
     // Every host sends requests to the tasks of the lost one, until that counts as down.
     case 'reboot':
     case 'cut':
-      return request.host === host || request.beganMs <= bypassedMs + SPREAD_MS
-    // Containers go on without their daemon, but its host does not learn that tasks have been replaced.
+      return request.host === host || !isTakenOver
+    // Containers go on without their daemon, but its host does not learn that tasks have been replaced. Once the
+    // host counts as down its tasks get no traffic, and they may have been the only ones.
     case 'kill-daemon':
     case 'upgrade':
-      return request.host === host
+      return request.host === host || (isDown && !isTakenOver)
     case 'kill-manager':
     case 'fill-disk':
       return false

@@ -10,14 +10,19 @@ import type { Fault } from './story.ts'
 
 const POLL_MS = 1_000
 
+/** From the last look before a host counted as down until a web task ran on another host. */
+interface Takeover {
+  readonly fromMs: number
+  readonly toMs: number
+}
+
 /** A fault as it happened: from its injection until its host was back. */
 export interface Outage {
   readonly kind: Fault['kind']
   readonly host: number
   readonly fromMs: number
   readonly toMs: number
-  /** When the cluster was first seen to serve without the host; absent if the host came back before that. */
-  readonly bypassedMs?: number | undefined
+  readonly takeover: Takeover | undefined
 }
 
 export async function hostFor(cluster: Cluster, fault: Fault): Promise<number> {
@@ -72,17 +77,25 @@ async function fillDisk(cluster: Cluster, host: number, forMs: number): Promise<
   await disk.relieve()
 }
 
-/** Looks for the moment when the host counts as down and a web task runs on another one, until `signal` aborts. */
-export async function whenBypassed(cluster: Cluster, host: number, signal: AbortSignal): Promise<number | undefined> {
-  const isBypassed = async (): Promise<boolean> => {
+/** Watches until `signal` aborts. @returns nothing if the host has not counted as down */
+export async function watchTakeover(
+  cluster: Cluster,
+  host: number,
+  signal: AbortSignal,
+): Promise<Takeover | undefined> {
+  let fromMs = Date.now()
+  let isDown = false
+  const isTakenOver = async (): Promise<boolean> => {
+    const askedMs = Date.now()
     const node = (await cluster.nodes()).find(each => hostOf(each) === host)
-    if (node?.Status?.State !== 'down') return false
-    const tasks = await cluster.tasks({ service: [WEB] })
-    return tasks.some(({ NodeID, Status }) => NodeID !== node.ID && Status?.State === 'running')
+    isDown ||= node?.Status?.State === 'down'
+    if (!isDown) fromMs = askedMs
+    const tasks = isDown ? await cluster.tasks({ service: [WEB] }) : []
+    return tasks.some(({ NodeID, Status }) => NodeID !== node?.ID && Status?.State === 'running')
   }
   // Reads fail while the cluster has no leader.
-  for (; !signal.aborted; await sleep(POLL_MS)) if (await isBypassed().catch(() => false)) return Date.now()
-  return undefined
+  while (!signal.aborted && !(await isTakenOver().catch(() => false))) await sleep(POLL_MS)
+  return isDown ? { fromMs, toMs: Date.now() } : undefined
 }
 
 /** Waits until the host is a member again, the managers know which of its tasks still run, and it serves the port. */

@@ -9,7 +9,7 @@ import { checkRequests } from './check-requests.ts'
 import { RowCheck } from './check-rows.ts'
 import { HOSTS, untilPasses, type Cluster } from './cluster.ts'
 import { give } from './commands.ts'
-import { hostFor, inflict, untilBack, whenBypassed, type Outage } from './faults.ts'
+import { hostFor, inflict, untilBack, watchTakeover, type Outage } from './faults.ts'
 import { describeStep, type Journal } from './journal.ts'
 import { checkReplicas, untilSettled, untilStatusIsTrue } from './settle.ts'
 import { WEB_PORT } from './stack-file.ts'
@@ -105,7 +105,7 @@ export class Player implements AsyncDisposable {
     this.#journal.count(`fault ${fault.kind}`)
     const fromMs = Date.now()
     const back = new AbortController()
-    const bypassed = whenBypassed(cluster, host, back.signal)
+    const takeover = watchTakeover(cluster, host, back.signal)
     await this.#journal.check('convergence', async () => {
       await inflict(cluster, fault, host)
       await untilBack(cluster, host)
@@ -114,7 +114,7 @@ export class Player implements AsyncDisposable {
     const toMs = Date.now()
     back.abort()
     cluster.faulty = undefined
-    return { kind: fault.kind, host, fromMs, toMs, bypassedMs: await bypassed }
+    return { kind: fault.kind, host, fromMs, toMs, takeover: await takeover }
   }
 
   async #checkOutcome(outage: Outage | undefined): Promise<void> {
