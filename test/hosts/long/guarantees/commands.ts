@@ -18,7 +18,10 @@ export async function give(cluster: Cluster, command: Command): Promise<Output> 
     case 'deploy-mistake':
       return deploy(cluster, command, command.mistake)
     case 'update': {
-      const change = ['--image', imageOf(command.version), '--env-add', `VERSION=${command.version}`]
+      const image = imageOf(command.version)
+      // As in Docker, a deployment that resolves no images keeps the service's image if this label names the file's.
+      const label = `com.docker.stack.image=${image}`
+      const change = ['--image', image, '--label-add', label, '--env-add', `VERSION=${command.version}`]
       return cluster.shoal(['service', 'update', '-d', '--no-resolve-image', ...change, WEB])
     }
     case 'scale':

@@ -54,6 +54,8 @@ export class UpdateWatch implements AsyncDisposable {
     this.#lastState = `${state} ${UpdateStatus?.StartedAt}`
     if (isNew) this.#journal.note(`  web: ${state}: ${UpdateStatus?.Message ?? ''}`)
     if (isNew && UpdateStatus?.State) this.#journal.count(`updates seen ${UpdateStatus.State}`)
+    if (isNew && UpdateStatus?.State?.endsWith('paused') === true && isGood(version) && !this.isDisturbed)
+      this.#journal.violate('convergence', `web is ${state} without a fault: ${UpdateStatus.Message}`)
     if (UpdateStatus?.State !== 'completed' && UpdateStatus?.State !== 'rollback_completed') return
 
     const running = tasks.filter(task => task.Status?.State === 'running').length
