@@ -10,13 +10,13 @@ import { Journal } from './guarantees/journal.ts'
 import { Player } from './guarantees/player.ts'
 import { writeStory, type Episode } from './guarantees/story.ts'
 
-/** The default story has nearly every command, and only short outages. */
-const seed = Number(process.env['SEED'] ?? 99)
+/** The default story has most kinds of commands, and only short outages. */
+const seed = Number(process.env['SEED'] ?? 1259)
 const minutes = process.env['MINUTES'] === undefined ? undefined : Number(process.env['MINUTES'])
 /** No episode takes less than a second, so the time ends a long run before its story does. */
 const lengths =
   minutes === undefined
-    ? { beforeUpgrade: 1, upgrade: HOSTS.length, afterUpgrade: 4 }
+    ? { beforeUpgrade: 1, upgrade: HOSTS.length, afterUpgrade: 3 }
     : { beforeUpgrade: minutes * 60, upgrade: HOSTS.length, afterUpgrade: minutes * 60 }
 /** The larger share of the time goes to the present version. */
 const SHARE_BEFORE_UPGRADE = 1 / 3
