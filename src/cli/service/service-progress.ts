@@ -176,7 +176,11 @@ function noteOf(live: readonly Task[], failed: Task | undefined): string {
 function wantedOf(service: Service, tasks: readonly Task[]): number {
   const { Replicated, ReplicatedJob, GlobalJob } = service.Spec?.Mode ?? {}
   if (Replicated != null) return Replicated.Replicas ?? 1
-  if (ReplicatedJob != null) return ReplicatedJob.TotalCompletions ?? ReplicatedJob.MaxConcurrent ?? 1
+  if (ReplicatedJob != null) {
+    const completions = ReplicatedJob.TotalCompletions ?? ReplicatedJob.MaxConcurrent ?? 1
+    // The next run of a schedule may replace this one before its last task begins, so only the first ones count.
+    return mustComplete(service) ? completions : Math.min(completions, ReplicatedJob.MaxConcurrent ?? 1)
+  }
   // The managers' counter has only the remaining tasks.
   if (GlobalJob != null) return new Set(tasks.map(({ NodeID }) => NodeID)).size
   return Math.max(service.ServiceStatus?.DesiredTasks ?? 0, tasks.filter(isLive).length)

@@ -15,6 +15,9 @@ describe('planted bugs', { concurrency: 2 }, () => {
         const batch = { from: 1, count: SEEDS_MAX, workers: 1, only: invariant, needs }
         const { seeds, failures } = await runSeeds(pool, { ...batch, isOver: found => found.length > 0 })
         assert.equal(failures[0]?.invariant, invariant, `after ${seeds} seeds: ${failures[0]?.message}`)
+        await using unplanted = new StoryPool()
+        const control = await runSeeds(unplanted, { ...batch, from: failures[0].seed, count: 1 })
+        assert.deepEqual(control.failures, [], 'the seed must pass without the bug')
         t.diagnostic(`after ${seeds} seeds`)
       })
 })
