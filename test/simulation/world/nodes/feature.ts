@@ -58,10 +58,16 @@ export const NODES: WorldFeature = {
   observe: world => new ConvergenceObserver(world),
   plants: [
     {
-      name: 'stack-outlives-services',
-      what: 'a stack stays after its last service is removed',
+      name: 'network-left-behind',
+      what: 'a node is not told that it no longer needs a network',
       invariant: 'Converges',
-      edits: [{ file: 'manager/stack/stack-noter.ts', from: "change.action === 'update' &&", to: '' }],
+      edits: [
+        {
+          file: 'manager/dispatcher/assignment-set.ts',
+          from: '!to.has(key)',
+          to: "!to.has(key) && !key.startsWith('network')",
+        },
+      ],
     },
   ],
 }
