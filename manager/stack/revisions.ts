@@ -44,8 +44,8 @@ export function currentContent(
   const { services, networks, secrets, configs } = stackObjects(view, name)
   return {
     networks: networks.flatMap(({ spec }) => spec ?? []),
-    secrets: secrets.map(secret => versionInUse(view, 'secret', secret, services)),
-    configs: configs.map(config => versionInUse(view, 'config', config, services)),
+    secrets: secrets.map(blobOf),
+    configs: configs.map(blobOf),
     services: services.flatMap(service => askedSpec(view, service) ?? []),
   }
 }
@@ -58,7 +58,7 @@ export function withNewRevision(view: StoreView, name: string, note: RevisionNot
   if (!areStacksKept(view)) return undefined
   const stack = view.get('stack', name)
   const last = stack?.revisions.at(-1)
-  const content = currentContent(view, name)
+  const content = contentInUse(view, name)
   if (last !== undefined && isSameRevision(last, content)) return undefined
   // Such as the mix of two versions that is left when one service has rolled back by itself.
   const inherited = note.message === NOTED_MESSAGE && last?.unconfirmed === true ? { unconfirmed: true } : {}
@@ -157,16 +157,29 @@ function previousOf(revisions: readonly StackRevision[]): StackRevision | undefi
   return revisions.slice(0, -1).findLast(each => each.unapproved !== true && last && !isSameRevision(each, last))
 }
 
+function blobOf({ id, spec }: Blob): StackBlob {
+  return { id, ...(spec?.annotations !== undefined && { annotations: spec.annotations }) }
+}
+
 /**
- * The newest version of a secret or config that a service uses. Data that was stored since has never run, so a
- * rollback must not bring it.
+ * The present content, with the newest version of each secret and config that a service uses. Data that was stored
+ * since has never run, so a rollback must not bring it.
  */
-function versionInUse(view: StoreView, kind: BlobKind, newest: Blob, services: readonly Service[]): StackBlob {
-  const ids = services.flatMap(({ spec }) => blobIdsOf(spec?.task, kind))
-  const used = ids.includes(newest.id)
-    ? []
-    : ids.flatMap(id => view.get(kind, id) ?? []).filter(blob => blobNameOf(blob) === blobNameOf(newest))
-  const { id } = used.toSorted((a, b) => (b.meta?.version ?? 0) - (a.meta?.version ?? 0))[0] ?? newest
-  const { annotations } = newest.spec ?? {}
-  return { id, ...(annotations !== undefined && { annotations }) }
+function contentInUse(view: StoreView, name: string): ReturnType<typeof currentContent> {
+  const content = currentContent(view, name)
+  const { services } = stackObjects(view, name)
+  const inUse = (kind: BlobKind, newest: StackBlob): StackBlob => {
+    const ids = services.flatMap(({ spec }) => blobIdsOf(spec?.task, kind))
+    if (ids.includes(newest.id)) return newest
+    const [used] = ids
+      .flatMap(id => view.get(kind, id) ?? [])
+      .filter(blob => blobNameOf(blob) === newest.annotations?.name)
+      .sort((a, b) => (b.meta?.version ?? 0) - (a.meta?.version ?? 0))
+    return { ...newest, id: used?.id ?? newest.id }
+  }
+  return {
+    ...content,
+    secrets: content.secrets.map(secret => inUse('secret', secret)),
+    configs: content.configs.map(config => inUse('config', config)),
+  }
 }
