@@ -84,7 +84,7 @@ export async function watchTakeover(
   signal: AbortSignal,
 ): Promise<Takeover | undefined> {
   let fromMs = Date.now()
-  let isDown = false
+  let isDown = false as boolean
   const isTakenOver = async (): Promise<boolean> => {
     const askedMs = Date.now()
     const node = (await cluster.nodes()).find(each => hostOf(each) === host)
