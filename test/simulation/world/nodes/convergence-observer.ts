@@ -47,6 +47,14 @@ export class ConvergenceObserver implements Observer {
         this.#world.violate('StatusIsTrue', `${task.annotations?.name} is said to run, but its container does not`)
   }
 
+  /** The tasks of a node that is down stay in the store, so a removal that was refused is repeated. */
+  async cleanUp(): Promise<void> {
+    const { view, hosts } = this.#world
+    for (const { name, isGone } of hosts)
+      if (isGone && view.get('node', name) !== undefined)
+        await this.#world.control().remove('node', name, { force: true })
+  }
+
   leftover(): string | undefined {
     const { view, hosts, nowMs } = this.#world
     for (const kind of ['service', 'task', 'secret', 'config', 'stack'] as const)
