@@ -1,5 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Labels } from '../../src/api/swarm/label-values.ts'
+import { hasUnfinishedUpdate } from '../../src/api/swarm/checked-update.ts'
+import { withLastGoodSpec } from '../../src/api/swarm/last-good.ts'
 import type { Service, Volume, VolumeSpec } from '../../src/api/swarm/objects.ts'
 import { isOneOff } from '../../src/api/swarm/one-off.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
@@ -70,7 +72,10 @@ function withOwnSettings(view: StoreView, volume: Volume): Volume {
   const users = volume.users.filter(user => {
     const service = view.findByName('service', user.service)
     if (service === undefined) return true
-    const tasks = [taskOfSlot(service, user.slot), live.get(`${service.id}/${user.slot}`) ?? []].flat()
+    // Until an update has finished, the slot may restart with the last good spec, or roll back to it.
+    const good = hasUnfinishedUpdate(service) ? withLastGoodSpec(service) : undefined
+    const templates = [service, good ?? []].flat().map(each => taskOfSlot(each, user.slot))
+    const tasks = [...templates, live.get(`${service.id}/${user.slot}`) ?? []].flat()
     const mount = tasks.flatMap(task => stickyMounts(service, task)).find(each => each.name === name)
     asked.set(service, { ...mount?.labels, ...asked.get(service) })
     return mount !== undefined

@@ -1,4 +1,5 @@
 import { supports } from '../../src/api/swarm/capability.ts'
+import { hasUnfinishedUpdate } from '../../src/api/swarm/checked-update.ts'
 import type { Task, Volume } from '../../src/api/swarm/objects.ts'
 import { isTaskLive, stateOf } from '../../src/api/swarm/task-state.ts'
 import { plainVolumeMounts } from '../../src/api/swarm/volume/sticky-mounts.ts'
@@ -61,8 +62,10 @@ export class VolumeReconciler implements Reconciler {
           : []
       case 'service': {
         const { object: service, old } = change
-        const hasVolumes = [service, old].some(each => each && plainVolumeMounts(each, each.spec?.task).length > 0)
-        if (!hasVolumes || service.spec === old?.spec) return []
+        const specs = [service.spec, old?.spec, old?.lastGood?.spec]
+        const hasVolumes = specs.some(spec => plainVolumeMounts(service, spec?.task).length > 0)
+        const hasUpdateEnded = old !== undefined && hasUnfinishedUpdate(old) && !hasUnfinishedUpdate(service)
+        if (!hasVolumes || (service.spec === old?.spec && !hasUpdateEnded)) return []
         const name = service.spec?.annotations?.name
         const used = view.list('volume').filter(({ users }) => users.some(user => user.service === name))
         return new Set([...used, ...view.tasksOfService(service.id)].flatMap(({ nodeId }) => nodeId || []))
