@@ -229,10 +229,16 @@ export function rpcConformance(name: string, createWorld: () => Promise<RpcWorld
   it('a deadline fails the call and aborts the handler', async world => {
     await using server = world.createServer()
     const ended = signalled(server)
+    server.handle(
+      OTHER,
+      unaryHandler(async text => text),
+    )
     await using client = world.createDialer(WORKER).dial(await listen(world, server))
-    const call = collect(client.stream(DOWN, streamOf(''), { timeoutMs: 150 }))
+    // Connects first: a deadline that passes during the handshake never reaches the handler.
+    await client.unary(OTHER, '')
+    const call = collect(client.stream(DOWN, streamOf(''), { timeoutMs: 1_000 }))
     call.catch(() => {})
-    await world.elapse(200)
+    await world.elapse(1_050)
     await assert.rejects(call, { kind: 'deadline-exceeded', code: 'deadline-exceeded' })
     await ended
   })
