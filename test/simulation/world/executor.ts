@@ -32,7 +32,7 @@ export class SimExecutor implements Executor {
 
   async describe(): Promise<NodeDescription> {
     const { name, diskProblem } = this.#host
-    return nodeDescription({
+    const plain = nodeDescription({
       hostname: name,
       architecture: 'x86_64',
       cpus: 4,
@@ -44,6 +44,7 @@ export class SimExecutor implements Executor {
       dataAddress: `192.0.2.${name.slice(1)}`,
       diskProblem,
     })
+    return this.#world.observers.reduce((all, observer) => observer.describe?.(this.#host, all) ?? all, plain)
   }
 
   configure(): void {

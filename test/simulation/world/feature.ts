@@ -1,9 +1,10 @@
 /** What a feature brings to the simulated world: its part of the workload, and its invariants. */
+import type { AgentOptions } from '../../../agent/agent.ts'
 import type { Dependency } from '../../../agent/exec/executor.ts'
 import type { ManagerFeature } from '../../../manager/feature/feature.ts'
 import type { ManagerOptions } from '../../../manager/manager.ts'
 import type { StoreChange, StoreView } from '../../../manager/store/object-store.ts'
-import type { Task } from '../../../src/api/swarm/objects.ts'
+import type { NodeDescription, Task } from '../../../src/api/swarm/objects.ts'
 import type { Container, ContainerEvent } from './container.ts'
 import type { Daemon, Host } from './host.ts'
 import type { ServiceFile, StackFile } from './stack-file.ts'
@@ -51,6 +52,9 @@ export interface Commit {
 /** Watches one run, and reports with World.violate(). It may also model what lies outside Shoal. */
 export interface Observer {
   managerOptions?(host: Host): Partial<ManagerOptions>
+  agentOptions?(host: Host): Partial<AgentOptions>
+  /** Adds to what a node tells the managers about itself. */
+  describe?(host: Host, description: NodeDescription): NodeDescription
   /** Called at each start of a host's daemon, before its agent starts. */
   onDaemon?(daemon: Daemon): TaskHooks | undefined
   /** The host has lost its power: its daemon is dead, and its containers have exited. */

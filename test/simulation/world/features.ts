@@ -1,17 +1,25 @@
+import { ACCESS } from './access/feature.ts'
+import { ALERT_SETTINGS } from './alert-settings/feature.ts'
+import { BACKUPS } from './backups/feature.ts'
+import { CERTIFICATES } from './certificates/feature.ts'
+import { CLUSTER_VOLUMES } from './cluster-volumes/feature.ts'
 import { FAULTS } from './faults/feature.ts'
 import type { WorldFeature } from './feature.ts'
 import { FOLLOW } from './follow/feature.ts'
 import { IMAGE_UPDATES } from './image-updates/feature.ts'
 import { NETWORKS, ROUTES } from './networks/feature.ts'
 import { NODES, PLACEMENT } from './nodes/feature.ts'
+import { OBSERVING } from './observing/feature.ts'
 import { ONE_OFFS } from './one-offs/feature.ts'
 import { DEPLOYERS } from './previews/deployers.ts'
 import { PREVIEWS } from './previews/feature.ts'
 import { PUSHED_IMAGES } from './pushed-images/feature.ts'
+import { RECOVERY } from './recovery/feature.ts'
 import { AUTOSCALING, JOBS, START_ORDER } from './schedules/feature.ts'
 import { SECRETS } from './secrets/feature.ts'
 import { STACKS } from './stacks/feature.ts'
 import { ALERTS, STATUS } from './status/feature.ts'
+import { TRUST } from './trust/feature.ts'
 import { BAD_VERSIONS, UPDATES } from './updates/feature.ts'
 import { VOLUMES } from './volumes/feature.ts'
 
@@ -22,20 +30,28 @@ export const WORLD_FEATURES: readonly WorldFeature[] = [
   BAD_VERSIONS,
   NETWORKS,
   ROUTES,
+  CERTIFICATES,
   SECRETS,
   PLACEMENT,
   JOBS,
   START_ORDER,
   AUTOSCALING,
   VOLUMES,
+  BACKUPS,
+  CLUSTER_VOLUMES,
   IMAGE_UPDATES,
   FOLLOW,
   DEPLOYERS,
   PREVIEWS,
   PUSHED_IMAGES,
   ONE_OFFS,
+  OBSERVING,
+  ACCESS,
   NODES,
+  TRUST,
+  RECOVERY,
   FAULTS,
   STATUS,
   ALERTS,
+  ALERT_SETTINGS,
 ]

@@ -1,4 +1,4 @@
-import { Agent } from '../../../agent/agent.ts'
+import { Agent, type AgentEvents } from '../../../agent/agent.ts'
 import type { ManagerBootstrap } from '../../../manager/bootstrap-cluster.ts'
 import type { Node } from '../../../src/api/swarm/objects.ts'
 import type { Clock } from '../../../src/base/clock.ts'
@@ -111,11 +111,16 @@ export class Host {
     const { logger } = manager
     const hooks: TaskHooks[] = []
     const executor = new SimExecutor(world, this, task => new SimController(task, daemon, hooks))
+    const more = world.observers.map(observer => observer.agentOptions?.(this))
     const agent = new Agent({
+      ...more.reduce((all, options) => ({ ...all, ...options }), {}),
       ...{ clock, random, logger, nodeId, dialer, executor },
       kv: this.#disk.openKv(),
       managers: world.hosts.filter(host => host.isManager).map(host => host.manager.address),
-      events: { onNode: node => void clock.after(0, () => void this.#takeRole(node.role)) },
+      events: {
+        ...more.reduce<AgentEvents>((all, options) => ({ ...all, ...options?.events }), {}),
+        onNode: node => void clock.after(0, () => void this.#takeRole(node.role)),
+      },
     })
     const daemon: Daemon = { world, host: this, agent, executor, clock, dialer, logger }
     this.#process = process

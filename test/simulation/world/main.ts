@@ -12,6 +12,7 @@ const USAGE = `usage: npm run sim:world -- [OPTION...]
   --from S        the first seed; by default one taken from the clock
   --seeds N       how many seeds; by default as many as fit into the time
   --minutes M     stop after this time; 1 if neither this nor --seeds is given
+  --with FEATURE  play only the seeds that have this feature
   --workers N     processes; 2 if not given
   --events        print how often each command, fault and event happened
   --coverage      print the share of the branches of manager/ that were reached, by folder
@@ -27,13 +28,16 @@ const flag = { type: 'boolean' } as const
 const { values } = parseArgs({
   options: {
     ...{ from: text, seeds: text, minutes: text, workers: text, seed: text, story: text, save: text, lines: text },
-    ...{ plant: text, events: flag, coverage: flag, whole: flag, help: flag },
+    ...{ plant: text, with: text, events: flag, coverage: flag, whole: flag, help: flag },
   },
 })
 const plants = WORLD_FEATURES.flatMap(feature => feature.plants ?? [])
 const plant = plants.find(({ name }) => name === values.plant)
 const numbers = [values.from, values.seeds, values.minutes, values.workers, values.seed, values.lines]
-const isWrong = (values.plant !== undefined && plant === undefined) || numbers.some(each => !(Number(each ?? 1) > 0))
+const isUnknown =
+  (values.plant !== undefined && plant === undefined) ||
+  (values.with !== undefined && WORLD_FEATURES.every(({ name }) => name !== values.with))
+const isWrong = isUnknown || numbers.some(each => !(Number(each ?? 1) > 0))
 if (values.help === true || isWrong) {
   console.log(`${USAGE}\n${plants.map(({ name, what }) => `    ${name}: ${what}`).join('\n')}`)
   process.exit(isWrong ? 2 : 0)
@@ -76,6 +80,7 @@ async function playMany(pool: StoryPool): Promise<boolean> {
     count: Number(values.seeds ?? Infinity),
     workers: Number(values.workers ?? 2),
     only: plant?.invariant,
+    needs: values.with,
     isOver: found => minutes() > minutesMax || (plant !== undefined && found.length > 0),
     onFailure: failure => console.log(`${repeatCommand(failure)}    # ${failure.message}`),
   })

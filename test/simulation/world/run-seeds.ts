@@ -14,7 +14,7 @@ export interface Batch {
   readonly workers: number
   readonly only?: string | undefined
   /** Seeds without this feature count, but are not played. */
-  readonly needs?: string
+  readonly needs?: string | undefined
   /** Asked before each seed. */
   readonly isOver?: (failures: readonly Failure[]) => boolean
   readonly onFailure?: (failure: Failure) => void

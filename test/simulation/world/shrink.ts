@@ -1,4 +1,5 @@
 /** Shrinks a failing story to the few steps and settings that it takes. */
+import type { ServiceFile } from './stack-file.ts'
 import type { Story } from './story.ts'
 
 /**
@@ -42,8 +43,6 @@ function withFewerHosts(story: Story): readonly Story[] {
   ]
 }
 
-type Service = Readonly<Record<string, unknown>> & { readonly name: string; readonly labels?: object }
-
 function withoutServices(story: Story): readonly Story[] {
   const names = new Set(servicesIn(story).map(({ name }) => name))
   return names.size < 2 ? [] : [...names].map(name => mapServices(story, all => all.filter(each => each.name !== name)))
@@ -52,29 +51,23 @@ function withoutServices(story: Story): readonly Story[] {
 /** A setting goes from all files at once, since a difference between two of them would be an update. */
 function withoutSettings(story: Story): readonly Story[] {
   const keys = new Set(
-    servicesIn(story).flatMap(service => [...Object.keys(service), ...Object.keys(service.labels ?? {})]),
+    servicesIn(story).flatMap(service => Object.keys({ ...service, ...service.labels, ...service.extras })),
   )
-  const without = (object: object, key: string): object =>
-    Object.fromEntries(Object.entries(object).filter(([each]) => each !== key))
+  const without = (service: ServiceFile, key: string): ServiceFile =>
+    JSON.parse(JSON.stringify(service, (each, value: unknown) => (each === key ? undefined : value))) as ServiceFile
   return [...keys]
     .filter(key => key !== 'name' && key !== 'image')
-    .map(key =>
-      mapServices(story, all =>
-        all.map(
-          service => without({ ...service, labels: service.labels && without(service.labels, key) }, key) as Service,
-        ),
-      ),
-    )
+    .map(key => mapServices(story, all => all.map(service => without(service, key))))
 }
 
-function servicesIn(story: Story): readonly Service[] {
-  const found: Service[] = []
+function servicesIn(story: Story): readonly ServiceFile[] {
+  const found: ServiceFile[] = []
   mapServices(story, all => (found.push(...all), all))
   return found
 }
 
 /** Changes the services of every stack file, wherever an action has one in its arguments. */
-function mapServices(story: Story, change: (services: readonly Service[]) => readonly Service[]): Story {
-  const revive = (key: string, value: unknown): unknown => (key === 'services' ? change(value as Service[]) : value)
+function mapServices(story: Story, change: (services: readonly ServiceFile[]) => readonly ServiceFile[]): Story {
+  const revive = (key: string, value: unknown): unknown => (key === 'services' ? change(value as ServiceFile[]) : value)
   return JSON.parse(JSON.stringify(story), revive) as Story
 }

@@ -35,6 +35,18 @@ export interface ServiceFile {
   readonly maxPerNode?: number
   readonly memoryGb?: number
   readonly labels?: Readonly<Record<string, string>>
+  /** Settings that no invariant of another feature reads, by the words that a story prints for them. */
+  readonly extras?: Readonly<Record<string, Extra>>
+}
+
+/** Engine API JSON that is merged into a service, and into its stack. Lists are joined. */
+export interface Extra {
+  readonly service?: ServiceSpec
+  readonly stack?: Pick<StackRequest, 'Networks' | 'Secrets' | 'Configs' | 'Volumes'>
+}
+
+export function withExtra(service: ServiceFile, words: string, extra: Extra): ServiceFile {
+  return { ...service, extras: { ...service.extras, [words]: extra } }
 }
 
 export interface StackFile {
@@ -55,12 +67,30 @@ export function requestOf(file: StackFile): StackRequest {
   const own = (key: 'network' | 'secret' | 'config') =>
     services.some(service => service[key] === true) ? [{ Name: `${name}_${key}`, Labels: { [STACK_LABEL]: name } }] : []
   const Data = Buffer.from(data).toString('base64')
-  return {
+  const request: StackRequest = {
     Networks: own('network').map(network => ({ ...network, Driver: 'overlay' })),
     Secrets: own('secret').map(secret => ({ ...secret, Data })),
     Configs: own('config').map(config => ({ ...config, Data })),
-    Services: services.map(service => serviceJson(name, service)),
+    Services: services.map(service =>
+      extrasOf(service).reduce((json, extra) => merged(json, extra.service), serviceJson(name, service)),
+    ),
   }
+  return services.flatMap(extrasOf).reduce((json, extra) => merged(json, extra.stack), request)
+}
+
+function extrasOf({ extras = {} }: ServiceFile): readonly Extra[] {
+  return Object.values(extras)
+}
+
+/** Merges objects key by key, and joins lists. An element of a list replaces an earlier one with the same `Name`. */
+function merged<T>(base: T, more: T | undefined): T {
+  if (typeof base !== 'object' || typeof more !== 'object' || base === null || more === null) return more ?? base
+  if (Array.isArray(base) && Array.isArray(more)) {
+    const all = [...base, ...more] as readonly { readonly Name?: string }[]
+    return all.filter(({ Name }, at) => Name === undefined || all.findLastIndex(each => each.Name === Name) === at) as T
+  }
+  const keys = Object.keys(more) as (keyof T)[]
+  return { ...base, ...Object.fromEntries(keys.map(key => [key, merged<unknown>(base[key], more[key])])) }
 }
 
 function serviceJson(stack: string, service: ServiceFile): ServiceSpec {
@@ -117,10 +147,11 @@ function serviceJson(stack: string, service: ServiceFile): ServiceSpec {
 
 /** The file for a story, one line for each service. */
 export function describeFile({ services, data }: StackFile): string {
-  const lines = services.map(({ name, labels, volumes, ...keys }) => {
+  const lines = services.map(({ name, labels, volumes, extras = {}, ...keys }) => {
     const mounts = volumes?.map(volume => `${volume.name}${volume.readOnly === true ? ':ro' : ''}`).join()
     const all = Object.entries({ ...keys, ...(mounts !== undefined && { volumes: mounts }), ...labels })
-    return `${name}: ${all.map(([key, value]) => (value === true ? key : `${key}=${value}`)).join(' ')}`
+    const words = all.map(([key, value]) => (value === true ? key : `${key}=${value}`))
+    return `${name}: ${[...words, ...Object.keys(extras)].join(' ')}`
   })
   return [...lines, ...(data === undefined ? [] : [`data of its secret and config: ${data}`])]
     .map(line => `\n    ${line}`)

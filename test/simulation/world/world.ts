@@ -49,6 +49,7 @@ export class World {
   /** The first violation, or an unexpected error. */
   failure: Error | undefined
   readonly #only: string | undefined
+  readonly #stepsText: string
   readonly #byFeature: ReadonlyMap<WorldFeature, Observer | undefined>
   readonly #commits = new CommitFeed(commit => {
     for (const observer of this.observers) observer.onCommit?.(commit)
@@ -71,6 +72,7 @@ export class World {
     this.clock = clock
     this.dice = new Dice(random)
     this.#only = only
+    this.#stepsText = JSON.stringify(story.steps)
     this.hosts = hostNames(story).map(
       (name, at) => new Host(this, name, at === 0 ? 'founder' : at < story.managers ? 'manager' : 'worker'),
     )
@@ -104,6 +106,11 @@ export class World {
     const host = this.hosts.find(each => each.name === name)
     if (host === undefined) throw new ShoalError('not-found', 'no-such-object', `the story has no host ${name}`)
     return host
+  }
+
+  /** Whether the story has the text in any step, such as a label or the kind of an action. */
+  mentions(text: string): boolean {
+    return this.#stepsText.includes(text)
   }
 
   observerOf<Watcher extends Observer>(feature: WorldFeature<Watcher>): Watcher {

@@ -20,7 +20,7 @@ export class ResponseObserver implements Observer {
 
   /** Switches the ingress on in the stories that have routes. */
   async setUp(): Promise<void> {
-    if (!JSON.stringify(this.#world.story.steps).includes('"shoal.http"')) return
+    if (!this.#world.mentions('"shoal.http"')) return
     const control = this.#world.control()
     const [{ id = '', meta, spec } = {}] = await control.list('cluster', {})
     const annotations = { name: 'default', labels: { ...spec?.annotations?.labels, [HTTP_INGRESS]: 'true' } }

@@ -106,7 +106,7 @@ export class AlertObserver implements Observer {
 
   /** A channel that is behind gets only the newest news of a trouble. */
   #hadOutage(): boolean {
-    return this.#world.story.steps.some(({ kind }) => kind === 'channel outage')
+    return this.#world.mentions('channel outage')
   }
 
   #violate(message: string): void {

@@ -1,0 +1,3 @@
+import type { WorldFeature } from '../feature.ts'
+
+export const CERTIFICATES: WorldFeature = { name: 'certificates', share: 0.12 }

@@ -1,0 +1,3 @@
+import type { WorldFeature } from '../feature.ts'
+
+export const OBSERVING: WorldFeature = { name: 'observing', share: 0.12 }

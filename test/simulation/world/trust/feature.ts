@@ -1,0 +1,3 @@
+import type { WorldFeature } from '../feature.ts'
+
+export const TRUST: WorldFeature = { name: 'trust', share: 0.12 }
