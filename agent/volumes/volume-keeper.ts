@@ -17,6 +17,7 @@ import { Mutex } from '../../src/base/mutex.ts'
 import { TaskGroup } from '../../src/base/task-group.ts'
 import { Alarm } from './alarm.ts'
 import { answerSearches, backupJobs } from './backup/node-backups.ts'
+import { resticRepositories, type OpenRepository } from './backup/repository.ts'
 import { hasFilled, takeInventory } from './inventory.ts'
 import { JobRunner } from './job-runner.ts'
 import { LeaseWatchdog } from './lease-watchdog.ts'
@@ -46,6 +47,7 @@ const GATHER_MS = 50
 /** Follows the leader's records of sticky volumes: guards the starts of tasks, installs data, and runs transfers. */
 export class VolumeKeeper implements AsyncDisposable {
   readonly #host: VolumeHost
+  readonly #openRepository: OpenRepository
   readonly #marks: OwnerMarks
   readonly #trees: TreeStore
   readonly #data: LocalData
@@ -62,8 +64,14 @@ export class VolumeKeeper implements AsyncDisposable {
   #inventory: VolumeInventory = make('VolumeInventory', {})
   #watch: { readonly findings: string; readonly end: AbortController } | undefined
 
-  constructor(host: VolumeHost, fence: Fence = new LeaseWatchdog(host), carrier: Carrier = RSYNC_CARRIER) {
+  constructor(
+    host: VolumeHost,
+    fence: Fence = new LeaseWatchdog(host),
+    carrier: Carrier = RSYNC_CARRIER,
+    openRepository: OpenRepository = resticRepositories(host),
+  ) {
     this.#host = host
+    this.#openRepository = openRepository
     this.#marks = new OwnerMarks(host)
     this.#trees = new TreeStore(host)
     this.#data = new LocalData(host, this.#marks, this.#trees)
@@ -74,7 +82,7 @@ export class VolumeKeeper implements AsyncDisposable {
     this.#foundEmpty = new Alarm(host.clock)
     const parts = { host, trees: this.#trees, check: (volume: Volume) => this.#require(volume) }
     const transfers = transferJobs({ ...parts, carrier, arrivalsOf: id => this.#latest?.arrivals[id]?.tasks ?? [] })
-    const backups = backupJobs(host, this.#trees, snapshotTaker(parts))
+    const backups = backupJobs(host, openRepository, this.#trees, snapshotTaker(parts))
     this.#jobs = new JobRunner([transfers, backups], host.logger, () => this.#review.ring())
   }
 
@@ -83,7 +91,7 @@ export class VolumeKeeper implements AsyncDisposable {
     this.#inventory = await takeInventory(this.#host, this.#marks)
     this.#host.files.remove(join(this.#host.runFolder, 'transfers'))
     this.#group.run('watch the volumes', signal => this.#follow(signal))
-    this.#group.run('list backups', signal => answerSearches(this.#host, signal))
+    this.#group.run('list backups', signal => answerSearches(this.#host, this.#openRepository, signal))
     this.#group.run('keep the volumes', signal => this.#keep(signal))
     this.#group.run('watch empty volumes', signal => this.#watchEmpty(signal))
     this.#group.run('delete old copies of volumes', signal => this.#sweepTrees(signal))

@@ -2,26 +2,23 @@ import { make } from '../../../src/api/codec/codec.ts'
 import { BACKUP_NODE_RPC, VOLUME_NODE_RPC } from '../../../src/api/codec/methods.ts'
 import type { ClaimBackupResponse, ReportBackupRequest } from '../../../src/api/swarm/backups.ts'
 import type { BackupJob, Volume, VolumeTransfer } from '../../../src/api/swarm/objects.ts'
-import { parseBackupSettings } from '../../../src/api/swarm/volume/backup-settings.ts'
 import { volumeName } from '../../../src/api/swarm/volume/volume-labels.ts'
 import type { TransferStep } from '../../../src/api/swarm/volumes.ts'
+import type { Clock } from '../../../src/base/clock.ts'
 import { messageOf, ShoalError } from '../../../src/base/errors.ts'
 import type { RpcCallOptions, RpcMethod } from '../../../src/base/rpc.ts'
 import { sha256Hex } from '../../../src/system/sha256.ts'
 import type { VolumeWriter } from '../volume-host.ts'
 import type { LatestVolumes, TakeSnapshot, TreeFolders, VolumeJob } from '../volume-job.ts'
-import { findBackups } from './backup-tags.ts'
-import { Restic, type ResticHost } from './restic.ts'
-import { restoreBackup } from './restore-backup.ts'
-import { saveBackup, type BackupSource } from './save-backup.ts'
-import type { HoleKernel } from './sparse-files.ts'
+import type { OpenRepository } from './repository.ts'
+import type { BackupSource } from './save-backup.ts'
 
 const ASK_AGAIN_MS = 2_000
 
 export interface BackupJobParts {
   readonly nodeId: string
-  readonly host: ResticHost
-  readonly kernel: HoleKernel
+  readonly clock: Clock
+  readonly open: OpenRepository
   readonly trees: TreeFolders
   readonly takeSnapshot: TakeSnapshot
   readonly writersOf: (names: readonly string[]) => Promise<readonly VolumeWriter[]>
@@ -79,16 +76,12 @@ async function backUp(
   try {
     const { settings, clusterId, services, images, expectsRepository } = await claim(parts, job.id, signal)
     onProgress(0, 0)
-    const restic = new Restic(parts.host, parseBackupSettings(settings))
+    const repository = parts.open(settings)
     const volumeIds = volumes.map(({ id }) => id).sort()
     const series = sha256Hex(volumeIds.join()).slice(0, 12)
     const labels = { hostname: volumes[0]?.hostname ?? '', clusterId, series, volumeIds, services, images }
-    const saved = await saveBackup(
-      restic,
-      { labels, keep: job.keep, expectsRepository, takeSource, onProgress },
-      signal,
-    )
-    outcome = { result: make('BackupResult', { ...saved, repository: restic.settings.repository }) }
+    const saved = await repository.save({ labels, keep: job.keep, expectsRepository, takeSource, onProgress }, signal)
+    outcome = { result: make('BackupResult', { ...saved, repository: repository.address }) }
   } catch (error) {
     signal.throwIfAborted()
     outcome = { error: messageOf(error) }
@@ -135,19 +128,19 @@ function refuseWriters([writer]: readonly VolumeWriter[]): void {
 async function fillTrees(parts: BackupJobParts, move: VolumeTransfer, signal: AbortSignal): Promise<void> {
   const { backupId = '', names = {} } = move.restore ?? {}
   const { settings } = await claim(parts, move.id, signal)
-  const restic = new Restic(parts.host, parseBackupSettings(settings))
-  const [backup] = await findBackups(restic, { volume: '', backupId }, signal)
+  const repository = parts.open(settings)
+  const [backup] = await repository.find({ volume: '', backupId }, signal)
   if (backup === undefined || !Object.values(names).every(name => backup.volumes.includes(name)))
     throw new ShoalError('not-found', 'no-such-backup', `the repository no longer has backup ${backupId.slice(0, 8)}`)
   const folders = new Map<string, string>()
   for (const [id, name] of Object.entries(names)) folders.set(name, await parts.trees.open(id, move.id))
-  await restoreBackup(restic, parts.kernel, backup, folders, signal)
+  await repository.restore(backup, folders, signal)
   for (const id of Object.keys(names)) await parts.trees.complete(id, move.id)
 }
 
 /** Waits for the job's turn at its repository. */
 async function claim(parts: BackupJobParts, jobId: string, signal: AbortSignal): Promise<ClaimBackupResponse> {
-  for (; ; await parts.host.clock.sleep(ASK_AGAIN_MS, signal)) {
+  for (; ; await parts.clock.sleep(ASK_AGAIN_MS, signal)) {
     const answer = await insist(parts, BACKUP_NODE_RPC.claim, { jobId }, signal)
     if (answer.error !== '') throw new ShoalError('failed-precondition', 'backup-refused', answer.error)
     if (!answer.isBusy) return answer
@@ -156,7 +149,7 @@ async function claim(parts: BackupJobParts, jobId: string, signal: AbortSignal):
 
 /** Calls the leader until it answers. A job that is over there is aborted here. */
 async function insist<Req, Res>(
-  { call, host }: BackupJobParts,
+  { call, clock }: BackupJobParts,
   method: RpcMethod<Req, Res>,
   request: Req,
   signal: AbortSignal,
@@ -165,7 +158,7 @@ async function insist<Req, Res>(
     try {
       return await call(method, request, { signal })
     } catch {
-      await host.clock.sleep(ASK_AGAIN_MS, signal)
+      await clock.sleep(ASK_AGAIN_MS, signal)
     }
   }
 }

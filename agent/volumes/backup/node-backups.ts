@@ -1,15 +1,12 @@
-import { join } from 'node:path'
 import { BACKUP_NODE_RPC } from '../../../src/api/codec/methods.ts'
 import type { AnswerSearchRequest, BackupSearch } from '../../../src/api/swarm/backups.ts'
-import { parseBackupSettings } from '../../../src/api/swarm/volume/backup-settings.ts'
 import { hasCode, messageOf, ShoalError } from '../../../src/base/errors.ts'
 import { TaskGroup } from '../../../src/base/task-group.ts'
 import { writersOf, type VolumeHost } from '../volume-host.ts'
 import type { FindJobs, TakeSnapshot, TreeFolders } from '../volume-job.ts'
 import { findBackupJobs, type BackupJobParts } from './backup-jobs.ts'
-import { findBackups } from './backup-tags.ts'
+import type { OpenRepository } from './repository.ts'
 import { resticFailed } from './restic-errors.ts'
-import { Restic, RESTIC_LIMITS, type ResticHost } from './restic.ts'
 
 /** So many of the newest backups fit one message. */
 const BACKUPS_MAX = 2_000
@@ -17,11 +14,16 @@ const RECONNECT_MS = 1_000
 /** While the leader is of an older build. */
 const RECONNECT_OLD_MS = 10_000
 
-export function backupJobs(host: VolumeHost, trees: TreeFolders, takeSnapshot: TakeSnapshot): FindJobs {
+export function backupJobs(
+  host: VolumeHost,
+  open: OpenRepository,
+  trees: TreeFolders,
+  takeSnapshot: TakeSnapshot,
+): FindJobs {
   const parts: BackupJobParts = {
     nodeId: host.nodeId,
-    host: resticHostOf(host),
-    kernel: host.kernel,
+    clock: host.clock,
+    open,
     trees,
     takeSnapshot,
     writersOf: names => writersOf(host, names),
@@ -31,14 +33,14 @@ export function backupJobs(host: VolumeHost, trees: TreeFolders, takeSnapshot: T
 }
 
 /** Lists repositories for the leader, until `signal` aborts. The leader limits how many are listed at once. */
-export async function answerSearches(host: VolumeHost, signal: AbortSignal): Promise<void> {
+export async function answerSearches(host: VolumeHost, open: OpenRepository, signal: AbortSignal): Promise<void> {
   await using group = new TaskGroup(host.logger)
   for (;;) {
     let pauseMs = RECONNECT_MS
     try {
       for await (const search of host.leader.stream(BACKUP_NODE_RPC.watchSearches, {}, signal))
         group.run('list backups', async life => {
-          await host.leader.call(BACKUP_NODE_RPC.answerSearch, await answerOf(host, search, life), { signal: life })
+          await host.leader.call(BACKUP_NODE_RPC.answerSearch, await answerOf(open, search, life), { signal: life })
         })
     } catch (error) {
       if (hasCode(error, 'no-such-method')) pauseMs = RECONNECT_OLD_MS
@@ -47,18 +49,12 @@ export async function answerSearches(host: VolumeHost, signal: AbortSignal): Pro
   }
 }
 
-async function answerOf(host: VolumeHost, search: BackupSearch, signal: AbortSignal): Promise<AnswerSearchRequest> {
+async function answerOf(open: OpenRepository, search: BackupSearch, signal: AbortSignal): Promise<AnswerSearchRequest> {
   try {
-    const restic = new Restic(resticHostOf(host), parseBackupSettings(search.settings))
-    return { id: search.id, backups: (await findBackups(restic, search, signal)).slice(-BACKUPS_MAX) }
+    return { id: search.id, backups: (await open(search.settings).find(search, signal)).slice(-BACKUPS_MAX) }
   } catch (error) {
     signal.throwIfAborted()
     const { kind, code, message } = error instanceof ShoalError ? error : resticFailed(messageOf(error))
     return { id: search.id, backups: [], error: { kind, code, message } }
   }
-}
-
-function resticHostOf({ kernel, clock, runFolder, volumesFolder }: VolumeHost): ResticHost {
-  const folders = { stage: join(runFolder, 'backup'), cache: join(volumesFolder, '../backup-cache') }
-  return { processes: kernel.processes, clock, folders, program: 'restic', limits: RESTIC_LIMITS }
 }
