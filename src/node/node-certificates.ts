@@ -202,8 +202,11 @@ export class NodeCertificates implements AsyncDisposable {
     const backoff = new Backoff({ ...FOLLOW_BACKOFF, random })
     while (!this.#isOfWantedIssuer()) {
       try {
+        const asked = this.#wantedIssuer
         await this.renew(signal)
         logger.info('this node has a certificate of the new root')
+        // The managers sign with their present root. If that is another one, the rotation was cancelled meanwhile.
+        if (asked === this.#wantedIssuer) return
       } catch (err) {
         signal.throwIfAborted()
         logger.warn('the managers rotate the root, and this node has no certificate of the new one yet', { err })
