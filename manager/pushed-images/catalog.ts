@@ -1,8 +1,10 @@
 import { familiarRepository, parseReference, referenceKey } from '../../src/api/engine/image-reference.ts'
 import { reachableSpecsOf } from '../../src/api/swarm/last-good.ts'
 import type { PushedImage } from '../../src/api/swarm/objects.ts'
+import { originOf } from '../../src/api/swarm/one-off.ts'
 import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
 import { imagesOfTask } from '../../src/api/swarm/task-images.ts'
+import { isTaskDesired } from '../../src/api/swarm/task-state.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { isMeant, tryParse, versionsOf } from '../store/pushed-versions.ts'
@@ -31,7 +33,7 @@ export function recordImage(tx: StoreTx, pushed: PushedImage): void {
   const before = imagesOf(tx)
   const isOfTag = ({ repository, tag }: PushedImage): boolean => repository === pushed.repository && tag === pushed.tag
   const same = before.filter(({ digest }) => digest === pushed.digest)
-  const isUsed = usedBy(reachableSpecs(tx))
+  const isUsed = usedIn(tx)
   const known = same.find(isOfTag)
   // What a user has pushed stays the user's.
   const owner = known !== undefined && known.owner === undefined ? undefined : pushed.owner
@@ -87,7 +89,7 @@ export function removeImage(tx: StoreTx, reference: string, force: boolean): rea
 export function spareImages(view: StoreView): readonly PushedImage[] {
   const superseded = imagesOf(view).filter(image => image.superseded)
   if (superseded.length === 0) return []
-  const isUsed = usedBy(reachableSpecs(view))
+  const isUsed = usedIn(view)
   return superseded.filter(image => !isUsed(image))
 }
 
@@ -148,9 +150,16 @@ export function reachableSpecs(view: StoreView): readonly ServiceSpec[] {
   return [...serviceSpecs(view), ...revisions.flatMap(({ services }) => services)]
 }
 
-/** Tells for many images whether a spec refers to them, reading the specs once. */
-export function usedBy(specs: readonly ServiceSpec[]): (image: PushedImage) => boolean {
-  const texts = new Set(specs.flatMap(({ task }) => imagesOfTask(task)))
+/**
+ * Tells for many images whether one of those specs or a task refers to them, reading the store once. A task may have a
+ * spec that its service has forgotten, after several updates in a row.
+ */
+export function usedIn(view: StoreView): (image: PushedImage) => boolean {
+  const tasks = view
+    .list('task')
+    .filter(task => isTaskDesired(task) && view.get('service', originOf(task)) !== undefined)
+  const specs = new Set([...reachableSpecs(view).map(({ task }) => task), ...tasks.map(({ spec }) => spec)])
+  const texts = new Set([...specs].flatMap(imagesOfTask))
   const keys = new Set([...texts].flatMap(text => tryParse(text) ?? []).map(referenceKey))
   return ({ repository, tag, digest, superseded }) =>
     keys.has(`${repository}@${digest}`) || (!superseded && keys.has(`${repository}:${tag}`))

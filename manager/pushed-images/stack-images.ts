@@ -1,7 +1,7 @@
 import type { PushedImage } from '../../src/api/swarm/objects.ts'
 import type { StoreView } from '../store/object-store.ts'
 import type { Reconciler } from '../store/reconciler.ts'
-import { imagesOf, reachableSpecs, usedBy } from './catalog.ts'
+import { imagesOf, usedIn } from './catalog.ts'
 
 /** How long an image waits for the deployment that it was made for. */
 export const UNUSED_MS = 24 * 60 * 60_000
@@ -19,7 +19,7 @@ export const STACK_IMAGES: Reconciler = {
   decide: (view, _key, nowMs) => {
     const [cluster, before] = [view.cluster(), imagesOf(view)]
     if (cluster === undefined || !before.some(isOwned)) return { writes: [] }
-    const isUsed = usedBy(reachableSpecs(view))
+    const isUsed = usedIn(view)
     const endOf = (image: PushedImage): number => (isUsed(image) ? Infinity : endOfUnused(image, view))
     const kept = before.filter(image => endOf(image) > nowMs)
     const images = kept.map(image => withStackSeen(isSuccessor(image, before, kept) ? newest(image) : image, view))
