@@ -56,7 +56,7 @@ export async function watchStack(
   const lines = new LiveLines(context, options.quiet)
   let ended: ReadonlySet<string> | undefined
   const failures = new FailureWatch()
-  let seen = ''
+  const reached = new Set<string>()
   let movedMs = clock.monotonicMs()
   let stableMs: number | undefined
   for (;;) {
@@ -87,9 +87,11 @@ export async function watchStack(
       tellWarnings(context, services, tasks)
       return tellPauses(context, stack, services, all)
     }
-    const state = JSON.stringify(tasks.map(task => [task.ID, task.Status?.State]))
-    if (state !== seen || all.some(({ note }) => isWaitForProof(note))) movedMs = nowMs
-    seen = state
+    // Progress is a state that a slot has not had before, so that restarts and scheduled runs cannot prolong the wait.
+    const { size } = reached
+    for (const { ServiceID, Slot, NodeID, Status } of tasks)
+      reached.add(`${ServiceID} ${Slot || NodeID} ${Status?.State}`)
+    if (reached.size > size || all.some(({ note }) => isWaitForProof(note))) movedMs = nowMs
     const late = all.find(service => !isOver(service))
     if (late !== undefined && nowMs - movedMs > STALL_MS)
       throw await failed(context, late.name, {
