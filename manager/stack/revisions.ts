@@ -72,6 +72,20 @@ export function withNewRevision(view: StoreView, name: string, note: RevisionNot
   }
 }
 
+/**
+ * Marks the last revision as one that rollbacks skip while a service has rolled back from it. The mark outlasts the
+ * service's next update, which erases its status.
+ * @returns undefined if the mark is as it should be
+ */
+export function withRollbackNoted(view: StoreView, name: string): Stack | undefined {
+  const stack = view.get('stack', name)
+  const last = stack?.revisions.at(-1)
+  if (stack === undefined || last === undefined) return undefined
+  const { unapproved: isMarked = false, ...unmarked } = last
+  if (isMarked ? !isSameRevision(last, contentInUse(view, name)) : !isUndone(view, name, last)) return undefined
+  return { ...stack, revisions: stack.revisions.with(-1, isMarked ? unmarked : { ...last, unapproved: true }) }
+}
+
 /** Stores the revision of withNewRevision(), if there is one. */
 export function noteRevision(tx: StoreTx, name: string, how: RevisionNote, nowMs: number): void {
   const stack = withNewRevision(tx, name, how, nowMs)

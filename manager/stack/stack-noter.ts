@@ -2,7 +2,7 @@ import type { Service } from '../../src/api/swarm/objects.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
 import type { StoreChange, StoreView } from '../store/object-store.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'
-import { isRollingBack, NOTED, withNewRevision } from './revisions.ts'
+import { isRollingBack, NOTED, withNewRevision, withRollbackNoted } from './revisions.ts'
 import { stackObjects } from './stack-objects.ts'
 
 /**
@@ -21,6 +21,8 @@ export class StackNoter implements Reconciler {
     const known = view.get('stack', key)
     if (objects.length === 0)
       return { writes: known === undefined ? [] : [{ action: 'remove', kind: 'stack', id: key }] }
+    const marked = withRollbackNoted(view, key)
+    if (marked !== undefined) return { writes: [{ action: 'update', kind: 'stack', object: marked }], wakeAtMs: nowMs }
     // An automatic rollback is no deployment. The end of the update triggers another check.
     if (services.length === 0 || services.some(isRollingBack)) return { writes: [] }
     const settledMs = Math.max(...objects.map(({ meta }) => meta?.updatedAtMs ?? 0)) + SETTLE_MS
