@@ -2,14 +2,8 @@
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { ACCESS } from '../../manager/access/feature.ts'
-import { DASHBOARD_RELAY } from '../../manager/dashboard-relay.ts'
 import { FEATURES } from '../../manager/features.ts'
-import { SHARED_LAYERS } from '../../manager/shared-layers/feature.ts'
 import { WORLD_FEATURES } from '../simulation/world/features.ts'
-
-/** They store tokens or pass bytes on, and decide nothing about tasks or data. */
-const NOT_SIMULATED = [ACCESS, DASHBOARD_RELAY, SHARED_LAYERS]
 
 test('each guarantee names an invariant that has a planted bug, and no other invariant has one', () => {
   const page = readFileSync(new URL('../../../docs/guide/guarantees.md', import.meta.url), 'utf8')
@@ -27,7 +21,7 @@ test('the text that each planted bug replaces is in the compiled product once', 
 })
 
 test('each feature of the manager has its workload in the simulated world', () => {
-  const covered = [...WORLD_FEATURES.flatMap(({ covers = [] }) => covers), ...NOT_SIMULATED]
+  const covered = WORLD_FEATURES.flatMap(({ covers = [] }) => covers)
   const missing = FEATURES.flatMap((feature, at) => (covered.includes(feature) ? [] : `entry ${at + 1}`))
   assert.deepEqual(missing, [], 'these entries of manager/features.ts need a folder in test/simulation/world')
 })

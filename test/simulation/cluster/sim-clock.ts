@@ -1,6 +1,7 @@
+import { setImmediate } from 'node:timers/promises'
 import type { Clock, Timer } from '../../../src/base/clock.ts'
 
-const START_MS = 1_700_000_000_000
+export const START_MS = 1_700_000_000_000
 
 interface Pending {
   readonly atMs: number
@@ -40,7 +41,7 @@ export class SimClock {
 
   /** Runs until `untilMs`, or until `isDone` says so, which is asked after each instant. */
   async run(untilMs: number, isDone: () => boolean = () => false): Promise<void> {
-    await settle()
+    await setImmediate()
     for (let next = this.#heap[0]; next !== undefined && next.atMs <= untilMs; next = this.#heap[0]) {
       this.#nowMs = next.atMs
       this.#pop()
@@ -84,11 +85,9 @@ function isBefore(a: Pending, b: Pending): boolean {
   return a.atMs < b.atMs || (a.atMs === b.atMs && a.sequence < b.sequence)
 }
 
-/** Microtasks all run before the next macrotask. */
-async function settle(): Promise<void> {
-  await new Promise<void>(resolve => {
-    setImmediate(resolve)
-  })
+/** Node.js runs all microtasks before a tick that one of them has queued. A turn of the event loop would cost more. */
+function settle(): Promise<void> {
+  return new Promise<void>(resolve => process.nextTick(resolve))
 }
 
 /**

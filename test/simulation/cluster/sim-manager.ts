@@ -110,6 +110,15 @@ export class SimManager {
     await this.#end(() => this.disk.kill())
   }
 
+  /** A clean stop, as before an upgrade: a leader hands over first. */
+  async stop(): Promise<void> {
+    const [process, manager] = [this.#process, this.#manager]
+    await manager?.handOver()
+    if (this.#process !== process) return
+    await manager?.[Symbol.asyncDispose]()
+    if (this.#process === process) await this.kill()
+  }
+
   /** It was no member, and is to be one again: under another raft id. */
   join(): void {
     this.isMember = true

@@ -42,7 +42,7 @@ export class SimController implements Controller {
       ...secrets.map(({ secretId }) => secretId),
       ...configs.map(({ configId }) => configId),
       ...this.#task.networks.map(({ networkId }) => networkId),
-    ].find(id => !executor.dependencies.has(id))
+    ].find(id => !executor.dependencies.has(id) && !executor.dependencies.has(`${id}.${this.#task.id}`))
     if (missing !== undefined) throw new ShoalError('unavailable', 'dependency-missing', `${missing} has not arrived`)
     await this.#pass(PULL_MS_MAX, signal)
     if (behaviourOf(image).kind === 'missing')

@@ -1,5 +1,6 @@
 /** What a feature brings to the simulated world: its part of the workload, and its invariants. */
 import type { AgentOptions } from '../../../agent/agent.ts'
+import type { Controller } from '../../../agent/exec/controller.ts'
 import type { Dependency } from '../../../agent/exec/executor.ts'
 import type { ManagerFeature } from '../../../manager/feature/feature.ts'
 import type { ManagerOptions } from '../../../manager/manager.ts'
@@ -78,6 +79,8 @@ export interface Observer {
 
 /** A feature's steps in the life of a task on its node. They throw as those of a Controller do. */
 export interface TaskHooks {
+  /** Wraps the task's controller, or replaces it. */
+  control?(task: Task, inner: Controller): Controller
   /** Before the container is created. */
   prepare?(task: Task, signal: AbortSignal): Promise<void>
   /** Right before the container starts. */

@@ -7,16 +7,19 @@ import { FAULTS } from './faults/feature.ts'
 import type { WorldFeature } from './feature.ts'
 import { FOLLOW } from './follow/feature.ts'
 import { IMAGE_UPDATES } from './image-updates/feature.ts'
+import { MISTAKEN } from './mistakes/feature.ts'
 import { NETWORKS, ROUTES } from './networks/feature.ts'
-import { NODES, PLACEMENT } from './nodes/feature.ts'
+import { NETWORK_KINDS } from './networks/kinds.ts'
+import { NODES } from './nodes/feature.ts'
 import { OBSERVING } from './observing/feature.ts'
 import { ONE_OFFS } from './one-offs/feature.ts'
+import { PLACEMENT, UNEQUAL_NODES } from './placement/feature.ts'
 import { DEPLOYERS } from './previews/deployers.ts'
 import { PREVIEWS } from './previews/feature.ts'
 import { PUSHED_IMAGES } from './pushed-images/feature.ts'
 import { RECOVERY } from './recovery/feature.ts'
 import { AUTOSCALING, JOBS, START_ORDER } from './schedules/feature.ts'
-import { SECRETS } from './secrets/feature.ts'
+import { SECRET_PLUGINS, SECRETS } from './secrets/feature.ts'
 import { STACKS } from './stacks/feature.ts'
 import { ALERTS, STATUS } from './status/feature.ts'
 import { TRUST } from './trust/feature.ts'
@@ -29,10 +32,13 @@ export const WORLD_FEATURES: readonly WorldFeature[] = [
   UPDATES,
   BAD_VERSIONS,
   NETWORKS,
+  NETWORK_KINDS,
   ROUTES,
   CERTIFICATES,
   SECRETS,
+  SECRET_PLUGINS,
   PLACEMENT,
+  UNEQUAL_NODES,
   JOBS,
   START_ORDER,
   AUTOSCALING,
@@ -47,6 +53,7 @@ export const WORLD_FEATURES: readonly WorldFeature[] = [
   ONE_OFFS,
   OBSERVING,
   ACCESS,
+  MISTAKEN,
   NODES,
   TRUST,
   RECOVERY,

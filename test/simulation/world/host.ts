@@ -1,12 +1,16 @@
 import { Agent, type AgentEvents } from '../../../agent/agent.ts'
+import type { Controller } from '../../../agent/exec/controller.ts'
 import type { ManagerBootstrap } from '../../../manager/bootstrap-cluster.ts'
 import type { Node } from '../../../src/api/swarm/objects.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import type { MessageDialer } from '../../../src/base/message-channel.ts'
 import { messageOf } from '../../../src/base/errors.ts'
+import { createJoinToken } from '../../../src/ca/join-token.ts'
+import { createRootCa } from '../../../src/ca/root-ca.ts'
+import { SeededRandom } from '../../../src/platform/clock/seeded-random.ts'
 import { CrashDisk } from '../../../src/platform/storage/crash-disk.ts'
-import { ProcessClock } from '../cluster/sim-clock.ts'
+import { ProcessClock, START_MS } from '../cluster/sim-clock.ts'
 import { SimManager } from '../cluster/sim-manager.ts'
 import { SimProcess } from '../cluster/sim-process.ts'
 import type { Container } from './container.ts'
@@ -28,9 +32,12 @@ export interface Daemon {
 
 /** Networks of 30 addresses, so that addresses are used again and can run out. */
 const SUBNET_SIZE = 27
-const TOKEN = `SWMTKN-1-${'0'.repeat(50)}-${'0'.repeat(25)}`
+const RANDOM = new SeededRandom(1)
+/** One root for all stories. Its key differs from process to process, and nothing that they do depends on it. */
+const ROOT = createRootCa({ nowMs: START_MS, random: RANDOM })
 const BOOTSTRAP: ManagerBootstrap = {
-  ...{ rootCertPem: 'certificate', rootKeyPem: 'key', workerToken: TOKEN, managerToken: TOKEN },
+  ...{ rootCertPem: ROOT.certPem, rootKeyPem: ROOT.keyPem },
+  ...{ workerToken: createJoinToken(ROOT.certPem, RANDOM), managerToken: createJoinToken(ROOT.certPem, RANDOM) },
   ...{ addressPool: [], subnetSize: SUBNET_SIZE, dataPathPort: 0 },
 }
 
@@ -110,7 +117,12 @@ export class Host {
     const { clock, random, dialer } = process
     const { logger } = manager
     const hooks: TaskHooks[] = []
-    const executor = new SimExecutor(world, this, task => new SimController(task, daemon, hooks))
+    const executor = new SimExecutor(world, this, task =>
+      hooks.reduce<Controller>(
+        (inner, each) => each.control?.(task, inner) ?? inner,
+        new SimController(task, daemon, hooks),
+      ),
+    )
     const more = world.observers.map(observer => observer.agentOptions?.(this))
     const agent = new Agent({
       ...more.reduce((all, options) => ({ ...all, ...options }), {}),

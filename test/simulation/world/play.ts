@@ -2,13 +2,13 @@
 import { make } from '../../../src/api/codec/codec.ts'
 import { messageOf, ShoalError } from '../../../src/base/errors.ts'
 import type { EventCounts } from '../sim-events.ts'
-import type { Observer, WorldFeature } from './feature.ts'
+import type { WorldFeature } from './feature.ts'
 import { typeOf, type Step, type Story } from './story.ts'
 import { World } from './world.ts'
 
 const CHECK_MS = 5_000
-/** The longest wait in a story is an update and its rollback, each with a progress timeout of ten minutes. */
-const SETTLE_MS_MAX = 30 * 60_000
+/** The longest wait in a story is two syncs and their rollbacks, each of which may stall for ten minutes. */
+const SETTLE_MS_MAX = 60 * 60_000
 const REMOVAL_MS_MAX = 5 * 60_000
 /** Long enough for the alert about a service below its replicas, which is due after two minutes. */
 const REST_MS = 200_000
@@ -57,19 +57,25 @@ async function play(world: World, features: readonly WorldFeature[]): Promise<vo
   const { observers, clock } = world
   await startCluster(world)
   for (const observer of observers) await observer.setUp?.()
-  const running: Promise<void>[] = []
+  const running = new Set<Step>()
   for (const step of world.story.steps) {
     await clock.sleep(step.afterMs)
-    running.push(take(world, step, features))
+    running.add(step)
+    void take(world, step, features).then(() => running.delete(step))
   }
-  await Promise.all(running)
+  await settle(world, () => [...running].map(({ kind }) => `${kind} has not ended`)[0], {
+    quietMs: 0,
+    maxMs: SETTLE_MS_MAX,
+  })
   world.log('faults and commands have ended')
-  await settle(world, observer => observer.pending?.(), { quietMs: REST_MS, maxMs: SETTLE_MS_MAX })
+  const ask = (question: 'pending' | 'leftover') => (): string | undefined =>
+    observers.map(observer => observer[question]?.()).find(answer => answer !== undefined)
+  await settle(world, ask('pending'), { quietMs: REST_MS, maxMs: SETTLE_MS_MAX })
   for (const observer of observers) await observer.atRest?.()
   world.log('everything is removed')
   // In reverse, so that nothing deploys again what the first features remove.
   for (const observer of observers.toReversed()) await observer.cleanUp?.()
-  await settle(world, observer => observer.leftover?.(), { quietMs: 0, maxMs: REMOVAL_MS_MAX })
+  await settle(world, ask('leftover'), { quietMs: 0, maxMs: REMOVAL_MS_MAX })
   for (const observer of observers) observer.atEnd?.()
 }
 
@@ -106,16 +112,16 @@ async function take(world: World, step: Step, features: readonly WorldFeature[])
   }
 }
 
-/** Waits until no observer has named anything for `quietMs`. */
+/** Waits until `ask` has named nothing for `quietMs`. */
 async function settle(
   world: World,
-  ask: (observer: Observer) => string | undefined,
+  ask: () => string | undefined,
   { quietMs, maxMs }: { readonly quietMs: number; readonly maxMs: number },
 ): Promise<void> {
   const endMs = world.nowMs + maxMs
   for (let busyAtMs = world.nowMs; ;) {
     await world.clock.sleep(CHECK_MS)
-    const open = world.observers.map(ask).find(answer => answer !== undefined)
+    const open = ask()
     if (open === undefined && world.nowMs - busyAtMs >= quietMs) return
     if (open === undefined) continue
     busyAtMs = world.nowMs

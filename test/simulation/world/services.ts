@@ -2,8 +2,9 @@
 import { replicasOf, updateConfigOf, type EffectiveUpdateConfig } from '../../../src/api/swarm/defaults.ts'
 import type { Node, Service, Task } from '../../../src/api/swarm/objects.ts'
 import { nodeMeetsConstraints } from '../../../src/api/swarm/constraint.ts'
-import type { ServiceSpec } from '../../../src/api/swarm/specs.ts'
+import type { ClusterSpec, ServiceSpec } from '../../../src/api/swarm/specs.ts'
 import { isJobMode, serviceMode } from '../../../src/api/swarm/task-state.ts'
+import type { UpdateCall } from '../../../src/http/routes/control-backend.ts'
 import type { StoreView } from '../../../manager/store/object-store.ts'
 import type { Container } from './container.ts'
 import type { World } from './world.ts'
@@ -23,6 +24,10 @@ export function taskImageOf(task: Task): string {
 /** Whether its tasks are meant to keep running: it is neither a job nor started by a schedule. */
 export function isServer(service: Service): boolean {
   return !isJobMode(serviceMode(service)) && service.spec?.annotations?.labels['swarm.cronjob.enable'] === undefined
+}
+
+export function alwaysRestarts({ spec }: Task): boolean {
+  return (spec?.restart?.condition ?? 'any') === 'any' && (spec?.restart?.attemptsMax ?? 0) === 0
 }
 
 /** The settings of its present update or rollback. */
@@ -62,6 +67,31 @@ export async function updateService(
   if (spec === undefined) return
   const version = meta?.version ?? 0
   await control.update({ kind: 'service', id, version, spec: change(spec), registryAuthFrom: 'spec' })
+}
+
+/** As `shoal secret update`. */
+export async function updateSecret(world: World, name: string, data: string): Promise<void> {
+  const control = world.control()
+  const { id, meta, spec } = await control.get('secret', name)
+  await control.update({
+    kind: 'secret',
+    id,
+    version: meta?.version ?? 0,
+    spec: spec && { ...spec, data: Buffer.from(data) },
+  })
+}
+
+/** As `docker swarm update`. An empty label counts as absent. */
+export async function updateCluster(
+  world: World,
+  { labels, ...settings }: Partial<ClusterSpec> & { readonly labels?: Readonly<Record<string, string>> },
+  call: Partial<UpdateCall<'cluster'>> = {},
+): Promise<void> {
+  const control = world.control()
+  const [{ id = '', meta, spec } = {}] = await control.list('cluster', {})
+  const merged = Object.entries({ ...spec?.annotations?.labels, ...labels }).filter(([, value]) => value !== '')
+  const changed = spec && { ...spec, ...settings, annotations: { name: 'default', labels: Object.fromEntries(merged) } }
+  await control.update({ ...call, kind: 'cluster', id, version: meta?.version ?? 0, spec: changed })
 }
 
 /** As `docker kill` on one of the service's containers. */

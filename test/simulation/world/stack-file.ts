@@ -5,6 +5,9 @@ import { STACK_IMAGE_LABEL, STACK_LABEL } from '../../../src/api/swarm/stack.ts'
 import type { StackContent } from '../../../src/api/swarm/stacks.ts'
 import { stackContentFromJson } from '../../../src/http/convert/stack.ts'
 import { API_VERSION_MAX } from '../../../src/http/server/api-version.ts'
+import type { Dice } from './dice.ts'
+
+type TaskSpec = NonNullable<ServiceSpec['TaskTemplate']>
 
 const NS_PER_S = 1e9
 
@@ -47,6 +50,29 @@ export interface Extra {
 
 export function withExtra(service: ServiceFile, words: string, extra: Extra): ServiceFile {
   return { ...service, extras: { ...service.extras, [words]: extra } }
+}
+
+/** In a share of the cases, adds one of the extras. */
+export function withAnyExtra(
+  service: ServiceFile,
+  extras: Readonly<Record<string, Extra>>,
+  dice: Dice,
+  share: number,
+): ServiceFile {
+  const entry = dice.chance(share) ? dice.pick(Object.entries(extras)) : undefined
+  return entry === undefined ? service : withExtra(service, ...entry)
+}
+
+export function withLabels(Labels: Readonly<Record<string, string>>): Extra {
+  return { service: { Labels } }
+}
+
+export function inTask(TaskTemplate: TaskSpec): Extra {
+  return { service: { TaskTemplate } }
+}
+
+export function inContainer(ContainerSpec: TaskSpec['ContainerSpec']): Extra {
+  return inTask({ ContainerSpec })
 }
 
 export interface StackFile {

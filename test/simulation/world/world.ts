@@ -3,6 +3,7 @@ import { FEATURES } from '../../../manager/features.ts'
 import type { ManagerOptions } from '../../../manager/manager.ts'
 import { noLeader } from '../../../manager/raft/not-leader.ts'
 import type { ObjectStore, StoreTx, StoreView } from '../../../manager/store/object-store.ts'
+import { abortable } from '../../../src/base/abort.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 import type { RpcClient, RpcMethod } from '../../../src/base/rpc.ts'
@@ -131,6 +132,31 @@ export class World {
   /** Calls a feature's RPC, as its routes in the daemon do. */
   call<Req, Res>(method: RpcMethod<Req, Res>, request: Req, host = this.#anyManager()): Promise<Res> {
     return this.#clientOf(host).unary(method, request, { timeoutMs: CALL_TIMEOUT_MS })
+  }
+
+  /** Opens a stream on the socket of a manager. */
+  stream<Req, Res>(
+    method: RpcMethod<Req, Res>,
+    requests: AsyncIterable<Req>,
+    signal: AbortSignal,
+    host = this.#anyManager(),
+  ): AsyncIterable<Res> {
+    return this.#clientOf(host).stream(method, requests, { signal })
+  }
+
+  /** Runs `work` until it ends or the time is over, as a user does who then presses Ctrl-C. */
+  async forAtMost(ms: number, work: (signal: AbortSignal) => Promise<unknown>): Promise<void> {
+    const end = new AbortController()
+    const interrupt = (): void => end.abort(new ShoalError('cancelled', 'cancelled', 'interrupted'))
+    const timer = this.clock.after(ms, interrupt)
+    try {
+      await abortable(work(end.signal), end.signal)
+    } catch (error) {
+      if (!end.signal.aborted) throw error
+    } finally {
+      timer.cancel()
+      interrupt()
+    }
   }
 
   /** Writes to the leader's store, in place of what is not simulated, such as the certificate of a node that joins. */

@@ -1,7 +1,7 @@
 /** The time that continuous integration has, and the long tests that it spends it on. */
 import { execFileSync } from 'node:child_process'
 import { chooseLongTests, describeChoice } from './choose-long-tests.ts'
-import { readLanding } from './landing.ts'
+import { readLanding, type Landing } from './landing.ts'
 import { LONG_TESTS, type LongTest } from './long-tests.ts'
 
 /** With up to four minutes of installation before it, a run ends within 70. */
@@ -9,18 +9,32 @@ export const CI_MINUTES_MAX = 66
 /** A long test starts only if it should end by then. The rest is room for a slow machine. */
 export const LONG_TESTS_END_SECONDS = 56 * 60
 
-const NPM_TEST_SECONDS = 8 * 60
+/** About five minutes of the simulated world on two cores. */
+const FRESH_SEEDS = 400
+
+/** npm test, and the fresh seeds. */
+const BEFORE_LONG_TESTS_SECONDS = (8 + 5) * 60
 /** Tests that the change does not touch are worth a shorter wait. */
 const ROTATION_END_SECONDS = 40 * 60
 
 /** The choice depends on the commit alone, not on how fast this machine is. */
 export function planLanding(): { readonly tests: readonly LongTest[]; readonly lines: readonly string[] } {
+  const landing = presentLanding()
+  const choice = chooseLongTests(LONG_TESTS, landing, {
+    seconds: LONG_TESTS_END_SECONDS - BEFORE_LONG_TESTS_SECONDS,
+    rotationSeconds: ROTATION_END_SECONDS - BEFORE_LONG_TESTS_SECONDS,
+  })
+  const seeds = `fresh seeds: npm run sim:world -- ${freshSeeds().join(' ')}`
+  return { tests: [...choice.covering, ...choice.rotating], lines: [...describeChoice(landing, choice), seeds] }
+}
+
+/** The options of `npm run sim:world` for this commit. Each run of one commit has the same. */
+export function freshSeeds(): readonly string[] {
+  return ['--from', String(presentLanding().rotation + 1), '--seeds', String(FRESH_SEEDS)]
+}
+
+function presentLanding(): Landing {
   const git = (...args: readonly string[]): string =>
     execFileSync('git', args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'], maxBuffer: 2 ** 26 })
-  const landing = readLanding(git, process.env['CI_BASE'] || undefined, Date.now() / 1000)
-  const choice = chooseLongTests(LONG_TESTS, landing, {
-    seconds: LONG_TESTS_END_SECONDS - NPM_TEST_SECONDS,
-    rotationSeconds: ROTATION_END_SECONDS - NPM_TEST_SECONDS,
-  })
-  return { tests: [...choice.covering, ...choice.rotating], lines: describeChoice(landing, choice) }
+  return readLanding(git, process.env['CI_BASE'] || undefined, Date.now() / 1000)
 }

@@ -1,7 +1,10 @@
 import type { SuiteName } from './suites.ts'
 
-/** `checks`: generated code, layout, house rules, linter. `chosen`: the long tests of this landing. */
-export type Step = SuiteName | 'checks' | 'chosen' | 'switched-off'
+/**
+ * `checks`: generated code, layout, house rules, linter. `fresh-seeds` and `chosen`: the stories of the
+ * simulated world and the long tests of this landing.
+ */
+export type Step = SuiteName | 'checks' | 'fresh-seeds' | 'chosen' | 'switched-off'
 
 const TEST = [
   ['checks', 'unit'],
@@ -12,7 +15,7 @@ const LONG = [['long'], ['upgrade'], ['machines']] as const
 /** What each command runs, in this order; the steps of one group run beside each other. */
 export const PLANS = {
   test: TEST,
-  ci: [...TEST, ['chosen']],
+  ci: [...TEST, ['fresh-seeds'], ['chosen']],
   landing: [['chosen']],
   unit: [['checks', 'unit']],
   simulation: [['simulation']],

@@ -1,6 +1,6 @@
 import { check, outcomeOfCheck, type CheckOptions } from './check.ts'
 import { nameOf } from './choose-long-tests.ts'
-import { LONG_TESTS_END_SECONDS, planLanding } from './ci.ts'
+import { freshSeeds, LONG_TESTS_END_SECONDS, planLanding } from './ci.ts'
 import { MARK, markedProcesses, takeDownLeftovers, type MarkedProcess } from './leftovers.ts'
 import { findWrongSeconds, longTestOf } from './long-tests.ts'
 import type { Step } from './plans.ts'
@@ -77,6 +77,7 @@ export class TestRun {
     const hasWords = this.#options.words.length > 0
     if (step === 'checks') await (hasWords ? undefined : this.#completeChecks())
     else if (step === 'switched-off') await (hasWords ? undefined : this.#completeSwitchedOff())
+    else if (step === 'fresh-seeds') await (hasWords ? undefined : this.#completeFreshSeeds())
     else if (step === 'chosen') await this.#completeChosen()
     else await this.#completeSuite(this.#suites[step])
   }
@@ -90,6 +91,12 @@ export class TestRun {
       if (this.#stopped.signal.aborted) break
       this.#reportCheck(await check(title, this.#checkOptions, ...command))
     }
+  }
+
+  async #completeFreshSeeds(): Promise<void> {
+    const options = freshSeeds()
+    const title = `the simulated world keeps all guarantees (npm run sim:world -- ${options.join(' ')})`
+    this.#reportCheck(await check(title, this.#checkOptions, 'node', 'dist/test/simulation/world/main.js', ...options))
   }
 
   async #completeSwitchedOff(): Promise<void> {

@@ -1,7 +1,6 @@
 version: '3.1'
 
 services:
-
   ghost:
     image: ghost:5-alpine
     restart: always

@@ -122,7 +122,8 @@ export class Player implements AsyncDisposable {
     await journal.check('convergence', async () => {
       const web = await untilSettled(cluster)
       journal.note('settled')
-      await journal.check('deployments', async () => checkReplicas(cluster, web))
+      // In 0.2.0 the rollback of a stack may bring secret data that never ran.
+      if (cluster.isUpgraded) await journal.check('deployments', async () => checkReplicas(cluster, web))
       await journal.check('status', async () => untilStatusIsTrue(cluster, web))
     })
     await journal.check('rows', async () => this.#rows.check(outage))

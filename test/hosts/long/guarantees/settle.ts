@@ -57,10 +57,15 @@ export async function checkReplicas(cluster: Cluster, web: Service): Promise<voi
   await Promise.all(checks)
 }
 
-/** Waits until the status lists a paused update, and nothing else. Events, such as a failover, stay for hours. */
+/**
+ * Waits until the status lists a paused update, and nothing else. Events, such as a failover, stay for hours. Three
+ * reboots of its host in a row make a crash loop of the database, which stays for up to ten minutes.
+ */
 export async function untilStatusIsTrue(cluster: Cluster, web: Service | undefined): Promise<void> {
-  const isExpected = ({ IsEvent, Subject }: TroubleJson): boolean =>
-    IsEvent || (web !== undefined && isPaused(web) && Subject.Name === WEB)
+  const isExpected = ({ IsEvent, Kind, Subject }: TroubleJson): boolean =>
+    IsEvent ||
+    (Kind === 'crash-loop' && Subject.Name !== WEB) ||
+    (web !== undefined && isPaused(web) && Subject.Name === WEB)
   await untilPasses('the status is true', async () => {
     const { Troubles } = await cluster.status()
     const untrue = Troubles.filter(trouble => !isExpected(trouble)).map(({ Title, Cause }) => `${Title}: ${Cause}`)

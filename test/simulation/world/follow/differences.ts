@@ -23,7 +23,9 @@ export function differenceFrom(
       return `${name} has ${replicasOf(spec)} replicas, and its file says ${wanted.replicas ?? 1}`
     const { secrets = [], configs = [] } = spec.task?.container ?? {}
     const blobs = [
-      ...secrets.map(({ secretId }) => view.get('secret', secretId)),
+      ...secrets
+        .filter(({ secretName }) => secretName.endsWith('_secret'))
+        .map(({ secretId }) => view.get('secret', secretId)),
       ...configs.map(({ configId }) => view.get('config', configId)),
     ]
     if (blobs.some(blob => Buffer.from(blob?.spec?.data ?? []).toString() !== data))

@@ -1,5 +1,4 @@
 /** Networks, published ports and the HTTP ingress. */
-import { HTTP_INGRESS as MANAGER_INGRESS } from '../../../../manager/http-ingress/feature.ts'
 import type { WorldFeature } from '../feature.ts'
 import { NetworkObserver } from './network-observer.ts'
 import { ResponseObserver } from './response-observer.ts'
@@ -34,7 +33,6 @@ export const NETWORKS: WorldFeature = {
 export const ROUTES: WorldFeature = {
   name: 'routes',
   share: 0.4,
-  covers: [MANAGER_INGRESS],
   decorate: (service, _stack, draft) => {
     const host = `www${mostlyNew(draft)}.example.test`
     const route = { 'shoal.http': host, 'shoal.http.port': '80', 'shoal.http.tls': 'off' }

@@ -100,7 +100,9 @@ function addressOn({ networks }: Task, networkId: string): string | undefined {
 function claimsOf({ task, host }: Container): readonly string[] {
   const hostPorts = task.endpoint?.ports.filter(({ publishMode }) => publishMode === 'host') ?? []
   return [
-    ...task.networks.flatMap(({ networkId, addresses }) => addresses.map(each => `address ${each} on ${networkId}`)),
+    ...task.networks.flatMap(({ networkId, addresses, address6 }) =>
+      addresses.concat(address6 ?? []).map(each => `address ${each} on ${networkId}`),
+    ),
     ...hostPorts.map(({ publishedPort }) => `port ${publishedPort} of ${host.name}`),
   ]
 }
@@ -109,7 +111,8 @@ function* claimsIn(view: StoreView): Iterable<readonly [what: string, owner: str
   for (const service of view.list('service')) {
     const owner = nameOf(service)
     const { virtualIps = [], ports = [] } = service.endpoint ?? {}
-    for (const { networkId, address } of virtualIps) yield [`address ${address} on ${networkId}`, owner]
+    for (const { networkId, address, address6 } of virtualIps)
+      for (const each of [address, address6]) if (each) yield [`address ${each} on ${networkId}`, owner]
     for (const { publishedPort, publishMode } of ports)
       if (publishMode === 'ingress') yield [`port ${publishedPort}`, owner]
     const host = service.spec?.annotations?.labels['shoal.http']

@@ -1,11 +1,15 @@
+import type { AgentOptions } from '../../../../agent/agent.ts'
+import { make } from '../../../../src/api/codec/codec.ts'
 import { UPDATES_RPC } from '../../../../src/api/codec/methods.ts'
 import { HTTP_INGRESS } from '../../../../src/api/swarm/http/ingress-settings.ts'
 import type { TaskResponses } from '../../../../src/api/swarm/updates.ts'
 import type { Observer } from '../feature.ts'
-import type { Daemon } from '../host.ts'
+import type { Daemon, Host } from '../host.ts'
+import { updateCluster } from '../services.ts'
 import type { World } from '../world.ts'
 
 const REQUESTS_PER_S = 10
+const REQUESTS_PER_MINUTE = 60 * REQUESTS_PER_S
 const REPORT_MS = 1_000
 const SECONDS_KEPT = 3
 
@@ -20,14 +24,27 @@ export class ResponseObserver implements Observer {
 
   /** Switches the ingress on in the stories that have routes. */
   async setUp(): Promise<void> {
-    if (!this.#world.mentions('"shoal.http"')) return
-    const control = this.#world.control()
-    const [{ id = '', meta, spec } = {}] = await control.list('cluster', {})
-    const annotations = { name: 'default', labels: { ...spec?.annotations?.labels, [HTTP_INGRESS]: 'true' } }
-    await control.update({ kind: 'cluster', id, version: meta?.version ?? 0, spec: spec && { ...spec, annotations } })
+    if (this.#world.mentions('"shoal.http"')) await updateCluster(this.#world, { labels: { [HTTP_INGRESS]: 'true' } })
   }
 
-  onProvide({ daemon }: Daemon['host']): void {
+  /** Heartbeats report the services whose responses are errors, and those that the leader watches. */
+  agentOptions({ containers }: Host): Partial<AgentOptions> {
+    let watched: readonly string[] = []
+    const report = () => {
+      const responses = [...containers.values()].flatMap(({ task: { serviceAnnotations }, state, behaviour }) => {
+        const { name: service = '', labels = {} } = serviceAnnotations ?? {}
+        const isCounted =
+          state === 'healthy' && 'shoal.http' in labels && (behaviour.kind === 'errors' || watched.includes(service))
+        return isCounted
+          ? { service, total: REQUESTS_PER_MINUTE, errors: behaviour.kind === 'errors' ? REQUESTS_PER_MINUTE : 0 }
+          : []
+      })
+      return responses.length === 0 ? undefined : make('NodeReport', { responses })
+    }
+    return { nodeReporter: { report, watch: services => (watched = services) } }
+  }
+
+  onProvide({ daemon }: Host): void {
     if (daemon === undefined || this.#reporting.has(daemon)) return
     this.#reporting.add(daemon)
     const report = (): void => {

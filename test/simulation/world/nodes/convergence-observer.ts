@@ -1,18 +1,30 @@
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { isRolling } from '../../../../src/api/swarm/checked-update.ts'
-import type { Service, Task } from '../../../../src/api/swarm/objects.ts'
+import type { Secret, Service, Task } from '../../../../src/api/swarm/objects.ts'
 import { hasStopped, isTaskServing, occupiesSlot, stateOf } from '../../../../src/api/swarm/task-state.ts'
 import { isGoodImage } from '../behaviour.ts'
 import type { Commit, Observer } from '../feature.ts'
-import { describeTasks, imageOf, isServer, nameOf, nodesFor, taskImageOf, wantedReplicas } from '../services.ts'
+import {
+  alwaysRestarts,
+  describeTasks,
+  imageOf,
+  isServer,
+  nameOf,
+  nodesFor,
+  taskImageOf,
+  wantedReplicas,
+} from '../services.ts'
 import type { World } from '../world.ts'
 
 /** A cluster with nothing to do must not have written for this long. */
 const QUIET_MS = 30_000
+/** No story has work for so many commits in that time, so it would be a loop without a pause. */
+const COMMITS_MAX = 800
 
 /** Checks that the cluster arrives at what was declared, stops writing, and leaves nothing behind. */
 export class ConvergenceObserver implements Observer {
   readonly #world: World
+  readonly #writtenAtMs: number[] = []
   #lastWrite = { atMs: 0, what: '' }
 
   constructor(world: World) {
@@ -21,6 +33,9 @@ export class ConvergenceObserver implements Observer {
 
   onCommit({ changes }: Commit): void {
     this.#lastWrite = { atMs: this.#world.nowMs, what: changes.map(({ kind, action }) => `${action} ${kind}`).join() }
+    this.#writtenAtMs.push(this.#world.nowMs)
+    if (this.#world.nowMs - (this.#writtenAtMs.at(-COMMITS_MAX) ?? -Infinity) < QUIET_MS)
+      this.#world.violate('Converges', `the cluster writes without a pause: ${this.#lastWrite.what}`)
   }
 
   pending(): string | undefined {
@@ -57,13 +72,17 @@ export class ConvergenceObserver implements Observer {
 
   leftover(): string | undefined {
     const { view, hosts, nowMs } = this.#world
-    for (const kind of ['service', 'task', 'secret', 'config', 'stack'] as const)
-      if (view.list(kind).length > 0) return `the store has a ${kind}: ${JSON.stringify(view.list(kind)[0])}`
+    for (const kind of ['service', 'task', 'secret', 'config', 'stack'] as const) {
+      // Ordered certificates and their account stay, for a service that comes back.
+      const left = view.list(kind).find(object => !(kind === 'secret' && isOrdered(object as Secret)))
+      if (left !== undefined) return `the store has a ${kind}: ${JSON.stringify(left)}`
+    }
     if (view.list('network').length > 1) return 'the store has a network beside ingress'
     for (const { name, containers, daemon, isGone } of hosts) {
       const [container] = containers.values()
       if (container !== undefined && !isGone) return `${container.name} is not removed`
       for (const dependency of daemon?.executor.dependencies.values() ?? []) {
+        if (dependency.kind === 'secret' && isOrdered(dependency.value)) continue
         if (dependency.kind !== 'network' || !dependency.value.ingress) return `${name} has a ${dependency.kind}`
         const { endpoints, services } = dependency.value
         if (endpoints.length + services.length > 0) return `${name} has addresses on the ingress network`
@@ -98,18 +117,23 @@ function isOnPausedNode(view: StoreView, { slot, nodeId }: Task): boolean {
 }
 
 function isRestarted(task: Task): boolean {
-  return (task.spec?.restart?.condition ?? 'any') === 'any' || !hasStopped(task)
+  return alwaysRestarts(task) || !hasStopped(task)
 }
 
 /** A task may wait for another service, and for a node if it says so and something limits its choice. */
 function mayWait(view: StoreView, service: Service, task: Task): boolean {
-  if (task.waitsFor !== undefined || task.status?.err.includes('address') === true) return true
+  if (task.waitsFor !== undefined || /address|ingress network|VXLAN|subnet/.test(task.status?.err ?? '')) return true
   const { placement, resources, container } = task.spec ?? {}
   const isLimited =
     nodesFor(view, service).length === 0 ||
     service.spec?.global !== undefined ||
     (placement?.constraints.length ?? 0) + (placement?.replicasMax ?? 0) + (container?.mounts.length ?? 0) > 0 ||
     resources?.reservations !== undefined ||
+    /platform|plugin|encryption|other services|not allow/.test(task.status?.err ?? '') ||
     task.endpoint?.ports.some(({ publishMode }) => publishMode === 'host') === true
   return isLimited && (task.status?.err ?? '') !== ''
+}
+
+function isOrdered(secret: Secret): boolean {
+  return secret.certificate !== undefined || nameOf(secret) === 'shoal.acme-account'
 }

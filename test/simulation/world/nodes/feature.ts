@@ -1,10 +1,10 @@
-/** Nodes and placement: drains, roles, labels, removals, and services that fit only on some nodes. */
+/** Nodes: drains, roles and removals. */
 import type { NodeSpec } from '../../../../src/api/swarm/specs.ts'
 import { action, type WorldFeature } from '../feature.ts'
 import type { World } from '../world.ts'
 import { ConvergenceObserver } from './convergence-observer.ts'
 
-async function updateNode(world: World, host: string, change: (spec: NodeSpec) => NodeSpec): Promise<void> {
+export async function updateNode(world: World, host: string, change: (spec: NodeSpec) => NodeSpec): Promise<void> {
   const control = world.control()
   const { id, meta, spec } = await control.get('node', host)
   if (spec !== undefined) await control.update({ kind: 'node', id, version: meta?.version ?? 0, spec: change(spec) })
@@ -69,30 +69,5 @@ export const NODES: WorldFeature = {
         },
       ],
     },
-  ],
-}
-
-export const PLACEMENT: WorldFeature = {
-  name: 'placement',
-  share: 0.4,
-  decorate: (service, _stack, draft) => {
-    const { dice } = draft
-    const constraint = dice.pick([`node.hostname!=${draft.anyHost()}`, 'node.role==manager', 'node.labels.zone!=b'])
-    return {
-      ...service,
-      ...(dice.chance(0.25) && { constraint }),
-      ...(dice.chance(0.2) && service.mode === undefined && { maxPerNode: dice.between(1, 2) }),
-      ...(dice.chance(0.2) && { memoryGb: dice.pick([1, 3, 5]) }),
-    }
-  },
-  actions: [
-    action<{ readonly host: string; readonly zone: string }>({
-      kind: 'node update --label-add',
-      weight: 1,
-      draw: draft => ({ host: draft.anyHost(), zone: draft.dice.pick(['a', 'b']) }),
-      tell: ({ host, zone }) => `docker node update --label-add zone=${zone} ${host}`,
-      run: (world, { host, zone }) =>
-        updateNode(world, host, spec => ({ ...spec, annotations: { name: '', labels: { zone } } })),
-    }),
   ],
 }

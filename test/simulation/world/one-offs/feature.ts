@@ -15,6 +15,8 @@ interface Run {
   readonly tty: boolean
   /** When the client loses its connection for good. */
   readonly vanishes?: 'before the start' | 'after the start'
+  /** It starts a database's server, which must not write beside that of the service. */
+  readonly isServer?: 'read-only' | 'writing'
   readonly slot?: number
   readonly node?: string
 }
@@ -34,22 +36,35 @@ export const ONE_OFFS: WorldFeature = {
           args && {
             ...{ ...args, forMs: dice.wide(1_000, 60_000), tty: dice.chance(0.4) },
             ...(dice.chance(0.4) && { vanishes: dice.pick(['before the start', 'after the start'] as const) }),
+            ...(dice.chance(0.2) && { isServer: dice.pick(['read-only', 'writing'] as const) }),
             ...(dice.chance(0.25) && { slot: dice.between(1, 3) }),
             ...(dice.chance(0.25) && { node: draft.anyHost() }),
           }
         )
       },
-      tell: ({ service, forMs, tty, vanishes, slot, node }) =>
+      tell: ({ service, forMs, tty, vanishes, slot, node, isServer }) =>
         `shoal service run${tty ? ' -t' : ''}${slot ? ` --slot ${slot}` : ''}${node ? ` --node ${node}` : ''} ` +
-        `${service} sleep ${forMs / 1000}${vanishes ? `, whose client vanishes ${vanishes}` : ''}`,
+        `${isServer === 'read-only' ? '--read-only-volumes ' : ''}${service} ${isServer ? 'postgres' : 'sleep'} ${forMs / 1000}${vanishes ? `, whose client vanishes ${vanishes}` : ''}`,
       run,
     }),
   ],
   observe: observer,
 }
 
-async function run(world: World, { service, forMs, tty, vanishes, slot, node }: Run): Promise<void> {
-  const request = make('CreateOneOffRequest', { service, args: ['sleep', String(forMs / 1000)], tty, slot, node })
+async function run(world: World, { service, forMs, tty, vanishes, slot, node, isServer }: Run): Promise<void> {
+  const command = {
+    entrypoint: [isServer ? 'postgres' : 'sleep'],
+    args: [String(forMs / 1000)],
+    env: ['TEXT={{as typed}}'],
+  }
+  const request = make('CreateOneOffRequest', {
+    ...command,
+    service,
+    tty,
+    slot,
+    node,
+    readOnlyVolumes: isServer === 'read-only',
+  })
   const { id = '' } = (await world.call(ONE_OFFS_RPC.create, request)).task ?? {}
   if (vanishes === 'before the start') return
   await world.call(ONE_OFFS_RPC.start, { id }).finally(() => endCommand(world, id, forMs))

@@ -76,7 +76,7 @@ export const DEPLOYERS: WorldFeature = {
   ],
 }
 
-function asDeployer(world: World): ControlBackend {
+export function asDeployer(world: World): ControlBackend {
   return world.control().asDeployer({ stacks: [TEAM] })
 }
 

@@ -48,6 +48,12 @@ export const START_ORDER: WorldFeature = {
   },
 }
 
+const QUERY = {
+  'swarm.autoscaler.query': 'queue',
+  'swarm.autoscaler.query-target': '10',
+  'swarm.autoscaler.prometheus': 'http://prometheus:9090',
+}
+
 export const AUTOSCALING: WorldFeature = {
   name: 'autoscaling',
   share: 0.2,
@@ -57,9 +63,14 @@ export const AUTOSCALING: WorldFeature = {
     const labels = {
       'swarm.autoscaler': 'true',
       'swarm.autoscaler.maximum': '4',
-      'swarm.autoscaler.cpu': dice.pick(['25', '100']),
+      ...(dice.chance(0.3) ? QUERY : { 'swarm.autoscaler.cpu': dice.pick(['25', '100']) }),
       'swarm.autoscaler.down-cooldown': '30s',
     }
     return { ...service, labels: { ...service.labels, ...labels } }
   },
+  observe: world => ({
+    managerOptions: () => ({
+      queryMetric: () => (world.dice.chance(0.2) ? Promise.reject(new Error('no answer')) : Promise.resolve(30)),
+    }),
+  }),
 }

@@ -1,5 +1,9 @@
 /** Secrets and configs: their rotation, their removal, and the nodes that they reach. */
+import { STACK_LABEL } from '../../../../src/api/swarm/stack.ts'
+import { ShoalError } from '../../../../src/base/errors.ts'
 import { action, type WorldFeature } from '../feature.ts'
+import { updateSecret } from '../services.ts'
+import { inContainer, withExtra } from '../stack-file.ts'
 import { SecretObserver } from './secret-observer.ts'
 
 export const SECRETS: WorldFeature = {
@@ -16,12 +20,7 @@ export const SECRETS: WorldFeature = {
       weight: 1.5,
       draw: draft => ({ secret: `${draft.anyStack()?.name}_secret`, data: `data${draft.next()}` }),
       tell: ({ secret, data }) => `echo ${data} | shoal secret update ${secret} -`,
-      run: async (world, { secret, data }) => {
-        const control = world.control()
-        const { id, meta, spec } = await control.get('secret', secret)
-        const version = meta?.version ?? 0
-        await control.update({ kind: 'secret', id, version, spec: spec && { ...spec, data: Buffer.from(data) } })
-      },
+      run: (world, { secret, data }) => updateSecret(world, secret, data),
     }),
     action<{ readonly kind: 'secret' | 'config' | 'network'; readonly stack: string }>({
       kind: 'secret, config or network rm',
@@ -55,4 +54,32 @@ export const SECRETS: WorldFeature = {
       edits: [{ file: 'manager/store/blob-versions.ts', from: "view.list('stack').some(", to: '[].some(' }],
     },
   ],
+}
+
+/** Secrets whose value a plugin gives for each task. The value is the id of the task's node, and no other may get it. */
+export const SECRET_PLUGINS: WorldFeature = {
+  name: 'secret plugins',
+  share: 0.06,
+  decorate: (service, { name: stack }, { dice }) => {
+    const secret = { Name: `${stack}_vault`, Labels: { [STACK_LABEL]: stack }, Driver: { Name: 'vault' } }
+    const used = inContainer({
+      Secrets: [{ SecretName: secret.Name, File: { Name: 'vault', UID: '0', GID: '0', Mode: 0o444 } }],
+    })
+    return dice.chance(0.7)
+      ? withExtra(service, 'secret-from-plugin', { ...used, stack: { Secrets: [secret] } })
+      : service
+  },
+  observe: world => ({
+    managerOptions: () => ({
+      askSecretPlugin: async (_plugin, { NodeID }) => {
+        await world.clock.sleep(world.dice.wide(5, 500))
+        if (world.dice.chance(0.1)) throw new ShoalError('unavailable', 'plugin-failed', 'the vault is sealed')
+        return { data: Buffer.from(NodeID), isForOneTask: world.dice.chance(0.5) }
+      },
+    }),
+    onProvide: ({ name }, { kind, value }) => {
+      if (kind === 'secret' && value.spec?.driver !== undefined && Buffer.from(value.spec.data).toString() !== name)
+        world.violate('SecretsStayPrivate', `${name} got the value that a plugin gave for another node`)
+    },
+  }),
 }

@@ -1,6 +1,7 @@
 import type { Dependency } from '../../../../agent/exec/executor.ts'
 import { blobIdsOf, blobIdsOfStack, type Blob, type BlobKind } from '../../../../manager/store/blob-versions.ts'
 import type { StoreView } from '../../../../manager/store/object-store.ts'
+import type { Secret } from '../../../../src/api/swarm/objects.ts'
 import type { TaskSpec } from '../../../../src/api/swarm/specs.ts'
 import { hasStopped, isTaskDesired } from '../../../../src/api/swarm/task-state.ts'
 import type { Commit, Observer } from '../feature.ts'
@@ -29,7 +30,7 @@ export class SecretObserver implements Observer {
   }
 
   onProvide(host: Host, { kind, value }: Dependency): void {
-    if (kind === 'secret' && !this.#entitled.has(`${host.name}/${value.id}`))
+    if (kind === 'secret' && !isOfIngress(value) && !this.#entitled.has(`${host.name}/${storedId(value.id)}`))
       this.#world.violate('SecretsStayPrivate', `${host.name} got the secret ${nameOf(value)}, and has no task with it`)
   }
 
@@ -37,11 +38,21 @@ export class SecretObserver implements Observer {
     const { view, hosts } = this.#world
     for (const { name, daemon } of hosts) {
       const needed = view.tasksOfNode(name).flatMap(task => blobIdsOf(task.spec, 'secret'))
-      for (const { kind, id } of daemon?.executor.provided() ?? [])
-        if (kind === 'secret' && !needed.includes(id))
+      for (const { kind, value } of daemon?.executor.dependencies.values() ?? [])
+        if (kind === 'secret' && !isOfIngress(value) && !needed.includes(storedId(value.id)))
           this.#world.violate('SecretsStayPrivate', `${name} keeps a secret that none of its tasks has`)
     }
   }
+}
+
+/** The nodes of the HTTP ingress get the certificates and passwords of all routes. */
+function isOfIngress(secret: Secret): boolean {
+  return secret.certificate !== undefined || /_(tls|users)\b/.test(nameOf(secret))
+}
+
+/** A plugin's value for one task has the task's id after that of its secret. */
+function storedId(id: string): string {
+  return id.replace(/\..*/, '')
 }
 
 function* usersOf(view: StoreView, kind: BlobKind, blob: Blob): Iterable<string> {

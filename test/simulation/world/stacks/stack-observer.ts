@@ -2,14 +2,11 @@ import { blobNameOf } from '../../../../manager/store/blob-versions.ts'
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import type { Service } from '../../../../src/api/swarm/objects.ts'
 import { stackOf } from '../../../../src/api/swarm/stack.ts'
-import { ShoalError } from '../../../../src/base/errors.ts'
+import { isRefusal } from '../commands.ts'
 import type { Commit, Observer } from '../feature.ts'
 import { imageOf, nameOf } from '../services.ts'
 import type { StackFile } from '../stack-file.ts'
 import type { World } from '../world.ts'
-
-/** Errors after which a request may have taken effect all the same. */
-const UNCERTAIN: readonly ShoalError['kind'][] = ['unavailable', 'deadline-exceeded', 'cancelled', 'unknown']
 
 /** Checks that deployments are atomic, and that the rollback of a stack returns to a state that the stack has had. */
 export class StackObserver implements Observer {
@@ -35,9 +32,8 @@ export class StackObserver implements Observer {
       if (!deployment.isApplied)
         this.#world.violate('DeploysWhole', `the stack ${file.name} has at no moment been as its deployed file says`)
     } catch (error) {
-      const isRefusal = error instanceof ShoalError && !UNCERTAIN.includes(error.kind)
       const applied = fresh.find(image => this.#knownImages.has(image))
-      if (isRefusal && deployment.isAlone && this.#world.isCalm() && applied !== undefined)
+      if (isRefusal(error) && deployment.isAlone && this.#world.isCalm() && applied !== undefined)
         this.#world.violate('DeploysWhole', `a refused deployment of ${file.name} has brought ${applied}`)
       throw error
     } finally {

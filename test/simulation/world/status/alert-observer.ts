@@ -7,12 +7,13 @@ import { isTaskDesired, isTaskLive, stateOf } from '../../../../src/api/swarm/ta
 import type { Trouble } from '../../../../src/api/swarm/troubles.ts'
 import { behaviourOf, isGoodImage } from '../behaviour.ts'
 import type { Commit, Observer } from '../feature.ts'
-import { describeTasks, isServer, nameOf, taskImageOf } from '../services.ts'
+import { alwaysRestarts, describeTasks, isServer, nameOf, taskImageOf } from '../services.ts'
 import type { World } from '../world.ts'
 import { isAbout } from './status-observer.ts'
 
 /** A shortfall is alerted after two minutes; the rest is for a channel that has just come back. */
 const ALERTED_MS = 190_000
+const ADDRESS = 'ntfy://ops'
 
 /** The channel of alerts. Checks that a lasting problem is told once and resolved once, and routine work not at all. */
 export class AlertObserver implements Observer {
@@ -44,11 +45,18 @@ export class AlertObserver implements Observer {
   }
 
   managerOptions(): Partial<ManagerOptions> {
-    return { sendAlert: async (_channel, message) => (this.#outages > 0 ? { error: 'down' } : this.#receive(message)) }
+    return {
+      sendAlert: async ({ address }, message) => {
+        if (address.includes('refuses')) return { error: 'forbidden', isRefusal: true }
+        if (address.includes('busy')) return { error: 'too many requests', retryAfterMs: 40_000 }
+        if (this.#outages > 0) return { error: 'down' }
+        return address === ADDRESS ? this.#receive(message) : undefined
+      },
+    }
   }
 
   async setUp(): Promise<void> {
-    const channel = make('PutChannelRequest', { name: 'ops', kind: 'ntfy', address: 'ntfy://ops' })
+    const channel = make('PutChannelRequest', { name: 'ops', kind: 'ntfy', address: ADDRESS })
     await this.#world.call(ALERTS_RPC.putChannel, channel)
   }
 
@@ -59,8 +67,7 @@ export class AlertObserver implements Observer {
       const isJobRun =
         behaviourOf(image).kind === 'exits' && task.restart === undefined && task.jobIteration !== undefined
       const waits = stateOf(task) === 'pending' && ((task.status?.err ?? '') !== '' || task.waitsFor !== undefined)
-      this.#hadCause ||=
-        !(isGoodImage(image) || isJobRun) || waits || (task.spec?.restart?.condition ?? 'any') !== 'any'
+      this.#hadCause ||= !(isGoodImage(image) || isJobRun) || waits || !alwaysRestarts(task)
     }
   }
 

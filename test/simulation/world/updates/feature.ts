@@ -3,9 +3,15 @@ import { UPDATES as MANAGER_UPDATES } from '../../../../manager/updates/feature.
 import type { UpdateCall } from '../../../../src/http/routes/control-backend.ts'
 import { action, type ActionType, type WorldFeature } from '../feature.ts'
 import { updateService, withImage } from '../services.ts'
+import { inTask, withAnyExtra } from '../stack-file.ts'
 import { nextImage, runsOnce } from '../stacks/edit-file.ts'
 import { StopObserver } from './stop-observer.ts'
 import { VerdictObserver } from './verdict-observer.ts'
+
+const ATTEMPTS = {
+  'max-attempts=2': inTask({ RestartPolicy: { MaxAttempts: 2 } }),
+  'max-attempts=1,window=60s': inTask({ RestartPolicy: { MaxAttempts: 1, Window: 60e9 } }),
+}
 
 /** A command that only names its service. */
 function command(text: string, weight: number, call: Partial<UpdateCall<'service'>>): ActionType {
@@ -27,7 +33,7 @@ export const UPDATES: WorldFeature = {
   share: 0.9,
   covers: [MANAGER_UPDATES],
   decorate: (service, _stack, { dice }) => ({
-    ...service,
+    ...withAnyExtra(service, ATTEMPTS, dice, 0.05),
     ...(dice.chance(0.5) && { order: 'start-first' }),
     ...(dice.chance(0.3) && { parallelism: dice.pick([0, 2]) }),
     ...(dice.chance(0.3) && { monitorS: dice.pick([10, 30]) }),

@@ -171,7 +171,7 @@ async function permitting(world: World, observe: Observe, permit: Permit, send: 
   }
 }
 
-function anyVolume({ dice, stacks }: Draft): string | undefined {
+export function anyVolume({ dice, stacks }: Draft): string | undefined {
   const services = [...stacks.values()].flatMap(stack => stack.services)
   return dice.pick(services.flatMap(({ volumes = [] }) => volumes))?.name.replace(SLOT, String(dice.between(1, 2)))
 }

@@ -18,6 +18,8 @@ export class Content {
   count: number
   /** A person has removed its volume by name. */
   isNamed = false
+  /** It has been restored and not written since, so a repository still has it. */
+  isBackedUp = false
 
   constructor(lineage: Lineage, branch = lineage.branch, count = lineage.newest) {
     this.lineage = lineage
@@ -38,6 +40,7 @@ export class Content {
   }
 
   write(): void {
+    this.isBackedUp = false
     this.count = this.branch === this.lineage.branch ? ++this.lineage.newest : this.count + 1
   }
 

@@ -13,7 +13,7 @@ export interface TaskMount {
 }
 
 export function volumeMounts(spec: TaskSpec | undefined): readonly Mount[] {
-  return spec?.container?.mounts.filter(({ type }) => type === 'volume') ?? []
+  return spec?.container?.mounts.filter(({ type, source }) => type === 'volume' && source !== '') ?? []
 }
 
 /** As in Docker, slot 0, which a job's first task has, stands for the node in a template. */

@@ -4,6 +4,7 @@ import type { VolumeHost } from '../../../../agent/volumes/volume-host.ts'
 import { VolumeKeeper } from '../../../../agent/volumes/volume-keeper.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import { KeyedMutex } from '../../../../src/base/keyed-mutex.ts'
+import type { SimRepository } from '../backups/sim-repository.ts'
 import { behaviourOf } from '../behaviour.ts'
 import type { TaskHooks } from '../feature.ts'
 import type { Daemon, Host } from '../host.ts'
@@ -24,9 +25,10 @@ export interface NodeEvents {
   readonly onAdmit: (taskId: string) => void
   /** Lets the running containers write. */
   readonly write: () => void
+  readonly repository: SimRepository
 }
 
-/** A host's side of volumes: the real VolumeKeeper, with a simulated disk, engine, watchdog and rsync. */
+/** A host's side of volumes: the real VolumeKeeper, with a simulated disk, engine, watchdog, rsync and restic. */
 export class VolumeNode {
   readonly disk: MemoryDisk
   readonly #host: Host
@@ -61,7 +63,12 @@ export class VolumeNode {
     const files = this.disk.filesFor(daemon.clock)
     const engine = new SimEngine(daemon, files)
     const carrier = simCarrier({ daemon, disk: this.disk, write: this.#events.write }, this.#offers)
-    const keeper = new VolumeKeeper(volumeHostOf(daemon, engine, files), this.#fence, carrier)
+    const keeper = new VolumeKeeper(
+      volumeHostOf(daemon, engine, files),
+      this.#fence,
+      carrier,
+      this.#events.repository.openFor(daemon, this.disk, this.#events.write),
+    )
     const started = engine.open().then(() => keeper.start())
     const starts = new KeyedMutex()
     this.#engine = engine

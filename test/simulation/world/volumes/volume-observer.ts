@@ -1,5 +1,6 @@
 import type { Volume } from '../../../../src/api/swarm/objects.ts'
 import { settingsOf, volumeName } from '../../../../src/api/swarm/volume/volume-labels.ts'
+import { SimRepository } from '../backups/sim-repository.ts'
 import type { Container, ContainerEvent } from '../container.ts'
 import type { Commit, Observer, TaskHooks } from '../feature.ts'
 import type { Daemon, Host } from '../host.ts'
@@ -16,6 +17,7 @@ import { WriterRules } from './writer-rules.ts'
 /** Runs the nodes' side of volumes, and checks each start of a container and each deletion of data. */
 export class VolumeObserver implements Observer {
   readonly model: DataModel
+  readonly repository: SimRepository
   readonly #world: World
   readonly #rules: WriterRules
   /** Empty in a story without volumes, which then costs nothing. */
@@ -28,11 +30,13 @@ export class VolumeObserver implements Observer {
   constructor(world: World) {
     this.#world = world
     this.model = new DataModel(world)
+    this.repository = new SimRepository(world, this.model)
     this.#rules = new WriterRules(world)
-    if (!JSON.stringify(world.story.steps).includes('"volumes":')) return
+    if (!world.mentions('"volumes":')) return
     const offers: Offers = new Map()
     for (const host of world.hosts) {
       const node = new VolumeNode(world, host, offers, {
+        repository: this.repository,
         onLoss: lost => this.#onLoss(host, lost),
         onAdmit: taskId => this.#admittedAtMs.set(taskId, world.nowMs),
         write: () => [...this.#writers.values()].flat().forEach(content => content.write()),
@@ -139,7 +143,7 @@ export class VolumeObserver implements Observer {
     const isKept = [...this.#nodes].some(
       ([{ name }, { disk }]) => this.#world.view.get('node', name) !== undefined && disk.stored.some(replaces),
     )
-    if (!content.isNamed && !isKept)
+    if (!content.isNamed && !content.isBackedUp && !isKept)
       this.#world.violate(INVARIANT, `${host.name} deletes ${volume ?? 'a copy'}, the last place of ${content.title}`)
   }
 }

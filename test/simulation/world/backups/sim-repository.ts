@@ -1,0 +1,85 @@
+import type { OpenRepository } from '../../../../agent/volumes/backup/repository.ts'
+import type { Backup } from '../../../../src/api/swarm/backups.ts'
+import { volumeName } from '../../../../src/api/swarm/volume/volume-labels.ts'
+import { ShoalError } from '../../../../src/base/errors.ts'
+import type { Daemon } from '../host.ts'
+import { ALERTS } from '../status/feature.ts'
+import type { Content } from '../volumes/content.ts'
+import type { DataModel } from '../volumes/data-model.ts'
+import { dataFolder, type MemoryDisk } from '../volumes/memory-disk.ts'
+import type { World } from '../world.ts'
+
+const CALL_MS_MAX = 4_000
+
+/** Stands for restic, with one repository that all hosts reach. A restore permits exactly the data of its backup. */
+export class SimRepository {
+  /** A person has declared that a node with a volume is off. */
+  isForced = false
+  readonly #world: World
+  readonly #model: DataModel
+  /** With its contents by the name of their volume. */
+  readonly #backups = new Map<Backup, ReadonlyMap<string, Content | undefined>>()
+  #outages = 0
+
+  constructor(world: World, model: DataModel) {
+    this.#world = world
+    this.#model = model
+  }
+
+  async failFor(forMs: number): Promise<void> {
+    this.#outages++
+    await this.#world.clock.sleep(forMs)
+    this.#outages--
+  }
+
+  /** @param write lets the running containers write */
+  openFor({ clock }: Daemon, disk: MemoryDisk, write: () => void): OpenRepository {
+    const reach = async (signal: AbortSignal): Promise<void> => {
+      await clock.sleep(this.#world.dice.wide(100, CALL_MS_MAX), signal)
+      if (this.#outages > 0) throw new ShoalError('unavailable', 'backup-failed', 'the repository does not answer')
+    }
+    return () => ({
+      address: '/backups',
+      save: async ({ labels, onProgress }, signal) => {
+        await reach(signal)
+        const volumes = labels.volumeIds.flatMap(id => this.#world.view.get('volume', id) ?? []).map(volumeName)
+        const contents = new Map(volumes.map(name => [name, disk.contentIn(dataFolder(name))?.copy()]))
+        const backup = {
+          ...labels,
+          volumes,
+          id: String(this.#backups.size).padStart(8, '0') + this.#world.dice.between(1, 1e9),
+          atMs: clock.nowMs(),
+          bytes: 1,
+          hasHoles: false,
+        }
+        write()
+        onProgress(1, 1)
+        await reach(signal)
+        this.#backups.set(backup, contents)
+        this.#world.count('volume: a backup is saved')
+        return { ...backup, addedBytes: 1, warning: '' }
+      },
+      find: async ({ volume, backupId }, signal) => {
+        await reach(signal)
+        return [...this.#backups.keys()].filter(
+          ({ id, volumes }) => id.startsWith(backupId) && (volume === '' || volumes.includes(volume)),
+        )
+      },
+      restore: async (backup, folders, signal) => {
+        await reach(signal)
+        for (const [name, folder] of folders)
+          this.#restore(disk, name, folder, this.#backups.get(backup)?.get(name)?.copy())
+      },
+    })
+  }
+
+  #restore(disk: MemoryDisk, name: string, folder: string, chosen: Content | undefined): void {
+    this.#world.count('volume: a backup is restored')
+    this.#world.observerOf(ALERTS).noteCause()
+    const lineages = new Set([...this.#model.lineagesOf(name), ...(chosen ? [chosen.lineage] : [])])
+    this.#model.permits.add({ allows: 'other', lineages, chosen, isForced: this.isForced, doneAtMs: Infinity })
+    if (chosen === undefined) return
+    chosen.isBackedUp = true
+    disk.put(folder, chosen)
+  }
+}
