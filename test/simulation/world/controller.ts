@@ -105,7 +105,10 @@ export class SimController implements Controller {
   }
 
   get #hasClients(): boolean {
-    return this.#task.oneOff === undefined && this.#task.networks.some(({ addresses }) => addresses.length > 0)
+    return (
+      this.#task.oneOff === undefined &&
+      this.#task.networks.some(({ addresses, address6 }) => addresses.length > 0 || address6 !== undefined)
+    )
   }
 
   #require(): Container {

@@ -93,10 +93,10 @@ export class Draft {
 
 export function drawStory(seed: number, all: readonly WorldFeature[]): Story {
   const dice = new Dice(new SeededRandom(Math.imul(seed, STORY_SALT)))
-  const hosts = dice.chance(0.2)
+  const features = all.filter(({ share }) => dice.chance(share))
+  const hosts = dice.chance(features.some(({ wantsManagers }) => wantsManagers) ? 0.7 : 0.14)
     ? { managers: 3, workers: dice.between(0, 1) }
     : { managers: 1, workers: dice.between(0, 3) }
-  const features = all.filter(({ share }) => dice.chance(share))
   const draft = new Draft(dice, hostNames(hosts), features)
   const [deploy, ...others] = features.flatMap(({ actions = [] }) => actions)
   assert(deploy !== undefined)

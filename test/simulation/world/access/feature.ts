@@ -16,7 +16,9 @@ import { streamOf, type RpcClient, type RpcIdentity } from '../../../../src/base
 import { expectRefusal, ignoreFailure, oneOf, type Commands } from '../commands.ts'
 import type { Observer, WorldFeature } from '../feature.ts'
 import type { Daemon } from '../host.ts'
+import { STACK_REQUEST } from '../previews/deployers.ts'
 import { taskImageOf } from '../services.ts'
+import { contentOf } from '../stack-file.ts'
 import type { World } from '../world.ts'
 
 const INVARIANT = 'SecretsStayPrivate'
@@ -29,6 +31,18 @@ const LAYER = `sha256:${'1'.repeat(64)}`
 const CREDENTIALS: Commands = {
   'shoal token create --stack STACK ci': (world, { stack, number }) =>
     change(world, { token: tokenOf(world, `t${number}`, stack) }),
+  'shoal token create --stack STACK ci, then shoal stack deploy STACK_eu': async (world, { stack, number }) => {
+    await change(world, { token: { ...tokenOf(world, `t${number}`, stack), name: `ci${number}` } })
+    const name = `${stack}_eu`
+    const content = contentOf({ name, services: [{ name: 'web', image: `app:${number}` }] })
+    // Its services would have names that the deployer of the shorter stack may take.
+    await expectRefusal(
+      world,
+      INVARIANT,
+      `the stack ${name}`,
+      world.control().deployStack({ ...STACK_REQUEST, name, content }),
+    )
+  },
   'shoal dashboard invite': (world, { number }) =>
     change(world, { token: { ...tokenOf(world, `i${number}`, ''), digest: new Uint8Array(), stacks: [] } }),
   'shoal token create, then rm': revokeToken,

@@ -9,7 +9,7 @@ import { streamOf } from '../../../../src/base/rpc.ts'
 import { expectRefusal, ignoreFailure, oneOf, type Commands } from '../commands.ts'
 import { action, type WorldFeature } from '../feature.ts'
 import { updateCluster, updateSecret } from '../services.ts'
-import { withExtra, type ServiceFile } from '../stack-file.ts'
+import { withAnyExtra, withExtra, withLabels, type ServiceFile } from '../stack-file.ts'
 import type { Draft } from '../story.ts'
 import type { World } from '../world.ts'
 import { CertificateObserver, DIRECTORY } from './certificate-observer.ts'
@@ -27,6 +27,17 @@ const CAUSES: readonly (RefusalCause | undefined)[] = [
   'delegation',
   'provider',
 ]
+
+/** Labels that the managers warn of. */
+const ODD_LABELS = {
+  'a route of Traefik': withLabels({
+    'traefik.http.routers.old.rule': 'Host(`old.example.test`)',
+    'traefik.http.services.old.loadbalancer.server.port': '80',
+    'traefik.http.routers.old.observability.tracing': 'true',
+  }),
+  'shoal.takes-routes-from=nobody': withLabels({ 'shoal.takes-routes-from': 'nobody' }),
+  'port=443': { service: { EndpointSpec: { Ports: [{ TargetPort: 443, PublishedPort: 443 }] } } },
+}
 
 function setting(labels: Readonly<Record<string, string>>): Commands[string] {
   const all = Object.entries(labels).map(([name, value]) => [`shoal.http.${name}`, value] as const)
@@ -109,6 +120,7 @@ function withRoute(service: ServiceFile, stack: string, draft: Draft): ServiceFi
   }
   if (dice.chance(0.3))
     return withSecret('shoal.http.tls', 'tls', dice.chance(0.7) ? OWN_CERTIFICATES.valid : OWN_CERTIFICATES.ending)
+  if (dice.chance(0.2)) return withAnyExtra({ ...service, labels }, ODD_LABELS, dice, 1)
   return dice.chance(0.25) ? withSecret('shoal.http.auth', 'users', USERS) : { ...service, labels }
 }
 

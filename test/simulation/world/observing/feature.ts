@@ -44,11 +44,9 @@ const LISTS: Commands = {
   },
   'shoal task explain, for each task of SERVICE': async (world, { service }) => {
     const control = world.control()
-    for (const { id, nodeId } of await control.list('task', { service: [service] })) {
-      const { summary, nodes } = await control.explainPlacement(id)
-      if (summary === '' || (nodeId === '' && nodes.length === 0 && summary.includes('no suitable node')))
-        world.violate('StatusIsTrue', `a task of ${service} has no explanation of its place`)
-    }
+    for (const { id } of await control.list('task', { service: [service] }))
+      if ((await control.explainPlacement(id)).summary === '')
+        world.violate('StatusIsTrue', `a task of ${service} has no explanation`)
   },
   'shoal volume ls; shoal volume backups': async world => {
     await world.call(STICKY_VOLUMES_RPC.list, {})

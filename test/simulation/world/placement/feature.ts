@@ -89,8 +89,6 @@ export const UNEQUAL_NODES: WorldFeature<Machines> = {
       'HOST loses its licence and half of its cores for a minute': (world, { host }) =>
         world.observerOf(UNEQUAL_NODES).suffer(`${host} is smaller`),
       'shoal swarm update --rebalance 10s': world => updateCluster(world, { labels: { 'shoal.rebalance': '10s' } }),
-      'shoal swarm update --allow privileged': world =>
-        updateCluster(world, { labels: { 'shoal.allow': 'privileged' } }),
       'docker node update --label-add shoal.allow=devices HOST': (world, { host }) =>
         labelNode(world, host, { 'shoal.allow': 'devices' }),
       'each node gets a zone': async world => {
@@ -115,6 +113,11 @@ class Machines implements Observer {
 
   constructor(world: World) {
     this.#world = world
+  }
+
+  async setUp(): Promise<void> {
+    if (this.#world.mentions('Privileged'))
+      await updateCluster(this.#world, { labels: { 'shoal.allow': 'privileged' } })
   }
 
   suffer(condition: string): Promise<void> {

@@ -1,10 +1,12 @@
 /** A deployer with one stack, whose files and commands often name something of the others. */
-import { stackOf } from '../../../../src/api/swarm/stack.ts'
+import { make } from '../../../../src/api/codec/codec.ts'
+import { STACK_LABEL, stackOf } from '../../../../src/api/swarm/stack.ts'
 import { deployerControl } from '../../../../src/http/access/deployer-control.ts'
 import type { ControlBackend } from '../../../../src/http/routes/control-backend.ts'
+import { insist } from '../commands.ts'
 import { action, type WorldFeature } from '../feature.ts'
 import { nameOf, withImage } from '../services.ts'
-import { contentOf, describeFile, type StackFile } from '../stack-file.ts'
+import { contentOf, describeFile, inTask, withExtra, type StackFile } from '../stack-file.ts'
 import type { World } from '../world.ts'
 import { contentWith, drawReach, REACHES, tellReach, type Reach } from './reach.ts'
 import { ScopeObserver, TEAM } from './scope-observer.ts'
@@ -47,6 +49,28 @@ export const DEPLOYERS: WorldFeature = {
         await asDeployer(world).deployStack({ ...STACK_REQUEST, name: TEAM, content: contentWith(file, reach) })
       },
     }),
+    action<{ readonly image: string; readonly alias: string }>({
+      kind: 'stack deploy by a deployer, on a shared network',
+      weight: 2,
+      draw: draft => ({ image: `app:${draft.next()}`, alias: draft.dice.pick(['web', 'web', 'db']) }),
+      tell: ({ image, alias }) =>
+        `as its deployer: shoal stack deploy ${TEAM}, with ${image} as ${alias} on the shared network`,
+      run: async (world, { image, alias }) => {
+        const annotations = { name: 'common_network', labels: { [STACK_LABEL]: 'common', 'shoal.shared-with': TEAM } }
+        await insist(world, () => world.control().create('network', make('NetworkSpec', { annotations })))
+        const service = withExtra(
+          { name: 'web', image },
+          'network',
+          inTask({ Networks: [{ Target: annotations.name, Aliases: [alias] }] }),
+        )
+        await asDeployer(world).deployStack({
+          ...STACK_REQUEST,
+          name: TEAM,
+          content: contentOf({ name: TEAM, services: [service] }),
+        })
+        if (alias !== 'web') world.violate('SecretsStayPrivate', `the deployer of ${TEAM} has taken the name ${alias}`)
+      },
+    }),
     action<Target & { readonly command: keyof typeof COMMANDS }>({
       kind: 'command of a deployer',
       weight: 4,
@@ -84,6 +108,6 @@ async function checkSight(world: World): Promise<void> {
   const control = deployerControl(world.control(), [TEAM])
   for (const kind of ['service', 'secret', 'config', 'network'] as const)
     for (const object of await control.list(kind, {}))
-      if (stackOf(object.spec?.annotations) !== TEAM)
+      if (stackOf(object.spec?.annotations) !== TEAM && nameOf(object) !== 'common_network')
         world.violate('SecretsStayPrivate', `the deployer of ${TEAM} sees the ${kind} ${nameOf(object)}`)
 }

@@ -39,7 +39,9 @@ export class ScopeObserver implements Observer {
     const used = [
       ...secrets.map(({ secretId }) => view.get('secret', secretId)),
       ...configs.map(({ configId }) => view.get('config', configId)),
-      ...networks.map(({ target }) => view.get('network', target)),
+      ...networks
+        .map(({ target }) => view.get('network', target))
+        .filter(network => network?.spec?.annotations?.labels['shoal.shared-with'] !== stack),
       ...(isNewHost ? before.list('service').filter(other => hostOf(other) === host) : []),
     ]
     const [foreign] = [

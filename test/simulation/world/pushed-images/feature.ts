@@ -1,12 +1,16 @@
 /** Images that only the cluster has, and their cleanup. Their blobs are not simulated. */
 import { PUSHED_IMAGES as MANAGER_PUSHED_IMAGES } from '../../../../manager/pushed-images/feature.ts'
 import { DISKS_RPC, PUSHED_IMAGES_RPC } from '../../../../src/api/codec/methods.ts'
+import { streamOf } from '../../../../src/base/rpc.ts'
+import { oneOf } from '../commands.ts'
 import { action, type WorldFeature } from '../feature.ts'
 import { updateService, withImage } from '../services.ts'
 import { runsOnce } from '../stacks/edit-file.ts'
 import type { World } from '../world.ts'
 import { CatalogObserver } from './catalog-observer.ts'
 import { IMAGE_BYTES, pushImage } from './push.ts'
+
+const WATCH_MS = 20_000
 
 type Maker = 'a user' | 'a build' | "a deployer's build"
 
@@ -36,6 +40,17 @@ export const PUSHED_IMAGES: WorldFeature<CatalogObserver> = {
         const image = await pushImage(world, { name: service, version, isBad, ...owner })
         await updateService(world, service, spec => withImage(spec, image))
       },
+    }),
+    oneOf('pull of a pushed image', 2, {
+      'HOST looks up the image SERVICE, while the managers watch the catalog': (world, { host, service }) =>
+        world.forAtMost(WATCH_MS, async signal => {
+          const { agent } = world.host(host).daemon ?? {}
+          await agent?.call(PUSHED_IMAGES_RPC.findNodeAddresses, { addresses: [host] })
+          for await (const _change of world.stream(PUSHED_IMAGES_RPC.watch, streamOf({}), signal)) {
+            const { image } = (await agent?.call(PUSHED_IMAGES_RPC.resolve, { reference: service })) ?? {}
+            if (image?.superseded === true) world.violate('StatusIsTrue', `the tag ${service} names an earlier version`)
+          }
+        }),
     }),
     action<{ readonly service: string }>({
       kind: 'machine rmi',

@@ -15,7 +15,8 @@ const PAUSE_MS = 15_000
 
 export const RECOVERY: WorldFeature<LostMajority> = {
   name: 'recovery',
-  share: 0.12,
+  share: 0.1,
+  wantsManagers: true,
   actions: [
     oneOf('work on the managers', 10, {
       'restart the manager of HOST': (world, { host }) => world.during(() => restart(world, world.host(host))),

@@ -58,6 +58,7 @@ export class StackObserver implements Observer {
   async cleanUp(): Promise<void> {
     const { view } = this.#world
     const objects = (['service', 'network', 'secret', 'config'] as const).flatMap(kind => view.list(kind))
+    // Stacks with services come first, since they may use the network of another.
     for (const stack of new Set(objects.flatMap(({ spec }) => stackOf(spec?.annotations) ?? [])))
       await this.#world.control().removeStack(stack)
   }

@@ -66,7 +66,8 @@ export class AlertObserver implements Observer {
       const image = taskImageOf(task)
       const isJobRun =
         behaviourOf(image).kind === 'exits' && task.restart === undefined && task.jobIteration !== undefined
-      const waits = stateOf(task) === 'pending' && ((task.status?.err ?? '') !== '' || task.waitsFor !== undefined)
+      const waits =
+        ['new', 'pending'].includes(stateOf(task)) && ((task.status?.err ?? '') !== '' || task.waitsFor !== undefined)
       this.#hadCause ||= !(isGoodImage(image) || isJobRun) || waits || !alwaysRestarts(task)
     }
   }

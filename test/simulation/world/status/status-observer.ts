@@ -1,10 +1,11 @@
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { TROUBLES_RPC } from '../../../../src/api/codec/methods.ts'
 import { hasFailedUpdate } from '../../../../src/api/swarm/checked-update.ts'
-import type { Service } from '../../../../src/api/swarm/objects.ts'
-import { occupiesSlot, stateOf } from '../../../../src/api/swarm/task-state.ts'
+import type { Service, Task } from '../../../../src/api/swarm/objects.ts'
+import { isTaskLive, occupiesSlot, stateOf } from '../../../../src/api/swarm/task-state.ts'
 import type { Trouble } from '../../../../src/api/swarm/troubles.ts'
 import { behaviourOf, isGoodImage } from '../behaviour.ts'
+import { ignoreFailure } from '../commands.ts'
 import type { Commit, Observer } from '../feature.ts'
 import {
   describeTasks,
@@ -68,10 +69,19 @@ export class StatusObserver implements Observer {
     const { troubles = [] } = (await this.#world.call(TROUBLES_RPC.list, {})).list ?? {}
     const { view, hosts } = this.#world
     for (const service of view.list('service').filter(isServer)) this.#checkListed(view, service, troubles)
+    for (const task of view.list('task'))
+      if (occupiesSlot(task) && isTaskLive(task) && stateOf(task) !== 'running') await this.#checkExplained(task)
     const isGone = (name: string | undefined): boolean => hosts.some(host => host.isGone && host.name === name)
     const untrue = troubles.filter(({ kind, subject }) => NODE_TROUBLES.includes(kind) && !isGone(subject?.name))
     if (untrue.length > 0)
       this.#world.violate('StatusIsTrue', `all nodes are well, and shoal status lists ${titlesOf(untrue)}`)
+  }
+
+  /** `shoal task explain` names what each node lacks for a task that fits on none. */
+  async #checkExplained({ id, annotations }: Task): Promise<void> {
+    const { summary = '', nodes = [] } = (await this.#world.control().explainPlacement(id).catch(ignoreFailure)) ?? {}
+    if (summary.includes('no suitable node') && nodes.length === 0)
+      this.#world.violate('StatusIsTrue', `${annotations?.name} ${summary}, and no node is explained`)
   }
 
   #checkListed(view: StoreView, service: Service, troubles: readonly Trouble[]): void {

@@ -127,7 +127,8 @@ function mustMakeRoom(service: Service): boolean {
 function isCrowded({ spec }: Service): boolean {
   return (
     spec?.endpoint?.ports.some(({ publishMode }) => publishMode === 'host') === true ||
-    (spec?.task?.placement?.replicasMax ?? 0) > 0
+    (spec?.task?.placement?.replicasMax ?? 0) > 0 ||
+    spec?.task?.container?.mounts.some(({ type }) => type === 'cluster') === true
   )
 }
 

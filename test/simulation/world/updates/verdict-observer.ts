@@ -37,13 +37,14 @@ export class VerdictObserver implements Observer {
 
   #onImage(service: Service, old: Service | undefined): void {
     const image = imageOf(service.spec)
+    if (!this.#lastGood.has(service.id)) this.#judgeFirstImage(service)
     const isStackRollback = old !== undefined && service.restoredSpecVersion !== old.restoredSpecVersion
     if (isStackRollback && this.#unproven.has(`${service.id}/${image}`))
       this.#world.violate(
         'DeploysWhole',
         `the rollback of its stack returns ${nameOf(service)} to ${image}, which failed`,
       )
-    const good = this.#goodImage(service)
+    const good = this.#lastGood.get(service.id)
     if (good !== undefined && isGoodImage(good) && cannotServe(image, rolloutOf(service).monitorMs))
       this.#unproven.add(`${service.id}/${image}`)
   }
@@ -56,7 +57,7 @@ export class VerdictObserver implements Observer {
   }
 
   #onRollback(service: Service): void {
-    const [image, good] = [imageOf(service.spec), this.#goodImage(service)]
+    const [image, good] = [imageOf(service.spec), this.#lastGood.get(service.id)]
     if (good !== undefined && isGoodImage(good) && cannotServe(image, rolloutOf(service).monitorMs))
       this.#world.violate('DeploysWhole', `${nameOf(service)} rolls back to ${image}, although ${good} has run well`)
   }
@@ -70,11 +71,12 @@ export class VerdictObserver implements Observer {
     this.#world.violate('StatusIsTrue', `the update of ${nameOf(service)} blames a task of a good version (${why})`)
   }
 
-  /** The last image whose update has completed, or else the first if it has served. */
-  #goodImage(service: Service): string | undefined {
-    if (this.#lastGood.has(service.id)) return this.#lastGood.get(service.id)
+  /** A service's first image has had no update. It is good if it has served, unless a fault has just ended its task. */
+  #judgeFirstImage(service: Service): void {
     const first = this.#world.containers.find(({ task }) => task.serviceId === service.id)
-    return (first?.servedMs ?? 0) > rolloutOf(service).monitorMs + REPORT_MS ? first?.image : undefined
+    const hasServed = (first?.servedMs ?? 0) > rolloutOf(service).monitorMs + REPORT_MS
+    if (first !== undefined && hasServed && (first.state === 'healthy' || this.#world.isCalm()))
+      this.#lastGood.set(service.id, first.image)
   }
 }
 

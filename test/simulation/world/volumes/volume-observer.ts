@@ -1,3 +1,4 @@
+import { STICKY_VOLUMES_RPC } from '../../../../src/api/codec/methods.ts'
 import type { Volume } from '../../../../src/api/swarm/objects.ts'
 import { settingsOf, volumeName } from '../../../../src/api/swarm/volume/volume-labels.ts'
 import { SimRepository } from '../backups/sim-repository.ts'
@@ -82,7 +83,11 @@ export class VolumeObserver implements Observer {
     return moving && `volume ${volumeName(moving)} is being moved`
   }
 
-  atRest(): void {
+  async atRest(): Promise<void> {
+    if (this.#nodes.size === 0) return
+    const { volumes } = await this.#world.call(STICKY_VOLUMES_RPC.list, {})
+    if (volumes.length !== this.#world.view.list('volume').length)
+      this.#world.violate('StatusIsTrue', 'shoal volume ls lacks a volume')
     const { told } = this.#world.observerOf(ALERTS)
     for (const name of this.model.failedOver)
       if (!told.some(({ kind, subject }) => kind === 'volume-failover' && subject?.name === name))
