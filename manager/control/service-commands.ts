@@ -9,6 +9,7 @@ import { isJobMode, serviceMode } from '../../src/api/swarm/task-state.ts'
 import { isJobSpec, validateServiceSpec } from '../../src/api/swarm/validate-service-spec.ts'
 import { asksToFollow } from '../../src/api/swarm/volume/sticky-mounts.ts'
 import { ShoalError } from '../../src/base/errors.ts'
+import { noteReplacement } from './unproven-revisions.ts'
 import type { StoreTx } from '../store/object-store.ts'
 import { startScaling } from '../autoscale/scaled-service.ts'
 import { runIfForced, tendSchedule } from '../schedule/tend-schedule.ts'
@@ -83,6 +84,7 @@ export function updateService(
     meta: { createdAtMs: 0, updatedAtMs: 0, ...service.meta, version: request.version },
   }
   if (request.version === service.meta?.version && !isRollback && isSameService(service, next)) return false
+  noteReplacement(tx, service, next.spec, nowMs)
   tx.update('service', next)
   return true
 }

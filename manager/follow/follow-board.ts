@@ -3,7 +3,7 @@ import type { FollowedStack, FollowJobs, FollowStatus } from '../../src/api/swar
 import { TaskGroup } from '../../src/base/task-group.ts'
 import { Wakeup } from '../../src/base/wakeup.ts'
 import type { FeatureParts, LeaderService } from '../feature/feature.ts'
-import { stackObjects } from '../stack/stack-objects.ts'
+import { stackObjects } from '../store/stack-objects.ts'
 import { FOLLOWED } from '../store/follow-records.ts'
 import { followStore } from '../store/follow-store.ts'
 import type { StoreCommit } from '../store/object-store.ts'

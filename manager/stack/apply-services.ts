@@ -15,7 +15,7 @@ import { blobIdsOf } from '../store/blob-versions.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { isSameContent } from './same-content.ts'
 import { about, stackChange } from './stack-change.ts'
-import { askedSpec, nameOf } from './stack-objects.ts'
+import { askedSpec, nameOf } from '../store/stack-objects.ts'
 
 /**
  * Creates and updates services after their networks, secrets and configs. Published ports and HTTP routes can move

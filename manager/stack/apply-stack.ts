@@ -15,7 +15,7 @@ import { applyServices } from './apply-services.ts'
 import { confinePreview } from './confine-preview.ts'
 import { findRevision } from './revisions.ts'
 import { about, stackChange } from './stack-change.ts'
-import { askedSpec, nameOf, stackObjects } from './stack-objects.ts'
+import { askedSpec, nameOf, stackObjects } from '../store/stack-objects.ts'
 
 const STACK_NAME = /^[a-zA-Z0-9][a-zA-Z0-9_-]*$/
 /** Size limit of a stack file. Each revision keeps one. */

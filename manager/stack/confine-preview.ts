@@ -4,7 +4,7 @@ import type { StackContent } from '../../src/api/swarm/stacks.ts'
 import { previewConflict } from '../control/check-preview.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { previewOfStack } from '../store/preview-records.ts'
-import { nameOf } from './stack-objects.ts'
+import { nameOf } from '../store/stack-objects.ts'
 
 const KINDS = [
   ['network', 'networks'],

@@ -11,7 +11,7 @@ import { sha256Hex } from '../../src/system/sha256.ts'
 import { tryAutoscaleLabels } from '../autoscale/autoscale-labels.ts'
 import { tryScheduleLabels } from '../schedule/schedule-labels.ts'
 import { withoutEmpty } from './same-content.ts'
-import { nameOf } from './stack-objects.ts'
+import { nameOf } from '../store/stack-objects.ts'
 
 const DIGITS = 16
 

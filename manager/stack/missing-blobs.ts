@@ -1,7 +1,7 @@
 import type { StackContent } from '../../src/api/swarm/stacks.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import type { StoreView } from '../store/object-store.ts'
-import { nameOf } from './stack-objects.ts'
+import { nameOf } from '../store/stack-objects.ts'
 
 /**
  * A stack names its secrets and configs without ids, so a missing one would be refused as a malformed reference.

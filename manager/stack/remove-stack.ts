@@ -6,7 +6,7 @@ import { removeNetwork } from '../control/network-commands.ts'
 import type { ObjectKind, StoreTx } from '../store/object-store.ts'
 import { hostsOfPreview, PREVIEW, previewOfStack } from '../store/preview-records.ts'
 import { about, stackChange } from './stack-change.ts'
-import { nameOf, stackObjects } from './stack-objects.ts'
+import { nameOf, stackObjects } from '../store/stack-objects.ts'
 
 /**
  * Removes all objects with the stack's label, and its revisions. What else a preview has follows its record.

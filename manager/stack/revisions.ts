@@ -1,16 +1,13 @@
-import { hasUnfinishedUpdate } from '../../src/api/swarm/checked-update.ts'
-import { canReturnToLastGood, haveSameTasks } from '../../src/api/swarm/last-good.ts'
 import type { Service, Stack, StackBlob, StackCommit, StackRevision } from '../../src/api/swarm/objects.ts'
 import { plainServiceSpec } from '../../src/api/swarm/plain-task-spec.ts'
-import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
 import { NOTED_MESSAGE } from '../../src/api/swarm/stack.ts'
 import { serviceMode } from '../../src/api/swarm/task-state.ts'
 import { ShoalError } from '../../src/base/errors.ts'
-import { hasRunWell } from '../control/replace-spec.ts'
+import { hasVersionOf, leavesUnproven } from '../control/unproven-revisions.ts'
 import { blobIdsOf, blobNameOf, type Blob, type BlobKind } from '../store/blob-versions.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { isSameContent } from './same-content.ts'
-import { askedSpec, stackObjects } from './stack-objects.ts'
+import { askedSpec, stackObjects } from '../store/stack-objects.ts'
 import { managersWithout } from '../store/outdated-managers.ts'
 
 /** Revisions kept of each stack. Each may keep versions of secrets and configs alive. */
@@ -105,24 +102,11 @@ function isSameRevision(a: ReturnType<typeof currentContent>, b: ReturnType<type
   return isSameContent(compared(a), compared(b))
 }
 
-/** Whether a deployment replaces a version that rollbacks must skip: its update has not shown it to work. */
-export function leavesUnproven(view: StoreView, service: Service, nowMs: number): boolean {
-  return hasUnfinishedUpdate(service) && canReturnToLastGood(service) && !hasRunWell(view, service, nowMs)
-}
-
-/** Whether `last` brought a version that has not run well, and another client has changed the stack since. */
+/** Whether `last` brought a version that has not run well yet, and another client has changed the stack since. */
 function hasUnprovenVersion(view: StoreView, name: string, last: StackRevision, next: StackRevision): boolean {
-  if (next.message !== NOTED_MESSAGE) return false
-  const hasSameData = isSameContent([last.secrets, last.configs], [next.secrets, next.configs])
-  return stackObjects(view, name).services.some(service => {
-    const deployed = last.services.find(spec => spec.annotations?.name === service.spec?.annotations?.name)
-    const isDeployed = (spec: ServiceSpec | undefined): boolean =>
-      spec !== undefined && haveSameTasks(deployed, askedSpec(view, { ...service, spec }))
-    if (isDeployed(service.spec)) return hasSameData && leavesUnproven(view, service, next.createdAtMs)
-    // A version without tasks, as with no replicas, has had no chance to run well.
-    const wasTried = view.tasksOfService(service.id).some(task => task.specVersion === service.previousSpecVersion)
-    return wasTried && service.previousSpecFailed === true && isDeployed(service.previousSpec)
-  })
+  const isUnproven = (service: Service): boolean =>
+    leavesUnproven(view, service, next.createdAtMs) && hasVersionOf(view, last, service)
+  return next.message === NOTED_MESSAGE && stackObjects(view, name).services.some(isUnproven)
 }
 
 export function isRollingBack({ updateStatus }: Service): boolean {
@@ -158,7 +142,8 @@ export function findRevision(stack: Stack | undefined, name: string, number: num
   const found = number === 0 ? previousOf(revisions) : revisions.find(revision => revision.number === number)
   if (found !== undefined) return found
   const kept = revisions.map(revision => revision.number)
-  const wanted = number === 0 ? 'has no revision before the last' : `has no revision ${number}`
+  const ranWell = revisions.slice(0, -1).some(({ unapproved }) => unapproved) ? ' that ran well, so name one' : ''
+  const wanted = number === 0 ? `has no revision before the last${ranWell}` : `has no revision ${number}`
   throw new ShoalError(
     'not-found',
     'no-such-revision',

@@ -3,7 +3,7 @@ import { stackOf } from '../../src/api/swarm/stack.ts'
 import type { StoreChange, StoreView } from '../store/object-store.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'
 import { isRollingBack, NOTED, withNewRevision, withRollbackNoted } from './revisions.ts'
-import { stackObjects } from './stack-objects.ts'
+import { stackObjects } from '../store/stack-objects.ts'
 
 /**
  * The stock CLI deploys a stack with one call after another. The deployment counts as complete after this time without

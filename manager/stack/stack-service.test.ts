@@ -142,6 +142,20 @@ test('a rollback of a stack skips a revision whose update had failed, and keeps 
   assert.deepEqual([present().spec?.endpoint?.ports[0]?.publishedPort, present().spec?.replicated?.replicas], [80, 1])
 })
 
+test('a rollback of a stack skips a first version whose tasks never ran', async () => {
+  const { deploy, store } = await createWorld()
+  await deploy({ services: [web(80)] })
+  const { id: serviceId, spec, specVersion, endpoint } = store.view().list('service')[0] ?? assert.fail()
+  const task = { serviceId, slot: 1, spec: spec?.task, specVersion, endpoint: endpoint ?? { spec: spec?.endpoint } }
+  await store.update(tx => {
+    tx.create('task', make('Task', { ...task, id: 't1', desiredState: 'shutdown', status: { state: 'rejected' } }))
+    tx.create('task', make('Task', { ...task, id: 't2', desiredState: 'ready', status: { state: 'preparing' } }))
+  })
+  await deploy({ services: [web(81)] })
+  await assert.rejects(deploy(undefined), { message: /no revision before the last that ran well, so name one/ })
+  await deploy(undefined, { revision: 1 })
+})
+
 test('a rollback of a stack skips the failed revision also when the service was scaled after it', async () => {
   const { deploy, plan, store } = await createWorld()
   const present = (): Service => store.view().list('service')[0] ?? assert.fail()

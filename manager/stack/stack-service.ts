@@ -21,9 +21,10 @@ import { withForecast } from './forecast.ts'
 import { refuseMissingBlobs } from './missing-blobs.ts'
 import { planIdOf } from './plan-id.ts'
 import { removeStack } from './remove-stack.ts'
-import { leavesUnproven, NOTED, noteRevision, revisionBeforeFailure } from './revisions.ts'
+import { leavesUnproven, markUnapproved } from '../control/unproven-revisions.ts'
+import { NOTED, noteRevision, revisionBeforeFailure } from './revisions.ts'
 import { confirmRevision, replacedBy, RolloutLeases } from './rollouts.ts'
-import { stackObjects } from './stack-objects.ts'
+import { stackObjects } from '../store/stack-objects.ts'
 
 /** The Stacks service of proto/stacks.proto on the leader. Each change of a stack is one transaction. */
 export class StackService {
@@ -131,13 +132,6 @@ function withRollbackTarget(tx: StoreTx, request: ChangeStackRequest): ChangeSta
 /** Adds a revision for what other clients deployed, so that a rollback can return to it. */
 function noteOthers(tx: StoreTx, name: string, nowMs: number): void {
   if (stackObjects(tx, name).services.length > 0) noteRevision(tx, name, { client: '', ...NOTED }, nowMs)
-}
-
-function markUnapproved(tx: StoreTx, name: string, isMeant: (number: number) => boolean): void {
-  const stack = tx.get('stack', name)
-  if (stack?.revisions.some(({ number }) => isMeant(number)) !== true) return
-  const revisions = stack.revisions.map(each => (isMeant(each.number) ? { ...each, unapproved: true } : each))
-  tx.update('stack', { ...stack, revisions })
 }
 
 function eachOnce(ids: readonly string[]): () => string {

@@ -65,16 +65,17 @@ export const CLUSTER_VOLUMES: WorldFeature<Storage> = {
 
 function withDisk(service: ServiceFile, stack: string, { dice }: Draft): ServiceFile {
   const access = dice.pick<(typeof ACCESS_MODES)[number]>(ACCESS_MODES)
-  const zone = dice.chance(0.2) ? { AccessibilityRequirements: { Requisite: [{ Segments: { zone: 'odd' } }] } } : {}
+  const hasZone = dice.chance(0.2)
+  const zone = hasZone ? { AccessibilityRequirements: { Requisite: [{ Segments: { zone: 'odd' } }] } } : {}
   const volume: VolumeCreateOptions = {
     ...{ Name: `${stack}_disk`, Driver: DRIVER },
     ClusterVolumeSpec: { Group: stack, AccessMode: { ...access, MountVolume: {} }, ...zone },
   }
   const Source = dice.pick([`${stack}_disk`, `${stack}_disk`, `group:${stack}`])
   const ReadOnly = dice.chance(access.Sharing === 'readonly' ? 0.9 : 0.2)
-  const words = `cluster-volume=${Source}${ReadOnly ? ':ro' : ''},${access.Scope},${access.Sharing}${'AccessibilityRequirements' in zone ? ',zone=odd' : ''}`
+  const traits = [`${Source}${ReadOnly ? ':ro' : ''}`, access.Scope, access.Sharing, ...(hasZone ? ['zone=odd'] : [])]
   const Mounts = [{ Type: 'cluster' as const, Source, Target: '/disk', ReadOnly }]
-  return withExtra(service, words, {
+  return withExtra(service, `cluster-volume=${traits.join()}`, {
     service: { TaskTemplate: { ContainerSpec: { Mounts } } },
     stack: { Volumes: [volume] },
   })

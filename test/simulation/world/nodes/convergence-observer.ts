@@ -99,7 +99,11 @@ export class ConvergenceObserver implements Observer {
 /** What the cluster still owes a service. Bad versions, and tasks that say why they wait, are owed nothing. */
 function openWork(view: StoreView, service: Service): string | undefined {
   const { updateStatus, spec } = service
-  if (isRolling(service) && !/waits for (shop|blog)\S*_/.test(updateStatus?.message ?? '')) return 'is being updated'
+  // The message of a rollback keeps its cause, so there only the tasks name the service that they wait for.
+  const waits =
+    /waits for (shop|blog)\S*_/.test(updateStatus?.message ?? '') ||
+    view.tasksOfService(service.id).some(task => occupiesSlot(task) && task.waitsFor !== undefined)
+  if (isRolling(service) && !waits) return 'is being updated'
   const tasks = view.tasksOfService(service.id).filter(task => occupiesSlot(task) && !isOnPausedNode(view, task))
   const isSettled = updateStatus === undefined || updateStatus.state.endsWith('completed')
   const good = tasks.filter(task => isGoodImage(taskImageOf(task)))

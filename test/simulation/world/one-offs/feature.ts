@@ -44,7 +44,8 @@ export const ONE_OFFS: WorldFeature = {
       },
       tell: ({ service, forMs, tty, vanishes, slot, node, isServer }) =>
         `shoal service run${tty ? ' -t' : ''}${slot ? ` --slot ${slot}` : ''}${node ? ` --node ${node}` : ''} ` +
-        `${isServer === 'read-only' ? '--read-only-volumes ' : ''}${service} ${isServer ? 'postgres' : 'sleep'} ${forMs / 1000}${vanishes ? `, whose client vanishes ${vanishes}` : ''}`,
+        `${isServer === 'read-only' ? '--read-only-volumes ' : ''}${service} ${isServer ? 'postgres' : 'sleep'} ` +
+        `${forMs / 1000}${vanishes ? `, whose client vanishes ${vanishes}` : ''}`,
       run,
     }),
   ],

@@ -38,7 +38,6 @@ const NEEDS: Readonly<Record<string, Extra>> = {
   'licence=1': reserve('licence'),
   'platform=amd64': inTask({ Placement: { Platforms: [{ OS: 'linux', Architecture: 'amd64' }] } }),
   'platform=arm64': inTask({ Placement: { Platforms: [{ OS: 'linux', Architecture: 'arm64' }] } }),
-  'log-driver=loki': inTask({ LogDriver: { Name: 'loki' } }),
   'volume-driver=nfs': inContainer({
     Mounts: [{ Type: 'volume', Target: '/shared', VolumeOptions: { DriverConfig: { Name: 'nfs' } } }],
   }),
@@ -141,7 +140,7 @@ class Machines implements Observer {
       resources: { ...resources, generic, nanoCpus: resources.nanoCpus / (isSmaller ? 2 : 1) },
       ...(Number(name.slice(1)) % 2 === 0 && {
         platform: { os: 'linux', architecture: 'aarch64' },
-        plugins: [...plugins, { type: 'Log', name: 'loki' }, { type: 'Volume', name: 'nfs' }],
+        plugins: [...plugins, { type: 'Volume', name: 'nfs' }],
       }),
       ...(this.#conditions.has(`${name} is nearly full`) && {
         diskPressure: { reason: '95 % used', isNearlyFull: true },

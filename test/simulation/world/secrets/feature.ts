@@ -56,7 +56,7 @@ export const SECRETS: WorldFeature = {
   ],
 }
 
-/** Secrets whose value a plugin gives for each task. The value is the id of the task's node, and no other may get it. */
+/** Secrets whose value a plugin gives for each task. The value names the task's node, and no other may get it. */
 export const SECRET_PLUGINS: WorldFeature = {
   name: 'secret plugins',
   share: 0.06,

@@ -92,7 +92,10 @@ export class StopObserver implements Observer {
 
   /** Whether the task is healthy, and either of a good version or of one that has served for the monitor period. */
   #canReplace(task: Task, { monitorMs }: EffectiveUpdateConfig): boolean {
-    const isProved = isGoodImage(taskImageOf(task)) || this.#hasServed(task, monitorMs - REPORT_MS)
+    // A service's first version has had no update to judge it, and may count as good.
+    const isFirst =
+      this.#world.containers.find(each => each.task.serviceId === task.serviceId)?.image === taskImageOf(task)
+    const isProved = isFirst || isGoodImage(taskImageOf(task)) || this.#hasServed(task, monitorMs - REPORT_MS)
     return isTaskHealthy(task) && (isProved || !this.#world.hasRecovered)
   }
 

@@ -1,8 +1,8 @@
 import type { Config, Network, Secret, Service } from '../../src/api/swarm/objects.ts'
 import type { Annotations, NetworkAttachmentConfig, ServiceSpec } from '../../src/api/swarm/specs.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
-import { isEarlierVersion } from '../store/blob-versions.ts'
-import type { StoreView } from '../store/object-store.ts'
+import { isEarlierVersion } from './blob-versions.ts'
+import type { StoreView } from './object-store.ts'
 
 /** The objects with a stack's label, each kind in order of name; only the newest versions of secrets and configs. */
 export interface StackObjects {
