@@ -113,8 +113,8 @@ function* claimsIn(view: StoreView): Iterable<readonly [what: string, owner: str
     const { virtualIps = [], ports = [] } = service.endpoint ?? {}
     for (const { networkId, address, address6 } of virtualIps)
       for (const each of [address, address6]) if (each) yield [`address ${each} on ${networkId}`, owner]
-    for (const { publishedPort, publishMode } of ports)
-      if (publishMode === 'ingress') yield [`port ${publishedPort}`, owner]
+    for (const { publishedPort, publishMode, protocol } of ports)
+      if (publishMode === 'ingress') yield [`port ${publishedPort}/${protocol}`, owner]
     const host = service.spec?.annotations?.labels['shoal.http']
     if (host !== undefined) yield [`host name ${host}`, owner]
   }
