@@ -11,9 +11,16 @@ import type { ServicePlan } from './service-plan.ts'
  * slot yet or is paused (D-882).
  */
 export function templateFor(plan: ServicePlan, task: Task): Service {
-  const good = withLastGoodSpec(plan.service)
-  const isKept = good?.spec !== undefined && plan.isDirty(task) && hasLastGoodSpec(plan, task)
-  return isKept && canStillRun(plan, good.spec) ? good : plan.service
+  const kept = plan.isDirty(task) ? keptVersionOf(plan, task) : undefined
+  return kept?.spec !== undefined && canStillRun(plan, kept.spec) ? kept : plan.service
+}
+
+/** While no task of the last good spec serves, a failed update falls back on any version that does. */
+function keptVersionOf(plan: ServicePlan, task: Task): Service | undefined {
+  const { service } = plan
+  if (hasLastGoodSpec(plan, task)) return withLastGoodSpec(service)
+  if (!hasFailedUpdate(service) || !plan.fallback.has(task) || service.spec === undefined) return undefined
+  return { ...service, spec: { ...service.spec, task: task.spec }, specVersion: task.specVersion ?? 0 }
 }
 
 /**

@@ -48,8 +48,9 @@ function retireInSlot(plan: ServicePlan, { slot, clean, dirty }: UpdateSlot, isO
   const kept = staying.find(isTaskHealthy) ?? staying[0]
   for (const task of staying) if (task !== kept) plan.desire(task, 'shutdown')
   if (hasFailedUpdate(plan.service) && dirty.some(task => plan.fallback.has(task))) {
-    // The old task keeps its slot, so that a restart or a drain does not hand it to the failed version.
-    for (const task of clean) plan.desire(task, 'shutdown')
+    // The old task keeps its slot, so that a restart does not hand it to the failed version. A drain's successor has
+    // that version only if the old one can no longer start. It stays, since the drain would make it again at once.
+    for (const task of clean) if (task.restart?.besideSinceMs === undefined) plan.desire(task, 'shutdown')
     return undefined
   }
   const isReplaced = clean.some(task => isTaskServing(task) && occupiesSlot(task))

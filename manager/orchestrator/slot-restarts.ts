@@ -29,8 +29,11 @@ export function tendSlot(plan: ServicePlan, slot: Slot): void {
 
 /** The last task to fall back on hands over to one of its own version. The update then tries its slot again. */
 function handOver(plan: ServicePlan, task: Task, others: readonly Task[]): void {
-  if (!plan.fallback.mayStop(task) && templateFor(plan, task) !== plan.service)
-    for (const other of others) if (!hasLastGoodSpec(plan, other)) plan.desire(other, 'shutdown')
+  const template = templateFor(plan, task)
+  const isOfTemplate = (other: Task): boolean =>
+    other.specVersion === template.specVersion || hasLastGoodSpec(plan, other)
+  if (!plan.fallback.mayStop(task) && template !== plan.service)
+    for (const other of others) if (!isOfTemplate(other)) plan.desire(other, 'shutdown')
   leaveNode(plan, task, findSuccessor(plan, task, others))
 }
 
