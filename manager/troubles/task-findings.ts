@@ -1,8 +1,9 @@
+import { isDeepStrictEqual } from 'node:util'
 import { restartPolicyOf } from '../../src/api/swarm/defaults.ts'
 import { diskStateOf } from '../../src/api/swarm/node-disk.ts'
 import type { Task } from '../../src/api/swarm/objects.ts'
 import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
-import { stateOf } from '../../src/api/swarm/task-state.ts'
+import { occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
 import { counted, safeError, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { binarySize } from '../../src/base/human-size.ts'
 import { endedMs, isLooping, isRecovering, newest, type Crashes } from './crash-records.ts'
@@ -45,6 +46,9 @@ function crashLoop(scene: Scene, digest: ServiceDigest, loops: readonly Crashes[
   if (last === undefined) return []
   const subject = serviceSubject(service)
   const { serving, wanted, figure } = countReplicas(scene, digest)
+  // A loop ends with its version, once the replicas of another one serve.
+  const hasVersion = (task: Task): boolean => occupiesSlot(task) && isDeepStrictEqual(task.spec, last.spec)
+  if (serving >= wanted && !scene.view.tasksOfService(service.id).some(hasVersion)) return []
   const disk = diskStateOf(scene.view.get('node', last.nodeId)?.description)
   return [
     {
