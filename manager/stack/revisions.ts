@@ -65,8 +65,15 @@ export function withNewRevision(view: StoreView, name: string, note: RevisionNot
   const earlier = stack?.revisions.map(each => (isFailed && each === last ? { ...each, unapproved: true } : each))
   return {
     ...(stack ?? { id: name, spec: { annotations: { name, labels: {} } } }),
-    revisions: [...(earlier ?? []), revision].slice(-REVISIONS_MAX),
+    revisions: [...keptOf(earlier ?? []), revision],
   }
+}
+
+/** The revisions that stay beside a new one: the newest, and in any case the last one that a rollback would return to. */
+function keptOf(earlier: readonly StackRevision[]): readonly StackRevision[] {
+  const newest = earlier.slice(1 - REVISIONS_MAX)
+  const good = earlier.findLast(({ unapproved, unconfirmed }) => unapproved !== true && unconfirmed !== true)
+  return good === undefined || newest.includes(good) ? newest : newest.with(0, good)
 }
 
 /**
@@ -141,14 +148,15 @@ export function findRevision(stack: Stack | undefined, name: string, number: num
   const revisions = stack?.revisions ?? []
   const found = number === 0 ? previousOf(revisions) : revisions.find(revision => revision.number === number)
   if (found !== undefined) return found
-  const kept = revisions.map(revision => revision.number)
-  const ranWell = revisions.slice(0, -1).some(({ unapproved }) => unapproved) ? ' that ran well, so name one' : ''
-  const wanted = number === 0 ? `has no revision before the last${ranWell}` : `has no revision ${number}`
-  throw new ShoalError(
-    'not-found',
-    'no-such-revision',
-    `the stack ${name} ${wanted}; ${kept.length === 0 ? 'none is kept' : `kept: ${kept.join(', ')}`}`,
-  )
+  throw new ShoalError('not-found', 'no-such-revision', `the stack ${name} ${whyNotFound(revisions, number)}`)
+}
+
+function whyNotFound(revisions: readonly StackRevision[], number: number): string {
+  if (revisions.length === 0) return 'does not exist, or has no revisions yet'
+  const kept = `kept: ${revisions.map(revision => revision.number).join(', ')}`
+  if (number !== 0) return `has no revision ${number}; ${kept}`
+  if (!revisions.slice(0, -1).some(({ unapproved }) => unapproved)) return `has no revision before the last; ${kept}`
+  return `has no earlier revision that ran well; to use one anyway, name its number; ${kept}`
 }
 
 function previousOf(revisions: readonly StackRevision[]): StackRevision | undefined {

@@ -142,18 +142,32 @@ test('a rollback of a stack skips a revision whose update had failed, and keeps 
   assert.deepEqual([present().spec?.endpoint?.ports[0]?.publishedPort, present().spec?.replicated?.replicas], [80, 1])
 })
 
-test('a rollback of a stack skips a first version whose tasks never ran', async () => {
-  const { deploy, store } = await createWorld()
-  await deploy({ services: [web(80)] })
-  const { id: serviceId, spec, specVersion, endpoint } = store.view().list('service')[0] ?? assert.fail()
-  const task = { serviceId, slot: 1, spec: spec?.task, specVersion, endpoint: endpoint ?? { spec: spec?.endpoint } }
-  await store.update(tx => {
-    tx.create('task', make('Task', { ...task, id: 't1', desiredState: 'shutdown', status: { state: 'rejected' } }))
-    tx.create('task', make('Task', { ...task, id: 't2', desiredState: 'ready', status: { state: 'preparing' } }))
+for (const status of [{ state: 'rejected' }, { state: 'pending', err: 'no suitable node' }] as const)
+  test(`a rollback of a stack skips a first version whose task is ${status.state}`, async () => {
+    const { deploy, store } = await createWorld()
+    await deploy({ services: [web(80)] })
+    const { id: serviceId, spec, specVersion, endpoint } = store.view().list('service')[0] ?? assert.fail()
+    const task = { serviceId, slot: 1, spec: spec?.task, specVersion, endpoint: endpoint ?? { spec: spec?.endpoint } }
+    await store.update(
+      tx => void tx.create('task', make('Task', { ...task, id: 't1', desiredState: 'running', status })),
+    )
+    await deploy({ services: [web(81)] })
+    await assert.rejects(deploy(undefined), { message: /no earlier revision that ran well/ })
+    await deploy(undefined, { revision: 1 })
   })
-  await deploy({ services: [web(81)] })
-  await assert.rejects(deploy(undefined), { message: /no revision before the last that ran well, so name one/ })
-  await deploy(undefined, { revision: 1 })
+
+test('the last revision that ran well outlasts any number of failed ones', async () => {
+  const { deploy, store } = await createWorld()
+  const present = (): Service => store.view().list('service')[0] ?? assert.fail()
+  await deploy({ services: [web(80)] })
+  for (let count = 1; count <= REVISIONS_MAX + 2; count++) {
+    await deploy({ services: [web(80 + count)] })
+    const updateStatus = make('UpdateStatus', { state: 'paused' })
+    await store.update(tx => void tx.update('service', { ...present(), updateStatus }))
+  }
+  assert.equal(store.view().get('stack', 'shop')?.revisions.length, REVISIONS_MAX)
+  await deploy(undefined)
+  assert.equal(present().spec?.endpoint?.ports[0]?.publishedPort, 80)
 })
 
 test('a rollback of a stack skips the failed revision also when the service was scaled after it', async () => {

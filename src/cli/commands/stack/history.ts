@@ -15,12 +15,13 @@ export const STACK_HISTORY = command({
     await needStacks(context)
     const revisions = await context.api().get<readonly StackRevision[]>(pathOf(words[0] ?? '', 'revisions'))
     const hasCommits = revisions.some(({ Commit }) => Commit !== undefined)
-    const rows = revisions.map(({ Number: number, CreatedAt, Client, Message, Services, Commit }) => ({
+    const rows = revisions.map(({ Number: number, CreatedAt, Client, Message, Services, Commit, Unapproved }) => ({
       Revision: String(number),
       CreatedSince: `${humanDuration(context.clock.nowMs() - Date.parse(CreatedAt))} ago`,
       CreatedAt,
       Client,
       Services: String(Services.length),
+      State: Unapproved === true ? 'failed' : '',
       Message: Message || (Commit?.Subject ?? ''),
       ...(hasCommits && { Commit: Commit === undefined ? '' : shortId(Commit), CommitID: Commit?.ID ?? '' }),
     }))
@@ -30,6 +31,7 @@ export const STACK_HISTORY = command({
       ['CLIENT', 'Client'],
       ['SERVICES', 'Services'],
       ...(hasCommits ? [['COMMIT', 'Commit'] as const] : []),
+      ...(revisions.some(({ Unapproved }) => Unapproved) ? [['STATE', 'State'] as const] : []),
       ['MESSAGE', 'Message'],
     ] as const
     print(context, renderList({ columns, rows }, flags))

@@ -1,6 +1,6 @@
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import type { Task } from '../../../../src/api/swarm/objects.ts'
-import { isTaskLive, isTaskServing, occupiesSlot } from '../../../../src/api/swarm/task-state.ts'
+import { isEvicted, isTaskLive, isTaskServing, occupiesSlot } from '../../../../src/api/swarm/task-state.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import { isGoodImage } from '../behaviour.ts'
 import type { Container, ContainerEvent } from '../container.ts'
@@ -12,12 +12,15 @@ import type { World } from '../world.ts'
 /** Checks that addresses, ports and host names have one owner, and that the balancers name the tasks that serve. */
 export class NetworkObserver implements Observer {
   readonly #world: World
+  /** The ids of the tasks that no longer fit their nodes. */
+  readonly #evicted = new Set<string>()
 
   constructor(world: World) {
     this.#world = world
   }
 
   onCommit({ view, changes }: Commit): void {
+    for (const { kind, object } of changes) if (kind === 'task' && isEvicted(object)) this.#evicted.add(object.id)
     if (!changes.some(({ kind }) => kind === 'service' || kind === 'node')) return
     const owners = new Map<string, string>()
     for (const [what, owner] of claimsIn(view)) {
@@ -35,8 +38,7 @@ export class NetworkObserver implements Observer {
       const isTaken = [...host.containers.values()].some(
         other =>
           other.isRunning &&
-          this.#world.view.get('task', other.task.id)?.status?.state !== 'running' &&
-          other.task.spec?.placement?.constraints.some(constraint => constraint.includes('labels')) === true &&
+          this.#evicted.has(other.task.id) &&
           claimsOf(other).some(claim => claim.startsWith('port') && claimsOf(container).includes(claim)),
       )
       if (isTaken) throw new ShoalError('unknown', 'task-exited', 'port is already allocated')
@@ -80,7 +82,8 @@ export class NetworkObserver implements Observer {
       const shared = other !== container && other.isRunning && claimsOf(other).find(claim => own.includes(claim))
       // The cluster cannot stop a container on a node that it does not reach.
       const isReached = view.get('node', other.host.name)?.status?.state === 'ready' && this.#world.hasRecovered
-      if (typeof shared === 'string' && isReached) this.#violate(shared, other.name, container.name)
+      if (typeof shared === 'string' && isReached && !this.#evicted.has(other.task.id))
+        this.#violate(shared, other.name, container.name)
     }
     for (const service of view.list('service'))
       for (const { networkId, address } of service.endpoint?.virtualIps ?? [])

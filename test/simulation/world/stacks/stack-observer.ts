@@ -2,10 +2,11 @@ import { blobNameOf } from '../../../../manager/store/blob-versions.ts'
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import type { Service } from '../../../../src/api/swarm/objects.ts'
 import { stackOf } from '../../../../src/api/swarm/stack.ts'
+import type { ChangeStackResponse } from '../../../../src/api/swarm/stacks.ts'
 import { isRefusal } from '../commands.ts'
 import type { Commit, Observer } from '../feature.ts'
 import { imageOf, nameOf } from '../services.ts'
-import type { StackFile } from '../stack-file.ts'
+import type { ServiceFile, StackFile } from '../stack-file.ts'
 import type { World } from '../world.ts'
 
 /** Checks that deployments are atomic, and that the rollback of a stack returns to a state that the stack has had. */
@@ -22,14 +23,17 @@ export class StackObserver implements Observer {
   }
 
   /** Runs a deployment, and compares its answer with its effect. */
-  async deploys(file: StackFile, deploy: () => Promise<unknown>): Promise<void> {
+  async deploys(file: StackFile, deploy: () => Promise<ChangeStackResponse>): Promise<void> {
     const deployment: Deployment = { file, isApplied: hasApplied(this.#world.view, file), isAlone: true }
     for (const other of this.#deployments) other.isAlone = deployment.isAlone = false
     const fresh = file.services.map(({ image }) => image).filter(image => !this.#knownImages.has(image))
     this.#deployments.add(deployment)
     try {
-      await deploy()
-      if (!deployment.isApplied)
+      const { changes } = await deploy()
+      // A later request may undo it within one commit. The answer to a repeated request lists no changes.
+      const isListed = ({ name }: ServiceFile): boolean =>
+        changes.some(change => change.name === `${file.name}_${name}`)
+      if (!deployment.isApplied && changes.length > 0 && !file.services.every(isListed))
         this.#world.violate('DeploysWhole', `the stack ${file.name} has at no moment been as its deployed file says`)
     } catch (error) {
       const applied = fresh.find(image => this.#knownImages.has(image))
