@@ -17,6 +17,8 @@ interface Place {
   readonly load: NodeLoad
   /** Path of the branch at each level; the first is the root. */
   readonly paths: readonly string[]
+  /** Its tasks of the services that count for the balance. */
+  readonly total: number
 }
 
 /**
@@ -24,19 +26,24 @@ interface Place {
  * preferences first, then of its tasks among nodes, then of all tasks among nodes. Each move reduces a sum of squares,
  * so moves come to an end (D-873).
  * @param isOpen whether running tasks may move to a node now
+ * @param counts whether a service's tasks count among all tasks of a node
  */
 export function chooseMove(
   tasks: readonly Task[],
   loads: Iterable<NodeLoad>,
   surroundings: Surroundings,
-  isOpen: (load: NodeLoad) => boolean,
+  { isOpen, counts }: { readonly isOpen: (load: NodeLoad) => boolean; readonly counts: (serviceId: string) => boolean },
 ): Move | undefined {
   const [first] = tasks
   if (first === undefined) return undefined
   const levels = treeLevels(first, surroundings)
   const filters = createFilters(first, surroundings)
   const scale = new Scale(first.serviceId, levels)
-  const places = [...loads].map(load => ({ load, paths: pathsOf(load, levels) }))
+  const places = [...loads].map(load => ({
+    load,
+    paths: pathsOf(load, levels),
+    total: [...load.services()].reduce((sum, [id, count]) => sum + (counts(id) ? count : 0), 0),
+  }))
   for (const place of places) scale.count(place)
   const open = places.filter(({ load }) => isOpen(load) && isFit(filters, load))
   const best = bestByBranch(open, scale)
@@ -93,11 +100,7 @@ class Scale {
 
   weight(place: Place): readonly number[] {
     const { load } = place
-    return [
-      ...this.#levels.map((_, at) => this.#branch(place, at)),
-      load.tasksOfService(this.#serviceId),
-      load.tasksTotal,
-    ]
+    return [...this.#levels.map((_, at) => this.#branch(place, at)), load.tasksOfService(this.#serviceId), place.total]
   }
 
   /** The growth of the sum of squares, for each criterion, if a task moves from one node to the other. */
@@ -109,7 +112,7 @@ class Scale {
       return isVolatile ? Math.max(0, difference) : difference
     })
     const nodes = to.load.tasksOfService(this.#serviceId) - from.load.tasksOfService(this.#serviceId) + 1
-    return [...branches, 2 * nodes, 2 * (to.load.tasksTotal - from.load.tasksTotal + 1)]
+    return [...branches, 2 * nodes, 2 * (to.total - from.total + 1)]
   }
 
   /** Tasks in the node's branch at a level; for a preferred branch, 0 if the node is in it and else 1. */

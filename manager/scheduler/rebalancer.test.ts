@@ -8,6 +8,7 @@ import { isTaskServing, occupiesSlot, stateOf } from '../../src/api/swarm/task-s
 import { randomInt } from '../../src/base/random.ts'
 import { SeededRandom } from '../../src/platform/clock/seeded-random.ts'
 import { nodeDraft, serviceDraft, TaskWorld, withImage } from '../../test/support/task-world.ts'
+import { createTestStore } from '../store/test-store.ts'
 import { Rebalancer } from './rebalancer.ts'
 
 /** SEED=… repeats one history. */
@@ -160,4 +161,25 @@ test('rebalancing never stops a task before its replacement runs, and ends, in a
     }
   }
   assert(moved.size > HISTORIES || SEED > 0, `only ${moved.size} tasks were moved`)
+})
+
+test('a task does not move to make room for a job or a crash loop', async () => {
+  const nowMs = 10 * COOL_DOWN_MS
+  const task = (id: string, serviceId: string, state: 'running' | 'failed'): Draft<StoreObject> => ({
+    task: { id, serviceId, slot: 1, nodeId: 'n1', desiredState: 'running', status: { state, appliedAtMs: nowMs / 2 } },
+  })
+  const moves = async (spec: Draft<ServiceSpec>, ...more: readonly Draft<StoreObject>[]): Promise<number> => {
+    const web = {
+      id: 'web',
+      spec: { annotations: { name: 'web', labels: { 'shoal.rebalance': 'true' } }, replicated: { replicas: 1 } },
+    }
+    const other = { id: 'other', spec: { annotations: { name: 'other' }, ...spec } }
+    const tasks = [task('w', 'web', 'running'), task('a', 'other', 'running'), task('b', 'other', 'running'), ...more]
+    const objects = [nodeDraft('n1'), nodeDraft('n2'), { service: web }, { service: other }, ...tasks]
+    const { store } = await createTestStore({ objects })
+    return new Rebalancer().decide(store.view(), 'cluster', nowMs).writes.length
+  }
+  assert.equal(await moves({ replicated: { replicas: 2 } }), 1)
+  assert.equal(await moves({ replicatedJob: {} }), 0)
+  assert.equal(await moves({ replicated: { replicas: 2 } }, task('c', 'other', 'failed')), 0)
 })

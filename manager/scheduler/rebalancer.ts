@@ -1,6 +1,7 @@
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
 import type { Service, Task } from '../../src/api/swarm/objects.ts'
 import { rebalanceMsOf } from '../../src/api/swarm/rebalance.ts'
+import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
 import { isTaskServing, isTerminal, occupiesSlot, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'
 import type { StoreChange, StoreView } from '../store/object-store.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'
@@ -15,6 +16,8 @@ import { surroundingsOf } from './filter-input.ts'
 const CLUSTER = 'cluster'
 /** Time after the last change of any of its tasks before a service's next task moves. */
 const REST_MS = 5_000
+/** A service counts for the balance again when none of its tasks has ended by itself for this long. */
+const STEADY_MS = 600_000
 
 /**
  * Spreads running tasks again after nodes have joined, for services that ask for it (D-873). It only stores the target
@@ -67,6 +70,7 @@ function isMoving(task: Task): boolean {
 interface Known {
   readonly loads: ReadonlyMap<string, NodeLoad>
   readonly surroundings: Surroundings
+  readonly steadyIds: ReadonlySet<string>
 }
 
 /** One check of all services, with cached data that several of them need. */
@@ -90,17 +94,25 @@ class Run {
     // A task made for a move that ended before it replaced the old one: the move failed.
     const failedMs = Math.max(0, ...tasks.filter(hasFailedToMove).map(changedAtMs)) + coolDownMs
     if (this.#waitsUntil(Math.max(restMs, failedMs))) return undefined
-    const { loads, surroundings } = (this.#known ??= this.#look())
+    const { loads, surroundings, steadyIds } = (this.#known ??= this.#look())
     if (surroundings.services.isFollowed(service)) return undefined
-    return chooseMove(live, loads.values(), surroundings, ({ node }) => {
-      const isReady = node.status?.state === 'ready'
-      return isReady && !this.#waitsUntil((node.readySinceMs ?? 0) + coolDownMs)
+    return chooseMove(live, loads.values(), surroundings, {
+      isOpen: ({ node }) => node.status?.state === 'ready' && !this.#waitsUntil((node.readySinceMs ?? 0) + coolDownMs),
+      counts: id => id === service.id || steadyIds.has(id),
     })
   }
 
   #look(): Known {
     const loads = loadsOf(this.#view, this.#view.list('task'), this.#nowMs)
-    return { loads, surroundings: surroundingsOf(this.#view, loads) }
+    const steady = this.#view.list('service').filter(service => this.#isSteady(service))
+    return { loads, surroundings: surroundingsOf(this.#view, loads), steadyIds: new Set(steady.map(({ id }) => id)) }
+  }
+
+  /** The tasks of jobs and crash loops come and go. Healthy tasks that made room for them would never come to rest. */
+  #isSteady(service: Service): boolean {
+    const hasJustEnded = (task: Task): boolean =>
+      ['failed', 'rejected', 'complete'].includes(stateOf(task)) && this.#nowMs - changedAtMs(task) < STEADY_MS
+    return !hasRuns(service) && !this.#view.tasksOfService(service.id).some(hasJustEnded)
   }
 
   /** Schedules another check for that time, if it is still to come. @returns whether it is */
