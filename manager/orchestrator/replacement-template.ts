@@ -20,7 +20,7 @@ function keptVersionOf(plan: ServicePlan, task: Task): Service | undefined {
   const { service } = plan
   if (hasLastGoodSpec(plan, task)) return withLastGoodSpec(service)
   if (!hasFailedUpdate(service) || !plan.fallback.has(task) || service.spec === undefined) return undefined
-  return { ...service, spec: { ...service.spec, task: task.spec }, specVersion: task.specVersion ?? 0 }
+  return { ...service, spec: { ...service.spec, task: task.spec }, specVersion: task.specVersion }
 }
 
 /**

@@ -53,7 +53,9 @@ export function updateSlots(
   retireReplaced(plan, split)
   acceptWithoutUpdate(plan, split)
   if (isImmediate) {
-    for (const slot of pending) if (!plan.isFull) replace(plan, slot, 'stop-first')
+    // The task of a node that was paused may still serve.
+    const serves = ({ dirty }: UpdateSlot): boolean => dirty.some(isTaskHealthy) && !isScheduledRun(plan.service)
+    for (const slot of pending) if (!plan.isFull) replace(plan, slot, serves(slot) ? config.order : 'stop-first')
     return
   }
   if (plan.service.updateStatus === undefined || hasFailedUpdate(plan.service)) return

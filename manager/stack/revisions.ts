@@ -69,7 +69,7 @@ export function withNewRevision(view: StoreView, name: string, note: RevisionNot
   }
 }
 
-/** The revisions that stay beside a new one: the newest, and in any case the last one that a rollback would return to. */
+/** The revisions that stay beside a new one: the newest, and always the last one that ran well. */
 function keptOf(earlier: readonly StackRevision[]): readonly StackRevision[] {
   const newest = earlier.slice(1 - REVISIONS_MAX)
   const good = earlier.findLast(({ unapproved, unconfirmed }) => unapproved !== true && unconfirmed !== true)

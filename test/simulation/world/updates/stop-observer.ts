@@ -46,9 +46,13 @@ export class StopObserver implements Observer {
     this.#world.count('a healthy task is stopped')
     const tasks = view.tasksOfService(service.id).filter(occupiesSlot)
     const isReplaced = tasks.some(other => slotOf(other) === slotOf(task) && isTaskHealthy(other))
+    // An update's new task may have waited for a place before the drain.
+    const isAwaited = (other: Task): boolean =>
+      slotOf(other) === slotOf(task) &&
+      (other.nodeId !== '' || this.#world.clock.nowMs() - (other.meta?.createdAtMs ?? 0) < DRAIN_PLACE_LIMIT_MS)
     const fault =
       view.get('node', task.nodeId)?.spec?.availability === 'drain'
-        ? this.#judgeDrain(service, task, isReplaced || tasks.every(other => slotOf(other) !== slotOf(task)))
+        ? this.#judgeDrain(service, task, isReplaced || !tasks.some(isAwaited))
         : (this.#judgeLastTask(service, task, tasks) ?? (isReplaced ? undefined : this.#judgeGap(service, task, tasks)))
     if (fault !== undefined)
       this.#world.violate('KeepsServing', `${nameOf(service)}: ${fault}. Its tasks: ${describeTasks(view, service)}`)

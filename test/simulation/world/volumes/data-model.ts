@@ -1,3 +1,4 @@
+import { nodeMeetsConstraints } from '../../../../src/api/swarm/constraint.ts'
 import type { Service, Task } from '../../../../src/api/swarm/objects.ts'
 import { isTaskDesired, occupiesSlot } from '../../../../src/api/swarm/task-state.ts'
 import type { Container } from '../container.ts'
@@ -137,6 +138,11 @@ export class DataModel {
     if (own !== undefined && !this.permits.mayReplace(own))
       return own === found?.lineage ? undefined : `although its slot had ${own.title}`
     if (primary === undefined || primary === found?.lineage || this.permits.mayReplace(primary)) return undefined
+    // Of the replicas' volumes with one name, a further service gets one that its constraints allow.
+    const { view } = this.#world
+    const home = view.get('node', view.volumesNamed(name).find(({ isSecondary }) => isSecondary !== true)?.nodeId ?? '')
+    if (found !== undefined && home !== undefined && !nodeMeetsConstraints(task.spec?.placement?.constraints, home))
+      return undefined
     return this.#mayHaveOwn.get(task.id)?.includes(name) ? undefined : `although there is ${primary.title}`
   }
 
