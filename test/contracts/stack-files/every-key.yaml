@@ -1,5 +1,5 @@
 # Every key of the Compose specification and of version 3 files, once. keys.txt lists them.
-version: '3.13'
+version: "3.13"
 name: everything
 x-top: 1
 include:
@@ -39,7 +39,7 @@ services:
       provenance: true
       pull: true
       sbom: true
-      secrets: [{ source: s, target: t, uid: '1', gid: '1', mode: 0400, x-own: 1 }]
+      secrets: [{ source: s, target: t, uid: "1", gid: "1", mode: 0400, x-own: 1 }]
       shm_size: 64m
       ssh: [default]
       tags: [a/b]
@@ -51,7 +51,7 @@ services:
     cgroup_parent: parent
     cgroupns_mode: private
     command: run it
-    configs: [{ source: c, target: /t, uid: '1', gid: '1', mode: 0440, x-own: 1 }]
+    configs: [{ source: c, target: /t, uid: "1", gid: "1", mode: 0440, x-own: 1 }]
     container_name: web
     cpu_count: 2
     cpu_percent: 50
@@ -77,14 +77,14 @@ services:
         max_replicas_per_node: 1
       resources:
         x-own: 1
-        limits: { cpus: '0.5', memory: 64M, pids: 10, x-own: 1 }
+        limits: { cpus: "0.5", memory: 64M, pids: 10, x-own: 1 }
         reservations:
           x-own: 1
-          cpus: '0.25'
+          cpus: "0.25"
           memory: 32M
           generic_resources: [{ discrete_resource_spec: { kind: gpu, value: 1, x-own: 1 }, x-own: 1 }]
           devices:
-            - { capabilities: [gpu], count: 1, device_ids: ['0'], driver: nvidia, options: { a: b }, x-own: 1 }
+            - { capabilities: [gpu], count: 1, device_ids: ["0"], driver: nvidia, options: { a: b }, x-own: 1 }
       restart_policy: { condition: any, delay: 5s, max_attempts: 3, window: 1m, x-own: 1 }
       rollback_config: &rollout
         x-own: 1
@@ -106,7 +106,7 @@ services:
           include: b
           initial_sync: true
           exec: &hook { command: a b, user: u, privileged: true, working_dir: /w, environment: [A=1], x-own: 1 }
-    device_cgroup_rules: ['c 1:3 mr']
+    device_cgroup_rules: ["c 1:3 mr"]
     devices: [{ source: /dev/a, target: /dev/b, permissions: rw, x-own: 1 }]
     dns: 1.1.1.1
     dns_opt: [ndots:1]
@@ -119,12 +119,12 @@ services:
     extends: { service: base, file: files/base.yaml }
     external_links: [a]
     extra_hosts: [a:1.2.3.4]
-    gpus: [{ capabilities: [gpu], count: all, device_ids: ['0'], driver: nvidia, options: { a: b }, x-own: 1 }]
+    gpus: [{ capabilities: [gpu], count: all, device_ids: ["0"], driver: nvidia, options: { a: b }, x-own: 1 }]
     group_add: [10, mail]
     healthcheck:
       x-own: 1
       disable: false
-      test: [CMD, 'true']
+      test: [CMD, "true"]
       interval: 10s
       timeout: 1s
       start_period: 20s
@@ -164,28 +164,11 @@ services:
     pids_limit: 100
     platform: linux/amd64
     ports:
-      - {
-          target: 80,
-          published: 8080,
-          protocol: tcp,
-          mode: host,
-          host_ip: 127.0.0.1,
-          name: web,
-          app_protocol: http,
-          x-own: 1,
-        }
+      - { target: 80, published: 8080, protocol: tcp, mode: host, host_ip: 127.0.0.1, name: web, app_protocol: http, x-own: 1 }
     post_start: [*hook]
     pre_start:
-      - {
-          command: a,
-          image: b,
-          user: u,
-          privileged: true,
-          working_dir: /w,
-          environment: { A: b },
-          per_replica: true,
-          x-own: 1,
-        }
+      - { command: a, image: b, user: u, privileged: true, working_dir: /w, environment: { A: b }, per_replica: true,
+          x-own: 1 }
     pre_stop: [*hook]
     privileged: true
     profiles: [on]
@@ -196,7 +179,7 @@ services:
     restart: on-failure:3
     runtime: runc
     scale: 2
-    secrets: [{ source: s, target: t, uid: '1', gid: '1', mode: 0400, x-own: 1 }]
+    secrets: [{ source: s, target: t, uid: "1", gid: "1", mode: 0400, x-own: 1 }]
     security_opt: [no-new-privileges:true]
     shm_size: 64m
     stdin_open: true
@@ -208,7 +191,7 @@ services:
     tty: true
     ulimits: { nofile: { soft: 1, hard: 2, x-own: 1 } }
     use_api_socket: true
-    user: '1000'
+    user: "1000"
     userns_mode: host
     uts: host
     volumes:
@@ -230,7 +213,7 @@ networks:
     x-own: 1
     name: net
     driver: overlay
-    driver_opts: { encrypted: '' }
+    driver_opts: { encrypted: "" }
     attachable: true
     internal: true
     enable_ipv4: true
@@ -240,8 +223,7 @@ networks:
       x-own: 1
       driver: default
       options: { a: b }
-      config:
-        [{ subnet: 10.0.0.0/24, ip_range: 10.0.0.0/25, gateway: 10.0.0.1, aux_addresses: { a: 10.0.0.9 }, x-own: 1 }]
+      config: [{ subnet: 10.0.0.0/24, ip_range: 10.0.0.0/25, gateway: 10.0.0.1, aux_addresses: { a: 10.0.0.9 }, x-own: 1 }]
   old: { external: { name: older, x-own: 1 } }
 volumes:
   v:

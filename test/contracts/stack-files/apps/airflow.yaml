@@ -1,6 +1,8 @@
-x-airflow-common: &airflow-common
+x-airflow-common:
+  &airflow-common
   image: ${AIRFLOW_IMAGE_NAME:-apache/airflow:2.10.3}
-  environment: &airflow-common-env
+  environment:
+    &airflow-common-env
     AIRFLOW__CORE__EXECUTOR: CeleryExecutor
     AIRFLOW__DATABASE__SQL_ALCHEMY_CONN: postgresql+psycopg2://airflow:airflow@postgres/airflow
     AIRFLOW__CELERY__BROKER_URL: redis://:@redis:6379/0
@@ -10,8 +12,9 @@ x-airflow-common: &airflow-common
   volumes:
     - ${AIRFLOW_PROJ_DIR:-.}/dags:/opt/airflow/dags
     - ${AIRFLOW_PROJ_DIR:-.}/logs:/opt/airflow/logs
-  user: '${AIRFLOW_UID:-50000}:0'
-  depends_on: &airflow-common-depends-on
+  user: "${AIRFLOW_UID:-50000}:0"
+  depends_on:
+    &airflow-common-depends-on
     redis:
       condition: service_healthy
     postgres:
@@ -27,7 +30,7 @@ services:
     volumes:
       - postgres-db-volume:/var/lib/postgresql/data
     healthcheck:
-      test: ['CMD', 'pg_isready', '-U', 'airflow']
+      test: ["CMD", "pg_isready", "-U", "airflow"]
       interval: 10s
       retries: 5
       start_period: 5s
@@ -38,7 +41,7 @@ services:
     expose:
       - 6379
     healthcheck:
-      test: ['CMD', 'redis-cli', 'ping']
+      test: ["CMD", "redis-cli", "ping"]
       interval: 10s
       timeout: 30s
       retries: 50
@@ -49,9 +52,9 @@ services:
     <<: *airflow-common
     command: webserver
     ports:
-      - '8080:8080'
+      - "8080:8080"
     healthcheck:
-      test: ['CMD', 'curl', '--fail', 'http://localhost:8080/health']
+      test: ["CMD", "curl", "--fail", "http://localhost:8080/health"]
       interval: 30s
     restart: always
     depends_on:
@@ -64,12 +67,12 @@ services:
     command: celery worker
     healthcheck:
       test:
-        - 'CMD-SHELL'
+        - "CMD-SHELL"
         - 'celery --app airflow.providers.celery.executors.celery_executor.app inspect ping -d "celery@$${HOSTNAME}"'
       interval: 30s
     environment:
       <<: *airflow-common-env
-      DUMB_INIT_SETSID: '0'
+      DUMB_INIT_SETSID: "0"
     restart: always
 
   airflow-init:
@@ -87,7 +90,7 @@ services:
     environment:
       <<: *airflow-common-env
       _AIRFLOW_DB_MIGRATE: 'true'
-    user: '0:0'
+    user: "0:0"
 
   flower:
     <<: *airflow-common
@@ -95,7 +98,7 @@ services:
     profiles:
       - flower
     ports:
-      - '5555:5555'
+      - "5555:5555"
 
 volumes:
   postgres-db-volume:

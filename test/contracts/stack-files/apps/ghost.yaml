@@ -1,6 +1,7 @@
 version: '3.1'
 
 services:
+
   ghost:
     image: ghost:5-alpine
     restart: always

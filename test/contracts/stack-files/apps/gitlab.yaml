@@ -10,9 +10,9 @@ services:
         gitlab_rails['initial_root_password'] = File.read('/run/secrets/root_password').gsub("\n", "")
         nginx['redirect_http_to_https'] = true
     ports:
-      - '80:80'
-      - '443:443'
-      - '2224:22'
+      - "80:80"
+      - "443:443"
+      - "2224:22"
     volumes:
       - $GITLAB_HOME/config:/etc/gitlab
       - $GITLAB_HOME/logs:/var/log/gitlab

@@ -9,7 +9,7 @@ services:
     command: run --server.http.listen-addr=0.0.0.0:12345 /etc/alloy/config.alloy
     configs:
       - { source: alloy, target: /etc/alloy/config.alloy }
-    volumes: ['/var/run/docker.sock:/var/run/docker.sock:ro']
+    volumes: ["/var/run/docker.sock:/var/run/docker.sock:ro"]
     networks: [monitoring]
     depends_on: { loki: { condition: service_started, restart: true } }
   grafana:
@@ -28,7 +28,7 @@ services:
         datasources: [{ name: Loki, type: loki, access: proxy, url: "http://loki:3100", isDefault: true }]
         END
         /run.sh
-    ports: ['3000:3000']
+    ports: ["3000:3000"]
     networks: [monitoring]
 networks:
   monitoring:

@@ -2,7 +2,7 @@ version: '3'
 services:
   homeassistant:
     container_name: homeassistant
-    image: 'ghcr.io/home-assistant/home-assistant:stable'
+    image: "ghcr.io/home-assistant/home-assistant:stable"
     volumes:
       - ./config:/config
       - /etc/localtime:/etc/localtime:ro
@@ -12,7 +12,7 @@ services:
     network_mode: host
   mosquitto:
     image: eclipse-mosquitto:2
-    ports: [1883:1883, '9001:9001']
+    ports: [1883:1883, "9001:9001"]
     volumes: [mosquitto:/mosquitto/data]
     command: mosquitto -c /mosquitto-no-auth.conf
 volumes: { mosquitto: {} }

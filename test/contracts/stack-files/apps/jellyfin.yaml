@@ -2,9 +2,9 @@ services:
   jellyfin:
     image: jellyfin/jellyfin
     container_name: jellyfin
-    user: '1000:1000'
+    user: "1000:1000"
     network_mode: 'host'
-    group_add: ['105']
+    group_add: ["105"]
     devices:
       - /dev/dri/renderD128:/dev/dri/renderD128
     volumes:

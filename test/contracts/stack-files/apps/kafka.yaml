@@ -1,8 +1,8 @@
-version: '3.8'
+version: "3.8"
 services:
   controller:
     image: apache/kafka:3.9.0
-    hostname: 'controller-{{.Task.Slot}}'
+    hostname: "controller-{{.Task.Slot}}"
     environment: &kafka
       KAFKA_PROCESS_ROLES: controller
       KAFKA_CONTROLLER_LISTENER_NAMES: CONTROLLER
@@ -32,6 +32,6 @@ services:
         max_failure_ratio: 0.1
 networks:
   kafka:
-    driver_opts: { encrypted: 'true', com.docker.network.driver.mtu: 1400 }
+    driver_opts: { encrypted: "true", com.docker.network.driver.mtu: 1400 }
     ipam:
       config: [{ subnet: 10.77.0.0/24 }]

@@ -26,14 +26,14 @@ services:
     restart: always
     image: docker.elastic.co/elasticsearch/elasticsearch:7.17.4
     environment:
-      - 'ES_JAVA_OPTS=-Xms512m -Xmx512m -Des.enforce.bootstrap.checks=true'
-      - 'xpack.security.enabled=false'
-      - 'discovery.type=single-node'
+      - "ES_JAVA_OPTS=-Xms512m -Xmx512m -Des.enforce.bootstrap.checks=true"
+      - "xpack.security.enabled=false"
+      - "discovery.type=single-node"
     networks:
       - external_network
       - internal_network
     healthcheck:
-      test: ['CMD-SHELL', 'curl --silent --fail localhost:9200/_cluster/health || exit 1']
+      test: ["CMD-SHELL", "curl --silent --fail localhost:9200/_cluster/health || exit 1"]
     volumes:
       - ./elasticsearch:/usr/share/elasticsearch/data
     ulimits:
@@ -50,7 +50,7 @@ services:
       - external_network
       - internal_network
     healthcheck:
-      test: ['CMD-SHELL', "curl -s --noproxy localhost localhost:3000/health | grep -q 'OK' || exit 1"]
+      test: ['CMD-SHELL',"curl -s --noproxy localhost localhost:3000/health | grep -q 'OK' || exit 1"]
     ports:
       - '127.0.0.1:3000:3000'
     depends_on:

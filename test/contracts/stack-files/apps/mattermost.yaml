@@ -1,4 +1,4 @@
-version: '2.4'
+version: "2.4"
 services:
   postgres:
     image: postgres:${POSTGRES_IMAGE_TAG:-13-alpine}
@@ -22,7 +22,7 @@ services:
       - postgres
     image: mattermost/mattermost-enterprise-edition:${MATTERMOST_IMAGE_TAG:-9.11}
     restart: unless-stopped
-    security_opt: ['no-new-privileges:true']
+    security_opt: ["no-new-privileges:true"]
     pids_limit: 200
     read_only: false
     tmpfs: [/tmp]

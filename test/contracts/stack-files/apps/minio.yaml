@@ -6,22 +6,22 @@ x-minio-common: &minio-common
     MINIO_ROOT_USER: minioadmin
     MINIO_ROOT_PASSWORD: minioadmin
   healthcheck:
-    test: ['CMD', 'mc', 'ready', 'local']
+    test: ["CMD", "mc", "ready", "local"]
     interval: 5s
     timeout: 5s
     retries: 5
 services:
-  minio1: { <<: *minio-common, hostname: minio1, volumes: ['data1-1:/data1', 'data1-2:/data2'] }
-  minio2: { <<: *minio-common, hostname: minio2, volumes: ['data2-1:/data1', 'data2-2:/data2'] }
-  minio3: { <<: *minio-common, hostname: minio3, volumes: ['data3-1:/data1', 'data3-2:/data2'] }
+  minio1: { <<: *minio-common, hostname: minio1, volumes: ["data1-1:/data1", "data1-2:/data2"] }
+  minio2: { <<: *minio-common, hostname: minio2, volumes: ["data2-1:/data1", "data2-2:/data2"] }
+  minio3: { <<: *minio-common, hostname: minio3, volumes: ["data3-1:/data1", "data3-2:/data2"] }
   minio4:
     <<: *minio-common
     hostname: minio4
-    volumes: ['data4-1:/data1', 'data4-2:/data2']
+    volumes: ["data4-1:/data1", "data4-2:/data2"]
     environment:
       <<: *env
       MINIO_PROMETHEUS_AUTH_TYPE: public
   nginx:
     image: nginx:1.27-alpine
-    ports: ['9000:9000', '9001:9001']
-volumes: { data1-1, data1-2, data2-1, data2-2, data3-1, data3-2, data4-1, data4-2 }
+    ports: ["9000:9000", "9001:9001"]
+volumes: { data1-1: , data1-2: , data2-1: , data2-2: , data3-1: , data3-2: , data4-1: , data4-2: }

@@ -30,7 +30,7 @@ services:
   postgres:
     image: postgres:16
     restart: always
-    environment: ['POSTGRES_PASSWORD=${DB_PASSWORD}']
+    environment: ["POSTGRES_PASSWORD=${DB_PASSWORD}"]
     volumes: [db_storage:/var/lib/postgresql/data]
     healthcheck:
       test: ['CMD-SHELL', 'pg_isready -h localhost -U postgres']

@@ -34,8 +34,8 @@ services:
   web:
     image: nginx:alpine
     restart: always
-    ports: ['127.0.0.1:8080:80']
-    volumes: ['nextcloud:/var/www/html:z,ro']
+    ports: ["127.0.0.1:8080:80"]
+    volumes: ["nextcloud:/var/www/html:z,ro"]
     configs:
       - source: nginx
         target: /etc/nginx/nginx.conf
@@ -56,4 +56,4 @@ configs:
           location ~ \.php(?:$$|/) { fastcgi_pass php; fastcgi_param REQUEST_URI $$request_uri; }
         }
       }
-volumes: { db, nextcloud: {} }
+volumes: { db: , nextcloud: {} }

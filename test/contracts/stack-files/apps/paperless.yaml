@@ -12,7 +12,7 @@ services:
       - gotenberg
       - tika
     ports:
-      - '8000:8000'
+      - "8000:8000"
     volumes:
       - data:/usr/src/paperless/data
       - ./export:/usr/src/paperless/export
@@ -28,9 +28,9 @@ services:
     image: docker.io/gotenberg/gotenberg:8.7
     restart: unless-stopped
     command:
-      - 'gotenberg'
-      - '--chromium-disable-javascript=true'
-      - '--chromium-allow-list=file:///tmp/.*'
+      - "gotenberg"
+      - "--chromium-disable-javascript=true"
+      - "--chromium-allow-list=file:///tmp/.*"
   tika:
     image: docker.io/apache/tika:latest
     restart: unless-stopped

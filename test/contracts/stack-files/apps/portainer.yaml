@@ -17,8 +17,8 @@ services:
     image: portainer/portainer-ce:2.21.4
     command: -H tcp://tasks.agent:9001 --tlsskipverify
     ports:
-      - '9443:9443'
-      - '8000:8000'
+      - "9443:9443"
+      - "8000:8000"
     volumes:
       - portainer_data:/data
     networks:

@@ -1,4 +1,4 @@
-version: '3.7'
+version: "3.7"
 x-logging: &logging
   driver: json-file
   options: { max-size: 10m, max-file: 3 }
@@ -10,24 +10,24 @@ services:
       - '--storage.tsdb.retention.time=30d'
       - '--web.enable-lifecycle'
     user: root
-    ports: ['9090:9090']
+    ports: [ "9090:9090" ]
     configs:
       - source: prometheus
         target: /etc/prometheus/prometheus.yml
         mode: 0444
-    volumes: ['data:/prometheus']
+    volumes: [ "data:/prometheus" ]
     logging: *logging
     healthcheck:
-      test: ['CMD', 'wget', '-qO-', 'http://127.0.0.1:9090/-/healthy']
+      test: ["CMD", "wget", "-qO-", "http://127.0.0.1:9090/-/healthy"]
       interval: 15s
       timeout: 3s
       retries: 5
   node-exporter:
     image: prom/node-exporter:v1.8.2
     command: ['--path.rootfs=/host', '--collector.filesystem.mount-points-exclude=^/(sys|proc|dev|host|etc)($$|/)']
-    environment: ['NODE_ID={{.Node.ID}}']
-    hostname: '{{.Node.Hostname}}'
-    volumes: ['/:/host:ro,rslave']
+    environment: [ 'NODE_ID={{.Node.ID}}' ]
+    hostname: "{{.Node.Hostname}}"
+    volumes: [ "/:/host:ro,rslave" ]
     logging: *logging
     deploy: { mode: global }
   cadvisor:

@@ -4,13 +4,7 @@ services:
     image: supabase/studio:20241202-71e5240
     restart: unless-stopped
     healthcheck:
-      test:
-        [
-          'CMD',
-          'node',
-          '-e',
-          "fetch('http://studio:3000/api/profile').then((r) => {if (r.status !== 200) throw new Error(r.status)})",
-        ]
+      test: ["CMD", "node", "-e", "fetch('http://studio:3000/api/profile').then((r) => {if (r.status !== 200) throw new Error(r.status)})"]
       timeout: 10s
       interval: 5s
       retries: 3
@@ -45,10 +39,10 @@ services:
       GOTRUE_JWT_EXP: ${JWT_EXPIRY:-3600}
   meta:
     image: supabase/postgres-meta:v0.84.2
-    environment: { PG_META_PORT: 8080, PG_META_DB_HOST: '${POSTGRES_HOST:-db}' }
+    environment: { PG_META_PORT: 8080, PG_META_DB_HOST: "${POSTGRES_HOST:-db}" }
   analytics:
     image: supabase/logflare:1.4.0
-    healthcheck: { test: ['CMD', 'curl', 'http://localhost:4000/health'], timeout: 5s, interval: 5s, retries: 10 }
+    healthcheck: { test: ["CMD", "curl", "http://localhost:4000/health"], timeout: 5s, interval: 5s, retries: 10 }
     ports: [4000:4000]
     depends_on: { db: { condition: service_healthy } }
   db:
@@ -63,8 +57,8 @@ services:
       JWT_EXP: ${JWT_EXPIRY:-3600}
   vector:
     image: timberio/vector:0.28.1-alpine
-    volumes: ['${DOCKER_SOCKET_LOCATION:-/var/run/docker.sock}:/var/run/docker.sock:ro,z']
-    command: ['--config', '/etc/vector/vector.yml']
-    security_opt: ['label=disable']
+    volumes: ["${DOCKER_SOCKET_LOCATION:-/var/run/docker.sock}:/var/run/docker.sock:ro,z"]
+    command: ["--config", "/etc/vector/vector.yml"]
+    security_opt: ["label=disable"]
 volumes:
   db-config:

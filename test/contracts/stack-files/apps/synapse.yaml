@@ -13,7 +13,7 @@ services:
     ports:
       - 8448:8448/tcp
     labels:
-      - 'traefik.http.routers.https-synapse.rule=Host(`my.matrix.host`)'
+      - "traefik.http.routers.https-synapse.rule=Host(`my.matrix.host`)"
   db:
     image: docker.io/postgres:15-alpine
     environment:

@@ -1,4 +1,4 @@
-version: '3.9'
+version: "3.9"
 services:
   traefik:
     image: traefik:v3.2
@@ -22,7 +22,7 @@ services:
       - certificates:/certificates
     networks: [proxy]
     deploy:
-      placement: { constraints: ['node.role == manager'] }
+      placement: { constraints: ["node.role == manager"] }
       labels:
         - traefik.enable=true
         - traefik.http.routers.api.rule=Host(`traefik.example.com`)
@@ -35,7 +35,7 @@ services:
     networks: [proxy]
     deploy:
       labels:
-        traefik.enable: 'true'
+        traefik.enable: "true"
         traefik.http.routers.whoami.rule: Host(`whoami.example.com`) && PathPrefix(`/`)
         traefik.http.services.whoami.loadbalancer.server.port: 80
 networks:

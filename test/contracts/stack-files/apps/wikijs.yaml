@@ -11,12 +11,12 @@ services:
       DB_USER: wikijs
       DB_PASS_FILE: /run/secrets/db
       DB_NAME: wiki
-    secrets: [{ source: db, uid: '1000', mode: '0400' }]
+    secrets: [{ source: db, uid: "1000", mode: "0400" }]
     restart: unless-stopped
     ports:
       - name: web
         target: 3000
-        published: '80'
+        published: "80"
         app_protocol: http
 secrets:
   db:

@@ -1,8 +1,8 @@
-version: '3.8'
+version: "3.8"
 services:
   wordpress:
     image: wordpress:6-php8.3-apache
-    ports: ['8080:80']
+    ports: ["8080:80"]
     environment:
       WORDPRESS_DB_HOST: db
       WORDPRESS_DB_USER: wordpress
@@ -23,7 +23,7 @@ services:
       MARIADB_DATABASE: wordpress
       MARIADB_USER: wordpress
       MARIADB_PASSWORD_FILE: /run/secrets/db_password
-      MARIADB_RANDOM_ROOT_PASSWORD: '1'
+      MARIADB_RANDOM_ROOT_PASSWORD: "1"
     secrets: [db_password]
     volumes:
       - db:/var/lib/mysql

@@ -30,7 +30,7 @@ services:
     cap_add: [NET_ADMIN]
     devices:
       - /dev/net/tun:/dev/net/tun
-    ports: ['8080:8080', '6881:6881', '6881:6881/udp']
+    ports: ["8080:8080", "6881:6881", "6881:6881/udp"]
     environment:
       - VPN_SERVICE_PROVIDER=mullvad
       - WIREGUARD_PRIVATE_KEY=${WG_KEY:-}

@@ -1,12 +1,12 @@
-version: '2.4'
+version: "2.4"
 services:
   elasticsearch:
     image: docker.elastic.co/elasticsearch/elasticsearch:7.17.0
     environment:
       - discovery.type=single-node
-      - 'ES_JAVA_OPTS=-Xms512m -Xmx512m'
+      - "ES_JAVA_OPTS=-Xms512m -Xmx512m"
       - bootstrap.memory_lock=true
-    ulimits: { memlock: { soft: -1, hard: -1 } }
+    ulimits: {memlock: {soft: -1, hard: -1}}
     mem_limit: 1073741824
     mem_reservation: 512m
     cpu_shares: 512
@@ -17,7 +17,7 @@ services:
   kibana:
     image: docker.elastic.co/kibana/kibana:7.17.0
     depends_on:
-      elasticsearch: { condition: service_healthy }
+      elasticsearch: {condition: service_healthy}
     scale: 1
     blkio_config:
       weight: 300
@@ -27,4 +27,4 @@ services:
 volumes:
   esdata:
     driver: local
-    driver_opts: { type: nfs, o: 'addr=10.0.0.1,rw,nfsvers=4', device: ':/exports/es' }
+    driver_opts: {type: nfs, o: "addr=10.0.0.1,rw,nfsvers=4", device: ":/exports/es"}

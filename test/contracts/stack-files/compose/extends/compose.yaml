@@ -10,7 +10,7 @@ services:
     environment:
       - ROLE=web
     ports:
-      - '8000:8000'
+      - "8000:8000"
     depends_on:
       redis:
         condition: service_started

@@ -9,8 +9,8 @@ services:
       secrets: [npmrc]
       ssh: [default]
       platforms: [linux/amd64]
-      labels: { a: b }
-      extra_hosts: { pkg: 10.0.0.8 }
+      labels: {a: b}
+      extra_hosts: {pkg: 10.0.0.8}
       dockerfile_inline: |
         FROM node:24
         COPY . /app
@@ -23,15 +23,15 @@ services:
           target: /app/src
           ignore: [node_modules/]
           initial_sync: true
-        - { path: ./frontend/package.json, action: rebuild }
+        - {path: ./frontend/package.json, action: rebuild}
         - path: ./etc/config.json
           action: sync+restart
           target: /config.json
-          include: ['*.json']
+          include: ["*.json"]
         - path: ./x
           action: sync+exec
           target: /x
-          exec: { command: kill -HUP 1, user: root }
+          exec: {command: kill -HUP 1, user: root}
     post_start:
       - command: /hook.sh
         user: root

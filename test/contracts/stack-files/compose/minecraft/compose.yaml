@@ -4,12 +4,12 @@ services:
     tty: true
     stdin_open: true
     ports:
-      - '25565:25565'
-      - '19132-19133:19132-19133/udp'
+      - "25565:25565"
+      - "19132-19133:19132-19133/udp"
     environment:
-      EULA: 'TRUE'
+      EULA: "TRUE"
       MEMORY: 4G
-      MOTD: '§6Welcome: §rto the server # 1'
+      MOTD: "§6Welcome: §rto the server # 1"
       OPS: |-
         alice
         bob
@@ -37,7 +37,7 @@ services:
   backups:
     image: itzg/mc-backup
     environment:
-      BACKUP_INTERVAL: '2h'
+      BACKUP_INTERVAL: "2h"
       RCON_HOST: mc
     volumes:
       - ./data:/data:ro

@@ -21,11 +21,11 @@ services:
     ports: ['8081:8080']
   grafana:
     image: grafana/grafana-oss
-    user: '472'
+    user: "472"
     ports: [3000:3000]
     environment:
       GF_SECURITY_ADMIN_PASSWORD__FILE: /run/secrets/grafana
-      GF_INSTALL_PLUGINS: 'grafana-clock-panel, grafana-simple-json-datasource'
+      GF_INSTALL_PLUGINS: "grafana-clock-panel, grafana-simple-json-datasource"
       GF_USERS_ALLOW_SIGN_UP: false
       GF_SERVER_HTTP_PORT: 3000
       GF_QUOTA: 1.50

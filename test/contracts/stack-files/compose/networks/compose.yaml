@@ -18,7 +18,7 @@ services:
     dns_opt: [ndots:1]
 networks:
   front:
-    name: '${NET:-shared}'
+    name: "${NET:-shared}"
     external: true
   back:
     driver: bridge

@@ -11,10 +11,10 @@ services:
               capabilities: [gpu]
   webui:
     image: ghcr.io/open-webui/open-webui:main
-    ports: ['${PORT-3000}:8080']
+    ports: ["${PORT-3000}:8080"]
     extra_hosts:
       - host.docker.internal:host-gateway
-      - 'db=10.0.0.7'
+      - "db=10.0.0.7"
     environment:
       - 'OLLAMA_BASE_URL=http://ollama:11434'
       - 'WEBUI_SECRET_KEY='

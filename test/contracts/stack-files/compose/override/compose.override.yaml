@@ -10,7 +10,7 @@ services:
     environment:
       DEBUG: 'true'
       LOG: debug
-    healthcheck: { interval: 2s }
+    healthcheck: {interval: 2s}
     labels: [owner=me]
   db:
     command: '-d'

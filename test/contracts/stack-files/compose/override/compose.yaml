@@ -6,12 +6,12 @@ services:
     environment:
       - PRODUCTION=true
       - LOG=info
-    ports: ['80:80']
-    volumes: ['data:/data', './config:/config:ro']
-    labels: { tier: web }
-    healthcheck: { test: [CMD, curl, -f, http://localhost], retries: 3 }
+    ports: ["80:80"]
+    volumes: ["data:/data", "./config:/config:ro"]
+    labels: {tier: web}
+    healthcheck: {test: [CMD, curl, -f, http://localhost], retries: 3}
   db:
     image: postgres:latest
   cache:
     image: redis:latest
-volumes: { data: {} }
+volumes: {data: {}}

@@ -7,8 +7,8 @@ services:
       - db_password
       - source: cert
         target: server.crt
-        uid: '70'
-        gid: '70'
+        uid: "70"
+        gid: "70"
         mode: 0400
     configs:
       - pgconf
@@ -16,13 +16,13 @@ services:
     group_add: [audio, 999]
     userns_mode: host
     stop_signal: SIGINT
-    annotations: { com.example.a: x }
+    annotations: {com.example.a: x}
 secrets:
   db_password:
     file: ./db_password.txt
   cert:
     external: true
-    name: 'prod-cert'
+    name: "prod-cert"
 configs:
   pgconf:
     file: ./pg.conf

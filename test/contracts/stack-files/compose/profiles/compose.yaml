@@ -15,11 +15,11 @@ services:
       test: curl -f http://localhost || exit 1
   migrate:
     <<: *app
-    command: ['node', 'migrate.js']
+    command: ["node", "migrate.js"]
     profiles: [tools]
-    restart: 'no'
+    restart: "no"
   debug:
     <<: *app
-    profiles: ['debug', tools]
+    profiles: ["debug", tools]
     healthcheck:
       disable: true

@@ -4,7 +4,7 @@ x-app: &app
     dockerfile: docker/Dockerfile.dev
     args:
       RUBY_VERSION: '3.3'
-      UID: '${UID:-1000}'
+      UID: "${UID:-1000}"
   environment: &env
     RAILS_ENV: ${RAILS_ENV:-development}
     REDIS_URL: redis://redis:6379/
@@ -33,7 +33,7 @@ services:
   sidekiq:
     <<: [*backend]
     command: bundle exec sidekiq
-    environment: { <<: *env, QUEUE: 'default,mailers' }
+    environment: { <<: *env, QUEUE: "default,mailers" }
   webpacker:
     <<: *app
     command: ./bin/webpack-dev-server
@@ -46,7 +46,7 @@ services:
     volumes:
       - .psqlrc:/root/.psqlrc:ro
       - postgres:/var/lib/postgresql/data
-    environment: { PSQL_HISTFILE: /usr/src/app/log/.psql_history, POSTGRES_PASSWORD: postgres }
+    environment: {PSQL_HISTFILE: /usr/src/app/log/.psql_history, POSTGRES_PASSWORD: postgres}
     ports: [5432]
     healthcheck:
       test: pg_isready -U postgres -h 127.0.0.1
@@ -55,7 +55,7 @@ services:
     image: redis:7-alpine
     volumes: [redis:/data]
     ports: [6379]
-    healthcheck: { test: redis-cli ping, interval: 1s, timeout: 3s, retries: 30 }
+    healthcheck: {test: redis-cli ping, interval: 1s, timeout: 3s, retries: 30}
 volumes:
   bundle:
   node_modules:

@@ -5,7 +5,7 @@ services:
   mode:
     image: x
     privileged: yes
-    secrets: [{ source: s, mode: 0440 }]
+    secrets: [{source: s, mode: 0440}]
     ports: [8080:80, 2222:22]
-    healthcheck: { test: ['NONE'] }
-secrets: { s: { file: ./s } }
+    healthcheck: {test: ["NONE"]}
+secrets: {s: {file: ./s}}

@@ -8,7 +8,7 @@ services:
       - --certificatesresolvers.le.acme.email=${EMAIL:-me@example.org}
     ports:
       - target: 80
-        published: '80'
+        published: "80"
         protocol: tcp
         mode: host
       - name: https
@@ -27,8 +27,8 @@ services:
     labels:
       - traefik.enable=true
       - traefik.http.routers.whoami.rule=Host(`whoami.${DOMAIN:-example.org}`) && PathPrefix(`/`)
-      - 'traefik.http.middlewares.auth.basicauth.users=admin:$$apr1$$H6uskkkW$$IgXLP6ewTrSuBkTrqE8wj/'
-      - 'traefik.http.routers.whoami.middlewares=auth'
+      - "traefik.http.middlewares.auth.basicauth.users=admin:$$apr1$$H6uskkkW$$IgXLP6ewTrSuBkTrqE8wj/"
+      - "traefik.http.routers.whoami.middlewares=auth"
     deploy:
       replicas: 2
 volumes:

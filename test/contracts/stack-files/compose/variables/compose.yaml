@@ -8,16 +8,16 @@ services:
       C: ${EMPTY:+set}
       D: ${EMPTY+set}
       E: ${HOST:+yes}
-      F: '${QUOTED}'
+      F: "${QUOTED}"
       H: ${HASH}
       I: ${COMMENT}
-      J: '[${SPACED}]'
+      J: "[${SPACED}]"
       K: ${DOLLAR}
       L: ${UNSET}
       M: $$HOME
-      N: '{{.Node.Hostname}}'
+      N: "{{.Node.Hostname}}"
     ports:
-      - '${PORT:-8080}:80'
+      - "${PORT:-8080}:80"
     mem_limit: ${MEM:-512m}
     privileged: ${PRIV:-false}
     deploy:

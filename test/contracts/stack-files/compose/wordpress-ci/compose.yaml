@@ -14,7 +14,7 @@ services:
       - 3306
       - 33060
     healthcheck:
-      test: ['CMD', 'healthcheck.sh', '--connect', '--innodb_initialized']
+      test: ["CMD", "healthcheck.sh", "--connect", "--innodb_initialized"]
       start_period: 10s
       interval: 1m30s
       timeout: 5s
