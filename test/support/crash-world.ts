@@ -296,5 +296,5 @@ function bound(clock: FakeClock): Clock {
 function filesBelow(root: string): readonly string[] {
   return readdirSync(root, { withFileTypes: true, recursive: true })
     .filter(entry => entry.isFile())
-    .map(entry => join(entry.path, entry.name))
+    .map(entry => join(entry.parentPath, entry.name))
 }

@@ -68,7 +68,10 @@ async function managerFolder(nodeId: string, lastTerm: number, lastIndex: number
 function contentsOf(folder: string): readonly string[] {
   return readdirSync(folder, { recursive: true, withFileTypes: true })
     .filter(entry => entry.isFile())
-    .map(entry => `${join(entry.path, entry.name)} ${readFileSync(join(entry.path, entry.name)).toString('base64')}`)
+    .map(
+      entry =>
+        `${join(entry.parentPath, entry.name)} ${readFileSync(join(entry.parentPath, entry.name)).toString('base64')}`,
+    )
     .sort()
 }
 
