@@ -70,7 +70,8 @@ function isMoving(task: Task): boolean {
 interface Known {
   readonly loads: ReadonlyMap<string, NodeLoad>
   readonly surroundings: Surroundings
-  readonly steadyIds: ReadonlySet<string>
+  /** The services whose tasks come and go, and '' for the tasks without a service. */
+  readonly passingIds: ReadonlySet<string>
 }
 
 /** One check of all services, with cached data that several of them need. */
@@ -94,18 +95,18 @@ class Run {
     // A task made for a move that ended before it replaced the old one: the move failed.
     const failedMs = Math.max(0, ...tasks.filter(hasFailedToMove).map(changedAtMs)) + coolDownMs
     if (this.#waitsUntil(Math.max(restMs, failedMs))) return undefined
-    const { loads, surroundings, steadyIds } = (this.#known ??= this.#look())
+    const { loads, surroundings, passingIds } = (this.#known ??= this.#look())
     if (surroundings.services.isFollowed(service)) return undefined
     return chooseMove(live, loads.values(), surroundings, {
       isOpen: ({ node }) => node.status?.state === 'ready' && !this.#waitsUntil((node.readySinceMs ?? 0) + coolDownMs),
-      counts: id => id === service.id || steadyIds.has(id),
+      counts: id => id === service.id || !passingIds.has(id),
     })
   }
 
   #look(): Known {
     const loads = loadsOf(this.#view, this.#view.list('task'), this.#nowMs)
-    const steady = this.#view.list('service').filter(service => this.#isSteady(service))
-    return { loads, surroundings: surroundingsOf(this.#view, loads), steadyIds: new Set(steady.map(({ id }) => id)) }
+    const passing = this.#view.list('service').flatMap(service => (this.#isSteady(service) ? [] : service.id))
+    return { loads, surroundings: surroundingsOf(this.#view, loads), passingIds: new Set([...passing, '']) }
   }
 
   /** The tasks of jobs and crash loops come and go. Healthy tasks that made room for them would never come to rest. */
