@@ -27,7 +27,8 @@ export function isMoving(slot: Slot): boolean {
 export function moveTask(plan: ServicePlan, slot: Slot): boolean {
   const old = slot.live.find(({ move }) => move !== undefined)
   if (old?.move === undefined || isTerminal(stateOf(old)) || isNodeLost(plan.node(old.nodeId))) return false
-  const made = slot.tasks.find(({ restart }) => restart?.moveReason !== undefined && restart.predecessorId === old.id)
+  // The slot's history may have the task of an earlier attempt.
+  const made = slot.live.find(({ restart }) => restart?.moveReason !== undefined && restart.predecessorId === old.id)
   const isOutdated = isTaskDirty(plan.service, old, plan.node(old.nodeId))
   if (made === undefined && !isOutdated) {
     plan.create(successorOf(plan, old, old.move))

@@ -93,7 +93,7 @@ class Run {
     if (coolDownMs === undefined || !isSettled(service, live)) return undefined
     const restMs = Math.max(...live.map(changedAtMs)) + REST_MS
     // A task made for a move that ended before it replaced the old one: the move failed.
-    const failedMs = Math.max(0, ...tasks.filter(hasFailedToMove).map(changedAtMs)) + coolDownMs
+    const failedMs = Math.max(0, ...tasks.filter(hasFailedToMove).map(task => task.meta?.updatedAtMs ?? 0)) + coolDownMs
     if (this.#waitsUntil(Math.max(restMs, failedMs))) return undefined
     const { loads, surroundings, passingIds } = (this.#known ??= this.#look())
     if (surroundings.services.isFollowed(service)) return undefined

@@ -1,6 +1,6 @@
 import { supports } from '../../src/api/swarm/capability.ts'
 import { hasUnfinishedUpdate } from '../../src/api/swarm/checked-update.ts'
-import type { Task, Volume } from '../../src/api/swarm/objects.ts'
+import type { Node, Task, Volume } from '../../src/api/swarm/objects.ts'
 import { isTaskLive, stateOf } from '../../src/api/swarm/task-state.ts'
 import { plainVolumeMounts } from '../../src/api/swarm/volume/sticky-mounts.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
@@ -76,7 +76,8 @@ export class VolumeReconciler implements Reconciler {
   }
 
   decide(view: StoreView, nodeId: string, nowMs: number): Decision {
-    const writes = tendTasks(view, nodeId, this.#options.inventories)
+    // The empty volumes of a silent node are given up below, so binding them again would never end.
+    const writes = isSilent(view.get('node', nodeId)) ? [] : tendTasks(view, nodeId, this.#options.inventories)
     if (writes.length > 0) return { writes, wakeAtMs: nowMs }
     const plan = new VolumePlan(view, nodeId, nowMs, this.#options.createId)
     for (const group of groupsOf(view, volumesOfNode(view, nodeId))) this.#tend(plan, group)
@@ -92,9 +93,9 @@ export class VolumeReconciler implements Reconciler {
     const move = group.find(volume => volume.move !== undefined)?.move
     if (move !== undefined) return tendMove(plan, group, move)
     // A volume that no task ever started with binds nothing, so that a node that rejects the task is not its only one.
-    const isSilent = plan.node === undefined || plan.node.status?.state === 'down'
     const unused = group.filter(
-      volume => !volume.hasData && volume.epoch === 0 && (isSilent || liveTasksOf(view, [volume]).length === 0),
+      volume =>
+        !volume.hasData && volume.epoch === 0 && (isSilent(plan.node) || liveTasksOf(view, [volume]).length === 0),
     )
     for (const { id } of unused) plan.writes.push({ action: 'remove', kind: 'volume', id })
     if (unused.length > 0) return
@@ -126,6 +127,10 @@ function ownersFor(view: StoreView, nodeId: string): ReadonlySet<string> {
   const isWaiting = ({ stuck, copyFailure }: Volume): boolean => stuck !== undefined || copyFailure !== undefined
   const concerned = view.list('volume').filter(volume => isWaiting(volume) || nodesOf(volume).includes(nodeId))
   return new Set(concerned.map(volume => volume.nodeId))
+}
+
+function isSilent(node: Node | undefined): boolean {
+  return node === undefined || node.status?.state === 'down'
 }
 
 function isNews(task: Task, old: Task | undefined): boolean {

@@ -57,13 +57,14 @@ function storedId(id: string): string {
 
 function* usersOf(view: StoreView, kind: BlobKind, blob: Blob): Iterable<string> {
   const uses = (spec: TaskSpec | undefined): boolean => blobIdsOf(spec, kind).includes(blob.id)
-  // A person who removes the newest version takes the earlier ones along, and gives up the rollbacks to them.
+  // A person who removes the newest version takes the earlier ones along, and gives up what still uses them.
   const isCleanup = view.findByName(kind, blob.earlierVersionOf) !== undefined
   for (const service of view.list('service')) {
     if (uses(service.spec?.task)) yield nameOf(service)
     if (isCleanup && uses(service.lastGood?.spec?.task)) yield `the rollback of ${nameOf(service)}`
     for (const task of view.tasksOfService(service.id))
-      if (isTaskDesired(task) && !hasStopped(task) && uses(task.spec)) yield `the task ${task.annotations?.name}`
+      if (isCleanup && isTaskDesired(task) && !hasStopped(task) && uses(task.spec))
+        yield `the task ${task.annotations?.name}`
   }
   for (const stack of view.list('stack'))
     if (isCleanup && blobIdsOfStack(stack, kind).includes(blob.id)) yield `a revision of ${stack.id}`

@@ -11,6 +11,8 @@ export class VerdictObserver implements Observer {
   readonly #world: World
   /** By service id: the last image whose update has completed. */
   readonly #lastGood = new Map<string, string>()
+  /** By service id. */
+  readonly #firstImages = new Map<string, string>()
   /** "service id/image": the versions that have followed a good one, and whose update has not completed. */
   readonly #unproven = new Set<string>()
 
@@ -37,7 +39,8 @@ export class VerdictObserver implements Observer {
 
   #onImage(service: Service, old: Service | undefined): void {
     const image = imageOf(service.spec)
-    if (!this.#lastGood.has(service.id)) this.#judgeFirstImage(service)
+    if (old === undefined) this.#firstImages.set(service.id, image)
+    else if (!this.#lastGood.has(service.id)) this.#judgeFirstImage(service)
     const isStackRollback = old !== undefined && service.restoredSpecVersion !== old.restoredSpecVersion
     if (isStackRollback && this.#unproven.has(`${service.id}/${image}`))
       this.#world.violate(
@@ -73,7 +76,9 @@ export class VerdictObserver implements Observer {
 
   /** A service's first image has had no update. It is good if it has served, unless a fault has just ended its task. */
   #judgeFirstImage(service: Service): void {
-    const first = this.#world.containers.find(({ task }) => task.serviceId === service.id)
+    const first = this.#world.containers.find(
+      ({ task, image }) => task.serviceId === service.id && image === this.#firstImages.get(service.id),
+    )
     const hasServed = (first?.servedMs ?? 0) > rolloutOf(service).monitorMs + REPORT_MS
     if (first !== undefined && hasServed && (first.state === 'healthy' || this.#world.isCalm()))
       this.#lastGood.set(service.id, first.image)
