@@ -32,6 +32,9 @@ export class RolloutLeases {
 
 /** The newest revision after `number` that a client has deployed; 0: none. */
 export function replacedBy(stack: Stack | undefined, number: number): number {
+  const newest = stack?.revisions.at(-1)?.number ?? 0
+  // The stack was removed and deployed anew.
+  if (newest < number) return newest
   return stack?.revisions.findLast(each => each.number > number && each.message !== NOTED_MESSAGE)?.number ?? 0
 }
 

@@ -170,6 +170,16 @@ test('the last revision that ran well outlasts any number of failed ones', async
   assert.equal(present().spec?.endpoint?.ports[0]?.publishedPort, 80)
 })
 
+test('a rollout is replaced also by the first revision of a stack that was removed meanwhile', async () => {
+  const { deploy, service } = await createWorld()
+  const { signal } = new AbortController()
+  for (const port of [80, 81]) await deploy({ services: [web(port)] })
+  await service.remove(make('RemoveStackRequest', { name: 'shop' }), signal)
+  await deploy({ services: [web(82)] })
+  const report = make('ReportRolloutRequest', { name: 'shop', revision: 2, state: 'watching' })
+  assert.deepEqual(await service.reportRollout(report, signal), { replacedBy: 1 })
+})
+
 test('a rollback of a stack skips the failed revision also when the service was scaled after it', async () => {
   const { deploy, plan, store } = await createWorld()
   const present = (): Service => store.view().list('service')[0] ?? assert.fail()
