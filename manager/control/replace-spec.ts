@@ -10,6 +10,7 @@ import { isAtLeast, isJobMode, isTaskServing, serviceMode, stateOf } from '../..
 import { isSameData } from '../../src/base/same-data.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { isUpToDate } from './is-up-to-date.ts'
+import { nextSpecVersion } from '../store/spec-version.ts'
 
 /**
  * The service with a new spec. Scaling and a repeated deployment leave an unfinished update as it is, so that they
@@ -31,7 +32,7 @@ export function replaceSpec(
   const history = historyAfter(view, service, spec, nowMs)
   // Docker's rollback must not return to a version that nobody has approved.
   const noted = awaitsApproval(service) ? { lastGood: history.lastGood } : history
-  return { ...rest, ...noted, spec, specVersion: request.version }
+  return { ...rest, ...noted, spec, specVersion: nextSpecVersion(service, view.version) }
 }
 
 type History = Pick<Service, 'previousSpec' | 'previousSpecVersion' | 'previousSpecFailed' | 'lastGood'>

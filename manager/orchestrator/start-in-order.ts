@@ -12,6 +12,7 @@ import {
   stateOf,
 } from '../../src/api/swarm/task-state.ts'
 import type { ServicePlan } from './service-plan.ts'
+import { nextSpecVersion } from '../store/spec-version.ts'
 
 /**
  * Marks each task that may not start yet with the services that it waits for, so that the scheduler skips it. The last
@@ -59,7 +60,7 @@ export function followUpdates(plan: ServicePlan): void {
   plan.updateService({
     ...rest,
     spec: { ...service.spec, task: { ...service.spec.task, forceUpdate: service.spec.task.forceUpdate + 1 } },
-    specVersion: service.meta?.version ?? 0,
+    specVersion: nextSpecVersion(service),
     previousSpec: service.spec,
     previousSpecVersion: service.specVersion,
     previousSpecFailed: undefined,

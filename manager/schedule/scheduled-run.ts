@@ -3,6 +3,7 @@ import { lastGoodAfterRestart } from '../../src/api/swarm/last-good.ts'
 import type { ScheduleStatus, Service } from '../../src/api/swarm/objects.ts'
 import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
 import { isJobMode, serviceMode } from '../../src/api/swarm/task-state.ts'
+import { nextSpecVersion } from '../store/spec-version.ts'
 
 /**
  * The service with a new run, which equals a forced update: the next iteration of a job, else new tasks with the
@@ -23,7 +24,7 @@ export function startRun(service: Service, replicas: number, nowMs: number): Ser
       task: { ...spec.task, forceUpdate: spec.task.forceUpdate + 1 },
       ...(spec.replicated !== undefined && { replicated: { replicas } }),
     },
-    specVersion: service.meta?.version ?? 0,
+    specVersion: nextSpecVersion(service),
     ...(!isMeantToEnd(spec) && { lastGood: lastGoodAfterRestart(service) }),
   }
 }
