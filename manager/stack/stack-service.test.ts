@@ -180,6 +180,16 @@ test('a rollout is replaced also by the first revision of a stack that was remov
   assert.deepEqual(await service.reportRollout(report, signal), { replacedBy: 1 })
 })
 
+test('a deployer can roll back from an update that has failed', async () => {
+  const { deploy, store } = await createWorld()
+  const present = (): Service => store.view().list('service')[0] ?? assert.fail()
+  for (const port of [8080, 8081]) await deploy({ services: [web(port)] })
+  const updateStatus = make('UpdateStatus', { state: 'paused' })
+  await store.update(tx => void tx.update('service', { ...present(), updateStatus }))
+  await deploy(undefined, { revision: 1, deployer: { stacks: ['shop'] } })
+  assert.equal(present().spec?.endpoint?.ports[0]?.publishedPort, 8080)
+})
+
 test('a rollback of a stack skips the failed revision also when the service was scaled after it', async () => {
   const { deploy, plan, store } = await createWorld()
   const present = (): Service => store.view().list('service')[0] ?? assert.fail()

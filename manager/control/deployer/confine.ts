@@ -42,6 +42,8 @@ export function confine<T>(tx: StoreTx, { deployer, services = [] }: Asked, chan
   const scope = deployer.stacks
   const written = new Map<string, Written>()
   const note = (kind: ObjectKind, id: string): void => {
+    // Replacing a failed version marks the revisions that have it. No request writes a stack's record otherwise.
+    if (kind === 'stack') return checkInScope(scope, id)
     if (!(kind in FIELDS)) throw outOfScope(`a deployer cannot change a ${kind}`)
     const before = tx.get(kind as Kind, id)
     if (written.has(`${kind}/${id}`)) return
