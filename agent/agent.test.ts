@@ -216,6 +216,22 @@ test('a restarted agent resumes its running tasks without a manager', async () =
   assert.deepEqual(world.manager.reported('t2'), ['failed: task: non-zero exit (1)'])
 })
 
+test('a restarted agent stops the container of a task that the managers have rejected', async () => {
+  const world = new World()
+  {
+    await using _ = await started(world)
+    await world.complete(task('t1'))
+    await world.incremental(1, task('t1', 'running', { status: { state: 'rejected' } }))
+  }
+  await using agent = world.agent()
+  await agent.start()
+  await world.clock.advance(1_000)
+  assert.deepEqual(world.processes.running(), ['t1'])
+  await world.complete(task('t1', 'shutdown', { status: { state: 'rejected' } }))
+  await world.clock.advance(10_000)
+  assert.deepEqual(world.processes.running(), [])
+})
+
 test('a task starts as soon as its missing object arrives', async () => {
   const world = new World()
   await using _ = await started(world)

@@ -1,7 +1,7 @@
 import { make } from '../src/api/codec/codec.ts'
 import type { Assignment, AssignmentChange, AssignmentsMessage } from '../src/api/swarm/dispatcher.ts'
 import type { Task, TaskStatus } from '../src/api/swarm/objects.ts'
-import { compareTaskStates, isAtLeast } from '../src/api/swarm/task-state.ts'
+import { compareTaskStates, isAtLeast, isTerminal } from '../src/api/swarm/task-state.ts'
 import type { Clock } from '../src/base/clock.ts'
 import type { Logger } from '../src/base/logger.ts'
 import { poll } from '../src/base/poll.ts'
@@ -141,13 +141,11 @@ export class Worker implements AsyncDisposable {
   }
 
   #manage(task: Task, stored: TaskStatus | undefined): void {
-    const assigned = task.status ?? make('TaskStatus', { state: 'assigned' })
-    const status = stored !== undefined && compareTaskStates(stored.state, assigned.state) >= 0 ? stored : assigned
     this.#managers.set(
       task.id,
       new TaskManager({
         task,
-        status,
+        status: statusToResume(task, stored),
         controller: this.#executor.createController(task),
         clock: this.#clock,
         logger: this.#logger,
@@ -190,6 +188,16 @@ export class Worker implements AsyncDisposable {
       dependencies: this.#executor.provided().filter(ref => !listed.has(keyOf(ref))),
     }
   }
+}
+
+/**
+ * The status from which a task continues after a restart: the later of the stored one and the managers'. An end that
+ * only the managers know is their own decision, such as a rejection, and the container may still have to be stopped.
+ */
+function statusToResume(task: Task, stored: TaskStatus | undefined): TaskStatus {
+  const assigned = task.status ?? make('TaskStatus', { state: 'assigned' })
+  if (stored === undefined) return assigned
+  return isTerminal(assigned.state) || compareTaskStates(stored.state, assigned.state) >= 0 ? stored : assigned
 }
 
 function isToBegin({ status, desiredState }: Task): boolean {

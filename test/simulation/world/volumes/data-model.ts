@@ -18,6 +18,8 @@ interface Expected {
   primary: Lineage | undefined
   /** By service id and slot: the data to which a replica returns. */
   readonly slots: Map<string, Lineage>
+  /** By service id and slot: the data that a replica had last, also if a command has allowed it to get other data. */
+  readonly lastOfSlots: Map<string, Lineage>
 }
 
 /** Knows which data each container must find, from what earlier containers wrote and what people asked for. */
@@ -83,6 +85,7 @@ export class DataModel {
     for (const [key, own] of expected.slots) if (this.permits.mayReplace(own)) expected.slots.delete(key)
     expected.lineages.add(lineage)
     expected.slots.set(slotOf(task), lineage)
+    expected.lastOfSlots.set(slotOf(task), lineage)
     this.permits.useUp(lineage, admittedAtMs)
     return content
   }
@@ -127,7 +130,7 @@ export class DataModel {
   }
 
   #whyWrong(task: Task, name: string, found: Content | undefined): string | undefined {
-    const { lineages, primary, slots } = this.#expected(name)
+    const { lineages, primary, slots, lastOfSlots } = this.#expected(name)
     if (found !== undefined && this.permits.isChosen(found)) return undefined
     if (found !== undefined && !lineages.has(found.lineage)) return 'which is the data of another volume'
     // A one-off task gets the volume of the replica on the node that it is sent to, which may be a new one.
@@ -137,6 +140,7 @@ export class DataModel {
     if (found === undefined && this.#mayContinueFromCopy(name, own ?? primary)) return undefined
     if (own !== undefined && !this.permits.mayReplace(own))
       return own === found?.lineage ? undefined : `although its slot had ${own.title}`
+    if (found !== undefined && task.slot > 1 && lastOfSlots.get(slotOf(task)) === found.lineage) return undefined
     if (primary === undefined || primary === found?.lineage || this.permits.mayReplace(primary)) return undefined
     // Of the replicas' volumes with one name, a further service gets one that its constraints allow.
     const { view } = this.#world
@@ -160,7 +164,7 @@ export class DataModel {
   }
 
   #expected(name: string): Expected {
-    const expected = this.#names.get(name) ?? { lineages: new Set(), primary: undefined, slots: new Map() }
+    const expected = this.#names.get(name) ?? { lineages: new Set(), primary: undefined, slots: new Map(), lastOfSlots: new Map() }
     this.#names.set(name, expected)
     return expected
   }
