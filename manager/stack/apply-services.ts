@@ -92,13 +92,6 @@ function updateOne(tx: StoreTx, before: Service, spec: ServiceSpec, { nowMs, rou
   const version = tx.get('service', id)?.meta?.version ?? 0
   const request = make('UpdateObjectRequest', { kind: 'service', id, version, spec: { service: spec } })
   updateService(tx, request, nowMs, routes, planned)
-  const updated = tx.get('service', id)
-  // The object may have an uncommitted version, which cannot be used as the spec version of a new update.
-  if (updated !== undefined && updated.updateStatus === undefined)
-    tx.update('service', {
-      ...updated,
-      specVersion: Math.max(tx.version, before.specVersion + 1, before.previousSpecVersion + 1),
-    })
   if (isSame) return stackChange({ kind: 'service', id, name })
   return stackChange({
     kind: 'service',

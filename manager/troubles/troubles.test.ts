@@ -71,6 +71,14 @@ test('a crash loop is one steady trouble, also under the next leader, and ends b
   assert.match((await troubles(swarm))[0]?.cause ?? '', /^1 of 3 managers are up as seen from here, and 2 are needed/)
 })
 
+test('a crash loop ends as soon as the replicas of another version serve', async () => {
+  await using swarm = await start(1, 1)
+  const id = await swarm.during(() => swarm.createService(spec('web', 2, { task: { container: { image: 'bad' } } })))
+  assert.deepEqual(await titlesDuring(swarm, 56_000), ['', CRASHING])
+  await setImage(swarm, id, 'good')
+  assert.equal((await titlesDuring(swarm, 30_000)).at(-1), '')
+})
+
 test('updates, scaling, a restarted agent and a few crashes at the start are no trouble', async () => {
   await using swarm = await start(1, 2)
   let crashes = 3

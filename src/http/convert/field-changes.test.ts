@@ -26,6 +26,12 @@ test('environment variables are compared by name, lists of different lengths as 
   ])
 })
 
+test('constraints are shown whole, although they look like variables', () => {
+  assert.deepEqual(fieldChanges({ Constraints: ['node.labels.db==1'] }, { Constraints: ['node.labels.db==2'] }), [
+    { Path: 'Constraints[0]', Before: 'node.labels.db==1', After: 'node.labels.db==2' },
+  ])
+})
+
 test('a new object has changes in all its fields', () => {
   assert.deepEqual(fieldChanges(undefined, { Image: 'a', Env: null }), [{ Path: 'Image', After: 'a' }])
 })

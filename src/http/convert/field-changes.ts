@@ -24,8 +24,9 @@ function entriesChanges(before: Entries, after: Entries, path: string): readonly
 
 function listChanges(before: readonly unknown[], after: readonly unknown[], path: string): readonly StackFieldChange[] {
   const all = [...before, ...after]
-  if (all.every(item => typeof item === 'string' && /^[^\s=]+=/.test(item)))
-    return entriesChanges(pairsOf(before), pairsOf(after), path)
+  const arePairs =
+    !path.endsWith('Constraints') && all.every(item => typeof item === 'string' && /^[^\s=]+=/.test(item))
+  if (arePairs) return entriesChanges(pairsOf(before), pairsOf(after), path)
   if (before.length === after.length)
     return before.flatMap((item, index) => fieldChanges(item, after[index], `${path}[${index}]`))
   return JSON.stringify(before) === JSON.stringify(after) ? [] : [change(path, before, after)]

@@ -42,7 +42,7 @@ test('stack deploy names a missing image, and rolls back to the revision before'
   const { status, stderr } = await deploy(`  web: { image: 'nowhere:9', ${QUICK} }\n`, '--rollback-on-failure')
   assert.equal(status, 1)
   assert.match(stderr, /service shop_web .*nowhere:9/)
-  assert.match(stderr, /Rolling the stack shop back to revision 1/)
+  assert.match(stderr, /Rolling the stack shop back to revision 1[^]*was rolled back to revision 1/)
   assert.equal(await lab.ok(1, 'service', 'ls', '--format', '{{.Image}} {{.Replicas}}'), 'busybox:latest 1/1')
 })
 

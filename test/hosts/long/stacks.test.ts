@@ -89,6 +89,7 @@ test('stack plan lists changed fields without secrets, and deploy applies a save
 test('stack rollback restores services, secrets and configs', async () => {
   const { status, stderr } = await shoal('rollback', '--detach=false', 'shop')
   assert.equal(status, 0, stderr)
+  assert.match(stderr, /^Revision 3 of the stack shop: rollback to 1$/m)
   await page(8090, 'key one page one')
   const history = (await shoal('history', '--format', '{{.Revision}}:{{.Message}}', 'shop')).stdout.trim()
   assert.deepEqual(history.split('\n'), ['3:rollback to 1', '2:', '1:'])

@@ -81,7 +81,7 @@ export async function planRequest(
   return context.api().post<StackPlan>(pathOf(name, 'plan'), body)
 }
 
-/** @param revision by default the one before the current one */
+/** @param revision by default the latest earlier one that ran well */
 export async function rollbackStack(
   context: CliContext,
   name: string,
@@ -96,7 +96,15 @@ export async function rollbackStack(
   const before = options.wait ? await stackServices(context, name) : []
   const deployed = await context.api().json<StackDeployed>('POST', pathOf(name, 'rollback'), { body, headers: HEADERS })
   tellChanges(context, deployed)
+  if (revision === undefined && deployed.HasChanges) await tellTarget(context, deployed)
   if (options.wait) await watchStack(context, name, { services: namesOf(deployed), before }, options)
+}
+
+/** The managers choose the target, and name it in the message of the new revision. */
+async function tellTarget(context: CliContext, { Name, Revision }: StackDeployed): Promise<void> {
+  const { Revisions } = await context.api().get<Stack>(pathOf(Name))
+  const made = Revisions.find(each => each.Number === Revision)
+  if (made !== undefined) printError(context, `Revision ${Revision} of the stack ${Name}: ${made.Message}`)
 }
 
 function namesOf({ Services }: StackDeployed): readonly string[] {
@@ -142,5 +150,6 @@ async function goBack(context: CliContext, { Name, Revision }: StackDeployed, op
     const target = Revisions.find(each => each.Number < Revision && each.Unapproved !== true)?.Number ?? Revision - 1
     say(`Rolling the stack ${Name} back to revision ${target}`)
     await rollbackStack(context, Name, target, { wait: true, quiet: options.quiet, isAfterFailure: true })
+    say(`The stack ${Name} was rolled back to revision ${target}, because this deployment failed:`)
   }
 }

@@ -1,6 +1,7 @@
 /** A deployer with one stack, whose files and commands often name something of the others. */
 import { make } from '../../../../src/api/codec/codec.ts'
 import { STACK_LABEL, stackOf } from '../../../../src/api/swarm/stack.ts'
+import { messageOf } from '../../../../src/base/errors.ts'
 import { deployerControl } from '../../../../src/http/access/deployer-control.ts'
 import type { ControlBackend } from '../../../../src/http/routes/control-backend.ts'
 import { insist } from '../commands.ts'
@@ -46,7 +47,10 @@ export const DEPLOYERS: WorldFeature = {
       }),
       tell: ({ file, reach }) => `as its deployer: shoal stack deploy ${TEAM}${tellReach(reach)}${describeFile(file)}`,
       run: async (world, { file, reach }) => {
-        await asDeployer(world).deployStack({ ...STACK_REQUEST, name: TEAM, content: contentWith(file, reach) })
+        const content = contentWith(file, reach)
+        await asDeployer(world)
+          .deployStack({ ...STACK_REQUEST, name: TEAM, content })
+          .catch(rethrow)
       },
     }),
     action<{ readonly image: string; readonly alias: string }>({
@@ -83,7 +87,7 @@ export const DEPLOYERS: WorldFeature = {
         `as the deployer of ${TEAM}: shoal ${command} ${command.startsWith('service') ? service : stack}`,
       run: async (world, { command, ...target }) => {
         await checkSight(world)
-        await COMMANDS[command](asDeployer(world), target)
+        await COMMANDS[command](asDeployer(world), target).catch(rethrow)
         if (target.stack !== TEAM)
           world.violate('SecretsStayPrivate', `the deployer of ${TEAM} has run ${command} in ${target.stack}`)
       },
@@ -102,6 +106,11 @@ export const DEPLOYERS: WorldFeature = {
 
 export function asDeployer(world: World): ControlBackend {
   return world.control().asDeployer({ stacks: [TEAM] })
+}
+
+/** A deployer may be refused for what it asks, but not for a record that the managers write on its behalf. */
+function rethrow(error: unknown): never {
+  throw messageOf(error).includes('a deployer cannot change a') ? new Error(messageOf(error)) : error
 }
 
 async function checkSight(world: World): Promise<void> {
