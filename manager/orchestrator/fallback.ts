@@ -51,8 +51,8 @@ export class Fallback {
 }
 
 /**
- * The healthy outdated tasks of the last good spec. If there are none: those of any spec, and the tasks of the last
- * good spec that are restarting.
+ * The healthy outdated tasks of the last good spec. If there are none: those of other specs, preferably ones that have
+ * proved themselves, and the tasks of the last good spec that are restarting.
  */
 function fallbackTasks(plan: ServicePlan): readonly Task[] {
   const config = configOf(plan.service)
@@ -67,7 +67,9 @@ function fallbackTasks(plan: ServicePlan): readonly Task[] {
   if (isTrusted && tasks.some(task => !plan.isDirty(task) && hasProvedItself(plan, task, config.monitorMs))) return []
   const good = old.filter(task => hasLastGoodSpec(plan, task))
   if (good.some(isTaskHealthy)) return good.filter(isTaskHealthy)
-  return [...old.filter(isTaskHealthy), ...good.filter(isStarting)]
+  const healthy = old.filter(isTaskHealthy)
+  const proved = healthy.filter(task => hasProvedItself(plan, task, config.monitorMs))
+  return [...(proved.length > 0 ? proved : healthy), ...good.filter(isStarting)]
 }
 
 function isStarting(task: Task): boolean {

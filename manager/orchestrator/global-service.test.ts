@@ -79,3 +79,20 @@ test('an update of a global service goes from node to node, and reaches paused n
   assert.equal(imageOn('n3'), 'b')
   assert.deepEqual(world.service().updateStatus, status)
 })
+
+test('a node that is paused after its old task was told to stop still starts the new one', async () => {
+  const world = await TaskWorld.create([nodeDraft('n1'), serviceDraft({ global: {} })])
+  await world.run()
+  await world.updateService(withImage('b'))
+  await world.settle()
+  assert.deepEqual(
+    world.live().map(task => task.desiredState),
+    ['ready'],
+  )
+  await world.setNode('n1', { availability: 'pause' })
+  await world.run()
+  assert.deepEqual(
+    world.live().map(task => [task.spec?.container?.image, task.status?.state]),
+    [['b', 'running']],
+  )
+})

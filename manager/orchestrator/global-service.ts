@@ -4,6 +4,7 @@ import { newTask } from './new-task.ts'
 import { isNodeLost } from './node-fitness.ts'
 import { templateForNewSlot } from './replacement-template.ts'
 import type { ServicePlan } from './service-plan.ts'
+import { releaseTask } from './restart-task.ts'
 import { slotFate, tendSlot } from './slot-restarts.ts'
 import type { Slot } from './slots.ts'
 import { isScheduledRun, updateSlots } from './updater.ts'
@@ -46,6 +47,8 @@ function tendNodeSlot(plan: ServicePlan, slot: Slot, node: Node | undefined, isM
   if (node === undefined) for (const task of slot.tasks) plan.remove(task)
   else if (isNodeLost(node) || !isMet(node)) for (const task of slot.live) plan.desire(task, 'shutdown')
   else if (isOpen(node)) tendSlot(plan, slot)
+  // A replacement that the node got before its pause still starts, since its predecessor has been stopped for it.
+  else for (const task of slot.live) releaseTask(plan, task, slot)
 }
 
 function addTask(plan: ServicePlan, service: Service, node: Node): void {

@@ -117,3 +117,8 @@ export function describeTasks(view: StoreView, service: Service): string {
     })
     .join('; ')
 }
+
+/** A global service neither updates nor restarts such a task. */
+export function isOnPausedNode(view: StoreView, { slot, nodeId }: Task): boolean {
+  return slot === 0 && view.get('node', nodeId)?.spec?.availability === 'pause'
+}

@@ -8,6 +8,7 @@ import {
   alwaysRestarts,
   describeTasks,
   imageOf,
+  isOnPausedNode,
   isServer,
   nameOf,
   nodesFor,
@@ -104,7 +105,10 @@ function openWork(view: StoreView, service: Service): string | undefined {
     /waits for (shop|blog)\S*_/.test(updateStatus?.message ?? '') ||
     view.tasksOfService(service.id).some(task => occupiesSlot(task) && task.waitsFor !== undefined)
   if (isRolling(service) && !waits) return 'is being updated'
-  const tasks = view.tasksOfService(service.id).filter(task => occupiesSlot(task) && !isOnPausedNode(view, task))
+  const isHeld = (task: Task): boolean => task.desiredState === 'ready' && stateOf(task) === 'ready'
+  const tasks = view
+    .tasksOfService(service.id)
+    .filter(task => occupiesSlot(task) && (!isOnPausedNode(view, task) || isHeld(task)))
   const isSettled = updateStatus === undefined || updateStatus.state.endsWith('completed')
   const good = tasks.filter(task => isGoodImage(taskImageOf(task)))
   if (good.some(task => stateOf(task) !== 'running' && !mayWait(view, service, task))) return 'has tasks to start'
@@ -113,11 +117,6 @@ function openWork(view: StoreView, service: Service): string | undefined {
   // A restart policy may leave slots empty.
   if (!view.tasksOfService(service.id).every(isRestarted)) return undefined
   return tasks.length === wantedReplicas(view, service) ? undefined : 'has the wrong number of tasks'
-}
-
-/** A global service neither updates nor restarts such a task. */
-function isOnPausedNode(view: StoreView, { slot, nodeId }: Task): boolean {
-  return slot === 0 && view.get('node', nodeId)?.spec?.availability === 'pause'
 }
 
 function isRestarted(task: Task): boolean {

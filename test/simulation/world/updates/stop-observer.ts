@@ -6,7 +6,7 @@ import type { Service, Task } from '../../../../src/api/swarm/objects.ts'
 import { isTaskHealthy, isTerminal, occupiesSlot, stateOf } from '../../../../src/api/swarm/task-state.ts'
 import { isGoodImage } from '../behaviour.ts'
 import type { Commit, Observer } from '../feature.ts'
-import { describeTasks, isServer, nameOf, rolloutOf, taskImageOf, wantedReplicas } from '../services.ts'
+import { describeTasks, isOnPausedNode, isServer, nameOf, rolloutOf, taskImageOf, wantedReplicas } from '../services.ts'
 import { REPORT_MS, type World } from '../world.ts'
 
 /**
@@ -53,7 +53,8 @@ export class StopObserver implements Observer {
     const fault =
       view.get('node', task.nodeId)?.spec?.availability === 'drain'
         ? this.#judgeDrain(service, task, isReplaced || !tasks.some(isAwaited))
-        : (this.#judgeLastTask(service, task, tasks) ?? (isReplaced ? undefined : this.#judgeGap(service, task, tasks)))
+        : (this.#judgeLastTask(view, service, task, tasks) ??
+          (isReplaced ? undefined : this.#judgeGap(service, task, tasks)))
     if (fault !== undefined)
       this.#world.violate('KeepsServing', `${nameOf(service)}: ${fault}. Its tasks: ${describeTasks(view, service)}`)
   }
@@ -72,9 +73,11 @@ export class StopObserver implements Observer {
     return isEarly ? `a drain stops the task of slot ${task.slot} before another serves there` : undefined
   }
 
-  #judgeLastTask(service: Service, task: Task, others: readonly Task[]): string | undefined {
+  #judgeLastTask(view: StoreView, service: Service, task: Task, others: readonly Task[]): string | undefined {
     const config = rolloutOf(service)
-    const isOnlyReplica = mustMakeRoom(service) && new Set(others.map(slotOf)).size <= 1
+    // The update of a global service can try its version only on nodes that are not paused.
+    const open = others.filter(other => !isOnPausedNode(view, other))
+    const isOnlyReplica = mustMakeRoom(service) && new Set(open.map(slotOf)).size <= 1
     const isKept = !isOnlyReplica && this.#hasServed(task, config.monitorMs + REPORT_MS)
     if (!isKept || others.some(other => this.#canReplace(other, config))) return undefined
     return `its last good task, in slot ${slotOf(task)}, is stopped`

@@ -142,8 +142,11 @@ export class DataModel {
       return own === found?.lineage ? undefined : `although its slot had ${own.title}`
     if (found !== undefined && task.slot > 1 && lastOfSlots.get(slotOf(task)) === found.lineage) return undefined
     if (primary === undefined || primary === found?.lineage || this.permits.mayReplace(primary)) return undefined
-    // Of the replicas' volumes with one name, a further service gets one that its constraints allow.
+    // Of the replicas' volumes with one name, a further service gets one that is in use, or that its constraints allow.
     const { view } = this.#world
+    const record = view.volumesNamed(name).find(({ nodeId }) => nodeId === task.nodeId)
+    if (found !== undefined && record?.users.some(({ service }) => service !== task.serviceAnnotations?.name))
+      return undefined
     const home = view.get('node', view.volumesNamed(name).find(({ isSecondary }) => isSecondary !== true)?.nodeId ?? '')
     if (found !== undefined && home !== undefined && !nodeMeetsConstraints(task.spec?.placement?.constraints, home))
       return undefined
@@ -164,7 +167,12 @@ export class DataModel {
   }
 
   #expected(name: string): Expected {
-    const expected = this.#names.get(name) ?? { lineages: new Set(), primary: undefined, slots: new Map(), lastOfSlots: new Map() }
+    const expected = this.#names.get(name) ?? {
+      lineages: new Set(),
+      primary: undefined,
+      slots: new Map(),
+      lastOfSlots: new Map(),
+    }
     this.#names.set(name, expected)
     return expected
   }
