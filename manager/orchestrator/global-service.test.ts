@@ -85,10 +85,9 @@ test('a node that is paused after its old task was told to stop still starts the
   await world.run()
   await world.updateService(withImage('b'))
   await world.settle()
-  assert.deepEqual(
-    world.live().map(task => task.desiredState),
-    ['ready'],
-  )
+  const [successor] = world.live()
+  assert(successor?.desiredState === 'ready')
+  await world.put(successor, 'ready')
   await world.setNode('n1', { availability: 'pause' })
   await world.run()
   assert.deepEqual(

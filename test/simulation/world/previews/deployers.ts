@@ -110,7 +110,7 @@ export function asDeployer(world: World): ControlBackend {
 
 /** A deployer may be refused for what it asks, but not for a record that the managers write on its behalf. */
 function rethrow(error: unknown): never {
-  throw messageOf(error).includes('a deployer cannot change a') ? new Error(messageOf(error)) : error
+  throw /a deployer cannot change a (?!clustervolume)/.test(messageOf(error)) ? new Error(messageOf(error)) : error
 }
 
 async function checkSight(world: World): Promise<void> {
