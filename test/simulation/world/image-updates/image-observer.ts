@@ -70,12 +70,15 @@ export class ImageObserver implements Observer {
     if (imageOf(old.spec) === imageOf(service.spec) || build === undefined) return
     this.#world.count(`image update: ${build.kind}`)
     const tried = this.#tried.get(service.id) ?? new Set()
+    const hasArmNode = this.#world.view
+      .list('node')
+      .some(node => node.description?.platform?.architecture === 'aarch64')
     const isInRange =
       to.tag === from.tag || (Number(to.tag) > Number(from.tag) && Number(to.tag) < (policy?.below ?? 0))
     const [fault] = Object.entries({
       'its label does not allow': policy?.onlyNotifies !== false || !isInRange,
       'is younger than its minimum age': this.#world.nowMs - build.pushedAtMs < (policy?.minAgeMs ?? 0),
-      'no node can run': build.kind === 'foreign',
+      'no node can run': build.kind === 'foreign' && !hasArmNode,
       'it has rolled back from': tried.has(build.digest),
     }).find(([, isFound]) => isFound) ?? [undefined]
     if (fault !== undefined)

@@ -2,7 +2,7 @@ import type { ManagerOptions } from '../../../../manager/manager.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import { ALERTS_RPC } from '../../../../src/api/codec/methods.ts'
 import type { AlertMessage } from '../../../../src/api/swarm/alerts.ts'
-import type { Service } from '../../../../src/api/swarm/objects.ts'
+import type { Service, Task } from '../../../../src/api/swarm/objects.ts'
 import { isTaskDesired, isTaskLive, stateOf } from '../../../../src/api/swarm/task-state.ts'
 import type { Trouble } from '../../../../src/api/swarm/troubles.ts'
 import { behaviourOf, isGoodImage } from '../behaviour.ts'
@@ -61,14 +61,10 @@ export class AlertObserver implements Observer {
   }
 
   onCommit({ changes }: Commit): void {
-    for (const { kind, object: task } of changes) {
-      if (kind !== 'task') continue
-      const image = taskImageOf(task)
-      const isJobRun =
-        behaviourOf(image).kind === 'exits' && task.restart === undefined && task.jobIteration !== undefined
-      const waits =
-        ['new', 'pending'].includes(stateOf(task)) && ((task.status?.err ?? '') !== '' || task.waitsFor !== undefined)
-      this.#hadCause ||= !(isGoodImage(image) || isJobRun) || waits || !alwaysRestarts(task)
+    for (const { kind, object } of changes) {
+      // A rollback by hand fails the sync that is waiting for the update.
+      if (kind === 'service' && object.updateStatus?.state === 'rollback-started') this.#hadCause = true
+      if (kind === 'task' && !isRoutine(object)) this.#hadCause = true
     }
   }
 
@@ -120,4 +116,12 @@ export class AlertObserver implements Observer {
   #violate(message: string): void {
     this.#world.violate('AlertsOnce', message)
   }
+}
+
+function isRoutine(task: Task): boolean {
+  const image = taskImageOf(task)
+  const isJobRun = behaviourOf(image).kind === 'exits' && task.restart === undefined && task.jobIteration !== undefined
+  const waits =
+    ['new', 'pending'].includes(stateOf(task)) && ((task.status?.err ?? '') !== '' || task.waitsFor !== undefined)
+  return (isGoodImage(image) || isJobRun) && !waits && alwaysRestarts(task)
 }

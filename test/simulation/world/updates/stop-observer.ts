@@ -4,7 +4,7 @@ import { nodeMeetsConstraints } from '../../../../src/api/swarm/constraint.ts'
 import { DRAIN_PLACE_LIMIT_MS, type EffectiveUpdateConfig } from '../../../../src/api/swarm/defaults.ts'
 import type { Service, Task } from '../../../../src/api/swarm/objects.ts'
 import { isTaskHealthy, isTerminal, occupiesSlot, stateOf } from '../../../../src/api/swarm/task-state.ts'
-import { isGoodImage } from '../behaviour.ts'
+import { behaviourOf, isGoodImage } from '../behaviour.ts'
 import type { Commit, Observer } from '../feature.ts'
 import { describeTasks, isOnPausedNode, isServer, nameOf, rolloutOf, taskImageOf, wantedReplicas } from '../services.ts'
 import { REPORT_MS, type World } from '../world.ts'
@@ -103,7 +103,9 @@ export class StopObserver implements Observer {
     const isFirst =
       this.#world.containers.find(each => each.task.serviceId === task.serviceId)?.image === taskImageOf(task)
     const isProved = isFirst || isGoodImage(taskImageOf(task)) || this.#hasServed(task, monitorMs - REPORT_MS)
-    return isTaskHealthy(task) && (isProved || !this.#world.hasRecovered)
+    // A task that ends with status 0 after the monitor period has not failed, and its restart takes its place.
+    const hasEndedWell = behaviourOf(taskImageOf(task)).kind === 'exits' && this.#hasServed(task, monitorMs - REPORT_MS)
+    return hasEndedWell || (isTaskHealthy(task) && (isProved || !this.#world.hasRecovered))
   }
 
   /** Whether any container of the task's version has been healthy for this long. */
