@@ -1,6 +1,8 @@
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { isRolling } from '../../../../src/api/swarm/checked-update.ts'
+import { readDependsOnLabel } from '../../../../src/api/swarm/depends-on.ts'
 import type { Secret, Service, Task } from '../../../../src/api/swarm/objects.ts'
+import { stackOf } from '../../../../src/api/swarm/stack.ts'
 import { hasStopped, isTaskServing, occupiesSlot, stateOf } from '../../../../src/api/swarm/task-state.ts'
 import { isGoodImage } from '../behaviour.ts'
 import type { Commit, Observer } from '../feature.ts'
@@ -104,7 +106,7 @@ function openWork(view: StoreView, service: Service): string | undefined {
   const waits =
     /waits for (shop|blog)\S*_/.test(updateStatus?.message ?? '') ||
     view.tasksOfService(service.id).some(task => occupiesSlot(task) && task.waitsFor !== undefined)
-  if (isRolling(service) && !waits) return 'is being updated'
+  if (isRolling(service) && !waits && !dependsOnBadVersion(view, service)) return 'is being updated'
   const isHeld = (task: Task): boolean => task.desiredState === 'ready' && stateOf(task) === 'ready'
   const tasks = view
     .tasksOfService(service.id)
@@ -117,6 +119,14 @@ function openWork(view: StoreView, service: Service): string | undefined {
   // A restart policy may leave slots empty.
   if (!view.tasksOfService(service.id).every(isRestarted)) return undefined
   return tasks.length === wantedReplicas(view, service) ? undefined : 'has the wrong number of tasks'
+}
+
+/** A crash loop starts now and then, so an update that waits for it says so only in between. */
+function dependsOnBadVersion(view: StoreView, { spec }: Service): boolean {
+  return readDependsOnLabel(spec?.annotations?.labels ?? {}).some(({ name }) => {
+    const other = view.findByName('service', `${stackOf(spec?.annotations)}_${name}`)
+    return other !== undefined && !isGoodImage(imageOf(other.spec))
+  })
 }
 
 function isRestarted(task: Task): boolean {

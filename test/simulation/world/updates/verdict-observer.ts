@@ -42,7 +42,9 @@ export class VerdictObserver implements Observer {
     if (old === undefined) this.#firstImages.set(service.id, image)
     else if (!this.#lastGood.has(service.id)) this.#judgeFirstImage(service)
     const isStackRollback = old !== undefined && service.restoredSpecVersion !== old.restoredSpecVersion
-    if (isStackRollback && this.#unproven.has(`${service.id}/${image}`))
+    // A revision without replicas has run as well as it can.
+    const hasReplicas = service.spec?.replicated?.replicas !== 0
+    if (isStackRollback && hasReplicas && this.#unproven.has(`${service.id}/${image}`))
       this.#world.violate(
         'DeploysWhole',
         `the rollback of its stack returns ${nameOf(service)} to ${image}, which failed`,
