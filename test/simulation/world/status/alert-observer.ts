@@ -61,9 +61,10 @@ export class AlertObserver implements Observer {
   }
 
   onCommit({ changes }: Commit): void {
-    for (const { kind, object } of changes) {
-      // A rollback by hand fails the sync that is waiting for the update.
-      if (kind === 'service' && object.updateStatus?.state === 'rollback-started') this.#hadCause = true
+    for (const { kind, action, object } of changes) {
+      // A rollback or a removal by hand fails the sync that is waiting for the service.
+      if (kind === 'service' && (action === 'remove' || object.updateStatus?.state === 'rollback-started'))
+        this.#hadCause = true
       if (kind === 'task' && !isRoutine(object)) this.#hadCause = true
     }
   }

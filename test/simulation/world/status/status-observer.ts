@@ -6,6 +6,7 @@ import { isTaskLive, occupiesSlot, stateOf } from '../../../../src/api/swarm/tas
 import type { Trouble } from '../../../../src/api/swarm/troubles.ts'
 import { behaviourOf, isGoodImage } from '../behaviour.ts'
 import { ignoreFailure } from '../commands.ts'
+import type { Container, ContainerEvent } from '../container.ts'
 import type { Commit, Observer } from '../feature.ts'
 import {
   describeTasks,
@@ -48,6 +49,11 @@ export class StatusObserver implements Observer {
       if (state?.endsWith('completed') === true && state !== change.old?.updateStatus?.state)
         this.#checkCompleted(view, change.object)
     }
+  }
+
+  /** Replicas that exit in turn may all be up for a moment between two samples. */
+  onContainer({ task }: Container, event: ContainerEvent): void {
+    if (event === 'healthy' && this.#samples.has(task.serviceId)) this.pending()
   }
 
   pending(): undefined {

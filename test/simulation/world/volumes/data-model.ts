@@ -18,7 +18,7 @@ interface Expected {
   primary: Lineage | undefined
   /** By service id and slot: the data to which a replica returns. */
   readonly slots: Map<string, Lineage>
-  /** By service id and slot: the data that a replica had last, also if a command has allowed it to get other data. */
+  /** By service name and slot: the data that a replica had last, also if it may get other data by now. */
   readonly lastOfSlots: Map<string, Lineage>
 }
 
@@ -85,7 +85,7 @@ export class DataModel {
     for (const [key, own] of expected.slots) if (this.permits.mayReplace(own)) expected.slots.delete(key)
     expected.lineages.add(lineage)
     expected.slots.set(slotOf(task), lineage)
-    expected.lastOfSlots.set(slotOf(task), lineage)
+    expected.lastOfSlots.set(replicaOf(task), lineage)
     this.permits.useUp(lineage, admittedAtMs)
     return content
   }
@@ -140,7 +140,7 @@ export class DataModel {
     if (found === undefined && this.#mayContinueFromCopy(name, own ?? primary)) return undefined
     if (own !== undefined && !this.permits.mayReplace(own))
       return own === found?.lineage ? undefined : `although its slot had ${own.title}`
-    if (found !== undefined && task.slot > 1 && lastOfSlots.get(slotOf(task)) === found.lineage) return undefined
+    if (found !== undefined && task.slot > 1 && lastOfSlots.get(replicaOf(task)) === found.lineage) return undefined
     if (primary === undefined || primary === found?.lineage || this.permits.mayReplace(primary)) return undefined
     // Of the replicas' volumes with one name, a further service gets one that is in use, or that its constraints allow.
     const { view } = this.#world
@@ -176,6 +176,10 @@ export class DataModel {
     this.#names.set(name, expected)
     return expected
   }
+}
+
+function replicaOf({ serviceAnnotations, slot }: Task): string {
+  return `${serviceAnnotations?.name}.${slot}`
 }
 
 function slotOf({ serviceId, slot }: Task): string {
