@@ -6,7 +6,14 @@ import { haveSameTasks, lastGoodOf } from '../../src/api/swarm/last-good.ts'
 import type { Service, Task } from '../../src/api/swarm/objects.ts'
 import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
-import { isAtLeast, isJobMode, isTaskServing, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'
+import {
+  hasFailedByItself,
+  isAtLeast,
+  isJobMode,
+  isTaskServing,
+  serviceMode,
+  stateOf,
+} from '../../src/api/swarm/task-state.ts'
 import { isSameData } from '../../src/base/same-data.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { isUpToDate } from './is-up-to-date.ts'
@@ -57,14 +64,11 @@ export function hasRunWell(view: StoreView, service: Service, nowMs: number): bo
   const tasks = view.tasksOfService(service.id).filter(task => isUpToDate(service, task, view.get('node', task.nodeId)))
   const isProven = tasks.some(task => isTaskServing(task) && (task.status?.appliedAtMs ?? 0) + monitorMs <= nowMs)
   // A new service has had no update to judge it, so it counts as good unless its tasks fail or cannot start.
-  if (lastGood === undefined) return isProven || !(tasks.some(hasFailed) || (tasks.length > 0 && tasks.every(isStuck)))
+  if (lastGood === undefined)
+    return isProven || !(tasks.some(hasFailedByItself) || (tasks.length > 0 && tasks.every(isStuck)))
   // Clients stop waiting a moment before an update completes, and may deploy again at once.
   const hasErrors = responses !== undefined && responses.doubted + responses.failing.length > 0
   return state === 'updating' && allReplacedAtMs > 0 && isProven && !hasErrors
-}
-
-function hasFailed(task: Task): boolean {
-  return stateOf(task) === 'failed' || stateOf(task) === 'rejected'
 }
 
 /** Whether the task has no node, and says why. */

@@ -1,11 +1,9 @@
 import type { EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
-import type { Task, TaskState } from '../../src/api/swarm/objects.ts'
-import { isTaskServing, occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
+import type { Task } from '../../src/api/swarm/objects.ts'
+import { hasFailedByItself, isEvicted, isTaskServing, occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
 import type { ServicePlan } from './service-plan.ts'
 import type { Slot } from './slots.ts'
 import { act, dueToFailure, failedTask, monitorMsOf } from './update-status.ts'
-
-export const FAILURES: readonly TaskState[] = ['failed', 'rejected']
 
 /** A slot with its tasks, split by whether they have the current template. */
 export interface UpdateSlot {
@@ -78,9 +76,10 @@ export function inheritedBy(plan: ServicePlan, split: readonly UpdateSlot[], own
       continue
     }
     const before = plan.task(task.restart.predecessorId)
-    const hasFailed = before !== undefined && FAILURES.includes(stateOf(before)) && !plan.isDirty(before)
-    if (task.restart.byUpdate || hasFailed) waiting.push(task)
-    if (hasFailed && (before.status?.appliedAtMs ?? 0) >= updateStatus.startedAtMs) failed.push(before)
+    const isRetry = before !== undefined && (hasFailedByItself(before) || isEvicted(before)) && !plan.isDirty(before)
+    if (task.restart.byUpdate || isRetry) waiting.push(task)
+    if (isRetry && !isEvicted(before) && (before.status?.appliedAtMs ?? 0) >= updateStatus.startedAtMs)
+      failed.push(before)
   }
   return { waiting, failed }
 }
@@ -88,9 +87,6 @@ export function inheritedBy(plan: ServicePlan, split: readonly UpdateSlot[], own
 /** Whether a task of the update lost its node before it ran. Its slot is still down, so it still counts as a step. */
 function wasGivenUp(task: Task): boolean {
   return (
-    !occupiesSlot(task) &&
-    task.restart?.runningAtMs === 0 &&
-    !FAILURES.includes(stateOf(task)) &&
-    stateOf(task) !== 'complete'
+    !occupiesSlot(task) && task.restart?.runningAtMs === 0 && !hasFailedByItself(task) && stateOf(task) !== 'complete'
   )
 }

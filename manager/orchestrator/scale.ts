@@ -1,9 +1,8 @@
 import type { Task } from '../../src/api/swarm/objects.ts'
 import { isRolling } from '../../src/api/swarm/checked-update.ts'
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
-import { stateOf } from '../../src/api/swarm/task-state.ts'
+import { hasFailedByItself, stateOf } from '../../src/api/swarm/task-state.ts'
 import { compareClaims } from '../store/volume-records.ts'
-import { FAILURES } from './failed-slots.ts'
 import { newTask } from './new-task.ts'
 import { templateForNewSlot } from './replacement-template.ts'
 import type { ServicePlan } from './service-plan.ts'
@@ -96,7 +95,7 @@ export function rankSlots(slots: readonly Slot[], data?: SlotData): Slot[] {
 function rankedTask(slot: Slot): Task | undefined {
   const running = slot.live.filter(task => stateOf(task) === 'running' && task.standby !== true)
   if (running.length === 1) return running[0]
-  if (slot.tasks.some(task => FAILURES.includes(stateOf(task)))) return undefined
+  if (slot.tasks.some(hasFailedByItself)) return undefined
   const tasks = slot.live.length > 0 ? slot.live : slot.tasks.slice(-1)
   return tasks.length === 1 ? tasks[0] : undefined
 }

@@ -3,11 +3,11 @@ import { hasUnfinishedUpdate } from '../../src/api/swarm/checked-update.ts'
 import type { EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
 import { haveSameTasks } from '../../src/api/swarm/last-good.ts'
 import type { Task } from '../../src/api/swarm/objects.ts'
-import { isAtMost, isTaskServing, occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
+import { hasFailedByItself, isAtMost, isTaskServing, occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
 import { updateLabelsOf } from '../../src/api/swarm/update-labels.ts'
 import { dueToStall, httpErrorsIn, stallIn } from '../../src/api/swarm/update-messages.ts'
 import { goDuration } from '../../src/base/duration.ts'
-import { FAILURES, type UpdateSlot } from './failed-slots.ts'
+import type { UpdateSlot } from './failed-slots.ts'
 import { hasProvedItself, reportsSinceMs } from './fallback.ts'
 import type { ServicePlan } from './service-plan.ts'
 import { configOf } from './update-config.ts'
@@ -102,6 +102,6 @@ export function enforceDeadline(
 }
 
 function describeBlocker(plan: ServicePlan, { slot }: UpdateSlot, task: Task): string {
-  if (slot.tasks.some(each => FAILURES.includes(stateOf(each)) && !plan.isDirty(each))) return 'keeps failing'
+  if (slot.tasks.some(each => hasFailedByItself(each) && !plan.isDirty(each))) return 'keeps failing'
   return isAtMost(stateOf(task), 'pending') ? 'has not been placed on a node' : `is still ${stateOf(task)}`
 }

@@ -1,7 +1,7 @@
 import { hasFailedUpdate, isRolling } from '../../src/api/swarm/checked-update.ts'
 import type { EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
 import type { Service, Task } from '../../src/api/swarm/objects.ts'
-import { isEvicted, isTaskHealthy, isTerminal, occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
+import { hasFailedByItself, isTaskHealthy, isTerminal, occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
 import { dueToHttpErrors, waitsForProof } from '../../src/api/swarm/update-messages.ts'
 import { goDuration } from '../../src/base/duration.ts'
 import { awaitedImages } from './awaited-images.ts'
@@ -70,7 +70,7 @@ export function updateSlots(
 }
 
 function hasEndedByItself(task: Task): boolean {
-  return ['complete', 'failed', 'rejected'].includes(stateOf(task)) && !isEvicted(task)
+  return stateOf(task) === 'complete' || hasFailedByItself(task)
 }
 
 /** Whether the change is a scheduled run, which needs no rolling update and may end. */

@@ -1,6 +1,6 @@
 import type { FailingTask, ResponseVerdict, Service, Task } from '../../src/api/swarm/objects.ts'
 import { RESPONSES_KEPT_S, RESPONSES_MIN, sumOf } from '../../src/api/swarm/recent-responses.ts'
-import { isTaskDesired, isTaskServing, stateOf } from '../../src/api/swarm/task-state.ts'
+import { hasFailedByItself, isTaskDesired, isTaskServing } from '../../src/api/swarm/task-state.ts'
 import { updateLabelsOf } from '../../src/api/swarm/update-labels.ts'
 import type { ResponseSecond } from '../../src/api/swarm/updates.ts'
 import { groupBy } from '../../src/base/group-by.ts'
@@ -78,11 +78,7 @@ function oldFails(evidence: Evidence): boolean | undefined {
     if (known.length > 0) return known.every(({ total, errors }) => errors >= total * OLD_SHARE)
   }
   const sinceMs = evidence.nowMs - RESPONSES_KEPT_S * 1000
-  return evidence.old.some(task => hasCrashed(task) && (task.status?.appliedAtMs ?? 0) > sinceMs) || undefined
-}
-
-export function hasCrashed(task: Task): boolean {
-  return stateOf(task) === 'failed' || stateOf(task) === 'rejected'
+  return evidence.old.some(task => hasFailedByItself(task) && (task.status?.appliedAtMs ?? 0) > sinceMs) || undefined
 }
 
 function serves(task: Task): boolean {

@@ -3,7 +3,7 @@ import { checksResponses } from '../../src/api/swarm/checked-update.ts'
 import { hasHttpIngress, isIngressNode } from '../../src/api/swarm/http/ingress-settings.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { ResponseVerdict, Service, Task } from '../../src/api/swarm/objects.ts'
-import { isTaskDesired } from '../../src/api/swarm/task-state.ts'
+import { hasFailedByItself, isTaskDesired } from '../../src/api/swarm/task-state.ts'
 import type { TaskResponses } from '../../src/api/swarm/updates.ts'
 import { poll } from '../../src/base/poll.ts'
 import { TaskGroup } from '../../src/base/task-group.ts'
@@ -11,7 +11,7 @@ import { WorkQueue } from '../../src/base/work-queue.ts'
 import type { FeatureParts, LeaderService } from '../feature/feature.ts'
 import { isTaskDirty } from '../orchestrator/task-dirty.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
-import { hasCrashed, judgeUpdate, type Doubt, type Evidence } from './judge-update.ts'
+import { judgeUpdate, type Doubt, type Evidence } from './judge-update.ts'
 import { ResponseBoard } from './response-board.ts'
 
 const LOOK_MS = 250
@@ -136,7 +136,7 @@ function versionsOf(
   )
   const versions = new Set([...tasks.filter(isTaskDesired), ...replaced].map(({ specVersion }) => specVersion))
   const telling = tasks.filter(
-    task => versions.has(task.specVersion) && (responses.has(task.annotations?.name ?? '') || hasCrashed(task)),
+    task => versions.has(task.specVersion) && (responses.has(task.annotations?.name ?? '') || hasFailedByItself(task)),
   )
   const old = new Set(telling.filter(task => isTaskDirty(service, task, view.get('node', task.nodeId))))
   // Tasks that a drain or scaling has made since have the new version too.

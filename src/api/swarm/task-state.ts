@@ -106,6 +106,11 @@ export function isEvicted(task: Pick<Task, 'status'>): boolean {
   return task.status?.message === EVICTED
 }
 
+/** True when the task has crashed or could not start, which counts against its version. */
+export function hasFailedByItself(task: Pick<Task, 'status'>): boolean {
+  return (stateOf(task) === 'failed' || stateOf(task) === 'rejected') && !isEvicted(task)
+}
+
 export type ServiceMode = 'replicated' | 'global' | 'replicated-job' | 'global-job'
 
 /** The mode of a service. Validation refuses a spec without one; it counts as replicated. */

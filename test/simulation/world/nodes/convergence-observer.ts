@@ -35,10 +35,15 @@ export class ConvergenceObserver implements Observer {
   }
 
   onCommit({ changes }: Commit): void {
-    this.#lastWrite = { atMs: this.#world.nowMs, what: changes.map(({ kind, action }) => `${action} ${kind}`).join() }
+    const what = changes.map(({ kind, action }) => `${action} ${kind}`).join()
+    // A volume outlives its services, and so does the schedule of its backups.
+    const isSchedule = changes.every(
+      ({ kind, object, old }) => kind === 'volume' && object.backups?.nextAtMs !== old?.backups?.nextAtMs,
+    )
+    if (!isSchedule) this.#lastWrite = { atMs: this.#world.nowMs, what }
     this.#writtenAtMs.push(this.#world.nowMs)
     if (this.#world.nowMs - (this.#writtenAtMs.at(-COMMITS_MAX) ?? -Infinity) < QUIET_MS)
-      this.#world.violate('Converges', `the cluster writes without a pause: ${this.#lastWrite.what}`)
+      this.#world.violate('Converges', `the cluster writes without a pause: ${what}`)
   }
 
   pending(): string | undefined {
