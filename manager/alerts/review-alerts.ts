@@ -104,8 +104,9 @@ function whileListed(known: Alert | undefined, trouble: Trouble, { nowMs, mutes 
     return known.goneSinceMs > 0 ? { alert: { ...known, goneSinceMs: 0 } } : undefined
   }
   if (!isDue(trouble, nowMs)) return undefined
-  // What has happened during a mute is not told afterwards; what still lasts, is.
-  if (isMuted(trouble, mutes)) return trouble.isEvent ? { alert: { trouble: withoutEffects(trouble) } } : undefined
+  // A mute drops minor events. Lasting troubles and losses of data are sent when it ends.
+  const isMinorEvent = trouble.isEvent && trouble.severity !== 'critical'
+  if (isMuted(trouble, mutes)) return isMinorEvent ? { alert: { trouble: withoutEffects(trouble) } } : undefined
   return tell('firing', known === undefined || trouble.isEvent ? 0 : known.returns + 1)
 }
 
