@@ -96,11 +96,12 @@ export class Allocation {
     return undefined
   }
 
-  /** No address is left on the network. */
-  isFull(networkId: string): boolean {
+  /** The family of which no address is left on the network, if any. */
+  fullFamily(networkId: string): 'ipv4' | 'ipv6' | undefined {
     this.#spaces ??= this.#collectSpaces()
     const { ipv4, ipv6 } = this.#spaces.get(networkId) ?? {}
-    return ipv4?.isFull === true || ipv6?.isFull === true
+    if (ipv4?.isFull === true) return 'ipv4'
+    return ipv6?.isFull === true ? 'ipv6' : undefined
   }
 
   /** Returns the addresses of an allocation that could not be completed. */

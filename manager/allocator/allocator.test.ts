@@ -344,6 +344,15 @@ test("a network with IPv6 gives each task an IPv4 and an IPv6 address, from the 
   )
 })
 
+test('a task that gets no address names the IPv6 range if that is the one that is full', async () => {
+  const ipam = { configs: [{ subnet: '10.9.0.0/24' }, { subnet: 'fd00:1::/64', range: 'fd00:1::/126' }] }
+  const front = { network: { id: 'front', spec: { annotations: { name: 'front' }, ipv6Enabled: true, ipam } } }
+  const tasks = ['t1', 't2', 't3', 't4', 't5'].map(id => task(id, 'web'))
+  const { store } = await createTestStore({ objects: [front, service('web', { mode: 'dnsrr' }), ...tasks] })
+  await settle(store)
+  assert.match(errorOf(store, 't5') ?? '', /has no free address: all of the range fd00:1::\/126 are in use/)
+})
+
 test('a network without IPv4, and an IPv6 address that was asked for and is taken', async () => {
   const spec = { annotations: { name: 'front' }, ipv4Disabled: true, ipv6Enabled: true }
   const ipam = { configs: [{ subnet: 'fd00:1::/64', range: 'fd00:1::1:0/112', gateway: 'fd00:1::9' }] }

@@ -8,8 +8,8 @@ import { isAddressed, networksOf, usesIngress } from './network-roles.ts'
 import { hasWantedIps, wantedIps } from './wanted-ips.ts'
 
 /** Why a network has no free address, and how to fix it; shown by `docker service ps`. */
-export function fullNetwork(network: Network): string {
-  const { subnet = '', range = '' } = network.state?.ipam?.configs[0] ?? network.state?.ipv6 ?? {}
+export function fullNetwork(network: Network, family: 'ipv4' | 'ipv6' = 'ipv4'): string {
+  const { subnet = '', range = '' } = (family === 'ipv4' ? network.state?.ipam?.configs[0] : network.state?.ipv6) ?? {}
   const name = nameOf(network)
   const remedy =
     network.spec?.ingress === true
@@ -62,7 +62,8 @@ export function networkShortage(allocation: Allocation, networkIds: readonly str
     const network = allocation.network(id)
     if (network === undefined) return `network ${id} was removed`
     if (network.state === undefined) return noSubnet(allocation, network)
-    if (isAddressed(network) && allocation.isFull(id)) return fullNetwork(network)
+    const family = isAddressed(network) ? allocation.fullFamily(id) : undefined
+    if (family !== undefined) return fullNetwork(network, family)
   }
   return ''
 }
