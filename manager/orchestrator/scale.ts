@@ -1,7 +1,7 @@
 import type { Task } from '../../src/api/swarm/objects.ts'
 import { isRolling } from '../../src/api/swarm/checked-update.ts'
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
-import { hasFailedByItself, stateOf } from '../../src/api/swarm/task-state.ts'
+import { hasFailedByItself, isTaskHealthy, stateOf } from '../../src/api/swarm/task-state.ts'
 import { compareClaims } from '../store/volume-records.ts'
 import { newTask } from './new-task.ts'
 import { templateForNewSlot } from './replacement-template.ts'
@@ -33,13 +33,17 @@ export function scaleSlots(plan: ServicePlan, occupied: readonly Slot[]): readon
 }
 
 /**
- * The slots that stay when the service is scaled down: first those with a task to fall back on. An update that is left
- * with one replica keeps a second slot until its version has proved itself there, or has failed.
+ * The slots that stay when the service is scaled down: first those with a task to fall back on, then those that an
+ * update need not replace. An update that is left with one replica keeps a second slot until its version has proved
+ * itself there, or has failed.
  */
 function keepFallback(plan: ServicePlan, ranked: readonly Slot[], replicas: number): readonly Slot[] {
   const isFallback = (slot: Slot): boolean => slot.live.some(task => plan.fallback.has(task))
   const isUpdated = (slot: Slot): boolean => slot.live.some(task => !plan.isDirty(task))
-  const kept = ranked.toSorted((a, b) => Number(isFallback(b)) - Number(isFallback(a))).slice(0, replicas)
+  const hasOutdated = ranked.some(slot => slot.live.some(task => plan.isDirty(task)))
+  const isDone = (slot: Slot): boolean => slot.live.some(task => !plan.isDirty(task) && isTaskHealthy(task))
+  const valueOf = (slot: Slot): number => (isFallback(slot) ? 2 : Number(hasOutdated && isDone(slot)))
+  const kept = ranked.toSorted((a, b) => valueOf(b) - valueOf(a)).slice(0, replicas)
   const isUnderWay = isRolling(plan.service) || plan.service.updateStatus === undefined
   if (replicas !== 1 || !isUnderWay || !kept.every(isFallback) || kept.some(isUpdated)) return kept
   const stopsFirst = configOf(plan.service).order === 'stop-first'
