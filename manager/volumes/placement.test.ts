@@ -130,6 +130,23 @@ test('copies prefer another zone, stay within their age, and are made anew when 
   )
 })
 
+test('a volume is not moved to a node that cannot join the encrypted network of its service', async () => {
+  await using world = await VolumeWorld.create(NODES, [])
+  const encryption = { keys: [{ generation: 1, publicKey: 'key', port: 51820 }], problem: '' }
+  await world.change('node', 'n1', ({ description }) => ({ description: { ...description, encryption } }))
+  world.report('n1', { plain: ['data'], foreign: [] })
+  await world.store.update(tx => {
+    const spec = { annotations: { name: 'private' }, driver: { name: 'overlay', options: { encrypted: '' } } }
+    tx.create('network', make('Network', { id: 'private', spec }))
+    tx.create(
+      'service',
+      make('Service', stickyService('db', ['data'], { task: { networks: [{ target: 'private' }] } })),
+    )
+  })
+  await world.run(3_000)
+  await assert.rejects(world.move({ name: 'data' }), /n2: it cannot encrypt networks/)
+})
+
 test('tasks that a move stops are replaced also without restarts in their policy', async () => {
   await using world = await VolumeWorld.create(NODES, [
     stickyService('db', ['data'], { task: { restart: { condition: 'none' } } }),

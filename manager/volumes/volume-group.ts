@@ -2,6 +2,7 @@ import { make } from '../../src/api/codec/codec.ts'
 import type { Service, Task, Volume } from '../../src/api/swarm/objects.ts'
 import { isTaskDesired, isTaskLive } from '../../src/api/swarm/task-state.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
+import { networksOf } from '../allocator/network-roles.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { activeSlots, isPrimary, volumesOfTask } from '../store/volume-records.ts'
 
@@ -62,10 +63,13 @@ export function nextTasksOf(view: StoreView, volumes: readonly Volume[]): readon
   return [...tasks.values()]
 }
 
+/** A task as the slot would get it, with everything that the scheduler's filters read. */
 export function taskOfSlot({ id, spec, specVersion, endpoint }: Service, slot: number): Task {
+  const networks = networksOf(spec).map(({ target }) => ({ networkId: target }))
   return {
-    ...make('Task', { id: `${id}-${slot}`, serviceId: id, slot, specVersion, desiredState: 'running' }),
+    ...make('Task', { id: `${id}-${slot}`, serviceId: id, slot, specVersion, desiredState: 'running', networks }),
     ...(spec?.task !== undefined && { spec: spec.task }),
+    ...(spec?.task?.logDriver !== undefined && { logDriver: spec.task.logDriver }),
     ...(spec?.annotations !== undefined && { serviceAnnotations: spec.annotations }),
     ...(endpoint !== undefined && { endpoint }),
   }

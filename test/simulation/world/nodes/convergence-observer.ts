@@ -115,7 +115,7 @@ function openWork(view: StoreView, service: Service): string | undefined {
   const isHeld = (task: Task): boolean => task.desiredState === 'ready' && stateOf(task) === 'ready'
   const tasks = view
     .tasksOfService(service.id)
-    .filter(task => occupiesSlot(task) && (!isOnPausedNode(view, task) || isHeld(task)) && !isBlockedMove(task))
+    .filter(task => occupiesSlot(task) && (!isOnPausedNode(view, task) || isHeld(task)) && !isBlockedMove(view, task))
   const isSettled = updateStatus === undefined || updateStatus.state.endsWith('completed')
   const good = tasks.filter(task => isGoodImage(taskImageOf(task)))
   if (good.some(task => stateOf(task) !== 'running' && !mayWait(view, service, task))) return 'has tasks to start'
@@ -135,8 +135,8 @@ function dependsOnBadVersion(view: StoreView, { spec }: Service): boolean {
 }
 
 /** Rebalancing tries a move again after each cool-down, while the old task keeps its slot. */
-function isBlockedMove({ restart, status }: Task): boolean {
-  return restart?.moveReason !== undefined && restart.runningAtMs === 0 && (status?.err ?? '') !== ''
+function isBlockedMove(view: StoreView, { restart, status }: Task): boolean {
+  return view.get('task', restart?.predecessorId ?? '')?.move !== undefined && (status?.err ?? '') !== ''
 }
 
 function isRestarted(task: Task): boolean {
