@@ -30,10 +30,12 @@ export class StopObserver implements Observer {
         this.#drainedAtMs.set(object.id, this.#world.nowMs)
       if (kind !== 'task') continue
       const [old, service] = [before.get('task', object.id), view.get('service', object.serviceId)]
-      if (old === undefined || service === undefined || !isServer(service)) continue
+      if (service === undefined || !isServer(service)) continue
+      // Scaling up may use the number of a slot again.
+      if (old === undefined && object.restart === undefined) this.#interrupted.get(service.id)?.delete(slotOf(object))
+      if (old === undefined) continue
       const hasFailed = !isTerminal(stateOf(old)) && ['failed', 'rejected', 'complete'].includes(stateOf(object))
-      const isScaledAway = object.desiredState === 'remove'
-      if (hasFailed || isScaledAway || (isTaskHealthy(object) && occupiesSlot(object)))
+      if (hasFailed || (isTaskHealthy(object) && occupiesSlot(object)))
         this.#interrupted.get(service.id)?.delete(slotOf(object))
       const isStopped = occupiesSlot(old) && (action === 'remove' || !occupiesSlot(object))
       const serves = isTaskHealthy(object) && this.#world.containerOf(object.id)?.state === 'healthy'

@@ -119,9 +119,12 @@ export class DataModel {
     const hasSibling = view.tasksOfService(task.serviceId).some(each => each.slot !== task.slot && isTaskDesired(each))
     if (!hasSibling && (spec?.replicated?.replicas ?? 1) <= 1) return
     const others = view.list('service').filter(({ id }) => id !== task.serviceId)
+    // A replica gets no new volume under a name that is shared, but keeps the one that it has.
+    const hasOwn = (name: string): boolean =>
+      view.volumesNamed(name).some(({ nodeId, hasData }) => nodeId === task.nodeId && hasData)
     const shared = others.flatMap(other => volumeMounts(other.spec?.task)).map(({ source }) => source)
     const own = volumeMounts(task.spec).filter(
-      ({ source, readOnly }) => !readOnly && !source.includes(SLOT) && !shared.includes(source),
+      ({ source, readOnly }) => !readOnly && !source.includes(SLOT) && (!shared.includes(source) || hasOwn(source)),
     )
     this.#mayHaveOwn.set(
       task.id,
