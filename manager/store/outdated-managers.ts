@@ -18,9 +18,14 @@ const UNNOTED_KINDS: readonly (readonly [ObjectKind, Ability])[] = [
   ['clustervolume', 'cluster-volumes'],
 ]
 
-/** The managers, present or designated, that lack an ability. */
+/**
+ * The managers, present or designated, that lack an ability. One that has not reported its version yet has what
+ * refuseOldManager() has assumed of it. Otherwise each join would turn off sticky volumes and revisions for a while.
+ */
 export function managersWithout(view: StoreView, ability: Ability): readonly Node[] {
-  return view.list('node').filter(node => isOrBecomesManager(node) && !supports(node, ability))
+  const isAssumed = capabilityFor(ability) <= Math.max(UNNUMBERED_MAX, view.cluster()?.managerCapability ?? 0)
+  const lacks = (node: Node): boolean => (node.description === undefined ? !isAssumed : !supports(node, ability))
+  return view.list('node').filter(node => isOrBecomesManager(node) && lacks(node))
 }
 
 export function isOrBecomesManager({ role, spec }: Node): boolean {

@@ -38,8 +38,12 @@ export const TRUST: WorldFeature<TrustObserver> = {
           updateCluster(world, {}, { signingCa: { certPem, keyPem: '' } }),
         )
       },
-      'docker swarm update --external-ca, with one that is down': world =>
-        expectRefusal(world, 'Converges', 'an authority that is down', updateCluster(world, { externalCas: [CFSSL] })),
+      'docker swarm update --external-ca, with one that is down': async world => {
+        // During a rotation the next root signs, so an authority of the present one is not asked.
+        if (world.view.cluster()?.rootCa?.rotation !== undefined) return
+        const update = updateCluster(world, { externalCas: [CFSSL] })
+        await expectRefusal(world, 'Converges', 'an authority that is down', update)
+      },
       'a machine joins, fails to start, and withdraws': world => joinAndLeave(world, tokensOf(world).worker),
       'a machine joins as a manager, and is removed': world => joinAndLeave(world, tokensOf(world).manager),
       'docker swarm join-token --rotate, then a join with the old token': async world => {
