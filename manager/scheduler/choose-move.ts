@@ -36,7 +36,10 @@ export function chooseMove(
 ): Move | undefined {
   const [first] = tasks
   if (first === undefined) return undefined
-  const levels = treeLevels(first, surroundings)
+  // A task that followed a job or a crash loop would move back and forth.
+  const levels = treeLevels(first, surroundings).map(level =>
+    level.followedIds?.every(counts) === false ? { ...level, isVolatile: true } : level,
+  )
   const filters = createFilters(first, surroundings)
   const scale = new Scale(first.serviceId, levels)
   const places = [...loads].map(load => ({

@@ -34,6 +34,7 @@ function wishLevel(text: string, task: Task, surroundings: Surroundings): TreeLe
   const isMet = isAboutServices(constraint)
     ? createServiceFilter(constraint, task, surroundings).isFit
     : ({ node }: NodeLoad) => isNodeMet(node)
-  const isVolatile = isAboutServices(constraint) && !isNear(constraint)
-  return { branchOf: load => (isMet(load) ? MET : ''), preferred: MET, isVolatile }
+  const level = { branchOf: (load: NodeLoad) => (isMet(load) ? MET : ''), preferred: MET }
+  if (!isAboutServices(constraint)) return level
+  return { ...level, isVolatile: !isNear(constraint), followedIds: surroundings.services.idsOf(constraint, task) }
 }

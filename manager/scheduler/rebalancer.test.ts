@@ -163,6 +163,26 @@ test('rebalancing never stops a task before its replacement runs, and ends, in a
   assert(moved.size > HISTORIES || SEED > 0, `only ${moved.size} tasks were moved`)
 })
 
+test('a task moves to a service that it prefers to be near, but does not follow a job', async () => {
+  const nowMs = 10 * COOL_DOWN_MS
+  const task = (serviceId: string, nodeId: string): Draft<StoreObject> => {
+    const spec = serviceId === 'web' ? { placement: { preferences: [{ spreadDescriptor: 'service.name==db' }] } } : {}
+    const status = { state: 'running', appliedAtMs: nowMs / 2 } as const
+    return { task: { id: serviceId, serviceId, slot: 1, nodeId, spec, desiredState: 'running', status } }
+  }
+  const moves = async (mode: Draft<ServiceSpec>): Promise<number> => {
+    const annotations = { name: 'web', labels: { 'shoal.rebalance': 'true' } }
+    const web = { id: 'web', spec: { annotations, replicated: { replicas: 1 } } }
+    const db = { id: 'db', spec: { annotations: { name: 'db' }, ...mode } }
+    const nodes = [nodeDraft('n1'), nodeDraft('n2')]
+    const objects = [...nodes, { service: web }, { service: db }, task('web', 'n1'), task('db', 'n2')]
+    const { store } = await createTestStore({ objects })
+    return new Rebalancer().decide(store.view(), 'cluster', nowMs).writes.length
+  }
+  assert.equal(await moves({ replicated: { replicas: 1 } }), 1)
+  assert.equal(await moves({ replicatedJob: {} }), 0)
+})
+
 test('a task does not move to make room for a job or a crash loop', async () => {
   const nowMs = 10 * COOL_DOWN_MS
   const task = (id: string, serviceId: string, state: 'running' | 'failed'): Draft<StoreObject> => ({
