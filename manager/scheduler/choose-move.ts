@@ -38,7 +38,7 @@ export function chooseMove(
   if (first === undefined) return undefined
   // A task that followed a job or a crash loop would move back and forth.
   const levels = treeLevels(first, surroundings).map(level =>
-    level.followedIds?.every(counts) === false ? { ...level, isVolatile: true } : level,
+    level.serviceIds?.every(counts) === false ? { ...level, isVolatile: true } : level,
   )
   const filters = createFilters(first, surroundings)
   const scale = new Scale(first.serviceId, levels)

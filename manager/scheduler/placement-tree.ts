@@ -19,8 +19,8 @@ export interface TreeLevel {
   readonly preferred?: string
   /** Whether the preferred nodes change as other services move, which is no reason to move a running task. */
   readonly isVolatile?: boolean
-  /** The services near which the preferred nodes are. */
-  readonly followedIds?: readonly string[]
+  /** The services that the preference names. */
+  readonly serviceIds?: readonly string[]
 }
 
 /** A node with its rank. Looked up once, which with thousands of nodes takes longer than placing some tasks. */

@@ -36,5 +36,5 @@ function wishLevel(text: string, task: Task, surroundings: Surroundings): TreeLe
     : ({ node }: NodeLoad) => isNodeMet(node)
   const level = { branchOf: (load: NodeLoad) => (isMet(load) ? MET : ''), preferred: MET }
   if (!isAboutServices(constraint)) return level
-  return { ...level, isVolatile: !isNear(constraint), followedIds: surroundings.services.idsOf(constraint, task) }
+  return { ...level, isVolatile: !isNear(constraint), serviceIds: surroundings.services.idsOf(constraint, task) }
 }
