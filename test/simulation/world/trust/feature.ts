@@ -54,12 +54,14 @@ export const TRUST: WorldFeature<TrustObserver> = {
       'HOST renews an expired certificate': (world, { host }) => world.observerOf(TRUST).renewByKey(world.host(host)),
       'docker swarm update --autolock, then unlock-key --rotate': async world => {
         await updateCluster(world, { autoLockManagers: true })
+        // The first answer of a follower may be from before the update.
+        let last: string | undefined
         await world.forAtMost(WATCH_MS, async signal => {
           const keys = world.stream(MANAGER_ADMIN_RPC.watchUnlockKey, streamOf({}), signal)
           await updateCluster(world, {}, { rotateUnlockKey: true })
-          for await (const { unlockKey } of keys)
-            if (unlockKey === '' && world.hasRecovered) world.violate(INVARIANT, 'a manager has no unlock key')
+          for await (const { unlockKey } of keys) last = unlockKey
         })
+        if (last === '' && world.isCalm()) world.violate(INVARIANT, 'a manager has no unlock key')
       },
     }),
   ],

@@ -76,6 +76,12 @@ export class DataModel {
       found ?? new Content({ title: `the data that began as ${mount.name} on ${host.name}`, branch: 0, newest: 0 })
     const { lineage } = content
     if (!content.isNewest) content.takeOver()
+    // After a failover to a copy from before the first write, the new data stands in for the old in every slot.
+    const lost = found === undefined && task.oneOff === undefined ? expected.slots.get(slotOf(task)) : undefined
+    if (lost !== undefined && !this.permits.mayReplace(lost)) {
+      for (const [key, own] of expected.slots) if (own === lost) expected.slots.set(key, lineage)
+      if (expected.primary === lost) expected.primary = lineage
+    }
     // Which of several first replicas has the primary volume is the cluster's choice. From then on the model knows.
     if (expected.primary === undefined || this.permits.mayReplace(expected.primary)) {
       const record = this.#world.view.volumesNamed(mount.name).find(({ nodeId }) => nodeId === host.name)
