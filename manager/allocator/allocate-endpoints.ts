@@ -1,8 +1,9 @@
 import { isDeepStrictEqual } from 'node:util'
+import { networksOf } from '../../src/api/swarm/defaults.ts'
 import type { Endpoint, Service, VirtualIp } from '../../src/api/swarm/objects.ts'
 import { isPredefinedNetwork } from '../../src/api/swarm/predefined-networks.ts'
 import type { Allocation } from './allocation.ts'
-import { hasIpv6, isAddressed, networksOf, usesIngress } from './network-roles.ts'
+import { hasIpv6, isAddressed, usesIngress } from './network-roles.ts'
 import { PortSpace } from './port-space.ts'
 import { hasWantedIps, wantedIps } from './wanted-ips.ts'
 

@@ -350,7 +350,7 @@ test('a task that gets no address names the IPv6 range if that is the one that i
   const tasks = ['t1', 't2', 't3', 't4', 't5'].map(id => task(id, 'web'))
   const { store } = await createTestStore({ objects: [front, service('web', { mode: 'dnsrr' }), ...tasks] })
   await settle(store)
-  assert.match(errorOf(store, 't5') ?? '', /has no free address: all of the range fd00:1::\/126 are in use/)
+  assert.match(errorOf(store, 't5'), /has no free address: all of the range fd00:1::\/126 are in use/)
 })
 
 test('a network without IPv4, and an IPv6 address that was asked for and is taken', async () => {

@@ -2,7 +2,7 @@ import { hasHttpIngress } from '../../src/api/swarm/http/ingress-settings.ts'
 import { isRouted } from '../../src/api/swarm/http/read-http-routes.ts'
 import { isHidden } from '../../src/api/swarm/http/traefik-exposure.ts'
 import type { Cluster, Network, Service } from '../../src/api/swarm/objects.ts'
-import type { IpamConfig, NetworkAttachmentConfig, ServiceSpec } from '../../src/api/swarm/specs.ts'
+import type { IpamConfig } from '../../src/api/swarm/specs.ts'
 
 /** Whether the allocator gives out addresses of the network: it is an overlay with allocated subnets. */
 export function isAddressed(network: Network | undefined): network is Network {
@@ -17,12 +17,6 @@ export function hasIpv6(
   network: Network | undefined,
 ): network is Network & { readonly state: { readonly ipv6: IpamConfig } } {
   return network?.state?.ipv6 !== undefined
-}
-
-/** The networks of a service. The deprecated field ServiceSpec.networks counts only if the current one is empty. */
-export function networksOf(spec: ServiceSpec | undefined): readonly NetworkAttachmentConfig[] {
-  const current = spec?.task?.networks ?? []
-  return current.length > 0 ? current : (spec?.networks ?? [])
 }
 
 /**

@@ -1,10 +1,11 @@
 import { parseIpv4Block } from '../../src/base/ip-address.ts'
+import { networksOf } from '../../src/api/swarm/defaults.ts'
 import type { Network, Service } from '../../src/api/swarm/objects.ts'
 import type { PortConfig } from '../../src/api/swarm/specs.ts'
 import { isPredefinedNetwork } from '../../src/api/swarm/predefined-networks.ts'
 import type { Allocation } from './allocation.ts'
 import { POOL_DEFAULT, SUBNET_SIZE_DEFAULT } from './allocate-networks.ts'
-import { isAddressed, networksOf, usesIngress } from './network-roles.ts'
+import { isAddressed, usesIngress } from './network-roles.ts'
 import { hasWantedIps, wantedIps } from './wanted-ips.ts'
 
 /** Why a network has no free address, and how to fix it; shown by `docker service ps`. */

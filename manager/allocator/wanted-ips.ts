@@ -1,7 +1,7 @@
+import { networksOf } from '../../src/api/swarm/defaults.ts'
 import type { Service, VirtualIp } from '../../src/api/swarm/objects.ts'
 import { listOption, VIRTUAL_IPS } from '../../src/api/swarm/host/endpoint-options.ts'
 import { parseIp, withoutMask } from '../../src/base/ip-address.ts'
-import { networksOf } from './network-roles.ts'
 
 /** Virtual IPs that the service asks for on a network, at most one of each family. */
 export function wantedIps(service: Service, networkId: string): readonly string[] {

@@ -6,6 +6,7 @@ import type { Cluster } from './objects.ts'
 import type {
   ClusterSpec,
   FailureAction,
+  NetworkAttachmentConfig,
   ReplicatedJob,
   RestartCondition,
   RestartPolicy,
@@ -118,4 +119,10 @@ export function nodeCertExpiryMsOf(cluster: Cluster | undefined): number {
 export function nodeCertExpiryMs(spec: ClusterSpec | undefined): number {
   const expiryNs = spec?.nodeCertExpiryNs ?? 0
   return expiryNs > 0 ? expiryNs / NS_PER_MS : DEFAULT_NODE_CERT_EXPIRY_MS
+}
+
+/** The networks of a service. The deprecated field ServiceSpec.networks counts only if the current one is empty. */
+export function networksOf(spec: ServiceSpec | undefined): readonly NetworkAttachmentConfig[] {
+  const current = spec?.task?.networks ?? []
+  return current.length > 0 ? current : (spec?.networks ?? [])
 }
