@@ -75,6 +75,8 @@ async function deployPreview(world: World, { file, name, lifetimeS, byDeployer, 
   await world.clock.sleep(world.dice.wide(100, BUILD_MS_MAX))
   await pushImage(world, { name: withPreviewMark(`${stack}_web`, id), version: 1, stack, deployer })
   const services = file.services.filter(each => !runsOnce(each)).map(service => previewOf(service, stack, id))
+  // Only its services mark a deployment as a preview.
+  if (services.length === 0) return
   const control = deployer === undefined ? world.control() : world.control().asDeployer(deployer)
   await control.deployStack({ ...STACK_REQUEST, name: stack, content: contentWith({ name: stack, services }, reach) })
 }
