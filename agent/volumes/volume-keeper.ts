@@ -156,8 +156,13 @@ export class VolumeKeeper implements AsyncDisposable {
     const name = volumeName(volume)
     const state = await this.#lock.run(async () => {
       await this.#marks.noteRemovals()
-      for (const other of [...(this.#latest?.volumes ?? []), volume])
-        if (volumeName(other) === name && !(await this.#data.retire(other))) throw notYet('its old data is in use')
+      const namesakes = (this.#latest?.volumes ?? []).filter(other => volumeName(other) === name)
+      // A node has one record of a name. If the watch still shows another, the data may be due to be set aside.
+      const local = namesakes.filter(({ nodeId }) => nodeId === volume.nodeId)
+      if (local.length > 0 && local.every(({ id }) => id !== volume.id))
+        throw notYet('the leader has not sent the current volumes of this node yet')
+      for (const other of [...namesakes, volume])
+        if (!(await this.#data.retire(other))) throw notYet('its old data is in use')
       return this.#provide(volume, labels)
     })
     this.#review.ring()

@@ -71,22 +71,17 @@ export function inheritedBy(plan: ServicePlan, split: readonly UpdateSlot[], own
     const task = clean.find(occupiesSlot)
     if (task?.restart === undefined || clean.some(isTaskServing)) continue
     const own = slot.tasks.filter(({ id }) => ownIds.has(id))
-    if (own.length > 0) {
-      if (own.every(wasGivenUp)) waiting.push(task)
-      continue
-    }
+    if (!own.every(wasStopped)) continue
     const before = plan.task(task.restart.predecessorId)
     const isRetry = before !== undefined && (hasFailedByItself(before) || isEvicted(before)) && !plan.isDirty(before)
-    if (task.restart.byUpdate || isRetry) waiting.push(task)
+    if (task.restart.byUpdate || isRetry || own.length > 0) waiting.push(task)
     if (isRetry && !isEvicted(before) && (before.status?.appliedAtMs ?? 0) >= updateStatus.startedAtMs)
       failed.push(before)
   }
   return { waiting, failed }
 }
 
-/** Whether a task of the update lost its node before it ran. Its slot is still down, so it still counts as a step. */
-function wasGivenUp(task: Task): boolean {
-  return (
-    !occupiesSlot(task) && task.restart?.runningAtMs === 0 && !hasFailedByItself(task) && stateOf(task) !== 'complete'
-  )
+/** Whether a task of the update lost its node. Its replacement then counts as the step, and is judged in its place. */
+function wasStopped(task: Task): boolean {
+  return !occupiesSlot(task) && !hasFailedByItself(task) && stateOf(task) !== 'complete'
 }

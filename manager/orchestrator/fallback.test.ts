@@ -369,6 +369,21 @@ test('an update that also scales to one replica tries the new version beside the
   }
 })
 
+test('an update notices that the replacement of its first task fails, after a drain has stopped that task', async () => {
+  for (const order of ['start-first', 'stop-first'] as const) {
+    const world = await running({ replicated: { replicas: 3 }, update: { order, parallelism: 1 } })
+    await world.updateService(withImage('unhealthy'))
+    await world.settle()
+    await world.step()
+    const first = world.live().find(task => imageOf(task) === 'unhealthy') ?? assert.fail()
+    assert.equal(stateOf(first), 'assigned')
+    await drain(world, first.nodeId)
+    await world.settle()
+    await play(world, 20_000)
+    assert.equal(stateOfUpdate(world), 'paused', order)
+  }
+})
+
 async function drain(world: TaskWorld, nodeId: string): Promise<void> {
   await world.store.update(tx => {
     const node = tx.get('node', nodeId) ?? assert.fail()
