@@ -45,7 +45,9 @@ export class ScopeObserver implements Observer {
       ...(isNewHost ? before.list('service').filter(other => hostOf(other) === host) : []),
     ]
     const [foreign] = [
-      ...used.flatMap(object => (object && stackOf(object.spec?.annotations) !== stack ? nameOf(object) : [])),
+      ...used.flatMap(object =>
+        object && ownerOf(stackOf(object.spec?.annotations)) !== ownerOf(stack) ? nameOf(object) : [],
+      ),
       ...mounts.map(({ source }) => source).filter(source => !source.startsWith(`${stack}_`)),
     ]
     if (foreign !== undefined) this.#violate(`${nameOf(service)} uses ${foreign} or its host name`)
@@ -59,6 +61,11 @@ export class ScopeObserver implements Observer {
 /** Whether it is the stack of the deployer, or a preview. */
 export function isGuest(stack: string | undefined): boolean {
   return stack === TEAM || stack?.includes('-pr-') === true
+}
+
+/** All previews of a stack belong to one deployer, who may use in one what it has made in another. */
+function ownerOf(stack: string | undefined): string | undefined {
+  return stack?.replace(/-pr-.*/, '-pr-*')
 }
 
 function hostOf(service: Service | undefined): string | undefined {
