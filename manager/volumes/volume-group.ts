@@ -63,7 +63,7 @@ export function nextTasksOf(view: StoreView, volumes: readonly Volume[]): readon
   return [...tasks.values()]
 }
 
-/** A task as the slot would get it, with everything that the scheduler's filters read. */
+/** A task as the slot would get it, with the service's own networks and log driver for the scheduler's filters. */
 export function taskOfSlot({ id, spec, specVersion, endpoint }: Service, slot: number): Task {
   const networks = networksOf(spec).map(({ target }) => ({ networkId: target }))
   return {
