@@ -1,4 +1,5 @@
 import { make } from '../../src/api/codec/codec.ts'
+import { networksOf } from '../../src/api/swarm/defaults.ts'
 import type { Service } from '../../src/api/swarm/objects.ts'
 import type { CreateOneOffRequest } from '../../src/api/swarm/one-offs.ts'
 import { isAboutServices, readConstraint } from '../../src/api/swarm/parse-constraint.ts'
@@ -23,7 +24,7 @@ export function oneOffSpec(view: StoreView, service: Service, request: CreateOne
   return {
     ...spec,
     container: containerOf(spec.container ?? make('ContainerSpec', {}), request),
-    networks: networksOf(view, service),
+    networks: attachmentsOf(view, service),
     restart: make('RestartPolicy', { condition: 'none' }),
     placement: {
       ...placement,
@@ -61,9 +62,8 @@ function containerOf(spec: ContainerSpec, request: CreateOneOffRequest): Contain
   }
 }
 
-function networksOf(view: StoreView, { spec }: Service): readonly NetworkAttachmentConfig[] {
-  const asked = spec?.task?.networks.length ? spec.task.networks : (spec?.networks ?? [])
-  return asked
+function attachmentsOf(view: StoreView, { spec }: Service): readonly NetworkAttachmentConfig[] {
+  return networksOf(spec)
     .filter(({ target }) => view.get('network', target)?.spec?.ingress !== true)
     .map(network => ({ ...network, aliases: [], addresses: [] }))
 }

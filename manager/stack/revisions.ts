@@ -61,7 +61,7 @@ export function withNewRevision(view: StoreView, name: string, note: RevisionNot
   const inherited = note.message === NOTED_MESSAGE && last?.unconfirmed === true ? { unconfirmed: true } : {}
   const number = (last?.number ?? 0) + 1
   const revision: StackRevision = { number, createdAtMs: nowMs, ...note, ...inherited, ...content }
-  const isFailed = last !== undefined && (isUndone(view, name, last) || hasUnprovenVersion(view, name, last, revision))
+  const isFailed = last !== undefined && (isUndone(view, name, last) || hasUnprovenVersion(view, name, last, nowMs))
   const earlier = stack?.revisions.map(each => (isFailed && each === last ? { ...each, unapproved: true } : each))
   return {
     ...(stack ?? { id: name, spec: { annotations: { name, labels: {} } } }),
@@ -109,11 +109,11 @@ function isSameRevision(a: ReturnType<typeof currentContent>, b: ReturnType<type
   return isSameContent(compared(a), compared(b))
 }
 
-/** Whether `last` brought a version that has not run well yet, and another client has changed the stack since. */
-function hasUnprovenVersion(view: StoreView, name: string, last: StackRevision, next: StackRevision): boolean {
-  const isUnproven = (service: Service): boolean =>
-    leavesUnproven(view, service, next.createdAtMs) && hasVersionOf(view, last, service)
-  return next.message === NOTED_MESSAGE && stackObjects(view, name).services.some(isUnproven)
+/** Whether the revision has a service's present version, and that has not run well yet. */
+function hasUnprovenVersion(view: StoreView, name: string, revision: StackRevision, nowMs: number): boolean {
+  return stackObjects(view, name).services.some(
+    service => leavesUnproven(view, service, nowMs) && hasVersionOf(view, revision, service),
+  )
 }
 
 export function isRollingBack({ updateStatus }: Service): boolean {
