@@ -36,6 +36,8 @@ import { CDI_FOLDERS } from './runtime/cdi.ts'
 import type { OciRuntime } from './runtime/oci-runtime.ts'
 import { Turns } from './start-limiter.ts'
 import type { StepResources } from './step/step-limits.ts'
+import type { RegistrySide } from './image/local-images.ts'
+import { VolumeArchives } from './volume/volume-archives.ts'
 import type { KeptVolumes } from './volume/kept-volumes.ts'
 import type { PluginFolders } from './volume/volume-plugins.ts'
 import type { VolumeIndex } from './volume/volume-records.ts'
@@ -112,7 +114,8 @@ export interface LocalEngine extends Engine {
   readonly images: Images &
     Required<
       Pick<Images, 'commit' | 'layersBytes' | 'pull' | 'push' | 'distribution' | 'login' | 'search' | 'importFrom'>
-    >
+    > &
+    Pick<RegistrySide, 'volumesAtRegistry'>
   /** Default runtime. */
   readonly runtime: OciRuntime
   /** Names that --runtime accepts. */
@@ -131,6 +134,7 @@ export interface LocalEngine extends Engine {
   readonly taskUsages: () => readonly (CgroupUsage & { readonly labels: Readonly<Record<string, string>> })[]
   readonly volumeIndex: VolumeIndex
   readonly keptVolumes: KeptVolumes
+  readonly volumeArchives: VolumeArchives
   readonly keptLogs: KeptLogs
   /** The cgroup that a container has or will have, by its full id. */
   readonly cgroupOf: (containerId: string) => string | undefined
@@ -190,6 +194,7 @@ export async function createLocalEngine(options: LocalEngineOptions): Promise<Lo
     },
     volumeIndex: volumes.index,
     keptVolumes: volumes.kept,
+    volumeArchives: new VolumeArchives({ volumes, trees: parts.trees, kernel: options.kernel }),
     keptLogs: parts.keptLogs,
     cgroupOf: id => {
       const container = table.all().find(({ record }) => record.id === id)

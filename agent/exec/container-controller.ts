@@ -353,6 +353,7 @@ export class ContainerController implements Controller {
     const { State: state } = container
     if (verdictOf(container) !== 'ended') return false
     if ((state?.ExitCode ?? 0) !== 0) throw taskExit(state?.ExitCode ?? 0, causeOf(state))
+    if (state?.Error) throw new ShoalError('unknown', 'task-exited', `task: ${state.Error}`)
     return true
   }
 }

@@ -10,6 +10,7 @@ import { GATEWAY_PRIORITY, LINK_LOCAL_IPS, listOption } from '../../src/api/swar
 import { hostIpsOf } from '../../src/api/swarm/host/host-ips.ts'
 import { isPredefinedNetwork } from '../../src/api/swarm/predefined-networks.ts'
 import type { Task } from '../../src/api/swarm/objects.ts'
+import { COMPOSE_SERVICE_LABEL } from '../../src/api/swarm/stack.ts'
 import { labelsForPorts, portSourceLabels } from '../../src/api/engine/port-sources.ts'
 import type { ContainerSpec, HealthConfig, PortConfig, Privileges } from '../../src/api/swarm/specs.ts'
 import { expandTemplate, type TemplateContext } from '../../src/api/swarm/template.ts'
@@ -117,7 +118,7 @@ function hostConfig(
     Dns: spec.dnsConfig?.nameservers ?? [],
     DnsSearch: spec.dnsConfig?.search ?? [],
     DnsOptions: spec.dnsConfig?.options ?? [],
-    ExtraHosts: spec.hosts.flatMap(extraHost),
+    ExtraHosts: [...spec.hosts.flatMap(extraHost), ...ownNames(task, spec)],
     GroupAdd: spec.groups,
     ReadonlyRootfs: spec.readOnly,
     ...(spec.init === undefined ? {} : { Init: spec.init }),
@@ -247,6 +248,18 @@ function portBindings(task: Task): Readonly<Record<string, readonly PortBinding[
     bindings[portKey(port)] = [...(bindings[portKey(port)] ?? []), ...all]
   }
   return bindings
+}
+
+/**
+ * Under Compose a service's name is its container's address: a server binds to it, and a health check calls it. The
+ * virtual IP does neither, since it belongs to no interface and leads only to healthy tasks.
+ */
+function ownNames({ serviceAnnotations, networks, oneOff }: Task, { host }: ContainerSpec): readonly string[] {
+  const name = serviceAnnotations?.labels[COMPOSE_SERVICE_LABEL]
+  if (name === undefined || oneOff !== undefined) return []
+  const network = networks.find(({ aliases }) => aliases.includes(name))
+  const address = network?.addresses[0] ?? network?.address6
+  return address === undefined ? [] : [name, ...(host?.aliases ?? [])].map(each => `${each}:${withoutMask(address)}`)
 }
 
 /** From "ip name [alias …]", the form of /etc/hosts. Aliases are dropped. */

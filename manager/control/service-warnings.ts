@@ -7,6 +7,7 @@ import { imagePolicyOf } from '../../src/api/swarm/image-policy.ts'
 import { orReason } from '../../src/api/swarm/label-values.ts'
 import { misplacedLabels, misplacedText } from '../../src/api/swarm/misplaced-labels.ts'
 import type { Service, Volume } from '../../src/api/swarm/objects.ts'
+import { isComposeService, stackOf } from '../../src/api/swarm/stack.ts'
 import { taskContext } from '../../src/api/swarm/task-context.ts'
 import { expandTemplate } from '../../src/api/swarm/template.ts'
 import { isPerSlot } from '../../src/api/swarm/volume/sticky-mounts.ts'
@@ -46,7 +47,7 @@ function warningsOf(view: StoreView, service: Service): readonly string[] {
       : []),
     ...uses.flatMap(([use, others]) =>
       others
-        .filter(other => mayCollide(use, other))
+        .filter(other => mayCollide(use, other) && !areOfOneProject(service, other.service))
         .map(
           ({ name }) =>
             `service ${name} writes volume ${use.mount.source} too, which a database does not survive; if it was ` +
@@ -59,6 +60,12 @@ function warningsOf(view: StoreView, service: Service): readonly string[] {
   ]
 }
 
+/** Services of one Compose file share a volume on purpose. Two database servers on one are refused anyway. */
+function areOfOneProject(...services: readonly Service[]): boolean {
+  const all = services.map(({ spec }) => spec?.annotations)
+  return all.every(isComposeService) && new Set(all.map(stackOf)).size === 1
+}
+
 /** The leader stores a resource for a watched image moments later, which may be the cluster's first. */
 function imageWatchWarning(view: StoreView, { spec }: Service): readonly string[] {
   const needed = capabilityFor('resources')
@@ -68,7 +75,10 @@ function imageWatchWarning(view: StoreView, { spec }: Service): readonly string[
 
 function replicaWarning(uses: readonly (readonly [VolumeUse, readonly VolumeUse[]])[]): readonly string[] {
   const common = uses.filter(([{ mount }]) => !mount.source.includes('{{'))
-  const shared = common.find(([{ mount }, others]) => mount.readOnly || others.some(({ isSticky }) => isSticky))
+  const shared = common.find(
+    ([{ mount, service }, others]) =>
+      mount.readOnly || isComposeService(service.spec?.annotations) || others.some(({ isSticky }) => isSticky),
+  )
   const name = (shared ?? common[0])?.[0].mount.source
   if (name === undefined) return []
   const what =

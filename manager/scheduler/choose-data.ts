@@ -29,7 +29,7 @@ export interface DataFacts {
   readonly orphanedCopies: () => readonly { readonly name: string; readonly hostname: string }[]
   /** Host names of the nodes whose volumes are not known; `isRestored`: not since the cluster was restored. */
   readonly unheard: () => readonly { readonly hostname: string; readonly isRestored: boolean }[]
-  /** Whether the task only reads the volume, or shares it with another service: one of its own would be useless. */
+  /** Whether the task only reads the volume, or shares it with others: one of its own would be useless. */
   readonly isShared: () => boolean
   readonly isActive: (user: VolumeUser) => boolean
   readonly meetsConstraints: (home: Home) => boolean

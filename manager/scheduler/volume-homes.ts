@@ -9,6 +9,7 @@ import {
   stickyMounts,
   type StickyMount,
 } from '../../src/api/swarm/volume/sticky-mounts.ts'
+import { isComposeService } from '../../src/api/swarm/stack.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { NO_INVENTORIES, type VolumeInventories } from '../store/volume-inventories.ts'
 import { activeSlots, areVolumesKept, hostOfVolume, userOf } from '../store/volume-records.ts'
@@ -115,7 +116,10 @@ export class VolumeHomes {
           hostname: hostOf(node),
           isRestored: node.hasUnknownVolumes === true,
         }))),
-      isShared: () => isReadOnly || [...this.#servicesOf(name)].some(id => id !== service.id),
+      isShared: () =>
+        isReadOnly ||
+        isComposeService(service.spec?.annotations) ||
+        [...this.#servicesOf(name)].some(id => id !== service.id),
       isActive: user => this.#slotsOf(user.service).has(user.slot),
       meetsConstraints: ({ nodeId }) => {
         const node = view.get('node', nodeId)

@@ -1,11 +1,21 @@
-import type { Service, StackCommit, StackRevision } from '../../src/api/swarm/objects.ts'
+import type { Service, StackCommit, StackOrigin, StackRevision } from '../../src/api/swarm/objects.ts'
 import type { Annotations, ConfigSpec, SecretSpec, ServiceSpec } from '../../src/api/swarm/specs.ts'
 import type { ChangeStackRequest, StackChange, StackContent } from '../../src/api/swarm/stacks.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
-import { AFTER_FAILURE, NOTED_MESSAGE, STACK_LABEL } from '../../src/api/swarm/stack.ts'
+import {
+  AFTER_FAILURE,
+  COMPOSE_SERVICE_LABEL,
+  isComposeService,
+  nameInStack,
+  NOTED_MESSAGE,
+  STACK_LABEL,
+  stackOf,
+} from '../../src/api/swarm/stack.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { checkNewCertificate } from '../control/check-own-certificates.ts'
 import { keepUpdatedImage } from '../control/keep-updated-image.ts'
+import { hasVersionOf } from '../control/unproven-revisions.ts'
+import { dependenciesOf } from '../start-order/dependencies.ts'
 import type { Blob, BlobKind } from '../store/blob-versions.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { applyBlob } from './apply-blobs.ts'
@@ -28,6 +38,7 @@ export interface AppliedStack {
   readonly message: string
   readonly file: string
   readonly commit: StackCommit | undefined
+  readonly origin: StackOrigin | undefined
 }
 
 /**
@@ -66,7 +77,8 @@ export function applyStack(
   for (const spec of content.configs) changes.push(applyBlob(tx, 'config', spec, nextId()))
   for (const spec of content.clusterVolumes) changes.push(applyClusterVolume(tx, spec, nextId()))
   const kept = (spec: ServiceSpec): ServiceSpec => keepUpdatedImage(spec, tx.findByName('service', nameOf({ spec })))
-  const restored = (spec: ServiceSpec): ServiceSpec => keepScaling(tx, request, spec)
+  const restored = (spec: ServiceSpec): ServiceSpec =>
+    revision === undefined ? spec : withoutRerun(tx, revision, keepScaling(tx, request, spec))
   changes.push(
     ...applyServices(
       tx,
@@ -89,6 +101,7 @@ export function applyStack(
         : `rollback to ${revision.number}${request.afterFailure === true ? AFTER_FAILURE : ''}`,
     file: content.file,
     commit: content.commit,
+    origin: content.origin,
   }
 }
 
@@ -102,6 +115,29 @@ function keepScaling(view: StoreView, request: ChangeStackRequest, spec: Service
   const isScaled =
     deployed !== undefined && replicated !== undefined && replicated.replicas !== deployed.replicated?.replicas
   return isScaled && spec.replicated !== undefined ? { ...spec, replicated } : spec
+}
+
+/**
+ * A rollback restores a job of `shoal up` without replicas, unless it is unchanged: an old migration must not run on a
+ * newer schema. The next deployment gives the job its replica again.
+ */
+function withoutRerun(view: StoreView, revision: StackRevision, spec: ServiceSpec): ServiceSpec {
+  const name = nameOf({ spec })
+  const present = view.findByName('service', name)
+  const stack = stackOf(spec.annotations) ?? ''
+  const isAwaited = revision.services.some(other =>
+    dependenciesOf({ spec: other }).some(each => each.condition === 'completed' && `${stack}_${each.name}` === name),
+  )
+  const isOfCompose = [spec, present?.spec].some(each => isComposeService(each?.annotations))
+  if (!isAwaited || !isOfCompose || spec.replicated === undefined) return spec
+  const isUnchanged = present !== undefined && hasVersionOf(view, revision, present)
+  // A revision of an earlier version lacks the label, without which the others would wait for the job.
+  const labels = { [COMPOSE_SERVICE_LABEL]: nameInStack(stack, name), ...spec.annotations?.labels }
+  return {
+    ...spec,
+    annotations: { name, labels },
+    replicated: (isUnchanged && present.spec?.replicated) || { replicas: 0 },
+  }
 }
 
 /** The updates of a rollback are neither judged by their responses nor paused by a label. */
@@ -130,7 +166,7 @@ export function idsNeeded(view: StoreView, { name, content }: ChangeStackRequest
 
 /** The content of a revision, with the data of its secrets and configs. */
 function contentOf(view: StoreView, name: string, revision: StackRevision): StackContent {
-  const { networks, services, file, commit } = revision
+  const { networks, services, file, commit, origin } = revision
   const blob = (kind: BlobKind, id: string, annotations: Annotations | undefined): Blob['spec'] => {
     const spec = view.get(kind, id)?.spec
     if (spec !== undefined) return { ...spec, ...(annotations !== undefined && { annotations }) }
@@ -147,6 +183,7 @@ function contentOf(view: StoreView, name: string, revision: StackRevision): Stac
     services,
     file,
     ...(commit !== undefined && { commit }),
+    ...(origin !== undefined && { origin }),
     secrets: revision.secrets.map(({ id, annotations }) => blob('secret', id, annotations) as SecretSpec),
     configs: revision.configs.map(({ id, annotations }) => blob('config', id, annotations) as ConfigSpec),
   }
@@ -158,7 +195,7 @@ function labelled(content: StackContent | undefined, stack: string): StackConten
     const { name = '', labels = {} } = spec.annotations ?? {}
     return { ...spec, annotations: { name, labels: { ...labels, [STACK_LABEL]: stack } } }
   }
-  const { networks = [], secrets = [], configs = [], services = [], file = '', commit } = content ?? {}
+  const { networks = [], secrets = [], configs = [], services = [], file = '', commit, origin } = content ?? {}
   return {
     networks: networks.map(own),
     secrets: secrets.map(own),
@@ -167,6 +204,7 @@ function labelled(content: StackContent | undefined, stack: string): StackConten
     services: services.map(own),
     file,
     ...(commit !== undefined && { commit }),
+    ...(origin !== undefined && { origin }),
   }
 }
 

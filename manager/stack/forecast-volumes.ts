@@ -1,5 +1,5 @@
 import type { Task } from '../../src/api/swarm/objects.ts'
-import type { StackChange } from '../../src/api/swarm/stacks.ts'
+import type { NewVolume, StackChange } from '../../src/api/swarm/stacks.ts'
 import { isNamedBy, plainVolumeMounts } from '../../src/api/swarm/volume/sticky-mounts.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { VolumeHomes } from '../scheduler/volume-homes.ts'
@@ -52,6 +52,30 @@ export function forecastVolumes(
       volume => `volume ${volumeName(volume)} on node ${hostOfVolume(view, volume)} is left behind; its data is kept`,
     )
   return [...new Set([...starts, ...left])]
+}
+
+/**
+ * The sticky volumes of these services that have neither a record nor files on any node.
+ * @param starting new tasks, with the nodes that they would get
+ */
+export function newVolumes(
+  view: StoreView,
+  inventories: VolumeInventories,
+  serviceIds: readonly string[],
+  starting: readonly Task[],
+): readonly NewVolume[] {
+  const found = new Map<string, NewVolume>()
+  for (const service of serviceIds.flatMap(id => view.get('service', id) ?? [])) {
+    const nodeId = starting.find(task => task.serviceId === service.id && task.nodeId !== '')?.nodeId ?? ''
+    const hostname = nodeId === '' ? '' : hostOfVolume(view, { nodeId, hostname: nodeId })
+    for (const { source: name } of plainVolumeMounts(service, service.spec?.task)) {
+      const holders = inventories.holdersOf(name)
+      const hasData = view.volumesNamed(name).length > 0 || holders.some(id => !inventories.isEmpty(name, id))
+      if (hasData || inventories.isForeign(name) || name.includes('{{') || found.get(name)?.nodeId) continue
+      found.set(name, { name, nodeId, hostname, exists: holders.length > 0 })
+    }
+  }
+  return [...found.values()]
 }
 
 function isMountedByAny(view: StoreView, name: string): boolean {

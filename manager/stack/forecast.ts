@@ -1,5 +1,5 @@
 import type { Node, Service, Task } from '../../src/api/swarm/objects.ts'
-import type { StackChange } from '../../src/api/swarm/stacks.ts'
+import type { ChangeStackResponse, StackChange } from '../../src/api/swarm/stacks.ts'
 import { compileConstraints } from '../../src/api/swarm/constraint.ts'
 import { jobSizeOf, replicasOf } from '../../src/api/swarm/defaults.ts'
 import { isTaskDesired, isTaskLive, serviceMode } from '../../src/api/swarm/task-state.ts'
@@ -12,19 +12,19 @@ import { isTaskDirty } from '../orchestrator/task-dirty.ts'
 import { planPlacements } from '../scheduler/plan-placements.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import type { VolumeInventories } from '../store/volume-inventories.ts'
-import { forecastVolumes, type TaskForecast } from './forecast-volumes.ts'
+import { forecastVolumes, newVolumes, type TaskForecast } from './forecast-volumes.ts'
 
 /**
  * Adds to service changes how many tasks will end, where new ones would be placed if all started at once, and what
  * happens to their data.
  * @param tx a rehearsal with the changes applied, which cannot be used for anything else afterwards
  */
-export function withForecast(
+export function forecast(
   tx: StoreTx,
   changes: readonly StackChange[],
   nowMs: number,
   inventories: VolumeInventories,
-): readonly StackChange[] {
+): Pick<ChangeStackResponse, 'changes' | 'newVolumes'> {
   const replaced = new Map<string, Omit<TaskForecast, 'starting'>>()
   for (const { kind, id } of changes) if (kind === 'service') replaced.set(id, replaceTasks(tx, id, nowMs))
   const pending = [...tx.waitingTasks('pending')]
@@ -38,12 +38,11 @@ export function withForecast(
     if (placement.kind === 'assign') count(nodes, serviceId, hostnameOf(tx, placement.nodeId))
     if (placement.kind === 'explain') count(problems, serviceId, placement.err)
   }
-  return changes.map(change => {
+  const placed = pending.map(task => ({ ...task, nodeId: nodeOf.get(task.id) ?? '' }))
+  const forecasts = changes.map(change => {
     const tasks = replaced.get(change.id)
     if (change.kind !== 'service' || tasks === undefined) return change
-    const starting = pending
-      .filter(task => task.serviceId === change.id)
-      .map(task => ({ ...task, nodeId: nodeOf.get(task.id) ?? '' }))
+    const starting = placed.filter(task => task.serviceId === change.id)
     return {
       ...change,
       restarts: tasks.ending.length,
@@ -57,6 +56,7 @@ export function withForecast(
       ],
     }
   })
+  return { changes: forecasts, newVolumes: { volumes: newVolumes(tx, inventories, [...replaced.keys()], placed) } }
 }
 
 /** Replaces the tasks that the service's new spec ends. */

@@ -1,4 +1,4 @@
-import type { Service, Stack, StackBlob, StackCommit, StackRevision } from '../../src/api/swarm/objects.ts'
+import type { Service, Stack, StackBlob, StackCommit, StackOrigin, StackRevision } from '../../src/api/swarm/objects.ts'
 import { plainServiceSpec } from '../../src/api/swarm/plain-task-spec.ts'
 import { NOTED_MESSAGE } from '../../src/api/swarm/stack.ts'
 import { serviceMode } from '../../src/api/swarm/task-state.ts'
@@ -19,6 +19,7 @@ export interface RevisionNote {
   readonly message: string
   readonly file: string
   readonly commit?: StackCommit
+  readonly origin?: StackOrigin
   readonly unconfirmed?: boolean
 }
 
@@ -60,7 +61,16 @@ export function withNewRevision(view: StoreView, name: string, note: RevisionNot
   // Such as the mix of two versions that is left when one service has rolled back by itself.
   const inherited = note.message === NOTED_MESSAGE && last?.unconfirmed === true ? { unconfirmed: true } : {}
   const number = (last?.number ?? 0) + 1
-  const revision: StackRevision = { number, createdAtMs: nowMs, ...note, ...inherited, ...content }
+  // Scaling or an image update does not make the stack another project's.
+  const origin = note.origin ?? (note.client === '' || note.client === IMAGE_UPDATES ? last?.origin : undefined)
+  const revision: StackRevision = {
+    number,
+    createdAtMs: nowMs,
+    ...note,
+    ...inherited,
+    ...content,
+    ...(origin && { origin }),
+  }
   const isFailed = last !== undefined && (isUndone(view, name, last) || hasUnprovenVersion(view, name, last, nowMs))
   const earlier = stack?.revisions.map(each => (isFailed && each === last ? { ...each, unapproved: true } : each))
   return {

@@ -17,7 +17,7 @@ import { confine } from '../control/deployer/confine.ts'
 import type { ObjectStore, StoreTx } from '../store/object-store.ts'
 import { NO_INVENTORIES } from '../store/volume-inventories.ts'
 import { applyStack, idsNeeded, type AppliedStack } from './apply-stack.ts'
-import { withForecast } from './forecast.ts'
+import { forecast } from './forecast.ts'
 import { refuseMissingBlobs } from './missing-blobs.ts'
 import { planIdOf } from './plan-id.ts'
 import { removeStack } from './remove-stack.ts'
@@ -52,7 +52,7 @@ export class StackService {
       const { changes } = apply(tx, request, ids, nowMs)
       const planId = planIdOf(tx, request, changes)
       const watched = this.#leases.isHeld(request.name) ? { watched: true } : {}
-      return { planId, revision, changes: withForecast(tx, changes, nowMs, inventories), ...watched }
+      return { planId, revision, ...forecast(tx, changes, nowMs, inventories), ...watched }
     })
   }
 
@@ -70,14 +70,21 @@ export class StackService {
       noteOthers(tx, name, nowMs)
       const isUnproven = stackObjects(tx, name).services.some(service => leavesUnproven(tx, service, nowMs))
       const unproven = isUnproven ? newestRevision(tx, name) : undefined
-      const { changes, message, file, commit } = apply(tx, request, ids, nowMs)
+      const { changes, message, file, commit, origin } = apply(tx, request, ids, nowMs)
       const planId = planIdOf(tx, request, changes)
       if (request.planId !== '' && request.planId !== planId) throw outdated(request, planId)
       const isWatched = request.watched === true
       noteRevision(
         tx,
         name,
-        { client, message, file, ...(commit && { commit }), ...(isWatched && { unconfirmed: true }) },
+        {
+          client,
+          message,
+          file,
+          ...(commit && { commit }),
+          ...(origin && { origin }),
+          ...(isWatched && { unconfirmed: true }),
+        },
         nowMs,
       )
       const revision = newestRevision(tx, name)

@@ -1,6 +1,7 @@
 import { jobSizeOf, replicasOf, restartPolicyOf } from '../../src/api/swarm/defaults.ts'
 import type { DependencyCondition } from '../../src/api/swarm/depends-on.ts'
 import type { Service, Task } from '../../src/api/swarm/objects.ts'
+import { isComposeService } from '../../src/api/swarm/stack.ts'
 import {
   isAtLeast,
   isJobMode,
@@ -68,7 +69,8 @@ function hasCompleted(service: Service, { view, isCurrent }: Pick<Surroundings, 
     case 'replicated-job':
       return places.size >= jobSizeOf(service.spec?.replicatedJob).totalCompletions
     case 'replicated':
-      return places.size >= Math.max(1, replicasOf(service.spec))
+      // Compose does not wait for a service without replicas, and a rollback leaves a job of `shoal up` so.
+      return places.size >= Math.max(isComposeService(service.spec?.annotations) ? 0 : 1, replicasOf(service.spec))
     case 'global-job':
     case 'global':
       return places.size > 0 && tasks.every(task => !isTaskDesired(task) || places.has(placeOf(task)))

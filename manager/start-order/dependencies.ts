@@ -14,7 +14,7 @@ export interface FoundDependency extends ServiceDependency {
 const NONE: readonly ServiceDependency[] = []
 
 /** The service's dependencies. Labels are validated when they are written; an invalid one is ignored here. */
-export function dependenciesOf({ spec }: Service): readonly ServiceDependency[] {
+export function dependenciesOf({ spec }: Pick<Service, 'spec'>): readonly ServiceDependency[] {
   const labels = spec?.annotations?.labels
   if (labels?.[DEPENDS_ON_LABEL] === undefined) return NONE
   const found = orReason(() => readDependsOnLabel(labels))
@@ -82,6 +82,7 @@ export function refuseWaitingForItself(view: StoreView, service: Service): void 
 /** Index of dependent services. Cached by the view's list of services, which stays the same until one changes. */
 export class Dependents {
   readonly #known = new WeakMap<readonly Service[], readonly Service[]>()
+  readonly #byTarget = new WeakMap<readonly Service[], ReadonlyMap<string, readonly Service[]>>()
 
   /** All services that depend on another one. */
   all(view: StoreView): readonly Service[] {
@@ -94,16 +95,29 @@ export class Dependents {
     return found
   }
 
-  /** Services that depend on one with this name. */
+  /** Services that depend on one with this name, directly or not. */
   of(view: StoreView, name: string): readonly Service[] {
     const all = this.all(view)
     if (all.length === 0) return all
-    const wanted = name.toLowerCase()
-    return all.filter(service => {
-      const stack = stackOf(service.spec?.annotations)
-      return dependenciesOf(service).some(
-        each => each.name.toLowerCase() === wanted || `${stack}_${each.name}`.toLowerCase() === wanted,
-      )
-    })
+    const byTarget = this.#byTarget.get(all) ?? indexByTarget(all)
+    this.#byTarget.set(all, byTarget)
+    const found = new Set(byTarget.get(name.toLowerCase()))
+    // The loop also visits the services that it adds.
+    for (const { spec } of found)
+      for (const service of byTarget.get(spec?.annotations?.name.toLowerCase() ?? '') ?? []) found.add(service)
+    return [...found]
   }
+}
+
+/** Services by the lower-case names that their dependencies may mean. */
+function indexByTarget(services: readonly Service[]): ReadonlyMap<string, readonly Service[]> {
+  const byTarget = new Map<string, Service[]>()
+  for (const service of services)
+    for (const { name } of dependenciesOf(service))
+      for (const key of [name, `${stackOf(service.spec?.annotations)}_${name}`].map(each => each.toLowerCase())) {
+        const known = byTarget.get(key) ?? []
+        known.push(service)
+        byTarget.set(key, known)
+      }
+  return byTarget
 }

@@ -1,6 +1,7 @@
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
 import type { Service } from '../../src/api/swarm/objects.ts'
 import { serviceMode } from '../../src/api/swarm/task-state.ts'
+import type { StoreView } from '../store/object-store.ts'
 import { hasGivenUp, isMeantToEnd, isMet, type Surroundings } from './condition.ts'
 import { findDependencies, findWay, type FoundDependency } from './dependencies.ts'
 
@@ -15,10 +16,28 @@ export function findAwaited(
   service: Service,
   options: Surroundings & { readonly isRestart: boolean },
 ): string | undefined {
-  const awaited = findDependencies(options.view, service)
-    .filter(({ condition }) => condition !== 'completed' || !options.isRestart)
-    .flatMap(dependency => whatIsMissing(service, dependency, options) ?? [])
-  return awaited.length === 0 ? undefined : awaited.join(' and ')
+  const own = findDependencies(options.view, service)
+  const missing = (all: readonly FoundDependency[]): readonly string[] =>
+    all.flatMap(dependency => whatIsMissing(service, dependency, options) ?? [])
+  const direct = missing(own.filter(({ condition }) => condition !== 'completed' || !options.isRestart))
+  const awaited = direct.length > 0 || options.isRestart ? direct : missing(jobsBehind(options.view, own))
+  return awaited.length === 0 ? undefined : [...new Set(awaited)].join(' and ')
+}
+
+/**
+ * The jobs that these dependencies wait for, directly or not. The old tasks of a dependency go on running while its
+ * update waits for a migration, so they do not show that the migration is done.
+ */
+function jobsBehind(view: StoreView, dependencies: readonly FoundDependency[]): readonly FoundDependency[] {
+  const targets = new Map(dependencies.flatMap(({ target }) => (target === undefined ? [] : [[target.id, target]])))
+  const jobs: FoundDependency[] = []
+  // The loop also visits the targets that it adds.
+  for (const service of targets.values())
+    for (const dependency of findDependencies(view, service)) {
+      if (dependency.condition === 'completed') jobs.push(dependency)
+      if (dependency.target !== undefined) targets.set(dependency.target.id, dependency.target)
+    }
+  return jobs
 }
 
 function whatIsMissing(service: Service, dependency: FoundDependency, around: Surroundings): string | undefined {

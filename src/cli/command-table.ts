@@ -1,6 +1,7 @@
 import { ACCESS_ENTRIES } from './commands/access/entries.ts'
 import { ALERT_ENTRIES } from './commands/alert/entries.ts'
 import { BUILD_ENTRIES } from './commands/build/entries.ts'
+import { COMPOSE_ENTRIES } from './commands/compose/entries.ts'
 import { CONTAINER_ENTRIES } from './commands/container/entries.ts'
 import { CONTEXT_ENTRIES } from './commands/context/entries.ts'
 import { DASHBOARD_ENTRIES } from './commands/dashboard/entries.ts'
@@ -41,6 +42,7 @@ export const ENTRIES: readonly Entry[] = [
   ...ACCESS_ENTRIES,
   ...ALERT_ENTRIES,
   ...BUILD_ENTRIES,
+  ...COMPOSE_ENTRIES,
   ...CONTAINER_ENTRIES,
   ...CONTEXT_ENTRIES,
   ...DASHBOARD_ENTRIES,
@@ -68,6 +70,7 @@ export const GROUPS: Readonly<Record<string, string>> = {
   '': 'Run containers on one host or on a swarm of hosts',
   alert: 'Get a message when something needs a person',
   builder: 'Build images and manage the build cache',
+  compose: "Manage this folder's stack with the commands of Compose",
   container: 'Manage containers',
   context: 'Manage contexts: named addresses of daemons',
   dashboard: 'Open the dashboard, and invite people to it',
@@ -93,7 +96,7 @@ export const GROUPS: Readonly<Record<string, string>> = {
 /** The commands that a new user needs first. */
 const COMMON: Table['common'] = [
   ['Common commands:', ['run', 'ps', 'logs', 'exec', 'stop', 'build', 'images']],
-  ['Swarm commands:', ['up', 'machine', 'swarm', 'node', 'service', 'stack', 'status', 'dashboard']],
+  ['Swarm commands:', ['up', 'compose', 'machine', 'swarm', 'node', 'service', 'stack', 'status', 'dashboard']],
 ]
 
 const TOPICS: Table['topics'] = [

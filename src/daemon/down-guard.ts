@@ -2,7 +2,7 @@ import { ShoalError } from '../base/errors.ts'
 
 const QUESTION =
   '"shoal down" is not the opposite of "shoal up": it stops every container of this host, and its daemon.\n' +
-  'To remove an application and keep its volumes: shoal stack rm NAME (shoal stack ls has the names).\n' +
+  'To remove an application and keep its volumes: shoal compose down in its folder, or shoal stack rm NAME.\n' +
   'Stop everything on this host? [y/N] '
 
 /**

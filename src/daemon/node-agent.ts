@@ -44,6 +44,7 @@ import { reportResponses } from './http-ingress/report-responses.ts'
 import type { LoadSampler } from './load/load-sampler.ts'
 import type { NodeLogs } from './logs/node-logs.ts'
 import { nodeLogRoutes } from './logs/node-routes.ts'
+import { nodeVolumeFileRoutes } from './volumes/volume-file-routes.ts'
 import { createNodeCsi } from './node-csi.ts'
 import { nodePortForwardRoute } from './port-forward/node-routes.ts'
 import type { HostBuilds } from './pushed-images/host-builds.ts'
@@ -65,7 +66,14 @@ const REPORT_TIMEOUT_MS = 2_000
 export interface NodeAgentParts {
   readonly engine: Pick<
     LocalEngine,
-    keyof Engine | 'idMapping' | 'imageStore' | 'findDrivers' | 'pullFrom' | 'downloadPaths' | 'plugins'
+    | keyof Engine
+    | 'idMapping'
+    | 'imageStore'
+    | 'findDrivers'
+    | 'pullFrom'
+    | 'downloadPaths'
+    | 'plugins'
+    | 'volumeArchives'
   > &
     VolumeKeeperParts['engine']
   readonly kernel: Kernel
@@ -192,6 +200,7 @@ export async function createNodeAgent(parts: NodeAgentParts, options: NodeAgentO
     routes: guard => [
       ...nodeIngressRoutes(parts.ingress, guard),
       ...nodeLogRoutes(parts.ownLogs),
+      ...nodeVolumeFileRoutes(engine, guard),
       ...nodeBuildRoutes(parts.builds, engine.imageStore, guard),
       nodePortForwardRoute(parts, { guard, isOfTask }),
     ],

@@ -272,7 +272,7 @@ async function find(view: View, wanted: string, follow: boolean, ref: string, pa
   }
 }
 
-async function statOf(view: View, file: PinnedFile, wanted: string): Promise<PathStat> {
+export async function statOf(view: View, file: PinnedFile, wanted: string): Promise<PathStat> {
   const { stat } = file
   return {
     name: baseName(wanted),
@@ -305,7 +305,7 @@ async function userOf(root: ConfinedRoot, user: string): Promise<{ readonly uid:
  * Reads the rest of a refused upload, within a limit. Otherwise the client would fail to write before it reads the
  * error.
  */
-async function drain(tar: Readable): Promise<void> {
+export async function drain(tar: Readable): Promise<void> {
   let bytes = 0
   try {
     for await (const chunk of tar) {

@@ -57,6 +57,7 @@ export interface LocalImagesOptions {
 
 /** The part of RegistryImages that LocalImages uses. */
 export interface RegistrySide extends Required<Pick<Images, 'pull' | 'push' | 'distribution' | 'login' | 'search'>> {
+  volumesAtRegistry(name: string, registryAuth: string | undefined, signal: AbortSignal): Promise<readonly string[]>
   download<T>(url: string, signal: AbortSignal, use: (body: Readable, totalBytes: number) => Promise<T>): Promise<T>
 }
 
@@ -160,6 +161,9 @@ export class LocalImages implements Images {
   }
   get distribution(): RegistrySide['distribution'] {
     return (name, auth, signal) => this.#options.registry.distribution(name, auth, signal)
+  }
+  get volumesAtRegistry(): RegistrySide['volumesAtRegistry'] {
+    return (name, auth, signal) => this.#options.registry.volumesAtRegistry(name, auth, signal)
   }
   get login(): RegistrySide['login'] {
     return (credentials, signal) => this.#options.registry.login(credentials, signal)

@@ -1,6 +1,6 @@
 import type { DistributionInspect } from '../../../src/api/engine/engine-json.ts'
 import { parseImageConfig } from '../image/image-config.ts'
-import { parseManifest } from './manifest.ts'
+import { parseManifest, type Manifest } from './manifest.ts'
 import type { RepositoryClient } from './repository-client.ts'
 
 export const CONFIG_BYTES_MAX = 8 * 1024 * 1024
@@ -28,4 +28,23 @@ export async function describeImage(
     variant,
   } = parseImageConfig(await client.smallBlob(manifest.config.digest, CONFIG_BYTES_MAX, signal))
   return { Descriptor: descriptor, Platforms: [{ architecture, os, ...(variant === undefined ? {} : { variant }) }] }
+}
+
+/** Where the documents of an image are read from. */
+export interface ImageSource {
+  manifest(reference: string): Promise<{ readonly bytes: Uint8Array; readonly mediaType: string }>
+  blob(digest: string): Promise<Uint8Array>
+}
+
+/** The paths of an image's VOLUME instructions; of an index, those of its first image for Linux. */
+export async function readImageVolumes(source: ImageSource, reference: string): Promise<readonly string[]> {
+  const read = async (wanted: string): Promise<Manifest> => {
+    const { bytes, mediaType } = await source.manifest(wanted)
+    return parseManifest(bytes, mediaType)
+  }
+  const top = await read(reference)
+  const first = top.kind === 'index' ? top.manifests.find(({ platform }) => platform?.os === 'linux') : undefined
+  const manifest = first === undefined ? top : await read(first.digest)
+  if (manifest.kind === 'index') return []
+  return Object.keys(parseImageConfig(await source.blob(manifest.config.digest)).config?.Volumes ?? {})
 }

@@ -12,7 +12,7 @@ import {
   type ImageReference,
 } from '../../../src/api/engine/image-reference.ts'
 import type { ImageStore } from '../image/image-store.ts'
-import { describeImage } from './describe-image.ts'
+import { CONFIG_BYTES_MAX, describeImage, readImageVolumes } from './describe-image.ts'
 import type { LayerDownloads } from './layer-downloads.ts'
 import { MEDIA } from './manifest.ts'
 import { parsePlatform, type Platform } from '../image/platform.ts'
@@ -146,6 +146,30 @@ export class RegistryImages {
     } catch (error) {
       throw distributionError(error)
     }
+  }
+
+  /** The paths of an image's VOLUME instructions. @throws as distribution() */
+  async volumesAtRegistry(
+    name: string,
+    registryAuth: string | undefined,
+    signal: AbortSignal,
+  ): Promise<readonly string[]> {
+    const { repository, digest, tag = 'latest' } = parseReference(name)
+    const read = async (client: RepositoryClient): Promise<readonly string[]> =>
+      readImageVolumes(
+        {
+          manifest: wanted => client.manifest(wanted, signal),
+          blob: wanted => client.smallBlob(wanted, CONFIG_BYTES_MAX, signal),
+        },
+        digest ?? tag,
+      )
+    return this.#options.registries
+      .atRepository(repository, decodeRegistryAuth(registryAuth), { mirrors: true, signal }, async (session, path) =>
+        read(new RepositoryClient(session, path)),
+      )
+      .catch((error: unknown) => {
+        throw distributionError(error)
+      })
   }
 
   /** @throws RegistryUnreachable for an image without a digest */

@@ -412,6 +412,7 @@ import type {
   Stack,
   StackBlob,
   StackCommit,
+  StackOrigin,
   StackRevision,
   StackSpec,
   StoreObject,
@@ -530,6 +531,8 @@ import type {
 import type {
   ChangeStackRequest,
   ChangeStackResponse,
+  NewVolume,
+  NewVolumes,
   RemoveStackRequest,
   RemoveStackResponse,
   ReportRolloutRequest,
@@ -892,6 +895,8 @@ export interface MessageTypes {
   readonly NetworkSpec: NetworkSpec
   readonly NetworkState: NetworkState
   readonly NetworkTable: NetworkTable
+  readonly NewVolume: NewVolume
+  readonly NewVolumes: NewVolumes
   readonly NextImages: NextImages
   readonly Node: Node
   readonly NodeDescription: NodeDescription
@@ -1035,6 +1040,7 @@ export interface MessageTypes {
   readonly StackChange: StackChange
   readonly StackCommit: StackCommit
   readonly StackContent: StackContent
+  readonly StackOrigin: StackOrigin
   readonly StackPlacement: StackPlacement
   readonly StackRevision: StackRevision
   readonly StackSpec: StackSpec

@@ -7969,6 +7969,35 @@ export const SCHEMA = {
         }
        }
       },
+      "StackOrigin": {
+       "fields": {
+        "repository": {
+         "type": "string",
+         "id": 1
+        },
+        "folder": {
+         "type": "string",
+         "id": 2
+        },
+        "commit": {
+         "type": "string",
+         "id": 3
+        },
+        "isModified": {
+         "type": "bool",
+         "id": 4
+        },
+        "person": {
+         "type": "string",
+         "id": 5
+        },
+        "variables": {
+         "rule": "repeated",
+         "type": "string",
+         "id": 6
+        }
+       }
+      },
       "StackRevision": {
        "oneofs": {
         "_unconfirmed": {
@@ -8040,6 +8069,10 @@ export const SCHEMA = {
         "commit": {
          "type": "StackCommit",
          "id": 12
+        },
+        "origin": {
+         "type": "StackOrigin",
+         "id": 13
         }
        }
       },
@@ -11116,6 +11149,10 @@ export const SCHEMA = {
          "type": "StackCommit",
          "id": 6
         },
+        "origin": {
+         "type": "StackOrigin",
+         "id": 7
+        },
         "clusterVolumes": {
          "rule": "repeated",
          "type": "ClusterVolumeSpec",
@@ -11256,6 +11293,35 @@ export const SCHEMA = {
         }
        }
       },
+      "NewVolume": {
+       "fields": {
+        "name": {
+         "type": "string",
+         "id": 1
+        },
+        "nodeId": {
+         "type": "string",
+         "id": 2
+        },
+        "hostname": {
+         "type": "string",
+         "id": 3
+        },
+        "exists": {
+         "type": "bool",
+         "id": 4
+        }
+       }
+      },
+      "NewVolumes": {
+       "fields": {
+        "volumes": {
+         "rule": "repeated",
+         "type": "NewVolume",
+         "id": 1
+        }
+       }
+      },
       "ChangeStackResponse": {
        "oneofs": {
         "_watched": {
@@ -11284,6 +11350,10 @@ export const SCHEMA = {
          "options": {
           "proto3_optional": true
          }
+        },
+        "newVolumes": {
+         "type": "NewVolumes",
+         "id": 5
         }
        }
       },

@@ -18,6 +18,32 @@ export interface StackRequest {
   readonly File?: string
   /** Stored in the revision. */
   readonly Commit?: StackCommit
+  /** Stored in the revision. */
+  readonly Origin?: StackOrigin
+}
+
+/** Where `shoal up` ran, as it says. Each text may be empty. */
+export interface StackOrigin {
+  /** The remote of the git checkout, without scheme and credentials: "github.com/acme/shop". */
+  readonly Repository: string
+  /** Of the Compose file, within the checkout. */
+  readonly Folder: string
+  readonly Commit: string
+  /** The checkout has changes that the commit lacks. */
+  readonly Modified: boolean
+  readonly Person: string
+  /** The names of the variables that the files used and that had a value. */
+  readonly Variables: readonly string[]
+}
+
+/** A sticky volume that has no files on any node. */
+export interface NewVolume {
+  readonly Name: string
+  /** The node that its first task would go to; empty if that is not known. */
+  readonly NodeID: string
+  readonly Hostname: string
+  /** A node has an empty volume of that name. */
+  readonly Exists: boolean
 }
 
 /** The commit of git that a stack was made from. */
@@ -96,6 +122,8 @@ export interface StackPlan {
   readonly Revision: number
   readonly HasChanges: boolean
   readonly Changes: readonly StackChange[]
+  /** Absent if the leader is older than 0.3.0. */
+  readonly NewVolumes?: readonly NewVolume[]
   /** A client follows a rollout of this stack now. */
   readonly Watched?: boolean
   /** Only from /file: keys without effect, and images without a digest. */
@@ -144,6 +172,7 @@ export interface StackRevision {
   readonly Message: string
   readonly File: string
   readonly Commit?: StackCommit
+  readonly Origin?: StackOrigin
   /** Its client has not seen its services run: it has failed, is under way, or was left. */
   readonly Unconfirmed?: boolean
   /** It was replaced before its updates had run well, so rollbacks skip it. */

@@ -538,6 +538,20 @@ export interface StackCommit {
   readonly subject: string
 }
 
+/** Where `shoal up` ran, as it says. Each field may be empty. */
+export interface StackOrigin {
+  /** the remote of the git checkout, without scheme and credentials */
+  readonly repository: string
+  /** of the Compose file, within the checkout */
+  readonly folder: string
+  readonly commit: string
+  /** the checkout has changes that the commit lacks */
+  readonly isModified: boolean
+  readonly person: string
+  /** the names of those that the files used and that had a value */
+  readonly variables: readonly string[]
+}
+
 /**
  * The content of a stack after a deployment, in a client's form: services refer to networks, secrets and configs by
  * name.
@@ -559,6 +573,7 @@ export interface StackRevision {
   readonly unapproved?: boolean
   /** that it was made from, as its client says */
   readonly commit?: StackCommit
+  readonly origin?: StackOrigin
 }
 
 export interface StackSpec {

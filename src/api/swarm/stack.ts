@@ -6,6 +6,17 @@ export const STACK_LABEL = 'com.docker.stack.namespace'
 /** Docker's label with the image's name from the stack file, while the spec has the digest. */
 export const STACK_IMAGE_LABEL = 'com.docker.stack.image'
 
+/**
+ * The name that a service of `shoal up` has in its Compose file. Managers and nodes treat such a service as Compose
+ * does. It has no `shoal.` prefix, because earlier managers refuse unknown labels of that kind to deployers.
+ */
+export const COMPOSE_SERVICE_LABEL = 'compose.service'
+
+/** Whether `shoal up` has deployed the service. */
+export function isComposeService(annotations: Annotations | undefined): boolean {
+  return annotations?.labels[COMPOSE_SERVICE_LABEL] !== undefined
+}
+
 /** Ends the message of a revision that takes a failed deployment back. */
 export const AFTER_FAILURE = ' after a failure'
 

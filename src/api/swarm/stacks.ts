@@ -2,7 +2,7 @@
 import type { ClusterVolumeSpec } from './cluster-volumes.ts'
 import type { ConfigSpec, NetworkSpec, SecretSpec, ServiceSpec } from './specs.ts'
 import type { Deployer, ObjectKind, ObjectSpec } from './control.ts'
-import type { StackCommit } from './objects.ts'
+import type { StackCommit, StackOrigin } from './objects.ts'
 
 /** The complete content of a stack. Services refer to networks, secrets and configs by name. */
 export interface StackContent {
@@ -12,6 +12,7 @@ export interface StackContent {
   readonly services: readonly ServiceSpec[]
   readonly file: string
   readonly commit?: StackCommit
+  readonly origin?: StackOrigin
   /** created if they are missing; never changed or removed */
   readonly clusterVolumes: readonly ClusterVolumeSpec[]
 }
@@ -63,6 +64,22 @@ export interface StackChange {
 }
 
 /**
+ * A sticky volume that has no record and no files. node_id: where its first task would go; empty if that is not known.
+ * exists: a node has an empty volume of that name.
+ */
+export interface NewVolume {
+  readonly name: string
+  readonly nodeId: string
+  readonly hostname: string
+  readonly exists: boolean
+}
+
+export interface NewVolumes {
+  readonly volumes: readonly NewVolume[]
+}
+
+/**
+ * new_volumes: in a plan, those of the stack's services; absent: the leader is too old to say.
  * revision: the newest one; 0 while revisions are not stored, because a manager runs 0.1.0-pre.1.
  * watched: in a plan, a client follows a rollout of the stack now.
  */
@@ -71,6 +88,7 @@ export interface ChangeStackResponse {
   readonly revision: number
   readonly changes: readonly StackChange[]
   readonly watched?: boolean
+  readonly newVolumes?: NewVolumes
 }
 
 export type RolloutState = 'watching' | 'succeeded' | 'left'

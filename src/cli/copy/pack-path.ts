@@ -17,7 +17,8 @@ export function packPath(
   return packTar(tar => packOne(tar, path, name, isFollowed))
 }
 
-async function packOne(tar: TarWriter, path: string, name: string, isFollowed = false): Promise<void> {
+/** Adds a file, or a folder with all that is in it, to a tar. */
+export async function packOne(tar: TarWriter, path: string, name: string, isFollowed = false): Promise<void> {
   const found = await (isFollowed ? stat : lstat)(path)
   const header = { name, mode: linuxMode(found.mode) & 0o7777, mtime: found.mtime, uid: found.uid, gid: found.gid }
   if (found.isDirectory()) {

@@ -14,6 +14,7 @@ export const UNSET = ' is not set and counts as empty'
 export const UNSET_IN_VALUE = ` has a variable that${UNSET}`
 const RISKS: Readonly<Record<Risk['kind'], string>> = {
   foreign: "It has none of the stack's services.",
+  variables: 'A variable that had a value is no longer set.',
   data: 'It would part a service from its data.',
   downgrade: 'It would take a service back to an older version than it runs.',
 }
@@ -54,6 +55,10 @@ export function explainFailure(error: unknown): Failure {
     case 'source-changed':
     case 'checkout-incomplete':
       return { reason: sentence(text) }
+    case 'no-such-volume':
+      return { reason: 'No node has one of its external volumes.', retry: 'always' }
+    case 'volume-not-filled':
+      return { reason: 'A folder with data cannot be copied into its volume.', retry: 'twice' }
     case 'ingress-off':
       return { reason: 'It has host names, and the HTTP ingress is off.', retry: 'always' }
     case 'stack-changed':

@@ -49,6 +49,8 @@ export interface Earlier {
   /** Ids of tasks that had ended. */
   readonly ended: ReadonlySet<string>
   readonly updateStatus?: Service['UpdateStatus']
+  /** Other services wait for it to complete, so a running task is not done. */
+  readonly isAwaited?: boolean
 }
 
 /** @param tasks those of the service's current spec */
@@ -57,7 +59,10 @@ export function progressOf(service: Service, tasks: readonly Task[], earlier: Ea
   const present = tasks.filter(task => isOfThisRun(service, task))
   const wanted = wantedOf(service, present)
   const live = present.filter(isLive)
-  const running = mustComplete(service) ? [] : live.filter(task => stateOf(task) === 'running')
+  const running =
+    mustComplete(service) || (earlier.isAwaited === true && isMeantToEnd(service))
+      ? []
+      : live.filter(task => stateOf(task) === 'running')
   const done = running.length + present.filter(task => isFinished(service, task)).length
   const state = service.UpdateStatus?.State ?? ''
   const isUpdating = state === 'updating' || state === 'rollback_started'
@@ -208,7 +213,7 @@ function isMeantToEnd({ Spec }: Service): boolean {
   return ReplicatedJob != null || GlobalJob != null || condition === 'none' || condition === 'on-failure'
 }
 
-function isLive(task: Task): boolean {
+export function isLive(task: Task): boolean {
   return ['running', 'ready', 'complete'].includes(task.DesiredState ?? '') && !hasEnded(task)
 }
 

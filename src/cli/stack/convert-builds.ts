@@ -60,7 +60,7 @@ function convertBuild(scope: Scope, name: string, image: string, build: BuildMod
     'no-cache-filter': build.no_cache_filter ?? [],
     pull: build.pull === true,
     network: build.network,
-    platform: build.platforms ?? [scope.model.services[name]?.platform ?? []].flat(),
+    platform: build.platforms ?? [scope.model.services[name]?.platform || []].flat(),
     'cache-from': build.cache_from ?? [],
     'cache-to': build.cache_to ?? [],
     allow: [...(build.entitlements ?? []), ...(build.privileged === true ? ['security.insecure'] : [])],

@@ -1,11 +1,23 @@
 import { stackImageName } from '../../api/swarm/stack-image-names.ts'
 import type { StackModel } from '../../compose/model.ts'
+import { mapServices } from '../../compose/project/map-services.ts'
+import { keyOf } from './images/build-order.ts'
 
-/** Gives each service that has `build:` and no `image:` the image STACK_SERVICE. */
+/**
+ * Gives each service that has `build:` and no `image:` the image STACK_SERVICE. A service that names a built image in
+ * another way gets the builder's spelling: `app:latest` for `app`, a name of `build.tags`, or Compose's STACK-SERVICE.
+ */
 export function withImageNames(stack: string, model: StackModel): StackModel {
-  const services = Object.entries(model.services).map(([name, service]) => {
-    const isUnnamed = service.build !== undefined && !service.image
-    return [name, isUnnamed ? { ...service, image: stackImageName(stack, name) } : service] as const
+  const built = new Map<string | undefined, string>()
+  const named = mapServices(model, (service, name) => {
+    if (service.build === undefined) return service
+    const image = service.image || stackImageName(stack, name)
+    const names = [image, ...(service.build.tags ?? []), ...(service.image ? [] : [`${stack}-${name}`.toLowerCase()])]
+    for (const key of names.map(keyOf)) if (key !== undefined && !built.has(key)) built.set(key, image)
+    return { ...service, image }
   })
-  return { ...model, services: Object.fromEntries(services) }
+  return mapServices(named, service => {
+    const image = service.build === undefined ? built.get(keyOf(service.image ?? '')) : undefined
+    return image === undefined ? service : { ...service, image }
+  })
 }

@@ -1,4 +1,5 @@
-import { messageOf, ShoalError } from '../../base/errors.ts'
+import { nameInStack } from '../../api/swarm/stack.ts'
+import { hasCode, messageOf, ShoalError } from '../../base/errors.ts'
 import { keyText, placeText } from '../../compose/convert/scope.ts'
 import type { StackModel } from '../../compose/model.ts'
 
@@ -17,6 +18,7 @@ const KEYS: Readonly<Record<string, string>> = {
   annotations: 'deploy.labels',
   resources: 'deploy.resources',
 }
+const API_PREFIX = /^Error response from daemon: (rpc error: code = \w+ desc = )?/
 const FAULT = /^service (\S+): ([a-z]\w*)(?:\.[\w.]+)?(:| needs an admin)/gm
 
 /** Rewrites the managers' refusal of a deployer, which names fields of the API, with the keys and lines of the file. */
@@ -27,6 +29,17 @@ export function withFilePlaces(error: unknown, stack: string, model: Pick<StackM
     const path = ['services', service.slice(stack.length + 1), ...key.split('.')]
     const detail = rest === ':' || !line.includes('.') ? rest : `: ${line.slice(line.indexOf(field))}`
     return `${placeText(model, path)}${keyText(path)}${detail}`
+  })
+  return new ShoalError(error.kind, error.code, message, { cause: error })
+}
+
+/** As withFilePlaces(), for any refusal of the managers, and without the prefixes that the Engine API gives it. */
+export function inFileWords(error: unknown, stack: string, model: Pick<StackModel, 'placeOf' | 'services'>): unknown {
+  if (!hasCode(error, 'api-error') || !(error instanceof ShoalError)) return error
+  const plain = new ShoalError(error.kind, error.code, error.message.replace(API_PREFIX, ''), { cause: error })
+  const message = messageOf(withFilePlaces(plain, stack, model)).replace(/^service (\S+): /gm, (line, name: string) => {
+    const path = ['services', nameInStack(stack, name)]
+    return Object.hasOwn(model.services, path[1] ?? '') ? `${placeText(model, path)}${keyText(path)}: ` : line
   })
   return new ShoalError(error.kind, error.code, message, { cause: error })
 }

@@ -1,9 +1,11 @@
+import { isDeepStrictEqual } from 'node:util'
 import type { ContainerInspectResponse } from '../../api/engine/engine-json.ts'
 import type { StackChange, StackPlan, StackRequest } from '../../api/engine/stack-json.ts'
 import type { Service, ServiceSpec, Task } from '../../api/engine/swarm-json.ts'
 import { STACK_IMAGE_LABEL } from '../../api/swarm/stack.ts'
 import { isNewerTag } from '../../api/swarm/version-tags.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
+import { isDisposable } from '../../compose/project/adapt-services.ts'
 import { confirm } from '../ask.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 import { hasLeftFile, imageIn, parseImage } from '../stack/moved-image.ts'
@@ -12,7 +14,7 @@ type Mount = NonNullable<NonNullable<NonNullable<ServiceSpec['TaskTemplate']>['C
 
 /** A change that a person should agree to first. */
 export interface Risk {
-  readonly kind: 'foreign' | 'data' | 'downgrade'
+  readonly kind: 'foreign' | 'data' | 'downgrade' | 'variables'
   readonly text: string
 }
 
@@ -47,6 +49,7 @@ export async function risksOf(
     const lost = (change.Restarts ?? 0) > 0 ? await unnamedVolumes(context, service) : []
     return [
       ...partedMounts(change, service.Spec, wanted),
+      ...changedOptions(service.Spec, wanted),
       ...lost.map(
         path =>
           `${change.Name} has ${path} in a volume without a name, whose data ends with its task. To keep such data ` +
@@ -56,7 +59,7 @@ export async function risksOf(
   })
   return [
     ...(isForeign ? [{ kind: 'foreign', text: foreign } as const] : []),
-    ...(await Promise.all(ofServices)).flat().map(text => ({ kind: 'data', text }) as const),
+    ...[...new Set((await Promise.all(ofServices)).flat())].map(text => ({ kind: 'data', text }) as const),
   ]
 }
 
@@ -143,6 +146,19 @@ export function partedMounts(
     : Volumes.filter(line => line.includes('left behind')).map(line => `${Name}: ${line}`)
 }
 
+/** A node keeps the options that a volume was created with. */
+function changedOptions(before: Service['Spec'], after: ServiceSpec | undefined): readonly string[] {
+  const optionsOf = ({ VolumeOptions }: Mount): object => ({ ...VolumeOptions?.DriverConfig?.Options })
+  return mountsOf(after)
+    .filter(mount =>
+      mountsOf(before).some(old => old.Source === mount.Source && !isDeepStrictEqual(optionsOf(old), optionsOf(mount))),
+    )
+    .map(
+      ({ Source }) =>
+        `the new driver_opts of ${Source} have no effect on nodes that have the volume: give it another name`,
+    )
+}
+
 function mountsOf(spec: Service['Spec']): readonly Mount[] {
   return spec?.TaskTemplate?.ContainerSpec?.Mounts ?? []
 }
@@ -151,8 +167,8 @@ function pathOf(target: Mount['Target']): string {
   return (target ?? '').replace(/\/+$/, '')
 }
 
-/** Paths of an image's VOLUME that nothing is mounted on. Compose hands them to the next container; tasks do not. */
-async function unnamedVolumes(context: CliContext, { ID, Spec }: Service): Promise<readonly string[]> {
+/** Paths of an image's VOLUME that nothing is mounted on, and whose data therefore ends with the task. */
+export async function unnamedVolumes(context: CliContext, { ID, Spec }: Service): Promise<readonly string[]> {
   const filters = JSON.stringify({ service: [ID], 'desired-state': ['running'] })
   const tasks = await context.api().get<readonly Task[]>('/tasks', { filters })
   const id = tasks.find(({ Status }) => Status?.State === 'running')?.Status?.ContainerStatus?.ContainerID
@@ -161,7 +177,10 @@ async function unnamedVolumes(context: CliContext, { ID, Spec }: Service): Promi
     const { Mounts } = await context.api().get<ContainerInspectResponse>(`/containers/${id}/json`)
     const declared = new Set(mountsOf(Spec).map(({ Target }) => pathOf(Target)))
     return (Mounts ?? [])
-      .filter(({ Type, Destination }) => Type === 'volume' && !declared.has(pathOf(Destination)))
+      .filter(
+        ({ Type, Destination = '' }) =>
+          Type === 'volume' && !declared.has(pathOf(Destination)) && !isDisposable(Destination),
+      )
       .map(({ Destination }) => Destination ?? '')
   } catch (error) {
     // The task has just ended, or its node is down.

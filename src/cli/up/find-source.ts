@@ -43,11 +43,9 @@ export function findSource(
 
 /** The Compose file that stands for a lone Dockerfile. Its port is known after the build. */
 export function composeTextOf(dockerfile: string): string {
-  const rollout = { order: 'start-first' }
   const service = {
     build: { context: '.', dockerfile: basename(dockerfile).replaceAll('$', '$$$$') },
     init: true,
-    deploy: { update_config: rollout, rollback_config: rollout },
   }
   return JSON.stringify({ services: { [LONE_SERVICE]: service } })
 }

@@ -2,6 +2,8 @@ import type { Service } from '../../api/engine/swarm-json.ts'
 import { HTTP_KEY } from '../../compose/http-labels.ts'
 import type { ServiceModel } from '../../compose/model-service.ts'
 import type { StackModel } from '../../compose/model.ts'
+import { clusterKey } from '../../compose/project/cluster-names.ts'
+import { mapServices } from '../../compose/project/map-services.ts'
 import { badUsage } from '../command/parse.ts'
 
 /** Keeps the values of --host with the service, so that a deployment without the flag does not take it offline. */
@@ -22,7 +24,9 @@ export function withHostNames(
   const asked = given.map(host => ({ ...host, service: serviceFor(model, host.service) }))
   return mapServices(model, (service, name) => {
     const own = asked.filter(host => host.service === name)
-    const kept = running.find(({ Spec }) => Spec?.Name === `${stack}_${name}`)?.Spec?.Labels?.[HOST_LABEL]
+    const kept = running.find(({ Spec }) => Spec?.Name === `${stack}_${clusterKey(stack, name)}`)?.Spec?.Labels?.[
+      HOST_LABEL
+    ]
     const hosts = own.length > 0 || kept === undefined || hasHostName(service) ? own : kept.split(',').map(readHost)
     if (hosts.length === 0 || hosts.some(({ host }) => host === NO_HOST)) return service
     if (hostLabelOf(service) !== undefined)
@@ -43,14 +47,6 @@ export function hasHostName(service: ServiceModel): boolean {
     service[HTTP_KEY]?.routes !== undefined ||
     hostLabelOf(service) !== undefined
   )
-}
-
-export function mapServices(
-  model: StackModel,
-  change: (service: ServiceModel, name: string) => ServiceModel,
-): StackModel {
-  const services = Object.entries(model.services).map(([name, service]) => [name, change(service, name)] as const)
-  return { ...model, services: Object.fromEntries(services) }
 }
 
 function hostLabelOf({ deploy }: ServiceModel): string | undefined {

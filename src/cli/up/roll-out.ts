@@ -1,11 +1,15 @@
-import type { StackRequest } from '../../api/engine/stack-json.ts'
+import type { StackPlan, StackRequest } from '../../api/engine/stack-json.ts'
+import type { Project } from '../../compose/project/adapt-project.ts'
 import { print, printError, type CliContext } from '../cli-context.ts'
-import { sendRequest } from '../stack/deploy/deploy-to-shoal.ts'
-import { countChanges, showChanges } from '../stack/deploy/show-changes.ts'
+import { planRequest, sendRequest } from '../stack/deploy/deploy-to-shoal.ts'
+import { countChanges } from '../stack/deploy/show-changes.ts'
 import { watchStack, type Watched } from '../stack/deploy/watch-stack.ts'
 import { confirmRisks, downgradesOf, orphansOf, risksOf } from './check-plan.ts'
+import { dataLines, fillingsOf, fillVolumes } from './fill-volumes.ts'
 import { followRollout, report, type FollowOptions, type Rollout } from './follow-rollout.ts'
+import { lostVariables, otherProject, type UsedVariables } from './origin.ts'
 import { reconnecting } from './reconnect.ts'
+import { showPlan } from './show-plan.ts'
 import type { StackState } from './stack-state.ts'
 import { planInTurn, replanning, type Turn } from './take-turns.ts'
 import { confirmUnfinished, resumeUnfinished } from './unfinished.ts'
@@ -19,6 +23,10 @@ export interface RollOutOptions extends FollowOptions {
   readonly mayDowngrade: boolean
   readonly isDryRun: boolean
   readonly wait: boolean
+  readonly showsValues: boolean
+  /** The names of the file's services that this deployment leaves alone. */
+  readonly unselected: readonly string[]
+  readonly variables: UsedVariables
 }
 export interface Outcome extends Watched {
   readonly hasChanges: boolean
@@ -42,20 +50,21 @@ interface Step extends Turn {
  */
 export async function rollOut(
   context: CliContext,
-  stack: string,
+  project: Project,
   request: StackRequest,
   start: StackState,
   options: RollOutOptions,
 ): Promise<Outcome> {
+  const { stack } = project
   const { plan, state, rollout } = await reconnecting(context, async () =>
-    replanning(async () => planAndDeploy(context, stack, request, start, options)),
+    replanning(async () => planAndDeploy(context, project, request, start, options)),
   )
   const outcome = {
     hasChanges: plan.HasChanges,
     isIdle: rollout === undefined,
     revision: rollout?.revision ?? plan.Revision,
     services: namesOf(request),
-    orphans: options.prune ? [] : orphansOf(request, state.services),
+    orphans: options.prune ? [] : orphansOf(request, withoutUnselected(state, options)),
     paused: [],
   }
   if (options.isDryRun || !options.wait) return outcome
@@ -67,34 +76,45 @@ export async function rollOut(
 
 async function planAndDeploy(
   context: CliContext,
-  stack: string,
+  project: Project,
   request: StackRequest,
   start: StackState,
   options: RollOutOptions,
 ): Promise<Step> {
+  const { stack } = project
   const { plan, state } = await planInTurn(context, stack, request, start, options)
-  const orphans = options.prune ? [] : orphansOf(request, state.services)
+  const fillings = fillingsOf(project, plan)
+  const running = withoutUnselected(state, options)
+  const orphans = options.prune ? [] : orphansOf(request, running)
   if (orphans.length > 0)
     printError(
       context,
       `Not in the file or its active profiles, and left running: ${orphans.join(', ')}. --prune removes them`,
     )
+  const planAgain = async (): Promise<StackPlan> => planRequest(context, stack, request, options)
   const base = { stack, services: namesOf(request), isPartial: true }
+  const data = dataLines(project, request, plan)
+  if (data.length > 0) print(context, data.join('\n'))
   if (!plan.HasChanges) {
+    if (!options.isDryRun) await fillVolumes(context, stack, fillings, planAgain)
     const left = options.isDryRun ? undefined : await resumeUnfinished(context, stack, request, state, options)
     return { plan, state, ...(left !== undefined && { rollout: { ...base, ...left } }) }
   }
-  print(context, showChanges(plan.Changes))
+  print(context, showPlan(plan.Changes, { request, running, showsValues: options.showsValues }))
   print(context, `Plan: ${countChanges(plan.Changes)}`)
+  const origin = state.revisions[0]?.Origin
   await confirmRisks(
     context,
     [
-      ...(await risksOf(context, plan, request, state.services)),
+      ...otherProject(stack, origin, request.Origin),
+      ...lostVariables(request, options.variables, { origin, services: running }),
+      ...(await risksOf(context, plan, request, running)),
       ...(options.mayDowngrade ? [] : await downgradesOf(request, state.services)),
     ],
     options.isAgreed || options.isDryRun,
   )
   if (options.isDryRun) return { plan, state }
+  await fillVolumes(context, stack, fillings, planAgain)
   await confirmUnfinished(context, stack, state)
   const { Revision: revision } = await sendRequest(context, stack, request, {
     ...options,
@@ -103,6 +123,10 @@ async function planAndDeploy(
   })
   if (!options.wait) await report(context, { stack, revision }, 'left')
   return { plan, state, rollout: { ...base, revision, before: state.services } }
+}
+
+function withoutUnselected({ services }: StackState, { unselected }: RollOutOptions): StackState['services'] {
+  return services.filter(({ Spec }) => !unselected.includes(Spec?.Name ?? ''))
 }
 
 function namesOf({ Services }: StackRequest): readonly string[] {

@@ -14,9 +14,9 @@ type Conceal = (path: KeyPath, message: string) => readonly [path: KeyPath, mess
 
 /** Collects the errors of all files, so that they are reported together before anything is changed. */
 export class Faults {
-  /** Sets, because an alias has the same error at each use. */
-  readonly #faults = new Set<string>()
-  readonly #warnings = new Set<string>()
+  /** Lines by position and message, because an alias has the same error at each use. */
+  readonly #faults = new Map<string, string>()
+  readonly #warnings = new Map<string, string>()
   readonly #dropped = { faults: 0, warnings: 0 }
   readonly #conceal: Conceal
 
@@ -25,7 +25,7 @@ export class Faults {
   }
 
   add(place: Place | undefined, path: KeyPath, message: string): void {
-    if (this.#faults.size < KEPT_MAX) this.#faults.add(lineOf(place, ...this.#conceal(path, message)))
+    if (this.#faults.size < KEPT_MAX) keep(this.#faults, place, ...this.#conceal(path, message))
     else this.#dropped.faults++
   }
   /** An error whose message has its position already. */
@@ -33,7 +33,7 @@ export class Faults {
     this.add(undefined, [], line)
   }
   warn(place: Place | undefined, path: KeyPath, message: string): void {
-    if (this.#warnings.size < KEPT_MAX) this.#warnings.add(lineOf(place, ...this.#conceal(path, message)))
+    if (this.#warnings.size < KEPT_MAX) keep(this.#warnings, place, ...this.#conceal(path, message))
     else this.#dropped.warnings++
   }
   get count(): number {
@@ -41,11 +41,11 @@ export class Faults {
   }
   get warnings(): readonly string[] {
     const { warnings: rest } = this.#dropped
-    return [...this.#warnings, ...(rest > 0 ? [`and ${rest} more warnings`] : [])]
+    return [...this.#warnings.values(), ...(rest > 0 ? [`and ${rest} more warnings`] : [])]
   }
   /** @throws ShoalError `bad-stack-file` with the first errors, one per line */
   throwAny(): void {
-    const [first, ...others] = this.#faults
+    const [first, ...others] = this.#faults.values()
     if (first === undefined) return
     const rest = this.count - TOLD_MAX
     const message =
@@ -53,11 +53,18 @@ export class Faults {
         ? first
         : [
             `${this.count} faults in the stack files:`,
-            ...[...this.#faults].slice(0, TOLD_MAX),
+            ...[...this.#faults.values()].slice(0, TOLD_MAX),
             ...(rest > 0 ? [`and ${rest} more`] : []),
           ].join('\n')
     throw new ShoalError('invalid-argument', 'bad-stack-file', message)
   }
+}
+
+function keep(lines: Map<string, string>, place: Place | undefined, path: KeyPath, message: string): void {
+  const line = lineOf(place, path, message)
+  // Keys that the file lacks have the position of their parent, so the last key counts too.
+  const key = place === undefined ? line : lineOf(place, path.slice(-1), message)
+  if (!lines.has(key)) lines.set(key, line)
 }
 
 /** "stack.yaml:4:7: services.web.ports[0]: …" */

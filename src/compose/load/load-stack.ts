@@ -44,6 +44,8 @@ export interface LoadOptions {
    * files name are not read.
    */
   readonly previewFile?: string
+  /** Called for each use of a variable in the files. */
+  readonly onVariable?: (name: string, value: string | undefined) => void
 }
 
 /**
@@ -181,6 +183,7 @@ class Attempt {
       beside,
       keepsVariables: this.#options.keepsVariables === true,
       previewFile: this.#options.previewFile,
+      onVariable: this.#options.onVariable,
       omitsData: this.#options.omitsData === true,
       decryptsData: this.#options.dialect === 'compose',
       exceedsVersion3: () => {

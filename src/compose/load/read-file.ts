@@ -32,6 +32,7 @@ export interface LoadScope {
   readonly exceedsVersion3: () => void
   /** Variables of `.env`, for those that would be empty in a version 3 file. */
   readonly beside: Environment
+  readonly onVariable?: ((name: string, value: string | undefined) => void) | undefined
   /** Called for unset variables. */
   missing(place: Place, path: KeyPath, name: string, hasDefault: boolean): void
 }
@@ -92,7 +93,10 @@ export function readFile(scope: LoadScope, tree: Tree, context: FileContext, has
   }
   const fill = (text: string, place: Place, path: KeyPath): string =>
     (dialect === 'stack' ? fillInAsStock : fillIn)(text, {
-      lookup: name => valueOf(context.environment[name], text, place, path),
+      lookup: name => {
+        scope.onVariable?.(name, context.environment[name])
+        return valueOf(context.environment[name], text, place, path)
+      },
       missing: (name, hasDefault) => {
         if (!hasDefault) unset.set(placeKey(place), name)
         scope.missing(place, path, name, hasDefault)

@@ -35,3 +35,15 @@ function withDefaultAddress(service: ServiceModel, { networks }: StackModel): Se
   if (address === undefined || service.ports === undefined) return service
   return { ...service, ports: service.ports.map(port => ({ ...port, host_ip: port.host_ip || address })) }
 }
+
+/** Adds a name by which other containers find the service, on each of its networks. */
+export function withAlias(service: ServiceModel, alias: string): ServiceModel {
+  const { network_mode: mode = 'default', networks = {} } = service
+  if (mode !== 'default') return service
+  const joined = Object.entries(Object.keys(networks).length === 0 ? { default: {} } : networks)
+  const aliased = joined.map(([key, attachment]: [string, { readonly aliases?: readonly string[] }]) => {
+    const aliases = [...new Set([...(attachment.aliases ?? []), alias])]
+    return [key, { ...attachment, aliases }] as const
+  })
+  return { ...service, networks: Object.fromEntries(aliased) }
+}

@@ -5,9 +5,14 @@ import { Faults } from '../load/faults.ts'
 import type { StackModel } from '../model.ts'
 import type { SopsFiles } from '../sops/sops-files.ts'
 import { withOverlays } from './adapt-networks.ts'
-import { withComposeDefaults, withKeptVolumes } from './adapt-services.ts'
+import { keepsImageVolumes, withComposeDefaults, withKeptVolumes } from './adapt-services.ts'
 import { checkConversion, checkMeanings, type ClusterFacts } from './check-project.ts'
+import { clusterKey, withClusterNames } from './cluster-names.ts'
+import { withDataVolumes, type DataFolder } from './data-folders.ts'
+import { withHostNodes, type HostNodes } from './host-data.ts'
 import { isWithin } from './local-tree.ts'
+import { DATA_PURPOSES, PURPOSES } from './mount-purpose.ts'
+import { writtenSources } from './relative-mounts.ts'
 import { MountShipper, type ShippedFolder } from './ship-mounts.ts'
 
 export interface ProjectOptions extends ClusterFacts {
@@ -18,12 +23,19 @@ export interface ProjectOptions extends ClusterFacts {
   readonly keepsMeanings?: boolean | undefined
   /** Decrypts mounted files; then call within its run(). */
   readonly sops?: SopsFiles | undefined
+  /** Absent: no service is constrained to the node of its host paths. */
+  readonly hostNodes?: HostNodes | undefined
+  /** Services that keep the meaning that an earlier version gave them, since replacing their tasks would lose data. */
+  readonly unchanged?: ReadonlySet<string> | undefined
 }
 export interface Project {
   readonly stack: string
   /** Can be deployed once `folders` are stored: `withStoredFolders()`. */
   readonly model: StackModel
   readonly folders: readonly ShippedFolder[]
+  readonly data: readonly DataFolder[]
+  /** The services for `withImageVolumes()`. */
+  readonly keepsImageVolumes: readonly string[]
   readonly warnings: readonly string[]
 }
 
@@ -35,15 +47,36 @@ export function adaptProject(loaded: StackModel, options: ProjectOptions): Proje
   const faults = new Faults()
   const root = rootOf(realpathSync.native(options.folder))
   const shipper = new MountShipper({ ...options, root }, faults)
-  let model: StackModel
-  if (options.keepsMeanings === true) model = shipper.ship(loaded)
-  else {
-    checkMeanings(loaded, root, options, faults)
-    model = withComposeDefaults(shipper.ship(withKeptVolumes(withOverlays(loaded, faults), faults)))
-  }
-  checkConversion(model, options.stack, faults)
+  const adapted =
+    options.keepsMeanings === true
+      ? { model: shipper.ship(loaded, writtenSources(loaded, PURPOSES)), data: [], keepsImageVolumes: [] }
+      : adaptMeanings(loaded, { ...options, root }, shipper, faults)
+  checkConversion(adapted.model, options.stack, faults)
   faults.throwAny()
-  return { stack: options.stack, model, folders: shipper.folders, warnings: faults.warnings }
+  return { stack: options.stack, ...adapted, folders: shipper.folders, warnings: faults.warnings }
+}
+
+function adaptMeanings(
+  loaded: StackModel,
+  options: ProjectOptions & { readonly root: string },
+  shipper: MountShipper,
+  faults: Faults,
+): Pick<Project, 'model' | 'data' | 'keepsImageVolumes'> {
+  const { stack, root, hostNodes, localNode } = options
+  const isChanged = (name: string): boolean => options.unchanged?.has(name) !== true
+  checkMeanings(loaded, root, options, faults)
+  const named = withKeptVolumes(withOverlays(loaded, faults), faults)
+  const { model: kept, folders: data } =
+    localNode === undefined ? withDataVolumes(named, options, faults) : { model: named, folders: [] }
+  const placed = hostNodes === undefined ? kept : withHostNodes(kept, hostNodes, { faults, isChanged })
+  const written = writtenSources(named, DATA_PURPOSES)
+  return {
+    model: withClusterNames(withComposeDefaults(shipper.ship(placed, written), isChanged), stack),
+    data,
+    keepsImageVolumes: Object.entries(loaded.services).flatMap(([name, service]) =>
+      isChanged(name) && keepsImageVolumes(service) ? clusterKey(stack, name) : [],
+    ),
+  }
 }
 
 /** The git checkout that has the folder, so that `../nginx.conf` works. A home in git would bring its keys along. */

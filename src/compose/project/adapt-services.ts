@@ -1,14 +1,14 @@
 import { posix } from 'node:path'
-import { previewIdOf, withPreviewMark } from '../../api/swarm/preview.ts'
+import { COMPOSE_SERVICE_LABEL } from '../../api/swarm/stack.ts'
 import { HTTP_KEY } from '../http-labels.ts'
-import type { Faults } from '../load/faults.ts'
+import { Faults } from '../load/faults.ts'
 import type { MountModel, ServiceModel } from '../model-service.ts'
 import type { StackModel, VolumeModel } from '../model.ts'
+import { withAlias } from './adapt-networks.ts'
 import { findingsAt } from './findings.ts'
-import { nameForPath } from './names.ts'
+import { mapServices } from './map-services.ts'
+import { nameForPath, VOLUME_NAME_MAX, volumeDefinition } from './names.ts'
 
-const VOLUME_NAME_MAX = 48
-/** Anonymous volumes that only hide a part of a development mount, or hold what can be made again. */
 const DISPOSABLE = /(^|\/)(node_modules|vendor|\.?venv|\.next|\.nuxt|\.?cache|tmp|run|dist|build|target)(\/|$)/
 const TASK_TEMPLATE = /\{\{[^{}]*(?<![\w)])\.(Service|Node|Task)\./
 
@@ -18,15 +18,14 @@ export function withKeptVolumes(model: StackModel, faults: Faults): StackModel {
   const services = Object.entries(model.services).map(([name, service]) => {
     const keep = (mount: MountModel, at: number): MountModel => {
       const target = posix.normalize(mount.target ?? '')
-      if (mount.type !== 'volume' || (mount.source ?? '') !== '' || DISPOSABLE.test(target)) return mount
+      if (mount.type !== 'volume' || (mount.source ?? '') !== '' || isDisposable(target)) return mount
       const findings = findingsAt(model, faults, ['services', name, 'volumes', at])
       if (!isSingle(service)) {
         findings.warn([], `${target} starts empty in each new task; give the volume a name to keep its data`)
         return mount
       }
-      const source = nameForPath(`${name}${target.replace(/\/$/, '')}`, VOLUME_NAME_MAX)
-      const preview = previewIdOf(service.deploy?.labels)
-      added.set(source, preview === undefined ? {} : { name: withPreviewMark(`${model.name}_${source}`, preview) })
+      const source = keptVolumeKey(name, target)
+      added.set(source, volumeDefinition(model, service, source))
       return { ...mount, source }
     }
     return [name, service.volumes === undefined ? service : { ...service, volumes: service.volumes.map(keep) }] as const
@@ -38,21 +37,104 @@ export function withKeptVolumes(model: StackModel, faults: Faults): StackModel {
   }
 }
 
+/** Whether a volume at this path only hides a part of a development mount, or holds what can be made again. */
+export function isDisposable(target: string): boolean {
+  return DISPOSABLE.test(target)
+}
+
+/** The key of the volume that keeps the data of a service at a path. */
+export function keptVolumeKey(service: string, target: string): string {
+  return nameForPath(`${service}${target.replace(/\/$/, '')}`, VOLUME_NAME_MAX)
+}
+
 export function isSingle({ deploy, scale }: ServiceModel): boolean {
   return deploy?.mode?.startsWith('global') !== true && (deploy?.replicas ?? scale ?? 1) <= 1
 }
 
-/** Gives services what they have under Compose without saying so. Call it when their mounts are final. */
-export function withComposeDefaults(model: StackModel): StackModel {
-  const dependencies = Object.values(model.services).flatMap(({ depends_on: others = {} }) => Object.entries(others))
-  const called = new Set(dependencies.map(([name]) => name))
-  for (const [name, { condition }] of dependencies)
-    if (condition === 'service_completed_successfully') called.delete(name)
-  const services = Object.entries(model.services).map(([name, service]) => {
-    const reachable = withHostnameAlias(withHttpPort(withLiteralBraces(service)), name)
-    return [name, mayOverlap(service, called.has(name)) ? withStartFirst(reachable) : reachable] as const
+/**
+ * Gives the services the volumes that their images declare, under names that outlast their tasks.
+ * @param pathsOf the paths of an image's VOLUME instructions, by service
+ */
+export function withImageVolumes(model: StackModel, pathsOf: ReadonlyMap<string, readonly string[]>): StackModel {
+  const mounting = mapServices(model, (service, name) => {
+    const { volumes = [], tmpfs = [], deploy } = service
+    const clean = (path: string): string => posix.resolve('/', path)
+    const taken = [...volumes.map(({ target = '' }) => target), ...tmpfs.map(text => text.split(':')[0] ?? '')]
+    const targets = [...new Set((pathsOf.get(name) ?? []).map(clean))]
+      .filter(path => !taken.map(clean).includes(path) && !isDisposable(path))
+      .sort()
+    if (targets.length === 0) return service
+    // The old and the new task would write the same files.
+    const [update, rollback] = [deploy?.update_config, deploy?.rollback_config].map(
+      config => config && { ...config, order: 'stop-first' as const },
+    )
+    return {
+      ...service,
+      volumes: [...volumes, ...targets.map(target => ({ type: 'volume', target }))],
+      deploy: { ...deploy, ...(update && { update_config: update }), ...(rollback && { rollback_config: rollback }) },
+    }
   })
-  return { ...model, services: Object.fromEntries(services) }
+  return withKeptVolumes(mounting, new Faults())
+}
+
+/** Whether the volumes of the service's image can be kept: one task at a time would write them. */
+export function keepsImageVolumes(service: ServiceModel): boolean {
+  return isSingle(service) && service.deploy?.update_config?.order !== 'start-first'
+}
+
+/**
+ * Gives services what they have under Compose without saying so. Call it when their mounts are final.
+ * @param isChanged false for a service whose tasks must not be replaced for that
+ */
+export function withComposeDefaults(model: StackModel, isChanged: (name: string) => boolean): StackModel {
+  const dependencies = Object.values(model.services).flatMap(({ depends_on: others = {} }) => Object.entries(others))
+  const isAwaited = (name: string, ...conditions: readonly string[]): boolean =>
+    dependencies.some(([other, { condition }]) => other === name && conditions.includes(condition))
+  return mapServices(model, (given, name) => {
+    const isJob = isAwaited(name, 'service_completed_successfully')
+    const reachable = withHostnameAlias(withHttpPort(withLiteralBraces(given)), name)
+    const isCalled = !isJob && isAwaited(name, 'service_started', 'service_healthy')
+    const service = mayOverlap(given, isCalled) && !isJob ? withStartFirst(reachable) : reachable
+    if (!isChanged(name)) return service
+    const labels = { ...service.deploy?.labels, [COMPOSE_SERVICE_LABEL]: name }
+    const labelled = { ...service, deploy: { ...service.deploy, labels } }
+    if (hasOwnRuns(service)) return labelled
+    if (isJob) return asJob(labelled)
+    const mayFinish = service.restart === undefined && service.deploy?.restart_policy === undefined
+    return mayFinish && !isServer(service) && !isAwaited(name, 'service_healthy')
+      ? { ...labelled, restart: 'on-failure' }
+      : labelled
+  })
+}
+
+/** Jobs and schedules are features of a cluster, for which Compose has no meaning. */
+function hasOwnRuns({ deploy }: ServiceModel): boolean {
+  return deploy?.mode?.endsWith('-job') === true || deploy?.labels?.['swarm.cronjob.enable'] !== undefined
+}
+
+/**
+ * A service that others wait for runs once. A health check would kill a long migration, whose image is usually that of
+ * the web server. Its replica is spelled out, because a rollback takes it away.
+ */
+function asJob(service: ServiceModel): ServiceModel {
+  const { deploy, scale } = service
+  return {
+    ...service,
+    restart: service.restart ?? 'no',
+    healthcheck: { disable: true },
+    ...(deploy?.mode !== 'global' && { deploy: { ...deploy, replicas: deploy?.replicas ?? scale ?? 1 } }),
+  }
+}
+
+/** A service that answers requests has not finished when it exits. */
+function isServer(service: ServiceModel): boolean {
+  const { ports = [], healthcheck } = service
+  const isChecked = healthcheck?.disable !== true && (healthcheck?.test?.[0] ?? 'NONE') !== 'NONE'
+  return ports.length > 0 || hasHost(service) || isChecked
+}
+
+function hasHost(service: ServiceModel): boolean {
+  return service[HTTP_KEY] !== undefined || Object.keys(service.deploy?.labels ?? {}).some(isHttpLabel)
 }
 
 /** Under Compose `{{ name }}` is text for the program. Only what names the task's fields stays a template. */
@@ -67,14 +149,8 @@ function withLiteralBraces(service: ServiceModel): ServiceModel {
 
 /** Under Compose, other containers find one by its `hostname` too. */
 function withHostnameAlias(service: ServiceModel, name: string): ServiceModel {
-  const { hostname = name, network_mode: mode = 'default', networks = {} } = service
-  if (hostname === name || !/^[\w.-]+$/.test(hostname) || mode !== 'default') return service
-  const joined = Object.entries(Object.keys(networks).length === 0 ? { default: {} } : networks)
-  const aliased = joined.map(([key, attachment]: [string, { readonly aliases?: readonly string[] }]) => {
-    const aliases = [...new Set([...(attachment.aliases ?? []), hostname])]
-    return [key, { ...attachment, aliases }] as const
-  })
-  return { ...service, networks: Object.fromEntries(aliased) }
+  const { hostname = name } = service
+  return hostname === name || !/^[\w.-]+$/.test(hostname) ? service : withAlias(service, hostname)
 }
 
 /** The only port of `expose` is the default of a host name's port, as the only one of `ports` is. */
@@ -92,7 +168,6 @@ function withHttpPort(service: ServiceModel): ServiceModel {
  */
 function mayOverlap(service: ServiceModel, isCalled: boolean): boolean {
   const { ports = [], expose = [], volumes = [], devices = [], deploy, network_mode: mode = 'default' } = service
-  const hasHost = service[HTTP_KEY] !== undefined || Object.keys(deploy?.labels ?? {}).some(isHttpLabel)
   const writes = volumes.some(
     ({ type, source = '', read_only: isReadOnly }) => source !== '' && type !== 'image' && isReadOnly !== true,
   )
@@ -100,7 +175,7 @@ function mayOverlap(service: ServiceModel, isCalled: boolean): boolean {
   const isJob = deploy?.mode?.endsWith('-job') === true || service.restart === 'no'
   // A node may have no room for a second reservation.
   const reserves = deploy?.resources?.reservations !== undefined || service.mem_reservation !== undefined
-  const serves = hasHost || isCalled || ports.length > 0 || expose.length > 0
+  const serves = hasHost(service) || isCalled || ports.length > 0 || expose.length > 0
   return serves && !writes && !holdsHost && !isJob && !reserves && service.gpus === undefined
 }
 
@@ -108,7 +183,7 @@ function isHttpLabel(label: string): boolean {
   return label === 'shoal.http' || label.startsWith('shoal.http.')
 }
 
-function withStartFirst(service: ServiceModel): ServiceModel {
+export function withStartFirst(service: ServiceModel): ServiceModel {
   const { update_config: update, rollback_config: rollback } = service.deploy ?? {}
   const order = update?.order ?? 'start-first'
   return {

@@ -5,8 +5,8 @@ import { findKeys } from '../convert/find-keys.ts'
 import type { Faults } from '../load/faults.ts'
 import type { ServiceModel } from '../model-service.ts'
 import type { StackModel } from '../model.ts'
-import { isSingle } from './adapt-services.ts'
 import { findingsAt, type Findings } from './findings.ts'
+import { isUnplaced } from './host-data.ts'
 import { isWithin } from './local-tree.ts'
 
 const NAMESPACES = ['network_mode', 'pid', 'ipc'] as const
@@ -26,7 +26,7 @@ export function checkMeanings(model: StackModel, root: string, cluster: ClusterF
     checkNamespaces(service, findings)
     checkSecretReferences(service, findings)
     if (cluster.localNode === undefined) checkPorts(service, findings)
-    if (cluster.nodeCount > 1) checkNodeData(service, model, findings)
+    if (cluster.nodeCount > 1 && isUnplaced(service)) checkSocket(service, findings)
   }
   if (cluster.localNode !== undefined) return
   for (const [name, { driver_opts: { o = '', device = '' } = {} }] of Object.entries(model.volumes))
@@ -88,24 +88,11 @@ function checkPorts({ ports = [] }: ServiceModel, findings: Findings): void {
       )
 }
 
-/** What is one place under Compose is one on each node. */
-function checkNodeData(service: ServiceModel, model: StackModel, findings: Findings): void {
-  const { volumes = [], deploy } = service
-  if (deploy?.mode === 'global' || (deploy?.placement?.constraints ?? []).length > 0) return
-  for (const [at, { type, source = '', read_only: isReadOnly, relative }] of volumes.entries()) {
-    const warn = (message: string): void => findings.warn(['volumes', at], message)
-    const definition = type === 'volume' ? model.volumes[source] : undefined
+function checkSocket({ volumes = [] }: ServiceModel, findings: Findings): void {
+  for (const [at, { type, source = '' }] of volumes.entries())
     if (type === 'bind' && source.endsWith('/docker.sock'))
-      warn("the socket shows the containers of the task's node only; for host names and HTTPS there is x-shoal-http")
-    else if (type === 'bind' && relative === undefined && isReadOnly !== true)
-      warn(
-        `each node has its own ${source}, and the task may move: use a named volume, or deploy.placement.constraints`,
+      findings.warn(
+        ['volumes', at],
+        "the socket shows the containers of the task's node only; for host names and HTTPS there is x-shoal-http",
       )
-    else if (definition !== undefined && !isSingle(service) && isReadOnly !== true && isPlain(definition))
-      warn(`replicas on different nodes do not share ${source}, unless another service mounts it too`)
-  }
-}
-
-function isPlain({ driver, driver_opts: options, external, name = '' }: StackModel['volumes'][string]): boolean {
-  return (driver ?? 'local') === 'local' && options === undefined && external !== true && !name.includes('{{')
 }

@@ -5,10 +5,12 @@ import { isWithin } from './local-tree.ts'
 
 /**
  * What a relative mount without `:ro` is for. It is a guess, and a wrong one loses nothing: it chooses between a
- * read-only mount, on which writes fail, and the remedy in a refusal.
+ * read-only mount, on which writes fail, a volume, which `up` names at each deployment, and a refusal.
  */
 export type Purpose = (typeof PURPOSES)[number]
 export const PURPOSES = ['configuration', 'data', 'source', 'unknown'] as const
+/** Those of mounts that are meant to be written. */
+export const DATA_PURPOSES: readonly Purpose[] = ['data', 'unknown']
 
 const DATA_FILE = /\.(db|sqlite3?|log|rdb|aof|pid|sock)$|^(acme|db|data|database)\.json$/i
 const DATA_NAME = /(^|[-_.])(data|db|database|storage|uploads?|media|logs?|backups?|cache|state|pgdata|letsencrypt)$/i

@@ -1,6 +1,11 @@
+import { previewIdOf, withPreviewMark } from '../../api/swarm/preview.ts'
+import type { ServiceModel } from '../model-service.ts'
+import type { StackModel, VolumeModel } from '../model.ts'
 import { sha256Hex } from '../../system/sha256.ts'
 
 const HASH_LENGTH = 8
+/** Of the key of a volume that `up` adds. */
+export const VOLUME_NAME_MAX = 48
 
 /** Lower-case words of a text, joined by dashes. */
 export function slug(text: string): string {
@@ -13,4 +18,10 @@ export function nameForPath(path: string, lengthMax: number): string {
   const all = slug(path)
   const words = all.length <= room ? all : all.slice(all.length - room - 1).replace(/^[^-]*-?/, '')
   return [words, sha256Hex(path.normalize()).slice(0, HASH_LENGTH)].filter(part => part !== '').join('-')
+}
+
+/** A volume that `up` adds for a service. That of a preview has the mark by which it is removed with the preview. */
+export function volumeDefinition({ name }: StackModel, service: ServiceModel | undefined, key: string): VolumeModel {
+  const preview = previewIdOf(service?.deploy?.labels)
+  return preview === undefined ? {} : { name: withPreviewMark(`${name}_${key}`, preview) }
 }

@@ -50,7 +50,7 @@ export function writtenSources({ services }: StackModel, purposes: readonly Purp
   )
 }
 
-function purposeOrData(mount: MountModel, service: ServiceModel): Purpose {
+export function purposeOrData(mount: MountModel, service: ServiceModel): Purpose {
   try {
     return purposeOf(mount, service)
   } catch {

@@ -12,10 +12,10 @@ import type { SopsFiles } from '../sops/sops-files.ts'
 import { writePlain } from '../sops/write-plain.ts'
 import { findingsAt, type Findings } from './findings.ts'
 import { isPrivate, type TreeEntry } from './local-tree.ts'
+import { withConstraint } from './host-data.ts'
 import { withMountPoints } from './mount-points.ts'
-import { PURPOSES, type Purpose } from './mount-purpose.ts'
 import { nameForPath } from './names.ts'
-import { decideMount, writtenSources, type MountRules, type Shipment } from './relative-mounts.ts'
+import { decideMount, type MountRules, type Shipment, type WrittenSource } from './relative-mounts.ts'
 
 const OBJECT_NAME_MAX = 64
 const IMAGE_NAME_MAX = 40
@@ -65,12 +65,9 @@ export class MountShipper {
     return [...this.#folders.values()]
   }
 
-  /** Refused mounts are left out. */
-  ship(model: StackModel): StackModel {
+  /** Refused mounts are left out. @param written sources that a read-only copy would be outdated for */
+  ship(model: StackModel, written: readonly WrittenSource[]): StackModel {
     const mayBind = this.#options.localNode !== undefined
-    // Elsewhere an unknown one is refused, and may well get `:ro`.
-    const purposes: readonly Purpose[] = mayBind ? ['data', 'unknown'] : ['data']
-    const written = writtenSources(model, this.#options.keepsMeanings === true ? PURPOSES : purposes)
     const rules = { ...this.#options, mayBind, written }
     const services = Object.entries(model.services).map(
       entry => [entry[0], this.#service(model, entry, rules)] as const,
@@ -187,12 +184,6 @@ function warnOfEncrypted({ path, tree }: Shipment, findings: Findings): void {
       `${posix.join(path, found.name)} is encrypted, and is sent as it is: ` +
         'only a sops file that is mounted by itself is decrypted',
     )
-}
-
-function withConstraint(service: ServiceModel, constraint: string): ServiceModel {
-  const { placement } = service.deploy ?? {}
-  const constraints = [...new Set([...(placement?.constraints ?? []), constraint])]
-  return { ...service, deploy: { ...service.deploy, placement: { ...placement, constraints } } }
 }
 
 /** Puts the references of stored images in place of the names of `ShippedFolder`s. */

@@ -1,6 +1,7 @@
 import type { FeatureApi, FeatureParts } from '../feature.ts'
 import { BuilderNodes } from './builder-nodes.ts'
 import { DeployerBlobs } from './deployer-blobs.ts'
+import { imageVolumesRoute } from './image-volumes.ts'
 import { createPushedImagesBackend } from './pushed-images-backend.ts'
 import { pushedImageRoutes } from './routes.ts'
 import { StackImages } from './stack-images.ts'
@@ -14,7 +15,7 @@ export function pushedImages(given: FeatureParts): FeatureApi {
   const nodes = new BuilderNodes(taskAccess)
   const images = new StackImages({ ...parts, nodes, builds })
   return {
-    routes: [...pushedImageRoutes(backend), ...stackImageRoutes(images, nodes, builds)],
+    routes: [...pushedImageRoutes(backend), ...stackImageRoutes(images, nodes, builds), imageVolumesRoute(given)],
     describeImage: backend.describe,
   }
 }

@@ -3,13 +3,16 @@ import { createBackupBackend } from './backup-backend.ts'
 import { volumeBackupRoutes } from './backup-routes.ts'
 import { stickyVolumeRoutes } from './sticky-volume-routes.ts'
 import { createStickyVolumesBackend } from './sticky-volumes-backend.ts'
+import { volumeFileRoutes } from './volume-file-routes.ts'
 
-/** Sticky volumes and their backups. */
-export function volumes({ swarm }: FeatureParts): FeatureApi {
+/** Sticky volumes, their files and their backups. */
+export function volumes(parts: FeatureParts): FeatureApi {
+  const sticky = createStickyVolumesBackend(parts.swarm)
   return {
     routes: [
-      ...stickyVolumeRoutes(createStickyVolumesBackend(swarm)),
-      ...volumeBackupRoutes(createBackupBackend(swarm)),
+      ...stickyVolumeRoutes(sticky),
+      ...volumeFileRoutes(parts, sticky),
+      ...volumeBackupRoutes(createBackupBackend(parts.swarm)),
     ],
   }
 }

@@ -3,6 +3,7 @@ import type {
   Stack as StackJson,
   StackChange as StackChangeJson,
   StackCommit as StackCommitJson,
+  StackOrigin as StackOriginJson,
   StackDeployed,
   StackDeployRequest,
   StackFieldChange,
@@ -13,7 +14,7 @@ import type {
 import { make } from '../../api/codec/codec.ts'
 import type { ObjectSpec } from '../../api/swarm/control.ts'
 import { DECRYPTED_LABEL, isDecryptedField } from '../../api/swarm/decrypted-label.ts'
-import type { Stack, StackBlob, StackCommit, StackRevision } from '../../api/swarm/objects.ts'
+import type { Stack, StackBlob, StackCommit, StackOrigin, StackRevision } from '../../api/swarm/objects.ts'
 import type { NetworkSpec, ServiceSpec } from '../../api/swarm/specs.ts'
 import type { ChangeStackResponse, StackChange, StackContent } from '../../api/swarm/stacks.ts'
 import { ShoalError } from '../../base/errors.ts'
@@ -28,6 +29,7 @@ import { serviceSpecFromJson, serviceSpecToJson } from './service-spec.ts'
 import type { ApiVersion } from '../server/api-version.ts'
 
 const SUBJECT_LENGTH_MAX = 400
+const ORIGIN_LENGTH_MAX = 65_536
 
 /** @throws ShoalError `bad-parameter`, `invalid-json` */
 export function stackContentFromJson(json: StackDeployRequest, version: ApiVersion): StackContent {
@@ -41,6 +43,7 @@ export function stackContentFromJson(json: StackDeployRequest, version: ApiVersi
     ),
     file: json.File ?? '',
     ...(json.Commit !== undefined && { commit: commitFromJson(json.Commit) }),
+    ...(json.Origin && { origin: originFromJson(json.Origin) }),
   }
 }
 
@@ -48,6 +51,24 @@ function commitFromJson({ ID = '', Subject = '' }: Partial<StackCommitJson>): St
   if (/^[0-9a-f]{7,64}$/.test(ID) && Subject.length <= SUBJECT_LENGTH_MAX) return { id: ID, subject: Subject }
   const message = `Commit needs an ID of hexadecimal digits, and a Subject of at most ${SUBJECT_LENGTH_MAX} characters`
   throw new ShoalError('invalid-argument', 'bad-parameter', message)
+}
+
+function originFromJson(json: Partial<StackOriginJson>): StackOrigin {
+  if (JSON.stringify(json).length > ORIGIN_LENGTH_MAX)
+    throw new ShoalError('invalid-argument', 'bad-parameter', `Origin is longer than ${ORIGIN_LENGTH_MAX} characters`)
+  const { Repository: repository, Folder: folder, Commit: commit, Modified: isModified, Person: person } = json
+  return make('StackOrigin', { repository, folder, commit, isModified, person, variables: json.Variables })
+}
+
+function originToJson({ repository, folder, commit, isModified, person, variables }: StackOrigin): StackOriginJson {
+  return {
+    Repository: repository,
+    Folder: folder,
+    Commit: commit,
+    Modified: isModified,
+    Person: person,
+    Variables: variables,
+  }
 }
 
 export function commitToJson({ id, subject }: StackCommit): StackCommitJson {
@@ -59,12 +80,20 @@ function withAuth(spec: ServiceSpec, registryAuth: string): ServiceSpec {
   return { ...spec, task: { ...spec.task, container: { ...spec.task.container, registryAuth } } }
 }
 
-export function planToJson(name: string, { planId, revision, changes, watched }: ChangeStackResponse): StackPlan {
+export function planToJson(name: string, plan: ChangeStackResponse): StackPlan {
+  const { planId, revision, changes, watched, newVolumes } = plan
+  const volumes = newVolumes?.volumes.map(({ name: Name, nodeId, hostname, exists }) => ({
+    Name,
+    NodeID: nodeId,
+    Hostname: hostname,
+    Exists: exists,
+  }))
   return {
     ID: planId,
     Name: name,
     Revision: revision,
     ...changesToJson(changes),
+    ...(volumes !== undefined && { NewVolumes: volumes }),
     ...(watched === true && { Watched: true }),
   }
 }
@@ -153,7 +182,7 @@ export function stackRevisionsToJson({ revisions }: Stack): StackJson['Revisions
 }
 
 function revisionHeadToJson(revision: StackRevision): StackJson['Revisions'][number] {
-  const { number, createdAtMs, client, message, file, commit, unconfirmed, unapproved } = revision
+  const { number, createdAtMs, client, message, file, commit, origin, unconfirmed, unapproved } = revision
   return {
     Number: number,
     CreatedAt: timeText(createdAtMs),
@@ -161,6 +190,7 @@ function revisionHeadToJson(revision: StackRevision): StackJson['Revisions'][num
     Message: message,
     File: file,
     ...(commit !== undefined && { Commit: commitToJson(commit) }),
+    ...(origin !== undefined && { Origin: originToJson(origin) }),
     ...(unconfirmed === true && { Unconfirmed: true }),
     ...(unapproved === true && { Unapproved: true }),
   }

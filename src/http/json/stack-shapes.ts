@@ -1,5 +1,5 @@
 import { NETWORK_CREATE, VOLUME_CREATE } from './resource-shapes.ts'
-import { list, object, STRING_MAP } from './shape.ts'
+import { list, object, STRING_MAP, STRINGS } from './shape.ts'
 import { CONFIG_SPEC, SECRET_SPEC, SERVICE_SPEC } from './swarm-shapes.ts'
 
 /** Body of POST /shoal/stacks/{name}/plan and /deploy. */
@@ -11,6 +11,14 @@ export const STACK_DEPLOY = object({
   Services: list(SERVICE_SPEC),
   File: 'string',
   Commit: object({ ID: 'string', Subject: 'string' }),
+  Origin: object({
+    Repository: 'string',
+    Folder: 'string',
+    Commit: 'string',
+    Modified: 'boolean',
+    Person: 'string',
+    Variables: STRINGS,
+  }),
   Prune: 'boolean',
   RegistryAuth: STRING_MAP,
   PlanID: 'string',

@@ -73,6 +73,6 @@ function pathOf({ query }: ApiRequest): string {
   return path
 }
 
-function statHeader(stat: PathStat): Readonly<Record<string, string>> {
+export function statHeader(stat: PathStat): Readonly<Record<string, string>> {
   return { 'X-Docker-Container-Path-Stat': Buffer.from(JSON.stringify(stat)).toString('base64') }
 }

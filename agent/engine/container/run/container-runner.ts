@@ -10,7 +10,7 @@ import type { MountedSubpath } from '../../volume/subpath-mounts.ts'
 import type { Container } from '../record/container.ts'
 import type { ContainerNamespaces } from './container-namespaces.ts'
 import type { ContainerProcesses } from './container-processes.ts'
-import { isoTime, ZERO_TIME, type ContainerRecord } from '../record/container-record.ts'
+import { isoTime, isTask, ZERO_TIME, type ContainerRecord } from '../record/container-record.ts'
 import type { ContainerRoots } from './container-roots.ts'
 import { hasHealthCheck, STARTING } from './health.ts'
 import type { MountSources } from './mount-sources.ts'
@@ -127,7 +127,7 @@ export class ContainerRunner {
         pid: 0,
         exitCode: exit.code,
         oomKilled: exit.oomKilled,
-        error: exit.lost === true && exit.unwatched !== true ? 'the container monitor went away' : '',
+        error: errorOf(exit, withMachine && isTask(container.record)),
         finishedAt: isoTime(endMs),
         ...(withMachine ? { endedWithMachine: true } : {}),
         ...health,
@@ -200,4 +200,10 @@ export class ContainerRunner {
 /** Attributes of every container event: labels, image and name. */
 function eventAttributes(record: ContainerRecord): Readonly<Record<string, string>> {
   return { ...record.config.Labels, image: record.config.Image ?? '', name: record.name }
+}
+
+/** A server exits with 0 when the host stops it, so its task needs the error to be restarted. */
+function errorOf({ lost, unwatched }: ExitStatus, isStoppedTask: boolean): string {
+  if (lost === true && unwatched !== true) return 'the container monitor went away'
+  return isStoppedTask ? 'stopped by a shutdown of its host' : ''
 }

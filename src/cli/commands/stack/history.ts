@@ -1,5 +1,5 @@
 import { shortId } from '../../../api/engine/follow-json.ts'
-import type { StackRevision } from '../../../api/engine/stack-json.ts'
+import type { StackOrigin, StackRevision } from '../../../api/engine/stack-json.ts'
 import { humanDuration } from '../../../base/duration.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
@@ -14,26 +14,38 @@ export const STACK_HISTORY = command({
   run: async (context, { words, flags }) => {
     await needStacks(context)
     const revisions = await context.api().get<readonly StackRevision[]>(pathOf(words[0] ?? '', 'revisions'))
-    const hasCommits = revisions.some(({ Commit }) => Commit !== undefined)
-    const rows = revisions.map(({ Number: number, CreatedAt, Client, Message, Services, Commit, Unapproved }) => ({
-      Revision: String(number),
-      CreatedSince: `${humanDuration(context.clock.nowMs() - Date.parse(CreatedAt))} ago`,
-      CreatedAt,
-      Client,
-      Services: String(Services.length),
-      State: Unapproved === true ? 'failed' : '',
-      Message: Message || (Commit?.Subject ?? ''),
-      ...(hasCommits && { Commit: Commit === undefined ? '' : shortId(Commit), CommitID: Commit?.ID ?? '' }),
-    }))
+    const hasCommits = revisions.some(({ Commit, Origin }) => Commit !== undefined || Boolean(Origin?.Commit))
+    const hasPeople = revisions.some(({ Origin }) => Origin?.Person)
+    const rows = revisions.map(
+      ({ Number: number, CreatedAt, Client, Message, Services, Commit, Origin, Unapproved }) => ({
+        Revision: String(number),
+        CreatedSince: `${humanDuration(context.clock.nowMs() - Date.parse(CreatedAt))} ago`,
+        CreatedAt,
+        Client,
+        Services: String(Services.length),
+        State: Unapproved === true ? 'failed' : '',
+        Message: Message || (Commit?.Subject ?? ''),
+        ...(hasCommits && {
+          Commit: Commit === undefined ? commitOf(Origin) : shortId(Commit),
+          CommitID: Commit?.ID ?? Origin?.Commit ?? '',
+        }),
+        ...(hasPeople && { Person: Origin?.Person ?? '', Repository: Origin?.Repository ?? '' }),
+      }),
+    )
     const columns = [
       ['REVISION', 'Revision'],
       ['CREATED', 'CreatedSince'],
       ['CLIENT', 'Client'],
       ['SERVICES', 'Services'],
       ...(hasCommits ? [['COMMIT', 'Commit'] as const] : []),
+      ...(hasPeople ? [['BY', 'Person'] as const] : []),
       ...(revisions.some(({ Unapproved }) => Unapproved) ? [['STATE', 'State'] as const] : []),
       ['MESSAGE', 'Message'],
     ] as const
     print(context, renderList({ columns, rows }, flags))
   },
 })
+
+function commitOf(origin: StackOrigin | undefined): string {
+  return origin?.Commit ? `${shortId({ ID: origin.Commit })}${origin.Modified ? ' (modified)' : ''}` : ''
+}

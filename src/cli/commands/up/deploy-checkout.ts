@@ -25,7 +25,7 @@ import { readStdin } from '../../stack/load-for-command.ts'
 import { changedContext, openCluster } from '../../up/choose-cluster.ts'
 import { findSource, type Source } from '../../up/find-source.ts'
 import { connectionLost, isOutage } from '../../up/reconnect.ts'
-import { UP_FLAGS, type UpFlags } from './up-flags.ts'
+import { UP_FLAGS, type UpFlags, type UpOptions } from './up-flags.ts'
 import { up } from './up.ts'
 
 const AUTH_VARIABLE = 'DOCKER_AUTH_CONFIG'
@@ -118,10 +118,11 @@ function namesOf({ files }: Source): readonly string[] {
   return files.map(file => relative(process.cwd(), file))
 }
 
-function flagsOf({ stack, source, registryAuth: auth }: CheckoutOrder): UpFlags {
+function flagsOf({ stack, source, registryAuth: auth }: CheckoutOrder): UpOptions {
   const initial = Object.fromEntries(Object.entries(UP_FLAGS).map(([name, flag]) => [name, flag.initial])) as UpFlags
   return {
     ...initial,
+    services: [],
     'project-name': stack,
     'env-file': source.envFiles,
     profile: source.profiles,

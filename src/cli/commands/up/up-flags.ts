@@ -17,10 +17,12 @@ export const UP_FLAGS = {
     short: 'f',
     value: 'file',
   }),
+  'force-recreate': toggle('Replace the tasks of the services, and run their jobs, also if nothing has changed'),
   host: texts("Serve a service under this host name, also in later deployments; 'none' ends that", {
     value: '[service=]name[:port]',
   }),
   'no-cache': toggle('Build without the cache'),
+  'no-deps': toggle('Deploy only the named services, and not those that they depend on'),
   'no-rollback': toggle('Leave a deployment that fails as it is'),
   'project-name': text("Name of the stack (default: the file's name:, or the folder's name)", {
     short: 'p',
@@ -31,7 +33,12 @@ export const UP_FLAGS = {
   push: toggle('Also push built images whose names have a registry'),
   quiet: toggle('Do not show progress', { short: 'q' }),
   'remove-orphans': toggle('The same as --prune', { isHidden: true }),
+  'show-values': toggle('Show the values of variables, commands and files in the plan, which may be passwords'),
+  wait: toggle('Wait until the services run, also with --detach, as Compose does'),
   'with-registry-auth': toggle('Send your registry credentials to the nodes that pull the images'),
   yes: toggle('Deploy without asking, also if a service is parted from its data', { short: 'y' }),
 }
 export type UpFlags = FlagValues<typeof UP_FLAGS>
+
+/** `services`: those named on the command line; none stands for all. */
+export type UpOptions = UpFlags & { readonly services: readonly string[] }

@@ -6,6 +6,7 @@ import type { Service } from '../../../api/engine/swarm-json.ts'
 import { abortable } from '../../../base/abort.ts'
 import type { LoadOptions } from '../../../compose/load/load-stack.ts'
 import type { Project } from '../../../compose/project/adapt-project.ts'
+import { clusterKey } from '../../../compose/project/cluster-names.ts'
 import { print, printError, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { badUsage } from '../../command/parse.ts'
@@ -15,24 +16,28 @@ import { withImageNames } from '../../stack/name-images.ts'
 import { withPauseAfter } from '../../stack/pause-after.ts'
 import { loadMaybePreview } from '../../stack/preview/load-preview.ts'
 import { readPreviewFlags } from '../../stack/preview/preview-flags.ts'
+import { printWarnings } from '../../stack/print-warnings.ts'
 import { readProject } from '../../stack/project/read-project.ts'
 import { secretCommands } from '../../stack/project/secret-commands.ts'
-import { withFilePlaces } from '../../stack/refusal-places.ts'
+import { inFileWords } from '../../stack/refusal-places.ts'
 import { sopsFilesOf } from '../../stack/sops-files.ts'
 import { authorityLabels } from '../../swarm/http-settings.ts'
 import { hostOf, tellAddresses } from '../../up/addresses.ts'
 import { tellUnnamedVolumes, withConflictRemedy } from '../../up/check-plan.ts'
 import { changedContext, openCluster, type Cluster } from '../../up/choose-cluster.ts'
+import { readDeployedFacts } from '../../up/deployed-facts.ts'
 import { findSource, type Source } from '../../up/find-source.ts'
 import { withHostNames } from '../../up/host-names.ts'
 import { awaitCertificates, prepareIngress, readIngress } from '../../up/ingress.ts'
 import { stateText } from '../../up/last-word.ts'
-import { loadOptionsOf, loadSource } from '../../up/load-source.ts'
+import { loadOptionsOf } from '../../up/load-source.ts'
 import { makeRequest } from '../../up/make-request.ts'
+import { readOrigin } from '../../up/origin.ts'
 import { connectionLost, isOutage, reconnecting } from '../../up/reconnect.ts'
 import { rollOut, type Outcome } from '../../up/roll-out.ts'
+import { loadNamed, selectServices } from '../../up/select-services.ts'
 import { readState, type StackState } from '../../up/stack-state.ts'
-import { UP_FLAGS, type UpFlags } from './up-flags.ts'
+import { UP_FLAGS, type UpFlags, type UpOptions } from './up-flags.ts'
 
 const EXIT_CHANGES = 2
 
@@ -52,10 +57,13 @@ export interface Checkout {
 }
 
 export const UP = command({
-  usage: '[OPTIONS]',
-  words: [0, 0],
+  usage: '[OPTIONS] [SERVICE...]',
+  words: [0],
   flags: UP_FLAGS,
-  run: async (given, { flags }) => {
+  run: async (given, { flags: written, words: services }) => {
+    const flags = { ...written, detach: written.detach && !written.wait, services }
+    if (services.length > 0 && (flags.prune || flags['remove-orphans'] || flags.preview !== undefined))
+      throw badUsage('--prune and --preview deploy the whole file: name no services')
     if (!flags.build) throw badUsage('--build=false is not possible: shoal stack deploy uses existing images')
     if (flags['acme-directory'] !== undefined) authorityLabels(flags['acme-directory'])
     if (readPreviewFlags(flags) !== undefined && flags.push)
@@ -79,18 +87,22 @@ export const UP = command({
   },
 })
 
-export async function up(cluster: Cluster, source: Source, flags: UpFlags, checkout?: Checkout): Promise<Outcome> {
+export async function up(cluster: Cluster, source: Source, flags: UpOptions, checkout?: Checkout): Promise<Outcome> {
   const { context } = cluster
   const loading = checkout === undefined ? context : changedContext(context, { environment: checkout.variables })
-  const { stack, model, start } = await load(loading, source, flags)
+  const { stack, model, start, variables } = await load(loading, source, flags)
   const from = source.files.map(file => (file === '-' ? 'standard input' : relative(process.cwd(), file))).join(' and ')
   print(context, `Deploying ${from} as the stack ${stack} to ${cluster.title}`)
-  for (const warning of [...source.warnings, ...model.warnings]) printError(context, warning)
+  printWarnings(context, [...source.warnings, ...model.warnings])
+  const selected = selectServices(model, flags.services, { withDependencies: !flags['no-deps'] })
   const isPreview = flags.preview !== undefined
   const mayBind = !isPreview && checkout === undefined
-  const [project, ingress, info] = await reconnecting(context, async () =>
+  const [project, origin, ingress, info] = await reconnecting(context, async () =>
     Promise.all([
-      readProject(context, stack, withImageNames(stack, model), { ...source, mayBind }),
+      readDeployedFacts(context, stack, model, start.services).then(async facts =>
+        readProject(context, stack, withImageNames(stack, model), { ...source, ...facts, mayBind }),
+      ),
+      checkout === undefined ? readOrigin(context, source.folder, variables) : undefined,
       readIngress(context),
       context.api().get<SystemInfo>('/info'),
       checkout === undefined && !isPreview ? warnOfFollow(context, stack) : undefined,
@@ -110,11 +122,27 @@ export async function up(cluster: Cluster, source: Source, flags: UpFlags, check
     pull: flags.pull,
     push: flags.push && !flags['dry-run'],
     publishesExposed: source.isDockerfile && !isPreview,
+    recreates: key =>
+      flags['force-recreate'] &&
+      (flags.services.length === 0 || flags.services.some(name => clusterKey(stack, name) === key)),
   })
   checkBuilt?.(made)
-  const request = { ...withPauseAfter(made, flags['pause-after']), ...(checkout && { Commit: checkout.commit }) }
-  const outcome = await rollOut(context, stack, request, start, {
+  const unselected = Object.keys(model.services).flatMap(name =>
+    selected.has(name) ? [] : `${stack}_${clusterKey(stack, name)}`,
+  )
+  const request = {
+    ...withPauseAfter(
+      { ...made, Services: made.Services?.filter(({ Name = '' }) => !unselected.includes(Name)) },
+      flags['pause-after'],
+    ),
+    ...(checkout && { Commit: checkout.commit }),
+    ...(origin && { Origin: origin }),
+  }
+  const outcome = await rollOut(context, project, request, start, {
     ...common,
+    unselected,
+    variables,
+    showsValues: flags['show-values'],
     prune: flags.prune || flags['remove-orphans'] || isPreview,
     isAgreed: flags.yes || isPreview,
     mayDowngrade: flags.pull,
@@ -122,7 +150,7 @@ export async function up(cluster: Cluster, source: Source, flags: UpFlags, check
     wait: !flags.detach,
     rollback: !flags['no-rollback'],
   }).catch((error: unknown) => {
-    throw withFilePlaces(withConflictRemedy(error, stack), stack, model)
+    throw inFileWords(withConflictRemedy(error, stack), stack, project.model)
   })
   if (!flags['dry-run']) await tellOutcome(cluster, stack, outcome, { ...start, ingress, info }, flags)
   else if (outcome.hasChanges) context.setExitCode(EXIT_CHANGES)
@@ -131,13 +159,14 @@ export async function up(cluster: Cluster, source: Source, flags: UpFlags, check
 }
 
 /** The stack is read before anything is built, so that what others deploy meanwhile is noticed. */
-async function load(context: CliContext, source: Source, flags: UpFlags) {
+async function load(context: CliContext, source: Source, flags: UpOptions) {
   const options = await loadOptionsOf(context, source, {
     ...secretCommands(context, flags),
     envFiles: flags['env-file'],
     profiles: flags.profile,
     name: flags['project-name'],
   })
+  const variables = new Map<string, boolean | undefined>()
   const states = new Map<string, StackState>()
   const stateOf = async (stack: string): Promise<StackState> => {
     const state = states.get(stack) ?? (await reconnecting(context, async () => readState(context, stack)))
@@ -145,11 +174,15 @@ async function load(context: CliContext, source: Source, flags: UpFlags) {
     return state
   }
   const loadWith = async (adjust: (options: LoadOptions) => LoadOptions) => {
-    const { stack, model } = await loadSource(adjust(options))
+    const onVariable = (name: string, value: string | undefined): void => {
+      // An included file has variables of its own. A value in any of the files counts.
+      variables.set(name, variables.get(name) || (value === undefined ? variables.get(name) : value !== ''))
+    }
+    const { stack, model } = await loadNamed({ ...adjust(options), onVariable }, flags.services)
     return { stack, model: withHostNames(model, flags.host, { stack, running: (await stateOf(stack)).services }) }
   }
   const { stack, model } = await loadMaybePreview(context, flags, loadWith, { isDryRun: flags['dry-run'] })
-  return { stack, model, start: await stateOf(stack) }
+  return { stack, model, variables, start: await stateOf(stack) }
 }
 
 async function tellOutcome(

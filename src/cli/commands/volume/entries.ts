@@ -12,6 +12,11 @@ export const VOLUME_ENTRIES: readonly Entry[] = [
     load: async () => (await import('./create.ts')).VOLUME_CREATE,
   },
   {
+    names: ['volume cp'],
+    summary: 'Copy files into or out of a volume on any node',
+    load: async () => (await import('./copy.ts')).VOLUME_COPY,
+  },
+  {
     names: ['volume inspect'],
     summary: 'Show the details of volumes',
     load: async () => (await import('./inspect.ts')).VOLUME_INSPECT,

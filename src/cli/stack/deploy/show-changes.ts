@@ -7,8 +7,8 @@ const VALUE_LENGTH = 200
 const FIELDS_OF_NEW = ['TaskTemplate.ContainerSpec.Image', 'Mode.Replicated.Replicas', 'EndpointSpec.Ports']
 
 /** Changes as text: a line per object, and one per changed field; '' without changes. */
-export function showChanges(changes: readonly StackChange[]): string {
-  return changes.flatMap(linesOf).join('\n')
+export function showChanges(changes: readonly StackChange[], describe = apiFields): string {
+  return changes.flatMap(change => linesOf(change, describe)).join('\n')
 }
 
 /** "1 to create, 2 to update, 0 to remove" */
@@ -17,18 +17,22 @@ export function countChanges(changes: readonly StackChange[]): string {
   return `${count('create')} to create, ${count('update')} to update, ${count('remove')} to remove`
 }
 
-function linesOf(change: StackChange): readonly string[] {
-  const { Kind, Name, Action, Fields, Volumes = [], Problems = [] } = change
+function linesOf(change: StackChange, describe: typeof apiFields): readonly string[] {
+  const { Kind, Name, Action, Volumes = [], Problems = [] } = change
   const tasks = tasksText(change)
   if (Action === 'none' && tasks === '' && Problems.length === 0) return []
-  const fields =
-    Action === 'remove' ? [] : Action === 'create' ? Fields.filter(({ Path }) => FIELDS_OF_NEW.includes(Path)) : Fields
   return [
     `${SIGNS[Action]} ${Kind} ${Name}${tasks === '' ? '' : `: ${tasks}`}`,
-    ...fields.flatMap(field => fieldLines(field)),
+    ...describe(change),
     ...Volumes.map(line => `    ${line}`),
     ...Problems.map(problem => `    ! ${problem}`),
   ]
+}
+
+function apiFields({ Action, Fields }: StackChange): readonly string[] {
+  const fields =
+    Action === 'remove' ? [] : Action === 'create' ? Fields.filter(({ Path }) => FIELDS_OF_NEW.includes(Path)) : Fields
+  return fields.flatMap(field => fieldLines(field))
 }
 
 function tasksText({ Action, Restarts = 0, Nodes = [] }: StackChange): string {
@@ -40,7 +44,7 @@ function tasksText({ Action, Restarts = 0, Nodes = [] }: StackChange): string {
   return [...again, ...ends, ...begins].join(', ')
 }
 
-function fieldLines({ Path, Before, After }: StackFieldChange): readonly string[] {
+export function fieldLines({ Path, Before, After }: StackFieldChange): readonly string[] {
   if (Before === '(hidden)') return [`    ${Path}: changed (not shown)`]
   if (typeof Before === 'string' && typeof After === 'string' && `${Before}${After}`.includes('\n'))
     return [`    ${Path}:`, ...changedLines(Before.split('\n'), After.split('\n')).map(line => `      ${line}`)]

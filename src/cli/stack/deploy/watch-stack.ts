@@ -1,4 +1,6 @@
 import type { Service, Task } from '../../../api/engine/swarm-json.ts'
+import { readDependsOnLabel } from '../../../api/swarm/depends-on.ts'
+import { orReason } from '../../../api/swarm/label-values.ts'
 import { STACK_LABEL } from '../../../api/swarm/stack.ts'
 import { WARNING_PREFIX } from '../../../api/swarm/task-state.ts'
 import { isWaitForProof } from '../../../api/swarm/update-messages.ts'
@@ -154,13 +156,22 @@ function progressOfAll(
   ended: ReadonlySet<string>,
 ): readonly ServiceProgress[] {
   const names = new Set(services.map(({ Spec }) => Spec?.Name ?? ''))
+  const awaited = new Set(services.flatMap(awaitedJobs))
   const present = services.map(service => {
     const updateStatus = before.find(({ ID }) => ID === service.ID)?.UpdateStatus
     const own = tasks.filter(task => task.ServiceID === service.ID)
-    return progressOf(service, own, updateStatus === undefined ? { ended } : { ended, updateStatus })
+    return progressOf(service, own, { ended, updateStatus, isAwaited: awaited.has(service.Spec?.Name ?? '') })
   })
   const all = [...present, ...asked.filter(name => !names.has(name)).map(removed)]
   return all.sort((one, other) => (one.name < other.name ? -1 : 1))
+}
+
+/** The full names of the services of its stack that a service waits for to complete. */
+function awaitedJobs({ Spec }: Service): readonly string[] {
+  const dependencies = orReason(() => readDependsOnLabel(Spec?.Labels ?? {}))
+  return (typeof dependencies === 'string' ? [] : dependencies)
+    .filter(({ condition }) => condition === 'completed')
+    .map(({ name }) => `${Spec?.Labels?.[STACK_LABEL]}_${name}`)
 }
 
 function removed(name: string): ServiceProgress {
@@ -181,7 +192,7 @@ function monitorMs(services: readonly Service[]): number {
 }
 
 function lineOf({ name, done, wanted, note, isDone, isHeld }: ServiceProgress, leftMs: number): string {
-  const count = `${name}: ${done} of ${wanted}`
+  const count = `${name}: ${Math.min(done, wanted)} of ${wanted}`
   if (isHeld === true) return `${count}, paused`
   if (!isDone) return `${count}${note === '' ? '' : ` (${note})`}`
   return leftMs > 0 && leftMs < Infinity
@@ -196,8 +207,10 @@ async function failed(
   advice = '',
 ): Promise<ShoalError> {
   const log = taskId === undefined ? [] : await lastLogLines(context, taskId)
-  const health = taskId !== undefined && reason.includes('unhealthy') ? await lastHealthLines(context, taskId) : []
-  const lines = section('Its health check printed', health) + section('Last log lines', log)
+  const isUnhealthy = taskId !== undefined && reason.includes('unhealthy')
+  const health = isUnhealthy ? await lastHealthLines(context, taskId) : []
+  const silence = isUnhealthy && health.length === 0 ? '\nIts health check failed, and printed nothing.' : ''
+  const lines = silence + section('Its health check printed', health) + section('Last log lines', log)
   return new ShoalError(
     'failed-precondition',
     'stack-failed',

@@ -1,11 +1,12 @@
 import { hostname } from 'node:os'
 import type { SystemInfo } from '../../../api/engine/engine-json.ts'
-import { adaptProject, type Project } from '../../../compose/project/adapt-project.ts'
+import { adaptProject, type Project, type ProjectOptions } from '../../../compose/project/adapt-project.ts'
 import type { StackModel } from '../../../compose/model.ts'
-import { printError, type CliContext } from '../../cli-context.ts'
+import type { CliContext } from '../../cli-context.ts'
+import { printWarnings } from '../print-warnings.ts'
 import { sopsFilesOf } from '../sops-files.ts'
 
-export interface ReadOptions {
+export interface ReadOptions extends Pick<ProjectOptions, 'hostNodes' | 'unchanged'> {
   /** The folder of the first file. */
   readonly folder: string
   /** False: writable relative mounts are refused also if the cluster is this computer. */
@@ -22,7 +23,7 @@ export async function readProject(
   context: CliContext,
   stack: string,
   model: StackModel,
-  { folder, mayBind = true, keepsMeanings }: ReadOptions,
+  { folder, mayBind = true, keepsMeanings, hostNodes, unchanged }: ReadOptions,
 ): Promise<Project> {
   const api = context.api()
   const { Name, Swarm } = await api.get<SystemInfo>('/info')
@@ -31,8 +32,17 @@ export async function readProject(
   const isHere = (await api.endpoint()).kind === 'unix' && process.platform === 'linux' && Name === hostname()
   const localNode = mayBind && isHere && nodeCount === 1 ? Swarm?.NodeID : undefined
   const sops = sopsFilesOf(context)
-  const options = { stack, folder, nodeCount, localNode, keepsMeanings, ...(keepsMeanings !== true && { sops }) }
+  const options = {
+    stack,
+    folder,
+    nodeCount,
+    localNode,
+    keepsMeanings,
+    hostNodes,
+    unchanged,
+    ...(keepsMeanings !== true && { sops }),
+  }
   const project = await sops.run(() => adaptProject(model, options))
-  for (const warning of project.warnings) printError(context, warning)
+  printWarnings(context, project.warnings)
   return project
 }

@@ -40,9 +40,13 @@ export async function up(world: World, context: CliContext, file: StackFile, opt
   const converted = { request: requestOf(file), resolveImage: {} }
   const pinning = { resolveImage: undefined, byDefault: 'changed', withRegistryAuth: false } as const
   const request = await pinRequest(context, file.name, converted, { ...pinning, running: start.services })
-  return rollOut(context, file.name, { ...request, Commit: options.commit }, start, {
+  const sections = { services: {}, networks: {}, volumes: {}, secrets: {}, configs: {}, models: {} }
+  const model = { ...sections, dialect: 'compose', warnings: [], placeOf: () => undefined } as const
+  const project = { stack: file.name, model, folders: [], data: [], keepsImageVolumes: [], warnings: [] }
+  return rollOut(context, project, { ...request, Commit: options.commit }, start, {
     ...options,
     ...{ quiet: true, withRegistryAuth: false, mayDowngrade: false, wait: true, rollback: true },
+    ...{ showsValues: false, unselected: [], variables: new Map() },
   })
 }
 

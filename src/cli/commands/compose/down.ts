@@ -1,0 +1,99 @@
+import type { Volume } from '../../../api/engine/engine-json.ts'
+import type { StickyVolumeList } from '../../../api/engine/sticky-volume-json.ts'
+import type { Task } from '../../../api/engine/swarm-json.ts'
+import { STACK_LABEL } from '../../../api/swarm/stack.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { print, printError } from '../../cli-context.ts'
+import { command } from '../../command/command.ts'
+import { toggle } from '../../command/flag.ts'
+import { parseInput } from '../../command/parse.ts'
+import { warnOfFollow } from '../../follow/follow-api.ts'
+import { removeStack } from '../../stack/deploy/remove-stack.ts'
+import { ofStack } from '../../stack/deploy/stack-services.ts'
+import { FOLDER_FLAGS, openFolderStack, type FolderFlags, type FolderStack } from './folder-stack.ts'
+
+/** The status of the guard if the stack is deployed. deploy/bin/shoal stops the host after any other. */
+const EXIT_DEPLOYED = 3
+/** A host must be able to go down while its cluster does not answer. */
+const GUARD_LIMIT_MS = 10_000
+
+export const COMPOSE_DOWN = command({
+  usage: '[OPTIONS]',
+  words: [0, 0],
+  flags: {
+    ...FOLDER_FLAGS,
+    'remove-orphans': toggle('Accepted as by Compose: all services of the stack are removed', { isHidden: true }),
+    volumes: toggle('Also remove the volumes of its services, except external ones', { short: 'v' }),
+  },
+  run: async (given, { flags }) => {
+    using folder = await openFolderStack(given, flags)
+    const { context, stack } = folder
+    const volumes = flags.volumes ? await volumesOf(folder) : []
+    await removeStack(context, stack, true)
+    for (const { name, node } of volumes) {
+      print(context, `Removing volume ${name}`)
+      await context.api().json('DELETE', routeOf(name), { query: { node } })
+    }
+    await warnOfFollow(context, stack)
+  },
+})
+
+export const GUARD_DOWN = command({
+  usage: '',
+  words: [0, 0],
+  flags: {},
+  run: async context => {
+    const flags = parseInput({ flags: FOLDER_FLAGS }, []).flags as FolderFlags
+    const late = context.clock.sleep(GUARD_LIMIT_MS, context.signal).then(() => undefined)
+    using folder = await Promise.race([openFolderStack(context, flags), late]).catch(() => undefined)
+    if (folder === undefined || folder.services.length === 0) return
+    printError(
+      context,
+      `Nothing was stopped. This folder is deployed as the stack ${folder.stack}, and "shoal down" is not the ` +
+        'opposite of "shoal up".\n' +
+        '  to remove the stack:             shoal compose down\n' +
+        '  to stop everything on this host: shoal down --force',
+    )
+    context.setExitCode(EXIT_DEPLOYED)
+  },
+})
+
+interface PlacedVolume {
+  readonly name: string
+  readonly node: string
+}
+
+/**
+ * The volumes that the stack has created, as their label says: its sticky ones, also of services that are gone, and the
+ * others that its tasks have mounted. Those that another stack mounts too are left out.
+ */
+async function volumesOf({ context, stack, services }: FolderStack): Promise<readonly PlacedVolume[]> {
+  const api = context.api()
+  const [{ Volumes }, tasks] = await Promise.all([
+    api.get<StickyVolumeList>('/shoal/volumes'),
+    api.get<readonly Task[]>('/tasks', { filters: ofStack(stack) }),
+  ])
+  const isOwn = (service: string): boolean => services.some(({ Spec }) => Spec?.Name === service)
+  const shared = new Set(Volumes.filter(({ Services }) => !Services.every(isOwn)).map(({ Name }) => Name))
+  const mounted = tasks.flatMap(({ Spec, NodeID: node = '' }) =>
+    (Spec?.ContainerSpec?.Mounts ?? []).flatMap(({ Type, Source: name = '' }) =>
+      Type === 'volume' && node !== '' && /^[\w.-]+$/.test(name) ? { name, node } : [],
+    ),
+  )
+  const all = [...Volumes.map(({ Name, NodeID }) => ({ name: Name, node: NodeID })), ...mounted]
+  const found: PlacedVolume[] = []
+  for (const { name, node } of new Map(all.map(each => [`${each.name} ${each.node}`, each])).values()) {
+    if (shared.has(name)) continue
+    const volume = await api.get<Volume>(routeOf(name), { node }).catch((error: unknown) => {
+      // The volume of another stack may be on a node that is down.
+      if ((error instanceof ShoalError && error.kind === 'not-found') || !name.startsWith(`${stack}_`)) return undefined
+      throw error
+    })
+    if (volume?.Labels?.[STACK_LABEL] === stack) found.push({ name, node })
+  }
+  return found
+}
+
+function routeOf(volume: string): string {
+  return `/shoal/volumes/${encodeURIComponent(volume)}`
+}

@@ -1,0 +1,76 @@
+/** The stack of the current folder, as `shoal up` names it. */
+import type { Service } from '../../../api/engine/swarm-json.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import type { StackModel } from '../../../compose/model.ts'
+import type { CliContext } from '../../cli-context.ts'
+import { text, texts, type FlagValues } from '../../command/flag.ts'
+import { stackServices } from '../../stack/deploy/stack-services.ts'
+import { sopsFilesOf } from '../../stack/sops-files.ts'
+import { openCluster } from '../../up/choose-cluster.ts'
+import { nameInFile } from '../../up/deployed-facts.ts'
+import { findSource } from '../../up/find-source.ts'
+import { loadOptionsOf, loadSource } from '../../up/load-source.ts'
+
+/** Their short forms `-f` and `-p` go before the command, as with Compose, where `logs -f` follows. */
+export const FOLDER_FLAGS = {
+  'env-file': texts('Read variables for the Compose file from this file', { value: 'file' }),
+  file: texts("Compose file; several are merged in order ('-f' before the command)", { value: 'file' }),
+  profile: texts('Also use the services of this profile', { value: 'name' }),
+  'project-name': text("Name of the stack ('-p' before the command)", { value: 'name' }),
+}
+export type FolderFlags = FlagValues<typeof FOLDER_FLAGS>
+
+export interface FolderStack extends Disposable {
+  /** Talks to the stack's cluster. */
+  readonly context: CliContext
+  readonly stack: string
+  readonly services: readonly Service[]
+}
+
+/** Reads the files without the data of their secrets, so it runs no command of theirs. */
+export async function loadFolder(
+  context: CliContext,
+  flags: FolderFlags,
+): Promise<{ readonly stack: string; readonly model: StackModel }> {
+  const named = { files: flags.file, envFiles: flags['env-file'], sops: sopsFilesOf(context) }
+  const source = await named.sops.run(() => findSource(process.cwd(), context.environment, named))
+  const options = await loadOptionsOf(context, source, {
+    ...named,
+    profiles: flags.profile,
+    name: flags['project-name'],
+  })
+  return loadSource({ ...options, omitsData: true })
+}
+
+/** With a project name, no file is needed. */
+export async function openFolderStack(given: CliContext, flags: FolderFlags): Promise<FolderStack> {
+  const stack = flags['project-name'] ?? (await loadFolder(given, flags)).stack
+  const cluster = await openCluster(given)
+  const close = (): void => cluster[Symbol.dispose]()
+  try {
+    return {
+      context: cluster.context,
+      stack,
+      services: await stackServices(cluster.context, stack),
+      [Symbol.dispose]: close,
+    }
+  } catch (error) {
+    close()
+    throw error
+  }
+}
+
+/** @param names as the file has them; none stands for all @throws ShoalError `no-such-stack`, `no-such-service` */
+export function servicesNamed({ stack, services }: FolderStack, names: readonly string[]): readonly Service[] {
+  if (services.length === 0)
+    throw new ShoalError('not-found', 'no-such-stack', `the stack ${stack} is not deployed; shoal up deploys it`)
+  const deployed = services.map(service => nameInFile(stack, service))
+  const unknown = names.find(name => !deployed.includes(name))
+  if (unknown !== undefined)
+    throw new ShoalError(
+      'not-found',
+      'no-such-service',
+      `the stack ${stack} has no service "${unknown}", only ${deployed.toSorted().join(', ')}`,
+    )
+  return services.filter(service => names.length === 0 || names.includes(nameInFile(stack, service)))
+}

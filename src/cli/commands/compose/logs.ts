@@ -1,0 +1,34 @@
+import type { Service } from '../../../api/engine/swarm-json.ts'
+import { command } from '../../command/command.ts'
+import { text, toggle } from '../../command/flag.ts'
+import { printLogs, SEARCH_FLAGS } from '../../output/search-logs.ts'
+import { copyLogs } from '../../output/service-log.ts'
+import { FOLDER_FLAGS, openFolderStack, servicesNamed } from './folder-stack.ts'
+
+export const COMPOSE_LOGS = command({
+  usage: '[OPTIONS] [SERVICE...]',
+  words: [0],
+  flags: {
+    ...FOLDER_FLAGS,
+    ...SEARCH_FLAGS,
+    follow: toggle('Follow the log output', { short: 'f' }),
+    'no-color': toggle('Accepted as by Compose: the output has no colors', { isHidden: true }),
+    'no-log-prefix': toggle('Do not print the task before each line'),
+    tail: text("Number of last lines to print, of each task or of a search's result", { short: 'n', value: 'lines' }),
+    timestamps: toggle('Show timestamps', { short: 't' }),
+  },
+  run: async (given, { words, flags }) => {
+    using folder = await openFolderStack(given, flags)
+    const { context, stack } = folder
+    const services = servicesNamed(folder, words)
+    const options = { ...flags, raw: flags['no-log-prefix'] }
+    const streamOf = (some: readonly Service[]) => async (): Promise<void> => {
+      await Promise.all(some.map(async ({ ID = '' }) => copyLogs(context, { kind: 'service', ref: ID }, options)))
+    }
+    const targets =
+      words.length === 0
+        ? [{ query: { stack }, stream: streamOf(services) }]
+        : services.map(service => ({ query: { service: service.Spec?.Name ?? '' }, stream: streamOf([service]) }))
+    await Promise.all(targets.map(async target => printLogs(context, target, options)))
+  },
+})

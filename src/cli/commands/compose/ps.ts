@@ -1,0 +1,87 @@
+import type { Node, Service, Task } from '../../../api/engine/swarm-json.ts'
+import { humanDuration } from '../../../base/duration.ts'
+import { print } from '../../cli-context.ts'
+import { command } from '../../command/command.ts'
+import { text, toggle } from '../../command/flag.ts'
+import { FORMAT_HELP, renderList } from '../../output/list.ts'
+import { isLive, newest } from '../../service/service-progress.ts'
+import { ofStack } from '../../stack/deploy/stack-services.ts'
+import { nameInFile } from '../../up/deployed-facts.ts'
+import { portsOf } from '../../up/show-plan.ts'
+import { FOLDER_FLAGS, openFolderStack, servicesNamed } from './folder-stack.ts'
+
+const COLUMNS = [
+  ['NAME', 'Name'],
+  ['IMAGE', 'Image'],
+  ['SERVICE', 'Service'],
+  ['NODE', 'Node'],
+  ['STATUS', 'Status'],
+  ['PORTS', 'Ports'],
+] as const
+
+export const COMPOSE_PS = command({
+  usage: '[OPTIONS] [SERVICE...]',
+  words: [0],
+  flags: {
+    ...FOLDER_FLAGS,
+    all: toggle('Also list replicas that have ended', { short: 'a' }),
+    format: text(FORMAT_HELP),
+    quiet: toggle('Only show the IDs of containers', { short: 'q' }),
+    services: toggle('Only show the names of services'),
+  },
+  run: async (given, { words, flags }) => {
+    using folder = await openFolderStack(given, flags)
+    const { context, stack } = folder
+    const services = folder.services.length === 0 && words.length === 0 ? [] : servicesNamed(folder, words)
+    const [tasks, nodes] = await Promise.all([
+      context.api().get<readonly Task[]>('/tasks', { filters: ofStack(stack) }),
+      // A deployer may not list nodes.
+      context
+        .api()
+        .get<readonly Node[]>('/nodes')
+        .catch(() => []),
+    ])
+    const rowOf = (service: Service, task: Task) => ({
+      ID: task.Status?.ContainerStatus?.ContainerID ?? '',
+      Name: `${service.Spec?.Name}.${task.Slot || task.NodeID}`,
+      Image: (task.Spec?.ContainerSpec?.Image ?? '').replace(/@.*/, ''),
+      Project: stack,
+      Service: nameInFile(stack, service),
+      Node: nodes.find(({ ID }) => ID === task.NodeID)?.Description?.Hostname ?? task.NodeID ?? '',
+      State: stateOf(task),
+      Status: statusOf(task, context.clock.nowMs()),
+      Ports: portsOf({ ...service.Spec, EndpointSpec: { Ports: service.Endpoint?.Ports } }),
+    })
+    const rows = services
+      .flatMap(service => currentTasks(service, tasks, flags.all).map(task => rowOf(service, task)))
+      .filter(({ ID }) => ID !== '' || !flags.quiet)
+      .toSorted((a, b) => a.Name.localeCompare(b.Name, 'en', { numeric: true }))
+    const names = [...new Set(rows.map(row => row.Service))]
+    print(context, flags.services ? names.join('\n') : renderList({ columns: COLUMNS, rows }, flags))
+  },
+})
+
+/** The tasks that run or are about to; with `withEnded` also the last one of each replica that has none. */
+export function currentTasks({ ID }: Service, all: readonly Task[], withEnded = false): readonly Task[] {
+  const own = all.filter(({ ServiceID }) => ServiceID === ID)
+  const placeOf = ({ Slot, NodeID }: Task): unknown => Slot || NodeID
+  return [...new Set(own.map(placeOf))].flatMap(place => {
+    const tasks = own.filter(task => placeOf(task) === place)
+    const live = tasks.filter(isLive)
+    return live.length > 0 || !withEnded ? live : (newest(tasks) ?? [])
+  })
+}
+
+function stateOf(task: Task): string {
+  if (!isLive(task)) return 'exited'
+  return task.Status?.State === 'running' ? 'running' : 'created'
+}
+
+function statusOf(task: Task, nowMs: number): string {
+  const { State, Err, Timestamp = '', ContainerStatus } = task.Status ?? {}
+  const since = humanDuration(nowMs - Date.parse(Timestamp))
+  if (stateOf(task) === 'running') return `Up ${since}`
+  if (stateOf(task) === 'exited' && ContainerStatus?.ContainerID)
+    return `Exited (${ContainerStatus.ExitCode ?? 0}) ${since} ago`
+  return [State, Err].filter(Boolean).join(': ')
+}

@@ -1,0 +1,131 @@
+/** Copies between this computer and a container or a volume, whose routes for archives are alike. */
+import type { IncomingMessage } from 'node:http'
+import { lstat, stat } from 'node:fs/promises'
+import local, { isAbsolute, join, posix, resolve, sep } from 'node:path'
+import { pipeline } from 'node:stream/promises'
+import { ShoalError } from '../../base/errors.ts'
+import { printError, type CliContext } from '../cli-context.ts'
+import { badUsage } from '../command/parse.ts'
+import { copyTarget, copyRefused, type Kind } from './copy-target.ts'
+import { packPath } from './pack-path.ts'
+import { localName, unpackPath } from './unpack-path.ts'
+import { withSlashes, type PathRules } from '../local-files.ts'
+
+export interface CopyOptions {
+  readonly archive: boolean
+  readonly 'follow-link': boolean
+}
+/** The API's answer about a path. */
+interface PathStat {
+  /** A Go file mode. */
+  readonly mode: number
+  readonly linkTarget: string
+}
+/** A path in a container or volume. */
+export interface Place {
+  /** The API route of its archives. */
+  readonly route: string
+  readonly query?: Readonly<Record<string, string | undefined>>
+  readonly path: string
+}
+const IS_FOLDER = 2 ** 31
+
+/** `web:/etc`; a path such as /a:b, ./a:b or on Windows C:\a is one of this host. */
+export function splitPlace(text: string): { readonly name: string; readonly path: string } | undefined {
+  const at = text.indexOf(':')
+  if (at <= 0 || text.startsWith('.') || isAbsolute(text)) return undefined
+  return { name: text.slice(0, at), path: withSlashes(text.slice(at + 1)) }
+}
+
+export async function copyOut(context: CliContext, from: Place, target: string, flags: CopyOptions): Promise<void> {
+  if (target === '-' && context.stdout.isTTY === true)
+    throw badUsage('refusing to write an archive to a terminal; redirect it with > FILE')
+  const link = flags['follow-link'] ? await statIn(context, from) : undefined
+  const path = throughLink(from.path, link)
+  const archive = await context
+    .api()
+    .stream('GET', from.route, { query: { ...from.query, path }, signal: context.signal })
+  if (target === '-') return pipeline(archive, context.stdout, { end: false })
+  try {
+    await refuseSpecialFile(target)
+    // The target of a followed link gets the name of the link.
+    const source = { name: nameOf(from.path, posix), kind: kindOf(statFrom(archive)) }
+    const { folder, name } = await copyTarget(resolve(target) + slashOf(target), source, kindHere, local)
+    const warn = (text: string): void => printError(context, text)
+    await unpackPath(archive, join(folder, localName(name)), { keepsOwners: flags.archive, warn })
+  } finally {
+    archive.destroy()
+  }
+}
+
+/** A copy would replace a device, pipe or socket, also behind a link such as /dev/stdout. */
+async function refuseSpecialFile(target: string): Promise<void> {
+  const found = await stat(target).catch(() => undefined)
+  if (found === undefined || found.isFile() || found.isDirectory()) return
+  throw copyRefused(`${target} is neither a folder nor a regular file; for standard output, give - as the target`)
+}
+
+export async function copyIn(context: CliContext, source: string, to: Place, flags: CopyOptions): Promise<void> {
+  const api = context.api()
+  const path = throughLink(to.path, await statIn(context, to))
+  const kindThere = async (at: string): Promise<Kind> => kindOf(await statIn(context, { ...to, path: at }))
+  const put = (folder: string, body: unknown): Promise<unknown> =>
+    api.json('PUT', to.route, {
+      query: { ...to.query, path: folder, noOverwriteDirNonDir: true, copyUIDGID: flags.archive },
+      body,
+      signal: context.signal,
+    })
+  if (source === '-') {
+    if ((await kindThere(path)) !== 'folder')
+      throw copyRefused(`${to.path} must be a folder: the archive is extracted into it`)
+    await put(path, context.stdin)
+    return
+  }
+  const isFollowed = flags['follow-link'] || slashOf(source) !== '' || nameOf(source, local) === '.'
+  const kind = await kindHere(source, isFollowed)
+  if (kind === undefined) throw copyRefused(`no such file or folder: ${source}`)
+  const { folder, name } = await copyTarget(path, { name: nameOf(source, local), kind }, kindThere)
+  await put(folder, packPath(resolve(source), { name, isFollowed }))
+}
+
+/** The last part of a path; `.` for the content of a folder. */
+function nameOf(path: string, rules: PathRules): string {
+  return /(^|\/)\.$/.test(withSlashes(path, rules)) ? '.' : rules.basename(path) || '.'
+}
+
+/** A separator at the end of a local path requires a folder. */
+function slashOf(path: string): string {
+  return withSlashes(path).endsWith('/') ? sep : ''
+}
+
+async function kindHere(path: string, isFollowed = true): Promise<Kind> {
+  const found = await (isFollowed ? stat : lstat)(path).catch((error: NodeJS.ErrnoException) => {
+    if (error.code === 'ENOENT' || error.code === 'ENOTDIR') return undefined
+    throw error
+  })
+  return found === undefined ? undefined : found.isDirectory() ? 'folder' : 'file'
+}
+
+function kindOf(found: PathStat | undefined): Kind {
+  return found === undefined ? undefined : found.mode >= IS_FOLDER ? 'folder' : 'file'
+}
+
+function throughLink(path: string, found: PathStat | undefined): string {
+  const target = found?.linkTarget ?? ''
+  return target === '' ? path : posix.resolve('/', posix.dirname(path), target)
+}
+
+/** @returns undefined for a missing path */
+async function statIn(context: CliContext, { route, query, path }: Place): Promise<PathStat | undefined> {
+  try {
+    return statFrom(await context.api().stream('HEAD', route, { query: { ...query, path } }))
+  } catch (error) {
+    if (error instanceof ShoalError && error.kind === 'not-found') return undefined
+    throw error
+  }
+}
+
+function statFrom({ headers }: IncomingMessage): PathStat {
+  const header = String(headers['x-docker-container-path-stat'] ?? '')
+  return JSON.parse(Buffer.from(header, 'base64').toString()) as PathStat
+}

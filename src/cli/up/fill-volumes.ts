@@ -1,0 +1,142 @@
+/** Gives the new volumes of a deployment the files of the folders that they stand for. */
+import { existsSync } from 'node:fs'
+import { basename, join, posix } from 'node:path'
+import type { Readable } from 'node:stream'
+import type { SystemInfo } from '../../api/engine/engine-json.ts'
+import type { NewVolume, StackPlan, StackRequest } from '../../api/engine/stack-json.ts'
+import { messageOf, ShoalError } from '../../base/errors.ts'
+import { poll } from '../../base/poll.ts'
+import { nameOf } from '../../compose/convert/scope.ts'
+import type { Project } from '../../compose/project/adapt-project.ts'
+import type { DataFolder } from '../../compose/project/data-folders.ts'
+import { packTar } from '../../system/tar.ts'
+import { print, type CliContext } from '../cli-context.ts'
+import { packOne } from '../copy/pack-path.ts'
+
+/** Nodes report a volume that has got files within a second. */
+const REPORT_LIMIT_MS = 30_000
+const POLL_MS = 200
+const FOLDER = { type: 'directory', mode: 0o755, uid: 0, gid: 0 } as const
+
+export interface Filling {
+  readonly folder: DataFolder
+  readonly volume: NewVolume
+}
+
+/**
+ * The volumes that have to be filled before the plan is deployed.
+ * @throws ShoalError `managers-outdated`; `no-such-volume` for an external volume that no node has
+ */
+export function fillingsOf({ stack, model, data }: Project, { NewVolumes: volumes }: StackPlan): readonly Filling[] {
+  const scope = { stack, model, isShoal: true }
+  const newVolume = (key: string): NewVolume | undefined =>
+    volumes?.find(({ Name }) => Name === nameOf(scope, key, model.volumes[key]))
+  for (const [key, { external }] of Object.entries(model.volumes)) {
+    const volume = external === true ? newVolume(key) : undefined
+    if (volume?.Exists === false)
+      throw new ShoalError(
+        'not-found',
+        'no-such-volume',
+        `no node has the external volume ${volume.Name}. Check its name, or create it: shoal volume create ${volume.Name}`,
+      )
+  }
+  const needed = data.filter(({ content, subpaths }) => content !== 'none' || subpaths.length > 0)
+  if (volumes === undefined && needed[0] !== undefined)
+    throw new ShoalError(
+      'not-implemented',
+      'managers-outdated',
+      `${needed[0].path} can be copied into a volume only with Shoal 0.3.0 on the managers: upgrade them`,
+    )
+  return needed.flatMap(folder => {
+    const volume = newVolume(folder.volume)
+    return volume === undefined ? [] : { folder, volume }
+  })
+}
+
+/** What becomes of the project's data folders, for the plan. Those whose volumes exist are named together. */
+export function dataLines(
+  { stack, model, data }: Project,
+  { Services }: StackRequest,
+  plan: StackPlan,
+): readonly string[] {
+  const mounted = (Services ?? [])
+    .flatMap(spec => spec.TaskTemplate?.ContainerSpec?.Mounts ?? [])
+    .map(({ Source }) => Source)
+  const lines: string[] = []
+  const kept: string[] = []
+  for (const { volume: key, path, content } of data) {
+    const name = nameOf({ stack, model, isShoal: true }, key, model.volumes[key])
+    const isNew = plan.NewVolumes?.some(({ Name }) => Name === name) === true
+    const how = content === 'none' ? 'starts empty' : 'is filled from it once: nothing may write to it meanwhile'
+    if (isNew) lines.push(`+ volume ${name} takes the place of ${path}, and ${how}`)
+    else if (content !== 'none' && mounted.includes(name)) kept.push(path)
+  }
+  const note =
+    `The cluster keeps the data of ${kept.join(', ')}, so changes on this computer are not deployed. ` +
+    'Mount with :ro what is only read, or copy files with shoal volume cp'
+  return kept.length === 0 ? lines : [...lines, note]
+}
+
+/**
+ * Fills the volumes on the nodes that the plan has chosen, and waits until the leader knows: only then do their tasks
+ * go there.
+ * @throws ShoalError `volume-not-filled`
+ */
+export async function fillVolumes(
+  context: CliContext,
+  stack: string,
+  fillings: readonly Filling[],
+  planAgain: () => Promise<StackPlan>,
+): Promise<void> {
+  let plan: StackPlan | undefined
+  for (const { folder, volume } of fillings) {
+    // The volumes that are filled already decide where their services go, and with them the others.
+    const planned = plan?.NewVolumes?.find(({ Name }) => Name === volume.Name) ?? volume
+    const { NodeID: node, Hostname: host } = planned.NodeID === '' ? await ownNode(context) : planned
+    if (folder.content !== 'none') print(context, `Copying ${folder.path} into the volume ${volume.Name} on ${host}`)
+    const query = { node, stack }
+    const body = archiveOf(folder)
+    let unreadable: unknown
+    body.once('error', error => (unreadable = error))
+    await context
+      .api()
+      .json('PUT', `/shoal/volumes/${encodeURIComponent(volume.Name)}`, { query, body, signal: context.signal })
+      .catch((error: unknown) => {
+        context.signal.throwIfAborted()
+        const isClosed = (unreadable as NodeJS.ErrnoException | undefined)?.code === 'EACCES'
+        const remedy = isClosed ? '. A container has written it as another user: run the command as root' : ''
+        throw notFilled(folder, `${messageOf(unreadable ?? error)}${remedy}`)
+      })
+    const isKnown = async (): Promise<StackPlan | undefined> => {
+      const next = await planAgain()
+      return next.NewVolumes?.some(({ Name }) => Name === volume.Name) === true ? undefined : next
+    }
+    const { clock, signal } = context
+    plan = await poll(isKnown, { clock, signal, intervalMs: POLL_MS, timeoutMs: REPORT_LIMIT_MS })
+    if (plan === undefined) throw notFilled(folder, `node ${host} has not reported the volume to the leader`)
+  }
+}
+
+/** For a service without replicas, or one that no node can take now. */
+async function ownNode(context: CliContext): Promise<Pick<NewVolume, 'NodeID' | 'Hostname'>> {
+  const { Name = '', Swarm } = await context.api().get<SystemInfo>('/info')
+  return { NodeID: Swarm?.NodeID ?? '', Hostname: Name }
+}
+
+/** With owners and modes as they are, since a database refuses files that are not its own. */
+function archiveOf({ source, content, subpaths }: DataFolder): Readable {
+  return packTar(async tar => {
+    const mtime = new Date()
+    if (content === 'folder') await packOne(tar, source, 'data', true)
+    else await tar.add({ ...FOLDER, name: 'data', mtime })
+    if (content === 'file') await packOne(tar, source, posix.join('data', basename(source)), true)
+    // Compose creates a missing source as a folder.
+    for (const path of subpaths)
+      if (content === 'none' || !existsSync(join(source, path)))
+        await tar.add({ ...FOLDER, name: posix.join('data', path), mtime })
+  })
+}
+
+function notFilled({ path }: DataFolder, why: string): ShoalError {
+  return new ShoalError('failed-precondition', 'volume-not-filled', `nothing was deployed: cannot copy ${path}: ${why}`)
+}

@@ -1,0 +1,131 @@
+/** The plan of `shoal up`, in the keys of a Compose file. It ends up in CI logs, so it leaves out most values. */
+import type { StackChange, StackFieldChange, StackRequest } from '../../api/engine/stack-json.ts'
+import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
+import { hostIpsOf } from '../../api/swarm/host/host-ips.ts'
+import type { PortProtocol } from '../../api/swarm/specs.ts'
+import { COMPOSE_SERVICE_LABEL } from '../../api/swarm/stack.ts'
+import { fieldLines, showChanges } from '../stack/deploy/show-changes.ts'
+
+type Spec = ServiceSpec | undefined | null
+
+/** Keys whose value is written from the whole spec, as the file would have it. */
+const VALUES: Readonly<Record<string, (spec: Spec) => string>> = {
+  Image: spec => (spec?.TaskTemplate?.ContainerSpec?.Image ?? '').replace(/(?<=@sha256:\w{12})\w+$/, ''),
+  ports: portsOf,
+  volumes: spec =>
+    (spec?.TaskTemplate?.ContainerSpec?.Mounts ?? [])
+      .map(({ Source = '', Target, ReadOnly }) => [Source.replace(/@.*/, ''), Target, ReadOnly && 'ro'])
+      .map(parts => parts.filter(Boolean).join(':'))
+      .join(', '),
+  restart: spec => {
+    const { Condition = 'any', MaxAttempts } = spec?.TaskTemplate?.RestartPolicy ?? {}
+    return { any: 'always', none: 'no' }[Condition as string] ?? `on-failure${MaxAttempts ? `:${MaxAttempts}` : ''}`
+  },
+}
+
+const CONTAINER = 'TaskTemplate.ContainerSpec.'
+/** The file's keys by the start of a field's path. The first that fits counts; other fields are named after themselves. */
+const KEYS: readonly (readonly [path: string, key: string])[] = [
+  [`${CONTAINER}Image`, 'Image'],
+  ['Labels."com.docker.stack.image"', 'Image'],
+  ['Labels."shoal.depends-on"', 'depends_on'],
+  [`${CONTAINER}Env`, 'environment'],
+  [`${CONTAINER}Args`, 'command'],
+  [`${CONTAINER}Command`, 'entrypoint'],
+  [`${CONTAINER}Dir`, 'working_dir'],
+  [`${CONTAINER}Mounts`, 'volumes'],
+  [`${CONTAINER}Hosts`, 'extra_hosts'],
+  [`${CONTAINER}Groups`, 'group_add'],
+  [`${CONTAINER}OpenStdin`, 'stdin_open'],
+  [`${CONTAINER}CapabilityAdd`, 'cap_add'],
+  [`${CONTAINER}CapabilityDrop`, 'cap_drop'],
+  [`${CONTAINER}DNSConfig`, 'dns'],
+  [`${CONTAINER}HostConfig.HostIps`, 'ports'],
+  [`${CONTAINER}HostConfig.ExposedPorts`, 'expose'],
+  [`${CONTAINER}HostConfig.`, ''],
+  [CONTAINER, ''],
+  ['TaskTemplate.RestartPolicy.Condition', 'restart'],
+  ['TaskTemplate.RestartPolicy.MaxAttempts', 'restart'],
+  ['TaskTemplate.LogDriver', 'logging'],
+  ['TaskTemplate.Networks', 'networks'],
+  ['TaskTemplate.', 'deploy.'],
+  ['EndpointSpec.Ports', 'ports'],
+  ['EndpointSpec.Mode', 'deploy.endpoint_mode'],
+  ['Mode.Replicated.', 'deploy.'],
+  ['', 'deploy.'],
+]
+/** Keys that hold no text of the application, and so no password. */
+const HARMLESS =
+  /^(depends_on|networks|expose|init|read_only|user|working_dir|cap_\w+|secrets|configs|stop_\w+|deploy\.(?!labels))/
+/** Below these the path has a name that the user chose. */
+const NAMED = /^(environment|labels|deploy\.labels|sysctls)$/
+const OF_NEW = ['Image', 'ports', 'deploy.replicas']
+
+export interface PlanOptions {
+  readonly request: StackRequest
+  readonly running: readonly Service[]
+  readonly showsValues: boolean
+}
+
+export function showPlan(changes: readonly StackChange[], { request, running, showsValues }: PlanOptions): string {
+  return showChanges(changes, ({ Kind, Name, Action, Fields }) => {
+    if (Action === 'remove' || (Action === 'create' && Kind !== 'service')) return []
+    if (Kind !== 'service') return Fields.flatMap(field => valueLines(field, showsValues))
+    const before = running.find(({ Spec }) => Spec?.Name === Name)?.Spec
+    const after = request.Services?.find(spec => spec.Name === Name)
+    const fields = Fields.map(field => ({ ...field, Path: keyOf(field.Path) }))
+    const lines = fields
+      .filter(({ Path }) => Action !== 'create' || OF_NEW.includes(Path))
+      .flatMap(field => serviceLines(field, { before, after, showsValues }))
+    return [...new Set(lines)]
+  })
+}
+
+function serviceLines(
+  field: StackFieldChange,
+  { before, after, showsValues }: { readonly before: Spec; readonly after: Spec; readonly showsValues: boolean },
+): readonly string[] {
+  const { Path: key } = field
+  if (key === `deploy.labels.${COMPOSE_SERVICE_LABEL}`)
+    return ['    from now on, its jobs, restarts, volumes and own name work as under Compose']
+  if (key === 'deploy.force_update') return ['    starts again']
+  const valueOf = VALUES[key]
+  if (valueOf === undefined || field.Before === '(hidden)') return valueLines(field, showsValues || HARMLESS.test(key))
+  const [was, is] = [before && valueOf(before), valueOf(after)]
+  if (was === is) return [`    ${key}: changed`]
+  return [`    ${key}: ${was == null ? '' : `${was || '(none)'} -> `}${is || '(none)'}`]
+}
+
+function valueLines(field: StackFieldChange, isShown: boolean): readonly string[] {
+  if (isShown) return fieldLines(field)
+  const what = field.Before === undefined ? 'added' : field.After === undefined ? 'removed' : 'changed'
+  return [`    ${field.Path.replace(/\[\d+\]$/, '')}: ${what}`]
+}
+
+/** "environment.PORT" for "TaskTemplate.ContainerSpec.Env.PORT". */
+export function keyOf(path: string): string {
+  if (path.includes(' ') && !path.includes('"')) return path.toLowerCase()
+  const [start = '', key = ''] = KEYS.find(([each]) => path.startsWith(each)) ?? []
+  if (key in VALUES) return key
+  const [, head = '', name = ''] = /^([^.[]*)(.*)$/.exec(path.slice(start.length)) ?? []
+  const top = `${key}${snakeCase(head)}`
+  // Arguments such as --password=x are compared by name, and the name may be half of a secret.
+  if (top === 'command' || top === 'entrypoint') return top
+  return top + (NAMED.test(top) ? name.replaceAll('"', '') : snakeCase(name))
+}
+
+function snakeCase(text: string): string {
+  return text.replace(/(?<=[a-z])(?=[A-Z])/g, '_').toLowerCase()
+}
+
+/** The published ports, as a Compose file has them. */
+export function portsOf(spec: Spec): string {
+  const hostIps = spec?.TaskTemplate?.ContainerSpec?.HostConfig?.HostIps ?? undefined
+  return (spec?.EndpointSpec?.Ports ?? [])
+    .flatMap(({ PublishedPort: publishedPort = 0, TargetPort: targetPort = 0, Protocol: protocol = 'tcp' }) => {
+      const ips = hostIpsOf(hostIps, { publishedPort, targetPort, protocol: protocol as PortProtocol })
+      const ports = `${publishedPort ? `${publishedPort}:` : ''}${targetPort}${protocol === 'tcp' ? '' : `/${protocol}`}`
+      return ips.length === 0 ? ports : ips.map(ip => `${ip.includes(':') ? `[${ip}]` : ip}:${ports}`)
+    })
+    .join(', ')
+}

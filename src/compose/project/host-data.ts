@@ -1,0 +1,75 @@
+/** Writable paths of the host. Under Compose there is one host; in a cluster the service has to stay on its node. */
+import type { Faults } from '../load/faults.ts'
+import type { MountModel, ServiceModel } from '../model-service.ts'
+import type { StackModel } from '../model.ts'
+import { findingsAt } from './findings.ts'
+import { mapServices } from './map-services.ts'
+
+/** Paths that belong to the host's system, and hold no data of a service. */
+const SYSTEM_PATH =
+  /^\/(dev|proc|sys|run|var\/run|lib\/modules|etc\/(localtime|timezone|machine-id))(\/|$)|\.sock$|^\/$/
+
+/** Where services with a writable host path are to run, by host name. */
+export interface HostNodes {
+  /** By a service's name in the file: the nodes that its deployed version runs on. */
+  readonly running: ReadonlyMap<string, readonly string[]>
+  /** The node that the command talks to, as Compose uses the paths of its daemon's host. */
+  readonly first: string
+}
+
+export function isHostData({ type, source = '', relative, read_only: isReadOnly }: MountModel): boolean {
+  return type === 'bind' && relative === undefined && isReadOnly !== true && !SYSTEM_PATH.test(source)
+}
+
+/** Whether the file leaves it to `up` where the service runs. */
+export function isUnplaced({ deploy }: ServiceModel): boolean {
+  return deploy?.mode?.startsWith('global') !== true && (deploy?.placement?.constraints ?? []).length === 0
+}
+
+/**
+ * Constrains the services that write a host path to one node, together with those that share a volume with them.
+ * @param isChanged whether a service may get other mounts, which replaces its tasks
+ */
+export function withHostNodes(
+  model: StackModel,
+  nodes: HostNodes,
+  { faults, isChanged }: { readonly faults: Faults; readonly isChanged: (name: string) => boolean },
+): StackModel {
+  const tied = tiedServices(model)
+  const [common = nodes.first] = [...tied].flatMap(name => nodes.running.get(name) ?? [])
+  return mapServices(model, (service, name) => {
+    if (!tied.has(name) || !isUnplaced(service)) return service
+    const [node = common, ...others] = nodes.running.get(name) ?? []
+    const at = (service.volumes ?? []).findIndex(isHostData)
+    const { warn } = findingsAt(model, faults, ['services', name, 'volumes', at])
+    const source = service.volumes?.[at]?.source
+    // Replicas that an earlier deployment has spread may share the path over the network.
+    if (others.length > 0) {
+      if (at >= 0) warn([], `each node has its own ${source}: use a named volume, or deploy.placement.constraints`)
+      return service
+    }
+    if (at >= 0) warn([], `${source} is a path of node ${node}, so the service stays there; a named volume can move`)
+    const volumes = service.volumes?.map(mount =>
+      isHostData(mount) && isChanged(name) ? { ...mount, bind: { create_host_path: true, ...mount.bind } } : mount,
+    )
+    return withConstraint({ ...service, ...(volumes && { volumes }) }, `node.hostname==${node}`)
+  })
+}
+
+export function withConstraint(service: ServiceModel, constraint: string): ServiceModel {
+  const { placement } = service.deploy ?? {}
+  const constraints = [...new Set([...(placement?.constraints ?? []), constraint])]
+  return { ...service, deploy: { ...service.deploy, placement: { ...placement, constraints } } }
+}
+
+function tiedServices({ services }: StackModel): ReadonlySet<string> {
+  const all = Object.entries(services)
+  const volumesOf = ({ volumes = [] }: ServiceModel): readonly string[] =>
+    volumes.flatMap(({ type, source }) => (type === 'volume' && source ? source : []))
+  const tied = new Map(all.filter(([, service]) => isUnplaced(service) && service.volumes?.some(isHostData)))
+  // The loop also visits the services that it adds.
+  for (const own of tied.values())
+    for (const [name, other] of all)
+      if (volumesOf(other).some(volume => volumesOf(own).includes(volume))) tied.set(name, other)
+  return new Set(tied.keys())
+}
