@@ -369,7 +369,7 @@ test('an update that also scales to one replica tries the new version beside the
   }
 })
 
-test('an update notices that the replacement of its first task fails, after a drain has stopped that task', async () => {
+test('an update notices the failure of the task that replaces one of its own on a drained node', async () => {
   for (const order of ['start-first', 'stop-first'] as const) {
     const world = await running({ replicated: { replicas: 3 }, update: { order, parallelism: 1 } })
     await world.updateService(withImage('unhealthy'))

@@ -2,26 +2,17 @@ import type { Service, StackCommit, StackOrigin, StackRevision } from '../../src
 import type { Annotations, ConfigSpec, SecretSpec, ServiceSpec } from '../../src/api/swarm/specs.ts'
 import type { ChangeStackRequest, StackChange, StackContent } from '../../src/api/swarm/stacks.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
-import {
-  AFTER_FAILURE,
-  COMPOSE_SERVICE_LABEL,
-  isComposeService,
-  nameInStack,
-  NOTED_MESSAGE,
-  STACK_LABEL,
-  stackOf,
-} from '../../src/api/swarm/stack.ts'
+import { AFTER_FAILURE, NOTED_MESSAGE, STACK_LABEL } from '../../src/api/swarm/stack.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { checkNewCertificate } from '../control/check-own-certificates.ts'
 import { keepUpdatedImage } from '../control/keep-updated-image.ts'
-import { hasVersionOf } from '../control/unproven-revisions.ts'
-import { dependenciesOf } from '../start-order/dependencies.ts'
 import type { Blob, BlobKind } from '../store/blob-versions.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { applyBlob } from './apply-blobs.ts'
 import { applyClusterVolume } from './apply-cluster-volumes.ts'
 import { applyNetwork } from './apply-networks.ts'
 import { applyServices } from './apply-services.ts'
+import { withoutRerun } from './restored-jobs.ts'
 import { confinePreview } from './confine-preview.ts'
 import { findRevision } from './revisions.ts'
 import { about, stackChange } from './stack-change.ts'
@@ -115,29 +106,6 @@ function keepScaling(view: StoreView, request: ChangeStackRequest, spec: Service
   const isScaled =
     deployed !== undefined && replicated !== undefined && replicated.replicas !== deployed.replicated?.replicas
   return isScaled && spec.replicated !== undefined ? { ...spec, replicated } : spec
-}
-
-/**
- * A rollback restores a job of `shoal up` without replicas, unless it is unchanged: an old migration must not run on a
- * newer schema. The next deployment gives the job its replica again.
- */
-function withoutRerun(view: StoreView, revision: StackRevision, spec: ServiceSpec): ServiceSpec {
-  const name = nameOf({ spec })
-  const present = view.findByName('service', name)
-  const stack = stackOf(spec.annotations) ?? ''
-  const isAwaited = revision.services.some(other =>
-    dependenciesOf({ spec: other }).some(each => each.condition === 'completed' && `${stack}_${each.name}` === name),
-  )
-  const isOfCompose = [spec, present?.spec].some(each => isComposeService(each?.annotations))
-  if (!isAwaited || !isOfCompose || spec.replicated === undefined) return spec
-  const isUnchanged = present !== undefined && hasVersionOf(view, revision, present)
-  // A revision of an earlier version lacks the label, without which the others would wait for the job.
-  const labels = { [COMPOSE_SERVICE_LABEL]: nameInStack(stack, name), ...spec.annotations?.labels }
-  return {
-    ...spec,
-    annotations: { name, labels },
-    replicated: (isUnchanged && present.spec?.replicated) || { replicas: 0 },
-  }
 }
 
 /** The updates of a rollback are neither judged by their responses nor paused by a label. */

@@ -26,6 +26,8 @@ export interface Surroundings {
 }
 
 export function isMet(condition: DependencyCondition, service: Service, around: Surroundings): boolean {
+  // Compose does not wait for a service without replicas, and a rollback leaves a job of `shoal up` so.
+  if (isComposeService(service.spec?.annotations) && service.spec?.replicated?.replicas === 0) return true
   if (condition === 'completed') return hasCompleted(service, around)
   const endsWell = isMeantToEnd(service)
   return around.view.tasksOfService(service.id).some(task => {
@@ -69,8 +71,7 @@ function hasCompleted(service: Service, { view, isCurrent }: Pick<Surroundings, 
     case 'replicated-job':
       return places.size >= jobSizeOf(service.spec?.replicatedJob).totalCompletions
     case 'replicated':
-      // Compose does not wait for a service without replicas, and a rollback leaves a job of `shoal up` so.
-      return places.size >= Math.max(isComposeService(service.spec?.annotations) ? 0 : 1, replicasOf(service.spec))
+      return places.size >= Math.max(1, replicasOf(service.spec))
     case 'global-job':
     case 'global':
       return places.size > 0 && tasks.every(task => !isTaskDesired(task) || places.has(placeOf(task)))

@@ -12,7 +12,7 @@ import { decompressed } from '../files/decompress.ts'
 import type { FileTrees } from '../files/file-trees.ts'
 import type { LocalVolumes } from './local-volumes.ts'
 
-/** The only top-level entry of an archive that fills a volume. It becomes the volume's root, with its owner and mode. */
+/** The top-level entry of an archive that fills a volume. It becomes the volume's root, with its owner and mode. */
 const FILLED_ROOT = 'data'
 
 interface Parts {

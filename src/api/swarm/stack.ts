@@ -12,6 +12,9 @@ export const STACK_IMAGE_LABEL = 'com.docker.stack.image'
  */
 export const COMPOSE_SERVICE_LABEL = 'compose.service'
 
+/** The replicas that a rollback has taken from a job of `shoal up`, and that the next deployment gives back. */
+export const HELD_REPLICAS_LABEL = 'compose.held-replicas'
+
 /** Whether `shoal up` has deployed the service. */
 export function isComposeService(annotations: Annotations | undefined): boolean {
   return annotations?.labels[COMPOSE_SERVICE_LABEL] !== undefined

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { basename, join, posix } from 'node:path'
 import type { Readable } from 'node:stream'
 import type { SystemInfo } from '../../api/engine/engine-json.ts'
-import type { NewVolume, StackPlan, StackRequest } from '../../api/engine/stack-json.ts'
+import type { NewVolume, StackChange, StackPlan, StackRequest } from '../../api/engine/stack-json.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
 import { poll } from '../../base/poll.ts'
 import { nameOf } from '../../compose/convert/scope.ts'
@@ -37,7 +37,7 @@ export function fillingsOf({ stack, model, data }: Project, { NewVolumes: volume
       throw new ShoalError(
         'not-found',
         'no-such-volume',
-        `no node has the external volume ${volume.Name}. Check its name, or create it: shoal volume create ${volume.Name}`,
+        `no node has the external volume ${volume.Name}. Check its name, or create it with shoal volume create`,
       )
   }
   const needed = data.filter(({ content, subpaths }) => content !== 'none' || subpaths.length > 0)
@@ -75,6 +75,12 @@ export function dataLines(
     `The cluster keeps the data of ${kept.join(', ')}, so changes on this computer are not deployed. ` +
     'Mount with :ro what is only read, or copy files with shoal volume cp'
   return kept.length === 0 ? lines : [...lines, note]
+}
+
+/** The managers take a volume that is about to be filled for an empty one. */
+export function withoutFilled(changes: readonly StackChange[], fillings: readonly Filling[]): readonly StackChange[] {
+  const isFilled = (line: string): boolean => fillings.some(({ volume }) => line.split(' ').includes(volume.Name))
+  return changes.map(change => ({ ...change, Volumes: change.Volumes?.filter(line => !isFilled(line)) }))
 }
 
 /**

@@ -1,6 +1,6 @@
 import type { StackRequest } from '../../api/engine/stack-json.ts'
 import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
-import { nameInStack } from '../../api/swarm/stack.ts'
+import { HELD_REPLICAS_LABEL, nameInStack } from '../../api/swarm/stack.ts'
 import { convertService } from '../../compose/convert/convert-service.ts'
 import { convertStack } from '../../compose/convert/convert-stack.ts'
 import { faultAt } from '../../compose/convert/scope.ts'
@@ -55,8 +55,9 @@ export async function makeRequest(
     const service = paths.has(key) ? final.services[key] : undefined
     const mounting = service && convertService({ stack, model: final, isShoal: true }, key, service)
     const isForced = failed.has(spec.Name) || options.recreates(key)
-    const before = isForced ? running.find(({ Spec }) => Spec?.Name === spec.Name) : undefined
-    return withNewTasks(mounting === undefined ? spec : withMountsOf(spec, mounting), before)
+    const before = running.find(({ Spec }) => Spec?.Name === spec.Name)
+    const whole = withHeldReplicas(mounting === undefined ? spec : withMountsOf(spec, mounting), before)
+    return isForced ? withNewTasks(whole, before) : whole
   })
   return { ...pinned, Services: services, File: writeStack(final) }
 }
@@ -73,7 +74,15 @@ function withMountsOf(spec: ServiceSpec, { TaskTemplate, UpdateConfig, RollbackC
   return { ...spec, UpdateConfig, RollbackConfig, TaskTemplate: { ...spec.TaskTemplate, ContainerSpec } }
 }
 
-/** @param before the deployed service, if its tasks are to be replaced although nothing else may change */
+/** Gives a job the replicas back that a rollback has taken from it. Without a number the managers would keep none. */
+function withHeldReplicas(spec: ServiceSpec, before: Service | undefined): ServiceSpec {
+  const held = before?.Spec?.Labels?.[HELD_REPLICAS_LABEL]
+  const { Replicated } = spec.Mode ?? {}
+  if (held === undefined || !Replicated || Replicated.Replicas != null) return spec
+  return { ...spec, Mode: { Replicated: { Replicas: Number(held) } } }
+}
+
+/** Replaces the tasks of the deployed service, although nothing else may change. */
 function withNewTasks(spec: ServiceSpec, before: Service | undefined): ServiceSpec {
   const ForceUpdate = (before?.Spec?.TaskTemplate?.ForceUpdate ?? 0) + 1
   return before === undefined ? spec : { ...spec, TaskTemplate: { ...spec.TaskTemplate, ForceUpdate } }

@@ -1,9 +1,9 @@
 /** Where a deployment comes from, and what it would change about the origin of its stack. */
-import { execFile } from 'node:child_process'
 import { userInfo } from 'node:os'
 import type { StackOrigin, StackRequest } from '../../api/engine/stack-json.ts'
 import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
 import { someNames } from '../../api/swarm/trouble/new-trouble.ts'
+import { runProgram } from '../../system/run-program.ts'
 import type { CliContext } from '../cli-context.ts'
 import type { Risk } from './check-plan.ts'
 
@@ -16,11 +16,12 @@ export type UsedVariables = ReadonlyMap<string, boolean | undefined>
 
 /** Without git, or outside a checkout, only the person and the variables are known. */
 export async function readOrigin(context: CliContext, folder: string, variables: UsedVariables): Promise<StackOrigin> {
-  const git = (...args: readonly string[]): Promise<string> =>
-    new Promise(resolve => {
-      const options = { cwd: folder, env: context.environment, timeout: GIT_LIMIT_MS, signal: context.signal }
-      execFile('git', ['--no-optional-locks', ...args], options, (error, text) => resolve(error ? '' : text.trim()))
-    })
+  const signal = AbortSignal.any([context.signal, AbortSignal.timeout(GIT_LIMIT_MS)])
+  const git = async (...args: readonly string[]): Promise<string> => {
+    const options = { folder, environment: context.environment, signal }
+    const result = await runProgram(['git', '--no-optional-locks', ...args], options).catch(() => undefined)
+    return result?.status === 0 ? result.stdout.trim() : ''
+  }
   const [remote, prefix, status, email] = await Promise.all([
     git('config', 'remote.origin.url'),
     git('rev-parse', '--show-prefix'),

@@ -5,7 +5,7 @@ import { planRequest, sendRequest } from '../stack/deploy/deploy-to-shoal.ts'
 import { countChanges } from '../stack/deploy/show-changes.ts'
 import { watchStack, type Watched } from '../stack/deploy/watch-stack.ts'
 import { confirmRisks, downgradesOf, orphansOf, risksOf } from './check-plan.ts'
-import { dataLines, fillingsOf, fillVolumes } from './fill-volumes.ts'
+import { dataLines, fillingsOf, fillVolumes, withoutFilled } from './fill-volumes.ts'
 import { followRollout, report, type FollowOptions, type Rollout } from './follow-rollout.ts'
 import { lostVariables, otherProject, type UsedVariables } from './origin.ts'
 import { reconnecting } from './reconnect.ts'
@@ -100,7 +100,10 @@ async function planAndDeploy(
     const left = options.isDryRun ? undefined : await resumeUnfinished(context, stack, request, state, options)
     return { plan, state, ...(left !== undefined && { rollout: { ...base, ...left } }) }
   }
-  print(context, showPlan(plan.Changes, { request, running, showsValues: options.showsValues }))
+  print(
+    context,
+    showPlan(withoutFilled(plan.Changes, fillings), { request, running, showsValues: options.showsValues }),
+  )
   print(context, `Plan: ${countChanges(plan.Changes)}`)
   const origin = state.revisions[0]?.Origin
   await confirmRisks(

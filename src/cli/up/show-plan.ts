@@ -3,7 +3,7 @@ import type { StackChange, StackFieldChange, StackRequest } from '../../api/engi
 import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
 import { hostIpsOf } from '../../api/swarm/host/host-ips.ts'
 import type { PortProtocol } from '../../api/swarm/specs.ts'
-import { COMPOSE_SERVICE_LABEL } from '../../api/swarm/stack.ts'
+import { COMPOSE_SERVICE_LABEL, HELD_REPLICAS_LABEL } from '../../api/swarm/stack.ts'
 import { fieldLines, showChanges } from '../stack/deploy/show-changes.ts'
 
 type Spec = ServiceSpec | undefined | null
@@ -24,7 +24,7 @@ const VALUES: Readonly<Record<string, (spec: Spec) => string>> = {
 }
 
 const CONTAINER = 'TaskTemplate.ContainerSpec.'
-/** The file's keys by the start of a field's path. The first that fits counts; other fields are named after themselves. */
+/** The file's keys by the start of a field's path. The first that fits counts, and the rest of the path follows. */
 const KEYS: readonly (readonly [path: string, key: string])[] = [
   [`${CONTAINER}Image`, 'Image'],
   ['Labels."com.docker.stack.image"', 'Image'],
@@ -75,7 +75,7 @@ export function showPlan(changes: readonly StackChange[], { request, running, sh
     const after = request.Services?.find(spec => spec.Name === Name)
     const fields = Fields.map(field => ({ ...field, Path: keyOf(field.Path) }))
     const lines = fields
-      .filter(({ Path }) => Action !== 'create' || OF_NEW.includes(Path))
+      .filter(({ Path, After }) => Action !== 'create' || (OF_NEW.includes(Path) && After !== 1))
       .flatMap(field => serviceLines(field, { before, after, showsValues }))
     return [...new Set(lines)]
   })
@@ -88,6 +88,7 @@ function serviceLines(
   const { Path: key } = field
   if (key === `deploy.labels.${COMPOSE_SERVICE_LABEL}`)
     return ['    from now on, its jobs, restarts, volumes and own name work as under Compose']
+  if (key === `deploy.labels.${HELD_REPLICAS_LABEL}`) return []
   if (key === 'deploy.force_update') return ['    starts again']
   const valueOf = VALUES[key]
   if (valueOf === undefined || field.Before === '(hidden)') return valueLines(field, showsValues || HARMLESS.test(key))
@@ -124,7 +125,8 @@ export function portsOf(spec: Spec): string {
   return (spec?.EndpointSpec?.Ports ?? [])
     .flatMap(({ PublishedPort: publishedPort = 0, TargetPort: targetPort = 0, Protocol: protocol = 'tcp' }) => {
       const ips = hostIpsOf(hostIps, { publishedPort, targetPort, protocol: protocol as PortProtocol })
-      const ports = `${publishedPort ? `${publishedPort}:` : ''}${targetPort}${protocol === 'tcp' ? '' : `/${protocol}`}`
+      const numbers = publishedPort === 0 ? targetPort : `${publishedPort}:${targetPort}`
+      const ports = protocol === 'tcp' ? `${numbers}` : `${numbers}/${protocol}`
       return ips.length === 0 ? ports : ips.map(ip => `${ip.includes(':') ? `[${ip}]` : ip}:${ports}`)
     })
     .join(', ')

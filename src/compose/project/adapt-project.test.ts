@@ -8,6 +8,7 @@ import { convertStack } from '../convert/convert-stack.ts'
 import { loadStack } from '../load/load-stack.ts'
 import type { ServiceModel } from '../model-service.ts'
 import { adaptProject, type Project, type ProjectOptions } from './adapt-project.ts'
+import { withImageVolumes } from './adapt-services.ts'
 import { accessOf, TREE_BYTES_MAX } from './local-tree.ts'
 
 type Options = Partial<ProjectOptions> & { readonly files?: readonly string[] }
@@ -84,41 +85,151 @@ test('configuration without :ro is sent read-only, with a warning', async () => 
     assert.match((await adapt(mounting(mount), files)).warnings.join(), /is sent as a read-only copy/, mount)
 })
 
-test('other writable mounts are refused with the remedy that fits', async () => {
+test('writable mounts that cannot become a volume are refused with the remedy that fits', async () => {
   const code = { 'app/main.py': 'x' }
   const cases: readonly (readonly [string, ProjectFiles, RegExp])[] = [
-    [mounting('./pg:/var/lib/postgresql/data'), {}, /like data.*"pg:\/var\/lib\/postgresql\/data", and "pg:" under/],
-    [mounting('./certs:/etc/letsencrypt'), { 'certs/a.pem': 'x' }, /like data/],
-    [mounting('./app.db:/app/app.db'), { 'app.db': 'x' }, /like data.*keep app\.db there/],
-    [mounting('./a.conf:/etc/a.conf:rw'), { 'a.conf': 'x' }, /only reads it, write "\.\/a\.conf:\/etc\/a\.conf:ro"/],
-    [mounting('./config:/config'), { 'config/a.yaml': 'x' }, /only reads it.*otherwise use a named volume/],
     [mounting('./app:/app'), code, /source code: write "\.\/app:\/app:ro", or COPY/],
     [web('build: {}, volumes: [".:/app"]'), code, /for development.*compose\.override\.yaml.*up -f compose\.yaml/],
+    [mounting('.:/data'), {}, /is writable/],
+    [web('deploy: {mode: global}, volumes: ["./pg:/var/lib/pg"]'), {}, /like data.*"pg:\/var\/lib\/pg"/],
+    [mounting('../home:/data'), { '../home/key': 'x' }, /outside the project, so its files are not sent/],
   ]
   for (const [compose, files, remedy] of cases) assert.match(await refusal(compose, files), remedy)
 })
 
-test('services that share a folder are told the same volume, and other folders another', async () => {
-  const compose = `services:
-    a: {image: x, volumes: ['./data/mysql:/var/lib/mysql', './logs/mysql:/var/log/mysql']}
-    b: {image: x, volumes: ['./data/mysql:/data']}`
-  const names = [...(await refusal(compose)).matchAll(/and "(\S+):" under/g)].map(([, name]) => name)
-  assert.deepEqual(names, ['data-mysql', 'logs-mysql', 'data-mysql'])
+test('a writable folder or file with data becomes a volume, which is filled with what it has', async () => {
+  const cases: readonly (readonly [string, ProjectFiles, string, string | undefined])[] = [
+    ['./pg:/var/lib/postgresql/data', {}, 'none', undefined],
+    ['./uploads:/uploads', { 'uploads/.gitkeep': '' }, 'none', undefined],
+    ['~/.app/state:/state', {}, 'none', undefined],
+    ['./certs:/etc/letsencrypt', { 'certs/a.pem': 'x' }, 'folder', undefined],
+    ['./config:/config', { 'config/a.yaml': 'x' }, 'folder', undefined],
+    ['./app.db:/app/app.db', { 'app.db': 'x' }, 'file', 'app.db'],
+  ]
+  for (const [mount, files, content, subpath] of cases) {
+    const project = await adapt(mounting(mount), files)
+    const [{ type, source, volume } = {}] = webOf(project).volumes ?? []
+    const [folder] = project.data
+    assert.deepEqual([type, source, volume?.subpath, folder?.content], ['volume', folder?.volume, subpath, content])
+    assert.equal((await adapt(mounting(mount), files)).data[0]?.volume, source, 'in another checkout')
+  }
 })
 
-test('a folder that one service writes is no copy in another', async () => {
+test('all mounts of a data folder, or of a part of it, get one volume', async () => {
   const compose = `services:
-    certbot: {image: x, volumes: ['./certs:/etc/letsencrypt']}
-    web: {image: x, volumes: ['./certs/live:/certs:ro']}`
+    certbot: {image: x, volumes: ['./certs:/etc/letsencrypt', './logs:/var/log/certbot']}
+    web: {image: x, volumes: ['./certs/live:/certs:ro', './certs/:/all']}`
   const files = { 'certs/live/a.pem': 'x' }
-  assert.match(await refusal(compose, files), /lacks what certbot writes to \.\/certs: give both the same named volume/)
+  const project = await adapt(compose, files)
+  const [certs, logs] = project.data
+  assert.deepEqual([certs?.subpaths, logs?.path, project.data.length], [['live'], './logs', 2])
+  assert.deepEqual(webOf(project).volumes, [
+    {
+      type: 'volume',
+      source: certs?.volume,
+      target: '/certs',
+      read_only: true,
+      volume: { subpath: 'live', nocopy: true },
+    },
+    { type: 'volume', source: certs?.volume, target: '/all' },
+  ])
   assert.equal(webOf(await adapt(compose, files, { localNode: 'n1' })).volumes?.[0]?.type, 'bind')
 })
 
+test('a folder in which another service keeps data is not sent as a copy', async () => {
+  const said = await refusal(mounting('./site:/site:ro', './site/uploads:/uploads'), { 'site/uploads/a': 'x' })
+  assert.match(said, /lacks what web writes to \.\/site\/uploads: give both the same named volume/)
+})
+
+test('a job runs once and without a health check, and a service that is no server may finish', async () => {
+  const { model } = await adapt(`services:
+    migrate: {image: x, ports: [80], healthcheck: {test: 'false'}}
+    retried: {image: x, restart: 'on-failure:3'}
+    seed: {image: x}
+    db: {image: x}
+    web:
+      image: x
+      ports: [80]
+      depends_on:
+        migrate: {condition: service_completed_successfully}
+        retried: {condition: service_completed_successfully}
+        db: {condition: service_healthy}`)
+  const facts = Object.values(model.services).map(each => [each.restart, each.healthcheck?.disable])
+  assert.deepEqual(facts, [
+    ['no', true],
+    ['on-failure:3', true],
+    ['on-failure', undefined],
+    [undefined, undefined],
+    [undefined, undefined],
+  ])
+})
+
+test('a service whose replacement would lose data keeps the spec that an earlier version gave it', async () => {
+  const project = await adapt(web(''), {}, { unchanged: new Set(['web']) })
+  assert.deepEqual([webOf(project), project.keepsImageVolumes], [{ image: 'x' }, []])
+})
+
+test('the volumes of an image get names, and the old task stops before the new one writes them', async () => {
+  const { model } = await adapt(web('ports: [80], volumes: ["/srv/logs:/logs/"], tmpfs: /scratch'))
+  const { volumes = [], deploy } =
+    withImageVolumes(model, new Map([['web', ['/data/', '/logs', '/scratch', '/tmp']]])).services['web'] ?? {}
+  assert.match(volumes.map(({ source }) => source).join(), /^\/srv\/logs,web-data-\w{8}$/)
+  const stateless = withImageVolumes((await adapt(web('ports: [80]'))).model, new Map([['web', ['/data']]]))
+  assert.deepEqual(
+    [deploy?.update_config, stateless.services['web']?.deploy?.update_config],
+    [undefined, { order: 'stop-first' }],
+  )
+})
+
+test('names that a cluster refuses are replaced, and others still reach the service by its own', async () => {
+  const long = 'worker-'.repeat(9) + 'x'
+  const { model } = await adapt(`
+    services:
+      laravel.test: {image: x, networks: [meet.jitsi]}
+      ${long}: {image: x, depends_on: [laravel.test], links: ['laravel.test:app']}
+    networks: {meet.jitsi: {}}`)
+  const { Services, Networks } = convertStack({ stack: 'shop', model, isShoal: true }).request
+  const [app, worker] = Services ?? []
+  for (const name of [app?.Name, worker?.Name, ...(Networks ?? []).map(({ Name }) => Name)])
+    assert.match(name ?? '', /^shop_[\w-]{1,58}$/)
+  assert.equal(worker?.Labels?.['shoal.depends-on']?.split(':')[0], app?.Name?.slice('shop_'.length))
+  assert.deepEqual([app?.Labels?.['compose.service'], worker?.Labels?.['compose.service']], ['laravel.test', long])
+  assert.ok(['laravel.test', 'app'].every(name => app?.TaskTemplate?.Networks?.[0]?.Aliases?.includes(name)))
+})
+
+test('a service that writes a host path stays on one node, with those that share a volume with it', async () => {
+  const compose = `
+    services:
+      db: {image: x, volumes: ['/srv/pg:/pg', 'dumps:/dumps']}
+      backup: {image: x, volumes: ['dumps:/dumps']}
+      placed: {image: x, volumes: ['/srv/a:/a'], deploy: {placement: {constraints: [node.role==worker]}}}
+      web: {image: x, volumes: ['/srv/site:/site:ro', '/etc/localtime:/etc/localtime']}
+    volumes: {dumps: {}}`
+  const constraintsWith = async (running: Readonly<Record<string, readonly string[]>>): Promise<string> => {
+    const { model } = await adapt(
+      compose,
+      {},
+      { hostNodes: { first: 'h1', running: new Map(Object.entries(running)) } },
+    )
+    return Object.values(model.services)
+      .map(({ deploy }) => deploy?.placement?.constraints?.join() ?? '-')
+      .join(' ')
+  }
+  assert.equal(await constraintsWith({}), 'node.hostname==h1 node.hostname==h1 node.role==worker -')
+  assert.equal(await constraintsWith({ backup: ['h3'] }), 'node.hostname==h3 node.hostname==h3 node.role==worker -')
+})
+
+test('a fault in an anchor is reported once', async () => {
+  const said = await refusal(`
+    x-common: &common {image: x, network_mode: 'service:c'}
+    services: {a: *common, b: *common, c: {image: x}}`)
+  assert.match(said, /^compose.yaml:2:\d+: services.a.network_mode: [^\n]*$/)
+})
+
 test('a mount of the override file is told how to leave that out', async () => {
-  const files = { 'compose.override.yml': mounting('./coverage:/coverage') }
+  const files = { 'compose.override.yml': mounting('./src:/src'), 'src/a.py': 'x' }
   const said = await refusal(web(''), files, { files: ['compose.yaml', 'compose.override.yml'] })
-  assert.match(said, /`shoal up -f compose\.yml` leaves it out/)
+  assert.match(said, /`shoal up -f compose\.yml` leaves this file out/)
 })
 
 test('on the only node, what cannot travel stays a bind mount, and its service stays on that node', async () => {
@@ -153,7 +264,7 @@ test('links that lead out of a folder, and scripts with CRLF, get a warning', as
 test('all problems come in one message', async () => {
   const said = await refusal(`
     services:
-      a: {image: x, network_mode: 'service:b', volumes_from: [b], volumes: ['./data:/data']}
+      a: {image: x, network_mode: 'service:b', volumes_from: [b], volumes: ['./a.conf:/a.conf']}
       b: {image: x, environment: {PASSWORD: 'secret://db'}, cpus: 1, deploy: {resources: {limits: {cpus: '2'}}}}
       c: {command: x}
     volumes: {v: {driver_opts: {type: none, o: bind, device: ./v}}}`)
@@ -192,10 +303,9 @@ test('an anonymous volume gets a name, unless it only holds dependencies', async
   assert.match(volumes.map(({ source }) => source).join(), /^web-var-lib-mysql-\w+,$/)
 })
 
-test('public database ports, and data that each node has for itself, get a warning', async () => {
-  const keys = 'ports: ["5432:5432", "127.0.0.1:6379:6379"], scale: 2, volumes: ["/srv/a:/a", "vol:/v"]'
-  const { warnings } = await adapt(`${web(keys)}\nvolumes: {vol: }`)
-  assert.match(warnings.join('\n'), /^.*5432 is open to everyone.*\n.*its own \/srv\/a.*\n.*do not share vol.*$/)
+test('a public port of a database gets a warning', async () => {
+  const { warnings } = await adapt(web('ports: ["5432:5432", "127.0.0.1:6379:6379"]'))
+  assert.match(warnings.join('\n'), /^.*5432 is open to everyone.*$/)
 })
 
 test('for stack deploy --build only the mounts change', async () => {
@@ -231,9 +341,9 @@ test('for stack deploy only what says :ro travels; the rest stays a path of the 
 })
 
 test('the remedy for an override file names the file for production beside it', async () => {
-  const files = { 'compose.override.yaml': mounting('./coverage:/coverage'), 'compose.prod.yaml': web('') }
+  const files = { 'compose.override.yaml': mounting('./src:/src'), 'src/a.py': 'x', 'compose.prod.yaml': web('') }
   const said = await refusal(web(''), files, { files: ['compose.yaml', 'compose.override.yaml'] })
-  assert.match(said, /`shoal up -f compose\.yaml -f compose\.prod\.yaml` leaves it out/)
+  assert.match(said, /`shoal up -f compose\.yaml -f compose\.prod\.yaml` leaves this file out/)
 })
 
 test('a file whose services all have profiles names them', async () => {

@@ -114,15 +114,13 @@ function hasOwnRuns({ deploy }: ServiceModel): boolean {
 
 /**
  * A service that others wait for runs once. A health check would kill a long migration, whose image is usually that of
- * the web server. Its replica is spelled out, because a rollback takes it away.
+ * the web server.
  */
 function asJob(service: ServiceModel): ServiceModel {
-  const { deploy, scale } = service
   return {
     ...service,
     restart: service.restart ?? 'no',
     healthcheck: { disable: true },
-    ...(deploy?.mode !== 'global' && { deploy: { ...deploy, replicas: deploy?.replicas ?? scale ?? 1 } }),
   }
 }
 

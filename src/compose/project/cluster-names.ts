@@ -8,7 +8,7 @@ import { nameForPath } from './names.ts'
 const LABEL_LENGTH_MAX = 63
 const LABEL_END = /^[\w-]*[a-zA-Z0-9]$/
 
-/** The key under which a service or network of the file is deployed. It depends on no other key, so it never changes. */
+/** The key under which a service or network is deployed. It depends on no other key, so it never changes. */
 export function clusterKey(stack: string, key: string): string {
   const room = LABEL_LENGTH_MAX - stack.length - 1
   if (LABEL_END.test(key) && key.length <= room) return key

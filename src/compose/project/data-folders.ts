@@ -1,4 +1,4 @@
-/** Writable relative mounts such as `./data`, which become volumes because the nodes do not have the project's folder. */
+/** Writable relative mounts such as `./data`, which become volumes because the nodes lack the project's folder. */
 import { readdirSync, realpathSync, statSync } from 'node:fs'
 import { basename, relative, sep } from 'node:path'
 import { previewIdOf } from '../../api/swarm/preview.ts'

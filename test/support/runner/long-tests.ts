@@ -250,6 +250,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/troubles', 320, 'manager/troubles src/daemon/troubles src/api/swarm/trouble src/daemon/metrics'),
   row('long/tutorial', 130, 'docs/guide/tutorial.md src/cli/up src/cli/stack src/cli/commands/volume'),
   row('long/up', 150, 'src/cli/up src/cli/commands/up src/cli/stack src/client manager/stack src/daemon/down-guard.ts'),
+  row('long/up-as-compose', 240, 'src/compose/project src/cli/up src/cli/commands/compose manager/start-order'),
   row('long/up-faults', 330, 'src/cli/up src/cli/stack/deploy manager/stack src/client'),
   row(
     'long/volume-backups',

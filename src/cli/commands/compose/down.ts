@@ -3,7 +3,7 @@ import type { StickyVolumeList } from '../../../api/engine/sticky-volume-json.ts
 import type { Task } from '../../../api/engine/swarm-json.ts'
 import { STACK_LABEL } from '../../../api/swarm/stack.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import { print, printError } from '../../cli-context.ts'
+import { print, printError, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { toggle } from '../../command/flag.ts'
 import { parseInput } from '../../command/parse.ts'
@@ -16,6 +16,8 @@ import { FOLDER_FLAGS, openFolderStack, type FolderFlags, type FolderStack } fro
 const EXIT_DEPLOYED = 3
 /** A host must be able to go down while its cluster does not answer. */
 const GUARD_LIMIT_MS = 10_000
+const REMOVAL_LIMIT_MS = 15_000
+const RETRY_MS = 200
 
 export const COMPOSE_DOWN = command({
   usage: '[OPTIONS]',
@@ -30,10 +32,7 @@ export const COMPOSE_DOWN = command({
     const { context, stack } = folder
     const volumes = flags.volumes ? await volumesOf(folder) : []
     await removeStack(context, stack, true)
-    for (const { name, node } of volumes) {
-      print(context, `Removing volume ${name}`)
-      await context.api().json('DELETE', routeOf(name), { query: { node } })
-    }
+    for (const volume of volumes) await removeVolume(context, volume)
     await warnOfFollow(context, stack)
   },
 })
@@ -92,6 +91,19 @@ async function volumesOf({ context, stack, services }: FolderStack): Promise<rea
     if (volume?.Labels?.[STACK_LABEL] === stack) found.push({ name, node })
   }
   return found
+}
+
+/** A node removes the containers of a stack a moment after their tasks are gone. */
+async function removeVolume(context: CliContext, { name, node }: PlacedVolume): Promise<void> {
+  const { clock, signal } = context
+  print(context, `Removing volume ${name}`)
+  const endMs = clock.monotonicMs() + REMOVAL_LIMIT_MS
+  for (; ; await clock.sleep(RETRY_MS, signal))
+    try {
+      return await context.api().json('DELETE', routeOf(name), { query: { node } })
+    } catch (error) {
+      if (!(error instanceof ShoalError) || error.kind !== 'conflict' || clock.monotonicMs() > endMs) throw error
+    }
 }
 
 function routeOf(volume: string): string {

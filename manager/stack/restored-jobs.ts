@@ -1,0 +1,53 @@
+import { restartPolicyOf } from '../../src/api/swarm/defaults.ts'
+import type { Service, StackRevision } from '../../src/api/swarm/objects.ts'
+import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
+import {
+  COMPOSE_SERVICE_LABEL,
+  HELD_REPLICAS_LABEL,
+  isComposeService,
+  nameInStack,
+  stackOf,
+} from '../../src/api/swarm/stack.ts'
+import { stateOf } from '../../src/api/swarm/task-state.ts'
+import { hasVersionOf } from '../control/unproven-revisions.ts'
+import { dependenciesOf } from '../start-order/dependencies.ts'
+import type { StoreView } from '../store/object-store.ts'
+
+/**
+ * The spec that a rollback restores. A job of `shoal up` gets no replicas, unless it is unchanged: an old migration must
+ * not run on a newer schema. The next deployment gives them back.
+ */
+export function withoutRerun(view: StoreView, revision: StackRevision, spec: ServiceSpec): ServiceSpec {
+  const { name = '', labels } = spec.annotations ?? {}
+  const present = view.findByName('service', name)
+  const replicas = spec.replicated?.replicas ?? 0
+  const isOfCompose = [spec, present?.spec].some(each => isComposeService(each?.annotations))
+  if (!isOfCompose || replicas === 0 || restartPolicyOf(spec.task?.restart).condition === 'any') return spec
+  const isHeld = present?.spec?.annotations?.labels[HELD_REPLICAS_LABEL] !== undefined
+  if (present !== undefined && !isHeld && hasVersionOf(view, revision, present)) return spec
+  if (!isHeld && !isAwaited(revision, spec) && !hadFinished(view, revision, present)) return spec
+  // A revision of an earlier version lacks the first label, without which others would wait for the job.
+  const key = nameInStack(stackOf(spec.annotations) ?? '', name)
+  const held = { [COMPOSE_SERVICE_LABEL]: key, ...labels, [HELD_REPLICAS_LABEL]: String(replicas) }
+  return { ...spec, annotations: { name, labels: held }, replicated: { replicas: 0 } }
+}
+
+function isAwaited({ services }: StackRevision, { annotations }: ServiceSpec): boolean {
+  const key = nameInStack(stackOf(annotations) ?? '', annotations?.name ?? '')
+  return services.some(spec =>
+    dependenciesOf({ spec }).some(({ name, condition }) => name === key && condition === 'completed'),
+  )
+}
+
+/** Whether the service's last task from the time of the revision has ended with status 0, as a seed does. */
+function hadFinished(view: StoreView, revision: StackRevision, service: Service | undefined): boolean {
+  if (service === undefined) return false
+  const revisions = view.get('stack', stackOf(service.spec?.annotations) ?? '')?.revisions ?? []
+  const untilMs = revisions.find(({ number }) => number > revision.number)?.createdAtMs ?? Infinity
+  const last = view
+    .tasksOfService(service.id)
+    .filter(({ meta }) => (meta?.createdAtMs ?? 0) < untilMs)
+    .toSorted((a, b) => (a.meta?.createdAtMs ?? 0) - (b.meta?.createdAtMs ?? 0))
+    .at(-1)
+  return last !== undefined && stateOf(last) === 'complete'
+}
