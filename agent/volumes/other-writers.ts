@@ -1,4 +1,5 @@
 import type { Task, Volume } from '../../src/api/swarm/objects.ts'
+import { isComposeService, stackOf } from '../../src/api/swarm/stack.ts'
 import { settingsOf, SINGLE_WRITER_LABEL, volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { writable, writersOf, type VolumeHost } from './volume-host.ts'
 
@@ -34,8 +35,11 @@ export async function checkOtherWriters(
   if (rival !== undefined)
     return { obstacle: `container ${rival.other.name} writes volume ${rival.name}, which has ${SINGLE_WRITER_LABEL}` }
   // `docker stack deploy` does not print the managers' warning about a renamed service.
+  // Services of one Compose file share a volume on purpose.
+  const project = isComposeService(task.serviceAnnotations) ? stackOf(task.serviceAnnotations) : undefined
   const twin = shared.find(
     ({ hasSingleWriter, other }) =>
+      (project === undefined || other.stack !== project) &&
       hasSingleWriter === undefined &&
       other.imageId === Image &&
       ![task.serviceAnnotations?.name, ''].includes(other.service),

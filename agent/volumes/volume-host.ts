@@ -1,6 +1,7 @@
 import type { Duplex } from 'node:stream'
 import type { ContainerInspectResponse } from '../../src/api/engine/engine-json.ts'
 import type { Task } from '../../src/api/swarm/objects.ts'
+import { STACK_LABEL } from '../../src/api/swarm/stack.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { KeyedMutex } from '../../src/base/keyed-mutex.ts'
 import type { Logger } from '../../src/base/logger.ts'
@@ -56,6 +57,7 @@ export interface VolumeWriter {
   /** Both '' for a container that belongs to no task. */
   readonly service: string
   readonly taskId: string
+  readonly stack: string | undefined
   /** Those of the volumes that it may write. */
   readonly writes: readonly string[]
 }
@@ -72,6 +74,7 @@ export async function writersOf(
     imageId: ImageID,
     writes: writable(names, Mounts),
     taskId: Labels?.[TASK_LABEL] ?? '',
+    stack: Labels?.[STACK_LABEL],
     service: Labels?.[TASK_LABEL] === undefined ? '' : (Labels[SERVICE_LABEL] ?? ''),
   }))
 }

@@ -81,7 +81,9 @@ function updateOne(tx: StoreTx, before: Service, spec: ServiceSpec, { nowMs, rou
   const name = nameOf(before)
   refuseOtherMode(before, spec)
   const hasNewBlobs = !isSameContent(blobsOf(before.spec), blobsOf(spec))
-  const isSame = !hasNewBlobs && isSameContent(plain(askedSpec(tx, before)), plain(askedSpec(tx, { ...before, spec })))
+  const isForced = (spec.task?.forceUpdate ?? 0) > (before.spec?.task?.forceUpdate ?? 0)
+  const isSame =
+    !hasNewBlobs && !isForced && isSameContent(plain(askedSpec(tx, before)), plain(askedSpec(tx, { ...before, spec })))
   const auth = spec.task?.container?.registryAuth ?? ''
   const isAuthKept = auth === '' || auth === before.spec?.task?.container?.registryAuth
   // As with the stock CLI, each deployment runs jobs again.

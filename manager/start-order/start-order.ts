@@ -77,7 +77,7 @@ export class StartOrder {
   #hasWaited({ restart }: Task): boolean {
     if (restart?.byUpdate !== true) return false
     const before = this.#around.view.get('task', restart.predecessorId)
-    return before === undefined || wasOnNode(before)
+    return before === undefined || (wasOnNode(before) && before.waitsFor === undefined)
   }
 
   get #isRollback(): boolean {
@@ -85,13 +85,13 @@ export class StartOrder {
   }
 
   /**
-   * Whether the update has replaced a task. Replacements of crashed tasks may have the new version too, but do not
-   * count.
+   * Whether the update has waited, and then replaced a task. Replacements of crashed tasks and of those that never
+   * started may have the new version too, but do not count.
    */
   #hasBegun(updateStartedAtMs: number): boolean {
     return this.#around.view
       .tasksOfService(this.#service.id)
-      .some(({ restart }) => restart?.byUpdate === true && restart.updateStartedAtMs === updateStartedAtMs)
+      .some(task => task.restart?.updateStartedAtMs === updateStartedAtMs && this.#hasWaited(task))
   }
 
   #find(isRestart: boolean): string | undefined {

@@ -17,6 +17,8 @@ const REPORT_MS = ROLLOUT_LEASE_MS / 4
 export interface Rollout extends Deployment {
   readonly stack: string
   readonly revision: number
+  /** It only replaces the tasks of a revision that has run before, so there is nothing to take back. */
+  readonly isRestart?: boolean
 }
 export interface FollowOptions {
   readonly quiet: boolean
@@ -99,6 +101,7 @@ async function takeBack(context: CliContext, rollout: Rollout, options: FollowOp
   const { stack, revision } = rollout
   const target = fallbackOf(await reconnecting(context, async () => readRevisions(context, stack)), revision)?.Number
   const failed = `The deployment of ${stack} has failed`
+  if (rollout.isRestart === true) return `${failed}. It changed nothing but the tasks, so it is not rolled back.`
   if (target === undefined)
     return (
       `${failed}, and there is no earlier version that ran. Its services and their data ` +

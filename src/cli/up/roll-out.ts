@@ -125,7 +125,8 @@ async function planAndDeploy(
     isWatched: true,
   })
   if (!options.wait) await report(context, { stack, revision }, 'left')
-  return { plan, state, rollout: { ...base, revision, before: state.services } }
+  const isRestart = revision === plan.Revision && state.revisions[0]?.Unconfirmed !== true
+  return { plan, state, rollout: { ...base, revision, before: state.services, isRestart } }
 }
 
 function withoutUnselected({ services }: StackState, { unselected }: RollOutOptions): StackState['services'] {

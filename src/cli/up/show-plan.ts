@@ -77,7 +77,7 @@ export function showPlan(changes: readonly StackChange[], { request, running, sh
     const lines = fields
       .filter(({ Path, After }) => Action !== 'create' || (OF_NEW.includes(Path) && After !== 1))
       .flatMap(field => serviceLines(field, { before, after, showsValues }))
-    return [...new Set(lines)]
+    return Action === 'update' && Fields.length === 0 ? ['    starts again'] : [...new Set(lines)]
   })
 }
 
@@ -89,7 +89,6 @@ function serviceLines(
   if (key === `deploy.labels.${COMPOSE_SERVICE_LABEL}`)
     return ['    from now on, its jobs, restarts, volumes and own name work as under Compose']
   if (key === `deploy.labels.${HELD_REPLICAS_LABEL}`) return []
-  if (key === 'deploy.force_update') return ['    starts again']
   const valueOf = VALUES[key]
   if (valueOf === undefined || field.Before === '(hidden)') return valueLines(field, showsValues || HARMLESS.test(key))
   const [was, is] = [before && valueOf(before), valueOf(after)]

@@ -164,11 +164,13 @@ test('a lone Dockerfile gets the port of EXPOSE, then a host name under HTTPS, w
   assert.match(await lone.shoal(0, 'up'), /is up to date[^]*https:\/\/lone\.example\.com\/\n/)
 })
 
-test("the data in an image's own volume is not dropped unasked", async () => {
+test("the data in an image's own volume outlasts an update", async () => {
   const notes = developer.folder('notes', { Dockerfile: `${DOCKERFILE}VOLUME /notes\n`, version: 'one' })
-  assert.match(await notes.shoal(0, 'up'), /notes_web has VOLUME \/notes, whose data ends with its task/)
+  assert.match(await notes.shoal(0, 'up'), /volume notes_web-notes-\w+ starts empty/)
+  await notes.shoal(0, 'compose', 'exec', 'web', 'touch', '/notes/first')
   notes.save({ version: 'two' })
-  assert.match(await notes.shoal(1, 'up'), /notes_web has \/notes in a volume without a name/)
+  await notes.shoal(0, 'up')
+  assert.equal(await notes.shoal(0, 'compose', 'exec', 'web', 'ls', '/notes'), 'first\n')
 })
 
 test('a short migration runs again when it changes, and a rollback after its failure finishes', async () => {

@@ -16,6 +16,8 @@ export interface WorldFeature<Watcher extends Observer = Observer> {
   readonly name: string
   /** Share of the seeds whose workload has it. Its observer runs in all seeds. */
   readonly share: number
+  /** In place of a share: each n-th seed has it. The stories of the other seeds then do not depend on it. */
+  readonly inEveryNthSeed?: number
   /** Its seeds mostly have three managers, and others mostly one, which takes half the time. */
   readonly wantsManagers?: true
   /** The features of the manager that it exercises. */

@@ -3,6 +3,7 @@ import { ALERT_SETTINGS } from './alert-settings/feature.ts'
 import { BACKUPS } from './backups/feature.ts'
 import { CERTIFICATES } from './certificates/feature.ts'
 import { CLUSTER_VOLUMES } from './cluster-volumes/feature.ts'
+import { COMPOSE } from './compose/feature.ts'
 import { FAULTS } from './faults/feature.ts'
 import type { WorldFeature } from './feature.ts'
 import { FOLLOW } from './follow/feature.ts'
@@ -47,6 +48,7 @@ export const WORLD_FEATURES: readonly WorldFeature[] = [
   CLUSTER_VOLUMES,
   IMAGE_UPDATES,
   FOLLOW,
+  COMPOSE,
   DEPLOYERS,
   PREVIEWS,
   PUSHED_IMAGES,

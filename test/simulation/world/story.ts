@@ -93,7 +93,9 @@ export class Draft {
 
 export function drawStory(seed: number, all: readonly WorldFeature[]): Story {
   const dice = new Dice(new SeededRandom(Math.imul(seed, STORY_SALT)))
-  const features = all.filter(({ share }) => dice.chance(share))
+  const features = all.filter(({ share, inEveryNthSeed: nth }) =>
+    nth === undefined ? dice.chance(share) : seed % nth === 0,
+  )
   const hosts = dice.chance(features.some(({ wantsManagers }) => wantsManagers) ? 0.7 : 0.14)
     ? { managers: 3, workers: dice.between(0, 1) }
     : { managers: 1, workers: dice.between(0, 3) }

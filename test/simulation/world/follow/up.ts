@@ -7,6 +7,8 @@ import { pinRequest } from '../../../../src/cli/stack/pin-request.ts'
 import { reconnecting } from '../../../../src/cli/up/reconnect.ts'
 import { rollOut, type Outcome, type RollOutOptions } from '../../../../src/cli/up/roll-out.ts'
 import { readState } from '../../../../src/cli/up/stack-state.ts'
+import type { StackModel } from '../../../../src/compose/model.ts'
+import type { Project } from '../../../../src/compose/project/adapt-project.ts'
 import type { ControlBackend } from '../../../../src/http/routes/control-backend.ts'
 import { requestOf, type StackFile } from '../stack-file.ts'
 import type { World } from '../world.ts'
@@ -16,6 +18,12 @@ const BUILD_MS_MAX = 8_000
 /** Waits up to this length are polls. */
 const POLL_MS_MAX = 500
 const STRETCHED_MS = { least: 1_000, most: 20_000 }
+
+/** The options of `shoal up --quiet`. */
+export const ROLL_OUT = {
+  ...{ quiet: true, withRegistryAuth: false, mayDowngrade: false, wait: true, rollback: true },
+  ...{ showsValues: false, unselected: [], variables: new Map() },
+}
 
 export interface UpOptions extends Pick<RollOutOptions, 'prune' | 'isAgreed' | 'isDryRun'> {
   readonly commit?: StackCommit
@@ -40,14 +48,15 @@ export async function up(world: World, context: CliContext, file: StackFile, opt
   const converted = { request: requestOf(file), resolveImage: {} }
   const pinning = { resolveImage: undefined, byDefault: 'changed', withRegistryAuth: false } as const
   const request = await pinRequest(context, file.name, converted, { ...pinning, running: start.services })
-  const sections = { services: {}, networks: {}, volumes: {}, secrets: {}, configs: {}, models: {} }
+  const committed = { ...request, Commit: options.commit }
+  return rollOut(context, projectOf(file.name, {}), committed, start, { ...options, ...ROLL_OUT })
+}
+
+/** A project without mounts of its folder. */
+export function projectOf(stack: string, services: StackModel['services']): Project {
+  const sections = { services, networks: {}, volumes: {}, secrets: {}, configs: {}, models: {} }
   const model = { ...sections, dialect: 'compose', warnings: [], placeOf: () => undefined } as const
-  const project = { stack: file.name, model, folders: [], data: [], keepsImageVolumes: [], warnings: [] }
-  return rollOut(context, project, { ...request, Commit: options.commit }, start, {
-    ...options,
-    ...{ quiet: true, withRegistryAuth: false, mayDowngrade: false, wait: true, rollback: true },
-    ...{ showsValues: false, unselected: [], variables: new Map() },
-  })
+  return { stack, model, folders: [], data: [], keepsImageVolumes: [], warnings: [] }
 }
 
 /** The longer a command runs, the less often it polls: three polls a second would take most of a story's time. */

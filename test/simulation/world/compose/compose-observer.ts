@@ -1,0 +1,44 @@
+import type { Task } from '../../../../src/api/swarm/objects.ts'
+import type { Container, ContainerEvent } from '../container.ts'
+import type { Commit, Observer } from '../feature.ts'
+import { taskImageOf } from '../services.ts'
+import type { World } from '../world.ts'
+
+export const STACK = 'project'
+const MIGRATE = `${STACK}_migrate`
+
+/** Checks that no version runs before its migration, and that only a deployment runs a migration. */
+export class ComposeObserver implements Observer {
+  readonly #world: World
+  /** The versions whose migration has ended with status 0. */
+  readonly #migrated = new Set<string>()
+
+  constructor(world: World) {
+    this.#world = world
+  }
+
+  onContainer(container: Container, event: ContainerEvent): void {
+    const name = container.task.serviceAnnotations?.name ?? ''
+    const version = versionOf(container.task)
+    if (name === MIGRATE && event === 'exited' && container.exitCode === 0) this.#migrated.add(version)
+    if (name.startsWith(`${STACK}_`) && name !== MIGRATE && event === 'started' && !this.#migrated.has(version))
+      this.#world.violate('RunsOnce', `${container.name} starts, and its migration has not completed`)
+  }
+
+  onCommit({ view, changes }: Commit): void {
+    for (const { kind, action, object: task } of changes) {
+      if (kind !== 'task' || action !== 'create' || task.serviceAnnotations?.name !== MIGRATE) continue
+      this.#world.count('a migration is started')
+      const { specVersion, restoredSpecVersion } = view.get('service', task.serviceId) ?? {}
+      const before = view.get('task', task.restart?.predecessorId ?? '')
+      if (restoredSpecVersion === specVersion)
+        this.#world.violate('RunsOnce', `a rollback runs the migration ${taskImageOf(task)} again`)
+      if (before?.specVersion === task.specVersion && before.status?.state === 'failed')
+        this.#world.violate('RunsOnce', `the migration ${taskImageOf(task)} is restarted after its failure`)
+    }
+  }
+}
+
+function versionOf(task: Task): string {
+  return /:(\d+)/.exec(taskImageOf(task))?.[1] ?? ''
+}

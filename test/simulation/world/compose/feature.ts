@@ -1,0 +1,111 @@
+/** A Compose project under `shoal up`: a migration, a server that waits for it, and a worker behind the server. */
+import { make } from '../../../../src/api/codec/codec.ts'
+import { makeRequest } from '../../../../src/cli/up/make-request.ts'
+import { reconnecting } from '../../../../src/cli/up/reconnect.ts'
+import { rollOut } from '../../../../src/cli/up/roll-out.ts'
+import { readState } from '../../../../src/cli/up/stack-state.ts'
+import type { ServiceModel } from '../../../../src/compose/model-service.ts'
+import { withComposeDefaults } from '../../../../src/compose/project/adapt-services.ts'
+import { action, type WorldFeature } from '../feature.ts'
+import { commandContext, projectOf, ROLL_OUT } from '../follow/up.ts'
+import { killContainer } from '../services.ts'
+import type { Draft } from '../story.ts'
+import type { World } from '../world.ts'
+import { ComposeObserver, STACK } from './compose-observer.ts'
+
+interface Edition {
+  readonly version: number
+  readonly migration: 'exits-2s' | 'exits-20s' | 'crashes-2s'
+  readonly web: 'app' | 'crashes-2s'
+}
+
+const UP = 'up of a Compose project'
+
+export const COMPOSE: WorldFeature = {
+  name: 'compose',
+  share: 0,
+  inEveryNthSeed: 8,
+  actions: [
+    action<Edition>({
+      kind: UP,
+      weight: 60,
+      draw: draft => (draft.dice.chance(0.2) ? lastEdition(draft) : undefined) ?? drawEdition(draft),
+      tell: ({ version, migration, web }) =>
+        `shoal up -p ${STACK}: migrate ${migration}:${version}, web ${web}:${version}`,
+      run: up,
+    }),
+    action<object>({
+      kind: 'rollback of a Compose project',
+      weight: 10,
+      draw: draft => lastEdition(draft) && {},
+      tell: () => `shoal stack rollback ${STACK}`,
+      run: async world =>
+        void (await world.control().deployStack(make('ChangeStackRequest', { name: STACK, client: 'shoal' }))),
+    }),
+    action<{ readonly service: string }>({
+      kind: 'crash in a Compose project',
+      weight: 15,
+      draw: draft => lastEdition(draft) && { service: `${STACK}_${draft.dice.pick(['web', 'worker'])}` },
+      tell: ({ service }) => `docker kill of a container of ${service}`,
+      run: (world, { service }) => killContainer(world, service),
+    }),
+  ],
+  observe: world => new ComposeObserver(world),
+  plants: [
+    {
+      name: 'worker-before-migration',
+      what: 'a job holds back only the services that wait for it directly',
+      invariant: 'RunsOnce',
+      edits: [
+        { file: 'manager/start-order/find-awaited.ts', from: 'missing(jobsBehind(options.view, own))', to: '[]' },
+      ],
+    },
+    {
+      name: 'rollback-reruns-migration',
+      what: 'a rollback runs the old migration on the new schema',
+      invariant: 'RunsOnce',
+      edits: [{ file: 'manager/stack/restored-jobs.ts', from: '!isOfCompose ||', to: 'true ||' }],
+    },
+    {
+      name: 'failed-migration-repeats',
+      what: 'a migration that has failed halfway is restarted',
+      invariant: 'RunsOnce',
+      edits: [
+        { file: 'src/compose/project/adapt-services.ts', from: "restart ?? 'no'", to: "restart ?? 'on-failure'" },
+      ],
+    },
+  ],
+}
+
+function lastEdition({ steps }: Draft): Edition | undefined {
+  return steps.findLast(({ kind }) => kind === UP)?.args as Edition | undefined
+}
+
+function drawEdition(draft: Draft): Edition {
+  const { dice } = draft
+  return {
+    version: draft.next(),
+    migration: dice.pick(['exits-2s', 'exits-2s', 'exits-20s', 'crashes-2s'] as const) ?? 'exits-2s',
+    web: dice.chance(0.2) ? 'crashes-2s' : 'app',
+  }
+}
+
+/** From the loaded file on, this is the product's code. */
+async function up(world: World, { version, migration, web }: Edition): Promise<void> {
+  const context = commandContext(world, world.control(), world.clock, new AbortController().signal)
+  const service = (image: string, more: ServiceModel): ServiceModel => ({
+    image: `${image}:${version}`,
+    pull_policy: 'never',
+    ...more,
+  })
+  const plain = projectOf(STACK, {
+    migrate: service(migration, {}),
+    web: service(web, { depends_on: { migrate: { condition: 'service_completed_successfully' } }, restart: 'always' }),
+    worker: service('app', { depends_on: { web: { condition: 'service_started' } } }),
+  })
+  const project = { ...plain, model: withComposeDefaults(plain.model, () => true) }
+  const start = await reconnecting(context, async () => readState(context, STACK))
+  const options = { withRegistryAuth: false, publishesExposed: false, recreates: () => false }
+  const request = await makeRequest(context, project, start.services, options)
+  await rollOut(context, project, request, start, { ...ROLL_OUT, prune: false, isAgreed: true, isDryRun: false })
+}
