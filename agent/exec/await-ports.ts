@@ -2,6 +2,7 @@ import type { NetworkEndpoint, NetworkService, NetworkTable } from '../../src/ap
 import { readHttpRoutes } from '../../src/api/swarm/http/read-http-routes.ts'
 import { orReason } from '../../src/api/swarm/label-values.ts'
 import type { Task } from '../../src/api/swarm/objects.ts'
+import { isComposeService } from '../../src/api/swarm/stack.ts'
 import { LISTEN_TIMEOUT_LABEL, updateLabelsOf } from '../../src/api/swarm/update-labels.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
@@ -13,7 +14,7 @@ const INTERVAL_MAX_MS = 500
 /** Other tasks that are asked whether they listen. */
 const ASKED_MAX = 3
 
-/** Looks at the ports of tasks from the ingress network, where their clients come from. */
+/** Looks at the ports of tasks from a network that their clients come from. */
 export interface PortProbe {
   accepts(networkId: string, address: string, port: number, signal: AbortSignal): Promise<boolean>
   /** Where the process listens, as `ADDRESS:PORT`. */
@@ -23,21 +24,26 @@ export interface PortProbe {
 export interface PortWait {
   readonly task: Task
   readonly probe: PortProbe
-  /** The newest table of the ingress network. */
-  readonly table: () => NetworkTable | undefined
+  /** The newest tables of this node's networks. */
+  readonly tables: () => readonly NetworkTable[]
+  /** The ports of EXPOSE and `expose`, as "8000/tcp". */
+  readonly exposed: readonly string[]
   readonly isRunning: () => Promise<boolean>
   readonly clock: Clock
 }
 
 /**
  * For a task without a health check: waits until it accepts connections on each port of its routes, or of the routing
- * mesh, on which another task of its service accepts them. Without such a task there is no client to protect.
+ * mesh, on which another task of its service accepts them. Without such a task there is no client to protect. For a
+ * service of `shoal up` that has neither, these are its exposed ports: a proxy in the same file calls them.
  * @returns the ports, if the task replaces another and has opened none in time; else none
  */
 export async function awaitPorts(wait: PortWait, signal: AbortSignal): Promise<readonly number[]> {
   const { task, probe, clock } = wait
   const { listenTimeoutMs } = updateLabelsOf(task.serviceAnnotations)
-  const table = wait.table()
+  const joined = wait.tables().filter(each => task.networks.some(({ networkId }) => networkId === each.networkId))
+  const table =
+    joined.find(({ ingress }) => ingress) ?? (isComposeService(task.serviceAnnotations) ? joined[0] : undefined)
   // Not from the table, which may get the task's endpoint later.
   const own = task.networks.find(({ networkId }) => networkId === table?.networkId)
   const service = table?.services.find(({ serviceId }) => serviceId === task.serviceId)
@@ -46,12 +52,13 @@ export async function awaitPorts(wait: PortWait, signal: AbortSignal): Promise<r
     probe.accepts(table.networkId, address, port, signal)
   const others = (): readonly NetworkEndpoint[] =>
     wait
-      .table()
+      .tables()
+      .find(({ networkId }) => networkId === table.networkId)
       ?.endpoints.filter(each => each.ready && each.serviceId === task.serviceId && each.taskId !== task.id) ?? []
   const asked = others()
     .toSorted((a, b) => Number(isPredecessor(b, task)) - Number(isPredecessor(a, task)))
     .slice(0, ASKED_MAX)
-  const awaited = await filterAsync(portsOf(service, task), async port =>
+  const awaited = await filterAsync(table.ingress ? portsOf(service, task) : exposedPorts(wait), async port =>
     (await Promise.all(asked.map(other => accepts(other.address || (other.address6 ?? ''), port)))).includes(true),
   )
   const address = withoutMask(own.addresses[0] ?? own.address6 ?? '')
@@ -86,6 +93,10 @@ function portsOf({ httpLabels, ports }: NetworkService, { restart }: Task): read
   const read = orReason(() => readHttpRoutes(httpLabels, { ports: published }))
   const routed = typeof read === 'string' ? [] : read.routes.map(({ port }) => port)
   return [...new Set(routed.length > 0 || restart === undefined ? routed : published)]
+}
+
+function exposedPorts({ task, exposed }: PortWait): readonly number[] {
+  return task.restart === undefined ? [] : exposed.filter(port => port.endsWith('/tcp')).map(port => parseInt(port, 10))
 }
 
 function isPredecessor(other: NetworkEndpoint, { slot, nodeId }: Task): boolean {

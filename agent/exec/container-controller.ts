@@ -100,7 +100,7 @@ export class ContainerController implements Controller {
       await this.#runPostStart(id, signal)
     }
     const verdict = await this.#firstVerdict(container, clients, signal)
-    if (verdict === 'healthy' && !hasHealthCheck(container.Config)) await this.#awaitPorts(id, signal)
+    if (verdict === 'healthy' && !hasHealthCheck(container.Config)) await this.#awaitPorts(container, signal)
     if (verdict === 'healthy' && this.#hasClients()) await clients.settled('reachable', signal)
     if (verdict === 'unhealthy') await this.#failUnhealthy(id)
     if (verdict === 'ended' && hasHealthCheck((await this.#require()).Config)) await this.#hasEnded()
@@ -224,12 +224,13 @@ export class ContainerController implements Controller {
   }
 
   /** @throws `task-not-listening`; `task-exited` at a crash, since a task reported as running retires the old one */
-  async #awaitPorts(id: string, signal: AbortSignal): Promise<void> {
+  async #awaitPorts({ Id: id = this.#name, Config }: ContainerInspectResponse, signal: AbortSignal): Promise<void> {
     const { ports: probe, networks, clock } = this.#around
     if (probe === undefined) return
     const isRunning = async (): Promise<boolean> => !(await this.#hasEnded())
-    const table = (): NetworkTable | undefined => networks.ingressTable()
-    const closed = await awaitPorts({ task: this.#task, probe, table, isRunning, clock }, signal)
+    const tables = (): readonly NetworkTable[] => networks.tables()
+    const exposed = Object.keys(Config?.ExposedPorts ?? {})
+    const closed = await awaitPorts({ task: this.#task, probe, tables, exposed, isRunning, clock }, signal)
     if (closed.length === 0) return
     const listeners = await probe.listeners((await this.#require()).State?.Pid ?? 0)
     await this.#stop(id)

@@ -74,12 +74,12 @@ export class NetworkProgrammer implements AsyncDisposable {
     this.#dirty.add(networkId)
   }
 
-  /** Networks that the managers want, and those that the kernel still has from before a restart. */
-  /** The newest table of the ingress network, if this node has one. */
-  ingressTable(): NetworkTable | undefined {
-    return [...this.#wanted.values()].find(({ ingress }) => ingress)
+  /** The newest tables of the networks that the managers want on this node. */
+  tables(): readonly NetworkTable[] {
+    return [...this.#wanted.values()]
   }
 
+  /** Networks that the managers want, and those that the kernel still has from before a restart. */
   ids(): readonly string[] {
     return [...new Set([...this.#wanted.keys(), ...this.#engine.overlayRevisions().keys()])]
   }

@@ -1,5 +1,5 @@
 /** The revisions of a stack that its rollbacks skip, because a version in them has not run well. */
-import { hasUnfinishedUpdate } from '../../src/api/swarm/checked-update.ts'
+import { hasFailedUpdate, hasUnfinishedUpdate } from '../../src/api/swarm/checked-update.ts'
 import { canReturnToLastGood, haveSameTasks, lastGoodOf } from '../../src/api/swarm/last-good.ts'
 import type { Service, StackBlob, StackRevision } from '../../src/api/swarm/objects.ts'
 import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
@@ -13,6 +13,8 @@ import { hasRunWell } from './replace-spec.ts'
 
 /** Whether a deployment replaces a version that rollbacks must skip: its update has not shown it to work. */
 export function leavesUnproven(view: StoreView, service: Service, nowMs: number): boolean {
+  // A rollback that is under way returns to a version that has run well.
+  if (service.restoredSpecVersion === service.specVersion && !hasFailedUpdate(service)) return false
   return hasUnfinishedUpdate(service) && canReturnToLastGood(service) && !hasRunWell(view, service, nowMs)
 }
 

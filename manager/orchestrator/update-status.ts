@@ -2,6 +2,8 @@ import type { EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { withLastGoodSpec } from '../../src/api/swarm/last-good.ts'
 import type { Service, Task, UpdateState, UpdateStatus } from '../../src/api/swarm/objects.ts'
+import { mayComplete } from '../../src/api/swarm/service-lifetime.ts'
+import { isComposeService } from '../../src/api/swarm/stack.ts'
 import { isEvicted, isTerminal, stateOf } from '../../src/api/swarm/task-state.ts'
 import type { ServicePlan } from './service-plan.ts'
 
@@ -100,8 +102,13 @@ export function failedTask(plan: ServicePlan, task: Task, monitorMs: number): bo
   return runningAtMs === 0 || (task.status?.appliedAtMs ?? 0) - runningAtMs <= monitorMs
 }
 
-/** Such as a migration: it is not restarted after a success, and it has replaced no task that was running. */
-function runsOnce(plan: ServicePlan, { spec, restart }: Task): boolean {
+/**
+ * Such as a migration: it is not restarted after a success, and it has replaced no task that was running. Under
+ * `shoal up`, one that is never restarted is a job also if the run before it was cut off.
+ */
+function runsOnce(plan: ServicePlan, { spec, restart, serviceAnnotations }: Task): boolean {
+  if (isComposeService(serviceAnnotations) && spec?.restart?.condition === 'none' && mayComplete(plan.service))
+    return true
   const before = plan.task(restart?.predecessorId ?? '')
   const hadEnded = before === undefined || ['complete', 'failed', 'rejected'].includes(stateOf(before))
   return hadEnded && (spec?.restart?.condition ?? 'any') !== 'any'

@@ -17,10 +17,13 @@ import { chooseData, type DataChoice, type DataFacts, type Home } from './choose
 import type { Filter } from './filter.ts'
 import { hostOf, unheardNodes, whyClosed } from './found-data.ts'
 import { oneOffFilters } from './one-off-filters.ts'
+import { tiedTo, type TiedServices } from './project-volumes.ts'
 
 /** One sticky volume of a task. */
 export interface VolumeNeed extends DataChoice {
   readonly name: string
+  /** Only for a volume that no node has yet. */
+  readonly tied?: TiedServices | undefined
 }
 
 /** Where the data of volumes lies, including the placements of one plan (D-1300). */
@@ -31,6 +34,7 @@ export class VolumeHomes {
   readonly #activeSlots = new Map<string, ReadonlySet<number>>()
   /** By volume name: the ids of the services that mount it. */
   #services: ReadonlyMap<string, ReadonlySet<string>> | undefined
+  readonly #tied = new Map<string, TiedServices | undefined>()
   #unheard: ReturnType<DataFacts['unheard']> | undefined
   #areKept: boolean | undefined
 
@@ -46,7 +50,10 @@ export class VolumeHomes {
       const { name } = mount
       const isNew = this.#view.volumesNamed(name).length === 0
       if (isNew && (this.#inventories.isForeign(name) || !(this.#areKept ??= areVolumesKept(this.#view)))) return []
-      return { name, ...chooseData(this.#factsOf(service, task, mount)) }
+      const choice = chooseData(this.#factsOf(service, task, mount))
+      if (choice.homes.length > 0) return { name, ...choice }
+      if (!this.#tied.has(service.id)) this.#tied.set(service.id, tiedTo(this.#view, service))
+      return { name, ...choice, tied: this.#tied.get(service.id) }
     })
   }
 
@@ -75,12 +82,14 @@ export class VolumeHomes {
   /** Admits the nodes where the task finds all its data; undefined without sticky volumes. */
   filterOf(needs: readonly VolumeNeed[]): Filter | undefined {
     if (needs.length === 0) return undefined
+    // Data that the task has already decides its node.
+    const isPlaced = needs.some(({ homes }) => homes.length > 0)
     const lacks = (nodeId: string): readonly string[] =>
       needs.flatMap(need => {
         if (need.doubt !== undefined) return need.doubt
         const home = (need.homes.length > 0 ? need.homes : this.#all(need.name)).find(each => each.nodeId === nodeId)
         if (home !== undefined) return this.whyClosed(home) ?? []
-        return need.homes.length > 0 ? whereIs(need) : []
+        return need.homes.length > 0 ? whereIs(need) : isPlaced ? [] : (this.#whyApart(need, nodeId) ?? [])
       })
     return {
       name: 'volumes',
@@ -88,6 +97,20 @@ export class VolumeHomes {
       explain: count => `data of its volumes is not available on ${count === 1 ? '1 node' : `${count} nodes`}`,
       lacks: ({ node }) => lacks(node.id).map(reason => ({ reason })),
     }
+  }
+
+  /** Why a new volume on this node would be of no use to the services that are tied to it. */
+  #whyApart({ name, tied }: VolumeNeed, nodeId: string): string | undefined {
+    if (tied === undefined) return undefined
+    const nodesOf = (volume: string): readonly string[] => [
+      ...this.#all(volume).map(home => home.nodeId),
+      ...this.#inventories.holdersOf(volume).filter(id => !this.#inventories.isEmpty(volume, id)),
+    ]
+    const placed = tied.volumes.filter(volume => nodesOf(volume).length > 0)
+    if (placed.some(volume => nodesOf(volume).includes(nodeId))) return undefined
+    if (placed[0] !== undefined) return `volume ${name} has to be on the node of volume ${placed[0]}`
+    const node = this.#view.get('node', nodeId)
+    return node === undefined || tied.suits(node) ? undefined : `another service of volume ${name} excludes the node`
   }
 
   #factsOf(service: Service, task: Task, { name, isReadOnly }: StickyMount): DataFacts {

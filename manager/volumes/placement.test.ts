@@ -166,3 +166,19 @@ test("a host name in --from is not taken for the beginning of another node's id"
   await world.move({ name: 'data', from: 'ab', to: 'abc' })
   assert.deepEqual(records(world), ['data@abc'])
 })
+
+test('the first volume of a Compose project goes where the services that start later can use it', async () => {
+  const ofProject = (name: string, volumes: readonly string[], order: string, constraints: readonly string[] = []) => {
+    const labels = { 'com.docker.stack.namespace': 'shop', 'compose.service': name, 'shoal.depends-on': order }
+    return stickyService(name, volumes, { annotations: { labels }, task: { placement: { constraints } } })
+  }
+  for (const node of NODES) {
+    await using world = await VolumeWorld.create(NODES, [
+      ofProject('a', ['one'], ''),
+      ofProject('b', ['two'], ''),
+      ofProject('c', ['one', 'two'], 'a,b', [`node.id==${node}`]),
+    ])
+    await world.run(10_000)
+    assert.deepEqual(records(world), [`one@${node}`, `two@${node}`])
+  }
+})

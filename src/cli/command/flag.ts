@@ -11,6 +11,8 @@ export interface Flag<Value = unknown> {
   readonly isHidden?: boolean
   /** A switch whose value may be the next argument: `--autolock false`. */
   readonly takesWord?: boolean
+  /** The words that it takes so, if not those for true and false. */
+  readonly words?: RegExp
   /** The value when the flag is absent. */
   readonly initial: Value
   /**

@@ -71,8 +71,8 @@ export function isSwitch({ value }: Pick<Flag, 'value'>): boolean {
 }
 
 /** Whether a word is the value of the switch before it. */
-function takesNext({ takesWord }: Flag, word = ''): boolean {
-  return takesWord === true && /^(1|t|true|0|f|false)$/i.test(word)
+function takesNext({ takesWord, words = /^(1|t|true|0|f|false)$/i }: Flag, word = ''): boolean {
+  return takesWord === true && words.test(word)
 }
 
 function splitOnce(text: string): readonly [string, string?] {

@@ -6,7 +6,7 @@ import type { SystemInfo } from '../../api/engine/engine-json.ts'
 import type { NewVolume, StackChange, StackPlan, StackRequest } from '../../api/engine/stack-json.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
 import { poll } from '../../base/poll.ts'
-import { nameOf } from '../../compose/convert/scope.ts'
+import { nameOf, placeText } from '../../compose/convert/scope.ts'
 import type { Project } from '../../compose/project/adapt-project.ts'
 import type { DataFolder } from '../../compose/project/data-folders.ts'
 import { packTar } from '../../system/tar.ts'
@@ -31,15 +31,13 @@ export function fillingsOf({ stack, model, data }: Project, { NewVolumes: volume
   const scope = { stack, model, isShoal: true }
   const newVolume = (key: string): NewVolume | undefined =>
     volumes?.find(({ Name }) => Name === nameOf(scope, key, model.volumes[key]))
-  for (const [key, { external }] of Object.entries(model.volumes)) {
+  const missing = Object.entries(model.volumes).flatMap(([key, { external }]) => {
     const volume = external === true ? newVolume(key) : undefined
-    if (volume?.Exists === false)
-      throw new ShoalError(
-        'not-found',
-        'no-such-volume',
-        `no node has the external volume ${volume.Name}. Check its name, or create it with shoal volume create`,
-      )
-  }
+    if (volume?.Exists !== false) return []
+    const remedy = 'check its name, or create it with shoal volume create'
+    return `${placeText(model, ['volumes', key])}no node has the external volume ${volume.Name}: ${remedy}`
+  })
+  if (missing.length > 0) throw new ShoalError('not-found', 'no-such-volume', missing.join('\n'))
   const needed = data.filter(({ content, subpaths }) => content !== 'none' || subpaths.length > 0)
   if (volumes === undefined && needed[0] !== undefined)
     throw new ShoalError(
@@ -69,7 +67,7 @@ export function dataLines(
     const isNew = plan.NewVolumes?.some(({ Name }) => Name === name) === true
     const how = content === 'none' ? 'starts empty' : 'is filled from it once: nothing may write to it meanwhile'
     if (isNew) lines.push(`+ volume ${name} takes the place of ${path}, and ${how}`)
-    else if (content !== 'none' && mounted.includes(name)) kept.push(path)
+    else if (content !== 'none' && mounted.includes(name)) kept.push(`${path} (volume ${name})`)
   }
   const note =
     `The cluster keeps the data of ${kept.join(', ')}, so changes on this computer are not deployed. ` +

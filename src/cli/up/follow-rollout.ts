@@ -5,6 +5,7 @@ import { poll } from '../../base/poll.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 import { isUnknownRoute } from '../commands/ingress/read-ingress.ts'
 import { rollbackStack } from '../stack/deploy/deploy-to-shoal.ts'
+import { awaitJobs } from '../stack/deploy/running-jobs.ts'
 import { pathOf, stackServices } from '../stack/deploy/stack-services.ts'
 import { watchStack, type Deployment, type Watched } from '../stack/deploy/watch-stack.ts'
 import { changedContext } from './choose-cluster.ts'
@@ -124,6 +125,7 @@ async function rollBack(
   { quiet }: FollowOptions,
 ): Promise<void> {
   const { stack } = rollout
+  await reconnecting(context, async () => awaitJobs(context, stack))
   const before = await reconnecting(context, async () => stackServices(context, stack))
   await refuseReplaced(context, rollout)
   printError(context, `Rolling the stack ${stack} back to revision ${target}`)

@@ -68,17 +68,32 @@ export interface PlanOptions {
 }
 
 export function showPlan(changes: readonly StackChange[], { request, running, showsValues }: PlanOptions): string {
-  return showChanges(changes, ({ Kind, Name, Action, Fields }) => {
-    if (Action === 'remove' || (Action === 'create' && Kind !== 'service')) return []
-    if (Kind !== 'service') return Fields.flatMap(field => valueLines(field, showsValues))
-    const before = running.find(({ Spec }) => Spec?.Name === Name)?.Spec
-    const after = request.Services?.find(spec => spec.Name === Name)
-    const fields = Fields.map(field => ({ ...field, Path: keyOf(field.Path) }))
-    const lines = fields
-      .filter(({ Path, After }) => Action !== 'create' || (OF_NEW.includes(Path) && After !== 1))
-      .flatMap(field => serviceLines(field, { before, after, showsValues }))
-    return Action === 'update' && Fields.length === 0 ? ['    starts again'] : [...new Set(lines)]
-  })
+  return showChanges(
+    changes.map(change => withoutNodes(change, request)),
+    ({ Kind, Name, Action, Fields }) => {
+      if (Action === 'remove' || (Action === 'create' && Kind !== 'service')) return []
+      if (Kind !== 'service') return Fields.flatMap(field => valueLines(field, showsValues))
+      const before = running.find(({ Spec }) => Spec?.Name === Name)?.Spec
+      const after = request.Services?.find(spec => spec.Name === Name)
+      const fields = Fields.map(field => ({ ...field, Path: keyOf(field.Path) }))
+      const lines = fields
+        .filter(({ Path, After }) => Action !== 'create' || (OF_NEW.includes(Path) && After !== 1))
+        .flatMap(field => serviceLines(field, { before, after, showsValues }))
+      return Action === 'update' && Fields.length === 0 ? ['    starts again'] : [...new Set(lines)]
+    },
+  )
+}
+
+/** The managers forecast nodes as if all tasks started at once, but those of a Compose file wait for each other. */
+function withoutNodes(change: StackChange, { Services }: StackRequest): StackChange {
+  const { ReplicatedJob, GlobalJob } = Services?.find(({ Name }) => Name === change.Name)?.Mode ?? {}
+  // The line that says that a job runs again needs them.
+  if (ReplicatedJob != null || GlobalJob != null) return change
+  return {
+    ...change,
+    Nodes: [],
+    Volumes: change.Volumes?.map(line => line.replace(/(?<=starts empty) on node .*/, '')),
+  }
 }
 
 function serviceLines(
@@ -88,7 +103,8 @@ function serviceLines(
   const { Path: key } = field
   if (key === `deploy.labels.${COMPOSE_SERVICE_LABEL}`)
     return ['    from now on, its jobs, restarts, volumes and own name work as under Compose']
-  if (key === `deploy.labels.${HELD_REPLICAS_LABEL}`) return []
+  if (key === `deploy.labels.${HELD_REPLICAS_LABEL}`) return ['    runs again, since its last run was rolled back']
+  if (key === 'deploy.replicas' && before?.Labels?.[HELD_REPLICAS_LABEL] !== undefined) return []
   const valueOf = VALUES[key]
   if (valueOf === undefined || field.Before === '(hidden)') return valueLines(field, showsValues || HARMLESS.test(key))
   const [was, is] = [before && valueOf(before), valueOf(after)]

@@ -3,6 +3,7 @@ import { hasCode, messageOf } from '../../base/errors.ts'
 import { poll } from '../../base/poll.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 import { planRequest } from '../stack/deploy/deploy-to-shoal.ts'
+import { awaitJobs, jobsAmong } from '../stack/deploy/running-jobs.ts'
 import { readState, refuseOvertaken, unfinishedOf, type StackState } from './stack-state.ts'
 
 const POLL_MS = 500
@@ -15,7 +16,8 @@ export interface Turn {
 }
 
 /**
- * Plans a request once no other client follows a rollout. The plan's ID guards the time until the deployment.
+ * Plans a request once no other client follows a rollout, and no job runs that it would replace.
+ * The plan's ID guards the time until the deployment.
  * @param start the stack before the request was made
  * @throws ShoalError `stack-changed`
  */
@@ -26,7 +28,7 @@ export async function planInTurn(
   start: StackState,
   options: { readonly prune: boolean; readonly withRegistryAuth: boolean; readonly isDryRun?: boolean },
 ): Promise<Turn> {
-  let isTold = false
+  let [isTold, hasWaited] = [false, false]
   const attempt = async (): Promise<Turn | undefined> => {
     const plan = await planRequest(context, stack, request, options)
     const isAsBefore = plan.Revision === start.revisions[0]?.Number && unfinishedOf(start) === undefined
@@ -34,7 +36,14 @@ export async function planInTurn(
     if (plan.HasChanges) refuseOvertaken(stack, start, state)
     // A deployment between the plan and the state makes the plan say too little.
     const isFresh = (state.revisions[0]?.Number ?? 0) <= plan.Revision
-    if (options.isDryRun === true || (plan.Watched !== true && isFresh)) return { plan, state }
+    if (options.isDryRun === true) return { plan, state }
+    if (plan.Watched !== true && isFresh) {
+      const jobs = jobsAmong(state.services)
+      if (!plan.Changes.some(({ Name, Restarts }) => jobs.has(Name) && Restarts) || hasWaited) return { plan, state }
+      await awaitJobs(context, stack)
+      hasWaited = true
+      return undefined
+    }
     if (!isTold && isFresh) printError(context, `Waiting for another deployment of ${stack} to end`)
     isTold ||= isFresh
     return undefined

@@ -18,12 +18,19 @@ export function withOverlays(model: StackModel, faults: Faults): StackModel {
 }
 
 function asOverlay(network: NetworkModel, findings: Findings): NetworkModel {
-  const { driver = 'bridge', driver_opts: given = {}, ...rest } = network
+  const { driver = 'bridge', driver_opts: given = {}, ...rest } = withoutUnusedPools(network)
   if (network.external === true || driver !== 'bridge') return network
   const options = Object.entries(given).filter(([key]) => !key.startsWith(BRIDGE_OPTION))
   for (const key of Object.keys(given).filter(each => each.startsWith(BRIDGE_OPTION) && each !== DEFAULT_ADDRESS))
     findings.warn(['driver_opts', key], 'has no effect: the network is an overlay, which reaches all nodes')
   return options.length === 0 ? rest : { ...rest, driver_opts: Object.fromEntries(options) }
+}
+
+/** dockerd ignores the IPv6 subnet of a network without IPv6. */
+function withoutUnusedPools(network: NetworkModel): NetworkModel {
+  const { enable_ipv6: hasIpv6, ipam } = network
+  if (hasIpv6 !== false || ipam?.config === undefined) return network
+  return { ...network, ipam: { ...ipam, config: ipam.config.filter(({ subnet = '' }) => !subnet.includes(':')) } }
 }
 
 /** A bridge can keep all published ports on one address. They must not become public without it. */

@@ -197,7 +197,7 @@ test('names that a cluster refuses are replaced, and others still reach the serv
   assert.ok(['laravel.test', 'app'].every(name => app?.TaskTemplate?.Networks?.[0]?.Aliases?.includes(name)))
 })
 
-test('a service that writes a host path stays on one node, with those that share a volume with it', async () => {
+test('a service that writes a host path stays on one node: that of the services that share a volume with it', async () => {
   const compose = `
     services:
       db: {image: x, volumes: ['/srv/pg:/pg', 'dumps:/dumps']}
@@ -215,8 +215,8 @@ test('a service that writes a host path stays on one node, with those that share
       .map(({ deploy }) => deploy?.placement?.constraints?.join() ?? '-')
       .join(' ')
   }
-  assert.equal(await constraintsWith({}), 'node.hostname==h1 node.hostname==h1 node.role==worker -')
-  assert.equal(await constraintsWith({ backup: ['h3'] }), 'node.hostname==h3 node.hostname==h3 node.role==worker -')
+  assert.equal(await constraintsWith({}), 'node.hostname==h1 - node.role==worker -')
+  assert.equal(await constraintsWith({ backup: ['h3'] }), 'node.hostname==h3 - node.role==worker -')
 })
 
 test('a fault in an anchor is reported once', async () => {
@@ -281,6 +281,12 @@ test('a bridge becomes an overlay, and its address for ports stays', async () =>
     `${web('ports: ["80:80"]')}\nnetworks: {default: {driver: bridge, driver_opts: ${options}}}`,
   )
   assert.deepEqual([project.model.networks, webOf(project).ports?.[0]?.host_ip], [{ default: {} }, '127.0.0.1'])
+})
+
+test('the IPv6 subnet of a network without IPv6 is left out', async () => {
+  const pools = '[{subnet: 172.22.1.0/24}, {subnet: "fd4d::/64"}]'
+  const { model } = await adapt(`${web('')}\nnetworks: {default: {enable_ipv6: false, ipam: {config: ${pools}}}}`)
+  assert.deepEqual(model.networks['default']?.ipam?.config, [{ subnet: '172.22.1.0/24' }])
 })
 
 test('only servers that share nothing with their successor start it first', async () => {

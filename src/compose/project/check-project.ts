@@ -93,6 +93,6 @@ function checkSocket({ volumes = [] }: ServiceModel, findings: Findings): void {
     if (type === 'bind' && source.endsWith('/docker.sock'))
       findings.warn(
         ['volumes', at],
-        "the socket shows the containers of the task's node only; for host names and HTTPS there is x-shoal-http",
+        "the socket shows the containers of the task's node only; in place of a proxy that reads it, use x-shoal-http",
       )
 }

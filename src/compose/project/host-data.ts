@@ -27,7 +27,7 @@ export function isUnplaced({ deploy }: ServiceModel): boolean {
 }
 
 /**
- * Constrains the services that write a host path to one node, together with those that share a volume with them.
+ * Constrains the services that write a host path to one node. The scheduler sends their volumes there.
  * @param isChanged whether a service may get other mounts, which replaces its tasks
  */
 export function withHostNodes(
@@ -35,20 +35,19 @@ export function withHostNodes(
   nodes: HostNodes,
   { faults, isChanged }: { readonly faults: Faults; readonly isChanged: (name: string) => boolean },
 ): StackModel {
-  const tied = tiedServices(model)
-  const [common = nodes.first] = [...tied].flatMap(name => nodes.running.get(name) ?? [])
+  const [common = nodes.first] = [...tiedServices(model)].flatMap(name => nodes.running.get(name) ?? [])
   return mapServices(model, (service, name) => {
-    if (!tied.has(name) || !isUnplaced(service)) return service
-    const [node = common, ...others] = nodes.running.get(name) ?? []
     const at = (service.volumes ?? []).findIndex(isHostData)
+    if (at < 0 || !isUnplaced(service)) return service
+    const [node = common, ...others] = nodes.running.get(name) ?? []
     const { warn } = findingsAt(model, faults, ['services', name, 'volumes', at])
     const source = service.volumes?.[at]?.source
     // Replicas that an earlier deployment has spread may share the path over the network.
     if (others.length > 0) {
-      if (at >= 0) warn([], `each node has its own ${source}: use a named volume, or deploy.placement.constraints`)
+      warn([], `each node has its own ${source}: use a named volume, or deploy.placement.constraints`)
       return service
     }
-    if (at >= 0) warn([], `${source} is a path of node ${node}, so the service stays there; a named volume can move`)
+    warn([], `${source} is a path of node ${node}, so the service stays there; a named volume can move`)
     const volumes = service.volumes?.map(mount =>
       isHostData(mount) && isChanged(name) ? { ...mount, bind: { create_host_path: true, ...mount.bind } } : mount,
     )
@@ -62,6 +61,7 @@ export function withConstraint(service: ServiceModel, constraint: string): Servi
   return { ...service, deploy: { ...service.deploy, placement: { ...placement, constraints } } }
 }
 
+/** The services with a writable host path, and those that share a volume with them. */
 function tiedServices({ services }: StackModel): ReadonlySet<string> {
   const all = Object.entries(services)
   const volumesOf = ({ volumes = [] }: ServiceModel): readonly string[] =>

@@ -137,6 +137,6 @@ async function findHolder(
   }
   if (named !== undefined) return { nodeId: named.id, hostname: named.description?.hostname ?? named.id }
   if (found?.volume !== undefined) return found.volume
-  const message = `the cluster has no sticky volume ${name}; for another volume, name its node with --node`
+  const message = `the cluster has no sticky volume ${name}; \`shoal volume status\` lists them, and others need --node`
   throw new ShoalError('not-found', 'no-such-volume', message)
 }

@@ -70,7 +70,10 @@ test('a data folder fills a volume on the node of its service, with its owner an
   await sh(0, 'shoal compose exec --index 2 web.app touch /uploads/photo')
   assert.equal(await sh(0, 'shoal compose exec db ls /data/uploads'), 'photo\n')
   save({ 'data/base/rows': 'changed here\n' })
-  assert.match(await sh(0, 'shoal up -q'), /The cluster keeps the data of \.\/data[^]*is up to date/)
+  assert.match(
+    await sh(0, 'shoal up -q'),
+    /The cluster keeps the data of \.\/data \(volume shop_data-\w+\)[^]*is up to date/,
+  )
   assert.equal(await sh(0, 'shoal compose exec db cat /data/base/rows'), 'old\n')
 })
 
@@ -176,4 +179,47 @@ test('a job that has failed for a cause outside the folder runs again at the nex
   await sh(0, 'cd job && shoal compose run migrate touch /db/ready')
   assert.match(await sh(0, 'cd job && shoal up -q'), /starts again[^]*job is up/)
   assert.equal(await sh(0, 'shoal volume cp job_db:runs - | tar -xO'), 'run\nrun\n')
+})
+
+test('an update loses no request to a slow server that has no health check, and that only a proxy calls', async () => {
+  const file = (version: string): string => `
+    x-common: &common { image: busybox, pull_policy: never, init: true, stop_grace_period: 1s }
+    services:
+      app:
+        <<: *common
+        command: sh -c 'sleep 6; echo ${version} >/tmp/index.html; exec httpd -f -p 8000 -h /tmp'
+        expose: [8000]
+      proxy:
+        <<: *common
+        command: sh -c 'until wget -qO- app:8000; do sleep 1; done 2>/dev/null; while sleep 0.1; do wget -qO- app:8000; done'`
+  const log = async (): Promise<string> => sh(0, 'cd slow && shoal compose logs --no-log-prefix proxy | uniq')
+  for (const version of ['one', 'two']) {
+    save({ 'slow/compose.yaml': file(version) })
+    await sh(0, 'cd slow && shoal up -q')
+    await eventually(`the proxy gets ${version}`, 60_000, async () => (await log()).includes(version) || undefined, 500)
+  }
+  assert.match(await log(), /^((one|two)\n)+$/)
+})
+
+test('neither the next up nor a rollback cuts off a migration, and the log of a failed one stays', async () => {
+  const common = 'image: busybox, pull_policy: never, init: true, stop_grace_period: 1s'
+  const script = 'echo begin$V | tee -a /db/log; sleep $${S:-0}; echo end$V >>/db/log; exit $${F:-0}'
+  save({
+    'long/compose.yaml': `
+      services:
+        migrate: { ${common}, command: "sh -c '${script}'", environment: [S=$S, F=$F], volumes: ["db:/db"] }
+        web: { ${common}, command: sleep 999$V, depends_on: { migrate: { condition: service_completed_successfully } } }
+      volumes: { db: {} }`,
+  })
+  const inFolder = async (status: number, line: string): Promise<string> =>
+    sh(status, `cd long && export S= F= && ${line}`)
+  const untilBegun = (version: number): string =>
+    `until shoal volume cp long_db:log - | grep -q begin${version}; do sleep 0.3; done`
+  await inFolder(0, 'V=1 shoal up -q')
+  await inFolder(0, `V=2 S=15 shoal up -d && ${untilBegun(2)} && V=3 shoal up -q`)
+  await inFolder(0, `V=4 S=5 shoal up -d && ${untilBegun(4)} && shoal stack rollback long`)
+  assert.match(await inFolder(1, 'V=5 F=1 shoal up -q'), /was rolled back to revision 5/)
+  const log = await inFolder(0, 'shoal volume cp long_db:log - | tar -xO | xargs')
+  assert.equal(log, 'begin1 end1 begin2 end2 begin3 end3 begin4 end4 begin5 end5\n')
+  assert.match(await inFolder(0, 'V=5 shoal compose logs migrate'), /begin5/)
 })

@@ -1,6 +1,6 @@
 import type { Volume } from '../../../api/engine/engine-json.ts'
 import type { StickyVolumeList } from '../../../api/engine/sticky-volume-json.ts'
-import type { Task } from '../../../api/engine/swarm-json.ts'
+import type { Node, Task } from '../../../api/engine/swarm-json.ts'
 import { STACK_LABEL } from '../../../api/swarm/stack.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { print, printError, type CliContext } from '../../cli-context.ts'
@@ -74,12 +74,17 @@ async function volumesOf({ context, stack, services }: FolderStack): Promise<rea
   ])
   const isOwn = (service: string): boolean => services.some(({ Spec }) => Spec?.Name === service)
   const shared = new Set(Volumes.filter(({ Services }) => !Services.every(isOwn)).map(({ Name }) => Name))
-  const mounted = tasks.flatMap(({ Spec, NodeID: node = '' }) =>
-    (Spec?.ContainerSpec?.Mounts ?? []).flatMap(({ Type, Source: name = '' }) =>
-      Type === 'volume' && node !== '' && /^[\w.-]+$/.test(name) ? { name, node } : [],
-    ),
-  )
-  const all = [...Volumes.map(({ Name, NodeID }) => ({ name: Name, node: NodeID })), ...mounted]
+  const used = [
+    ...Volumes.map(({ Name, NodeID }) => ({ name: Name, node: NodeID })),
+    ...tasks.flatMap(({ Spec, NodeID: node }) => (node ? volumesIn(Spec).map(name => ({ name, node })) : [])),
+  ]
+  // A volume that was filled for a service that has never started may be on any node.
+  const unused = services
+    .flatMap(({ Spec }) => volumesIn(Spec?.TaskTemplate))
+    .filter(name => !used.some(each => each.name === name))
+  const nodes = unused.length === 0 ? [] : await api.get<readonly Node[]>('/nodes')
+  const ready = nodes.filter(({ Status }) => Status?.State === 'ready')
+  const all = [...used, ...unused.flatMap(name => ready.map(({ ID: node = '' }) => ({ name, node })))]
   const found: PlacedVolume[] = []
   for (const { name, node } of new Map(all.map(each => [`${each.name} ${each.node}`, each])).values()) {
     if (shared.has(name)) continue
@@ -104,6 +109,12 @@ async function removeVolume(context: CliContext, { name, node }: PlacedVolume): 
     } catch (error) {
       if (!(error instanceof ShoalError) || error.kind !== 'conflict' || clock.monotonicMs() > endMs) throw error
     }
+}
+
+function volumesIn(spec: Task['Spec']): readonly string[] {
+  return (spec?.ContainerSpec?.Mounts ?? []).flatMap(({ Type, Source = '' }) =>
+    Type === 'volume' && /^[\w.-]+$/.test(Source) ? Source : [],
+  )
 }
 
 function routeOf(volume: string): string {

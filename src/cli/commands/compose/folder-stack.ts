@@ -44,7 +44,7 @@ export async function loadFolder(
 
 /** With a project name, no file is needed. */
 export async function openFolderStack(given: CliContext, flags: FolderFlags): Promise<FolderStack> {
-  const stack = flags['project-name'] ?? (await loadFolder(given, flags)).stack
+  const stack = flags['project-name'] ?? (await loadFolder(given, flags).catch(withNameHint)).stack
   const cluster = await openCluster(given)
   const close = (): void => cluster[Symbol.dispose]()
   try {
@@ -60,6 +60,12 @@ export async function openFolderStack(given: CliContext, flags: FolderFlags): Pr
   }
 }
 
+function withNameHint(error: unknown): never {
+  if (!(error instanceof ShoalError) || error.code !== 'bad-stack-file') throw error
+  const message = `${error.message}\nWith the name of the stack no file is read: shoal compose -p NAME …`
+  throw new ShoalError(error.kind, error.code, message, { cause: error })
+}
+
 /** @param names as the file has them; none stands for all @throws ShoalError `no-such-stack`, `no-such-service` */
 export function servicesNamed({ stack, services }: FolderStack, names: readonly string[]): readonly Service[] {
   if (services.length === 0)
@@ -70,7 +76,8 @@ export function servicesNamed({ stack, services }: FolderStack, names: readonly 
     throw new ShoalError(
       'not-found',
       'no-such-service',
-      `the stack ${stack} has no service "${unknown}", only ${deployed.toSorted().join(', ')}`,
+      `the stack ${stack} has no service "${unknown}", only ${deployed.toSorted().join(', ')}. If the file has it, ` +
+        `deploy it first: shoal up ${unknown}`,
     )
   return services.filter(service => names.length === 0 || names.includes(nameInFile(stack, service)))
 }

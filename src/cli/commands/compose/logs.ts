@@ -1,4 +1,5 @@
 import type { Service } from '../../../api/engine/swarm-json.ts'
+import { HELD_REPLICAS_LABEL } from '../../../api/swarm/stack.ts'
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
 import { printLogs, SEARCH_FLAGS } from '../../output/search-logs.ts'
@@ -21,7 +22,9 @@ export const COMPOSE_LOGS = command({
     using folder = await openFolderStack(given, flags)
     const { context, stack } = folder
     const services = servicesNamed(folder, words)
-    const options = { ...flags, raw: flags['no-log-prefix'] }
+    // A rollback removes the task of a failed job. Only a search, which a time asks for, finds its log.
+    const isRemoved = !flags.follow && services.some(({ Spec }) => Spec?.Labels?.[HELD_REPLICAS_LABEL] !== undefined)
+    const options = { ...flags, raw: flags['no-log-prefix'], since: flags.since ?? (isRemoved ? '1' : undefined) }
     const streamOf = (some: readonly Service[]) => async (): Promise<void> => {
       await Promise.all(some.map(async ({ ID = '' }) => copyLogs(context, { kind: 'service', ref: ID }, options)))
     }

@@ -1,4 +1,6 @@
 import type { Service } from '../../../api/engine/swarm-json.ts'
+import { HELD_REPLICAS_LABEL } from '../../../api/swarm/stack.ts'
+import { ShoalError } from '../../../base/errors.ts'
 import { command } from '../../command/command.ts'
 import { toggle } from '../../command/flag.ts'
 import { watchStack } from '../../stack/deploy/watch-stack.ts'
@@ -12,6 +14,13 @@ export const COMPOSE_RESTART = command({
     using folder = await openFolderStack(given, flags)
     const { context, stack } = folder
     const services = servicesNamed(folder, words)
+    const held = words.length === 0 ? undefined : services.find(({ Spec }) => Spec?.Labels?.[HELD_REPLICAS_LABEL])
+    if (held !== undefined)
+      throw new ShoalError(
+        'conflict',
+        'not-running',
+        `the job ${held.Spec?.Name} was rolled back; shoal up runs it again`,
+      )
     const restart = async (id: string): Promise<void> => {
       // Read just now, since the restart of one service changes those that wait for it.
       const { Spec, Version } = await context.api().get<Service>(`/services/${id}`)

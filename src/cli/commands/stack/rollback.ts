@@ -2,6 +2,7 @@ import type { StackPlan } from '../../../api/engine/stack-json.ts'
 import { command } from '../../command/command.ts'
 import { toggle } from '../../command/flag.ts'
 import { rollbackStack } from '../../stack/deploy/deploy-to-shoal.ts'
+import { awaitJobs } from '../../stack/deploy/running-jobs.ts'
 import { needStacks, pathOf } from '../../stack/deploy/stack-services.ts'
 import { DETACH_FLAG, isWaiting, revisionNumber, showPlan } from './stack-input.ts'
 
@@ -23,6 +24,7 @@ export const STACK_ROLLBACK = command({
       const plan = await context.api().post<StackPlan>(pathOf(name, 'rollback'), body, { plan: true })
       return showPlan(context, plan, undefined)
     }
+    await awaitJobs(context, name)
     await rollbackStack(context, name, revision, { wait: isWaiting(context, input), quiet: flags.quiet })
   },
 })

@@ -1,8 +1,17 @@
-import { text, texts, toggle, type FlagValues } from '../../command/flag.ts'
+import { text, texts, toggle, type Flag, type FlagValues } from '../../command/flag.ts'
 import { STACK_FILE_FLAGS } from '../../stack/load-for-command.ts'
 import { PAUSE_FLAG } from '../../stack/pause-after.ts'
 import { PREVIEW_FLAGS } from '../../stack/preview/preview-flags.ts'
 import { HTTP_FLAGS } from '../../swarm/http-settings.ts'
+
+const PULL_SWITCH = toggle('Look for newer versions of images and base images', { takesWord: true })
+/** Compose's values are accepted too. `missing` is what `up` does by default. */
+const PULL_FLAG: Flag<boolean> = {
+  ...PULL_SWITCH,
+  words: /^(always|missing|never)$/,
+  read: (word, before) => ({ always: true, missing: false })[word] ?? PULL_SWITCH.read(word, before),
+  rule: 'always or missing; for never, write pull_policy in the file',
+}
 
 export const UP_FLAGS = {
   ...STACK_FILE_FLAGS,
@@ -29,7 +38,7 @@ export const UP_FLAGS = {
     value: 'name',
   }),
   prune: toggle('Remove services that the file no longer has'),
-  pull: toggle('Look for newer versions of images and base images'),
+  pull: PULL_FLAG,
   push: toggle('Also push built images whose names have a registry'),
   quiet: toggle('Do not show progress', { short: 'q' }),
   'remove-orphans': toggle('The same as --prune', { isHidden: true }),

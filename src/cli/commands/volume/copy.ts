@@ -16,8 +16,9 @@ export const VOLUME_COPY = command({
   run: async (context, { words: [source = '', target = ''], flags }) => {
     const [from, to] = [splitPlace(source), splitPlace(target)]
     const volume = from ?? to
-    if (volume === undefined || (from !== undefined && to !== undefined))
-      throw badUsage('either the source or the target must be in a volume: VOLUME:PATH, such as shop_uploads:/')
+    if (volume === undefined) throw badUsage('the source or the target must be in a volume, such as shop_uploads:/')
+    if (from !== undefined && to !== undefined)
+      throw badUsage('copying between volumes is not supported: copy to this computer first, or pipe through -')
     const route = `/shoal/volumes/${encodeURIComponent(volume.name)}`
     // The root of a volume has no name, so its content is copied.
     const path = /^\/*$/.test(volume.path) ? '/.' : volume.path

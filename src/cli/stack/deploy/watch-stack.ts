@@ -1,6 +1,4 @@
 import type { Service, Task } from '../../../api/engine/swarm-json.ts'
-import { readDependsOnLabel } from '../../../api/swarm/depends-on.ts'
-import { orReason } from '../../../api/swarm/label-values.ts'
 import { STACK_LABEL } from '../../../api/swarm/stack.ts'
 import { WARNING_PREFIX } from '../../../api/swarm/task-state.ts'
 import { isWaitForProof } from '../../../api/swarm/update-messages.ts'
@@ -19,6 +17,7 @@ import {
   type ServiceFailure,
   type ServiceProgress,
 } from '../../service/service-progress.ts'
+import { jobsAmong, runningJobs } from './running-jobs.ts'
 import { stackServices } from './stack-services.ts'
 
 const POLL_MS = 300
@@ -93,7 +92,8 @@ export async function watchStack(
     const { size } = reached
     for (const { ServiceID, Slot, NodeID, Status } of tasks)
       reached.add(`${ServiceID} ${Slot || NodeID} ${Status?.State}`)
-    if (reached.size > size || all.some(({ note }) => isWaitForProof(note))) movedMs = nowMs
+    const isBusy = all.some(({ note }) => isWaitForProof(note)) || runningJobs(found, tasks).length > 0
+    if (reached.size > size || isBusy) movedMs = nowMs
     const late = all.find(service => !isOver(service))
     if (late !== undefined && nowMs - movedMs > STALL_MS)
       throw await failed(context, late.name, {
@@ -156,7 +156,7 @@ function progressOfAll(
   ended: ReadonlySet<string>,
 ): readonly ServiceProgress[] {
   const names = new Set(services.map(({ Spec }) => Spec?.Name ?? ''))
-  const awaited = new Set(services.flatMap(awaitedJobs))
+  const awaited = jobsAmong(services)
   const present = services.map(service => {
     const updateStatus = before.find(({ ID }) => ID === service.ID)?.UpdateStatus
     const own = tasks.filter(task => task.ServiceID === service.ID)
@@ -164,14 +164,6 @@ function progressOfAll(
   })
   const all = [...present, ...asked.filter(name => !names.has(name)).map(removed)]
   return all.sort((one, other) => (one.name < other.name ? -1 : 1))
-}
-
-/** The full names of the services of its stack that a service waits for to complete. */
-function awaitedJobs({ Spec }: Service): readonly string[] {
-  const dependencies = orReason(() => readDependsOnLabel(Spec?.Labels ?? {}))
-  return (typeof dependencies === 'string' ? [] : dependencies)
-    .filter(({ condition }) => condition === 'completed')
-    .map(({ name }) => `${Spec?.Labels?.[STACK_LABEL]}_${name}`)
 }
 
 function removed(name: string): ServiceProgress {
