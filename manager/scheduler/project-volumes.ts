@@ -1,6 +1,6 @@
 /**
- * The services of a Compose file that share volumes, directly or through each other, have to run on one node. They start
- * one after the other, so the first new volume must go where the last service can use it.
+ * The services of a Compose file that share volumes, directly or through each other, have to run on one node. They
+ * start one after the other, so the first new volume must go where the last service can use it.
  */
 import { nodeMeetsConstraints } from '../../src/api/swarm/constraint.ts'
 import type { Node, Service } from '../../src/api/swarm/objects.ts'
@@ -15,7 +15,7 @@ export interface TiedServices {
   readonly suits: (node: Node) => boolean
 }
 
-/** Undefined if no other service is tied to this one, or no node suits all: then the tasks that cannot start say why. */
+/** Undefined if no other service is tied to this one, or no node suits all: tasks that cannot start then say why. */
 export function tiedTo(view: StoreView, service: Service): TiedServices | undefined {
   const { annotations } = service.spec ?? {}
   if (!isComposeService(annotations)) return undefined

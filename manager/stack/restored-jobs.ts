@@ -14,8 +14,8 @@ import { dependenciesOf } from '../start-order/dependencies.ts'
 import type { StoreView } from '../store/object-store.ts'
 
 /**
- * The spec that a rollback restores. A job of `shoal up` gets no replicas, unless it is unchanged: an old migration must
- * not run on a newer schema. The next deployment gives them back.
+ * The spec that a rollback restores. A job of `shoal up` gets no replicas, unless it is unchanged: an old migration
+ * must not run on a newer schema. The next deployment gives them back.
  */
 export function withoutRerun(view: StoreView, revision: StackRevision, spec: ServiceSpec): ServiceSpec {
   const { name = '', labels } = spec.annotations ?? {}

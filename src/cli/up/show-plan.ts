@@ -19,7 +19,7 @@ const VALUES: Readonly<Record<string, (spec: Spec) => string>> = {
       .join(', '),
   restart: spec => {
     const { Condition = 'any', MaxAttempts } = spec?.TaskTemplate?.RestartPolicy ?? {}
-    return { any: 'always', none: 'no' }[Condition as string] ?? `on-failure${MaxAttempts ? `:${MaxAttempts}` : ''}`
+    return { any: 'always', none: 'no' }[Condition] ?? `on-failure${MaxAttempts ? `:${MaxAttempts}` : ''}`
   },
 }
 

@@ -197,7 +197,7 @@ test('names that a cluster refuses are replaced, and others still reach the serv
   assert.ok(['laravel.test', 'app'].every(name => app?.TaskTemplate?.Networks?.[0]?.Aliases?.includes(name)))
 })
 
-test('a service that writes a host path stays on one node: that of the services that share a volume with it', async () => {
+test('a service that writes a host path stays on the node of those that share its volumes', async () => {
   const compose = `
     services:
       db: {image: x, volumes: ['/srv/pg:/pg', 'dumps:/dumps']}

@@ -74,7 +74,9 @@ export function withDataVolumes(
       )
     return folder
   })
-  const volumes = folders.map(({ volume }, at) => [volume, volumeDefinition(model, outermost[at]?.service, volume)])
+  const volumes = folders.map(
+    ({ volume }, at) => [volume, volumeDefinition(model, outermost[at]?.service, volume)] as const,
+  )
   const converted = mapServices(model, (service, name) =>
     service.volumes === undefined || !uses.some(use => use.name === name)
       ? service

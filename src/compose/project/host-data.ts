@@ -40,14 +40,14 @@ export function withHostNodes(
     const at = (service.volumes ?? []).findIndex(isHostData)
     if (at < 0 || !isUnplaced(service)) return service
     const [node = common, ...others] = nodes.running.get(name) ?? []
-    const { warn } = findingsAt(model, faults, ['services', name, 'volumes', at])
+    const findings = findingsAt(model, faults, ['services', name, 'volumes', at])
     const source = service.volumes?.[at]?.source
     // Replicas that an earlier deployment has spread may share the path over the network.
     if (others.length > 0) {
-      warn([], `each node has its own ${source}: use a named volume, or deploy.placement.constraints`)
+      findings.warn([], `each node has its own ${source}: use a named volume, or deploy.placement.constraints`)
       return service
     }
-    warn([], `${source} is a path of node ${node}, so the service stays there; a named volume can move`)
+    findings.warn([], `${source} is a path of node ${node}, so the service stays there; a named volume can move`)
     const volumes = service.volumes?.map(mount =>
       isHostData(mount) && isChanged(name) ? { ...mount, bind: { create_host_path: true, ...mount.bind } } : mount,
     )

@@ -95,7 +95,7 @@ test('up deploys only the named service, whatever its profile, and restart repla
   assert.equal(ids.includes(await sh(0, 'shoal compose ps -q db')), false)
 })
 
-test('the plan shows a password only on request, and a variable that has lost its value stops the deployment', async () => {
+test('the plan shows a password only on request, and a lost variable stops the deployment', async () => {
   save({ '.env': 'PASSWORD=second-Pq81\n' })
   const said = await sh(2, 'shoal up --dry-run')
   assert.match(said, /^ {4}environment\.URL: changed$/m)
@@ -191,7 +191,9 @@ test('an update loses no request to a slow server that has no health check, and 
         expose: [8000]
       proxy:
         <<: *common
-        command: sh -c 'until wget -qO- app:8000; do sleep 1; done 2>/dev/null; while sleep 0.1; do wget -qO- app:8000; done'`
+        command: >-
+          sh -c 'until wget -qO- app:8000; do sleep 1; done 2>/dev/null;
+          while sleep 0.1; do wget -qO- app:8000; done'`
   const log = async (): Promise<string> => sh(0, 'cd slow && shoal compose logs --no-log-prefix proxy | uniq')
   for (const version of ['one', 'two']) {
     save({ 'slow/compose.yaml': file(version) })

@@ -6,7 +6,10 @@ import { Dice } from '../generated-builds/dice.ts'
  * go. A server answers with its name, its code's version and a variable.
  */
 const PROGRAM = `
-say() { until timeout 2 wget -q -O /dev/null "http://journal/cgi-bin/add?$1,$NAME,$(cat /app/version),$GREETING"; do sleep 0.2; done; }
+say() {
+  url="http://journal/cgi-bin/add?$1,$NAME,$(cat /app/version),$GREETING"
+  until timeout 2 wget -q -O /dev/null "$url"; do sleep 0.2; done
+}
 if [ "$1" = job ]; then
   say begin
   sleep "$2"
@@ -21,7 +24,11 @@ else
 fi
 `
 const JOURNAL = `mkdir -p /www/cgi-bin
-printf '#!/bin/sh\\necho "$$QUERY_STRING" >>/journal/lines\\nprintf "Content-Type: text/plain\\\\r\\\\n\\\\r\\\\n"' >/www/cgi-bin/add
+cat >/www/cgi-bin/add <<'END'
+#!/bin/sh
+echo "$$QUERY_STRING" >>/journal/lines
+printf 'Content-Type: text/plain\\r\\n\\r\\n'
+END
 chmod +x /www/cgi-bin/add
 touch /journal/lines
 exec httpd -f -h /www`

@@ -85,7 +85,7 @@ function drawEdition(draft: Draft): Edition {
   const { dice } = draft
   return {
     version: draft.next(),
-    migration: dice.pick(['exits-2s', 'exits-2s', 'exits-20s', 'crashes-2s'] as const) ?? 'exits-2s',
+    migration: dice.pick(['exits-2s', 'exits-2s', 'exits-20s', 'crashes-2s'] as const),
     web: dice.chance(0.2) ? 'crashes-2s' : 'app',
   }
 }

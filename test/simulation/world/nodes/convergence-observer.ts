@@ -109,7 +109,7 @@ function openWork(view: StoreView, service: Service): string | undefined {
   const { updateStatus, spec } = service
   // The message of a rollback keeps its cause, so there only the tasks name the service that they wait for.
   const waits =
-    /waits for (shop|blog)\S*_/.test(updateStatus?.message ?? '') ||
+    /waits for (shop|blog|project)\S*_/.test(updateStatus?.message ?? '') ||
     view.tasksOfService(service.id).some(task => occupiesSlot(task) && task.waitsFor !== undefined)
   if (isRolling(service) && !waits && !dependsOnBadVersion(view, service)) return 'is being updated'
   const isHeld = (task: Task): boolean => task.desiredState === 'ready' && stateOf(task) === 'ready'
