@@ -12,7 +12,7 @@ import { applyBlob } from './apply-blobs.ts'
 import { applyClusterVolume } from './apply-cluster-volumes.ts'
 import { applyNetwork } from './apply-networks.ts'
 import { applyServices } from './apply-services.ts'
-import { withoutRerun } from './restored-jobs.ts'
+import { withHeldReplicas, withoutRerun } from './restored-jobs.ts'
 import { confinePreview } from './confine-preview.ts'
 import { findRevision } from './revisions.ts'
 import { about, stackChange } from './stack-change.ts'
@@ -67,7 +67,10 @@ export function applyStack(
   for (const spec of content.secrets) changes.push(applyBlob(tx, 'secret', spec, nextId()))
   for (const spec of content.configs) changes.push(applyBlob(tx, 'config', spec, nextId()))
   for (const spec of content.clusterVolumes) changes.push(applyClusterVolume(tx, spec, nextId()))
-  const kept = (spec: ServiceSpec): ServiceSpec => keepUpdatedImage(spec, tx.findByName('service', nameOf({ spec })))
+  const kept = (spec: ServiceSpec): ServiceSpec => {
+    const present = tx.findByName('service', nameOf({ spec }))
+    return withHeldReplicas(keepUpdatedImage(spec, present), present)
+  }
   const restored = (spec: ServiceSpec): ServiceSpec =>
     revision === undefined ? spec : withoutRerun(tx, revision, keepScaling(tx, request, spec))
   changes.push(

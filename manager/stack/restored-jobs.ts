@@ -32,6 +32,13 @@ export function withoutRerun(view: StoreView, revision: StackRevision, spec: Ser
   return { ...spec, annotations: { name, labels: held }, replicated: { replicas: 0 } }
 }
 
+/** Gives a job the replicas back that a rollback has taken from it. A file without a number would leave it none. */
+export function withHeldReplicas(spec: ServiceSpec, present: Service | undefined): ServiceSpec {
+  const replicas = Number(present?.spec?.annotations?.labels[HELD_REPLICAS_LABEL])
+  const isOpen = spec.replicated !== undefined && spec.replicated.replicas === undefined
+  return isOpen && Number.isSafeInteger(replicas) && replicas > 0 ? { ...spec, replicated: { replicas } } : spec
+}
+
 function isAwaited({ services }: StackRevision, { annotations }: ServiceSpec): boolean {
   const key = nameInStack(stackOf(annotations) ?? '', annotations?.name ?? '')
   return services.some(spec =>

@@ -1,6 +1,6 @@
 import type { StackRequest } from '../../api/engine/stack-json.ts'
 import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
-import { HELD_REPLICAS_LABEL, nameInStack } from '../../api/swarm/stack.ts'
+import { nameInStack } from '../../api/swarm/stack.ts'
 import { convertService } from '../../compose/convert/convert-service.ts'
 import { convertStack } from '../../compose/convert/convert-stack.ts'
 import { faultAt } from '../../compose/convert/scope.ts'
@@ -56,7 +56,7 @@ export async function makeRequest(
     const mounting = service && convertService({ stack, model: final, isShoal: true }, key, service)
     const isForced = failed.has(spec.Name) || options.recreates(key)
     const before = running.find(({ Spec }) => Spec?.Name === spec.Name)
-    const whole = withHeldReplicas(mounting === undefined ? spec : withMountsOf(spec, mounting), before)
+    const whole = mounting === undefined ? spec : withMountsOf(spec, mounting)
     return isForced ? withNewTasks(whole, before) : whole
   })
   return { ...pinned, Services: services, File: writeStack(final) }
@@ -72,14 +72,6 @@ function withMountsOf(spec: ServiceSpec, { TaskTemplate, UpdateConfig, RollbackC
   ]
   const ContainerSpec = { ...spec.TaskTemplate?.ContainerSpec, Mounts }
   return { ...spec, UpdateConfig, RollbackConfig, TaskTemplate: { ...spec.TaskTemplate, ContainerSpec } }
-}
-
-/** Gives a job the replicas back that a rollback has taken from it. Without a number the managers would keep none. */
-function withHeldReplicas(spec: ServiceSpec, before: Service | undefined): ServiceSpec {
-  const held = before?.Spec?.Labels?.[HELD_REPLICAS_LABEL]
-  const { Replicated } = spec.Mode ?? {}
-  if (held === undefined || !Replicated || Replicated.Replicas != null) return spec
-  return { ...spec, Mode: { Replicated: { Replicas: Number(held) } } }
 }
 
 /** Replaces the tasks of the deployed service, although nothing else may change. */

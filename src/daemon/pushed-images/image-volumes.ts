@@ -3,6 +3,7 @@ import { parseReference } from '../../api/engine/image-reference.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { ADMIN, ruledRoute, scoped, type RuledRoute } from '../../http/access/route-rules.ts'
 import type { ApiRequest } from '../../http/server/api-request.ts'
+import { scopeOf } from '../../http/server/caller.ts'
 import { json } from '../../http/server/reply.ts'
 import type { FeatureParts } from '../feature.ts'
 import { readJsonBlob } from './image-blobs.ts'
@@ -26,6 +27,8 @@ async function volumesOf(
   const blob = async (wanted: string): Promise<Uint8Array> => readJsonBlob(imageBlobs.folder.read(wanted))
   if (digest !== undefined && (await imageBlobs.folder.sizeOf(digest)) !== undefined)
     return readImageVolumes({ manifest: async wanted => ({ bytes: await blob(wanted), mediaType: '' }), blob }, digest)
+  // A deployer learns nothing about this host's images by their names.
+  if (digest === undefined && scopeOf(request) !== undefined) return []
   try {
     return Object.keys((await engine.images.inspect(image)).Config?.Volumes ?? {})
   } catch (error) {

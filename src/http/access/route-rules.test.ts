@@ -29,7 +29,7 @@ const OF_VIEWERS = new RegExp(
 const OF_OPERATORS = /^POST \/shoal\/(services\/{id}\/(scale|pause|resume|rollback|restart)|nodes\/{id}\/availability)$/
 const OF_DEPLOYERS = new RegExp(
   '^(HEAD /_ping|GET /(_ping|version|info|nodes(/{id})?|tasks(/{id}(/logs)?)?|services/{id}/logs|' +
-    'containers/{id}/json|distribution/.*|shoal/(ingress|logs|image-updates|stacks/{name}/file))|' +
+    'containers/{id}/json|distribution/.*|shoal/(ingress|logs|image-(updates|volumes)|stacks/{name}/file))|' +
     'POST /shoal/ingress/check|' +
     '\\w+ /(services|secrets|configs)(/create|/{id}(/update)?)?|' +
     '\\w+ /networks(/create|/{id})?|POST /shoal/services/{id}/(scale|pause|resume|rollback|restart)|' +

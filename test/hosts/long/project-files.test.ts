@@ -167,7 +167,7 @@ test('what cannot work is said in one message, and nothing is deployed; stack de
   execFileSync('mkfifo', [join(project.path, 'pipe')])
   const { status, stderr } = await up(project, 'wrong')
   assert.equal(status, 1)
-  assert.match(stderr, /3 faults.*named volume.*my\.cnf does not exist.*a pipe/s)
+  assert.match(stderr, /2 faults.*my\.cnf does not exist.*a pipe/s)
   assert.doesNotMatch(await lab.ok(1, 'service', 'ls'), /wrong/)
   const said = await must(lab.shoal(1, 'stack', 'deploy', '-d', '-c', join(project.path, 'compose.yaml'), 'wrong'))
   assert.ok(said.includes(`./data becomes ${project.path}/data, which each node must have`), said)

@@ -77,7 +77,9 @@ export const COMPOSE_RUN = command({
     using folder = await openFolderStack(given, flags)
     const { context } = folder
     const [service] = servicesNamed(folder, [name])
-    const words = [service?.Spec?.Name ?? '', '--', ...args]
+    // The image's own command is not used: it may be a second database server on the service's data.
+    const own = flags.entrypoint === undefined ? service?.Spec?.TaskTemplate?.ContainerSpec?.Args : undefined
+    const words = [service?.Spec?.Name ?? '', '--', ...(args.length > 0 ? args : (own ?? []))]
     await delegate(context, TASK_RUN, words, { ...commonOf(context, flags), entrypoint: flags.entrypoint })
   },
 })

@@ -1,5 +1,4 @@
 import type { OneOffJson, OneOffRequestJson } from '../../../api/engine/one-off-json.ts'
-import type { Service } from '../../../api/engine/swarm-json.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { splitWords } from '../../../base/split-words.ts'
 import { printError, type CliContext } from '../../cli-context.ts'
@@ -30,7 +29,7 @@ const FLAGS = {
 }
 
 export const TASK_RUN = command({
-  usage: '[OPTIONS] SERVICE [COMMAND [ARG...]]',
+  usage: '[OPTIONS] SERVICE COMMAND [ARG...]',
   words: [1],
   endsAtWord: true,
   flags: FLAGS,
@@ -38,12 +37,8 @@ export const TASK_RUN = command({
     const body = requestOf(context, input)
     const streams = { hasTerminal: input.flags.tty, hasInput: input.flags.interactive }
     try {
-      const path = `/services/${encodeURIComponent(input.words[0] ?? '')}`
-      const isOwn = body.Cmd?.length === 0 && body.Entrypoint === undefined
-      // Without one in the service the managers refuse: the image's command may be a second server on its data.
-      const own = isOwn ? (await context.api().get<Service>(path)).Spec?.TaskTemplate?.ContainerSpec?.Args : undefined
-      const asked = { ...body, ...(own && { Cmd: own }) }
-      const task = new OneOff(context, await context.api().post<OneOffJson>(`/shoal${path}/run`, asked))
+      const path = `/shoal/services/${encodeURIComponent(input.words[0] ?? '')}/run`
+      const task = new OneOff(context, await context.api().post<OneOffJson>(path, body))
       await using attendance = new Attendance(context, task, streams)
       context.setExitCode(exitCodeOf(context, await attendance.run()))
     } catch (error) {
@@ -58,7 +53,7 @@ export const TASK_RUN = command({
 function requestOf(context: CliContext, { words: [, ...words], flags }: Input<typeof FLAGS>): OneOffRequestJson {
   // kubectl wants -- there.
   const args = words[0] === '--' ? words.slice(1) : words
-  if (args.length === 0 && flags.entrypoint === '') throw badUsage('give the command to run, after the service')
+  if (args.length === 0 && !flags.entrypoint) throw badUsage('give the command to run, after the service')
   if (args[0]?.startsWith('-') === true && words[0] !== '--' && flags.entrypoint === undefined)
     throw badUsage(`options go before the service; to pass ${args[0]} to its entrypoint, put -- before it`)
   if (!flags.rm) throw badUsage('a one-off task is always removed when it ends')
