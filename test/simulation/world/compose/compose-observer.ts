@@ -2,12 +2,16 @@ import type { Task } from '../../../../src/api/swarm/objects.ts'
 import type { Container, ContainerEvent } from '../container.ts'
 import type { Commit, Observer } from '../feature.ts'
 import { taskImageOf } from '../services.ts'
+import { mountsOf, volumeMounts } from '../volumes/mounts.ts'
 import type { World } from '../world.ts'
 
 export const STACK = 'project'
 const MIGRATE = `${STACK}_migrate`
 
-/** Checks that no version runs before its migration, and that only a deployment runs a migration. */
+/**
+ * Checks that no version runs before its migration, that only a deployment runs a migration, and that the project's
+ * volumes are shared as on one host.
+ */
 export class ComposeObserver implements Observer {
   readonly #world: World
   /** The versions whose migration has ended with status 0. */
@@ -23,6 +27,16 @@ export class ComposeObserver implements Observer {
     if (name === MIGRATE && event === 'exited' && container.exitCode === 0) this.#migrated.add(version)
     if (name.startsWith(`${STACK}_`) && name !== MIGRATE && event === 'started' && !this.#migrated.has(version))
       this.#world.violate('RunsOnce', `${container.name} starts, and its migration has not completed`)
+    for (const { name: volume } of name.startsWith(`${STACK}_`) && event === 'started' ? mountsOf(container.task) : [])
+      if (this.#world.view.volumesNamed(volume).length > 1)
+        this.#world.violate('VolumeKeepsData', `${container.name} starts, and several nodes have a volume ${volume}`)
+  }
+
+  atRest(): void {
+    const { view } = this.#world
+    const needed = volumeMounts(view.findByName('service', `${STACK}_worker`)?.spec?.task)
+    const nodes = new Set(needed.flatMap(({ source }) => view.volumesNamed(source)).map(({ nodeId }) => nodeId))
+    if (nodes.size > 1) this.#world.violate('Converges', `the worker's volumes are on ${[...nodes].join(' and ')}`)
   }
 
   onCommit({ view, changes }: Commit): void {

@@ -17,6 +17,17 @@ interface Edition {
   readonly version: number
   readonly migration: 'exits-2s' | 'exits-20s' | 'crashes-2s'
   readonly web: 'app' | 'crashes-2s'
+  /** The same in all editions of a story. */
+  readonly volumes?: keyof typeof LAYOUTS | undefined
+}
+
+const mounting = (...names: readonly string[]): ServiceModel => ({
+  volumes: names.map(source => ({ type: 'volume', source, target: `/${source}` })),
+})
+/** What the services mount. With `tied`, the last service to start needs the volumes of the other two. */
+const LAYOUTS = {
+  shared: { migrate: {}, web: { ...mounting('media'), scale: 2 }, worker: {} },
+  tied: { migrate: mounting('static'), web: mounting('media'), worker: mounting('static', 'media') },
 }
 
 const UP = 'up of a Compose project'
@@ -30,8 +41,8 @@ export const COMPOSE: WorldFeature = {
       kind: UP,
       weight: 60,
       draw: draft => (draft.dice.chance(0.2) ? lastEdition(draft) : undefined) ?? drawEdition(draft),
-      tell: ({ version, migration, web }) =>
-        `shoal up -p ${STACK}: migrate ${migration}:${version}, web ${web}:${version}`,
+      tell: ({ version, migration, web, volumes = 'no' }) =>
+        `shoal up -p ${STACK}: migrate ${migration}:${version}, web ${web}:${version}, ${volumes} volumes`,
       run: up,
     }),
     action<object>({
@@ -74,6 +85,20 @@ export const COMPOSE: WorldFeature = {
         { file: 'src/compose/project/adapt-services.ts', from: "restart ?? 'no'", to: "restart ?? 'on-failure'" },
       ],
     },
+    {
+      name: 'replicas-split-volume',
+      what: 'each replica of a Compose service gets a volume of its own',
+      invariant: 'VolumeKeepsData',
+      edits: [
+        { file: 'manager/scheduler/volume-homes.ts', from: 'isComposeService(service.spec?.annotations) ||', to: '' },
+      ],
+    },
+    {
+      name: 'project-volumes-apart',
+      what: 'two volumes that one service mounts are created on different nodes',
+      invariant: 'Converges',
+      edits: [{ file: 'manager/scheduler/project-volumes.ts', from: 'tied.size === 1', to: 'true' }],
+    },
   ],
 }
 
@@ -83,7 +108,9 @@ function lastEdition({ steps }: Draft): Edition | undefined {
 
 function drawEdition(draft: Draft): Edition {
   const { dice } = draft
+  const last = lastEdition(draft)
   return {
+    volumes: last === undefined ? dice.pick(['shared', 'tied', undefined] as const) : last.volumes,
     version: draft.next(),
     migration: dice.pick(['exits-2s', 'exits-2s', 'exits-20s', 'crashes-2s'] as const),
     web: dice.chance(0.2) ? 'crashes-2s' : 'app',
@@ -91,19 +118,25 @@ function drawEdition(draft: Draft): Edition {
 }
 
 /** From the loaded file on, this is the product's code. */
-async function up(world: World, { version, migration, web }: Edition): Promise<void> {
+async function up(world: World, { version, migration, web, volumes }: Edition): Promise<void> {
   const context = commandContext(world, world.control(), world.clock, new AbortController().signal)
   const service = (image: string, more: ServiceModel): ServiceModel => ({
     image: `${image}:${version}`,
     pull_policy: 'never',
     ...more,
   })
+  const layout = volumes && LAYOUTS[volumes]
   const plain = projectOf(STACK, {
-    migrate: service(migration, {}),
-    web: service(web, { depends_on: { migrate: { condition: 'service_completed_successfully' } }, restart: 'always' }),
-    worker: service('app', { depends_on: { web: { condition: 'service_started' } } }),
+    migrate: service(migration, { ...layout?.migrate }),
+    web: service(web, {
+      ...layout?.web,
+      depends_on: { migrate: { condition: 'service_completed_successfully' } },
+      restart: 'always',
+    }),
+    worker: service('app', { ...layout?.worker, depends_on: { web: { condition: 'service_started' } } }),
   })
-  const project = { ...plain, model: withComposeDefaults(plain.model, () => true) }
+  const model = withComposeDefaults({ ...plain.model, volumes: { static: {}, media: {} } }, () => true)
+  const project = { ...plain, model }
   const start = await reconnecting(context, async () => readState(context, STACK))
   const options = { withRegistryAuth: false, publishesExposed: false, recreates: () => false }
   const request = await makeRequest(context, project, start.services, options)
