@@ -89,6 +89,8 @@ export class Player implements AsyncDisposable {
           this.#journal.note(`  ${command.kind} says: ${output.stderr.trim().split('\n').at(-1)}`)
         }
         const after = await readStored(this.#cluster)
+        // The rollback of a stack in 0.2.0 can return to a version that never ran.
+        if (command.kind === 'rollback-stack' && !this.#cluster.isUpgraded) return
         checkCommand(command, { output, before, after, versionsRun: this.#updates.versionsRun })
       })
     }
