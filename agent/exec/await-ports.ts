@@ -13,6 +13,8 @@ const INTERVAL_MIN_MS = 20
 const INTERVAL_MAX_MS = 500
 /** Other tasks that are asked whether they listen. */
 const ASKED_MAX = 3
+/** The default ports of application servers. Compose needs no `expose`, so many files declare no port. */
+const USUAL_PORTS = [80, 3000, 4000, 5000, 8000, 8080, 9000]
 
 /** Looks at the ports of tasks from a network that their clients come from. */
 export interface PortProbe {
@@ -35,7 +37,7 @@ export interface PortWait {
 /**
  * For a task without a health check: waits until it accepts connections on each port of its routes, or of the routing
  * mesh, on which another task of its service accepts them. Without such a task there is no client to protect. For a
- * service of `shoal up` that has neither, these are its exposed ports: a proxy in the same file calls them.
+ * service of `shoal up` that has neither, these are its exposed ports and the usual ones: a proxy may call them.
  * @returns the ports, if the task replaces another and has opened none in time; else none
  */
 export async function awaitPorts(wait: PortWait, signal: AbortSignal): Promise<readonly number[]> {
@@ -58,7 +60,9 @@ export async function awaitPorts(wait: PortWait, signal: AbortSignal): Promise<r
   const asked = others()
     .toSorted((a, b) => Number(isPredecessor(b, task)) - Number(isPredecessor(a, task)))
     .slice(0, ASKED_MAX)
-  const awaited = await filterAsync(table.ingress ? portsOf(service, task) : exposedPorts(wait), async port =>
+  const declared = table.ingress ? portsOf(service, task) : exposedPorts(wait)
+  const guessed = table.ingress || task.restart === undefined ? [] : USUAL_PORTS
+  const awaited = await filterAsync([...new Set([...declared, ...guessed])], async port =>
     (await Promise.all(asked.map(other => accepts(other.address || (other.address6 ?? ''), port)))).includes(true),
   )
   const address = withoutMask(own.addresses[0] ?? own.address6 ?? '')
@@ -69,7 +73,8 @@ export async function awaitPorts(wait: PortWait, signal: AbortSignal): Promise<r
     const waitedMs = clock.monotonicMs() - beganMs
     if (waitedMs >= listenTimeoutMs) {
       const replaces = task.restart?.byUpdate === true || others().some(other => isPredecessor(other, task))
-      return replaces && closed.length === awaited.length ? closed : []
+      // A new version is free to give up a port that it has not declared.
+      return replaces && closed.length === awaited.length ? closed.filter(port => declared.includes(port)) : []
     }
     await clock.sleep(Math.min(INTERVAL_MAX_MS, Math.max(INTERVAL_MIN_MS, waitedMs / 10)), signal)
   }

@@ -162,6 +162,6 @@ function portFaults(spec: ServiceSpec | undefined): readonly string[] {
     .map(
       ({ publishedPort }) =>
         `port ${publishedPort} belongs to the HTTP ingress; give the service a host name with the label ` +
-        'shoal.http instead, or publish another port',
+        'shoal.http instead (x-shoal-http in a Compose file), or publish another port',
     )
 }

@@ -4,6 +4,7 @@ import { restartPolicyOf } from '../../src/api/swarm/defaults.ts'
 import type { Task } from '../../src/api/swarm/objects.ts'
 import { readPatchMark } from '../../src/api/swarm/patch-label.ts'
 import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
+import { isComposeService } from '../../src/api/swarm/stack.ts'
 import { isAtMost, stateOf } from '../../src/api/swarm/task-state.ts'
 import { safeError, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import type { StoreView } from '../store/object-store.ts'
@@ -81,10 +82,12 @@ function explainEnd(view: StoreView, name: string, task: Task): Explanation {
     cause:
       `A task${onNode(view, task)} ${end}, and the restart condition "${condition}" does not replace it. ` +
       taskDetails(task),
-    remedy:
-      'Start it again, and have it restarted in future: ' +
-      `"shoal service update --force --restart-condition any ${name}". ` +
-      'If it is meant to end, make it a job.',
+    // It may be a migration, which must not be restarted after it has succeeded.
+    remedy: isComposeService(task.serviceAnnotations)
+      ? `Start it again with "shoal up", or "shoal service update --force ${name}".`
+      : 'Start it again, and have it restarted in future: ' +
+        `"shoal service update --force --restart-condition any ${name}". ` +
+        'If it is meant to end, make it a job.',
   }
 }
 

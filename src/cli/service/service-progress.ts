@@ -120,6 +120,25 @@ function failureOf(service: Service, situation: Situation): ServiceFailure | und
   return { reason: noPlaceText(unplaced), afterMs: NO_PLACE_MS, isFinal: false }
 }
 
+/**
+ * The failure of a service whose last task has crashed or was stopped, as by a drain, and is not replaced.
+ * @param tasks those of the current specs
+ */
+export function unreplacedEnd(service: Service, tasks: readonly Task[]): ServiceFailure | undefined {
+  const own = tasks.filter(({ ServiceID, DesiredState }) => ServiceID === service.ID && DesiredState !== 'remove')
+  const createdMs = ({ CreatedAt = '' }: Task): number => Date.parse(CreatedAt)
+  const last = own.toSorted((a, b) => createdMs(a) - createdMs(b)).at(-1)
+  if (last === undefined || own.some(isLive) || isFinished(service, last) || last.DesiredState === 'ready')
+    return undefined
+  const { State, StartedAt } = service.UpdateStatus ?? {}
+  // An update back to an earlier spec has yet to replace the task from that time.
+  if (State === 'updating' && createdMs(last) < Date.parse(StartedAt ?? '')) return undefined
+  const reason = hasFailed(service, last)
+    ? endOf(service, last)
+    : 'its task was stopped before it had finished, as happens when its node is drained or down'
+  return { reason: `${reason}; shoal up runs it again`, afterMs: NO_TASK_MS, isFinal: true, taskId: last.ID }
+}
+
 /** For what works under Compose on the user's computer. */
 function remedyOf(task: Task): string {
   if (stateOf(task) === 'complete') return '; a service that is meant to run once needs "restart: on-failure"'

@@ -6,6 +6,7 @@ import { STACK_IMAGE_LABEL } from '../../api/swarm/stack.ts'
 import { isNewerTag } from '../../api/swarm/version-tags.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { isDisposable } from '../../compose/project/adapt-services.ts'
+import { isHostData, pinnedHosts } from '../../compose/project/host-data.ts'
 import { confirm } from '../ask.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 import { hasLeftFile, imageIn, parseImage } from '../stack/moved-image.ts'
@@ -50,6 +51,7 @@ export async function risksOf(
     return [
       ...partedMounts(change, service.Spec, wanted),
       ...changedOptions(service.Spec, wanted),
+      ...leftHostPaths(service.Spec, wanted),
       ...lost.map(
         path =>
           `${change.Name} has ${path} in a volume without a name, whose data ends with its task. To keep such data ` +
@@ -144,6 +146,22 @@ export function partedMounts(
   return parted.length > 0
     ? parted
     : Volumes.filter(line => line.includes('left behind')).map(line => `${Name}: ${line}`)
+}
+
+export function writtenHostPaths(spec: Service['Spec']): readonly string[] {
+  return mountsOf(spec).flatMap(({ Type, Source: source = '', ReadOnly }) =>
+    isHostData({ type: Type ?? 'bind', source, read_only: ReadOnly === true }) ? source : [],
+  )
+}
+
+/** The host paths whose node a service was constrained to, and may now leave. */
+function leftHostPaths(before: Service['Spec'], after: ServiceSpec | undefined): readonly string[] {
+  const [was, is] = [before, after].map(spec => pinnedHosts(spec?.TaskTemplate?.Placement?.Constraints)[0])
+  if (was === undefined || was === is) return []
+  const remedy = `add the constraint node.hostname==${was}`
+  return writtenHostPaths(before)
+    .filter(path => writtenHostPaths(after).includes(path))
+    .map(path => `${before?.Name} may leave node ${was}, which has its files in ${path}: ${remedy}`)
 }
 
 /** A node keeps the options that a volume was created with. */

@@ -5,10 +5,10 @@ import { COMPOSE_SERVICE_LABEL, nameInStack } from '../../api/swarm/stack.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { StackModel } from '../../compose/model.ts'
 import type { ProjectOptions } from '../../compose/project/adapt-project.ts'
-import { isHostData, type HostNodes } from '../../compose/project/host-data.ts'
+import { isHostData, pinnedHosts, type HostNodes } from '../../compose/project/host-data.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 import { tasksOf } from '../stack/deploy/watch-stack.ts'
-import { unnamedVolumes } from './check-plan.ts'
+import { unnamedVolumes, writtenHostPaths } from './check-plan.ts'
 
 /** The name that a service has in its Compose file. */
 export function nameInFile(stack: string, { Spec }: Pick<Service, 'Spec'>): string {
@@ -70,8 +70,7 @@ async function readHostNodes(
   const usable = nodes.filter(({ Spec, Status }) => Spec?.Availability === 'active' && Status?.State === 'ready')
   const first = hostnames.get((usable.find(({ ID }) => ID === Swarm?.NodeID) ?? usable[0] ?? nodes[0])?.ID)
   const nodesOf = ({ ID, Spec }: Service): readonly string[] => {
-    const constraints = Spec?.TaskTemplate?.Placement?.Constraints ?? []
-    const pinned = constraints.flatMap(text => /^node\.hostname *== *(.+)$/.exec(text)?.[1] ?? [])
+    const pinned = pinnedHosts(Spec?.TaskTemplate?.Placement?.Constraints)
     if (pinned.length > 0) return pinned
     const own = tasks
       .filter(({ ServiceID, NodeID }) => ServiceID === ID && hostnames.has(NodeID))
@@ -80,5 +79,6 @@ async function readHostNodes(
     return [...new Set((live.length > 0 ? live : own.slice(-1)).map(({ NodeID }) => hostnames.get(NodeID) ?? ''))]
   }
   const running = new Map(services.map(service => [nameInFile(stack, service), nodesOf(service)]))
-  return first === undefined ? undefined : { running, first }
+  const writers = services.filter(({ Spec }) => writtenHostPaths(Spec).length > 0).map(each => nameInFile(stack, each))
+  return first === undefined ? undefined : { running, writers: new Set(writers), first }
 }

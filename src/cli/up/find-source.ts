@@ -1,4 +1,5 @@
-import { basename, dirname, relative, resolve } from 'node:path'
+import { existsSync } from 'node:fs'
+import { basename, dirname, join, relative, resolve } from 'node:path'
 import { ShoalError } from '../../base/errors.ts'
 import { composeVariables, findComposeFiles, findDockerfile } from '../../compose/load/find-files.ts'
 import type { Environment } from '../../compose/load/environment.ts'
@@ -7,6 +8,9 @@ import type { SopsFiles } from '../../compose/sops/sops-files.ts'
 /** The service of a folder that has only a Dockerfile. */
 export const LONE_SERVICE = 'web'
 const DOCKERFILE = /^(docker|container)file(\.(?!ya?ml$)[^.]+)?$|\.dockerfile$/i
+const UNUSED_ENV_FILE =
+  'The container gets no variables from .env. To pass them, write a compose.yaml with ' +
+  `services: {${LONE_SERVICE}: {build: ., env_file: .env}}`
 
 /** What is deployed: Compose files, or else a Dockerfile. */
 export interface Source {
@@ -54,7 +58,9 @@ function sourceOf(here: string, given: readonly string[]): Source {
   const files = given.map(file => (file === '-' ? file : resolve(here, file)))
   const [first = '-'] = files
   const isDockerfile = files.length === 1 && DOCKERFILE.test(basename(first))
-  return { files, isDockerfile, folder: first === '-' ? here : dirname(first), warnings: [] }
+  const folder = first === '-' ? here : dirname(first)
+  const warnings = isDockerfile && existsSync(join(folder, '.env')) ? [UNUSED_ENV_FILE] : []
+  return { files, isDockerfile, folder, warnings }
 }
 
 function nothing(message: string): ShoalError {

@@ -1,9 +1,10 @@
 import type { HttpIngress, IngressRoute } from '../../api/engine/ingress-json.ts'
+import type { ServiceSpec } from '../../api/engine/swarm-json.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { poll } from '../../base/poll.ts'
 import type { StackModel } from '../../compose/model.ts'
 import { ask } from '../ask.ts'
-import { print, type CliContext } from '../cli-context.ts'
+import { print, printError, type CliContext } from '../cli-context.ts'
 import { authorityLabels } from '../swarm/http-settings.ts'
 import { readSwarm, updateSwarm } from '../swarm/read-swarm.ts'
 import { isAttended } from './check-plan.ts'
@@ -32,15 +33,21 @@ export async function prepareIngress(
   const { authority, mayAsk, isDryRun } = options
   if (authority !== undefined && !isDryRun) return useAuthority(context, authority, isOn)
   if (isOn || !Object.values(model.services).some(hasHostName)) return
-  if (mayAsk && !isDryRun && (await isWanted(context))) return useAuthority(context, AUTHORITY, isOn)
-  const remedy = isDryRun
-    ? `A dry run does not turn it on: shoal swarm update --acme-directory ${authority ?? AUTHORITY}`
-    : `${HTTPS_HINT}\nWithout a certificate authority: shoal swarm update --http-ingress true`
+  if (isDryRun)
+    return printError(context, 'The plan leaves out host names: the HTTP ingress is off, and a dry run leaves it off')
+  if (mayAsk && (await isWanted(context))) return useAuthority(context, AUTHORITY, isOn)
+  const remedy = `${HTTPS_HINT}\nWithout a certificate authority: shoal swarm update --http-ingress true`
   throw new ShoalError(
     'failed-precondition',
     'ingress-off',
     `host names need the HTTP ingress, which is off.\n${remedy}`,
   )
+}
+
+/** The spec for a dry run while the ingress is off, since the managers would refuse its routes. */
+export function withoutRoutes(spec: ServiceSpec): ServiceSpec {
+  const labels = Object.entries(spec.Labels ?? {}).filter(([name]) => !/^shoal\.http(\.|$)/.test(name))
+  return { ...spec, Labels: Object.fromEntries(labels) }
 }
 
 async function isWanted(context: CliContext): Promise<boolean> {

@@ -11,7 +11,7 @@ import type { Project } from '../../compose/project/adapt-project.ts'
 import { withImageVolumes, withStartFirst } from '../../compose/project/adapt-services.ts'
 import { mapServices } from '../../compose/project/map-services.ts'
 import type { CliContext } from '../cli-context.ts'
-import { hasFailed, isLive, newest } from '../service/service-progress.ts'
+import { unreplacedEnd } from '../service/service-progress.ts'
 import { convertBuilds } from '../stack/convert-builds.ts'
 import { tasksOf } from '../stack/deploy/watch-stack.ts'
 import type { ClusterBuildOptions } from '../stack/images/build-in-cluster.ts'
@@ -90,12 +90,7 @@ async function failedForGood(
     ({ Spec, ServiceStatus }) => Spec?.Mode?.Replicated != null && !ServiceStatus?.RunningTasks,
   )
   const tasks = idle.length === 0 ? [] : await tasksOf(context, stack)
-  const hasGivenUp = (service: Service): boolean => {
-    const own = tasks.filter(({ ServiceID }) => ServiceID === service.ID)
-    const last = newest(own)
-    return last !== undefined && hasFailed(service, last) && !own.some(isLive)
-  }
-  return new Set(idle.filter(hasGivenUp).map(({ Spec }) => Spec?.Name))
+  return new Set(idle.filter(service => unreplacedEnd(service, tasks)).map(({ Spec }) => Spec?.Name))
 }
 
 async function build(

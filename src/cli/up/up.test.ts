@@ -41,6 +41,13 @@ test("files are found in Compose's order, also from a folder below, and a Docker
   assert.throws(() => found({}), { code: 'nothing-to-deploy' })
 })
 
+test('a lone Dockerfile gets a warning that the variables of its .env are not passed on', () => {
+  const warnings = (file: string): string =>
+    findSource(folderWith({ [file]: '', '.env': 'A=1' }), {}, { files: [], envFiles: [] }).warnings.join()
+  assert.match(warnings('Dockerfile'), /no variables from \.env.*env_file/)
+  assert.equal(warnings('compose.yaml'), '')
+})
+
 test('the only known cluster is chosen only if nothing else is selected or could be meant', async () => {
   const environment = { DOCKER_CONFIG: folderWith({}) }
   const save = async (name: string) => new KnownMachines(environment).saveCluster({ name, id: name, url: 'ssh://host' })

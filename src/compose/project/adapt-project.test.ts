@@ -209,7 +209,7 @@ test('a service that writes a host path stays on the node of those that share it
     const { model } = await adapt(
       compose,
       {},
-      { hostNodes: { first: 'h1', running: new Map(Object.entries(running)) } },
+      { hostNodes: { first: 'h1', writers: new Set(), running: new Map(Object.entries(running)) } },
     )
     return Object.values(model.services)
       .map(({ deploy }) => deploy?.placement?.constraints?.join() ?? '-')
@@ -217,6 +217,32 @@ test('a service that writes a host path stays on the node of those that share it
   }
   assert.equal(await constraintsWith({}), 'node.hostname==h1 - node.role==worker -')
   assert.equal(await constraintsWith({ backup: ['h3'] }), 'node.hostname==h3 - node.role==worker -')
+})
+
+test('all services that mount a written host path, or a part of it, go to the node that has its files', async () => {
+  const compose = `
+    services:
+      added: {image: x, volumes: ['/srv/media:/m']}
+      writer: {image: x, volumes: ['/srv/media/:/m']}
+      reader: {image: x, volumes: ['/srv/media/photos:/m:ro']}
+      other: {image: x, volumes: ['/srv/media2:/m:ro']}`
+  const running = new Map(Object.entries({ added: ['h2'], writer: ['h3'], reader: ['h1', 'h2'] }))
+  const { model } = await adapt(compose, {}, { hostNodes: { first: 'h1', writers: new Set(['writer']), running } })
+  assert.deepEqual(
+    Object.values(model.services).map(({ deploy }) => deploy?.placement?.constraints?.join()),
+    ['node.hostname==h3', 'node.hostname==h3', 'node.hostname==h3', undefined],
+  )
+})
+
+test('a host path gets a warning if the constraints of its service may allow several nodes', async () => {
+  const warningsWith = async (constraint: string): Promise<string> => {
+    const compose = `services: {db: {image: x, volumes: ['/srv/a:/a'], deploy: {placement: {constraints: [${constraint}]}}}}`
+    return (
+      await adapt(compose, {}, { hostNodes: { first: 'h1', writers: new Set(), running: new Map() } })
+    ).warnings.join()
+  }
+  assert.match(await warningsWith('node.role==worker'), /each node has its own \/srv\/a/)
+  assert.equal(await warningsWith('node.hostname == h2'), '')
 })
 
 test('a fault in an anchor is reported once', async () => {

@@ -2,6 +2,7 @@
 import { readdirSync, realpathSync, statSync } from 'node:fs'
 import { basename, relative, sep } from 'node:path'
 import { previewIdOf } from '../../api/swarm/preview.ts'
+import { DATA_FOLDER_LABEL } from '../../api/swarm/stack.ts'
 import type { Faults } from '../load/faults.ts'
 import type { MountModel, ServiceModel } from '../model-service.ts'
 import type { StackModel } from '../model.ts'
@@ -74,8 +75,9 @@ export function withDataVolumes(
       )
     return folder
   })
+  const labels = { [DATA_FOLDER_LABEL]: 'true' }
   const volumes = folders.map(
-    ({ volume }, at) => [volume, volumeDefinition(model, outermost[at]?.service, volume)] as const,
+    ({ volume }, at) => [volume, { ...volumeDefinition(model, outermost[at]?.service, volume), labels }] as const,
   )
   const converted = mapServices(model, (service, name) =>
     service.volumes === undefined || !uses.some(use => use.name === name)

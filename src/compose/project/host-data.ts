@@ -13,6 +13,8 @@ const SYSTEM_PATH =
 export interface HostNodes {
   /** By a service's name in the file: the nodes that its deployed version runs on. */
   readonly running: ReadonlyMap<string, readonly string[]>
+  /** The services whose deployed version writes a host path, and so has files on its nodes. */
+  readonly writers: ReadonlySet<string>
   /** The node that the command talks to, as Compose uses the paths of its daemon's host. */
   readonly first: string
 }
@@ -26,8 +28,14 @@ export function isUnplaced({ deploy }: ServiceModel): boolean {
   return deploy?.mode?.startsWith('global') !== true && (deploy?.placement?.constraints ?? []).length === 0
 }
 
+function hasFixedNodes({ deploy }: ServiceModel): boolean {
+  const constraints = deploy?.placement?.constraints ?? []
+  return deploy?.mode?.startsWith('global') === true || constraints.some(text => /^node\.(hostname|id) *==/.test(text))
+}
+
 /**
- * Constrains the services that write a host path to one node. The scheduler sends their volumes there.
+ * Constrains the services that write a host path, or read what another writes, to one node. The scheduler sends their
+ * volumes there.
  * @param isChanged whether a service may get other mounts, which replaces its tasks
  */
 export function withHostNodes(
@@ -37,14 +45,22 @@ export function withHostNodes(
 ): StackModel {
   const [common = nodes.first] = [...tiedServices(model)].flatMap(name => nodes.running.get(name) ?? [])
   return mapServices(model, (service, name) => {
-    const at = (service.volumes ?? []).findIndex(isHostData)
-    if (at < 0 || !isUnplaced(service)) return service
-    const [node = common, ...others] = nodes.running.get(name) ?? []
+    const mounts = service.volumes ?? []
+    const at = mounts.findIndex(mount => writersOf(model, mount).length > 0)
+    if (at < 0 || hasFixedNodes(service)) return service
+    const writers = mounts.flatMap(mount => writersOf(model, mount))
+    // Files that exist decide first: the service's own, then those of the others.
+    const [node = common, ...others] =
+      [
+        ...[name, ...writers].filter(each => nodes.writers.has(each)).map(each => nodes.running.get(each) ?? []),
+        ...writers.map(each => pinnedHosts(model.services[each]?.deploy?.placement?.constraints)),
+        ...writers.map(each => nodes.running.get(each)?.slice(0, 1) ?? []),
+      ].find(hosts => hosts.length > 0) ?? []
     const findings = findingsAt(model, faults, ['services', name, 'volumes', at])
     const source = service.volumes?.[at]?.source
-    // Replicas that an earlier deployment has spread may share the path over the network.
-    if (others.length > 0) {
-      findings.warn([], `each node has its own ${source}: use a named volume, or deploy.placement.constraints`)
+    // Nodes that the file chooses, or that an earlier deployment has used, may share the path over the network.
+    if (others.length > 0 || [name, ...writers].some(each => mayRoam(model.services[each] ?? {}))) {
+      findings.warn([], `each node has its own ${source}: use a named volume, or the constraint node.hostname==NAME`)
       return service
     }
     findings.warn([], `${source} is a path of node ${node}, so the service stays there; a named volume can move`)
@@ -53,6 +69,25 @@ export function withHostNodes(
     )
     return withConstraint({ ...service, ...(volumes && { volumes }) }, `node.hostname==${node}`)
   })
+}
+
+/** The host names that constraints of the form `node.hostname==NAME` ask for. */
+export function pinnedHosts(constraints: readonly string[] | undefined | null): readonly string[] {
+  return (constraints ?? []).flatMap(text => /^node\.hostname *== *(.+)$/.exec(text)?.[1] ?? [])
+}
+
+/** Whether the file places the service, but not on a node that it names. */
+function mayRoam(service: ServiceModel): boolean {
+  return !isUnplaced(service) && pinnedHosts(service.deploy?.placement?.constraints).length === 0
+}
+
+/** The services that write the host path of a mount, a part of it, or a folder above it. */
+function writersOf({ services }: StackModel, mount: MountModel): readonly string[] {
+  if (!isHostData({ ...mount, read_only: false })) return []
+  const folderOf = ({ source = '' }: MountModel): string => source.replace(/\/*$/, '/')
+  const overlaps = (other: MountModel): boolean =>
+    isHostData(other) && (folderOf(mount).startsWith(folderOf(other)) || folderOf(other).startsWith(folderOf(mount)))
+  return Object.keys(services).filter(name => services[name]?.volumes?.some(overlaps))
 }
 
 export function withConstraint(service: ServiceModel, constraint: string): ServiceModel {

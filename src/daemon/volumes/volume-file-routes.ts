@@ -1,6 +1,6 @@
 /** The files of a volume on any node: the routes of a manager, and those of the node that it passes a request to. */
 import type { LocalEngine } from '../../../agent/engine/local-engine.ts'
-import { STACK_LABEL } from '../../api/swarm/stack.ts'
+import { DATA_FOLDER_LABEL, STACK_LABEL } from '../../api/swarm/stack.ts'
 import { volumeName } from '../../api/swarm/volume/volume-labels.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { admin, ruledRoute, type RuledRoute } from '../../http/access/route-rules.ts'
@@ -67,7 +67,7 @@ const OPERATIONS: readonly Operation[] = [
     action: 'volume fill',
     run: async ({ volumeArchives }, name, { query, body }) => {
       const stack = query.text('stack')
-      await volumeArchives.fill(name, stack === '' ? {} : { [STACK_LABEL]: stack }, body)
+      await volumeArchives.fill(name, stack === '' ? {} : { [STACK_LABEL]: stack, [DATA_FOLDER_LABEL]: 'true' }, body)
       return empty(201)
     },
   },

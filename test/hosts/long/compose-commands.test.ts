@@ -106,11 +106,21 @@ test('the plan shows a password only on request, and a lost variable stops the d
   save({ '.env': 'PASSWORD=first-Xk29\n' })
 })
 
+test('a dry run shows the plan of a first deployment with a host name, and leaves the ingress off', async () => {
+  save({ 'site/compose.yaml': 'services: { web: { image: busybox, pull_policy: never, expose: [80] } }' })
+  const command = 'cd site && shoal up --host site.example.com'
+  assert.match(await sh(2, `${command} --dry-run`), /The plan leaves out host names[^]*\+ service site_web/)
+  assert.match(await sh(1, command), /the HTTP ingress, which is off/)
+})
+
 test("another repository does not get the stack, and a CI job's token is not stored", async () => {
   await sh(0, 'git remote set-url origin git@example.com:acme/wiki')
   const said = await sh(1, 'shoal up -q --force-recreate')
   assert.match(said, /deployed from example\.com\/acme\/shop by \S+, and this is example\.com\/acme\/wiki/)
+  assert.match(await sh(1, 'shoal compose down'), /nothing was removed: .* from another repository/)
   await sh(0, 'git remote set-url origin git@example.com:acme/shop.git')
+  save({ 'other.yaml': 'services: { wiki: { image: busybox } }' })
+  assert.match(await sh(1, 'shoal compose -f other.yaml down'), /has none of this file's services/)
   assert.doesNotMatch(await sh(2, 'shoal up --dry-run --force-recreate'), /deployed from/)
 })
 
@@ -157,13 +167,13 @@ test('a service without restart returns after its host has stopped it while the 
   )
 })
 
-test('compose down keeps the volumes, and removes them with -v also afterwards', async () => {
+test('compose down keeps the volumes, and -v removes all but those of folders, also afterwards', async () => {
   // The flag is none of the daemon's, so that a broken guard stops nothing either.
   assert.match(await sh(1, 'shoal down --volumes'), /Nothing was stopped[^]*shoal compose down[^]*shoal down --force/)
   await sh(0, 'shoal compose down')
   assert.match(await sh(0, 'shoal volume status'), /^shop_cache /m)
   assert.match(await sh(0, 'shoal compose down -v'), /Removing volume shop_cache/)
-  assert.doesNotMatch(await lab.ok(2, 'volume', 'ls', '-q'), /^shop_[\w-]+$/m)
+  assert.match((await lab.ok(2, 'volume', 'ls', '-q')).match(/^shop_[\w-]+$/gm)?.join() ?? '', /^shop_data-\w+$/)
 })
 
 test('a job that has failed for a cause outside the folder runs again at the next up', async () => {
@@ -176,21 +186,22 @@ test('a job that has failed for a cause outside the folder runs again at the nex
       volumes: { db: {} }`,
   })
   await sh(1, 'cd job && shoal up -q')
+  assert.match(await sh(1, 'cd job && shoal compose restart web'), /job_migrate.*shoal up runs it again/)
   await sh(0, 'cd job && shoal compose run migrate touch /db/ready')
   assert.match(await sh(0, 'cd job && shoal up -q'), /starts again[^]*job is up/)
   assert.equal(await sh(0, 'shoal volume cp job_db:runs - | tar -xO'), 'run\nrun\n')
 })
 
-test('an update loses no request to a slow server that has no health check, and that only a proxy calls', async () => {
+test('an update loses no request to a slow server that declares no health check or port', async () => {
   const file = (version: string): string => `
     x-common: &common { image: busybox, pull_policy: never, init: true, stop_grace_period: 1s }
     services:
       app:
         <<: *common
         command: sh -c 'sleep 6; echo ${version} >/tmp/index.html; exec httpd -f -p 8000 -h /tmp'
-        expose: [8000]
       proxy:
         <<: *common
+        depends_on: [app]
         command: >-
           sh -c 'until wget -qO- app:8000; do sleep 1; done 2>/dev/null;
           while sleep 0.1; do wget -qO- app:8000; done'`
@@ -224,4 +235,34 @@ test('neither the next up nor a rollback cuts off a migration, and the log of a 
   const log = await inFolder(0, 'shoal volume cp long_db:log - | tar -xO | xargs')
   assert.equal(log, 'begin1 end1 begin2 end2 begin3 end3 begin4 end4 begin5 end5\n')
   assert.match(await inFolder(0, 'V=5 shoal compose logs migrate'), /begin5/)
+})
+
+test('constraints that let a service leave the node of its host path need consent', async () => {
+  const file = (deploy: string): string =>
+    `services: { db: { image: busybox, pull_policy: never, volumes: ["${folder}/srv:/srv"], deploy: { ${deploy} } } }`
+  save({ 'host/compose.yaml': file('') })
+  assert.match(await sh(0, 'cd host && shoal up -d'), /is a path of node h1/)
+  save({ 'host/compose.yaml': file('placement: { constraints: [node.role==worker] }') })
+  assert.match(await sh(1, 'cd host && shoal up -d'), /host_db may leave node h1[^]*add --yes/)
+})
+
+test('a drain that stops a migration fails the deployment, and the next one runs it again', async () => {
+  const common = 'image: busybox, pull_policy: never, init: true, stop_grace_period: 1s'
+  save({
+    'drain/compose.yaml': `
+      services:
+        migrate:
+          { ${common}, command: "sh -c 'test -e /db/ran || { touch /db/ran; sleep 999; }'",
+            volumes: ["${folder}/ran:/db"], deploy: { placement: { constraints: [node.hostname==h2] } } }
+        web: { ${common}, command: sleep 9999, depends_on: { migrate: { condition: service_completed_successfully } } }`,
+    'ran/.keep': '',
+  })
+  const running = "shoal compose -p drain ps --format '{{.State}}' migrate | grep -q running && test -e ran/ran"
+  const [said] = await Promise.all([
+    sh(1, 'cd drain && shoal up -q'),
+    sh(0, `until ${running}; do sleep 0.3; done; shoal node update --detach --availability drain h2`),
+  ])
+  assert.match(said, /drain_migrate.*was stopped before it had finished/)
+  await lab.ok(1, 'node', 'update', '--availability', 'active', 'h2')
+  assert.match(await sh(0, 'cd drain && shoal up -q'), /starts again[^]*drain is up/)
 })

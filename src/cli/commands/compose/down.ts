@@ -1,7 +1,7 @@
 import type { Volume } from '../../../api/engine/engine-json.ts'
 import type { StickyVolumeList } from '../../../api/engine/sticky-volume-json.ts'
 import type { Node, Task } from '../../../api/engine/swarm-json.ts'
-import { STACK_LABEL } from '../../../api/swarm/stack.ts'
+import { DATA_FOLDER_LABEL, STACK_LABEL } from '../../../api/swarm/stack.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { print, printError, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
@@ -10,6 +10,9 @@ import { parseInput } from '../../command/parse.ts'
 import { warnOfFollow } from '../../follow/follow-api.ts'
 import { removeStack } from '../../stack/deploy/remove-stack.ts'
 import { ofStack } from '../../stack/deploy/stack-services.ts'
+import { nameInFile } from '../../up/deployed-facts.ts'
+import { otherProject, readOrigin } from '../../up/origin.ts'
+import { readRevisions } from '../../up/stack-state.ts'
 import { FOLDER_FLAGS, openFolderStack, type FolderFlags, type FolderStack } from './folder-stack.ts'
 
 /** The status of the guard if the stack is deployed. deploy/bin/shoal stops the host after any other. */
@@ -18,6 +21,7 @@ const EXIT_DEPLOYED = 3
 const GUARD_LIMIT_MS = 10_000
 const REMOVAL_LIMIT_MS = 15_000
 const RETRY_MS = 200
+const KEPT = 'it has the data of a mounted folder. To remove it, run shoal volume rm on its node'
 
 export const COMPOSE_DOWN = command({
   usage: '[OPTIONS]',
@@ -25,14 +29,19 @@ export const COMPOSE_DOWN = command({
   flags: {
     ...FOLDER_FLAGS,
     'remove-orphans': toggle('Accepted as by Compose: all services of the stack are removed', { isHidden: true }),
-    volumes: toggle('Also remove the volumes of its services, except external ones', { short: 'v' }),
+    volumes: toggle('Also remove its volumes, except external ones and those of folders such as ./data', {
+      short: 'v',
+    }),
   },
   run: async (given, { flags }) => {
     using folder = await openFolderStack(given, flags)
     const { context, stack } = folder
+    await refuseOtherProject(folder)
     const volumes = flags.volumes ? await volumesOf(folder) : []
     await removeStack(context, stack, true)
-    for (const volume of volumes) await removeVolume(context, volume)
+    for (const volume of volumes)
+      if (volume.isDataFolder) print(context, `Keeping volume ${volume.name}: ${KEPT}`)
+      else await removeVolume(context, volume)
     await warnOfFollow(context, stack)
   },
 })
@@ -57,9 +66,27 @@ export const GUARD_DOWN = command({
   },
 })
 
+/** Stacks are named after their folders, and two projects may have folders of the same name. */
+async function refuseOtherProject({ context, stack, services, project }: FolderStack): Promise<void> {
+  if (project === undefined || services.length === 0) return
+  const [[last], origin] = await Promise.all([
+    readRevisions(context, stack),
+    readOrigin(context, project.folder, new Map()),
+  ])
+  const sharesService = services.some(service => Object.hasOwn(project.model.services, nameInFile(stack, service)))
+  if (sharesService && otherProject(stack, last?.Origin, origin).length === 0) return
+  const why = sharesService ? 'was deployed from another repository or folder' : "has none of this file's services"
+  throw new ShoalError(
+    'failed-precondition',
+    'not-confirmed',
+    `nothing was removed: the stack ${stack} ${why}. To remove it anyway: shoal compose -p ${stack} down`,
+  )
+}
+
 interface PlacedVolume {
   readonly name: string
   readonly node: string
+  readonly isDataFolder: boolean
 }
 
 /**
@@ -93,7 +120,8 @@ async function volumesOf({ context, stack, services }: FolderStack): Promise<rea
       if ((error instanceof ShoalError && error.kind === 'not-found') || !name.startsWith(`${stack}_`)) return undefined
       throw error
     })
-    if (volume?.Labels?.[STACK_LABEL] === stack) found.push({ name, node })
+    if (volume?.Labels?.[STACK_LABEL] === stack)
+      found.push({ name, node, isDataFolder: DATA_FOLDER_LABEL in volume.Labels })
   }
   return found
 }

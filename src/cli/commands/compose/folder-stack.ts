@@ -25,13 +25,19 @@ export interface FolderStack extends Disposable {
   readonly context: CliContext
   readonly stack: string
   readonly services: readonly Service[]
+  /** Undefined if the stack was named, so that no file was read. */
+  readonly project: LoadedFolder | undefined
+}
+
+interface LoadedFolder {
+  readonly stack: string
+  readonly model: StackModel
+  /** The folder of the first file. */
+  readonly folder: string
 }
 
 /** Reads the files without the data of their secrets, so it runs no command of theirs. */
-export async function loadFolder(
-  context: CliContext,
-  flags: FolderFlags,
-): Promise<{ readonly stack: string; readonly model: StackModel }> {
+export async function loadFolder(context: CliContext, flags: FolderFlags): Promise<LoadedFolder> {
   const named = { files: flags.file, envFiles: flags['env-file'], sops: sopsFilesOf(context) }
   const source = await named.sops.run(() => findSource(process.cwd(), context.environment, named))
   const options = await loadOptionsOf(context, source, {
@@ -39,18 +45,20 @@ export async function loadFolder(
     profiles: flags.profile,
     name: flags['project-name'],
   })
-  return loadSource({ ...options, omitsData: true })
+  return { ...(await loadSource({ ...options, omitsData: true })), folder: source.folder }
 }
 
 /** With a project name, no file is needed. */
 export async function openFolderStack(given: CliContext, flags: FolderFlags): Promise<FolderStack> {
-  const stack = flags['project-name'] ?? (await loadFolder(given, flags).catch(withNameHint)).stack
+  const project = flags['project-name'] === undefined ? await loadFolder(given, flags).catch(withNameHint) : undefined
+  const stack = project?.stack ?? flags['project-name'] ?? ''
   const cluster = await openCluster(given)
   const close = (): void => cluster[Symbol.dispose]()
   try {
     return {
       context: cluster.context,
       stack,
+      project,
       services: await stackServices(cluster.context, stack),
       [Symbol.dispose]: close,
     }

@@ -28,7 +28,7 @@ import { changedContext, openCluster, type Cluster } from '../../up/choose-clust
 import { readDeployedFacts } from '../../up/deployed-facts.ts'
 import { findSource, type Source } from '../../up/find-source.ts'
 import { withHostNames } from '../../up/host-names.ts'
-import { awaitCertificates, prepareIngress, readIngress } from '../../up/ingress.ts'
+import { awaitCertificates, prepareIngress, readIngress, withoutRoutes } from '../../up/ingress.ts'
 import { stateText } from '../../up/last-word.ts'
 import { loadOptionsOf } from '../../up/load-source.ts'
 import { makeRequest } from '../../up/make-request.ts'
@@ -130,11 +130,11 @@ export async function up(cluster: Cluster, source: Source, flags: UpOptions, che
   const unselected = Object.keys(model.services).flatMap(name =>
     selected.has(name) ? [] : `${stack}_${clusterKey(stack, name)}`,
   )
+  const Services = made.Services?.filter(({ Name = '' }) => !unselected.includes(Name)).map(spec =>
+    flags['dry-run'] && !ingress.IsOn ? withoutRoutes(spec) : spec,
+  )
   const request = {
-    ...withPauseAfter(
-      { ...made, Services: made.Services?.filter(({ Name = '' }) => !unselected.includes(Name)) },
-      flags['pause-after'],
-    ),
+    ...withPauseAfter({ ...made, Services }, flags['pause-after']),
     ...(checkout && { Commit: checkout.commit }),
     ...(origin && { Origin: origin }),
   }

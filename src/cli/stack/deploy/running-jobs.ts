@@ -11,25 +11,39 @@ const POLL_MS = 500
 
 /** The full names of the services that others wait for to complete. */
 export function jobsAmong(services: readonly Service[]): ReadonlySet<string | undefined> {
-  const awaitedBy = ({ Spec }: Service): readonly string[] => {
-    const dependencies = orReason(() => readDependsOnLabel(Spec?.Labels ?? {}))
-    return (typeof dependencies === 'string' ? [] : dependencies)
-      .filter(({ condition }) => condition === 'completed')
-      .map(({ name }) => `${Spec?.Labels?.[STACK_LABEL]}_${name}`)
-  }
-  return new Set(services.flatMap(awaitedBy))
+  return new Set(services.flatMap(dependenciesOf).flatMap(({ name, isJob }) => (isJob ? name : [])))
+}
+
+/** The jobs of `shoal up` among the named services and all that they depend on, directly or not. */
+export function jobsBehind(services: readonly Service[], names: readonly string[]): readonly Service[] {
+  const byName = new Map(services.map(service => [service.Spec?.Name, service]))
+  const needed = new Set(names)
+  // The loop also visits the names that it adds.
+  for (const each of needed) for (const { name } of dependenciesOf(byName.get(each) ?? {})) needed.add(name)
+  return composeJobs(services).filter(({ Spec }) => needed.has(Spec?.Name ?? ''))
+}
+
+function composeJobs(services: readonly Service[]): readonly Service[] {
+  const jobs = jobsAmong(services)
+  return services
+    .filter(({ Spec }) => jobs.has(Spec?.Name) && Spec?.Labels?.[COMPOSE_SERVICE_LABEL] !== undefined)
+    .filter(({ Spec }) => Spec?.TaskTemplate?.RestartPolicy?.Condition !== 'any')
+}
+
+function dependenciesOf({ Spec }: Service): readonly { readonly name: string; readonly isJob: boolean }[] {
+  const dependencies = orReason(() => readDependsOnLabel(Spec?.Labels ?? {}))
+  return (typeof dependencies === 'string' ? [] : dependencies).map(({ name, condition }) => ({
+    name: `${Spec?.Labels?.[STACK_LABEL]}_${name}`,
+    isJob: condition === 'completed',
+  }))
 }
 
 /** The names of the jobs of `shoal up` that run now. Such a job is a migration, which must not be cut off. */
 export function runningJobs(services: readonly Service[], tasks: readonly Task[]): readonly string[] {
-  const jobs = jobsAmong(services)
   const runs = ({ ServiceID, DesiredState, Status }: Task, id: string | undefined): boolean =>
     ServiceID === id && DesiredState === 'running' && ['starting', 'running'].includes(Status?.State ?? '')
-  return services
-    .filter(({ Spec }) => jobs.has(Spec?.Name) && Spec?.Labels?.[COMPOSE_SERVICE_LABEL] !== undefined)
-    .filter(
-      ({ ID, Spec }) => Spec?.TaskTemplate?.RestartPolicy?.Condition !== 'any' && tasks.some(task => runs(task, ID)),
-    )
+  return composeJobs(services)
+    .filter(({ ID }) => tasks.some(task => runs(task, ID)))
     .map(({ Spec }) => Spec?.Name ?? '')
 }
 

@@ -14,10 +14,11 @@ import {
   heldText,
   pauseAdvice,
   progressOf,
+  unreplacedEnd,
   type ServiceFailure,
   type ServiceProgress,
 } from '../../service/service-progress.ts'
-import { jobsAmong, runningJobs } from './running-jobs.ts'
+import { jobsAmong, jobsBehind, runningJobs } from './running-jobs.ts'
 import { stackServices } from './stack-services.ts'
 
 const POLL_MS = 300
@@ -73,7 +74,7 @@ export async function watchStack(
     const leftMs = isDone ? (stableMs ??= nowMs) + monitorMs(unproven) - nowMs : Infinity
     if (!isDone) stableMs = undefined
     lines.show(all.map(service => lineOf(service, leftMs)))
-    for (const progress of all) {
+    for (const progress of withFailedJobs(all, found, tasks)) {
       const failure = failures.check(progress, nowMs)
       const service = services.find(({ Spec }) => Spec?.Name === progress.name)
       if (failure === undefined) continue
@@ -164,6 +165,22 @@ function progressOfAll(
   })
   const all = [...present, ...asked.filter(name => !names.has(name)).map(removed)]
   return all.sort((one, other) => (one.name < other.name ? -1 : 1))
+}
+
+/** Adds the failures of jobs that unfinished services would wait for in vain, also of those that are not watched. */
+function withFailedJobs(
+  all: readonly ServiceProgress[],
+  services: readonly Service[],
+  tasks: readonly Task[],
+): readonly ServiceProgress[] {
+  const byName = new Map(all.map(progress => [progress.name, progress]))
+  const unfinished = all.filter(progress => !isOver(progress)).map(({ name }) => name)
+  for (const job of jobsBehind(services, unfinished)) {
+    const name = job.Spec?.Name ?? ''
+    const progress = byName.get(name) ?? { name, done: 0, wanted: 1, note: '', isDone: false }
+    byName.set(name, { ...progress, failure: progress.failure ?? unreplacedEnd(job, tasks) })
+  }
+  return [...byName.values()]
 }
 
 function removed(name: string): ServiceProgress {
