@@ -5,8 +5,9 @@ import type { Endpoint } from '../../client/endpoint.ts'
 import { print, printError, type CliContext } from '../cli-context.ts'
 import { HTTPS_HINT } from './ingress.ts'
 
-/** SMTP, DNS, databases, brokers and caches, to which no http:// leads. */
-const OTHER_PORTS = [22, 25, 53, 1433, 1883, 3306, 5432, 5672, 6379, 9092, 11211, 27017]
+const HTTPS_PORTS = [443, 8443, 9443]
+/** Databases, brokers and caches, to which no http:// leads. Below 1024 only the ports around 80 are taken for HTTP. */
+const OTHER_PORTS = [1433, 1883, 3306, 5432, 5672, 6379, 9092, 11211, 27017]
 
 /** Prints where the services answer, and what keeps a host name from answering. */
 export function tellAddresses(
@@ -57,7 +58,14 @@ function portTexts({ Endpoint, Spec }: Service, host: string): readonly string[]
     )
     if (bound.length > 0) return `port ${PublishedPort}/${Protocol} of ${bound.join(', ')}, on the nodes`
     if (PublishMode === 'host') return `port ${PublishedPort}/${Protocol} of the nodes that run it`
-    if (Protocol !== 'tcp' || OTHER_PORTS.includes(TargetPort)) return `${host}:${PublishedPort}/${Protocol}`
-    return `${TargetPort === 443 ? 'https' : 'http'}://${host}:${PublishedPort}/`
+    const scheme = Protocol === 'tcp' ? schemeOf(PublishedPort, TargetPort) : undefined
+    return scheme === undefined ? `${host}:${PublishedPort}/${Protocol}` : `${scheme}://${host}:${PublishedPort}/`
   })
+}
+
+/** A guess from the numbers of a TCP port. */
+export function schemeOf(published: number, target: number): 'http' | 'https' | undefined {
+  if (target >= 80 && target < 100) return 'http'
+  if (HTTPS_PORTS.includes(target) || published === 443) return 'https'
+  return target < 1024 || OTHER_PORTS.includes(target) ? undefined : 'http'
 }

@@ -7,6 +7,7 @@ import type { Service } from '../../api/engine/swarm-json.ts'
 import { AFTER_FAILURE, NOTED_MESSAGE } from '../../api/swarm/stack.ts'
 import { loadStack } from '../../compose/load/load-stack.ts'
 import { KnownMachines } from '../../machine/known-machines.ts'
+import { schemeOf } from './addresses.ts'
 import { onlyCluster } from './choose-cluster.ts'
 import { findSource } from './find-source.ts'
 import { withHostNames } from './host-names.ts'
@@ -46,6 +47,13 @@ test('a lone Dockerfile gets a warning that the variables of its .env are not pa
     findSource(folderWith({ [file]: '', '.env': 'A=1' }), {}, { files: [], envFiles: [] }).warnings.join()
   assert.match(warnings('Dockerfile'), /no variables from \.env.*env_file/)
   assert.equal(warnings('compose.yaml'), '')
+})
+
+test('an address is printed as a URL only if its port is likely to speak HTTP', () => {
+  assert.deepEqual(
+    [schemeOf(8080, 80), schemeOf(80, 3000), schemeOf(443, 5601), schemeOf(9443, 9443), schemeOf(993, 993)],
+    ['http', 'http', 'https', 'https', undefined],
+  )
 })
 
 test('the only known cluster is chosen only if nothing else is selected or could be meant', async () => {

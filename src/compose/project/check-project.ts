@@ -93,6 +93,7 @@ function checkSocket({ volumes = [] }: ServiceModel, findings: Findings): void {
     if (type === 'bind' && source.endsWith('/docker.sock'))
       findings.warn(
         ['volumes', at],
-        "the socket shows the containers of the task's node only; in place of a proxy that reads it, use x-shoal-http",
+        "the socket shows the containers of the task's node only: give it and the services that it manages the same " +
+          'node.hostname constraint, or replace a proxy with x-shoal-http',
       )
 }

@@ -115,7 +115,7 @@ function examine(use: MountUse, rules: MountRules): Shipment | string {
   if (written !== undefined)
     return (
       `would be a copy, which lacks what ${written.service} writes to ${written.path}: ` +
-      'give both the same named volume'
+      `give both the same named volume for ${written.path}`
     )
   if (!existsSync(source))
     return lstatSync(source, { throwIfNoEntry: false }) === undefined
@@ -144,7 +144,9 @@ function warningsOf({ read_only: isReadOnly }: MountModel, tree: LocalTree, { ro
   const some = ([first, ...others]: readonly string[]): string =>
     others.length === 0 ? `${first}` : `${first} and ${others.length} more`
   return [
-    ...(isReadOnly === true ? [] : ['is sent as a read-only copy, so writes to it fail; add :ro to confirm that']),
+    ...(isReadOnly === true
+      ? []
+      : ['is sent as a read-only copy, so writes to it fail; add :ro to confirm that, or :rw for a volume']),
     ...(tree.skipped.length === 0 ? [] : [`is sent without its sockets, pipes and devices: ${some(tree.skipped)}`]),
     ...(lost.length === 0
       ? []
