@@ -1,9 +1,19 @@
 import type { EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
 import type { Task } from '../../src/api/swarm/objects.ts'
-import { hasFailedByItself, isEvicted, isTaskServing, occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
+import {
+  hasFailedByItself,
+  isAtLeast,
+  isEvicted,
+  isTaskServing,
+  occupiesSlot,
+  stateOf,
+} from '../../src/api/swarm/task-state.ts'
 import type { ServicePlan } from './service-plan.ts'
 import type { Slot } from './slots.ts'
 import { act, dueToFailure, failedTask, monitorMsOf } from './update-status.ts'
+
+/** How long an update waits for a task on a paused node. It cannot replace one that never starts. */
+const PAUSED_START_MS = 60_000
 
 /** A slot with its tasks, split by whether they have the current template. */
 export interface UpdateSlot {
@@ -78,7 +88,19 @@ export function inheritedBy(plan: ServicePlan, split: readonly UpdateSlot[], own
     if (isRetry && !isEvicted(before) && (before.status?.appliedAtMs ?? 0) >= updateStatus.startedAtMs)
       failed.push(before)
   }
-  return { waiting, failed }
+  return { waiting: [...waiting, ...startingOnPausedNodes(plan).filter(({ id }) => !ownIds.has(id))], failed }
+}
+
+/** Replacements that a global service's update skips, although their slots are down until they have started. */
+function startingOnPausedNodes(plan: ServicePlan): readonly Task[] {
+  if (plan.service.spec?.global === undefined) return []
+  const endMs = (task: Task): number => (task.meta?.createdAtMs ?? 0) + PAUSED_START_MS
+  const starting = plan
+    .tasks()
+    .filter(task => task.restart?.byUpdate === true && occupiesSlot(task) && !isAtLeast(stateOf(task), 'running'))
+    .filter(task => plan.node(task.nodeId)?.spec?.availability === 'pause' && endMs(task) > plan.nowMs)
+  for (const task of starting) plan.wakeAt(endMs(task))
+  return starting
 }
 
 /** Whether a task of the update lost its node. Its replacement then counts as the step, and is judged in its place. */

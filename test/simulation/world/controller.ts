@@ -59,7 +59,10 @@ export class SimController implements Controller {
       container.start()
     }
     await this.#until(() => container.state !== 'started', signal)
-    const hasCheck = this.#task.spec?.container?.healthcheck !== undefined
+    // Only a health check, which may be the image's own, keeps a container from counting as healthy.
+    const hasCheck =
+      this.#task.spec?.container?.healthcheck !== undefined ||
+      ['stuck', 'unhealthy'].includes(behaviourOf(container.image).kind)
     if (container.state === 'healthy' && this.#hasClients) await clients.settled('reachable', signal)
     else if (container.state === 'unhealthy') await this.#failUnhealthy(container)
     else if (container.state === 'exited' && hasCheck && container.exitCode !== 0)
