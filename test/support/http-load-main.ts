@@ -50,7 +50,10 @@ async function ask(host: string, pool: Agent | false): Promise<string> {
       textOf(response).then(text => resolve(text.trim()), reject)
     })
     request
-      .on('timeout', () => request.destroy(new Error('no answer in time')))
+      .on('timeout', () => {
+        const { connecting, localPort } = request.socket ?? {}
+        request.destroy(new Error(`no answer in time to the ${connecting ? 'SYN' : 'request'} from port ${localPort}`))
+      })
       .on('error', error => {
         const isClosed = ['ECONNRESET', 'EPIPE'].includes((error as NodeJS.ErrnoException).code ?? '')
         if (!request.reusedSocket || hasAnswer || !isClosed) return reject(error)

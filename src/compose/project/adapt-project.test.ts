@@ -236,7 +236,8 @@ test('all services that mount a written host path, or a part of it, go to the no
 
 test('a host path gets a warning if the constraints of its service may allow several nodes', async () => {
   const warningsWith = async (constraint: string): Promise<string> => {
-    const compose = `services: {db: {image: x, volumes: ['/srv/a:/a'], deploy: {placement: {constraints: [${constraint}]}}}}`
+    const compose = `
+      services: {db: {image: x, volumes: ['/srv/a:/a'], deploy: {placement: {constraints: [${constraint}]}}}}`
     return (
       await adapt(compose, {}, { hostNodes: { first: 'h1', writers: new Set(), running: new Map() } })
     ).warnings.join()

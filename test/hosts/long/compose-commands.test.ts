@@ -254,7 +254,7 @@ test('a drain that stops a migration fails the deployment, and the next one runs
         migrate:
           { ${common}, command: "sh -c 'test -e /db/ran || { touch /db/ran; sleep 999; }'",
             volumes: ["${folder}/ran:/db"], deploy: { placement: { constraints: [node.hostname==h2] } } }
-        web: { ${common}, command: sleep 9999, depends_on: { migrate: { condition: service_completed_successfully } } }`,
+        web: { ${common}, command: sleep 999, depends_on: { migrate: { condition: service_completed_successfully } } }`,
     'ran/.keep': '',
   })
   const running = "shoal compose -p drain ps --format '{{.State}}' migrate | grep -q running && test -e ran/ran"
