@@ -125,7 +125,7 @@ const SERVICE_KEYS: readonly Group[] = [
   ['shoal', 'pull_policy', 'always, missing and never are --resolve-image always, changed and never'],
   ['shoal', 'container_name', 'becomes a network alias; containers are named after their tasks'],
   ['shoal', 'links', 'becomes a network alias of the other service, which starts first in Compose-only files'],
-  ['shoal', 'expose', 'shown by inspect; all ports are reachable on a cluster network'],
+  ['shoal', 'expose', 'all ports are reachable on a cluster network; `shoal up` waits for these in updates'],
   ['shoal', 'domainname dns_opt group_add annotations runtime storage_opt oom_score_adj', ''],
   ['shoal', 'shm_size tmpfs use_api_socket', ''],
   ['shoal', 'post_start post_start[].command post_start[].environment post_start[].user', 'a failure stops the task'],
