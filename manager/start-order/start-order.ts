@@ -74,10 +74,11 @@ export class StartOrder {
   }
 
   /** Whether the update that made the task has waited already. It has not if it replaced a task that never started. */
-  #hasWaited({ restart }: Task): boolean {
-    if (restart?.byUpdate !== true) return false
-    const before = this.#around.view.get('task', restart.predecessorId)
-    return before === undefined || (wasOnNode(before) && before.waitsFor === undefined)
+  #hasWaited(task: Task): boolean {
+    if (task.restart?.byUpdate !== true) return false
+    // With a short task history the predecessor is deleted at once. The task then shows itself whether it still waits.
+    const first = this.#around.view.get('task', task.restart.predecessorId) ?? task
+    return wasOnNode(first) && first.waitsFor === undefined
   }
 
   get #isRollback(): boolean {
