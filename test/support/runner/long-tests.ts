@@ -57,7 +57,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/cluster-builds', 100, 'src/cli/stack/images src/daemon/pushed-images manager/pushed-images agent/build'),
   row('long/cluster-volume-faults', 75, 'manager/csi agent/csi agent/engine/plugin'),
   row('long/cluster-volumes', 50, 'manager/csi agent/csi manager/scheduler src/compose src/api/csi'),
-  row('long/compose-commands', 90, 'src/cli/commands/compose src/cli/up src/daemon/volumes agent/engine/volume'),
+  row('long/compose-commands', 130, 'src/cli/commands/compose src/cli/up src/daemon/volumes agent/engine/volume'),
   row('long/compose-files', 10, 'src/compose'),
   row('long/compose-projects', 30, 'src/http src/daemon/api agent/engine'),
   row('long/containers-on-any-node', 15, 'agent/task-access.ts manager/task-access src/daemon/task-access src/http'),
