@@ -225,12 +225,13 @@ test('all services that mount a written host path, or a part of it, go to the no
       added: {image: x, volumes: ['/srv/media:/m']}
       writer: {image: x, volumes: ['/srv/media/:/m']}
       reader: {image: x, volumes: ['/srv/media/photos:/m:ro']}
+      everywhere: {image: x, volumes: ['/srv/media/tmp:/m'], deploy: {mode: global}}
       other: {image: x, volumes: ['/srv/media2:/m:ro']}`
   const running = new Map(Object.entries({ added: ['h2'], writer: ['h3'], reader: ['h1', 'h2'] }))
   const { model } = await adapt(compose, {}, { hostNodes: { first: 'h1', writers: new Set(['writer']), running } })
   assert.deepEqual(
     Object.values(model.services).map(({ deploy }) => deploy?.placement?.constraints?.join()),
-    ['node.hostname==h3', 'node.hostname==h3', 'node.hostname==h3', undefined],
+    ['node.hostname==h3', 'node.hostname==h3', 'node.hostname==h3', undefined, undefined],
   )
 })
 

@@ -48,7 +48,9 @@ export function withHostNodes(
     const mounts = service.volumes ?? []
     const at = mounts.findIndex(mount => writersOf(model, mount).length > 0)
     if (at < 0 || hasFixedNodes(service)) return service
-    const writers = mounts.flatMap(mount => writersOf(model, mount))
+    const writers = mounts
+      .flatMap(mount => writersOf(model, mount))
+      .filter(each => !mayRoam(model.services[each] ?? {}))
     // Files that exist decide first: the service's own, then those of the others.
     const [node = common, ...others] =
       [
@@ -59,7 +61,7 @@ export function withHostNodes(
     const findings = findingsAt(model, faults, ['services', name, 'volumes', at])
     const source = service.volumes?.[at]?.source
     // Nodes that the file chooses, or that an earlier deployment has used, may share the path over the network.
-    if (others.length > 0 || [name, ...writers].some(each => mayRoam(model.services[each] ?? {}))) {
+    if (others.length > 0 || writers.length === 0 || mayRoam(service)) {
       findings.warn([], `each node has its own ${source}: use a named volume, or the constraint node.hostname==NAME`)
       return service
     }
