@@ -8,6 +8,7 @@ import { isEvicted, isTerminal, stateOf } from '../../src/api/swarm/task-state.t
 import type { ServicePlan } from './service-plan.ts'
 
 const IN_PROGRESS = 'update in progress'
+const ROLLBACK_WAITS = '; rollback waits for '
 
 /** Starts the update if a slot is outdated, and stores the number of slots that the failure ratio refers to. */
 export function startUpdate(plan: ServicePlan, dirtySlots: number): void {
@@ -35,6 +36,15 @@ export function noteWait(plan: ServicePlan, message = IN_PROGRESS): void {
   const status = plan.service.updateStatus
   if (status?.state === 'updating' && status.message !== message)
     setStatus(plan, { ...status, message, progressAtMs: plan.nowMs })
+}
+
+/** Like noteWait(), for a rollback that waits for other services. Its message keeps the cause of the rollback. */
+export function noteRollbackWait(plan: ServicePlan, services: string | undefined): void {
+  const status = plan.service.updateStatus
+  if (status?.state !== 'rollback-started') return
+  const [cause = ''] = status.message.split(ROLLBACK_WAITS)
+  const message = services === undefined ? cause : `${cause}${ROLLBACK_WAITS}${services}`
+  if (status.message !== message) setStatus(plan, { ...status, message, progressAtMs: plan.nowMs })
 }
 
 /**

@@ -16,7 +16,7 @@ import { lacksIngress } from './task-dirty.ts'
 import { configOf } from './update-config.ts'
 import { awaitedResponses, failingTasks, firstLookMs, pauseAsAsked, slotsBeforePause } from './update-gates.ts'
 import { acceptWithoutUpdate, complete, enforceDeadline } from './update-progress.ts'
-import { act, dueToFailure, failedTask, monitorMsOf, noteWait, startUpdate } from './update-status.ts'
+import { act, dueToFailure, failedTask, monitorMsOf, noteRollbackWait, noteWait, startUpdate } from './update-status.ts'
 
 /**
  * Replaces outdated tasks a few slots at a time, and watches for failures. All state is in the service's update status
@@ -126,7 +126,9 @@ function rollOn(plan: ServicePlan, split: readonly UpdateSlot[], rollout: Rollou
   const isFirstStep = own.length <= config.parallelism && pending.length > 0
   const busy = countBusy(plan, own, Math.max(config.delayMs, isFirstStep ? firstLookMs(plan) : 0))
   const step = config.parallelism || Infinity
-  const wait = awaitedServices(plan, split, pending) ?? awaitedResponses(plan, config)
+  const services = awaitedServices(plan, split, pending)
+  noteRollbackWait(plan, services)
+  const wait = services === undefined ? awaitedResponses(plan, config) : `update waits for ${services}`
   // With start-first the old task serves during the pull, and the new one may go to another node.
   const fetching = config.order === 'stop-first' ? awaitedImages(plan, pending) : undefined
   if (wait !== undefined) return noteWait(plan, wait)
@@ -194,18 +196,16 @@ function isHandingOver(plan: ServicePlan, { slot, dirty }: UpdateSlot): boolean 
   return dirty.length > 1 && dirty.some(task => isLeaving(plan, task, slot) && plan.fallback.has(task))
 }
 
-/** The status message of an update that waits for other services. */
+/** The other services that an update or rollback waits for, as the text after "waits for". */
 function awaitedServices(
   plan: ServicePlan,
   split: readonly UpdateSlot[],
   pending: readonly UpdateSlot[],
 ): string | undefined {
   if (plan.order === undefined) return undefined
-  const awaited =
-    pending.length > 0
-      ? plan.order.awaitedByUpdate(plan.service.updateStatus)
-      : split.flatMap(({ clean }) => clean).find(task => task.waitsFor !== undefined)?.waitsFor
-  return awaited === undefined ? undefined : `update waits for ${awaited}`
+  return pending.length > 0
+    ? plan.order.awaitedByUpdate(plan.service.updateStatus)
+    : split.flatMap(({ clean }) => clean).find(task => task.waitsFor !== undefined)?.waitsFor
 }
 
 /** Slots that the update is busy with: their new task does not run yet, or the update delay is not over. */

@@ -107,7 +107,6 @@ export class ConvergenceObserver implements Observer {
 /** What the cluster still owes a service. Bad versions, and tasks that say why they wait, are owed nothing. */
 function openWork(view: StoreView, service: Service): string | undefined {
   const { updateStatus, spec } = service
-  // The message of a rollback keeps its cause, so there only the tasks name the service that they wait for.
   const waits =
     /waits for (shop|blog|project)\S*_/.test(updateStatus?.message ?? '') ||
     view.tasksOfService(service.id).some(task => occupiesSlot(task) && task.waitsFor !== undefined)
