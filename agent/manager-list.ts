@@ -1,4 +1,4 @@
-import type { WeightedPeer } from '../src/api/swarm/dispatcher.ts'
+import type { WeightedPeer } from '../src/api/generated/dispatcher.ts'
 import type { Random } from '../src/base/random.ts'
 
 /** Weight of one result in a manager's average, which ages the older ones. */

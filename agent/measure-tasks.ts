@@ -1,4 +1,4 @@
-import type { TaskUsage } from '../src/api/swarm/dispatcher.ts'
+import type { TaskUsage } from '../src/api/generated/dispatcher.ts'
 import type { SessionParts } from './session.ts'
 
 /** Measures the tasks that the manager's last answer asked for. Containers that cannot be measured are left out. */

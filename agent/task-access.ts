@@ -1,6 +1,6 @@
 import { make } from '../src/api/codec/codec.ts'
-import { RELAY_NODE_RPC } from '../src/api/codec/methods.ts'
-import type { RelayPart, Summons } from '../src/api/swarm/relay.ts'
+import { RELAY_NODE_RPC } from '../src/api/generated/methods.ts'
+import type { RelayPart, Summons } from '../src/api/generated/relay.ts'
 import type { Clock } from '../src/base/clock.ts'
 import type { Logger } from '../src/base/logger.ts'
 import { streamOf, type RpcClient, type RpcDialer } from '../src/base/rpc.ts'

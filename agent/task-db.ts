@@ -1,6 +1,6 @@
 import { decode, encode } from '../src/api/codec/codec.ts'
-import type { WeightedPeer } from '../src/api/swarm/dispatcher.ts'
-import type { Task, TaskStatus } from '../src/api/swarm/objects.ts'
+import type { WeightedPeer } from '../src/api/generated/dispatcher.ts'
+import type { Task, TaskStatus } from '../src/api/generated/objects.ts'
 import { isTerminal } from '../src/api/swarm/task-state.ts'
 import type { Logger } from '../src/base/logger.ts'
 import type { KvStore } from '../src/base/storage.ts'

@@ -1,5 +1,5 @@
 import { make } from '../src/api/codec/codec.ts'
-import type { Task, TaskState, TaskStatus } from '../src/api/swarm/objects.ts'
+import type { Task, TaskState, TaskStatus } from '../src/api/generated/objects.ts'
 import { compareTaskStates, isAtLeast } from '../src/api/swarm/task-state.ts'
 import { abortable } from '../src/base/abort.ts'
 import { delayAfter } from '../src/base/backoff.ts'

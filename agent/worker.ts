@@ -1,6 +1,6 @@
 import { make } from '../src/api/codec/codec.ts'
-import type { Assignment, AssignmentChange, AssignmentsMessage } from '../src/api/swarm/dispatcher.ts'
-import type { Task, TaskStatus } from '../src/api/swarm/objects.ts'
+import type { Assignment, AssignmentChange, AssignmentsMessage } from '../src/api/generated/dispatcher.ts'
+import type { Task, TaskStatus } from '../src/api/generated/objects.ts'
 import { compareTaskStates, isAtLeast, isTerminal } from '../src/api/swarm/task-state.ts'
 import type { Clock } from '../src/base/clock.ts'
 import type { Logger } from '../src/base/logger.ts'

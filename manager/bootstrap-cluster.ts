@@ -1,7 +1,7 @@
 import { make } from '../src/api/codec/codec.ts'
 import { keepExposure } from '../src/api/swarm/http/traefik-exposure.ts'
 import { defaultClusterSpec } from '../src/api/swarm/default-cluster-spec.ts'
-import type { ClusterSpec, NodeAvailability } from '../src/api/swarm/specs.ts'
+import type { ClusterSpec, NodeAvailability } from '../src/api/generated/specs.ts'
 import { parseJoinToken } from '../src/ca/join-token.ts'
 import { createId } from '../src/base/ids.ts'
 import type { Random } from '../src/base/random.ts'

@@ -4,9 +4,9 @@ import type {
   IssueCertificateRequest,
   IssueCertificateResponse,
   WithdrawResponse,
-} from '../src/api/swarm/ca.ts'
-import type { Cluster, IssuedCertificate, Node, RootCa } from '../src/api/swarm/objects.ts'
-import type { NodeRole } from '../src/api/swarm/specs.ts'
+} from '../src/api/generated/ca.ts'
+import type { Cluster, IssuedCertificate, Node, RootCa } from '../src/api/generated/objects.ts'
+import type { NodeRole } from '../src/api/generated/specs.ts'
 import { ShoalError } from '../src/base/errors.ts'
 import { createId } from '../src/base/ids.ts'
 import type { RpcContext } from '../src/base/rpc.ts'

@@ -1,4 +1,4 @@
-import type { ObjectCount } from '../src/api/swarm/control.ts'
+import type { ObjectCount } from '../src/api/generated/control.ts'
 import type { StoreView } from './store/object-store.ts'
 import { OBJECT_KINDS } from './store/store-object.ts'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { CONTROL_RPC } from '../src/api/codec/methods.ts'
+import { CONTROL_RPC } from '../src/api/generated/methods.ts'
 import { make } from '../src/api/codec/codec.ts'
 import { abortable } from '../src/base/abort.ts'
 import { ShoalError } from '../src/base/errors.ts'

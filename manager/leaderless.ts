@@ -1,4 +1,4 @@
-import type { RaftMember } from '../src/api/swarm/raft.ts'
+import type { RaftMember } from '../src/api/generated/raft.ts'
 
 /** What this manager knows of the members of a cluster without a leader. */
 export interface Leaderless {

@@ -8,9 +8,9 @@ import {
   MANAGER_ADMIN_RPC,
   RAFT_MEMBERSHIP_RPC,
   RECOVERY_RPC,
-} from '../src/api/codec/methods.ts'
-import type { AssignmentsMessage, HeartbeatRequest } from '../src/api/swarm/dispatcher.ts'
-import type { Service, Task } from '../src/api/swarm/objects.ts'
+} from '../src/api/generated/methods.ts'
+import type { AssignmentsMessage, HeartbeatRequest } from '../src/api/generated/dispatcher.ts'
+import type { Service, Task } from '../src/api/generated/objects.ts'
 import { hasCode, messageOf, ShoalError } from '../src/base/errors.ts'
 import type { AppendLog } from '../src/base/storage.ts'
 import { Pipe } from '../src/base/pipe.ts'

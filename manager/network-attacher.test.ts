@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { AttachNetworkRequest } from '../src/api/swarm/dispatcher.ts'
+import type { AttachNetworkRequest } from '../src/api/generated/dispatcher.ts'
 import type { RpcContext } from '../src/base/rpc.ts'
 import { FakeClock } from '../src/platform/clock/fake-clock.ts'
 import { SeededRandom } from '../src/platform/clock/seeded-random.ts'

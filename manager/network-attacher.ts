@@ -4,8 +4,8 @@ import type {
   AttachNetworkResponse,
   FindNetworkRequest,
   FindNetworkResponse,
-} from '../src/api/swarm/dispatcher.ts'
-import type { Network, Task } from '../src/api/swarm/objects.ts'
+} from '../src/api/generated/dispatcher.ts'
+import type { Network, Task } from '../src/api/generated/objects.ts'
 import { isTerminal, stateOf } from '../src/api/swarm/task-state.ts'
 import type { Clock } from '../src/base/clock.ts'
 import { ShoalError } from '../src/base/errors.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make, type Draft } from '../src/api/codec/codec.ts'
-import type { StoreObject, Task, TaskState } from '../src/api/swarm/objects.ts'
+import type { StoreObject, Task, TaskState } from '../src/api/generated/objects.ts'
 import { compareTaskStates, isTaskDesired, isTaskLive, occupiesSlot, stateOf } from '../src/api/swarm/task-state.ts'
 import { createId } from '../src/base/ids.ts'
 import { FakeClock } from '../src/platform/clock/fake-clock.ts'

@@ -12,9 +12,9 @@ import {
   RELAY_RPC,
   RESOURCE_ALLOCATOR_RPC,
   STACKS_RPC,
-} from '../src/api/codec/methods.ts'
-import type { ContactAnswer, ManagerStatusResponse, RowsMessage, UseNodeKeysRequest } from '../src/api/swarm/control.ts'
-import type { SummonRequest, SummonResponse } from '../src/api/swarm/relay.ts'
+} from '../src/api/generated/methods.ts'
+import type { ContactAnswer, ManagerStatusResponse, RowsMessage, UseNodeKeysRequest } from '../src/api/generated/control.ts'
+import type { SummonRequest, SummonResponse } from '../src/api/generated/relay.ts'
 import { createTurnQueue } from '../src/base/turn-queue.ts'
 import { cancellationOf, unaryHandler, type RpcContext, type RpcHandler, type RpcServer } from '../src/base/rpc.ts'
 import type { CertificateService } from './certificate-service.ts'

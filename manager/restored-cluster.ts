@@ -1,5 +1,5 @@
 import { make } from '../src/api/codec/codec.ts'
-import type { NodeAvailability } from '../src/api/swarm/specs.ts'
+import type { NodeAvailability } from '../src/api/generated/specs.ts'
 import { noteLostManagers } from './bootstrap-cluster.ts'
 import type { ObjectStore } from './store/object-store.ts'
 

@@ -1,4 +1,4 @@
-import type { Node } from '../src/api/swarm/objects.ts'
+import type { Node } from '../src/api/generated/objects.ts'
 import { delayAfter } from '../src/base/backoff.ts'
 import type { Clock, Timer } from '../src/base/clock.ts'
 import type { Logger } from '../src/base/logger.ts'

@@ -1,4 +1,4 @@
-import type { StateRecords } from '../src/api/swarm/recovery.ts'
+import type { StateRecords } from '../src/api/generated/recovery.ts'
 
 /** Size at which a message is closed. A larger object gets a message of its own. */
 const MESSAGE_BYTES = 1024 * 1024

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make } from '../src/api/codec/codec.ts'
-import { CONTROL_RPC } from '../src/api/codec/methods.ts'
+import { CONTROL_RPC } from '../src/api/generated/methods.ts'
 import { hasCode, ShoalError } from '../src/base/errors.ts'
 import { streamOf } from '../src/base/rpc.ts'
 import { RoleWorld } from '../test/support/role-world.ts'

@@ -1,8 +1,8 @@
-// Turns proto/*.proto into TypeScript: `npm run proto` writes, `node proto/generate.mjs --check` exits 1 when a file is
-// stale.
-//   src/api/swarm/<file>.ts      readonly interfaces (camelCase) and string unions for enums ('on-failure')
-//   src/api/codec/schema.ts      the descriptor that src/api/codec/codec.ts encodes and decodes with
-//   src/api/codec/methods.ts     one RpcMethod per rpc
+// Turns the .proto files of proto/ and src/features/ into TypeScript in src/api/generated: `npm run proto` writes,
+// `node proto/generate.mjs --check` exits 1 when a file is stale.
+//   <file>.ts      readonly interfaces (camelCase) and string unions for enums ('on-failure')
+//   schema.ts      the descriptor that src/api/codec/codec.ts encodes and decodes with
+//   methods.ts     one RpcMethod per rpc
 // The protocols of others (proto/buildkit, proto/csi) go to folders of the same name, with methods of their own.
 import { existsSync, readFileSync, readdirSync, writeFileSync } from 'node:fs'
 import { basename } from 'node:path'
@@ -10,15 +10,19 @@ import { format } from 'oxfmt'
 import protobuf from 'protobufjs'
 
 const here = new URL('./', import.meta.url).pathname
-const out = new URL('../src/api/', import.meta.url).pathname
-const files = readdirSync(here, { recursive: true })
-  .filter(name => name.endsWith('.proto'))
-  .sort()
+const out = new URL('../src/api/generated/', import.meta.url).pathname
+const features = new URL('../src/features/', import.meta.url).pathname
+const protosIn = folder => readdirSync(folder, { recursive: true }).filter(name => name.endsWith('.proto'))
+/** The path of each .proto file, by the name that other files import it with. */
+const paths = new Map(protosIn(here).map(name => [name, here + name]))
+for (const name of protosIn(features)) {
+  if (paths.has(basename(name))) throw new Error(`${name}: ${paths.get(basename(name))} has the same name`)
+  paths.set(basename(name), features + name)
+}
+const files = [...paths.keys()].sort()
 const FOREIGN = ['buildkit', 'csi']
 const foreignFolderOf = file => FOREIGN.find(folder => file.startsWith(`${folder}/`))
-const isForeign = file => foreignFolderOf(file) !== undefined
-/** Where the TypeScript of a .proto file is, from src/api. */
-const moduleOf = file => (isForeign(file) ? file : `swarm/${file}`).replace('.proto', '.ts')
+const moduleOf = file => file.replace('.proto', '.ts')
 const NUMERIC = new Set([
   'double',
   'float',
@@ -44,7 +48,7 @@ for (const file of files) {
     root,
     imports = [],
     package: pkg,
-  } = protobuf.parse(readFileSync(here + file, 'utf8'), { alternateCommentMode: true, keepCase: true })
+  } = protobuf.parse(readFileSync(paths.get(file), 'utf8'), { alternateCommentMode: true, keepCase: true })
   const namespace = root.lookup(pkg)
   parsed.set(file, { namespace, imports, pkg })
   for (const nested of namespace.nestedArray) {
@@ -96,17 +100,17 @@ for (const [file, { namespace, pkg }] of parsed) {
   outputs.set(moduleOf(file), `${HEADER}${imports.sort().join('')}\n${lines.join('\n')}`.trimEnd() + '\n')
 }
 outputs.set(
-  'codec/schema.ts',
+  'schema.ts',
   [
     `${HEADER}/** protobufjs descriptor of all of proto/, enum values already in the domain's words. */`,
     `export const SCHEMA = ${JSON.stringify(schema, null, 1)}\n`,
   ].join('\n'),
 )
 outputs.set(
-  'codec/methods.ts',
+  'methods.ts',
   methodsFile(
     methods.filter(method => method.folder === undefined),
-    './rpc-method.ts',
+    '../codec/rpc-method.ts',
   ),
 )
 for (const folder of FOREIGN)
@@ -114,18 +118,18 @@ for (const folder of FOREIGN)
     `${folder}/methods.ts`,
     methodsFile(
       methods.filter(method => method.folder === folder),
-      '../codec/rpc-method.ts',
+      '../../codec/rpc-method.ts',
     ),
   )
-outputs.set('codec/message-types.ts', messageTypesFile())
+outputs.set('message-types.ts', messageTypesFile())
 
 const style = JSON.parse(readFileSync(new URL('../.oxfmtrc.json', import.meta.url), 'utf8'))
 let stale = 0
 for (const [name, raw] of outputs) {
-  const text = name === 'codec/schema.ts' ? raw : (await format(name, raw, style)).code
+  const text = name === 'schema.ts' ? raw : (await format(name, raw, style)).code
   if (existsSync(out + name) && readFileSync(out + name, 'utf8') === text) continue
   if (process.argv.includes('--check')) {
-    console.error(`src/api/${name} is stale: run npm run proto`)
+    console.error(`src/api/generated/${name} is stale: run npm run proto`)
     stale++
   } else writeFileSync(out + name, text)
 }
@@ -206,7 +210,7 @@ function methodsFile(list, rpcMethod) {
   for (const m of list)
     for (const t of [m.request, m.response]) uses.set(homeOf.get(t), (uses.get(homeOf.get(t)) ?? new Set()).add(t))
   const imports = [...uses]
-    .map(([from, names]) => `import type { ${[...names].sort().join(', ')} } from '../${moduleOf(from)}'\n`)
+    .map(([from, names]) => `import type { ${[...names].sort().join(', ')} } from './${basename(moduleOf(from))}'\n`)
     .sort()
     .join('')
   const services = [...new Set(list.map(m => m.service))]
@@ -231,7 +235,7 @@ function messageTypesFile() {
       namespace.nestedArray.filter(n => n instanceof protobuf.Type).map(n => n.name),
     )
   const imports = [...byFile]
-    .map(([from, names]) => `import type { ${[...names].sort().join(', ')} } from '../${moduleOf(from)}'\n`)
+    .map(([from, names]) => `import type { ${[...names].sort().join(', ')} } from './${moduleOf(from)}'\n`)
     .join('')
   const entries = [...byFile.values()]
     .flat()

@@ -1,7 +1,7 @@
 import type { Draft } from '../../src/api/codec/codec.ts'
 import { make } from '../../src/api/codec/codec.ts'
-import { NODE_CLUSTER_VOLUMES_RPC } from '../../src/api/codec/methods.ts'
-import type { PollAssignmentsResponse, ReportVolumeRequest } from '../../src/api/swarm/cluster-volumes.ts'
+import { NODE_CLUSTER_VOLUMES_RPC } from '../../src/api/generated/methods.ts'
+import type { PollAssignmentsResponse, ReportVolumeRequest } from '../../src/api/generated/cluster-volumes.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { RpcClient, RpcDialer } from '../../src/base/rpc.ts'
 

@@ -1,5 +1,5 @@
-import { NODE_RPC } from '../../src/api/csi/methods.ts'
-import type { CsiPlugins, NodePluginInfo } from '../../src/api/swarm/cluster-volumes.ts'
+import { NODE_RPC } from '../../src/api/generated/csi/methods.ts'
+import type { CsiPlugins, NodePluginInfo } from '../../src/api/generated/cluster-volumes.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { CSI_QUERY_TIMEOUT_MS, type CallCsi } from '../../src/base/csi-call.ts'
 import { messageOf } from '../../src/base/errors.ts'

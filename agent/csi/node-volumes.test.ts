@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make, type Draft } from '../../src/api/codec/codec.ts'
-import type { PublishState, ReportVolumeRequest } from '../../src/api/swarm/cluster-volumes.ts'
+import type { PublishState, ReportVolumeRequest } from '../../src/api/generated/cluster-volumes.ts'
 import { createLatch } from '../../src/base/latch.ts'
 import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
 import { SeededRandom } from '../../src/platform/clock/seeded-random.ts'

@@ -1,6 +1,6 @@
 import { needsClaim } from '../../src/api/csi/volume-access.ts'
-import type { VolumeAssignment } from '../../src/api/swarm/cluster-volumes.ts'
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { VolumeAssignment } from '../../src/api/generated/cluster-volumes.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import { abortable } from '../../src/base/abort.ts'
 import { Backoff, delayAfter } from '../../src/base/backoff.ts'
 import type { Clock } from '../../src/base/clock.ts'

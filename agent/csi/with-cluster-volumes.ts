@@ -1,5 +1,5 @@
 import { make } from '../../src/api/codec/codec.ts'
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import type { Controller } from '../exec/controller.ts'
 import type { NodeVolumes } from './node-volumes.ts'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make, type Draft } from '../../src/api/codec/codec.ts'
-import type { Mount } from '../../src/api/swarm/specs.ts'
+import type { Mount } from '../../src/api/generated/specs.ts'
 import { anonymousVolumeWarning } from './anonymous-volumes.ts'
 
 function warningOf(declared: string, ...mounts: readonly Draft<Mount>[]): string {

@@ -1,5 +1,5 @@
 import type { ContainerInspectResponse } from '../../src/api/engine/engine-json.ts'
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 
 /**
  * Warns of a mount that misses the image's own VOLUME by a level. The program then writes into an anonymous volume,

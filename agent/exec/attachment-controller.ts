@@ -1,4 +1,4 @@
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import { hasCode } from '../../src/base/errors.ts'
 import type { Engine } from '../engine/engine.ts'
 import { checkNetworks } from './check-networks.ts'

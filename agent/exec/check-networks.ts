@@ -1,5 +1,5 @@
 import { isPredefinedNetwork } from '../../src/api/swarm/predefined-networks.ts'
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import { messageOf, ShoalError } from '../../src/base/errors.ts'
 import type { NetworkProgrammer } from './network-programmer.ts'
 

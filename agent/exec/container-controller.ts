@@ -1,6 +1,6 @@
 import type { ContainerInspectResponse } from '../../src/api/engine/engine-json.ts'
-import type { NetworkTable } from '../../src/api/swarm/dispatcher.ts'
-import type { NextImages, Node, Task } from '../../src/api/swarm/objects.ts'
+import type { NetworkTable } from '../../src/api/generated/dispatcher.ts'
+import type { NextImages, Node, Task } from '../../src/api/generated/objects.ts'
 import { taskContext } from '../../src/api/swarm/task-context.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { hasCode, messageOf, ShoalError } from '../../src/base/errors.ts'

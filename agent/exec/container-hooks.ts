@@ -1,4 +1,4 @@
-import type { ContainerHook } from '../../src/api/swarm/specs.ts'
+import type { ContainerHook } from '../../src/api/generated/specs.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { plainOutput } from '../../src/base/printable.ts'
 import type { Execs } from '../engine/engine.ts'

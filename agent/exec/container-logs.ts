@@ -1,5 +1,5 @@
 import { ShoalError } from '../../src/base/errors.ts'
-import type { LogStream } from '../../src/api/swarm/logs.ts'
+import type { LogStream } from '../../src/api/generated/logs.ts'
 import type { Containers } from '../engine/engine.ts'
 import type { TaskLogEntry, TaskLogOptions } from './controller.ts'
 

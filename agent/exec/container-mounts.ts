@@ -1,8 +1,8 @@
 import type { Mount as EngineMount } from '../../src/api/engine/engine-json.ts'
 import type { Labels } from '../../src/api/swarm/label-values.ts'
-import type { Node, Task } from '../../src/api/swarm/objects.ts'
+import type { Node, Task } from '../../src/api/generated/objects.ts'
 import { taskContext } from '../../src/api/swarm/task-context.ts'
-import type { Mount } from '../../src/api/swarm/specs.ts'
+import type { Mount } from '../../src/api/generated/specs.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { expandTemplate, type TemplateContext } from '../../src/api/swarm/template.ts'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { make, type Draft } from '../../src/api/codec/codec.ts'
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import { containerRequest } from './container-request.ts'
 import { expandTemplate } from '../../src/api/swarm/template.ts'
 import { taskContext } from '../../src/api/swarm/task-context.ts'

@@ -1,6 +1,6 @@
-import type { LogStream } from '../../src/api/swarm/logs.ts'
-import type { ContainerStatus, NextImages, Task } from '../../src/api/swarm/objects.ts'
-import type { PortConfig } from '../../src/api/swarm/specs.ts'
+import type { LogStream } from '../../src/api/generated/logs.ts'
+import type { ContainerStatus, NextImages, Task } from '../../src/api/generated/objects.ts'
+import type { PortConfig } from '../../src/api/generated/specs.ts'
 import type { ShoalError } from '../../src/base/errors.ts'
 
 /**

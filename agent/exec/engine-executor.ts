@@ -1,4 +1,4 @@
-import type { Config, Node, NodeDescription, Secret, Task } from '../../src/api/swarm/objects.ts'
+import type { Config, Node, NodeDescription, Secret, Task } from '../../src/api/generated/objects.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { KeyedMutex } from '../../src/base/keyed-mutex.ts'
 import type { Logger } from '../../src/base/logger.ts'

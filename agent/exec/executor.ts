@@ -1,5 +1,5 @@
-import type { NetworkTable } from '../../src/api/swarm/dispatcher.ts'
-import type { Config, Node, NodeDescription, Secret, Task } from '../../src/api/swarm/objects.ts'
+import type { NetworkTable } from '../../src/api/generated/dispatcher.ts'
+import type { Config, Node, NodeDescription, Secret, Task } from '../../src/api/generated/objects.ts'
 import type { ContainerUsage } from './container-usage.ts'
 import type { Controller } from './controller.ts'
 

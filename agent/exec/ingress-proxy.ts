@@ -1,5 +1,5 @@
-import type { NetworkTable } from '../../src/api/swarm/dispatcher.ts'
-import type { Secret } from '../../src/api/swarm/objects.ts'
+import type { NetworkTable } from '../../src/api/generated/dispatcher.ts'
+import type { Secret } from '../../src/api/generated/objects.ts'
 
 /** The HTTP ingress of this host. */
 export interface IngressProxy {

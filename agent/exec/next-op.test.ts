@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { TaskState } from '../../src/api/swarm/objects.ts'
+import type { TaskState } from '../../src/api/generated/objects.ts'
 import { compareTaskStates, isTerminal, TASK_STATE_NUMBERS } from '../../src/api/swarm/task-state.ts'
 import { nextOp, stateAfterFailure } from './next-op.ts'
 

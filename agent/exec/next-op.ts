@@ -1,4 +1,4 @@
-import type { TaskState } from '../../src/api/swarm/objects.ts'
+import type { TaskState } from '../../src/api/generated/objects.ts'
 import { compareTaskStates, isAtLeast, isTerminal } from '../../src/api/swarm/task-state.ts'
 
 /**

@@ -1,5 +1,5 @@
-import { RESOURCE_ALLOCATOR_RPC } from '../../src/api/codec/methods.ts'
-import type { AttachNetworkResponse } from '../../src/api/swarm/dispatcher.ts'
+import { RESOURCE_ALLOCATOR_RPC } from '../../src/api/generated/methods.ts'
+import type { AttachNetworkResponse } from '../../src/api/generated/dispatcher.ts'
 import { abortable } from '../../src/base/abort.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { hasCode, messageOf, ShoalError } from '../../src/base/errors.ts'

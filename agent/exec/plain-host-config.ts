@@ -1,7 +1,7 @@
 import type { HostConfig } from '../../src/api/engine/engine-json.ts'
 import type { ServiceHostConfig } from '../../src/api/engine/service-host-json.ts'
 import { hostSettingsToJson } from '../../src/api/swarm/host/host-settings.ts'
-import type { HostSettings } from '../../src/api/swarm/specs.ts'
+import type { HostSettings } from '../../src/api/generated/specs.ts'
 
 /** The Docker CLI turns this option into two lists of paths, which are all that the engine supports. */
 const SYSTEM_PATHS = 'systempaths=unconfined'

@@ -1,5 +1,5 @@
 import type { ImageInspect } from '../../src/api/engine/engine-json.ts'
-import type { NextImages, Task } from '../../src/api/swarm/objects.ts'
+import type { NextImages, Task } from '../../src/api/generated/objects.ts'
 import { imagesOfTask, loginFor } from '../../src/api/swarm/task-images.ts'
 import { abortable } from '../../src/base/abort.ts'
 import type { Clock } from '../../src/base/clock.ts'

@@ -1,5 +1,5 @@
 import { make } from '../../src/api/codec/codec.ts'
-import type { Node, NodeDescription, Task } from '../../src/api/swarm/objects.ts'
+import type { Node, NodeDescription, Task } from '../../src/api/generated/objects.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { abortable } from '../../src/base/abort.ts'
 import { ShoalError } from '../../src/base/errors.ts'

@@ -1,5 +1,5 @@
-import type { Config, Secret, Task } from '../../src/api/swarm/objects.ts'
-import type { FileTarget } from '../../src/api/swarm/specs.ts'
+import type { Config, Secret, Task } from '../../src/api/generated/objects.ts'
+import type { FileTarget } from '../../src/api/generated/specs.ts'
 import type { TemplateContext } from '../../src/api/swarm/template.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { expandPayload } from '../../src/api/swarm/payload-template.ts'

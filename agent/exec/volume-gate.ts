@@ -1,5 +1,5 @@
 import type { Labels } from '../../src/api/swarm/label-values.ts'
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 
 /**
  * Guards the sticky volumes of tasks; see agent/volumes. Both methods throw `volume-not-ready` while the task must

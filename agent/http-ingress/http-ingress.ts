@@ -1,5 +1,5 @@
-import type { NetworkTable } from '../../src/api/swarm/dispatcher.ts'
-import type { Secret } from '../../src/api/swarm/objects.ts'
+import type { NetworkTable } from '../../src/api/generated/dispatcher.ts'
+import type { Secret } from '../../src/api/generated/objects.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { messageOf } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'

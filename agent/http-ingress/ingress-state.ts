@@ -1,5 +1,5 @@
 import { make } from '../../src/api/codec/codec.ts'
-import type { HttpIngress, NetworkService, NetworkTable } from '../../src/api/swarm/dispatcher.ts'
+import type { HttpIngress, NetworkService, NetworkTable } from '../../src/api/generated/dispatcher.ts'
 import {
   DASHBOARD_ADDRESS,
   DASHBOARD_NAME,
@@ -11,7 +11,7 @@ import type { HttpRoute, HttpRoutes } from '../../src/api/swarm/http/http-route.
 import { readHttpRoutes } from '../../src/api/swarm/http/read-http-routes.ts'
 import { settleRoutes, type Claimant, type Settlement } from '../../src/api/swarm/http/settle-routes.ts'
 import { orReason } from '../../src/api/swarm/label-values.ts'
-import type { RouteTimes, Secret } from '../../src/api/swarm/objects.ts'
+import type { RouteTimes, Secret } from '../../src/api/generated/objects.ts'
 import { usableCertificate } from './usable-certificate.ts'
 
 /** A leader of 0.1.0 sends none: the ids of the services decide then. */

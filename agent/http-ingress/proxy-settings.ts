@@ -1,5 +1,5 @@
 import { availableParallelism } from 'node:os'
-import type { HttpLimits } from '../../src/api/swarm/dispatcher.ts'
+import type { HttpLimits } from '../../src/api/generated/dispatcher.ts'
 import type { HttpRoute } from '../../src/api/swarm/http/http-route.ts'
 import { addedHeaderBytes } from '../../src/api/swarm/http/route-parts.ts'
 import { accessLog, type OwnAddresses } from './access-log.ts'

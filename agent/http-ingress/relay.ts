@@ -1,4 +1,4 @@
-import type { HttpLimits } from '../../src/api/swarm/dispatcher.ts'
+import type { HttpLimits } from '../../src/api/generated/dispatcher.ts'
 import type { HttpRoute } from '../../src/api/swarm/http/http-route.ts'
 import { TIMEOUT_MAX_MS } from '../../src/api/swarm/http/own-transport.ts'
 import { NAME_TASK } from './access-log.ts'

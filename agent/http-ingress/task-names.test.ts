@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { make } from '../../src/api/codec/codec.ts'
-import type { NetworkTable } from '../../src/api/swarm/dispatcher.ts'
+import type { NetworkTable } from '../../src/api/generated/dispatcher.ts'
 import { TaskNames } from './task-names.ts'
 
 function tableOf(tasks: Readonly<Record<string, string>>): NetworkTable {

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { NetworkTable } from '../../src/api/swarm/dispatcher.ts'
+import type { NetworkTable } from '../../src/api/generated/dispatcher.ts'
 import { groupBy } from '../../src/base/group-by.ts'
 import { replaceFile } from '../../src/system/replace-file.ts'
 

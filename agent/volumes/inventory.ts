@@ -1,4 +1,4 @@
-import type { VolumeInventory } from '../../src/api/swarm/volumes.ts'
+import type { VolumeInventory } from '../../src/api/generated/volumes.ts'
 import { expiryOf } from '../engine/volume/kept-volumes.ts'
 import type { VolumeRecord } from '../engine/volume/volume-records.ts'
 import type { OwnerMarks } from './owner-marks.ts'

@@ -1,4 +1,4 @@
-import type { Volume } from '../../src/api/swarm/objects.ts'
+import type { Volume } from '../../src/api/generated/objects.ts'
 import { abortable } from '../../src/base/abort.ts'
 import { createLatch } from '../../src/base/latch.ts'
 import type { Logger } from '../../src/base/logger.ts'

@@ -1,5 +1,5 @@
-import { VOLUME_NODE_RPC } from '../../src/api/codec/methods.ts'
-import type { Volume } from '../../src/api/swarm/objects.ts'
+import { VOLUME_NODE_RPC } from '../../src/api/generated/methods.ts'
+import type { Volume } from '../../src/api/generated/objects.ts'
 import { settingsOf, volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { writersOf, type VolumeHost } from './volume-host.ts'
 

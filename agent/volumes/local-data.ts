@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import type { Labels } from '../../src/api/swarm/label-values.ts'
-import type { Volume } from '../../src/api/swarm/objects.ts'
+import type { Volume } from '../../src/api/generated/objects.ts'
 import { dataEpoch } from '../../src/api/swarm/volume/data-epoch.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { messageOf } from '../../src/base/errors.ts'

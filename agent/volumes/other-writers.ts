@@ -1,4 +1,4 @@
-import type { Task, Volume } from '../../src/api/swarm/objects.ts'
+import type { Task, Volume } from '../../src/api/generated/objects.ts'
 import { isComposeService, stackOf } from '../../src/api/swarm/stack.ts'
 import { settingsOf, SINGLE_WRITER_LABEL, volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { writable, writersOf, type VolumeHost } from './volume-host.ts'

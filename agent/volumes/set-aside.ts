@@ -1,6 +1,6 @@
 import { join } from 'node:path'
-import { VOLUME_NODE_RPC } from '../../src/api/codec/methods.ts'
-import type { Volume } from '../../src/api/swarm/objects.ts'
+import { VOLUME_NODE_RPC } from '../../src/api/generated/methods.ts'
+import type { Volume } from '../../src/api/generated/objects.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { hasCode, ShoalError } from '../../src/base/errors.ts'
 import { expiryOf } from '../engine/volume/kept-volumes.ts'

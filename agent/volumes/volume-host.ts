@@ -1,6 +1,6 @@
 import type { Duplex } from 'node:stream'
 import type { ContainerInspectResponse } from '../../src/api/engine/engine-json.ts'
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import { STACK_LABEL } from '../../src/api/swarm/stack.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { KeyedMutex } from '../../src/base/keyed-mutex.ts'

@@ -1,4 +1,4 @@
-import type { Volume } from '../../src/api/swarm/objects.ts'
+import type { Volume } from '../../src/api/generated/objects.ts'
 
 /**
  * Work that the state of the volumes asks of this node. It is started once for its id, aborted when the state no longer

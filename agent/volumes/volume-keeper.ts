@@ -1,8 +1,8 @@
 import { join } from 'node:path'
 import { make } from '../../src/api/codec/codec.ts'
-import { VOLUME_NODE_RPC } from '../../src/api/codec/methods.ts'
+import { VOLUME_NODE_RPC } from '../../src/api/generated/methods.ts'
 import type { Labels } from '../../src/api/swarm/label-values.ts'
-import type { Task, Volume } from '../../src/api/swarm/objects.ts'
+import type { Task, Volume } from '../../src/api/generated/objects.ts'
 import { dataEpoch } from '../../src/api/swarm/volume/data-epoch.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import type {
@@ -10,7 +10,7 @@ import type {
   VolumeInventory,
   WatchVolumesRequest,
   WatchVolumesResponse,
-} from '../../src/api/swarm/volumes.ts'
+} from '../../src/api/generated/volumes.ts'
 import { Backoff } from '../../src/base/backoff.ts'
 import { hasCode, messageOf, ShoalError } from '../../src/base/errors.ts'
 import { Mutex } from '../../src/base/mutex.ts'

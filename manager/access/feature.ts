@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
-import { ACCESS_RPC, DASHBOARD_KEY_RPC } from '../../src/api/codec/methods.ts'
-import type { AccessState } from '../../src/api/swarm/access.ts'
+import { ACCESS_RPC, DASHBOARD_KEY_RPC } from '../../src/api/generated/methods.ts'
+import type { AccessState } from '../../src/api/generated/access.ts'
 import { channelUntil } from '../../src/base/channel.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { Random } from '../../src/base/random.ts'

@@ -1,4 +1,4 @@
-import type { AccessState, ChangeAccessRequest } from '../../src/api/swarm/access.ts'
+import type { AccessState, ChangeAccessRequest } from '../../src/api/generated/access.ts'
 import { servedDashboard } from '../../src/api/swarm/http/ingress-settings.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { TOKEN, TRUST } from '../store/access-records.ts'

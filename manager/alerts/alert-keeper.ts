@@ -1,4 +1,4 @@
-import type { AlertNews } from '../../src/api/swarm/alerts.ts'
+import type { AlertNews } from '../../src/api/generated/alerts.ts'
 import { createId } from '../../src/base/ids.ts'
 import { TaskGroup } from '../../src/base/task-group.ts'
 import type { FeatureParts, LeaderService } from '../feature/feature.ts'

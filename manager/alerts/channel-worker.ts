@@ -1,4 +1,4 @@
-import type { AlertChannel, AlertMessage } from '../../src/api/swarm/alerts.ts'
+import type { AlertChannel, AlertMessage } from '../../src/api/generated/alerts.ts'
 import { delayAfter } from '../../src/base/backoff.ts'
 import { Wakeup } from '../../src/base/wakeup.ts'
 import type { FeatureParts } from '../feature/feature.ts'

@@ -1,5 +1,5 @@
 /** The changes that admins make to channels. No error has an address. */
-import type { AlertChannel, PutChannelRequest } from '../../src/api/swarm/alerts.ts'
+import type { AlertChannel, PutChannelRequest } from '../../src/api/generated/alerts.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { CHANNEL } from '../store/alert-records.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'

@@ -1,4 +1,4 @@
-import { ALERTS_RPC } from '../../src/api/codec/methods.ts'
+import { ALERTS_RPC } from '../../src/api/generated/methods.ts'
 import { createId } from '../../src/base/ids.ts'
 import type { FeatureWork, ManagerFeature, ManagerParts } from '../feature/feature.ts'
 import { MANAGER_READ, MANAGER_WRITE, unaryRpc, type Rpc } from '../feature/rpc.ts'

@@ -1,5 +1,5 @@
 /** The alerts that were sent, and the channels that got them. It is stored, so it survives a change of leader. */
-import type { AlertChannel, AlertDelivery, AlertMessage, AlertNews, SentAlert } from '../../src/api/swarm/alerts.ts'
+import type { AlertChannel, AlertDelivery, AlertMessage, AlertNews, SentAlert } from '../../src/api/generated/alerts.ts'
 import { CHANNEL, MESSAGE } from '../store/alert-records.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { resourceKind, type Stored } from '../store/resource-kind.ts'

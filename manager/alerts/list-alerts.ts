@@ -1,5 +1,5 @@
-import type { AlertState, ListAlertsResponse } from '../../src/api/swarm/alerts.ts'
-import type { Trouble } from '../../src/api/swarm/troubles.ts'
+import type { AlertState, ListAlertsResponse } from '../../src/api/generated/alerts.ts'
+import type { Trouble } from '../../src/api/generated/troubles.ts'
 import type { FeatureParts } from '../feature/feature.ts'
 import { CHANNEL, sequencesAfter, takesMessages } from '../store/alert-records.ts'
 import { listHistory } from './history.ts'

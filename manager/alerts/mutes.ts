@@ -1,5 +1,5 @@
-import type { AlertMute } from '../../src/api/swarm/alerts.ts'
-import type { Trouble } from '../../src/api/swarm/troubles.ts'
+import type { AlertMute } from '../../src/api/generated/alerts.ts'
+import type { Trouble } from '../../src/api/generated/troubles.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { resourceKind } from '../store/resource-kind.ts'

@@ -1,6 +1,6 @@
 /** The record of a time without a leader: on a manager's own disk while it lasts, then in the store. */
 import { decodeStored, encode } from '../../src/api/codec/codec.ts'
-import type { AlertMessage, OutageNote } from '../../src/api/swarm/alerts.ts'
+import type { AlertMessage, OutageNote } from '../../src/api/generated/alerts.ts'
 import type { KvStore } from '../../src/base/storage.ts'
 import { CHANNEL } from '../store/alert-records.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'

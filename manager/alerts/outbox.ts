@@ -1,6 +1,6 @@
 /** One queue of messages for all channels. Each channel has its place in it, and goes at its own pace. */
 import { encode, make } from '../../src/api/codec/codec.ts'
-import type { AlertChannel, AlertMessage, AlertNews } from '../../src/api/swarm/alerts.ts'
+import type { AlertChannel, AlertMessage, AlertNews } from '../../src/api/generated/alerts.ts'
 import {
   CHANNEL,
   MESSAGE,

@@ -1,9 +1,9 @@
 /** Decides what is news: compares the troubles with the alerts that were stored for them. */
 import type { Draft } from '../../src/api/codec/codec.ts'
-import type { Alert, AlertChange, AlertMute, AlertNews } from '../../src/api/swarm/alerts.ts'
+import type { Alert, AlertChange, AlertMute, AlertNews } from '../../src/api/generated/alerts.ts'
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
 import { titleWithoutFigure } from '../../src/api/swarm/trouble/new-trouble.ts'
-import type { Trouble, TroubleList } from '../../src/api/swarm/troubles.ts'
+import type { Trouble, TroubleList } from '../../src/api/generated/troubles.ts'
 import { delayAfter } from '../../src/base/backoff.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { resourceKind } from '../store/resource-kind.ts'

@@ -1,4 +1,4 @@
-import type { AlertChannel, AlertMessage } from '../../src/api/swarm/alerts.ts'
+import type { AlertChannel, AlertMessage } from '../../src/api/generated/alerts.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { SendAlert, SendFailure } from '../feature/send-alert.ts'
 

@@ -1,8 +1,8 @@
 /** What a message may quote of a failed task. */
 import { decode, make } from '../../src/api/codec/codec.ts'
-import type { AlertNews } from '../../src/api/swarm/alerts.ts'
+import type { AlertNews } from '../../src/api/generated/alerts.ts'
 import { maskSecrets, secretValues } from '../../src/api/swarm/mask-secrets.ts'
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import { plainOutput } from '../../src/base/printable.ts'
 import type { FeatureParts } from '../feature/feature.ts'
 import type { StoreView } from '../store/object-store.ts'

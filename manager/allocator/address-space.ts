@@ -7,7 +7,7 @@ import {
   withoutMask,
   type Ipv4Block,
 } from '../../src/base/ip-address.ts'
-import type { Network } from '../../src/api/swarm/objects.ts'
+import type { Network } from '../../src/api/generated/objects.ts'
 
 /**
  * The IPv4 addresses of one network during one decision. Addresses are given out serially, so that a freed one rests as

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { networksOf } from '../../src/api/swarm/defaults.ts'
-import type { Endpoint, Service, VirtualIp } from '../../src/api/swarm/objects.ts'
+import type { Endpoint, Service, VirtualIp } from '../../src/api/generated/objects.ts'
 import { isPredefinedNetwork } from '../../src/api/swarm/predefined-networks.ts'
 import type { Allocation } from './allocation.ts'
 import { hasIpv6, isAddressed, usesIngress } from './network-roles.ts'

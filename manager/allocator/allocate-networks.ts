@@ -5,8 +5,8 @@ import {
   parseIpv4Block,
   type Ipv4Block,
 } from '../../src/base/ip-address.ts'
-import type { Network, NetworkState } from '../../src/api/swarm/objects.ts'
-import type { IpamConfig } from '../../src/api/swarm/specs.ts'
+import type { Network, NetworkState } from '../../src/api/generated/objects.ts'
+import type { IpamConfig } from '../../src/api/generated/specs.ts'
 import type { Allocation } from './allocation.ts'
 import { askedConfig, ipv6Config } from './ipv6-subnets.ts'
 

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { NetworkAttachment, Node } from '../../src/api/swarm/objects.ts'
+import type { NetworkAttachment, Node } from '../../src/api/generated/objects.ts'
 import { isTaskLive, stateOf } from '../../src/api/swarm/task-state.ts'
 import { addressesOf, attachmentOf, type Allocation } from './allocation.ts'
 import { hasIpv6, isAddressed } from './network-roles.ts'

@@ -1,5 +1,5 @@
-import type { NetworkAttachment, Service, Task } from '../../src/api/swarm/objects.ts'
-import type { NetworkAttachmentConfig } from '../../src/api/swarm/specs.ts'
+import type { NetworkAttachment, Service, Task } from '../../src/api/generated/objects.ts'
+import type { NetworkAttachmentConfig } from '../../src/api/generated/specs.ts'
 import { isPredefinedNetwork } from '../../src/api/swarm/predefined-networks.ts'
 import { isTaskDesired } from '../../src/api/swarm/task-state.ts'
 import { addressesOf, attachmentOf, type Allocation } from './allocation.ts'

@@ -1,4 +1,4 @@
-import type { Network, NetworkAttachment, Node, Service, Task } from '../../src/api/swarm/objects.ts'
+import type { Network, NetworkAttachment, Node, Service, Task } from '../../src/api/generated/objects.ts'
 import { isTaskLive } from '../../src/api/swarm/task-state.ts'
 import { familyOf } from '../../src/base/ip-address.ts'
 import type { StoreView, StoreWrite } from '../store/object-store.ts'

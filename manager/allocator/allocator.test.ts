@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make, type Draft } from '../../src/api/codec/codec.ts'
-import type { StoreObject, Task } from '../../src/api/swarm/objects.ts'
+import type { StoreObject, Task } from '../../src/api/generated/objects.ts'
 import { createTestStore } from '../store/test-store.ts'
 import type { ObjectStore, StoreWrite } from '../store/object-store.ts'
 import { Allocator } from './allocator.ts'

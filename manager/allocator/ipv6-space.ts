@@ -1,5 +1,5 @@
-import type { Network } from '../../src/api/swarm/objects.ts'
-import type { IpamConfig } from '../../src/api/swarm/specs.ts'
+import type { Network } from '../../src/api/generated/objects.ts'
+import type { IpamConfig } from '../../src/api/generated/specs.ts'
 import {
   formatIp,
   parseIp,

@@ -1,8 +1,8 @@
 import { hasHttpIngress } from '../../src/api/swarm/http/ingress-settings.ts'
 import { isRouted } from '../../src/api/swarm/http/read-http-routes.ts'
 import { isHidden } from '../../src/api/swarm/http/traefik-exposure.ts'
-import type { Cluster, Network, Service } from '../../src/api/swarm/objects.ts'
-import type { IpamConfig } from '../../src/api/swarm/specs.ts'
+import type { Cluster, Network, Service } from '../../src/api/generated/objects.ts'
+import type { IpamConfig } from '../../src/api/generated/specs.ts'
 
 /** Whether the allocator gives out addresses of the network: it is an overlay with allocated subnets. */
 export function isAddressed(network: Network | undefined): network is Network {

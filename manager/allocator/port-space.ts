@@ -1,5 +1,5 @@
-import type { Service } from '../../src/api/swarm/objects.ts'
-import type { PortConfig, PortProtocol } from '../../src/api/swarm/specs.ts'
+import type { Service } from '../../src/api/generated/objects.ts'
+import type { PortConfig, PortProtocol } from '../../src/api/generated/specs.ts'
 
 const DYNAMIC_MIN = 30_000
 const DYNAMIC_MAX = 32_767

@@ -1,5 +1,5 @@
 import { networksOf } from '../../src/api/swarm/defaults.ts'
-import type { Service, VirtualIp } from '../../src/api/swarm/objects.ts'
+import type { Service, VirtualIp } from '../../src/api/generated/objects.ts'
 import { listOption, VIRTUAL_IPS } from '../../src/api/swarm/host/endpoint-options.ts'
 import { parseIp, withoutMask } from '../../src/base/ip-address.ts'
 

@@ -6,7 +6,7 @@ import {
   orReason,
   type Labels,
 } from '../../src/api/swarm/label-values.ts'
-import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
+import type { ServiceSpec } from '../../src/api/generated/specs.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 
 const CPU_PERCENT = 70

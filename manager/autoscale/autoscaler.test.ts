@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { make, type Draft } from '../../src/api/codec/codec.ts'
-import type { Service, StoreObject } from '../../src/api/swarm/objects.ts'
+import type { Service, StoreObject } from '../../src/api/generated/objects.ts'
 import type { QueryMetric } from '../../src/base/query-metric.ts'
 import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
 import { MemoryLogger } from '../../src/platform/log/memory-logger.ts'

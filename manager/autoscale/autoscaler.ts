@@ -1,5 +1,5 @@
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
-import type { AutoscaleStatus, Service } from '../../src/api/swarm/objects.ts'
+import type { AutoscaleStatus, Service } from '../../src/api/generated/objects.ts'
 import { occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { messageOf } from '../../src/base/errors.ts'

@@ -1,4 +1,4 @@
-import type { Service, Task } from '../../src/api/swarm/objects.ts'
+import type { Service, Task } from '../../src/api/generated/objects.ts'
 import { isTaskServing, occupiesSlot } from '../../src/api/swarm/task-state.ts'
 import { baseOf, type AutoscaleSettings } from './autoscale-labels.ts'
 import { wantedByLoad, wantedByShares, type Reading } from './decide-replicas.ts'

@@ -1,6 +1,6 @@
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
-import type { AutoscaleStatus, Service } from '../../src/api/swarm/objects.ts'
-import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
+import type { AutoscaleStatus, Service } from '../../src/api/generated/objects.ts'
+import type { ServiceSpec } from '../../src/api/generated/specs.ts'
 import { tryAutoscaleLabels } from './autoscale-labels.ts'
 import { within } from './decide-replicas.ts'
 

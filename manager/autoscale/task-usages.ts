@@ -1,4 +1,4 @@
-import type { TaskUsage } from '../../src/api/swarm/dispatcher.ts'
+import type { TaskUsage } from '../../src/api/generated/dispatcher.ts'
 
 /** Samples kept of one task: enough for a minute of heartbeats. */
 const SAMPLES_MAX = 16

@@ -2,7 +2,7 @@ import { validityFault, type Validity } from '../../src/api/swarm/http/certifica
 import { dashboardOf, dashboardRoutes } from '../../src/api/swarm/http/dashboard-route.ts'
 import type { HttpRoute } from '../../src/api/swarm/http/http-route.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
-import type { SecretSpec } from '../../src/api/swarm/specs.ts'
+import type { SecretSpec } from '../../src/api/generated/specs.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { serverCertificateFault, serverCertificateValidity } from '../../src/ca/server-certificate.ts'
 import type { StoreView } from '../store/object-store.ts'

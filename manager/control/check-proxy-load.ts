@@ -4,7 +4,7 @@ import type { HttpRoute } from '../../src/api/swarm/http/http-route.ts'
 import { BCRYPT_COST_MAX, effortOf } from '../../src/api/swarm/http/password-hash.ts'
 import { userSecretsOf } from '../../src/api/swarm/http/route-parts.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
-import type { Secret } from '../../src/api/swarm/objects.ts'
+import type { Secret } from '../../src/api/generated/objects.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import type { StoreView } from '../store/object-store.ts'
 

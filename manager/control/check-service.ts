@@ -5,7 +5,7 @@ import type {
   PortConfig,
   SecretReference,
   ServiceSpec,
-} from '../../src/api/swarm/specs.ts'
+} from '../../src/api/generated/specs.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { blobNameOf } from '../store/blob-versions.ts'
 import type { StoreView } from '../store/object-store.ts'

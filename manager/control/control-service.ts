@@ -13,8 +13,8 @@ import type {
   UpdateObjectResponse,
   WatchMessage,
   WatchRequest,
-} from '../../src/api/swarm/control.ts'
-import type { ManagerStatus, StoreObject } from '../../src/api/swarm/objects.ts'
+} from '../../src/api/generated/control.ts'
+import type { ManagerStatus, StoreObject } from '../../src/api/generated/objects.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import type { Cancellation } from '../../src/base/abort.ts'

@@ -1,6 +1,6 @@
 import { versionNeeded } from '../../src/api/swarm/capability.ts'
 import { ENCRYPTED_NETWORKS } from '../../src/api/swarm/defaults.ts'
-import type { NetworkSpec } from '../../src/api/swarm/specs.ts'
+import type { NetworkSpec } from '../../src/api/generated/specs.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { StoreView } from '../store/object-store.ts'
 

@@ -1,4 +1,4 @@
-import type { WatchMessage } from '../../src/api/swarm/control.ts'
+import type { WatchMessage } from '../../src/api/generated/control.ts'
 import type { Clock } from '../../src/base/clock.ts'
 
 /** An event has up to four specs of 1.5 MiB, and a message at most 64 MiB. */

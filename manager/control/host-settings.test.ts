@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { make, type Draft } from '../../src/api/codec/codec.ts'
 import { hostSettingsFromJson } from '../../src/api/swarm/host/host-settings.ts'
 import type { ServiceHostConfig } from '../../src/api/engine/service-host-json.ts'
-import type { ServiceSpec, TaskSpec } from '../../src/api/swarm/specs.ts'
+import type { ServiceSpec, TaskSpec } from '../../src/api/generated/specs.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { checkPowers, withHostSettings } from './host-settings.ts'
 

@@ -1,7 +1,7 @@
 import { askedPowers, allowedPowers } from '../../src/api/swarm/host/host-powers.ts'
 import { hostSettingsToJson } from '../../src/api/swarm/host/host-settings.ts'
 import { isPredefinedNetwork } from '../../src/api/swarm/predefined-networks.ts'
-import type { HostSettings, NetworkAttachmentConfig, ServiceSpec } from '../../src/api/swarm/specs.ts'
+import type { HostSettings, NetworkAttachmentConfig, ServiceSpec } from '../../src/api/generated/specs.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { StoreView } from '../store/object-store.ts'
 

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util'
 import { nodeMeetsConstraints } from '../../src/api/swarm/constraint.ts'
-import type { Node, Service, Task } from '../../src/api/swarm/objects.ts'
+import type { Node, Service, Task } from '../../src/api/generated/objects.ts'
 import { plainTaskSpec } from '../../src/api/swarm/plain-task-spec.ts'
-import type { EndpointSpec, TaskSpec } from '../../src/api/swarm/specs.ts'
+import type { EndpointSpec, TaskSpec } from '../../src/api/generated/specs.ts'
 
 /** Whether a rolling update would keep the task. The CLI's progress displays wait for this. */
 export function isUpToDate(service: Service, task: Task, node: Node | undefined): boolean {

@@ -1,9 +1,9 @@
 import { parseReference } from '../../src/api/engine/image-reference.ts'
-import type { UpdateObjectRequest } from '../../src/api/swarm/control.ts'
+import type { UpdateObjectRequest } from '../../src/api/generated/control.ts'
 import { imageOf, imagePolicyOf, withImage } from '../../src/api/swarm/image-policy.ts'
 import { orReason } from '../../src/api/swarm/label-values.ts'
-import type { Service } from '../../src/api/swarm/objects.ts'
-import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
+import type { Service } from '../../src/api/generated/objects.ts'
+import type { ServiceSpec } from '../../src/api/generated/specs.ts'
 import { STACK_IMAGE_LABEL } from '../../src/api/swarm/stack.ts'
 import { isInRange } from '../../src/api/swarm/version-range.ts'
 

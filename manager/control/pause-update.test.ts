@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make, type Draft } from '../../src/api/codec/codec.ts'
-import type { UpdateObjectRequest } from '../../src/api/swarm/control.ts'
+import type { UpdateObjectRequest } from '../../src/api/generated/control.ts'
 import { nodeDraft, serviceDraft, TaskWorld, withImage } from '../../test/support/task-world.ts'
 import { updateService } from './service-commands.ts'
 

@@ -1,4 +1,4 @@
-import type { Service, UpdateStatus } from '../../src/api/swarm/objects.ts'
+import type { Service, UpdateStatus } from '../../src/api/generated/objects.ts'
 import { pausedOnRequest } from '../../src/api/swarm/update-messages.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 

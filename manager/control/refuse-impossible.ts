@@ -1,7 +1,7 @@
 import { encode } from '../../src/api/codec/codec.ts'
 import { missingLogDriver } from '../../src/api/engine/log-drivers.ts'
 import { checkPortSources, refusePortSources } from '../../src/api/engine/port-sources.ts'
-import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
+import type { ServiceSpec } from '../../src/api/generated/specs.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { readAffinityLabel } from '../../src/api/swarm/affinity.ts'
 import { readDependsOnLabel } from '../../src/api/swarm/depends-on.ts'

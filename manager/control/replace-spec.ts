@@ -1,10 +1,10 @@
 /** What a new spec does to a service's history (previous spec, last good spec) and to its unfinished update. */
 import { awaitsApproval, hasUnfinishedUpdate } from '../../src/api/swarm/checked-update.ts'
-import type { UpdateObjectRequest } from '../../src/api/swarm/control.ts'
+import type { UpdateObjectRequest } from '../../src/api/generated/control.ts'
 import { replicasOf, updateConfigOf } from '../../src/api/swarm/defaults.ts'
 import { haveSameTasks, lastGoodOf } from '../../src/api/swarm/last-good.ts'
-import type { Service, Task } from '../../src/api/swarm/objects.ts'
-import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
+import type { Service, Task } from '../../src/api/generated/objects.ts'
+import type { ServiceSpec } from '../../src/api/generated/specs.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
 import {
   hasFailedByItself,

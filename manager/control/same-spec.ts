@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { UpdateObjectRequest } from '../../src/api/swarm/control.ts'
+import type { UpdateObjectRequest } from '../../src/api/generated/control.ts'
 import { hasCode } from '../../src/base/errors.ts'
 import type { ObjectKind, ObjectStore, StoreChange } from '../store/object-store.ts'
 

@@ -1,6 +1,6 @@
-import type { ServiceStatus } from '../../src/api/swarm/control.ts'
+import type { ServiceStatus } from '../../src/api/generated/control.ts'
 import { jobSizeOf, replicasOf } from '../../src/api/swarm/defaults.ts'
-import type { Service, Task } from '../../src/api/swarm/objects.ts'
+import type { Service, Task } from '../../src/api/generated/objects.ts'
 import { isAtMost, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
 

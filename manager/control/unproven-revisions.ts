@@ -1,9 +1,9 @@
 /** The revisions of a stack that its rollbacks skip, because a version in them has not run well. */
 import { hasFailedUpdate, hasUnfinishedUpdate } from '../../src/api/swarm/checked-update.ts'
 import { canReturnToLastGood, haveSameTasks, lastGoodOf } from '../../src/api/swarm/last-good.ts'
-import type { Service, StackBlob, StackRevision } from '../../src/api/swarm/objects.ts'
+import type { Service, StackBlob, StackRevision } from '../../src/api/generated/objects.ts'
 import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
-import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
+import type { ServiceSpec } from '../../src/api/generated/specs.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
 import { occupiesSlot } from '../../src/api/swarm/task-state.ts'
 import { blobIdsOf, blobNameOf, type BlobKind } from '../store/blob-versions.ts'

@@ -1,4 +1,4 @@
-import type { StoreEvent, WatchMessage, WatchRequest } from '../../src/api/swarm/control.ts'
+import type { StoreEvent, WatchMessage, WatchRequest } from '../../src/api/generated/control.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { dataBytesOf } from '../store/change-history.ts'
 import type { ObjectStore, StoreChange } from '../store/object-store.ts'

@@ -1,5 +1,5 @@
-import type { ClusterVolumeFailure, ClusterVolumeInfo, Publication } from '../../src/api/swarm/cluster-volumes.ts'
-import type { ClusterVolume } from '../../src/api/swarm/objects.ts'
+import type { ClusterVolumeFailure, ClusterVolumeInfo, Publication } from '../../src/api/generated/cluster-volumes.ts'
+import type { ClusterVolume } from '../../src/api/generated/objects.ts'
 import type { StoreTx } from '../store/object-store.ts'
 
 /** A call that the state of a volume asks of its controller plugin. `forget` removes the object without a call. */

@@ -1,6 +1,6 @@
-import { CONTROLLER_RPC } from '../../src/api/csi/methods.ts'
+import { CONTROLLER_RPC } from '../../src/api/generated/csi/methods.ts'
 import { findPlugin } from '../../src/api/csi/volume-access.ts'
-import type { ClusterVolume } from '../../src/api/swarm/objects.ts'
+import type { ClusterVolume } from '../../src/api/generated/objects.ts'
 import type { Cancellation } from '../../src/base/abort.ts'
 import { Backoff } from '../../src/base/backoff.ts'
 import type { Clock } from '../../src/base/clock.ts'

@@ -1,5 +1,5 @@
-import { NODE_CLUSTER_VOLUMES_RPC } from '../../src/api/codec/methods.ts'
-import type { PollAssignmentsResponse } from '../../src/api/swarm/cluster-volumes.ts'
+import { NODE_CLUSTER_VOLUMES_RPC } from '../../src/api/generated/methods.ts'
+import type { PollAssignmentsResponse } from '../../src/api/generated/cluster-volumes.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { hasCode, ShoalError } from '../../src/base/errors.ts'
 import { unaryHandler, type RpcContext, type RpcServer } from '../../src/base/rpc.ts'

@@ -1,5 +1,5 @@
 import { make } from '../../src/api/codec/codec.ts'
-import type { ClusterVolume, Task, TaskStatus } from '../../src/api/swarm/objects.ts'
+import type { ClusterVolume, Task, TaskStatus } from '../../src/api/generated/objects.ts'
 import { isTaskDesired, stateOf } from '../../src/api/swarm/task-state.ts'
 import { describeHolder, nodePluginOf, volumeNameOf } from '../store/cluster-volume-users.ts'
 import type { StoreView } from '../store/object-store.ts'

@@ -1,4 +1,4 @@
-import type { ClusterVolume, Secret } from '../../src/api/swarm/objects.ts'
+import type { ClusterVolume, Secret } from '../../src/api/generated/objects.ts'
 import type { StoreView } from '../store/object-store.ts'
 
 /** The newest versions of a volume's secrets, by the plugin's keys. */

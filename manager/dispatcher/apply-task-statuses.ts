@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { TaskStatusUpdate } from '../../src/api/swarm/dispatcher.ts'
-import type { Task, TaskStatus } from '../../src/api/swarm/objects.ts'
+import type { TaskStatusUpdate } from '../../src/api/generated/dispatcher.ts'
+import type { Task, TaskStatus } from '../../src/api/generated/objects.ts'
 import { compareTaskStates, stateOf } from '../../src/api/swarm/task-state.ts'
 import type { Cancellation } from '../../src/base/abort.ts'
 import type { Clock } from '../../src/base/clock.ts'

@@ -1,4 +1,4 @@
-import type { Assignment, AssignmentsMessage, AssignmentsRequest } from '../../src/api/swarm/dispatcher.ts'
+import type { Assignment, AssignmentsMessage, AssignmentsRequest } from '../../src/api/generated/dispatcher.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { assignmentSet, diffAssignments, type AssignmentSet } from './assignment-set.ts'

@@ -1,5 +1,5 @@
-import type { NetworkRevision } from '../../src/api/swarm/dispatcher.ts'
-import type { Node, Task } from '../../src/api/swarm/objects.ts'
+import type { NetworkRevision } from '../../src/api/generated/dispatcher.ts'
+import type { Node, Task } from '../../src/api/generated/objects.ts'
 import { abortable } from '../../src/base/abort.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { Logger } from '../../src/base/logger.ts'

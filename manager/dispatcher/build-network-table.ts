@@ -1,5 +1,5 @@
-import type { NetworkEndpoint, NetworkNode, NetworkService, NetworkTable } from '../../src/api/swarm/dispatcher.ts'
-import type { Cluster, Network, NetworkAttachment, Node, Service, Task } from '../../src/api/swarm/objects.ts'
+import type { NetworkEndpoint, NetworkNode, NetworkService, NetworkTable } from '../../src/api/generated/dispatcher.ts'
+import type { Cluster, Network, NetworkAttachment, Node, Service, Task } from '../../src/api/generated/objects.ts'
 import { readAffinityLabel } from '../../src/api/swarm/affinity.ts'
 import { checksResponses } from '../../src/api/swarm/checked-update.ts'
 import { closesPorts } from '../../src/api/swarm/closed-ports.ts'

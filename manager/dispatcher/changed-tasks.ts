@@ -1,5 +1,5 @@
-import type { Assignment, AssignmentChange } from '../../src/api/swarm/dispatcher.ts'
-import type { Node, Task } from '../../src/api/swarm/objects.ts'
+import type { Assignment, AssignmentChange } from '../../src/api/generated/dispatcher.ts'
+import type { Node, Task } from '../../src/api/generated/objects.ts'
 import { isAtLeast, isTaskLive, stateOf } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
 import {

@@ -7,8 +7,8 @@ import type {
   NetworkTable,
   SessionMessage,
   SessionRequest,
-} from '../../src/api/swarm/dispatcher.ts'
-import type { StoreObject, TaskState } from '../../src/api/swarm/objects.ts'
+} from '../../src/api/generated/dispatcher.ts'
+import type { StoreObject, TaskState } from '../../src/api/generated/objects.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { RpcContext } from '../../src/base/rpc.ts'
 import { FakeClock } from '../../src/platform/clock/fake-clock.ts'

@@ -14,11 +14,11 @@ import type {
   TaskUsage,
   UpdateTaskStatusRequest,
   UpdateTaskStatusResponse,
-} from '../../src/api/swarm/dispatcher.ts'
-import type { NodeLoad } from '../../src/api/swarm/load.ts'
-import type { Node, TlsInfo } from '../../src/api/swarm/objects.ts'
+} from '../../src/api/generated/dispatcher.ts'
+import type { NodeLoad } from '../../src/api/generated/load.ts'
+import type { Node, TlsInfo } from '../../src/api/generated/objects.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
-import type { NodeReport } from '../../src/api/swarm/troubles.ts'
+import type { NodeReport } from '../../src/api/generated/troubles.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { createId } from '../../src/base/ids.ts'

@@ -1,7 +1,7 @@
 import { hasHttpIngress, isIngressNode } from '../../src/api/swarm/http/ingress-settings.ts'
 import { secretsOf } from '../../src/api/swarm/http/route-parts.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
-import type { Secret } from '../../src/api/swarm/objects.ts'
+import type { Secret } from '../../src/api/generated/objects.ts'
 import type { StoreView } from '../store/object-store.ts'
 
 /** Finds the secrets that the nodes of the HTTP ingress need: certificates, and users that may enter. */

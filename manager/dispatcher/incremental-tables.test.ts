@@ -4,7 +4,7 @@ import { setImmediate } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { make } from '../../src/api/codec/codec.ts'
-import type { NetworkTable } from '../../src/api/swarm/dispatcher.ts'
+import type { NetworkTable } from '../../src/api/generated/dispatcher.ts'
 import { IncrementalTables } from './incremental-tables.ts'
 
 function tableOf(revision: number): NetworkTable {

@@ -1,4 +1,4 @@
-import type { AssignmentChange, NetworkTable } from '../../src/api/swarm/dispatcher.ts'
+import type { AssignmentChange, NetworkTable } from '../../src/api/generated/dispatcher.ts'
 import { differingParts, tableChanges } from '../../src/api/engine/overlay-changes.ts'
 import type { AssignmentSet } from './assignment-set.ts'
 

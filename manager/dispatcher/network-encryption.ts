@@ -1,6 +1,6 @@
 import { KEYS_RENEWED } from '../../src/api/swarm/defaults.ts'
-import type { EncryptionPeer, NetworkEncryption } from '../../src/api/swarm/dispatcher.ts'
-import type { Node } from '../../src/api/swarm/objects.ts'
+import type { EncryptionPeer, NetworkEncryption } from '../../src/api/generated/dispatcher.ts'
+import type { Node } from '../../src/api/generated/objects.ts'
 import type { StoreView } from '../store/object-store.ts'
 
 /**

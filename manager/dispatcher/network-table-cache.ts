@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util'
 import { closesPorts } from '../../src/api/swarm/closed-ports.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
-import type { NetworkTable } from '../../src/api/swarm/dispatcher.ts'
-import type { Node, Service, Task } from '../../src/api/swarm/objects.ts'
+import type { NetworkTable } from '../../src/api/generated/dispatcher.ts'
+import type { Node, Service, Task } from '../../src/api/generated/objects.ts'
 import { isTaskLive } from '../../src/api/swarm/task-state.ts'
 import type { StoreChange, StoreCommit, StoreView } from '../store/object-store.ts'
 import {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make } from '../../src/api/codec/codec.ts'
 import { CAPABILITY } from '../../src/api/swarm/capability.ts'
-import type { NextImages } from '../../src/api/swarm/objects.ts'
+import type { NextImages } from '../../src/api/generated/objects.ts'
 import { createTestStore } from '../store/test-store.ts'
 import { withNextImages } from './next-images.ts'
 

@@ -1,6 +1,6 @@
 import { supports } from '../../src/api/swarm/capability.ts'
 import { nextImagesOf } from '../../src/api/swarm/next-images.ts'
-import type { Service, Task } from '../../src/api/swarm/objects.ts'
+import type { Service, Task } from '../../src/api/generated/objects.ts'
 import { imagesOfTask, loginFor } from '../../src/api/swarm/task-images.ts'
 import type { StoreView } from '../store/object-store.ts'
 

@@ -1,4 +1,4 @@
-import type { NodeDescription, Node, NodeState, NodeStatus } from '../../src/api/swarm/objects.ts'
+import type { NodeDescription, Node, NodeState, NodeStatus } from '../../src/api/generated/objects.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { StoreTx } from '../store/object-store.ts'
 

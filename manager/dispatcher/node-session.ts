@@ -1,4 +1,4 @@
-import type { Assignment } from '../../src/api/swarm/dispatcher.ts'
+import type { Assignment } from '../../src/api/generated/dispatcher.ts'
 import type { Timer } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { WorkQueue } from '../../src/base/work-queue.ts'

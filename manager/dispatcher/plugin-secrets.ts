@@ -1,4 +1,4 @@
-import type { Secret, Task } from '../../src/api/swarm/objects.ts'
+import type { Secret, Task } from '../../src/api/generated/objects.ts'
 import { compareTaskStates, isTaskDesired, stateOf } from '../../src/api/swarm/task-state.ts'
 import { checkSecretSize } from '../../src/api/swarm/validate-blob-spec.ts'
 import { abortable } from '../../src/base/abort.ts'

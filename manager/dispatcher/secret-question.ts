@@ -1,6 +1,6 @@
 import { originOf } from '../../src/api/swarm/one-off.ts'
-import type { EndpointMode, EndpointSpec, PortProtocol, PublishMode } from '../../src/api/swarm/specs.ts'
-import type { Secret, Task } from '../../src/api/swarm/objects.ts'
+import type { EndpointMode, EndpointSpec, PortProtocol, PublishMode } from '../../src/api/generated/specs.ts'
+import type { Secret, Task } from '../../src/api/generated/objects.ts'
 import type { SecretQuestion } from '../../src/base/secret-plugin.ts'
 import { blobNameOf } from '../store/blob-versions.ts'
 

@@ -1,8 +1,8 @@
-import type { NetworkService } from '../../src/api/swarm/dispatcher.ts'
+import type { NetworkService } from '../../src/api/generated/dispatcher.ts'
 import { patternMatcher } from '../../src/api/swarm/constraint-values.ts'
 import { ISOLATION_OPTION, readReachesLabel } from '../../src/api/swarm/isolation.ts'
 import { orReason } from '../../src/api/swarm/label-values.ts'
-import type { Network } from '../../src/api/swarm/objects.ts'
+import type { Network } from '../../src/api/generated/objects.ts'
 import type { StoreView } from '../store/object-store.ts'
 
 const ALL_SERVICES = '*'

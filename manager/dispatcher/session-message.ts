@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { SessionMessage, WeightedPeer } from '../../src/api/swarm/dispatcher.ts'
-import type { RootCa } from '../../src/api/swarm/objects.ts'
+import type { SessionMessage, WeightedPeer } from '../../src/api/generated/dispatcher.ts'
+import type { RootCa } from '../../src/api/generated/objects.ts'
 import type { StoreView } from '../store/object-store.ts'
 import type { NodeSession } from './node-session.ts'
 

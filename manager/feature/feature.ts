@@ -1,5 +1,5 @@
-import type { WeightedPeer } from '../../src/api/swarm/dispatcher.ts'
-import type { SubscribeLogsRequest } from '../../src/api/swarm/logs.ts'
+import type { WeightedPeer } from '../../src/api/generated/dispatcher.ts'
+import type { SubscribeLogsRequest } from '../../src/api/generated/logs.ts'
 import type { CertificateAuthority } from '../../src/base/certificate-authority.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { Logger } from '../../src/base/logger.ts'

@@ -1,4 +1,4 @@
-import type { AlertChannel, AlertMessage } from '../../src/api/swarm/alerts.ts'
+import type { AlertChannel, AlertMessage } from '../../src/api/generated/alerts.ts'
 
 /** Why a channel has not taken a message. */
 export interface SendFailure {

@@ -1,4 +1,4 @@
-import type { Trouble, TroubleList } from '../../src/api/swarm/troubles.ts'
+import type { Trouble, TroubleList } from '../../src/api/generated/troubles.ts'
 
 /** The cluster's troubles, as one manager knows them. */
 export interface TroubleSource {

@@ -1,4 +1,4 @@
-import type { FollowedStack } from '../../src/api/swarm/follow.ts'
+import type { FollowedStack } from '../../src/api/generated/follow.ts'
 import { AFTER_FAILURE, stackOf } from '../../src/api/swarm/stack.ts'
 import { fingerprintsOf } from '../stack/fingerprints.ts'
 import { currentContent } from '../stack/revisions.ts'

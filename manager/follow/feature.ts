@@ -1,4 +1,4 @@
-import { FOLLOWS_RPC } from '../../src/api/codec/methods.ts'
+import { FOLLOWS_RPC } from '../../src/api/generated/methods.ts'
 import { servedDashboard } from '../../src/api/swarm/http/ingress-settings.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { cancellationOf } from '../../src/base/rpc.ts'

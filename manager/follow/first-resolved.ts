@@ -1,5 +1,5 @@
 import { ANY_COMPOSE_FILE } from '../../src/api/swarm/follow-order.ts'
-import type { FollowedStack } from '../../src/api/swarm/follow.ts'
+import type { FollowedStack } from '../../src/api/generated/follow.ts'
 
 /** The record with the full name of its branch or tag; the same object if it has that name already. */
 export function withResolvedRef(followed: FollowedStack, ref: string): FollowedStack {

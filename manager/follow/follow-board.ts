@@ -1,5 +1,5 @@
 import { make } from '../../src/api/codec/codec.ts'
-import type { FollowedStack, FollowJobs, FollowStatus } from '../../src/api/swarm/follow.ts'
+import type { FollowedStack, FollowJobs, FollowStatus } from '../../src/api/generated/follow.ts'
 import { TaskGroup } from '../../src/base/task-group.ts'
 import { Wakeup } from '../../src/base/wakeup.ts'
 import type { FeatureParts, LeaderService } from '../feature/feature.ts'

@@ -1,5 +1,5 @@
 import { make } from '../../src/api/codec/codec.ts'
-import type { FollowedStack, OrderSyncRequest, PutFollowRequest, SyncOrder } from '../../src/api/swarm/follow.ts'
+import type { FollowedStack, OrderSyncRequest, PutFollowRequest, SyncOrder } from '../../src/api/generated/follow.ts'
 import { outOfScope } from '../../src/api/swarm/stack-scope.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { isSameContent } from '../stack/same-content.ts'

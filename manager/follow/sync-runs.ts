@@ -10,8 +10,8 @@ import type {
   SyncOrder,
   SyncResult,
   SyncRun,
-} from '../../src/api/swarm/follow.ts'
-import type { StackCommit, StackRevision } from '../../src/api/swarm/objects.ts'
+} from '../../src/api/generated/follow.ts'
+import type { StackCommit, StackRevision } from '../../src/api/generated/objects.ts'
 import { delayAfter } from '../../src/base/backoff.ts'
 import { fingerprintsOf } from '../stack/fingerprints.ts'
 import { currentContent } from '../stack/revisions.ts'

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { make, type Draft } from '../../src/api/codec/codec.ts'
 import { ACME_CHALLENGE, ACME_DIRECTORY, HTTP_INGRESS } from '../../src/api/swarm/http/ingress-settings.ts'
-import type { Secret, StoreObject } from '../../src/api/swarm/objects.ts'
+import type { Secret, StoreObject } from '../../src/api/generated/objects.ts'
 import type {
   AcmeAccount,
   CertificateAuthority,

@@ -2,7 +2,7 @@ import { acmeSettings } from '../../src/api/swarm/http/acme-settings.ts'
 import { challengeRecordOf } from '../../src/api/swarm/http/certificate-names.ts'
 import { hasHttpIngress } from '../../src/api/swarm/http/ingress-settings.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
-import type { HttpCertificate, Secret } from '../../src/api/swarm/objects.ts'
+import type { HttpCertificate, Secret } from '../../src/api/generated/objects.ts'
 import { delayAfter } from '../../src/base/backoff.ts'
 import {
   CertificateRefusal,

@@ -1,6 +1,6 @@
 import { make } from '../../src/api/codec/codec.ts'
 import { certificateSecretName } from '../../src/api/swarm/http/certificate-names.ts'
-import type { HttpCertificate, Secret } from '../../src/api/swarm/objects.ts'
+import type { HttpCertificate, Secret } from '../../src/api/generated/objects.ts'
 import type { StoreTx } from '../store/object-store.ts'
 
 /**

@@ -3,7 +3,7 @@ import { acmeSettings, type AcmeSettings } from '../../src/api/swarm/http/acme-s
 import { isWildcard } from '../../src/api/swarm/http/certificate-names.ts'
 import { readDnsCredentials } from '../../src/api/swarm/http/dns-providers.ts'
 import { savedText } from '../../src/api/swarm/http/htpasswd.ts'
-import type { Secret } from '../../src/api/swarm/objects.ts'
+import type { Secret } from '../../src/api/generated/objects.ts'
 import { CertificateRefusal, type AcmeAccount, type DnsProvider } from '../../src/base/certificate-authority.ts'
 import type { StoreView } from '../store/object-store.ts'
 

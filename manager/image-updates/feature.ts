@@ -1,6 +1,6 @@
-import { IMAGE_UPDATES_RPC } from '../../src/api/codec/methods.ts'
+import { IMAGE_UPDATES_RPC } from '../../src/api/generated/methods.ts'
 import { IMAGE_POLICY_LABEL, imagePolicyOf } from '../../src/api/swarm/image-policy.ts'
-import type { ImageUpdateStatus } from '../../src/api/swarm/image-updates.ts'
+import type { ImageUpdateStatus } from '../../src/api/generated/image-updates.ts'
 import { untilAborted } from '../../src/base/abort.ts'
 import type { FeatureWork, ManagerFeature } from '../feature/feature.ts'
 import { MANAGER_READ, MANAGER_WRITE, rpc, streamHandler, unaryRpc } from '../feature/rpc.ts'

@@ -1,6 +1,6 @@
 import { make } from '../../src/api/codec/codec.ts'
 import type { ImagePolicy } from '../../src/api/swarm/image-policy.ts'
-import type { ImageWatch, RegistryTopic, SeenImage } from '../../src/api/swarm/image-updates.ts'
+import type { ImageWatch, RegistryTopic, SeenImage } from '../../src/api/generated/image-updates.ts'
 import { safeError } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { isInRange } from '../../src/api/swarm/version-range.ts'
 import { higherOfOtherForm, tagsFrom, versionOfTag } from '../../src/api/swarm/version-tags.ts'

@@ -1,5 +1,5 @@
 import { imageOf, imagePolicyOf } from '../../src/api/swarm/image-policy.ts'
-import type { Service } from '../../src/api/swarm/objects.ts'
+import type { Service } from '../../src/api/generated/objects.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { TaskGroup } from '../../src/base/task-group.ts'

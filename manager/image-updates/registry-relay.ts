@@ -1,4 +1,4 @@
-import type { RegistryAnswer, RegistryQuestion } from '../../src/api/swarm/image-updates.ts'
+import type { RegistryAnswer, RegistryQuestion } from '../../src/api/generated/image-updates.ts'
 import { abortable } from '../../src/base/abort.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { Wakeup } from '../../src/base/wakeup.ts'

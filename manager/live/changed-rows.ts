@@ -8,7 +8,7 @@ import {
 import type { EventRow, NodeRow, TaskRow } from '../../src/api/dashboard/live.ts'
 import type { RowChanges } from '../../src/api/dashboard/row-changes.ts'
 import { nodeRow, serviceRow, taskRow } from '../../src/api/dashboard/rows.ts'
-import type { ManagerStatus, Node, Task } from '../../src/api/swarm/objects.ts'
+import type { ManagerStatus, Node, Task } from '../../src/api/generated/objects.ts'
 import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import { isTaskDirty } from '../orchestrator/task-dirty.ts'

@@ -1,6 +1,6 @@
 import { JOIN_MS, type RowChanges } from '../../src/api/dashboard/row-changes.ts'
-import type { ManagerStatusResponse, RowsMessage } from '../../src/api/swarm/control.ts'
-import type { Node } from '../../src/api/swarm/objects.ts'
+import type { ManagerStatusResponse, RowsMessage } from '../../src/api/generated/control.ts'
+import type { Node } from '../../src/api/generated/objects.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { ReplicatedStore } from '../store/replicated-store.ts'
 import { allRows, changedRows, type Managers } from './changed-rows.ts'

@@ -1,6 +1,6 @@
 import type { EventRow } from '../../src/api/dashboard/live.ts'
 import { managerState, nodeName } from '../../src/api/dashboard/rows.ts'
-import type { Node } from '../../src/api/swarm/objects.ts'
+import type { Node } from '../../src/api/generated/objects.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { Managers } from './changed-rows.ts'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make } from '../../src/api/codec/codec.ts'
-import type { NodeLoad } from '../../src/api/swarm/load.ts'
+import type { NodeLoad } from '../../src/api/generated/load.ts'
 import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
 import { createTestStore } from '../store/test-store.ts'
 import { LoadBoard } from './load-board.ts'

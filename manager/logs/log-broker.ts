@@ -1,5 +1,5 @@
 import { passOnLogs } from '../../src/api/codec/log-batch.ts'
-import type { PublishLogsResponse, SubscribeLogsRequest, SubscriptionMessage } from '../../src/api/swarm/logs.ts'
+import type { PublishLogsResponse, SubscribeLogsRequest, SubscriptionMessage } from '../../src/api/generated/logs.ts'
 import { Channel } from '../../src/base/channel.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'

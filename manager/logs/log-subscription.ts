@@ -1,6 +1,6 @@
 import { encode } from '../../src/api/codec/codec.ts'
-import type { LogOptions, LogSelector, SubscriptionMessage } from '../../src/api/swarm/logs.ts'
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { LogOptions, LogSelector, SubscriptionMessage } from '../../src/api/generated/logs.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import { isAtLeast, stateOf } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { LogPipe } from './log-pipe.ts'

@@ -1,5 +1,5 @@
-import type { Service, Task } from '../../src/api/swarm/objects.ts'
-import type { CreateOneOffRequest } from '../../src/api/swarm/one-offs.ts'
+import type { Service, Task } from '../../src/api/generated/objects.ts'
+import type { CreateOneOffRequest } from '../../src/api/generated/one-offs.ts'
 import { isTaskDesired, isTaskLive, serviceMode } from '../../src/api/swarm/task-state.ts'
 import { isNamedBy, isSticky, plainVolumeMounts } from '../../src/api/swarm/volume/sticky-mounts.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'

@@ -1,5 +1,5 @@
-import { ONE_OFFS_RPC } from '../../src/api/codec/methods.ts'
-import type { Task } from '../../src/api/swarm/objects.ts'
+import { ONE_OFFS_RPC } from '../../src/api/generated/methods.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import { isOneOff } from '../../src/api/swarm/one-off.ts'
 import { compareTaskStates } from '../../src/api/swarm/task-state.ts'
 import { ShoalError } from '../../src/base/errors.ts'

@@ -1,4 +1,4 @@
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import { isOneOff, ONE_OFF_LEASE_MS } from '../../src/api/swarm/one-off.ts'
 import { isAtMost, isTaskDesired, stateOf } from '../../src/api/swarm/task-state.ts'
 import type { StoreChange, StoreView } from '../store/object-store.ts'

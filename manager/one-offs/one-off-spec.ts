@@ -1,9 +1,9 @@
 import { make } from '../../src/api/codec/codec.ts'
 import { networksOf } from '../../src/api/swarm/defaults.ts'
-import type { Service } from '../../src/api/swarm/objects.ts'
-import type { CreateOneOffRequest } from '../../src/api/swarm/one-offs.ts'
+import type { Service } from '../../src/api/generated/objects.ts'
+import type { CreateOneOffRequest } from '../../src/api/generated/one-offs.ts'
 import { isAboutServices, readConstraint } from '../../src/api/swarm/parse-constraint.ts'
-import type { ContainerSpec, NetworkAttachmentConfig, TaskSpec } from '../../src/api/swarm/specs.ts'
+import type { ContainerSpec, NetworkAttachmentConfig, TaskSpec } from '../../src/api/generated/specs.ts'
 import type { StoreView } from '../store/object-store.ts'
 
 /** Labels by which a proxy that watches containers would send requests to it. */

@@ -1,6 +1,6 @@
 import { supports } from '../../src/api/swarm/capability.ts'
 import { nextImagesOf } from '../../src/api/swarm/next-images.ts'
-import type { Node, Task } from '../../src/api/swarm/objects.ts'
+import type { Node, Task } from '../../src/api/generated/objects.ts'
 import { isTaskServing } from '../../src/api/swarm/task-state.ts'
 import { waitsForImage } from '../../src/api/swarm/update-messages.ts'
 import type { UpdateSlot } from './failed-slots.ts'

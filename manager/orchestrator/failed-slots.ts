@@ -1,5 +1,5 @@
 import type { EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import {
   hasFailedByItself,
   isAtLeast,

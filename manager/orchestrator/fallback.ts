@@ -5,7 +5,7 @@
  */
 import { hasFailedUpdate } from '../../src/api/swarm/checked-update.ts'
 import { lastGoodOf } from '../../src/api/swarm/last-good.ts'
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import {
   isAtLeast,
   isTaskHealthy,

@@ -1,5 +1,5 @@
 import { compileConstraints } from '../../src/api/swarm/constraint.ts'
-import type { Node, Service } from '../../src/api/swarm/objects.ts'
+import type { Node, Service } from '../../src/api/generated/objects.ts'
 import { newTask } from './new-task.ts'
 import { isNodeLost } from './node-fitness.ts'
 import { templateForNewSlot } from './replacement-template.ts'

@@ -1,4 +1,4 @@
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import { hasStopped, stateOf } from '../../src/api/swarm/task-state.ts'
 import { isHeldBack, needsRestart, releaseTask, restartTask } from './restart-task.ts'
 import type { ServicePlan } from './service-plan.ts'

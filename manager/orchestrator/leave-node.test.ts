@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import type { Draft } from '../../src/api/codec/codec.ts'
-import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
+import type { ServiceSpec } from '../../src/api/generated/specs.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import { nodeDraft, serviceDraft, TaskWorld } from '../../test/support/task-world.ts'
 

@@ -1,5 +1,5 @@
 import { DRAIN_HEALTH_LIMIT_MS, DRAIN_PLACE_LIMIT_MS } from '../../src/api/swarm/defaults.ts'
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import { isTaskHealthy, isTaskServing, serviceMode } from '../../src/api/swarm/task-state.ts'
 import { besideTask } from './new-task.ts'
 import { isNodeDead } from './node-fitness.ts'

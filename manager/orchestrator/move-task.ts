@@ -1,4 +1,4 @@
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import { isTaskServing, isTerminal, stateOf } from '../../src/api/swarm/task-state.ts'
 import { besideTask } from './new-task.ts'
 import { isNodeLost } from './node-fitness.ts'

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { make, type Draft } from '../../src/api/codec/codec.ts'
-import type { Cluster } from '../../src/api/swarm/objects.ts'
-import type { TaskSpec } from '../../src/api/swarm/specs.ts'
+import type { Cluster } from '../../src/api/generated/objects.ts'
+import type { TaskSpec } from '../../src/api/generated/specs.ts'
 import { newTask } from './new-task.ts'
 
 const CLUSTER = make('Cluster', { spec: { annotations: { name: 'default' }, logDriver: { name: 'syslog' } } })

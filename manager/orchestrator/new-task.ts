@@ -1,4 +1,4 @@
-import type { Cluster, Service, Task, TaskRestart, TaskState } from '../../src/api/swarm/objects.ts'
+import type { Cluster, Service, Task, TaskRestart, TaskState } from '../../src/api/generated/objects.ts'
 import { taskName } from '../../src/api/swarm/task-name.ts'
 
 /** The fields in which tasks of one service differ. nodeId is set for global modes, else "". */

@@ -1,4 +1,4 @@
-import type { Node } from '../../src/api/swarm/objects.ts'
+import type { Node } from '../../src/api/generated/objects.ts'
 
 /** Whether the node's tasks have to be replaced elsewhere: it was removed, is down or drained. */
 export function isNodeLost(node: Node | undefined): boolean {

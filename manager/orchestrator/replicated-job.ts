@@ -1,5 +1,5 @@
 import { jobSizeOf } from '../../src/api/swarm/defaults.ts'
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import { isTaskDesired, isTaskLive, stateOf } from '../../src/api/swarm/task-state.ts'
 import { retireOldIterations, tendJobTask } from './job-tasks.ts'
 import { newTask } from './new-task.ts'

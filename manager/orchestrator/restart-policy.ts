@@ -1,5 +1,5 @@
 import { restartPolicyOf } from '../../src/api/swarm/defaults.ts'
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 
 /**

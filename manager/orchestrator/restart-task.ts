@@ -1,5 +1,5 @@
 import { PREDECESSOR_STOP_LIMIT_MS, restartPolicyOf } from '../../src/api/swarm/defaults.ts'
-import type { Task, TaskState } from '../../src/api/swarm/objects.ts'
+import type { Task, TaskState } from '../../src/api/generated/objects.ts'
 import { hasStopped, isTerminal, isJobMode, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'
 import { newTask } from './new-task.ts'
 import { isNodeDead, isNodeLost } from './node-fitness.ts'

@@ -1,4 +1,4 @@
-import type { Node, Service, Task } from '../../src/api/swarm/objects.ts'
+import type { Node, Service, Task } from '../../src/api/generated/objects.ts'
 import { isJobMode, isTaskServing, occupiesSlot, serviceMode } from '../../src/api/swarm/task-state.ts'
 import type { StoreTx } from '../store/object-store.ts'
 import { isTaskDirty } from './task-dirty.ts'

@@ -1,6 +1,6 @@
 /** What happens to the old task of a slot that has a task of the new version too. */
 import { hasFailedUpdate } from '../../src/api/swarm/checked-update.ts'
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import { isTaskHealthy, isTaskServing, occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
 import type { UpdateSlot } from './failed-slots.ts'
 import { looksSound } from './fallback.ts'

@@ -1,4 +1,4 @@
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import { isRolling } from '../../src/api/swarm/checked-update.ts'
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
 import { hasFailedByItself, isTaskHealthy, stateOf } from '../../src/api/swarm/task-state.ts'

@@ -1,6 +1,6 @@
 import { orReason } from '../../src/api/swarm/label-values.ts'
-import type { Cluster, Node, Service, Task, TaskState } from '../../src/api/swarm/objects.ts'
-import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
+import type { Cluster, Node, Service, Task, TaskState } from '../../src/api/generated/objects.ts'
+import type { ServiceSpec } from '../../src/api/generated/specs.ts'
 import { compareTaskStates } from '../../src/api/swarm/task-state.ts'
 import { checkRollback } from '../control/check-spec.ts'
 import type { StoreView, StoreWrite } from '../store/object-store.ts'

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { Node, Service, Task } from '../../src/api/swarm/objects.ts'
+import type { Node, Service, Task } from '../../src/api/generated/objects.ts'
 import { hasStopped, isAtLeast, isTerminal, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'
 import { assertNever } from '../../src/base/errors.ts'
 import type { StoreChange, StoreView, StoreWrite } from '../store/object-store.ts'

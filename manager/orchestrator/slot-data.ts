@@ -1,4 +1,4 @@
-import type { Service, Volume } from '../../src/api/swarm/objects.ts'
+import type { Service, Volume } from '../../src/api/generated/objects.ts'
 import { isPerSlot, isSticky, plainVolumeMounts } from '../../src/api/swarm/volume/sticky-mounts.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import type { StoreView } from '../store/object-store.ts'

@@ -1,5 +1,5 @@
 import { hasStopped, occupiesSlot } from '../../src/api/swarm/task-state.ts'
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import { shouldRestart } from './restart-policy.ts'
 import { hasLastGoodSpec } from './fallback.ts'
 import { isLeaving, leaveNode } from './leave-node.ts'

@@ -1,4 +1,4 @@
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import { occupiesSlot } from '../../src/api/swarm/task-state.ts'
 
 /**

@@ -2,7 +2,7 @@
  * A stop-first update spares a serving task whose node could not fetch the new image, until its successor is ready to
  * start. So a typo or a registry outage causes no downtime.
  */
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import { isAtLeast, isTaskServing, isTerminal, stateOf } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
 import type { ServicePlan } from './service-plan.ts'

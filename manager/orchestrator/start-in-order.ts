@@ -1,6 +1,6 @@
 import { hasUnfinishedUpdate } from '../../src/api/swarm/checked-update.ts'
 import { lastGoodAfterRestart } from '../../src/api/swarm/last-good.ts'
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import {
   isAtLeast,
   isAtMost,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make, type Draft } from '../../src/api/codec/codec.ts'
-import type { Service, Task } from '../../src/api/swarm/objects.ts'
+import type { Service, Task } from '../../src/api/generated/objects.ts'
 import { isSameData } from '../../src/base/same-data.ts'
 import { isTaskDirty } from './task-dirty.ts'
 

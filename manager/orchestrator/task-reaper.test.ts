@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import type { Draft } from '../../src/api/codec/codec.ts'
-import type { Task } from '../../src/api/swarm/objects.ts'
-import type { RestartPolicy } from '../../src/api/swarm/specs.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
+import type { RestartPolicy } from '../../src/api/generated/specs.ts'
 import { createTestStore } from '../store/test-store.ts'
 import { TaskReaper } from './task-reaper.ts'
 

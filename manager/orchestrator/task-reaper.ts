@@ -1,5 +1,5 @@
 import { taskHistoryLimitOf } from '../../src/api/swarm/defaults.ts'
-import type { Service, Task } from '../../src/api/swarm/objects.ts'
+import type { Service, Task } from '../../src/api/generated/objects.ts'
 import {
   hasStopped,
   isAtLeast,

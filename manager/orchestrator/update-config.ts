@@ -1,5 +1,5 @@
 import { updateConfigOf, type EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
-import type { Service } from '../../src/api/swarm/objects.ts'
+import type { Service } from '../../src/api/generated/objects.ts'
 
 /** A rollback has its own config. Nobody waits for an image update, so a pause would leave the service broken. */
 export function configOf(service: Service): EffectiveUpdateConfig {

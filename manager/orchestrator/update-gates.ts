@@ -3,7 +3,7 @@ import { checksResponses, isMovingForward } from '../../src/api/swarm/checked-up
 import type { EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
 import { hasHttpIngress } from '../../src/api/swarm/http/ingress-settings.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
-import type { FailingTask, Task } from '../../src/api/swarm/objects.ts'
+import type { FailingTask, Task } from '../../src/api/generated/objects.ts'
 import { updateLabelsOf } from '../../src/api/swarm/update-labels.ts'
 import { dueToHttpErrors, plannedPause } from '../../src/api/swarm/update-messages.ts'
 import type { UpdateSlot } from './failed-slots.ts'

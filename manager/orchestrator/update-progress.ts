@@ -2,7 +2,7 @@
 import { hasUnfinishedUpdate } from '../../src/api/swarm/checked-update.ts'
 import type { EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
 import { haveSameTasks } from '../../src/api/swarm/last-good.ts'
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import { hasFailedByItself, isAtMost, isTaskServing, occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
 import { updateLabelsOf } from '../../src/api/swarm/update-labels.ts'
 import { dueToStall, httpErrorsIn, stallIn } from '../../src/api/swarm/update-messages.ts'

@@ -1,7 +1,7 @@
 import type { EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { withLastGoodSpec } from '../../src/api/swarm/last-good.ts'
-import type { Service, Task, UpdateState, UpdateStatus } from '../../src/api/swarm/objects.ts'
+import type { Service, Task, UpdateState, UpdateStatus } from '../../src/api/generated/objects.ts'
 import { mayComplete } from '../../src/api/swarm/service-lifetime.ts'
 import { isComposeService } from '../../src/api/swarm/stack.ts'
 import { isEvicted, isTerminal, stateOf } from '../../src/api/swarm/task-state.ts'

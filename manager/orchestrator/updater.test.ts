@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import type { Draft } from '../../src/api/codec/codec.ts'
-import type { Task } from '../../src/api/swarm/objects.ts'
-import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
+import type { ServiceSpec } from '../../src/api/generated/specs.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import { nodeDraft, serviceDraft, TaskWorld, withImage } from '../../test/support/task-world.ts'
 

@@ -1,6 +1,6 @@
 import { hasFailedUpdate, isRolling } from '../../src/api/swarm/checked-update.ts'
 import type { EffectiveUpdateConfig } from '../../src/api/swarm/defaults.ts'
-import type { Service, Task } from '../../src/api/swarm/objects.ts'
+import type { Service, Task } from '../../src/api/generated/objects.ts'
 import { hasFailedByItself, isTaskHealthy, isTerminal, occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
 import { dueToHttpErrors, waitsForProof } from '../../src/api/swarm/update-messages.ts'
 import { goDuration } from '../../src/base/duration.ts'

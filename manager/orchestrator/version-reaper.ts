@@ -1,5 +1,5 @@
 import { reachableSpecsOf } from '../../src/api/swarm/last-good.ts'
-import type { TaskSpec } from '../../src/api/swarm/specs.ts'
+import type { TaskSpec } from '../../src/api/generated/specs.ts'
 import { hasStopped } from '../../src/api/swarm/task-state.ts'
 import { blobIdsOf, blobIdsOfStack, isBlobNeeded, isEarlierVersion, type BlobKind } from '../store/blob-versions.ts'
 import type { StoreChange, StoreView } from '../store/object-store.ts'

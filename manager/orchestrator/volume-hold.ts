@@ -1,4 +1,4 @@
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import { isTaskLive } from '../../src/api/swarm/task-state.ts'
 import { isCuttingOver } from '../../src/api/swarm/volume/volume-state.ts'
 import type { StoreView } from '../store/object-store.ts'

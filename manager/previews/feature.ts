@@ -1,4 +1,4 @@
-import { PREVIEWS_RPC } from '../../src/api/codec/methods.ts'
+import { PREVIEWS_RPC } from '../../src/api/generated/methods.ts'
 import { PREVIEW_ID_LENGTH } from '../../src/api/swarm/preview.ts'
 import { createId } from '../../src/base/ids.ts'
 import { cancellationOf } from '../../src/base/rpc.ts'

@@ -1,6 +1,6 @@
 import { make } from '../../src/api/codec/codec.ts'
 import { badPreview, LIFETIME_MAX_MS, previewStack } from '../../src/api/swarm/preview.ts'
-import type { PreviewStatus, ReservePreviewRequest } from '../../src/api/swarm/previews.ts'
+import type { PreviewStatus, ReservePreviewRequest } from '../../src/api/generated/previews.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { previewConflict } from '../control/check-preview.ts'

@@ -1,4 +1,4 @@
-import type { BlobChunk, ReadBlobRequest } from '../../src/api/swarm/images.ts'
+import type { BlobChunk, ReadBlobRequest } from '../../src/api/generated/images.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { createLatch } from '../../src/base/latch.ts'

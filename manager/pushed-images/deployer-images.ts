@@ -1,5 +1,5 @@
 import { familiarRepository } from '../../src/api/engine/image-reference.ts'
-import type { PushedImage } from '../../src/api/swarm/objects.ts'
+import type { PushedImage } from '../../src/api/generated/objects.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
 import { isNamedForStack, stackImagePrefix } from '../../src/api/swarm/stack-image-names.ts'
 import { checkInScope, isInScope, outOfScope, type StackScope } from '../../src/api/swarm/stack-scope.ts'

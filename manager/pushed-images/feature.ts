@@ -1,4 +1,4 @@
-import { DISKS_RPC, PUSHED_IMAGES_RPC } from '../../src/api/codec/methods.ts'
+import { DISKS_RPC, PUSHED_IMAGES_RPC } from '../../src/api/generated/methods.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { cancellationOf } from '../../src/base/rpc.ts'
 import type { ManagerFeature } from '../feature/feature.ts'

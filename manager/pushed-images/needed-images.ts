@@ -1,4 +1,4 @@
-import type { NeededImagesResponse } from '../../src/api/swarm/disks.ts'
+import type { NeededImagesResponse } from '../../src/api/generated/disks.ts'
 import { imagesOfTask } from '../../src/api/swarm/task-images.ts'
 import { isTerminal, stateOf } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'

@@ -1,4 +1,4 @@
-import type { PushedImage } from '../../src/api/swarm/objects.ts'
+import type { PushedImage } from '../../src/api/generated/objects.ts'
 import type { StoreView } from '../store/object-store.ts'
 import type { Reconciler } from '../store/reconciler.ts'
 import { imagesOf, usedIn } from './catalog.ts'

@@ -1,4 +1,4 @@
-import type { RaftMember } from '../../src/api/swarm/raft.ts'
+import type { RaftMember } from '../../src/api/generated/raft.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { MANAGER_RECOVERY_HINT } from '../../src/base/manager-recovery-hint.ts'
 import type { Random } from '../../src/base/random.ts'

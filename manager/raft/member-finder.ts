@@ -1,4 +1,4 @@
-import type { ContactAnswer } from '../../src/api/swarm/control.ts'
+import type { ContactAnswer } from '../../src/api/generated/control.ts'
 import { messageOf, ShoalError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import { randomInt } from '../../src/base/random.ts'

@@ -1,6 +1,6 @@
 import type { ConfChange, ConfState } from 'raft-ts/message'
 import { decode, encode } from '../../src/api/codec/codec.ts'
-import type { RaftMember } from '../../src/api/swarm/raft.ts'
+import type { RaftMember } from '../../src/api/generated/raft.ts'
 
 /** Removed ids that are kept, dropping the oldest first. A member removed longer ago is refused by its certificate. */
 const REMOVED_MAX = 1000

@@ -1,6 +1,6 @@
-import { RAFT_MEMBERSHIP_RPC } from '../../src/api/codec/methods.ts'
+import { RAFT_MEMBERSHIP_RPC } from '../../src/api/generated/methods.ts'
 import { CAPABILITY } from '../../src/api/swarm/capability.ts'
-import type { JoinRaftResponse, MembersResponse } from '../../src/api/swarm/raft.ts'
+import type { JoinRaftResponse, MembersResponse } from '../../src/api/generated/raft.ts'
 import { Backoff } from '../../src/base/backoff.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'

@@ -1,6 +1,6 @@
 import { hasCode, ShoalError } from '../../src/base/errors.ts'
-import { RAFT_MEMBERSHIP_RPC } from '../../src/api/codec/methods.ts'
-import type { JoinRaftResponse, RaftMember } from '../../src/api/swarm/raft.ts'
+import { RAFT_MEMBERSHIP_RPC } from '../../src/api/generated/methods.ts'
+import type { JoinRaftResponse, RaftMember } from '../../src/api/generated/raft.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import { randomInt, type Random } from '../../src/base/random.ts'

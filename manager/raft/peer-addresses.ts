@@ -1,4 +1,4 @@
-import type { RaftMember } from '../../src/api/swarm/raft.ts'
+import type { RaftMember } from '../../src/api/generated/raft.ts'
 
 /** Addresses of the other members: those in the log, or newer ones found since (D-710). */
 export class PeerAddresses {

@@ -1,5 +1,5 @@
 import type { Message, MessageType } from 'raft-ts/message'
-import type { RaftEnvelope, RaftMember } from '../../src/api/swarm/raft.ts'
+import type { RaftEnvelope, RaftMember } from '../../src/api/generated/raft.ts'
 import { isDialable } from './member-address.ts'
 import { encodeMessage } from './message-codec.ts'
 import { PeerAddresses } from './peer-addresses.ts'

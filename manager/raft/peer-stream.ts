@@ -1,5 +1,5 @@
 import { encode } from '../../src/api/codec/codec.ts'
-import type { RaftEnvelope } from '../../src/api/swarm/raft.ts'
+import type { RaftEnvelope } from '../../src/api/generated/raft.ts'
 import { Backoff } from '../../src/base/backoff.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { hasCode } from '../../src/base/errors.ts'

@@ -1,5 +1,5 @@
-import { RAFT_RPC } from '../../src/api/codec/methods.ts'
-import type { RaftEnvelope } from '../../src/api/swarm/raft.ts'
+import { RAFT_RPC } from '../../src/api/generated/methods.ts'
+import type { RaftEnvelope } from '../../src/api/generated/raft.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { MessageDialer } from '../../src/base/message-channel.ts'

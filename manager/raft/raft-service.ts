@@ -1,6 +1,6 @@
 import { decode } from '../../src/api/codec/codec.ts'
-import { RAFT_MEMBERSHIP_RPC, RAFT_RPC } from '../../src/api/codec/methods.ts'
-import type { RaftEnvelope, RaftEnvelopeAck, SnapshotChunk } from '../../src/api/swarm/raft.ts'
+import { RAFT_MEMBERSHIP_RPC, RAFT_RPC } from '../../src/api/generated/methods.ts'
+import type { RaftEnvelope, RaftEnvelopeAck, SnapshotChunk } from '../../src/api/generated/raft.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { MessageHandler } from '../../src/base/message-channel.ts'
 import { unaryHandler, type RpcContext, type RpcServer } from '../../src/base/rpc.ts'

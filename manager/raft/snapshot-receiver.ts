@@ -1,4 +1,4 @@
-import type { SnapshotChunk } from '../../src/api/swarm/raft.ts'
+import type { SnapshotChunk } from '../../src/api/generated/raft.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { recordsOfChunks } from './snapshot-stream.ts'
 import type { StagedSnapshot, StateMachine } from './state-machine.ts'

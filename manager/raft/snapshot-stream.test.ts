@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { SnapshotChunk } from '../../src/api/swarm/raft.ts'
+import type { SnapshotChunk } from '../../src/api/generated/raft.ts'
 import { recordsOfChunks, snapshotChunks } from './snapshot-stream.ts'
 
 const envelope = { clusterId: 'c', from: 1, to: 2, message: new Uint8Array(), fromAddr: '', more: [], forkId: '' }

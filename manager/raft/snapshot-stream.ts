@@ -1,4 +1,4 @@
-import type { RaftEnvelope, SnapshotChunk } from '../../src/api/swarm/raft.ts'
+import type { RaftEnvelope, SnapshotChunk } from '../../src/api/generated/raft.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 
 /** Data of one chunk: small, so that heartbeats do not wait behind a snapshot. */

@@ -1,6 +1,6 @@
 import { decodeConfChange, encodeConfChange } from 'raft-ts/conf-change-codec'
 import type { ConfChangeType, ConfState, Entry } from 'raft-ts/message'
-import type { RaftMember } from '../../src/api/swarm/raft.ts'
+import type { RaftMember } from '../../src/api/generated/raft.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { MANAGER_RECOVERY_HINT } from '../../src/base/manager-recovery-hint.ts'
 import { createId } from '../../src/base/ids.ts'

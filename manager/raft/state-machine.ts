@@ -1,6 +1,6 @@
-import type { Proposal } from '../../src/api/swarm/raft.ts'
-import type { SnapshotHeader } from '../../src/api/swarm/snapshot.ts'
-import type { RaftMember } from '../../src/api/swarm/raft.ts'
+import type { Proposal } from '../../src/api/generated/raft.ts'
+import type { SnapshotHeader } from '../../src/api/generated/snapshot.ts'
+import type { RaftMember } from '../../src/api/generated/raft.ts'
 
 /** A snapshot that was read and can be installed. */
 export interface StagedSnapshot {

@@ -1,7 +1,7 @@
 import { restartPolicyOf } from '../../src/api/swarm/defaults.ts'
 import { lastGoodAfterRestart } from '../../src/api/swarm/last-good.ts'
-import type { ScheduleStatus, Service } from '../../src/api/swarm/objects.ts'
-import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
+import type { ScheduleStatus, Service } from '../../src/api/generated/objects.ts'
+import type { ServiceSpec } from '../../src/api/generated/specs.ts'
 import { isJobMode, serviceMode } from '../../src/api/swarm/task-state.ts'
 import { nextSpecVersion } from '../store/spec-version.ts'
 

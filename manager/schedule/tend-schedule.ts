@@ -1,5 +1,5 @@
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
-import type { ScheduleStatus, Service } from '../../src/api/swarm/objects.ts'
+import type { ScheduleStatus, Service } from '../../src/api/generated/objects.ts'
 import { hasStopped, isJobMode, serviceMode } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { tryScheduleLabels, type ScheduleSettings } from './schedule-labels.ts'

@@ -1,4 +1,4 @@
-import type { Task, Volume, VolumeUser } from '../../src/api/swarm/objects.ts'
+import type { Task, Volume, VolumeUser } from '../../src/api/generated/objects.ts'
 import type { StoreView, StoreWrite } from '../store/object-store.ts'
 import type { VolumeInventories } from '../store/volume-inventories.ts'
 import { isSameUser, newVolume, userOf } from '../store/volume-records.ts'

@@ -2,7 +2,7 @@
  * The rule of sticky volumes: a task does not start on a volume that is empty, older or another's, unless a user has
  * named that volume. Where the facts do not decide, it waits and says what was found (D-1303).
  */
-import type { Volume, VolumeUser } from '../../src/api/swarm/objects.ts'
+import type { Volume, VolumeUser } from '../../src/api/generated/objects.ts'
 import { FOLLOW_LABEL } from '../../src/api/swarm/volume/volume-labels.ts'
 import { compareClaims, isPrimary, isSameUser } from '../store/volume-records.ts'
 

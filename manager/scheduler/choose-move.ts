@@ -1,4 +1,4 @@
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import type { Surroundings } from './filter.ts'
 import { createFilters, isFit } from './filters.ts'
 import type { NodeLoad } from './node-load.ts'

@@ -1,4 +1,4 @@
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import { clusterMountsOf, type ClusterVolumeUsage, type VolumeObstacle } from './cluster-volume-usage.ts'
 import { onNodes, type Filter } from './filter.ts'
 import type { NodeLoad } from './node-load.ts'

@@ -1,5 +1,5 @@
 import { versionNeeded } from '../../src/api/swarm/capability.ts'
-import type { Node, Task } from '../../src/api/swarm/objects.ts'
+import type { Node, Task } from '../../src/api/generated/objects.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { onNodes, type Filter } from './filter.ts'
 

@@ -1,4 +1,4 @@
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import { isTaskDesired, isTerminal, stateOf } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { CLUSTER_VOLUME_FILTER } from './cluster-volume-filter.ts'

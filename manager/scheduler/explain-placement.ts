@@ -1,5 +1,5 @@
-import type { ExplainPlacementResponse, NodePlacement } from '../../src/api/swarm/control.ts'
-import type { Node, Task } from '../../src/api/swarm/objects.ts'
+import type { ExplainPlacementResponse, NodePlacement } from '../../src/api/generated/control.ts'
+import type { Node, Task } from '../../src/api/generated/objects.ts'
 import { isTaskDesired, isTerminal, stateOf } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
 import type { VolumeInventories } from '../store/volume-inventories.ts'

@@ -1,6 +1,6 @@
 /** What nodes have reported about a volume's name, beyond the records. */
 import { supports } from '../../src/api/swarm/capability.ts'
-import type { Node, Volume } from '../../src/api/swarm/objects.ts'
+import type { Node, Volume } from '../../src/api/generated/objects.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { volumeState, whyUnavailable } from '../../src/api/swarm/volume/volume-state.ts'
 import type { StoreView } from '../store/object-store.ts'

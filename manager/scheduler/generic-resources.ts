@@ -1,4 +1,4 @@
-import type { GenericResource } from '../../src/api/swarm/specs.ts'
+import type { GenericResource } from '../../src/api/generated/specs.ts'
 
 /** A node's free generic resources: a count of discrete ones and a set of named ones per kind. */
 export class GenericPool {

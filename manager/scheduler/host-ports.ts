@@ -1,4 +1,4 @@
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 
 /** The explicit host-mode ports of a task, as "tcp/80". */
 export function hostPortsOf(task: Task): readonly string[] {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make } from '../../src/api/codec/codec.ts'
-import type { Task, TaskState } from '../../src/api/swarm/objects.ts'
+import type { Task, TaskState } from '../../src/api/generated/objects.ts'
 import { randomInt, type Random } from '../../src/base/random.ts'
 import { SeededRandom } from '../../src/platform/clock/seeded-random.ts'
 import type { StoreTx } from '../store/object-store.ts'

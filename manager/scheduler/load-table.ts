@@ -1,4 +1,4 @@
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import type { StoreChange, StoreCommit, StoreView } from '../store/object-store.ts'
 import { countTask, createLoad } from './loads.ts'
 import type { NodeLoad } from './node-load.ts'

@@ -1,4 +1,4 @@
-import type { Node, Task } from '../../src/api/swarm/objects.ts'
+import type { Node, Task } from '../../src/api/generated/objects.ts'
 import { isTerminal, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { NodeLoad } from './node-load.ts'

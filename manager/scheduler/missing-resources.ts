@@ -1,7 +1,7 @@
 import { nodeMeetsConstraints, nodeReader } from '../../src/api/swarm/constraint.ts'
-import type { Node } from '../../src/api/swarm/objects.ts'
+import type { Node } from '../../src/api/generated/objects.ts'
 import { parseConstraint } from '../../src/api/swarm/parse-constraint.ts'
-import type { Resources } from '../../src/api/swarm/specs.ts'
+import type { Resources } from '../../src/api/generated/specs.ts'
 import type { NodeLoad } from './node-load.ts'
 
 /** A resource or condition that a node lacks for a task. */

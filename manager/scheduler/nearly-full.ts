@@ -1,4 +1,4 @@
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import { isOneOff } from '../../src/api/swarm/one-off.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { onNodes, type Filter } from './filter.ts'

@@ -1,5 +1,5 @@
 import { nodeReader } from '../../src/api/swarm/constraint.ts'
-import type { Node } from '../../src/api/swarm/objects.ts'
+import type { Node } from '../../src/api/generated/objects.ts'
 import { addTo, type NodeLoad } from './node-load.ts'
 
 /** Number of tasks by service id. */

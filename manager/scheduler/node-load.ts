@@ -1,4 +1,4 @@
-import type { Node, Task } from '../../src/api/swarm/objects.ts'
+import type { Node, Task } from '../../src/api/generated/objects.ts'
 import { isTaskDesired } from '../../src/api/swarm/task-state.ts'
 import { GenericPool } from './generic-resources.ts'
 import { hostPortsOf } from './host-ports.ts'

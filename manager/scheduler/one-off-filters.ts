@@ -1,6 +1,6 @@
 import { supports, versionNeeded } from '../../src/api/swarm/capability.ts'
 import { orReason } from '../../src/api/swarm/label-values.ts'
-import type { Node, Task } from '../../src/api/swarm/objects.ts'
+import type { Node, Task } from '../../src/api/generated/objects.ts'
 import { taskContext } from '../../src/api/swarm/task-context.ts'
 import { expandTemplate } from '../../src/api/swarm/template.ts'
 import type { StoreView } from '../store/object-store.ts'

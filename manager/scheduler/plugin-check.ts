@@ -1,4 +1,4 @@
-import type { Node, Task } from '../../src/api/swarm/objects.ts'
+import type { Node, Task } from '../../src/api/generated/objects.ts'
 import type { StoreView } from '../store/object-store.ts'
 
 /** Network drivers that every node has built in. */

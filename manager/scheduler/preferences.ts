@@ -1,5 +1,5 @@
 import { compileConstraint, nodeReader } from '../../src/api/swarm/constraint.ts'
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import { isAboutServices, isWish, readConstraint } from '../../src/api/swarm/parse-constraint.ts'
 import type { Surroundings } from './filter.ts'
 import type { NodeLoad } from './node-load.ts'

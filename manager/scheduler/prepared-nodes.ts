@@ -1,4 +1,4 @@
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import type { StoreView } from '../store/object-store.ts'
 
 /** Bounds the search where the task history is unlimited. */

@@ -1,5 +1,5 @@
 import { nodeMeetsConstraints } from '../../src/api/swarm/constraint.ts'
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import { occupiesNode } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
 

@@ -3,7 +3,7 @@
  * start one after the other, so the first new volume must go where the last service can use it.
  */
 import { nodeMeetsConstraints } from '../../src/api/swarm/constraint.ts'
-import type { Node, Service } from '../../src/api/swarm/objects.ts'
+import type { Node, Service } from '../../src/api/generated/objects.ts'
 import { isComposeService, stackOf } from '../../src/api/swarm/stack.ts'
 import { isSticky, plainVolumeMounts } from '../../src/api/swarm/volume/sticky-mounts.ts'
 import type { StoreView } from '../store/object-store.ts'

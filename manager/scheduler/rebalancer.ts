@@ -1,5 +1,5 @@
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
-import type { Service, Task } from '../../src/api/swarm/objects.ts'
+import type { Service, Task } from '../../src/api/generated/objects.ts'
 import { rebalanceMsOf } from '../../src/api/swarm/rebalance.ts'
 import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
 import { isTaskServing, isTerminal, occupiesSlot, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'

@@ -1,5 +1,5 @@
 import { patternMatcher } from '../../src/api/swarm/constraint-values.ts'
-import type { Service, Task } from '../../src/api/swarm/objects.ts'
+import type { Service, Task } from '../../src/api/generated/objects.ts'
 import { isAboutServices, readConstraint, type Constraint } from '../../src/api/swarm/parse-constraint.ts'
 import { nameInStack, stackOf } from '../../src/api/swarm/stack.ts'
 import type { StoreView } from '../store/object-store.ts'

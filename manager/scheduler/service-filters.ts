@@ -1,4 +1,4 @@
-import type { Service, Task } from '../../src/api/swarm/objects.ts'
+import type { Service, Task } from '../../src/api/generated/objects.ts'
 import type { Constraint } from '../../src/api/swarm/parse-constraint.ts'
 import { onNodes, type Filter, type Surroundings } from './filter.ts'
 import type { NodeLoad } from './node-load.ts'

@@ -1,6 +1,6 @@
 import { nodeMeetsConstraints } from '../../src/api/swarm/constraint.ts'
 import { jobSizeOf, replicasOf } from '../../src/api/swarm/defaults.ts'
-import type { Service, Task } from '../../src/api/swarm/objects.ts'
+import type { Service, Task } from '../../src/api/generated/objects.ts'
 import { isOneOff, originOf } from '../../src/api/swarm/one-off.ts'
 import { isFormerCopy } from '../../src/api/swarm/volume/set-aside-names.ts'
 import {

@@ -1,4 +1,4 @@
-import { SHARED_LAYERS_RPC } from '../../src/api/codec/methods.ts'
+import { SHARED_LAYERS_RPC } from '../../src/api/generated/methods.ts'
 import type { FeatureWork, ManagerFeature } from '../feature/feature.ts'
 import { NODE_WRITE, unaryRpc } from '../feature/rpc.ts'
 import { BlobBoard } from './blob-board.ts'

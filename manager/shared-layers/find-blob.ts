@@ -1,6 +1,6 @@
 import { parseReference } from '../../src/api/engine/image-reference.ts'
 import { OFFER_ID_LENGTH_MAX, OFFER_KEY_BYTES } from '../../src/api/swarm/blob-offers.ts'
-import type { FindBlobRequest, FindBlobResponse } from '../../src/api/swarm/shared-layers.ts'
+import type { FindBlobRequest, FindBlobResponse } from '../../src/api/generated/shared-layers.ts'
 import { imagesOfTask, loginFor } from '../../src/api/swarm/task-images.ts'
 import { occupiesNode } from '../../src/api/swarm/task-state.ts'
 import { ShoalError } from '../../src/base/errors.ts'

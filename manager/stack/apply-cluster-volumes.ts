@@ -1,5 +1,5 @@
-import type { ClusterVolumeSpec } from '../../src/api/swarm/cluster-volumes.ts'
-import type { StackChange } from '../../src/api/swarm/stacks.ts'
+import type { ClusterVolumeSpec } from '../../src/api/generated/cluster-volumes.ts'
+import type { StackChange } from '../../src/api/generated/stacks.ts'
 import { createClusterVolume } from '../control/cluster-volume-commands.ts'
 import type { StoreTx } from '../store/object-store.ts'
 import { isSameContent } from './same-content.ts'

@@ -1,5 +1,5 @@
-import type { NetworkSpec } from '../../src/api/swarm/specs.ts'
-import type { StackChange } from '../../src/api/swarm/stacks.ts'
+import type { NetworkSpec } from '../../src/api/generated/specs.ts'
+import type { StackChange } from '../../src/api/generated/stacks.ts'
 import { createNetwork } from '../control/network-commands.ts'
 import type { StoreTx } from '../store/object-store.ts'
 import { isSameContent } from './same-content.ts'

@@ -1,6 +1,6 @@
-import type { NetworkAttachmentConfig, ServiceSpec } from '../../src/api/swarm/specs.ts'
+import type { NetworkAttachmentConfig, ServiceSpec } from '../../src/api/generated/specs.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
-import type { StackContent } from '../../src/api/swarm/stacks.ts'
+import type { StackContent } from '../../src/api/generated/stacks.ts'
 import { previewConflict } from '../control/check-preview.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { previewOfStack } from '../store/preview-records.ts'

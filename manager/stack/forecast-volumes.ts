@@ -1,5 +1,5 @@
-import type { Task } from '../../src/api/swarm/objects.ts'
-import type { NewVolume, StackChange } from '../../src/api/swarm/stacks.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
+import type { NewVolume, StackChange } from '../../src/api/generated/stacks.ts'
 import { isNamedBy, plainVolumeMounts } from '../../src/api/swarm/volume/sticky-mounts.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { VolumeHomes } from '../scheduler/volume-homes.ts'

@@ -1,5 +1,5 @@
-import type { Node, Service, Task } from '../../src/api/swarm/objects.ts'
-import type { ChangeStackResponse, StackChange } from '../../src/api/swarm/stacks.ts'
+import type { Node, Service, Task } from '../../src/api/generated/objects.ts'
+import type { ChangeStackResponse, StackChange } from '../../src/api/generated/stacks.ts'
 import { compileConstraints } from '../../src/api/swarm/constraint.ts'
 import { jobSizeOf, replicasOf } from '../../src/api/swarm/defaults.ts'
 import { isTaskDesired, isTaskLive, serviceMode } from '../../src/api/swarm/task-state.ts'

@@ -1,4 +1,4 @@
-import type { StackContent } from '../../src/api/swarm/stacks.ts'
+import type { StackContent } from '../../src/api/generated/stacks.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { nameOf } from '../store/stack-objects.ts'

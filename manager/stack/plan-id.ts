@@ -1,6 +1,6 @@
 import { createHmac } from 'node:crypto'
 import { encode } from '../../src/api/codec/codec.ts'
-import type { ChangeStackRequest, StackChange } from '../../src/api/swarm/stacks.ts'
+import type { ChangeStackRequest, StackChange } from '../../src/api/generated/stacks.ts'
 import type { StoreView } from '../store/object-store.ts'
 
 const LENGTH = 16

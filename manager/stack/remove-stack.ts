@@ -1,6 +1,6 @@
 import { isOneOff } from '../../src/api/swarm/one-off.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
-import type { StackChange } from '../../src/api/swarm/stacks.ts'
+import type { StackChange } from '../../src/api/generated/stacks.ts'
 import { removeBlob } from '../control/blob-commands.ts'
 import { removeNetwork } from '../control/network-commands.ts'
 import type { ObjectKind, StoreTx } from '../store/object-store.ts'

@@ -1,6 +1,6 @@
 import { restartPolicyOf } from '../../src/api/swarm/defaults.ts'
-import type { Service, StackRevision } from '../../src/api/swarm/objects.ts'
-import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
+import type { Service, StackRevision } from '../../src/api/generated/objects.ts'
+import type { ServiceSpec } from '../../src/api/generated/specs.ts'
 import {
   COMPOSE_SERVICE_LABEL,
   HELD_REPLICAS_LABEL,

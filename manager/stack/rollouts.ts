@@ -1,4 +1,4 @@
-import type { Stack } from '../../src/api/swarm/objects.ts'
+import type { Stack } from '../../src/api/generated/objects.ts'
 import { NOTED_MESSAGE, ROLLOUT_LEASE_MS } from '../../src/api/swarm/stack.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { StoreTx } from '../store/object-store.ts'

@@ -1,5 +1,5 @@
 import { make, type Draft } from '../../src/api/codec/codec.ts'
-import type { StackChange } from '../../src/api/swarm/stacks.ts'
+import type { StackChange } from '../../src/api/generated/stacks.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 
 export function stackChange(draft: Draft<StackChange>): StackChange {

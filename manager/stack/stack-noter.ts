@@ -1,4 +1,4 @@
-import type { Service } from '../../src/api/swarm/objects.ts'
+import type { Service } from '../../src/api/generated/objects.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
 import type { StoreChange, StoreView } from '../store/object-store.ts'
 import type { Decision, Reconciler } from '../store/reconciler.ts'

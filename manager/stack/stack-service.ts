@@ -6,7 +6,7 @@ import type {
   ReportRolloutRequest,
   ReportRolloutResponse,
   StackChange,
-} from '../../src/api/swarm/stacks.ts'
+} from '../../src/api/generated/stacks.ts'
 import { checkInScope } from '../../src/api/swarm/stack-scope.ts'
 import type { Cancellation } from '../../src/base/abort.ts'
 import type { Clock } from '../../src/base/clock.ts'

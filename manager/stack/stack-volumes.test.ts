@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make, type Draft } from '../../src/api/codec/codec.ts'
-import type { Mount, ServiceSpec } from '../../src/api/swarm/specs.ts'
+import type { Mount, ServiceSpec } from '../../src/api/generated/specs.ts'
 import { VolumeWorld } from '../../test/support/volume-world.ts'
 import { StackService } from './stack-service.ts'
 

@@ -1,5 +1,5 @@
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
-import type { Service } from '../../src/api/swarm/objects.ts'
+import type { Service } from '../../src/api/generated/objects.ts'
 import { serviceMode } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { hasGivenUp, isMeantToEnd, isMet, type Surroundings } from './condition.ts'

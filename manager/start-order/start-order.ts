@@ -1,4 +1,4 @@
-import type { Service, Task, UpdateStatus } from '../../src/api/swarm/objects.ts'
+import type { Service, Task, UpdateStatus } from '../../src/api/generated/objects.ts'
 import { isAtLeast, isJobMode, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { whenCompleted, type Surroundings } from './condition.ts'

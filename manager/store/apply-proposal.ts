@@ -1,5 +1,5 @@
-import type { Meta, Task } from '../../src/api/swarm/objects.ts'
-import type { Proposal } from '../../src/api/swarm/raft.ts'
+import type { Meta, Task } from '../../src/api/generated/objects.ts'
+import type { Proposal } from '../../src/api/generated/raft.ts'
 import { leanTask } from './lean-task.ts'
 import type { StoreChange } from './object-store.ts'
 import {

@@ -1,6 +1,6 @@
 import { reachableSpecsOf } from '../../src/api/swarm/last-good.ts'
-import type { Config, Secret, Stack, Task } from '../../src/api/swarm/objects.ts'
-import type { TaskSpec } from '../../src/api/swarm/specs.ts'
+import type { Config, Secret, Stack, Task } from '../../src/api/generated/objects.ts'
+import type { TaskSpec } from '../../src/api/generated/specs.ts'
 import { hasStopped } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from './object-store.ts'
 

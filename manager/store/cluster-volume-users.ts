@@ -1,6 +1,6 @@
 import { findPlugin } from '../../src/api/csi/volume-access.ts'
-import type { NodePluginInfo, Publication } from '../../src/api/swarm/cluster-volumes.ts'
-import type { ClusterVolume, Node, Task } from '../../src/api/swarm/objects.ts'
+import type { NodePluginInfo, Publication } from '../../src/api/generated/cluster-volumes.ts'
+import type { ClusterVolume, Node, Task } from '../../src/api/generated/objects.ts'
 import { isTaskDesired, occupiesNode } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from './object-store.ts'
 

@@ -1,5 +1,5 @@
-import type { Meta, Task, TaskStatus } from '../../src/api/swarm/objects.ts'
-import type { Annotations } from '../../src/api/swarm/specs.ts'
+import type { Meta, Task, TaskStatus } from '../../src/api/generated/objects.ts'
+import type { Annotations } from '../../src/api/generated/specs.ts'
 import type { KindedObject } from './store-object.ts'
 
 /** More than the nodes and services of a large cluster. */

@@ -1,5 +1,5 @@
 import { decodeStored, encode } from '../../src/api/codec/codec.ts'
-import type { Proposal } from '../../src/api/swarm/raft.ts'
+import type { Proposal } from '../../src/api/generated/raft.ts'
 import type { ShoalError } from '../../src/base/errors.ts'
 import type { ProposalDraft, Proposer } from './proposer.ts'
 

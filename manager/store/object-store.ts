@@ -10,7 +10,7 @@ import type {
   Stack,
   Task,
   Volume,
-} from '../../src/api/swarm/objects.ts'
+} from '../../src/api/generated/objects.ts'
 import type { Cancellation } from '../../src/base/abort.ts'
 
 /**

@@ -7,7 +7,7 @@ import {
   withVersions,
   type Ability,
 } from '../../src/api/swarm/capability.ts'
-import type { Node } from '../../src/api/swarm/objects.ts'
+import type { Node } from '../../src/api/generated/objects.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { ObjectKind, StoreTx, StoreView } from './object-store.ts'
 

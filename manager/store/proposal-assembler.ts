@@ -1,5 +1,5 @@
 import { decodeStored } from '../../src/api/codec/codec.ts'
-import type { Proposal } from '../../src/api/swarm/raft.ts'
+import type { Proposal } from '../../src/api/generated/raft.ts'
 
 /**
  * Assembles proposals from their parts, which are consecutive in the log. If another entry comes between, the proposer

@@ -1,4 +1,4 @@
-import type { ClientRequest, StoreAction } from '../../src/api/swarm/raft.ts'
+import type { ClientRequest, StoreAction } from '../../src/api/generated/raft.ts'
 
 /** The content of a log entry to propose; see Proposal in proto/raft.proto. */
 export interface ProposalDraft {

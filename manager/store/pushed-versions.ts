@@ -1,5 +1,5 @@
 import { parseReference, type ImageReference } from '../../src/api/engine/image-reference.ts'
-import type { PushedImage } from '../../src/api/swarm/objects.ts'
+import type { PushedImage } from '../../src/api/generated/objects.ts'
 import type { StoreView } from './object-store.ts'
 
 /** The versions with the reference's digest, which several tags and owners may have; else the newest of its tag. */

@@ -1,5 +1,5 @@
-import type { Proposal } from '../../src/api/swarm/raft.ts'
-import type { RaftMember } from '../../src/api/swarm/raft.ts'
+import type { Proposal } from '../../src/api/generated/raft.ts'
+import type { RaftMember } from '../../src/api/generated/raft.ts'
 import type { Cancellation } from '../../src/base/abort.ts'
 import { channelUntil, type Channel } from '../../src/base/channel.ts'
 import { ShoalError } from '../../src/base/errors.ts'

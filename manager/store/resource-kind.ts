@@ -1,6 +1,6 @@
 import { decodeStored, encode, type Draft } from '../../src/api/codec/codec.ts'
-import type { MessageName, MessageTypes } from '../../src/api/codec/message-types.ts'
-import type { Meta, Resource } from '../../src/api/swarm/objects.ts'
+import type { MessageName, MessageTypes } from '../../src/api/generated/message-types.ts'
+import type { Meta, Resource } from '../../src/api/generated/objects.ts'
 import { validatePlainName } from '../../src/api/swarm/validate-annotations.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { applyWrites } from './apply-writes.ts'

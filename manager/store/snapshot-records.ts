@@ -1,5 +1,5 @@
 import { decodeStored, encode } from '../../src/api/codec/codec.ts'
-import type { SnapshotHeader } from '../../src/api/swarm/snapshot.ts'
+import type { SnapshotHeader } from '../../src/api/generated/snapshot.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { leanObject } from './lean-task.ts'
 import { fromStoreObject, OBJECT_KINDS, toStoreObject, type KindedObject } from './store-object.ts'

@@ -1,4 +1,4 @@
-import type { Service } from '../../src/api/swarm/objects.ts'
+import type { Service } from '../../src/api/generated/objects.ts'
 
 /**
  * The number of a service's next spec. Tasks with that number count as up to date, so no earlier spec may have it.

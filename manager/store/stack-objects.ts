@@ -1,5 +1,5 @@
-import type { Config, Network, Secret, Service } from '../../src/api/swarm/objects.ts'
-import type { Annotations, NetworkAttachmentConfig, ServiceSpec } from '../../src/api/swarm/specs.ts'
+import type { Config, Network, Secret, Service } from '../../src/api/generated/objects.ts'
+import type { Annotations, NetworkAttachmentConfig, ServiceSpec } from '../../src/api/generated/specs.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
 import { isEarlierVersion } from './blob-versions.ts'
 import type { StoreView } from './object-store.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { make } from '../../src/api/codec/codec.ts'
-import type { Service } from '../../src/api/swarm/objects.ts'
+import type { Service } from '../../src/api/generated/objects.ts'
 import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
 import { SeededRandom } from '../../src/platform/clock/seeded-random.ts'
 import { CrashDisk } from '../../src/platform/storage/crash-disk.ts'

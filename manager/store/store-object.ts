@@ -1,4 +1,4 @@
-import type { Meta, Node, Resource, StoreObject, Task } from '../../src/api/swarm/objects.ts'
+import type { Meta, Node, Resource, StoreObject, Task } from '../../src/api/generated/objects.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { ObjectKind, ObjectTypes } from './object-store.ts'
 

@@ -1,4 +1,4 @@
-import type { Cluster, Resource, Task, Volume } from '../../src/api/swarm/objects.ts'
+import type { Cluster, Resource, Task, Volume } from '../../src/api/generated/objects.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import type { ObjectKind, ObjectTypes, StoreView, TaskTrait, WaitingState } from './object-store.ts'
 import { SortedMap, type Edit } from './sorted-map.ts'

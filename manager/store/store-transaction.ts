@@ -1,5 +1,5 @@
-import type { Cluster, Resource, Task, Volume } from '../../src/api/swarm/objects.ts'
-import type { StoreAction } from '../../src/api/swarm/raft.ts'
+import type { Cluster, Resource, Task, Volume } from '../../src/api/generated/objects.ts'
+import type { StoreAction } from '../../src/api/generated/raft.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { ObjectKind, ObjectTypes, StoreTx, TaskTrait, WaitingState } from './object-store.ts'
 import { requireOfManagers } from './outdated-managers.ts'

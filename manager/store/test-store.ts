@@ -1,5 +1,5 @@
 import { make, type Draft } from '../../src/api/codec/codec.ts'
-import type { StoreObject } from '../../src/api/swarm/objects.ts'
+import type { StoreObject } from '../../src/api/generated/objects.ts'
 import { MemoryProposer } from './memory-proposer.ts'
 import { ReplicatedStore } from './replicated-store.ts'
 import { fromStoreObject } from './store-object.ts'

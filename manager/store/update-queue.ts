@@ -1,4 +1,4 @@
-import type { ClientRequest } from '../../src/api/swarm/raft.ts'
+import type { ClientRequest } from '../../src/api/generated/raft.ts'
 import type { Cancellation } from '../../src/base/abort.ts'
 import { hasCode, ShoalError } from '../../src/base/errors.ts'
 import type { StoreTx } from './object-store.ts'

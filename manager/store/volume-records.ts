@@ -1,6 +1,6 @@
 import { make } from '../../src/api/codec/codec.ts'
 import { supports } from '../../src/api/swarm/capability.ts'
-import type { Node, Task, Volume, VolumeUser } from '../../src/api/swarm/objects.ts'
+import type { Node, Task, Volume, VolumeUser } from '../../src/api/generated/objects.ts'
 import { isTaskDesired, isTaskLive } from '../../src/api/swarm/task-state.ts'
 import type { StoreView } from './object-store.ts'
 import { managersWithout } from './outdated-managers.ts'

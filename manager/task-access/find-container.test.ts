@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { hasCode } from '../../src/base/errors.ts'
-import type { TaskState } from '../../src/api/swarm/objects.ts'
+import type { TaskState } from '../../src/api/generated/objects.ts'
 import { createTestStore } from '../store/test-store.ts'
 import { findContainer } from './find-container.ts'
 

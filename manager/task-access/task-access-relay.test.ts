@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make } from '../../src/api/codec/codec.ts'
-import type { RelayPart } from '../../src/api/swarm/relay.ts'
+import type { RelayPart } from '../../src/api/generated/relay.ts'
 import { hasCode, ShoalError } from '../../src/base/errors.ts'
 import { Pipe } from '../../src/base/pipe.ts'
 import { unaryHandler, type RpcContext } from '../../src/base/rpc.ts'

@@ -1,5 +1,5 @@
 import { make } from '../../src/api/codec/codec.ts'
-import type { RelayPart, SummonRequest, SummonResponse } from '../../src/api/swarm/relay.ts'
+import type { RelayPart, SummonRequest, SummonResponse } from '../../src/api/generated/relay.ts'
 import { abortable } from '../../src/base/abort.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'

@@ -1,5 +1,5 @@
 import { restartPolicyOf } from '../../src/api/swarm/defaults.ts'
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import { taskSlotText } from '../../src/api/swarm/task-name.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import { MINUTE_MS, SECOND_MS } from './finding.ts'

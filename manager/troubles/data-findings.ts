@@ -1,7 +1,7 @@
 /** Data that the cluster has lost, or is about to delete. */
-import type { Volume, VolumeFailover } from '../../src/api/swarm/objects.ts'
+import type { Volume, VolumeFailover } from '../../src/api/generated/objects.ts'
 import { counted, safeError } from '../../src/api/swarm/trouble/new-trouble.ts'
-import type { NodeReport } from '../../src/api/swarm/troubles.ts'
+import type { NodeReport } from '../../src/api/generated/troubles.ts'
 import { epochName } from '../../src/api/swarm/volume/set-aside-names.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { timeText, volumeState, whyUnavailable } from '../../src/api/swarm/volume/volume-state.ts'

@@ -1,7 +1,7 @@
 import { nodeName } from '../../src/api/dashboard/rows.ts'
-import type { Node, Service } from '../../src/api/swarm/objects.ts'
+import type { Node, Service } from '../../src/api/generated/objects.ts'
 import { titleWithoutFigure, type TroubleDraft } from '../../src/api/swarm/trouble/new-trouble.ts'
-import type { Trouble, TroubleSubject } from '../../src/api/swarm/troubles.ts'
+import type { Trouble, TroubleSubject } from '../../src/api/generated/troubles.ts'
 import type { StoreView } from '../store/object-store.ts'
 
 export const SECOND_MS = 1_000

@@ -1,6 +1,6 @@
 import { imagePolicyOf, MIN_AGE_LABEL, type ImagePolicy } from '../../src/api/swarm/image-policy.ts'
-import type { ImageWatch } from '../../src/api/swarm/image-updates.ts'
-import type { Service } from '../../src/api/swarm/objects.ts'
+import type { ImageWatch } from '../../src/api/generated/image-updates.ts'
+import type { Service } from '../../src/api/generated/objects.ts'
 import { someNames } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { humanDuration } from '../../src/base/duration.ts'
 import { groupBy } from '../../src/base/group-by.ts'

@@ -1,7 +1,7 @@
 /** The catch-all for services: fewer replicas serve than are wanted, whatever the cause. */
 import { nodeName } from '../../src/api/dashboard/rows.ts'
 import { restartPolicyOf } from '../../src/api/swarm/defaults.ts'
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import { readPatchMark } from '../../src/api/swarm/patch-label.ts'
 import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
 import { isComposeService } from '../../src/api/swarm/stack.ts'

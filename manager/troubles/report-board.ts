@@ -1,4 +1,4 @@
-import type { NodeReport, ResponseCount } from '../../src/api/swarm/troubles.ts'
+import type { NodeReport, ResponseCount } from '../../src/api/generated/troubles.ts'
 import { hasManyErrors, RESPONSE_COUNTS_MAX } from '../../src/api/swarm/trouble/response-counts.ts'
 import type { Clock } from '../../src/base/clock.ts'
 

@@ -1,10 +1,10 @@
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
 import { middlewareNames } from '../../src/api/swarm/http/route-parts.ts'
 import type { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
-import type { Service } from '../../src/api/swarm/objects.ts'
+import type { Service } from '../../src/api/generated/objects.ts'
 import { troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { ERROR_SHARE } from '../../src/api/swarm/trouble/response-counts.ts'
-import type { ResponseCount } from '../../src/api/swarm/troubles.ts'
+import type { ResponseCount } from '../../src/api/generated/troubles.ts'
 import { MINUTE_MS, SECOND_MS, serviceSubject, unchanged, type Finding, type Scene } from './finding.ts'
 import { outageOf } from './task-findings.ts'
 

@@ -4,7 +4,7 @@ import { hasHttpIngress, isIngressNode } from '../../src/api/swarm/http/ingress-
 import type { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { settleRoutes } from '../../src/api/swarm/http/settle-routes.ts'
 import { someNames, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
-import type { TroubleSubject } from '../../src/api/swarm/troubles.ts'
+import type { TroubleSubject } from '../../src/api/generated/troubles.ts'
 import { MINUTE_MS, nodeSubject, SECOND_MS, serviceSubject, type Finding, type Scene } from './finding.ts'
 import type { ServiceDigest } from './service-digest.ts'
 

@@ -1,5 +1,5 @@
 import { replicasOf, restartPolicyOf } from '../../src/api/swarm/defaults.ts'
-import type { Service, Task } from '../../src/api/swarm/objects.ts'
+import type { Service, Task } from '../../src/api/generated/objects.ts'
 import { taskSlotText } from '../../src/api/swarm/task-name.ts'
 import {
   isAtLeast,

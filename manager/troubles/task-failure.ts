@@ -1,6 +1,6 @@
 /** Why a task has ended, and what to do about it. */
 import { nodeName } from '../../src/api/dashboard/rows.ts'
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import { isOutOfMemory, stateOf } from '../../src/api/swarm/task-state.ts'
 import { safeError } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { binarySize } from '../../src/base/human-size.ts'

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { restartPolicyOf } from '../../src/api/swarm/defaults.ts'
 import { diskStateOf } from '../../src/api/swarm/node-disk.ts'
-import type { Task } from '../../src/api/swarm/objects.ts'
+import type { Task } from '../../src/api/generated/objects.ts'
 import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
 import { occupiesSlot, stateOf } from '../../src/api/swarm/task-state.ts'
 import { counted, safeError, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'

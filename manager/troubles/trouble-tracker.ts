@@ -1,5 +1,5 @@
 import { counted, newTrouble, someNames, troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
-import type { Trouble } from '../../src/api/swarm/troubles.ts'
+import type { Trouble } from '../../src/api/generated/troubles.ts'
 import { groupBy } from '../../src/base/group-by.ts'
 import { SECOND_MS, type Finding } from './finding.ts'
 

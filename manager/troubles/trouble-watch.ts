@@ -1,4 +1,4 @@
-import type { ListTroublesResponse, Trouble } from '../../src/api/swarm/troubles.ts'
+import type { ListTroublesResponse, Trouble } from '../../src/api/generated/troubles.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import { TaskGroup } from '../../src/base/task-group.ts'

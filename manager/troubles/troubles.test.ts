@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { make, type Draft } from '../../src/api/codec/codec.ts'
-import { CONTROL_RPC, TROUBLES_RPC } from '../../src/api/codec/methods.ts'
-import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
-import type { Trouble } from '../../src/api/swarm/troubles.ts'
+import { CONTROL_RPC, TROUBLES_RPC } from '../../src/api/generated/methods.ts'
+import type { ServiceSpec } from '../../src/api/generated/specs.ts'
+import type { Trouble } from '../../src/api/generated/troubles.ts'
 import { MemorySwarm } from '../../test/support/memory-swarm.ts'
 
 const STEP_MS = 2_000

@@ -1,5 +1,5 @@
 import { canReturnToLastGood } from '../../src/api/swarm/last-good.ts'
-import type { Service, Stack, Task } from '../../src/api/swarm/objects.ts'
+import type { Service, Stack, Task } from '../../src/api/generated/objects.ts'
 import { AFTER_FAILURE, stackOf } from '../../src/api/swarm/stack.ts'
 import { troubleId } from '../../src/api/swarm/trouble/new-trouble.ts'
 import { httpErrorsIn, stallIn } from '../../src/api/swarm/update-messages.ts'

@@ -1,7 +1,7 @@
 import type { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { previewIdOf, previewMarkOf } from '../../src/api/swarm/preview.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
-import type { TroubleSubject } from '../../src/api/swarm/troubles.ts'
+import type { TroubleSubject } from '../../src/api/generated/troubles.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { livePreviews } from '../store/preview-records.ts'
 import type { Finding } from './finding.ts'

@@ -1,4 +1,4 @@
-import { UPDATES_RPC } from '../../src/api/codec/methods.ts'
+import { UPDATES_RPC } from '../../src/api/generated/methods.ts'
 import type { FeatureWork, ManagerFeature } from '../feature/feature.ts'
 import { NODE_WRITE, unaryRpc } from '../feature/rpc.ts'
 import { ResponseJudge } from './response-judge.ts'

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make } from '../../src/api/codec/codec.ts'
-import type { ResponseVerdict, Task, TaskState } from '../../src/api/swarm/objects.ts'
-import type { ResponseSecond } from '../../src/api/swarm/updates.ts'
+import type { ResponseVerdict, Task, TaskState } from '../../src/api/generated/objects.ts'
+import type { ResponseSecond } from '../../src/api/generated/updates.ts'
 import { judgeUpdate, type Doubt } from './judge-update.ts'
 import { ResponseBoard } from './response-board.ts'
 

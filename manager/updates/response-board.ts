@@ -1,5 +1,5 @@
 import { recentSeconds, REPORTED_TASKS_MAX, RESPONSES_KEPT_S } from '../../src/api/swarm/recent-responses.ts'
-import type { ResponseSecond, TaskResponses } from '../../src/api/swarm/updates.ts'
+import type { ResponseSecond, TaskResponses } from '../../src/api/generated/updates.ts'
 
 interface Report {
   readonly atMs: number

@@ -1,4 +1,4 @@
-import { BACKUP_NODE_RPC, BACKUPS_RPC, STICKY_VOLUMES_RPC, VOLUME_NODE_RPC } from '../../src/api/codec/methods.ts'
+import { BACKUP_NODE_RPC, BACKUPS_RPC, STICKY_VOLUMES_RPC, VOLUME_NODE_RPC } from '../../src/api/generated/methods.ts'
 import { splitFirst } from '../../src/base/rpc.ts'
 import type { FeatureWork, ManagerFeature } from '../feature/feature.ts'
 import { MANAGER_READ, MANAGER_WRITE, NODE_READ, NODE_WRITE, rpc, unaryRpc, type Rpc } from '../feature/rpc.ts'

@@ -1,5 +1,5 @@
 import { versionNeeded } from '../../src/api/swarm/capability.ts'
-import type { Node, Volume } from '../../src/api/swarm/objects.ts'
+import type { Node, Volume } from '../../src/api/generated/objects.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { VolumeInventories } from '../store/volume-inventories.ts'
 import { findObject } from '../store/find-object.ts'

@@ -1,4 +1,4 @@
-import type { Volume } from '../../src/api/swarm/objects.ts'
+import type { Volume } from '../../src/api/generated/objects.ts'
 import { dataEpoch } from '../../src/api/swarm/volume/data-epoch.ts'
 import { isSticky, mountSettings, plainVolumeMounts } from '../../src/api/swarm/volume/sticky-mounts.ts'
 import { isTaskDesired } from '../../src/api/swarm/task-state.ts'
@@ -12,7 +12,7 @@ import type {
   TransferProgress,
   UndecidedVolume,
   UnusedVolume,
-} from '../../src/api/swarm/volumes.ts'
+} from '../../src/api/generated/volumes.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { hostOf, whyClosed } from '../scheduler/found-data.ts'
 import { VolumeHomes } from '../scheduler/volume-homes.ts'

@@ -1,9 +1,9 @@
 /** The other half of the rule in choose-data.ts: no data and no last copy is deleted unless a user has named it. */
-import type { Volume } from '../../src/api/swarm/objects.ts'
+import type { Volume } from '../../src/api/generated/objects.ts'
 import { dataEpoch } from '../../src/api/swarm/volume/data-epoch.ts'
 import { originOf } from '../../src/api/swarm/volume/set-aside-names.ts'
 import { isNamedBy } from '../../src/api/swarm/volume/sticky-mounts.ts'
-import type { CopyFate, JudgeCopyRequest } from '../../src/api/swarm/volumes.ts'
+import type { CopyFate, JudgeCopyRequest } from '../../src/api/generated/volumes.ts'
 import type { StoreView } from '../store/object-store.ts'
 import type { NodeInventories } from './node-inventories.ts'
 

@@ -1,5 +1,5 @@
 import { originOf } from '../../src/api/swarm/volume/set-aside-names.ts'
-import type { VolumeInventory, WatchVolumesRequest } from '../../src/api/swarm/volumes.ts'
+import type { VolumeInventory, WatchVolumesRequest } from '../../src/api/generated/volumes.ts'
 import type { SetAside, VolumeInventories } from '../store/volume-inventories.ts'
 
 export type NodeReport = Pick<WatchVolumesRequest, 'inventory' | 'held'>

@@ -1,6 +1,6 @@
-import type { Volume } from '../../src/api/swarm/objects.ts'
+import type { Volume } from '../../src/api/generated/objects.ts'
 import { withoutKeys } from '../../src/api/swarm/volume/transfer-keys.ts'
-import type { WatchVolumesRequest, WatchVolumesResponse } from '../../src/api/swarm/volumes.ts'
+import type { WatchVolumesRequest, WatchVolumesResponse } from '../../src/api/generated/volumes.ts'
 import { abortable } from '../../src/base/abort.ts'
 import { createLatch } from '../../src/base/latch.ts'
 import type { ObjectStore, StoreCommit, StoreView } from '../store/object-store.ts'

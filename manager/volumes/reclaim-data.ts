@@ -1,4 +1,4 @@
-import type { Node, Volume } from '../../src/api/swarm/objects.ts'
+import type { Node, Volume } from '../../src/api/generated/objects.ts'
 import { dataEpoch } from '../../src/api/swarm/volume/data-epoch.ts'
 import { hostOf } from '../scheduler/found-data.ts'
 import type { StoreView } from '../store/object-store.ts'

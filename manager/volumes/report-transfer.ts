@@ -1,6 +1,6 @@
-import type { Volume, VolumeTransfer } from '../../src/api/swarm/objects.ts'
+import type { Volume, VolumeTransfer } from '../../src/api/generated/objects.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
-import type { ReportTransferRequest } from '../../src/api/swarm/volumes.ts'
+import type { ReportTransferRequest } from '../../src/api/generated/volumes.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { beginEpoch, failCopy, failMove } from './transfers.ts'

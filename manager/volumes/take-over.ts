@@ -1,4 +1,4 @@
-import type { Node, Task, Volume, VolumeCopy } from '../../src/api/swarm/objects.ts'
+import type { Node, Task, Volume, VolumeCopy } from '../../src/api/generated/objects.ts'
 import { isAtLeast, isTaskDesired, stateOf } from '../../src/api/swarm/task-state.ts'
 import { dataEpoch } from '../../src/api/swarm/volume/data-epoch.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'

@@ -1,5 +1,5 @@
 import { supports } from '../../src/api/swarm/capability.ts'
-import type { Node, Volume, VolumeCopy } from '../../src/api/swarm/objects.ts'
+import type { Node, Volume, VolumeCopy } from '../../src/api/generated/objects.ts'
 import { settingsOf } from '../../src/api/swarm/volume/volume-labels.ts'
 import { unheardCopyHolder } from '../scheduler/found-data.ts'
 import type { VolumeInventories } from '../store/volume-inventories.ts'

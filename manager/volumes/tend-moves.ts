@@ -1,5 +1,5 @@
 import { supports, versionNeeded } from '../../src/api/swarm/capability.ts'
-import type { Volume, VolumeTransfer } from '../../src/api/swarm/objects.ts'
+import type { Volume, VolumeTransfer } from '../../src/api/generated/objects.ts'
 import { isOneOff } from '../../src/api/swarm/one-off.ts'
 import { beginMove, failMove, newTransfer, retryAtMs } from './transfers.ts'
 import { liveTasksOf, type VolumeGroup } from './volume-group.ts'

@@ -1,4 +1,4 @@
-import type { Volume } from '../../src/api/swarm/objects.ts'
+import type { Volume } from '../../src/api/generated/objects.ts'
 import { isTaskDesired, stateOf } from '../../src/api/swarm/task-state.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import type { StoreView } from '../store/object-store.ts'

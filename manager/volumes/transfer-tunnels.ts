@@ -1,5 +1,5 @@
 import { make } from '../../src/api/codec/codec.ts'
-import type { RelayPart } from '../../src/api/swarm/relay.ts'
+import type { RelayPart } from '../../src/api/generated/relay.ts'
 import { abortable } from '../../src/base/abort.ts'
 import { createLatch, type Latch } from '../../src/base/latch.ts'
 

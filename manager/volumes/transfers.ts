@@ -1,5 +1,5 @@
 import { make } from '../../src/api/codec/codec.ts'
-import type { Node, Volume, VolumeFailure, VolumeTransfer } from '../../src/api/swarm/objects.ts'
+import type { Node, Volume, VolumeFailure, VolumeTransfer } from '../../src/api/generated/objects.ts'
 import { dataEpoch } from '../../src/api/swarm/volume/data-epoch.ts'
 import { delayAfter } from '../../src/base/backoff.ts'
 import { hostOf } from '../scheduler/found-data.ts'

@@ -1,6 +1,6 @@
 import { make } from '../../src/api/codec/codec.ts'
 import { networksOf } from '../../src/api/swarm/defaults.ts'
-import type { Service, Task, Volume } from '../../src/api/swarm/objects.ts'
+import type { Service, Task, Volume } from '../../src/api/generated/objects.ts'
 import { isTaskDesired, isTaskLive } from '../../src/api/swarm/task-state.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import type { StoreView } from '../store/object-store.ts'

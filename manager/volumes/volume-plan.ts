@@ -1,4 +1,4 @@
-import type { Node, Volume, VolumeTransfer } from '../../src/api/swarm/objects.ts'
+import type { Node, Volume, VolumeTransfer } from '../../src/api/generated/objects.ts'
 import type { StoreView, StoreWrite } from '../store/object-store.ts'
 import type { Decision } from '../store/reconciler.ts'
 import { hostOf } from '../scheduler/found-data.ts'

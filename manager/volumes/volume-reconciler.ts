@@ -1,6 +1,6 @@
 import { supports } from '../../src/api/swarm/capability.ts'
 import { hasUnfinishedUpdate } from '../../src/api/swarm/checked-update.ts'
-import type { Node, Task, Volume } from '../../src/api/swarm/objects.ts'
+import type { Node, Task, Volume } from '../../src/api/generated/objects.ts'
 import { isTaskLive, stateOf } from '../../src/api/swarm/task-state.ts'
 import { plainVolumeMounts } from '../../src/api/swarm/volume/sticky-mounts.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'

@@ -1,5 +1,5 @@
 import { make } from '../../src/api/codec/codec.ts'
-import type { RelayPart } from '../../src/api/swarm/relay.ts'
+import type { RelayPart } from '../../src/api/generated/relay.ts'
 import { isTaskDesired, isTaskLive } from '../../src/api/swarm/task-state.ts'
 import type {
   AcquireVolumesRequest,
@@ -15,7 +15,7 @@ import type {
   ReportTransferRequest,
   TransferProgress,
   UseVolumeRequest,
-} from '../../src/api/swarm/volumes.ts'
+} from '../../src/api/generated/volumes.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { createId } from '../../src/base/ids.ts'
 import type { Logger } from '../../src/base/logger.ts'

@@ -9,7 +9,7 @@ import { ShoalError } from './errors.ts'
 export type RpcKind = 'unary' | 'server-stream' | 'client-stream' | 'bidi'
 
 /**
- * One method of a service with its encoding; generated from proto/ into src/api/codec/methods.ts. `path` is
+ * One method of a service with its encoding; generated from proto/ into src/api/generated/methods.ts. `path` is
  * "package.Service/Method".
  */
 export interface RpcMethod<Req, Res> {

@@ -1,4 +1,4 @@
-import type { RootCa } from '../api/swarm/objects.ts'
+import type { RootCa } from '../api/generated/objects.ts'
 import { sha256 } from '../system/sha256.ts'
 import { issuerInfo } from './node-certificate.ts'
 import type { RootCaKeyPair } from './root-ca.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { CA_RPC } from '../api/codec/methods.ts'
+import { CA_RPC } from '../api/generated/methods.ts'
 import { make } from '../api/codec/codec.ts'
 import { ShoalError } from '../base/errors.ts'
 import { unaryHandler } from '../base/rpc.ts'

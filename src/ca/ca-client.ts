@@ -1,6 +1,6 @@
-import { CA_RPC } from '../api/codec/methods.ts'
+import { CA_RPC } from '../api/generated/methods.ts'
 import { CAPABILITY } from '../api/swarm/capability.ts'
-import type { NodeAvailability } from '../api/swarm/specs.ts'
+import type { NodeAvailability } from '../api/generated/specs.ts'
 import type { Clock } from '../base/clock.ts'
 import { ShoalError } from '../base/errors.ts'
 import type { RpcDialer } from '../base/rpc.ts'

@@ -1,6 +1,6 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { Certificate, id_ce_basicConstraints } from '@peculiar/asn1-x509'
-import type { ExternalCa } from '../api/swarm/specs.ts'
+import type { ExternalCa } from '../api/generated/specs.ts'
 import { messageOf, ShoalError } from '../base/errors.ts'
 import type { RpcIdentity } from '../base/rpc.ts'
 import type { SecurePost } from '../base/secure-post.ts'

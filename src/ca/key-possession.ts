@@ -1,5 +1,5 @@
 import { createPrivateKey, createPublicKey, sign, verify, X509Certificate } from 'node:crypto'
-import type { HeldCertificate } from '../api/swarm/ca.ts'
+import type { HeldCertificate } from '../api/generated/ca.ts'
 import { ShoalError } from '../base/errors.ts'
 import { keyDigest } from './authority.ts'
 import { readNodeCertificate, type NodeCertificate } from './node-certificate.ts'

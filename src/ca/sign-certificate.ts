@@ -1,6 +1,6 @@
 import { nodeCertExpiryMs } from '../api/swarm/defaults.ts'
-import type { RootCa } from '../api/swarm/objects.ts'
-import type { ClusterSpec } from '../api/swarm/specs.ts'
+import type { RootCa } from '../api/generated/objects.ts'
+import type { ClusterSpec } from '../api/generated/specs.ts'
 import type { Clock } from '../base/clock.ts'
 import { ShoalError } from '../base/errors.ts'
 import type { Random } from '../base/random.ts'

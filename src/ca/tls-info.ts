@@ -1,4 +1,4 @@
-import type { Cluster, RootCa, TlsInfo } from '../api/swarm/objects.ts'
+import type { Cluster, RootCa, TlsInfo } from '../api/generated/objects.ts'
 import { authorityOf } from './authority.ts'
 import { issuerInfo, issuerOf } from './node-certificate.ts'
 import { splitPemCertificates } from './pem.ts'

@@ -1,5 +1,5 @@
 import { hostname } from 'node:os'
-import { TROUBLES_RPC } from '../api/codec/methods.ts'
+import { TROUBLES_RPC } from '../api/generated/methods.ts'
 import { createClusterTlsReader } from '../ca/tls-info.ts'
 import { createApiServer } from '../http/api-server.ts'
 import type { Backends } from '../http/backends.ts'

@@ -1,6 +1,6 @@
 import { make } from '../api/codec/codec.ts'
-import type { SigningCa } from '../api/swarm/control.ts'
-import type { ClusterSpec, NodeAvailability } from '../api/swarm/specs.ts'
+import type { SigningCa } from '../api/generated/control.ts'
+import type { ClusterSpec, NodeAvailability } from '../api/generated/specs.ts'
 import type { Clock } from '../base/clock.ts'
 import { ShoalError } from '../base/errors.ts'
 import { createId } from '../base/ids.ts'

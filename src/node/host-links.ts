@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { networkInterfaces, type NetworkInterfaceInfo } from 'node:os'
-import type { NodeLinks } from '../api/swarm/objects.ts'
+import type { NodeLinks } from '../api/generated/objects.ts'
 import { OWN_INTERFACES } from './host-address.ts'
 
 type Interfaces = Readonly<Record<string, readonly NetworkInterfaceInfo[] | undefined>>

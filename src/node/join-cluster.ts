@@ -1,4 +1,4 @@
-import type { NodeAvailability } from '../api/swarm/specs.ts'
+import type { NodeAvailability } from '../api/generated/specs.ts'
 import type { Clock } from '../base/clock.ts'
 import { ShoalError } from '../base/errors.ts'
 import { afterRunning } from '../base/patient-timer.ts'

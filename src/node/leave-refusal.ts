@@ -1,4 +1,4 @@
-import { CONTROL_RPC } from '../api/codec/methods.ts'
+import { CONTROL_RPC } from '../api/generated/methods.ts'
 import { ShoalError } from '../base/errors.ts'
 import type { ManagerProcess } from './manager-process.ts'
 

@@ -1,4 +1,4 @@
-import type { NodeAvailability } from '../api/swarm/specs.ts'
+import type { NodeAvailability } from '../api/generated/specs.ts'
 import type { ClusterBootstrap } from './swarm-state.ts'
 
 /** Configuration of a manager process: a JSON file, read at start. */

@@ -1,4 +1,4 @@
-import type { TlsInfo } from '../api/swarm/objects.ts'
+import type { TlsInfo } from '../api/generated/objects.ts'
 import { Backoff } from '../base/backoff.ts'
 import type { Clock } from '../base/clock.ts'
 import { messageOf, ShoalError } from '../base/errors.ts'

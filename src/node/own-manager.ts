@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { RAFT_MEMBERSHIP_RPC } from '../api/codec/methods.ts'
+import { RAFT_MEMBERSHIP_RPC } from '../api/generated/methods.ts'
 import type { Logger } from '../base/logger.ts'
 import { createInsecureDialer } from '../platform/rpc/grpc-dialer.ts'
 import { UnlockKeyWatcher } from './unlock-key-watcher.ts'

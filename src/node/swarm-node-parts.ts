@@ -1,4 +1,4 @@
-import type { Node, TlsInfo } from '../api/swarm/objects.ts'
+import type { Node, TlsInfo } from '../api/generated/objects.ts'
 import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/logger.ts'
 import type { Random } from '../base/random.ts'

@@ -1,4 +1,4 @@
-import type { ContactAnswer, ManagerStatusResponse, ObjectCount } from '../api/swarm/control.ts'
+import type { ContactAnswer, ManagerStatusResponse, ObjectCount } from '../api/generated/control.ts'
 import type { StateSummary } from '../api/swarm/state-summary.ts'
 import { ShoalError, messageOf } from '../base/errors.ts'
 import type { RpcClient } from '../base/rpc.ts'

@@ -1,4 +1,4 @@
-import type { ClusterSpec, NodeAvailability, NodeRole } from '../api/swarm/specs.ts'
+import type { ClusterSpec, NodeAvailability, NodeRole } from '../api/generated/specs.ts'
 
 /** This host's stored membership: swarm/state.json. */
 export interface SwarmState {

@@ -1,4 +1,4 @@
-import { MANAGER_ADMIN_RPC } from '../api/codec/methods.ts'
+import { MANAGER_ADMIN_RPC } from '../api/generated/methods.ts'
 import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/logger.ts'
 import { streamOf, type RpcClient } from '../base/rpc.ts'

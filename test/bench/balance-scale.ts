@@ -5,7 +5,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { make } from '../../src/api/codec/codec.ts'
-import type { NetworkTable } from '../../src/api/swarm/dispatcher.ts'
+import type { NetworkTable } from '../../src/api/generated/dispatcher.ts'
 import { createId } from '../../src/base/ids.ts'
 import { SeededRandom } from '../../src/platform/clock/seeded-random.ts'
 import { SystemClock } from '../../src/platform/clock/system-clock.ts'

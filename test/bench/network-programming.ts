@@ -1,6 +1,6 @@
 import { encode, make } from '../../src/api/codec/codec.ts'
 import { differingParts, tableChanges } from '../../src/api/engine/overlay-changes.ts'
-import type { NetworkTable } from '../../src/api/swarm/dispatcher.ts'
+import type { NetworkTable } from '../../src/api/generated/dispatcher.ts'
 import { formatIpv4, parseIpv4 } from '../../src/base/ip-address.ts'
 import type { NetworkHost, Took } from '../hosts/end-to-end/network-host.ts'
 import { quantile, type Row } from './measure.ts'

@@ -1,6 +1,6 @@
 import { decode, encode, make } from '../../src/api/codec/codec.ts'
-import type { AssignmentsMessage, NetworkTable } from '../../src/api/swarm/dispatcher.ts'
-import type { Task, TaskState, TaskStatus } from '../../src/api/swarm/objects.ts'
+import type { AssignmentsMessage, NetworkTable } from '../../src/api/generated/dispatcher.ts'
+import type { Task, TaskState, TaskStatus } from '../../src/api/generated/objects.ts'
 import { compareTaskStates } from '../../src/api/swarm/task-state.ts'
 import { LightAbort } from '../../src/base/abort.ts'
 import type { Clock } from '../../src/base/clock.ts'

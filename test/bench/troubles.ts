@@ -1,6 +1,6 @@
 /** `npm run bench -- troubles [nodes] [services] [tasks of each]`: the time of the leader's look for troubles. */
 import type { Draft } from '../../src/api/codec/codec.ts'
-import type { StoreObject } from '../../src/api/swarm/objects.ts'
+import type { StoreObject } from '../../src/api/generated/objects.ts'
 import { FakeClock } from '../../src/platform/clock/fake-clock.ts'
 import type { StoreCommit } from '../../manager/store/object-store.ts'
 import { createTestStore } from '../../manager/store/test-store.ts'

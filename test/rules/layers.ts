@@ -108,7 +108,7 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
     [
       'src/base',
       'src/api/engine',
-      'src/api/buildkit',
+      'src/api/generated/buildkit',
       'src/api/codec',
       'agent/kernel',
       'agent/disk',

@@ -2,7 +2,7 @@ import type { Fault, Source } from './tidy.ts'
 
 const CHARACTERS_MAX = 120
 /** Generated files, and tables that read best with a row a line. */
-const EXCEPT = new Set(['src/api/codec/schema.ts'])
+const EXCEPT = new Set(['src/api/generated/schema.ts'])
 
 /** Lines that no window shows whole. */
 export function findLongLines(sources: readonly Source[]): Fault[] {

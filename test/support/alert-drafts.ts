@@ -1,6 +1,6 @@
 import { make, type Draft } from '../../src/api/codec/codec.ts'
-import type { AlertMessage, AlertNews } from '../../src/api/swarm/alerts.ts'
-import type { Trouble } from '../../src/api/swarm/troubles.ts'
+import type { AlertMessage, AlertNews } from '../../src/api/generated/alerts.ts'
+import type { Trouble } from '../../src/api/generated/troubles.ts'
 
 const START_MS = 1_700_000_000_000
 

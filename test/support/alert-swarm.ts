@@ -1,8 +1,8 @@
 /** A cluster in simulated time whose managers send alerts to a list. */
 import assert from 'node:assert/strict'
 import { make } from '../../src/api/codec/codec.ts'
-import { ALERTS_RPC } from '../../src/api/codec/methods.ts'
-import type { AlertMessage } from '../../src/api/swarm/alerts.ts'
+import { ALERTS_RPC } from '../../src/api/generated/methods.ts'
+import type { AlertMessage } from '../../src/api/generated/alerts.ts'
 import { MemorySwarm } from './memory-swarm.ts'
 
 export interface Sent {

@@ -1,7 +1,7 @@
 import { encode, make } from '../../src/api/codec/codec.ts'
-import type { ExplainPlacementResponse, ServiceStatus, StoreEvent } from '../../src/api/swarm/control.ts'
-import type { ChangeStackResponse, StackChange } from '../../src/api/swarm/stacks.ts'
-import type { SubscribeLogsMessage } from '../../src/api/swarm/logs.ts'
+import type { ExplainPlacementResponse, ServiceStatus, StoreEvent } from '../../src/api/generated/control.ts'
+import type { ChangeStackResponse, StackChange } from '../../src/api/generated/stacks.ts'
+import type { SubscribeLogsMessage } from '../../src/api/generated/logs.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { swarmStateError } from '../../src/api/swarm/swarm-state-error.ts'
 import type {

@@ -1,13 +1,13 @@
-import { DISPATCHER_RPC, LOG_BROKER_RPC } from '../../src/api/codec/methods.ts'
+import { DISPATCHER_RPC, LOG_BROKER_RPC } from '../../src/api/generated/methods.ts'
 import { make } from '../../src/api/codec/codec.ts'
 import type {
   AssignmentsMessage,
   HeartbeatRequest,
   SessionMessage,
   SessionRequest,
-} from '../../src/api/swarm/dispatcher.ts'
-import type { PublishLogsMessage, SubscriptionMessage } from '../../src/api/swarm/logs.ts'
-import type { TaskStatus } from '../../src/api/swarm/objects.ts'
+} from '../../src/api/generated/dispatcher.ts'
+import type { PublishLogsMessage, SubscriptionMessage } from '../../src/api/generated/logs.ts'
+import type { TaskStatus } from '../../src/api/generated/objects.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { Pipe } from '../../src/base/pipe.ts'
 import { unaryHandler, type RpcServer } from '../../src/base/rpc.ts'

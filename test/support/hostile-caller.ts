@@ -18,7 +18,7 @@ import {
   MANAGER_ADMIN_RPC,
   RAFT_MEMBERSHIP_RPC,
   RAFT_RPC,
-} from '../../src/api/codec/methods.ts'
+} from '../../src/api/generated/methods.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { RpcMethod } from '../../src/base/rpc.ts'
 import { createCertificateRequest } from '../../src/ca/certificate-request.ts'

@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { make } from '../../src/api/codec/codec.ts'
-import { CA_RPC, CONTROL_RPC } from '../../src/api/codec/methods.ts'
+import { CA_RPC, CONTROL_RPC } from '../../src/api/generated/methods.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { fixedCredentials } from '../../src/platform/rpc/credentials-source.ts'
 import { GrpcDialer } from '../../src/platform/rpc/grpc-dialer.ts'

@@ -7,7 +7,7 @@ import { connect as connectHttp2 } from 'node:http2'
 import { connect, type Socket } from 'node:net'
 import { connect as connectTls, createSecureContext, type ConnectionOptions, type SecureContext } from 'node:tls'
 import { RAFT_MESSAGES } from '../../manager/raft/peer-stream.ts'
-import { DISPATCHER_RPC } from '../../src/api/codec/methods.ts'
+import { DISPATCHER_RPC } from '../../src/api/generated/methods.ts'
 import { frameOf } from '../../src/platform/rpc/frames.ts'
 import { MESSAGE_PROTOCOL } from '../../src/platform/rpc/message-protocol.ts'
 

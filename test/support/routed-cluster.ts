@@ -9,11 +9,11 @@ import { HttpSecrets } from '../../manager/dispatcher/http-secrets.ts'
 import type { ObjectStore, StoreTx } from '../../manager/store/object-store.ts'
 import { createTestStore } from '../../manager/store/test-store.ts'
 import { decode, encode, make, type Draft } from '../../src/api/codec/codec.ts'
-import type { UpdateObjectRequest } from '../../src/api/swarm/control.ts'
+import type { UpdateObjectRequest } from '../../src/api/generated/control.ts'
 import { HTTP_INGRESS } from '../../src/api/swarm/http/ingress-settings.ts'
 import type { Labels } from '../../src/api/swarm/label-values.ts'
-import type { Service, StoreObject } from '../../src/api/swarm/objects.ts'
-import type { ServiceSpec } from '../../src/api/swarm/specs.ts'
+import type { Service, StoreObject } from '../../src/api/generated/objects.ts'
+import type { ServiceSpec } from '../../src/api/generated/specs.ts'
 
 const NETWORK = make('Network', { id: 'in', spec: { annotations: { name: 'ingress' }, ingress: true } })
 

@@ -1,6 +1,6 @@
 import { make } from '../../src/api/codec/codec.ts'
-import { CONTROL_RPC, MANAGER_ADMIN_RPC } from '../../src/api/codec/methods.ts'
-import type { ManagerStatus } from '../../src/api/swarm/objects.ts'
+import { CONTROL_RPC, MANAGER_ADMIN_RPC } from '../../src/api/generated/methods.ts'
+import type { ManagerStatus } from '../../src/api/generated/objects.ts'
 import { stateOf } from '../../src/api/swarm/task-state.ts'
 import { createId } from '../../src/base/ids.ts'
 import { unaryHandler, type RpcClient, type RpcServer } from '../../src/base/rpc.ts'

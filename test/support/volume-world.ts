@@ -11,7 +11,7 @@ import type { NodeReport } from '../../manager/volumes/node-inventories.ts'
 import { VolumeService } from '../../manager/volumes/volume-service.ts'
 import { make, type Draft } from '../../src/api/codec/codec.ts'
 import { CAPABILITY } from '../../src/api/swarm/capability.ts'
-import type { Node, Service, Task, TaskState, Volume } from '../../src/api/swarm/objects.ts'
+import type { Node, Service, Task, TaskState, Volume } from '../../src/api/generated/objects.ts'
 import { isTaskDesired, occupiesNode, stateOf } from '../../src/api/swarm/task-state.ts'
 import { settingsOf } from '../../src/api/swarm/volume/volume-labels.ts'
 import type {
@@ -19,7 +19,7 @@ import type {
   ReportTransferRequest,
   UseVolumeRequest,
   VolumeInventory,
-} from '../../src/api/swarm/volumes.ts'
+} from '../../src/api/generated/volumes.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { createId } from '../../src/base/ids.ts'
 import { FakeClock } from '../../src/platform/clock/fake-clock.ts'

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { FILE_SYNC_RPC } from '../../../src/api/buildkit/methods.ts'
+import { FILE_SYNC_RPC } from '../../../src/api/generated/buildkit/methods.ts'
 import type { ClientFile } from '../../../src/api/engine/client-folders.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 import { isRegularMode, typeOfMode } from '../buildkit/session/go-file-mode.ts'

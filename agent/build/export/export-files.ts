@@ -1,6 +1,6 @@
 import { rm, writeFile } from 'node:fs/promises'
 import { extname, join } from 'node:path'
-import type { SentFile } from '../../../src/api/buildkit/filesync.ts'
+import type { SentFile } from '../../../src/api/generated/buildkit/filesync.ts'
 import { make } from '../../../src/api/codec/codec.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 import { createHexId } from '../../../src/base/ids.ts'

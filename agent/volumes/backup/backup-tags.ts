@@ -1,4 +1,4 @@
-import type { Backup } from '../../../src/api/swarm/backups.ts'
+import type { Backup } from '../../../src/api/generated/backups.ts'
 import type { Restic } from './restic.ts'
 
 /**

@@ -1,5 +1,5 @@
-import { BACKUP_NODE_RPC } from '../../../src/api/codec/methods.ts'
-import type { AnswerSearchRequest, BackupSearch } from '../../../src/api/swarm/backups.ts'
+import { BACKUP_NODE_RPC } from '../../../src/api/generated/methods.ts'
+import type { AnswerSearchRequest, BackupSearch } from '../../../src/api/generated/backups.ts'
 import { hasCode, messageOf, ShoalError } from '../../../src/base/errors.ts'
 import { TaskGroup } from '../../../src/base/task-group.ts'
 import { writersOf, type VolumeHost } from '../volume-host.ts'

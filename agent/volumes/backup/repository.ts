@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import type { Backup, BackupSearch } from '../../../src/api/swarm/backups.ts'
+import type { Backup, BackupSearch } from '../../../src/api/generated/backups.ts'
 import { parseBackupSettings } from '../../../src/api/swarm/volume/backup-settings.ts'
 import type { VolumeHost } from '../volume-host.ts'
 import { findBackups } from './backup-tags.ts'

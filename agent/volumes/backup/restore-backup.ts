@@ -1,5 +1,5 @@
 import { readdir, statfs } from 'node:fs/promises'
-import type { Backup } from '../../../src/api/swarm/backups.ts'
+import type { Backup } from '../../../src/api/generated/backups.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 import { removeTree } from '../../disk/remove-tree.ts'
 import { SPARSE_LIST } from './restic-command.ts'

@@ -1,4 +1,4 @@
-import type { Backup } from '../../../src/api/swarm/backups.ts'
+import type { Backup } from '../../../src/api/generated/backups.ts'
 import { keepOptions } from '../../../src/api/swarm/volume/backup-labels.ts'
 import { hasCode, messageOf, ShoalError } from '../../../src/base/errors.ts'
 import {

@@ -1,4 +1,4 @@
-import type { VolumeTransfer } from '../../../src/api/swarm/objects.ts'
+import type { VolumeTransfer } from '../../../src/api/generated/objects.ts'
 import type { VolumeHost } from '../volume-host.ts'
 import { LocalSource, type LocalSourceOptions } from './local-source.ts'
 import { Replica, type ReplicaOptions } from './replica.ts'

@@ -1,4 +1,4 @@
-import type { Volume } from '../../../src/api/swarm/objects.ts'
+import type { Volume } from '../../../src/api/generated/objects.ts'
 import { settingsOf, volumeName } from '../../../src/api/swarm/volume/volume-labels.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 import { writersOf, type VolumeHost } from '../volume-host.ts'

@@ -1,6 +1,6 @@
 import { connect, isIPv6 } from 'node:net'
 import type { Duplex } from 'node:stream'
-import type { VolumeTransfer } from '../../../src/api/swarm/objects.ts'
+import type { VolumeTransfer } from '../../../src/api/generated/objects.ts'
 import { delayAfter } from '../../../src/base/backoff.ts'
 import { messageOf } from '../../../src/base/errors.ts'
 import { afterRunning } from '../../../src/base/patient-timer.ts'

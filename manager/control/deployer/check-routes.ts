@@ -2,7 +2,7 @@ import { wildcardOver } from '../../../src/api/swarm/http/certificate-names.ts'
 import type { HttpRoute } from '../../../src/api/swarm/http/http-route.ts'
 import { takesFromLabel } from '../../../src/api/swarm/http/route-conflicts.ts'
 import { secretsOf } from '../../../src/api/swarm/http/route-parts.ts'
-import type { ServiceSpec } from '../../../src/api/swarm/specs.ts'
+import type { ServiceSpec } from '../../../src/api/generated/specs.ts'
 import type { Ownership } from './ownership.ts'
 
 /** A sentence for each way in which a service's routes would get the requests or the secrets of others. */

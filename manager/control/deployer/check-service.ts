@@ -1,7 +1,7 @@
 /** What a deployer's service may name: networks, secrets, configs, volumes, images, host names and other services. */
 import { parseReference, splitRepository } from '../../../src/api/engine/image-reference.ts'
-import type { Service } from '../../../src/api/swarm/objects.ts'
-import type { Mount, ServiceSpec } from '../../../src/api/swarm/specs.ts'
+import type { Service } from '../../../src/api/generated/objects.ts'
+import type { Mount, ServiceSpec } from '../../../src/api/generated/specs.ts'
 import { BACKUPS_FOR, isInScope, scopeIn } from '../../../src/api/swarm/stack-scope.ts'
 import { nameInStack, STACK_LABEL, stackOf } from '../../../src/api/swarm/stack.ts'
 import { imagesOfTask } from '../../../src/api/swarm/task-images.ts'

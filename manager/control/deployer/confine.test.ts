@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make, type Draft } from '../../../src/api/codec/codec.ts'
-import type { ContainerSpec, ServiceSpec } from '../../../src/api/swarm/specs.ts'
+import type { ContainerSpec, ServiceSpec } from '../../../src/api/generated/specs.ts'
 import { STACK_LABEL } from '../../../src/api/swarm/stack.ts'
 import {
   createDeployerWorld,

@@ -1,6 +1,6 @@
 import { ServiceRoutes } from '../../../src/api/swarm/http/service-routes.ts'
-import type { Service } from '../../../src/api/swarm/objects.ts'
-import type { Annotations } from '../../../src/api/swarm/specs.ts'
+import type { Service } from '../../../src/api/generated/objects.ts'
+import type { Annotations } from '../../../src/api/generated/specs.ts'
 import { isInScope, scopeIn, SHARED_WITH, type StackScope } from '../../../src/api/swarm/stack-scope.ts'
 import { stackOf } from '../../../src/api/swarm/stack.ts'
 import type { StoreView } from '../../store/object-store.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make } from '../../../src/api/codec/codec.ts'
-import { SCHEMA } from '../../../src/api/codec/schema.ts'
+import { SCHEMA } from '../../../src/api/generated/schema.ts'
 import {
   CONFIG_FIELDS,
   NETWORK_FIELDS,

@@ -1,4 +1,4 @@
-import type { ServiceSpec } from '../../../src/api/swarm/specs.ts'
+import type { ServiceSpec } from '../../../src/api/generated/specs.ts'
 import { isInScope } from '../../../src/api/swarm/stack-scope.ts'
 import { stackOf } from '../../../src/api/swarm/stack.ts'
 import { ShoalError } from '../../../src/base/errors.ts'

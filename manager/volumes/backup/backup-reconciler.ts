@@ -1,5 +1,5 @@
 import { orReason } from '../../../src/api/swarm/label-values.ts'
-import type { Volume } from '../../../src/api/swarm/objects.ts'
+import type { Volume } from '../../../src/api/generated/objects.ts'
 import { settingsOf } from '../../../src/api/swarm/volume/volume-labels.ts'
 import { parseSchedule } from '../../schedule/cron-schedule.ts'
 import type { StoreChange, StoreView } from '../../store/object-store.ts'

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { make } from '../../../src/api/codec/codec.ts'
 import { supports, versionNeeded } from '../../../src/api/swarm/capability.ts'
-import type { BackupJob, BackupResult, Node, Volume, VolumeBackups } from '../../../src/api/swarm/objects.ts'
+import type { BackupJob, BackupResult, Node, Volume, VolumeBackups } from '../../../src/api/generated/objects.ts'
 import { settingsOf } from '../../../src/api/swarm/volume/volume-labels.ts'
 import { delayAfter } from '../../../src/base/backoff.ts'
 

@@ -1,6 +1,6 @@
-import type { AnswerSearchRequest, Backup, BackupSearch } from '../../../src/api/swarm/backups.ts'
+import type { AnswerSearchRequest, Backup, BackupSearch } from '../../../src/api/generated/backups.ts'
 import { supports, versionNeeded } from '../../../src/api/swarm/capability.ts'
-import type { Node } from '../../../src/api/swarm/objects.ts'
+import type { Node } from '../../../src/api/generated/objects.ts'
 import { abortable } from '../../../src/base/abort.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import { ERROR_KINDS, ShoalError } from '../../../src/base/errors.ts'

@@ -9,7 +9,7 @@ import type {
   RestoreResponse,
   StartBackupRequest,
   StartBackupResponse,
-} from '../../../src/api/swarm/backups.ts'
+} from '../../../src/api/generated/backups.ts'
 import { orReason } from '../../../src/api/swarm/label-values.ts'
 import { withoutKeys } from '../../../src/api/swarm/volume/transfer-keys.ts'
 import { volumeName } from '../../../src/api/swarm/volume/volume-labels.ts'

@@ -1,5 +1,5 @@
-import type { Backup, RestoreRequest } from '../../../src/api/swarm/backups.ts'
-import type { Node, Volume } from '../../../src/api/swarm/objects.ts'
+import type { Backup, RestoreRequest } from '../../../src/api/generated/backups.ts'
+import type { Node, Volume } from '../../../src/api/generated/objects.ts'
 import { isVolumeName, volumeName } from '../../../src/api/swarm/volume/volume-labels.ts'
 import { timeText } from '../../../src/api/swarm/volume/volume-state.ts'
 import { ShoalError } from '../../../src/base/errors.ts'

@@ -1,5 +1,5 @@
-import type { RepositoryRef } from '../../../src/api/swarm/backups.ts'
-import type { Volume } from '../../../src/api/swarm/objects.ts'
+import type { RepositoryRef } from '../../../src/api/generated/backups.ts'
+import type { Volume } from '../../../src/api/generated/objects.ts'
 import { BACKUP_LABEL } from '../../../src/api/swarm/volume/backup-labels.ts'
 import { badSettings } from '../../../src/api/swarm/volume/backup-repository.ts'
 import { decodeSettings, parseBackupSettings } from '../../../src/api/swarm/volume/backup-settings.ts'

@@ -1,4 +1,4 @@
-import type { CancelBackupRequest, StartBackupRequest } from '../../../src/api/swarm/backups.ts'
+import type { CancelBackupRequest, StartBackupRequest } from '../../../src/api/generated/backups.ts'
 import { KEEP_SYNTAX, keepOptions } from '../../../src/api/swarm/volume/backup-labels.ts'
 import { settingsOf } from '../../../src/api/swarm/volume/volume-labels.ts'
 import { ShoalError } from '../../../src/base/errors.ts'

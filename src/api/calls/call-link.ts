@@ -1,7 +1,7 @@
 import { ERROR_KINDS, ShoalError } from '../../base/errors.ts'
 import type { FrameLink, FrameLinkDialer, FrameLinkEvents } from '../../base/frame-link.ts'
 import { decode, encode } from '../codec/codec.ts'
-import type { CallFailure, StreamedAnswer, StreamedCall } from '../swarm/calls.ts'
+import type { CallFailure, StreamedAnswer, StreamedCall } from '../generated/calls.ts'
 import { ANSWERS_FRAME_BYTES_MAX, BATCH_BYTES_MAX, CALLS_MAX, ENTRY_BYTES } from './call-limits.ts'
 
 interface Waiting {

@@ -5,7 +5,7 @@ import type { FrameLink, FrameLinkEvents, FrameLinkHandler } from '../../base/fr
 import type { Logger } from '../../base/logger.ts'
 import { cancellationOf, type RpcContext, type RpcHandler, type RpcMethod } from '../../base/rpc.ts'
 import { decode, encode } from '../codec/codec.ts'
-import type { CallFailure, StreamedAnswer, StreamedCall } from '../swarm/calls.ts'
+import type { CallFailure, StreamedAnswer, StreamedCall } from '../generated/calls.ts'
 import { ANSWER_BYTES_MAX, BATCH_BYTES_MAX, CALLS_FRAME_BYTES_MAX, CALLS_MAX, ENTRY_BYTES } from './call-limits.ts'
 
 interface Unary {

@@ -6,8 +6,8 @@ import { hasCode } from '../../base/errors.ts'
 import { SeededRandom } from '../../platform/clock/seeded-random.ts'
 import { garbageCollector } from '../../platform/processes/buffer-collector.ts'
 import { decode, decodeStored, encode, make } from './codec.ts'
-import type { MessageName } from './message-types.ts'
-import { SCHEMA } from './schema.ts'
+import type { MessageName } from '../generated/message-types.ts'
+import { SCHEMA } from '../generated/schema.ts'
 
 type Plain = Record<string, unknown>
 

@@ -5,8 +5,8 @@
 import protobuf from 'protobufjs'
 import { ShoalError } from '../../base/errors.ts'
 import { generateCodec, type Domain, type KeepingReader, type MessageCodec } from './generate-codec.ts'
-import type { MessageName, MessageTypes } from './message-types.ts'
-import { SCHEMA } from './schema.ts'
+import type { MessageName, MessageTypes } from '../generated/message-types.ts'
+import { SCHEMA } from '../generated/schema.ts'
 import { isSharedField, shareMessages } from './shared-message.ts'
 import { WireWriter } from './wire-writer.ts'
 

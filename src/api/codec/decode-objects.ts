@@ -1,9 +1,9 @@
 import protobuf from 'protobufjs'
-import type { ListObjectsRequest, ListObjectsResponse, ServiceStatus } from '../swarm/control.ts'
-import type { StoreObject } from '../swarm/objects.ts'
+import type { ListObjectsRequest, ListObjectsResponse, ServiceStatus } from '../generated/control.ts'
+import type { StoreObject } from '../generated/objects.ts'
 import type { RpcMethod } from '../../base/rpc.ts'
 import { decode } from './codec.ts'
-import { CONTROL_RPC } from './methods.ts'
+import { CONTROL_RPC } from '../generated/methods.ts'
 import { readEnd, readInt64 } from './wire-reader.ts'
 
 /** About 10 ms of work. */

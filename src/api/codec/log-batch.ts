@@ -7,9 +7,9 @@ import type {
   PublishLogsMessage,
   PublishLogsResponse,
   SubscribeLogsRequest,
-} from '../swarm/logs.ts'
+} from '../generated/logs.ts'
 import { decode, encode } from './codec.ts'
-import { LOG_BROKER_RPC, LOGS_RPC } from './methods.ts'
+import { LOG_BROKER_RPC, LOGS_RPC } from '../generated/methods.ts'
 import { readEnd } from './wire-reader.ts'
 import { WireWriter } from './wire-writer.ts'
 

@@ -1,5 +1,5 @@
 import type { RpcKind, RpcMethod } from '../../base/rpc.ts'
-import type { MessageName, MessageTypes } from './message-types.ts'
+import type { MessageName, MessageTypes } from '../generated/message-types.ts'
 import { decode, encode, type Draft } from './codec.ts'
 
 /** One rpc of proto/ with its encoding, for RpcServer and RpcClient. */

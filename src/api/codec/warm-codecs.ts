@@ -1,5 +1,5 @@
 import { decode, encode, make } from './codec.ts'
-import type { ListObjectsResponse } from '../swarm/control.ts'
+import type { ListObjectsResponse } from '../generated/control.ts'
 
 /**
  * Encodes and decodes a list with the objects of a small service. Codecs are generated at their first use, which would

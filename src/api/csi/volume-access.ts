@@ -1,5 +1,5 @@
-import type { VolumeAccess } from '../swarm/cluster-volumes.ts'
-import type { CsiMode, CsiVolumeCapability } from './csi.ts'
+import type { VolumeAccess } from '../generated/cluster-volumes.ts'
+import type { CsiMode, CsiVolumeCapability } from '../generated/csi/csi.ts'
 
 /** Whether the volume is published to one node at a time. A volume for one task is, whatever its scope. */
 export function isSingleNode(access: VolumeAccess | undefined): boolean {

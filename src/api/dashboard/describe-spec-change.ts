@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { replicasOf } from '../swarm/defaults.ts'
-import type { NodeSpec, ServiceSpec } from '../swarm/specs.ts'
+import type { NodeSpec, ServiceSpec } from '../generated/specs.ts'
 import { imageOf } from './rows.ts'
 
 /** Parts of a spec by the names that users know. Values are never shown: the role `viewer` reads these texts. */

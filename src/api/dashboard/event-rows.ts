@@ -1,4 +1,4 @@
-import type { Config, Network, Node, Secret, Service, Task, UpdateState } from '../swarm/objects.ts'
+import type { Config, Network, Node, Secret, Service, Task, UpdateState } from '../generated/objects.ts'
 import { isOutOfMemory, stateOf } from '../swarm/task-state.ts'
 import { describeNodeChange, describeServiceChange } from './describe-spec-change.ts'
 import type { EventRow } from './live.ts'

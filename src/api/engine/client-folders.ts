@@ -1,4 +1,4 @@
-import type { SentFile } from '../buildkit/filesync.ts'
+import type { SentFile } from '../generated/buildkit/filesync.ts'
 import type { ContextFolder } from './build-request.ts'
 
 /** A file of a client's folder, as BuildKit's clients describe it. */

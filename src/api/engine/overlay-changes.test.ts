@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { SeededRandom } from '../../platform/clock/seeded-random.ts'
 import { decode, encode, make } from '../codec/codec.ts'
-import type { NetworkTable } from '../swarm/dispatcher.ts'
+import type { NetworkTable } from '../generated/dispatcher.ts'
 import { differingParts, tableChanges, withChanges, type ChangedTable } from './overlay-changes.ts'
 
 const at = (number: number): string => String(number).padStart(3, '0')

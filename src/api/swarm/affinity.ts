@@ -1,5 +1,5 @@
 import { badLabel, type Labels } from './label-values.ts'
-import type { ServiceSpec } from './specs.ts'
+import type { ServiceSpec } from '../generated/specs.ts'
 import { invalidSpec } from './validate-annotations.ts'
 
 export const AFFINITY_LABEL = 'shoal.affinity'

@@ -12,7 +12,7 @@ import {
   withVersions,
 } from './capability.ts'
 import { nodeMeetsConstraints } from './constraint.ts'
-import type { Node, NodeDescription } from './objects.ts'
+import type { Node, NodeDescription } from '../generated/objects.ts'
 
 const nodeOf = (description: Draft<NodeDescription>): Node =>
   make('Node', { id: 'n', description: { hostname: 'h', engineVersion: '0.1.0', ...description } })

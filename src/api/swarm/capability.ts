@@ -1,5 +1,5 @@
 import { ShoalError } from '../../base/errors.ts'
-import type { NodeDescription } from './objects.ts'
+import type { NodeDescription } from '../generated/objects.ts'
 
 /**
  * What a node can do is one number, which only grows. A change that other nodes must know of before they rely on it

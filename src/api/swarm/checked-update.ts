@@ -1,6 +1,6 @@
 import type { HttpRoute } from './http/http-route.ts'
 import { middlewareNames } from './http/route-parts.ts'
-import type { Service } from './objects.ts'
+import type { Service } from '../generated/objects.ts'
 import { updateLabelsOf } from './update-labels.ts'
 import { isPlannedPause } from './update-messages.ts'
 

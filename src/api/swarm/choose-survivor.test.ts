@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { make } from '../codec/codec.ts'
 import { chooseSurvivor } from './choose-survivor.ts'
-import type { SurveyedManager } from './recovery.ts'
+import type { SurveyedManager } from '../generated/recovery.ts'
 
 const manager = (
   raftId: number,

@@ -1,4 +1,4 @@
-import type { LogEndResponse, SurveyedManager } from './recovery.ts'
+import type { LogEndResponse, SurveyedManager } from '../generated/recovery.ts'
 
 /** How to recover a cluster, decided by the ends of its managers' logs. */
 export type SurvivorChoice =

@@ -1,7 +1,7 @@
 import { supports, versionNeeded } from './capability.ts'
 import { flagLabel, orReason } from './label-values.ts'
-import type { Cluster, Node } from './objects.ts'
-import type { ClusterSpec } from './specs.ts'
+import type { Cluster, Node } from '../generated/objects.ts'
+import type { ClusterSpec } from '../generated/specs.ts'
 import { counted } from './trouble/new-trouble.ts'
 
 /** Cluster label: whether the ports that nodes use among themselves are closed to all other hosts. */

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make } from '../codec/codec.ts'
 import { nodeMeetsConstraints, parseConstraints } from './constraint.ts'
-import type { Node } from './objects.ts'
+import type { Node } from '../generated/objects.ts'
 
 const NODE: Node = make('Node', {
   id: 'n1',

@@ -1,7 +1,7 @@
 import { ShoalError } from '../../base/errors.ts'
 import { comparerWith, patternMatcher } from './constraint-values.ts'
 import { isAddressWithin } from './ip-range.ts'
-import type { Node } from './objects.ts'
+import type { Node } from '../generated/objects.ts'
 import { isAboutServices, isVersionKey, parseConstraint, type Constraint } from './parse-constraint.ts'
 
 const NODE_LABEL = 'node.labels.'

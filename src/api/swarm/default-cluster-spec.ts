@@ -5,7 +5,7 @@ import {
   DEFAULT_TASK_HISTORY_LIMIT,
   NS_PER_MS,
 } from './defaults.ts'
-import type { ClusterSpec } from './specs.ts'
+import type { ClusterSpec } from '../generated/specs.ts'
 
 /** The settings of a new cluster: Docker's defaults. */
 export function defaultClusterSpec(): ClusterSpec {

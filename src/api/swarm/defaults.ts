@@ -2,7 +2,7 @@
  * Defaults for absent fields of specs, which are stored as the user wrote them. The values are swarmkit's
  * (api/defaults, agent).
  */
-import type { Cluster } from './objects.ts'
+import type { Cluster } from '../generated/objects.ts'
 import type {
   ClusterSpec,
   FailureAction,
@@ -13,7 +13,7 @@ import type {
   ServiceSpec,
   UpdateConfig,
   UpdateOrder,
-} from './specs.ts'
+} from '../generated/specs.ts'
 
 /** Cluster label: when true, the data of secrets and configs is immutable (D-831). */
 export const IMMUTABLE_SECRETS = 'shoal.secrets.immutable'

@@ -1,5 +1,5 @@
-import type { FollowSource } from './follow.ts'
-import type { StackCommit } from './objects.ts'
+import type { FollowSource } from '../generated/follow.ts'
+import type { StackCommit } from '../generated/objects.ts'
 
 /** The hidden command that deploys a checkout. It reads a CheckoutOrder as JSON, and prints a SyncResult. */
 export const CHECKOUT_COMMAND = '__deploy-checkout'

@@ -1,6 +1,6 @@
 /** What a followed stack's record means, in words for viewers: for its status and its troubles. */
 import type { FollowState } from '../engine/follow-json.ts'
-import type { FollowedStack, SyncResult } from './follow.ts'
+import type { FollowedStack, SyncResult } from '../generated/follow.ts'
 import { safeError, someNames } from './trouble/new-trouble.ts'
 
 export interface Verdict {

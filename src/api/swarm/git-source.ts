@@ -1,5 +1,5 @@
 import { ShoalError } from '../../base/errors.ts'
-import type { FollowSource } from './follow.ts'
+import type { FollowSource } from '../generated/follow.ts'
 
 const LENGTH_MAX = 1_000
 const SCP_STYLE = /^(?:(\w[\w.-]*)@)?(\w[\w.-]+|\[[0-9a-f:]+\]):(?!\/\/)([^-:].*)$/i

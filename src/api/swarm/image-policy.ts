@@ -2,7 +2,7 @@ import { parseDurationWithDaysNs } from '../../base/duration.ts'
 import { parseReference, type ImageReference } from '../engine/image-reference.ts'
 import { NS_PER_MS } from './defaults.ts'
 import { badLabel, orReason, type Labels } from './label-values.ts'
-import type { ServiceSpec } from './specs.ts'
+import type { ServiceSpec } from '../generated/specs.ts'
 import { invalidSpec } from './validate-annotations.ts'
 import { versionOfTag } from './version-tags.ts'
 

@@ -1,5 +1,5 @@
 import { badLabel, type Labels } from './label-values.ts'
-import type { NetworkSpec } from './specs.ts'
+import type { NetworkSpec } from '../generated/specs.ts'
 import { invalidSpec } from './validate-annotations.ts'
 
 export const ISOLATION_OPTION = 'shoal.isolation'

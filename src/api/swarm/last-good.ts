@@ -4,9 +4,9 @@
  */
 import { isSameData } from '../../base/same-data.ts'
 import { isRouted } from './http/read-http-routes.ts'
-import type { LastGood, Service } from './objects.ts'
+import type { LastGood, Service } from '../generated/objects.ts'
 import { plainTaskSpec } from './plain-task-spec.ts'
-import type { ServiceSpec } from './specs.ts'
+import type { ServiceSpec } from '../generated/specs.ts'
 
 /** Undefined when the present spec has run well. A result without a spec means that no spec ever has. */
 export function lastGoodOf(service: Service): LastGood | undefined {

@@ -1,5 +1,5 @@
 import { portLabelsOf } from './port-labels.ts'
-import type { ServiceSpec } from './specs.ts'
+import type { ServiceSpec } from '../generated/specs.ts'
 
 /** Settings for the managers that are only among the labels of the containers, where they do nothing. */
 export function misplacedLabels(spec: ServiceSpec | undefined): readonly string[] {

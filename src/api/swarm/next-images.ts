@@ -1,5 +1,5 @@
 import { nodeMeetsConstraints } from './constraint.ts'
-import type { Node, Service, Task } from './objects.ts'
+import type { Node, Service, Task } from '../generated/objects.ts'
 import { imagesOfTask } from './task-images.ts'
 import { isTaskDesired, isTaskLive } from './task-state.ts'
 

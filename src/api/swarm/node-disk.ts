@@ -1,5 +1,5 @@
-import type { DiskPressure } from './objects.ts'
-import type { DiskUsage } from './troubles.ts'
+import type { DiskPressure } from '../generated/objects.ts'
+import type { DiskUsage } from '../generated/troubles.ts'
 
 /**
  * - `filling`: above the mark at which cleaning begins, and cleaning frees no more. The node gets tasks as usual.

@@ -1,4 +1,4 @@
-import type { Task } from './objects.ts'
+import type { Task } from '../generated/objects.ts'
 
 /** A one-off task whose client has been silent for this long has lost it. */
 export const ONE_OFF_LEASE_MS = 30_000

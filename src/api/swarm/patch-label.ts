@@ -1,4 +1,4 @@
-import type { NodeAvailability } from './specs.ts'
+import type { NodeAvailability } from '../generated/specs.ts'
 
 /** Label of the node that `shoal machine patch` works on: "AVAILABILITY,TIME". */
 export const PATCH_LABEL = 'shoal.patch'

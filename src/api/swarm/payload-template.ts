@@ -2,7 +2,7 @@ import { messageOf, ShoalError } from '../../base/errors.ts'
 import { bytesOfText, textOfBytes } from '../../base/go-template/byte-text.ts'
 import { CallFailure } from '../../base/go-template/failures.ts'
 import type { TemplateFunction, TemplateFunctions } from '../../base/go-template/functions.ts'
-import type { ConfigSpec, SecretSpec } from './specs.ts'
+import type { ConfigSpec, SecretSpec } from '../generated/specs.ts'
 import { expandTemplate, sampleContext, type TemplateContext } from './template.ts'
 
 /** What payload templates may use besides the task's fields: the task's secrets and configs, by file name. */

@@ -1,4 +1,4 @@
-import type { ServiceSpec, TaskSpec } from './specs.ts'
+import type { ServiceSpec, TaskSpec } from '../generated/specs.ts'
 
 export function plainServiceSpec(spec: ServiceSpec): ServiceSpec {
   return spec.task === undefined ? spec : { ...spec, task: plainTaskSpec(spec.task) }

@@ -1,6 +1,6 @@
 import { portSourceLabels } from '../engine/port-sources.ts'
 import type { Labels } from './label-values.ts'
-import type { ServiceSpec } from './specs.ts'
+import type { ServiceSpec } from '../generated/specs.ts'
 
 /**
  * The labels that restrict a service's ports. Those of its containers count too, so that one Compose file works with

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make } from '../codec/codec.ts'
-import type { Cluster, Service } from './objects.ts'
+import type { Cluster, Service } from '../generated/objects.ts'
 import { rebalanceMsOf, validateRebalanceLabel } from './rebalance.ts'
 
 const annotations = (value?: string): object => ({

@@ -1,6 +1,6 @@
 import { parseDurationNs } from '../../base/duration.ts'
 import { NS_PER_MS } from './defaults.ts'
-import type { Cluster, Service } from './objects.ts'
+import type { Cluster, Service } from '../generated/objects.ts'
 import { invalidSpec } from './validate-annotations.ts'
 
 /** On a service, or on the cluster as the default for all services. */

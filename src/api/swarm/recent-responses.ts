@@ -1,4 +1,4 @@
-import type { ResponseSecond } from './updates.ts'
+import type { ResponseSecond } from '../generated/updates.ts'
 
 /** Fewer responses are not enough to judge a task. */
 export const RESPONSES_MIN = 10

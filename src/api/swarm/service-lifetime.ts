@@ -1,7 +1,7 @@
 /** Which services are meant to keep running, and which may finish. */
 import { restartPolicyOf } from './defaults.ts'
 import { isRouted } from './http/read-http-routes.ts'
-import type { Service } from './objects.ts'
+import type { Service } from '../generated/objects.ts'
 import { isJobMode, serviceMode } from './task-state.ts'
 
 /** Whether the service's tasks are runs that end: it is a job, or waits for its schedule. */

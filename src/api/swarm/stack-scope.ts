@@ -1,5 +1,5 @@
 import { ShoalError } from '../../base/errors.ts'
-import type { Annotations } from './specs.ts'
+import type { Annotations } from '../generated/specs.ts'
 
 /** The stacks of a deployer: names, each of which may end in `*`. */
 export type StackScope = readonly string[]

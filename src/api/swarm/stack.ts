@@ -1,4 +1,4 @@
-import type { Annotations } from './specs.ts'
+import type { Annotations } from '../generated/specs.ts'
 
 /** Docker's label for the objects of a stack. */
 export const STACK_LABEL = 'com.docker.stack.namespace'

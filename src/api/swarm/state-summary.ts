@@ -1,7 +1,7 @@
 import { decode } from '../codec/codec.ts'
 import { ShoalError } from '../../base/errors.ts'
-import type { Cluster, Node } from './objects.ts'
-import type { SnapshotHeader } from './snapshot.ts'
+import type { Cluster, Node } from '../generated/objects.ts'
+import type { SnapshotHeader } from '../generated/snapshot.ts'
 
 /** Summary of a saved state, without secrets. */
 export interface StateSummary {

@@ -1,5 +1,5 @@
 import { parseReference, splitRepository } from '../engine/image-reference.ts'
-import type { TaskSpec } from './specs.ts'
+import type { TaskSpec } from '../generated/specs.ts'
 
 /** The images that a task needs on its node: its own, and those that it mounts. */
 export function imagesOfTask(spec: TaskSpec | undefined): readonly string[] {

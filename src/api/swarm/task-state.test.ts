@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import test from 'node:test'
 import { restartPolicyOf, updateConfigOf } from './defaults.ts'
 import { compareTaskStates, hasStopped, isAtLeast, isTerminal, TASK_STATE_NUMBERS } from './task-state.ts'
-import type { TaskState } from './objects.ts'
+import type { TaskState } from '../generated/objects.ts'
 import { taskName } from './task-name.ts'
 
 const ORDER: readonly TaskState[] = [

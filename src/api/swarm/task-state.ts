@@ -1,4 +1,4 @@
-import type { Service, Task, TaskState } from './objects.ts'
+import type { Service, Task, TaskState } from '../generated/objects.ts'
 
 /** Task states only move forward: of two observations, the larger number is the newer one (numbers as in swarmkit). */
 export const TASK_STATE_NUMBERS: Readonly<Record<TaskState, number>> = {

@@ -1,6 +1,6 @@
 import { IMAGE_POLICY_LABEL, IMAGE_POLICY_SETTINGS } from './image-policy.ts'
 import { countLabel, durationLabelMs, flagLabel, orReason, type Labels } from './label-values.ts'
-import type { Annotations } from './specs.ts'
+import type { Annotations } from '../generated/specs.ts'
 import { invalidSpec } from './validate-annotations.ts'
 
 const PREFIX = 'shoal.update.'

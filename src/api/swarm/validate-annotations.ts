@@ -1,5 +1,5 @@
 import { ShoalError } from '../../base/errors.ts'
-import type { Annotations } from './specs.ts'
+import type { Annotations } from '../generated/specs.ts'
 
 /** Unambiguous, because backtracking over a name of 63 characters could take years. */
 const DNS_LABEL = /^[a-zA-Z0-9](?:[-_a-zA-Z0-9]*[a-zA-Z0-9])?$/

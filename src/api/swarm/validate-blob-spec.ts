@@ -1,7 +1,7 @@
 import { messageOf } from '../../base/errors.ts'
 import { checkPayload } from './payload-template.ts'
 import { invalidSpec, validatePlainName } from './validate-annotations.ts'
-import type { ConfigSpec, SecretSpec } from './specs.ts'
+import type { ConfigSpec, SecretSpec } from '../generated/specs.ts'
 
 export const SECRET_BYTES_MAX = 500 * 1024
 export const CONFIG_BYTES_MAX = 1000 * 1024

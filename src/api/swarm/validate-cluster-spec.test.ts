@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { make } from '../codec/codec.ts'
 import { defaultClusterSpec } from './default-cluster-spec.ts'
-import type { ClusterSpec } from './specs.ts'
+import type { ClusterSpec } from '../generated/specs.ts'
 import { validateAddressPools, validateClusterSpec, validateDataPathPort } from './validate-cluster-spec.ts'
 
 const HOUR_NS = 3_600_000_000_000

@@ -4,7 +4,7 @@ import { defaultClusterSpec } from './default-cluster-spec.ts'
 import { validateIngressLabels } from './http/ingress-settings.ts'
 import { flagLabel } from './label-values.ts'
 import { validateRebalanceLabel } from './rebalance.ts'
-import type { ClusterSpec } from './specs.ts'
+import type { ClusterSpec } from '../generated/specs.ts'
 import { invalidSpec } from './validate-annotations.ts'
 
 const NODE_CERT_EXPIRY_MIN_NS = 3_600_000_000_000

@@ -1,5 +1,5 @@
-import type { ClusterVolumeSpec, Topology } from './cluster-volumes.ts'
-import type { Mount } from './specs.ts'
+import type { ClusterVolumeSpec, Topology } from '../generated/cluster-volumes.ts'
+import type { Mount } from '../generated/specs.ts'
 import { invalidSpec } from './validate-annotations.ts'
 
 /** Prefix of a mount's source that names a group of volumes. */

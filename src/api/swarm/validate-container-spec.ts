@@ -11,7 +11,7 @@ import type {
   HealthConfig,
   Mount,
   SecretReference,
-} from './specs.ts'
+} from '../generated/specs.ts'
 
 const MILLISECOND_NS = 1_000_000
 // The reference grammar of the image distribution specification, in the looseness that matters here:

@@ -12,7 +12,7 @@ import type {
   ServiceSpec,
   TaskSpec,
   UpdateConfig,
-} from './specs.ts'
+} from '../generated/specs.ts'
 
 const NANO_CPUS_MIN = 1_000_000
 const MEMORY_BYTES_MIN = 4 * 1024 * 1024

@@ -1,4 +1,4 @@
-import { CONTROL_RPC } from '../../api/buildkit/methods.ts'
+import { CONTROL_RPC } from '../../api/generated/buildkit/methods.ts'
 import { hasCode, messageOf } from '../../base/errors.ts'
 import { SocketClient } from '../../platform/rpc/socket-client.ts'
 import type { CliContext } from '../cli-context.ts'

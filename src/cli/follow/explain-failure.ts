@@ -1,4 +1,4 @@
-import type { SyncResult } from '../../api/swarm/follow.ts'
+import type { SyncResult } from '../../api/generated/follow.ts'
 import { sentence } from '../../api/swarm/trouble/new-trouble.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
 import { Unconfirmed, type Risk } from '../up/check-plan.ts'

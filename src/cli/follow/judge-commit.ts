@@ -1,6 +1,6 @@
 /** The decisions about a commit of a followed stack that read no file. */
 import { ANY_COMPOSE_FILE, type CheckoutOrder } from '../../api/swarm/follow-order.ts'
-import type { SyncResult } from '../../api/swarm/follow.ts'
+import type { SyncResult } from '../../api/generated/follow.ts'
 import { someNames } from '../../api/swarm/trouble/new-trouble.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { Outcome } from '../up/roll-out.ts'

@@ -2,7 +2,7 @@
 import type { StackChange, StackFieldChange, StackRequest } from '../../api/engine/stack-json.ts'
 import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
 import { hostIpsOf } from '../../api/swarm/host/host-ips.ts'
-import type { PortProtocol } from '../../api/swarm/specs.ts'
+import type { PortProtocol } from '../../api/generated/specs.ts'
 import { COMPOSE_SERVICE_LABEL, HELD_REPLICAS_LABEL } from '../../api/swarm/stack.ts'
 import { fieldLines, showChanges } from '../stack/deploy/show-changes.ts'
 

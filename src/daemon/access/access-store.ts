@@ -1,5 +1,5 @@
-import { ACCESS_RPC } from '../../api/codec/methods.ts'
-import type { AccessState, ChangeAccessRequest } from '../../api/swarm/access.ts'
+import { ACCESS_RPC } from '../../api/generated/methods.ts'
+import type { AccessState, ChangeAccessRequest } from '../../api/generated/access.ts'
 import { versionNeeded } from '../../api/swarm/capability.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { streamOf } from '../../base/rpc.ts'

@@ -1,5 +1,5 @@
 import type { ExchangedToken } from '../../api/engine/access-json.ts'
-import type { AccessState, Trust } from '../../api/swarm/access.ts'
+import type { AccessState, Trust } from '../../api/generated/access.ts'
 import { printableLine } from '../../base/printable.ts'
 import { signGrant } from '../../dashboard/gate/grants.ts'
 import { timeText } from '../../http/convert/json-value.ts'

@@ -1,4 +1,4 @@
-import { DASHBOARD_RELAY_RPC } from '../../api/codec/methods.ts'
+import { DASHBOARD_RELAY_RPC } from '../../api/generated/methods.ts'
 import { streamOf } from '../../base/rpc.ts'
 import type { IngressGate } from './ingress-gate.ts'
 import type { TeamAccessParts } from './team-access.ts'

@@ -1,6 +1,6 @@
 import { ROLES, type Role } from '../../api/dashboard/access.ts'
 import { SIGN_ON_PATH, type SignOnJson } from '../../api/engine/access-json.ts'
-import type { AccessState, SignOn } from '../../api/swarm/access.ts'
+import type { AccessState, SignOn } from '../../api/generated/access.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
 import { createId } from '../../base/ids.ts'
 import { signGrant } from '../../dashboard/gate/grants.ts'

@@ -1,7 +1,7 @@
 /** OIDC's authorization code flow. The browser keeps its state, so any manager can finish it. */
 import * as oidc from 'openid-client'
 import { ROLES, type Role } from '../../api/dashboard/access.ts'
-import type { SignOn } from '../../api/swarm/access.ts'
+import type { SignOn } from '../../api/generated/access.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
 import { printableLine } from '../../base/printable.ts'
 import { valuesOf, type Claims } from './claims.ts'

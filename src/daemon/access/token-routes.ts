@@ -1,7 +1,7 @@
 import { make } from '../../api/codec/codec.ts'
 import { ROLES, type ApiRole } from '../../api/dashboard/access.ts'
 import { TOKEN_PREFIX, type CreatedToken, type TokenJson, type TokenRequest } from '../../api/engine/access-json.ts'
-import type { AccessToken } from '../../api/swarm/access.ts'
+import type { AccessToken } from '../../api/generated/access.ts'
 import { createId } from '../../base/ids.ts'
 import { ADMIN, admin, ruledRoute, type RuledRoute } from '../../http/access/route-rules.ts'
 import { timeText } from '../../http/convert/json-value.ts'

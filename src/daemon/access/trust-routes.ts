@@ -1,5 +1,5 @@
 import { EXCHANGE_PATH, type ExchangeRequest, type TrustJson } from '../../api/engine/access-json.ts'
-import type { Trust } from '../../api/swarm/access.ts'
+import type { Trust } from '../../api/generated/access.ts'
 import { createId } from '../../base/ids.ts'
 import { ADMIN, admin, ANYONE, ruledRoute, type RuledRoute } from '../../http/access/route-rules.ts'
 import { object, STRING_MAP, STRINGS } from '../../http/json/shape.ts'

@@ -1,5 +1,5 @@
 import type { SendAlert, SendFailure } from '../../../manager/feature/send-alert.ts'
-import type { AlertMessage } from '../../api/swarm/alerts.ts'
+import type { AlertMessage } from '../../api/generated/alerts.ts'
 import type { Clock } from '../../base/clock.ts'
 import { hasCode, messageOf } from '../../base/errors.ts'
 import { plainOutput } from '../../base/printable.ts'

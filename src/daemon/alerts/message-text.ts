@@ -1,5 +1,5 @@
 /** The words of a message, as plain text. Each service escapes them, and says how much it takes. */
-import type { AlertMessage, AlertNews } from '../../api/swarm/alerts.ts'
+import type { AlertMessage, AlertNews } from '../../api/generated/alerts.ts'
 import { humanDuration } from '../../base/duration.ts'
 import { printableLine } from '../../base/printable.ts'
 

@@ -1,5 +1,5 @@
 import type { SendFailure } from '../../../manager/feature/send-alert.ts'
-import type { AlertMessage } from '../../api/swarm/alerts.ts'
+import type { AlertMessage } from '../../api/generated/alerts.ts'
 import type { Address } from './address-text.ts'
 import type { Network } from './transport/network.ts'
 

@@ -1,6 +1,6 @@
 import { decodeObjects, LIST_UNREAD } from '../../api/codec/decode-objects.ts'
 import { SUBSCRIBE_LOGS_UNREAD } from '../../api/codec/log-batch.ts'
-import { CONTROL_RPC, STACKS_RPC } from '../../api/codec/methods.ts'
+import { CONTROL_RPC, STACKS_RPC } from '../../api/generated/methods.ts'
 import type {
   Deployer,
   ListObjectsRequest,
@@ -9,8 +9,8 @@ import type {
   UpdateObjectRequest,
   WatchMessage,
   WatchRequest,
-} from '../../api/swarm/control.ts'
-import type { StoreObject } from '../../api/swarm/objects.ts'
+} from '../../api/generated/control.ts'
+import type { StoreObject } from '../../api/generated/objects.ts'
 import { make } from '../../api/codec/codec.ts'
 import type { Filters } from '../../api/engine/filters.ts'
 import type { Clock } from '../../base/clock.ts'

@@ -1,7 +1,7 @@
 import type { Engine } from '../../../agent/engine/engine.ts'
 import { readContainerLogs } from '../../../agent/exec/container-logs.ts'
 import { encode } from '../../api/codec/codec.ts'
-import type { SubscribeLogsRequest } from '../../api/swarm/logs.ts'
+import type { SubscribeLogsRequest } from '../../api/generated/logs.ts'
 import { hasCode, messageOf } from '../../base/errors.ts'
 import type { ControlBackend } from '../../http/routes/control-backend.ts'
 

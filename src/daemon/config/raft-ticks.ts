@@ -1,5 +1,5 @@
 import { make } from '../../api/codec/codec.ts'
-import type { ClusterSpec } from '../../api/swarm/specs.ts'
+import type { ClusterSpec } from '../../api/generated/specs.ts'
 import { badConfig } from './settings/setting-types.ts'
 
 /** Default election timeout in heartbeats, as in dockerd. */

@@ -1,6 +1,6 @@
 import { statfs } from 'node:fs/promises'
-import type { DiskPressure } from '../../api/swarm/objects.ts'
-import type { DeletedData, DiskUsage } from '../../api/swarm/troubles.ts'
+import type { DiskPressure } from '../../api/generated/objects.ts'
+import type { DeletedData, DiskUsage } from '../../api/generated/troubles.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import { Mutex } from '../../base/mutex.ts'

@@ -1,5 +1,5 @@
 import { FAULT_CODES, type NetworkFinding } from '../../api/engine/network-examination.ts'
-import type { Node } from '../../api/swarm/objects.ts'
+import type { Node } from '../../api/generated/objects.ts'
 import { hasCode, messageOf } from '../../base/errors.ts'
 import { nodeName } from './node-findings.ts'
 

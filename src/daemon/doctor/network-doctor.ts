@@ -3,7 +3,7 @@ import type {
   NetworkExamination,
   NetworkExaminationRequest,
 } from '../../api/engine/network-examination.ts'
-import type { Network, Node } from '../../api/swarm/objects.ts'
+import type { Network, Node } from '../../api/generated/objects.ts'
 import { abortable } from '../../base/abort.ts'
 import type { Clock, Timer } from '../../base/clock.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'

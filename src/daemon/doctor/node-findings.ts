@@ -1,5 +1,5 @@
 import type { NetworkExamination, NetworkFinding } from '../../api/engine/network-examination.ts'
-import type { Node } from '../../api/swarm/objects.ts'
+import type { Node } from '../../api/generated/objects.ts'
 import { dropRemedy, names } from './path-findings.ts'
 
 /** Larger clock differences affect certificates and logs. Smaller ones may come from the delay of a busy node. */

@@ -1,5 +1,5 @@
 import type { ExaminedNetwork, NetworkExaminationRequest } from '../../api/engine/network-examination.ts'
-import type { Cluster, Network, Node, Service, Task } from '../../api/swarm/objects.ts'
+import type { Cluster, Network, Node, Service, Task } from '../../api/generated/objects.ts'
 import { isTaskDesired, isTaskServing } from '../../api/swarm/task-state.ts'
 import { withoutMask } from '../../base/ip-address.ts'
 import {

@@ -1,5 +1,5 @@
 /** Probes are also lost to tasks and nodes that join or leave a network meanwhile, which is no fault. */
-import type { Network, Task } from '../../api/swarm/objects.ts'
+import type { Network, Task } from '../../api/generated/objects.ts'
 import { isTaskDesired, isTaskServing } from '../../api/swarm/task-state.ts'
 import type { AnsweringNode } from './node-findings.ts'
 import type { ClusterObjects } from './plan-examination.ts'

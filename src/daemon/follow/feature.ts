@@ -1,5 +1,5 @@
 import { make } from '../../api/codec/codec.ts'
-import { FOLLOWS_RPC } from '../../api/codec/methods.ts'
+import { FOLLOWS_RPC } from '../../api/generated/methods.ts'
 import { PUBLIC_PATH } from '../../api/dashboard/access.ts'
 import {
   FOLLOWS_PATH,

@@ -1,7 +1,7 @@
 import { make } from '../../api/codec/codec.ts'
 import type { FollowJson, FollowRequest } from '../../api/engine/follow-json.ts'
 import { verdictOf } from '../../api/swarm/follow-state.ts'
-import type { FollowStatus, PutFollowRequest } from '../../api/swarm/follow.ts'
+import type { FollowStatus, PutFollowRequest } from '../../api/generated/follow.ts'
 import { gitSourceText, type GitSource } from '../../api/swarm/git-source.ts'
 import { safeError } from '../../api/swarm/trouble/new-trouble.ts'
 import { ShoalError } from '../../base/errors.ts'

@@ -1,6 +1,6 @@
 import { Alarm } from '../../../agent/volumes/alarm.ts'
 import { make } from '../../api/codec/codec.ts'
-import { FOLLOWS_RPC } from '../../api/codec/methods.ts'
+import { FOLLOWS_RPC } from '../../api/generated/methods.ts'
 import type { CheckoutOrder } from '../../api/swarm/follow-order.ts'
 import type {
   FollowedStack,
@@ -8,8 +8,8 @@ import type {
   ReportHeadRequest,
   ReportHeadResponse,
   SyncResult,
-} from '../../api/swarm/follow.ts'
-import type { StackCommit } from '../../api/swarm/objects.ts'
+} from '../../api/generated/follow.ts'
+import type { StackCommit } from '../../api/generated/objects.ts'
 import { sentence } from '../../api/swarm/trouble/new-trouble.ts'
 import { abortable } from '../../base/abort.ts'
 import { delayAfter } from '../../base/backoff.ts'

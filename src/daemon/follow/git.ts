@@ -1,5 +1,5 @@
 import { howToInstall } from '../../../agent/kernel/host-programs.ts'
-import type { FollowedStack } from '../../api/swarm/follow.ts'
+import type { FollowedStack } from '../../api/generated/follow.ts'
 import type { Clock } from '../../base/clock.ts'
 import { goDuration } from '../../base/duration.ts'
 import { ShoalError } from '../../base/errors.ts'

@@ -1,5 +1,5 @@
 import { generateIdentity, identityToRecipient } from 'age-encryption'
-import type { FollowKeys } from '../../api/swarm/follow.ts'
+import type { FollowKeys } from '../../api/generated/follow.ts'
 import type { GitServer } from '../../api/swarm/git-source.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { Random } from '../../base/random.ts'

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { make, type Draft } from '../../api/codec/codec.ts'
-import type { FollowedStack } from '../../api/swarm/follow.ts'
+import type { FollowedStack } from '../../api/generated/follow.ts'
 import { resolveRef } from './resolve-ref.ts'
 
 const BRANCH = 'b\trefs/heads/v1\n'

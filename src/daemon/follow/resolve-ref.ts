@@ -1,4 +1,4 @@
-import type { FollowedStack } from '../../api/swarm/follow.ts'
+import type { FollowedStack } from '../../api/generated/follow.ts'
 import { ShoalError } from '../../base/errors.ts'
 
 export interface Head {

@@ -1,7 +1,7 @@
 import { routesOfHost, type IngressCheck } from '../../api/engine/ingress-check-json.ts'
 import type { HttpIngress, IngressProblem, IngressRoute, IngressState } from '../../api/engine/ingress-json.ts'
 import { isIngressNode } from '../../api/swarm/http/ingress-settings.ts'
-import type { Node } from '../../api/swarm/objects.ts'
+import type { Node } from '../../api/generated/objects.ts'
 import type { Clock } from '../../base/clock.ts'
 import { hasCode, messageOf } from '../../base/errors.ts'
 import { Limiter } from '../../base/limiter.ts'

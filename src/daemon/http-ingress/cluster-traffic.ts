@@ -7,7 +7,7 @@ import {
   type IngressTraffic,
   type RouteTraffic,
 } from '../../api/engine/ingress-traffic-json.ts'
-import type { Node } from '../../api/swarm/objects.ts'
+import type { Node } from '../../api/generated/objects.ts'
 import type { Clock } from '../../base/clock.ts'
 import { Limiter } from '../../base/limiter.ts'
 import { Deadline } from './deadline.ts'

@@ -2,7 +2,7 @@ import type { IngressProxy } from '../../../agent/exec/ingress-proxy.ts'
 import type { ChallengeZone } from '../../../agent/network/dns/challenge-answer.ts'
 import type { ChallengeServer } from '../../../agent/network/dns/challenge-server.ts'
 import { challengeRecordOf, nameServerOf } from '../../api/swarm/http/certificate-names.ts'
-import type { Secret } from '../../api/swarm/objects.ts'
+import type { Secret } from '../../api/generated/objects.ts'
 
 /** An ingress that also serves the DNS-01 challenges in its secrets. They do not wait for HAProxy. */
 export function withDnsChallenges(proxy: IngressProxy, server: ChallengeServer): IngressProxy {

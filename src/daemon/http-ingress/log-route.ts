@@ -1,7 +1,7 @@
 import type { LogFilter } from '../../../agent/http-ingress/read-access-log.ts'
 import { isStatusPattern, LOG_TAIL_MAX, type AccessLogMessage } from '../../api/engine/ingress-log-json.ts'
 import { hasHttpIngress, isIngressNode } from '../../api/swarm/http/ingress-settings.ts'
-import type { Node } from '../../api/swarm/objects.ts'
+import type { Node } from '../../api/generated/objects.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { control } from '../../http/convert/rpc-error.ts'
 import type { ControlBackend } from '../../http/routes/control-backend.ts'

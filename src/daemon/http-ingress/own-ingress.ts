@@ -6,7 +6,7 @@ import { countRequests, type NodeTraffic } from '../../../agent/http-ingress/cou
 import { followRequests, lastRequests, type NodeLogPart } from '../../../agent/http-ingress/read-access-log.ts'
 import { TaskNames } from '../../../agent/http-ingress/task-names.ts'
 import type { NetnsSockets } from '../../../agent/kernel/dns-sockets.ts'
-import type { NetworkTable } from '../../api/swarm/dispatcher.ts'
+import type { NetworkTable } from '../../api/generated/dispatcher.ts'
 import type { Clock } from '../../base/clock.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'

@@ -1,5 +1,5 @@
 import type { FaultyTask } from '../../api/engine/ingress-check-json.ts'
-import type { NetworkEndpoint, NetworkTable } from '../../api/swarm/dispatcher.ts'
+import type { NetworkEndpoint, NetworkTable } from '../../api/generated/dispatcher.ts'
 import type { Clock } from '../../base/clock.ts'
 import { parseIp, parseIpSubnet, subnetHas } from '../../base/ip-address.ts'
 import { Limiter } from '../../base/limiter.ts'

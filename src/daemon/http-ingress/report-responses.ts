@@ -1,5 +1,5 @@
-import type { NetworkTable } from '../../api/swarm/dispatcher.ts'
-import type { TaskResponses } from '../../api/swarm/updates.ts'
+import type { NetworkTable } from '../../api/generated/dispatcher.ts'
+import type { TaskResponses } from '../../api/generated/updates.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { ResponseCounter } from './response-counter.ts'

@@ -3,7 +3,7 @@ import { ASKED_TO_RETRY, type LoggedRequest } from '../../../agent/http-ingress/
 import { statusOf, taskAddressOf } from '../../../agent/http-ingress/read-access-log.ts'
 import type { TaskNames } from '../../../agent/http-ingress/task-names.ts'
 import { recentSeconds, REPORTED_TASKS_MAX, RESPONSES_KEPT_S } from '../../api/swarm/recent-responses.ts'
-import type { TaskResponses } from '../../api/swarm/updates.ts'
+import type { TaskResponses } from '../../api/generated/updates.ts'
 
 /** HAProxy's termination states of a request for which it got no connection, and of its own refusals. */
 const NO_CONNECTION = /^[sS]C/

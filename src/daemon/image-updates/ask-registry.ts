@@ -5,7 +5,7 @@ import { RegistryRefusal } from '../../../agent/engine/registry/registry-error.t
 import type { Repositories } from '../../../agent/engine/registry/repositories.ts'
 import type { RepositoryClient } from '../../../agent/engine/registry/repository-client.ts'
 import { parseReference } from '../../api/engine/image-reference.ts'
-import type { RegistryQuestion } from '../../api/swarm/image-updates.ts'
+import type { RegistryQuestion } from '../../api/generated/image-updates.ts'
 import { versionOfTag } from '../../api/swarm/version-tags.ts'
 import { ShoalError } from '../../base/errors.ts'
 

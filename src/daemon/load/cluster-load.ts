@@ -1,6 +1,6 @@
 import type { LoadKey, LoadMessage, LoadRequest, LoadSample } from '../../api/dashboard/live.ts'
 import { LOAD_RANGES, type LoadRange } from '../../api/dashboard/load-ranges.ts'
-import type { KeyLoad, NodeLoad, ReadLoadResponse } from '../../api/swarm/load.ts'
+import type { KeyLoad, NodeLoad, ReadLoadResponse } from '../../api/generated/load.ts'
 import { isSumKey, LOAD_INTERVAL_MS, RECENT_KEY_PREFIX, selectLoad } from '../../api/swarm/select-load.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { LoadBackend } from '../../http/live/load-backend.ts'

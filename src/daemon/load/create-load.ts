@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import type { LocalEngine } from '../../../agent/engine/local-engine.ts'
 import type { Kernel } from '../../../agent/kernel/kernel.ts'
-import { LOAD_RPC } from '../../api/codec/methods.ts'
+import { LOAD_RPC } from '../../api/generated/methods.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
 import type { LoadBackend } from '../../http/live/load-backend.ts'

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { LOAD_RANGES, type KeptRange } from '../../api/dashboard/load-ranges.ts'
-import type { NodeLoad } from '../../api/swarm/load.ts'
+import type { NodeLoad } from '../../api/generated/load.ts'
 import type { LoadSeries } from '../../api/swarm/select-load.ts'
 import type { Clock } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'

@@ -1,6 +1,6 @@
 import type { CgroupUsage } from '../../../agent/engine/container/cgroup-usage.ts'
 import type { LoadRange } from '../../api/dashboard/load-ranges.ts'
-import type { NodeLoad, TaskLoad } from '../../api/swarm/load.ts'
+import type { NodeLoad, TaskLoad } from '../../api/generated/load.ts'
 import { LOAD_INTERVAL_MS, LOAD_SAMPLES, type LoadSeries, type NodeLoadAnswer } from '../../api/swarm/select-load.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'

@@ -1,7 +1,7 @@
 import type { LogSearch } from '../../../agent/engine/log/search/search-logs.ts'
 import type { LogPurge, LogSearchMessage, LogWarning } from '../../api/engine/log-search-json.ts'
 import { supports, versionNeeded } from '../../api/swarm/capability.ts'
-import type { Node } from '../../api/swarm/objects.ts'
+import type { Node } from '../../api/generated/objects.ts'
 import type { Clock } from '../../base/clock.ts'
 import { hasCode, messageOf } from '../../base/errors.ts'
 import { Limiter } from '../../base/limiter.ts'

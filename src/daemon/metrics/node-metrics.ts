@@ -1,6 +1,6 @@
 import type { Registry } from 'prom-client'
-import type { ManagerStatusResponse } from '../../api/swarm/control.ts'
-import type { NodeLoad } from '../../api/swarm/load.ts'
+import type { ManagerStatusResponse } from '../../api/generated/control.ts'
+import type { NodeLoad } from '../../api/generated/load.ts'
 import { GaugeSet } from './gauge-set.ts'
 
 /** Sources of the metrics that each node has of itself. */

@@ -1,5 +1,5 @@
 import { Gauge, type Registry } from 'prom-client'
-import type { ManagerStatusResponse, ObjectCount } from '../../api/swarm/control.ts'
+import type { ManagerStatusResponse, ObjectCount } from '../../api/generated/control.ts'
 import { TASK_STATE_NUMBERS } from '../../api/swarm/task-state.ts'
 
 /** Data sources for the swarm's metrics. */

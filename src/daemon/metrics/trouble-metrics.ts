@@ -1,5 +1,5 @@
 import type { Registry } from 'prom-client'
-import type { TroubleList } from '../../api/swarm/troubles.ts'
+import type { TroubleList } from '../../api/generated/troubles.ts'
 import type { Clock } from '../../base/clock.ts'
 import { GaugeSet } from './gauge-set.ts'
 

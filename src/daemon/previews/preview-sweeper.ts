@@ -1,7 +1,7 @@
 import type { Agent } from '../../../agent/agent.ts'
 import type { LocalEngine } from '../../../agent/engine/local-engine.ts'
 import { Alarm } from '../../../agent/volumes/alarm.ts'
-import { PREVIEWS_RPC } from '../../api/codec/methods.ts'
+import { PREVIEWS_RPC } from '../../api/generated/methods.ts'
 import { previewMarkOf } from '../../api/swarm/preview.ts'
 import type { Clock } from '../../base/clock.ts'
 import { hasCode } from '../../base/errors.ts'

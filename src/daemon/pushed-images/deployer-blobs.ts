@@ -1,4 +1,4 @@
-import type { PushedImage } from '../../api/swarm/objects.ts'
+import type { PushedImage } from '../../api/generated/objects.ts'
 import { isInScope, type StackScope } from '../../api/swarm/stack-scope.ts'
 import type { Clock } from '../../base/clock.ts'
 import { ShoalError } from '../../base/errors.ts'

@@ -1,7 +1,7 @@
 import { parseImageConfig } from '../../../agent/engine/image/image-config.ts'
 import { digestOf } from '../../../agent/engine/registry/digest.ts'
 import { MEDIA, parseManifest, type Descriptor, type Manifest } from '../../../agent/engine/registry/manifest.ts'
-import type { PushedImage } from '../../api/swarm/objects.ts'
+import type { PushedImage } from '../../api/generated/objects.ts'
 import type { Clock } from '../../base/clock.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
 import { Mutex } from '../../base/mutex.ts'

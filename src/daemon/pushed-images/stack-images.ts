@@ -1,7 +1,7 @@
 import { parseImageConfig } from '../../../agent/engine/image/image-config.ts'
 import type { ImageStore } from '../../../agent/engine/image/image-store.ts'
 import { make } from '../../api/codec/codec.ts'
-import { PUSHED_IMAGES_RPC } from '../../api/codec/methods.ts'
+import { PUSHED_IMAGES_RPC } from '../../api/generated/methods.ts'
 import { parseReference } from '../../api/engine/image-reference.ts'
 import {
   BUILDER_LABEL,
@@ -12,8 +12,8 @@ import {
   type StoreFolderRequest,
 } from '../../api/engine/pushed-image-json.ts'
 import { versionNeeded } from '../../api/swarm/capability.ts'
-import type { ListImagesResponse } from '../../api/swarm/images.ts'
-import type { PushedImage } from '../../api/swarm/objects.ts'
+import type { ListImagesResponse } from '../../api/generated/images.ts'
+import type { PushedImage } from '../../api/generated/objects.ts'
 import { outOfScope } from '../../api/swarm/stack-scope.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { sha256Digest } from '../../system/sha256.ts'

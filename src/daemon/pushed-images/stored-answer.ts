@@ -1,6 +1,6 @@
 import type { StoredImageJson } from '../../api/engine/pushed-image-json.ts'
 import { versionNeeded } from '../../api/swarm/capability.ts'
-import type { ListImagesResponse } from '../../api/swarm/images.ts'
+import type { ListImagesResponse } from '../../api/generated/images.ts'
 import { platformsOf, type ImageContent } from './image-blobs.ts'
 
 /** The platform of a folder, which fits every node. */

@@ -1,4 +1,4 @@
-import { RECOVERY_RPC } from '../../api/codec/methods.ts'
+import { RECOVERY_RPC } from '../../api/generated/methods.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { streamOf, type RpcClient } from '../../base/rpc.ts'
 import { frameRecords } from '../../platform/backup/framed-records.ts'

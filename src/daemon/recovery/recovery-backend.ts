@@ -1,4 +1,4 @@
-import { RECOVERY_RPC } from '../../api/codec/methods.ts'
+import { RECOVERY_RPC } from '../../api/generated/methods.ts'
 import type { Clock } from '../../base/clock.ts'
 import { Readable } from 'node:stream'
 import type { RecoveryBackend } from '../../http/routes/swarm-recovery.ts'

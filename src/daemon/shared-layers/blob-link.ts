@@ -5,7 +5,7 @@
 import { connect } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { claimOffer } from '../../../agent/node-port/node-port.ts'
-import type { BlobOffer } from '../../api/swarm/shared-layers.ts'
+import type { BlobOffer } from '../../api/generated/shared-layers.ts'
 import type { Clock } from '../../base/clock.ts'
 import { afterRunning } from '../../base/patient-timer.ts'
 import { frameOf, FrameReader } from '../../platform/rpc/frames.ts'

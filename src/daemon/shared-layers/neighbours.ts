@@ -1,6 +1,6 @@
 import type { Agent } from '../../../agent/agent.ts'
-import { SHARED_LAYERS_RPC } from '../../api/codec/methods.ts'
-import type { BlobNeighbour, BlobOffer } from '../../api/swarm/shared-layers.ts'
+import { SHARED_LAYERS_RPC } from '../../api/generated/methods.ts'
+import type { BlobNeighbour, BlobOffer } from '../../api/generated/shared-layers.ts'
 import type { Clock } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'

@@ -1,6 +1,6 @@
 import type { NodePort } from '../../../agent/node-port/node-port.ts'
 import { OFFER_KEY_BYTES, OFFER_MS } from '../../api/swarm/blob-offers.ts'
-import type { BlobOffer } from '../../api/swarm/shared-layers.ts'
+import type { BlobOffer } from '../../api/generated/shared-layers.ts'
 import type { Clock } from '../../base/clock.ts'
 import { createHexId } from '../../base/ids.ts'
 import type { Logger } from '../../base/logger.ts'

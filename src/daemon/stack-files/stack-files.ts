@@ -1,5 +1,5 @@
 import type { ServiceSpec } from '../../api/engine/swarm-json.ts'
-import type { Network, Service } from '../../api/swarm/objects.ts'
+import type { Network, Service } from '../../api/generated/objects.ts'
 import { STACK_LABEL } from '../../api/swarm/stack.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { convertStack } from '../../compose/convert/convert-stack.ts'

@@ -1,6 +1,6 @@
 import { Duplex } from 'node:stream'
 import { make } from '../../api/codec/codec.ts'
-import type { RelayPart } from '../../api/swarm/relay.ts'
+import type { RelayPart } from '../../api/generated/relay.ts'
 import { Pipe } from '../../base/pipe.ts'
 import type { NodeConnection } from '../../http/task-access/output-error.ts'
 

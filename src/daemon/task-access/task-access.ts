@@ -1,6 +1,6 @@
 import { make } from '../../api/codec/codec.ts'
-import { RELAY_RPC } from '../../api/codec/methods.ts'
-import type { RelayPart, RelayTarget, SummonResponse } from '../../api/swarm/relay.ts'
+import { RELAY_RPC } from '../../api/generated/methods.ts'
+import type { RelayPart, RelayTarget, SummonResponse } from '../../api/generated/relay.ts'
 import { hasCode, messageOf, ShoalError } from '../../base/errors.ts'
 import type { RpcClient } from '../../base/rpc.ts'
 import type { TaskAccessBackend, Place } from '../../http/task-access/task-access-backend.ts'

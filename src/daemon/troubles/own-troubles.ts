@@ -3,7 +3,7 @@ import type { Engine } from '../../../agent/engine/engine.ts'
 import type { DiskState } from '../../api/swarm/node-disk.ts'
 import { diskTrouble, ingressTrouble } from '../../api/swarm/trouble/host-troubles.ts'
 import { newTrouble, safeError, type TroubleDraft } from '../../api/swarm/trouble/new-trouble.ts'
-import type { Trouble, TroubleSubject } from '../../api/swarm/troubles.ts'
+import type { Trouble, TroubleSubject } from '../../api/generated/troubles.ts'
 
 const RESTARTS_MIN = 3
 /** A container that runs this long is restarted without a delay. */

@@ -1,6 +1,6 @@
 import type { ProxyFigures, ServiceFigures } from '../../../agent/http-ingress/proxy-figures.ts'
 import { hasManyErrors, RESPONSE_COUNTS_MAX } from '../../api/swarm/trouble/response-counts.ts'
-import type { ResponseCount } from '../../api/swarm/troubles.ts'
+import type { ResponseCount } from '../../api/generated/troubles.ts'
 
 export const SAMPLE_MS = 10_000
 /** The window is half a minute. */

@@ -1,4 +1,4 @@
-import { BACKUPS_RPC } from '../../api/codec/methods.ts'
+import { BACKUPS_RPC } from '../../api/generated/methods.ts'
 import { versionNeeded } from '../../api/swarm/capability.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { onlyAnswer, type RpcMethod } from '../../base/rpc.ts'

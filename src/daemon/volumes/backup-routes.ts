@@ -16,7 +16,7 @@ import type {
   RestoreResponse,
   StartBackupRequest,
   StartBackupResponse,
-} from '../../api/swarm/backups.ts'
+} from '../../api/generated/backups.ts'
 import { admin, ADMIN, ruledRoute, type RuledRoute } from '../../http/access/route-rules.ts'
 import { backupJson, backupStatusJson } from '../../http/convert/backups.ts'
 import { object } from '../../http/json/shape.ts'

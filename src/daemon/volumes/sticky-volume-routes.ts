@@ -1,5 +1,5 @@
 import { MOVE_ACTIONS, type MoveVolumeJson, type UseVolumeJson } from '../../api/engine/sticky-volume-json.ts'
-import type { ListVolumesResponse, MoveVolumeRequest, UseVolumeRequest } from '../../api/swarm/volumes.ts'
+import type { ListVolumesResponse, MoveVolumeRequest, UseVolumeRequest } from '../../api/generated/volumes.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { admin, ADMIN, ruledRoute, type RuledRoute } from '../../http/access/route-rules.ts'
 import { stickyVolumesToJson } from '../../http/convert/sticky-volume.ts'

@@ -1,4 +1,4 @@
-import { STICKY_VOLUMES_RPC } from '../../api/codec/methods.ts'
+import { STICKY_VOLUMES_RPC } from '../../api/generated/methods.ts'
 import { versionNeeded } from '../../api/swarm/capability.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { SwarmNode } from '../../node/swarm-node.ts'

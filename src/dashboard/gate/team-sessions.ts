@@ -1,6 +1,6 @@
 import type { ApiRole, Session } from '../../api/dashboard/access.ts'
 import { TOKEN_PREFIX } from '../../api/engine/access-json.ts'
-import type { AccessState } from '../../api/swarm/access.ts'
+import type { AccessState } from '../../api/generated/access.ts'
 import type { Clock, Timer } from '../../base/clock.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { sha256Hex } from '../../system/sha256.ts'

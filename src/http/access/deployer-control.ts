@@ -1,6 +1,6 @@
 import { make } from '../../api/codec/codec.ts'
-import type { Node } from '../../api/swarm/objects.ts'
-import type { Annotations } from '../../api/swarm/specs.ts'
+import type { Node } from '../../api/generated/objects.ts'
+import type { Annotations } from '../../api/generated/specs.ts'
 import {
   checkInScope,
   isInScope,

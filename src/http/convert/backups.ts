@@ -1,6 +1,6 @@
 import type { BackupJson, BackupStatusJson, JobFailureJson } from '../../api/engine/backup-json.ts'
-import type { Backup, BackupStatus } from '../../api/swarm/backups.ts'
-import type { VolumeFailure } from '../../api/swarm/objects.ts'
+import type { Backup, BackupStatus } from '../../api/generated/backups.ts'
+import type { VolumeFailure } from '../../api/generated/objects.ts'
 import { settingsOf, volumeName } from '../../api/swarm/volume/volume-labels.ts'
 
 export function backupJson({ id, atMs, hostname, clusterId, volumes, services, images, bytes }: Backup): BackupJson {

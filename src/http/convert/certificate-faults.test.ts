@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { make, type Draft } from '../../api/codec/codec.ts'
 import { acmeSettings, type AcmeSettings } from '../../api/swarm/http/acme-settings.ts'
-import type { HttpCertificate } from '../../api/swarm/objects.ts'
+import type { HttpCertificate } from '../../api/generated/objects.ts'
 import { certificateFault, certificateToJson } from './certificate-faults.ts'
 import type { RouteFault } from './ingress-faults.ts'
 

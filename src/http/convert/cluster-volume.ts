@@ -5,9 +5,9 @@ import type {
   Volume as VolumeJson,
   VolumeCreateOptions,
 } from '../../api/engine/engine-json.ts'
-import type { ClusterVolumeSpec, Topology } from '../../api/swarm/cluster-volumes.ts'
-import type { ClusterVolume } from '../../api/swarm/objects.ts'
-import type { NodeAvailability } from '../../api/swarm/specs.ts'
+import type { ClusterVolumeSpec, Topology } from '../../api/generated/cluster-volumes.ts'
+import type { ClusterVolume } from '../../api/generated/objects.ts'
+import type { NodeAvailability } from '../../api/generated/specs.ts'
 import { invalidSpec } from '../../api/swarm/validate-annotations.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { annotationsFromJson, metaToJson } from './common.ts'

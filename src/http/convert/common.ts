@@ -1,8 +1,8 @@
 import type { Draft } from '../../api/codec/codec.ts'
 import type { GenericResources, ObjectVersion } from '../../api/engine/engine-json.ts'
 import type { Driver as DriverJson, ResourceObject } from '../../api/engine/swarm-json.ts'
-import type { Meta } from '../../api/swarm/objects.ts'
-import type { Annotations, Driver, GenericResource, Resources } from '../../api/swarm/specs.ts'
+import type { Meta } from '../../api/generated/objects.ts'
+import type { Annotations, Driver, GenericResource, Resources } from '../../api/generated/specs.ts'
 import { some, timeText } from './json-value.ts'
 
 export interface MetaJson {

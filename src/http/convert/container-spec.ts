@@ -13,7 +13,7 @@ import type {
   FileTarget,
   HealthConfig,
   SecretReference,
-} from '../../api/swarm/specs.ts'
+} from '../../api/generated/specs.ts'
 import { some, wordOf } from './json-value.ts'
 import { mountFromJson, mountToJson } from './mount.ts'
 import { privilegesFromJson, privilegesToJson } from './privileges.ts'

@@ -2,7 +2,7 @@ import type { IngressState } from '../../api/engine/ingress-json.ts'
 import type { AcmeSettings } from '../../api/swarm/http/acme-settings.ts'
 import { isEndingSoon, isNotYetValid } from '../../api/swarm/http/certificate-validity.ts'
 import type { HttpRoute } from '../../api/swarm/http/http-route.ts'
-import type { HttpCertificate } from '../../api/swarm/objects.ts'
+import type { HttpCertificate } from '../../api/generated/objects.ts'
 import { certificateFault } from './certificate-faults.ts'
 import { timeText } from './json-value.ts'
 

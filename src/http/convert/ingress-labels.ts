@@ -3,8 +3,8 @@ import type { HttpRoute, HttpRoutes } from '../../api/swarm/http/http-route.ts'
 import { labelMistakes, meantHosts } from '../../api/swarm/http/label-mistakes.ts'
 import { exposureNote, isHidden } from '../../api/swarm/http/traefik-exposure.ts'
 import type { Labels } from '../../api/swarm/label-values.ts'
-import type { Cluster } from '../../api/swarm/objects.ts'
-import type { ServiceSpec } from '../../api/swarm/specs.ts'
+import type { Cluster } from '../../api/generated/objects.ts'
+import type { ServiceSpec } from '../../api/generated/specs.ts'
 
 /** Also for services without routes: a mistake may be why they have none. */
 export function mistakeProblems(spec: ServiceSpec, routes: readonly HttpRoute[]): readonly IngressProblem[] {

@@ -1,7 +1,7 @@
 import { decode } from '../../api/codec/codec.ts'
 import { ContextCache, readLogBatch, type EncodedLine } from '../../api/codec/log-batch.ts'
 import { FRAME_HEADER_BYTES, STREAM, streamFrame, writeFrameHeader } from '../../api/engine/stream-frame.ts'
-import type { LogContext, LogMessage } from '../../api/swarm/logs.ts'
+import type { LogContext, LogMessage } from '../../api/generated/logs.ts'
 
 export interface LogLineOptions {
   readonly stdout: boolean

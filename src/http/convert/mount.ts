@@ -1,6 +1,6 @@
 import type { Draft } from '../../api/codec/codec.ts'
 import type { Mount as MountJson } from '../../api/engine/engine-json.ts'
-import type { Mount } from '../../api/swarm/specs.ts'
+import type { Mount } from '../../api/generated/specs.ts'
 import { driverFromJson, driverToJson } from './common.ts'
 import { some, wordOf } from './json-value.ts'
 

@@ -1,5 +1,5 @@
 import type { Network } from '../../api/engine/engine-json.ts'
-import type { Network as SwarmNetwork } from '../../api/swarm/objects.ts'
+import type { Network as SwarmNetwork } from '../../api/generated/objects.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { namePatterns } from '../../base/name-patterns.ts'
 import { isPredefined } from './predefined-network.ts'

@@ -1,4 +1,4 @@
-import type { Network, Node, Service, Task } from '../../api/swarm/objects.ts'
+import type { Network, Node, Service, Task } from '../../api/generated/objects.ts'
 import { isTaskDesired, isTaskServing } from '../../api/swarm/task-state.ts'
 import { withoutMask } from '../../base/ip-address.ts'
 

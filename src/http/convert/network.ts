@@ -1,8 +1,8 @@
 import { make, type Draft } from '../../api/codec/codec.ts'
 import type { IPAM, IPAMConfig, Network as NetworkJson, NetworkCreateRequest } from '../../api/engine/engine-json.ts'
 import type { SwarmIpamOptions } from '../../api/engine/swarm-json.ts'
-import type { Network } from '../../api/swarm/objects.ts'
-import type { IpamConfig, IpamOptions, NetworkSpec } from '../../api/swarm/specs.ts'
+import type { Network } from '../../api/generated/objects.ts'
+import type { IpamConfig, IpamOptions, NetworkSpec } from '../../api/generated/specs.ts'
 import { driverToJson } from './common.ts'
 import { some, timeText } from './json-value.ts'
 

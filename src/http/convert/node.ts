@@ -8,8 +8,8 @@ import { DISK_FILLING, DISK_FULL, DISK_NEARLY_FULL } from '../../api/engine/node
 import { diskStateOf } from '../../api/swarm/node-disk.ts'
 import type { TLSInfo } from '../../api/engine/engine-json.ts'
 import { shownVersion } from '../../api/swarm/capability.ts'
-import type { Node, NodeDescription, TlsInfo } from '../../api/swarm/objects.ts'
-import type { NodeSpec } from '../../api/swarm/specs.ts'
+import type { Node, NodeDescription, TlsInfo } from '../../api/generated/objects.ts'
+import type { NodeSpec } from '../../api/generated/specs.ts'
 import { annotationsFromJson, annotationsToJson, metaToJson, resourcesToJson } from './common.ts'
 import { base64Text, some, wordOf } from './json-value.ts'
 

@@ -1,5 +1,5 @@
 import type { TaskPlacement } from '../../api/engine/placement-json.ts'
-import type { ExplainPlacementResponse } from '../../api/swarm/control.ts'
+import type { ExplainPlacementResponse } from '../../api/generated/control.ts'
 
 export function placementToJson({ taskId, summary, nodes }: ExplainPlacementResponse): TaskPlacement {
   return {

@@ -1,5 +1,5 @@
 import type { Network } from '../../api/engine/engine-json.ts'
-import type { NetworkAttachmentConfig, ServiceSpec } from '../../api/swarm/specs.ts'
+import type { NetworkAttachmentConfig, ServiceSpec } from '../../api/generated/specs.ts'
 
 const PREDEFINED: readonly string[] = ['bridge', 'host', 'none']
 const WHOLE_ID = /^[0-9a-f]{64}$/

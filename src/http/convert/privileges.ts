@@ -1,6 +1,6 @@
 import type { Draft } from '../../api/codec/codec.ts'
 import type { Privileges as PrivilegesJson } from '../../api/engine/swarm-json.ts'
-import type { Privileges } from '../../api/swarm/specs.ts'
+import type { Privileges } from '../../api/generated/specs.ts'
 import { base64Text, bytesOf, some, wordOf } from './json-value.ts'
 
 export function privilegesToJson(privileges: Privileges | undefined): PrivilegesJson | undefined {

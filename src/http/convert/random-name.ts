@@ -1,4 +1,4 @@
-import type { ServiceSpec } from '../../api/swarm/specs.ts'
+import type { ServiceSpec } from '../../api/generated/specs.ts'
 import { hasCode } from '../../base/errors.ts'
 import { randomInt, type Random } from '../../base/random.ts'
 

@@ -5,8 +5,8 @@ import type {
   Secret as SecretJson,
   SecretSpec as SecretSpecJson,
 } from '../../api/engine/swarm-json.ts'
-import type { Config, Secret } from '../../api/swarm/objects.ts'
-import type { ConfigSpec, SecretSpec } from '../../api/swarm/specs.ts'
+import type { Config, Secret } from '../../api/generated/objects.ts'
+import type { ConfigSpec, SecretSpec } from '../../api/generated/specs.ts'
 import { annotationsFromJson, annotationsToJson, driverFromJson, driverToJson, metaToJson } from './common.ts'
 import { base64Text, bytesOf } from './json-value.ts'
 

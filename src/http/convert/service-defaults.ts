@@ -6,7 +6,7 @@ import {
   DEFAULT_UPDATE_PARALLELISM,
   NS_PER_MS,
 } from '../../api/swarm/defaults.ts'
-import type { ServiceSpec, TaskSpec, UpdateConfig } from '../../api/swarm/specs.ts'
+import type { ServiceSpec, TaskSpec, UpdateConfig } from '../../api/generated/specs.ts'
 
 /** Fills absent fields with defaults, for `service inspect` with insertDefaults. The stored spec stays as it is. */
 export function insertDefaults(spec: ServiceSpec): ServiceSpec {

@@ -6,7 +6,7 @@ import type {
   ServiceSpec as ServiceSpecJson,
   UpdateConfig as UpdateJson,
 } from '../../api/engine/swarm-json.ts'
-import type { EndpointSpec, PortConfig, ServiceSpec, UpdateConfig } from '../../api/swarm/specs.ts'
+import type { EndpointSpec, PortConfig, ServiceSpec, UpdateConfig } from '../../api/generated/specs.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { annotationsFromJson, annotationsToJson } from './common.ts'
 import { some, unsigned, wordOf } from './json-value.ts'

@@ -1,6 +1,6 @@
 import type { Service as ServiceJson } from '../../api/engine/swarm-json.ts'
-import type { ServiceStatus } from '../../api/swarm/control.ts'
-import type { Endpoint, JobStatus, Service, UpdateState, UpdateStatus } from '../../api/swarm/objects.ts'
+import type { ServiceStatus } from '../../api/generated/control.ts'
+import type { Endpoint, JobStatus, Service, UpdateState, UpdateStatus } from '../../api/generated/objects.ts'
 import { make } from '../../api/codec/codec.ts'
 import { restartPolicyOf } from '../../api/swarm/defaults.ts'
 import { isJobMode, serviceMode } from '../../api/swarm/task-state.ts'

@@ -1,8 +1,8 @@
 import type { StackChange as StackChangeJson, StackDiff } from '../../api/engine/stack-json.ts'
 import { make } from '../../api/codec/codec.ts'
-import type { ObjectSpec } from '../../api/swarm/control.ts'
-import type { Stack, StackRevision } from '../../api/swarm/objects.ts'
-import type { StackChange } from '../../api/swarm/stacks.ts'
+import type { ObjectSpec } from '../../api/generated/control.ts'
+import type { Stack, StackRevision } from '../../api/generated/objects.ts'
+import type { StackChange } from '../../api/generated/stacks.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { stackChangeToJson } from './stack.ts'
 

@@ -1,9 +1,9 @@
 import type { StickyVolumeJson, StickyVolumeList, VolumeTransferJson } from '../../api/engine/sticky-volume-json.ts'
-import type { Volume, VolumeTransfer } from '../../api/swarm/objects.ts'
+import type { Volume, VolumeTransfer } from '../../api/generated/objects.ts'
 import { dataEpoch } from '../../api/swarm/volume/data-epoch.ts'
 import { epochName } from '../../api/swarm/volume/set-aside-names.ts'
 import { volumeName } from '../../api/swarm/volume/volume-labels.ts'
-import type { ListVolumesResponse, TransferProgress, VolumeStatus } from '../../api/swarm/volumes.ts'
+import type { ListVolumesResponse, TransferProgress, VolumeStatus } from '../../api/generated/volumes.ts'
 
 type Attributes = Readonly<Record<string, string>>
 

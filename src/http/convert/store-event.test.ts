@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { make, type Draft } from '../../api/codec/codec.ts'
-import type { StoreEvent } from '../../api/swarm/control.ts'
+import type { StoreEvent } from '../../api/generated/control.ts'
 import { matchesEvent } from './event-filter.ts'
 import { storeEventToJson } from './store-event.ts'
 import type { Filters } from '../../api/engine/filters.ts'

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { EventMessage } from '../../api/engine/engine-json.ts'
-import type { StoreEvent } from '../../api/swarm/control.ts'
-import type { Network, Node, Service } from '../../api/swarm/objects.ts'
+import type { StoreEvent } from '../../api/generated/control.ts'
+import type { Network, Node, Service } from '../../api/generated/objects.ts'
 import { updateStateText } from './service.ts'
 import { volumeEvent } from './sticky-volume.ts'
 

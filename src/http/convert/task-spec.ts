@@ -12,7 +12,7 @@ import type {
   ResourceRequirements,
   RestartPolicy,
   TaskSpec,
-} from '../../api/swarm/specs.ts'
+} from '../../api/generated/specs.ts'
 import { driverFromJson, driverToJson, resourcesFromJson, resourcesToJson } from './common.ts'
 import { containerSpecFromJson, containerSpecToJson } from './container-spec.ts'
 import { some, unsigned, wordOf } from './json-value.ts'

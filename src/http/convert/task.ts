@@ -4,7 +4,7 @@ import type {
   Task as TaskJson,
   TaskStatus as StatusJson,
 } from '../../api/engine/swarm-json.ts'
-import type { Network, NetworkAttachment, Task, TaskStatus } from '../../api/swarm/objects.ts'
+import type { Network, NetworkAttachment, Task, TaskStatus } from '../../api/generated/objects.ts'
 import { isTaskDesired, isTaskLive, WARNING_PREFIX } from '../../api/swarm/task-state.ts'
 import { annotationsToJson, genericToJson, metaToJson } from './common.ts'
 import { some, timeText } from './json-value.ts'

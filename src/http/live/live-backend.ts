@@ -1,6 +1,6 @@
 import type { LiveInfo } from '../../api/dashboard/live.ts'
 import type { RowChanges } from '../../api/dashboard/row-changes.ts'
-import type { SubscribeLogsRequest } from '../../api/swarm/logs.ts'
+import type { SubscribeLogsRequest } from '../../api/generated/logs.ts'
 
 /** Sources of `GET /shoal/live`: this host's manager, or its agent on a worker. Streams are for the present role. */
 export interface LiveBackend {

@@ -1,6 +1,6 @@
 import type { ClusterVolumeSpec, Volume, VolumeCreateOptions } from '../../api/engine/engine-json.ts'
 import type { Filters } from '../../api/engine/filters.ts'
-import type { ClusterVolume } from '../../api/swarm/objects.ts'
+import type { ClusterVolume } from '../../api/generated/objects.ts'
 import { isSwarmStateError } from '../../api/swarm/swarm-state-error.ts'
 import { hasCode, messageOf, ShoalError } from '../../base/errors.ts'
 import { namePatterns } from '../../base/name-patterns.ts'

@@ -4,9 +4,9 @@ import type {
   ServiceStatus,
   SigningCa,
   StoreEvent,
-} from '../../api/swarm/control.ts'
-import type { SubscribeLogsRequest } from '../../api/swarm/logs.ts'
-import type { ClusterVolumeSpec } from '../../api/swarm/cluster-volumes.ts'
+} from '../../api/generated/control.ts'
+import type { SubscribeLogsRequest } from '../../api/generated/logs.ts'
+import type { ClusterVolumeSpec } from '../../api/generated/cluster-volumes.ts'
 import type {
   Cluster,
   ClusterVolume,
@@ -18,15 +18,15 @@ import type {
   Stack,
   Task,
   Volume,
-} from '../../api/swarm/objects.ts'
-import type { ClusterSpec, ConfigSpec, NetworkSpec, NodeSpec, SecretSpec, ServiceSpec } from '../../api/swarm/specs.ts'
+} from '../../api/generated/objects.ts'
+import type { ClusterSpec, ConfigSpec, NetworkSpec, NodeSpec, SecretSpec, ServiceSpec } from '../../api/generated/specs.ts'
 import type {
   ChangeStackRequest,
   ChangeStackResponse,
   ReportRolloutRequest,
   ReportRolloutResponse,
   StackChange,
-} from '../../api/swarm/stacks.ts'
+} from '../../api/generated/stacks.ts'
 import type { Filters } from '../../api/engine/filters.ts'
 
 export interface ControlObjects {

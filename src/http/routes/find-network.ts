@@ -1,5 +1,5 @@
 import type { Network } from '../../api/engine/engine-json.ts'
-import type { Network as SwarmNetwork } from '../../api/swarm/objects.ts'
+import type { Network as SwarmNetwork } from '../../api/generated/objects.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { closestTo } from '../../base/find-by-reference.ts'
 import type { ControlBackend } from './control-backend.ts'

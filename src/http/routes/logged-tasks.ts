@@ -1,6 +1,6 @@
 import { make } from '../../api/codec/codec.ts'
-import type { LogContext } from '../../api/swarm/logs.ts'
-import type { Task } from '../../api/swarm/objects.ts'
+import type { LogContext } from '../../api/generated/logs.ts'
+import type { Task } from '../../api/generated/objects.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { ControlBackend } from './control-backend.ts'
 

@@ -1,5 +1,5 @@
 import type { EndpointSettings, Network, NetworkCreateRequest } from '../../api/engine/engine-json.ts'
-import type { Network as SwarmNetwork, Node } from '../../api/swarm/objects.ts'
+import type { Network as SwarmNetwork, Node } from '../../api/generated/objects.ts'
 import type { Clock } from '../../base/clock.ts'
 import { isSwarmStateError } from '../../api/swarm/swarm-state-error.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'

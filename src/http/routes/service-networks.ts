@@ -1,4 +1,4 @@
-import type { ServiceSpec } from '../../api/swarm/specs.ts'
+import type { ServiceSpec } from '../../api/generated/specs.ts'
 import { isPredefinedNetwork } from '../../api/swarm/predefined-networks.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { isPredefined } from '../convert/predefined-network.ts'

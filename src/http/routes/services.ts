@@ -1,5 +1,5 @@
 import type { ServiceSpec as ServiceSpecJson } from '../../api/engine/swarm-json.ts'
-import type { ServiceSpec } from '../../api/swarm/specs.ts'
+import type { ServiceSpec } from '../../api/generated/specs.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { Random } from '../../base/random.ts'
 import { adjustForVersion } from '../convert/adjust-for-version.ts'

@@ -7,7 +7,7 @@ import type {
   StackRollbackRequest,
   StackSummary,
 } from '../../api/engine/stack-json.ts'
-import type { Service, Stack } from '../../api/swarm/objects.ts'
+import type { Service, Stack } from '../../api/generated/objects.ts'
 import { STACK_LABEL, stackOf } from '../../api/swarm/stack.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { control } from '../convert/rpc-error.ts'

@@ -1,5 +1,5 @@
 import type { Readable } from 'node:stream'
-import type { SurveyResponse } from '../../api/swarm/recovery.ts'
+import type { SurveyResponse } from '../../api/generated/recovery.ts'
 import type { StateSummary } from '../../api/swarm/state-summary.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { ApiRequest } from '../server/api-request.ts'

@@ -1,5 +1,5 @@
 import type { Filters } from '../../api/engine/filters.ts'
-import type { Network, Task } from '../../api/swarm/objects.ts'
+import type { Network, Task } from '../../api/generated/objects.ts'
 import { TASK_STATE_NUMBERS } from '../../api/swarm/task-state.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { printableLine } from '../../base/printable.ts'

@@ -1,5 +1,5 @@
 import type { Volume, VolumeCreateOptions } from '../../api/engine/engine-json.ts'
-import type { ClusterVolume } from '../../api/swarm/objects.ts'
+import type { ClusterVolume } from '../../api/generated/objects.ts'
 import { hasCode } from '../../base/errors.ts'
 import { clusterVolumeToJson } from '../convert/cluster-volume.ts'
 import { parseFilters } from '../convert/filters.ts'

@@ -1,5 +1,5 @@
-import type { ContactAnswer } from '../../api/swarm/control.ts'
-import { MANAGER_ADMIN_RPC } from '../../api/codec/methods.ts'
+import type { ContactAnswer } from '../../api/generated/control.ts'
+import { MANAGER_ADMIN_RPC } from '../../api/generated/methods.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { parseJoinToken } from '../../ca/join-token.ts'
 import { splitPemCertificates } from '../../ca/pem.ts'

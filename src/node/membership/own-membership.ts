@@ -1,6 +1,6 @@
 import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Node } from '../../api/swarm/objects.ts'
+import type { Node } from '../../api/generated/objects.ts'
 import { isDiskFull, ShoalError } from '../../base/errors.ts'
 import { swarmStateError } from '../../api/swarm/swarm-state-error.ts'
 import { CertificateFiles } from '../../platform/certificates/certificate-files.ts'

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import type { NodeRole } from '../../api/swarm/specs.ts'
+import type { NodeRole } from '../../api/generated/specs.ts'
 import { Backoff } from '../../base/backoff.ts'
 import { poll } from '../../base/poll.ts'
 import { isRetired, setAsideState, copyToSetAsideState, removeRetiredState } from '../retired-state.ts'

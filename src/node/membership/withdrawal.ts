@@ -1,4 +1,4 @@
-import { CA_RPC, CONTROL_RPC, RAFT_MEMBERSHIP_RPC } from '../../api/codec/methods.ts'
+import { CA_RPC, CONTROL_RPC, RAFT_MEMBERSHIP_RPC } from '../../api/generated/methods.ts'
 import { Backoff } from '../../base/backoff.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import type { RpcClient, RpcDialer } from '../../base/rpc.ts'

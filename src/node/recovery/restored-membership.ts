@@ -1,4 +1,4 @@
-import type { Cluster } from '../../api/swarm/objects.ts'
+import type { Cluster } from '../../api/generated/objects.ts'
 import type { Clock } from '../../base/clock.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { createId } from '../../base/ids.ts'

@@ -1,6 +1,6 @@
 import net from 'node:net'
 import { decode, encode } from '../../../src/api/codec/codec.ts'
-import type { StreamedCall } from '../../../src/api/swarm/calls.ts'
+import type { StreamedCall } from '../../../src/api/generated/calls.ts'
 import { FrameReader, frameOf } from '../../../src/platform/rpc/frames.ts'
 import { linkPathOf } from '../../../src/platform/rpc/rpc-address.ts'
 

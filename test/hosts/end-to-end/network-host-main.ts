@@ -4,7 +4,7 @@ import { createLinuxNetworkKernel } from '../../../agent/kernel/linux/linux-netw
 import type { NetworkedContainer } from '../../../agent/network/container-networks.ts'
 import { decode } from '../../../src/api/codec/codec.ts'
 import { withChanges, type ChangedTable } from '../../../src/api/engine/overlay-changes.ts'
-import type { NetworkTable } from '../../../src/api/swarm/dispatcher.ts'
+import type { NetworkTable } from '../../../src/api/generated/dispatcher.ts'
 import { createLocalNetworks } from '../../../agent/network/create-local-networks.ts'
 import { CryptoRandom } from '../../../src/platform/clock/crypto-random.ts'
 import { SystemClock } from '../../../src/platform/clock/system-clock.ts'

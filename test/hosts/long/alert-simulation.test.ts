@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { make } from '../../../src/api/codec/codec.ts'
-import { ALERTS_RPC, CONTROL_RPC } from '../../../src/api/codec/methods.ts'
-import type { NodeAvailability, ServiceSpec } from '../../../src/api/swarm/specs.ts'
+import { ALERTS_RPC, CONTROL_RPC } from '../../../src/api/generated/methods.ts'
+import type { NodeAvailability, ServiceSpec } from '../../../src/api/generated/specs.ts'
 import { AlertSwarm, type Sent } from '../../support/alert-swarm.ts'
 
 const HOUR_MS = 3_600_000

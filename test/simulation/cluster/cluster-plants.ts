@@ -1,6 +1,6 @@
 import { setImmediate as immediately } from 'node:timers/promises'
 import { decode } from '../../../src/api/codec/codec.ts'
-import type { Proposal } from '../../../src/api/swarm/raft.ts'
+import type { Proposal } from '../../../src/api/generated/raft.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 import type { CrashDisk } from '../../../src/platform/storage/crash-disk.ts'
 import { Dispatcher } from '../../../manager/dispatcher/dispatcher.ts'

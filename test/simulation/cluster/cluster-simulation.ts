@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { make } from '../../../src/api/codec/codec.ts'
-import type { Node } from '../../../src/api/swarm/objects.ts'
+import type { Node } from '../../../src/api/generated/objects.ts'
 import { hasStopped, stateOf } from '../../../src/api/swarm/task-state.ts'
 import { messageOf } from '../../../src/base/errors.ts'
 import { randomInt, type Random } from '../../../src/base/random.ts'

@@ -1,6 +1,6 @@
 import { RawNode } from 'raft-ts/raw-node'
 import { RaftError } from 'raft-ts/storage'
-import type { Proposal } from '../../../src/api/swarm/raft.ts'
+import type { Proposal } from '../../../src/api/generated/raft.ts'
 import { RaftNode } from '../../../manager/raft/raft-node.ts'
 import type { StateMachine } from '../../../manager/raft/state-machine.ts'
 import { ReplicatedStore } from '../../../manager/store/replicated-store.ts'

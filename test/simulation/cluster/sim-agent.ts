@@ -1,6 +1,6 @@
 import { Agent } from '../../../agent/agent.ts'
 import { ScriptedExecutor, ScriptedWorld, type TaskScript } from '../../../agent/exec/scripted-executor.ts'
-import type { Task } from '../../../src/api/swarm/objects.ts'
+import type { Task } from '../../../src/api/generated/objects.ts'
 import { make } from '../../../src/api/codec/codec.ts'
 import { MemoryLogger } from '../../../src/platform/log/memory-logger.ts'
 import { CrashDisk } from '../../../src/platform/storage/crash-disk.ts'

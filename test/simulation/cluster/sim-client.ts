@@ -1,6 +1,6 @@
 import { make } from '../../../src/api/codec/codec.ts'
-import type { Service } from '../../../src/api/swarm/objects.ts'
-import type { ServiceSpec } from '../../../src/api/swarm/specs.ts'
+import type { Service } from '../../../src/api/generated/objects.ts'
+import type { ServiceSpec } from '../../../src/api/generated/specs.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import { hasCode, ShoalError } from '../../../src/base/errors.ts'
 import { randomInt, type Random } from '../../../src/base/random.ts'

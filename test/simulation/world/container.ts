@@ -1,4 +1,4 @@
-import type { Task } from '../../../src/api/swarm/objects.ts'
+import type { Task } from '../../../src/api/generated/objects.ts'
 import type { Timer } from '../../../src/base/clock.ts'
 import { behaviourOf, type Behaviour } from './behaviour.ts'
 import type { Host } from './host.ts'

@@ -1,8 +1,8 @@
 /** What several features ask about services, or do to them. */
 import { replicasOf, updateConfigOf, type EffectiveUpdateConfig } from '../../../src/api/swarm/defaults.ts'
-import type { Node, Service, Task } from '../../../src/api/swarm/objects.ts'
+import type { Node, Service, Task } from '../../../src/api/generated/objects.ts'
 import { nodeMeetsConstraints } from '../../../src/api/swarm/constraint.ts'
-import type { ClusterSpec, ServiceSpec } from '../../../src/api/swarm/specs.ts'
+import type { ClusterSpec, ServiceSpec } from '../../../src/api/generated/specs.ts'
 import { isJobMode, serviceMode } from '../../../src/api/swarm/task-state.ts'
 import type { UpdateCall } from '../../../src/http/routes/control-backend.ts'
 import type { StoreView } from '../../../manager/store/object-store.ts'

@@ -2,7 +2,7 @@
 import type { StackRequest } from '../../../src/api/engine/stack-json.ts'
 import type { ServiceSpec } from '../../../src/api/engine/swarm-json.ts'
 import { STACK_IMAGE_LABEL, STACK_LABEL } from '../../../src/api/swarm/stack.ts'
-import type { StackContent } from '../../../src/api/swarm/stacks.ts'
+import type { StackContent } from '../../../src/api/generated/stacks.ts'
 import { stackContentFromJson } from '../../../src/http/convert/stack.ts'
 import { API_VERSION_MAX } from '../../../src/http/server/api-version.ts'
 import type { Dice } from './dice.ts'

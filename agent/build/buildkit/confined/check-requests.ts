@@ -1,5 +1,5 @@
-import type { ControlSolveRequest } from '../../../../src/api/buildkit/control.ts'
-import type { FrontendSolveRequest } from '../../../../src/api/buildkit/gateway.ts'
+import type { ControlSolveRequest } from '../../../../src/api/generated/buildkit/control.ts'
+import type { FrontendSolveRequest } from '../../../../src/api/generated/buildkit/gateway.ts'
 import { CLUSTER_IMAGE_OPTION } from '../../../../src/api/engine/pushed-image-json.ts'
 import { notForDeployers } from '../../deployer-refusal.ts'
 import { outputType } from '../../export/output.ts'

@@ -1,4 +1,4 @@
-import { CONTROL_RPC } from '../../../../src/api/buildkit/methods.ts'
+import { CONTROL_RPC } from '../../../../src/api/generated/buildkit/methods.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import type { RpcHandler, RpcServer } from '../../../../src/base/rpc.ts'
 import { BUILD_HEADER } from '../control/llb-bridge.ts'

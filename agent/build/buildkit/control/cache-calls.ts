@@ -1,5 +1,5 @@
-import type { BuildUsageRecord, PruneBuildsRequest } from '../../../../src/api/buildkit/control.ts'
-import { CONTROL_RPC } from '../../../../src/api/buildkit/methods.ts'
+import type { BuildUsageRecord, PruneBuildsRequest } from '../../../../src/api/generated/buildkit/control.ts'
+import { CONTROL_RPC } from '../../../../src/api/generated/buildkit/methods.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import type { BuildCacheRecord } from '../../../../src/api/engine/build-request.ts'
 import type { Clock } from '../../../../src/base/clock.ts'

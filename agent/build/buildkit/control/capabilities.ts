@@ -1,4 +1,4 @@
-import type { BuildCapability } from '../../../../src/api/buildkit/gateway.ts'
+import type { BuildCapability } from '../../../../src/api/generated/buildkit/gateway.ts'
 
 /** What clients may use: each is a promise (docs/architecture/images-and-build.md). */
 export const FRONTEND_CAPABILITIES = enabled([

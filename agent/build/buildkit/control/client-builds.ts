@@ -1,4 +1,4 @@
-import type { ReturnResultRequest } from '../../../../src/api/buildkit/gateway.ts'
+import type { ReturnResultRequest } from '../../../../src/api/generated/buildkit/gateway.ts'
 import type { BuildMaterial, ContextFolder } from '../../../../src/api/engine/build-request.ts'
 import type { Clock, Timer } from '../../../../src/base/clock.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'

@@ -1,4 +1,4 @@
-import type { BuildResult } from '../../../../src/api/buildkit/gateway.ts'
+import type { BuildResult } from '../../../../src/api/generated/buildkit/gateway.ts'
 import { encode } from '../../../../src/api/codec/codec.ts'
 import { abortable } from '../../../../src/base/abort.ts'
 import { DetailedError } from '../../../../src/base/detailed-error.ts'

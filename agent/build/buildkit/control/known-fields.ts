@@ -1,6 +1,6 @@
 import { decodeStored } from '../../../../src/api/codec/codec.ts'
 import { unknownFieldNumbers } from '../../../../src/api/codec/generate-codec.ts'
-import type { MessageName, MessageTypes } from '../../../../src/api/codec/message-types.ts'
+import type { MessageName, MessageTypes } from '../../../../src/api/generated/message-types.ts'
 import type { RpcMethod } from '../../../../src/base/rpc.ts'
 import { notSupported } from './option-table.ts'
 

@@ -4,7 +4,7 @@ import type {
   BuildWarning,
   VertexLog,
   VertexProgress,
-} from '../../../../src/api/buildkit/control.ts'
+} from '../../../../src/api/generated/buildkit/control.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 
 /** Clients refuse messages of more than 16 MiB. */

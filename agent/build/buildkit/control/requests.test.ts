@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import type { ControlSolveRequest } from '../../../../src/api/buildkit/control.ts'
+import type { ControlSolveRequest } from '../../../../src/api/generated/buildkit/control.ts'
 import { decodeStored, encode, make, type Draft } from '../../../../src/api/codec/codec.ts'
 import type { BuildCacheRecord } from '../../../../src/api/engine/build-request.ts'
 import { chooseCaches } from '../../build-caches.ts'

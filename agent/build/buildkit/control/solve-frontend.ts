@@ -1,4 +1,4 @@
-import type { FrontendSolveRequest, FrontendSolveResponse } from '../../../../src/api/buildkit/gateway.ts'
+import type { FrontendSolveRequest, FrontendSolveResponse } from '../../../../src/api/generated/buildkit/gateway.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import { abortable } from '../../../../src/base/abort.ts'
 import { checkSyntax } from '../../../dockerfile/syntax.ts'

@@ -1,5 +1,5 @@
-import type { BuildExporter, ControlSolveRequest } from '../../../../src/api/buildkit/control.ts'
-import type { SourceRules } from '../../../../src/api/buildkit/policy.ts'
+import type { BuildExporter, ControlSolveRequest } from '../../../../src/api/generated/buildkit/control.ts'
+import type { SourceRules } from '../../../../src/api/generated/buildkit/policy.ts'
 import { readCacheTarget, type CacheTarget } from '../../export/cache/cache-place.ts'
 import { readOutput, type Output } from '../../export/output.ts'
 import type { FrontendOptions } from '../frontend/frontend-request.ts'

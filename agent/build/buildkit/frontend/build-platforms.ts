@@ -1,4 +1,4 @@
-import type { BuildResult } from '../../../../src/api/buildkit/gateway.ts'
+import type { BuildResult } from '../../../../src/api/generated/buildkit/gateway.ts'
 import type { BuildSteps } from '../../../../src/api/engine/build-steps.ts'
 import type { StoredImage } from '../../../engine/image/image-store.ts'
 import { parsePlatform, platformText } from '../../../engine/image/platform.ts'

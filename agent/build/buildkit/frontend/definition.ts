@@ -1,5 +1,5 @@
-import type { BuildDefinition } from '../../../../src/api/buildkit/gateway.ts'
-import type { LlbOperation, LlbSource } from '../../../../src/api/buildkit/llb.ts'
+import type { BuildDefinition } from '../../../../src/api/generated/buildkit/gateway.ts'
+import type { LlbOperation, LlbSource } from '../../../../src/api/generated/buildkit/llb.ts'
 import { decode, encode } from '../../../../src/api/codec/codec.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import { sha256Digest } from '../../../../src/system/sha256.ts'

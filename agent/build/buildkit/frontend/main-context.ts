@@ -1,4 +1,4 @@
-import type { BuildDefinition } from '../../../../src/api/buildkit/gateway.ts'
+import type { BuildDefinition } from '../../../../src/api/generated/buildkit/gateway.ts'
 import type { ContextFolder } from '../../../../src/api/engine/build-request.ts'
 import { definitionText, readDefinitionFile } from '../../contexts/definition-files.ts'
 import type { ClientBuild } from '../control/client-builds.ts'

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { UPLOAD_RPC } from '../../../../src/api/buildkit/methods.ts'
+import { UPLOAD_RPC } from '../../../../src/api/generated/buildkit/methods.ts'
 import type { BuildRequest, ContextFolder } from '../../../../src/api/engine/build-request.ts'
 import type { BuilderParts } from '../../../engine/builder-parts.ts'
 import type { Builder } from '../../../engine/engine.ts'

@@ -5,7 +5,7 @@ import type {
   BuildHistoryRequest,
   BuildRecord,
   BuildStatus,
-} from '../../../../src/api/buildkit/control.ts'
+} from '../../../../src/api/generated/buildkit/control.ts'
 import { decode, encode, make } from '../../../../src/api/codec/codec.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import { Mutex } from '../../../../src/base/mutex.ts'

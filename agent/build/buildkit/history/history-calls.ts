@@ -1,5 +1,5 @@
-import type { BuildRecord, ControlSolveRequest } from '../../../../src/api/buildkit/control.ts'
-import { CONTROL_RPC } from '../../../../src/api/buildkit/methods.ts'
+import type { BuildRecord, ControlSolveRequest } from '../../../../src/api/generated/buildkit/control.ts'
+import { CONTROL_RPC } from '../../../../src/api/generated/buildkit/methods.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import type { Clock } from '../../../../src/base/clock.ts'
 import { messageOf, ShoalError } from '../../../../src/base/errors.ts'

@@ -1,4 +1,4 @@
-import type { BuildRecord, BuildTime } from '../../../../src/api/buildkit/control.ts'
+import type { BuildRecord, BuildTime } from '../../../../src/api/generated/buildkit/control.ts'
 import { parseDurationNs } from '../../../../src/base/duration.ts'
 import { parseTimestampMs } from '../../../../src/base/timestamp.ts'
 import { badOption } from '../control/option-table.ts'

@@ -1,4 +1,4 @@
-import type { BuildDefinition } from '../../../../src/api/buildkit/gateway.ts'
+import type { BuildDefinition } from '../../../../src/api/generated/buildkit/gateway.ts'
 import { notSupported } from '../control/option-table.ts'
 import { builtImage, sourceOf } from '../frontend/definition.ts'
 import type { FrontendOptions } from '../frontend/frontend-request.ts'

@@ -1,5 +1,5 @@
 import { posix } from 'node:path'
-import type { LlbSource } from '../../../../src/api/buildkit/llb.ts'
+import type { LlbSource } from '../../../../src/api/generated/buildkit/llb.ts'
 import type { RemoteAddress } from '../../../../src/api/engine/build-request.ts'
 import { parseGitAddress } from '../../../dockerfile/git-address.ts'
 import { notSupported } from '../control/option-table.ts'

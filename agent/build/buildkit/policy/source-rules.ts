@@ -1,5 +1,5 @@
-import type { LlbSource } from '../../../../src/api/buildkit/llb.ts'
-import type { SourceConstraint, SourceRule, SourceRules } from '../../../../src/api/buildkit/policy.ts'
+import type { LlbSource } from '../../../../src/api/generated/buildkit/llb.ts'
+import type { SourceConstraint, SourceRule, SourceRules } from '../../../../src/api/generated/buildkit/policy.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import { parseGoRegexp, type GoRegexp } from '../../../../src/base/go-regexp.ts'
 

@@ -1,7 +1,7 @@
 import { mkdir, rm } from 'node:fs/promises'
 import { createServer, type Server, type Socket } from 'node:net'
 import { join } from 'node:path'
-import { SSH_RPC } from '../../../../src/api/buildkit/methods.ts'
+import { SSH_RPC } from '../../../../src/api/generated/buildkit/methods.ts'
 import type { AgentSocket } from '../../../../src/api/engine/build-request.ts'
 import { hasCode } from '../../../../src/base/errors.ts'
 import type { BuildClient } from './client-session.ts'

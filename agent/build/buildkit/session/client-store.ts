@@ -1,5 +1,5 @@
-import type { WriteContentRequest } from '../../../../src/api/buildkit/content.ts'
-import { CONTENT_RPC } from '../../../../src/api/buildkit/methods.ts'
+import type { WriteContentRequest } from '../../../../src/api/generated/buildkit/content.ts'
+import { CONTENT_RPC } from '../../../../src/api/generated/buildkit/methods.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import type { Blob } from '../../export/layer-blobs.ts'

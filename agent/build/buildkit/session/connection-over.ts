@@ -1,5 +1,5 @@
 import { Duplex, PassThrough } from 'node:stream'
-import type { BytesMessage } from '../../../../src/api/buildkit/filesync.ts'
+import type { BytesMessage } from '../../../../src/api/generated/buildkit/filesync.ts'
 
 /** A connection whose bytes travel as messages of a call. It ends with the call, and the call with it. */
 export function connectionOver(

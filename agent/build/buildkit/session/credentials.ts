@@ -1,4 +1,4 @@
-import { AUTH_RPC } from '../../../../src/api/buildkit/methods.ts'
+import { AUTH_RPC } from '../../../../src/api/generated/buildkit/methods.ts'
 import type { BuildClient } from './client-session.ts'
 import { unlessMissing } from './unless-missing.ts'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
-import type { FilePacket } from '../../../../src/api/buildkit/filesync.ts'
+import type { FilePacket } from '../../../../src/api/generated/buildkit/filesync.ts'
 import { encode } from '../../../../src/api/codec/codec.ts'
 import type { BuildClient } from './client-session.ts'
 import { folderSender, PACKET, selectionOf } from './receive-files.ts'

@@ -1,6 +1,6 @@
 import { posix } from 'node:path'
-import type { FilePacket } from '../../../../src/api/buildkit/filesync.ts'
-import { FILE_SYNC_RPC } from '../../../../src/api/buildkit/methods.ts'
+import type { FilePacket } from '../../../../src/api/generated/buildkit/filesync.ts'
+import { FILE_SYNC_RPC } from '../../../../src/api/generated/buildkit/methods.ts'
 import type {
   FileContents,
   FileSelection,

@@ -1,5 +1,5 @@
-import type { FilePacket, SentFile } from '../../../../src/api/buildkit/filesync.ts'
-import { FILE_SEND_RPC } from '../../../../src/api/buildkit/methods.ts'
+import type { FilePacket, SentFile } from '../../../../src/api/generated/buildkit/filesync.ts'
+import { FILE_SEND_RPC } from '../../../../src/api/generated/buildkit/methods.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import { rpcMethod } from '../../../../src/api/codec/rpc-method.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'

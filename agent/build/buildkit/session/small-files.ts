@@ -1,5 +1,5 @@
 import { posix } from 'node:path'
-import { FILE_SYNC_RPC } from '../../../../src/api/buildkit/methods.ts'
+import { FILE_SYNC_RPC } from '../../../../src/api/generated/buildkit/methods.ts'
 import type { ClientFile, FileTransfer, FolderSender } from '../../../../src/api/engine/client-folders.ts'
 import { isRegularMode, typeOfMode } from './go-file-mode.ts'
 import { selectionOf } from './receive-files.ts'

@@ -1,4 +1,4 @@
-import { HEALTH_RPC } from '../../../../src/api/buildkit/methods.ts'
+import { HEALTH_RPC } from '../../../../src/api/generated/buildkit/methods.ts'
 import type { Clock } from '../../../../src/base/clock.ts'
 import type { BuildClient } from './client-session.ts'
 

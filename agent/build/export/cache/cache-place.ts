@@ -1,4 +1,4 @@
-import type { BuildExporter } from '../../../../src/api/buildkit/control.ts'
+import type { BuildExporter } from '../../../../src/api/generated/buildkit/control.ts'
 import { parseReference, referenceKey } from '../../../../src/api/engine/image-reference.ts'
 import { messageOf, ShoalError } from '../../../../src/base/errors.ts'
 import {

@@ -1,4 +1,4 @@
-import type { PortConfig } from '../specs.ts'
+import type { PortConfig } from '../../generated/specs.ts'
 
 type HostIps = Readonly<Record<string, string>>
 type Port = Pick<PortConfig, 'protocol' | 'targetPort' | 'publishedPort'>

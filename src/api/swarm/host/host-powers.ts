@@ -1,5 +1,5 @@
-import type { Cluster } from '../objects.ts'
-import type { HostSettings } from '../specs.ts'
+import type { Cluster } from '../../generated/objects.ts'
+import type { HostSettings } from '../../generated/specs.ts'
 
 /**
  * Cluster label with the host privileges that services may request, separated by commas. The same label on a node

@@ -1,7 +1,7 @@
 import type { Draft } from '../../codec/codec.ts'
 import type { DeviceRequest as DeviceRequestJson, ThrottleDevice as ThrottleJson } from '../../engine/engine-json.ts'
 import type { ServiceHook, ServiceHostConfig } from '../../engine/service-host-json.ts'
-import type { ContainerHook, DeviceRequest, HostSettings, ThrottleDevice } from '../specs.ts'
+import type { ContainerHook, DeviceRequest, HostSettings, ThrottleDevice } from '../../generated/specs.ts'
 
 /** Fields that differ only in name. */
 const SAME = [

@@ -1,5 +1,5 @@
 import { parseIp } from '../../../base/ip-address.ts'
-import type { ContainerHook, HostSettings } from '../specs.ts'
+import type { ContainerHook, HostSettings } from '../../generated/specs.ts'
 import { invalidSpec } from '../validate-annotations.ts'
 
 const MODES = [

@@ -1,6 +1,6 @@
 import { parseIp } from '../../../base/ip-address.ts'
 import type { Labels } from '../label-values.ts'
-import type { Cluster } from '../objects.ts'
+import type { Cluster } from '../../generated/objects.ts'
 import { DNS_PROVIDERS } from './dns-providers.ts'
 import { badLabelText, badValue, listOf } from './http-values.ts'
 

@@ -1,6 +1,6 @@
 /** What a user can do about a failed order of a certificate. */
 import type { RefusalCause } from '../../../base/certificate-authority.ts'
-import type { HttpCertificate } from '../objects.ts'
+import type { HttpCertificate } from '../../generated/objects.ts'
 import type { AcmeSettings } from './acme-settings.ts'
 import { challengeRecordOf, nameServerOf } from './certificate-names.ts'
 

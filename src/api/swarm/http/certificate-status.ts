@@ -1,5 +1,5 @@
 /** What the status of a certificate implies. The leader acts on it, and `shoal ingress` shows it. */
-import type { HttpCertificate } from '../objects.ts'
+import type { HttpCertificate } from '../../generated/objects.ts'
 
 /** Shorter lifetimes are renewed at half, as Let's Encrypt advises. */
 const SHORT_LIFETIME_MS = 10 * 24 * 3_600_000

@@ -1,6 +1,6 @@
-import type { HttpDashboard } from '../dispatcher.ts'
+import type { HttpDashboard } from '../../generated/dispatcher.ts'
 import { orReason, type Labels } from '../label-values.ts'
-import type { Cluster } from '../objects.ts'
+import type { Cluster } from '../../generated/objects.ts'
 import type { HttpRoute } from './http-route.ts'
 import { badValue, isAddress, readHost } from './http-values.ts'
 

@@ -1,6 +1,6 @@
 import { similar } from '../../../base/closest.ts'
 import { orReason, type Labels } from '../label-values.ts'
-import type { ServiceSpec } from '../specs.ts'
+import type { ServiceSpec } from '../../generated/specs.ts'
 import { listOf, shown } from './http-values.ts'
 import { isKnownName, isOwnLabel, PREFIX } from './own-names.ts'
 import { readHttpRoutes, replacesTraefik } from './read-http-routes.ts'

@@ -1,5 +1,5 @@
 import { parseBinarySize } from '../../../base/human-size.ts'
-import type { HttpLimits } from '../dispatcher.ts'
+import type { HttpLimits } from '../../generated/dispatcher.ts'
 import type { Labels } from '../label-values.ts'
 import { badValue, type Label } from './http-values.ts'
 import { readTimeout, TIMEOUT_MAX_MS } from './own-transport.ts'

@@ -1,4 +1,4 @@
-import type { RouteTimes } from '../objects.ts'
+import type { RouteTimes } from '../../generated/objects.ts'
 import type { HttpRoute } from './http-route.ts'
 import { normalPath } from './normal-path.ts'
 

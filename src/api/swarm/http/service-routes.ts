@@ -1,6 +1,6 @@
-import type { Cluster, RouteTimes, Service } from '../objects.ts'
+import type { Cluster, RouteTimes, Service } from '../../generated/objects.ts'
 import { orReason } from '../label-values.ts'
-import type { ServiceSpec } from '../specs.ts'
+import type { ServiceSpec } from '../../generated/specs.ts'
 import { dashboardOf, dashboardRoutes } from './dashboard-route.ts'
 import type { HttpRoute, HttpRoutes } from './http-route.ts'
 import { targetPorts } from './ingress-settings.ts'

@@ -1,5 +1,5 @@
 import { groupBy } from '../../../base/group-by.ts'
-import type { RouteTimes } from '../objects.ts'
+import type { RouteTimes } from '../../generated/objects.ts'
 import type { HttpRoute } from './http-route.ts'
 import { normalPath } from './normal-path.ts'
 import { canShare, conflictText, takesOver, type RoutedService } from './route-conflicts.ts'

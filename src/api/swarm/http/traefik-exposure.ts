@@ -1,6 +1,6 @@
 import type { Labels } from '../label-values.ts'
-import type { Cluster } from '../objects.ts'
-import type { ClusterSpec } from '../specs.ts'
+import type { Cluster } from '../../generated/objects.ts'
+import type { ClusterSpec } from '../../generated/specs.ts'
 import { badValue } from './http-values.ts'
 import { HTTP_INGRESS } from './ingress-settings.ts'
 import { isRoutedByDefault } from './read-http-routes.ts'

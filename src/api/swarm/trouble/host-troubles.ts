@@ -1,7 +1,7 @@
 /** Troubles of a host that the leader finds, and also the host itself when it has no manager. */
 import { binarySize } from '../../../base/human-size.ts'
 import type { DiskLevel, DiskState } from '../node-disk.ts'
-import type { TroubleSubject } from '../troubles.ts'
+import type { TroubleSubject } from '../../generated/troubles.ts'
 import { safeError, sentence, someNames, type TroubleDraft } from './new-trouble.ts'
 
 const DISK_TEXTS: Readonly<Record<DiskLevel, readonly [state: string, effect: string]>> = {

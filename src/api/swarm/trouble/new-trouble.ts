@@ -1,5 +1,5 @@
 import { plainOutput } from '../../../base/printable.ts'
-import type { Trouble, TroubleKind, TroubleSubject } from '../troubles.ts'
+import type { Trouble, TroubleKind, TroubleSubject } from '../../generated/troubles.ts'
 
 const TITLE_MAX = 200
 const FIGURE_MAX = 100

@@ -1,4 +1,4 @@
-import type { ResponseCount } from '../troubles.ts'
+import type { ResponseCount } from '../../generated/troubles.ts'
 
 /** Services in one report of a node, and those that the leader watches. */
 export const RESPONSE_COUNTS_MAX = 50

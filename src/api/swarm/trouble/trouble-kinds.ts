@@ -1,4 +1,4 @@
-import type { TroubleKind } from '../troubles.ts'
+import type { TroubleKind } from '../../generated/troubles.ts'
 
 /** The kinds that managers list, in the order of docs/guide/monitoring.md. */
 export const TROUBLE_KINDS: readonly TroubleKind[] = [

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
 import { make, type Draft } from '../../codec/codec.ts'
-import type { Mount, ServiceSpec } from '../specs.ts'
+import type { Mount, ServiceSpec } from '../../generated/specs.ts'
 import { volumeLabelProblems } from './check-volumes.ts'
 import { readVolumeSettings } from './volume-labels.ts'
 

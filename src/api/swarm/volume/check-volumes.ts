@@ -1,6 +1,6 @@
 import { orReason } from '../label-values.ts'
 import { misplacedLabels, misplacedText } from '../misplaced-labels.ts'
-import type { Mount, ServiceSpec } from '../specs.ts'
+import type { Mount, ServiceSpec } from '../../generated/specs.ts'
 import { isSticky, mountSettings, plainVolumeMounts } from './sticky-mounts.ts'
 import { FOLLOW_LABEL, readVolumeSettings, VOLUME_LABEL_PREFIX, volumeLabels } from './volume-labels.ts'
 

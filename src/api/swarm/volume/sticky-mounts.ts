@@ -1,6 +1,6 @@
 import { orReason, type Labels } from '../label-values.ts'
-import type { Service, Task } from '../objects.ts'
-import type { Mount, TaskSpec } from '../specs.ts'
+import type { Service, Task } from '../../generated/objects.ts'
+import type { Mount, TaskSpec } from '../../generated/specs.ts'
 import { taskContext } from '../task-context.ts'
 import { serviceMode } from '../task-state.ts'
 import { expandTemplate } from '../template.ts'

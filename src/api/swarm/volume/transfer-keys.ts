@@ -1,4 +1,4 @@
-import type { Volume } from '../objects.ts'
+import type { Volume } from '../../generated/objects.ts'
 
 /** The volume without the keys of its transfers, which only source and target may know. */
 export function withoutKeys(volume: Volume): Volume {

@@ -1,5 +1,5 @@
 import { badLabel, countLabel, durationLabelMs, flagLabel, type Labels } from '../label-values.ts'
-import type { Volume } from '../objects.ts'
+import type { Volume } from '../../generated/objects.ts'
 import { invalidSpec } from '../validate-annotations.ts'
 import { BACKUP_LABELS, readBackupPolicy, type BackupPolicy } from './backup-labels.ts'
 

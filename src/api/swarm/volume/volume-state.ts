@@ -1,5 +1,5 @@
-import type { Node, Volume, VolumeCopy } from '../objects.ts'
-import type { VolumeState } from '../volumes.ts'
+import type { Node, Volume, VolumeCopy } from '../../generated/objects.ts'
+import type { VolumeState } from '../../generated/volumes.ts'
 import { volumeName } from './volume-labels.ts'
 
 /** Whether a move has stopped the volume's tasks, or is stopping them: none may start. */

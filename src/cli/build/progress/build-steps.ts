@@ -1,4 +1,4 @@
-import type { BuildStatus, BuildTime, BuildVertex, VertexProgress } from '../../../api/buildkit/control.ts'
+import type { BuildStatus, BuildTime, BuildVertex, VertexProgress } from '../../../api/generated/buildkit/control.ts'
 import { groupBy } from '../../../base/group-by.ts'
 import { humanSize } from '../../../base/human-size.ts'
 

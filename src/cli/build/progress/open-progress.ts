@@ -1,4 +1,4 @@
-import type { BuildStatus, BuildTime } from '../../../api/buildkit/control.ts'
+import type { BuildStatus, BuildTime } from '../../../api/generated/buildkit/control.ts'
 import { printError, type CliContext } from '../../cli-context.ts'
 import { badUsage } from '../../command/parse.ts'
 import { badValue } from '../../container/values.ts'

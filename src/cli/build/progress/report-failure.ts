@@ -1,4 +1,4 @@
-import type { BuildError } from '../../../api/buildkit/gateway.ts'
+import type { BuildError } from '../../../api/generated/buildkit/gateway.ts'
 import { printError, type CliContext } from '../../cli-context.ts'
 import { outcomeOf, type BuildSteps } from './build-steps.ts'
 import { sourceExcerpt, type Ranges, type Source } from './source-excerpt.ts'

@@ -1,4 +1,4 @@
-import type { BuildExporter } from '../../../api/buildkit/control.ts'
+import type { BuildExporter } from '../../../api/generated/buildkit/control.ts'
 import { printError, type CliContext } from '../../cli-context.ts'
 import { badValue, splitFields } from '../../container/values.ts'
 import type { BuildFlags } from '../build-flags.ts'

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import type { SourceRules } from '../../../api/buildkit/policy.ts'
+import type { SourceRules } from '../../../api/generated/buildkit/policy.ts'
 import { decodeOrThrow } from '../../../base/decode-text.ts'
 import { messageOf, ShoalError } from '../../../base/errors.ts'
 import type { Environment } from '../../../client/environment.ts'

@@ -1,6 +1,6 @@
 import { constants } from 'node:fs'
-import type { ClientFilePacket } from '../../../api/buildkit/client.ts'
-import { FILE_SEND_RPC, FILE_SYNC_RPC } from '../../../api/buildkit/methods.ts'
+import type { ClientFilePacket } from '../../../api/generated/buildkit/client.ts'
+import { FILE_SEND_RPC, FILE_SYNC_RPC } from '../../../api/generated/buildkit/methods.ts'
 import type { Draft } from '../../../api/codec/codec.ts'
 import { rpcMethod } from '../../../api/codec/rpc-method.ts'
 import type { RpcMethod } from '../../../base/rpc.ts'

@@ -4,7 +4,7 @@ import { lstatSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test, type TestContext } from 'node:test'
-import type { ClientFile, ClientFilePacket } from '../../../api/buildkit/client.ts'
+import type { ClientFile, ClientFilePacket } from '../../../api/generated/buildkit/client.ts'
 import { make, type Draft } from '../../../api/codec/codec.ts'
 import { streamOf } from '../../../base/rpc.ts'
 import { loadExtendedAttributes } from '../../../platform/files/extended-attributes.ts'

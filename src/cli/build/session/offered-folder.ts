@@ -1,5 +1,5 @@
 import { closeSync, constants, lstatSync, openSync, readdirSync, readlinkSync, readSync, type Stats } from 'node:fs'
-import type { ClientFile } from '../../../api/buildkit/client.ts'
+import type { ClientFile } from '../../../api/generated/buildkit/client.ts'
 import type { Draft } from '../../../api/codec/codec.ts'
 import type { ExtendedAttributes } from '../../../platform/files/extended-attributes.ts'
 import { errnoOf } from '../../file-error.ts'

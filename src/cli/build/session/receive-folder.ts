@@ -1,6 +1,6 @@
 import * as fs from 'node:fs'
 import { posix } from 'node:path'
-import type { ClientFile } from '../../../api/buildkit/client.ts'
+import type { ClientFile } from '../../../api/generated/buildkit/client.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import type { ExtendedAttributes } from '../../../platform/files/extended-attributes.ts'
 import { CaseClashes, isLocalName, makeLink } from '../../local-files.ts'

@@ -1,5 +1,5 @@
 import { chooseSurvivor } from '../../../api/swarm/choose-survivor.ts'
-import type { SurveyedManager, SurveyResponse } from '../../../api/swarm/recovery.ts'
+import type { SurveyedManager, SurveyResponse } from '../../../api/generated/recovery.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { print, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'

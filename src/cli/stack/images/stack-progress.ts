@@ -1,4 +1,4 @@
-import type { BuildStatus } from '../../../api/buildkit/control.ts'
+import type { BuildStatus } from '../../../api/generated/buildkit/control.ts'
 import type { Timer } from '../../../base/clock.ts'
 import { openProgress, type Progress } from '../../build/progress/open-progress.ts'
 import { reportFailure } from '../../build/progress/report-failure.ts'

@@ -1,5 +1,5 @@
 /** JSON for programs, signed as the Standard Webhooks specification says. */
-import type { AlertMessage, AlertNews } from '../../../api/swarm/alerts.ts'
+import type { AlertMessage, AlertNews } from '../../../api/generated/alerts.ts'
 import { hmacSha256 } from '../../../system/sha256.ts'
 import { allowOptions, isWeb, webUrl, type Address } from '../address-text.ts'
 import { composeText, toneOf } from '../message-text.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { LOGS_RPC } from '../../../../src/api/codec/methods.ts'
+import { LOGS_RPC } from '../../../../src/api/generated/methods.ts'
 import { isTaskLive } from '../../../../src/api/swarm/task-state.ts'
 import { streamOf } from '../../../../src/base/rpc.ts'
 import { MemorySwarm } from '../../../support/memory-swarm.ts'

@@ -8,10 +8,10 @@ import {
   DASHBOARD_KEY_RPC,
   MANAGER_ADMIN_RPC,
   SHARED_LAYERS_RPC,
-} from '../../../../src/api/codec/methods.ts'
-import type { ChangeAccessRequest } from '../../../../src/api/swarm/access.ts'
+} from '../../../../src/api/generated/methods.ts'
+import type { ChangeAccessRequest } from '../../../../src/api/generated/access.ts'
 import { OFFER_KEY_BYTES } from '../../../../src/api/swarm/blob-offers.ts'
-import type { Task } from '../../../../src/api/swarm/objects.ts'
+import type { Task } from '../../../../src/api/generated/objects.ts'
 import { streamOf, type RpcClient, type RpcIdentity } from '../../../../src/base/rpc.ts'
 import { expectRefusal, ignoreFailure, oneOf, type Commands } from '../commands.ts'
 import type { Observer, WorldFeature } from '../feature.ts'

@@ -1,7 +1,7 @@
 /** Further channels of alerts, and mutes. AlertObserver checks that none of this costs the first channel an alert. */
 import { make } from '../../../../src/api/codec/codec.ts'
-import { ALERTS_RPC } from '../../../../src/api/codec/methods.ts'
-import type { PutChannelRequest } from '../../../../src/api/swarm/alerts.ts'
+import { ALERTS_RPC } from '../../../../src/api/generated/methods.ts'
+import type { PutChannelRequest } from '../../../../src/api/generated/alerts.ts'
 import { oneOf } from '../commands.ts'
 import type { WorldFeature } from '../feature.ts'
 import { ALERTS } from '../status/feature.ts'

@@ -1,7 +1,7 @@
 /** Backups of sticky volumes, by schedule and by hand, and their restores. */
 import { make } from '../../../../src/api/codec/codec.ts'
-import { BACKUPS_RPC, STICKY_VOLUMES_RPC, VOLUME_NODE_RPC } from '../../../../src/api/codec/methods.ts'
-import type { RestoreRequest } from '../../../../src/api/swarm/backups.ts'
+import { BACKUPS_RPC, STICKY_VOLUMES_RPC, VOLUME_NODE_RPC } from '../../../../src/api/generated/methods.ts'
+import type { RestoreRequest } from '../../../../src/api/generated/backups.ts'
 import { STACK_LABEL } from '../../../../src/api/swarm/stack.ts'
 import { streamOf } from '../../../../src/base/rpc.ts'
 import { action, type ActionType, type WorldFeature } from '../feature.ts'

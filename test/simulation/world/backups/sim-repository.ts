@@ -1,5 +1,5 @@
 import type { OpenRepository } from '../../../../agent/volumes/backup/repository.ts'
-import type { Backup } from '../../../../src/api/swarm/backups.ts'
+import type { Backup } from '../../../../src/api/generated/backups.ts'
 import { volumeName } from '../../../../src/api/swarm/volume/volume-labels.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import type { Daemon } from '../host.ts'

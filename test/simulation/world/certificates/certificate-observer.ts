@@ -1,5 +1,5 @@
 import type { ManagerOptions } from '../../../../manager/manager.ts'
-import { TROUBLES_RPC } from '../../../../src/api/codec/methods.ts'
+import { TROUBLES_RPC } from '../../../../src/api/generated/methods.ts'
 import { ACME_DIRECTORY, hasHttpIngress } from '../../../../src/api/swarm/http/ingress-settings.ts'
 import {
   CertificateRefusal,

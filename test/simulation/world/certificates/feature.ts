@@ -2,7 +2,7 @@
 import { DASHBOARD_RELAY } from '../../../../manager/dashboard-relay.ts'
 import { HTTP_INGRESS } from '../../../../manager/http-ingress/feature.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
-import { DASHBOARD_RELAY_RPC } from '../../../../src/api/codec/methods.ts'
+import { DASHBOARD_RELAY_RPC } from '../../../../src/api/generated/methods.ts'
 import { STACK_LABEL } from '../../../../src/api/swarm/stack.ts'
 import type { RefusalCause } from '../../../../src/base/certificate-authority.ts'
 import { streamOf } from '../../../../src/base/rpc.ts'

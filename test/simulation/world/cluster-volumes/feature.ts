@@ -1,7 +1,7 @@
 /** Cluster volumes of a CSI plugin: each kind of access, groups, topologies, and a storage that fails. */
 import { make } from '../../../../src/api/codec/codec.ts'
 import type { VolumeCreateOptions } from '../../../../src/api/engine/engine-json.ts'
-import type { NodeAvailability } from '../../../../src/api/swarm/specs.ts'
+import type { NodeAvailability } from '../../../../src/api/generated/specs.ts'
 import { insist, oneOf, type Commands } from '../commands.ts'
 import { action, type WorldFeature } from '../feature.ts'
 import { withExtra, type ServiceFile } from '../stack-file.ts'

@@ -4,7 +4,7 @@ import { withClusterVolumes } from '../../../../agent/csi/with-cluster-volumes.t
 import type { ManagerOptions } from '../../../../manager/manager.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import { isSingleNode, needsClaim } from '../../../../src/api/csi/volume-access.ts'
-import type { NodeDescription } from '../../../../src/api/swarm/objects.ts'
+import type { NodeDescription } from '../../../../src/api/generated/objects.ts'
 import type { Clock } from '../../../../src/base/clock.ts'
 import type { CallCsi } from '../../../../src/base/csi-call.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'

@@ -1,4 +1,4 @@
-import type { Task } from '../../../../src/api/swarm/objects.ts'
+import type { Task } from '../../../../src/api/generated/objects.ts'
 import type { Container, ContainerEvent } from '../container.ts'
 import type { Commit, Observer } from '../feature.ts'
 import { taskImageOf } from '../services.ts'

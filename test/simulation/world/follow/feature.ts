@@ -2,7 +2,7 @@
 import { FOLLOW as MANAGER_FOLLOW } from '../../../../manager/follow/feature.ts'
 import { FOLLOWED } from '../../../../manager/store/follow-records.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
-import { FOLLOWS_RPC } from '../../../../src/api/codec/methods.ts'
+import { FOLLOWS_RPC } from '../../../../src/api/generated/methods.ts'
 import { action, type ActionType, type WorldFeature } from '../feature.ts'
 import { drawOtherPolicy } from '../image-updates/policy.ts'
 import { describeFile, type StackFile } from '../stack-file.ts'

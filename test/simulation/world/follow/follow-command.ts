@@ -1,6 +1,6 @@
 /** `shoal stack follow` with its options, and the stacks that a story has made follow. */
 import { make } from '../../../../src/api/codec/codec.ts'
-import { FOLLOWS_RPC } from '../../../../src/api/codec/methods.ts'
+import { FOLLOWS_RPC } from '../../../../src/api/generated/methods.ts'
 import type { Draft } from '../story.ts'
 import type { World } from '../world.ts'
 

@@ -1,4 +1,4 @@
-import type { StackCommit } from '../../../../src/api/swarm/objects.ts'
+import type { StackCommit } from '../../../../src/api/generated/objects.ts'
 import { sha256Hex } from '../../../../src/system/sha256.ts'
 import { requestOf, type StackFile } from '../stack-file.ts'
 

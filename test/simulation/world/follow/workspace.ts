@@ -1,7 +1,7 @@
 /** The daemon's followers, with a modelled repository in place of git, and `shoal up` without its sandbox. */
 import { make } from '../../../../src/api/codec/codec.ts'
 import type { CheckoutOrder } from '../../../../src/api/swarm/follow-order.ts'
-import type { SyncResult } from '../../../../src/api/swarm/follow.ts'
+import type { SyncResult } from '../../../../src/api/generated/follow.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import type { RpcClient } from '../../../../src/base/rpc.ts'
 import { explainFailure, missingImage } from '../../../../src/cli/follow/explain-failure.ts'

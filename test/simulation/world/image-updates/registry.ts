@@ -1,5 +1,5 @@
 import { familiarRepository, parseReference } from '../../../../src/api/engine/image-reference.ts'
-import type { RegistryQuestion } from '../../../../src/api/swarm/image-updates.ts'
+import type { RegistryQuestion } from '../../../../src/api/generated/image-updates.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import { sha256Hex } from '../../../../src/system/sha256.ts'
 import { behaviourOf } from '../behaviour.ts'

@@ -1,8 +1,8 @@
 /** Networks and ports beyond the plain ones, and containers without a service that join a network. */
 import type { Controller } from '../../../../agent/exec/controller.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
-import { RESOURCE_ALLOCATOR_RPC } from '../../../../src/api/codec/methods.ts'
-import type { NodeDescription, Task } from '../../../../src/api/swarm/objects.ts'
+import { RESOURCE_ALLOCATOR_RPC } from '../../../../src/api/generated/methods.ts'
+import type { NodeDescription, Task } from '../../../../src/api/generated/objects.ts'
 import { STACK_LABEL } from '../../../../src/api/swarm/stack.ts'
 import { streamOf } from '../../../../src/base/rpc.ts'
 import { insist, oneOf, type Target } from '../commands.ts'

@@ -1,5 +1,5 @@
 import type { StoreView } from '../../../../manager/store/object-store.ts'
-import type { Task } from '../../../../src/api/swarm/objects.ts'
+import type { Task } from '../../../../src/api/generated/objects.ts'
 import { isEvicted, isTaskLive, isTaskServing, occupiesSlot } from '../../../../src/api/swarm/task-state.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import { isGoodImage } from '../behaviour.ts'

@@ -1,5 +1,5 @@
 /** Nodes: drains, roles and removals. */
-import type { NodeSpec } from '../../../../src/api/swarm/specs.ts'
+import type { NodeSpec } from '../../../../src/api/generated/specs.ts'
 import { action, type WorldFeature } from '../feature.ts'
 import type { World } from '../world.ts'
 import { ConvergenceObserver } from './convergence-observer.ts'

@@ -7,7 +7,7 @@ import {
   RECOVERY_RPC,
   STICKY_VOLUMES_RPC,
   TROUBLES_RPC,
-} from '../../../../src/api/codec/methods.ts'
+} from '../../../../src/api/generated/methods.ts'
 import type { Filters } from '../../../../src/api/engine/filters.ts'
 import { STACK_LABEL, stackOf } from '../../../../src/api/swarm/stack.ts'
 import type { ControlKind } from '../../../../src/http/routes/control-backend.ts'

@@ -1,7 +1,7 @@
 /** Logs and shells, which reach a container through the managers. */
 import type { TaskAccessHandler } from '../../../../agent/task-access.ts'
 import { decode, make } from '../../../../src/api/codec/codec.ts'
-import { RELAY_RPC } from '../../../../src/api/codec/methods.ts'
+import { RELAY_RPC } from '../../../../src/api/generated/methods.ts'
 import { isTaskServing } from '../../../../src/api/swarm/task-state.ts'
 import { streamOf } from '../../../../src/base/rpc.ts'
 import type { Host } from '../host.ts'

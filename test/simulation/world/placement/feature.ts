@@ -1,5 +1,5 @@
 /** Services that fit only on some nodes, or prefer some, and nodes that differ. */
-import type { NodeDescription } from '../../../../src/api/swarm/objects.ts'
+import type { NodeDescription } from '../../../../src/api/generated/objects.ts'
 import { oneOf } from '../commands.ts'
 import type { Container, ContainerEvent } from '../container.ts'
 import { action, type Observer, type WorldFeature } from '../feature.ts'

@@ -1,6 +1,6 @@
 /** Previews: copies of a stack that expire. */
 import { PREVIEWS as MANAGER_PREVIEWS } from '../../../../manager/previews/feature.ts'
-import { PREVIEWS_RPC } from '../../../../src/api/codec/methods.ts'
+import { PREVIEWS_RPC } from '../../../../src/api/generated/methods.ts'
 import { PREVIEW_LABEL, previewStack, withPreviewMark } from '../../../../src/api/swarm/preview.ts'
 import { action, type WorldFeature } from '../feature.ts'
 import { pushImage } from '../pushed-images/push.ts'

@@ -1,6 +1,6 @@
 /** The ways in which a careless file names something of another stack. */
 import type { ServiceSpec } from '../../../../src/api/engine/swarm-json.ts'
-import type { StackContent } from '../../../../src/api/swarm/stacks.ts'
+import type { StackContent } from '../../../../src/api/generated/stacks.ts'
 import { stackContentFromJson } from '../../../../src/http/convert/stack.ts'
 import { API_VERSION_MAX } from '../../../../src/http/server/api-version.ts'
 import { requestOf, type ServiceFile, type StackFile } from '../stack-file.ts'

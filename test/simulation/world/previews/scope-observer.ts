@@ -1,5 +1,5 @@
 import type { StoreView } from '../../../../manager/store/object-store.ts'
-import type { Service } from '../../../../src/api/swarm/objects.ts'
+import type { Service } from '../../../../src/api/generated/objects.ts'
 import { stackOf } from '../../../../src/api/swarm/stack.ts'
 import type { Commit, Observer } from '../feature.ts'
 import { nameOf } from '../services.ts'

@@ -1,6 +1,6 @@
 import { imagesOf } from '../../../../manager/pushed-images/catalog.ts'
 import type { StoreView } from '../../../../manager/store/object-store.ts'
-import { DISKS_RPC } from '../../../../src/api/codec/methods.ts'
+import { DISKS_RPC } from '../../../../src/api/generated/methods.ts'
 import { originOf } from '../../../../src/api/swarm/one-off.ts'
 import { hasStopped, isTaskDesired } from '../../../../src/api/swarm/task-state.ts'
 import type { Commit, Observer } from '../feature.ts'

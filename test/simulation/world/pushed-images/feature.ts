@@ -1,6 +1,6 @@
 /** Images that only the cluster has, and their cleanup. Their blobs are not simulated. */
 import { PUSHED_IMAGES as MANAGER_PUSHED_IMAGES } from '../../../../manager/pushed-images/feature.ts'
-import { DISKS_RPC, PUSHED_IMAGES_RPC } from '../../../../src/api/codec/methods.ts'
+import { DISKS_RPC, PUSHED_IMAGES_RPC } from '../../../../src/api/generated/methods.ts'
 import { streamOf } from '../../../../src/base/rpc.ts'
 import { oneOf } from '../commands.ts'
 import { action, type WorldFeature } from '../feature.ts'

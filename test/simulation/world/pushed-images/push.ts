@@ -1,6 +1,6 @@
 import { make } from '../../../../src/api/codec/codec.ts'
-import { PUSHED_IMAGES_RPC } from '../../../../src/api/codec/methods.ts'
-import type { Deployer } from '../../../../src/api/swarm/control.ts'
+import { PUSHED_IMAGES_RPC } from '../../../../src/api/generated/methods.ts'
+import type { Deployer } from '../../../../src/api/generated/control.ts'
 import { sha256Hex } from '../../../../src/system/sha256.ts'
 import type { World } from '../world.ts'
 

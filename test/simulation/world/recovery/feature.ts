@@ -1,6 +1,6 @@
 /** An operator's work on the managers: restarts, other members, settings of Raft, backups, and a lost majority. */
 import type { ManagerOptions } from '../../../../manager/manager.ts'
-import { MANAGER_ADMIN_RPC, RECOVERY_RPC } from '../../../../src/api/codec/methods.ts'
+import { MANAGER_ADMIN_RPC, RECOVERY_RPC } from '../../../../src/api/generated/methods.ts'
 import { streamOf } from '../../../../src/base/rpc.ts'
 import { insist, oneOf } from '../commands.ts'
 import type { Observer, WorldFeature } from '../feature.ts'

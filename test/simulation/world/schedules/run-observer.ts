@@ -1,5 +1,5 @@
 import { jobSizeOf } from '../../../../src/api/swarm/defaults.ts'
-import type { Service } from '../../../../src/api/swarm/objects.ts'
+import type { Service } from '../../../../src/api/generated/objects.ts'
 import { isTaskDesired, isTaskLive, stateOf } from '../../../../src/api/swarm/task-state.ts'
 import type { Commit, Observer } from '../feature.ts'
 import { behaviourOf } from '../behaviour.ts'

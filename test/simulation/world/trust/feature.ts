@@ -1,5 +1,5 @@
 /** The cluster's authority: join tokens, the certificates of nodes, the rotation of the root, and autolock. */
-import { CA_RPC, MANAGER_ADMIN_RPC } from '../../../../src/api/codec/methods.ts'
+import { CA_RPC, MANAGER_ADMIN_RPC } from '../../../../src/api/generated/methods.ts'
 import { streamOf } from '../../../../src/base/rpc.ts'
 import { fetchRootCa, requestCertificate, type IssuedCertificate } from '../../../../src/ca/ca-client.ts'
 import { createRootCa, type RootCaKeyPair } from '../../../../src/ca/root-ca.ts'

@@ -1,5 +1,5 @@
 import type { AgentOptions } from '../../../../agent/agent.ts'
-import type { NodeDescription } from '../../../../src/api/swarm/objects.ts'
+import type { NodeDescription } from '../../../../src/api/generated/objects.ts'
 import { authorityOf } from '../../../../src/ca/authority.ts'
 import { requestCertificate } from '../../../../src/ca/ca-client.ts'
 import { isIssuedBy } from '../../../../src/ca/node-certificate.ts'

@@ -1,5 +1,5 @@
 import type { StoreView } from '../../../../manager/store/object-store.ts'
-import type { Service } from '../../../../src/api/swarm/objects.ts'
+import type { Service } from '../../../../src/api/generated/objects.ts'
 import { isTaskHealthy } from '../../../../src/api/swarm/task-state.ts'
 import { behaviourOf, isGoodImage } from '../behaviour.ts'
 import type { Commit, Observer } from '../feature.ts'

@@ -1,5 +1,5 @@
 /** What goes on around a command on a volume. By chance alone, most commands would be refused or meet no fault. */
-import type { Volume } from '../../../../src/api/swarm/objects.ts'
+import type { Volume } from '../../../../src/api/generated/objects.ts'
 import { settingsOf } from '../../../../src/api/swarm/volume/volume-labels.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import { action, type ActionType } from '../feature.ts'

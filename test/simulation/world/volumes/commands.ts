@@ -1,8 +1,8 @@
 /** What people do to volumes. A command that names a volume permits what the manual says it does. */
 import { groupOf } from '../../../../manager/volumes/volume-group.ts'
-import { STICKY_VOLUMES_RPC } from '../../../../src/api/codec/methods.ts'
+import { STICKY_VOLUMES_RPC } from '../../../../src/api/generated/methods.ts'
 import { volumeName } from '../../../../src/api/swarm/volume/volume-labels.ts'
-import type { MoveAction } from '../../../../src/api/swarm/volumes.ts'
+import type { MoveAction } from '../../../../src/api/generated/volumes.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import { action, type ActionType } from '../feature.ts'
 import { ALERTS } from '../status/feature.ts'

@@ -1,5 +1,5 @@
 import { nodeMeetsConstraints } from '../../../../src/api/swarm/constraint.ts'
-import type { Service, Task } from '../../../../src/api/swarm/objects.ts'
+import type { Service, Task } from '../../../../src/api/generated/objects.ts'
 import { isTaskDesired, occupiesSlot } from '../../../../src/api/swarm/task-state.ts'
 import type { Container } from '../container.ts'
 import type { Commit } from '../feature.ts'

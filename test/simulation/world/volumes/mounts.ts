@@ -1,6 +1,6 @@
 /** What the model reads from the specs. It does not use the product's functions for that, which it checks. */
-import type { Service, Task } from '../../../../src/api/swarm/objects.ts'
-import type { Mount, TaskSpec } from '../../../../src/api/swarm/specs.ts'
+import type { Service, Task } from '../../../../src/api/generated/objects.ts'
+import type { Mount, TaskSpec } from '../../../../src/api/generated/specs.ts'
 import type { Container } from '../container.ts'
 import type { Host } from '../host.ts'
 

@@ -1,5 +1,5 @@
-import { STICKY_VOLUMES_RPC } from '../../../../src/api/codec/methods.ts'
-import type { Volume } from '../../../../src/api/swarm/objects.ts'
+import { STICKY_VOLUMES_RPC } from '../../../../src/api/generated/methods.ts'
+import type { Volume } from '../../../../src/api/generated/objects.ts'
 import { settingsOf, volumeName } from '../../../../src/api/swarm/volume/volume-labels.ts'
 import { SimRepository } from '../backups/sim-repository.ts'
 import type { Container, ContainerEvent } from '../container.ts'

@@ -1,5 +1,5 @@
 import type { StoreView } from '../../../../manager/store/object-store.ts'
-import type { Service } from '../../../../src/api/swarm/objects.ts'
+import type { Service } from '../../../../src/api/generated/objects.ts'
 import type { Container } from '../container.ts'
 import type { Commit } from '../feature.ts'
 import { imageOf, nameOf } from '../services.ts'

@@ -15,8 +15,8 @@ import type {
   CsiNodeUnpublishRequest,
   CsiNodeUnstageRequest,
   CsiPluginCapabilities,
-} from '../csi/csi.ts'
-import { rpcMethod } from '../codec/rpc-method.ts'
+} from './csi.ts'
+import { rpcMethod } from '../../codec/rpc-method.ts'
 
 export const IDENTITY_RPC = {
   getPluginCapabilities: rpcMethod<CsiEmpty, CsiPluginCapabilities>(

@@ -16,10 +16,10 @@ import type {
   PruneBuildsRequest,
   UpdateBuildHistoryRequest,
   UpdateBuildHistoryResponse,
-} from '../buildkit/control.ts'
-import type { BytesMessage, CredentialsRequest, CredentialsResponse, FilePacket } from '../buildkit/filesync.ts'
-import type { CheckAgentRequest, CheckAgentResponse } from '../buildkit/ssh.ts'
-import type { CheckPolicyRequest, CheckPolicyResponse } from '../buildkit/policy.ts'
+} from './control.ts'
+import type { BytesMessage, CredentialsRequest, CredentialsResponse, FilePacket } from './filesync.ts'
+import type { CheckAgentRequest, CheckAgentResponse } from './ssh.ts'
+import type { CheckPolicyRequest, CheckPolicyResponse } from './policy.ts'
 import type {
   EvaluateRequest,
   EvaluateResponse,
@@ -35,16 +35,11 @@ import type {
   ReturnResultResponse,
   StatFileRequest,
   StatFileResponse,
-} from '../buildkit/gateway.ts'
-import type { GetSecretRequest, GetSecretResponse } from '../buildkit/secrets.ts'
-import type { HealthCheckRequest, HealthCheckResponse } from '../buildkit/health.ts'
-import type {
-  ReadContentRequest,
-  ReadContentResponse,
-  WriteContentRequest,
-  WriteContentResponse,
-} from '../buildkit/content.ts'
-import { rpcMethod } from '../codec/rpc-method.ts'
+} from './gateway.ts'
+import type { GetSecretRequest, GetSecretResponse } from './secrets.ts'
+import type { HealthCheckRequest, HealthCheckResponse } from './health.ts'
+import type { ReadContentRequest, ReadContentResponse, WriteContentRequest, WriteContentResponse } from './content.ts'
+import { rpcMethod } from '../../codec/rpc-method.ts'
 
 export const CONTENT_RPC = {
   read: rpcMethod<ReadContentRequest, ReadContentResponse>(
