@@ -3,11 +3,11 @@ import { DISPATCHER_RPC } from '../src/api/generated/methods.ts'
 import type { UpdateTaskStatusRequest, UpdateTaskStatusResponse } from '../src/api/generated/dispatcher.ts'
 import type { TaskStatus } from '../src/api/generated/objects.ts'
 import { compareTaskStates } from '../src/api/swarm/task-state.ts'
-import { delayAfter } from '../src/base/backoff.ts'
+import { delayAfter } from '../src/base/async/backoff.ts'
 import type { Clock } from '../src/base/clock.ts'
 import type { Logger } from '../src/base/logger.ts'
 import type { RpcClient } from '../src/base/rpc.ts'
-import { WorkQueue } from '../src/base/work-queue.ts'
+import { WorkQueue } from '../src/base/async/work-queue.ts'
 
 /** Limit of updates in one message; the manager batches them again. */
 const UPDATES_MAX = 1_000

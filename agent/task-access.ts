@@ -4,7 +4,7 @@ import type { RelayPart, Summons } from '../src/api/generated/relay.ts'
 import type { Clock } from '../src/base/clock.ts'
 import type { Logger } from '../src/base/logger.ts'
 import { streamOf, type RpcClient, type RpcDialer } from '../src/base/rpc.ts'
-import { TaskGroup } from '../src/base/task-group.ts'
+import { TaskGroup } from '../src/base/async/task-group.ts'
 import { ManagerWays } from './manager-ways.ts'
 
 /**

@@ -1,5 +1,5 @@
 import { make } from '../src/api/codec/codec.ts'
-import { keepExposure } from '../src/api/swarm/http/traefik-exposure.ts'
+import { keepExposure } from '../src/api/swarm/http/traefik/exposure.ts'
 import { defaultClusterSpec } from '../src/api/swarm/default-cluster-spec.ts'
 import type { ClusterSpec, NodeAvailability } from '../src/api/generated/specs.ts'
 import { parseJoinToken } from '../src/ca/join-token.ts'

@@ -1,7 +1,7 @@
-import { abortable } from '../src/base/abort.ts'
+import { abortable } from '../src/base/async/abort.ts'
 import type { Clock } from '../src/base/clock.ts'
 import { ShoalError } from '../src/base/errors.ts'
-import { createLatch } from '../src/base/latch.ts'
+import { createLatch } from '../src/base/async/latch.ts'
 import type { LeaderWork } from './leader-work.ts'
 
 /**

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { CONTROL_RPC } from '../src/api/generated/methods.ts'
 import { make } from '../src/api/codec/codec.ts'
-import { abortable } from '../src/base/abort.ts'
+import { abortable } from '../src/base/async/abort.ts'
 import { ShoalError } from '../src/base/errors.ts'
 import {
   streamOf,

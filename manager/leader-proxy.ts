@@ -1,5 +1,5 @@
 import type { CallTable } from '../src/api/calls/call-table.ts'
-import type { Cancellation } from '../src/base/abort.ts'
+import type { Cancellation } from '../src/base/async/abort.ts'
 import { hasCode } from '../src/base/errors.ts'
 import type { MessageHandler } from '../src/base/message-channel.ts'
 import {

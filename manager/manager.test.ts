@@ -13,7 +13,7 @@ import type { AssignmentsMessage, HeartbeatRequest } from '../src/api/generated/
 import type { Service, Task } from '../src/api/generated/objects.ts'
 import { hasCode, messageOf, ShoalError } from '../src/base/errors.ts'
 import type { AppendLog } from '../src/base/storage.ts'
-import { Pipe } from '../src/base/pipe.ts'
+import { Pipe } from '../src/base/async/pipe.ts'
 import { splitFirst, streamOf, type RpcClient, type RpcIdentity } from '../src/base/rpc.ts'
 import { createCertificateRequest } from '../src/ca/certificate-request.ts'
 import { createJoinToken } from '../src/ca/join-token.ts'

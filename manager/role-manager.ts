@@ -1,8 +1,8 @@
 import type { Node } from '../src/api/generated/objects.ts'
 import type { Clock, Timer } from '../src/base/clock.ts'
 import type { Logger } from '../src/base/logger.ts'
-import { TaskGroup } from '../src/base/task-group.ts'
-import { WorkQueue } from '../src/base/work-queue.ts'
+import { TaskGroup } from '../src/base/async/task-group.ts'
+import { WorkQueue } from '../src/base/async/work-queue.ts'
 import { followStore } from './store/follow-store.ts'
 import type { ObjectStore, StoreCommit } from './store/object-store.ts'
 

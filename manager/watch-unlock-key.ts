@@ -1,7 +1,7 @@
-import { Channel } from '../src/base/channel.ts'
+import { Channel } from '../src/base/async/channel.ts'
 import type { Clock } from '../src/base/clock.ts'
 import type { Logger } from '../src/base/logger.ts'
-import { TaskGroup } from '../src/base/task-group.ts'
+import { TaskGroup } from '../src/base/async/task-group.ts'
 import { followStore } from './store/follow-store.ts'
 import type { ObjectStore } from './store/object-store.ts'
 

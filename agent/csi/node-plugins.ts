@@ -4,8 +4,8 @@ import type { Clock } from '../../src/base/clock.ts'
 import { CSI_QUERY_TIMEOUT_MS, type CallCsi } from '../../src/base/csi-call.ts'
 import { messageOf } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
-import { TaskGroup } from '../../src/base/task-group.ts'
-import { Wakeup } from '../../src/base/wakeup.ts'
+import { TaskGroup } from '../../src/base/async/task-group.ts'
+import { Wakeup } from '../../src/base/async/wakeup.ts'
 import type { EnabledPlugin, EnabledPlugins } from '../engine/plugin/enabled-plugins.ts'
 
 /** A slow plugin must not delay the node's session. Its answer goes into a later description. */

@@ -1,4 +1,4 @@
-import { similar } from '../../src/base/closest.ts'
+import { similar } from '../../src/base/text/closest.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 
 const MISTYPED_LETTERS = 2

@@ -1,4 +1,4 @@
-import { csvFields } from '../../src/base/csv-fields.ts'
+import { csvFields } from '../../src/base/text/csv-fields.ts'
 
 /** The fields of a RUN --mount as written, with keys in lower case; a key alone is "true". The builder checks them. */
 export function mountValues(option: string): ReadonlyMap<string, string> {

@@ -1,5 +1,5 @@
 import type { EventMessage } from '../../src/api/engine/engine-json.ts'
-import { Channel } from '../../src/base/channel.ts'
+import { Channel } from '../../src/base/async/channel.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { EngineEvents } from './engine.ts'
 

@@ -1,6 +1,6 @@
 import { chmod } from 'node:fs/promises'
 import { join } from 'node:path'
-import { TaskGroup } from '../../src/base/task-group.ts'
+import { TaskGroup } from '../../src/base/async/task-group.ts'
 import { rootOf } from '../kernel/id-mapping.ts'
 import { BindSources } from './container/create/bind-sources.ts'
 import { isActive, imagesOf } from './container/record/container-record.ts'

@@ -1,6 +1,6 @@
 import { availableParallelism } from 'node:os'
 import type { Clock } from '../../src/base/clock.ts'
-import { Limiter } from '../../src/base/limiter.ts'
+import { Limiter } from '../../src/base/async/limiter.ts'
 
 /** Limit that keeps every processor busy. */
 const AT_ONCE = Math.max(8, 2 * availableParallelism())

@@ -1,6 +1,6 @@
 import type { ContainerInspectResponse } from '../../src/api/engine/engine-json.ts'
 import { hasCode } from '../../src/base/errors.ts'
-import { WorkQueue } from '../../src/base/work-queue.ts'
+import { WorkQueue } from '../../src/base/async/work-queue.ts'
 import { hasHealthCheck } from '../engine/container/run/health.ts'
 import type { Engine } from '../engine/engine.ts'
 

@@ -1,6 +1,6 @@
 import type { ContainerHook } from '../../src/api/generated/specs.ts'
 import { ShoalError } from '../../src/base/errors.ts'
-import { plainOutput } from '../../src/base/printable.ts'
+import { plainOutput } from '../../src/base/text/printable.ts'
 import type { Execs } from '../engine/engine.ts'
 import { frames } from './container-logs.ts'
 

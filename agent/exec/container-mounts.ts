@@ -1,5 +1,5 @@
 import type { Mount as EngineMount } from '../../src/api/engine/engine-json.ts'
-import type { Labels } from '../../src/api/swarm/label-values.ts'
+import type { Labels } from '../../src/api/swarm/labels/label-values.ts'
 import type { Node, Task } from '../../src/api/generated/objects.ts'
 import { taskContext } from '../../src/api/swarm/task-context.ts'
 import type { Mount } from '../../src/api/generated/specs.ts'

@@ -1,6 +1,6 @@
 import type { Config, Node, NodeDescription, Secret, Task } from '../../src/api/generated/objects.ts'
 import type { Clock } from '../../src/base/clock.ts'
-import { KeyedMutex } from '../../src/base/keyed-mutex.ts'
+import { KeyedMutex } from '../../src/base/async/keyed-mutex.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Engine } from '../engine/engine.ts'
 import { AttachmentController } from './attachment-controller.ts'

@@ -1,7 +1,7 @@
 import type { ContainerInspectResponse } from '../../src/api/engine/engine-json.ts'
 import { maskSecrets, secretValues } from '../../src/api/swarm/mask-secrets.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
-import { plainOutput } from '../../src/base/printable.ts'
+import { plainOutput } from '../../src/base/text/printable.ts'
 import type { TaskSecretSource } from './task-files.ts'
 
 const OUTPUT_LENGTH_MAX = 200

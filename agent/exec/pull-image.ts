@@ -1,7 +1,7 @@
 import type { ImageInspect } from '../../src/api/engine/engine-json.ts'
 import type { NextImages, Task } from '../../src/api/generated/objects.ts'
 import { imagesOfTask, loginFor } from '../../src/api/swarm/task-images.ts'
-import { abortable } from '../../src/base/abort.ts'
+import { abortable } from '../../src/base/async/abort.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { hasCode, messageOf, ShoalError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'

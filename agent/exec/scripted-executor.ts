@@ -1,7 +1,7 @@
 import { make } from '../../src/api/codec/codec.ts'
 import type { Node, NodeDescription, Task } from '../../src/api/generated/objects.ts'
 import type { Clock } from '../../src/base/clock.ts'
-import { abortable } from '../../src/base/abort.ts'
+import { abortable } from '../../src/base/async/abort.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { Controller, Observation, TaskLogEntry, TaskLogOptions } from './controller.ts'
 import { refOf, type Dependency, type DependencyRef, type Executor } from './executor.ts'

@@ -1,4 +1,4 @@
-import type { Labels } from '../../src/api/swarm/label-values.ts'
+import type { Labels } from '../../src/api/swarm/labels/label-values.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
 
 /**

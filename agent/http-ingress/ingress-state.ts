@@ -10,7 +10,7 @@ import { savedText } from '../../src/api/swarm/http/htpasswd.ts'
 import type { HttpRoute, HttpRoutes } from '../../src/api/swarm/http/http-route.ts'
 import { readHttpRoutes } from '../../src/api/swarm/http/read-http-routes.ts'
 import { settleRoutes, type Claimant, type Settlement } from '../../src/api/swarm/http/settle-routes.ts'
-import { orReason } from '../../src/api/swarm/label-values.ts'
+import { orReason } from '../../src/api/swarm/labels/label-values.ts'
 import type { RouteTimes, Secret } from '../../src/api/generated/objects.ts'
 import { usableCertificate } from './usable-certificate.ts'
 

@@ -1,5 +1,5 @@
 import type { Rewrite } from '../../src/api/swarm/http/http-step.ts'
-import type { Pcre } from '../../src/base/go-regexp-pcre.ts'
+import type { Pcre } from '../../src/base/go-regexp/go-regexp-pcre.ts'
 import { answer } from './answers.ts'
 import { quoted } from './quote.ts'
 import { isSet } from './step-rules.ts'

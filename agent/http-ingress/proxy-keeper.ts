@@ -1,5 +1,5 @@
 import type { Clock } from '../../src/base/clock.ts'
-import { poll } from '../../src/base/poll.ts'
+import { poll } from '../../src/base/async/poll.ts'
 import type { KernelProcesses } from '../kernel/kernel.ts'
 import type { IngressFiles } from './ingress-files.ts'
 

@@ -1,6 +1,6 @@
 import { readFileSync, statSync } from 'node:fs'
 import { UPDATE_FAULT } from '../../src/api/swarm/http/node-faults.ts'
-import { delayAfter } from '../../src/base/backoff.ts'
+import { delayAfter } from '../../src/base/async/backoff.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { messageOf } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'

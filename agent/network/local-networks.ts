@@ -4,7 +4,7 @@ import type { HostEncryption, OverlayTable } from '../../src/api/engine/overlay.
 import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
-import { Mutex } from '../../src/base/mutex.ts'
+import { Mutex } from '../../src/base/async/mutex.ts'
 import type { UserNamespace } from '../kernel/netns.ts'
 import { AttachableEndpoints, modeNetwork, networkRefs } from './overlay/attachable-endpoints.ts'
 import type { ContainerAttachments } from './container-attachments.ts'

@@ -1,7 +1,7 @@
 import type { Network } from '../../src/api/engine/engine-json.ts'
 import { untilMs, type Filters } from '../../src/api/engine/filters.ts'
 import { ShoalError } from '../../src/base/errors.ts'
-import { namePatterns } from '../../src/base/name-patterns.ts'
+import { namePatterns } from '../../src/base/text/name-patterns.ts'
 import { isPredefined } from './network-request.ts'
 
 const LIST_FILTERS = ['dangling', 'driver', 'id', 'label', 'name', 'scope', 'type']

@@ -2,7 +2,7 @@ import { createServer, type AddressInfo, type Server } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { connect as connectTls, createServer as createTlsServer, type TLSSocket } from 'node:tls'
 import { NODE_PORT } from '../../src/api/engine/overlay.ts'
-import { abortable } from '../../src/base/abort.ts'
+import { abortable } from '../../src/base/async/abort.ts'
 
 const HANDSHAKE_TIMEOUT_MS = 30_000
 /** Keepalive delay: a node must notice a peer that has vanished. */

@@ -1,5 +1,5 @@
 import type { Clock } from '../../src/base/clock.ts'
-import { Wakeup } from '../../src/base/wakeup.ts'
+import { Wakeup } from '../../src/base/async/wakeup.ts'
 
 /** A Wakeup for one loop that remembers: a ring while the loop works ends its next wait at once. */
 export class Alarm {

@@ -1,8 +1,8 @@
 import type { Volume } from '../../src/api/generated/objects.ts'
-import { abortable } from '../../src/base/abort.ts'
-import { createLatch } from '../../src/base/latch.ts'
+import { abortable } from '../../src/base/async/abort.ts'
+import { createLatch } from '../../src/base/async/latch.ts'
 import type { Logger } from '../../src/base/logger.ts'
-import { TaskGroup } from '../../src/base/task-group.ts'
+import { TaskGroup } from '../../src/base/async/task-group.ts'
 import type { FindJobs, LatestVolumes, VolumeJob } from './volume-job.ts'
 
 interface Started {

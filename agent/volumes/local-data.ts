@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import type { Labels } from '../../src/api/swarm/label-values.ts'
+import type { Labels } from '../../src/api/swarm/labels/label-values.ts'
 import type { Volume } from '../../src/api/generated/objects.ts'
 import { dataEpoch } from '../../src/api/swarm/volume/data-epoch.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'

@@ -3,7 +3,7 @@ import type { ContainerInspectResponse } from '../../src/api/engine/engine-json.
 import type { Task } from '../../src/api/generated/objects.ts'
 import { STACK_LABEL } from '../../src/api/swarm/stack.ts'
 import type { Clock } from '../../src/base/clock.ts'
-import type { KeyedMutex } from '../../src/base/keyed-mutex.ts'
+import type { KeyedMutex } from '../../src/base/async/keyed-mutex.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { Random } from '../../src/base/random.ts'
 import type { RpcCallOptions, RpcMethod } from '../../src/base/rpc.ts'

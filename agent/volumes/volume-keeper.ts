@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { make } from '../../src/api/codec/codec.ts'
 import { VOLUME_NODE_RPC } from '../../src/api/generated/methods.ts'
-import type { Labels } from '../../src/api/swarm/label-values.ts'
+import type { Labels } from '../../src/api/swarm/labels/label-values.ts'
 import type { Task, Volume } from '../../src/api/generated/objects.ts'
 import { dataEpoch } from '../../src/api/swarm/volume/data-epoch.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
@@ -11,10 +11,10 @@ import type {
   WatchVolumesRequest,
   WatchVolumesResponse,
 } from '../../src/api/generated/volumes.ts'
-import { Backoff } from '../../src/base/backoff.ts'
+import { Backoff } from '../../src/base/async/backoff.ts'
 import { hasCode, messageOf, ShoalError } from '../../src/base/errors.ts'
-import { Mutex } from '../../src/base/mutex.ts'
-import { TaskGroup } from '../../src/base/task-group.ts'
+import { Mutex } from '../../src/base/async/mutex.ts'
+import { TaskGroup } from '../../src/base/async/task-group.ts'
 import { Alarm } from './alarm.ts'
 import { answerSearches, backupJobs } from './backup/node-backups.ts'
 import { resticRepositories, type OpenRepository } from './backup/repository.ts'

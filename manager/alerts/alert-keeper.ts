@@ -1,6 +1,6 @@
 import type { AlertNews } from '../../src/api/generated/alerts.ts'
 import { createId } from '../../src/base/ids.ts'
-import { TaskGroup } from '../../src/base/task-group.ts'
+import { TaskGroup } from '../../src/base/async/task-group.ts'
 import type { FeatureParts, LeaderService } from '../feature/feature.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'
 import { bundleNews, createMessage, enqueue, messageChannels, originOf } from './outbox.ts'

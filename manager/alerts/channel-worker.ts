@@ -1,6 +1,6 @@
 import type { AlertChannel, AlertMessage } from '../../src/api/generated/alerts.ts'
-import { delayAfter } from '../../src/base/backoff.ts'
-import { Wakeup } from '../../src/base/wakeup.ts'
+import { delayAfter } from '../../src/base/async/backoff.ts'
+import { Wakeup } from '../../src/base/async/wakeup.ts'
 import type { FeatureParts } from '../feature/feature.ts'
 import type { SendFailure } from '../feature/send-alert.ts'
 import { CHANNEL, takesMessages } from '../store/alert-records.ts'

@@ -1,4 +1,4 @@
-import { TaskGroup } from '../../src/base/task-group.ts'
+import { TaskGroup } from '../../src/base/async/task-group.ts'
 import type { FeatureParts, LeaderService } from '../feature/feature.ts'
 import { CHANNEL } from '../store/alert-records.ts'
 import { LOOK_MS } from './alert-keeper.ts'

@@ -3,7 +3,7 @@ import type { AskOutageResponse, OutageNote } from '../../src/api/generated/aler
 import type { Trouble } from '../../src/api/generated/troubles.ts'
 import { createId } from '../../src/base/ids.ts'
 import type { RpcMethod } from '../../src/base/rpc.ts'
-import { TaskGroup } from '../../src/base/task-group.ts'
+import { TaskGroup } from '../../src/base/async/task-group.ts'
 import type { LeaderService, ManagerParts } from '../feature/feature.ts'
 import { CHANNEL } from '../store/alert-records.ts'
 import { LOOK_MS } from './alert-keeper.ts'

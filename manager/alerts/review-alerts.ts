@@ -4,7 +4,7 @@ import type { Alert, AlertChange, AlertMute, AlertNews } from '../../src/api/gen
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
 import { titleWithoutFigure } from '../../src/api/swarm/trouble/new-trouble.ts'
 import type { Trouble, TroubleList } from '../../src/api/generated/troubles.ts'
-import { delayAfter } from '../../src/base/backoff.ts'
+import { delayAfter } from '../../src/base/async/backoff.ts'
 import type { StoreView } from '../store/object-store.ts'
 import { resourceKind } from '../store/resource-kind.ts'
 import { isMuted, mutesAt } from './mutes.ts'

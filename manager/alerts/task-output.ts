@@ -3,7 +3,7 @@ import { decode, make } from '../../src/api/codec/codec.ts'
 import type { AlertNews } from '../../src/api/generated/alerts.ts'
 import { maskSecrets, secretValues } from '../../src/api/swarm/mask-secrets.ts'
 import type { Task } from '../../src/api/generated/objects.ts'
-import { plainOutput } from '../../src/base/printable.ts'
+import { plainOutput } from '../../src/base/text/printable.ts'
 import type { FeatureParts } from '../feature/feature.ts'
 import type { StoreView } from '../store/object-store.ts'
 

@@ -1,6 +1,6 @@
 import { hasHttpIngress } from '../../src/api/swarm/http/ingress-settings.ts'
 import { isRouted } from '../../src/api/swarm/http/read-http-routes.ts'
-import { isHidden } from '../../src/api/swarm/http/traefik-exposure.ts'
+import { isHidden } from '../../src/api/swarm/http/traefik/exposure.ts'
 import type { Cluster, Network, Service } from '../../src/api/generated/objects.ts'
 import type { IpamConfig } from '../../src/api/generated/specs.ts'
 

@@ -5,7 +5,7 @@ import {
   flagLabel,
   orReason,
   type Labels,
-} from '../../src/api/swarm/label-values.ts'
+} from '../../src/api/swarm/labels/label-values.ts'
 import type { ServiceSpec } from '../../src/api/generated/specs.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 

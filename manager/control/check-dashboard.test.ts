@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { make } from '../../src/api/codec/codec.ts'
 import { DASHBOARD_HOST, DASHBOARD_SECRET, readDashboard } from '../../src/api/swarm/http/dashboard-route.ts'
 import { ACME_DIRECTORY, HTTP_INGRESS, HTTP_NODES } from '../../src/api/swarm/http/ingress-settings.ts'
-import type { Labels } from '../../src/api/swarm/label-values.ts'
+import type { Labels } from '../../src/api/swarm/labels/label-values.ts'
 import { createTestStore } from '../store/test-store.ts'
 import { checkDashboard } from './check-dashboard.ts'
 

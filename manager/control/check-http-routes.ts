@@ -8,7 +8,7 @@ import { routeConflicts, TAKES_ROUTES_FROM, takesFromLabel } from '../../src/api
 import { secretsOf } from '../../src/api/swarm/http/route-parts.ts'
 import { NOT_YET_MS, ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { settleRoutes, type Claimant } from '../../src/api/swarm/http/settle-routes.ts'
-import { EXPOSED_BY_DEFAULT, isExposedByDefault, isHidden } from '../../src/api/swarm/http/traefik-exposure.ts'
+import { EXPOSED_BY_DEFAULT, isExposedByDefault, isHidden } from '../../src/api/swarm/http/traefik/exposure.ts'
 import type { Cluster, Service } from '../../src/api/generated/objects.ts'
 import type { ClusterSpec, ServiceSpec } from '../../src/api/generated/specs.ts'
 import { STACK_LABEL } from '../../src/api/swarm/stack.ts'

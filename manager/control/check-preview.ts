@@ -1,7 +1,7 @@
 import { isWildcard, wildcardOver } from '../../src/api/swarm/http/certificate-names.ts'
 import type { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { Service } from '../../src/api/generated/objects.ts'
-import { PREVIEW_LABEL, previewIdOf } from '../../src/api/swarm/preview.ts'
+import { PREVIEW_LABEL, previewIdOf } from '../../src/api/swarm/labels/preview.ts'
 import type { ServiceSpec } from '../../src/api/generated/specs.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
 import { ShoalError } from '../../src/base/errors.ts'

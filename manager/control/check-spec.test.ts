@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { make, type Draft } from '../../src/api/codec/codec.ts'
-import type { Labels } from '../../src/api/swarm/label-values.ts'
+import type { Labels } from '../../src/api/swarm/labels/label-values.ts'
 import type { ServiceSpec } from '../../src/api/generated/specs.ts'
 import { RoutedCluster, routedSpec } from '../../test/support/routed-cluster.ts'
 import { nodeDraft, serviceDraft, TaskWorld, withImage } from '../../test/support/task-world.ts'

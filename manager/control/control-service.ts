@@ -17,7 +17,7 @@ import type {
 import type { ManagerStatus, StoreObject } from '../../src/api/generated/objects.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
-import type { Cancellation } from '../../src/base/abort.ts'
+import type { Cancellation } from '../../src/base/async/abort.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { createId } from '../../src/base/ids.ts'

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { proxyFiles } from '../../agent/http-ingress/proxy-config.ts'
 import { make } from '../../src/api/codec/codec.ts'
 import { HTTP_INGRESS } from '../../src/api/swarm/http/ingress-settings.ts'
-import { EXPOSED_BY_DEFAULT, isExposedByDefault, keepExposure } from '../../src/api/swarm/http/traefik-exposure.ts'
+import { EXPOSED_BY_DEFAULT, isExposedByDefault, keepExposure } from '../../src/api/swarm/http/traefik/exposure.ts'
 import { RoutedCluster } from '../../test/support/routed-cluster.ts'
 
 const ON = { [HTTP_INGRESS]: 'true' }

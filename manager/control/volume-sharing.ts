@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { parseReference } from '../../src/api/engine/image-reference.ts'
 import { jobSizeOf, replicasOf } from '../../src/api/swarm/defaults.ts'
-import { orReason, type Labels } from '../../src/api/swarm/label-values.ts'
+import { orReason, type Labels } from '../../src/api/swarm/labels/label-values.ts'
 import type { Service } from '../../src/api/generated/objects.ts'
 import type { Mount } from '../../src/api/generated/specs.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'

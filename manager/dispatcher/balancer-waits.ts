@@ -1,6 +1,6 @@
 import type { NetworkRevision } from '../../src/api/generated/dispatcher.ts'
 import type { Node, Task } from '../../src/api/generated/objects.ts'
-import { abortable } from '../../src/base/abort.ts'
+import { abortable } from '../../src/base/async/abort.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { StoreView } from '../store/object-store.ts'

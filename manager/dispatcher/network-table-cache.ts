@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { closesPorts } from '../../src/api/swarm/closed-ports.ts'
+import { closesPorts } from '../../src/api/swarm/labels/closed-ports.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { NetworkTable } from '../../src/api/generated/dispatcher.ts'
 import type { Node, Service, Task } from '../../src/api/generated/objects.ts'

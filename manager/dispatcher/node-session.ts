@@ -1,7 +1,7 @@
 import type { Assignment } from '../../src/api/generated/dispatcher.ts'
 import type { Timer } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
-import { WorkQueue } from '../../src/base/work-queue.ts'
+import { WorkQueue } from '../../src/base/async/work-queue.ts'
 
 /** A session's streams: `session` has the node object and the managers, `assignments` its tasks and what they need. */
 export type SessionStream = 'session' | 'assignments'

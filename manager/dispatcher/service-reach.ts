@@ -1,7 +1,7 @@
 import type { NetworkService } from '../../src/api/generated/dispatcher.ts'
 import { patternMatcher } from '../../src/api/swarm/constraint-values.ts'
-import { ISOLATION_OPTION, readReachesLabel } from '../../src/api/swarm/isolation.ts'
-import { orReason } from '../../src/api/swarm/label-values.ts'
+import { ISOLATION_OPTION, readReachesLabel } from '../../src/api/swarm/labels/isolation.ts'
+import { orReason } from '../../src/api/swarm/labels/label-values.ts'
 import type { Network } from '../../src/api/generated/objects.ts'
 import type { StoreView } from '../store/object-store.ts'
 

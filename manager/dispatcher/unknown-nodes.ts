@@ -1,6 +1,6 @@
 import { heartbeatPeriodMsOf } from '../../src/api/swarm/defaults.ts'
 import type { Clock, Timer } from '../../src/base/clock.ts'
-import { afterRunning } from '../../src/base/patient-timer.ts'
+import { afterRunning } from '../../src/base/async/patient-timer.ts'
 import type { ObjectStore } from '../store/object-store.ts'
 import { withState } from './node-registration.ts'
 

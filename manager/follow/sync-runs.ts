@@ -12,7 +12,7 @@ import type {
   SyncRun,
 } from '../../src/api/generated/follow.ts'
 import type { StackCommit, StackRevision } from '../../src/api/generated/objects.ts'
-import { delayAfter } from '../../src/base/backoff.ts'
+import { delayAfter } from '../../src/base/async/backoff.ts'
 import { fingerprintsOf } from '../stack/fingerprints.ts'
 import { currentContent } from '../stack/revisions.ts'
 import { FOLLOWED } from '../store/follow-records.ts'

@@ -3,7 +3,7 @@ import { challengeRecordOf } from '../../src/api/swarm/http/certificate-names.ts
 import { hasHttpIngress } from '../../src/api/swarm/http/ingress-settings.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { HttpCertificate, Secret } from '../../src/api/generated/objects.ts'
-import { delayAfter } from '../../src/base/backoff.ts'
+import { delayAfter } from '../../src/base/async/backoff.ts'
 import {
   CertificateRefusal,
   type CertificateAuthority,
@@ -11,7 +11,7 @@ import {
 } from '../../src/base/certificate-authority.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { Logger } from '../../src/base/logger.ts'
-import { TaskGroup } from '../../src/base/task-group.ts'
+import { TaskGroup } from '../../src/base/async/task-group.ts'
 import type { ObjectStore, StoreView } from '../store/object-store.ts'
 import { afterInfo, dueInfos, dueOrders, endedCertificates, wantedHosts, type DueOrder } from './certificate-plan.ts'
 import { putCertificate, secretNamed } from './certificate-secrets.ts'

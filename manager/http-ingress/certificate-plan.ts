@@ -9,7 +9,7 @@ import {
 } from '../../src/api/swarm/http/certificate-status.ts'
 import type { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
 import type { HttpCertificate, Secret } from '../../src/api/generated/objects.ts'
-import { delayAfter } from '../../src/base/backoff.ts'
+import { delayAfter } from '../../src/base/async/backoff.ts'
 import type { RefusalCause, RenewalInfo } from '../../src/base/certificate-authority.ts'
 import type { StoreView } from '../store/object-store.ts'
 

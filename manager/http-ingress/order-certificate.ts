@@ -2,7 +2,7 @@ import { make } from '../../src/api/codec/codec.ts'
 import { acmeSettings } from '../../src/api/swarm/http/acme-settings.ts'
 import { isOfAnother } from '../../src/api/swarm/http/certificate-status.ts'
 import type { HttpCertificate } from '../../src/api/generated/objects.ts'
-import { abortable } from '../../src/base/abort.ts'
+import { abortable } from '../../src/base/async/abort.ts'
 import {
   CertificateRefusal,
   type CertificateAuthority,

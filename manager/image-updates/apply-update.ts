@@ -1,5 +1,5 @@
 import { make } from '../../src/api/codec/codec.ts'
-import { withImage, type ImagePolicy } from '../../src/api/swarm/image-policy.ts'
+import { withImage, type ImagePolicy } from '../../src/api/swarm/labels/image-policy.ts'
 import type { ImageWatch, SeenImage } from '../../src/api/generated/image-updates.ts'
 import type { Service } from '../../src/api/generated/objects.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'

@@ -1,5 +1,5 @@
 import { normalizeArchitecture } from '../../src/api/swarm/architecture.ts'
-import type { ImagePolicy } from '../../src/api/swarm/image-policy.ts'
+import type { ImagePolicy } from '../../src/api/swarm/labels/image-policy.ts'
 import type { ImageWatch, RegistryTopic } from '../../src/api/generated/image-updates.ts'
 import type { Service } from '../../src/api/generated/objects.ts'
 import { safeError } from '../../src/api/swarm/trouble/new-trouble.ts'

@@ -1,4 +1,4 @@
-import { orReason } from '../../src/api/swarm/label-values.ts'
+import { orReason } from '../../src/api/swarm/labels/label-values.ts'
 import type { Cluster, Node, Service, Task, TaskState } from '../../src/api/generated/objects.ts'
 import type { ServiceSpec } from '../../src/api/generated/specs.ts'
 import { compareTaskStates } from '../../src/api/swarm/task-state.ts'

@@ -1,5 +1,5 @@
 import { PREVIEWS_RPC } from '../../src/api/generated/methods.ts'
-import { PREVIEW_ID_LENGTH } from '../../src/api/swarm/preview.ts'
+import { PREVIEW_ID_LENGTH } from '../../src/api/swarm/labels/preview.ts'
 import { createId } from '../../src/base/ids.ts'
 import { cancellationOf } from '../../src/base/rpc.ts'
 import type { ManagerFeature } from '../feature/feature.ts'

@@ -1,5 +1,5 @@
 import type { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
-import { previewMarkOf } from '../../src/api/swarm/preview.ts'
+import { previewMarkOf } from '../../src/api/swarm/labels/preview.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { imagesOf, removeImage } from '../pushed-images/catalog.ts'
 import type { StoreTx, StoreView } from '../store/object-store.ts'

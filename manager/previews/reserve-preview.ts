@@ -1,5 +1,5 @@
 import { make } from '../../src/api/codec/codec.ts'
-import { badPreview, LIFETIME_MAX_MS, previewStack } from '../../src/api/swarm/preview.ts'
+import { badPreview, LIFETIME_MAX_MS, previewStack } from '../../src/api/swarm/labels/preview.ts'
 import type { PreviewStatus, ReservePreviewRequest } from '../../src/api/generated/previews.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
 import { ShoalError } from '../../src/base/errors.ts'

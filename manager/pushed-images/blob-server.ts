@@ -1,8 +1,8 @@
 import type { BlobChunk, ReadBlobRequest } from '../../src/api/generated/images.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
-import { createLatch } from '../../src/base/latch.ts'
-import { Limiter } from '../../src/base/limiter.ts'
+import { createLatch } from '../../src/base/async/latch.ts'
+import { Limiter } from '../../src/base/async/limiter.ts'
 import type { ReadBlob } from '../feature/feature.ts'
 
 /** Limit on concurrent transfers, each of which buffers about 2 MiB. Further ones wait. */

@@ -1,4 +1,4 @@
-import { channelUntil, type Channel } from '../../src/base/channel.ts'
+import { channelUntil, type Channel } from '../../src/base/async/channel.ts'
 
 /** The present leader, as far as this node knows. */
 export interface Leadership {

@@ -1,7 +1,7 @@
 import { RAFT_MEMBERSHIP_RPC } from '../../src/api/generated/methods.ts'
 import { CAPABILITY } from '../../src/api/swarm/capability.ts'
 import type { JoinRaftResponse, MembersResponse } from '../../src/api/generated/raft.ts'
-import { Backoff } from '../../src/base/backoff.ts'
+import { Backoff } from '../../src/base/async/backoff.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { Random } from '../../src/base/random.ts'

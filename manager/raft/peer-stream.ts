@@ -1,12 +1,12 @@
 import { encode } from '../../src/api/codec/codec.ts'
 import type { RaftEnvelope } from '../../src/api/generated/raft.ts'
-import { Backoff } from '../../src/base/backoff.ts'
+import { Backoff } from '../../src/base/async/backoff.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { hasCode } from '../../src/base/errors.ts'
 import type { Logger } from '../../src/base/logger.ts'
 import type { MessageChannel, MessageDialer } from '../../src/base/message-channel.ts'
 import type { Random } from '../../src/base/random.ts'
-import { isRejection, REJECTED_BACKOFF } from '../../src/base/rejection.ts'
+import { isRejection, REJECTED_BACKOFF } from '../../src/base/async/rejection.ts'
 
 /**
  * The route of raft messages. The first message of a channel is a RaftEnvelope with sender and receiver; each further

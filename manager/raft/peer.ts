@@ -5,7 +5,7 @@ import type { Logger } from '../../src/base/logger.ts'
 import type { MessageDialer } from '../../src/base/message-channel.ts'
 import type { Random } from '../../src/base/random.ts'
 import type { RpcClient } from '../../src/base/rpc.ts'
-import { TaskGroup } from '../../src/base/task-group.ts'
+import { TaskGroup } from '../../src/base/async/task-group.ts'
 import { PeerStream } from './peer-stream.ts'
 import { snapshotChunks } from './snapshot-stream.ts'
 

@@ -1,4 +1,4 @@
-import { orReason } from '../../src/api/swarm/label-values.ts'
+import { orReason } from '../../src/api/swarm/labels/label-values.ts'
 import type { ServiceSpec } from '../../src/api/generated/specs.ts'
 import { BACKUP_SCHEDULE_LABEL } from '../../src/api/swarm/volume/backup-labels.ts'
 import { parseSchedule } from './cron-schedule.ts'

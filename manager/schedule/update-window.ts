@@ -1,4 +1,4 @@
-import { WINDOW_LABEL } from '../../src/api/swarm/image-policy.ts'
+import { WINDOW_LABEL } from '../../src/api/swarm/labels/image-policy.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
 import { parseSchedule } from './cron-schedule.ts'
 

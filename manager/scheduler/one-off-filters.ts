@@ -1,5 +1,5 @@
 import { supports, versionNeeded } from '../../src/api/swarm/capability.ts'
-import { orReason } from '../../src/api/swarm/label-values.ts'
+import { orReason } from '../../src/api/swarm/labels/label-values.ts'
 import type { Node, Task } from '../../src/api/generated/objects.ts'
 import { taskContext } from '../../src/api/swarm/task-context.ts'
 import { expandTemplate } from '../../src/api/swarm/template.ts'

@@ -1,6 +1,6 @@
 import { replicasOf } from '../../src/api/swarm/defaults.ts'
 import type { Service, Task } from '../../src/api/generated/objects.ts'
-import { rebalanceMsOf } from '../../src/api/swarm/rebalance.ts'
+import { rebalanceMsOf } from '../../src/api/swarm/labels/rebalance.ts'
 import { hasRuns } from '../../src/api/swarm/service-lifetime.ts'
 import { isTaskServing, isTerminal, occupiesSlot, serviceMode, stateOf } from '../../src/api/swarm/task-state.ts'
 import type { StoreChange, StoreView } from '../store/object-store.ts'

@@ -8,7 +8,7 @@ import type {
   StackChange,
 } from '../../src/api/generated/stacks.ts'
 import { checkInScope } from '../../src/api/swarm/stack-scope.ts'
-import type { Cancellation } from '../../src/base/abort.ts'
+import type { Cancellation } from '../../src/base/async/abort.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { createId } from '../../src/base/ids.ts'

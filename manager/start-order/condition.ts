@@ -1,5 +1,5 @@
 import { jobSizeOf, replicasOf, restartPolicyOf } from '../../src/api/swarm/defaults.ts'
-import type { DependencyCondition } from '../../src/api/swarm/depends-on.ts'
+import type { DependencyCondition } from '../../src/api/swarm/labels/depends-on.ts'
 import type { Service, Task } from '../../src/api/generated/objects.ts'
 import { isComposeService } from '../../src/api/swarm/stack.ts'
 import {

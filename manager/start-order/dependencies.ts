@@ -1,5 +1,5 @@
-import { DEPENDS_ON_LABEL, readDependsOnLabel, type ServiceDependency } from '../../src/api/swarm/depends-on.ts'
-import { orReason } from '../../src/api/swarm/label-values.ts'
+import { DEPENDS_ON_LABEL, readDependsOnLabel, type ServiceDependency } from '../../src/api/swarm/labels/depends-on.ts'
+import { orReason } from '../../src/api/swarm/labels/label-values.ts'
 import type { Service } from '../../src/api/generated/objects.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'

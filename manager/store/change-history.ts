@@ -1,4 +1,4 @@
-import { abortable } from '../../src/base/abort.ts'
+import { abortable } from '../../src/base/async/abort.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { ObjectKind, StoreChange, StoreChanges } from './object-store.ts'
 

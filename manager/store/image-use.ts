@@ -1,5 +1,5 @@
 import { parseReference } from '../../src/api/engine/image-reference.ts'
-import { previewMarkOf } from '../../src/api/swarm/preview.ts'
+import { previewMarkOf } from '../../src/api/swarm/labels/preview.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
 import { isNamedForStack, stackImagePrefix } from '../../src/api/swarm/stack-image-names.ts'
 import { outOfScope } from '../../src/api/swarm/stack-scope.ts'

@@ -1,5 +1,5 @@
 import { make } from '../../src/api/codec/codec.ts'
-import { IMAGE_POLICY_LABEL, imageOf, writtenName, type ImagePolicy } from '../../src/api/swarm/image-policy.ts'
+import { IMAGE_POLICY_LABEL, imageOf, writtenName, type ImagePolicy } from '../../src/api/swarm/labels/image-policy.ts'
 import type { ImageWatch, SeenImage } from '../../src/api/generated/image-updates.ts'
 import type { Service } from '../../src/api/generated/objects.ts'
 import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'

@@ -11,7 +11,7 @@ import type {
   Task,
   Volume,
 } from '../../src/api/generated/objects.ts'
-import type { Cancellation } from '../../src/base/abort.ts'
+import type { Cancellation } from '../../src/base/async/abort.ts'
 
 /**
  * The kinds of object the store holds. Names are unique per kind in lower case (services, networks, secrets, configs).

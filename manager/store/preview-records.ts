@@ -1,5 +1,5 @@
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
-import { previewIdOf } from '../../src/api/swarm/preview.ts'
+import { previewIdOf } from '../../src/api/swarm/labels/preview.ts'
 import type { Preview } from '../../src/api/generated/previews.ts'
 import type { StoreView } from './object-store.ts'
 import { resourceKind, type Stored } from './resource-kind.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import test from 'node:test'
-import { LightAbort } from '../../src/base/abort.ts'
+import { LightAbort } from '../../src/base/async/abort.ts'
 import { StoreState } from './store-state.ts'
 import { UpdateQueue } from './update-queue.ts'
 

@@ -1,5 +1,5 @@
 import type { ClientRequest } from '../../src/api/generated/raft.ts'
-import type { Cancellation } from '../../src/base/abort.ts'
+import type { Cancellation } from '../../src/base/async/abort.ts'
 import { hasCode, ShoalError } from '../../src/base/errors.ts'
 import type { StoreTx } from './object-store.ts'
 import type { ProposalDraft } from './proposer.ts'

@@ -1,7 +1,7 @@
 import type { WeightedPeer } from '../../src/api/generated/dispatcher.ts'
 import type { Node } from '../../src/api/generated/objects.ts'
 import type { Summons, SummonRequest, SummonResponse } from '../../src/api/generated/relay.ts'
-import { Channel } from '../../src/base/channel.ts'
+import { Channel } from '../../src/base/async/channel.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import type { RpcContext } from '../../src/base/rpc.ts'
 import type { ObjectStore } from '../store/object-store.ts'

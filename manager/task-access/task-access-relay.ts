@@ -1,10 +1,10 @@
 import { make } from '../../src/api/codec/codec.ts'
 import type { RelayPart, SummonRequest, SummonResponse } from '../../src/api/generated/relay.ts'
-import { abortable } from '../../src/base/abort.ts'
+import { abortable } from '../../src/base/async/abort.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { createId } from '../../src/base/ids.ts'
-import { createLatch } from '../../src/base/latch.ts'
+import { createLatch } from '../../src/base/async/latch.ts'
 import type { Random } from '../../src/base/random.ts'
 import { splitFirst, streamOf, type RpcContext, type RpcHandler } from '../../src/base/rpc.ts'
 

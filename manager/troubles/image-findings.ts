@@ -1,4 +1,4 @@
-import { imagePolicyOf, MIN_AGE_LABEL, type ImagePolicy } from '../../src/api/swarm/image-policy.ts'
+import { imagePolicyOf, MIN_AGE_LABEL, type ImagePolicy } from '../../src/api/swarm/labels/image-policy.ts'
 import type { ImageWatch } from '../../src/api/generated/image-updates.ts'
 import type { Service } from '../../src/api/generated/objects.ts'
 import { someNames } from '../../src/api/swarm/trouble/new-trouble.ts'

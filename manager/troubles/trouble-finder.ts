@@ -1,4 +1,4 @@
-import { openPortsNote } from '../../src/api/swarm/closed-ports.ts'
+import { openPortsNote } from '../../src/api/swarm/labels/closed-ports.ts'
 import { nodeName } from '../../src/api/dashboard/rows.ts'
 import { heartbeatPeriodMsOf } from '../../src/api/swarm/defaults.ts'
 import { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'

@@ -1,7 +1,7 @@
 import type { ListTroublesResponse, Trouble } from '../../src/api/generated/troubles.ts'
 import type { Clock } from '../../src/base/clock.ts'
 import type { Logger } from '../../src/base/logger.ts'
-import { TaskGroup } from '../../src/base/task-group.ts'
+import { TaskGroup } from '../../src/base/async/task-group.ts'
 import type { LeaderService } from '../feature/feature.ts'
 import { followStore } from '../store/follow-store.ts'
 import type { ObjectStore, StoreCommit, StoreView } from '../store/object-store.ts'

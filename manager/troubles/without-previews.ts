@@ -1,5 +1,5 @@
 import type { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
-import { previewIdOf, previewMarkOf } from '../../src/api/swarm/preview.ts'
+import { previewIdOf, previewMarkOf } from '../../src/api/swarm/labels/preview.ts'
 import { stackOf } from '../../src/api/swarm/stack.ts'
 import type { TroubleSubject } from '../../src/api/generated/troubles.ts'
 import type { StoreView } from '../store/object-store.ts'

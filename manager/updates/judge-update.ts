@@ -1,7 +1,7 @@
 import type { FailingTask, ResponseVerdict, Service, Task } from '../../src/api/generated/objects.ts'
 import { RESPONSES_KEPT_S, RESPONSES_MIN, sumOf } from '../../src/api/swarm/recent-responses.ts'
 import { hasFailedByItself, isTaskDesired, isTaskServing } from '../../src/api/swarm/task-state.ts'
-import { updateLabelsOf } from '../../src/api/swarm/update-labels.ts'
+import { updateLabelsOf } from '../../src/api/swarm/labels/update-labels.ts'
 import type { ResponseSecond } from '../../src/api/generated/updates.ts'
 import { groupBy } from '../../src/base/group-by.ts'
 

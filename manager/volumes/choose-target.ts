@@ -1,5 +1,5 @@
 import { supports, versionNeeded } from '../../src/api/swarm/capability.ts'
-import { zoneOf } from '../../src/api/swarm/node-zone.ts'
+import { zoneOf } from '../../src/api/swarm/labels/node-zone.ts'
 import type { Node, Task } from '../../src/api/generated/objects.ts'
 import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
 import { surroundingsOf } from '../scheduler/filter-input.ts'

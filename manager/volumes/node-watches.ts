@@ -1,8 +1,8 @@
 import type { Volume } from '../../src/api/generated/objects.ts'
 import { withoutKeys } from '../../src/api/swarm/volume/transfer-keys.ts'
 import type { WatchVolumesRequest, WatchVolumesResponse } from '../../src/api/generated/volumes.ts'
-import { abortable } from '../../src/base/abort.ts'
-import { createLatch } from '../../src/base/latch.ts'
+import { abortable } from '../../src/base/async/abort.ts'
+import { createLatch } from '../../src/base/async/latch.ts'
 import type { ObjectStore, StoreCommit, StoreView } from '../store/object-store.ts'
 import { nextTasksOf, nodesOf } from './volume-group.ts'
 

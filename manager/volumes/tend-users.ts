@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { Labels } from '../../src/api/swarm/label-values.ts'
+import type { Labels } from '../../src/api/swarm/labels/label-values.ts'
 import { hasUnfinishedUpdate } from '../../src/api/swarm/checked-update.ts'
 import { withLastGoodSpec } from '../../src/api/swarm/last-good.ts'
 import type { Service, Volume, VolumeSpec } from '../../src/api/generated/objects.ts'

@@ -1,7 +1,7 @@
 import { make } from '../../src/api/codec/codec.ts'
 import type { RelayPart } from '../../src/api/generated/relay.ts'
-import { abortable } from '../../src/base/abort.ts'
-import { createLatch, type Latch } from '../../src/base/latch.ts'
+import { abortable } from '../../src/base/async/abort.ts'
+import { createLatch, type Latch } from '../../src/base/async/latch.ts'
 
 interface End {
   readonly parts: AsyncIterable<RelayPart>

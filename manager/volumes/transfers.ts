@@ -1,7 +1,7 @@
 import { make } from '../../src/api/codec/codec.ts'
 import type { Node, Volume, VolumeFailure, VolumeTransfer } from '../../src/api/generated/objects.ts'
 import { dataEpoch } from '../../src/api/swarm/volume/data-epoch.ts'
-import { delayAfter } from '../../src/base/backoff.ts'
+import { delayAfter } from '../../src/base/async/backoff.ts'
 import { hostOf } from '../scheduler/found-data.ts'
 
 /** The steps of moves and copies, as changes of one record. All records of a transfer take them in one transaction. */

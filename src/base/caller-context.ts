@@ -1,4 +1,4 @@
-import type { Cancellation } from './abort.ts'
+import type { Cancellation } from './async/abort.ts'
 import type { RpcContext, RpcIdentity } from './rpc.ts'
 
 /**

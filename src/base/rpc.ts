@@ -3,7 +3,7 @@
  * that drops, delays and partitions.
  */
 
-import type { Cancellation } from './abort.ts'
+import type { Cancellation } from './async/abort.ts'
 import { ShoalError } from './errors.ts'
 
 export type RpcKind = 'unary' | 'server-stream' | 'client-stream' | 'bidi'

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, realpathSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
-import { decodeOrThrow } from '../base/decode-text.ts'
+import { decodeOrThrow } from '../base/text/decode-text.ts'
 import { messageOf, ShoalError } from '../base/errors.ts'
 import { replaceFileSync } from '../system/replace-file.ts'
 import { variable, type Environment } from './environment.ts'

@@ -1,7 +1,7 @@
 import type { ApiSocket } from '../../agent/engine/container/create/bind-sources.ts'
 import { createDeferred } from '../../agent/engine/runtime/deferred.ts'
 import type { Logger } from '../base/logger.ts'
-import { TaskGroup } from '../base/task-group.ts'
+import { TaskGroup } from '../base/async/task-group.ts'
 import { Callers } from './access/callers.ts'
 import { serveIngressVisits } from './access/ingress-visits.ts'
 import type { TeamAccess } from './access/team-access.ts'

@@ -2,7 +2,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync, mkdirSync } from 'node
 import { dirname } from 'node:path'
 import type { Clock } from '../base/clock.ts'
 import { ShoalError } from '../base/errors.ts'
-import { poll } from '../base/poll.ts'
+import { poll } from '../base/async/poll.ts'
 import { processState } from '../platform/processes/process-state.ts'
 
 /** A part of the command line of every daemon. */

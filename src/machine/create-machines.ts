@@ -1,5 +1,5 @@
 import { hasCode, messageOf } from '../base/errors.ts'
-import { Mutex } from '../base/mutex.ts'
+import { Mutex } from '../base/async/mutex.ts'
 import type { NewMachine } from './add-machines.ts'
 import type { ProvidedMachine } from './drivers/driver.ts'
 import { KnownMachines } from './known-machines.ts'

@@ -1,7 +1,7 @@
 import type { Clock } from '../base/clock.ts'
 import { messageOf, ShoalError } from '../base/errors.ts'
-import { Limiter } from '../base/limiter.ts'
-import { poll } from '../base/poll.ts'
+import { Limiter } from '../base/async/limiter.ts'
+import { poll } from '../base/async/poll.ts'
 import type { Environment } from '../client/environment.ts'
 
 /** What the operations on machines need from their caller. */

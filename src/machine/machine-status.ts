@@ -1,6 +1,6 @@
 import type { SwarmInfo } from '../api/engine/engine-json.ts'
 import type { Node } from '../api/engine/swarm-json.ts'
-import { abortable } from '../base/abort.ts'
+import { abortable } from '../base/async/abort.ts'
 import { messageOf } from '../base/errors.ts'
 import { openDriver, SSH_DRIVER } from './drivers/driver-table.ts'
 import type { KnownMachine } from './known-machines.ts'

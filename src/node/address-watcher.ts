@@ -1,7 +1,7 @@
 import type { Clock } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import type { Logger } from '../base/logger.ts'
-import { TaskGroup } from '../base/task-group.ts'
+import { TaskGroup } from '../base/async/task-group.ts'
 import { followAddress } from './follow-address.ts'
 import { resolveRemotes } from './host-address.ts'
 import type { SwarmState } from './swarm-state.ts'

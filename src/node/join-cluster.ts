@@ -1,7 +1,7 @@
 import type { NodeAvailability } from '../api/generated/specs.ts'
 import type { Clock } from '../base/clock.ts'
 import { ShoalError } from '../base/errors.ts'
-import { afterRunning } from '../base/patient-timer.ts'
+import { afterRunning } from '../base/async/patient-timer.ts'
 import { fetchRootCa, requestCertificate } from '../ca/ca-client.ts'
 import type { KeyAndRequest } from '../ca/certificate-request.ts'
 import { parseJoinToken } from '../ca/join-token.ts'

@@ -1,7 +1,7 @@
 import { MANAGER_ADMIN_RPC } from '../api/generated/methods.ts'
 import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/logger.ts'
-import { afterRunning } from '../base/patient-timer.ts'
+import { afterRunning } from '../base/async/patient-timer.ts'
 import { streamOf } from '../base/rpc.ts'
 import type { ManagerProcess } from './manager-process.ts'
 import type { NodeLock } from './node-lock.ts'

@@ -2,7 +2,7 @@ import { MANAGER_ADMIN_RPC } from '../api/generated/methods.ts'
 import type { Clock } from '../base/clock.ts'
 import type { Logger } from '../base/logger.ts'
 import { streamOf, type RpcClient } from '../base/rpc.ts'
-import { TaskGroup } from '../base/task-group.ts'
+import { TaskGroup } from '../base/async/task-group.ts'
 import type { NodeLock } from './node-lock.ts'
 
 /** Delay before an unresponsive manager is called again. */

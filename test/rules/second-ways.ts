@@ -15,17 +15,17 @@ export const JOBS: readonly Job[] = [
   { job: 'parse a size', home: 'src/base/human-size.ts', sign: /\[b?kmg[a-z]*\]/i },
   {
     job: 'poll',
-    home: 'src/base/poll.ts',
+    home: 'src/base/async/poll.ts',
     sign: /while \(.*\)\s+await [\w.#]*clock\.sleep\([A-Z_]+[,)]/,
   },
   {
     job: 'delay a retry',
-    home: 'src/base/backoff.ts',
+    home: 'src/base/async/backoff.ts',
     sign: /\* 2 \*\* [(a-zA-Z][\w.#(]*(?<=fail|failures|attempts?|count|misses|tries)|delayMs = Math\.min\(2 \*/,
   },
   {
     job: 'wait or abort',
-    home: 'src/base/abort.ts',
+    home: 'src/base/async/abort.ts',
     sign: /addEventListener\('abort', \(\) => (reject|resolve)\(/,
   },
   {
@@ -53,7 +53,7 @@ export const JOBS: readonly Job[] = [
     },
   },
   { job: 'compute a SHA-256', home: 'src/system/sha256.ts', sign: /\b(createHash|hash)\('sha256'/ },
-  { job: "find a node's zone", home: 'src/api/swarm/node-zone.ts', sign: /topology\.kubernetes\.io\/zone/ },
+  { job: "find a node's zone", home: 'src/api/swarm/labels/node-zone.ts', sign: /topology\.kubernetes\.io\/zone/ },
 ]
 
 export function findSecondWays(sources: readonly Source[]): Fault[] {

@@ -1,5 +1,5 @@
 import { readHttpRoutes } from '../../src/api/swarm/http/read-http-routes.ts'
-import { orReason, type Labels } from '../../src/api/swarm/label-values.ts'
+import { orReason, type Labels } from '../../src/api/swarm/labels/label-values.ts'
 import { randomInt } from '../../src/base/random.ts'
 import { SeededRandom } from '../../src/platform/clock/seeded-random.ts'
 

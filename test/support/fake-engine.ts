@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream'
 import type { ContainerInspectResponse, EventMessage, PortBinding } from '../../src/api/engine/engine-json.ts'
 import type { OverlayTable } from '../../src/api/engine/overlay.ts'
-import { Channel } from '../../src/base/channel.ts'
+import { Channel } from '../../src/base/async/channel.ts'
 import { ShoalError } from '../../src/base/errors.ts'
 import { hasHealthCheck } from '../../agent/engine/container/run/health.ts'
 import type { CreateContainerRequest, Engine } from '../../agent/engine/engine.ts'

@@ -9,7 +9,7 @@ import type {
 import type { PublishLogsMessage, SubscriptionMessage } from '../../src/api/generated/logs.ts'
 import type { TaskStatus } from '../../src/api/generated/objects.ts'
 import { ShoalError } from '../../src/base/errors.ts'
-import { Pipe } from '../../src/base/pipe.ts'
+import { Pipe } from '../../src/base/async/pipe.ts'
 import { unaryHandler, type RpcServer } from '../../src/base/rpc.ts'
 
 /** A manager as an agent sees it, played by a test: what to say is pushed, what was heard is kept. */

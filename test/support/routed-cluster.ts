@@ -11,7 +11,7 @@ import { createTestStore } from '../../manager/store/test-store.ts'
 import { decode, encode, make, type Draft } from '../../src/api/codec/codec.ts'
 import type { UpdateObjectRequest } from '../../src/api/generated/control.ts'
 import { HTTP_INGRESS } from '../../src/api/swarm/http/ingress-settings.ts'
-import type { Labels } from '../../src/api/swarm/label-values.ts'
+import type { Labels } from '../../src/api/swarm/labels/label-values.ts'
 import type { Service, StoreObject } from '../../src/api/generated/objects.ts'
 import type { ServiceSpec } from '../../src/api/generated/specs.ts'
 

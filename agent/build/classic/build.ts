@@ -1,6 +1,6 @@
 import type { BuildMessage, ContextFolder } from '../../../src/api/engine/build-request.ts'
 import { createHexId } from '../../../src/base/ids.ts'
-import { Pipe } from '../../../src/base/pipe.ts'
+import { Pipe } from '../../../src/base/async/pipe.ts'
 import type { BuildArguments } from '../../dockerfile/build-arguments.ts'
 import { expandWord } from '../../dockerfile/expand-word.ts'
 import type { Instruction } from '../../dockerfile/instruction.ts'

@@ -1,5 +1,5 @@
 import { readFile, stat } from 'node:fs/promises'
-import { decodeCommented } from '../../../src/base/decode-commented.ts'
+import { decodeCommented } from '../../../src/base/text/decode-commented.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 import { resolveInRoot } from '../../engine/runtime/path-in-root.ts'
 

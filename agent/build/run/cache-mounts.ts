@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { BuildCacheRecord } from '../../../src/api/engine/build-request.ts'
 import type { Clock } from '../../../src/base/clock.ts'
-import { Wakeup } from '../../../src/base/wakeup.ts'
+import { Wakeup } from '../../../src/base/async/wakeup.ts'
 import { CacheFolders, type CacheFolder, type CacheKey, type FillCache } from './cache-folders.ts'
 import type { CacheSharing } from './mount-fields.ts'
 import type { FileOwner } from './mount-option.ts'

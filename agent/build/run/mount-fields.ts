@@ -1,4 +1,4 @@
-import { closest } from '../../../src/base/closest.ts'
+import { closest } from '../../../src/base/text/closest.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 import { parseBinarySize } from '../../../src/base/human-size.ts'
 import { optionFields, switchOf } from './option-fields.ts'

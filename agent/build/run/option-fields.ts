@@ -1,4 +1,4 @@
-import { csvFields } from '../../../src/base/csv-fields.ts'
+import { csvFields } from '../../../src/base/text/csv-fields.ts'
 
 /** `key=value`, or a key alone. */
 export interface OptionField {

@@ -1,6 +1,6 @@
 import type { BuildMessage } from '../../../src/api/engine/build-request.ts'
-import { abortable } from '../../../src/base/abort.ts'
-import type { Limiter } from '../../../src/base/limiter.ts'
+import { abortable } from '../../../src/base/async/abort.ts'
+import type { Limiter } from '../../../src/base/async/limiter.ts'
 import type { Layer } from '../../engine/image/layer-store.ts'
 import type { OnMessage } from '../interpreter/operation.ts'
 import type { StepRecord, StepRecords } from './step-records.ts'

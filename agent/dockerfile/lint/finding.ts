@@ -1,4 +1,4 @@
-import { similar } from '../../../src/base/closest.ts'
+import { similar } from '../../../src/base/text/closest.ts'
 import type { DockerfileNode } from '../parse-dockerfile.ts'
 import type { SourceLocation } from '../source-location.ts'
 import type { RuleName } from './rules.ts'

@@ -1,7 +1,7 @@
 import type { ContainerSummary } from '../../../src/api/engine/engine-json.ts'
 import type { Filters } from '../../../src/api/engine/filters.ts'
 import type { Clock } from '../../../src/base/clock.ts'
-import { namePatterns } from '../../../src/base/name-patterns.ts'
+import { namePatterns } from '../../../src/base/text/name-patterns.ts'
 import type { ImageStore } from '../image/image-store.ts'
 import { checkContainerFilters, matchesFilters } from './record/container-filters.ts'
 import { summarizeContainer } from './record/container-json.ts'

@@ -6,10 +6,10 @@ import type {
   FilesystemChange,
   HostConfig,
 } from '../../../src/api/engine/engine-json.ts'
-import { abortable } from '../../../src/base/abort.ts'
+import { abortable } from '../../../src/base/async/abort.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
-import type { TaskGroup } from '../../../src/base/task-group.ts'
+import type { TaskGroup } from '../../../src/base/async/task-group.ts'
 import type { AttachOptions, LogOptions, WaitCondition } from '../../../src/api/engine/engine-calls.ts'
 import type { Kernel } from '../../kernel/kernel.ts'
 import type { Attachment, Containers, CreateContainerRequest, PathStat } from '../engine.ts'

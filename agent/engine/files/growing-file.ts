@@ -1,7 +1,7 @@
 import type { FileHandle } from 'node:fs/promises'
 import { Readable } from 'node:stream'
-import { abortable } from '../../../src/base/abort.ts'
-import { createLatch } from '../../../src/base/latch.ts'
+import { abortable } from '../../../src/base/async/abort.ts'
+import { createLatch } from '../../../src/base/async/latch.ts'
 
 const READ_BYTES = 1 << 18
 

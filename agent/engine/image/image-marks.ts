@@ -1,7 +1,7 @@
 import { mkdir, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Clock } from '../../../src/base/clock.ts'
-import { Mutex } from '../../../src/base/mutex.ts'
+import { Mutex } from '../../../src/base/async/mutex.ts'
 import { syncDirectory } from '../../../src/system/replace-file.ts'
 import { readJson, writeDurably } from '../../disk/durable-file.ts'
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { familiarKey, parseReference, referenceKey } from '../../../src/api/engine/image-reference.ts'
-import { splitWords } from '../../../src/base/split-words.ts'
+import { splitWords } from '../../../src/base/text/split-words.ts'
 
 test('a short image name uses the default registry and the tag latest', () => {
   assert.equal(referenceKey(parseReference('busybox')), 'docker.io/library/busybox:latest')

@@ -15,7 +15,7 @@ import type { GrowingFile } from '../files/growing-file.ts'
 import type { Graft } from '../files/pack-arguments.ts'
 import { lookInto } from '../files/look-into.ts'
 import { TreePrograms, type FollowedTar } from '../files/tree-programs.ts'
-import { Mutex } from '../../../src/base/mutex.ts'
+import { Mutex } from '../../../src/base/async/mutex.ts'
 import { malformedImage } from './malformed-image.ts'
 
 /**

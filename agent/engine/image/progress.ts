@@ -1,4 +1,4 @@
-import { Channel } from '../../../src/base/channel.ts'
+import { Channel } from '../../../src/base/async/channel.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 import { humanSize } from '../../../src/base/human-size.ts'
 

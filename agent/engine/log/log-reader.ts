@@ -1,4 +1,4 @@
-import { wholeCharactersEnd } from '../../../src/base/whole-characters.ts'
+import { wholeCharactersEnd } from '../../../src/base/text/whole-characters.ts'
 import { Readable } from 'node:stream'
 import { ShoalError } from '../../../src/base/errors.ts'
 import type { LogOptions } from '../../../src/api/engine/engine-calls.ts'

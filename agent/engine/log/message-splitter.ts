@@ -1,4 +1,4 @@
-import { wholeCharactersEnd } from '../../../src/base/whole-characters.ts'
+import { wholeCharactersEnd } from '../../../src/base/text/whole-characters.ts'
 import type { LogPosition } from './log-cursor.ts'
 import { RECORD_HEAD } from './record-head.ts'
 import type { LinePart, LogMessage } from './log-sink.ts'

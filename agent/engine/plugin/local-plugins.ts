@@ -3,7 +3,7 @@ import { familiarKey, parseReference, referenceKey } from '../../../src/api/engi
 import { pluginName, type Plugin, type PluginPrivilege, type PluginPull } from '../../../src/api/engine/plugin-json.ts'
 import { messageOf, ShoalError } from '../../../src/base/errors.ts'
 import { createHexId } from '../../../src/base/ids.ts'
-import { KeyedMutex } from '../../../src/base/keyed-mutex.ts'
+import { KeyedMutex } from '../../../src/base/async/keyed-mutex.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import type { Random } from '../../../src/base/random.ts'
 import type { EventLog } from '../event-log.ts'

@@ -1,5 +1,5 @@
-import { abortable } from '../../../src/base/abort.ts'
-import { Backoff } from '../../../src/base/backoff.ts'
+import { abortable } from '../../../src/base/async/abort.ts'
+import { Backoff } from '../../../src/base/async/backoff.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import { messageOf } from '../../../src/base/errors.ts'
 import type { Logger } from '../../../src/base/logger.ts'

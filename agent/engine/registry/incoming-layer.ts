@@ -1,5 +1,5 @@
 import { hasCode } from '../../../src/base/errors.ts'
-import type { Limiter } from '../../../src/base/limiter.ts'
+import type { Limiter } from '../../../src/base/async/limiter.ts'
 import { GrowingFile } from '../files/growing-file.ts'
 import type { LayerBlob, UnpackedLayer } from '../image/layer-store.ts'
 import { shortDigest } from '../image/progress.ts'

@@ -1,7 +1,7 @@
 import { ADDRCONFIG, lookup as systemLookup, type LookupAddress } from 'node:dns'
 import type { LookupFunction } from 'node:net'
-import { abortable } from '../../../src/base/abort.ts'
-import { Mutex } from '../../../src/base/mutex.ts'
+import { abortable } from '../../../src/base/async/abort.ts'
+import { Mutex } from '../../../src/base/async/mutex.ts'
 
 /**
  * Resolves names with the host's resolver, one at a time. A query to a dead name server blocks a thread for half a

@@ -1,7 +1,7 @@
 import { chmodSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Clock } from '../../../src/base/clock.ts'
-import type { TaskGroup } from '../../../src/base/task-group.ts'
+import type { TaskGroup } from '../../../src/base/async/task-group.ts'
 import { extraHostLines } from '../../network/container-files.ts'
 import type { ContainerNetworks, ContainerSandbox } from '../../network/container-networks.ts'
 import { networkedContainer } from '../container/record/networked-container.ts'

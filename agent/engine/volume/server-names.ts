@@ -1,5 +1,5 @@
 import { promises as dns, type LookupAddress } from 'node:dns'
-import { abortable } from '../../../src/base/abort.ts'
+import { abortable } from '../../../src/base/async/abort.ts'
 
 type Lookup = (name: string) => Promise<readonly LookupAddress[]>
 

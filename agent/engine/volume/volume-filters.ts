@@ -1,5 +1,5 @@
 import { ShoalError } from '../../../src/base/errors.ts'
-import { namePatterns } from '../../../src/base/name-patterns.ts'
+import { namePatterns } from '../../../src/base/text/name-patterns.ts'
 import { checkFilters, matchesLabels } from '../filters.ts'
 import type { VolumeRecord } from './volume-records.ts'
 import type { Filters } from '../../../src/api/engine/filters.ts'

@@ -1,4 +1,4 @@
-import { delayAfter } from '../../../src/base/backoff.ts'
+import { delayAfter } from '../../../src/base/async/backoff.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import { hasCode, messageOf, ShoalError } from '../../../src/base/errors.ts'
 import type { EnabledPlugin, EnabledPlugins } from '../plugin/enabled-plugins.ts'

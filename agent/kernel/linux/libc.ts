@@ -1,7 +1,7 @@
 import { getSystemErrorMap } from 'node:util'
 import koffi, { type KoffiFunc, type LibraryHandle } from 'koffi'
 import { ShoalError, type ErrorKind } from '../../../src/base/errors.ts'
-import { Limiter } from '../../../src/base/limiter.ts'
+import { Limiter } from '../../../src/base/async/limiter.ts'
 
 /**
  * The C functions that Node has no call for. Each returns -1 and sets errno on failure, except posix_spawn, which

@@ -1,4 +1,4 @@
-import { Mutex } from '../../../src/base/mutex.ts'
+import { Mutex } from '../../../src/base/async/mutex.ts'
 import type { Firewalld } from '../../kernel/firewalld.ts'
 
 const ZONE = 'shoal'

@@ -10,7 +10,7 @@ import type {
 } from '../../../src/api/engine/network-examination.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import type { Logger } from '../../../src/base/logger.ts'
-import { poll } from '../../../src/base/poll.ts'
+import { poll } from '../../../src/base/async/poll.ts'
 import type { Random } from '../../../src/base/random.ts'
 import type { NetworkKernel } from '../../kernel/network-kernel.ts'
 import type { HostFirewall } from '../bridge/host-firewall.ts'

@@ -1,6 +1,6 @@
 import { connect, Socket } from 'node:net'
 import type { Clock } from '../../../src/base/clock.ts'
-import { afterRunning } from '../../../src/base/patient-timer.ts'
+import { afterRunning } from '../../../src/base/async/patient-timer.ts'
 import type { NetnsSockets } from '../../kernel/dns-sockets.ts'
 import type { NetnsPath } from '../../kernel/netns.ts'
 

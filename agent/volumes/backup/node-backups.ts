@@ -1,7 +1,7 @@
 import { BACKUP_NODE_RPC } from '../../../src/api/generated/methods.ts'
 import type { AnswerSearchRequest, BackupSearch } from '../../../src/api/generated/backups.ts'
 import { hasCode, messageOf, ShoalError } from '../../../src/base/errors.ts'
-import { TaskGroup } from '../../../src/base/task-group.ts'
+import { TaskGroup } from '../../../src/base/async/task-group.ts'
 import { writersOf, type VolumeHost } from '../volume-host.ts'
 import type { FindJobs, TakeSnapshot, TreeFolders } from '../volume-job.ts'
 import { findBackupJobs, type BackupJobParts } from './backup-jobs.ts'

@@ -1,4 +1,4 @@
-import { createLatch } from '../../../src/base/latch.ts'
+import { createLatch } from '../../../src/base/async/latch.ts'
 import { isFrozen, freeze, thaw } from '../../engine/container/run/freezer.ts'
 import type { VolumeHost } from '../volume-host.ts'
 import { watchdogLog } from '../watchdog-log.ts'

@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream'
-import type { Labels } from '../../../src/api/swarm/label-values.ts'
+import type { Labels } from '../../../src/api/swarm/labels/label-values.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 
 /**

@@ -1,6 +1,6 @@
 import { make } from '../../../src/api/codec/codec.ts'
 import type { ClaimBackupResponse } from '../../../src/api/generated/backups.ts'
-import { orReason } from '../../../src/api/swarm/label-values.ts'
+import { orReason } from '../../../src/api/swarm/labels/label-values.ts'
 import type { Volume } from '../../../src/api/generated/objects.ts'
 import { parseBackupSettings } from '../../../src/api/swarm/volume/backup-settings.ts'
 import type { TransferProgress } from '../../../src/api/generated/volumes.ts'

@@ -1,4 +1,4 @@
-import { orReason } from '../../../src/api/swarm/label-values.ts'
+import { orReason } from '../../../src/api/swarm/labels/label-values.ts'
 import type { Volume } from '../../../src/api/generated/objects.ts'
 import { settingsOf } from '../../../src/api/swarm/volume/volume-labels.ts'
 import { parseSchedule } from '../../schedule/cron-schedule.ts'

@@ -3,7 +3,7 @@ import { make } from '../../../src/api/codec/codec.ts'
 import { supports, versionNeeded } from '../../../src/api/swarm/capability.ts'
 import type { BackupJob, BackupResult, Node, Volume, VolumeBackups } from '../../../src/api/generated/objects.ts'
 import { settingsOf } from '../../../src/api/swarm/volume/volume-labels.ts'
-import { delayAfter } from '../../../src/base/backoff.ts'
+import { delayAfter } from '../../../src/base/async/backoff.ts'
 
 /** The steps of a backup, as changes of one record. All records of a job take them in one transaction. */
 

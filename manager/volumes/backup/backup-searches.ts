@@ -1,10 +1,10 @@
 import type { AnswerSearchRequest, Backup, BackupSearch } from '../../../src/api/generated/backups.ts'
 import { supports, versionNeeded } from '../../../src/api/swarm/capability.ts'
 import type { Node } from '../../../src/api/generated/objects.ts'
-import { abortable } from '../../../src/base/abort.ts'
+import { abortable } from '../../../src/base/async/abort.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import { ERROR_KINDS, ShoalError } from '../../../src/base/errors.ts'
-import { createLatch } from '../../../src/base/latch.ts'
+import { createLatch } from '../../../src/base/async/latch.ts'
 import { hostOf } from '../../scheduler/found-data.ts'
 
 const SEARCHES_MAX = 16

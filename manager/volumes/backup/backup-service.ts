@@ -10,11 +10,11 @@ import type {
   StartBackupRequest,
   StartBackupResponse,
 } from '../../../src/api/generated/backups.ts'
-import { orReason } from '../../../src/api/swarm/label-values.ts'
+import { orReason } from '../../../src/api/swarm/labels/label-values.ts'
 import { withoutKeys } from '../../../src/api/swarm/volume/transfer-keys.ts'
 import { volumeName } from '../../../src/api/swarm/volume/volume-labels.ts'
 import type { RpcContext } from '../../../src/base/rpc.ts'
-import { TaskGroup } from '../../../src/base/task-group.ts'
+import { TaskGroup } from '../../../src/base/async/task-group.ts'
 import { findObject } from '../../store/find-object.ts'
 import { followStore } from '../../store/follow-store.ts'
 import type { StoreView } from '../../store/object-store.ts'

@@ -1,4 +1,4 @@
-import { LightAbort } from '../../base/abort.ts'
+import { LightAbort } from '../../base/async/abort.ts'
 import { CallerContext } from '../../base/caller-context.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
 import type { FrameLink, FrameLinkEvents, FrameLinkHandler } from '../../base/frame-link.ts'

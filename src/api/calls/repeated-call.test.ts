@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test, type TestContext } from 'node:test'
-import { untilAborted } from '../../base/abort.ts'
+import { untilAborted } from '../../base/async/abort.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { unaryHandler, type RpcContext, type RpcMethod } from '../../base/rpc.ts'
 import { FakeClock } from '../../platform/clock/fake-clock.ts'

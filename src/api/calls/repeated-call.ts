@@ -1,8 +1,8 @@
-import { abortable } from '../../base/abort.ts'
+import { abortable } from '../../base/async/abort.ts'
 import type { Clock } from '../../base/clock.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
-import { afterRunning } from '../../base/patient-timer.ts'
-import { Pipe } from '../../base/pipe.ts'
+import { afterRunning } from '../../base/async/patient-timer.ts'
+import { Pipe } from '../../base/async/pipe.ts'
 import type { RpcClient, RpcContext, RpcHandler, RpcMethod } from '../../base/rpc.ts'
 
 export interface RepeatedCallOptions<Req, Res> {

@@ -1,4 +1,4 @@
-import { namePatterns } from '../../base/name-patterns.ts'
+import { namePatterns } from '../../base/text/name-patterns.ts'
 import type { BuildCacheRecord } from './build-request.ts'
 import type { Filters } from './filters.ts'
 

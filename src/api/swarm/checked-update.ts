@@ -1,7 +1,7 @@
 import type { HttpRoute } from './http/http-route.ts'
 import { middlewareNames } from './http/route-parts.ts'
 import type { Service } from '../generated/objects.ts'
-import { updateLabelsOf } from './update-labels.ts'
+import { updateLabelsOf } from './labels/update-labels.ts'
 import { isPlannedPause } from './update-messages.ts'
 
 /** Whether an update or a rollback of the service is running or paused. */

@@ -1,5 +1,5 @@
 /** Hides a task's secrets in text that the task has printed. */
-import { plainOutput } from '../../base/printable.ts'
+import { plainOutput } from '../../base/text/printable.ts'
 
 /** Shorter values are numbers and switches, and masking them would give them away. */
 const SECRET_LENGTH_MIN = 4

@@ -1,5 +1,5 @@
 import { familiarRepository } from '../engine/image-reference.ts'
-import { previewMarkOf } from './preview.ts'
+import { previewMarkOf } from './labels/preview.ts'
 
 /** STACK_SERVICE, in the letters that the name of an image may have. */
 export function stackImageName(stack: string, service: string): string {

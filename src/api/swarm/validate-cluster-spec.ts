@@ -1,9 +1,9 @@
 import { parseIpv4Block } from '../../base/ip-address.ts'
-import { CLOSED_PORTS } from './closed-ports.ts'
+import { CLOSED_PORTS } from './labels/closed-ports.ts'
 import { defaultClusterSpec } from './default-cluster-spec.ts'
 import { validateIngressLabels } from './http/ingress-settings.ts'
-import { flagLabel } from './label-values.ts'
-import { validateRebalanceLabel } from './rebalance.ts'
+import { flagLabel } from './labels/label-values.ts'
+import { validateRebalanceLabel } from './labels/rebalance.ts'
 import type { ClusterSpec } from '../generated/specs.ts'
 import { invalidSpec } from './validate-annotations.ts'
 

@@ -1,7 +1,7 @@
 import { invalidSpec, validateDnsName } from './validate-annotations.ts'
 import { parseConstraints } from './constraint.ts'
 import { isWish } from './parse-constraint.ts'
-import { validateRebalanceLabel } from './rebalance.ts'
+import { validateRebalanceLabel } from './labels/rebalance.ts'
 import { validateContainerSpec } from './validate-container-spec.ts'
 import type {
   Annotations,

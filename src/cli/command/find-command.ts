@@ -1,4 +1,4 @@
-import { closest } from '../../base/closest.ts'
+import { closest } from '../../base/text/closest.ts'
 import type { Entry } from './command.ts'
 import { badUsage } from './parse.ts'
 

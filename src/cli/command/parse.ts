@@ -1,4 +1,4 @@
-import { closest } from '../../base/closest.ts'
+import { closest } from '../../base/text/closest.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { Command, Input } from './command.ts'
 import type { Flag, Flags } from './flag.ts'

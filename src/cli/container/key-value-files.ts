@@ -1,5 +1,5 @@
 import { resolve } from 'node:path'
-import { decodeText } from '../../base/decode-text.ts'
+import { decodeText } from '../../base/text/decode-text.ts'
 import { badUsage } from '../command/parse.ts'
 import { readNamedFile } from '../files.ts'
 import { splitPair } from './values.ts'

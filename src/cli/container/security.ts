@@ -1,6 +1,6 @@
 import { resolve } from 'node:path'
 import type { HostConfig } from '../../api/engine/engine-json.ts'
-import { decodeText } from '../../base/decode-text.ts'
+import { decodeText } from '../../base/text/decode-text.ts'
 import { text, texts, toggle, type FlagValues } from '../command/flag.ts'
 import { badUsage } from '../command/parse.ts'
 import { capabilityName } from '../../compose/capability-name.ts'

@@ -1,4 +1,4 @@
-import { splitWords } from '../../base/split-words.ts'
+import { splitWords } from '../../base/text/split-words.ts'
 import { badUsage } from '../command/parse.ts'
 
 /** The error for an invalid value of a flag. */

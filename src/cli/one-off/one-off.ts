@@ -1,6 +1,6 @@
 import type { OneOffJson } from '../../api/engine/one-off-json.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
-import { poll } from '../../base/poll.ts'
+import { poll } from '../../base/async/poll.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 
 /** While something is waited for, and otherwise. */

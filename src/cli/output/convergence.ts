@@ -1,6 +1,6 @@
 import type { Service, Task } from '../../api/engine/swarm-json.ts'
 import { ShoalError } from '../../base/errors.ts'
-import { printable, printableLine } from '../../base/printable.ts'
+import { printable, printableLine } from '../../base/text/printable.ts'
 import type { CliContext } from '../cli-context.ts'
 import { FailureWatch, withCause } from '../service/failure-watch.ts'
 import { endedBefore, heldStatus, heldText, pauseAdvice, progressOf } from '../service/service-progress.ts'

@@ -1,5 +1,5 @@
 import type { EventMessage } from '../../api/engine/engine-json.ts'
-import { printableLine } from '../../base/printable.ts'
+import { printableLine } from '../../base/text/printable.ts'
 import { isoTime } from './time-text.ts'
 
 /** `2026-03-01T18:30:00.123456789+01:00 container start 3f2a… (image=busybox, name=web)` */

@@ -1,6 +1,6 @@
 import { STREAM } from '../../api/engine/stream-frame.ts'
 import { ShoalError } from '../../base/errors.ts'
-import { wholeCharactersEnd } from '../../base/whole-characters.ts'
+import { wholeCharactersEnd } from '../../base/text/whole-characters.ts'
 
 /** One piece of output: 1 standard output, 2 standard error. */
 export interface Frame {

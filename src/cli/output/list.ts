@@ -1,5 +1,5 @@
 import { GoMap, GoStruct, type Methods } from '../../base/go-template/value.ts'
-import { printableLine } from '../../base/printable.ts'
+import { printableLine } from '../../base/text/printable.ts'
 import { Format } from './format.ts'
 import { Labels } from './labels.ts'
 import { layOutTable, renderTable } from './table.ts'

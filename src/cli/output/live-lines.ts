@@ -1,4 +1,4 @@
-import { printableLine } from '../../base/printable.ts'
+import { printableLine } from '../../base/text/printable.ts'
 import type { CliContext } from '../cli-context.ts'
 
 /** Progress lines: rewritten in place on a terminal, elsewhere printed at each change. */

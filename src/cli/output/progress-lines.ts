@@ -1,8 +1,8 @@
 import type { Readable } from 'node:stream'
 import { ShoalError } from '../../base/errors.ts'
-import { printable, printableLine } from '../../base/printable.ts'
+import { printable, printableLine } from '../../base/text/printable.ts'
 import type { CliContext } from '../cli-context.ts'
-import { jsonLines } from '../../base/json-lines.ts'
+import { jsonLines } from '../../base/text/json-lines.ts'
 
 /** A progress message of a pull, push, load or build. */
 interface ProgressMessage {

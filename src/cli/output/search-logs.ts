@@ -1,7 +1,7 @@
 import { SEARCH_TAIL_MAX, type FoundLine, type LogSearchMessage } from '../../api/engine/log-search-json.ts'
 import { versionNeeded } from '../../api/swarm/capability.ts'
 import { ShoalError } from '../../base/errors.ts'
-import { jsonLines } from '../../base/json-lines.ts'
+import { jsonLines } from '../../base/text/json-lines.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 import { text, toggle } from '../command/flag.ts'
 import { momentQuery } from '../command/moment.ts'

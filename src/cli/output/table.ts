@@ -1,5 +1,5 @@
 import stringWidth from 'string-width'
-import { printableLine } from '../../base/printable.ts'
+import { printableLine } from '../../base/text/printable.ts'
 
 /** Texts with one column per character, whose width need not be computed. */
 const ONE_WIDE = /^[ -~…]*$/

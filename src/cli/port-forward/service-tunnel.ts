@@ -1,7 +1,7 @@
 import type { Http2Stream } from 'node:http2'
 import type { Task } from '../../api/engine/swarm-json.ts'
 import { hasCode, messageOf, ShoalError } from '../../base/errors.ts'
-import { poll } from '../../base/poll.ts'
+import { poll } from '../../base/async/poll.ts'
 import { Tunnel } from '../../platform/tunnel/tunnel.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 

@@ -1,4 +1,4 @@
-import { PAUSE_AFTER_LABEL } from '../../api/swarm/update-labels.ts'
+import { PAUSE_AFTER_LABEL } from '../../api/swarm/labels/update-labels.ts'
 import type { Flags } from '../command/flag.ts'
 import type { Input } from '../command/command.ts'
 import { badUsage } from '../command/parse.ts'

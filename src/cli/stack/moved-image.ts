@@ -1,7 +1,7 @@
 import { parseReference } from '../../api/engine/image-reference.ts'
 import type { Service, ServiceSpec } from '../../api/engine/swarm-json.ts'
-import { IMAGE_POLICY_LABEL, updatedRangeIn } from '../../api/swarm/image-policy.ts'
-import { orReason } from '../../api/swarm/label-values.ts'
+import { IMAGE_POLICY_LABEL, updatedRangeIn } from '../../api/swarm/labels/image-policy.ts'
+import { orReason } from '../../api/swarm/labels/label-values.ts'
 
 export function updatesItself(labels: ServiceSpec['Labels']): boolean {
   return /^(?!notify|off|false)./i.test(labels?.[IMAGE_POLICY_LABEL]?.trim() ?? '')
@@ -24,5 +24,5 @@ export async function hasLeftFile(wanted: ServiceSpec, service: Service | undefi
   if (asked.tag === running.tag)
     return asked.digest !== undefined && asked.digest !== running.digest && !updatesItself(wanted.Labels)
   const range = updatedRangeIn(wanted.Labels ?? {})
-  return range === undefined || !(await import('../../api/swarm/version-range.ts')).isInRange(running.tag, range)
+  return range === undefined || !(await import('../../api/swarm/labels/version-range.ts')).isInRange(running.tag, range)
 }

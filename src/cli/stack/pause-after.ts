@@ -1,5 +1,5 @@
 import type { StackRequest } from '../../api/engine/stack-json.ts'
-import { PAUSE_AFTER_LABEL } from '../../api/swarm/update-labels.ts'
+import { PAUSE_AFTER_LABEL } from '../../api/swarm/labels/update-labels.ts'
 import { count } from '../command/flag.ts'
 
 export const PAUSE_FLAG = {

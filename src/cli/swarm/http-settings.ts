@@ -12,7 +12,7 @@ import {
 import { DASHBOARD_HOST, DASHBOARD_SECRET } from '../../api/swarm/http/dashboard-route.ts'
 import { HTTP_INGRESS, HTTP_NODES, PROXY_PROTOCOL, TRUSTED_PROXIES } from '../../api/swarm/http/ingress-settings.ts'
 import { LIMIT_LABELS } from '../../api/swarm/http/proxy-limits.ts'
-import { EXPOSED_BY_DEFAULT } from '../../api/swarm/http/traefik-exposure.ts'
+import { EXPOSED_BY_DEFAULT } from '../../api/swarm/http/traefik/exposure.ts'
 import { text, toggle, type FlagValues } from '../command/flag.ts'
 import { badUsage } from '../command/parse.ts'
 

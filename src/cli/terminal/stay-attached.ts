@@ -1,6 +1,6 @@
 import type { Readable } from 'node:stream'
 import type { ContainerWaitResponse } from '../../api/engine/engine-json.ts'
-import { createLatch } from '../../base/latch.ts'
+import { createLatch } from '../../base/async/latch.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 import { readUserSettings } from '../container/user-settings.ts'
 import { forwardSignals } from './signals.ts'

@@ -1,7 +1,7 @@
 import type { RolloutAnswer, RolloutReport, StackPlan } from '../../api/engine/stack-json.ts'
 import { ROLLOUT_LEASE_MS } from '../../api/swarm/stack.ts'
 import { hasCode, messageOf, ShoalError } from '../../base/errors.ts'
-import { poll } from '../../base/poll.ts'
+import { poll } from '../../base/async/poll.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 import { isUnknownRoute } from '../commands/ingress/read-ingress.ts'
 import { rollbackStack } from '../stack/deploy/deploy-to-shoal.ts'

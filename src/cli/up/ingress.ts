@@ -1,7 +1,7 @@
 import type { HttpIngress, IngressRoute } from '../../api/engine/ingress-json.ts'
 import type { ServiceSpec } from '../../api/engine/swarm-json.ts'
 import { ShoalError } from '../../base/errors.ts'
-import { poll } from '../../base/poll.ts'
+import { poll } from '../../base/async/poll.ts'
 import type { StackModel } from '../../compose/model.ts'
 import { ask } from '../ask.ts'
 import { print, printError, type CliContext } from '../cli-context.ts'

@@ -1,6 +1,6 @@
 import type { StackPlan, StackRequest } from '../../api/engine/stack-json.ts'
 import { hasCode, messageOf } from '../../base/errors.ts'
-import { poll } from '../../base/poll.ts'
+import { poll } from '../../base/async/poll.ts'
 import { printError, type CliContext } from '../cli-context.ts'
 import { planRequest } from '../stack/deploy/deploy-to-shoal.ts'
 import { awaitJobs, jobsAmong } from '../stack/deploy/running-jobs.ts'

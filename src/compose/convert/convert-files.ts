@@ -1,5 +1,5 @@
 import type { ConfigReference, ConfigSpec, SecretReference, SecretSpec } from '../../api/engine/swarm-json.ts'
-import { encodingWarning } from '../../base/decode-text.ts'
+import { encodingWarning } from '../../base/text/decode-text.ts'
 import type { ConfigModel, SecretModel } from '../model.ts'
 import { isGitCrypt } from '../git-crypt.ts'
 import type { FileReferenceModel } from '../model-parts.ts'

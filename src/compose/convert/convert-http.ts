@@ -1,5 +1,5 @@
 import { readHttpRoutes } from '../../api/swarm/http/read-http-routes.ts'
-import { orReason } from '../../api/swarm/label-values.ts'
+import { orReason } from '../../api/swarm/labels/label-values.ts'
 import { HTTP_KEY, httpLabels, type HttpLabel } from '../http-labels.ts'
 import type { TextMap } from '../model-parts.ts'
 import type { ServiceModel } from '../model-service.ts'

@@ -1,4 +1,4 @@
-import { DECRYPTED_LABEL } from '../../api/swarm/decrypted-label.ts'
+import { DECRYPTED_LABEL } from '../../api/swarm/labels/decrypted-label.ts'
 import type { StackModel } from '../model.ts'
 
 /** The fields that keys of a file become. The others hold no text, or viewers see them anyway, as image and ports. */

@@ -1,4 +1,4 @@
-import { DEPENDS_ON_LABEL } from '../../api/swarm/depends-on.ts'
+import { DEPENDS_ON_LABEL } from '../../api/swarm/labels/depends-on.ts'
 import type { DependencyModel, ServiceModel } from '../model-service.ts'
 
 const CONDITIONS: Readonly<Record<DependencyModel['condition'], string>> = {

@@ -1,6 +1,6 @@
 import { closeSync, openSync, readSync, statSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve } from 'node:path'
-import { decodeText } from '../../base/decode-text.ts'
+import { decodeText } from '../../base/text/decode-text.ts'
 import type { Place } from '../model.ts'
 import { BYTES_MAX } from './budget.ts'
 import type { Faults } from './faults.ts'

@@ -1,4 +1,4 @@
-import { withPreviewMark } from '../../api/swarm/preview.ts'
+import { withPreviewMark } from '../../api/swarm/labels/preview.ts'
 import { familiarImage } from '../convert/convert-service.ts'
 import type { Named } from '../model-parts.ts'
 import type { ServiceModel } from '../model-service.ts'

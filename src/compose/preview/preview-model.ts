@@ -1,5 +1,5 @@
 import { readHttpRoutes } from '../../api/swarm/http/read-http-routes.ts'
-import { orReason } from '../../api/swarm/label-values.ts'
+import { orReason } from '../../api/swarm/labels/label-values.ts'
 import { HTTP_KEY, httpLabels } from '../http-labels.ts'
 import type { ServiceModel } from '../model-service.ts'
 import type { StackModel } from '../model.ts'

@@ -1,5 +1,5 @@
 import { isPredefinedNetwork } from '../../api/swarm/predefined-networks.ts'
-import { withPreviewMark } from '../../api/swarm/preview.ts'
+import { withPreviewMark } from '../../api/swarm/labels/preview.ts'
 import type { Named } from '../model-parts.ts'
 import type { ConfigModel, NetworkModel, SecretModel, VolumeModel } from '../model.ts'
 import { withoutDataCare } from './preview-labels.ts'

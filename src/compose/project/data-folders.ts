@@ -1,7 +1,7 @@
 /** Writable relative mounts such as `./data`, which become volumes because the nodes lack the project's folder. */
 import { readdirSync, realpathSync, statSync } from 'node:fs'
 import { basename, relative, sep } from 'node:path'
-import { previewIdOf } from '../../api/swarm/preview.ts'
+import { previewIdOf } from '../../api/swarm/labels/preview.ts'
 import { DATA_FOLDER_LABEL } from '../../api/swarm/stack.ts'
 import type { Faults } from '../load/faults.ts'
 import type { MountModel, ServiceModel } from '../model-service.ts'

@@ -1,4 +1,4 @@
-import { previewIdOf, withPreviewMark } from '../../api/swarm/preview.ts'
+import { previewIdOf, withPreviewMark } from '../../api/swarm/labels/preview.ts'
 import type { ServiceModel } from '../model-service.ts'
 import type { StackModel, VolumeModel } from '../model.ts'
 import { sha256Hex } from '../../system/sha256.ts'

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { posix } from 'node:path'
-import { previewIdOf, withPreviewMark } from '../../api/swarm/preview.ts'
+import { previewIdOf, withPreviewMark } from '../../api/swarm/labels/preview.ts'
 import { CONFIG_BYTES_MAX, SECRET_BYTES_MAX } from '../../api/swarm/validate-blob-spec.ts'
 import { isGitCrypt } from '../git-crypt.ts'
 import type { Faults } from '../load/faults.ts'

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { decodeText } from '../../base/decode-text.ts'
+import { decodeText } from '../../base/text/decode-text.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Environment } from '../load/environment.ts'
 import { shellWords } from '../load/keys/words.ts'

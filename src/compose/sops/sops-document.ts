@@ -1,5 +1,5 @@
 import { isMap, isScalar, isSeq, LineCounter } from 'yaml'
-import { decodeText } from '../../base/decode-text.ts'
+import { decodeText } from '../../base/text/decode-text.ts'
 import { Budget } from '../load/budget.ts'
 import { parseDocuments } from '../load/yaml/parse-documents.ts'
 import { plainScalar } from '../load/yaml/plain-scalar.ts'

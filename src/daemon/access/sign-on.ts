@@ -3,7 +3,7 @@ import * as oidc from 'openid-client'
 import { ROLES, type Role } from '../../api/dashboard/access.ts'
 import type { SignOn } from '../../api/generated/access.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
-import { printableLine } from '../../base/printable.ts'
+import { printableLine } from '../../base/text/printable.ts'
 import { valuesOf, type Claims } from './claims.ts'
 import type { Issuers } from './issuers.ts'
 

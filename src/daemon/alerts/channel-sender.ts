@@ -2,7 +2,7 @@ import type { SendAlert, SendFailure } from '../../../manager/feature/send-alert
 import type { AlertMessage } from '../../api/generated/alerts.ts'
 import type { Clock } from '../../base/clock.ts'
 import { hasCode, messageOf } from '../../base/errors.ts'
-import { plainOutput } from '../../base/printable.ts'
+import { plainOutput } from '../../base/text/printable.ts'
 import { withoutAddress, type Address } from './address-text.ts'
 import { briefly } from './message-text.ts'
 import { openChannel } from './open-channel.ts'

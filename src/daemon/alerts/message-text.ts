@@ -1,7 +1,7 @@
 /** The words of a message, as plain text. Each service escapes them, and says how much it takes. */
 import type { AlertMessage, AlertNews } from '../../api/generated/alerts.ts'
 import { humanDuration } from '../../base/duration.ts'
-import { printableLine } from '../../base/printable.ts'
+import { printableLine } from '../../base/text/printable.ts'
 
 const TITLE_LENGTH_MAX = 220
 const DIGEST_LINES_MAX = 50

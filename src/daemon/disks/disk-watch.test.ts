@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { TaskGroup } from '../../base/task-group.ts'
+import { TaskGroup } from '../../base/async/task-group.ts'
 import { FakeClock } from '../../platform/clock/fake-clock.ts'
 import { MemoryLogger } from '../../platform/log/memory-logger.ts'
 import type { DiskFigures } from './disk-use.ts'

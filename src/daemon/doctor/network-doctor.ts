@@ -4,7 +4,7 @@ import type {
   NetworkExaminationRequest,
 } from '../../api/engine/network-examination.ts'
 import type { Network, Node } from '../../api/generated/objects.ts'
-import { abortable } from '../../base/abort.ts'
+import { abortable } from '../../base/async/abort.ts'
 import type { Clock, Timer } from '../../base/clock.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import { withoutMask } from '../../base/ip-address.ts'

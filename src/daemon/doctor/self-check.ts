@@ -1,8 +1,8 @@
 import type { NetworkExaminationRequest, NetworkFinding } from '../../api/engine/network-examination.ts'
-import { abortable } from '../../base/abort.ts'
+import { abortable } from '../../base/async/abort.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
-import { TaskGroup } from '../../base/task-group.ts'
+import { TaskGroup } from '../../base/async/task-group.ts'
 import { ownFindings } from './own-findings.ts'
 import type { Networks } from '../../../agent/network/networks.ts'
 

@@ -1,7 +1,7 @@
 import { AUTH_SILENT, type FaultyTask, type IngressAnswer } from '../../api/engine/ingress-check-json.ts'
 import type { IngressProblem, IngressRoute } from '../../api/engine/ingress-json.ts'
 import { hasOwnHost, readHttpRoutes } from '../../api/swarm/http/read-http-routes.ts'
-import { orReason } from '../../api/swarm/label-values.ts'
+import { orReason } from '../../api/swarm/labels/label-values.ts'
 import type { Service } from '../../api/generated/objects.ts'
 import type { Listener } from './node-ingress.ts'
 

@@ -3,7 +3,7 @@ import type { LogFilter, NodeLogPart } from '../../../agent/http-ingress/read-ac
 import type { AccessLogEntry, AccessLogMessage } from '../../api/engine/ingress-log-json.ts'
 import type { Clock } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
-import { Limiter } from '../../base/limiter.ts'
+import { Limiter } from '../../base/async/limiter.ts'
 import { Deadline } from './deadline.ts'
 import type { LogRequest } from './node-ingress.ts'
 import type { IngressOf } from './remote-ingress.ts'

@@ -9,7 +9,7 @@ import {
 } from '../../api/engine/ingress-traffic-json.ts'
 import type { Node } from '../../api/generated/objects.ts'
 import type { Clock } from '../../base/clock.ts'
-import { Limiter } from '../../base/limiter.ts'
+import { Limiter } from '../../base/async/limiter.ts'
 import { Deadline } from './deadline.ts'
 import type { NodeIngress } from './node-ingress.ts'
 

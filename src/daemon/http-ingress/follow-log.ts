@@ -1,7 +1,7 @@
 import type { LogPosition } from '../../../agent/http-ingress/access-log-files.ts'
 import type { LogFilter } from '../../../agent/http-ingress/read-access-log.ts'
 import type { AccessLogEntry, AccessLogMessage } from '../../api/engine/ingress-log-json.ts'
-import { poll } from '../../base/poll.ts'
+import { poll } from '../../base/async/poll.ts'
 import {
   byTime,
   entriesOf,

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import { connect, type TLSSocket } from 'node:tls'
-import { abortable } from '../../base/abort.ts'
+import { abortable } from '../../base/async/abort.ts'
 import { parseIp } from '../../base/ip-address.ts'
 
 /** Begins a TCP connection in the proxy's network namespace. */

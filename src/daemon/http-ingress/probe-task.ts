@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net'
 import { CHECK_AGENT } from '../../../agent/http-ingress/access-log.ts'
 import type { FaultyTask } from '../../api/engine/ingress-check-json.ts'
-import { abortable } from '../../base/abort.ts'
+import { abortable } from '../../base/async/abort.ts'
 import type { Clock } from '../../base/clock.ts'
 import { Deadline } from './deadline.ts'
 import { connected, secured, type OpenSocket } from './probe-socket.ts'

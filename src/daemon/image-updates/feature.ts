@@ -1,7 +1,7 @@
 import { IMAGE_UPDATES_RPC } from '../../api/generated/methods.ts'
 import type { ImageUpdateJson } from '../../api/engine/image-update-json.ts'
 import { versionNeeded } from '../../api/swarm/capability.ts'
-import { writtenName } from '../../api/swarm/image-policy.ts'
+import { writtenName } from '../../api/swarm/labels/image-policy.ts'
 import type { ImageUpdateStatus, SeenImage } from '../../api/generated/image-updates.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { deployerControl } from '../../http/access/deployer-control.ts'

@@ -5,7 +5,7 @@ import type { LoadSeries } from '../../api/swarm/select-load.ts'
 import type { Clock } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
-import { Mutex } from '../../base/mutex.ts'
+import { Mutex } from '../../base/async/mutex.ts'
 import { LoadSums, serviceKey, type Usage } from './load-sums.ts'
 import { RingFile } from './ring-file.ts'
 

@@ -1,8 +1,8 @@
 import type { LoadRange } from '../../api/dashboard/load-ranges.ts'
 import type { NodeLoadAnswer } from '../../api/swarm/select-load.ts'
-import { abortable } from '../../base/abort.ts'
+import { abortable } from '../../base/async/abort.ts'
 import type { Clock, Timer } from '../../base/clock.ts'
-import { Limiter } from '../../base/limiter.ts'
+import { Limiter } from '../../base/async/limiter.ts'
 
 /** Nodes that are asked at once, for all subscribers together. */
 const AT_ONCE = 32

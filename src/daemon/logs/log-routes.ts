@@ -75,7 +75,7 @@ export async function purgeReply({ params, signal }: ApiRequest, parts: LogRoute
 async function filterOf(query: Query): Promise<Omit<LogSearch, keyof LogSelection>> {
   const [pattern, ignoreCase] = [query.text('grep'), query.flag('ignoreCase')]
   // Refuses an invalid pattern before any node is asked.
-  if (pattern !== '') (await import('../../base/go-regexp-grep.ts')).toGrepPattern(pattern, ignoreCase)
+  if (pattern !== '') (await import('../../base/go-regexp/go-regexp-grep.ts')).toGrepPattern(pattern, ignoreCase)
   const tail = query.text('tail') === 'all' ? undefined : query.integer('tail')
   if (tail !== undefined && (tail < 0 || tail > SEARCH_TAIL_MAX))
     throw badParameter(`invalid value for "tail": ${tail} is not all, or a number up to ${SEARCH_TAIL_MAX}`)

@@ -1,6 +1,6 @@
 import { statSync } from 'node:fs'
 import type { Clock, Timer } from '../../base/clock.ts'
-import { untilAligned } from '../../base/until-aligned.ts'
+import { untilAligned } from '../../base/async/until-aligned.ts'
 
 /** Checking costs one stat() per folder. */
 const LOOK_MS = 1000

@@ -2,11 +2,11 @@ import type { Agent } from '../../../agent/agent.ts'
 import type { LocalEngine } from '../../../agent/engine/local-engine.ts'
 import { Alarm } from '../../../agent/volumes/alarm.ts'
 import { PREVIEWS_RPC } from '../../api/generated/methods.ts'
-import { previewMarkOf } from '../../api/swarm/preview.ts'
+import { previewMarkOf } from '../../api/swarm/labels/preview.ts'
 import type { Clock } from '../../base/clock.ts'
 import { hasCode } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
-import { TaskGroup } from '../../base/task-group.ts'
+import { TaskGroup } from '../../base/async/task-group.ts'
 
 /** For previews that have no container here any more. */
 const LOOK_MS = 60_000

@@ -1,6 +1,6 @@
 import type { Duplex } from 'node:stream'
 import { versionNeeded } from '../../api/swarm/capability.ts'
-import { abortable } from '../../base/abort.ts'
+import { abortable } from '../../base/async/abort.ts'
 import { ShoalError } from '../../base/errors.ts'
 import { forwardRequest, type Forwarded, type ForwardedRequest } from '../../http/server/forward-request.ts'
 import { readText } from '../../http/server/json-body.ts'

@@ -4,7 +4,7 @@ import { MEDIA, parseManifest, type Descriptor, type Manifest } from '../../../a
 import type { PushedImage } from '../../api/generated/objects.ts'
 import type { Clock } from '../../base/clock.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
-import { Mutex } from '../../base/mutex.ts'
+import { Mutex } from '../../base/async/mutex.ts'
 import type { BlobFolder } from '../../platform/files/blob-folder.ts'
 
 const LAYER_MEDIA_TYPE = 'application/vnd.oci.image.layer.v1.tar'

@@ -4,7 +4,7 @@ import type { PushedImage } from '../../api/generated/objects.ts'
 import type { Clock } from '../../base/clock.ts'
 import { hasCode, messageOf } from '../../base/errors.ts'
 import { streamOf, type RpcClient } from '../../base/rpc.ts'
-import { TaskGroup } from '../../base/task-group.ts'
+import { TaskGroup } from '../../base/async/task-group.ts'
 import { fetchFromHolders, nameOf, type HolderParts, type ReadFromHolder } from './holders.ts'
 
 /** Interval for checking whether this host has become a manager, and for reconnecting to its manager. */

@@ -1,6 +1,6 @@
-import { abortable } from '../../base/abort.ts'
+import { abortable } from '../../base/async/abort.ts'
 import { ShoalError } from '../../base/errors.ts'
-import { jsonLines } from '../../base/json-lines.ts'
+import { jsonLines } from '../../base/text/json-lines.ts'
 import { API_VERSION_OF_ALL_NODES, formatApiVersion } from '../../http/server/api-version.ts'
 import { forwardRequest } from '../../http/server/forward-request.ts'
 import { readText } from '../../http/server/json-body.ts'

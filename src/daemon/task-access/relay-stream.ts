@@ -1,7 +1,7 @@
 import { Duplex } from 'node:stream'
 import { make } from '../../api/codec/codec.ts'
 import type { RelayPart } from '../../api/generated/relay.ts'
-import { Pipe } from '../../base/pipe.ts'
+import { Pipe } from '../../base/async/pipe.ts'
 import type { NodeConnection } from '../../http/task-access/output-error.ts'
 
 /** Limit for outgoing parts in flight, of some 64 KiB each. */

@@ -1,10 +1,10 @@
 import { readProxyErrors, readProxyFigures } from '../../../agent/http-ingress/proxy-figures.ts'
 import type { KernelProcesses } from '../../../agent/kernel/kernel.ts'
 import type { NodeReporter } from '../../../agent/session.ts'
-import { abortable } from '../../base/abort.ts'
+import { abortable } from '../../base/async/abort.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { Logger } from '../../base/logger.ts'
-import { TaskGroup } from '../../base/task-group.ts'
+import { TaskGroup } from '../../base/async/task-group.ts'
 import type { DiskKeeper } from '../disks/disk-keeper.ts'
 import { ResponseWindow, SAMPLE_MS } from './response-window.ts'
 

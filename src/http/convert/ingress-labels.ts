@@ -1,8 +1,8 @@
 import type { IngressProblem } from '../../api/engine/ingress-json.ts'
 import type { HttpRoute, HttpRoutes } from '../../api/swarm/http/http-route.ts'
 import { labelMistakes, meantHosts } from '../../api/swarm/http/label-mistakes.ts'
-import { exposureNote, isHidden } from '../../api/swarm/http/traefik-exposure.ts'
-import type { Labels } from '../../api/swarm/label-values.ts'
+import { exposureNote, isHidden } from '../../api/swarm/http/traefik/exposure.ts'
+import type { Labels } from '../../api/swarm/labels/label-values.ts'
 import type { Cluster } from '../../api/generated/objects.ts'
 import type { ServiceSpec } from '../../api/generated/specs.ts'
 

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { make, type Draft } from '../../api/codec/codec.ts'
 import type { HttpIngress } from '../../api/engine/ingress-json.ts'
 import { ACME_DIRECTORY, HTTP_INGRESS } from '../../api/swarm/http/ingress-settings.ts'
-import { EXPOSED_BY_DEFAULT } from '../../api/swarm/http/traefik-exposure.ts'
+import { EXPOSED_BY_DEFAULT } from '../../api/swarm/http/traefik/exposure.ts'
 import type { HttpCertificate, Node, Service } from '../../api/generated/objects.ts'
 import { ingressToJson } from './ingress.ts'
 

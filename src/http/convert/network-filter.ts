@@ -1,7 +1,7 @@
 import type { Network } from '../../api/engine/engine-json.ts'
 import type { Network as SwarmNetwork } from '../../api/generated/objects.ts'
 import { ShoalError } from '../../base/errors.ts'
-import { namePatterns } from '../../base/name-patterns.ts'
+import { namePatterns } from '../../base/text/name-patterns.ts'
 import { isPredefined } from './predefined-network.ts'
 import { untilMs, type Filters } from '../../api/engine/filters.ts'
 

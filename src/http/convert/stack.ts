@@ -13,7 +13,7 @@ import type {
 } from '../../api/engine/stack-json.ts'
 import { make } from '../../api/codec/codec.ts'
 import type { ObjectSpec } from '../../api/generated/control.ts'
-import { DECRYPTED_LABEL, isDecryptedField } from '../../api/swarm/decrypted-label.ts'
+import { DECRYPTED_LABEL, isDecryptedField } from '../../api/swarm/labels/decrypted-label.ts'
 import type { Stack, StackBlob, StackCommit, StackOrigin, StackRevision } from '../../api/generated/objects.ts'
 import type { NetworkSpec, ServiceSpec } from '../../api/generated/specs.ts'
 import type { ChangeStackResponse, StackChange, StackContent } from '../../api/generated/stacks.ts'

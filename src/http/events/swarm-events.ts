@@ -1,10 +1,10 @@
 import type { EventMessage } from '../../api/engine/engine-json.ts'
-import { Channel } from '../../base/channel.ts'
+import { Channel } from '../../base/async/channel.ts'
 import type { Clock } from '../../base/clock.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { Logger } from '../../base/logger.ts'
-import { TaskGroup } from '../../base/task-group.ts'
-import { storeEventToJson } from '../convert/store-event.ts'
+import { TaskGroup } from '../../base/async/task-group.ts'
+import { storeEventToJson } from './store-event.ts'
 import type { ControlBackend, WatchPosition } from '../routes/control-backend.ts'
 
 /** The same as Docker keeps for `docker events --since`. */

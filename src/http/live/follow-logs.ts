@@ -1,4 +1,4 @@
-import { wholeCharactersEnd } from '../../base/whole-characters.ts'
+import { wholeCharactersEnd } from '../../base/text/whole-characters.ts'
 import { decode, make } from '../../api/codec/codec.ts'
 import { ContextCache, readLogBatch, type EncodedLine } from '../../api/codec/log-batch.ts'
 import type { LogsRequest } from '../../api/dashboard/live.ts'

@@ -1,7 +1,7 @@
 import type { LiveMessage, LoadRequest, LogsRequest } from '../../api/dashboard/live.ts'
 import type { Clock } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
-import type { TaskGroup } from '../../base/task-group.ts'
+import type { TaskGroup } from '../../base/async/task-group.ts'
 import { CLOSE_INTERNAL_ERROR, CLOSE_POLICY, type MessageSocket } from '../server/message-socket.ts'
 import { followLogs } from './follow-logs.ts'
 import type { LiveBackend } from './live-backend.ts'

@@ -2,7 +2,7 @@ import type { LiveInfo } from '../../api/dashboard/live.ts'
 import type { RowChanges } from '../../api/dashboard/row-changes.ts'
 import type { Clock } from '../../base/clock.ts'
 import { messageOf } from '../../base/errors.ts'
-import type { TaskGroup } from '../../base/task-group.ts'
+import type { TaskGroup } from '../../base/async/task-group.ts'
 import type { LiveBackend } from './live-backend.ts'
 import { RowTable } from './row-table.ts'
 

@@ -1,4 +1,4 @@
-import { Channel } from '../../base/channel.ts'
+import { Channel } from '../../base/async/channel.ts'
 import type { ApiRequest } from '../server/api-request.ts'
 import { isAtLeast } from '../server/api-version.ts'
 import { afterFirstValue } from '../server/first-value.ts'

@@ -1,6 +1,6 @@
 import type { ApiRole } from '../../api/dashboard/access.ts'
 import type { StackScope } from '../../api/swarm/stack-scope.ts'
-import type { Cancellation } from '../../base/abort.ts'
+import type { Cancellation } from '../../base/async/abort.ts'
 import type { Query } from './query.ts'
 import type { Reply } from './reply.ts'
 

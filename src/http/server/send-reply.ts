@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { pipeline } from 'node:stream/promises'
-import type { LightAbort } from '../../base/abort.ts'
+import type { LightAbort } from '../../base/async/abort.ts'
 import { assertNever, messageOf } from '../../base/errors.ts'
 import type { Clock } from '../../base/clock.ts'
 import { errorReply } from './http-status.ts'

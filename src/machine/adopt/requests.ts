@@ -1,6 +1,6 @@
 import { ShoalError } from '../../base/errors.ts'
-import { Limiter } from '../../base/limiter.ts'
-import { poll } from '../../base/poll.ts'
+import { Limiter } from '../../base/async/limiter.ts'
+import { poll } from '../../base/async/poll.ts'
 import type { AdoptParts } from './adopt-host.ts'
 
 /** Each poll lists all tasks, which costs a small manager the time that it needs to start them. */

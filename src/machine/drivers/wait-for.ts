@@ -1,6 +1,6 @@
 import type { Clock } from '../../base/clock.ts'
 import { ShoalError } from '../../base/errors.ts'
-import { poll } from '../../base/poll.ts'
+import { poll } from '../../base/async/poll.ts'
 
 const POLL_MS = 2000
 const WAIT_MAX_MS = 15 * 60_000

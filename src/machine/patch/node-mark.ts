@@ -1,5 +1,5 @@
 import type { Node } from '../../api/engine/swarm-json.ts'
-import { PATCH_LABEL, patchLabel, readPatchMark, type PatchMark } from '../../api/swarm/patch-label.ts'
+import { PATCH_LABEL, patchLabel, readPatchMark, type PatchMark } from '../../api/swarm/labels/patch-label.ts'
 import { nameOfNode } from '../cluster.ts'
 import { machineProblem } from '../machine-parts.ts'
 import type { ClusterLink } from './cluster-link.ts'

@@ -1,4 +1,4 @@
-import { poll } from '../../base/poll.ts'
+import { poll } from '../../base/async/poll.ts'
 import { machineProblem, type MachineParts } from '../machine-parts.ts'
 import type { SshHost } from '../ssh/ssh-host.ts'
 import { readFacts, type HostFacts } from './host-facts.ts'

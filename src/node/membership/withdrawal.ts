@@ -1,5 +1,5 @@
 import { CA_RPC, CONTROL_RPC, RAFT_MEMBERSHIP_RPC } from '../../api/generated/methods.ts'
-import { Backoff } from '../../base/backoff.ts'
+import { Backoff } from '../../base/async/backoff.ts'
 import { hasCode, ShoalError } from '../../base/errors.ts'
 import type { RpcClient, RpcDialer } from '../../base/rpc.ts'
 import type { SwarmNodeParts } from '../swarm-node-parts.ts'

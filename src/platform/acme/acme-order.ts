@@ -1,6 +1,6 @@
 import type * as Acme from 'acme-client'
-import { abortable } from '../../base/abort.ts'
-import { delayAfter } from '../../base/backoff.ts'
+import { abortable } from '../../base/async/abort.ts'
+import { delayAfter } from '../../base/async/backoff.ts'
 import { CertificateRefusal, type CertificateOrder } from '../../base/certificate-authority.ts'
 import type { Clock } from '../../base/clock.ts'
 import type { AcmeLibrary } from './acme-library.ts'

@@ -1,6 +1,6 @@
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8'
 import type { Clock, Timer } from '../../base/clock.ts'
-import { untilAligned } from '../../base/until-aligned.ts'
+import { untilAligned } from '../../base/async/until-aligned.ts'
 import { ownMemory, type ProcessMemory } from './idle-collector.ts'
 
 const LOOK_MS = 1_000

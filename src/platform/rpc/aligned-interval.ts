@@ -1,5 +1,5 @@
 import type { Timer } from '../../base/clock.ts'
-import { untilAligned } from '../../base/until-aligned.ts'
+import { untilAligned } from '../../base/async/until-aligned.ts'
 
 /** Calls back at each multiple of the period, together with other such timers. Does not keep the process alive. */
 export function alignedInterval(periodMs: number, callback: () => void): Timer {

@@ -1,5 +1,5 @@
 import { Client, credentials, status, type ServiceError } from '@grpc/grpc-js'
-import { abortable } from '../../base/abort.ts'
+import { abortable } from '../../base/async/abort.ts'
 import { ShoalError } from '../../base/errors.ts'
 import type { RpcMethod } from '../../base/rpc.ts'
 import { kindOfStatus } from './status-codes.ts'

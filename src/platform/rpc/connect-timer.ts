@@ -1,5 +1,5 @@
 import type { Timer } from '../../base/clock.ts'
-import { afterRunning } from '../../base/patient-timer.ts'
+import { afterRunning } from '../../base/async/patient-timer.ts'
 import { SystemClock } from '../clock/system-clock.ts'
 
 /** The deadline of a connection attempt. Time in which this process is too busy to complete it does not count. */

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import { untilAligned } from '../../base/until-aligned.ts'
+import { untilAligned } from '../../base/async/until-aligned.ts'
 import { WINDOW_BYTES } from './rpc-limits.ts'
 
 /** Intervals between checks of a quiet connection, and of one that sends much. */

@@ -8,7 +8,7 @@ import type {
   FrameLinkServer,
 } from '../../base/frame-link.ts'
 import type { MessageChannelEvents, MessageDialer, MessageHandler, MessageServer } from '../../base/message-channel.ts'
-import { Pipe } from '../../base/pipe.ts'
+import { Pipe } from '../../base/async/pipe.ts'
 import {
   onlyAnswer,
   type RpcCallOptions,

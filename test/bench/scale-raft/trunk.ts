@@ -3,9 +3,9 @@
  * time than a small machine has. Messages are encoded as ever, and reach the handlers of the manager's gRPC server.
  */
 import { connect, createServer, type Socket } from 'node:net'
-import { LightAbort } from '../../../src/base/abort.ts'
+import { LightAbort } from '../../../src/base/async/abort.ts'
 import { CallerContext } from '../../../src/base/caller-context.ts'
-import { Channel } from '../../../src/base/channel.ts'
+import { Channel } from '../../../src/base/async/channel.ts'
 import { messageOf, ShoalError } from '../../../src/base/errors.ts'
 import { UNARY_TIMEOUT_MS } from '../../../src/base/rpc.ts'
 import type { RpcCallOptions, RpcClient, RpcHandler, RpcMethod } from '../../../src/base/rpc.ts'

@@ -5,7 +5,7 @@ import type { Input } from '../../../src/cli/command/command.ts'
 import { parseInput } from '../../../src/cli/command/parse.ts'
 import { createBody } from '../../../src/cli/container/create-body.ts'
 import { CREATE_FLAGS } from '../../../src/cli/container/create-flags.ts'
-import { splitWords } from '../../../src/base/split-words.ts'
+import { splitWords } from '../../../src/base/text/split-words.ts'
 import { beyond, CaseFolder, readCases, REFUSED, SHELL, type Fields } from './create-cases.ts'
 
 const folder = new CaseFolder()

@@ -4,7 +4,7 @@
  */
 import { createServer } from 'node:http'
 import { join } from 'node:path'
-import { splitWords } from '../../../src/base/split-words.ts'
+import { splitWords } from '../../../src/base/text/split-words.ts'
 import { run } from '../../support/lab.ts'
 import {
   beyond,

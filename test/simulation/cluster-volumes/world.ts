@@ -15,7 +15,7 @@ import type { CallCsi } from '../../../src/base/csi-call.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 import type { Logger } from '../../../src/base/logger.ts'
 import { randomInt, type Random } from '../../../src/base/random.ts'
-import { TaskGroup } from '../../../src/base/task-group.ts'
+import { TaskGroup } from '../../../src/base/async/task-group.ts'
 
 export const VOLUME_ID = 'v'
 

@@ -1,7 +1,7 @@
 import type { Controller, Observation, TaskClients, TaskLogEntry } from '../../../agent/exec/controller.ts'
 import { taskExit, UNHEALTHY } from '../../../agent/exec/task-exit.ts'
 import type { NextImages, Task } from '../../../src/api/generated/objects.ts'
-import { abortable } from '../../../src/base/abort.ts'
+import { abortable } from '../../../src/base/async/abort.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 import { behaviourOf } from './behaviour.ts'
 import { Container } from './container.ts'

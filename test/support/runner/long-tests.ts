@@ -98,7 +98,7 @@ export const LONG_TESTS: readonly LongTest[] = [
     'manager/orchestrator manager/scheduler manager/control agent/exec src/http/convert',
   ),
   row('long/differential-swarm', 120, 'src/http/convert src/http/routes src/api/swarm manager/control'),
-  row('long/differential-traefik', 45, 'agent/http-ingress src/api/swarm/http src/base/go-regexp'),
+  row('long/differential-traefik', 45, 'agent/http-ingress src/api/swarm/http src/base/go-regexp/go-regexp'),
   row('long/differential-volumes', 45, 'agent/engine/volume agent/engine/local-engine.ts src/http src/daemon/api'),
   row('long/disk-cleaning', 400, 'src/daemon/disks agent/engine/image agent/exec/pull-image.ts manager/pushed-images'),
   row('long/disk-full', 35, 'agent/engine agent/build agent/disk src/daemon src/system/replace-file.ts'),
@@ -142,7 +142,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/image-updates-follow', 30, 'manager/image-updates manager/follow manager/stack/fingerprints.ts'),
   row('long/ipv6-hosts', 15, 'src/node agent/network manager/raft'),
   row('long/ipv6-overlays', 30, 'agent/network manager/allocator'),
-  row('long/kept-logs', 100, 'agent/engine/log src/daemon/logs src/cli/output/search-logs.ts src/base/go-regexp-grep'),
+  row('long/kept-logs', 100, 'agent/engine/log src/daemon/logs src/cli/output/search-logs.ts src/base/go-regexp/go-regexp-grep'),
   row(
     'long/kill-chaos',
     75,
@@ -307,7 +307,7 @@ export const LONG_TESTS: readonly LongTest[] = [
     120,
     'proto src/api manager/store manager/raft manager/dispatcher src/node src/platform src/ca',
   ),
-  row('upgrade/networks', 60, 'agent/network src/api/swarm/closed-ports.ts'),
+  row('upgrade/networks', 60, 'agent/network src/api/swarm/labels/closed-ports.ts'),
   row(
     'upgrade/one-host',
     60,

@@ -1,6 +1,6 @@
 import { parseReference, referenceKey, splitRepository } from '../../../../src/api/engine/image-reference.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
-import { Limiter } from '../../../../src/base/limiter.ts'
+import { Limiter } from '../../../../src/base/async/limiter.ts'
 import type { BuilderParts } from '../../../engine/builder-parts.ts'
 import { parseImageConfig } from '../../../engine/image/image-config.ts'
 import type { LayerStore } from '../../../engine/image/layer-store.ts'

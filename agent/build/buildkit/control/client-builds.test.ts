@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { untilAborted } from '../../../../src/base/abort.ts'
+import { untilAborted } from '../../../../src/base/async/abort.ts'
 import { FakeClock } from '../../../../src/platform/clock/fake-clock.ts'
 import { ClientBuilds, workFor } from './client-builds.ts'
 

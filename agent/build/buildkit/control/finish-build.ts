@@ -1,6 +1,6 @@
 import type { BuildResult } from '../../../../src/api/generated/buildkit/gateway.ts'
 import { encode } from '../../../../src/api/codec/codec.ts'
-import { abortable } from '../../../../src/base/abort.ts'
+import { abortable } from '../../../../src/base/async/abort.ts'
 import { DetailedError } from '../../../../src/base/detailed-error.ts'
 import type { ImageStore } from '../../../engine/image/image-store.ts'
 import type { BuiltImage } from '../../export/built-images.ts'

@@ -1,4 +1,4 @@
-import { parseGoRegexp } from '../../../../src/base/go-regexp.ts'
+import { parseGoRegexp } from '../../../../src/base/go-regexp/go-regexp.ts'
 import { badOption, notSupported } from './option-table.ts'
 
 /** The fields of records by name. Undefined: this record lacks it. */

@@ -1,6 +1,6 @@
 import type { FrontendSolveRequest, FrontendSolveResponse } from '../../../../src/api/generated/buildkit/gateway.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
-import { abortable } from '../../../../src/base/abort.ts'
+import { abortable } from '../../../../src/base/async/abort.ts'
 import { checkSyntax } from '../../../dockerfile/syntax.ts'
 import type { BuilderParts } from '../../../engine/builder-parts.ts'
 import type { Builder } from '../../../engine/engine.ts'

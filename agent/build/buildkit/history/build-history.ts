@@ -8,7 +8,7 @@ import type {
 } from '../../../../src/api/generated/buildkit/control.ts'
 import { decode, encode, make } from '../../../../src/api/codec/codec.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
-import { Mutex } from '../../../../src/base/mutex.ts'
+import { Mutex } from '../../../../src/base/async/mutex.ts'
 import { sha256Hex } from '../../../../src/system/sha256.ts'
 import { removeUnfinished, writeDurably } from '../../../disk/durable-file.ts'
 import type { ProgressQueue } from '../control/progress-queue.ts'

@@ -1,7 +1,7 @@
 import type { LlbSource } from '../../../../src/api/generated/buildkit/llb.ts'
 import type { SourceConstraint, SourceRule, SourceRules } from '../../../../src/api/generated/buildkit/policy.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
-import { parseGoRegexp, type GoRegexp } from '../../../../src/base/go-regexp.ts'
+import { parseGoRegexp, type GoRegexp } from '../../../../src/base/go-regexp/go-regexp.ts'
 
 export const ACTION = { allow: 0, deny: 1, convert: 2 } as const
 const MATCH = { wildcard: 0, exact: 1, regexp: 2 } as const

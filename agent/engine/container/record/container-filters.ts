@@ -1,5 +1,5 @@
 import { ShoalError } from '../../../../src/base/errors.ts'
-import { namePatterns } from '../../../../src/base/name-patterns.ts'
+import { namePatterns } from '../../../../src/base/text/name-patterns.ts'
 import { booleanFilter, checkFilters, matchesLabels } from '../../filters.ts'
 import { portsOf } from './container-json.ts'
 import { isTask, type ContainerRecord } from './container-record.ts'

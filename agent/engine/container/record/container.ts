@@ -1,6 +1,6 @@
 import { ShoalError } from '../../../../src/base/errors.ts'
 import { createDeferred, type Deferred } from '../../runtime/deferred.ts'
-import { Mutex } from '../../../../src/base/mutex.ts'
+import { Mutex } from '../../../../src/base/async/mutex.ts'
 import type { AttachStream } from '../../runtime/attach-stream.ts'
 import type { Launched } from '../../runtime/launcher.ts'
 import { isActive, type ContainerRecord, type RunState } from './container-record.ts'

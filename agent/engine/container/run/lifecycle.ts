@@ -1,7 +1,7 @@
 import type { Clock } from '../../../../src/base/clock.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import type { Logger } from '../../../../src/base/logger.ts'
-import type { TaskGroup } from '../../../../src/base/task-group.ts'
+import type { TaskGroup } from '../../../../src/base/async/task-group.ts'
 import type { Kernel } from '../../../kernel/kernel.ts'
 import type { EventLog } from '../../event-log.ts'
 import { Turns } from '../../start-limiter.ts'

@@ -1,5 +1,5 @@
 import { hasCode } from '../../../../src/base/errors.ts'
-import type { TaskGroup } from '../../../../src/base/task-group.ts'
+import type { TaskGroup } from '../../../../src/base/async/task-group.ts'
 import type { Turns } from '../../start-limiter.ts'
 import type { LocalVolumes } from '../../volume/local-volumes.ts'
 import type { Container } from '../record/container.ts'

@@ -1,4 +1,4 @@
-import { wholeCharactersEnd } from '../../../../src/base/whole-characters.ts'
+import { wholeCharactersEnd } from '../../../../src/base/text/whole-characters.ts'
 import { RECORD_HEAD } from '../record-head.ts'
 import { readJsonPieces, type TakePiece } from './json-pieces.ts'
 import type { BlockBuilder } from './line-block.ts'

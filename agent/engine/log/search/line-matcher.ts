@@ -1,7 +1,7 @@
 import { closeSync, openSync, unlinkSync, writeFile, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ShoalError } from '../../../../src/base/errors.ts'
-import type { GrepPattern } from '../../../../src/base/go-regexp-grep.ts'
+import type { GrepPattern } from '../../../../src/base/go-regexp/go-regexp-grep.ts'
 import type { KernelProcesses } from '../../../kernel/kernel.ts'
 
 const NEWLINE = 0x0a

@@ -56,7 +56,7 @@ export async function* searchLogs(
 
 async function matcherOf({ pattern, ignoreCase }: LogSearch, parts: SearchParts): Promise<LineMatcher> {
   if (pattern === '') return ALL_LINES
-  const { toGrepPattern } = await import('../../../../src/base/go-regexp-grep.ts')
+  const { toGrepPattern } = await import('../../../../src/base/go-regexp/go-regexp-grep.ts')
   return new GrepMatcher(toGrepPattern(pattern, ignoreCase), parts.processes, parts.folder)
 }
 

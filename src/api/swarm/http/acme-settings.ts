@@ -1,5 +1,5 @@
 import { parseIp } from '../../../base/ip-address.ts'
-import type { Labels } from '../label-values.ts'
+import type { Labels } from '../labels/label-values.ts'
 import type { Cluster } from '../../generated/objects.ts'
 import { DNS_PROVIDERS } from './dns-providers.ts'
 import { badLabelText, badValue, listOf } from './http-values.ts'

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { randomInt } from '../../../base/random.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { SeededRandom } from '../../../platform/clock/seeded-random.ts'
-import type { Labels } from '../label-values.ts'
+import type { Labels } from '../labels/label-values.ts'
 import type { HttpRoute, HttpRoutes } from './http-route.ts'
 import { readHttpRoutes } from './read-http-routes.ts'
 

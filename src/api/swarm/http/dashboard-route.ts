@@ -1,5 +1,5 @@
 import type { HttpDashboard } from '../../generated/dispatcher.ts'
-import { orReason, type Labels } from '../label-values.ts'
+import { orReason, type Labels } from '../labels/label-values.ts'
 import type { Cluster } from '../../generated/objects.ts'
 import type { HttpRoute } from './http-route.ts'
 import { badValue, isAddress, readHost } from './http-values.ts'

@@ -1,5 +1,5 @@
-import { decodeCommented } from '../../../base/decode-commented.ts'
-import { shellVariables } from '../../../base/shell-variables.ts'
+import { decodeCommented } from '../../../base/text/decode-commented.ts'
+import { shellVariables } from '../../../base/text/shell-variables.ts'
 
 /**
  * DNS providers of lego 4 that may be used: the prefix of their variables, then the names. lego runs as root on the

@@ -1,4 +1,4 @@
-import type { Pcre } from '../../../base/go-regexp-pcre.ts'
+import type { Pcre } from '../../../base/go-regexp/go-regexp-pcre.ts'
 
 /**
  * One thing that happens to a request on its way to a task. Responses pass the steps in the opposite order, and an

@@ -1,4 +1,4 @@
-import { closest } from '../../../base/closest.ts'
+import { closest } from '../../../base/text/closest.ts'
 import { parseIp, parseIpSubnet } from '../../../base/ip-address.ts'
 import type { ShoalError } from '../../../base/errors.ts'
 import { invalidSpec } from '../validate-annotations.ts'

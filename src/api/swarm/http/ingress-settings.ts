@@ -1,5 +1,5 @@
 import type { HttpDashboard, HttpIngress } from '../../generated/dispatcher.ts'
-import { orReason, type Labels } from '../label-values.ts'
+import { orReason, type Labels } from '../labels/label-values.ts'
 import type { Cluster, Node } from '../../generated/objects.ts'
 import type { ServiceSpec } from '../../generated/specs.ts'
 import { ACME_CHALLENGE, ACME_LABELS, validateAcmeLabels } from './acme-settings.ts'

@@ -4,7 +4,7 @@ import type { HttpRoute } from './http-route.ts'
 import { badLabelText, shown } from './http-values.ts'
 import type { LabelReport } from './label-report.ts'
 import { lacksGuardOf } from './route-parts.ts'
-import type { Front } from './traefik-routers.ts'
+import type { Front } from './traefik/routers.ts'
 
 const NOWHERE = 'it redirects to HTTPS, and no router is there; add one with entrypoints=websecure and tls=true'
 

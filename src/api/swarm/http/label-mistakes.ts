@@ -1,5 +1,5 @@
-import { similar } from '../../../base/closest.ts'
-import { orReason, type Labels } from '../label-values.ts'
+import { similar } from '../../../base/text/closest.ts'
+import { orReason, type Labels } from '../labels/label-values.ts'
 import type { ServiceSpec } from '../../generated/specs.ts'
 import { listOf, shown } from './http-values.ts'
 import { isKnownName, isOwnLabel, PREFIX } from './own-names.ts'

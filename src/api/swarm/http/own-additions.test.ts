@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { stepsOf, traefikLabels } from '../../../../test/support/http-labels.ts'
-import type { Labels } from '../label-values.ts'
+import type { Labels } from '../labels/label-values.ts'
 import type { HttpRoutes } from './http-route.ts'
 import { isRoutedByDefault, readHttpRoutes } from './read-http-routes.ts'
 

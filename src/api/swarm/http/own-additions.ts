@@ -1,4 +1,4 @@
-import type { Labels } from '../label-values.ts'
+import type { Labels } from '../labels/label-values.ts'
 import type { HttpRoute, HttpTarget, HttpTls } from './http-route.ts'
 import type { HttpStep, Maintenance } from './http-step.ts'
 import { badLabelText } from './http-values.ts'
@@ -7,7 +7,7 @@ import { readMaintenance } from './own-answers.ts'
 import { readTls } from './own-middlewares.ts'
 import { isOwnLabel, labelSets, OwnLabelSet, PREFIX } from './own-names.ts'
 import { readOwnTransport, TRANSPORT_NAMES } from './own-transport.ts'
-import { hasTraefikRoutes, readTraefikLabels } from './traefik-labels.ts'
+import { hasTraefikRoutes, readTraefikLabels } from './traefik/labels.ts'
 
 /** What Traefik has in its own configuration, or not at all, so no label of a service can say it. */
 const ADDITIONS = ['tls', ...TRANSPORT_NAMES, 'maintenance', 'maintenance-allow']

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { placesOf, stepsOf, textsOf } from '../../../../test/support/http-labels.ts'
-import type { Labels } from '../label-values.ts'
+import type { Labels } from '../labels/label-values.ts'
 import type { HttpRoute, HttpRoutes } from './http-route.ts'
 import { isRouted, readHttpRoutes } from './read-http-routes.ts'
 

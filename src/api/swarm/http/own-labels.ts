@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { Labels } from '../label-values.ts'
+import type { Labels } from '../labels/label-values.ts'
 import { invalidSpec } from '../validate-annotations.ts'
 import type { HttpRoute } from './http-route.ts'
 import {

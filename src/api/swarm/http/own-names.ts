@@ -1,4 +1,4 @@
-import type { Labels } from '../label-values.ts'
+import type { Labels } from '../labels/label-values.ts'
 import { badLabelText, shown, switchOf, unknownName, type Label } from './http-values.ts'
 import { CLUSTER_LABELS } from './ingress-settings.ts'
 import type { LabelReport } from './label-report.ts'

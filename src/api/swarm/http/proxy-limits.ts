@@ -1,6 +1,6 @@
 import { parseBinarySize } from '../../../base/human-size.ts'
 import type { HttpLimits } from '../../generated/dispatcher.ts'
-import type { Labels } from '../label-values.ts'
+import type { Labels } from '../labels/label-values.ts'
 import { badValue, type Label } from './http-values.ts'
 import { readTimeout, TIMEOUT_MAX_MS } from './own-transport.ts'
 

@@ -1,13 +1,13 @@
-import { orReason, type Labels } from '../label-values.ts'
+import { orReason, type Labels } from '../labels/label-values.ts'
 import type { HttpRoute, HttpRoutes } from './http-route.ts'
 import { badLabelText } from './http-values.ts'
 import { LabelReport } from './label-report.ts'
 import { readWithAdditions } from './own-additions.ts'
 import { readOwnLabels } from './own-labels.ts'
 import { isOwnLabel } from './own-names.ts'
-import { labelsUnder } from './traefik-config.ts'
-import { hasTraefikRouters, hasTraefikRoutes, lacksTraefikEnable, readTraefikLabels } from './traefik-labels.ts'
-import { readTraefikRule } from './traefik-rule.ts'
+import { labelsUnder } from './traefik/config.ts'
+import { hasTraefikRouters, hasTraefikRoutes, lacksTraefikEnable, readTraefikLabels } from './traefik/labels.ts'
+import { readTraefikRule } from './traefik/rule.ts'
 
 /** Traefik's middlewares that protect a service, and the own labels that take their place. */
 const PROTECTION: readonly (readonly [kinds: RegExp, own: string])[] = [

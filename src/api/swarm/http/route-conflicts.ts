@@ -1,4 +1,4 @@
-import type { Labels } from '../label-values.ts'
+import type { Labels } from '../labels/label-values.ts'
 import type { HttpRoute } from './http-route.ts'
 import { routeKey } from './route-times.ts'
 

@@ -1,5 +1,5 @@
 import type { Cluster, RouteTimes, Service } from '../../generated/objects.ts'
-import { orReason } from '../label-values.ts'
+import { orReason } from '../labels/label-values.ts'
 import type { ServiceSpec } from '../../generated/specs.ts'
 import { dashboardOf, dashboardRoutes } from './dashboard-route.ts'
 import type { HttpRoute, HttpRoutes } from './http-route.ts'
@@ -8,7 +8,7 @@ import { readHttpRoutes } from './read-http-routes.ts'
 import { takesFromLabel } from './route-conflicts.ts'
 import { changedTimes } from './route-times.ts'
 import type { Claimant } from './settle-routes.ts'
-import { isExposedByDefault, isHidden } from './traefik-exposure.ts'
+import { isExposedByDefault, isHidden } from './traefik/exposure.ts'
 
 /** Later than all that is stored. */
 export const NOT_YET_MS = Number.MAX_SAFE_INTEGER

@@ -1,5 +1,5 @@
-import { toPcre, type Pcre } from '../../../base/go-regexp-pcre.ts'
-import { templateParts } from '../../../base/go-regexp.ts'
+import { toPcre, type Pcre } from '../../../base/go-regexp/go-regexp-pcre.ts'
+import { templateParts } from '../../../base/go-regexp/go-regexp.ts'
 import type { HttpStep, Rewrite } from './http-step.ts'
 import { badLabelText, badValue, listOf, readHeaderName, readHeaderValue, readUrl, type Label } from './http-values.ts'
 import type { LabelReport } from './label-report.ts'

@@ -1,4 +1,4 @@
-import { plainOutput } from '../../../base/printable.ts'
+import { plainOutput } from '../../../base/text/printable.ts'
 import type { Trouble, TroubleKind, TroubleSubject } from '../../generated/troubles.ts'
 
 const TITLE_MAX = 200

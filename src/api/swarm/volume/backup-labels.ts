@@ -1,4 +1,4 @@
-import { badLabel, type Labels } from '../label-values.ts'
+import { badLabel, type Labels } from '../labels/label-values.ts'
 import { invalidSpec } from '../validate-annotations.ts'
 
 export const BACKUP_LABEL = 'shoal.volume.backup'

@@ -1,5 +1,5 @@
-import { decodeText } from '../../../base/decode-text.ts'
-import { shellVariables } from '../../../base/shell-variables.ts'
+import { decodeText } from '../../../base/text/decode-text.ts'
+import { shellVariables } from '../../../base/text/shell-variables.ts'
 import { badSettings, parseRepository, type RepositoryPlace } from './backup-repository.ts'
 
 export type Variables = Readonly<Record<string, string>>

@@ -1,5 +1,5 @@
-import { orReason } from '../label-values.ts'
-import { misplacedLabels, misplacedText } from '../misplaced-labels.ts'
+import { orReason } from '../labels/label-values.ts'
+import { misplacedLabels, misplacedText } from '../labels/misplaced-labels.ts'
 import type { Mount, ServiceSpec } from '../../generated/specs.ts'
 import { isSticky, mountSettings, plainVolumeMounts } from './sticky-mounts.ts'
 import { FOLLOW_LABEL, readVolumeSettings, VOLUME_LABEL_PREFIX, volumeLabels } from './volume-labels.ts'

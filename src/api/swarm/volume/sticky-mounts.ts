@@ -1,4 +1,4 @@
-import { orReason, type Labels } from '../label-values.ts'
+import { orReason, type Labels } from '../labels/label-values.ts'
 import type { Service, Task } from '../../generated/objects.ts'
 import type { Mount, TaskSpec } from '../../generated/specs.ts'
 import { taskContext } from '../task-context.ts'

@@ -1,4 +1,4 @@
-import { badLabel, countLabel, durationLabelMs, flagLabel, type Labels } from '../label-values.ts'
+import { badLabel, countLabel, durationLabelMs, flagLabel, type Labels } from '../labels/label-values.ts'
 import type { Volume } from '../../generated/objects.ts'
 import { invalidSpec } from '../validate-annotations.ts'
 import { BACKUP_LABELS, readBackupPolicy, type BackupPolicy } from './backup-labels.ts'

@@ -1,5 +1,5 @@
 import type { Timer } from '../../../base/clock.ts'
-import { plainOutput } from '../../../base/printable.ts'
+import { plainOutput } from '../../../base/text/printable.ts'
 import type { CliContext } from '../../cli-context.ts'
 import { LiveLines } from '../../output/live-lines.ts'
 import { msOf, outcomeOf, taskText, timeText, type BuildSteps, type Step } from './build-steps.ts'

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import type { SourceRules } from '../../../api/generated/buildkit/policy.ts'
-import { decodeOrThrow } from '../../../base/decode-text.ts'
+import { decodeOrThrow } from '../../../base/text/decode-text.ts'
 import { messageOf, ShoalError } from '../../../base/errors.ts'
 import type { Environment } from '../../../client/environment.ts'
 import { badUsage } from '../../command/parse.ts'

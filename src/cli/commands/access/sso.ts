@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { SIGN_ON_PATH, type GateJson, type SignOnJson } from '../../../api/engine/access-json.ts'
-import { decodeText } from '../../../base/decode-text.ts'
+import { decodeText } from '../../../base/text/decode-text.ts'
 import { humanDuration } from '../../../base/duration.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { ask, askHidden } from '../../ask.ts'

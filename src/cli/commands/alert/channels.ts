@@ -6,7 +6,7 @@ import {
   type AlertsJson,
   type TestChannelResponse,
 } from '../../../api/engine/alert-json.ts'
-import { decodeText } from '../../../base/decode-text.ts'
+import { decodeText } from '../../../base/text/decode-text.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { askHidden } from '../../ask.ts'
 import { print, printError, type CliContext } from '../../cli-context.ts'

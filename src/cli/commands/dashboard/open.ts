@@ -1,5 +1,5 @@
 import { hostname, userInfo } from 'node:os'
-import { untilAborted } from '../../../base/abort.ts'
+import { untilAborted } from '../../../base/async/abort.ts'
 import { hasCode } from '../../../base/errors.ts'
 import { openLocalGate, type LocalGate } from '../../../dashboard/gate/local-gate.ts'
 import { CryptoRandom } from '../../../platform/clock/crypto-random.ts'

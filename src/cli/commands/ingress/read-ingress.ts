@@ -1,7 +1,7 @@
 import { routesOfHost } from '../../../api/engine/ingress-check-json.ts'
 import type { HttpIngress } from '../../../api/engine/ingress-json.ts'
 import { wildcardOver } from '../../../api/swarm/http/certificate-names.ts'
-import { closest } from '../../../base/closest.ts'
+import { closest } from '../../../base/text/closest.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import type { CliContext } from '../../cli-context.ts'
 import { keepsStacks } from '../../stack/deploy/stack-services.ts'

@@ -1,4 +1,4 @@
-import { printable } from '../../../base/printable.ts'
+import { printable } from '../../../base/text/printable.ts'
 import { KnownMachines, type KnownMachine } from '../../../machine/known-machines.ts'
 import type { MachineParts } from '../../../machine/machine-parts.ts'
 import { onlyCluster } from '../../../machine/steps/find-cluster.ts'

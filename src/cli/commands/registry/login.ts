@@ -1,4 +1,4 @@
-import { decodeText } from '../../../base/decode-text.ts'
+import { decodeText } from '../../../base/text/decode-text.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { ask, askHidden } from '../../ask.ts'
 import { print, printError, type CliContext } from '../../cli-context.ts'

@@ -1,5 +1,5 @@
 import type { ConfigSpec, SecretSpec } from '../../../api/engine/swarm-json.ts'
-import { encodingWarning } from '../../../base/decode-text.ts'
+import { encodingWarning } from '../../../base/text/decode-text.ts'
 import { print, printError, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { pairs } from '../../command/flag-lists.ts'

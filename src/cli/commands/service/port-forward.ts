@@ -1,5 +1,5 @@
 import { isIP } from 'node:net'
-import { untilAborted } from '../../../base/abort.ts'
+import { untilAborted } from '../../../base/async/abort.ts'
 import { print, printError } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { texts } from '../../command/flag.ts'

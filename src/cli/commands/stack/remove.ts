@@ -1,5 +1,5 @@
 import type { PreviewJson } from '../../../api/engine/preview-json.ts'
-import { previewStack } from '../../../api/swarm/preview.ts'
+import { previewStack } from '../../../api/swarm/labels/preview.ts'
 import { printError } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'

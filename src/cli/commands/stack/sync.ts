@@ -1,6 +1,6 @@
 import type { FollowJson, FollowState, SyncRequest, SyncResponse } from '../../../api/engine/follow-json.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import { poll } from '../../../base/poll.ts'
+import { poll } from '../../../base/async/poll.ts'
 import { print, printError, type CliContext } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'

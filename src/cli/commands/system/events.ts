@@ -7,7 +7,7 @@ import { text } from '../../command/flag.ts'
 import { momentQuery } from '../../command/moment.ts'
 import { eventText } from '../../output/event-text.ts'
 import { Format, INSPECT_FORMAT } from '../../output/format.ts'
-import { jsonLines } from '../../../base/json-lines.ts'
+import { jsonLines } from '../../../base/text/json-lines.ts'
 
 export const EVENTS = command({
   usage: '[OPTIONS]',

@@ -1,7 +1,7 @@
 import type { ClusterCountsJson, TroubleJson, TroublesJson } from '../../../api/engine/trouble-json.ts'
 import { counted } from '../../../api/swarm/trouble/new-trouble.ts'
 import { humanDuration } from '../../../base/duration.ts'
-import { printableLine } from '../../../base/printable.ts'
+import { printableLine } from '../../../base/text/printable.ts'
 import { readTroubles } from '../../../client/read-troubles.ts'
 import { print } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'

@@ -1,6 +1,6 @@
 import type { OneOffJson, OneOffRequestJson } from '../../../api/engine/one-off-json.ts'
 import { messageOf } from '../../../base/errors.ts'
-import { splitWords } from '../../../base/split-words.ts'
+import { splitWords } from '../../../base/text/split-words.ts'
 import { printError, type CliContext } from '../../cli-context.ts'
 import { command, type Input } from '../../command/command.ts'
 import { count, text, texts, toggle } from '../../command/flag.ts'

@@ -6,7 +6,7 @@ import { OUTPUT_LENGTH_MAX, type CheckoutOrder } from '../../../api/swarm/follow
 import type { SyncResult } from '../../../api/generated/follow.ts'
 import { someNames } from '../../../api/swarm/trouble/new-trouble.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import { maskValues } from '../../../base/mask-values.ts'
+import { maskValues } from '../../../base/text/mask-values.ts'
 import { composeVariables, findComposeFiles, findDockerfile } from '../../../compose/load/find-files.ts'
 import type { StackModel } from '../../../compose/model.ts'
 import { isWithin } from '../../../compose/project/local-tree.ts'

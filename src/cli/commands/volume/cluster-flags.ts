@@ -1,5 +1,5 @@
 import type { ClusterVolumeSpec, Topology, Volume } from '../../../api/engine/engine-json.ts'
-import { poll } from '../../../base/poll.ts'
+import { poll } from '../../../base/async/poll.ts'
 import { printError, type CliContext } from '../../cli-context.ts'
 import { pairs } from '../../command/flag-lists.ts'
 import { size, text, type Flag, type FlagValues } from '../../command/flag.ts'

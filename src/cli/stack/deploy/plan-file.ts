@@ -1,6 +1,6 @@
 import { existsSync, writeFileSync } from 'node:fs'
 import type { StackRequest } from '../../../api/engine/stack-json.ts'
-import { decodeOrThrow } from '../../../base/decode-text.ts'
+import { decodeOrThrow } from '../../../base/text/decode-text.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { readNamedFile } from '../../files.ts'
 

@@ -1,6 +1,6 @@
 import type { StackChange } from '../../../api/engine/stack-json.ts'
 import type { Config, Secret, Task } from '../../../api/engine/swarm-json.ts'
-import { poll } from '../../../base/poll.ts'
+import { poll } from '../../../base/async/poll.ts'
 import { print, type CliContext } from '../../cli-context.ts'
 import { keepsStacks, ofStack, pathOf, stackServices } from './stack-services.ts'
 

@@ -1,9 +1,9 @@
 /** The jobs of a stack: services that others wait for to complete. */
 import type { Service, Task } from '../../../api/engine/swarm-json.ts'
-import { readDependsOnLabel } from '../../../api/swarm/depends-on.ts'
-import { orReason } from '../../../api/swarm/label-values.ts'
+import { readDependsOnLabel } from '../../../api/swarm/labels/depends-on.ts'
+import { orReason } from '../../../api/swarm/labels/label-values.ts'
 import { COMPOSE_SERVICE_LABEL, STACK_LABEL } from '../../../api/swarm/stack.ts'
-import { poll } from '../../../base/poll.ts'
+import { poll } from '../../../base/async/poll.ts'
 import { printError, type CliContext } from '../../cli-context.ts'
 import { ofStack, stackServices } from './stack-services.ts'
 

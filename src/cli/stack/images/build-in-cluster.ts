@@ -1,7 +1,7 @@
 import { parseReference } from '../../../api/engine/image-reference.ts'
 import type { BuilderJson, StoredImageJson } from '../../../api/engine/pushed-image-json.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import { Limiter } from '../../../base/limiter.ts'
+import { Limiter } from '../../../base/async/limiter.ts'
 import { printError, type CliContext } from '../../cli-context.ts'
 import type { StackBuild } from '../convert-builds.ts'
 import { askCluster } from './ask-cluster.ts'

@@ -1,6 +1,6 @@
 import { readHost } from '../../../api/swarm/http/http-values.ts'
-import { orReason } from '../../../api/swarm/label-values.ts'
-import { LIFETIME_MAX_MS, previewSlug } from '../../../api/swarm/preview.ts'
+import { orReason } from '../../../api/swarm/labels/label-values.ts'
+import { LIFETIME_MAX_MS, previewSlug } from '../../../api/swarm/labels/preview.ts'
 import { parseDurationWithDaysNs } from '../../../base/duration.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { text, type FlagValues } from '../../command/flag.ts'

@@ -1,4 +1,4 @@
-import { closest } from '../../../base/closest.ts'
+import { closest } from '../../../base/text/closest.ts'
 import { foreignCharacter } from '../yaml/foreign-character.ts'
 
 /** Shorter prefixes match too many keys. */

@@ -2,7 +2,7 @@
 import { request, STATUS_CODES, type IncomingHttpHeaders, type IncomingMessage, type RequestOptions } from 'node:http'
 import type { Socket } from 'node:net'
 import { proxyFor } from '../../../../agent/engine/registry/proxy-rules.ts'
-import { abortable } from '../../../base/abort.ts'
+import { abortable } from '../../../base/async/abort.ts'
 import { VERSION } from '../../../base/version.ts'
 import { retryAfterMsOf } from '../../../base/retry-after.ts'
 import { decoded } from '../address-text.ts'

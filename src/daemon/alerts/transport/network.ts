@@ -3,7 +3,7 @@ import { isIP, type Socket } from 'node:net'
 import { connectFirst } from '../../../../agent/engine/registry/connect-first.ts'
 import { NameLookup } from '../../../../agent/engine/registry/name-lookup.ts'
 import type { RegistryConfig } from '../../../../agent/engine/registry/registry-config.ts'
-import { abortable } from '../../../base/abort.ts'
+import { abortable } from '../../../base/async/abort.ts'
 
 const CONNECT_TIMEOUT_MS = 10_000
 

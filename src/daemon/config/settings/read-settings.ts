@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from 'node:fs'
-import { decodeText } from '../../../base/decode-text.ts'
+import { decodeText } from '../../../base/text/decode-text.ts'
 import { messageOf } from '../../../base/errors.ts'
 import { longName, type ParsedFlags } from './parse-flags.ts'
 import { badConfig, expectObject } from './setting-types.ts'

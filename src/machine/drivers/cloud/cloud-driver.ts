@@ -1,5 +1,5 @@
 import { hasCode, ShoalError } from '../../../base/errors.ts'
-import { Mutex } from '../../../base/mutex.ts'
+import { Mutex } from '../../../base/async/mutex.ts'
 import { badOption, checkName, checkOrder, resolveOptions, type Settings } from '../driver-options.ts'
 import type {
   DriverOptions,

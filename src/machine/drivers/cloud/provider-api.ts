@@ -1,4 +1,4 @@
-import { delayAfter } from '../../../base/backoff.ts'
+import { delayAfter } from '../../../base/async/backoff.ts'
 import type { Clock } from '../../../base/clock.ts'
 import { hasCode, messageOf, type ShoalError } from '../../../base/errors.ts'
 import { providerError, reasonOfStatus, type Refusal } from './provider-errors.ts'

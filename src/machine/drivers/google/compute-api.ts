@@ -1,6 +1,6 @@
 import { createPrivateKey, sign, type KeyObject } from 'node:crypto'
 import { readFileSync } from 'node:fs'
-import { decodeOrThrow } from '../../../base/decode-text.ts'
+import { decodeOrThrow } from '../../../base/text/decode-text.ts'
 import { badCredentials, checkEndpoint, readCredential, readEndpoint, readVariable } from '../cloud/environment.ts'
 import { oauthBearer } from '../cloud/oauth.ts'
 import { ProviderApi } from '../cloud/provider-api.ts'

@@ -3,7 +3,7 @@ import { chmod, mkdir } from 'node:fs/promises'
 import { basename, join, resolve } from 'node:path'
 import process from 'node:process'
 import { ShoalError } from '../../../base/errors.ts'
-import { KeyedMutex } from '../../../base/keyed-mutex.ts'
+import { KeyedMutex } from '../../../base/async/keyed-mutex.ts'
 import { badOption, checkName, checkOrder, resolveOptions, unknownChoice, wholeNumber } from '../driver-options.ts'
 import type {
   DriverOptions,

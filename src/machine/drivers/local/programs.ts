@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { abortable } from '../../../base/abort.ts'
+import { abortable } from '../../../base/async/abort.ts'
 import { ShoalError } from '../../../base/errors.ts'
 import { runProgram } from '../../../system/run-program.ts'
 import type { DriverParts } from '../driver.ts'

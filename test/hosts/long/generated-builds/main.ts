@@ -1,6 +1,6 @@
 /** Compares generated builds for a range of seeds. docs/architecture/testing.md describes it. */
 import { parseArgs } from 'node:util'
-import { Limiter } from '../../../../src/base/limiter.ts'
+import { Limiter } from '../../../../src/base/async/limiter.ts'
 import { COMMAND, describeEvents } from './report.ts'
 import { benchOf, startDaemons, trySeed, type Sockets } from './try-seed.ts'
 

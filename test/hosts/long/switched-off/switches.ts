@@ -108,5 +108,5 @@ export const SWITCHES: readonly Switch[] = [
     '(real, node) => node?.spec?.availability !== "drain" && real(node)',
   ),
   off('A paused host gets no new tasks', 'manager/scheduler/filters', 'readyFilter', NOTHING),
-  off('Events tell of changes', 'src/http/convert/store-event', 'storeEventToJson', NOTHING),
+  off('Events tell of changes', 'src/http/events/store-event', 'storeEventToJson', NOTHING),
 ]

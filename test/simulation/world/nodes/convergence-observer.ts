@@ -1,6 +1,6 @@
 import type { StoreView } from '../../../../manager/store/object-store.ts'
 import { isRolling } from '../../../../src/api/swarm/checked-update.ts'
-import { readDependsOnLabel } from '../../../../src/api/swarm/depends-on.ts'
+import { readDependsOnLabel } from '../../../../src/api/swarm/labels/depends-on.ts'
 import type { Secret, Service, Task } from '../../../../src/api/generated/objects.ts'
 import { stackOf } from '../../../../src/api/swarm/stack.ts'
 import { hasStopped, isTaskServing, occupiesSlot, stateOf } from '../../../../src/api/swarm/task-state.ts'

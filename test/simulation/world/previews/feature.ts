@@ -1,7 +1,7 @@
 /** Previews: copies of a stack that expire. */
 import { PREVIEWS as MANAGER_PREVIEWS } from '../../../../manager/previews/feature.ts'
 import { PREVIEWS_RPC } from '../../../../src/api/generated/methods.ts'
-import { PREVIEW_LABEL, previewStack, withPreviewMark } from '../../../../src/api/swarm/preview.ts'
+import { PREVIEW_LABEL, previewStack, withPreviewMark } from '../../../../src/api/swarm/labels/preview.ts'
 import { action, type WorldFeature } from '../feature.ts'
 import { pushImage } from '../pushed-images/push.ts'
 import { describeFile, type ServiceFile, type StackFile } from '../stack-file.ts'

@@ -1,7 +1,7 @@
 import { imagesOf } from '../../../../manager/pushed-images/catalog.ts'
 import { livePreviews } from '../../../../manager/store/preview-records.ts'
 import { PREVIEWS_RPC } from '../../../../src/api/generated/methods.ts'
-import { withPreviewMark } from '../../../../src/api/swarm/preview.ts'
+import { withPreviewMark } from '../../../../src/api/swarm/labels/preview.ts'
 import { stackOf } from '../../../../src/api/swarm/stack.ts'
 import type { Commit, Observer } from '../feature.ts'
 import { nameOf } from '../services.ts'

@@ -3,7 +3,7 @@ import type { ReplicaOptions } from '../../../../agent/volumes/transfer/replica.
 import { transferFailed } from '../../../../agent/volumes/transfer/source.ts'
 import { dataEpoch } from '../../../../src/api/swarm/volume/data-epoch.ts'
 import { volumeName } from '../../../../src/api/swarm/volume/volume-labels.ts'
-import { abortable } from '../../../../src/base/abort.ts'
+import { abortable } from '../../../../src/base/async/abort.ts'
 import type { Container } from '../container.ts'
 import type { Daemon } from '../host.ts'
 import type { Content } from './content.ts'

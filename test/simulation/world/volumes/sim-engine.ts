@@ -4,7 +4,7 @@ import type { VolumeRecord } from '../../../../agent/engine/volume/volume-record
 import type { VolumeHost } from '../../../../agent/volumes/volume-host.ts'
 import type { ContainerInspectResponse } from '../../../../src/api/engine/engine-json.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
-import { KeyedMutex } from '../../../../src/base/keyed-mutex.ts'
+import { KeyedMutex } from '../../../../src/base/async/keyed-mutex.ts'
 import type { Container } from '../container.ts'
 import type { Daemon } from '../host.ts'
 import { dataFolder, VOLUMES_FOLDER } from './memory-disk.ts'

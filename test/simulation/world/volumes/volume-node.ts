@@ -3,7 +3,7 @@ import type { VolumeFiles } from '../../../../agent/engine/volume/volume-files.t
 import type { VolumeHost } from '../../../../agent/volumes/volume-host.ts'
 import { VolumeKeeper } from '../../../../agent/volumes/volume-keeper.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
-import { KeyedMutex } from '../../../../src/base/keyed-mutex.ts'
+import { KeyedMutex } from '../../../../src/base/async/keyed-mutex.ts'
 import type { SimRepository } from '../backups/sim-repository.ts'
 import { behaviourOf } from '../behaviour.ts'
 import type { TaskHooks } from '../feature.ts'

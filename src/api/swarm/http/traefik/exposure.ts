@@ -1,0 +1,52 @@
+import type { Labels } from '../../labels/label-values.ts'
+import type { Cluster } from '../../../generated/objects.ts'
+import type { ClusterSpec } from '../../../generated/specs.ts'
+import { badValue } from '../http-values.ts'
+import { HTTP_INGRESS } from '../ingress-settings.ts'
+import { isRoutedByDefault } from '../read-http-routes.ts'
+
+/** Cluster label, Traefik's `exposedByDefault`: whether routers of services without `traefik.enable` are served. */
+export const EXPOSED_BY_DEFAULT = 'shoal.http.exposed-by-default'
+
+type Specified = Pick<Cluster, 'spec'> | undefined
+
+/** Version 0.1.0 served such routers and had no label: only it leaves the ingress on without one. */
+export function isExposedByDefault(cluster: Specified): boolean {
+  const labels = cluster?.spec?.annotations?.labels ?? {}
+  return (labels[EXPOSED_BY_DEFAULT] || labels[HTTP_INGRESS]) === 'true'
+}
+
+/**
+ * Adds the label to a cluster's next spec where its absence would change what is served.
+ * @param before undefined for a new cluster
+ * @throws ShoalError `invalid-spec`
+ */
+export function keepExposure(before: Specified, spec: ClusterSpec): ClusterSpec {
+  const { annotations = { name: '', labels: {} } } = spec
+  const value = annotations.labels[EXPOSED_BY_DEFAULT] ?? ''
+  if (!['', 'true', 'false'].includes(value)) throw badValue({ name: EXPOSED_BY_DEFAULT, value }, 'true or false')
+  const wasExposed = isExposedByDefault(before)
+  if (value !== '' || isExposedByDefault({ spec }) === wasExposed) return spec
+  const labels = { ...annotations.labels, [EXPOSED_BY_DEFAULT]: String(wasExposed) }
+  return { ...spec, annotations: { ...annotations, labels } }
+}
+
+/** Whether the cluster does not serve the routers in these labels, because `traefik.enable` is missing. */
+export function isHidden(labels: Labels, cluster: Specified): boolean {
+  return !isExposedByDefault(cluster) && isRoutedByDefault(labels)
+}
+
+/** What to tell about routers without `traefik.enable`, served or not; undefined for other labels. */
+export function exposureNote(
+  labels: Labels,
+  cluster: Specified,
+): { readonly message: string; readonly remedy: string } | undefined {
+  if (!isRoutedByDefault(labels)) return undefined
+  const remedy = 'add traefik.enable=true to serve them, or traefik.enable=false to keep them private'
+  return isExposedByDefault(cluster)
+    ? {
+        message: 'its routers are served to everybody, although the label traefik.enable is missing',
+        remedy: `${remedy}; "shoal swarm update --http-exposed-by-default false" keeps all such routers private`,
+      }
+    : { message: 'its routers are not served, because the label traefik.enable is missing', remedy }
+}

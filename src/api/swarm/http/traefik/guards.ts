@@ -1,0 +1,157 @@
+import type { ForwardAuth, RequestSource } from '../http-step.ts'
+import {
+  badValue,
+  listOf,
+  readAddresses,
+  readHeaderName,
+  readHeaderValue,
+  readUrl,
+  readUsers,
+  type Label,
+} from '../http-values.ts'
+import {
+  readCount,
+  readDeciderUrl,
+  readFlag,
+  readHeaderNames,
+  readPattern,
+  readPlainHeaderName,
+} from '../step-values.ts'
+import type { Effect, Kind } from './middlewares.ts'
+import type { TraefikOptions } from './options.ts'
+
+const SOURCE =
+  'the ingress finds the client behind the proxies of "shoal swarm update --http-trusted-proxies"; leave the option out'
+const IN_FLIGHT_MAX = 1_000_000
+
+/** Traefik's middlewares that keep requests away, and their options. */
+export const GUARDS: readonly (readonly [string, Kind])[] = [
+  [
+    'basicauth',
+    { read: readBasicAuth, refused: { usersfile: 'the ingress has no files; write the users into basicauth.users' } },
+  ],
+  [
+    'forwardauth',
+    {
+      read: readForwardAuth,
+      noted: {
+        headerfield: 'no effect on requests, as in Traefik, where it names the user for the access log',
+        maxbodysize: 'no effect without forwardbody, as in Traefik',
+      },
+      refused: {
+        forwardbody: 'the ingress asks with the headers of a request alone; leave the option out',
+        tls: 'the ingress cannot check that certificate; use an http:// address in a network of the cluster',
+      },
+    },
+  ],
+  [
+    'inflightreq',
+    {
+      read: readInFlight,
+      unsupported: { 'sourcecriterion.ipstrategy': SOURCE, '*': 'write inflightreq.amount, and a sourcecriterion' },
+    },
+  ],
+  ['ipallowlist', { read: readAllowList, refused: { ipstrategy: SOURCE } }],
+  ['ipwhitelist', { read: readAllowList, refused: { ipstrategy: SOURCE } }],
+  [
+    'ratelimit',
+    {
+      read: readRateLimit,
+      unsupported: { redis: 'each node counts for itself; leave the option out', sourcecriterion: SOURCE },
+    },
+  ],
+]
+
+function readBasicAuth(options: TraefikOptions): Effect {
+  const users = options.label('users')
+  const isHidden = options.flag('removeheader')
+  // Without users, `finish` names the option that stands in their place.
+  if (users === undefined && options.has('usersfile')) return { steps: [] }
+  // 0.1.0 takes a comment for a user, and needs commas between lines.
+  if (users !== undefined && listOf(users.value).some(user => /^#|[\r\n]/.test(user))) options.report.newer(users)
+  const userHeader = options.added('headerfield', label => readHeaderName(label, label.value.trim()))
+  const auth = {
+    kind: 'auth',
+    users: { users: readUsers(users ?? options.needed('users')) },
+    realm: options.lenient('realm', readHeaderValue) || 'traefik',
+    ...(userHeader === undefined ? {} : { userHeader }),
+  } as const
+  return { steps: isHidden ? [auth, { kind: 'requestHeaders', headers: { Authorization: '' } }] : [auth] }
+}
+
+function readForwardAuth(options: TraefikOptions): Effect {
+  const address = readDeciderUrl(options.needed('address'), options.report)
+  const headers = options.label('authresponseheaders')
+  const names = options.list('authresponseheaders')
+  const trust = options.label('trustforwardheader')
+  const trusts = trust === undefined ? undefined : options.report.attempt(trust, readFlag)
+  const listed = (option: string): readonly string[] | undefined => {
+    const found = options.lenient(option, readHeaderNames)
+    return found?.length === 0 ? undefined : found
+  }
+  for (const [option, usual] of HARMLESS) {
+    options.accept(option, usual)
+    if (options.has(option)) options.report.newer(options.first)
+  }
+  const all: ForwardAuth = {
+    address,
+    responseHeaders: headers === undefined ? [] : names.map(name => readHeaderName(headers, name)),
+    responsePattern: options.added('authresponseheadersregex', label =>
+      label.value.trim() === '' ? undefined : readPattern(label),
+    ),
+    requestHeaders: listed('authrequestheaders'),
+    forwarded: trusts === undefined ? 'renewed' : trusts ? undefined : 'own',
+    cookies: listed('addauthcookiestoresponse'),
+    keepsMethod: options.lenient('preserverequestmethod', readFlag),
+    // No client could follow a redirect to the name of a service.
+    resolvesLocation:
+      options.lenient('preservelocationheader', readFlag) !== true && /[.:]/.test(new URL(address).hostname),
+    signInUrl: options.added('authsigninurl', readUrl),
+    answerBytesMax: options.lenient('maxresponsebodysize', label =>
+      label.value.trim() === '-1' ? undefined : readCount(label),
+    ),
+  }
+  const given = Object.entries(all).filter(([, value]) => value !== undefined && value !== false)
+  return { steps: [{ kind: 'forwardAuth', address, responseHeaders: [], ...Object.fromEntries(given) }] }
+}
+
+/** Values of refused options that ask for what the ingress does. */
+const HARMLESS = [
+  ['tls.insecureskipverify', /^(?:1|t|true)$/i],
+  ['forwardbody', /^(?:0|f|false)$/i],
+] as const
+
+function readAllowList(options: TraefikOptions): Effect {
+  const addresses = readAddresses(options.needed('sourcerange'))
+  const status = options.lenient('rejectstatuscode', label => within(label, 400, 599))
+  return { steps: [{ kind: 'allow', addresses, ...(status === undefined ? {} : { status }) }] }
+}
+
+function readRateLimit(options: TraefikOptions): Effect {
+  const requests = options.count('average') ?? 0
+  const burst = Math.max(1, options.count('burst') ?? 1)
+  const periodMs = options.durationMs('period') || 1_000
+  const per = readSource(options)
+  return { steps: requests === 0 ? [] : [{ kind: 'rate', requests, burst, periodMs, ...(per ? { per } : {}) }] }
+}
+
+function readInFlight(options: TraefikOptions): Effect {
+  const max = options.lenient('amount', label => within(label, 1, IN_FLIGHT_MAX))
+  const per = readSource(options) ?? { header: 'host' }
+  if (!options.has('amount')) options.report.unsupported(options.first, 'the middleware also needs the option amount')
+  return { steps: max === undefined ? [] : [{ kind: 'inFlight', max, per }] }
+}
+
+function readSource(options: TraefikOptions): RequestSource | undefined {
+  const header = options.lenient('sourcecriterion.requestheadername', readPlainHeaderName)
+  const isByHost = options.lenient('sourcecriterion.requesthost', readFlag)
+  const ipv6Prefix = options.lenient('sourcecriterion.ipstrategy.ipv6subnet', label => within(label, 0, 128))
+  if (header !== undefined || isByHost === true) return { header: header ?? 'host' }
+  return ipv6Prefix === undefined ? undefined : { ipv6Prefix }
+}
+
+function within(label: Label, min: number, max: number): number {
+  const count = readCount(label)
+  if (count < min || count > max) throw badValue(label, `a number from ${min} to ${max}`)
+  return count
+}

@@ -1,0 +1,83 @@
+import { similar } from '../../../../base/text/closest.ts'
+import type { Labels } from '../../labels/label-values.ts'
+import type { HttpRoute } from '../http-route.ts'
+import { badLabelText, badValue, ROUTES_MAX } from '../http-values.ts'
+import { joinFronts } from '../join-fronts.ts'
+import type { LabelReport } from '../label-report.ts'
+import { TraefikMiddlewares } from './combined.ts'
+import { labelsUnder, readTraefikConfig } from './config.ts'
+import { byPriority } from './priorities.ts'
+import { readTraefikRouter, type Front } from './routers.ts'
+import { TraefikServices } from './services.ts'
+
+const SECTIONS = ['enable', 'http', 'tcp', 'udp', 'tls', 'docker', 'swarm']
+/** Labels of Traefik 1, which may have the name of a segment first. */
+const VERSION_1 = /^(?:[^.]+\.)?(?:(?:frontend|backend)(?:\.|$)|(?:port|protocol|weight|domain)$)/
+
+/** Whether Traefik would have routes for the service. An invalid `traefik.enable` counts as true. */
+export function hasTraefikRoutes(labels: Labels): boolean {
+  const [, enable] = labelsUnder(labels, 'traefik.enable').find(([rest]) => rest === '') ?? []
+  if (enable !== undefined) return !/^(?:0|f|false)$/i.test(enable.value.trim())
+  return ['http', 'tcp', 'udp'].some(protocol => labelsUnder(labels, `traefik.${protocol}.routers.`).length > 0)
+}
+
+/** Whether the service has routers, be they switched off. */
+export function hasTraefikRouters(labels: Labels): boolean {
+  return labelsUnder(labels, 'traefik.http.routers.').length > 0
+}
+
+/** Whether the service has routers but no label `traefik.enable`: Traefik with `exposedByDefault=false` skips it. */
+export function lacksTraefikEnable(labels: Labels): boolean {
+  return hasTraefikRoutes(labels) && !labelsUnder(labels, 'traefik.enable').some(([rest]) => rest === '')
+}
+
+/**
+ * Makes routes of the labels of Traefik 2 and 3.
+ * @param port the port that is taken when no label has one
+ * @throws ShoalError `invalid-spec` for labels that are invalid, or protect the service as the ingress cannot
+ */
+export function readTraefikLabels(
+  labels: Labels,
+  port: number | undefined,
+  report: LabelReport,
+  ordersCertificates = true,
+): readonly HttpRoute[] {
+  checkOthers(labels, report)
+  const config = readTraefikConfig(labels, report)
+  const middlewares = new TraefikMiddlewares(config.middlewares, report)
+  const services = new TraefikServices(config.services, port)
+  const fronts: Front[] = []
+  for (const [name, options] of config.routers) {
+    for (const front of readTraefikRouter(name, options, { services, middlewares, ordersCertificates }))
+      fronts.push(front)
+    // Two routers make one route, and each may be for both plain HTTP and HTTPS.
+    if (fronts.length > 4 * ROUTES_MAX) throw badLabelText(options.first, `a service has at most ${ROUTES_MAX} routes`)
+  }
+  if (fronts.length === 0) {
+    const missing = 'no router; add traefik.http.routers.NAME.rule=Host(`app.example.com`)'
+    if (config.services.size > 0) throw badLabelText({ name: 'traefik.enable' }, missing)
+    report.note({ name: 'traefik.enable' }, missing)
+    return []
+  }
+  middlewares.noteUnused()
+  services.noteUnused()
+  const routes = joinFronts(byPriority(fronts, report), report)
+  const [first] = fronts as [Front]
+  if (routes.length > 2 * ROUTES_MAX) throw badLabelText(first.label, `a service has at most ${ROUTES_MAX} routes`)
+  return routes
+}
+
+/** Traefik reads no other labels, and many have a name for constraints there. */
+function checkOthers(labels: Labels, report: LabelReport): void {
+  for (const [rest, label] of labelsUnder(labels, 'traefik.')) {
+    const [section = ''] = rest.split('.', 1)
+    if (rest === 'enable' && !/^(?:[01tf]|true|false)$/i.test(label.value.trim()))
+      throw badValue(label, 'true or false')
+    const near = similar(section, SECTIONS, 1)
+    if (section === 'tls')
+      report.unsupported(label, 'each host has its own certificate, and there is no default one; leave the label out')
+    else if (!SECTIONS.includes(section) && VERSION_1.test(rest))
+      report.note(label, 'no effect, as in Traefik 2 and 3; it is for Traefik 1')
+    else if (near !== undefined) report.note(label, `no effect, as in Traefik; did you mean traefik.${near}?`)
+  }
+}

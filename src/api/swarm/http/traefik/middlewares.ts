@@ -1,0 +1,178 @@
+import { parseGoRegexp, type GoRegexp } from '../../../../base/go-regexp/go-regexp.ts'
+import type { HttpStep } from '../http-step.ts'
+import { badLabelText, badValue, readPath, ROUTES_MAX, shown, type Label } from '../http-values.ts'
+import {
+  COMPRESSED_TYPES,
+  readCount,
+  readFlag,
+  readMediaTypes,
+  readPatterns,
+  readRewrite,
+  replacementOf,
+} from '../step-values.ts'
+import { GUARDS } from './guards.ts'
+import { readTraefikHeaders, UNREAD_HEADERS } from './headers.ts'
+import type { TraefikOptions, Unread } from './options.ts'
+
+/** What a middleware does. */
+export interface Effect {
+  readonly steps: readonly HttpStep[]
+  readonly redirect?: RegexRedirect
+}
+
+export interface RegexRedirect {
+  readonly label: Label
+  readonly expression: GoRegexp
+  readonly replacement: string
+}
+
+export interface Kind extends Unread {
+  readonly read: (options: TraefikOptions) => Effect
+}
+
+const NOTHING: Effect = { steps: [] }
+const STREAMED = 'not needed: bodies are passed on as they come, not stored'
+const RETRIED = 'not needed: a request whose task does not accept the connection goes to another task'
+/** Traefik retries on these errors alone. */
+const NETWORK_ERRORS = /^(?:IsNetworkError\(\)(?: *&& *Attempts\(\) *<=? *\d+)?)?$/
+
+/** Middlewares that are known, and their options. */
+export const KINDS: ReadonlyMap<string, Kind> = new Map<string, Kind>([
+  ...GUARDS,
+  ['addprefix', { read: options => only({ kind: 'add', prefix: pathOf(options.needed('prefix')) }) }],
+  [
+    'buffering',
+    {
+      read: readBuffering,
+      noted: { memrequestbodybytes: STREAMED, memresponsebodybytes: STREAMED },
+      unsupported: {
+        maxresponsebodybytes: 'responses are passed on as they come, whatever their size; leave the option out',
+        retryexpression: 'only requests that reach no task are sent again; leave the option out',
+      },
+    },
+  ],
+  [
+    'compress',
+    {
+      read: readCompress,
+      noted: { minresponsebodybytes: 'shorter responses are compressed too; clients get the same content' },
+      unsupported: {
+        encodings: 'the ingress compresses with gzip alone; add gzip, or leave the option out',
+        '*': 'write compress=true, with includedcontenttypes or excludedcontenttypes; gzip is for clients that ask',
+      },
+    },
+  ],
+  ['headers', { read: options => ({ steps: readTraefikHeaders(options) }), ...UNREAD_HEADERS }],
+  ['redirectregex', { read: readRegexRedirect }],
+  ['redirectscheme', { read: readSchemeRedirect }],
+  ['replacepath', { read: added(options => ({ kind: 'replacePath', path: pathOf(options.needed('path')) })) }],
+  [
+    'replacepathregex',
+    {
+      read: added(options => ({
+        kind: 'replacePathRegex',
+        rewrite: readRewrite(options.needed('regex'), options.needed('replacement'), '?#'),
+      })),
+    },
+  ],
+  [
+    'retry',
+    {
+      read: () => NOTHING,
+      noted: { attempts: RETRIED, initialinterval: RETRIED },
+      unsupported: { '*': 'only requests that reach no task are sent again; leave the option out' },
+    },
+  ],
+  ['stripprefix', { read: readStrippedPrefixes, noted: { forceslash: 'not needed: a path always begins with /' } }],
+  [
+    'stripprefixregex',
+    { read: added(options => ({ kind: 'stripRegex', patterns: readPatterns(options.needed('regex')) })) },
+  ],
+  lacking('circuitbreaker', 'give the container a health check, or write a middleware inflightreq'),
+  lacking('contenttype', 'let the service send Content-Type, or set it with headers.customresponseheaders'),
+  lacking('encodedcharacters', 'it refuses the paths that would have another route once decoded; leave it out'),
+  lacking('errors', 'let the service send its error pages, or write shoal.http.maintenance for a maintenance page'),
+  lacking('grpcweb', 'let the service speak gRPC-Web, or put a proxy for it in front'),
+])
+
+/** Middlewares without which no route is served, and what to write instead. */
+export const REFUSED_KINDS: ReadonlyMap<string, string> = new Map([
+  ['digestauth', 'write a middleware basicauth'],
+  ['passtlsclientcert', 'the ingress asks for no certificates of clients; leave the middleware out'],
+  ['plugin', 'the ingress has no plugins; leave the middleware out'],
+])
+
+function only(step: HttpStep): Effect {
+  return { steps: [step] }
+}
+
+/** For a kind that 0.1.0 refused. */
+function added(read: (options: TraefikOptions) => HttpStep): Kind['read'] {
+  return options => {
+    options.report.newer(options.first)
+    return only(read(options))
+  }
+}
+
+/** For a kind that 0.1.0 ignored. */
+function lacking(kind: string, instead: string): readonly [string, Kind] {
+  const read = (options: TraefikOptions): Effect => {
+    // It turns the middleware off.
+    if (kind === 'contenttype') options.accept('autodetect', /^(?:0|f|false)$/i)
+    return NOTHING
+  }
+  return [kind, { read, unsupported: { '*': `the ingress has no ${kind}; ${instead}` } }]
+}
+
+function pathOf(label: Label): string {
+  const text = label.value.trim()
+  return readPath(label, text.startsWith('/') ? text : `/${text}`)
+}
+
+function readBuffering(options: TraefikOptions): Effect {
+  options.accept('maxresponsebodybytes', /^0$/)
+  options.accept('retryexpression', NETWORK_ERRORS)
+  const label = options.label('maxrequestbodybytes')
+  const bytes = label === undefined ? 0 : readCount(label)
+  return bytes === 0 ? NOTHING : only({ kind: 'bodyMax', bytes })
+}
+
+function readCompress(options: TraefikOptions): Effect {
+  options.report.newer(options.first)
+  const isOn = options.lenient('', readFlag) ?? true
+  options.accept('encodings', /(?:^|,) *gzip *(?:,|$)/)
+  const included = options.lenient('includedcontenttypes', readMediaTypes) ?? []
+  const excluded = options.lenient('excludedcontenttypes', readMediaTypes) ?? []
+  const types = (included.length > 0 ? included : COMPRESSED_TYPES).filter(type => !excluded.includes(type))
+  return isOn && types.length > 0 ? only({ kind: 'compress', types }) : NOTHING
+}
+
+function readSchemeRedirect(options: TraefikOptions): Effect {
+  const scheme = options.needed('scheme')
+  const port = options.label('port')
+  if (scheme.value.trim().toLowerCase() !== 'https') throw badValue(scheme, 'https')
+  if (port !== undefined && !['', '443'].includes(port.value.trim())) throw badValue(port, '443, the port for HTTPS')
+  return only({ kind: 'redirectScheme', permanent: options.flag('permanent') })
+}
+
+function readRegexRedirect(options: TraefikOptions): Effect {
+  const label = options.needed('regex')
+  const replacement = options.needed('replacement')
+  const expression = parseGoRegexp(label.value.trim())
+  if (expression === undefined)
+    throw badLabelText(label, `"${shown(label.value)}" is no regular expression of Go, or too large`)
+  const permanent = options.flag('permanent')
+  const rewrite = options.report.attempt(label, () => readRewrite(label, replacement))
+  return {
+    steps: rewrite === undefined ? [] : [{ kind: 'redirectRegex', rewrite, permanent }],
+    redirect: { label, expression, replacement: replacementOf(replacement) },
+  }
+}
+
+function readStrippedPrefixes(options: TraefikOptions): Effect {
+  const label = options.needed('prefixes')
+  const prefixes = options.list('prefixes').map(prefix => readPath(label, prefix))
+  if (prefixes.length === 0) throw badValue(label, 'a path such as /api')
+  if (prefixes.length > ROUTES_MAX) options.report.unsupported(label, `it has more than ${ROUTES_MAX} prefixes`)
+  return only({ kind: 'strip', prefixes })
+}

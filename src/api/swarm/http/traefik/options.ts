@@ -1,0 +1,138 @@
+import { parseDurationNs } from '../../../../base/duration.ts'
+import { NS_PER_MS } from '../../defaults.ts'
+import { badLabelText, badValue, listOf, unknownName, type Label } from '../http-values.ts'
+import type { LabelReport } from '../label-report.ts'
+import { readCount, readFlag } from '../step-values.ts'
+
+/** Options that are known, and are not read. A name also stands for the options below it, and `*` for all. */
+export interface Unread {
+  /** They change nothing: why. */
+  readonly noted?: Readonly<Record<string, string>>
+  /** The ingress cannot do them, and 0.1.0 accepted them: what to do instead. */
+  readonly unsupported?: Readonly<Record<string, string>>
+  /** No route is served with them: what to do instead. */
+  readonly refused?: Readonly<Record<string, string>>
+}
+
+/** Options of one router, service or middleware, by name in lower case such as `tls.certresolver`. */
+export class TraefikOptions {
+  /** Any of the labels, to name it in a message. */
+  readonly first: Label
+  readonly report: LabelReport
+  readonly #labels: ReadonlyMap<string, Label>
+  readonly #read = new Set<string>()
+  readonly #lenient = new Set<string>()
+  /** @param labels one or more */
+  constructor(labels: ReadonlyMap<string, Label>, report: LabelReport) {
+    this.#labels = labels
+    this.report = report
+    this.first = labels.values().next().value ?? { name: '', value: '' }
+  }
+
+  get labels(): readonly Label[] {
+    return [...this.#labels.values()]
+  }
+
+  /** The options by the first part of their names, without it. */
+  groups(): readonly (readonly [part: string, options: TraefikOptions])[] {
+    const groups = new Map<string, Map<string, Label>>()
+    for (const [option, label] of this.#labels) {
+      const [part = ''] = option.split('.', 1)
+      groups.set(part, (groups.get(part) ?? new Map<string, Label>()).set(option.slice(part.length + 1), label))
+    }
+    return [...groups].map(([part, labels]) => [part, new TraefikOptions(labels, this.report)])
+  }
+
+  label(option: string): Label | undefined {
+    this.#read.add(option)
+    return this.#labels.get(option)
+  }
+
+  text(option: string): string {
+    return this.label(option)?.value.trim() ?? ''
+  }
+
+  list(option: string): readonly string[] {
+    return listOf(this.text(option))
+  }
+
+  /** @throws ShoalError `invalid-spec` if it is absent */
+  needed(option: string): Label {
+    const label = this.label(option)
+    if (label !== undefined) return label
+    throw badLabelText(this.first, `the middleware also needs the option ${option}`)
+  }
+
+  flag(option: string): boolean {
+    const label = this.label(option)
+    return label !== undefined && readFlag(label)
+  }
+
+  count(option: string): number | undefined {
+    const label = this.label(option)
+    return label === undefined ? undefined : readCount(label)
+  }
+
+  /** Reads an option that 0.1.0 refused. */
+  added<T>(option: string, reader: (label: Label) => T): T | undefined {
+    const label = this.label(option)
+    if (label === undefined) return undefined
+    this.report.newer(label)
+    return reader(label)
+  }
+
+  /** Reads an option that 0.1.0 ignored: an invalid value is unsupported, and counts as absent. */
+  lenient<T>(option: string, reader: (label: Label) => T): T | undefined {
+    this.#lenient.add(option)
+    return this.added(option, label => this.report.attempt(label, reader))
+  }
+
+  /** Takes an option as read if its value asks for what the ingress does anyway. */
+  accept(option: string, usual: RegExp): void {
+    if (usual.test(this.#labels.get(option)?.value.trim() ?? '')) this.#read.add(option)
+  }
+
+  /** Go's format, or plain seconds. */
+  durationMs(option: string): number | undefined {
+    const label = this.label(option)
+    if (label === undefined) return undefined
+    const text = label.value.trim()
+    const ns = text.length > 50 ? undefined : parseDurationNs(/^\d+$/.test(text) ? `${text}s` : text)
+    if (ns === undefined || ns < 0) throw badValue(label, 'a duration such as 10s or 1m')
+    return Math.ceil(ns / NS_PER_MS)
+  }
+
+  /** Labels whose option begins with `prefix`, with the rest of their names as they were written. */
+  under(prefix: string): readonly (readonly [rest: string, label: Label])[] {
+    return [...this.#labels].flatMap(([option, label]) => {
+      if (!option.startsWith(`${prefix}.`)) return []
+      this.#read.add(option)
+      return [[label.name.slice(label.name.length - option.length + prefix.length + 1), label] as const]
+    })
+  }
+
+  has(option: string): boolean {
+    return this.#labels.has(option) || [...this.#labels.keys()].some(name => name.startsWith(`${option}.`))
+  }
+
+  /**
+   * Deals with the options that nobody has read.
+   * @throws ShoalError `invalid-spec` for one that is refused or unknown
+   */
+  finish({ noted = {}, unsupported = {}, refused = {} }: Unread): void {
+    for (const [option, label] of this.#labels) {
+      if (this.#read.has(option)) continue
+      const matches = (known: string): boolean =>
+        known === '*' || option === known || option.startsWith(`${known}.`) || option.startsWith(`${known}[`)
+      const [refusal, note, lack] = [refused, noted, unsupported].map(
+        texts => Object.entries(texts).find(([known]) => matches(known))?.[1],
+      )
+      const parent = [...this.#lenient].find(matches)
+      if (refusal !== undefined) throw badLabelText(label, refusal)
+      if (note !== undefined) this.report.note(label, note)
+      else if (lack !== undefined) this.report.unsupported(label, lack)
+      else if (parent !== undefined) this.report.unsupported(label, `write the whole value into the option ${parent}`)
+      else throw unknownName(label, option, [...this.#read, ...[noted, unsupported, refused].flatMap(Object.keys)])
+    }
+  }
+}

@@ -1,0 +1,84 @@
+import { isDeepStrictEqual } from 'node:util'
+import { groupBy } from '../../../../base/group-by.ts'
+import type { HttpMiddlewares } from '../http-route.ts'
+import { badLabelText, badValue, shown, type Label } from '../http-values.ts'
+import type { LabelReport } from '../label-report.ts'
+import { lacksGuardOf } from '../route-parts.ts'
+import type { TraefikOptions } from './options.ts'
+import type { Front } from './routers.ts'
+
+/** Traefik asks routers in this order, the highest first: by the option, else by the length of the rule. */
+export interface Priority {
+  readonly value: number
+  readonly label?: Label
+}
+
+export function readPriority(options: TraefikOptions, rule: Label): Priority {
+  const label = options.label('priority')
+  if (label === undefined) return { value: rule.value.length }
+  const text = label.value.trim()
+  if (!/^-?\d{1,15}$/.test(text)) throw badValue(label, 'a whole number')
+  options.report.note(label, 'it orders the routers of this service; between services the longest path wins')
+  return Number(text) === 0 ? { value: rule.value.length } : { value: Number(text), label }
+}
+
+/**
+ * In Traefik a router with a higher priority takes all requests of one with a longer path. The proxy chooses the
+ * longest path, so that one gets the other's settings.
+ * @throws ShoalError `invalid-spec` when a path is protected only by the length of a rule
+ */
+export function byPriority(fronts: readonly Front[], report: LabelReport): readonly Front[] {
+  const highestFirst = fronts.toSorted((a, b) => b.priority.value - a.priority.value)
+  const byHost = groupBy(highestFirst, ({ host }) => host)
+  return fronts.map(inner => {
+    const ofHost = byHost.get(inner.host) ?? []
+    const outers = ofHost.filter(other => covers(other, inner))
+    // 0.1.0 refused these, whichever port the routers are for.
+    if (outers.some(({ target }) => isGuardedOtherwise(target.middlewares, inner.target.middlewares)))
+      report.newer(inner.label)
+    const outer = outers.find(({ serves }) => (serves === 'secure') === (inner.serves === 'secure'))
+    if (outer === undefined || isDeepStrictEqual(outer.target, inner.target)) return inner
+    const isSecured = ofHost.some(
+      ({ serves, path, exact }) => serves === 'secure' && path === inner.path && exact === inner.exact,
+    )
+    return taken(inner, outer, outer.serves !== 'redirect' || isSecured, report)
+  })
+}
+
+function isGuardedOtherwise(outer: HttpMiddlewares, inner: HttpMiddlewares): boolean {
+  return lacksGuardOf({}, outer) && (lacksGuardOf(inner, outer) || lacksGuardOf(outer, inner))
+}
+
+function covers(outer: Front, inner: Front): boolean {
+  return (
+    outer.priority.value > inner.priority.value &&
+    inner.serves !== 'redirect' &&
+    !outer.exact &&
+    inner.path.startsWith(outer.path) &&
+    (inner.exact || inner.path !== outer.path)
+  )
+}
+
+/** A router that Traefik never reaches is a mistake unless a label asks for it, and keeps its protection anyway. */
+function taken(inner: Front, outer: Front, keepsRoute: boolean, report: LabelReport): Front {
+  const place = `${inner.host}${inner.path}`
+  const [own, others] = [inner.target.middlewares, outer.target.middlewares]
+  const asking = outer.priority.label ?? inner.priority.label
+  if (asking !== undefined && keepsRoute && outer.missing === undefined && !lacksGuardOf(others, own)) {
+    report.newer(asking)
+    return { ...inner, serves: outer.serves, target: outer.target }
+  }
+  if (lacksGuardOf(own, others) && outer.serves !== 'redirect')
+    throw badLabelText(
+      inner.label,
+      `in Traefik ${place} has the protection of ${shown(outer.label.name)}, whose priority is higher; give this ` +
+        'router the same middlewares, or a higher priority',
+    )
+  if (inner.missing === undefined)
+    report.unsupported(
+      inner.label,
+      `in Traefik ${place} goes to ${shown(outer.label.name)}, whose priority is higher; give this router a priority ` +
+        `above ${outer.priority.value}, or leave it out`,
+    )
+  return inner
+}

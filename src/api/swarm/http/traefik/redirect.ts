@@ -1,0 +1,48 @@
+import type { LabelReport } from '../label-report.ts'
+import type { RegexRedirect } from './middlewares.ts'
+
+const PATHS = ['/', '/a/b?c=d']
+
+/**
+ * Finds out what the expressions are for by trying them on addresses of the hosts. Nodes of 0.1.0 only follow those
+ * that lead to HTTPS or change `www.`.
+ * @returns whether one sends all plain HTTP to HTTPS
+ */
+export function judgeRedirects(
+  redirects: readonly RegexRedirect[],
+  hosts: ReadonlySet<string>,
+  report: LabelReport,
+): boolean {
+  let secures = false
+  for (const redirect of redirects) {
+    const outcomes = [...hosts].map(host =>
+      (['http', 'https'] as const).map(scheme => steadyOutcome(redirect, scheme, host.replace('*', 'a'))),
+    )
+    const found = outcomes.flat().filter(each => each !== undefined)
+    if (found.length === 0 || found.includes('elsewhere')) report.newer(redirect.label)
+    secures ||= outcomes.some(([plain]) => plain === 'https')
+  }
+  return secures
+}
+
+type Outcome = 'www' | 'https' | 'elsewhere' | undefined
+
+function steadyOutcome(redirect: RegexRedirect, scheme: 'http' | 'https', host: string): Outcome {
+  const [first, ...others] = PATHS.map(path => outcome(redirect, scheme, host, path))
+  return others.every(each => each === first) ? first : 'elsewhere'
+}
+
+function outcome(
+  { expression, replacement }: RegexRedirect,
+  scheme: 'http' | 'https',
+  host: string,
+  path: string,
+): Outcome {
+  const before = `${scheme}://${host}${path}`
+  const after = expression.replaceAll(before, replacement) ?? before
+  if (after === before) return undefined
+  const [, newScheme = '', newHost = '', rest = ''] = /^(https?):\/\/([^/]*)(.*)$/.exec(after) ?? []
+  if (rest !== path || (newScheme === 'http' && scheme === 'https')) return 'elsewhere'
+  if (newHost === host) return 'https'
+  return newHost === `www.${host}` || host === `www.${newHost}` ? 'www' : 'elsewhere'
+}

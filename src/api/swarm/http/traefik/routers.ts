@@ -1,0 +1,131 @@
+import type { HttpTarget } from '../http-route.ts'
+import type { HttpStep } from '../http-step.ts'
+import { badLabelText, listOf, checkCertifiable, shown, stickyCookie, type Label } from '../http-values.ts'
+import type { TraefikMiddlewares } from './combined.ts'
+import { lowerCase, ownName } from './config.ts'
+import type { TraefikOptions, Unread } from './options.ts'
+import { readPriority, type Priority } from './priorities.ts'
+import { judgeRedirects } from './redirect.ts'
+import { readTraefikRule } from './rule.ts'
+import type { TraefikServices } from './services.ts'
+
+/** What a router does with a host and path on one port. */
+export interface Front {
+  /** The router's rule. */
+  readonly label: Label
+  readonly host: string
+  readonly path: string
+  readonly exact: boolean
+  /** `plain` is port 80, `secure` port 443. `redirect`: clients are only sent from 80 to 443. */
+  readonly serves: 'plain' | 'secure' | 'redirect'
+  readonly priority: Priority
+  readonly target: HttpTarget
+  /** The error for a middleware that the labels do not define. */
+  readonly missing?: Error
+}
+
+const PLAIN = ['web', 'http']
+const SECURE = ['websecure', 'https']
+/** Other usual names. Those like `internal` stay unknown: such a port may not be open to everybody. */
+const ALIASES: ReadonlyMap<string, string> = new Map([
+  ...['webinsecure', 'insecure'].map(name => [name, 'web'] as const),
+  ...['websecured', 'secure', 'webssl', 'webtls'].map(name => [name, 'websecure'] as const),
+])
+const TASK_HOST: HttpStep = { kind: 'taskHost' }
+const UNREAD: Unread = {
+  noted: {
+    'observability.metrics': 'no effect: the ingress counts all requests',
+    'observability.traceverbosity': 'no effect: the ingress makes no traces',
+    'observability.tracing': 'no effect: the ingress makes no traces',
+    rulesyntax: 'not needed: rules of Traefik 2 and 3 are both read',
+    'tls.domains': 'not needed: each host of the rule gets a certificate of its own',
+  },
+  unsupported: {
+    observability: 'the access log has all requests; leave the label out',
+    parentrefs: 'routers have no parents here; write their rules and middlewares into this one',
+  },
+}
+
+export interface RouterParts {
+  readonly services: TraefikServices
+  readonly middlewares: TraefikMiddlewares
+  /** False if `shoal.http.tls` takes the place of the authority. */
+  readonly ordersCertificates: boolean
+}
+
+/** @throws ShoalError `invalid-spec` for a router that the ingress cannot be */
+export function readTraefikRouter(name: string, options: TraefikOptions, parts: RouterParts): readonly Front[] {
+  const rule = options.label('rule')
+  if (rule === undefined)
+    throw badLabelText(options.first, `the rule is missing; add traefik.http.routers.${shown(name)}.rule=Host(\`…\`)`)
+  const matches = readTraefikRule(rule).map(({ host, path = '/', exact = false }) => {
+    if (host === undefined) throw badLabelText(rule, 'it names no host; write Host(`app.example.com`) && …')
+    return { host, path, exact }
+  })
+  const { report } = options
+  const service = parts.services.find(options.label('service'), rule)
+  const combined = parts.middlewares.combine([options.label('middlewares'), service.middlewares])
+  const isSecuredByRegex = judgeRedirects(combined.redirects, new Set(matches.map(({ host }) => host)), report)
+  const ports = portsOf(options, isSecuredByRegex || combined.steps.some(({ kind }) => kind === 'redirectScheme'))
+  const isPlain = ports.every(serves => serves === 'plain')
+  if (isPlain && !options.has('entrypoints'))
+    report.note(rule, `plain HTTP only; for HTTPS add traefik.http.routers.${shown(name)}.tls=true`)
+  if (combined.missing !== undefined && !isPlain) throw combined.missing
+  const priority = readPriority(options, rule)
+  options.accept('observability.accesslogs', /^(?:1|t|true)$/i)
+  options.finish(UNREAD)
+  const all: readonly HttpStep[] = [...combined.steps, ...(service.hidesHost === true ? [TASK_HOST] : [])]
+  return ports.flatMap(serves => {
+    const steps = stepsFor(serves, all)
+    const sticky = serves === 'redirect' ? undefined : service.sticky
+    return matches.map(({ host, path, exact }): Front => {
+      if (serves === 'secure' && parts.ordersCertificates) checkCertifiable(rule, host, report)
+      const middlewares = {
+        ...(steps.length === 0 ? {} : { steps }),
+        ...(sticky === undefined ? {} : { sticky: stickyCookie(sticky, path) }),
+      }
+      const target = { port: service.port, protocol: service.protocol, middlewares }
+      return { label: rule, host, path, exact, serves, priority, target, missing: combined.missing }
+    })
+  })
+}
+
+/** A redirect to HTTPS does nothing there, and on plain HTTP nothing comes after it. */
+function stepsFor(serves: Front['serves'], steps: readonly HttpStep[]): readonly HttpStep[] {
+  if (serves !== 'redirect') return steps.filter(({ kind }) => kind !== 'redirectScheme')
+  const at = steps.findIndex(({ kind }) => kind === 'redirectScheme')
+  // An expression was only tried on a few addresses. What it misses must not reach the tasks unprotected.
+  return at === -1 ? [...steps, { kind: 'redirectScheme', permanent: true }] : steps.slice(0, at + 1)
+}
+
+/** Without entry points Traefik listens on all of them, and an entry point for HTTPS may bring its own TLS. */
+function portsOf(options: TraefikOptions, secures: boolean): readonly Front['serves'][] {
+  const label = options.label('entrypoints')
+  const names = listOf(label?.value ?? '').map(entryPoint)
+  const unknown = names.find(name => ![...PLAIN, ...SECURE].includes(name))
+  if (label !== undefined && unknown !== undefined)
+    throw badLabelText(label, `"${shown(unknown)}" is none of ${[...PLAIN, ...SECURE].join(', ')}`)
+  const asksTls = hasTls(options)
+  const isPlain = names.length === 0 || names.some(name => PLAIN.includes(name))
+  const isSecure = names.length === 0 ? asksTls || secures : names.some(name => SECURE.includes(name))
+  if (label !== undefined && asksTls && !isSecure)
+    throw badLabelText(label, 'this entry point is plain HTTP, and the router has TLS; write websecure')
+  const plain = secures ? 'redirect' : 'plain'
+  if (!isSecure) return [plain]
+  return isPlain && !asksTls ? ['secure', plain] : ['secure']
+}
+
+/** `web-secure` and `web_secured` are `websecure`; unknown names stay as they are. */
+function entryPoint(text: string): string {
+  const joined = lowerCase(text).replaceAll(/[-_]/g, '')
+  return ALIASES.get(joined) ?? ([...PLAIN, ...SECURE].includes(joined) ? joined : text)
+}
+
+/** Any certificate resolver is the authority of the cluster. */
+function hasTls(options: TraefikOptions): boolean {
+  const settings = options.label('tls.options')
+  if (settings !== undefined && ownName(settings.value) !== 'default')
+    throw badLabelText(settings, 'the ingress has no TLS options, such as certificates of clients; leave the label out')
+  options.label('tls.certresolver')
+  return options.has('tls') && /^(?:true)?$/i.test(options.text('tls'))
+}

@@ -1,0 +1,12 @@
+import { portLabelsOf } from './port-labels.ts'
+import type { ServiceSpec } from '../../generated/specs.ts'
+
+/** Settings for the managers that are only among the labels of the containers, where they do nothing. */
+export function misplacedLabels(spec: ServiceSpec | undefined): readonly string[] {
+  const own = { ...spec?.annotations?.labels, ...portLabelsOf(spec) }
+  return Object.keys(spec?.task?.container?.labels ?? {}).filter(key => key.startsWith('shoal.') && !(key in own))
+}
+
+export function misplacedText(label: string): string {
+  return `label ${label} has no effect on containers: put it on the service (deploy.labels in a stack file, or --label)`
+}

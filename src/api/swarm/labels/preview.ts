@@ -1,0 +1,67 @@
+import { ShoalError } from '../../../base/errors.ts'
+import type { Labels } from './label-values.ts'
+
+/** Service label: the id of the preview that the service belongs to. */
+export const PREVIEW_LABEL = 'shoal.preview'
+export const PREVIEW_ID_LENGTH = 10
+const LIFETIME_SECONDS_MAX = 90 * 86_400
+export const LIFETIME_MAX_MS = LIFETIME_SECONDS_MAX * 1_000
+const NAME_MAX = 255
+/** Leaves room for the names of the stack and of a service in 63 characters. */
+const SLUG_MAX = 24
+const DIGEST_LENGTH = 6
+const MARK = '-shoal-preview-'
+const MARKED = new RegExp(`${MARK}([a-z0-9]{${PREVIEW_ID_LENGTH}})(?![a-z0-9])`)
+
+/**
+ * A preview's name as a part of stack and host names: `feature-login-page` for `feature/Login_page`.
+ * @throws ShoalError `bad-preview` (invalid-argument)
+ */
+export function previewSlug(name: string): string {
+  if (name.length > NAME_MAX) throw badPreview(`the name of a preview has at most ${NAME_MAX} characters`)
+  if (name.trim() === '') throw badPreview('the name of the preview is empty; is the variable with it set?')
+  const plain = name.normalize('NFKD').replace(/\p{M}/gu, '').toLowerCase()
+  const slug = plain.replace(/[^a-z0-9]+/g, '-').replace(/^-|-$/g, '')
+  // Names in other scripts would all come out the same.
+  if (/[^\P{L}a-z]/u.test(plain)) return shortened(`${slug}-${digestOf(name)}`.replace(/^-/, ''), SLUG_MAX)
+  if (slug === '') throw badPreview(`the name of a preview needs a letter or a digit, and "${name}" has none`)
+  return shortened(slug, SLUG_MAX)
+}
+
+export function previewStack(of: string, name: string): string {
+  return `${of}-${previewSlug(name)}`
+}
+
+/** A text that is too long ends with a digest, so that texts with the same beginning stay apart. */
+export function shortened(text: string, lengthMax: number): string {
+  if (text.length <= lengthMax) return text
+  return `${text.slice(0, lengthMax - DIGEST_LENGTH - 1).replace(/-+$/, '')}-${digestOf(text)}`
+}
+
+export function previewIdOf(labels: Labels | undefined): string | undefined {
+  return labels?.[PREVIEW_LABEL] || undefined
+}
+
+/**
+ * Volumes and images have the id of their preview in their names. So a node that was off can tell what to remove, and
+ * no later stack meets their data.
+ */
+export function withPreviewMark(name: string, id: string | undefined): string {
+  return id === undefined ? name : `${name}${MARK}${id}`
+}
+
+/** The id in the name of a volume or an image, also of data that was set aside from such a volume. */
+export function previewMarkOf(name: string): string | undefined {
+  return MARKED.exec(name)?.[1]
+}
+
+export function badPreview(message: string): ShoalError {
+  return new ShoalError('invalid-argument', 'bad-preview', message)
+}
+
+/** FNV-1a. */
+function digestOf(text: string): string {
+  let hash = 0x811c9dc5
+  for (const byte of new TextEncoder().encode(text)) hash = Math.imul(hash ^ byte, 0x01000193)
+  return (hash >>> 0).toString(36).padStart(DIGEST_LENGTH, '0').slice(-DIGEST_LENGTH)
+}

@@ -1,0 +1,17 @@
+import { ShoalError, type ErrorKind } from '../errors.ts'
+
+const REFUSALS: readonly ErrorKind[] = ['permission-denied', 'unauthenticated', 'failed-precondition']
+/** A failed TLS handshake has no code of its own: grpc-js passes on only OpenSSL's text. */
+const TLS_REJECTION = /certificate/i
+
+/**
+ * Whether the other side is there, but does not accept this one or is not the expected one. Unlike an outage this
+ * rarely ends by itself, so it is retried at long intervals.
+ */
+export function isRejection(error: unknown): boolean {
+  if (!(error instanceof ShoalError)) return false
+  return REFUSALS.includes(error.kind) || (error.code === 'rpc-not-connected' && TLS_REJECTION.test(error.message))
+}
+
+/** Backoff after a rejection. */
+export const REJECTED_BACKOFF = { baseMs: 100, maxMs: 15_000 }

@@ -1,0 +1,170 @@
+import { RE2JS } from 're2js'
+import { messageOf, ShoalError } from '../errors.ts'
+import { utf8Sequences, type Range } from './utf8-ranges.ts'
+
+/** A regular expression of Go for `grep -E` in the C locale. It matches the same lines, if they are valid UTF-8. */
+export interface GrepPattern {
+  /** One character for each byte. */
+  readonly source: string
+  /** Whether grep needs `-i`, which is faster than a class for each letter. */
+  readonly ignoresCase: boolean
+}
+
+const LENGTH_MAX = 500
+/** Byte positions after counted repetitions are written out. grep's time to compile grows with their square. */
+const SIZE_MAX = 20_000
+const TOKEN = new RegExp(
+  [
+    String.raw`\[\^?\]?(?:\[:\^?[a-z]+:\]|\\.|[^\\\]])*\]`,
+    String.raw`\\Q.*?(?:\\E|$)|\\[pPx]\{[^}]*\}|\\[pP].|\\x..|\\[0-7]{1,3}|\\.`,
+    String.raw`\(\?P?<\w+>|\(\?[a-zA-Z-]*[:)]`,
+    String.raw`(?:[*+?]|\{(?:0|[1-9]\d*)(?:,(?:0|[1-9]\d*)?)?\})\??`,
+    '.',
+  ].join('|'),
+  'gsu',
+)
+const QUANTIFIER = /^(?:[*+?]|\{(\d+)(?:,(\d*))?\})/
+/** A line has no line feed, so the flags `m` and `s` change nothing. */
+const ANCHORS = new Map(Object.entries({ '^': '^', '\\A': '^', $: '$', '\\z': '$', '\\b': '\\b', '\\B': '\\B' }))
+const NEWLINE = 0x0a
+/** No valid UTF-8 has this byte. */
+const NOTHING = '\xff'
+const TAIL: Range = [0x80, 0xbf]
+const ANY_LONG: readonly (readonly Range[])[] = [
+  [[0xc2, 0xdf], TAIL],
+  [[0xe0, 0xef], TAIL, TAIL],
+  [[0xf0, 0xf4], TAIL, TAIL, TAIL],
+]
+
+interface Term {
+  /** Can take a quantifier, unless `size` is 0. */
+  readonly source: string
+  /** 0 for a term that matches no character. */
+  readonly size: number
+}
+
+/** @throws ShoalError `invalid-log-pattern` (invalid-argument) */
+export function toGrepPattern(text: string, ignoreCase: boolean): GrepPattern {
+  if (text.length > LENGTH_MAX) throw invalid(`it has more than ${LENGTH_MAX} characters`)
+  try {
+    RE2JS.compile(text)
+  } catch (error) {
+    throw invalid(`${messageOf(error).replace(/^error parsing regexp: /, '')}; \\Q…\\E makes plain text of a part`)
+  }
+  const tokens: readonly string[] = text.match(TOKEN) ?? []
+  const reader = new PatternReader(tokens)
+  const { source, size } = reader.choices(ignoreCase)
+  if (size > SIZE_MAX) throw invalid('it is too large; use smaller counts, or * and +')
+  // grep would also find \B between the bytes of a character.
+  const start = tokens.includes('\\B') ? `(^|${reader.atom('.', false).source})` : ''
+  return { source: start === '' ? source : `${start}(${source})`, ignoresCase: reader.ignoresCase }
+}
+
+/** Writes each term anew, since the two syntaxes differ in many details. Only for valid expressions. */
+class PatternReader {
+  /** The next one last. */
+  readonly #tokens: string[]
+  readonly #atoms = new Map<string, Term>()
+  #hasLetters = false
+  #needsCase = false
+
+  constructor(tokens: readonly string[]) {
+    this.#tokens = tokens.flatMap(token => (token.startsWith('\\Q') ? unquoted(token) : token)).reverse()
+  }
+
+  get ignoresCase(): boolean {
+    return this.#hasLetters && !this.#needsCase
+  }
+
+  /** Alternatives, up to the closing parenthesis. */
+  choices(foldsAtFirst: boolean): Term {
+    let folds = foldsAtFirst
+    let terms: Term[] = []
+    const choices = [terms]
+    for (let token = this.#tokens.pop(); token !== undefined && token !== ')'; token = this.#tokens.pop()) {
+      if (token === '|') choices.push((terms = []))
+      else if (QUANTIFIER.test(token)) terms.push(repeated(terms.pop(), token))
+      else if (!token.startsWith('(')) terms.push(this.atom(token, folds))
+      else if (token.endsWith(')')) folds = foldsAfter(token, folds)
+      else terms.push(grouped(this.choices(foldsAfter(token, folds))))
+    }
+    return {
+      source: choices.map(each => each.map(({ source }) => source).join('')).join('|'),
+      size: choices.flat().reduce((sum, { size }) => sum + size, 0),
+    }
+  }
+
+  atom(token: string, folds: boolean): Term {
+    const anchor = ANCHORS.get(token)
+    if (anchor !== undefined) return { source: anchor, size: 0 }
+    const expression = `(?${folds ? 'i' : ''}:${token})`
+    const term = this.#atoms.get(expression) ?? this.#oneOf(rangesOf(expression))
+    this.#atoms.set(expression, term)
+    return term
+  }
+
+  #oneOf(ranges: readonly Range[]): Term {
+    const has = (from: number, to = from): boolean => ranges.some(([first, last]) => first <= from && to <= last)
+    const codes = Array.from({ length: 0x80 }, (_, code) => code).filter(code => code !== NEWLINE && has(code))
+    const letters = codes.filter(code => /[a-z]/i.test(String.fromCharCode(code)))
+    this.#hasLetters ||= letters.length > 0 && letters.length < 52
+    this.#needsCase ||= letters.some(code => !has(code ^ 0x20))
+    const long = has(0x80, 0x10ffff) ? ANY_LONG : ranges.flatMap(utf8Sequences)
+    const choices = [
+      ...(codes.length === 0 ? [] : [asciiClass(codes)]),
+      ...long.map(bytes => bytes.map(byteRange).join('')),
+    ]
+    const source = long.length === 0 ? (choices[0] ?? NOTHING) : `(${choices.join('|')})`
+    return { source, size: 1 + long.flat().length }
+  }
+}
+
+function unquoted(token: string): readonly string[] {
+  return Array.from(token.slice(2).replace(/\\E$/, ''), text => `\\x{${text.codePointAt(0)?.toString(16)}}`)
+}
+
+/** @param token opens a group, or sets flags */
+function foldsAfter(token: string, folds: boolean): boolean {
+  const [, on = '', off = ''] = /^\(\?([a-zA-Z]*)(?:-([a-zA-Z]*))?[:)]/.exec(token) ?? []
+  return !off.includes('i') && (folds || on.includes('i'))
+}
+
+function grouped({ source, size }: Term): Term {
+  return { source: `(${source})`, size }
+}
+
+/** Whether a repetition is lazy does not change which lines match. */
+function repeated(term: Term = { source: '', size: 0 }, quantifier: string): Term {
+  const [mark = '', least, most] = QUANTIFIER.exec(quantifier) ?? []
+  const isOptional = mark === '*' || mark === '?' || least === '0'
+  if (term.size === 0) return isOptional ? { source: '()', size: 0 } : term
+  return grouped({ source: term.source + mark, size: term.size * Math.max(1, Number(most || least || 1)) })
+}
+
+/** Asks Go's reader which code points an expression for one character has. */
+function rangesOf(expression: string): readonly Range[] {
+  // With a second choice, which no text has, it compiles even a single letter to a class with all its cases.
+  const { inst } = RE2JS.compile(`${expression}|\\x{d800}`).re2().prog as {
+    inst: readonly { runes: ArrayLike<number> }[]
+  }
+  return inst.flatMap(({ runes }) =>
+    Array.from({ length: runes.length >> 1 }, (_, at): Range => [runes[2 * at] ?? 0, runes[2 * at + 1] ?? 0]),
+  )
+}
+
+/** Without ranges, whose meaning `-i` changes. A bracket expression has no escapes, only places for ], ^ and -. */
+function asciiClass(codes: readonly number[]): string {
+  const all = String.fromCharCode(...codes)
+  if (all.length === 1) return all.replace(/[\\.[()*+?{|^$]/, '\\$&')
+  if (all === '-^') return '[-^]'
+  const only = (character: string): string => (all.includes(character) ? character : '')
+  return `[${only(']')}${all.replace(/[\]^[-]/g, '')}${only('[')}${only('^')}${only('-')}]`
+}
+
+function byteRange([first, last]: Range): string {
+  return first === last ? String.fromCharCode(first) : `[${String.fromCharCode(first)}-${String.fromCharCode(last)}]`
+}
+
+function invalid(why: string): ShoalError {
+  return new ShoalError('invalid-argument', 'invalid-log-pattern', `invalid pattern: ${why}`)
+}
