@@ -4,7 +4,7 @@ import type { StackChange } from '../../src/api/generated/stacks.ts'
 import { removeBlob } from '../control/blob-commands.ts'
 import { removeNetwork } from '../control/network-commands.ts'
 import type { ObjectKind, StoreTx } from '../store/object-store.ts'
-import { hostsOfPreview, PREVIEW, previewOfStack } from '../store/preview-records.ts'
+import { hostsOfPreview, PREVIEW, previewOfStack } from '../../src/features/previews/manager/records.ts'
 import { about, stackChange } from './stack-change.ts'
 import { nameOf, stackObjects } from '../store/stack-objects.ts'
 

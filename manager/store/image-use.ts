@@ -4,7 +4,7 @@ import { stackOf } from '../../src/api/swarm/stack.ts'
 import { isNamedForStack, stackImagePrefix } from '../../src/api/swarm/stack-image-names.ts'
 import { outOfScope } from '../../src/api/swarm/stack-scope.ts'
 import type { StoreView } from './object-store.ts'
-import { previewOfStack } from './preview-records.ts'
+import { previewOfStack } from '../../src/features/previews/manager/records.ts'
 import { versionsOf } from './pushed-versions.ts'
 
 /** A node takes it for the id of any of its images, or for the beginning of one. */

@@ -23,7 +23,7 @@ import { digestService, type ServiceDigest } from './service-digest.ts'
 import { taskFindings } from './task-findings.ts'
 import { updateFindings } from './update-findings.ts'
 import { volumeFindings } from './volume-findings.ts'
-import { withoutPreviews } from './without-previews.ts'
+import { withoutPreviews } from '../../src/features/previews/manager/without-previews.ts'
 
 /** Finds all that is wrong. It follows the commits, and reads only the tasks of services that have changed. */
 export class TroubleFinder {

@@ -67,7 +67,7 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
   ],
   ['manager/updates', ['src/base', 'src/api', 'manager/store', 'manager/feature', 'manager/orchestrator']],
   [
-    'manager/previews',
+    'src/features/previews/manager',
     [
       'src/base',
       'src/api',

@@ -188,7 +188,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/placement', 20, 'manager/scheduler'),
   row('long/plugin-commands', 25, 'agent/engine/plugin src/cli/commands/plugin src/http/routes/plugins.ts'),
   row('long/port-forward', 60, 'src/platform/tunnel src/daemon/port-forward src/cli/port-forward'),
-  row('long/previews', 130, 'manager/previews src/compose/preview src/cli/stack/preview src/daemon/previews'),
+  row('long/previews', 130, 'src/features/previews/manager src/features/previews/cli/compose src/features/previews/cli src/daemon/previews'),
   row('long/project-files', 50, 'src/compose/project src/cli/stack/project src/compose'),
   row('long/prometheus-rules', 5, 'deploy/prometheus'),
   row('long/public-registries', 15, 'agent/engine/registry'),
@@ -317,7 +317,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row(
     'upgrade/previews',
     55,
-    'src/daemon/warn-of-downgrade.ts manager/previews src/cli/stack/preview src/daemon/previews',
+    'src/daemon/warn-of-downgrade.ts src/features/previews/manager src/features/previews/cli src/daemon/previews',
   ),
   row('upgrade/pushed-images', 30, 'manager/pushed-images src/daemon/pushed-images'),
   row(
@@ -329,7 +329,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('upgrade/team-access', 25, 'manager/access src/daemon/access src/dashboard/gate'),
   row('upgrade/volume-history', 185, 'test/hosts/long/volume-history'),
   row('upgrade/volumes', 40, 'agent/volumes agent/engine/volume manager/volumes'),
-  row('upgrade/working-cluster', 70, 'manager/orchestrator manager/alerts manager/follow manager/previews proto'),
+  row('upgrade/working-cluster', 70, 'manager/orchestrator manager/alerts manager/follow src/features/previews/manager proto'),
 ]
 
 export const longTestOf = (file: string): LongTest | undefined => LONG_TESTS.find(test => test.file === file)

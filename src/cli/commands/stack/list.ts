@@ -1,5 +1,5 @@
 import { STACK_LABEL } from '../../../api/swarm/stack.ts'
-import type { PreviewJson } from '../../../api/engine/preview-json.ts'
+import type { PreviewJson } from '../../../features/previews/model.ts'
 import type { Service } from '../../../api/engine/swarm-json.ts'
 import { humanDuration } from '../../../base/duration.ts'
 import { hasCode } from '../../../base/errors.ts'
@@ -8,7 +8,7 @@ import { command } from '../../command/command.ts'
 import { text } from '../../command/flag.ts'
 import { compareNatural } from '../../output/human.ts'
 import { FORMAT_HELP, renderList } from '../../output/list.ts'
-import { listPreviews } from '../../stack/preview/preview-api.ts'
+import { listPreviews } from '../../../features/previews/cli/preview-api.ts'
 
 export const STACK_LIST = command({
   usage: '[OPTIONS]',

@@ -1,4 +1,4 @@
-import type { PreviewJson } from '../../../api/engine/preview-json.ts'
+import type { PreviewJson } from '../../../features/previews/model.ts'
 import { previewStack } from '../../../api/swarm/labels/preview.ts'
 import { printError } from '../../cli-context.ts'
 import { command } from '../../command/command.ts'
@@ -6,7 +6,7 @@ import { text, toggle } from '../../command/flag.ts'
 import { forEach } from '../../command/for-each.ts'
 import { warnOfFollow } from '../../follow/follow-api.ts'
 import { removeStack } from '../../stack/deploy/remove-stack.ts'
-import { listPreviews } from '../../stack/preview/preview-api.ts'
+import { listPreviews } from '../../../features/previews/cli/preview-api.ts'
 
 export const STACK_REMOVE = command({
   usage: '[OPTIONS] STACK [STACK...]',

@@ -1,7 +1,7 @@
 import { text, texts, toggle, type Flag, type FlagValues } from '../../command/flag.ts'
 import { STACK_FILE_FLAGS } from '../../stack/load-for-command.ts'
 import { PAUSE_FLAG } from '../../stack/pause-after.ts'
-import { PREVIEW_FLAGS } from '../../stack/preview/preview-flags.ts'
+import { PREVIEW_FLAGS } from '../../../features/previews/cli/preview-flags.ts'
 import { HTTP_FLAGS } from '../../swarm/http-settings.ts'
 
 const PULL_SWITCH = toggle('Look for newer versions of images and base images', { takesWord: true })

@@ -1,5 +1,5 @@
 /** Previews: copies of a stack that expire. */
-import { PREVIEWS as MANAGER_PREVIEWS } from '../../../../manager/previews/feature.ts'
+import { PREVIEWS as MANAGER_PREVIEWS } from '../../../../src/features/previews/manager/feature.ts'
 import { PREVIEWS_RPC } from '../../../../src/api/generated/methods.ts'
 import { PREVIEW_LABEL, previewStack, withPreviewMark } from '../../../../src/api/swarm/labels/preview.ts'
 import { action, type WorldFeature } from '../feature.ts'
@@ -60,7 +60,7 @@ export const PREVIEWS: WorldFeature<PreviewObserver> = {
       name: 'preview-keeps-images',
       what: 'the images that were built for a preview stay if it expires before its deployment',
       invariant: 'FollowsGit',
-      edits: [{ file: 'manager/previews/leftovers.ts', from: 'removeImage(tx, reference, true);', to: ';' }],
+      edits: [{ file: 'src/features/previews/manager/leftovers.ts', from: 'removeImage(tx, reference, true);', to: ';' }],
     },
   ],
 }

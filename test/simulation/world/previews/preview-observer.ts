@@ -1,5 +1,5 @@
 import { imagesOf } from '../../../../manager/pushed-images/catalog.ts'
-import { livePreviews } from '../../../../manager/store/preview-records.ts'
+import { livePreviews } from '../../../../src/features/previews/manager/records.ts'
 import { PREVIEWS_RPC } from '../../../../src/api/generated/methods.ts'
 import { withPreviewMark } from '../../../../src/api/swarm/labels/preview.ts'
 import { stackOf } from '../../../../src/api/swarm/stack.ts'

@@ -1,5 +1,5 @@
 import { PREVIEWS_RPC } from '../../api/generated/methods.ts'
-import type { PreviewJson, PreviewRequest } from '../../api/engine/preview-json.ts'
+import type { PreviewJson, PreviewRequest } from './model.ts'
 import { versionNeeded } from '../../api/swarm/capability.ts'
 import { checkInScope, isInScope } from '../../api/swarm/stack-scope.ts'
 import { LIFETIME_MAX_MS, previewStack } from '../../api/swarm/labels/preview.ts'
@@ -11,8 +11,8 @@ import { object } from '../../http/json/shape.ts'
 import { scopeOf } from '../../http/server/caller.ts'
 import { json } from '../../http/server/reply.ts'
 import type { Handler } from '../../http/server/route.ts'
-import { managerCaller } from '../api/call-manager.ts'
-import type { FeatureApi, FeatureParts } from '../feature.ts'
+import { managerCaller } from '../../daemon/api/call-manager.ts'
+import type { FeatureApi, FeatureParts } from '../../daemon/feature.ts'
 
 const PREVIEW_REQUEST = object({ Of: 'string', Name: 'string', Lifetime: 'integer' })
 

@@ -1,10 +1,10 @@
 import type { HttpIngress } from '../../../api/engine/ingress-json.ts'
-import type { PreviewJson, PreviewRequest } from '../../../api/engine/preview-json.ts'
+import type { PreviewJson, PreviewRequest } from '../model.ts'
 import { versionNeeded } from '../../../api/swarm/capability.ts'
 import { isWildcard } from '../../../api/swarm/http/certificate-names.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import type { Wildcard } from '../../../compose/preview/preview-hosts.ts'
-import type { CliContext } from '../../cli-context.ts'
+import type { Wildcard } from './compose/preview-hosts.ts'
+import type { CliContext } from '../../../cli/cli-context.ts'
 
 /** Creates a preview's record, or moves its expiry. @throws ShoalError `managers-outdated`, `api-error` */
 export async function reservePreview(

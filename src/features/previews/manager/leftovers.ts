@@ -1,9 +1,9 @@
-import type { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
-import { previewMarkOf } from '../../src/api/swarm/labels/preview.ts'
-import { volumeName } from '../../src/api/swarm/volume/volume-labels.ts'
-import { imagesOf, removeImage } from '../pushed-images/catalog.ts'
-import type { StoreTx, StoreView } from '../store/object-store.ts'
-import { livePreviews, PREVIEW } from '../store/preview-records.ts'
+import type { ServiceRoutes } from '../../../api/swarm/http/service-routes.ts'
+import { previewMarkOf } from '../../../api/swarm/labels/preview.ts'
+import { volumeName } from '../../../api/swarm/volume/volume-labels.ts'
+import { imagesOf, removeImage } from '../../../../manager/pushed-images/catalog.ts'
+import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
+import { livePreviews, PREVIEW } from './records.ts'
 
 /** Tells by the name of a volume or an image that its preview is gone, and that no service has taken it up. */
 export function leftoverTest(view: StoreView): (name: string) => boolean {

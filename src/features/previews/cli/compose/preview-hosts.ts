@@ -1,4 +1,4 @@
-import { shortened } from '../../api/swarm/labels/preview.ts'
+import { shortened } from '../../../../api/swarm/labels/preview.ts'
 
 const LABEL_MAX = 63
 

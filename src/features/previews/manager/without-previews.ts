@@ -1,10 +1,10 @@
-import type { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
-import { previewIdOf, previewMarkOf } from '../../src/api/swarm/labels/preview.ts'
-import { stackOf } from '../../src/api/swarm/stack.ts'
-import type { TroubleSubject } from '../../src/api/generated/troubles.ts'
-import type { StoreView } from '../store/object-store.ts'
-import { livePreviews } from '../store/preview-records.ts'
-import type { Finding } from './finding.ts'
+import type { ServiceRoutes } from '../../../api/swarm/http/service-routes.ts'
+import { previewIdOf, previewMarkOf } from '../../../api/swarm/labels/preview.ts'
+import { stackOf } from '../../../api/swarm/stack.ts'
+import type { TroubleSubject } from '../../../api/generated/troubles.ts'
+import type { StoreView } from '../../../../manager/store/object-store.ts'
+import { livePreviews } from './records.ts'
+import type { Finding } from '../../../../manager/troubles/finding.ts'
 
 /** Previews fail every day, and their CI job says so. Nobody is to be alerted for one. */
 export function withoutPreviews(

@@ -1,6 +1,6 @@
-import { ShoalError } from '../../base/errors.ts'
-import { keyText, placeText } from '../convert/scope.ts'
-import type { KeyPath, StackModel } from '../model.ts'
+import { ShoalError } from '../../../../base/errors.ts'
+import { keyText, placeText } from '../../../../compose/convert/scope.ts'
+import type { KeyPath, StackModel } from '../../../../compose/model.ts'
 import type { PreviewDomains } from './preview-hosts.ts'
 
 const FAULTS_SHOWN = 20

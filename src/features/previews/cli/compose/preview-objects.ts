@@ -1,7 +1,7 @@
-import { isPredefinedNetwork } from '../../api/swarm/predefined-networks.ts'
-import { withPreviewMark } from '../../api/swarm/labels/preview.ts'
-import type { Named } from '../model-parts.ts'
-import type { ConfigModel, NetworkModel, SecretModel, VolumeModel } from '../model.ts'
+import { isPredefinedNetwork } from '../../../../api/swarm/predefined-networks.ts'
+import { withPreviewMark } from '../../../../api/swarm/labels/preview.ts'
+import type { Named } from '../../../../compose/model-parts.ts'
+import type { ConfigModel, NetworkModel, SecretModel, VolumeModel } from '../../../../compose/model.ts'
 import { withoutDataCare } from './preview-labels.ts'
 import { mapValues, without, type PreviewScope } from './preview-scope.ts'
 

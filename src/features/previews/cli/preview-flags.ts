@@ -3,7 +3,7 @@ import { orReason } from '../../../api/swarm/labels/label-values.ts'
 import { LIFETIME_MAX_MS, previewSlug } from '../../../api/swarm/labels/preview.ts'
 import { parseDurationWithDaysNs } from '../../../base/duration.ts'
 import { ShoalError } from '../../../base/errors.ts'
-import { text, type FlagValues } from '../../command/flag.ts'
+import { text, type FlagValues } from '../../../cli/command/flag.ts'
 
 const LIFETIME_DEFAULT = '3d'
 

@@ -1,5 +1,5 @@
-import type { TextMap } from '../model-parts.ts'
-import type { StackModel } from '../model.ts'
+import type { TextMap } from '../../../../compose/model-parts.ts'
+import type { StackModel } from '../../../../compose/model.ts'
 
 const DEFINITION = /^(traefik\.(?:http|tcp|udp)\.(routers|services|middlewares)\.)([^.]+)(\..+)$/i
 const REFERENCE = /\.(service|middlewares)$/i

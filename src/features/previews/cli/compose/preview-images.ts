@@ -1,7 +1,7 @@
-import { withPreviewMark } from '../../api/swarm/labels/preview.ts'
-import { familiarImage } from '../convert/convert-service.ts'
-import type { Named } from '../model-parts.ts'
-import type { ServiceModel } from '../model-service.ts'
+import { withPreviewMark } from '../../../../api/swarm/labels/preview.ts'
+import { familiarImage } from '../../../../compose/convert/convert-service.ts'
+import type { Named } from '../../../../compose/model-parts.ts'
+import type { ServiceModel } from '../../../../compose/model-service.ts'
 import { mapValues, without, type PreviewScope } from './preview-scope.ts'
 
 /** Gives built images names of the preview's own, also where other services run or mount them. */

@@ -1,12 +1,12 @@
-import { isWildcard, wildcardOver } from '../../src/api/swarm/http/certificate-names.ts'
-import type { ServiceRoutes } from '../../src/api/swarm/http/service-routes.ts'
-import type { Service } from '../../src/api/generated/objects.ts'
-import { PREVIEW_LABEL, previewIdOf } from '../../src/api/swarm/labels/preview.ts'
-import type { ServiceSpec } from '../../src/api/generated/specs.ts'
-import { stackOf } from '../../src/api/swarm/stack.ts'
-import { ShoalError } from '../../src/base/errors.ts'
-import type { StoreView } from '../store/object-store.ts'
-import { previewOfStack } from '../store/preview-records.ts'
+import { isWildcard, wildcardOver } from '../../../api/swarm/http/certificate-names.ts'
+import type { ServiceRoutes } from '../../../api/swarm/http/service-routes.ts'
+import type { Service } from '../../../api/generated/objects.ts'
+import { PREVIEW_LABEL, previewIdOf } from '../../../api/swarm/labels/preview.ts'
+import type { ServiceSpec } from '../../../api/generated/specs.ts'
+import { stackOf } from '../../../api/swarm/stack.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import type { StoreView } from '../../../../manager/store/object-store.ts'
+import { previewOfStack } from './records.ts'
 
 /**
  * Keeps previews and ordinary stacks apart, whichever client deploys them.

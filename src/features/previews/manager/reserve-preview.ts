@@ -1,12 +1,12 @@
-import { make } from '../../src/api/codec/codec.ts'
-import { badPreview, LIFETIME_MAX_MS, previewStack } from '../../src/api/swarm/labels/preview.ts'
-import type { PreviewStatus, ReservePreviewRequest } from '../../src/api/generated/previews.ts'
-import { stackOf } from '../../src/api/swarm/stack.ts'
-import { ShoalError } from '../../src/base/errors.ts'
-import { previewConflict } from '../control/check-preview.ts'
-import type { StoreTx, StoreView } from '../store/object-store.ts'
-import { requireOfManagers } from '../store/outdated-managers.ts'
-import { livePreviews, PREVIEW, previewOfStack } from '../store/preview-records.ts'
+import { make } from '../../../api/codec/codec.ts'
+import { badPreview, LIFETIME_MAX_MS, previewStack } from '../../../api/swarm/labels/preview.ts'
+import type { PreviewStatus, ReservePreviewRequest } from '../../../api/generated/previews.ts'
+import { stackOf } from '../../../api/swarm/stack.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { previewConflict } from './check-preview.ts'
+import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
+import { requireOfManagers } from '../../../../manager/store/outdated-managers.ts'
+import { livePreviews, PREVIEW, previewOfStack } from './records.ts'
 
 export const PREVIEWS_MAX = 200
 const STACK_NAME = /^[a-zA-Z0-9][a-zA-Z0-9_-]{0,62}$/

@@ -1,10 +1,10 @@
-import type { NetworkAttachmentConfig, ServiceSpec } from '../../src/api/generated/specs.ts'
-import { stackOf } from '../../src/api/swarm/stack.ts'
-import type { StackContent } from '../../src/api/generated/stacks.ts'
-import { previewConflict } from '../control/check-preview.ts'
-import type { StoreView } from '../store/object-store.ts'
-import { previewOfStack } from '../store/preview-records.ts'
-import { nameOf } from '../store/stack-objects.ts'
+import type { NetworkAttachmentConfig, ServiceSpec } from '../../../api/generated/specs.ts'
+import { stackOf } from '../../../api/swarm/stack.ts'
+import type { StackContent } from '../../../api/generated/stacks.ts'
+import { previewConflict } from './check-preview.ts'
+import type { StoreView } from '../../../../manager/store/object-store.ts'
+import { previewOfStack } from './records.ts'
+import { nameOf } from '../../../../manager/store/stack-objects.ts'
 
 const KINDS = [
   ['network', 'networks'],

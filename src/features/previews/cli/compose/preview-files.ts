@@ -1,7 +1,7 @@
 import { basename, join, resolve } from 'node:path'
-import { projectFolder, type LoadOptions } from '../load/load-stack.ts'
-import { previewEnvFile } from '../load/preview-env.ts'
-import { TextFiles } from '../load/text-files.ts'
+import { projectFolder, type LoadOptions } from '../../../../compose/load/load-stack.ts'
+import { previewEnvFile } from '../../../../compose/load/preview-env.ts'
+import { TextFiles } from '../../../../compose/load/text-files.ts'
 
 const FILE_NAMES = ['compose', 'docker-compose'].flatMap(name => [`${name}.preview.yaml`, `${name}.preview.yml`])
 
