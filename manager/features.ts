@@ -1,6 +1,6 @@
 import { ShoalError } from '../src/base/errors.ts'
 import { ACCESS } from './access/feature.ts'
-import { ALERTS } from './alerts/feature.ts'
+import { ALERTS } from '../src/features/alerts/manager/feature.ts'
 import { DASHBOARD_RELAY } from './dashboard-relay.ts'
 import type { ManagerFeature } from './feature/feature.ts'
 import { FOLLOW } from './follow/feature.ts'

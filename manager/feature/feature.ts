@@ -10,7 +10,7 @@ import type { ObjectStore } from '../store/object-store.ts'
 import type { Reconciler } from '../store/reconciler.ts'
 import type { ResourceKind } from '../store/resource-kind.ts'
 import type { Rpc } from './rpc.ts'
-import type { SendAlert } from './send-alert.ts'
+import type { SendAlert } from '../../src/features/alerts/manager/send-alert.ts'
 import type { TroubleSource } from './trouble-source.ts'
 
 /** Reads a blob from an offset on. @throws ShoalError `no-such-blob` (not-found) */

@@ -1,5 +1,5 @@
 import { ACCESS_ENTRIES } from './commands/access/entries.ts'
-import { ALERT_ENTRIES } from './commands/alert/entries.ts'
+import { ALERT_ENTRIES } from '../features/alerts/cli/entries.ts'
 import { BUILD_ENTRIES } from './commands/build/entries.ts'
 import { COMPOSE_ENTRIES } from './commands/compose/entries.ts'
 import { CONTAINER_ENTRIES } from './commands/container/entries.ts'

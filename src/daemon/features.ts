@@ -1,5 +1,5 @@
 import { access } from './access/feature.ts'
-import { alerts } from './alerts/feature.ts'
+import { alerts } from '../features/alerts/api/feature.ts'
 import type { DaemonFeature, FeatureApi, FeatureParts } from './feature.ts'
 import { follows } from './follow/feature.ts'
 import { httpIngress } from './http-ingress/feature.ts'

@@ -158,7 +158,7 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
   [/^fastest-levenshtein$/, ['src/base']],
   [/^acme-client$/, ['src/platform/acme']],
   [/^(jose|openid-client)$/, ['src/daemon/access']],
-  [/^nodemailer$/, ['src/daemon/alerts']],
+  [/^nodemailer$/, ['src/features/alerts/channels']],
   [/^age-encryption$/, ['src/compose/sops', 'src/daemon/follow']],
   [/^semver\//, ['src/api']],
   [/^croner$/, ['manager/schedule']],

@@ -2,9 +2,9 @@ import { createRemoteJWKSet, customFetch, decodeJwt, errors, jwtVerify, type JWT
 import type { ServerMetadata } from 'openid-client'
 import type { Clock } from '../../base/clock.ts'
 import { messageOf, ShoalError } from '../../base/errors.ts'
-import { connectionFailure } from '../alerts/transport/connection-error.ts'
-import { sendRequest } from '../alerts/transport/http-request.ts'
-import { Network, type NetworkSettings } from '../alerts/transport/network.ts'
+import { connectionFailure } from '../outbound/connection-error.ts'
+import { sendRequest } from '../outbound/http-request.ts'
+import { Network, type NetworkSettings } from '../outbound/network.ts'
 import type { Claims } from './claims.ts'
 
 const TIMEOUT_MS = 10_000

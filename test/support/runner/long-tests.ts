@@ -19,9 +19,9 @@ const SECONDS_OFF = 30
 
 export const LONG_TESTS: readonly LongTest[] = [
   row('long/adopt', 165, 'src/machine/adopt agent/network agent/engine/volume'),
-  row('long/alert-channels', 210, 'src/daemon/alerts src/cli/commands/alert manager/alerts'),
-  row('long/alert-night', 410, 'manager/alerts manager/troubles src/daemon/alerts'),
-  row('long/alert-simulation', 320, 'manager/alerts manager/troubles'),
+  row('long/alert-channels', 210, 'src/features/alerts/channels src/features/alerts/cli src/features/alerts/manager'),
+  row('long/alert-night', 410, 'src/features/alerts/manager manager/troubles src/features/alerts/channels'),
+  row('long/alert-simulation', 320, 'src/features/alerts/manager manager/troubles'),
   row('long/apps', 40, 'src/compose src/cli/stack manager/stack'),
   row('long/attachable', 40, 'manager/network-attacher.ts agent/network manager/allocator agent/engine/container'),
   row('long/automation', 40, 'manager/autoscale manager/schedule'),
@@ -329,7 +329,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('upgrade/team-access', 25, 'manager/access src/daemon/access src/dashboard/gate'),
   row('upgrade/volume-history', 185, 'test/hosts/long/volume-history'),
   row('upgrade/volumes', 40, 'agent/volumes agent/engine/volume manager/volumes'),
-  row('upgrade/working-cluster', 70, 'manager/orchestrator manager/alerts manager/follow src/features/previews/manager proto'),
+  row('upgrade/working-cluster', 70, 'manager/orchestrator src/features/alerts/manager manager/follow src/features/previews/manager proto'),
 ]
 
 export const longTestOf = (file: string): LongTest | undefined => LONG_TESTS.find(test => test.file === file)

@@ -1,5 +1,5 @@
 /** What the cluster says about itself: the state of updates, `shoal status`, and alerts. */
-import { ALERTS as MANAGER_ALERTS } from '../../../../manager/alerts/feature.ts'
+import { ALERTS as MANAGER_ALERTS } from '../../../../src/features/alerts/manager/feature.ts'
 import { action, type WorldFeature } from '../feature.ts'
 import { AlertObserver } from './alert-observer.ts'
 import { StatusObserver } from './status-observer.ts'
@@ -47,7 +47,7 @@ export const ALERTS: WorldFeature<AlertObserver> = {
       invariant: 'AlertsOnce',
       edits: [
         {
-          file: 'manager/alerts/review-alerts.ts',
+          file: 'src/features/alerts/manager/review-alerts.ts',
           from: '&& !isNewEvent',
           to: '&& !isNewEvent && known.trouble.title === trouble.title',
         },

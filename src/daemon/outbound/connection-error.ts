@@ -1,0 +1,45 @@
+import { messageOf } from '../../base/errors.ts'
+import type { Failure } from '../../features/alerts/channels/service.ts'
+
+const UNKNOWN_AUTHORITY =
+  'has a certificate from an unknown authority: add that to the trusted ones of every manager (update-ca-certificates)'
+const NO_TLS = 'does not speak TLS on this port'
+const TIMEOUT = 'has not accepted the connection in time: a firewall may drop it, or the manager needs a proxy'
+
+/** By Node's codes. Its own messages name the host. */
+const REASONS: Readonly<Record<string, string>> = {
+  ENOTFOUND: 'has a name that is not in DNS',
+  EAI_AGAIN: 'has a name that cannot be looked up now: no name server answers',
+  ECONNREFUSED: 'refuses the connection: nothing listens on that port',
+  EHOSTUNREACH: 'cannot be reached: no route to the host',
+  ENETUNREACH: 'cannot be reached: the manager has no route to its network',
+  ETIMEDOUT: TIMEOUT,
+  ECONNRESET: 'has closed the connection without an answer',
+  EPIPE: 'has closed the connection without an answer',
+  EPROTO: NO_TLS,
+  ERR_SSL_WRONG_VERSION_NUMBER: NO_TLS,
+  ERR_SSL_PACKET_LENGTH_TOO_LONG: NO_TLS,
+  HPE_INVALID_CONSTANT: 'does not speak HTTP on this port',
+  SELF_SIGNED_CERT_IN_CHAIN: UNKNOWN_AUTHORITY,
+  DEPTH_ZERO_SELF_SIGNED_CERT: UNKNOWN_AUTHORITY,
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: UNKNOWN_AUTHORITY,
+  UNABLE_TO_GET_ISSUER_CERT: UNKNOWN_AUTHORITY,
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: UNKNOWN_AUTHORITY,
+  CERT_HAS_EXPIRED: 'has a certificate that has expired',
+  CERT_NOT_YET_VALID: "has a certificate that is not valid yet: check the manager's clock",
+  ERR_TLS_CERT_ALTNAME_INVALID: 'has a certificate for another name',
+}
+
+/** The proxy is at fault, not the server behind it. */
+export class ProxyError extends Error {
+  override readonly name = 'ProxyError'
+}
+
+export function connectionFailure(error: unknown, who = 'the server'): Failure {
+  if (error instanceof ProxyError)
+    return error.cause === undefined ? { error: error.message } : connectionFailure(error.cause, 'the proxy')
+  const reason = REASONS[(error as NodeJS.ErrnoException).code ?? '']
+  return reason === undefined
+    ? { error: `the connection to ${who} has failed`, said: messageOf(error) }
+    : { error: `${who} ${reason}` }
+}

@@ -1,0 +1,162 @@
+/** One request on a connection of its own. undici would take 11 MB of a leader that only sends a heartbeat. */
+import { request, STATUS_CODES, type IncomingHttpHeaders, type IncomingMessage, type RequestOptions } from 'node:http'
+import type { Socket } from 'node:net'
+import { proxyFor } from '../../../agent/engine/registry/proxy-rules.ts'
+import { abortable } from '../../base/async/abort.ts'
+import { VERSION } from '../../base/version.ts'
+import { retryAfterMsOf } from '../../base/retry-after.ts'
+import { decoded } from '../../features/alerts/channels/address-text.ts'
+import type { Delivery, Failure } from '../../features/alerts/channels/service.ts'
+import { ProxyError } from './connection-error.ts'
+import { isLoopback } from './network.ts'
+
+/** The rest of an answer is not read. */
+const ANSWER_BYTES_MAX = 64 * 1024
+/** Statuses with which a server or its firewall refuses a text. */
+const ABOUT_CONTENT = [400, 403, 406, 413, 422]
+
+export interface Answer {
+  readonly status: number
+  readonly headers: IncomingHttpHeaders
+  readonly text: string
+  /** The members of an object in JSON; none for another text. */
+  readonly json: Readonly<Record<string, unknown>>
+}
+
+interface Content {
+  /** JSON. Absent: the request is a GET. */
+  readonly body?: string
+  readonly headers?: Readonly<Record<string, string>>
+}
+type Way = Pick<Delivery, 'network' | 'signal'>
+
+export function isPlainUrl({ protocol, hostname }: URL): boolean {
+  return protocol === 'http:' && !isLoopback(hostname)
+}
+
+/** Follows no redirect, which would lead a secret elsewhere. A login in the URL becomes basic authentication. */
+export async function sendRequest(way: Way, url: URL, { body, headers }: Content = {}): Promise<Answer> {
+  const proxy = proxyUrl(proxyFor(url, await way.network.proxies()))
+  const isRelayed = proxy !== undefined && url.protocol === 'http:'
+  const socket = await (proxy === undefined ? open(way, url) : throughProxy(way, proxy, url))
+  const options = {
+    method: body === undefined ? 'GET' : 'POST',
+    path: `${isRelayed ? url.origin : ''}${url.pathname}${url.search}`,
+    headers: {
+      host: url.host,
+      'user-agent': `shoal/${VERSION}`,
+      ...(body !== undefined && { 'content-type': 'application/json', 'content-length': Buffer.byteLength(body) }),
+      ...loginOf(url, 'authorization'),
+      ...(isRelayed && loginOf(proxy, 'proxy-authorization')),
+      ...headers,
+    },
+  }
+  const response = await exchange(socket, options, way.signal, body)
+  const text = await textOf(response)
+  return { status: response.statusCode ?? 0, headers: response.headers, text, json: objectIn(text) }
+}
+
+/**
+ * Undefined for a status of success.
+ * @param said the reason in the answer. Default: its text, unless that is a page
+ */
+export function httpFailure(
+  { status, headers, text }: Answer,
+  nowMs: number,
+  { said, remedies = {} }: { readonly said?: unknown; readonly remedies?: Readonly<Record<number, string>> } = {},
+): Failure | undefined {
+  if (status >= 200 && status < 300) return undefined
+  const retryAfterMs = retryAfterMsOf(headers['retry-after'], nowMs)
+  const isRedirect = status >= 300 && status < 400
+  const isPage = /^\s*</.test(text)
+  return {
+    error: `the server answers ${status} ${STATUS_CODES[status] ?? ''}`.trim(),
+    said: typeof said === 'string' ? said : isPage || isRedirect ? '' : text,
+    remedy: isRedirect ? 'Redirects are not followed: use the address that it leads to' : remedies[status],
+    isRefusal: status < 500 && status !== 408 && status !== 429,
+    isAboutContent: ABOUT_CONTENT.includes(status),
+    ...(retryAfterMs !== undefined && { retryAfterMs }),
+  }
+}
+
+/** With the pause that an answer names in its JSON, in seconds. */
+export function withPause(failure: Failure | undefined, seconds: unknown): Failure | undefined {
+  if (failure === undefined || typeof seconds !== 'number' || !(seconds > 0)) return failure
+  return { ...failure, retryAfterMs: Math.ceil(seconds * 1000) }
+}
+
+function proxyUrl(text: string | undefined): URL | undefined {
+  if (text === undefined) return undefined
+  if (/^https?:/i.test(text) && URL.canParse(text)) return new URL(text)
+  throw new ProxyError("the manager's proxy is no http:// or https:// URL")
+}
+
+async function open({ network, signal }: Way, url: URL): Promise<Socket> {
+  const socket = await network.connect(hostOf(url), portOf(url), signal)
+  return url.protocol === 'https:' ? network.secure(socket, hostOf(url), signal) : socket
+}
+
+async function throughProxy(way: Way, proxy: URL, url: URL): Promise<Socket> {
+  const blame = (cause: unknown): never => {
+    throw new ProxyError('the proxy fails', { cause })
+  }
+  const socket = await open(way, proxy).catch(blame)
+  if (url.protocol === 'http:') return socket
+  const path = `${url.hostname}:${portOf(url)}`
+  const headers = { host: path, connection: 'keep-alive', ...loginOf(proxy, 'proxy-authorization') }
+  const { statusCode = 0 } = await exchange(socket, { method: 'CONNECT', path, headers }, way.signal).catch(blame)
+  if (statusCode !== 200) throw new ProxyError(`the proxy answers ${statusCode} ${STATUS_CODES[statusCode] ?? ''}`)
+  return way.network.secure(socket, hostOf(url), way.signal)
+}
+
+function exchange(
+  socket: Socket,
+  options: RequestOptions,
+  signal: AbortSignal,
+  body?: string,
+): Promise<IncomingMessage> {
+  const answered = new Promise<IncomingMessage>((resolve, reject) => {
+    request({ ...options, createConnection: () => socket }, resolve)
+      .on('connect', resolve)
+      .on('error', reject)
+      .end(body)
+  })
+  answered.catch(() => undefined)
+  return abortable(answered, signal)
+}
+
+/** The status stands even if the rest of the answer is lost: a repetition would come twice. */
+async function textOf(response: IncomingMessage): Promise<string> {
+  let bytes = Buffer.alloc(0)
+  try {
+    for await (const chunk of response) {
+      bytes = Buffer.concat([bytes, chunk as Buffer])
+      if (bytes.length >= ANSWER_BYTES_MAX) break
+    }
+  } catch {
+    return ''
+  }
+  return bytes.toString()
+}
+
+function objectIn(text: string): Readonly<Record<string, unknown>> {
+  try {
+    const value: unknown = JSON.parse(text)
+    return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : {}
+  } catch {
+    return {}
+  }
+}
+
+function loginOf({ username, password }: URL, header: string): Readonly<Record<string, string>> {
+  if (username === '' && password === '') return {}
+  return { [header]: `Basic ${Buffer.from(`${decoded(username)}:${decoded(password)}`).toString('base64')}` }
+}
+
+function hostOf({ hostname }: URL): string {
+  return hostname.replace(/^\[|\]$/g, '')
+}
+
+function portOf({ port, protocol }: URL): number {
+  return Number(port) || (protocol === 'https:' ? 443 : 80)
+}

@@ -1,0 +1,121 @@
+/** The words of a message, as plain text. Each service escapes them, and says how much it takes. */
+import type { AlertMessage, AlertNews } from '../../../api/generated/alerts.ts'
+import { humanDuration } from '../../../base/duration.ts'
+import { printableLine } from '../../../base/text/printable.ts'
+
+const TITLE_LENGTH_MAX = 220
+const DIGEST_LINES_MAX = 50
+/** Lengths of cause and remedy that are tried in turn. */
+const DETAIL_LENGTHS = [1_000, 400, 150]
+
+export interface MessageText {
+  /** One line. */
+  readonly title: string
+  readonly body: string
+}
+
+/** The most detailed text that fits. */
+export function composeText(message: AlertMessage, fits: (text: MessageText) => boolean = () => true): MessageText {
+  const title = cut(titleOf(message), TITLE_LENGTH_MAX)
+  const footer = footerOf(message)
+  for (const lines of bodiesOf(message)) {
+    const text = { title, body: [...lines, ...footer].join('\n') }
+    if (fits(text)) return text
+  }
+  return { title, body: footer.join('\n') }
+}
+
+/** With titles alone, for a channel that has refused the whole. Undefined if it has no more than those. */
+export function briefly(message: AlertMessage): AlertMessage | undefined {
+  if (message.news.every(({ trouble }) => !trouble?.cause)) return undefined
+  const brief = { cause: 'The channel has refused the details.', remedy: 'Run: shoal status' }
+  const news = message.news.map(one =>
+    one.trouble?.cause ? { ...one, trouble: { ...one.trouble, ...brief }, logLines: [] } : one,
+  )
+  return { ...message, news }
+}
+
+export function toneOf({ news }: AlertMessage): 'test' | 'resolved' | 'warning' | 'critical' {
+  const firing = news.filter(({ change }) => change !== 'resolved')
+  if (firing.length === 0) return news.length === 0 ? 'test' : 'resolved'
+  return firing.some(({ trouble }) => trouble?.severity === 'critical') ? 'critical' : 'warning'
+}
+
+function titleOf({ news }: AlertMessage): string {
+  const [first] = news
+  if (first === undefined) return 'Test of this channel'
+  if (news.length === 1) return headline(first)
+  const resolved = news.filter(({ change }) => change === 'resolved').length
+  const firing = news.length - resolved
+  if (firing === 0) return `Resolved: ${resolved} troubles`
+  return `${firing} ${firing === 1 ? 'trouble' : 'troubles'}${resolved === 0 ? '' : `, and ${resolved} resolved`}`
+}
+
+function headline({ change, trouble }: AlertNews): string {
+  return { firing: '', worse: 'Worse: ', resolved: 'Resolved: ' }[change] + (trouble?.title ?? '')
+}
+
+/** From the longest to the shortest. */
+function* bodiesOf({ news }: AlertMessage): Iterable<readonly string[]> {
+  const [first] = news
+  if (first === undefined)
+    yield ['Shoal can reach you here. It writes when something needs a person, and when that is over.']
+  else if (news.length === 1) yield* singleBodies(first)
+  else yield* digestBodies(news)
+}
+
+function* singleBodies(news: AlertNews): Iterable<readonly string[]> {
+  for (let skipped = 0; skipped < news.logLines.length; skipped++)
+    yield [
+      ...details(news, Infinity),
+      timeLine(news),
+      'Last log lines:',
+      ...news.logLines.slice(skipped).map(line => `| ${printableLine(line)}`),
+    ]
+  for (const length of DETAIL_LENGTHS) yield [...details(news, length), timeLine(news)]
+}
+
+/** Few candidates, since each is escaped and measured while the leader waits. */
+function* digestBodies(news: readonly AlertNews[]): Iterable<readonly string[]> {
+  const entries = news.slice(0, DIGEST_LINES_MAX).map(one => ({
+    title: `• ${cut(headline(one), TITLE_LENGTH_MAX)}`,
+    rest: details(one, 400).map(line => `   ${line}`),
+  }))
+  const lines = (shown: number, detailed: number): readonly string[] => [
+    ...entries.slice(0, shown).flatMap(({ title, rest }, at) => [title, ...(at < detailed ? rest : [])]),
+    ...(shown < news.length ? [`… and ${news.length - shown} more.`] : []),
+    'What is open, with cause and remedy: shoal status',
+  ]
+  for (const detailed of [10, 6, 4, 2, 1]) yield lines(entries.length, detailed)
+  for (let shown = entries.length; shown > 0; shown = Math.floor(shown * 0.7)) yield lines(shown, 0)
+}
+
+function details({ trouble }: AlertNews, length: number): readonly string[] {
+  const { cause = '', remedy = '' } = trouble ?? {}
+  return [...(cause ? [cut(cause, length)] : []), ...(remedy ? [`Remedy: ${cut(remedy, length)}`] : [])]
+}
+
+function timeLine({ change, trouble, endedMs, isFlapping }: AlertNews): string {
+  const sinceMs = trouble?.sinceMs ?? 0
+  if (change === 'resolved')
+    return `It began at ${timeOf(sinceMs)}, and lasted ${humanDuration(endedMs - sinceMs).toLowerCase()}.`
+  const since = `${trouble?.isEvent === true ? 'At' : 'Since'} ${timeOf(sinceMs)}.`
+  return isFlapping ? `${since} It comes and goes: the next message comes when it has stayed away.` : since
+}
+
+function footerOf({ id, atMs, origin, dropped }: AlertMessage): readonly string[] {
+  return [
+    ...(dropped > 0 ? [`Older messages that were dropped while this channel failed: ${dropped}.`] : []),
+    `Shoal on ${cut(origin, 64)}, ${timeOf(atMs)}, message ${id.slice(0, 8)}`,
+  ]
+}
+
+function timeOf(ms: number): string {
+  return `${new Date(ms).toISOString().slice(0, 16).replace('T', ' ')} UTC`
+}
+
+/** In one line, and without half a character, which some services refuse. */
+function cut(text: string, length: number): string {
+  const line = printableLine(text)
+  return (line.length > length ? `${line.slice(0, length - 1)}…` : line).replace(/\p{Cs}/gu, '')
+}

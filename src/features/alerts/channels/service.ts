@@ -1,0 +1,37 @@
+import type { SendFailure } from '../manager/send-alert.ts'
+import type { AlertMessage } from '../../../api/generated/alerts.ts'
+import type { Address } from './address-text.ts'
+import type { Network } from '../../../daemon/outbound/network.ts'
+
+/** One attempt to deliver a message. */
+export interface Delivery {
+  readonly message: AlertMessage
+  readonly signingKey: Uint8Array
+  readonly nowMs: number
+  readonly network: Network
+  readonly signal: AbortSignal
+}
+
+/** Its `error` is in our own words. `said` is the other side's, and may quote the address. */
+export interface Failure extends SendFailure {
+  readonly said?: string
+  readonly remedy?: string | undefined
+  /** Another text may pass. */
+  readonly isAboutContent?: boolean
+}
+
+/** Where a valid address leads. */
+export interface Destination {
+  /** Messages travel over a network without TLS. */
+  readonly isPlain?: boolean
+  /** @returns undefined if the message was taken @throws errors of the connection */
+  send(delivery: Delivery): Promise<Failure | undefined>
+}
+
+/** A kind of channel. */
+export interface Service {
+  /** Whether an address without a given kind is one of this service. */
+  owns(address: Address): boolean
+  /** Connects to nothing. @throws ShoalError `bad-channel` */
+  open(address: Address): Destination
+}

@@ -1,0 +1,56 @@
+/** The stored channels and their messages, which the list of troubles reads too. */
+import type { StoreView } from '../../../../manager/store/object-store.ts'
+import { resourceKind } from '../../../../manager/store/resource-kind.ts'
+
+export const CHANNELS_MAX = 16
+/** Messages that wait for the slowest channel. */
+export const MESSAGES_MAX = 500
+export const MESSAGE_BYTES_MAX = 64 * 1024
+
+export const CHANNEL = resourceKind({
+  type: 'alert-channel',
+  message: 'AlertChannel',
+  countMax: CHANNELS_MAX,
+  bytesMax: 16 * 1024,
+})
+export const MESSAGE = resourceKind({
+  type: 'alert-message',
+  message: 'AlertMessage',
+  countMax: MESSAGES_MAX,
+  bytesMax: MESSAGE_BYTES_MAX,
+})
+
+export interface FailingChannel {
+  readonly name: string
+  readonly kind: string
+  readonly sinceMs: number
+  /** Has no part of the address. */
+  readonly error: string
+  readonly waiting: number
+}
+
+/** The sequence numbers of the stored messages after this one, in order. */
+export function sequencesAfter(view: StoreView, sequence: number): readonly number[] {
+  return view
+    .resourcesOfType(MESSAGE.type)
+    .map(({ name }) => Number(name))
+    .filter(each => each > sequence)
+}
+
+/** A heartbeat takes no messages. */
+export function takesMessages({ kind }: { readonly kind: string }): boolean {
+  return kind !== 'heartbeat'
+}
+
+/** The channels whose last attempt has failed. */
+export function failingChannels(view: StoreView): readonly FailingChannel[] {
+  return CHANNEL.list(view)
+    .filter(({ value }) => value.failingSinceMs > 0)
+    .map(({ name, value }) => ({
+      name,
+      kind: value.kind,
+      sinceMs: value.failingSinceMs,
+      error: value.error,
+      waiting: takesMessages(value) ? sequencesAfter(view, value.delivered).length : 0,
+    }))
+}

@@ -1,0 +1,244 @@
+import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
+import type {
+  AlertJson,
+  AlertsJson,
+  ChannelJson,
+  MuteJson,
+  SentAlertJson,
+  TestChannelResponse,
+} from './model.ts'
+import type { TroubleJson } from '../../api/engine/trouble-json.ts'
+import { parseDurationWithDaysNs } from '../../base/duration.ts'
+import { counted, dayAndTime } from '../../dashboard/model/words.ts'
+import { useDashboard, useMay } from '../../dashboard/page/dashboard.ts'
+import { Dialog, Field } from '../../dashboard/page/dialog.tsx'
+import { usePages } from '../../dashboard/page/pages.tsx'
+import { Button, Heading, Mark, Panel, Table, Unread, When } from '../../dashboard/page/parts.tsx'
+import { usePoll } from '../../dashboard/page/polling.ts'
+import { request } from '../../dashboard/page/session.ts'
+import { ProblemDetails, ProblemLine, ProblemList } from '../../dashboard/page/problem-list.tsx'
+
+const PATH = '/shoal/alerts'
+const POLL_MS = 3_000
+const HISTORY_PAGE_ROWS = 10
+const STATES: Readonly<Record<AlertJson['State'], string>> = { open: 'alert', muted: 'muted', clearing: 'clearing' }
+
+interface Changes {
+  readonly onChange: () => void
+}
+
+/** What is wrong, who is told, and do the messages arrive? */
+export function AlertsView(): VNode {
+  const { session, state, troubles, problems, showDialog } = useDashboard()
+  const { value, error, refresh } = usePoll<AlertsJson>(
+    session,
+    state.info?.role === 'manager' ? PATH : undefined,
+    POLL_MS,
+  )
+  const mayChange = useMay('admin')
+  const open = troubles.value?.Troubles ?? []
+  const alerts = new Map(value?.Alerts.map(alert => [alert.ID, alert]))
+  const clearing = [...alerts.values()].filter(({ ID }) => !open.some(trouble => trouble.ID === ID))
+  const mute = (match: string): void => showDialog(<MuteDialog match={match} onChange={refresh} />)
+  const stateOf = ({ ID, Kind, Subject }: TroubleJson): AlertJson['State'] | undefined =>
+    alerts.get(ID)?.State ??
+    (value?.Mutes.some(({ Match }) => ['', ID, Kind, Subject.Name].includes(Match)) ? 'muted' : undefined)
+  const lines = problems
+    .filter(problem => problem.troubles.length > 0)
+    .map(problem => {
+      const states = problem.troubles.map(stateOf)
+      const shown = states.includes('open') ? 'open' : states[0]
+      const tag = value && (
+        <span class={shown === 'open' ? 'tag failure' : 'tag'}>{shown ? STATES[shown] : 'no alert yet'}</span>
+      )
+      return (
+        <ProblemDetails key={problem.key} problem={problem} tag={tag}>
+          {problem.troubles
+            .filter(trouble => mayChange && stateOf(trouble) !== 'muted')
+            .map(({ ID, Kind, Title }) => (
+              <Button label={`Mute: ${Title}`} onClick={() => mute(ID)}>
+                {problem.troubles.length > 1 ? `Mute ${Kind}…` : 'Mute…'}
+              </Button>
+            ))}
+        </ProblemDetails>
+      )
+    })
+  const clearingLines = clearing.map(({ ID, Title, State }) => (
+    <ProblemLine key={ID} title={Title} isSevere={false} note={<span class="tag">{STATES[State]}</span>}>
+      <p>It is no longer among the troubles.</p>
+    </ProblemLine>
+  ))
+  const text = `${counted(open.length, 'open trouble')}${value ? `, ${counted(value.Channels.length, 'channel')}` : ''}`
+  return (
+    <>
+      <Heading title="Alerts" text={troubles.value && text}>
+        {mayChange && <Button onClick={() => mute('')}>Mute all…</Button>}
+      </Heading>
+      <Unread what="The troubles" error={troubles.error} />
+      <Unread what="Channels and mutes" error={error} />
+      <ProblemList lines={[...lines, ...clearingLines]} />
+      {value?.History && <History sent={value.History} />}
+      {value && <Channels channels={value.Channels} onChange={refresh} />}
+      {value && <Mutes mutes={value.Mutes} onChange={refresh} />}
+    </>
+  )
+}
+
+/** What was sent, and whether it arrived. */
+function History({ sent }: { readonly sent: readonly SentAlertJson[] }): VNode {
+  const { rows, pager } = usePages(sent, HISTORY_PAGE_ROWS)
+  return (
+    <Panel title="History" side={pager}>
+      {rows.length === 0 ? (
+        <p class="dim">No alert has been sent</p>
+      ) : (
+        <Table isStacked label="Sent alerts" columns={['Alert', 'Status', 'Time', 'Channels']}>
+          {rows.map(({ Time, Title, Status, Severity, Channels }) => (
+            <tr>
+              <th scope="row" class="wrap">
+                {Title}
+              </th>
+              <td>
+                <span class={Status === 'resolved' ? 'tag' : Severity === 'critical' ? 'tag failure' : 'tag warning'}>
+                  {Status === 'firing' ? Severity : Status}
+                </span>
+              </td>
+              <td class="dim">{dayAndTime(Date.parse(Time))}</td>
+              <td class="dim wrap">{Channels.map(({ Name, State }) => `${Name}: ${State}`).join(', ')}</td>
+            </tr>
+          ))}
+        </Table>
+      )}
+    </Panel>
+  )
+}
+
+function Channels({ channels, onChange }: Changes & { readonly channels: readonly ChannelJson[] }): VNode {
+  const mayTest = useMay('admin')
+  if (channels.length === 0)
+    return (
+      <Panel title="Channels">
+        <p class="dim">
+          None, so nobody is told. An administrator adds one with <code>shoal alert add NAME ADDRESS</code>.
+        </p>
+      </Panel>
+    )
+  return (
+    <Panel title="Channels">
+      <Table
+        isStacked
+        label="Channels"
+        columns={['Channel', 'Delivery', 'Waiting', 'Last message', ...(mayTest ? ['Test'] : [])]}
+      >
+        {channels.map(({ Name, Kind, Waiting, SentAt, FailingSince, Error: failure }) => (
+          <tr key={Name}>
+            <th scope="row">
+              {Name} <span class="tag">{Kind}</span>
+            </th>
+            <td class="wrap">
+              <Mark phase={FailingSince ? 'failed' : SentAt ? 'running' : 'ended'} />
+              {FailingSince ? (
+                <>
+                  failing since <When time={FailingSince} />: {failure}
+                </>
+              ) : SentAt ? (
+                'works'
+              ) : (
+                'nothing sent yet'
+              )}
+            </td>
+            <td>{Waiting}</td>
+            <td class="dim">{SentAt ? <When time={SentAt} /> : '–'}</td>
+            {mayTest && (
+              <td>
+                <TestButton name={Name} onChange={onChange} />
+              </td>
+            )}
+          </tr>
+        ))}
+      </Table>
+    </Panel>
+  )
+}
+
+function TestButton({ name, onChange }: Changes & { readonly name: string }): VNode {
+  const { session, showNotice } = useDashboard()
+  const [isBusy, setBusy] = useState(false)
+  const test = async (): Promise<void> => {
+    if (isBusy) return
+    setBusy(true)
+    const { Error: failure } = await request<TestChannelResponse>(
+      session,
+      'POST',
+      `${PATH}/channels/${encodeURIComponent(name)}/test`,
+    ).catch((error: Error) => ({ Error: error.message }))
+    showNotice(
+      failure === undefined ? `Channel ${name} took the test message` : `Channel ${name}: ${failure}`,
+      failure !== undefined,
+    )
+    setBusy(false)
+    onChange()
+  }
+  return (
+    <Button label={`Test ${name}`} onClick={() => void test()}>
+      {isBusy ? 'Sending…' : 'Test'}
+    </Button>
+  )
+}
+
+function Mutes({ mutes, onChange }: Changes & { readonly mutes: readonly MuteJson[] }): VNode {
+  const { session, troubles, showNotice } = useDashboard()
+  const mayEnd = useMay('admin')
+  const end = (match: string): void =>
+    void request(session, 'DELETE', `${PATH}/mutes?match=${encodeURIComponent(match)}`).then(onChange, (error: Error) =>
+      showNotice(error.message, true),
+    )
+  const nameOf = (match: string): string =>
+    troubles.value?.Troubles.find(({ ID }) => ID === match)?.Title ?? (match || 'all alerts')
+  return (
+    <Panel title="Mutes">
+      {mutes.length === 0 ? (
+        <p class="dim">None</p>
+      ) : (
+        <Table label="Mutes" columns={['Of', 'Ends', ...(mayEnd ? ['End'] : [])]}>
+          {mutes.map(({ Match, Until }) => (
+            <tr key={Match}>
+              <td class="wrap">{nameOf(Match)}</td>
+              <td class="dim">
+                <When time={Until} />
+              </td>
+              {mayEnd && (
+                <td>
+                  <Button label={`End now: ${nameOf(Match)}`} onClick={() => end(Match)}>
+                    End now
+                  </Button>
+                </td>
+              )}
+            </tr>
+          ))}
+        </Table>
+      )}
+    </Panel>
+  )
+}
+
+function MuteDialog({ match, onChange }: Changes & { readonly match: string }): VNode {
+  const { session } = useDashboard()
+  const mute = async (text: string): Promise<void> => {
+    const Seconds = Math.ceil((parseDurationWithDaysNs(text.replaceAll(' ', '').toLowerCase()) ?? 0) / 1e9)
+    if (Seconds <= 0) throw new Error(`"${text}" is not a duration such as 30m, 2h or 1d.`)
+    await request(session, 'POST', `${PATH}/mutes`, { Match: match, Seconds })
+    onChange()
+  }
+  return (
+    <Dialog
+      title={match === '' ? 'Mute all alerts?' : 'Mute this alert?'}
+      action="Mute"
+      onSubmit={async field => mute(field('for'))}
+    >
+      <p>No message is sent meanwhile. What is still wrong at the end is told then.</p>
+      <Field name="for" label="For" value="1h" />
+    </Dialog>
+  )
+}
