@@ -1,7 +1,7 @@
 import { access } from './access/feature.ts'
 import { alerts } from '../features/alerts/api/feature.ts'
 import type { DaemonFeature, FeatureApi, FeatureParts } from './feature.ts'
-import { follows } from './follow/feature.ts'
+import { follows } from '../features/git-sync/api/feature.ts'
 import { httpIngress } from './http-ingress/feature.ts'
 import { imageUpdates } from './image-updates/feature.ts'
 import { logs } from './logs/feature.ts'

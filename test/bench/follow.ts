@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process'
 import { resolve } from 'node:path'
 import { promisify } from 'node:util'
-import type { FollowResponse } from '../../src/api/engine/follow-json.ts'
+import type { FollowResponse } from '../../src/features/git-sync/model/json.ts'
 import { FollowLab, LIMIT_MS, webFile } from '../hosts/long/follow/follow-lab.ts'
 import { DOCKERFILE } from '../hosts/long/up/developer.ts'
 import { eventually } from '../support/until.ts'

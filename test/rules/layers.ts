@@ -78,7 +78,7 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
       'manager/pushed-images',
     ],
   ],
-  ['manager/follow', ['src/base', 'src/api', 'manager/store', 'manager/feature', 'manager/stack']],
+  ['src/features/git-sync/manager', ['src/base', 'src/api', 'manager/store', 'manager/feature', 'manager/stack']],
   [
     'manager/image-updates',
     [
@@ -159,7 +159,7 @@ export const HOMES: readonly (readonly [specifier: RegExp, folders: readonly str
   [/^acme-client$/, ['src/platform/acme']],
   [/^(jose|openid-client)$/, ['src/daemon/access']],
   [/^nodemailer$/, ['src/features/alerts/channels']],
-  [/^age-encryption$/, ['src/compose/sops', 'src/daemon/follow']],
+  [/^age-encryption$/, ['src/compose/sops', 'src/features/git-sync/node']],
   [/^semver\//, ['src/api']],
   [/^croner$/, ['manager/schedule']],
   [/^prom-client$/, ['src/daemon/metrics']],

@@ -3,7 +3,7 @@ import { isInScope } from '../../../src/api/swarm/stack-scope.ts'
 import { stackOf } from '../../../src/api/swarm/stack.ts'
 import { ShoalError } from '../../../src/base/errors.ts'
 import { TOKEN, TRUST } from '../../store/access-records.ts'
-import { FOLLOWED } from '../../store/follow-records.ts'
+import { FOLLOWED } from '../../../src/features/git-sync/manager/records.ts'
 import type { StoreView } from '../../store/object-store.ts'
 
 /**

@@ -108,10 +108,10 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/early-pulls', 65, 'manager/orchestrator manager/dispatcher/next-images.ts agent/exec'),
   row('long/failed-joins', 60, 'src/node manager/raft manager/dispatcher'),
   row('long/firewalld', 60, 'agent/network/bridge agent/kernel'),
-  row('long/follow', 220, 'manager/follow src/daemon/follow src/cli/follow src/dashboard/page/views/follow.tsx'),
-  row('long/follow-faults', 150, 'manager/follow src/daemon/follow src/cli/follow'),
-  row('long/follow-guards', 190, 'src/daemon/follow src/cli/commands/up/deploy-checkout.ts'),
-  row('long/follow-unattended', 130, 'manager/follow src/daemon/follow src/cli/follow manager/control/deployer'),
+  row('long/follow', 220, 'src/features/git-sync/manager src/features/git-sync/node src/features/git-sync/cli src/features/git-sync/page.tsx'),
+  row('long/follow-faults', 150, 'src/features/git-sync/manager src/features/git-sync/node src/features/git-sync/cli'),
+  row('long/follow-guards', 190, 'src/features/git-sync/node src/features/git-sync/cli/deploy-checkout.ts'),
+  row('long/follow-unattended', 130, 'src/features/git-sync/manager src/features/git-sync/node src/features/git-sync/cli manager/control/deployer'),
   row('long/full-node', 40, 'agent src/daemon src/platform/storage src/node'),
   row('long/fuzz', 80, 'src/http src/base src/daemon/api agent/engine'),
   row('long/generated-builds', 120, 'agent/build agent/dockerfile src/api/generated/buildkit'),
@@ -139,7 +139,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('long/http-proxy-versions', 60, 'agent/http-ingress src/api/swarm/http test/hosts/end-to-end/http-proxy'),
   row('long/hung-mounts', 15, 'agent/engine/volume agent/engine/container agent/kernel'),
   row('long/image-updates', 110, 'manager/image-updates src/daemon/image-updates manager/control'),
-  row('long/image-updates-follow', 30, 'manager/image-updates manager/follow manager/stack/fingerprints.ts'),
+  row('long/image-updates-follow', 30, 'manager/image-updates src/features/git-sync/manager manager/stack/fingerprints.ts'),
   row('long/ipv6-hosts', 15, 'src/node agent/network manager/raft'),
   row('long/ipv6-overlays', 30, 'agent/network manager/allocator'),
   row('long/kept-logs', 100, 'agent/engine/log src/daemon/logs src/cli/output/search-logs.ts src/base/go-regexp/go-regexp-grep'),
@@ -329,7 +329,7 @@ export const LONG_TESTS: readonly LongTest[] = [
   row('upgrade/team-access', 25, 'manager/access src/daemon/access src/dashboard/gate'),
   row('upgrade/volume-history', 185, 'test/hosts/long/volume-history'),
   row('upgrade/volumes', 40, 'agent/volumes agent/engine/volume manager/volumes'),
-  row('upgrade/working-cluster', 70, 'manager/orchestrator src/features/alerts/manager manager/follow src/features/previews/manager proto'),
+  row('upgrade/working-cluster', 70, 'manager/orchestrator src/features/alerts/manager src/features/git-sync/manager src/features/previews/manager proto'),
 ]
 
 export const longTestOf = (file: string): LongTest | undefined => LONG_TESTS.find(test => test.file === file)

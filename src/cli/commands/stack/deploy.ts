@@ -1,7 +1,7 @@
 import { ShoalError } from '../../../base/errors.ts'
 import { command } from '../../command/command.ts'
 import { text, toggle } from '../../command/flag.ts'
-import { warnOfFollow } from '../../follow/follow-api.ts'
+import { warnOfFollow } from '../../../features/git-sync/cli/follow-api.ts'
 import { tellUnbuilt } from '../../stack/build-images.ts'
 import { deployRequest } from '../../stack/deploy/deploy-to-shoal.ts'
 import { readPlan } from '../../stack/deploy/plan-file.ts'

@@ -24,7 +24,7 @@ export const STACK_ENTRIES: readonly Entry[] = [
   {
     names: ['stack follow'],
     summary: 'Deploy each new commit of a branch of a git repository',
-    load: async () => (await import('./follow.ts')).STACK_FOLLOW,
+    load: async () => (await import('../../../features/git-sync/cli/follow.ts')).STACK_FOLLOW,
   },
   {
     names: ['stack history'],
@@ -69,16 +69,16 @@ export const STACK_ENTRIES: readonly Entry[] = [
   {
     names: ['stack status'],
     summary: 'Show the commits of stacks that follow a repository, and what keeps them from the last one',
-    load: async () => (await import('./status.ts')).STACK_STATUS,
+    load: async () => (await import('../../../features/git-sync/cli/status.ts')).STACK_STATUS,
   },
   {
     names: ['stack sync'],
     summary: 'Deploy the last commit of a followed stack now, which also ends drift and a rollback',
-    load: async () => (await import('./sync.ts')).STACK_SYNC,
+    load: async () => (await import('../../../features/git-sync/cli/sync.ts')).STACK_SYNC,
   },
   {
     names: ['stack unfollow'],
     summary: 'Stop following a repository, and delete the keys for it',
-    load: async () => (await import('./follow.ts')).STACK_UNFOLLOW,
+    load: async () => (await import('../../../features/git-sync/cli/follow.ts')).STACK_UNFOLLOW,
   },
 ]

@@ -1,4 +1,4 @@
-import { shortId } from '../../../api/engine/follow-json.ts'
+import { shortId } from '../../../features/git-sync/model/json.ts'
 import type { StackOrigin, StackRevision } from '../../../api/engine/stack-json.ts'
 import { humanDuration } from '../../../base/duration.ts'
 import { print } from '../../cli-context.ts'

@@ -1,4 +1,4 @@
-import { CHECKOUT_COMMAND } from '../../../api/swarm/follow-order.ts'
+import { CHECKOUT_COMMAND } from '../../../features/git-sync/model/follow-order.ts'
 import type { Entry } from '../../command/command.ts'
 
 export const UP_ENTRIES: readonly Entry[] = [
@@ -11,6 +11,6 @@ export const UP_ENTRIES: readonly Entry[] = [
     names: [CHECKOUT_COMMAND],
     summary: 'Deploy a commit of a followed stack, for the daemon',
     isHidden: true,
-    load: async () => (await import('./deploy-checkout.ts')).DEPLOY_CHECKOUT,
+    load: async () => (await import('../../../features/git-sync/cli/deploy-checkout.ts')).DEPLOY_CHECKOUT,
   },
 ]

@@ -6,7 +6,7 @@ import { linkTo, useDashboard, useLoad, useMay } from '../dashboard.ts'
 import { Find } from '../find.tsx'
 import { Heading, HealthTag, Meter, Panel, Table } from '../parts.tsx'
 import { Scale } from '../service-actions.tsx'
-import { FollowLine, useFollows } from './follow.tsx'
+import { FollowLine, useFollows } from '../../../features/git-sync/page.tsx'
 import { useAddresses } from './routes.tsx'
 
 const COLUMNS = ['Service', 'Tasks', 'Image', 'Address', 'CPU', 'Memory', 'Replicas']

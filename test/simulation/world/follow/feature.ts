@@ -1,6 +1,6 @@
 /** Stacks that follow a git repository, and `shoal up`. The commands of the other features are the manual changes. */
-import { FOLLOW as MANAGER_FOLLOW } from '../../../../manager/follow/feature.ts'
-import { FOLLOWED } from '../../../../manager/store/follow-records.ts'
+import { FOLLOW as MANAGER_FOLLOW } from '../../../../src/features/git-sync/manager/feature.ts'
+import { FOLLOWED } from '../../../../src/features/git-sync/manager/records.ts'
 import { make } from '../../../../src/api/codec/codec.ts'
 import { FOLLOWS_RPC } from '../../../../src/api/generated/methods.ts'
 import { action, type ActionType, type WorldFeature } from '../feature.ts'

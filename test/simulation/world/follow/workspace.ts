@@ -1,17 +1,17 @@
 /** The daemon's followers, with a modelled repository in place of git, and `shoal up` without its sandbox. */
 import { make } from '../../../../src/api/codec/codec.ts'
-import type { CheckoutOrder } from '../../../../src/api/swarm/follow-order.ts'
+import type { CheckoutOrder } from '../../../../src/features/git-sync/model/follow-order.ts'
 import type { SyncResult } from '../../../../src/api/generated/follow.ts'
 import { ShoalError } from '../../../../src/base/errors.ts'
 import type { RpcClient } from '../../../../src/base/rpc.ts'
-import { explainFailure, missingImage } from '../../../../src/cli/follow/explain-failure.ts'
-import { refuseOtherFiles, resultOf } from '../../../../src/cli/follow/judge-commit.ts'
+import { explainFailure, missingImage } from '../../../../src/features/git-sync/cli/explain-failure.ts'
+import { refuseOtherFiles, resultOf } from '../../../../src/features/git-sync/cli/judge-commit.ts'
 import { describeImage } from '../../../../src/cli/registry/describe-image.ts'
 import { connectionLost, isOutage } from '../../../../src/cli/up/reconnect.ts'
 import { createControlBackend } from '../../../../src/daemon/api/control-client.ts'
-import { runFollowJobs, type JobParts } from '../../../../src/daemon/follow/follow-stacks.ts'
-import { Follower, type Workspace } from '../../../../src/daemon/follow/follower.ts'
-import type { Head } from '../../../../src/daemon/follow/resolve-ref.ts'
+import { runFollowJobs, type JobParts } from '../../../../src/features/git-sync/node/follow-stacks.ts'
+import { Follower, type Workspace } from '../../../../src/features/git-sync/node/follower.ts'
+import type { Head } from '../../../../src/features/git-sync/node/resolve-ref.ts'
 import { deployerControl } from '../../../../src/http/access/deployer-control.ts'
 import { commitToJson } from '../../../../src/http/convert/stack.ts'
 import type { Daemon } from '../host.ts'
@@ -61,7 +61,7 @@ function checkoutOf({ world, clock, repository }: Parts): Workspace['checkout'] 
   }
 }
 
-/** Takes the steps of src/cli/commands/up/deploy-checkout.ts. */
+/** Takes the steps of src/features/git-sync/cli/deploy-checkout.ts. */
 async function deploy(parts: Parts, order: Omit<CheckoutOrder, 'tree'>, signal: AbortSignal): Promise<SyncResult> {
   const { world, clock, repository, manager } = parts
   const { stack, source, commit } = order

@@ -1,9 +1,0 @@
-import { resourceKind } from './resource-kind.ts'
-
-/** Named by the stack. */
-export const FOLLOWED = resourceKind({
-  type: 'followed-stack',
-  message: 'FollowedStack',
-  countMax: 200,
-  bytesMax: 320 * 1024,
-})

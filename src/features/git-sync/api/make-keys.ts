@@ -1,0 +1,50 @@
+import { generateIdentity, identityToRecipient } from 'age-encryption'
+import type { FollowKeys } from '../../../api/generated/follow.ts'
+import type { GitServer } from '../model/git-source.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import type { Random } from '../../../base/random.ts'
+import { isStartError, runProgram } from '../../../system/run-program.ts'
+import { missing, SYSTEM } from '../node/git.ts'
+import { runInSandbox } from '../node/sandbox.ts'
+import { SECRET_PREFIX } from './webhook.ts'
+
+const SECRET_BYTES = 32
+const OUTPUT_BYTES_MAX = 32 * 1024
+const SCAN_SECONDS = 10
+const KEYGEN = 'ssh-keygen -q -t ed25519 -N "" -C "$0" -f /tmp/key && cat /tmp/key.pub /tmp/key'
+
+/** New keys for a stack. ssh-keygen needs a file, and a sandbox has one in memory. @throws ShoalError `git-missing` */
+export async function makeKeys(
+  stack: string,
+  { scheme }: GitServer,
+  { root, random, signal }: { readonly root: string; readonly random: Random; readonly signal: AbortSignal },
+): Promise<FollowKeys> {
+  const ageIdentity = await generateIdentity()
+  const keys = {
+    ageIdentity,
+    ageRecipient: await identityToRecipient(ageIdentity),
+    webhookSecret: `${SECRET_PREFIX}${Buffer.from(random.bytes(SECRET_BYTES)).toString('base64')}`,
+  }
+  if (scheme !== 'ssh') return { ...keys, deployKey: '', publicKey: '' }
+  const { status, stdout, stderr } = await runInSandbox(
+    ['sh', '-c', KEYGEN, `shoal-${stack}`],
+    { root, mounts: SYSTEM, hasNetwork: false },
+    { signal, stdoutBytesMax: OUTPUT_BYTES_MAX },
+  )
+  if (/ssh-keygen: (command )?not found/.test(stderr)) throw missing('ssh')
+  if (status !== 0) throw new ShoalError('unavailable', 'git-failed', `cannot make a deploy key: ${stderr}`)
+  const [publicKey = '', deployKey = ''] = stdout.split(/\n(.*)/s)
+  return { ...keys, deployKey, publicKey }
+}
+
+/** The keys that a server shows now, as lines of known_hosts. @throws ShoalError `git-failed`, `git-missing` */
+export async function scanHostKeys({ host, port }: GitServer, signal: AbortSignal): Promise<string> {
+  const command = ['ssh-keyscan', '-T', String(SCAN_SECONDS), '-p', String(port), '-t', 'ed25519,ecdsa,rsa', '--', host]
+  const { stdout } = await runProgram(command, { signal, stdoutBytesMax: OUTPUT_BYTES_MAX }).catch((error: unknown) => {
+    throw isStartError(error) ? missing('ssh') : error
+  })
+  const lines = stdout.split('\n').filter(line => line !== '' && !line.startsWith('#'))
+  if (lines.length > 0) return `${lines.sort().join('\n')}\n`
+  const message = `no SSH server answers the manager at ${host}, port ${port}; correct that, or give --known-hosts`
+  throw new ShoalError('failed-precondition', 'git-failed', message)
+}

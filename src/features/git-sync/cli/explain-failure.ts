@@ -1,0 +1,92 @@
+import type { SyncResult } from '../../../api/generated/follow.ts'
+import { sentence } from '../../../api/swarm/trouble/new-trouble.ts'
+import { messageOf, ShoalError } from '../../../base/errors.ts'
+import { Unconfirmed, type Risk } from '../../../cli/up/check-plan.ts'
+
+/** What the network, a registry or a proxy says while it is away or overloaded. */
+const OUTAGE = /dial tcp|ECONN|connection reset|time(d )?out|too ?many ?requests|\b(429|50[0234]) [A-Z]/i
+const RUN_FAILED = /did not complete successfully|returned a non-zero code/
+const NO_IMAGE = /No such image: ([^\s"]+?)[.,;:)]?(?:[\s"]|$)/
+
+/** In the warning of `shoal up`. */
+export const UNSET = ' is not set and counts as empty'
+/** In the same warning for a line of an environment file, where the "$" is often part of a password. */
+export const UNSET_IN_VALUE = ` has a variable that${UNSET}`
+const RISKS: Readonly<Record<Risk['kind'], string>> = {
+  foreign: "It has none of the stack's services.",
+  variables: 'A variable that had a value is no longer set.',
+  data: 'It would part a service from its data.',
+  downgrade: 'It would take a service back to an older version than it runs.',
+}
+const AGE_KEY = '(from SHOAL_AGE_KEY)'
+const NOT_ALLOWED = { reason: 'It needs more than the rights of a deployer of this stack.' }
+
+export type Failure = Pick<SyncResult, 'reason'> & Partial<SyncResult>
+
+/**
+ * What a failure of `shoal up` means for a followed stack. Viewers and chat services get the reason, so it quotes
+ * nothing of files or logs. Outages are retried; what the commit itself has caused is not.
+ */
+export function explainFailure(error: unknown): Failure {
+  if (error instanceof Unconfirmed)
+    return { outcome: 'unconfirmed', reason: [...new Set(error.risks.map(({ kind }) => RISKS[kind]))].join(' ') }
+  const code = error instanceof ShoalError ? error.code : ''
+  const text = messageOf(error)
+  const cause = error instanceof Error && error.cause !== undefined ? messageOf(error.cause) : ''
+  switch (code) {
+    case 'stack-failed':
+      return rolloutFailure(text, (cause || text).split('\n')[0] ?? '')
+    case 'build-failed':
+      if (/a deployer/.test(cause) && !RUN_FAILED.test(cause)) return NOT_ALLOWED
+      return OUTAGE.test(cause) && !RUN_FAILED.test(cause)
+        ? { reason: 'A build cannot reach a registry or a server.', retry: 'always' }
+        : // Its steps may download something too.
+          { reason: 'A build has failed.', retry: 'twice' }
+    case 'bad-stack-file': {
+      if (text.includes(UNSET_IN_VALUE))
+        return { reason: 'A value in an environment file has a "$" that is read as a variable. Single quotes keep it.' }
+      if (text.includes(UNSET)) return { reason: 'Its files use a variable that is not set. Is the .env in git?' }
+      if (text.includes(AGE_KEY)) return { reason: "A file is not encrypted for the stack's age recipient." }
+      const place = /^[\w./-]{1,100}:\d+:\d+(?=:)/m.exec(text)?.[0]
+      return { reason: `Its files are refused${place === undefined ? '' : `, first at ${place}`}.` }
+    }
+    case 'nothing-to-deploy':
+      return { reason: 'It has no Compose file with a service in the followed folder, and no Dockerfile.' }
+    case 'source-changed':
+    case 'checkout-incomplete':
+      return { reason: sentence(text) }
+    case 'no-such-volume':
+      return { reason: 'No node has one of its external volumes.', retry: 'always' }
+    case 'volume-not-filled':
+      return { reason: 'A folder with data cannot be copied into its volume.', retry: 'twice' }
+    case 'ingress-off':
+      return { reason: 'It has host names, and the HTTP ingress is off.', retry: 'always' }
+    case 'stack-changed':
+      return { reason: 'Somebody else has changed the stack meanwhile.', retry: 'always' }
+    case 'out-of-scope':
+      return NOT_ALLOWED
+    case 'api-error':
+      if (/deployer/.test(text)) return NOT_ALLOWED
+      return { reason: 'The managers have refused it.', retry: 'twice' }
+    case 'connection-lost':
+    case 'no-builder':
+      return { reason: 'The leader or a builder did not answer.', retry: 'always' }
+    default:
+      return { reason: 'The deployment has failed.', retry: 'twice' }
+  }
+}
+
+export function missingImage(image: string): Failure {
+  return { reason: `The image ${image} cannot be pulled.`, retry: 'always', missingImage: image }
+}
+
+function rolloutFailure(text: string, cause: string): Failure {
+  const service = /^service [\w-]+(?= )/.exec(cause)?.[0]
+  const image = NO_IMAGE.exec(cause)?.[1]
+  const target = /was rolled back to revision (\d+)/.exec(text)?.[1]
+  const what =
+    image === undefined ? { reason: `${service ? `The ${service}` : 'A service'} did not start.` } : missingImage(image)
+  if (target === undefined) return { ...what, hasTouched: true }
+  const reason = `${what.reason} The stack was rolled back to revision ${target}.`
+  return { ...what, outcome: 'rolled-back', reason, hasTouched: true }
+}

@@ -1,0 +1,36 @@
+import { FOLLOWS_PATH, type FollowJson } from '../model/json.ts'
+import { versionNeeded } from '../../../api/swarm/capability.ts'
+import { hasCode, ShoalError } from '../../../base/errors.ts'
+import { printError, type CliContext } from '../../../cli/cli-context.ts'
+import { isUnknownRoute } from '../../../cli/commands/ingress/read-ingress.ts'
+import { keepsStacks } from '../../../cli/stack/deploy/stack-services.ts'
+
+/** Calls a route of followed stacks. @throws ShoalError `managers-outdated` where there is none */
+export async function askFollows<T>(context: CliContext, method: string, path: string, body?: unknown): Promise<T> {
+  try {
+    return await context.api().json<T>(method, path, { body, signal: context.signal })
+  } catch (error) {
+    if (!isUnknownRoute(error)) throw error
+    const message = `following a repository needs ${versionNeeded('followed-stacks')} on all managers`
+    throw new ShoalError('not-implemented', 'managers-outdated', message)
+  }
+}
+
+export async function listFollows(context: CliContext): Promise<readonly FollowJson[]> {
+  return askFollows(context, 'GET', FOLLOWS_PATH)
+}
+
+/** For a manual deployment or removal. The stack keeps following: its keys may be the only ones to its secrets. */
+export async function warnOfFollow(context: CliContext, stack: string): Promise<void> {
+  try {
+    const follow = (await keepsStacks(context)) && (await listFollows(context)).find(({ Stack }) => Stack === stack)
+    if (!follow) return
+    printError(
+      context,
+      `Warning: this stack follows ${follow.Repository}. The next commit deploys ${stack} again if it changes the ` +
+        `stack's files, and so does a sync. To end that: shoal stack unfollow ${stack}`,
+    )
+  } catch (error) {
+    if (!hasCode(error, 'managers-outdated') && !hasCode(error, 'api-error')) throw error
+  }
+}

@@ -1,0 +1,152 @@
+import type { FollowJson, FollowRequest, FollowResponse } from '../model/json.ts'
+import { readGitSource } from '../model/git-source.ts'
+import { decodeText } from '../../../base/text/decode-text.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { poll } from '../../../base/async/poll.ts'
+import { askHidden, confirm } from '../../../cli/ask.ts'
+import { print, printError, type CliContext } from '../../../cli/cli-context.ts'
+import { command } from '../../../cli/command/command.ts'
+import { duration, text, texts, toggle, type FlagValues } from '../../../cli/command/flag.ts'
+import { badUsage } from '../../../cli/command/parse.ts'
+import { readNamedFile } from '../../../cli/files.ts'
+import { askFollows } from './follow-api.ts'
+import { fact, facts } from '../../../cli/output/facts.ts'
+import { CredentialStore, serverAddress } from '../../../cli/registry/credential-store.ts'
+import { pathOf } from '../../../cli/stack/deploy/stack-services.ts'
+import { readStdin } from '../../../cli/stack/load-for-command.ts'
+
+const FIRST_CHECK = { intervalMs: 200, timeoutMs: 10_000 }
+
+const FLAGS = {
+  'allow-incomplete': toggle('Also deploy commits with submodules or files of Git LFS, which are not fetched'),
+  'ca-cert': text('Trust the authority in this file for the HTTPS of the repository', { value: 'file' }),
+  'env-file': texts('Read variables from this file of the repository', { value: 'path' }),
+  file: texts('Compose file or Dockerfile in the repository (default: compose.yaml)', { short: 'f', value: 'path' }),
+  format: text('Output format: text or json'),
+  host: texts('Serve a service under this host name', { value: '[service=]name[:port]' }),
+  interval: duration('Polling interval (default 1m)'),
+  'known-hosts': text('Pin the SSH host keys in this file, and not those that the server shows', { value: 'file' }),
+  'new-host-key': toggle('Pin the SSH host keys that the server shows now, in place of the earlier ones'),
+  'password-stdin': toggle('Read the password or token for HTTPS from standard input'),
+  'plan-only': toggle('Build and plan each commit, and deploy only by shoal stack sync'),
+  profile: texts('Also deploy the services of this profile', { value: 'name' }),
+  prune: toggle('Remove services that the file no longer has'),
+  'registry-auth': texts('Give the stack your credentials for this registry', { value: 'registry' }),
+  trusted: toggle("Deploy with an admin's rights: whoever can push is root on all nodes"),
+  username: text('User name for HTTPS', { short: 'u' }),
+  yes: toggle('Deploy also commits that part a service from its data', { short: 'y' }),
+}
+
+export const STACK_FOLLOW = command({
+  usage: '[OPTIONS] STACK URL[#BRANCH[:FOLDER]]',
+  words: [2, 2],
+  flags: FLAGS,
+  run: async (context, { words: [stack = '', repository = ''], flags }) => {
+    if (![undefined, 'text', 'json'].includes(flags.format)) throw badUsage('--format is text or json')
+    // An address with a password is not even sent.
+    readGitSource(repository)
+    const request = { Repository: repository, ...optionsOf(flags), ...(await credentialsOf(context, flags)) }
+    const answer = await askFollows<FollowResponse>(context, 'PUT', pathOf(stack, 'follow'), request)
+    print(context, flags.format === 'json' ? JSON.stringify(answer) : instructionsOf(answer))
+    if (flags.format !== 'json') await warnIfUnreachable(context, answer)
+  },
+})
+
+/** Waits for the leader's first poll. Its failure is only a warning: the key or the branch may be added later. */
+async function warnIfUnreachable(context: CliContext, { Stack, Checks }: FollowResponse): Promise<void> {
+  const checked = async (): Promise<FollowJson | undefined> => {
+    const follow = await askFollows<FollowJson>(context, 'GET', pathOf(Stack, 'follow'))
+    return follow.State !== 'pending' || follow.Checks > Checks ? follow : undefined
+  }
+  const follow = await poll(checked, { ...FIRST_CHECK, clock: context.clock, signal: context.signal })
+  if (follow?.State === 'unreachable') printError(context, `Warning: ${follow.Reason} ${follow.Remedy}`)
+}
+
+export const STACK_UNFOLLOW = command({
+  usage: '[OPTIONS] STACK',
+  words: [1, 1],
+  flags: { force: toggle('Do not ask', { short: 'f' }) },
+  run: async (context, { words: [stack = ''], flags }) => {
+    const { Repository, AgeRecipient } = await askFollows<FollowJson>(context, 'GET', pathOf(stack, 'follow'))
+    const loss = `The keys of ${stack} are deleted for good. Files encrypted only for ${AgeRecipient} are lost.`
+    printError(context, loss)
+    if (!flags.force && !(await confirm(context, 'Go on?')))
+      throw new ShoalError(
+        'failed-precondition',
+        'not-confirmed',
+        'nothing was changed; if this is intended, add --force',
+      )
+    await askFollows(context, 'DELETE', pathOf(stack, 'follow'))
+    print(context, `The stack ${stack} no longer follows ${Repository}. Its services stay as they are`)
+  },
+})
+
+function optionsOf(flags: FlagValues<typeof FLAGS>): Partial<FollowRequest> {
+  const paths = (given: readonly string[]): readonly string[] => given.map(path => path.replaceAll('\\', '/'))
+  return {
+    Files: paths(flags.file),
+    EnvFiles: paths(flags['env-file']),
+    Profiles: flags.profile,
+    Hosts: flags.host,
+    Prune: flags.prune,
+    Yes: flags.yes,
+    Trusted: flags.trusted,
+    PlanOnly: flags['plan-only'],
+    AllowIncomplete: flags['allow-incomplete'],
+    NewHostKey: flags['new-host-key'],
+    ...(flags.interval !== undefined && { IntervalSeconds: Math.floor(flags.interval / 1e9) }),
+  }
+}
+
+async function credentialsOf(context: CliContext, flags: FlagValues<typeof FLAGS>): Promise<Partial<FollowRequest>> {
+  const { username, 'ca-cert': authority, 'known-hosts': hosts, 'registry-auth': registries } = flags
+  if (username !== undefined && !flags['password-stdin']) throw badUsage('--username needs --password-stdin')
+  return {
+    ...(username !== undefined && { Username: username.trim() }),
+    ...(flags['password-stdin'] && { Password: await readPassword(context) }),
+    ...(authority !== undefined && { CACertificates: textOf(readNamedFile(authority), authority) }),
+    ...(hosts !== undefined && { KnownHosts: textOf(readNamedFile(hosts), hosts) }),
+    ...(registries.length > 0 && { RegistryAuth: await registryAuthOf(context, registries) }),
+  }
+}
+
+async function readPassword(context: CliContext): Promise<string> {
+  if (context.stdin.isTTY === true) return askHidden({ ...context, stdout: context.stderr }, 'Password or token: ')
+  return textOf(await readStdin(context), 'standard input').trim()
+}
+
+function textOf(bytes: Uint8Array, name: string): string {
+  const decoded = decodeText(bytes)
+  if (typeof decoded !== 'string') throw badUsage(`${name}: ${decoded.message}`)
+  if (decoded.trim() === '') throw badUsage(`${name} is empty`)
+  return decoded
+}
+
+async function registryAuthOf(context: CliContext, registries: readonly string[]): Promise<string> {
+  const store = new CredentialStore(context.environment, warning => printError(context, warning))
+  const auths: Record<string, unknown> = {}
+  for (const registry of registries) {
+    const credentials = await store.get(serverAddress(registry))
+    if (credentials === undefined) throw badUsage(`you have no credentials for ${registry}: shoal login ${registry}`)
+    auths[credentials.serveraddress] = credentials
+  }
+  return JSON.stringify({ auths })
+}
+
+function instructionsOf(answer: FollowResponse): string {
+  const { Stack, Repository, DeployKey, HostKeys, WebhookURL, WebhookSecret, AgeRecipient, PlanOnly, Trusted } = answer
+  const address = WebhookURL.startsWith('/') ? `https://DASHBOARD${WebhookURL}` : WebhookURL
+  return [
+    `The stack ${Stack} follows ${Repository}${PlanOnly ? ', and only plans its commits' : ''}`,
+    ...(Trusted ? ['Whoever can push there is root on all nodes'] : []),
+    ...facts('Add this deploy key to the repository, without write access', DeployKey === '' ? [] : [DeployKey]),
+    ...facts('Compare the pinned host keys with those that the server publishes', HostKeys),
+    ...facts('To deploy at once after a push, add a webhook with the content type application/json', [
+      ...fact('URL', address),
+      ...fact('Secret', WebhookSecret),
+      ...(address === WebhookURL ? [] : ['The dashboard has no name yet: shoal swarm update --dashboard HOST']),
+    ]),
+    ...facts('Encrypt secrets with sops for this age recipient', [AgeRecipient]),
+    PlanOnly ? `To see the plan: shoal stack status ${Stack}` : `To see it deployed: shoal stack sync --wait ${Stack}`,
+  ].join('\n')
+}

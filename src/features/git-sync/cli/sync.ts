@@ -1,0 +1,64 @@
+import type { FollowJson, FollowState, SyncRequest, SyncResponse } from '../model/json.ts'
+import { ShoalError } from '../../../base/errors.ts'
+import { poll } from '../../../base/async/poll.ts'
+import { print, printError, type CliContext } from '../../../cli/cli-context.ts'
+import { command } from '../../../cli/command/command.ts'
+import { text, toggle } from '../../../cli/command/flag.ts'
+import { askFollows } from './follow-api.ts'
+import { commitText } from './show-follow.ts'
+import { pathOf } from '../../../cli/stack/deploy/stack-services.ts'
+import { reconnecting } from '../../../cli/up/reconnect.ts'
+
+const POLL_MS = 300
+const GOOD: readonly FollowState[] = ['synced', 'drifted']
+
+export const STACK_SYNC = command({
+  usage: '[OPTIONS] STACK',
+  words: [1, 1],
+  flags: {
+    commit: text('Refuse unless the branch is at this commit; implies --wait', { value: 'id' }),
+    prune: toggle('This time, remove services that the file no longer has'),
+    wait: toggle('Wait for the end, and exit with 1 if the commit is not deployed'),
+    yes: toggle('This time, deploy also if a service is parted from its data', { short: 'y' }),
+  },
+  run: async (context, { words: [stack = ''], flags }) => {
+    if (flags.commit?.trim() === '') throw failure('--commit is empty. Check that its variable is set')
+    const request: SyncRequest = { Commit: flags.commit ?? '', Prune: flags.prune, Yes: flags.yes }
+    const { Number: number } = await askFollows<SyncResponse>(context, 'POST', pathOf(stack, 'sync'), request)
+    if (!flags.wait && flags.commit === undefined)
+      return print(context, `The leader syncs ${stack} now. To see the result: shoal stack status ${stack}`)
+    const follow = await untilAnswered(context, stack, number)
+    const { State, Reason, Remedy, Refusal, Output = '', Deployed } = follow
+    if (State === 'unreachable') throw failure(`${Reason}\n${Remedy}`)
+    if (follow.Answered === number && Refusal !== '') throw failure(`The stack ${stack} was not synced. ${Refusal}`)
+    print(context, Output)
+    if (!GOOD.includes(State)) throw failure(`${Reason}\n${Remedy}`)
+    // A later sync has taken the place of this one.
+    if (follow.Answered > number && Deployed?.ID.startsWith(flags.commit?.trim().toLowerCase() ?? '') !== true)
+      throw failure(`The stack ${stack} is at ${commitText(Deployed)}, and not at ${flags.commit}`)
+    if (Reason !== '') printError(context, `${Reason} ${Remedy}`.trim())
+    print(context, `${stack} is at ${commitText(Deployed)}`)
+  },
+})
+
+function failure(message: string): Error {
+  return new ShoalError('failed-precondition', 'not-synced', message)
+}
+
+/** A commit that was pushed meanwhile is waited for too, since it replaces the result. */
+async function untilAnswered(context: CliContext, stack: string, number: number): Promise<FollowJson> {
+  let told = ''
+  const look = async (): Promise<FollowJson | undefined> => {
+    const follow = await reconnecting(context, async () =>
+      askFollows<FollowJson>(context, 'GET', pathOf(stack, 'follow')),
+    )
+    const { State, Head, Deployed } = follow
+    if (follow.Answered >= number && State !== 'syncing' && State !== 'pending') return follow
+    if (State === 'syncing' && Head !== undefined && Head.ID !== Deployed?.ID && Head.ID !== told) {
+      told = Head.ID
+      printError(context, `Waiting for ${commitText(Head)}`)
+    }
+    return undefined
+  }
+  return (await poll(look, { clock: context.clock, intervalMs: POLL_MS, signal: context.signal })) as FollowJson
+}

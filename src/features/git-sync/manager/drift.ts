@@ -1,0 +1,68 @@
+import type { FollowedStack } from '../../../api/generated/follow.ts'
+import { AFTER_FAILURE, stackOf } from '../../../api/swarm/stack.ts'
+import { fingerprintsOf } from '../../../../manager/stack/fingerprints.ts'
+import { currentContent } from '../../../../manager/stack/revisions.ts'
+import { FOLLOWED } from './records.ts'
+import type { StoreChange, StoreView } from '../../../../manager/store/object-store.ts'
+import type { Decision, Reconciler } from '../../../../manager/store/reconciler.ts'
+
+/** Notes what others change of followed stacks. It repairs nothing. Key: a stack's name. */
+export class DriftNoter implements Reconciler {
+  readonly name = 'drift-noter'
+
+  decide(view: StoreView, key: string, nowMs: number): Decision {
+    const followed = FOLLOWED.get(view, key)?.value
+    const next = followed && withDrift(view, key, followed, nowMs)
+    return { writes: next === undefined || next === followed ? [] : [FOLLOWED.putWrite(view, key, next)] }
+  }
+
+  keys(view: StoreView): Iterable<string> {
+    return FOLLOWED.list(view).map(({ name }) => name)
+  }
+
+  keysOf(change: StoreChange, view: StoreView): Iterable<string> {
+    return view.resourcesOfType(FOLLOWED.type).length === 0 ? [] : stacksOf(change)
+  }
+}
+
+/** The record with the present drift and rollback; the same object if it has them. */
+export function withDrift(view: StoreView, name: string, followed: FollowedStack, nowMs: number): FollowedStack {
+  const { run, result } = followed
+  if (run === undefined) return followed
+  const fromHead = run.isRunning ? followed.drift : driftIn(view, name, followed.fingerprints)
+  const revisions = view.get('stack', name)?.revisions ?? []
+  const rollback = revisions.findLast(
+    ({ message, createdAtMs }) =>
+      createdAtMs >= run.beganAtMs && message.startsWith('rollback') && !message.endsWith(AFTER_FAILURE),
+  )
+  const isBackAtHead = !run.isRunning && result?.outcome === 'synced' && fromHead.length === 0
+  const heldBy = isBackAtHead ? 0 : (rollback?.number ?? run.heldBy)
+  // A rollback is no drift, but what is changed after it is.
+  const held = revisions.find(({ number }) => number === heldBy)
+  const drift = held === undefined ? fromHead : driftIn(view, name, fingerprintsOf(held))
+  if (heldBy === run.heldBy && drift.join() === followed.drift.join()) return followed
+  const driftSinceMs = followed.drift.length === 0 ? nowMs : followed.driftSinceMs
+  return { ...followed, run: { ...run, heldBy }, drift, driftSinceMs }
+}
+
+/** Further networks, secrets and configs change nothing that runs. */
+function driftIn(view: StoreView, name: string, before: FollowedStack['fingerprints']): readonly string[] {
+  if (Object.keys(before).length === 0) return []
+  const now = fingerprintsOf(currentContent(view, name))
+  const names = new Set([...Object.keys(before), ...Object.keys(now).filter(key => key.startsWith('service '))])
+  return [...names].filter(key => before[key] !== now[key]).sort()
+}
+
+function stacksOf(change: StoreChange): readonly string[] {
+  switch (change.kind) {
+    case 'stack':
+      return [change.object.id]
+    case 'service':
+    case 'network':
+    case 'secret':
+    case 'config':
+      return [change.object, change.old].flatMap(object => stackOf(object?.spec?.annotations) ?? [])
+    default:
+      return FOLLOWED.namesIn(change)
+  }
+}

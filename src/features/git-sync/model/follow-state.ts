@@ -1,0 +1,96 @@
+/** What a followed stack's record means, in words for viewers: for its status and its troubles. */
+import type { FollowState } from './json.ts'
+import type { FollowedStack, SyncResult } from '../../../api/generated/follow.ts'
+import { safeError, someNames } from '../../../api/swarm/trouble/new-trouble.ts'
+
+export interface Verdict {
+  readonly state: FollowState
+  readonly reason: string
+  readonly remedy: string
+}
+
+/** The most urgent thing to say. */
+export function verdictOf(name: string, followed: FollowedStack, isPaused: boolean): Verdict {
+  const { run, generation, order, answered } = followed
+  const plain = (state: FollowState): Verdict => ({ state, reason: '', remedy: '' })
+  const outage = outageOf(name, followed)
+  if (outage !== undefined) return outage
+  if (run === undefined || run.generation !== generation) return plain('pending')
+  if ((run.isRunning && run.heldBy === 0) || (order?.number ?? 0) > answered) return plain('syncing')
+  const paused: Verdict = {
+    state: 'paused',
+    reason: 'The update of a service is paused, so not all of its tasks run this commit.',
+    remedy: `Go on with "shoal service resume", or back with "shoal stack rollback ${name}".`,
+  }
+  return (
+    holdOf(name, followed) ??
+    failureOf(name, followed) ??
+    planOf(name, followed) ??
+    driftOf(name, followed) ??
+    (isPaused ? paused : { ...plain('synced'), reason: followed.result?.reason ?? '' })
+  )
+}
+
+export function outageOf(name: string, { sourceError, isRefError }: FollowedStack): Verdict | undefined {
+  if (sourceError === '') return undefined
+  if (isRefError)
+    return {
+      state: 'unreachable',
+      reason: safeError(sourceError),
+      remedy: 'Correct the repository, or repeat "shoal stack follow" with #refs/heads/NAME or #refs/tags/NAME.',
+    }
+  const remedy = /host key/i.test(sourceError)
+    ? 'If its host key was really replaced, repeat "shoal stack follow" with --new-host-key.'
+    : /Permission denied/.test(sourceError)
+      ? `Give the repository the deploy key that "shoal stack status ${name}" shows.`
+      : /Authentication failed|could not read Username|error: 40[13]/.test(sourceError)
+        ? 'Repeat "shoal stack follow" with --username and --password-stdin.'
+        : /certificate/.test(sourceError)
+          ? 'If it has an authority of its own, repeat "shoal stack follow" with --ca-cert.'
+          : 'The stack runs on, and the leader keeps trying. To correct the address, repeat "shoal stack follow".'
+  return { state: 'unreachable', reason: safeError(`The repository cannot be read: ${sourceError}`), remedy }
+}
+
+export function failureOf(name: string, { result, resultCommit, run }: FollowedStack): Verdict | undefined {
+  if (result === undefined || !hasFailed(result)) return undefined
+  const commit = resultCommit?.id.slice(0, 7) ?? ''
+  const look = `See the details with "shoal stack status ${name}".`
+  const reason = `Commit ${commit} is not deployed. ${result.reason}`
+  if (result.outcome === 'unconfirmed') {
+    const flags = run?.order?.prunes === true ? '--prune --yes' : '--yes'
+    const newest = run?.commit?.id.slice(0, 7) ?? commit
+    const remedy = `${look} If it is intended: "shoal stack sync ${name} --commit ${newest} ${flags}".`
+    return { state: 'unconfirmed', reason, remedy }
+  }
+  const isRetried = run !== undefined && run.retryAtMs > 0 && run.heldBy === 0
+  const next = isRetried ? 'It is tried again.' : `Push a correction, or try again with "shoal stack sync ${name}".`
+  return { state: result.outcome === 'rolled-back' ? 'rolled back' : 'failed', reason, remedy: `${look} ${next}` }
+}
+
+export function driftOf(name: string, { drift }: FollowedStack): Verdict | undefined {
+  if (drift.length === 0) return undefined
+  return {
+    state: 'drifted',
+    reason: `Changed by other means than git: ${someNames(drift)}.`,
+    remedy:
+      `Commit the change, or take it back with "shoal stack sync ${name}". ` +
+      'The next commit that changes this stack takes it back too.',
+  }
+}
+
+export function hasFailed({ outcome }: SyncResult): boolean {
+  return outcome !== 'synced' && outcome !== 'planned'
+}
+
+function holdOf(name: string, { run }: FollowedStack): Verdict | undefined {
+  if (!run?.heldBy) return undefined
+  const reason = `Revision ${run.heldBy} is a rollback, which holds until the next commit that changes this stack.`
+  return { state: 'held', reason, remedy: `Push a correction, or end it with "shoal stack sync ${name}".` }
+}
+
+function planOf(name: string, { result, resultCommit }: FollowedStack): Verdict | undefined {
+  if (result?.outcome !== 'planned') return undefined
+  const commit = resultCommit?.id.slice(0, 7) ?? ''
+  const remedy = `Deploy it with "shoal stack sync ${name} --commit ${commit}".`
+  return { state: 'planned', reason: `Commit ${commit} would change the stack.`, remedy }
+}

@@ -1,0 +1,128 @@
+import { chown, mkdir, readdir, rm, stat } from 'node:fs/promises'
+import { join } from 'node:path'
+import type { FollowedStack } from '../../../api/generated/follow.ts'
+import type { StackCommit } from '../../../api/generated/objects.ts'
+import { plainOutput } from '../../../base/text/printable.ts'
+import { CHECKOUT_BYTES_MAX, git, tooLarge, type GitCall, type GitParts } from './git.ts'
+import { candidateRefs, isCommitId, resolveRef, type Head } from './resolve-ref.ts'
+import { SANDBOX_USER } from './sandbox.ts'
+
+const LIST_MS = 30_000
+const FETCH_MS = 600_000
+const FILES_MAX = 100_000
+/** Each fetch adds one. With more, the next one begins anew. */
+const PACKS_MAX = 50
+const SUBJECT_LENGTH_MAX = 200
+const SUBMODULE_MODE = '160000'
+/** Keeps the next fetch small: the server learns from it what is here. */
+const HEAD_REF = 'refs/heads/followed'
+/** Where sandboxes have the files. */
+export const TREE = '/repository'
+
+/** The last commit of a followed branch in a folder of this host. Only what has changed is fetched and written. */
+export class Checkout implements AsyncDisposable {
+  /** The files, with an empty `.git` that marks the top for `shoal up`. */
+  readonly tree: string
+  readonly #folder: string
+  readonly #parts: GitParts
+  readonly #followed: FollowedStack
+  /** False also after git was interrupted, which leaves locks. */
+  #isUsable = false
+  #fetched: Head | undefined
+
+  constructor(folder: string, followed: FollowedStack, parts: GitParts) {
+    this.tree = join(folder, 'tree')
+    this.#folder = folder
+    this.#followed = followed
+    this.#parts = parts
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await rm(this.#folder, { recursive: true, force: true, maxRetries: 3 })
+  }
+
+  /** What the last fetch has brought, unless git has failed since. */
+  get fetched(): Head | undefined {
+    return this.#isUsable ? this.#fetched : undefined
+  }
+
+  /** Asks the server, and writes nothing. @throws the errors of git() and resolveRef() */
+  async findHead(followed: FollowedStack, signal: AbortSignal): Promise<Head> {
+    const { remote = '', ref = '' } = followed.source ?? {}
+    if (isCommitId(ref)) return { ref, id: ref }
+    const names = candidateRefs(followed)
+    // These flags keep a forge from sending the refs of all its pull requests.
+    const kinds = names.every(name => /^refs\/(heads|tags)\//.test(name)) ? ['--heads', '--tags'] : []
+    const args = ['ls-remote', ...kinds, '--', remote, ...names.flatMap(name => [name, `${name}^{}`])]
+    return resolveRef(followed, await git(this.#parts, args, { signal, limitMs: LIST_MS, remote: followed }))
+  }
+
+  /** @returns the commit, which may be newer than `head` @throws the errors of git() */
+  async fetch(head: Head, signal: AbortSignal): Promise<StackCommit> {
+    if (!this.#isUsable || (await this.#isOvergrown())) await this.#beginAnew(head, signal)
+    const { remote = '' } = this.#followed.source ?? {}
+    const only = ['-q', '--depth=1', '--no-tags', '--no-recurse-submodules', '--no-write-fetch-head']
+    const stored = head.ref.startsWith('refs/tags/') ? 'refs/tags/followed' : HEAD_REF
+    await this.#git(['fetch', ...only, '--', remote, `+${head.ref}:${stored}`], signal, { remote: this.#followed })
+    const [id = '', subject = ''] = (
+      await this.#git(['log', '-1', '--format=%H%n%<(400,trunc)%s', stored], signal)
+    ).split('\n')
+    this.#fetched = { ref: head.ref, id }
+    return { id, subject: [...plainOutput(subject)].slice(0, SUBJECT_LENGTH_MAX).join('') }
+  }
+
+  /**
+   * @returns the submodules and files of Git LFS, which are not fetched
+   * @throws ShoalError `checkout-too-large`; the errors of git()
+   */
+  async write({ id }: StackCommit, signal: AbortSignal): Promise<readonly string[]> {
+    // Before anything is written: a small pack can name the same tree a billion times.
+    const entries = namesIn(await this.#git(['ls-tree', '-r', '-t', '-l', '-z', id], signal))
+    if (entries.length > FILES_MAX) throw tooLarge(`it has more than ${FILES_MAX} files and folders`)
+    const bytes = entries.reduce((sum, entry) => sum + (Number(/^\S+ blob \S+ +(\d+)/.exec(entry)?.[1]) || 0), 0)
+    if (bytes > CHECKOUT_BYTES_MAX) throw tooLarge('its files have more than 1 GiB')
+    await this.#git(['checkout', '-q', '--force', '--detach', id], signal)
+    if (this.#followed.source?.mayBeIncomplete === true) return []
+    const pathOf = (entry: string): string => entry.slice(entry.indexOf('\t') + 1)
+    const hasAttributes = entries.some(entry => entry.endsWith('.gitattributes'))
+    return [
+      ...entries.filter(entry => entry.startsWith(SUBMODULE_MODE)).map(pathOf),
+      ...(hasAttributes ? namesIn(await this.#git(['ls-files', '-z', ':(attr:filter=lfs)'], signal)) : []),
+    ]
+  }
+
+  async #beginAnew({ id }: Head, signal: AbortSignal): Promise<void> {
+    await this[Symbol.asyncDispose]()
+    await mkdir(this.#folder, { recursive: true, mode: 0o700 })
+    for (const path of [join(this.#folder, 'git'), this.tree, join(this.tree, '.git')]) {
+      await mkdir(path)
+      await chown(path, SANDBOX_USER, SANDBOX_USER)
+    }
+    const format = `--object-format=${id.length === 64 ? 'sha256' : 'sha1'}`
+    await this.#git(['init', '-q', '--template=', '--initial-branch=none', format], signal)
+  }
+
+  async #isOvergrown(): Promise<boolean> {
+    const folder = join(this.#folder, 'git/objects/pack')
+    const packs = (await readdir(folder).catch(() => undefined))?.filter(name => name.endsWith('.pack'))
+    if (packs === undefined || packs.length > PACKS_MAX) return true
+    const sizes = await Promise.all(packs.map(async name => (await stat(join(folder, name))).size))
+    return sizes.reduce((sum, size) => sum + size, 0) > CHECKOUT_BYTES_MAX
+  }
+
+  async #git(args: readonly string[], signal: AbortSignal, more: Pick<GitCall, 'remote'> = {}): Promise<string> {
+    const mounts = [
+      { from: join(this.#folder, 'git'), at: '/git', isWritable: true },
+      { from: this.tree, at: TREE, isWritable: true },
+    ]
+    this.#isUsable = false
+    const call = { signal, limitMs: FETCH_MS, mounts, ...more }
+    const output = await git(this.#parts, ['-C', TREE, '--git-dir=/git', `--work-tree=${TREE}`, ...args], call)
+    this.#isUsable = true
+    return output
+  }
+}
+
+function namesIn(output: string): readonly string[] {
+  return output.split('\0').slice(0, -1)
+}

@@ -1,0 +1,118 @@
+import { existsSync } from 'node:fs'
+import { chown, mkdtemp, rm } from 'node:fs/promises'
+import { createServer } from 'node:http'
+import type { Socket } from 'node:net'
+import { basename, dirname, join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+import { make } from '../../../api/codec/codec.ts'
+import { CHECKOUT_COMMAND, type CheckoutOrder } from '../model/follow-order.ts'
+import type { SyncResult } from '../../../api/generated/follow.ts'
+import type { Clock } from '../../../base/clock.ts'
+import type { Caller } from '../../../http/server/caller.ts'
+import type { HttpServer } from '../../../http/server/http-server.ts'
+import { TREE } from './checkout.ts'
+import { runInSandbox, SANDBOX_USER, type Mount } from './sandbox.ts'
+
+const DEPLOY_MS = 2 * 3_600_000
+const HEAP_MIB_MAX = 1_024
+const RESULT_BYTES_MAX = 2 ** 20
+const HEADER_BYTES_MAX = 256 * 1024
+const SOCKET = '/api.sock'
+/** What Node.js needs; the last one where it is Debian's. */
+const LIBRARIES = ['/lib', '/lib64', '/usr/lib', '/usr/lib64', '/usr/share/nodejs']
+
+export interface DeployParts {
+  readonly server: Pick<HttpServer, 'serve'>
+  /** For Sandbox. Sockets are made beside it. */
+  readonly root: string
+  readonly clock: Clock
+}
+
+/**
+ * Runs `shoal up` in a sandbox that has the files of a commit, and a socket on which it is a deployer of the stack.
+ * @throws the signal's reason
+ */
+export async function deployCheckout(
+  parts: DeployParts,
+  tree: string,
+  order: Omit<CheckoutOrder, 'tree'>,
+  signal: AbortSignal,
+): Promise<SyncResult> {
+  const rights = order.source.isTrusted
+    ? { role: 'admin' as const }
+    : { role: 'deployer' as const, stacks: [order.stack] }
+  await using api = await serveAs({ ...rights, via: 'git', name: () => `commit ${order.commit.id.slice(0, 7)}` }, parts)
+  const { main, mounts } = commandLine()
+  const node = [process.execPath, '--no-warnings', `--max-old-space-size=${HEAP_MIB_MAX}`, '--', main]
+  const sandbox = {
+    root: parts.root,
+    mounts: [...mounts, { from: tree, at: TREE }, { from: api.path, at: SOCKET }],
+    hasNetwork: false,
+  }
+  const late = new AbortController()
+  const timer = parts.clock.after(DEPLOY_MS, () => late.abort())
+  try {
+    const { status, stdout, stderr } = await runInSandbox(
+      [...node, '-H', `unix://${SOCKET}`, CHECKOUT_COMMAND],
+      sandbox,
+      {
+        signal: AbortSignal.any([signal, late.signal]),
+        stdoutBytesMax: RESULT_BYTES_MAX,
+        input: JSON.stringify({ ...order, tree: TREE } satisfies CheckoutOrder),
+      },
+    )
+    if (status === 0) return make('SyncResult', JSON.parse(stdout) as Partial<SyncResult>)
+    return make('SyncResult', {
+      reason: `The deployment has ended with status ${status}.`,
+      output: stderr,
+      retry: 'twice',
+    })
+  } catch (error) {
+    if (!late.signal.aborted) throw error
+    return make('SyncResult', { reason: 'The build or the rollout has not ended within two hours.' })
+  } finally {
+    timer.cancel()
+  }
+}
+
+async function serveAs(
+  caller: Caller,
+  { server, root }: DeployParts,
+): Promise<AsyncDisposable & { readonly path: string }> {
+  const folder = await mkdtemp(`${root}-`)
+  const path = join(folder, 's')
+  const sockets = new Set<Socket>()
+  const listener = createServer({ maxHeaderSize: HEADER_BYTES_MAX, requestTimeout: 0 })
+  listener.keepAliveTimeout = 0
+  listener.on('request', (incoming, response) => void server.serve(incoming, response, caller))
+  listener.on('connection', socket => sockets.add(socket.once('close', () => sockets.delete(socket))))
+  const close = async (): Promise<void> => {
+    listener.close()
+    for (const socket of sockets) socket.destroy()
+    await rm(folder, { recursive: true, force: true })
+  }
+  try {
+    await new Promise<void>((resolve, reject) => listener.on('error', reject).listen(path, resolve))
+    await chown(path, SANDBOX_USER, SANDBOX_USER)
+  } catch (error) {
+    await close()
+    throw error
+  }
+  return { path, [Symbol.asyncDispose]: close }
+}
+
+/** The command line of this daemon's build, from `dist` or `bundle`. */
+function commandLine(): { readonly main: string; readonly mounts: readonly Mount[] } {
+  const build = fileURLToPath(new URL('../../..', import.meta.url)).replace(/\/$/, '')
+  const top = dirname(build)
+  const starter = join(top, 'deploy/bin/cli.cjs')
+  // npm may have put the packages above ours.
+  const packages = [join(top, 'node_modules'), dirname(top)].find(folder => existsSync(join(folder, 'koffi'))) ?? []
+  const own = [process.execPath, build, starter, join(top, 'package.json'), packages].flat()
+  const paths = [...LIBRARIES, ...own]
+  const outermost = paths.filter(path => !paths.some(other => path.startsWith(`${other}/`)))
+  return {
+    main: basename(build) === 'bundle' ? starter : join(build, 'src/cli/main.js'),
+    mounts: outermost.map(from => ({ from })),
+  }
+}

@@ -1,0 +1,190 @@
+import { Alarm } from '../../../../agent/volumes/alarm.ts'
+import { make } from '../../../api/codec/codec.ts'
+import { FOLLOWS_RPC } from '../../../api/generated/methods.ts'
+import type { CheckoutOrder } from '../model/follow-order.ts'
+import type {
+  FollowedStack,
+  FollowJob,
+  ReportHeadRequest,
+  ReportHeadResponse,
+  SyncResult,
+} from '../../../api/generated/follow.ts'
+import type { StackCommit } from '../../../api/generated/objects.ts'
+import { sentence } from '../../../api/swarm/trouble/new-trouble.ts'
+import { abortable } from '../../../base/async/abort.ts'
+import { delayAfter } from '../../../base/async/backoff.ts'
+import type { Clock } from '../../../base/clock.ts'
+import { hasCode, messageOf } from '../../../base/errors.ts'
+import type { Limiter } from '../../../base/async/limiter.ts'
+import type { Logger } from '../../../base/logger.ts'
+import type { RpcClient } from '../../../base/rpc.ts'
+import { TaskGroup } from '../../../base/async/task-group.ts'
+import { Checkout } from './checkout.ts'
+import { deployCheckout, type DeployParts } from './deploy-checkout.ts'
+import type { GitParts } from './git.ts'
+
+/** Between two looks, however many webhooks come. */
+const PAUSE_MS = 500
+const RETRY_BASE_MS = 2_000
+
+export interface FollowerParts {
+  readonly manager: RpcClient
+  readonly clock: Clock
+  readonly logger: Logger
+  /** Shared by all stacks. */
+  readonly fetches: Limiter
+  readonly deployments: Limiter
+}
+
+/** What a follower does outside this process: git, and `shoal up` for a fetched commit. */
+export interface Workspace {
+  readonly checkout: Pick<Checkout, 'fetched' | 'findHead' | 'fetch' | 'write'> & AsyncDisposable
+  deploy(order: Omit<CheckoutOrder, 'tree'>, signal: AbortSignal): Promise<SyncResult>
+}
+
+/** A follower whose clone is in this folder. */
+export function followInFolder(
+  job: FollowJob,
+  folder: string,
+  parts: FollowerParts & GitParts & DeployParts,
+): Follower {
+  const checkout = new Checkout(folder, job.followed ?? make('FollowedStack', {}), parts)
+  const deploy: Workspace['deploy'] = (order, signal) => deployCheckout(parts, checkout.tree, order, signal)
+  return new Follower(job, { checkout, deploy }, parts)
+}
+
+/** Keeps one stack at its branch, for one generation of its record. One deployment at a time, and none is queued. */
+export class Follower implements AsyncDisposable {
+  readonly generation: number
+  readonly #parts: FollowerParts
+  readonly #name: string
+  readonly #checkout: Workspace['checkout']
+  readonly #workspace: Workspace
+  readonly #group: TaskGroup
+  readonly #alarm: Alarm
+  #followed: FollowedStack
+  #nudges: number
+  /** The number of webhooks at the last look. */
+  #seenNudges: number
+
+  constructor(
+    { name, followed = make('FollowedStack', {}), nudges }: FollowJob,
+    workspace: Workspace,
+    parts: FollowerParts,
+  ) {
+    this.generation = followed.generation
+    this.#parts = parts
+    this.#name = name
+    this.#followed = followed
+    this.#nudges = this.#seenNudges = nudges
+    this.#workspace = workspace
+    this.#checkout = workspace.checkout
+    this.#alarm = new Alarm(parts.clock)
+    this.#group = new TaskGroup(parts.logger)
+    this.#group.run(`follow the repository of ${name}`, signal => this.#work(signal))
+  }
+
+  update({ followed = this.#followed, nudges }: FollowJob): void {
+    const reasons = ({ order, intervalMs, run }: FollowedStack): string =>
+      [order?.number, intervalMs, run?.retryAtMs ?? 0].join()
+    if (nudges !== this.#nudges || reasons(followed) !== reasons(this.#followed)) this.#alarm.ring()
+    this.#followed = followed
+    this.#nudges = nudges
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#group[Symbol.asyncDispose]()
+    await this.#checkout[Symbol.asyncDispose]()
+  }
+
+  async #work(signal: AbortSignal): Promise<void> {
+    const { clock, logger } = this.#parts
+    for (let failures = 0; ;) {
+      const beganMs = clock.monotonicMs()
+      const isRead = await this.#look(signal).catch((err: unknown) => {
+        signal.throwIfAborted()
+        logger.warn('cannot follow a repository now, trying again', { stack: this.#name, err })
+        return false
+      })
+      failures = isRead ? 0 : failures + 1
+      await this.#alarm.wait(this.#waitMs(failures), signal)
+      await clock.sleep(Math.max(0, beganMs + PAUSE_MS - clock.monotonicMs()), signal)
+    }
+  }
+
+  #waitMs(failures: number): number {
+    const { intervalMs, run } = this.#followed
+    if (failures > 0) return delayAfter(failures, { baseMs: RETRY_BASE_MS, maxMs: intervalMs })
+    const isRetried = run !== undefined && run.retryAtMs > 0 && run.heldBy === 0
+    return isRetried ? Math.min(intervalMs, Math.max(0, run.retryAtMs - this.#parts.clock.nowMs())) : intervalMs
+  }
+
+  /** @returns false if the repository could not be read */
+  async #look(signal: AbortSignal): Promise<boolean> {
+    const { manager, fetches, deployments, logger } = this.#parts
+    const about = { name: this.#name, generation: this.generation }
+    const order = this.#followed.order?.number ?? 0
+    const report = async (news: Partial<ReportHeadRequest>) =>
+      manager.unary(FOLLOWS_RPC.reportHead, make('ReportHeadRequest', { ...about, order, ...news }), { signal })
+    const read = async <T>(work: () => Promise<T>): Promise<T | undefined> =>
+      abortable(
+        fetches.run(async () => (signal.aborted ? undefined : work())),
+        signal,
+      ).catch(async (error: unknown) => {
+        signal.throwIfAborted()
+        await report({ sourceError: messageOf(error), isRefError: hasCode(error, 'unresolved-ref') })
+        return undefined
+      })
+    // After a webhook there is probably a commit, and fetching at once saves a login.
+    const known = this.#seenNudges === this.#nudges ? undefined : this.#checkout.fetched
+    this.#seenNudges = this.#nudges
+    const early = known && (await read(() => this.#checkout.fetch(known, signal)))
+    const head = known
+      ? early && { ...known, id: early.id }
+      : await read(() => this.#checkout.findHead(this.#followed, signal))
+    if (head === undefined) return false
+    if ((await report({ head: { id: head.id, subject: '' }, ref: head.ref })).run === undefined) return true
+    const commit = early ?? (await read(() => this.#checkout.fetch(head, signal)))
+    if (commit === undefined) return false
+    const due = await report({ head: commit, begins: true })
+    if (due.run === undefined) return true
+    const result = await abortable(
+      deployments.run(() => this.#deploy(commit, due, signal)),
+      signal,
+    )
+    logger.info('a commit was handled', {
+      stack: this.#name,
+      commit: commit.id,
+      outcome: result.isUnchanged ? 'unchanged' : result.outcome,
+    })
+    await manager.unary(FOLLOWS_RPC.reportSync, { ...about, result }, { signal })
+    return true
+  }
+
+  async #deploy(commit: StackCommit, { run, ...known }: ReportHeadResponse, signal: AbortSignal): Promise<SyncResult> {
+    const { source: stored = make('FollowSource', {}), keys, registryAuth } = this.#followed
+    const order = run?.order
+    const source = {
+      ...stored,
+      prunes: stored.prunes || order?.prunes === true,
+      isAgreed: stored.isAgreed || order?.isAgreed === true,
+      isPlanOnly: stored.isPlanOnly && order === undefined,
+    }
+    const given = {
+      stack: this.#name,
+      source,
+      commit,
+      ageIdentity: keys?.ageIdentity ?? '',
+      registryAuth,
+      ...known,
+    }
+    try {
+      const unfetched = await this.#checkout.write(commit, signal)
+      return await this.#workspace.deploy({ ...given, unfetched }, signal)
+    } catch (error) {
+      signal.throwIfAborted()
+      const isFinal = hasCode(error, 'checkout-too-large')
+      return make('SyncResult', { reason: sentence(messageOf(error)), retry: isFinal ? 'never' : 'always' })
+    }
+  }
+}

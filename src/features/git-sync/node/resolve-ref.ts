@@ -1,0 +1,47 @@
+import type { FollowedStack } from '../../../api/generated/follow.ts'
+import { ShoalError } from '../../../base/errors.ts'
+
+export interface Head {
+  /** The whole name of the branch or tag, or the id of a followed commit. */
+  readonly ref: string
+  readonly id: string
+}
+
+type Known = Pick<FollowedStack, 'source' | 'resolvedRef' | 'synced'>
+
+export function isCommitId(ref: string): boolean {
+  return /^([0-9a-f]{40}|[0-9a-f]{64})$/.test(ref)
+}
+
+/** The full names that a stack may follow. A short name keeps the meaning that it had when it was first found. */
+export function candidateRefs({ source, resolvedRef }: Known): readonly string[] {
+  const ref = source?.ref || 'HEAD'
+  if (ref === 'HEAD' || ref.startsWith('refs/')) return [ref]
+  const both = [`refs/heads/${ref}`, `refs/tags/${ref}`]
+  return both.includes(resolvedRef) ? [resolvedRef] : both
+}
+
+/**
+ * @param listed the output of `git ls-remote`
+ * @throws ShoalError `unresolved-ref` if the repository has none of the candidates, or a branch and a tag
+ */
+export function resolveRef(followed: Known, listed: string): Head {
+  const ids = new Map(listed.split('\n').map(line => line.split('\t').reverse() as [string, string]))
+  const names = candidateRefs(followed)
+  const found = names.flatMap(ref => {
+    const id = ids.get(`${ref}^{}`) ?? ids.get(ref)
+    return id === undefined ? [] : { ref, id }
+  })
+  // Shoal 0.2.0 did not store which of the two it followed, but the deployed commit may show it.
+  const [head, other] = found.length > 1 ? found.filter(({ id }) => id === followed.synced?.id) : found
+  if (head !== undefined && other === undefined) return head
+  const ref = followed.source?.ref ?? ''
+  const what = found.length > 1 ? `both a branch and a tag ${ref}` : `no ${describe(names, ref)}`
+  throw new ShoalError('failed-precondition', 'unresolved-ref', `the repository has ${what}`)
+}
+
+function describe([first = '', second]: readonly string[], ref: string): string {
+  if (first === 'HEAD') return 'default branch with a commit'
+  if (second === undefined) return first.replace(/^refs\/heads\//, 'branch ').replace(/^refs\/tags\//, 'tag ')
+  return `branch or tag ${ref}${/^[0-9a-f]{7,}$/.test(ref) ? '. To follow a commit, give its full id' : ''}`
+}
