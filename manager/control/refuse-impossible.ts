@@ -15,7 +15,7 @@ import { volumeLabelProblems } from '../../src/api/swarm/volume/check-volumes.ts
 import { tryAutoscaleLabels } from '../autoscale/autoscale-labels.ts'
 import { backupScheduleProblems } from '../schedule/backup-schedules.ts'
 import { tryScheduleLabels } from '../schedule/schedule-labels.ts'
-import { windowOpensMs } from '../schedule/update-window.ts'
+import { windowOpensMs } from '../../src/features/image-updates/manager/update-window.ts'
 
 /** Also Docker's limit. Each task has a copy, and Linux cannot start a program with 2 MiB of environment variables. */
 const SPEC_BYTES_MAX = 1.5 * 1024 * 1024

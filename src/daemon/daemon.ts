@@ -12,7 +12,7 @@ import { createApi, createSystem } from './create-api.ts'
 import { DockerSocketLink } from './docker-socket.ts'
 import { followStacks } from '../features/git-sync/node/follow-stacks.ts'
 import { openHost, type Host } from './host.ts'
-import { answerQuestions, askingAt } from './image-updates/answer-questions.ts'
+import { answerQuestions, askingAt } from '../features/image-updates/node/answer-questions.ts'
 import { listenOnHosts } from './listen.ts'
 import { createMember, type Member } from './member.ts'
 

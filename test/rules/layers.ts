@@ -80,7 +80,7 @@ export const LAYERS: readonly (readonly [folder: string, mayImport: readonly str
   ],
   ['src/features/git-sync/manager', ['src/base', 'src/api', 'manager/store', 'manager/feature', 'manager/stack']],
   [
-    'manager/image-updates',
+    'src/features/image-updates/manager',
     [
       'src/base',
       'src/api',

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import type { ImageUpdateJson } from '../../../src/api/engine/image-update-json.ts'
+import type { ImageUpdateJson } from '../../../src/features/image-updates/model.ts'
 import type { Service } from '../../../src/api/engine/swarm-json.ts'
 import { DebianRegistry, hasRegistry } from '../../support/debian-registry.ts'
 import { dispose } from '../../support/dispose.ts'

@@ -4,7 +4,7 @@ import { NS_PER_MS } from '../defaults.ts'
 import { badLabel, orReason, type Labels } from './label-values.ts'
 import type { ServiceSpec } from '../../generated/specs.ts'
 import { invalidSpec } from '../validate-annotations.ts'
-import { versionOfTag } from '../version-tags.ts'
+import { versionOfTag } from './version-tags.ts'
 
 export const IMAGE_POLICY_LABEL = 'shoal.update'
 export const EVERY_LABEL = `${IMAGE_POLICY_LABEL}.every`

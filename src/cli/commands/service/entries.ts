@@ -74,6 +74,6 @@ export const SERVICE_ENTRIES: readonly Entry[] = [
   {
     names: ['service updates'],
     summary: 'List the services with the label shoal.update, and their newer images',
-    load: async () => (await import('./updates.ts')).SERVICE_UPDATES,
+    load: async () => (await import('../../../features/image-updates/cli/updates.ts')).SERVICE_UPDATES,
   },
 ]

@@ -1,5 +1,5 @@
 /** Image updates: their labels, and what happens in the registry. */
-import { IMAGE_UPDATES as MANAGER_IMAGE_UPDATES } from '../../../../manager/image-updates/feature.ts'
+import { IMAGE_UPDATES as MANAGER_IMAGE_UPDATES } from '../../../../src/features/image-updates/manager/feature.ts'
 import { action, type WorldFeature } from '../feature.ts'
 import { runsOnce } from '../stacks/edit-file.ts'
 import { ALERTS } from '../status/feature.ts'
@@ -55,7 +55,7 @@ export const IMAGE_UPDATES: WorldFeature<ImageObserver> = {
       name: 'failed-image-returns',
       what: 'an image that was rolled back is not skipped, so image updates deploy it again',
       invariant: 'KeepsServing',
-      edits: [{ file: 'manager/image-updates/find-offers.ts', from: '[present, ...known.skipped]', to: '[present]' }],
+      edits: [{ file: 'src/features/image-updates/manager/find-offers.ts', from: '[present, ...known.skipped]', to: '[present]' }],
     },
   ],
 }

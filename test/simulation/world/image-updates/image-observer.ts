@@ -1,7 +1,7 @@
 import { IMAGE_UPDATES_RPC } from '../../../../src/api/generated/methods.ts'
 import type { ImageUpdateStatus } from '../../../../src/api/generated/image-updates.ts'
 import type { Service } from '../../../../src/api/generated/objects.ts'
-import { answerQuestions, type AnswerParts } from '../../../../src/daemon/image-updates/answer-questions.ts'
+import { answerQuestions, type AnswerParts } from '../../../../src/features/image-updates/node/answer-questions.ts'
 import type { Commit, Observer } from '../feature.ts'
 import type { Daemon } from '../host.ts'
 import { imageOf, nameOf } from '../services.ts'

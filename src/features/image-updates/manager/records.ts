@@ -1,10 +1,10 @@
-import { make } from '../../src/api/codec/codec.ts'
-import { IMAGE_POLICY_LABEL, imageOf, writtenName, type ImagePolicy } from '../../src/api/swarm/labels/image-policy.ts'
-import type { ImageWatch, SeenImage } from '../../src/api/generated/image-updates.ts'
-import type { Service } from '../../src/api/generated/objects.ts'
-import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
-import type { StoreView } from './object-store.ts'
-import { resourceKind } from './resource-kind.ts'
+import { make } from '../../../api/codec/codec.ts'
+import { IMAGE_POLICY_LABEL, imageOf, writtenName, type ImagePolicy } from '../../../api/swarm/labels/image-policy.ts'
+import type { ImageWatch, SeenImage } from '../../../api/generated/image-updates.ts'
+import type { Service } from '../../../api/generated/objects.ts'
+import { invalidSpec } from '../../../api/swarm/validate-annotations.ts'
+import type { StoreView } from '../../../../manager/store/object-store.ts'
+import { resourceKind } from '../../../../manager/store/resource-kind.ts'
 
 const WATCHES_MAX = 2_000
 const SKIPPED_MAX = 10

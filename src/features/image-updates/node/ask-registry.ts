@@ -1,13 +1,13 @@
-import { parseImageConfig } from '../../../agent/engine/image/image-config.ts'
-import { CONFIG_BYTES_MAX } from '../../../agent/engine/registry/describe-image.ts'
-import { parseManifest } from '../../../agent/engine/registry/manifest.ts'
-import { RegistryRefusal } from '../../../agent/engine/registry/registry-error.ts'
-import type { Repositories } from '../../../agent/engine/registry/repositories.ts'
-import type { RepositoryClient } from '../../../agent/engine/registry/repository-client.ts'
-import { parseReference } from '../../api/engine/image-reference.ts'
-import type { RegistryQuestion } from '../../api/generated/image-updates.ts'
-import { versionOfTag } from '../../api/swarm/version-tags.ts'
-import { ShoalError } from '../../base/errors.ts'
+import { parseImageConfig } from '../../../../agent/engine/image/image-config.ts'
+import { CONFIG_BYTES_MAX } from '../../../../agent/engine/registry/describe-image.ts'
+import { parseManifest } from '../../../../agent/engine/registry/manifest.ts'
+import { RegistryRefusal } from '../../../../agent/engine/registry/registry-error.ts'
+import type { Repositories } from '../../../../agent/engine/registry/repositories.ts'
+import type { RepositoryClient } from '../../../../agent/engine/registry/repository-client.ts'
+import { parseReference } from '../../../api/engine/image-reference.ts'
+import type { RegistryQuestion } from '../../../api/generated/image-updates.ts'
+import { versionOfTag } from '../../../api/swarm/labels/version-tags.ts'
+import { ShoalError } from '../../../base/errors.ts'
 
 /** They fit one message. */
 const VERSION_TAGS_MAX = 25_000

@@ -1,9 +1,9 @@
-import type { ImageUpdateJson } from '../../../api/engine/image-update-json.ts'
+import type { ImageUpdateJson } from '../model.ts'
 import { humanDuration } from '../../../base/duration.ts'
-import { print, printError } from '../../cli-context.ts'
-import { command } from '../../command/command.ts'
-import { text } from '../../command/flag.ts'
-import { FORMAT_HELP, renderList } from '../../output/list.ts'
+import { print, printError } from '../../../cli/cli-context.ts'
+import { command } from '../../../cli/command/command.ts'
+import { text } from '../../../cli/command/flag.ts'
+import { FORMAT_HELP, renderList } from '../../../cli/output/list.ts'
 
 export const SERVICE_UPDATES = command({
   usage: '[OPTIONS]',

@@ -1,13 +1,13 @@
-import type { Repositories } from '../../../agent/engine/registry/repositories.ts'
-import { IMAGE_UPDATES_RPC } from '../../api/generated/methods.ts'
-import { splitRepository } from '../../api/engine/image-reference.ts'
-import type { RegistryQuestion } from '../../api/generated/image-updates.ts'
-import type { Clock } from '../../base/clock.ts'
-import { hasCode, messageOf } from '../../base/errors.ts'
-import { Limiter } from '../../base/async/limiter.ts'
-import type { Logger } from '../../base/logger.ts'
-import { streamOf, type RpcClient } from '../../base/rpc.ts'
-import { TaskGroup } from '../../base/async/task-group.ts'
+import type { Repositories } from '../../../../agent/engine/registry/repositories.ts'
+import { IMAGE_UPDATES_RPC } from '../../../api/generated/methods.ts'
+import { splitRepository } from '../../../api/engine/image-reference.ts'
+import type { RegistryQuestion } from '../../../api/generated/image-updates.ts'
+import type { Clock } from '../../../base/clock.ts'
+import { hasCode, messageOf } from '../../../base/errors.ts'
+import { Limiter } from '../../../base/async/limiter.ts'
+import type { Logger } from '../../../base/logger.ts'
+import { streamOf, type RpcClient } from '../../../base/rpc.ts'
+import { TaskGroup } from '../../../base/async/task-group.ts'
 
 /** Interval for checking whether this host has become a manager, and for reconnecting to the leader. */
 const RECONNECT_MS = 2_000

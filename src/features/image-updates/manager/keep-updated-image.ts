@@ -1,11 +1,11 @@
-import { parseReference } from '../../src/api/engine/image-reference.ts'
-import type { UpdateObjectRequest } from '../../src/api/generated/control.ts'
-import { imageOf, imagePolicyOf, withImage } from '../../src/api/swarm/labels/image-policy.ts'
-import { orReason } from '../../src/api/swarm/labels/label-values.ts'
-import type { Service } from '../../src/api/generated/objects.ts'
-import type { ServiceSpec } from '../../src/api/generated/specs.ts'
-import { STACK_IMAGE_LABEL } from '../../src/api/swarm/stack.ts'
-import { isInRange } from '../../src/api/swarm/labels/version-range.ts'
+import { parseReference } from '../../../api/engine/image-reference.ts'
+import type { UpdateObjectRequest } from '../../../api/generated/control.ts'
+import { imageOf, imagePolicyOf, withImage } from '../../../api/swarm/labels/image-policy.ts'
+import { orReason } from '../../../api/swarm/labels/label-values.ts'
+import type { Service } from '../../../api/generated/objects.ts'
+import type { ServiceSpec } from '../../../api/generated/specs.ts'
+import { STACK_IMAGE_LABEL } from '../../../api/swarm/stack.ts'
+import { isInRange } from '../../../api/swarm/labels/version-range.ts'
 
 /**
  * For a service that updates its image, the image in its stack file is only where it starts. So a deployment of that

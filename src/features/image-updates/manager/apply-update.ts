@@ -1,13 +1,13 @@
-import { make } from '../../src/api/codec/codec.ts'
-import { withImage, type ImagePolicy } from '../../src/api/swarm/labels/image-policy.ts'
-import type { ImageWatch, SeenImage } from '../../src/api/generated/image-updates.ts'
-import type { Service } from '../../src/api/generated/objects.ts'
-import { stackOf } from '../../src/api/swarm/stack.ts'
-import { updateService } from '../control/service-commands.ts'
-import { windowOpensMs } from '../schedule/update-window.ts'
-import { IMAGE_UPDATES, NOTED, noteRevision } from '../stack/revisions.ts'
-import { IMAGE_WATCH, referenceOf, shortReference } from '../store/image-watches.ts'
-import type { StoreTx, StoreView } from '../store/object-store.ts'
+import { make } from '../../../api/codec/codec.ts'
+import { withImage, type ImagePolicy } from '../../../api/swarm/labels/image-policy.ts'
+import type { ImageWatch, SeenImage } from '../../../api/generated/image-updates.ts'
+import type { Service } from '../../../api/generated/objects.ts'
+import { stackOf } from '../../../api/swarm/stack.ts'
+import { updateService } from '../../../../manager/control/service-commands.ts'
+import { windowOpensMs } from './update-window.ts'
+import { IMAGE_UPDATES, NOTED, noteRevision } from '../../../../manager/stack/revisions.ts'
+import { IMAGE_WATCH, referenceOf, shortReference } from './records.ts'
+import type { StoreTx, StoreView } from '../../../../manager/store/object-store.ts'
 
 /** After this time `shoal up` no longer takes back a deployment that it did not see run. */
 const UNCONFIRMED_MS = 3_600_000

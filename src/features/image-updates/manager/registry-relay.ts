@@ -1,7 +1,7 @@
-import type { RegistryAnswer, RegistryQuestion } from '../../src/api/generated/image-updates.ts'
-import { abortable } from '../../src/base/async/abort.ts'
-import type { Clock } from '../../src/base/clock.ts'
-import { Wakeup } from '../../src/base/async/wakeup.ts'
+import type { RegistryAnswer, RegistryQuestion } from '../../../api/generated/image-updates.ts'
+import { abortable } from '../../../base/async/abort.ts'
+import type { Clock } from '../../../base/clock.ts'
+import { Wakeup } from '../../../base/async/wakeup.ts'
 
 export type Question = Omit<RegistryQuestion, 'id'>
 export type Answer = Omit<RegistryAnswer, 'id'>

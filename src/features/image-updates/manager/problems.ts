@@ -1,11 +1,11 @@
-import { imagePolicyOf, MIN_AGE_LABEL, type ImagePolicy } from '../../src/api/swarm/labels/image-policy.ts'
-import type { ImageWatch } from '../../src/api/generated/image-updates.ts'
-import type { Service } from '../../src/api/generated/objects.ts'
-import { someNames } from '../../src/api/swarm/trouble/new-trouble.ts'
-import { humanDuration } from '../../src/base/duration.ts'
-import { groupBy } from '../../src/base/group-by.ts'
-import { IMAGE_WATCH, referenceOf, ripeOffer, shortReference, watchOf } from '../store/image-watches.ts'
-import { HOUR_MS, MINUTE_MS, serviceSubject, type Finding, type Scene } from './finding.ts'
+import { imagePolicyOf, MIN_AGE_LABEL, type ImagePolicy } from '../../../api/swarm/labels/image-policy.ts'
+import type { ImageWatch } from '../../../api/generated/image-updates.ts'
+import type { Service } from '../../../api/generated/objects.ts'
+import { someNames } from '../../../api/swarm/trouble/new-trouble.ts'
+import { humanDuration } from '../../../base/duration.ts'
+import { groupBy } from '../../../base/group-by.ts'
+import { IMAGE_WATCH, referenceOf, ripeOffer, shortReference, watchOf } from './records.ts'
+import { HOUR_MS, MINUTE_MS, serviceSubject, type Finding, type Scene } from '../../../../manager/troubles/finding.ts'
 
 /** Docker's official images get their architectures one by one. */
 const EXPECTED_MS = 48 * HOUR_MS

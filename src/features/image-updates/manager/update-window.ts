@@ -1,6 +1,6 @@
-import { WINDOW_LABEL } from '../../src/api/swarm/labels/image-policy.ts'
-import { invalidSpec } from '../../src/api/swarm/validate-annotations.ts'
-import { parseSchedule } from './cron-schedule.ts'
+import { WINDOW_LABEL } from '../../../api/swarm/labels/image-policy.ts'
+import { invalidSpec } from '../../../api/swarm/validate-annotations.ts'
+import { parseSchedule } from '../../../../manager/schedule/cron-schedule.ts'
 
 const MINUTE_MS = 60_000
 const FIVE_FIELDS = /^(?:(?:CRON_TZ|TZ)=\S*\s+)?(?:@[a-z]+|\S+(?:\s+\S+){4})$/

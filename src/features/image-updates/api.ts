@@ -1,5 +1,5 @@
 import { IMAGE_UPDATES_RPC } from '../../api/generated/methods.ts'
-import type { ImageUpdateJson } from '../../api/engine/image-update-json.ts'
+import type { ImageUpdateJson } from './model.ts'
 import { versionNeeded } from '../../api/swarm/capability.ts'
 import { writtenName } from '../../api/swarm/labels/image-policy.ts'
 import type { ImageUpdateStatus, SeenImage } from '../../api/generated/image-updates.ts'
@@ -9,8 +9,8 @@ import { ruledRoute, scoped, VIEWER } from '../../http/access/route-rules.ts'
 import { timeText } from '../../http/convert/json-value.ts'
 import { scopeOf } from '../../http/server/caller.ts'
 import { json } from '../../http/server/reply.ts'
-import { managerCaller } from '../api/call-manager.ts'
-import type { FeatureApi, FeatureParts } from '../feature.ts'
+import { managerCaller } from '../../daemon/api/call-manager.ts'
+import type { FeatureApi, FeatureParts } from '../../daemon/feature.ts'
 
 /** The list of services with the label `shoal.update`. answer-questions.ts is the daemon's part in their checks. */
 export function imageUpdates({ swarm, control }: Pick<FeatureParts, 'swarm' | 'control'>): FeatureApi {

@@ -1,4 +1,4 @@
-import type { Clock } from '../../src/base/clock.ts'
+import type { Clock } from '../../../base/clock.ts'
 import type { Answer, AskRegistry, Question } from './registry-relay.ts'
 
 export interface DatedAnswer extends Answer {
